@@ -4,6 +4,7 @@ import {join} from 'node:path'
 import {expect, test} from 'vitest'
 import {parseBuckets} from '../../src/base/bucket-ranges.ts'
 import {keyBucket} from '../../src/base/crc16.ts'
+import {BucketTable, type ClusterState} from '../../src/cli/cluster-state.ts'
 import {makeFolder} from '../node/folder.ts'
 import {connectTo, fill, HOST, isAtRest, nodeChild, refusalOf, type NodeChild} from '../node/live-node.ts'
 import {freePort} from '../support/ports.ts'
@@ -53,6 +54,18 @@ async function killed(nodes: readonly NodeChild[]): Promise<void> {
   await Promise.all(nodes.map(({exited}) => exited))
 }
 
+/** The node with the most buckets that `node` lacks: when it dies, `node` is given fewer than these, however the planner has laid them out. */
+async function leastLike(node: NodeChild, nodes: readonly NodeChild[]): Promise<NodeChild> {
+  const reply = await (await connectTo(node.port)).call('CLUSTER', 'STATE')
+  const state = JSON.parse(reply.slice(reply.indexOf('{'))) as ClusterState
+  const table = new BucketTable(state)
+  const has = ({port}: NodeChild, bucket: number): boolean =>
+    table.isInSync(bucket, state.members.find((member) => member.port === port)!.slot)
+  const lacking = [...table.master.keys()].filter((bucket) => !has(node, bucket))
+  const counts = nodes.map((other) => lacking.filter((bucket) => has(other, bucket)).length)
+  return nodes[counts.indexOf(Math.max(...counts))]!
+}
+
 const recover = (port: number, ...args: string[]): ReturnType<typeof kv> =>
   kv(['cluster', 'recover', '--json', ...args], {env: {KV_NODE: `${HOST}:${port}`}})
 
@@ -90,11 +103,12 @@ test('the last of three disks serves all that it had; those given up are turned 
 
 test('two of five are left, one of them with older copies, and two people recover them at once: it is one cluster', async () => {
   const {options, nodes} = await site(5, 2)
-  await killed(nodes.slice(3, 4))
   const running = nodes[4]!
+  const away = await leastLike(running, nodes)
+  await killed([away])
   await untilAll(running.port, 4)
-  await killed(nodes.slice(0, 3))
-  const left = [running, await nodeChild({...options[3], join: []})]
+  await killed(nodes.filter((node) => node !== running && node !== away))
+  const left = [running, await nodeChild({...options[nodes.indexOf(away)], join: []})]
   await waitFor('there is no leader', async () => (await recover(running.port, '--dry-run')).exit === 0)
   const results = await Promise.all(left.map(({port}) => recover(port, '--yes')))
   const [done] = results.filter(({exit}) => exit === 0)
