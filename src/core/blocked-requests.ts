@@ -28,8 +28,9 @@ export class BlockedRequests implements BlockingPort {
     return node === 0 || keyspace.isExpired(node, now) ? TYPE_PART : typeOf(keyspace.memory, node)
   }
 
-  mayServe(bucket: number): boolean {
-    return this.#engine.roles.isOurs(bucket) && !this.#engine.pause.isOn
+  mayServe({bucket, command, request}: BlockedRequest): boolean {
+    const {roles, parking, pause} = this.#engine
+    return roles.isServing(bucket) && !pause.isOn && !parking.mustWait(bucket, command, request)
   }
 
   isForeign(bucket: number): boolean {

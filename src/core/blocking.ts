@@ -37,8 +37,8 @@ export interface BlockedRequest {
 export interface BlockingPort {
   /** TYPE_* of the key's value, TYPE_PART if there is none. */
   typeOf(bucket: number, key: Buffer): number
-  /** The bucket may be changed now. */
-  mayServe(bucket: number): boolean
+  /** The request may be executed now. */
+  mayServe(blocked: BlockedRequest): boolean
   /** The bucket is another node's, or nobody's. */
   isForeign(bucket: number): boolean
   /** This node is the bucket's master, if only to hand it over. */
@@ -160,21 +160,25 @@ export class Blocking {
     while (this.#ready.size > 0) {
       const ready = this.#ready
       this.#ready = new Set()
-      for (const key of ready) {
-        if (this.#port.mayServe(key.bucket)) this.#serveKey(key)
-        else later.add(key)
-      }
+      for (const key of ready) if (!this.#serveKey(key)) later.add(key)
     }
     // The next tick looks again.
     this.#ready = later
     this.isReady = false
   }
 
-  #serveKey(key: WaitedKey): void {
+  /** Keys that were parked may be free now. */
+  lookAgain(): void {
+    this.isReady = this.#ready.size > 0
+  }
+
+  /** False: the next in line cannot be executed now, perhaps because the one before it has started a job. */
+  #serveKey(key: WaitedKey): boolean {
     const port = this.#port
     let type = port.typeOf(key.bucket, key.bytes)
     for (const blocked of key.blocked) {
-      if (type === TYPE_PART && key.toldOfLoss === 0) return
+      if (!port.mayServe(blocked)) return false
+      if (type === TYPE_PART && key.toldOfLoss === 0) break
       if (type !== blocked.type && !blocked.isToldOfLoss) continue
       this.isRetrying = true
       this.#waitsStill = false
@@ -186,6 +190,7 @@ export class Blocking {
       if (reply.length > 0) this.#answer(blocked, blocked.bucket, false, (out) => out.raw(reply))
       if (this.givesTwice) this.#giveAgain(key, blocked, reply)
     }
+    return true
   }
 
   /** `give-twice`: the next who waits with the same command is told the same. */

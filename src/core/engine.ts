@@ -133,8 +133,8 @@ export class Engine {
     this.keyspace = new Keyspace(this.random.next32(), options.now)
     this.lookAhead = new LookAhead(this.keyspace)
     this.effects = new Effects(this.keyspace)
-    this.effects.mayExpire = (bucket) => this.roles.isServing(bucket) && !this.#isStill
-    this.parking = new Parking(host)
+    this.effects.mayExpire = (bucket) => this.roles.isServing(bucket) && !this.#isStill && !this.effects.isBusy(bucket)
+    this.parking = new Parking(host, this.effects)
     this.waits = new Waits(host)
     this.roles = new Roles(this.parking)
     this.roles.onChanged = (bucket) => this.bucketStats.reset(bucket)
@@ -142,6 +142,7 @@ export class Engine {
     this.parking.onReply = (bucket, bytes) => this.bucketStats.countReply(bucket, bytes)
     this.pubsub = new PubSub(host)
     this.blocking = new Blocking(host, this.effects.watches, new BlockedRequests(this))
+    this.parking.onEnd = () => this.blocking.lookAgain()
     this.roles.onForeign = (bucket) => {
       this.pubsub.bucketLeft(bucket)
       this.blocking.bucketLeft()
@@ -352,7 +353,7 @@ export class Engine {
     while (!job.isDone && left > 0) left = job.step(left)
     if (job.isDone) return this.#replyOf(job, context)
     context.verdict = WAITING
-    this.parking.start(session, job)
+    this.parking.start(session, job, this.parking.keysOf(context.command, context.request))
     this.host.requestWork()
   }
 
@@ -365,21 +366,23 @@ export class Engine {
     this.stats.countError(out.buf.toString('latin1', start + 1, out.pos))
   }
 
-  /** For a command that changes every bucket: true if it must wait, because a bucket is parked. */
+  /** For a command that changes every bucket: true if it must wait, because a bucket or a key is parked. */
   parkForAll(context: Context): boolean {
-    const bucket = this.parking.parkedBucket
+    const bucket = this.parking.heldBucket
     if (bucket < 0 || context.session.inTransaction) return false
     this.parking.wait(context.session, bucket)
     context.verdict = PARKED
     return true
   }
 
-  /** For EXEC: true if the transaction must wait for a parked bucket. */
+  /** For EXEC: true if the transaction must wait for a parked bucket or key. */
   parkTransaction(context: Context): boolean {
     const {session} = context
     const isForAll = session.queue.some(({command}) => command.firstKey === 0 && (command.bits & IS_WRITE) !== 0)
-    const bucket = isForAll ? this.parking.parkedBucket : session.transactionBucket
-    if (bucket < 0 || !this.parking.isParked(bucket)) return false
+    const bucket = isForAll ? this.parking.heldBucket : session.transactionBucket
+    if (bucket < 0) return false
+    if (!isForAll && !session.queue.some(({command, request}) => this.parking.mustWait(bucket, command, request)))
+      return false
     this.parking.wait(session, bucket)
     context.verdict = PARKED
     return true
@@ -489,12 +492,17 @@ export class Engine {
     }
     context.bucket = bucket
     if (this.roles.role[bucket] !== ROLE_SERVING && !this.#admits(context, command)) return false
-    if (this.parking.isParked(bucket) && !context.session.inTransaction) {
-      this.parking.wait(context.session, bucket)
-      context.verdict = PARKED
-      return false
-    }
+    if (!this.parking.isFree(bucket) && this.#parks(context, command)) return false
     return !this.pause.isOn || !this.#isPaused(context, command)
+  }
+
+  /** True if the request waits for its bucket or one of its keys. */
+  #parks(context: Context, command: Command): boolean {
+    const {session, bucket, request} = context
+    if (session.inTransaction || !this.parking.mustWait(bucket, command, request)) return false
+    this.parking.wait(session, bucket)
+    context.verdict = PARKED
+    return true
   }
 
   /** Another node's bucket: true if it may be read here all the same, or is parked; else MOVED or CLUSTERDOWN was answered. */

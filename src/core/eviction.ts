@@ -114,7 +114,7 @@ export class Eviction {
     let found = 0
     for (let tries = 0; found < SAMPLES && tries < TRIES; tries++) {
       const node = keyspace.randomKey(this.#chance(), this.#chance(), this.#chance())
-      if (node === 0 || !this.#roles.isOurs(keyspace.bucketOf(node))) continue
+      if (node === 0 || !this.#roles.mayChange(keyspace.bucketOf(node), node)) continue
       found++
       if (best === 0 || isBetter(node, best)) best = node
     }
@@ -158,7 +158,7 @@ export class Eviction {
     const {keyspace} = this.#effects
     if (typeOf(keyspace.memory, node) === TYPE_PART) return false
     const bucket = keyspace.bucketOf(node)
-    return this.#roles.isOurs(bucket) && keyspace.isReachable(bucket, node)
+    return this.#roles.mayChange(bucket, node) && keyspace.isReachable(bucket, node)
   }
 
   #isOlder(a: number, b: number): boolean {

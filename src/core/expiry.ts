@@ -1,6 +1,6 @@
 /**
  * Active expiry: deletes what is due, in steps. A key or part of one that is read before its turn comes is deleted then;
- * either way the master decides and a delete record says so. Nothing is deleted in a parked bucket: a job is at work there.
+ * either way the master decides and a delete record says so. No parked key is deleted: a job is at work on it.
  * Nor is anything while writes are paused.
  *
  * Keys expire by the wall clock, as in Redis: a time to live is an absolute time in copies, savefiles and logs. Nothing else depends on that clock.
@@ -47,7 +47,7 @@ export class Expiry {
   #dueKey(node: number): void {
     const {keyspace} = this.#effects
     const bucket = keyspace.bucketOf(node)
-    if (!this.#roles.isOurs(bucket)) return keyspace.wheel.postpone(node)
+    if (!this.#roles.mayChange(bucket, node)) return keyspace.wheel.postpone(node)
     // A key of a bucket that was cleared waits to be freed and is passed over.
     if (keyspace.isReachable(bucket, node)) this.#effects.expire(bucket, node)
   }
@@ -59,7 +59,7 @@ export class Expiry {
     // A part of a value that waits to be freed: it goes with it.
     if (node === 0 || !isLarge(memory, node)) return
     const bucket = keyspace.bucketOf(node)
-    if (!this.#roles.isOurs(bucket)) return keyspace.wheel.postpone(part)
+    if (!this.#roles.mayChange(bucket, node)) return keyspace.wheel.postpone(part)
     if (!keyspace.isReachable(bucket, node)) return
     const from = keyOffset(memory, part)
     const name = Buffer.from(pageBytes(memory, part).subarray(from, from + keyLength(memory, part)))

@@ -1,20 +1,29 @@
 /**
  * Requests that wait, in the order they came, and the jobs they wait for.
  *
- * A job is a command too long for one turn of the loop (copying a map of a million fields): it runs in steps, and meanwhile its
- * bucket is parked, so that nobody sees a half-done change. A request for a parked bucket is not executed; its session
- * waits and is woken when the bucket is free. Expiry and eviction leave a parked bucket alone.
+ * A job is a command too long for one turn of the loop (copying a map of a million fields): it runs in steps, and meanwhile the keys of its command are
+ * parked, so that no client sees a half-done change. A request for a parked key is not executed; its session waits and is woken when the job ends. Expiry and
+ * eviction leave a parked key alone. A whole bucket is parked while it changes its master.
+ *
+ * The records of a job are one group with consecutive seqs (record-feed.ts). While a job writes them, other changes of its bucket wait too; reads do not.
  *
  * A job ends with the mastership under which it began. A node that loses the bucket gives the job up: nothing of it was applied, so its client can be sent
  * on.
  */
 import {BUCKET_COUNT} from '../constants.ts'
+import {IS_READ_ONLY} from './command/command.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
+import type {Request} from '../resp/request-decoder.ts'
+import type {Command} from './command/command.ts'
+import type {Effects} from './effects.ts'
 import type {Host} from './host.ts'
 import type {Session} from './session.ts'
 
+/** So many of the oldest jobs take turns: a short one need not wait for a long one, and few replies are built at once. */
+const JOBS_AT_ONCE = 4
+
 export interface Job {
-  /** The bucket that is parked while it runs, or -1. */
+  /** The bucket of its keys, or -1. */
   readonly bucket: number
   /** It only reads: if the client leaves, nobody needs it. */
   readonly isReadOnly: boolean
@@ -33,35 +42,82 @@ interface Running {
   /** Null if the client left. */
   session: Session | null
   readonly job: Job
+  /** Hashes of its keys: two keys with one hash wait for each other, which does no harm. */
+  readonly keys: ReadonlySet<number>
+  /** The long change of its bucket is its own. */
+  isRecording: boolean
   /** It was given up. */
   isVoid: boolean
 }
 
 export class Parking {
   readonly #host: Host
+  readonly #effects: Effects
+  /** Reasons to wait in each bucket: those of `#parked`, and jobs. */
+  readonly #holds = new Int32Array(BUCKET_COUNT)
+  #holdCount = 0
   readonly #parked = new Uint8Array(BUCKET_COUNT)
-  #parkedCount = 0
   readonly #waiting = new Map<number, Session[]>()
   readonly #paused: Session[] = []
   #jobs: Running[] = []
+  #turn = 0
   /** Called before a job's reply is written. */
   onAnswer: (job: Job) => void = () => undefined
   /** Called when the reply of a job with a bucket was given to the host. */
   onReply: (bucket: number, bytes: number) => void = () => undefined
+  /** Called when a job has let go of its keys. */
+  onEnd: () => void = () => undefined
   /** What the client of a job that was given up is told; nothing of it was done. */
   refusal: (bucket: number) => string = () => 'CLUSTERDOWN The cluster is down'
 
-  constructor(host: Host) {
+  constructor(host: Host, effects: Effects) {
     this.#host = host
+    this.#effects = effects
   }
 
+  /** The whole bucket is parked. */
   isParked(bucket: number): boolean {
     return this.#parked[bucket] !== 0
   }
 
-  /** Some parked bucket, or -1. */
-  get parkedBucket(): number {
-    return this.#parkedCount === 0 ? -1 : this.#parked.findIndex((count) => count > 0)
+  /** Neither the bucket nor any of its keys is parked. */
+  isFree(bucket: number): boolean {
+    return this.#holds[bucket] === 0
+  }
+
+  /** Some bucket that is not free, or -1. */
+  get heldBucket(): number {
+    return this.#holdCount === 0 ? -1 : this.#holds.findIndex((count) => count > 0)
+  }
+
+  /** True if the request, whose keys lie in this bucket, cannot be executed now. */
+  mustWait(bucket: number, command: Command, request: Request): boolean {
+    if (this.isFree(bucket)) return false
+    if (this.isParked(bucket)) return true
+    if (command.firstKey === 0) return false
+    if ((command.bits & IS_READ_ONLY) === 0 && this.#effects.isBusy(bucket)) return true
+    return this.keysOf(command, request).some((hash) => this.#isKeyParked(bucket, hash))
+  }
+
+  /** True if this key of the bucket must stay as it is for now. */
+  protects(bucket: number, node: number): boolean {
+    if (this.isFree(bucket)) return false
+    const effects = this.#effects
+    return this.isParked(bucket) || effects.isBusy(bucket) || this.#isKeyParked(bucket, effects.keyspace.hashOf(node))
+  }
+
+  #isKeyParked(bucket: number, hash: number): boolean {
+    return this.#jobs.some(({job, keys}) => job.bucket === bucket && keys.has(hash))
+  }
+
+  /** Hashes of the request's keys. */
+  keysOf(command: Command, request: Request): number[] {
+    const hashes: number[] = []
+    const last = command.lastKeyOf(request)
+    for (let i = command.firstKeyOf(request); i > 0 && i <= last; i = command.nextKey(i)) {
+      hashes.push(this.#effects.keyspace.hash(request.buf, request.off[i]!, request.len[i]!))
+    }
+    return hashes
   }
 
   get hasJobs(): boolean {
@@ -70,7 +126,7 @@ export class Parking {
 
   /** A job of this bucket is under way. */
   hasJob(bucket: number): boolean {
-    return this.#jobs.some(({job}) => job.bucket === bucket)
+    return this.#holds[bucket]! > this.#parked[bucket]!
   }
 
   /** Sessions whose request waits. */
@@ -81,13 +137,24 @@ export class Parking {
   }
 
   park(bucket: number): void {
-    if (this.#parked[bucket]!++ === 0) this.#parkedCount++
+    this.#parked[bucket]!++
+    this.#hold(bucket)
   }
 
   unpark(bucket: number): void {
-    if (--this.#parked[bucket]! > 0) return
-    this.#parkedCount--
-    this.wake(bucket)
+    this.#parked[bucket]!--
+    this.#release(bucket)
+  }
+
+  #hold(bucket: number): void {
+    this.#holds[bucket]!++
+    this.#holdCount++
+  }
+
+  #release(bucket: number): void {
+    this.#holds[bucket]!--
+    this.#holdCount--
+    if (!this.isParked(bucket)) this.wake(bucket)
   }
 
   /** Those who wait for the bucket try again, though it is still parked. */
@@ -112,10 +179,19 @@ export class Parking {
     for (const session of this.#paused.splice(0)) this.#host.wake(session)
   }
 
-  /** The session waits for the job's reply. */
-  start(session: Session, job: Job): void {
-    if (job.bucket >= 0) this.park(job.bucket)
-    this.#jobs.push({session, job, isVoid: false})
+  /** The session waits for the job's reply. `keys`: as `keysOf` gives them. */
+  start(session: Session, job: Job, keys: readonly number[]): void {
+    if (job.bucket >= 0) this.#hold(job.bucket)
+    const isRecording = this.#meetsLongChange(job) && !this.#recorderOf(job.bucket)
+    this.#jobs.push({session, job, keys: new Set(keys), isRecording, isVoid: false})
+  }
+
+  #recorderOf(bucket: number): Running | undefined {
+    return this.#jobs.find(({job, isRecording, isVoid}) => isRecording && !isVoid && job.bucket === bucket)
+  }
+
+  #meetsLongChange(job: Job): boolean {
+    return !job.isReadOnly && this.#effects.isBusy(job.bucket)
   }
 
   /**
@@ -131,20 +207,26 @@ export class Parking {
     }
   }
 
-  /** Steps the oldest job; returns what is left of the budget. */
+  /** Steps jobs; returns what is left of the budget. */
   work(budget: number): number {
     let left = budget
     while (left > 0) {
-      const running = this.#jobs[0]
-      if (!running) return left
-      if (running.isVoid) {
-        this.#end(running)
-        continue
+      if (this.#jobs.length === 0) return left
+      const running = this.#next()
+      if (!running.isVoid) {
+        left = running.job.step(left)
+        running.isRecording = this.#meetsLongChange(running.job)
       }
-      left = running.job.step(left)
-      if (running.job.isDone) this.#end(running)
+      if (running.isVoid || running.job.isDone) this.#end(running)
     }
     return 0
+  }
+
+  /** A job that would change a bucket while another one writes its records gives its turn to that one. */
+  #next(): Running {
+    const running = this.#jobs[this.#turn++ % Math.min(this.#jobs.length, JOBS_AT_ONCE)]!
+    if (running.isVoid || !this.#meetsLongChange(running.job)) return running
+    return this.#recorderOf(running.job.bucket)!
   }
 
   /** The session is gone. */
@@ -164,7 +246,9 @@ export class Parking {
     const {session, job, isVoid} = running
     if (session && isVoid) this.#host.complete(session, (out) => out.error(this.refusal(job.bucket)))
     else if (session) this.#answer(session, job)
-    if (job.bucket >= 0) this.unpark(job.bucket)
+    if (job.bucket < 0) return
+    this.onEnd()
+    this.#release(job.bucket)
   }
 
   #answer(session: Session, job: Job): void {

@@ -3,7 +3,7 @@
  *
  * A change that takes many turns of the loop (a job) must be one group, but the listener's writer cannot hold a group open
  * meanwhile: other buckets write to it, and it is sent every turn. So between `beginLong` and `endLong` the bucket's records
- * gather in a writer of their own, which hands its frames over as they are. The bucket is parked, so all records of it
+ * gather in a writer of their own, which hands its frames over as they are. Other changes of the bucket wait, so all records of it
  * are the job's. An image of the bucket waits: it would carry a seq from the middle.
  *
  * A savefile wants the records of a bucket that replicas get, too. While it follows the bucket, those gather in a writer of their own as well, and `passOn` gives

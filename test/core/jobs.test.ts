@@ -136,8 +136,8 @@ test.each(ofBucket)(
     engine.keyspace.clearBucket(bucket)
     subject.collect()
     expect(finish(subject, subject.client)).toEqual(error('CLUSTERDOWN The cluster is down'))
-    expect({isParked: engine.parking.isParked(bucket), hasJobs: engine.parking.hasJobs}).toEqual({
-      isParked: false,
+    expect({isFree: engine.parking.isFree(bucket), hasJobs: engine.parking.hasJobs}).toEqual({
+      isFree: true,
       hasJobs: false,
     })
     expect(engine.effects.seq[bucket]).toBe(before)
@@ -200,7 +200,7 @@ test('jobs: frames that are taken over become links of a chain', () => {
   expect(writer.pendingBytes).toBeGreaterThan(0)
 })
 
-test('jobs: the bucket is parked meanwhile, others are served, and nobody sees a half-done change', () => {
+test('jobs: its keys are parked meanwhile, others are served, and nobody sees a half-done change', () => {
   const subject = makeEngine()
   const other = subject.connect()
   const third = subject.connect()
@@ -297,9 +297,9 @@ test('jobs: a client that leaves ends what only reads, not what writes', () => {
   const bucket = bucketOf(subject, '{t}')
   const reader = subject.connect()
   expect(reader.send('hgetall', '{t}map').verdict).toBe(WAITING)
-  expect(subject.engine.parking.isParked(bucket)).toBe(true)
+  expect(subject.engine.parking.isFree(bucket)).toBe(false)
   subject.engine.disconnect(reader.session)
-  expect(subject.engine.parking.isParked(bucket)).toBe(false)
+  expect(subject.engine.parking.isFree(bucket)).toBe(true)
   expect(subject.engine.parking.hasJobs).toBe(false)
   const writer = subject.connect()
   writer.send('copy', '{t}map', '{t}copy')

@@ -264,21 +264,23 @@ describe('jobs', () => {
     }
   }
 
-  it('run one after the other; their bucket is parked meanwhile, and their client is answered before those who wait', () => {
+  it('take turns; their key is parked meanwhile, and their client is answered before those who wait', () => {
     const stage = new Stage()
     const [first, second, waiting] = [stage.connect(), stage.connect(), stage.connect()]
     const log: string[] = []
     const {engine} = stage
-    engine.parking.start(first.session, makeJob(bucketOf('k'), 2, log, 'one'))
-    engine.parking.start(second.session, makeJob(-1, 1, log, 'two'))
+    engine.parking.start(first.session, makeJob(bucketOf('k'), 2, log, 'one'), [
+      engine.keyspace.hash(Buffer.from('k'), 0, 1),
+    ])
+    engine.parking.start(second.session, makeJob(-1, 1, log, 'two'), [])
     expect(waiting.send('SET', 'k', 'v')).toBe(PARKED)
     expect(engine.hasWork).toBe(true)
     expect(engine.work(100)).toBe(true)
     expect(log).toEqual(['step one'])
     expect(engine.work(100)).toBe(false)
     stage.settle()
-    expect(log).toEqual(['step one', 'step one', 'step two'])
-    expect(stage.asked).toEqual(['complete 1', 'complete 2'])
+    expect(log).toEqual(['step one', 'step two', 'step one'])
+    expect(stage.asked).toEqual(['complete 2', 'complete 1'])
     expect([first.replies(), second.replies(), waiting.replies()]).toEqual([['one'], ['two'], ['OK']])
   })
 
@@ -286,7 +288,9 @@ describe('jobs', () => {
     const stage = new Stage()
     const [gone, other] = [stage.connect(), stage.connect()]
     const log: string[] = []
-    stage.engine.parking.start(gone.session, makeJob(bucketOf('k'), 2, log, 'one'))
+    stage.engine.parking.start(gone.session, makeJob(bucketOf('k'), 2, log, 'one'), [
+      stage.engine.keyspace.hash(Buffer.from('k'), 0, 1),
+    ])
     other.send('SET', 'k', 'v')
     stage.disconnect(gone)
     while (stage.engine.work(10));

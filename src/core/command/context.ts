@@ -32,7 +32,7 @@ const TEXT_BYTES_MAX = KEY_BYTES_MAX
 
 /** What `execute` says of a request. */
 export const DONE = 0
-/** Not executed: the bucket is parked; the driver keeps the request and gives it again when it is woken. */
+/** Not executed: its bucket or a key is parked; the driver keeps the request and gives it again when it is woken. */
 export const PARKED = 1
 /** Taken, and answered later through `Host.complete`; the session's next request must wait for that. */
 export const WAITING = 2

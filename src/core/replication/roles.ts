@@ -63,9 +63,14 @@ export class Roles {
     return late
   }
 
-  /** True if this node may change the bucket now: it is its master, and nothing waits for an end. */
+  /** True if this node may change any key of the bucket now: it is its master, and nothing is parked. */
   isOurs(bucket: number): boolean {
-    return this.role[bucket] === ROLE_SERVING && !this.#parking.isParked(bucket)
+    return this.role[bucket] === ROLE_SERVING && this.#parking.isFree(bucket)
+  }
+
+  /** The same of one key. */
+  mayChange(bucket: number, node: number): boolean {
+    return this.role[bucket] === ROLE_SERVING && !this.#parking.protects(bucket, node)
   }
 
   isServing(bucket: number): boolean {

@@ -80,8 +80,8 @@ function expireWatched(c: Context): void {
     const bucket = keyBucket(bytes, 0, bytes.length)
     const node = keyspace.find(bucket, keyspace.hash(bytes, 0, bytes.length), bytes, 0, bytes.length)
     if (node === 0) continue
-    // A job is at work in a parked bucket, and a copy is its master's: there the key stays for now.
-    const isOurs = engine.roles.isOurs(bucket)
+    // A job is at work on a parked key, and a copy is its master's: there the key stays for now.
+    const isOurs = engine.roles.mayChange(bucket, node)
     const isExpired = keyspace.isExpired(node, c.now)
     if (isExpired || expireParts(c, bucket, node, isOurs)) c.session.isDirty = true
     if (isExpired && isOurs) c.effects.expire(bucket, node)
@@ -119,7 +119,7 @@ function watch(c: Context): void {
   for (let i = 1; i < c.argc; i++) {
     const node = c.peek(i)
     // What has expired before is no change.
-    if (node !== 0) expireParts(c, c.bucket, node, c.engine.roles.isOurs(c.bucket))
+    if (node !== 0) expireParts(c, c.bucket, node, c.engine.roles.mayChange(c.bucket, node))
     c.effects.watches.watch(c.session, c.latin1(i))
   }
   c.out.ok()

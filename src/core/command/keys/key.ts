@@ -90,7 +90,7 @@ function randomkey(c: Context): void {
       return out.bulk(pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node))
     }
     const bucket = keyspace.bucketOf(node)
-    if (engine.roles.isOurs(bucket)) effects.expire(bucket, node)
+    if (engine.roles.mayChange(bucket, node)) effects.expire(bucket, node)
   }
   out.null()
 }

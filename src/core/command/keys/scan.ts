@@ -36,7 +36,7 @@ export function scan(c: Context): void {
 function dropExpired({keyspace, engine, effects}: Context, nodes: readonly number[]): void {
   for (const node of nodes) {
     const bucket = keyspace.bucketOf(node)
-    if (engine.roles.isOurs(bucket)) effects.expire(bucket, node)
+    if (engine.roles.mayChange(bucket, node)) effects.expire(bucket, node)
   }
 }
 

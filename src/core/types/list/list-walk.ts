@@ -1,5 +1,5 @@
 /**
- * Jobs that go over the elements of a list. The bucket is parked meanwhile, so the list stays as it is; its nodes may move, so each step finds its
+ * Jobs that go over the elements of a list. The key is parked meanwhile, so the list stays as it is; its nodes may move, so each step finds its
  * place again by key and label.
  */
 import {equalBytes} from '../../../base/bytes.ts'

@@ -27,7 +27,7 @@ export interface FieldsOptions {
   readonly wanted: number
 }
 
-/** Walks the slots of a large map's table; the bucket is parked, so they stay as they are. */
+/** Walks the slots of a large map's table; the key is parked, so they stay as they are. */
 export class FieldsJob implements Job {
   readonly bucket: number
   readonly isReadOnly = true

@@ -28,7 +28,7 @@ export interface MembersOptions {
 }
 
 /**
- * Walks the slots of a large set's table; the bucket is parked, so they stay as they are. If some members are taken, those that stay are put in a new table, which takes
+ * Walks the slots of a large set's table; the key is parked, so they stay as they are. If some members are taken, those that stay are put in a new table, which takes
  * the place of the old one in the last step.
  */
 export class MembersJob implements Job {

@@ -37,7 +37,7 @@ export class RangeJob implements Job {
   #given = 0
   #cost = 0
 
-  /** Of the set that is key argument `i`; the bucket is parked, so that its ranks stay as they are. */
+  /** Of the set that is key argument `i`; the key is parked, so that its ranks stay as they are. */
   constructor(c: Context, i: number, ranks: Ranks, format: RangeFormat) {
     this.bucket = c.bucket
     this.#set = new KeyOfSet(c, i)

@@ -14,7 +14,7 @@ export interface Source {
   step(target: number): number
 }
 
-/** A key whose bucket is parked: its node is found again at each step, because nodes move. */
+/** A parked key: its node is found again at each step, because nodes move. */
 export class KeyOfSet {
   readonly keyspace: Keyspace
   readonly #bucket: number
