@@ -26,6 +26,7 @@ import {outlives} from './leave-cluster.ts'
 import {PEER_PORT_OFFSET} from '../constants.ts'
 import {SILENT_LOG} from './log.ts'
 import {driverOptionsOf, openStore} from './driver-options.ts'
+import {tuneRuntime} from './runtime-flags.ts'
 import type {Stored} from './cluster-facts.ts'
 import {isComplete} from './savefile-format.ts'
 import {savefileExists} from './savefile.ts'
@@ -51,6 +52,7 @@ const ERR_STARTING = 'ERR the node is still starting and has nothing to hand ove
 
 /** Starts a node; resolves when it serves. Errors: KvError of the data dir, the savefile, the port. */
 export async function startNode(options: NodeOptions, log: NodeLog = SILENT_LOG): Promise<RunningNode> {
+  tuneRuntime()
   const {dataLog} = options
   // A data-log node keeps its id beside the log.
   const path = dataLog ? join(dataLog.dir, LOG_NODE_DIR) : options.dataDir

@@ -1,8 +1,10 @@
-/** A kv node for benchmarks: `node kv-server.ts PORT [DATA_DIR FSYNC [PORT_TO_JOIN]]`. The same code as `kv node start`, without the CLI around it. */
+/** A kv node for benchmarks: `node kv-server.ts PORT [DATA_DIR FSYNC [PORT_TO_JOIN]]`. The same build as `kv node start`, without the CLI around it. */
 import {monitorEventLoopDelay} from 'node:perf_hooks'
-import {startNode} from '../../src/node/node.ts'
+import type {startNode as StartNode} from '../../src/node/node.ts'
 import type {FsyncMode} from '../../src/base/fsync-mode.ts'
 
+const BUILT = '../../dist/src/node/node.js'
+const {startNode} = (await import(BUILT)) as {startNode: typeof StartNode}
 const [port, dataDir, fsync, join] = process.argv.slice(2)
 await startNode({
   host: '127.0.0.1',

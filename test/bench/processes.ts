@@ -5,6 +5,7 @@ import {createServer, connect} from 'node:net'
 import {tmpdir} from 'node:os'
 import {join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
+import freshBuild from '../support/fresh-build.ts'
 import type {ChildProcess} from 'node:child_process'
 
 export const SERVER_CORE = '0'
@@ -55,6 +56,7 @@ export async function startRedisLike(name: string, program: string, fsync?: stri
 
 /** A whole `kv` server process, as `kv node start` runs it. `portToJoin`: of a node of its cluster. */
 export async function startKv(name = 'kv', main = KV_MAIN, fsync?: string, portToJoin?: number): Promise<BenchServer> {
+  freshBuild()
   const port = await freePort()
   const dir = fsync === undefined ? null : mkdtempSync(join(tmpdir(), 'kv-bench-'))
   const place = dir === null ? [] : [dir, fsync!, ...(portToJoin === undefined ? [] : [String(portToJoin)])]

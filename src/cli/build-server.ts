@@ -1,0 +1,22 @@
+/**
+ * Run by `npm run build`: joins the compiled files of a node into one. V8 reads what one module imports from another, constants too, anew at each use; within one
+ * function scope, which a CommonJS file is, it folds them. That takes a tenth off the engine's time, and a node starts without opening some hundred files.
+ */
+import {writeFileSync} from 'node:fs'
+import {fileURLToPath} from 'node:url'
+import {build} from 'rolldown'
+
+const entry = fileURLToPath(new URL('../node/node.js', import.meta.url))
+/** The command line knows errors by their class, and the sync thread is found beside its file. */
+const SHARED = /[/\\]src[/\\](errors|disk[/\\]quick-sync)\.js$/
+
+await build({
+  input: entry,
+  platform: 'node',
+  external: (id, _importer, isResolved) => (isResolved ? SHARED.test(id) : id !== entry && !id.startsWith('.')),
+  output: {file: entry.replace(/js$/, 'cjs'), format: 'cjs', strict: true, comments: false},
+})
+writeFileSync(
+  entry,
+  "import {createRequire} from 'node:module'\nexport const {startNode} = createRequire(import.meta.url)('./node.cjs')\n",
+)
