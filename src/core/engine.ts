@@ -131,7 +131,7 @@ export class Engine {
     this.host = host
     this.random = new Prng(options.seed)
     this.keyspace = new Keyspace(this.random.next32(), options.now)
-    this.lookAhead = new LookAhead(this.keyspace)
+    this.lookAhead = new LookAhead(this.keyspace, this.bucketStats)
     this.effects = new Effects(this.keyspace)
     this.effects.mayExpire = (bucket) => this.roles.isServing(bucket) && !this.#isStill && !this.effects.isBusy(bucket)
     this.parking = new Parking(host, this.effects)

@@ -15,9 +15,10 @@ const INITIAL_BYTES = 64 * 1024
 const KEEP_BYTES_MAX = 1024 * 1024
 const CR = 13
 const LF = 10
+const CRLF = CR | (LF << 8)
 const ZERO = 48
 
-const OK = Buffer.from('+OK\r\n')
+const OK_BEGIN = Buffer.from('+OK\r').readInt32LE()
 const PONG = Buffer.from('+PONG\r\n')
 const QUEUED = Buffer.from('+QUEUED\r\n')
 const NULL_BULK = Buffer.from('$-1\r\n')
@@ -25,7 +26,7 @@ const NULL_ARRAY = Buffer.from('*-1\r\n')
 const NULL_RESP3 = Buffer.from('_\r\n')
 const TRUE_RESP3 = Buffer.from('#t\r\n')
 const FALSE_RESP3 = Buffer.from('#f\r\n')
-/** Most of what comes here is as short as `+OK`: a loop of its own takes 11 ns for that, `copyBytes` 19. */
+/** Most of what comes here is as short as `$-1`: a loop of its own takes 11 ns for that, `copyBytes` 19. */
 const LOOP_MAX = 80
 
 /** A reply would pass REPLY_BYTES_MAX, or the memory that there is. What was written is worthless then. */
@@ -95,7 +96,10 @@ export class ReplyWriter {
   }
 
   ok(): void {
-    this.raw(OK)
+    this.reserve(5)
+    this.#view.setInt32(this.pos, OK_BEGIN, true)
+    this.buf[this.pos + 4] = LF
+    this.pos += 5
   }
 
   pong(): void {
@@ -132,8 +136,7 @@ export class ReplyWriter {
     const buf = this.buf
     copyBytes(buf, this.#view, this.pos, bytes, from, length, view)
     const pos = this.pos + length
-    buf[pos] = CR
-    buf[pos + 1] = LF
+    this.#view.setUint16(pos, CRLF, true)
     this.pos = pos + 2
   }
 
@@ -152,7 +155,24 @@ export class ReplyWriter {
   }
 
   bulkInteger(value: number): void {
-    this.bulkString(String(value))
+    if (!Number.isSafeInteger(value) || value < 0) return this.bulkString(String(value))
+    const digits = digitCount(value)
+    this.reserve(32)
+    this.#head(36, digits)
+    this.pos = writeDigits(this.buf, this.pos, value, digits)
+    this.#crlf()
+  }
+
+  /** `<first>-<second>`, of two safe integers that are not negative. */
+  bulkPair(first: number, second: number): void {
+    const before = digitCount(first)
+    const behind = digitCount(second)
+    this.reserve(48)
+    this.#head(36, before + 1 + behind)
+    const dash = writeDigits(this.buf, this.pos, first, before)
+    this.buf[dash] = 45
+    this.pos = writeDigits(this.buf, dash + 1, second, behind)
+    this.#crlf()
   }
 
   /** "No value": a null bulk string, RESP3 null. */
@@ -188,7 +208,18 @@ export class ReplyWriter {
   }
 
   double(value: number): void {
-    const text = formatDouble(value)
+    this.doubleText(formatDouble(value))
+  }
+
+  /** A double that is a safe integer. */
+  wholeDouble(value: number): void {
+    if (this.proto !== 3) return this.bulkInteger(value)
+    this.reserve(24)
+    this.#head(44, value)
+  }
+
+  /** A double that is written out already. */
+  doubleText(text: string): void {
     if (this.proto === 3) this.#line(',', text)
     else this.bulkString(text)
   }
@@ -224,19 +255,26 @@ export class ReplyWriter {
 
   /** Prefix byte, decimal number, CR LF; the room is reserved. */
   #head(prefix: number, value: number): void {
-    const buf = this.buf
-    let pos = this.pos
-    buf[pos++] = prefix
+    const {pos} = this
     if (value >= 0 && value < 10) {
-      buf[pos++] = ZERO + value
-    } else if (value >= 0 && value < 0x7fffffff) {
-      pos = writeDigits(buf, pos, value | 0)
-    } else {
-      pos += buf.write(String(value), pos, 'latin1')
-    }
-    buf[pos] = CR
-    buf[pos + 1] = LF
-    this.pos = pos + 2
+      this.#view.setInt32(pos, prefix | ((ZERO + value) << 8) | (CRLF << 16), true)
+      this.pos = pos + 4
+    } else if (value >= 0 && value < 100) {
+      const tens = ((value | 0) / 10) | 0
+      this.#view.setInt32(pos, prefix | ((ZERO + tens) << 8) | ((ZERO + value - tens * 10) << 16) | (CR << 24), true)
+      this.buf[pos + 4] = LF
+      this.pos = pos + 5
+    } else this.#longHead(prefix, value)
+  }
+
+  #longHead(prefix: number, value: number): void {
+    const {buf, pos} = this
+    buf[pos] = prefix
+    this.pos =
+      value >= 0 && value <= Number.MAX_SAFE_INTEGER
+        ? writeDigits(buf, pos + 1, value, digitCount(value))
+        : pos + 1 + buf.write(String(value), pos + 1, 'latin1')
+    this.#crlf()
   }
 
   #copy(bytes: Buffer, from: number, length: number): void {
@@ -262,9 +300,20 @@ function oneLine(text: string): string {
   return text.replace(/[\r\n]/g, ' ').replace(/[^\0-\xff]/gu, '?')
 }
 
-function writeDigits(buf: Buffer, at: number, value: number): number {
+function digitCount(value: number): number {
   let digits = 1
-  for (let limit = 10; value >= limit && digits < 10; limit *= 10) digits++
+  for (let limit = 10; value >= limit; limit *= 10) digits++
+  return digits
+}
+
+/** Writes a safe integer in so many digits, nine at a time in 32-bit arithmetic; returns where they end. */
+function writeDigits(buf: Buffer, at: number, value: number, digits: number): number {
+  if (digits <= 9) return writeShort(buf, at, value | 0, digits)
+  const high = Math.floor(value / 1e9)
+  return writeShort(buf, writeShort(buf, at, high | 0, digits - 9), (value - high * 1e9) | 0, 9)
+}
+
+function writeShort(buf: Buffer, at: number, value: number, digits: number): number {
   let left = value
   for (let i = at + digits - 1; i >= at; i--) {
     const rest = (left / 10) | 0

@@ -10,6 +10,7 @@
  * Hot path: measured by `npm run bench`.
  */
 import {BULK_BYTES_MAX, INLINE_BYTES_MAX, REQUEST_ARGS_MAX, REQUEST_BYTES_MAX} from '../constants.ts'
+import {viewOf} from '../base/bytes.ts'
 import {splitInline} from './inline.ts'
 
 const CR = 13
@@ -91,12 +92,51 @@ export class RequestDecoder {
    */
   next(bytes: Buffer, from: number, end: number): number {
     if (this.#heldBytes > 0) return this.#nextHeld(bytes, from, end)
+    if (this.#readShort(bytes, from, end)) return COMPLETE
     const result = this.#read(bytes, from, end)
     if (result === NEED_MORE) {
       this.used = end
       if (end > from && !this.#hold(bytes, from, end)) return this.#fail('Protocol error: too big request')
     }
     return result
+  }
+
+  /** Most requests are all there, with fewer than ten arguments of less than 1,000 bytes: each head is one word then. False: it is another. */
+  #readShort(bytes: Buffer, from: number, end: number): boolean {
+    if (from + 4 > end) return false
+    const view = viewOf(bytes)
+    const head = view.getInt32(from, true)
+    const argc = ((head >> 8) & 0xff) - ZERO
+    if ((head & 0xff00ff) !== (STAR | (CR << 16)) || argc >>> 0 > 9) return false
+    const {request} = this
+    const {off, len} = request
+    let at = from + 4
+    for (let i = 0; i < argc; i++) {
+      if (at + 6 > end) return false
+      const word = view.getInt32(at, true)
+      let length = ((word >> 8) & 0xff) - ZERO
+      if ((word & 0xff) !== DOLLAR || length >>> 0 > 9) return false
+      const second = (word >> 16) & 0xff
+      at += 4
+      if (second !== CR) {
+        if (length === 0 || !isDigit(second)) return false
+        length = length * 10 + second - ZERO
+        if (word >>> 24 !== CR) {
+          if (!isDigit(word >>> 24) || bytes[at++] !== CR) return false
+          length = length * 10 + (word >>> 24) - ZERO
+        }
+        at++
+      }
+      off[i] = at
+      len[i] = length
+      at += length + 2
+    }
+    if (at > end) return false
+    request.buf = bytes
+    request.argc = argc
+    request.bucket = -1
+    this.used = at
+    return true
   }
 
   /** Continues a request whose beginning is held: appends, and gives back what lies behind its end. */

@@ -4,6 +4,7 @@
  */
 import {spawnSync} from 'node:child_process'
 import {join} from 'node:path'
+import {BucketStats} from '../../src/core/bucket-stats.ts'
 import {Change} from '../../src/record/codec.ts'
 import {OP_SET} from '../../src/record/op.ts'
 import {median} from './processes.ts'
@@ -67,7 +68,7 @@ async function measure(root: string, keys: number): Promise<Figures> {
   const {Keyspace} = (await import(join(root, 'src/core/keyspace/keyspace.ts'))) as {Keyspace: typeof KeyspaceType}
   const {LookAhead} = (await import(join(root, 'src/core/look-ahead.ts'))) as {LookAhead: typeof LookAheadType}
   const keyspace = new Keyspace(7, Date.now())
-  const ahead = new LookAhead(keyspace)
+  const ahead = new LookAhead(keyspace, new BucketStats())
   const batch = new Batch()
   const change = new Change()
   change.op = OP_SET

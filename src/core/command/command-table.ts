@@ -2,6 +2,7 @@
  * Finds a command by its name's bytes in a request: an open hash table over the lower-cased name, no string made.
  * Hot path: measured by `npm run bench`.
  */
+import {knownView} from '../../base/bytes.ts'
 import type {Request} from '../../resp/request-decoder.ts'
 import {Command} from './command.ts'
 import type {CommandSpec} from './command.ts'
@@ -13,6 +14,11 @@ export class CommandTable {
   readonly #slots: (Command | null)[]
   readonly #names: (Uint8Array | null)[]
   readonly #mask: number
+  /** The command that was found last and its name as it was spelled, if that fits two words: most requests are like the one before. */
+  #last: Command | null = null
+  #lastLow = 0
+  #lastHigh = 0
+  #lastLength = 0
 
   constructor(specs: readonly CommandSpec[]) {
     this.byName = new Map(specs.map((spec) => [spec.name, new Command(spec)]))
@@ -34,6 +40,21 @@ export class CommandTable {
     const bytes = request.buf
     const from = request.off[0]!
     const length = request.len[0]!
+    const view = knownView(bytes)
+    if (view === null || length > 8 || from + 8 > bytes.length) return this.#search(bytes, from, length)
+    // A name of fewer than four bytes is taken with what follows it, which on the wire is always the same.
+    const low = view.getInt32(from, true)
+    const high = length > 4 ? view.getInt32(from + length - 4, true) : 0
+    if (low !== this.#lastLow || high !== this.#lastHigh || length !== this.#lastLength) {
+      this.#last = this.#search(bytes, from, length)
+      this.#lastLow = low
+      this.#lastHigh = high
+      this.#lastLength = length
+    }
+    return this.#last
+  }
+
+  #search(bytes: Buffer, from: number, length: number): Command | null {
     if (length > NAME_BYTES_MAX) return null
     const end = from + length
     let hash = length

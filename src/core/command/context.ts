@@ -190,6 +190,12 @@ export class Context {
     return parseInt64(request.buf, request.off[i]!, request.len[i]!)
   }
 
+  /** As `int64`, for an index or a count: not exact beyond 2^53, NaN if it is none. */
+  index(i: number): number {
+    const value = this.integer(i)
+    return Number.isNaN(value) ? Number(this.int64(i) ?? Number.NaN) : value
+  }
+
   fail(error: string): void {
     this.hasFailed = true
     this.engine.stats.countError(error)

@@ -19,6 +19,7 @@
  * from the first call to the last is reported, whatever splits or merges happen between (as Redis' SCAN).
  */
 import {assert} from '../../base/assert.ts'
+import {viewOf} from '../../base/bytes.ts'
 import {FLAG_EXPIRES, hashOf, keyEquals, nodeFlags, setWord, word} from './node.ts'
 import {
   LINE_BYTES,
@@ -63,6 +64,7 @@ const HINT_MASK = HINTS - 1
 
 /** Hardly any slot holds more nodes. */
 const FAIR_PLACES = 40
+const FAIR_SPREAD = 2
 const FAIR_TRIES = 200
 
 export class Dict {
@@ -128,15 +130,17 @@ export class Dict {
 
   /** The node with this key, or 0. */
   find(d: number, hash: number, bytes: Uint8Array, offset: number, length: number): number {
+    const view = viewOf(bytes)
     const hint = hash & HINT_MASK
     if (this.#hintHashes[hint] === hash && this.#hintTables[hint] === d) {
       const node = this.#hintNodes[hint]!
-      if (keyEquals(this.#memory, node, bytes, offset, length)) return node
+      if (keyEquals(this.#memory, node, view, offset, length)) return node
     }
-    return this.#search(d, hash, bytes, offset, length)
+    return this.search(d, hash, view, offset, length)
   }
 
-  #search(d: number, hash: number, bytes: Uint8Array, offset: number, length: number): number {
+  /** As `find`, for a key that no look-ahead has seen. */
+  search(d: number, hash: number, view: DataView, offset: number, length: number): number {
     const memory = this.#memory
     const tags = tagsOf(hash)
     for (let line = this.lineOf(d, hash); line !== 0;) {
@@ -144,7 +148,7 @@ export class Dict {
       const at = (line & GRANULE_MASK) << 1
       for (let hits = hitsOf(words, at, tags); hits !== 0; hits &= hits - 1) {
         const node = words[at + placeOf(hits)]!
-        if (keyEquals(memory, node, bytes, offset, length)) return node
+        if (keyEquals(memory, node, view, offset, length)) return node
       }
       line = words[at + L_NEXT]!
     }
@@ -217,8 +221,9 @@ export class Dict {
 
   /** Number of slots: what `visit` accepts. */
   slots(d: number): number {
-    if (word(this.#memory, d, D_TABLE) === 0) return 0
-    return (1 << word(this.#memory, d, D_LEVEL)) + word(this.#memory, d, D_SPLIT)
+    const words = this.#memory.words[d >>> PAGE_SHIFT]!
+    const at = (d & GRANULE_MASK) << 1
+    return words[at + D_TABLE] === 0 ? 0 : (1 << words[at + D_LEVEL]!) + words[at + D_SPLIT]!
   }
 
   /** Calls `visit` for the nodes of one slot; it must not change the table. */
@@ -235,9 +240,28 @@ export class Dict {
   /** A node, each with nearly the same chance: a random place of a random slot, until a node is there; 0 if there is none. `random` gives numbers of 0..1. */
   fair(d: number, random: () => number): number {
     const slots = this.slots(d)
+    if (slots > SEGMENT_SLOTS) return this.#fairOfMany(d, random)
     for (let i = 0; i < FAIR_TRIES && slots > 0; i++) {
       const node = this.#at(this.#load(d, Math.floor(random() * slots)), Math.floor(random() * FAIR_PLACES))
       if (node !== 0) return node
+    }
+    return this.random(d, random(), random())
+  }
+
+  /**
+   * In a large table each try waits for memory, so there are fewer: the slot of a random hash, and a place among FAIR_SPREAD times as many as such a slot has
+   * on average. The nodes of the few fuller slots share the chance of so many.
+   */
+  #fairOfMany(d: number, random: () => number): number {
+    const unsplit = 1 << word(this.#memory, d, D_LEVEL)
+    const places = (FAIR_SPREAD * this.count(d)) / unsplit
+    for (let i = 0; i < FAIR_TRIES; i++) {
+      const slot = this.#slotOf(d, Math.floor(random() * 2 * unsplit))
+      const isSplit = (slot & (unsplit - 1)) < word(this.#memory, d, D_SPLIT)
+      const first = this.#load(d, slot)
+      const length = this.#length(first)
+      const place = Math.floor(random() * Math.max(length, isSplit ? places / 2 : places))
+      if (place < length) return this.#at(first, place)
     }
     return this.random(d, random(), random())
   }
@@ -249,9 +273,7 @@ export class Dict {
     let slot = Math.floor(random1 * slots)
     while (this.#load(d, slot) === 0) slot = slot + 1 === slots ? 0 : slot + 1
     const first = this.#load(d, slot)
-    let length = 0
-    for (let line = first; line !== 0; line = word(this.#memory, line, L_NEXT)) length += usedPlaces(this.#memory, line)
-    return this.#at(first, Math.floor(random2 * length))
+    return this.#at(first, Math.floor(random2 * this.#length(first)))
   }
 
   /**
@@ -336,6 +358,13 @@ export class Dict {
   }
 
   // --- Lines.
+
+  /** Nodes from this line on. */
+  #length(first: number): number {
+    let length = 0
+    for (let line = first; line !== 0; line = word(this.#memory, line, L_NEXT)) length += usedPlaces(this.#memory, line)
+    return length
+  }
 
   /** The node at this place, counted from the first line on, or 0. */
   #at(first: number, place: number): number {
@@ -423,7 +452,8 @@ export class Dict {
     const {nodes, tags, slots} = this.#moving
     for (let line = first; line !== 0;) {
       const used = usedPlaces(memory, line)
-      // All hashes first: the nodes are far apart in memory, and the processor can wait for several at once.
+      // The nodes are far apart in memory: in a short loop the processor waits for all of them at once.
+      if (bit !== 0) for (let i = 0; i < used; i++) slots[i] = nodeFlags(memory, word(memory, line, i))
       for (let i = 0; i < used; i++) {
         const node = word(memory, line, i)
         nodes[i] = node

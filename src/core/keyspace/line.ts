@@ -8,7 +8,7 @@
  *
  * Hot path: `hitsOf` and `placeOf`, measured by `npm run bench`.
  */
-import {setWord, word} from './node.ts'
+import {word} from './node.ts'
 import {GRANULE_MASK, PAGE_SHIFT} from './memory.ts'
 import type {Memory} from './memory.ts'
 
@@ -50,11 +50,11 @@ export function placeOf(hits: number): number {
 
 /** Nodes in the line. */
 export function usedPlaces(memory: Memory, line: number): number {
-  for (let i = 2; i >= 0; i--) {
-    const tags = word(memory, line, L_TAGS + i)
-    if (tags !== 0) return i * 4 + 4 - (Math.clz32(tags) >> 3)
-  }
-  return 0
+  const words = memory.words[line >>> PAGE_SHIFT]!
+  const at = ((line & GRANULE_MASK) << 1) + L_TAGS
+  return (
+    LINE_NODES - (Math.clz32(words[at]!) >> 3) - (Math.clz32(words[at + 1]!) >> 3) - (Math.clz32(words[at + 2]!) >> 3)
+  )
 }
 
 /** Place of the node in the line, or -1. */
@@ -67,9 +67,11 @@ export function placeIn(memory: Memory, line: number, node: number): number {
 
 export function setPlace(memory: Memory, line: number, place: number, node: number, tag: number): void {
   const shift = (place & 3) << 3
-  const tags = L_TAGS + (place >> 2)
-  setWord(memory, line, place, node)
-  setWord(memory, line, tags, (word(memory, line, tags) & ~(0xff << shift)) | (tag << shift))
+  const words = memory.words[line >>> PAGE_SHIFT]!
+  const at = (line & GRANULE_MASK) << 1
+  const tags = at + L_TAGS + (place >> 2)
+  words[at + place] = node
+  words[tags] = (words[tags]! & ~(0xff << shift)) | (tag << shift)
 }
 
 export function tagAt(memory: Memory, line: number, place: number): number {

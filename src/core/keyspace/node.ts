@@ -14,7 +14,7 @@
  *
  * So most keys have a head of 6 bytes. These functions are the only ones that know the layout.
  */
-import {copyBytes, equalBytes, viewOf} from '../../base/bytes.ts'
+import {copyBytes, equalBytes} from '../../base/bytes.ts'
 import {NO_EXPIRY} from '../../record/codec.ts'
 import {hashView} from './hash.ts'
 import {GRANULE_MASK, PAGE_SHIFT} from './memory.ts'
@@ -242,7 +242,13 @@ export function setValueLength(memory: Memory, pointer: number, bytes: number): 
 
 /** Offset of the value in `pageBytes(memory, pointer)`. */
 export function valueOffset(memory: Memory, pointer: number): number {
-  return keyOffset(memory, pointer) + keyLength(memory, pointer)
+  const words = memory.words[pointer >>> PAGE_SHIFT]!
+  const at = (pointer & GRANULE_MASK) << 1
+  const flags = words[at + WORD_FLAGS]!
+  const short = words[at + WORD_LENGTHS]! & 0xff
+  return (
+    (at << 2) + (short !== LONG ? headBytes(flags) + short : longHeadBytes(flags) + words[at + lengthsIndex(flags)]!)
+  )
 }
 
 /** Bytes of a large value: the pointer to its table. */
@@ -272,7 +278,7 @@ export function hashOf(memory: Memory, pointer: number, seed: number): number {
   return hashView(pageView(memory, pointer), keyOffset(memory, pointer), keyLength(memory, pointer), seed)
 }
 
-export function keyEquals(memory: Memory, pointer: number, bytes: Uint8Array, offset: number, length: number): boolean {
+export function keyEquals(memory: Memory, pointer: number, view: DataView, offset: number, length: number): boolean {
   const page = pointer >>> PAGE_SHIFT
   const granule = pointer & GRANULE_MASK
   const words = memory.words[page]!
@@ -280,7 +286,12 @@ export function keyEquals(memory: Memory, pointer: number, bytes: Uint8Array, of
   if ((short !== LONG ? short : keyLength(memory, pointer)) !== length) return false
   const flags = words[granule << 1]! & 0xff
   const from = (granule << 3) + (short !== LONG ? headBytes(flags) : longHeadBytes(flags))
-  return equalBytes(memory.views[page]!, from, viewOf(bytes), offset, length)
+  return equalBytes(memory.views[page]!, from, view, offset, length)
+}
+
+/** True if these are not only the bytes of the node's key, but the very place where it lies. */
+export function isKeyOf(memory: Memory, pointer: number, bytes: Buffer, offset: number): boolean {
+  return pointer !== 0 && bytes === pageBytes(memory, pointer) && offset === keyOffset(memory, pointer)
 }
 
 /** Copies `source[from, from + length)` into the page of `pointer`, at this offset of the page. */

@@ -13,6 +13,7 @@ import {
   writeBytes,
   writeHead,
 } from '../keyspace/node.ts'
+import {hashView} from '../keyspace/hash.ts'
 import {KIND_NODES} from '../keyspace/memory.ts'
 import type {Keyspace} from '../keyspace/keyspace.ts'
 
@@ -27,6 +28,7 @@ export class PackedBlocks {
   readonly #type: number
   readonly #bytesMin: number
   readonly #id = Buffer.alloc(ID_BYTES)
+  readonly #idView = new DataView(this.#id.buffer)
 
   /** `type`: TYPE_* of the keys; `bytesMin`: room of the smallest block that may grow. */
   constructor(keyspace: Keyspace, type: number, bytesMin: number) {
@@ -37,15 +39,17 @@ export class PackedBlocks {
 
   /** The node of the block with this id. */
   find(table: number, id: number): number {
-    this.#id.writeUIntLE(id, 0, ID_BYTES)
-    return this.keyspace.dict.find(table, this.keyspace.hash(this.#id, 0, ID_BYTES), this.#id, 0, ID_BYTES)
+    const view = this.#idView
+    view.setUint32(0, id, true)
+    view.setUint16(4, id / 2 ** 32, true)
+    return this.keyspace.dict.search(table, hashView(view, 0, ID_BYTES, this.keyspace.seed), view, 0, ID_BYTES)
   }
 
   /** A new block, which gets this id, with so many bytes, which are to be written, and room for more. */
   make(table: number, id: number, bytes: number, room = bytes): number {
     this.#id.writeUIntLE(id, 0, ID_BYTES)
     const node = this.#alloc(table, this.#id, 0, bytes, room)
-    this.keyspace.dict.insert(table, node, this.keyspace.hash(this.#id, 0, ID_BYTES))
+    this.keyspace.dict.insert(table, node)
     return node
   }
 

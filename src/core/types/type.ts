@@ -46,6 +46,8 @@ export interface KeyType {
 export interface PartsOfType {
   /** The cursor of `scan` names a part: it stays right when the value is packed, or built anew, and works for a packed one. */
   readonly scansByName?: boolean
+  /** For the look-ahead: the argument that most commands look up in the value's table; -1 = the last. Absent: parts are not found so. */
+  readonly likelyArgument?: 2 | -1
   /** Those whose time has come included. */
   count(node: number): number
   /** Parts that have an expiry. */

@@ -1,5 +1,6 @@
 /** The head of a node: what is written is read again, in the short form and in the long one. */
 import {expect, test} from 'vitest'
+import {viewOf} from '../../../src/base/bytes.ts'
 import {KIND_NODES, Memory} from '../../../src/core/keyspace/memory.ts'
 import {
   FLAG_EXPIRES,
@@ -59,11 +60,11 @@ test.each(KINDS)('node: with flags %i it holds keys and values of every length',
       const node = make(memory, flags, key, value, owner)
       expect(nodeFlags(memory, node)).toBe(flags)
       expect(keyLength(memory, node)).toBe(keyBytes)
-      expect(keyEquals(memory, node, key, 0, keyBytes)).toBe(true)
+      expect(keyEquals(memory, node, viewOf(key), 0, keyBytes)).toBe(true)
       const other = Buffer.alloc(keyBytes + 1, 'k')
-      expect(keyEquals(memory, node, other, 0, keyBytes + 1)).toBe(false)
+      expect(keyEquals(memory, node, viewOf(other), 0, keyBytes + 1)).toBe(false)
       for (const length of LENGTHS.filter((less) => less < keyBytes)) {
-        expect(keyEquals(memory, node, other, 0, length)).toBe(false)
+        expect(keyEquals(memory, node, viewOf(other), 0, length)).toBe(false)
       }
       expect(valueOf(memory, node).equals(value)).toBe(true)
       expect(expireAt(memory, node)).toBe((flags & FLAG_EXPIRES) !== 0 ? AT : NO_EXPIRY)
@@ -82,7 +83,7 @@ test('node: a value grows and shrinks within its room, and the key stays', () =>
     for (const length of [0, room]) {
       setValueLength(memory, node, length)
       expect(valueLength(memory, node)).toBe(length)
-      expect(keyEquals(memory, node, key, 0, key.length)).toBe(true)
+      expect(keyEquals(memory, node, viewOf(key), 0, key.length)).toBe(true)
     }
   }
 })
@@ -99,7 +100,7 @@ test('node: a block is used again only for a value that takes just such a one', 
         memory.capacity(node) === memory.capacity(fresh) && keyOffset(memory, node) % 8 === keyOffset(memory, fresh) % 8
       expect(at >= 0, `${before} -> ${after}`).toBe(isSame)
       expect(valueLength(memory, node)).toBe(isSame ? after : before)
-      expect(keyEquals(memory, node, key, 0, key.length)).toBe(true)
+      expect(keyEquals(memory, node, viewOf(key), 0, key.length)).toBe(true)
     }
   }
 })

@@ -8,7 +8,7 @@ const ROOM_MIN = 8
 export class BlockIndex {
   /** Elements of all blocks. */
   total = 0
-  #nodes = new Float64Array(ROOM_MIN)
+  #nodes = new Int32Array(ROOM_MIN)
   #labels = new Float64Array(ROOM_MIN)
   #counts = new Int32Array(ROOM_MIN)
   /** The blocks are `[from, to)` of the arrays. */
@@ -120,7 +120,7 @@ export class BlockIndex {
       return fresh
     }
     const room = length + 2 * margin
-    this.#nodes = moved(this.#nodes, new Float64Array(room))
+    this.#nodes = moved(this.#nodes, new Int32Array(room))
     this.#labels = moved(this.#labels, new Float64Array(room))
     this.#counts = moved(this.#counts, new Int32Array(room))
     this.#from = margin

@@ -9,7 +9,17 @@
  *
  * A `Block` stands at one element of a block and reads it in place. It is valid until the list changes.
  */
-import {pageBytes, pageView, valueLength, valueOffset, writeBytes} from '../../keyspace/node.ts'
+import {
+  pageBytes,
+  pageView,
+  setValueLength,
+  valueLength,
+  valueOffset,
+  valueRoom,
+  writeBytes,
+} from '../../keyspace/node.ts'
+import {BLOCK_BYTES_MAX} from '../packed-blocks.ts'
+import type {Change} from '../../../record/codec.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 
 /** Between the labels of two elements that were pushed one after the other: room for those that are inserted between them. */
@@ -69,6 +79,39 @@ export class Block {
   get lastLabel(): number {
     if (this.hasJumps) this.last()
     return this.hasJumps ? this.label : this.firstLabel + STEP * (this.count - 1)
+  }
+
+  /** Adds the change's value at an end of this block, which has no jumps, if its node has room. Only `count` and `firstLabel` hold afterwards. */
+  push(memory: Memory, node: number, isLeft: boolean, {value, valueOff, valueLen}: Change): boolean {
+    const size = elementBytes(valueLen, false)
+    const used = this.end - this.start + size
+    if (used > Math.min(BLOCK_BYTES_MAX, valueRoom(memory, node))) return false
+    const at = isLeft ? this.start + BLOCK_HEAD_BYTES : this.end
+    if (isLeft) this.bytes.copyWithin(at + size, at, this.end)
+    writeElement(memory, node, at, 0, false, value, valueOff, valueLen)
+    setValueLength(memory, node, used)
+    this.#counted(isLeft, 1)
+    return true
+  }
+
+  /** The reverse, unless it is the only element. The node keeps its room: a block at an end soon goes, or fills again. */
+  pop(memory: Memory, node: number, isLeft: boolean): boolean {
+    if (this.count === 1) return false
+    if (isLeft) {
+      this.first()
+      this.bytes.copyWithin(this.at, this.next, this.end)
+    } else this.last()
+    setValueLength(memory, node, this.end - this.start - (this.next - this.at))
+    this.#counted(isLeft, -1)
+    return true
+  }
+
+  #counted(isLeft: boolean, by: number): void {
+    this.count += by
+    this.view.setUint16(this.start + COUNT_AT, this.count, true)
+    if (!isLeft) return
+    this.firstLabel -= by * STEP
+    this.view.setFloat64(this.start, this.firstLabel, true)
   }
 
   /** Stands where the other one does. */
@@ -187,7 +230,7 @@ export class Block {
     this.at = at
     this.index = index
     this.valueOff = from
-    this.valueLen = Math.floor(head / 2)
+    this.valueLen = head >>> 1
     const end = from + this.valueLen
     this.next = end + varintBytes(end - at)
   }

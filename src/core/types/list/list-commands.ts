@@ -32,13 +32,13 @@ function pushAll(c: Context, isLeft: boolean, isOnlyOld: boolean): void {
 
 function pop(c: Context, isLeft: boolean): void {
   if (c.argc > 3) return c.wrongArity()
-  const wanted = c.argc === 3 ? c.int64(2) : 1n
-  if (wanted === null || wanted < 0n) return c.fail('ERR value is out of range, must be positive')
+  const wanted = c.argc === 3 ? c.index(2) : 1
+  if (Number.isNaN(wanted) || wanted < 0) return c.fail('ERR value is out of range, must be positive')
   if (!openList(c)) return
   const {out} = c
   if (c.node === 0) return c.argc === 3 ? out.nullArray() : out.null()
   const total = c.types.lists.count(c.node)
-  const count = wanted > total ? total : Number(wanted)
+  const count = Math.min(wanted, total)
   if (count > DIRECT_MAX) return c.engine.startJob(c, new RangeJob(c, {count, isLeft, position: 0, takes: true}))
   if (c.argc === 3) out.array(count)
   takeElements(c, 1, isLeft, count)
@@ -87,9 +87,9 @@ function lset(c: Context): void {
 
 /** Arguments 2 and 3 as bounds; null if the error is written. */
 function boundsOf(c: Context): readonly [first: number, last: number] | null {
-  const first = c.int64(2)
-  const last = c.int64(3)
-  if (first !== null && last !== null) return [Number(first), Number(last)]
+  const first = c.index(2)
+  const last = c.index(3)
+  if (!Number.isNaN(first + last)) return [first, last]
   c.fail(ERR_NOT_INTEGER)
   return null
 }

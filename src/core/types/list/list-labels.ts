@@ -20,7 +20,7 @@ export function isLabel(label: number): boolean {
 /** Of a part whose name is longer or shorter, which no list of ours has, the first bytes count; a label that is too high is the highest. */
 export function readLabel(bytes: Buffer, from: number, length: number): number {
   if (length === LABEL_BYTES) {
-    return Math.min(LABEL_MAX, bytes.readUInt32BE(from) * WORD + bytes.readUInt32BE(from + 4))
+    return Math.min(LABEL_MAX, readWord(bytes, from) * WORD + readWord(bytes, from + 4))
   }
   let label = 0
   for (let i = 0; i < LABEL_BYTES; i++) label = label * 256 + (i < length ? bytes[from + i]! : 0)
@@ -28,6 +28,18 @@ export function readLabel(bytes: Buffer, from: number, length: number): number {
 }
 
 export function writeLabel(bytes: Buffer, label: number): void {
-  bytes.writeUInt32BE(Math.floor(label / WORD), 0)
-  bytes.writeUInt32BE(label % WORD, 4)
+  writeWord(bytes, 0, (label / WORD) | 0)
+  writeWord(bytes, 4, label | 0)
+}
+
+/** Buffer's own methods check their arguments, which takes longer than the work. */
+function readWord(bytes: Buffer, at: number): number {
+  return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0
+}
+
+function writeWord(bytes: Buffer, at: number, word: number): void {
+  bytes[at] = word >> 24
+  bytes[at + 1] = word >> 16
+  bytes[at + 2] = word >> 8
+  bytes[at + 3] = word
 }

@@ -6,7 +6,7 @@
  */
 import {BLOCK_BYTES_MAX} from '../packed-blocks.ts'
 import {BlockWriter} from './block-writer.ts'
-import {Block, BLOCK_HEAD_BYTES, countInBlock, elementBytes, writeBlockHead, writeElement} from './list-block.ts'
+import {Block, BLOCK_HEAD_BYTES, STEP, countInBlock, elementBytes, writeBlockHead, writeElement} from './list-block.ts'
 import {BlockIndex} from './block-index.ts'
 import {ListCursor} from './list-cursor.ts'
 import {readLabel} from './list-labels.ts'
@@ -48,9 +48,9 @@ export class ListStore {
   readonly cursor: ListCursor
   /** Of large lists, by their table. */
   readonly #indexes = new Map<number, BlockIndex>()
-  /** The one that was asked for last, and its table: many calls in a row are about one list. */
+  /** The one that was asked for last, and its list: many calls in a row are about one list. */
   #index: BlockIndex | null = null
-  #table = 0
+  #node = 0
   readonly #from = new Block()
   readonly #to = new Block()
 
@@ -80,15 +80,21 @@ export class ListStore {
 
   /** Of a large list. */
   index(node: number): BlockIndex {
-    return this.#indexOf(tableOf(this.#memory, node))
+    if (node !== this.#node) {
+      this.#index = this.#indexOf(tableOf(this.#memory, node))
+      this.#node = node
+    }
+    return this.#index!
+  }
+
+  /** The node of this large list was copied to here. */
+  moved(node: number): void {
+    this.#keyspace.dict.setOwner(tableOf(this.#memory, node), node)
+    this.#node = 0
   }
 
   #indexOf(table: number): BlockIndex {
-    if (table !== this.#table || this.#index === null) {
-      this.#index = this.#indexes.get(table)!
-      this.#table = table
-    }
-    return this.#index
+    return this.#indexes.get(table)!
   }
 
   /** A block of this large list was copied to here. */
@@ -109,6 +115,7 @@ export class ListStore {
       this.#keyspace.remove(bucket, node)
       node = 0
     }
+    if (node !== 0 && isLarge(this.#memory, node) && this.#applyAtEnd(this.index(node), change)) return node
     if (op === OP_PART_SET) return this.#set(change, node)
     if (node === 0) return 0
     const isCut = op === OP_PART_CUT
@@ -122,6 +129,26 @@ export class ListStore {
     if (this.count(list) > 0) return list
     this.#keyspace.remove(bucket, list)
     return 0
+  }
+
+  /** Hot path: a push or a pop that the first or the last block of several takes where it lies. False: it is something else, and nothing was done. */
+  #applyAtEnd(index: BlockIndex, change: Change): boolean {
+    const {op} = change
+    if (op === OP_PART_CUT || index.length < 2) return false
+    const label = readLabel(change.part, change.partOff, change.partLen)
+    const isLeft = label <= index.label(0)
+    const i = isLeft ? 0 : index.length - 1
+    const node = index.node(i)
+    const block = this.#from
+    block.open(this.#memory, node)
+    if (block.hasJumps) return false
+    const end = isLeft ? block.firstLabel : block.firstLabel + STEP * (block.count - 1)
+    const isDone =
+      op === OP_PART_SET
+        ? label === (isLeft ? end - STEP : end + STEP) && block.push(this.#memory, node, isLeft, change)
+        : label === end && block.pop(this.#memory, node, isLeft)
+    if (isDone) index.set(i, node, block.firstLabel, block.count)
+    return isDone
   }
 
   /** The element with this label becomes the value, or comes into being. `node` = 0 makes the list. The value must not be a view of this list. */
@@ -191,7 +218,7 @@ export class ListStore {
     setTable(this.#memory, list, table)
     this.#keyspace.dict.setOwner(table, list)
     this.#indexes.set(table, new BlockIndex())
-    this.#index = null
+    this.#node = 0
     return table
   }
 
@@ -342,6 +369,7 @@ export class ListStore {
   release(node: number): void {
     const table = tableOf(this.#memory, node)
     this.#indexes.delete(table)
+    this.#node = 0
     this.#index = null
     this.#keyspace.releaseTable(table)
   }

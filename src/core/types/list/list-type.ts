@@ -139,7 +139,7 @@ export class ListType implements KeyType, PartsOfType {
   }
 
   moved(node: number): void {
-    this.#keyspace.dict.setOwner(tableOf(this.#keyspace.memory, node), node)
+    this.#store.moved(node)
   }
 
   partMoved(node: number, block: number): void {

@@ -336,6 +336,10 @@ export class MapStore {
   #replacePacked({bucket, value, valueOff, valueLen}: Change, node: number, at: number): number {
     const bytes = pageBytes(this.#memory, node)
     const inner = PACKED_FIELD_HEADER + bytes[at]!
+    if (bytes[at + 1] === valueLen) {
+      writeBytes(this.#memory, node, at + inner, value, valueOff, valueLen)
+      return node
+    }
     const start = at - valueOffset(this.#memory, node)
     const map = this.#splicePacked(bucket, node, at + inner, bytes[at + 1]!, valueLen, 0)
     const target = pageBytes(this.#memory, map)

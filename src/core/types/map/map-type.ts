@@ -17,6 +17,7 @@ export class MapType implements KeyType, PartsOfType {
   readonly code = TYPE_MAP
   readonly name = 'hash'
   readonly parts = this
+  readonly likelyArgument = 2
   readonly foreign: ForeignMap
   readonly #keyspace: Keyspace
   readonly #store: MapStore

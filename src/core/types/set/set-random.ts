@@ -45,8 +45,8 @@ export function giveAll(c: Context, isSet: boolean, isTaken: boolean): void {
 
 export function spop(c: Context): void {
   if (c.argc > 3) return c.fail(ERR_SYNTAX)
-  const wanted = c.argc === 2 ? 1n : c.int64(2)
-  if (wanted === null || wanted < 0n) return c.fail(`${ERR_RANGE}, must be positive`)
+  const wanted = c.argc === 2 ? 1 : c.index(2)
+  if (Number.isNaN(wanted) || wanted < 0) return c.fail(`${ERR_RANGE}, must be positive`)
   if (!openSet(c)) return
   const {out} = c
   if (c.argc === 2) {
@@ -55,10 +55,10 @@ export function spop(c: Context): void {
     c.notify(EVENT_SET, 'spop')
     return notifyGone(c)
   }
-  if (c.node === 0 || wanted === 0n) return out.set(0)
+  if (c.node === 0 || wanted === 0) return out.set(0)
   const count = c.types.sets.count(c.node)
   if (wanted >= count) return giveAll(c, true, true)
-  takeSome(c, Number(wanted))
+  takeSome(c, wanted)
 }
 
 /** Gives a random member of the open set and takes it away. */

@@ -18,6 +18,7 @@ import {
   TYPE_SET,
   blockBytes,
   flagsOfType,
+  isKeyOf,
   isLarge,
   keyLength,
   keyOffset,
@@ -47,6 +48,8 @@ export class SetStore {
   readonly #dict: Dict
   /** Of the member that was looked for last in a large set. */
   #hash = 0
+  /** The member that `readRandom` gave last: named by its own bytes, it need not be looked for. */
+  #picked = 0
 
   constructor(keyspace: Keyspace) {
     this.packed = new PackedSets(keyspace)
@@ -101,7 +104,11 @@ export class SetStore {
 
   #delete(change: Change, node: number): number {
     if (!isLarge(this.#memory, node)) return this.packed.remove(change, node)
-    const found = this.#find(node, change.part, change.partOff, change.partLen)
+    const {part, partOff, partLen} = change
+    const found = isKeyOf(this.#memory, this.#picked, part, partOff)
+      ? this.#picked
+      : this.#find(node, part, partOff, partLen)
+    this.#picked = 0
     if (found === 0) return node
     this.#dict.remove(tableOf(this.#memory, node), found)
     this.#keyspace.release(found)
@@ -154,7 +161,8 @@ export class SetStore {
   /** Makes `part` a random member: of a large set each has nearly the same chance, else just the same. `random` gives numbers of 0..1. */
   readRandom(node: number, random: () => number, part: Change): void {
     if (isLarge(this.#memory, node)) {
-      this.#readNode(this.#keyspace.fairNode(tableOf(this.#memory, node), random), part)
+      this.#picked = this.#keyspace.fairNode(tableOf(this.#memory, node), random)
+      this.#readNode(this.#picked, part)
     } else this.packed.readNth(node, Math.floor(random() * this.packed.count(node)), part)
   }
 

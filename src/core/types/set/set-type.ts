@@ -17,6 +17,7 @@ export class SetType implements KeyType, PartsOfType {
   readonly code = TYPE_SET
   readonly name = 'set'
   readonly parts = this
+  readonly likelyArgument = 2
   readonly foreign: ForeignSet
   readonly #keyspace: Keyspace
   readonly #store: SetStore

@@ -3,7 +3,7 @@ import {KEY_BYTES_MAX} from '../../../constants.ts'
 import {EVENT_GENERIC, EVENT_SORTED_SET} from '../../events.ts'
 import {ERR_TOO_LONG, ERR_WRONG_TYPE} from '../../command/context.ts'
 import {OP_PART_DELETE, OP_PART_SET} from '../../../record/op.ts'
-import {TYPE_SORTED_SET, typeOf} from '../../keyspace/node.ts'
+import {NO_EXPIRY, TYPE_SORTED_SET, typeOf} from '../../keyspace/node.ts'
 import {PART_TYPE, SCORE_BYTES} from './member-record.ts'
 import {replyScore} from './score.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
@@ -45,6 +45,7 @@ export function setMemberScore(c: Context, i: number, score: number): void {
   change.setPart(buf, off[i]!, len[i]!)
   c.scratch.writeDoubleLE(score)
   change.setValue(c.scratch, 0, SCORE_BYTES)
+  change.at = NO_EXPIRY
   c.node = c.effects.apply(change)
 }
 
@@ -88,8 +89,9 @@ export function replyMember(
   len: number,
   score: number,
   hasScores: boolean,
+  view?: DataView,
 ): void {
   if (hasScores && out.proto === 3) out.array(2)
-  out.bulk(bytes, off, len)
+  out.bulk(bytes, off, len, view)
   if (hasScores) replyScore(out, score)
 }

@@ -14,6 +14,7 @@ import {
   TYPE_SORTED_SET,
   blockBytes,
   flagsOfType,
+  isKeyOf,
   keyLength,
   keyOffset,
   pageBytes,
@@ -28,7 +29,9 @@ import {
 import {Bound} from './bound.ts'
 import {SCORE_BYTES, aimAtMember} from './member-record.ts'
 import {OrderTree} from './order-tree.ts'
+import {entryCount, memberAt, scoreAt} from './tree-block.ts'
 import type {Change} from '../../../record/codec.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Dict} from '../../keyspace/dict.ts'
 import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {Memory} from '../../keyspace/memory.ts'
@@ -45,8 +48,9 @@ export class LargeSortedSets {
   readonly #dict: Dict
   readonly #tree: OrderTree
   readonly #bound = new Bound()
-  /** The member that `walk` visited last. */
-  #visited = 0
+  /** What `pick` gave last. */
+  #picked = 0
+  #pickedRank = 0
 
   constructor(keyspace: Keyspace) {
     this.#keyspace = keyspace
@@ -74,10 +78,43 @@ export class LargeSortedSets {
 
   walk(set: number, rank: number, count: number, step: number, visit: MemberVisitor): void {
     const memory = this.#memory
-    this.#tree.walk(this.#root(set), rank, count, step, (node, score) => {
-      this.#visited = node
-      visit(pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node), score)
-    })
+    let next = rank
+    for (let left = count; left > 0;) {
+      let i = this.#tree.seek(this.#root(set), next)
+      const {leaf} = this.#tree
+      const end = step > 0 ? entryCount(memory, leaf) : -1
+      for (; i !== end && left > 0; i += step, left--, next += step) {
+        const node = memberAt(memory, leaf, i)
+        visit(
+          pageBytes(memory, node),
+          keyOffset(memory, node),
+          keyLength(memory, node),
+          scoreAt(memory, leaf, i),
+          pageView(memory, node),
+        )
+      }
+    }
+  }
+
+  /** As `walk`, straight into a reply: the names alone. */
+  replyNames(set: number, rank: number, count: number, step: number, out: ReplyWriter): void {
+    const memory = this.#memory
+    for (let done = 0; done < count;) {
+      let i = this.#tree.seek(this.#root(set), rank + done * step)
+      const {leaf} = this.#tree
+      for (const end = step > 0 ? entryCount(memory, leaf) : -1; i !== end && done < count; i += step, done++) {
+        const node = memberAt(memory, leaf, i)
+        out.bulk(pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node), pageView(memory, node))
+      }
+    }
+  }
+
+  /** The node of the member with this rank. If the next change deletes it, named by its own bytes, it need not be looked for. */
+  pick(set: number, rank: number): number {
+    const i = this.#tree.seek(this.#root(set), rank)
+    this.#picked = memberAt(this.#memory, this.#tree.leaf, i)
+    this.#pickedRank = rank
+    return this.#picked
   }
 
   /** The member has this score; the set's node stays where it is. */
@@ -103,15 +140,15 @@ export class LargeSortedSets {
     this.#enter(set, node, score)
   }
 
-  /** Removes the member, if it is there. One that was just visited need not be looked for, if it is named by its own bytes. */
+  /** Removes the member, if it is there. */
   delete(set: number, bytes: Buffer, off: number, len: number): void {
-    const memory = this.#memory
-    const visited = this.#visited
-    const isVisited = visited !== 0 && bytes === pageBytes(memory, visited) && off === keyOffset(memory, visited)
-    const found = isVisited ? visited : this.find(set, bytes, off, len)
-    this.#visited = 0
+    const isPicked = isKeyOf(this.#memory, this.#picked, bytes, off)
+    const found = isPicked ? this.#picked : this.find(set, bytes, off, len)
+    this.#picked = 0
     if (found === 0) return
-    this.#setRoot(set, this.#tree.remove(this.#root(set), this.#behind(found)))
+    const root = this.#root(set)
+    const top = isPicked ? this.#tree.removeAt(root, this.#pickedRank) : this.#tree.remove(root, this.#behind(found))
+    if (top !== root) this.#setRoot(set, top)
     this.#dict.remove(tableOf(this.#memory, set), found)
     this.#keyspace.release(found)
   }

@@ -7,8 +7,8 @@ import type {Change} from '../../../record/codec.ts'
 export const PART_TYPE = 3
 export const SCORE_BYTES = 8
 
-/** Called for a member; its bytes are valid during the call only. */
-export type MemberVisitor = (bytes: Buffer, off: number, len: number, score: number) => void
+/** Called for a member; its bytes are valid during the call only. `view`: of `bytes`, if one is at hand. */
+export type MemberVisitor = (bytes: Buffer, off: number, len: number, score: number, view?: DataView) => void
 
 /** Makes `part` the record of this member; the score is still to come. */
 export function aimAtMember(part: Change, bytes: Buffer, off: number, len: number): void {

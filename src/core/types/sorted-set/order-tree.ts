@@ -12,10 +12,10 @@ import {
   copyEntries,
   entriesMax,
   entryCount,
+  entryWords,
   levelOf,
   makeBlock,
   nodeAt,
-  scoreAt,
   scoresAt,
   setChild,
   setEntryCount,
@@ -67,18 +67,9 @@ export class OrderTree {
     return rank + this.#entriesBefore(block, bound)
   }
 
-  /** Calls `visit` with so many members from this rank on, all there; backwards if `step` is -1. It must not change the tree. */
-  walk(root: number, rank: number, count: number, step: number, visit: (node: number, score: number) => void): void {
-    const memory = this.#memory
-    let next = rank
-    for (let left = count; left > 0;) {
-      let i = this.#seek(root, next)
-      const leaf = this.#blocks[this.#leaf]!
-      const end = step > 0 ? entryCount(memory, leaf) : -1
-      for (; i !== end && left > 0; i += step, left--, next += step) {
-        visit(nodeAt(memory, leaf, i), scoreAt(memory, leaf, i))
-      }
-    }
+  /** The block that `seek` went to. */
+  get leaf(): number {
+    return this.#blocks[this.#leaf]!
   }
 
   /** Puts the node at this place; returns the root. */
@@ -104,8 +95,16 @@ export class OrderTree {
 
   /** Takes out the member that lies just before this place; returns the root. */
   remove(root: number, bound: Bound): number {
+    return this.#removeFound(root, this.#descend(root, bound) - 1)
+  }
+
+  /** The same for the member of this rank. */
+  removeAt(root: number, rank: number): number {
+    return this.#removeFound(root, this.seek(root, rank))
+  }
+
+  #removeFound(root: number, at: number): number {
     const memory = this.#memory
-    const at = this.#descend(root, bound) - 1
     this.#drop(this.#blocks[this.#leaf]!, at)
     for (let depth = this.#leaf - 1; depth >= 0; depth--) this.#settle(this.#blocks[depth]!, this.#entries[depth]!)
     let top = root
@@ -164,11 +163,12 @@ export class OrderTree {
     const view = pageView(memory, block)
     const scores = scoresAt(block)
     const {score: wanted, isOfMembers} = bound
+    const width = entryWords(memory, block) * 4
     let low = 0
     let high = entryCount(memory, block)
     while (low < high) {
       const middle = (low + high) >>> 1
-      const score = view.getFloat64(scores + middle * 8, true)
+      const score = view.getFloat64(scores + middle * width, true)
       const isDecided = !isOfMembers && score !== wanted
       // Members lie anywhere in memory: they are looked at only if they must be.
       const isBefore = isDecided ? score < wanted : bound.isAfterNode(memory, nodeAt(memory, block, middle))
@@ -198,20 +198,23 @@ export class OrderTree {
   }
 
   /** Goes to the leaf with the member of this rank; returns its place there. */
-  #seek(root: number, rank: number): number {
+  seek(root: number, rank: number): number {
     const memory = this.#memory
     let block = root
     let left = rank
-    this.#leaf = 0
-    while (levelOf(memory, block) > 0) {
+    const leaf = levelOf(memory, root)
+    for (let depth = 0; depth < leaf; depth++) {
       let i = 0
       for (let size = sizeAt(memory, block, 0); left >= size; size = sizeAt(memory, block, i)) {
         left -= size
         i++
       }
+      this.#blocks[depth] = block
+      this.#entries[depth] = i
       block = childAt(memory, block, i)
     }
-    this.#blocks[0] = block
+    this.#leaf = leaf
+    this.#blocks[leaf] = block
     return left
   }
 

@@ -94,21 +94,22 @@ const ALL: Given = {isReversed: false, hasScores: false, offset: 0, limit: -1}
 
 /** The two limits from argument `at` on; null if an error was written. */
 export function readLimits(c: Context, at: number, by: number, given: Given = ALL): Range | null {
+  const {isReversed, hasScores, offset, limit} = given
   if (by === BY_RANK) {
-    const first = c.int64(at)
-    const last = c.int64(at + 1)
-    if (first === null || last === null) return refuse(c, ERR_NOT_INTEGER)
-    return {...given, by, first: Number(first), last: Number(last), from: null, to: null}
+    const first = c.index(at)
+    const last = c.index(at + 1)
+    if (Number.isNaN(first) || Number.isNaN(last)) return refuse(c, ERR_NOT_INTEGER)
+    return {isReversed, hasScores, offset, limit, by, first, last, from: null, to: null}
   }
-  const low = given.isReversed ? at + 1 : at
-  const high = given.isReversed ? at : at + 1
+  const low = isReversed ? at + 1 : at
+  const high = isReversed ? at : at + 1
   const read = by === BY_SCORE ? scoreBound : nameBound
   const from = read(c, low, false)
   const to = read(c, high, true)
   if (from === null || to === null) {
     return refuse(c, by === BY_SCORE ? 'ERR min or max is not a float' : 'ERR min or max not valid string range item')
   }
-  return {...given, by, first: 0, last: -1, from, to}
+  return {isReversed, hasScores, offset, limit, by, first: 0, last: -1, from, to}
 }
 
 /** `(` leaves the limit itself out. `isEnd`: it is the upper one. */

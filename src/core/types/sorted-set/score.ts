@@ -10,6 +10,9 @@ const INFINITE = /^[-+]?inf(?:inity)?$/i
 const PLAIN_MAX = 2 ** 52
 /** Nobody writes a number in more characters. */
 const TEXT_MAX = 5119
+const EXACT_DIGITS = 15
+const ZERO = 48
+const POINT = 46
 
 /** The number that all of the text stands for; NaN if it is none. Too large is infinite, too small is 0. */
 function numberOf(text: string): number {
@@ -22,10 +25,26 @@ function numberOf(text: string): number {
   return text.startsWith('-') ? -size : size
 }
 
+/** Digits with at most one point between them, so few that one division gives the nearest double (Clinger 1990); NaN for all else. */
+function plainNumber(bytes: Buffer, from: number, length: number): number {
+  if (length === 0 || length > EXACT_DIGITS) return Number.NaN
+  let value = 0
+  let scale = 0
+  for (let i = 0; i < length; i++) {
+    const byte = bytes[from + i]!
+    if (byte >= ZERO && byte <= ZERO + 9) {
+      value = value * 10 + (byte - ZERO)
+      scale *= 10
+    } else if (byte === POINT && i > 0 && scale === 0) scale = 1
+    else return Number.NaN
+  }
+  return scale === 0 ? value : value / scale
+}
+
 /** Argument `i` as a score; NaN if it is none, and the error is written. */
 export function scoreArgument(c: Context, i: number, error = ERR_NOT_FLOAT): number {
-  const integer = c.integer(i)
-  if (!Number.isNaN(integer)) return integer
+  const plain = plainNumber(c.request.buf, c.request.off[i]!, c.request.len[i]!)
+  if (!Number.isNaN(plain)) return plain
   const text = c.latin1(i)
   const score = numberOf(text)
   const isOutOfRange =
@@ -64,6 +83,6 @@ function placePoint(digits: string, power: number): string {
 }
 
 export function replyScore(out: ReplyWriter, score: number): void {
-  if (out.proto === 3) out.raw(Buffer.from(`,${scoreText(score)}\r\n`))
-  else out.bulkString(scoreText(score))
+  if (score > 0 && score < PLAIN_MAX && Number.isInteger(score)) out.wholeDouble(score)
+  else out.doubleText(scoreText(score))
 }

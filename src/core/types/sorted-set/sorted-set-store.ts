@@ -124,7 +124,7 @@ export class SortedSetStore {
     for (let i = 0; i < count; i++, at += entryLength(bytes, at)) places.push(at)
     if (step < 0) places.reverse()
     for (const place of places) {
-      visit(bytes, memberOffset(bytes, place), memberLength(bytes, place), packedScore(view, place))
+      visit(bytes, memberOffset(bytes, place), memberLength(bytes, place), packedScore(view, place), view)
     }
   }
 

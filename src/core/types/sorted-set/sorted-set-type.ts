@@ -16,6 +16,7 @@ export class SortedSetType implements KeyType, PartsOfType {
   readonly code = TYPE_SORTED_SET
   readonly name = 'zset'
   readonly parts = this
+  readonly likelyArgument = -1
   readonly foreign: ForeignSortedSet
   readonly #keyspace: Keyspace
   readonly #store: SortedSetStore

@@ -3,19 +3,23 @@
  * first member below, so that a search looks at no other block before it goes there.
  *
  *   word 0  entries      word 1  level, 0 = a leaf
- *   then a score (float64) for each entry there is room for, then a node for each;
- *   in an inner block also a block for each, and how many members lie below it
+ *   then the entries: a score (float64) and a node; in an inner block also a block, and how many members lie below it
  */
-import {GRANULE_MASK, KIND_FIXED} from '../../keyspace/memory.ts'
-import {pageBytes, pageView, setWord, word} from '../../keyspace/node.ts'
+import {GRANULE_MASK, KIND_FIXED, PAGE_SHIFT} from '../../keyspace/memory.ts'
+import {pageView, setWord, word} from '../../keyspace/node.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 
-export const LEAF_ENTRIES = 127
-export const INNER_ENTRIES = 153
-const HEAD_BYTES = 8
-const LEAF_BYTES = HEAD_BYTES + LEAF_ENTRIES * 12
-const INNER_BYTES = HEAD_BYTES + INNER_ENTRIES * 20
+const LEAF_ENTRIES = 63
+const INNER_ENTRIES = 153
 const HEAD_WORDS = 2
+/** Of an entry. */
+const LEAF_WORDS = 3
+const INNER_WORDS = 5
+const NODE = HEAD_WORDS + 2
+const CHILD = HEAD_WORDS + 3
+const SIZE = HEAD_WORDS + 4
+const LEAF_BYTES = (HEAD_WORDS + LEAF_ENTRIES * LEAF_WORDS) * 4
+const INNER_BYTES = (HEAD_WORDS + INNER_ENTRIES * INNER_WORDS) * 4
 
 export function makeBlock(memory: Memory, level: number): number {
   const block = memory.alloc(level === 0 ? LEAF_BYTES : INNER_BYTES, KIND_FIXED)
@@ -40,35 +44,39 @@ export function levelOf(memory: Memory, block: number): number {
   return word(memory, block, 1)
 }
 
-/** Where the scores begin in the page. */
+/** Where the first score lies in the page. */
 export function scoresAt(block: number): number {
-  return ((block & GRANULE_MASK) << 3) + HEAD_BYTES
+  return ((block & GRANULE_MASK) << 3) + HEAD_WORDS * 4
 }
 
-/** Word of the first node. */
-function nodesIndex(level: number): number {
-  return HEAD_WORDS + entriesMax(level) * 2
+export function entryWords(memory: Memory, block: number): number {
+  return levelOf(memory, block) === 0 ? LEAF_WORDS : INNER_WORDS
 }
 
 export function scoreAt(memory: Memory, block: number, i: number): number {
-  return pageView(memory, block).getFloat64(scoresAt(block) + i * 8, true)
+  return pageView(memory, block).getFloat64(scoresAt(block) + i * entryWords(memory, block) * 4, true)
 }
 
 export function nodeAt(memory: Memory, block: number, i: number): number {
-  return word(memory, block, nodesIndex(levelOf(memory, block)) + i)
+  return word(memory, block, NODE + i * entryWords(memory, block))
+}
+
+/** As `nodeAt`, of a leaf. */
+export function memberAt(memory: Memory, leaf: number, i: number): number {
+  return word(memory, leaf, NODE + i * LEAF_WORDS)
 }
 
 export function setNode(memory: Memory, block: number, i: number, node: number): void {
-  setWord(memory, block, nodesIndex(levelOf(memory, block)) + i, node)
+  setWord(memory, block, NODE + i * entryWords(memory, block), node)
 }
 
 export function childAt(memory: Memory, block: number, i: number): number {
-  return word(memory, block, HEAD_WORDS + INNER_ENTRIES * 3 + i)
+  return word(memory, block, CHILD + i * INNER_WORDS)
 }
 
 /** Members below entry `i` of an inner block. */
 export function sizeAt(memory: Memory, block: number, i: number): number {
-  return word(memory, block, HEAD_WORDS + INNER_ENTRIES * 4 + i)
+  return word(memory, block, SIZE + i * INNER_WORDS)
 }
 
 /** Members below the first `count` entries of an inner block. */
@@ -85,49 +93,35 @@ export function sizeOf(memory: Memory, block: number): number {
 }
 
 export function setMember(memory: Memory, block: number, i: number, score: number, node: number): void {
-  pageView(memory, block).setFloat64(scoresAt(block) + i * 8, score, true)
+  pageView(memory, block).setFloat64(scoresAt(block) + i * entryWords(memory, block) * 4, score, true)
   setNode(memory, block, i, node)
 }
 
 /** Entry `i` of an inner block leads to `child`. */
 export function setChild(memory: Memory, block: number, i: number, child: number): void {
-  setMember(memory, block, i, scoreAt(memory, child, 0), nodeAt(memory, child, 0))
-  setWord(memory, block, HEAD_WORDS + INNER_ENTRIES * 3 + i, child)
-  setWord(memory, block, HEAD_WORDS + INNER_ENTRIES * 4 + i, sizeOf(memory, child))
+  setWord(memory, block, CHILD + i * INNER_WORDS, child)
+  setWord(memory, block, SIZE + i * INNER_WORDS, 0)
+  adjustChild(memory, block, i, sizeOf(memory, child))
 }
 
 /** Entry `i` of an inner block leads to the same child as before, in or below which so many members came or went; maybe the first one. */
 export function adjustChild(memory: Memory, block: number, i: number, by: number): void {
-  const child = childAt(memory, block, i)
-  setMember(memory, block, i, scoreAt(memory, child, 0), nodeAt(memory, child, 0))
-  setWord(memory, block, HEAD_WORDS + INNER_ENTRIES * 4 + i, sizeAt(memory, block, i) + by)
+  const words = memory.words[block >>> PAGE_SHIFT]!
+  const at = ((block & GRANULE_MASK) << 1) + i * INNER_WORDS
+  const child = words[at + CHILD]!
+  const below = memory.words[child >>> PAGE_SHIFT]!
+  const first = (child & GRANULE_MASK) << 1
+  for (let n = HEAD_WORDS; n <= NODE; n++) words[at + n] = below[first + n]!
+  words[at + SIZE]! += by
 }
 
 /** Copies entries to a block of the same level, or within one; their places may overlap. */
 export function copyEntries(memory: Memory, from: number, i: number, to: number, at: number, count: number): void {
   if (count <= 0) return
-  const level = levelOf(memory, from)
-  const source = pageBytes(memory, from)
-  const target = pageBytes(memory, to)
-  const start = (from & GRANULE_MASK) << 3
-  const goal = (to & GRANULE_MASK) << 3
-  const max = entriesMax(level)
-  copyColumn(source, start + HEAD_BYTES, target, goal + HEAD_BYTES, 8, i, at, count)
-  for (let column = 2; column < (level === 0 ? 3 : 5); column++) {
-    const offset = HEAD_BYTES + column * max * 4
-    copyColumn(source, start + offset, target, goal + offset, 4, i, at, count)
-  }
-}
-
-function copyColumn(
-  source: Buffer,
-  start: number,
-  target: Buffer,
-  goal: number,
-  bytes: number,
-  i: number,
-  at: number,
-  count: number,
-): void {
-  source.copy(target, goal + at * bytes, start + i * bytes, start + (i + count) * bytes)
+  const width = entryWords(memory, from)
+  const source = memory.words[from >>> PAGE_SHIFT]!
+  const start = ((from & GRANULE_MASK) << 1) + HEAD_WORDS + i * width
+  const goal = ((to & GRANULE_MASK) << 1) + HEAD_WORDS + at * width
+  if (from === to) source.copyWithin(goal, start, start + count * width)
+  else memory.words[to >>> PAGE_SHIFT]!.set(source.subarray(start, start + count * width), goal)
 }

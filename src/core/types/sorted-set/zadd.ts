@@ -24,6 +24,7 @@ const OPTIONS: readonly (readonly [word: string, bit: number])[] = [
   ['INCR', INCR],
 ]
 const EXCLUSIVE = [GT | NX, LT | NX, GT | LT]
+const NINE = 57
 
 /** What became of a member. */
 const UNCHANGED = 0
@@ -33,6 +34,8 @@ const UPDATED = 3
 const NOT_A_NUMBER = 4
 
 export function zadd(c: Context): void {
+  // No option begins with a digit or a sign.
+  if (c.argc === 4 && c.request.buf[c.request.off[2]!]! <= NINE) return add(c, 2, 0)
   let options = 0
   let first = 2
   for (; first < c.argc; first++) {

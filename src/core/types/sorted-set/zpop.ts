@@ -2,7 +2,7 @@
 import {INT64_MAX} from '../../../base/numbers.ts'
 import {ERR_SYNTAX} from '../../command/context.ts'
 import {waitForKeys, waitUntil} from '../../command/wait-for-keys.ts'
-import {TYPE_SORTED_SET} from '../../keyspace/node.ts'
+import {TYPE_SORTED_SET, isLarge, keyLength, keyOffset, pageBytes} from '../../keyspace/node.ts'
 import {countOf, deleteMember, notifyDeleted, openSet} from './access.ts'
 import {PopJob} from './jobs-remove.ts'
 import {replyScore} from './score.ts'
@@ -10,6 +10,9 @@ import {DIRECT_MAX, take} from './zremove.ts'
 import type {Context} from '../../command/context.ts'
 import type {RangeFormat} from './jobs-range.ts'
 import type {Ranks} from './range.ts'
+
+const PAIRS: RangeFormat = {head: (out, taken) => out.array(taken), give: memberGiver(true)}
+const FLAT: RangeFormat = {head: (out, taken) => out.array(taken * 2), give: memberGiver(false)}
 
 export function zpopmin(c: Context): void {
   popOne(c, false)
@@ -24,11 +27,7 @@ function popOne(c: Context, isMax: boolean): void {
   const hasCount = c.argc === 3
   const count = hasCount ? countArgument(c, 2, 0n, 'ERR value is out of range, must be positive') : 1
   if (Number.isNaN(count) || !openSet(c)) return
-  const isNested = hasCount && c.out.proto === 3
-  pop(c, 1, isMax, count, {
-    head: (out, taken) => out.array(isNested ? taken : taken * 2),
-    give: memberGiver(isNested),
-  })
+  pop(c, 1, isMax, count, hasCount && c.out.proto === 3 ? PAIRS : FLAT)
 }
 
 /** Writes a member with its score, as a pair or one after the other. */
@@ -56,7 +55,8 @@ function pop(c: Context, i: number, isMax: boolean, wanted: number, format: Rang
   if (ranks.count > DIRECT_MAX) return c.engine.startJob(c, new PopJob(c, i, ranks, event, format))
   format.head(c.out, ranks.count)
   if (ranks.count === 0) return
-  if (ranks.count === 1) giveOne(c, i, ranks.rank, format)
+  if (ranks.count === 1 && isLarge(c.keyspace.memory, c.node)) givePicked(c, i, ranks.rank, format)
+  else if (ranks.count === 1) giveOne(c, i, ranks.rank, format)
   else for (const {name, score} of take(c, i, ranks)) format.give(c.out, name, 0, name.length, score)
   notifyDeleted(c, event, i)
 }
@@ -73,6 +73,18 @@ function giveOne(c: Context, i: number, rank: number, format: RangeFormat): void
     length = len
   })
   deleteMember(c, i, name, at, length)
+}
+
+/** The same of a large set. */
+function givePicked(c: Context, i: number, rank: number, format: RangeFormat): void {
+  const {memory} = c.keyspace
+  const {large} = c.types.sortedSets
+  const member = large.pick(c.node, rank)
+  const bytes = pageBytes(memory, member)
+  const at = keyOffset(memory, member)
+  const length = keyLength(memory, member)
+  format.give(c.out, bytes, at, length, large.scoreOf(member))
+  deleteMember(c, i, bytes, at, length)
 }
 
 export function bzpopmin(c: Context): void {

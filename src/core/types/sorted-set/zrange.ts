@@ -1,5 +1,6 @@
 /** Sorted sets: giving ranges of members. ZRANGE with its older forms, and ZRANGESTORE. What takes long is a job. */
 import {isKeyTooLong} from '../../command/access.ts'
+import {isLarge} from '../../keyspace/node.ts'
 import {beginMembers, openSetToRead, replyMember} from './access.ts'
 import {RangeJob, rangeFormat} from './jobs-range.ts'
 import {StoreJob} from './jobs-store.ts'
@@ -32,8 +33,11 @@ function give(c: Context, kind: RangeKind): void {
   if (ranks.count > DIRECT_MAX) return c.engine.startJob(c, new RangeJob(c, 1, ranks, rangeFormat(hasScores)))
   beginMembers(out, ranks.count, hasScores)
   if (ranks.count === 0) return
-  c.types.sortedSets.walk(c.node, ranks.rank, ranks.count, ranks.step, (bytes, off, len, score) => {
-    replyMember(out, bytes, off, len, score, hasScores)
+  if (!hasScores && isLarge(c.keyspace.memory, c.node)) {
+    return c.types.sortedSets.large.replyNames(c.node, ranks.rank, ranks.count, ranks.step, out)
+  }
+  c.types.sortedSets.walk(c.node, ranks.rank, ranks.count, ranks.step, (bytes, off, len, score, view) => {
+    replyMember(out, bytes, off, len, score, hasScores, view)
   })
 }
 

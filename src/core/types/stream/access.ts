@@ -10,6 +10,7 @@ import {TYPE_STREAM, typeOf} from '../../keyspace/node.ts'
 import {ID_MAX, parseId, parseUint64, SEQ_MAX} from './id.ts'
 import {PART_OF_STREAM, consumerValue, groupValue, pendingValue} from './part-value.ts'
 import {PartName} from './part-name.ts'
+import {setFields} from './fields.ts'
 import {recordedHead} from './head.ts'
 import type {Context} from '../../command/context.ts'
 import type {Consumer, Group, Pending} from './part-value.ts'
@@ -88,10 +89,15 @@ export function openSequence(text: string): bigint | null {
 }
 
 function set(c: Context, key: number, value: Buffer): void {
+  c.effects.change.setValue(value, 0, value.length)
+  setPart(c, key, name)
+}
+
+/** The command's change has its value already. */
+function setPart(c: Context, key: number, {bytes, length}: PartName): void {
   const change = c.changeOf(key, c.node, OP_PART_SET)
   change.type = PART_OF_STREAM
-  change.setPart(name.bytes, 0, name.length)
-  change.setValue(value, 0, value.length)
+  change.setPart(bytes, 0, length)
   change.at = NO_EXPIRY
   c.node = c.effects.apply(change)
 }
@@ -117,9 +123,10 @@ export function setHead(c: Context, key: number, lastId: Id, deletedId: Id, adde
   set(c, key, recordedHead(lastId, deletedId, added))
 }
 
-export function addEntry(c: Context, id: Id, fields: Buffer): void {
-  name.entry(id)
-  set(c, 1, fields)
+/** Adds an entry of the arguments from the `first` on. */
+export function addEntry(c: Context, entry: PartName, first: number): void {
+  setFields(c.effects.change, c.request, first)
+  setPart(c, 1, entry)
 }
 
 export function deleteEntry(c: Context, id: Id): void {

@@ -49,6 +49,18 @@ export class BlockIndex {
     return this.#names[(this.#from + i) * WORDS]! >>> 24
   }
 
+  /** The last block of this kind, or -1. */
+  lastOfKind(kind: number): number {
+    let low = -1
+    let high = this.length - 1
+    // The last of all is tried first.
+    for (let middle = high; low < high; middle = (low + high + 1) >> 1) {
+      if (this.kind(middle) > kind) high = middle - 1
+      else low = middle
+    }
+    return low >= 0 && this.kind(low) === kind ? low : -1
+  }
+
   /** The last block whose name is not higher, or the first one. */
   find(name: PartName): number {
     this.#want(name)

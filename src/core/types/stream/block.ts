@@ -37,8 +37,10 @@ export class Block {
 
   /** Stands at the first part. `skip`: bytes of the value before the block. */
   open(memory: Memory, node: number, skip: number): void {
-    this.bytes = pageBytes(memory, node)
-    this.view = pageView(memory, node)
+    if (this.bytes !== pageBytes(memory, node)) {
+      this.bytes = pageBytes(memory, node)
+      this.view = pageView(memory, node)
+    }
     this.node = node
     this.start = valueOffset(memory, node)
     this.end = this.start + valueLength(memory, node)

@@ -1,23 +1,28 @@
 /** The fields of an entry, as its part's value has them: how many strings, then each with its length; a field's value follows its name. */
+import {copyBytes} from '../../../base/bytes.ts'
 import {readSize, sizeBytes, writeSize} from './size.ts'
+import type {Change} from '../../../record/codec.ts'
 import type {Request} from '../../../resp/request-decoder.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 
 const SMALL_BYTES = 4096
 const small = Buffer.alloc(SMALL_BYTES)
+const smallView = new DataView(small.buffer)
 
-/** The arguments from the `first` on as a value, which is valid until the next one is made. */
-export function fieldsOf({buf, off, len, argc}: Request, first: number): Buffer {
+/** The arguments from the `first` on become the value of the change, which is valid until the next one is made. */
+export function setFields(change: Change, {buf, off, len, argc}: Request, first: number): void {
   const count = argc - first
   let size = sizeBytes(count)
   for (let i = first; i < argc; i++) size += sizeBytes(len[i]!) + len[i]!
-  const value = size <= SMALL_BYTES ? small.subarray(0, size) : Buffer.allocUnsafe(size)
+  const value = size <= SMALL_BYTES ? small : Buffer.allocUnsafeSlow(size)
+  const view = value === small ? smallView : new DataView(value.buffer)
   let at = writeSize(value, 0, count)
   for (let i = first; i < argc; i++) {
     at = writeSize(value, at, len[i]!)
-    at += buf.copy(value, at, off[i], off[i]! + len[i]!)
+    copyBytes(value, view, at, buf, off[i]!, len[i]!)
+    at += len[i]!
   }
-  return value
+  change.setValue(value, 0, size)
 }
 
 /** Replies with the strings of the value that begins here. */

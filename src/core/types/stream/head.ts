@@ -9,7 +9,8 @@
  */
 import {viewOf} from '../../../base/bytes.ts'
 import {pageView, valueOffset} from '../../keyspace/node.ts'
-import {readWideId, writeWideId} from './id.ts'
+import {readWideId, widenId, writeNextId, writeWideId} from './id.ts'
+import {ENTRY, ENTRY_ID_AT, type PartName} from './part-name.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 import type {Id} from './id.ts'
 
@@ -24,6 +25,8 @@ const TOP_ID_AT = 56
 /** Where the recorded part begins, and its length. */
 export const RECORDED_AT = 16
 export const RECORDED_BYTES = 40
+
+const entered = new Uint32Array(4)
 
 export class StreamHead {
   readonly #memory: Memory
@@ -73,18 +76,27 @@ export class StreamHead {
   }
 
   /**
-   * The entry with this id is there, a new one if it is above the last: then that is set, and one more counts as added. Returns true if no entry can be above it.
+   * The entry with this name is there, a new one if it is above the last: then that is set, and one more counts as added. Returns true if no entry can be above it.
    * Where records are applied a second time the last id is one of long ago, and entries above it are there already.
    */
-  enter(node: number, id: Id): boolean {
+  enter(node: number, name: PartName): boolean {
     const view = pageView(this.#memory, node)
     const start = valueOffset(this.#memory, node)
-    if (id <= readWideId(view, start + LAST_ID_AT)) return false
-    const isTop = isSameId(view, start + LAST_ID_AT, start + TOP_ID_AT) || id > readWideId(view, start + TOP_ID_AT)
-    writeWideId(view, start + LAST_ID_AT, id)
-    if (isTop) writeWideId(view, start + TOP_ID_AT, id)
-    view.setBigUint64(start + ADDED_AT, view.getBigUint64(start + ADDED_AT) + 1n)
-    return isTop
+    widenId(name.bytes, ENTRY_ID_AT, entered)
+    if (raise(view, start + LAST_ID_AT)) {
+      const low = (view.getInt32(start + ADDED_AT + 4) + 1) | 0
+      view.setInt32(start + ADDED_AT + 4, low)
+      if (low === 0) view.setInt32(start + ADDED_AT, view.getInt32(start + ADDED_AT) + 1)
+    }
+    return raise(view, start + TOP_ID_AT)
+  }
+
+  /** Makes `name` that of the entry which `*` stands for at `now`; false where `writeNextId` cannot. */
+  nameNext(node: number, now: number, name: PartName): boolean {
+    const last = valueOffset(this.#memory, node) + LAST_ID_AT
+    name.bytes[0] = ENTRY
+    name.length = writeNextId(name.bytes, ENTRY_ID_AT, pageView(this.#memory, node), last, now)
+    return name.length > 0
   }
 
   /** The highest that was deleted one by one; 0: none was. */
@@ -101,8 +113,12 @@ export class StreamHead {
   }
 }
 
-function isSameId(view: DataView, at: number, other: number): boolean {
-  for (let i = 0; i < 16; i += 4) if (view.getInt32(at + i) !== view.getInt32(other + i)) return false
+/** The id at this place becomes the one that is being entered, if that is higher: true. */
+function raise(view: DataView, at: number): boolean {
+  let i = 0
+  while (i < 4 && view.getUint32(at + i * 4) === entered[i]) i++
+  if (i === 4 || view.getUint32(at + i * 4) > entered[i]!) return false
+  for (; i < 4; i++) view.setUint32(at + i * 4, entered[i]!)
   return true
 }
 

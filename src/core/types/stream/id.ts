@@ -14,6 +14,7 @@ const UINT64 = /^\+?[0-9]{1,40}$/
 /** A number of so many bytes is a safe integer. */
 const SAFE_BYTES = 6
 const SAFE_MAX = 2 ** 48
+const WORD = 2 ** 32
 
 export function idOf(ms: bigint, seq: bigint): Id {
   return (ms << 64n) | seq
@@ -39,22 +40,26 @@ export function parseUint64(text: string): bigint | null {
 
 /** Writes the half of an id; returns where the next one goes. */
 function writeHalf(bytes: Buffer, at: number, half: bigint): number {
-  const small = Number(half)
-  if (small >= SAFE_MAX) {
-    const length = Math.ceil(half.toString(16).length / 2)
-    bytes[at] = length
-    for (let i = length, left = half; i > 0; i--, left >>= 8n) bytes[at + i] = Number(left & 0xffn)
-    return at + 1 + length
-  }
-  let length = 0
-  for (let size = 1; small >= size; size *= 256) length++
+  return writeWords(bytes, at, Number(half >> 32n) | 0, Number(BigInt.asIntN(32, half)))
+}
+
+/** The same of its upper and lower 32 bits. */
+function writeWords(bytes: Buffer, at: number, high: number, low: number): number {
+  const length = high === 0 ? 4 - (Math.clz32(low) >> 3) : 8 - (Math.clz32(high) >> 3)
   bytes[at] = length
-  for (let i = length, left = small; i > 0; i--) {
-    const rest = Math.floor(left / 256)
-    bytes[at + i] = left - rest * 256
-    left = rest
-  }
+  for (let i = 0; i < length; i++) bytes[at + length - i] = (i < 4 ? low : high) >> ((i & 3) << 3)
   return at + 1 + length
+}
+
+/**
+ * Writes the id that `*` stands for at `now`, after the wide one at `last`, without a BigInt; returns where it ends. -1: the last one is too high for that.
+ */
+export function writeNextId(bytes: Buffer, at: number, view: DataView, last: number, now: number): number {
+  const lastMs = view.getUint32(last) * WORD + view.getUint32(last + 4)
+  const lastSeq = view.getInt32(last + 12)
+  if (lastMs >= SAFE_MAX || view.getInt32(last + 8) !== 0 || lastSeq < 0) return -1
+  const ms = Math.max(lastMs, Math.floor(now))
+  return writeWords(bytes, writeWords(bytes, at, (ms / WORD) | 0, ms | 0), 0, ms > lastMs ? 0 : (lastSeq + 1) | 0)
 }
 
 /** Writes the id as it stands in a name; returns where it ends. */
@@ -85,15 +90,31 @@ export function idEnd(bytes: Buffer, at: number, end: number): number {
   return next
 }
 
-function halfText(bytes: Buffer, at: number): string {
-  const length = bytes[at]!
-  if (length === 0) return '0'
-  return String(length <= SAFE_BYTES ? bytes.readUIntBE(at + 1, length) : readHalf(bytes, at))
+function readSmallHalf(bytes: Buffer, at: number): number {
+  let half = 0
+  for (let i = at + 1, last = at + bytes[at]!; i <= last; i++) half = half * 256 + bytes[i]!
+  return half
+}
+
+/** The id that stands at this place of a name as the four words of `writeWideId`. */
+export function widenId(bytes: Buffer, at: number, words: Uint32Array): void {
+  for (let half = 0, i = at; half < 4; half += 2) {
+    let high = 0
+    let low = 0
+    for (let left = bytes[i++]!; left > 0; left--) {
+      high = (high << 8) | (low >>> 24)
+      low = (low << 8) | bytes[i++]!
+    }
+    words[half] = high
+    words[half + 1] = low
+  }
 }
 
 /** Replies with the id that stands at this place of a name. */
 export function replyIdAt(out: ReplyWriter, bytes: Buffer, at: number): void {
-  out.bulkString(`${halfText(bytes, at)}-${halfText(bytes, at + 1 + bytes[at]!)}`)
+  const second = at + 1 + bytes[at]!
+  if (bytes[at]! > SAFE_BYTES || bytes[second]! > SAFE_BYTES) replyId(out, readId(bytes, at))
+  else out.bulkPair(readSmallHalf(bytes, at), readSmallHalf(bytes, second))
 }
 
 export function replyId(out: ReplyWriter, id: Id): void {

@@ -64,7 +64,22 @@ export class LargeParts {
   /** The part becomes the value, or comes into being. `isLast`: no part of its kind is higher. */
   set(node: number, part: NewPart, isLast: boolean): void {
     const table = tableOf(this.#memory, node)
-    this.#set(table, this.#indexes.get(table)!, part, isLast)
+    const index = this.#indexes.get(table)!
+    if (!isLast || !this.#append(table, index, part)) this.#set(table, index, part, isLast)
+  }
+
+  /** XADD's way: the part goes to the end of the last block of its kind, without a search; false if there is none with room. */
+  #append(table: number, index: BlockIndex, part: NewPart): boolean {
+    const i = index.lastOfKind(part.name.bytes[0]!)
+    if (i < 0) return false
+    const at = this.#at
+    at.open(this.#memory, this.#blocks.find(table, index.id(i)), 0)
+    if (at.end - at.start + partBytes(0, part.name.length, part.valueLen) > BLOCK_BYTES_MAX) return false
+    at.goTo(at.end, index.count(i))
+    this.#blocks.write(0, table, at, part, 0)
+    index.setCount(i, at.index + 1)
+    this.wasThere = false
+    return true
   }
 
   #set(table: number, index: BlockIndex, part: NewPart, isLast: boolean): void {

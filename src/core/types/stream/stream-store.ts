@@ -145,8 +145,7 @@ export class StreamStore {
 
   #setEntry(bucket: number, node: number): number {
     const {head} = this.parts
-    const id = readId(this.#part.name.bytes, ENTRY_ID_AT)
-    const stream = this.parts.set(bucket, node, this.#part, head.enter(node, id))
+    const stream = this.parts.set(bucket, node, this.#part, head.enter(node, this.#part.name))
     if (!this.parts.wasThere) head.addEntries(stream, 1)
     return stream
   }

@@ -12,8 +12,8 @@ import {
   openStream,
   setHead,
 } from './access.ts'
-import {fieldsOf} from './fields.ts'
-import {ID_MAX, SEQ_MAX, idOf, replyId} from './id.ts'
+import {ID_MAX, SEQ_MAX, idOf, replyIdAt} from './id.ts'
+import {ENTRY_ID_AT, PartName} from './part-name.ts'
 import type {Context} from '../../command/context.ts'
 import type {Id} from './id.ts'
 
@@ -37,6 +37,10 @@ interface Options {
   /** Argument that is the new entry's id; of XTRIM behind the last. */
   idAt: number
 }
+
+const PLAIN: Options = {trim: {by: 'none', isAbout: false, length: 0n, id: 0n, limit: 0n}, isOnlyOld: false, idAt: 2}
+/** Of the entry that is being added. */
+const entry = new PartName()
 
 /** What stands before the id of XADD, and all that XTRIM has; null if the error is written. */
 function optionsOf(c: Context, isAdd: boolean): Options | null {
@@ -133,8 +137,18 @@ function newId(c: Context, ms: bigint | null, lastId: Id): Id {
   return (lastId & SEQ_MAX) === SEQ_MAX ? lastId : lastId + 1n
 }
 
+/** Names the entry by the id that was given, or by a new one; false if the error is written. */
+function nameEntry(c: Context, given: Id | null, ms: bigint | null): boolean {
+  const lastId = c.node === 0 ? 0n : c.types.streams.parts.head.lastId(c.node)
+  const id = given ?? newId(c, ms, lastId)
+  if (lastId === ID_MAX) c.fail('ERR The stream has exhausted the last possible ID, unable to add more items')
+  else if (id <= lastId) c.fail('ERR The ID specified in XADD is equal or smaller than the target stream top item')
+  else entry.entry(id)
+  return lastId !== ID_MAX && id > lastId
+}
+
 export function xadd(c: Context): void {
-  const options = optionsOf(c, true)
+  const options = c.is(2, '*') ? PLAIN : optionsOf(c, true)
   if (options === null) return
   const {trim, isOnlyOld, idAt} = options
   const isNext = c.is(idAt, '*')
@@ -147,20 +161,14 @@ export function xadd(c: Context): void {
   if (given === 0n) return c.fail('ERR The ID specified in XADD must be greater than 0-0')
   if (isKeyTooLong(c, 1) || !openStream(c)) return
   if (c.node === 0 && isOnlyOld) return c.out.null()
-  const lastId = c.node === 0 ? 0n : c.types.streams.parts.head.lastId(c.node)
-  if (lastId === ID_MAX) {
-    return c.fail('ERR The stream has exhausted the last possible ID, unable to add more items')
-  }
-  const id = given ?? newId(c, ms, lastId)
-  if (id <= lastId) {
-    return c.fail('ERR The ID specified in XADD is equal or smaller than the target stream top item')
-  }
+  const isNamed = isNext && c.node !== 0 && c.types.streams.parts.head.nameNext(c.node, c.now, entry)
+  if (!isNamed && !nameEntry(c, given, ms)) return
   if (trim.by !== 'none') c.effects.beginGroup()
-  addEntry(c, id, fieldsOf(c.request, idAt + 1))
+  addEntry(c, entry, idAt + 1)
   c.notify(EVENT_STREAM, 'xadd')
   if (trimStream(c, trim) > 0) c.notify(EVENT_STREAM, 'xtrim')
   if (trim.by !== 'none') c.effects.endGroup()
-  replyId(c.out, id)
+  replyIdAt(c.out, entry.bytes, ENTRY_ID_AT)
 }
 
 export function xtrim(c: Context): void {
