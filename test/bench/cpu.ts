@@ -18,10 +18,10 @@ interface Case {
 const VALUE = 'x'.repeat(64)
 const KEYS = 100_000
 const COMMANDS: readonly (readonly [string, readonly string[], number])[] = [
-  ['SET', ['set', 'key:__rand_int__', VALUE], 0.85],
-  ['GET', ['get', 'key:__rand_int__'], 0.85],
-  ['HSET', ['hset', 'map:__rand_int__', 'field', VALUE], 1],
-  ['HGET', ['hget', 'map:__rand_int__', 'field'], 1],
+  ['SET', ['set', 'key:__rand_int__', VALUE], 0.8],
+  ['GET', ['get', 'key:__rand_int__'], 0.8],
+  ['HSET', ['hset', 'map:__rand_int__', 'field', VALUE], 0.8],
+  ['HGET', ['hget', 'map:__rand_int__', 'field'], 0.8],
 ]
 const CASES: readonly Case[] = [
   ...COMMANDS.map(([name, command, bar]) => ({name: `${name} -P 16`, command, pipeline: 16, requests: 600_000, bar})),

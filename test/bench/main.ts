@@ -1,8 +1,10 @@
 /** `npm run bench [rounds]`: everything that README states of speed and memory, in one run beside redis-server. */
 import {cpus, loadavg} from 'node:os'
 import {runCpuBench} from './cpu.ts'
+import {runHandOverBench} from './hand-over.ts'
 import {runLatencyBench} from './latency.ts'
 import {runMemoryBench} from './memory.ts'
+import {runTypesBench} from './types.ts'
 
 const rounds = Number(process.argv[2] ?? 7)
 console.log(
@@ -11,5 +13,9 @@ console.log(
 await runCpuBench(rounds)
 console.log()
 await runMemoryBench()
+console.log()
+await runTypesBench(rounds)
+console.log()
+await runHandOverBench(rounds)
 console.log()
 await runLatencyBench(5_000_000, 3)

@@ -8,15 +8,18 @@ import {mkdtempSync, rmSync} from 'node:fs'
 import {connect} from 'node:net'
 import {tmpdir} from 'node:os'
 import {join} from 'node:path'
+import freshBuild from '../support/fresh-build.ts'
 import {withConnection} from '../support/raw-connection.ts'
 import {sleep, waitFor} from '../support/wait.ts'
 import {machineLine} from './cluster/report.ts'
-import {cpuUs, freePort, median, SERVER_CORE} from './processes.ts'
+import {cpuUs, freePort, median, residentBytes, SERVER_CORE} from './processes.ts'
 
 const KEYS = Number(process.argv[2] ?? 5_000_000)
 const ROUNDS = Number(process.argv[3] ?? 3)
 const VALUE = 'x'.repeat(100)
 const BATCH = 10_000
+/** Until what was acknowledged last is on the disk, and buffers are given back. */
+const SETTLE_MS = 3_000
 const PATIENCE = {timeoutMs: 600_000}
 
 const keyOf = (i: number): string => `key:${String(i).padStart(8, '0')}`
@@ -28,6 +31,8 @@ interface Server {
   readonly args: readonly string[]
   readonly seconds: number[]
   readonly cpuSeconds: number[]
+  /** Resident bytes: empty, filled, and after each restart. */
+  readonly bytes: number[]
 }
 
 async function makeServer(name: 'kv' | 'redis'): Promise<Server> {
@@ -35,7 +40,7 @@ async function makeServer(name: 'kv' | 'redis'): Promise<Server> {
   const port = await freePort()
   const own = [process.execPath, join(import.meta.dirname, 'kv-server.ts'), String(port), dir, 'everysec']
   const redis = ['redis-server', '--port', String(port), '--dir', dir, '--save', '', '--appendonly', 'yes']
-  return {name, port, dir, args: name === 'kv' ? own : redis, seconds: [], cpuSeconds: []}
+  return {name, port, dir, args: name === 'kv' ? own : redis, seconds: [], cpuSeconds: [], bytes: []}
 }
 
 async function fill(port: number): Promise<void> {
@@ -52,8 +57,6 @@ async function fill(port: number): Promise<void> {
   }
   await waitFor('all is acknowledged', () => answered === KEYS * '+OK\r\n'.length, PATIENCE)
   socket.destroy()
-  // What was acknowledged last may still be on its way to the disk.
-  await sleep(3_000)
 }
 
 /** Null: nobody answers there. */
@@ -67,6 +70,7 @@ async function start({args, port}: Server): Promise<ChildProcess> {
   return child
 }
 
+freshBuild()
 const servers = [await makeServer('kv'), await makeServer('redis')]
 try {
   console.log(machineLine())
@@ -74,20 +78,26 @@ try {
     for (const server of servers) {
       const startedMs = performance.now()
       const child = await start(server)
-      if (round === 0) await fill(server.port)
-      else {
+      if (round === 0) {
+        server.bytes.push(residentBytes(child.pid!))
+        await fill(server.port)
+      } else {
         server.seconds.push((performance.now() - startedMs) / 1000)
         server.cpuSeconds.push(cpuUs(child.pid!) / 1e6)
         const last = await ask(server.port, 'GET', keyOf(KEYS - 1))
         if (!last?.includes(VALUE)) throw new Error(`${server.name} has lost what it acknowledged`)
       }
+      await sleep(SETTLE_MS)
+      server.bytes.push(residentBytes(child.pid!))
       child.kill('SIGKILL')
       await once(child, 'exit')
     }
   }
-  for (const {name, seconds, cpuSeconds} of servers) {
+  for (const {name, seconds, cpuSeconds, bytes} of servers) {
     const [wall, cpu] = [median(seconds).toFixed(1), median(cpuSeconds).toFixed(1)]
     console.log(`${name.padEnd(6)} ${KEYS} keys are served after ${wall} s, CPU ${cpu} s`)
+    const [before, after] = [bytes[1]!, median(bytes.slice(2))].map((all) => ((all - bytes[0]!) / KEYS).toFixed(0))
+    console.log(`${name.padEnd(6)} resident bytes per key: ${before} before, ${after} after a restart`)
   }
 } finally {
   for (const {dir} of servers) rmSync(dir, {recursive: true, force: true})

@@ -128,8 +128,10 @@ async function runTypesMemory(filter: string): Promise<void> {
   }
 }
 
-const rounds = Number(process.argv[2] ?? 5)
-const filter = process.argv[3] ?? ''
-await runTypesCpu(rounds, filter)
-console.log()
-if (!process.argv[4]) await runTypesMemory(filter)
+export async function runTypesBench(rounds: number, filter = ''): Promise<void> {
+  await runTypesCpu(rounds, filter)
+  console.log()
+  await runTypesMemory(filter)
+}
+
+if (import.meta.main) await runTypesBench(Number(process.argv[2] ?? 5), process.argv[3])
