@@ -1,8 +1,5 @@
 /**
- * Warms the cache for requests that are about to be executed. Most of a command's time is waiting for memory: the bucket's
- * descriptor, a line of its index, the node, each found through the one before. Pipelined requests are independent, so the processor can wait
- * for many at once if it is asked in short loops, one per step (Valkey 8 prefetches in the same way; Chen et al., "Improving
- * Hash Join Performance through Prefetching", 2004, call it group prefetching). Nothing is decided here: it only reads.
+ * Warms the cache (keyspace/prefetch.ts) for pipelined requests that are about to be executed: for their keys, and for the members of large values.
  *
  * Bucket and hash of argument 1 are left in the request, so that they are not formed twice. Measured by `npm run bench`.
  *
@@ -10,35 +7,28 @@
  */
 import {equalBytes, viewOf} from '../base/bytes.ts'
 import {keyBucket} from '../base/crc16.ts'
-import {GRANULE_MASK, PAGE_SHIFT} from './keyspace/memory.ts'
-import {FLAG_LARGE, isLarge, tableOf, word} from './keyspace/node.ts'
+import {PREFETCH_MAX, Prefetch} from './keyspace/prefetch.ts'
+import {FLAG_LARGE, isLarge, tableOf} from './keyspace/node.ts'
 import {OPERATIONS, type BucketStats} from './bucket-stats.ts'
 import type {Keyspace} from './keyspace/keyspace.ts'
 import type {Request} from '../resp/request-decoder.ts'
 
 /** Requests read before the first of them is executed. */
-export const LOOK_AHEAD_REQUESTS = 16
-const WORDS_PER_LINE = 16
-/** Where a usual node ends, which may be in a third line. */
-const NODE_WORDS = 24
+export const LOOK_AHEAD_REQUESTS = PREFETCH_MAX
 /** It is not worth hashing a longer argument on a guess. */
 const PART_BYTES_MAX = 256
 
 export class LookAhead {
   readonly #keyspace: Keyspace
   readonly #stats: BucketStats
-  /** What is looked for: a hash in a table; and what the last step found: a line, then a node of it. */
-  readonly #tables = new Int32Array(LOOK_AHEAD_REQUESTS)
-  readonly #hashes = new Int32Array(LOOK_AHEAD_REQUESTS)
-  readonly #found = new Int32Array(LOOK_AHEAD_REQUESTS)
+  readonly #prefetch: Prefetch
   /** For each request, which of them is its key. */
   readonly #places = new Int32Array(LOOK_AHEAD_REQUESTS)
-  /** What was read, so that the reads are not optimized away. */
-  touched = 0
 
   constructor(keyspace: Keyspace, stats: BucketStats) {
     this.#keyspace = keyspace
     this.#stats = stats
+    this.#prefetch = new Prefetch(keyspace)
   }
 
   /** Warms the cache for `requests[0, count)`; `count` is at most LOOK_AHEAD_REQUESTS. */
@@ -46,8 +36,8 @@ export class LookAhead {
     const keys = this.#aimAtKeys(requests, count)
     let touched = 0
     for (let i = 0; i < count; i++) touched += this.#stats.get(Math.max(0, requests[i]!.bucket), OPERATIONS)
-    this.touched = touched | 0
-    if ((this.#fetch(keys) & FLAG_LARGE) !== 0) this.#fetch(this.#aimAtParts(requests, count))
+    this.#prefetch.touched = touched | 0
+    if ((this.#prefetch.run(keys) & FLAG_LARGE) !== 0) this.#prefetch.run(this.#aimAtParts(requests, count))
   }
 
   /** Returns how many keys there are to look for: a run of requests for one key, as to a queue, counts once. */
@@ -66,8 +56,8 @@ export class LookAhead {
       if (before?.hash === hash && hasKey(before, buf, from, length)) request.bucket = before.bucket
       else {
         request.bucket = keyBucket(buf, from, length)
-        this.#tables[keys] = keyspace.table(request.bucket)
-        this.#hashes[keys++] = hash
+        this.#prefetch.tables[keys] = keyspace.table(request.bucket)
+        this.#prefetch.hashes[keys++] = hash
         before = request
       }
       this.#places[i] = keys - 1
@@ -85,7 +75,7 @@ export class LookAhead {
     for (let i = 0; i < count; i++) {
       const {argc, buf, off, len} = requests[i]!
       if (argc < 3) continue
-      const found = this.#found[this.#places[i]!]!
+      const found = this.#prefetch.found[this.#places[i]!]!
       if (found !== node) {
         node = found
         argument =
@@ -94,33 +84,10 @@ export class LookAhead {
       }
       if (argument === 0) continue
       const at = argument < 0 ? argc + argument : argument
-      this.#tables[parts] = table
-      this.#hashes[parts++] = keyspace.hash(buf, off[at]!, Math.min(len[at]!, PART_BYTES_MAX))
+      this.#prefetch.tables[parts] = table
+      this.#prefetch.hashes[parts++] = keyspace.hash(buf, off[at]!, Math.min(len[at]!, PART_BYTES_MAX))
     }
     return parts
-  }
-
-  /** Reads the lines and nodes of so many. Returns the first words of the nodes, which have their flags, all in one. */
-  #fetch(count: number): number {
-    const {memory, dict} = this.#keyspace
-    const found = this.#found
-    const tables = this.#tables
-    const hashes = this.#hashes
-    for (let i = 0; i < count; i++) found[i] = dict.lineOf(tables[i]!, hashes[i]!)
-    let touched = this.touched
-    // A loop of its own, without a branch: one that is guessed wrong waits for its line alone.
-    for (let i = 0; i < count; i++) touched |= word(memory, found[i]!, 0)
-    for (let i = 0; i < count; i++) if (found[i] !== 0) found[i] = dict.likelyNode(tables[i]!, found[i]!, hashes[i]!)
-    let heads = 0
-    for (let i = 0; i < count; i++) {
-      const node = found[i]!
-      const words = memory.words[node >>> PAGE_SHIFT]!
-      const at = (node & GRANULE_MASK) << 1
-      heads |= words[at]!
-      touched |= (words[at + WORDS_PER_LINE] ?? 0) | (words[at + NODE_WORDS] ?? 0)
-    }
-    this.touched = touched
-    return heads
   }
 }
 

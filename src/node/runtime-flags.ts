@@ -5,6 +5,8 @@ const FLAGS = [
   // A command is a chain of many small functions: with its own limits the compiler stops inlining halfway, which costs a tenth.
   '--max-inlined-bytecode-size-cumulative=3000',
   '--max-inlined-bytecode-size-absolute=10000',
+  // What a request allocates dies with it: a young generation that grows would only take 10 MB and more, and leave the processor's cache.
+  '--semi-space-growth-factor=1',
 ]
 
 export function tuneRuntime(): void {

@@ -26,6 +26,7 @@ export type RecordFaultCode = 'cut' | 'op' | 'flags' | 'bucket' | 'length' | 'ex
 
 const TWO_32 = 2 ** 32
 const NOTHING = Buffer.alloc(0)
+const NO_VIEW = new DataView(NOTHING.buffer)
 
 export class RecordCursor {
   /** The buffer that the offsets below count in. */
@@ -57,7 +58,7 @@ export class RecordCursor {
   isGroupEnd = true
 
   readonly #typeMax: number
-  #view: DataView = new DataView(NOTHING.buffer)
+  #view: DataView = NO_VIEW
   #base = 0
   #next = 0
   #end = 0
@@ -88,10 +89,16 @@ export class RecordCursor {
     this.open(buf, frame.recordsOff, frame.end, frame.count)
   }
 
+  /** Starts before the record at which the other one stands, and ends where that does. */
+  openAt(other: RecordCursor): void {
+    this.#view = other.#view
+    this.open(other.buf, other.recordOff, other.#end)
+  }
+
   /** Lets go of the buffer, so that it can be collected. */
   close(): void {
+    this.#view = NO_VIEW
     this.open(NOTHING, 0, 0)
-    this.#view = new DataView(NOTHING.buffer)
   }
 
   /** Moves to the next record. False: there is none, or `fault` says what is wrong; the numeric fields then mean nothing. */

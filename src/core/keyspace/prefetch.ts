@@ -1,0 +1,49 @@
+/**
+ * Warms the cache for several look-ups. Most of a look-up's time is waiting for memory: the table's descriptor, a line of its index, the node, each found
+ * through the one before. The processor can wait for many at once if it is asked in short loops, one per step (Valkey 8 prefetches in the same way; Chen et
+ * al., "Improving Hash Join Performance through Prefetching", 2004, call it group prefetching). Nothing is decided here: it only reads.
+ */
+import {GRANULE_MASK, PAGE_SHIFT} from './memory.ts'
+import {word} from './node.ts'
+import type {Keyspace} from './keyspace.ts'
+
+export const PREFETCH_MAX = 16
+const WORDS_PER_LINE = 16
+/** Where a usual node ends, which may be in a third line. */
+const NODE_WORDS = 24
+
+export class Prefetch {
+  /** What is looked for, filled by the caller: a hash in a table. */
+  readonly tables = new Int32Array(PREFETCH_MAX)
+  readonly hashes = new Int32Array(PREFETCH_MAX)
+  /** After `run`: the node that each most likely stands for, or 0. */
+  readonly found = new Int32Array(PREFETCH_MAX)
+  /** What was read, so that the reads are not optimized away. */
+  touched = 0
+  readonly #keyspace: Keyspace
+
+  constructor(keyspace: Keyspace) {
+    this.#keyspace = keyspace
+  }
+
+  /** Reads the lines and nodes of so many. Returns the first words of the nodes, which have their flags, all in one. */
+  run(count: number): number {
+    const {memory, dict} = this.#keyspace
+    const {found, tables, hashes} = this
+    for (let i = 0; i < count; i++) found[i] = dict.lineOf(tables[i]!, hashes[i]!)
+    let touched = this.touched
+    // A loop of its own, without a branch: one that is guessed wrong waits for its line alone.
+    for (let i = 0; i < count; i++) touched |= word(memory, found[i]!, 0)
+    for (let i = 0; i < count; i++) if (found[i] !== 0) found[i] = dict.likelyNode(tables[i]!, found[i]!, hashes[i]!)
+    let heads = 0
+    for (let i = 0; i < count; i++) {
+      const node = found[i]!
+      const words = memory.words[node >>> PAGE_SHIFT]!
+      const at = (node & GRANULE_MASK) << 1
+      heads |= words[at]!
+      touched |= (words[at + WORDS_PER_LINE] ?? 0) | (words[at + NODE_WORDS] ?? 0)
+    }
+    this.touched = touched
+    return heads
+  }
+}
