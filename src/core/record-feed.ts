@@ -136,7 +136,7 @@ export class RecordFeed {
 
   /** True while a long change of the bucket is under way: no image of it may begin or go on. */
   isBusy(bucket: number): boolean {
-    return this.#long.has(bucket)
+    return this.#long.size > 0 && this.#long.has(bucket)
   }
 
   /** The bucket's seq without the long change that is under way. */
@@ -219,14 +219,16 @@ export class RecordFeed {
   /** As `next`, for a change of nothing but the key with this hash. */
   protected nextOfKey(bucket: number, hash: number): RecordWriter | null {
     const writer = this.#advance(bucket)
-    if (writer !== null) this.#ticketOfKeys[hash & (KEY_SHARES - 1)] = this.ticket
+    if (writer !== null && !this.isBusy(bucket))
+      this.ticketOf[bucket] = this.#ticketOfKeys[hash & (KEY_SHARES - 1)] = this.ticket
     return writer
   }
 
   /** Advances the bucket's seq for one change; returns who listens, its group opened if one is due. */
   protected next(bucket: number): RecordWriter | null {
     const writer = this.#advance(bucket)
-    if (writer !== null) this.#ticketOfRest[bucket] = this.ticket
+    // A long change gets its ticket when it ends: readers of other keys must not wait for records that cannot leave yet.
+    if (writer !== null && !this.isBusy(bucket)) this.ticketOf[bucket] = this.#ticketOfRest[bucket] = this.ticket
     return writer
   }
 
@@ -235,7 +237,6 @@ export class RecordFeed {
     this.seq[bucket]!++
     const writer = this.#writers[bucket]!
     if (writer === null) return null
-    this.ticketOf[bucket] = this.ticket
     if (this.#groupDepth > 0 && !this.#inGroup.includes(writer)) {
       writer.beginGroup()
       this.#inGroup.push(writer)

@@ -47,7 +47,10 @@ test('while a large key is read, its neighbours are read, written and expire; it
 
 test('while the records of a large value are written, its neighbours are read, and nothing else changes', () => {
   const subject = withList()
+  const bucket = bucketOf(subject, '{t}')
+  subject.engine.effects.listen(bucket, new RecordWriter())
   expect(subject.connect().send('copy', '{t}list', '{t}copy').verdict).toBe(WAITING)
+  expect(subject.engine.effects.ticketOf[bucket]).toBe(0)
   expect(subject.client.send('get', '{t}other')).toEqual({verdict: DONE, reply: 'v'})
   expect(subject.connect().send('exists', '{t}copy').verdict).toBe(PARKED)
   expect(subject.connect().send('set', '{t}other', 'w').verdict).toBe(PARKED)
@@ -80,6 +83,7 @@ function draw(random: Prng): Argument[] {
     ['sunionstore', key('s'), key('s'), key('s')],
     ['zunionstore', key('z'), 2, key('s'), key('z')],
     ['zpopmin', key('z'), 2000],
+    ['zpopmax', key('z'), 600],
     ['srem', key('s'), `e${random.next32() % 3000}`],
     ['incr', key('n')],
   ]

@@ -1,5 +1,5 @@
 /**
- * How long does the loop stand still? `node test/core/stalls.ts [fields] [budget]` runs the long commands on a large map and prints the
+ * How long does the loop stand still? `node test/core/stalls.ts [fields] [budget]` runs the long commands on large values of each type and prints the
  * longest single call of `execute` and of `work`, in ms of CPU of this thread (so that a busy machine does not
  * count). Not a test: it depends on the machine.
  */
@@ -41,9 +41,12 @@ function act(...words: Argument[]): Buffer {
     total += took
     steps++
   }
-  const name = words.slice(0, 2).join(' ')
+  const name = words
+    .slice(0, 5)
+    .map((word) => (Buffer.isBuffer(word) ? '...' : word))
+    .join(' ')
   const figures = [executed, longest, total].map((ms) => ms.toFixed(1).padStart(9)).join('')
-  console.log(`${name.padEnd(24)}${figures}${String(steps).padStart(9)}`)
+  console.log(`${name.padEnd(48)}${figures}${String(steps).padStart(9)}`)
   const out = new ReplyWriter()
   host.answers.get(client.session)?.(out)
   host.answers.delete(client.session)
@@ -62,7 +65,7 @@ fill('{t}map')
 for (let i = 0; i < fields; i++) subject.run('set', `{b}${i}`, 'value')
 for (let i = 0; i < fields; i++) subject.run('set', `key:${i}`, 'value')
 console.log(`${fields} fields, a bucket of ${fields} keys, ${fields} keys elsewhere; budget ${budget}`)
-console.log(`${'ms'.padEnd(24)}  execute     work    total    steps`)
+console.log(`${'ms'.padEnd(48)}  execute     work    total    steps`)
 act('hgetall', '{t}map')
 act('hkeys', '{t}map')
 act('hrandfield', '{t}map', fields / 2)
@@ -85,3 +88,49 @@ act('scan', 0, 'COUNT', 100_000)
 engine.effects.clear(bucketOf(subject, '{b}'))
 act('dbsize')
 act('flushall')
+
+/** Runs these lines on a value that was made of so many parts. */
+function ofType(add: (i: number) => Argument[], lines: readonly string[]): void {
+  for (let i = 0; i < fields; i++) client.raw(...add(i))
+  for (const line of ['copy {t}v {t}w', 'memory usage {t}v', ...lines, 'flushall']) act(...line.split(' '))
+}
+
+const half = fields >> 1
+ofType(
+  (i) => ['rpush', '{t}v', i % 4 === 1 ? 'same' : i],
+  [
+    'lrange {t}v 0 -1',
+    `linsert {t}v before ${half} new`,
+    'lpos {t}v none',
+    'lrem {t}v 0 same',
+    `lpop {t}v ${half}`,
+    'ltrim {t}w 0 9',
+  ],
+)
+ofType(
+  (i) => ['sadd', '{t}v', `member:${i}`],
+  ['smembers {t}v', 'sinterstore {t}x {t}v {t}w', 'spop {t}v 2000', `spop {t}v ${half}`],
+)
+ofType(
+  (i) => ['zadd', '{t}v', i, `member:${i}`],
+  [
+    'zrange {t}v 0 -1 withscores',
+    'zunionstore {t}x 2 {t}v {t}w',
+    'zremrangebyrank {t}v 0 1999',
+    `zpopmin {t}v ${half}`,
+  ],
+)
+ofType(
+  (i) => ['xadd', '{t}v', '*', 'field', i],
+  [
+    'xrange {t}v - +',
+    'xgroup create {t}v g 0',
+    'xreadgroup group g c streams {t}v >',
+    'xreadgroup group g c streams {t}v 0',
+    'xpending {t}v g',
+    `xautoclaim {t}v g d 0 0 count ${half}`,
+    'xgroup delconsumer {t}v g c',
+    'xgroup destroy {t}v g',
+    'xtrim {t}v maxlen 9',
+  ],
+)

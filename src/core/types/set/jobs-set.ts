@@ -1,8 +1,7 @@
 /** Jobs that give many members of a large set: all, random ones that differ, or random ones again and again. */
 import {Change} from '../../../record/codec.ts'
 import {EVENT_GENERIC, EVENT_SET} from '../../events.ts'
-import {expireAt, tableOf} from '../../keyspace/node.ts'
-import {OP_PART_DELETE} from '../../../record/op.ts'
+import {tableOf} from '../../keyspace/node.ts'
 import {LongReply} from '../../command/long-reply.ts'
 import type {Context} from '../../command/context.ts'
 import type {DataPort} from '../../ports.ts'
@@ -15,22 +14,17 @@ const SLOT_COST = 0.25
 /** So many bytes cost as much to copy as a member to find. */
 const BYTES_PER_COST = 1024
 const PICK_COST = 5
-/** A member that stays while others are taken moves to another table. */
-const KEEP_COST = 2
 
 export interface MembersOptions {
   /** Different members to choose at random, fewer than there are; Infinity for all. */
   readonly wanted: number
   /** The reply is a set, not an array. */
   readonly isSet: boolean
-  /** What is given is a member no more. */
+  /** All are given, and the key goes. */
   readonly isTaken: boolean
 }
 
-/**
- * Walks the slots of a large set's table; the key is parked, so they stay as they are. If some members are taken, those that stay are put in a new table, which takes
- * the place of the old one in the last step.
- */
+/** Walks the slots of a large set's table; the key is parked, so they stay as they are. */
 export class MembersJob implements Job {
   readonly bucket: number
   readonly isReadOnly: boolean
@@ -41,8 +35,6 @@ export class MembersJob implements Job {
   readonly #reply: LongReply
   readonly #member = new Change()
   readonly #key: Buffer
-  /** The set of those that stay, 0 = there is none. */
-  #rest = 0
   #slot = 0
   #cost = 0
   #left: number
@@ -60,17 +52,6 @@ export class MembersJob implements Job {
     this.#key = c.copy(1)
     this.#left = c.types.sets.count(c.node)
     this.#wanted = this.#given = Math.min(options.wanted, this.#left)
-    if (options.isTaken && options.wanted !== Infinity) this.#beginRest(c)
-  }
-
-  #beginRest(c: Context): void {
-    const change = this.#member
-    change.setKey(this.#key, 0, this.#key.length)
-    change.bucket = c.bucket
-    change.hash = c.hash
-    change.at = expireAt(c.keyspace.memory, c.node)
-    this.#rest = c.types.sets.make(change)
-    c.effects.beginLong(c.bucket)
   }
 
   step(budget: number): number {
@@ -82,7 +63,6 @@ export class MembersJob implements Job {
       types.sets.eachInSlot(node, this.#slot++, this.#member, this.#visit)
       this.#cost += SLOT_COST
     }
-    if (this.#rest !== 0) this.#engine.effects.stepLong(this.bucket)
     if (this.#slot === slots) this.#end(node)
     return budget - this.#cost
   }
@@ -95,24 +75,14 @@ export class MembersJob implements Job {
     return this.#reply.pieces
   }
 
-  cancel(): void {
-    if (this.#rest === 0) return
-    this.#engine.effects.cancelLong(this.bucket)
-    this.#engine.keyspace.dropDetached(this.#rest)
-  }
-
   #end(node: number): void {
     const {effects} = this.#engine
     this.isDone = true
     this.#reply.begin((out) => (this.#options.isSet ? out.set(this.#given) : out.array(this.#given)))
     if (!this.#options.isTaken) return
-    if (this.#rest === 0) effects.delete(this.bucket, node)
-    else {
-      effects.put(this.bucket, node, this.#rest)
-      effects.endLong(this.bucket)
-    }
+    effects.delete(this.bucket, node)
     this.#notify(EVENT_SET, 'spop')
-    if (this.#rest === 0) this.#notify(EVENT_GENERIC, 'del')
+    this.#notify(EVENT_GENERIC, 'del')
   }
 
   #notify(kind: number, event: string): void {
@@ -122,21 +92,10 @@ export class MembersJob implements Job {
 
   readonly #visit: PartVisitor = (member) => {
     this.#cost += 1 + member.partLen / BYTES_PER_COST
-    if (this.#options.wanted !== Infinity && this.#engine.chance() * this.#left-- >= this.#wanted) {
-      if (this.#rest !== 0) this.#keep(member)
-      return
-    }
+    if (this.#options.wanted !== Infinity && this.#engine.chance() * this.#left-- >= this.#wanted) return
     this.#wanted--
     this.#reply.out.bulk(member.part, member.partOff, member.partLen)
     this.#reply.flush()
-    if (this.#rest === 0) return
-    member.op = OP_PART_DELETE
-    this.#engine.effects.record(member)
-  }
-
-  #keep(member: Change): void {
-    this.#cost += KEEP_COST
-    this.#engine.keyspace.types.sets.add(this.#rest, member)
   }
 }
 

@@ -10,6 +10,7 @@ import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../command/context.ts'
 import {Change} from '../../../record/codec.ts'
 import {EVENT_SET} from '../../events.ts'
 import {isLarge} from '../../keyspace/node.ts'
+import {TakeJob} from '../jobs-take.ts'
 import {MembersJob, PickMembersJob} from './jobs-set.ts'
 import {notifyGone, openSet, openSetToRead, removeMember} from './set-access.ts'
 import type {Context} from '../../command/context.ts'
@@ -23,7 +24,7 @@ const REPEATED_MAX = REQUEST_ARGS_MAX
 const WALK_SHARE = 3
 /** So many members are picked at random at once; for more it is better to walk the set. */
 const PICKED_MAX = 500
-/** The same for members that are taken away: to walk means to build what is left anew. */
+/** More are taken away by a job. */
 const TAKEN_MAX = 1000
 
 /** Gives all members of the open set, as a set or as an array; if they are taken, the key is gone. */
@@ -72,7 +73,19 @@ function takeRandom(c: Context, member: Change): void {
 /** Fewer than there are. */
 function takeSome(c: Context, wanted: number): void {
   if (wanted > TAKEN_MAX) {
-    return c.engine.startJob(c, new MembersJob(c, {wanted, isSet: true, isTaken: true}))
+    const {engine, types} = c
+    const job = new TakeJob(c, {
+      key: 1,
+      count: wanted,
+      eventKind: EVENT_SET,
+      event: 'spop',
+      head: (out) => out.set(wanted),
+      next: (node, _taken, member, out) => {
+        types.sets.readRandom(node, () => engine.chance(), member)
+        out.bulk(member.part, member.partOff, member.partLen)
+      },
+    })
+    return engine.startJob(c, job)
   }
   c.out.set(wanted)
   const member = new Change()

@@ -159,7 +159,7 @@ export class LargeSortedSets {
     const slots = this.#dict.slots(table)
     for (let slot = 0; slot < slots; slot++) {
       this.#dict.visit(table, slot, (member) => {
-        this.#read(member, part)
+        this.read(member, part)
         visit(part)
       })
     }
@@ -168,12 +168,13 @@ export class LargeSortedSets {
   /** As `each`, of one slot; the set may change between calls. Returns the next cursor, 0 = the end. */
   scan(set: number, cursor: number, part: Change, visit: PartVisitor): number {
     return this.#dict.scan(tableOf(this.#memory, set), cursor, (member) => {
-      this.#read(member, part)
+      this.read(member, part)
       visit(part)
     })
   }
 
-  #read(member: number, part: Change): void {
+  /** Makes `part` the record of this member's node. */
+  read(member: number, part: Change): void {
     const memory = this.#memory
     const bytes = pageBytes(memory, member)
     aimAtMember(part, bytes, keyOffset(memory, member), keyLength(memory, member))

@@ -5,8 +5,8 @@ import {BY_LEX, BY_RANK, BY_SCORE, ranksOf, readLimits} from './range.ts'
 import type {Context} from '../../command/context.ts'
 import type {Ranks} from './range.ts'
 
-/** If more go, those that stay are made a new set by a job. */
-export const DIRECT_MAX = 2000
+/** More are deleted by a job; no packed set has so many. */
+export const DIRECT_MAX = 512
 
 interface Taken {
   readonly name: Buffer

@@ -166,6 +166,25 @@ test('sorted sets: one that is given up in the middle of being made leaves nothi
   expect(subject.run('exists', '{t}b')).toBe(0)
 })
 
+test.each([
+  ['zremrangebyscore', 'z', 3000, 5499],
+  ['zpopmax', 'z', 2500],
+])('sorted sets: %s of a small share records only what goes; given up, it puts all back', (...words) => {
+  const subject = new TestEngine()
+  const {effects, parking, keyspace} = subject.engine
+  fill(subject, 'z', 10_000, (i) => i)
+  const bucket = keyspace.nextBucket(0)
+  const all = (): Plain[] => subject.run('zrange', 'z', 0, -1, 'WITHSCORES') as Plain[]
+  const [before, seq] = [all(), effects.seq[bucket]!]
+  subject.connect().send(...words)
+  parking.work(3000)
+  parking.abandon(bucket)
+  expect(all()).toEqual(before)
+  subject.run(...words)
+  expect(effects.seq[bucket]).toBe(seq + 2500)
+  expect(all()).toEqual(before.toSpliced(words[0] === 'zpopmax' ? 15_000 : 6000, 5000))
+})
+
 test('sorted sets: a client that leaves in the middle of a union leaves nothing', () => {
   const subject = new TestEngine()
   fill(subject, '{t}a', 20_000, (i) => i)
