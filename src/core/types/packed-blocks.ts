@@ -22,6 +22,8 @@ export const BLOCK_BYTES_MAX = 4072
 /** A node is not made anew to save less. */
 const SAVING_BYTES_MIN = 64
 const ID_BYTES = 6
+/** More blocks are not freed in one go. */
+const FREE_NOW_MAX = 64
 
 export class PackedBlocks {
   protected readonly keyspace: Keyspace
@@ -56,6 +58,25 @@ export class PackedBlocks {
   remove(table: number, node: number): void {
     this.keyspace.dict.remove(table, node)
     this.keyspace.release(node)
+  }
+
+  /** Frees blocks that are in their value's index no more, in steps if they are many. */
+  removeAll(table: number, index: {readonly isGone: boolean}, ids: Float64Array): void {
+    let next = 0
+    const free = (blocks: number): boolean => {
+      // They went with the value.
+      if (index.isGone) return true
+      for (const end = Math.min(ids.length, next + blocks); next < end; next++) {
+        this.remove(table, this.find(table, ids[next]!))
+      }
+      return next === ids.length
+    }
+    if (!free(FREE_NOW_MAX)) this.keyspace.collectLater(free)
+  }
+
+  idOf(node: number): number {
+    const {memory} = this.keyspace
+    return pageBytes(memory, node).readUIntLE(keyOffset(memory, node), ID_BYTES)
   }
 
   /** Replaces `removed` bytes at this offset of the value by a gap of `added` bytes. `table`: 0 = it is the key's own node. Returns the node now. */

@@ -1,6 +1,7 @@
 /** Where the short ways of the hot commands end and the general ones begin. */
 import {expect, test} from 'vitest'
 import {NO_EXPIRY, RecordCursor, RecordWriter, walkFrames} from '../../../src/record/codec.ts'
+import {checkKeyspace} from '../keyspace-check.ts'
 import {TestEngine, bucketOf} from '../support.ts'
 
 test('scores of every length come back as they were given', () => {
@@ -48,4 +49,26 @@ test('the record of a member has no expiry, whatever command came before', () =>
   const times: number[] = []
   walkFrames(writer.frame(), new RecordCursor(), ({expireAt}) => times.push(expireAt))
   expect(times).toEqual([NO_EXPIRY])
+})
+
+test('what is trimmed off a large list is freed in steps, while the list goes on and its blocks move', () => {
+  const subject = new TestEngine()
+  const {keyspace, defrag} = subject.engine
+  const element = (i: number): string => String(i).padEnd(3000, '.')
+  for (let i = 0; i < 2000; i++) {
+    subject.run('rpush', 'list', element(i))
+    subject.run('rpush', 'gaps', ...Array.from({length: 7}, () => element(i)))
+  }
+  subject.run('del', 'gaps')
+  subject.collect()
+  defrag.plan()
+  subject.run('ltrim', 'list', 0, 9)
+  expect(keyspace.hasGarbage).toBe(true)
+  subject.run('rpush', 'list', element(-1))
+  const pages = keyspace.memory.pagesInUse
+  while (defrag.isBusy) defrag.work(1000)
+  expect(keyspace.memory.pagesInUse).toBeLessThan(pages)
+  subject.collect()
+  expect(subject.run('lrange', 'list', 8, -1)).toEqual([8, 9, -1].map(element))
+  checkKeyspace(subject.engine)
 })

@@ -8,6 +8,9 @@ const ROOM_MIN = 8
 export class BlockIndex {
   /** Elements of all blocks. */
   total = 0
+  /** The list is gone. */
+  isGone = false
+  #ids = new Float64Array(ROOM_MIN)
   #nodes = new Int32Array(ROOM_MIN)
   #labels = new Float64Array(ROOM_MIN)
   #counts = new Int32Array(ROOM_MIN)
@@ -24,11 +27,16 @@ export class BlockIndex {
 
   /** On the JavaScript heap. */
   get bytes(): number {
-    return this.#nodes.byteLength + this.#labels.byteLength + this.#counts.byteLength
+    return this.#ids.byteLength + this.#nodes.byteLength + this.#labels.byteLength + this.#counts.byteLength
   }
 
   node(i: number): number {
     return this.#nodes[this.#from + i]!
+  }
+
+  /** The names of `count` blocks in the list's table, from the i-th on. */
+  ids(i: number, count: number): Float64Array {
+    return this.#ids.slice(this.#from + i, this.#from + i + count)
   }
 
   /** A name for a new block in the list's table. */
@@ -53,7 +61,7 @@ export class BlockIndex {
     this.#counts[at] = count
   }
 
-  /** A new block at this place. */
+  /** A new block at this place, which has the last `freshId`. */
   insert(i: number, node: number, label: number, count: number): void {
     if (i === 0 ? this.#from === 0 : this.#to === this.#nodes.length) this.#resize()
     if (i === 0) this.#from--
@@ -62,6 +70,7 @@ export class BlockIndex {
       this.#to++
     }
     const at = this.#from + i
+    this.#ids[at] = this.#lastId
     this.#counts[at] = 0
     this.set(i, node, label, count)
   }
@@ -108,7 +117,7 @@ export class BlockIndex {
   }
 
   #move(from: number, to: number): void {
-    for (const array of [this.#nodes, this.#labels, this.#counts]) array.copyWithin(to, from, this.#to)
+    for (const array of [this.#ids, this.#nodes, this.#labels, this.#counts]) array.copyWithin(to, from, this.#to)
   }
 
   /** Room for half as many blocks at either end. */
@@ -120,6 +129,7 @@ export class BlockIndex {
       return fresh
     }
     const room = length + 2 * margin
+    this.#ids = moved(this.#ids, new Float64Array(room))
     this.#nodes = moved(this.#nodes, new Int32Array(room))
     this.#labels = moved(this.#labels, new Float64Array(room))
     this.#counts = moved(this.#counts, new Int32Array(room))

@@ -102,7 +102,9 @@ export class ListStore {
     const index = this.index(node)
     this.#from.open(this.#memory, block)
     const {firstLabel, count} = this.#from
-    index.set(index.atLabel(firstLabel), block, firstLabel, count)
+    const i = index.atLabel(firstLabel)
+    // It may be one that was cut off and waits to be freed.
+    if (index.ids(i, 1)[0] === this.#writer.idOf(block)) index.set(i, block, firstLabel, count)
   }
 
   /** Does what a record of a list says: see KeyType. */
@@ -318,10 +320,11 @@ export class ListStore {
       if (this.#removeWithin(table, index, i, label, end)) small = i
       i++
     }
-    let last = i
-    while (last < index.length && index.label(last + 1) <= end) last++
-    for (let at = i; at < last; at++) this.#writer.remove(table, index.node(at))
-    if (last > i) index.remove(i, last - i)
+    const last = end === Infinity ? index.length : index.atLabel(end)
+    if (last > i) {
+      this.#writer.removeAll(table, index, index.ids(i, last - i))
+      index.remove(i, last - i)
+    }
     if (i < index.length && index.label(i) < end && this.#removeWithin(table, index, i, label, end)) small = i
     if (small >= 0) this.#merge(table, index, small)
     return index.total === before ? node : this.#shrink(bucket, node, index)
@@ -368,6 +371,7 @@ export class ListStore {
   /** The key of this large list is freed: so are its blocks. */
   release(node: number): void {
     const table = tableOf(this.#memory, node)
+    this.#indexOf(table).isGone = true
     this.#indexes.delete(table)
     this.#node = 0
     this.#index = null

@@ -17,8 +17,6 @@ import type {PartBlocks} from './part-blocks.ts'
 /** Smaller blocks look for a neighbour that has room for them. */
 const MERGE_BYTES_MAX = BLOCK_BYTES_MAX / 4
 const MERGED_BYTES_MAX = BLOCK_BYTES_MAX / 2
-/** More blocks are not freed in one go. */
-const FREE_NOW_MAX = 64
 
 export class LargeParts {
   /** What the last `set` or `remove` was about was there before. */
@@ -219,7 +217,7 @@ export class LargeParts {
       this.removed += index.countOf(begin, last - begin)
       const ids = index.ids(begin, last - begin)
       index.remove(begin, last - begin)
-      this.#free(table, index, ids)
+      this.#blocks.removeAll(table, index, ids)
     }
     if (begin > first) this.#cutWithin(table, index, first, from, to)
   }
@@ -234,20 +232,6 @@ export class LargeParts {
     if (count === 0) return
     this.removed += count
     this.#taken(table, index, i, this.#blocks.splice(0, table, at.node, begin - at.start, at.at - begin, 0), count)
-  }
-
-  /** Frees blocks that are in the index no more, in steps if they are many. */
-  #free(table: number, index: BlockIndex, ids: Float64Array): void {
-    let next = 0
-    const free = (blocks: number): boolean => {
-      // They went with the stream.
-      if (index.isGone) return true
-      for (const end = Math.min(ids.length, next + blocks); next < end; next++) {
-        this.#blocks.remove(table, this.#blocks.find(table, ids[next]!))
-      }
-      return next === ids.length
-    }
-    if (!free(FREE_NOW_MAX)) this.#keyspace.collectLater(free)
   }
 
   /** The key of this stream is freed: so are its blocks. */
