@@ -43,6 +43,10 @@ export const TCP_KEEPALIVE_S = 300
 export const KEY_BYTES_MAX = 16 * 1024 * 1024 - 1
 /** A string value or the value of a map's field. */
 export const VALUE_BYTES_MAX = BULK_BYTES_MAX
+/** When some bytes of a string change, the record holds all of a string up to this length, else only those bytes. */
+export const STRING_WHOLE_RECORD_BYTES_MAX = 256
+/** A longer string that outgrows its block is copied in steps. */
+export const STRING_COPY_BYTES_MAX = 512 * 1024
 
 /** Aggregates inside aggregates that a client accepts in one reply. No command of ours nests deeper than 5; hiredis stops at 9. */
 export const REPLY_DEPTH_MAX = 32

@@ -24,6 +24,7 @@ import {
   OP_CLEAR,
   OP_NAMES,
   OP_SET,
+  OP_SET_RANGE,
 } from '../record/op.ts'
 import {formatCount} from './units.ts'
 import type {LoggedEntry} from '../datalog/types.ts'
@@ -38,7 +39,7 @@ const UNSHOWABLE = /[\u0000-\u001f\u007f-\u009f\ufffd\u2028-\u202e\u2066-\u2069"
 const HAS_FIELD = OP_NAMES.map((_, op) =>
   [OP_MAP_SET, OP_MAP_DELETE, OP_FIELD_EXPIRE_AT, OP_FIELD_PERSIST].includes(op),
 )
-const HAS_VALUE = OP_NAMES.map((_, op) => op === OP_SET || op === OP_MAP_SET)
+const HAS_VALUE = OP_NAMES.map((_, op) => op === OP_SET || op === OP_SET_RANGE || op === OP_MAP_SET)
 const REASONS: Readonly<Record<number, string>> = {
   [IMAGE_FIRST]: 'first',
   [IMAGE_GAP]: 'gap',
@@ -78,6 +79,7 @@ export class PersonLines implements TailSink {
     let line = `${this.#times.text(time)} ${String(bucket).padStart(5)} ${epoch}.${seq} ${isImage ? 'image/' : ''}${OP_NAMES[op]}`
     if (op !== OP_CLEAR) line += ` ${shown(buf, record.keyOff, record.keyLen)}`
     if (HAS_FIELD[op]) line += ` ${shown(buf, record.fieldOff, record.fieldLen)}`
+    if (op === OP_SET_RANGE) line += ` ${record.rangeOffset}`
     if (HAS_VALUE[op]) line += ` ${shown(buf, record.valueOff, record.valueLen)}`
     if (record.expireAt !== NO_EXPIRY) line += `  expires ${new Times().text(record.expireAt)}`
     this.#take(line)
@@ -139,6 +141,7 @@ export class JsonLines implements TailSink {
     let line = `{"time":${time},"bucket":${bucket},"epoch":${epoch},"seq":${seq},"op":"${OP_NAMES[op]}"`
     if (op !== OP_CLEAR) line += `,"key":${json(buf, record.keyOff, record.keyLen)}`
     if (HAS_FIELD[op]) line += `,"field":${json(buf, record.fieldOff, record.fieldLen)}`
+    if (op === OP_SET_RANGE) line += `,"start":${record.rangeOffset}`
     if (HAS_VALUE[op]) line += `,"value":${json(buf, record.valueOff, record.valueLen)}`
     if (expireAt !== NO_EXPIRY) line += `,"expireAt":${expireAt}`
     if (!record.isGroupEnd) line += ',"more":true'

@@ -14,7 +14,7 @@ import {BUCKET_COUNT, SAVEFILES_KEPT_MAX} from '../constants.ts'
 import {describeErrno, errnoCode, linkTarget, nodeFileSystem} from '../disk/durable-file.ts'
 import {KvError} from '../errors.ts'
 import {RecordCursor} from '../record/codec.ts'
-import {OP_CLEAR, OP_MAP_SET, OP_PART_SET, OP_SET} from '../record/op.ts'
+import {OP_CLEAR, OP_MAP_SET, OP_PART_SET, OP_SET, OP_SET_RANGE} from '../record/op.ts'
 import {readSavefile, savefileHeader} from './savefile.ts'
 import type {NodeLog} from './log.ts'
 
@@ -31,7 +31,7 @@ export class SavedBuckets {
   /** The record is one of its own. */
   noteRecord({bucket, seq, op}: RecordCursor): void {
     const hasKeys = op !== OP_CLEAR && this.#hasKeys[bucket] === 1
-    this.note(bucket, seq, op === OP_SET || op === OP_MAP_SET || op === OP_PART_SET || hasKeys)
+    this.note(bucket, seq, op === OP_SET || op === OP_SET_RANGE || op === OP_MAP_SET || op === OP_PART_SET || hasKeys)
   }
 
   /** Buckets with keys that this has, and `newer` does not go on with. */

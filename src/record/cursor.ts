@@ -20,7 +20,16 @@ import {
   TYPE_SHIFT,
   type Fault,
 } from './layout.ts'
-import {OP_CLEAR, OP_MAX, OP_NAMES, OP_PART_SET, PART_TYPE_KNOWN, PART_TYPES} from './op.ts'
+import {
+  OP_CLEAR,
+  OP_MAX,
+  OP_NAMES,
+  OP_SET_RANGE,
+  PART_TYPE_KNOWN,
+  PART_TYPES,
+  RANGE_OFFSET_BYTES,
+  isPartOp,
+} from './op.ts'
 
 export type RecordFaultCode = 'cut' | 'op' | 'flags' | 'bucket' | 'length' | 'expiry' | 'count' | 'type'
 
@@ -111,7 +120,7 @@ export class RecordCursor {
       return this.#fail('flags', off + 1, `a record of op ${OP_NAMES[op]} cannot have flags ${flags}`)
     }
     const type = flags >> TYPE_SHIFT
-    if (op >= OP_PART_SET && (type === 0 || type > this.#typeMax)) return this.#failType(off, type)
+    if (isPartOp(op) && (type === 0 || type > this.#typeMax)) return this.#failType(off, type)
     if (bucket >= BUCKET_COUNT) return this.#fail('bucket', off + 2, `there is no bucket ${bucket}`)
 
     this.recordOff = off
@@ -161,11 +170,21 @@ export class RecordCursor {
     this.fieldLen = fieldLen
     this.valueOff = lengthsEnd + keyLen + fieldLen
     this.valueLen = valueLen
+    if (this.op === OP_SET_RANGE && !this.#isRange()) return this.#fail('length', off, 'no string has such a range')
     this.recordEnd = recordEnd
     this.#next = recordEnd
     if (this.#left === 0) return this.#fail('count', off, 'more records than the batch says')
     if (this.#left > 0) this.#left--
     return true
+  }
+
+  /** Of SET_RANGE: where in the string its bytes go. */
+  get rangeOffset(): number {
+    return this.buf.readUInt32LE(this.fieldOff)
+  }
+
+  #isRange(): boolean {
+    return this.fieldLen === RANGE_OFFSET_BYTES && this.rangeOffset + this.valueLen <= VALUE_BYTES_MAX
   }
 
   #finish(): boolean {

@@ -16,8 +16,11 @@
  * | PART_SET    | type, key, part, value, [expireAt] | part of a key of this type becomes value; the key is made, in place of one of another type; its own expiry stays |
  * | PART_DELETE | type, key, part          | part is gone                                                        |
  * | PART_CUT    | type, key, [part], [end] | all parts from `part` up to but without `end` are gone; absent: from the first, to the last |
+ * | SET_RANGE   | key, offset, value       | the string has these bytes from the offset on, with zeros before them where it was shorter; it is made, in place of a key of another type; its expiry stays |
  *
- * The last three are for types whose keys consist of parts, in the order of their bytes: a list's are order labels, which leave room between two elements; a set's
+ * SET_RANGE exists from feature level 5 on.
+ *
+ * The ops of parts are for types whose keys consist of parts, in the order of their bytes: a list's are order labels, which leave room between two elements; a set's
  * and a sorted set's are members, the latter's values scores; a stream's are entries by id, and what it knows of groups and consumers. The end of the last part is a
  * DELETE of the key. They exist from feature level 2 on, so that files of that level can hold every type that is to come.
  */
@@ -34,8 +37,17 @@ export const OP_CLEAR = 9
 export const OP_PART_SET = 10
 export const OP_PART_DELETE = 11
 export const OP_PART_CUT = 12
+export const OP_SET_RANGE = 13
 
-export const OP_MAX = OP_PART_CUT
+export const OP_MAX = OP_SET_RANGE
+
+/** The offset of SET_RANGE stands in the place of a field: a u32, little-endian. */
+export const RANGE_OFFSET_BYTES = 4
+
+/** The record names a type (PART_TYPES). */
+export function isPartOp(op: number): boolean {
+  return op >= OP_PART_SET && op <= OP_PART_CUT
+}
 
 export const OP_NAMES: readonly string[] = [
   'none',
@@ -51,6 +63,7 @@ export const OP_NAMES: readonly string[] = [
   'part-set',
   'part-delete',
   'part-cut',
+  'set-range',
 ]
 
 /** Types of keys that consist of parts, by their number in a record. */

@@ -22,6 +22,7 @@ import {
   OP_PART_CUT,
   OP_PART_SET,
   OP_SET,
+  OP_SET_RANGE,
 } from '../../src/record/op.ts'
 
 export interface PlainRecord {
@@ -89,6 +90,7 @@ function text(bytes: Uint8Array): string {
 
 /** Leaves out what the op has no use for. */
 export function shapeRecord(r: PlainRecord): PlainRecord {
+  if (r.op === OP_SET_RANGE) return {...r, type: 0, field: r.field.slice(0, 2).padEnd(4, '\0'), expireAt: NO_EXPIRY}
   const hasField =
     [OP_MAP_SET, OP_MAP_DELETE, OP_FIELD_EXPIRE_AT, OP_FIELD_PERSIST].includes(r.op) || r.op >= OP_PART_SET
   const hasValue = [OP_SET, OP_MAP_SET, OP_PART_SET, OP_PART_CUT].includes(r.op)

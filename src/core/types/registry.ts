@@ -3,7 +3,16 @@
  *
  * Hot path: `apply` calls strings and maps by name, so that V8 can put their code in its place.
  */
-import {OP_CLEAR, OP_DELETE, OP_EXPIRE_AT, OP_MAP_SET, OP_PART_SET, OP_PERSIST, OP_SET} from '../../record/op.ts'
+import {
+  OP_CLEAR,
+  OP_DELETE,
+  OP_EXPIRE_AT,
+  OP_MAP_SET,
+  OP_PART_SET,
+  OP_PERSIST,
+  OP_SET,
+  OP_SET_RANGE,
+} from '../../record/op.ts'
 import {TYPE_LIST, TYPE_MAP, TYPE_STRING, isLarge, typeOf} from '../keyspace/node.ts'
 import {ListStore} from './list/list-store.ts'
 import {ListType} from './list/list-type.ts'
@@ -102,6 +111,7 @@ export class Types {
     const {op} = change
     if (op === OP_SET) return this.strings.apply(change)
     if (op === OP_MAP_SET) return this.maps.apply(change)
+    if (op === OP_SET_RANGE) return this.strings.applyRange(change)
     if (op >= OP_PART_SET) return this.#ofPart(change.type).apply(change)
     if (op === OP_DELETE || op === OP_EXPIRE_AT || op === OP_PERSIST || op === OP_CLEAR) {
       return this.#keyspace.apply(change)

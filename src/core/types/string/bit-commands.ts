@@ -3,13 +3,13 @@ import {VALUE_BYTES_MAX} from '../../../constants.ts'
 import {isKeyTooLong} from '../../command/access.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX, ERR_WRONG_TYPE} from '../../command/context.ts'
 import {withHandlers} from '../../command/handlers.ts'
-import {EVENT_STRING} from '../../events.ts'
 import {pageBytes, valueLength, valueOffset} from '../../keyspace/node.ts'
 import {ERR_OFFSET, bitfield, bitfieldRo} from './bit-field.ts'
 import {BIT_SPECS} from './bit-specs.ts'
 import {AND, NOT, OR, XOR} from './bits.ts'
 import {CountBitsJob, FindBitJob, JoinBitsJob} from './jobs-bits.ts'
-import {isString, resizeString} from './string-access.ts'
+import {isString} from './string-access.ts'
+import {editString, patchOf} from './string-patch.ts'
 import type {CommandSpec} from '../../command/command.ts'
 import type {Context} from '../../command/context.ts'
 import type {BitRange} from './jobs-bits.ts'
@@ -36,13 +36,10 @@ function setbit(c: Context): void {
   const before = node === 0 ? 0 : valueLength(memory, node)
   const old = byte < before ? pageBytes(memory, node)[valueOffset(memory, node) + byte]! : 0
   const was = (old & mask) === 0 ? 0 : 1
-  if (byte >= before || was !== bit) {
-    const grown = resizeString(c, node, Math.max(before, byte + 1))
-    pageBytes(memory, grown)[valueOffset(memory, grown) + byte] = bit === 1 ? old | mask : old & ~mask
-    c.effects.written(c.bucket, grown)
-    c.notify(EVENT_STRING, 'setbit')
-  }
-  c.out.integer(was)
+  if (byte < before && was === bit) return c.out.integer(was)
+  c.scratch[0] = bit === 1 ? old | mask : old & ~mask
+  const edit = {length: Math.max(before, byte + 1), patches: [patchOf(byte, c.scratch, 0, 1)]}
+  editString(c, node, edit, 'setbit', (out) => out.integer(was))
 }
 
 function getbit(c: Context): void {

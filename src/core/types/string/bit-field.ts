@@ -3,9 +3,10 @@ import {VALUE_BYTES_MAX} from '../../../constants.ts'
 import {parseInt64} from '../../../base/numbers.ts'
 import {isKeyTooLong} from '../../command/access.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX, ERR_WRONG_TYPE} from '../../command/context.ts'
-import {EVENT_STRING} from '../../events.ts'
-import {pageBytes, valueLength, valueOffset} from '../../keyspace/node.ts'
-import {isString, resizeString} from './string-access.ts'
+import {Draft} from './draft.ts'
+import {isString, stringBytes} from './string-access.ts'
+import {editString} from './string-patch.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context} from '../../command/context.ts'
 
 export const ERR_OFFSET = 'ERR bit offset is not an integer or out of range'
@@ -39,7 +40,7 @@ function run(c: Context, isReadOnly: boolean): void {
   const written = operations.filter(({kind}) => kind !== 'get')
   if (written.length === 0) return readAll(c, operations)
   if (isReadOnly) return c.fail('ERR BITFIELD_RO only supports the GET subcommand')
-  const bytes = Math.max(...written.map(({offset, bits}) => Math.floor((offset + bits - 1) / 8) + 1))
+  const bytes = written.reduce((most, {offset, bits}) => Math.max(most, Math.ceil((offset + bits) / 8)), 0)
   if (bytes > VALUE_BYTES_MAX) return c.fail(ERR_OFFSET)
   if (!isKeyTooLong(c, 1)) writeAll(c, operations, bytes)
 }
@@ -92,46 +93,40 @@ function offsetOf(c: Context, i: number, bits: number): number {
 function readAll(c: Context, operations: readonly Operation[]): void {
   const node = c.lookupRead(1)
   if (node !== 0 && !isString(c, node)) return c.fail(ERR_WRONG_TYPE)
-  const bytes = valueOf(c, node)
-  c.out.array(operations.length)
-  for (const operation of operations) reply(c, read(bytes, operation))
+  const draft = new Draft(stringBytes(c.keyspace.memory, node))
+  const results = operations.map((operation) => read(draft, operation))
+  reply(c.out, results)
 }
 
 function writeAll(c: Context, operations: readonly Operation[], bytes: number): void {
   const node = c.lookup(1)
   if (node !== 0 && !isString(c, node)) return c.fail(ERR_WRONG_TYPE)
-  const before = node === 0 ? 0 : valueLength(c.keyspace.memory, node)
-  const grown = resizeString(c, node, Math.max(before, bytes))
-  const value = valueOf(c, grown)
+  const before = stringBytes(c.keyspace.memory, node)
+  const draft = new Draft(before)
+  const grows = bytes > before.length
+  // The string grows even if every operation fails.
+  if (grows) draft.set(bytes - 1, 0)
   let changes = 0
-  c.out.array(operations.length)
-  for (const operation of operations) {
-    const old = read(value, operation)
-    const fresh = operation.kind === 'get' ? old : resultOf(operation, old)
-    if (fresh === null) {
-      c.out.null()
-      continue
-    }
-    reply(c, operation.kind === 'set' ? old : fresh)
-    if (operation.kind === 'get') continue
-    if (fresh !== old || bytes > before) changes++
-    write(value, operation, fresh)
+  const results = operations.map((operation) => {
+    const old = read(draft, operation)
+    if (operation.kind === 'get') return old
+    const fresh = resultOf(operation, old)
+    if (fresh === null) return null
+    if (fresh !== old || grows) changes++
+    write(draft, operation, fresh)
+    return operation.kind === 'set' ? old : fresh
+  })
+  if (changes === 0 && !grows) return reply(c.out, results)
+  editString(c, node, draft.toEdit(), changes > 0 ? 'setbit' : null, (out) => reply(out, results))
+}
+
+function reply(out: ReplyWriter, results: readonly (bigint | null)[]): void {
+  out.array(results.length)
+  for (const result of results) {
+    if (result === null) out.null()
+    else if (Number.isSafeInteger(Number(result))) out.integer(Number(result))
+    else out.bigint(result)
   }
-  if (changes > 0 || bytes > before) c.effects.written(c.bucket, grown)
-  if (changes > 0) c.notify(EVENT_STRING, 'setbit')
-}
-
-function valueOf(c: Context, node: number): Buffer {
-  if (node === 0) return Buffer.alloc(0)
-  const {memory} = c.keyspace
-  const from = valueOffset(memory, node)
-  return pageBytes(memory, node).subarray(from, from + valueLength(memory, node))
-}
-
-function reply(c: Context, value: bigint): void {
-  const small = Number(value)
-  if (Number.isSafeInteger(small)) c.out.integer(small)
-  else c.out.bigint(value)
 }
 
 /** What SET or INCRBY makes of the old number; null: it has no room, and that is a failure. */
@@ -145,23 +140,22 @@ function resultOf({kind, isSigned, bits, value, overflow}: Operation, old: bigin
   return isSigned ? BigInt.asIntN(bits, wanted) : BigInt.asUintN(bits, wanted)
 }
 
-/** Behind the end there are zeros. */
-function read(bytes: Buffer, {isSigned, bits, offset}: Operation): bigint {
+function read(draft: Draft, {isSigned, bits, offset}: Operation): bigint {
   const last = Math.floor((offset + bits - 1) / 8)
   let all = 0n
-  for (let at = Math.floor(offset / 8); at <= last; at++) all = (all << 8n) | BigInt(bytes[at] ?? 0)
+  for (let at = Math.floor(offset / 8); at <= last; at++) all = (all << 8n) | BigInt(draft.get(at))
   const value = all >> BigInt(7 - ((offset + bits - 1) & 7))
   return isSigned ? BigInt.asIntN(bits, value) : BigInt.asUintN(bits, value)
 }
 
-function write(bytes: Buffer, {bits, offset}: Operation, value: bigint): void {
+function write(draft: Draft, {bits, offset}: Operation, value: bigint): void {
   const last = Math.floor((offset + bits - 1) / 8)
   const behind = BigInt(7 - ((offset + bits - 1) & 7))
   let mask = ((1n << BigInt(bits)) - 1n) << behind
   let left = BigInt.asUintN(bits, value) << behind
   for (let at = last; mask > 0n; at--) {
     const ofByte = Number(mask & 0xffn)
-    bytes[at] = (bytes[at]! & ~ofByte) | Number(left & 0xffn)
+    draft.set(at, (draft.get(at) & ~ofByte) | Number(left & 0xffn))
     mask >>= 8n
     left >>= 8n
   }

@@ -2,6 +2,7 @@
 import {OP_SET} from '../../../record/op.ts'
 import {TYPE_STRING, pageBytes, pageView, typeOf, valueLength, valueOffset} from '../../keyspace/node.ts'
 import type {Context} from '../../command/context.ts'
+import type {Memory} from '../../keyspace/memory.ts'
 
 export function isString(c: Context, node: number): boolean {
   return typeOf(c.keyspace.memory, node) === TYPE_STRING
@@ -39,11 +40,9 @@ export function stringEquals(c: Context, node: number, i: number): boolean {
   return pageBytes(memory, node).compare(buf, off[i], off[i]! + len[i], start, start + len[i]) === 0
 }
 
-/** Room for so many bytes in the string that is argument 1, old ones kept, new ones zero; the command writes into it, and says so. */
-export function resizeString(c: Context, node: number, bytes: number): number {
-  const change = c.changeOf(1, node, OP_SET)
-  if (node === 0) c.effects.noteNew(change)
-  const grown = c.types.strings.resize(change, bytes)
-  change.letGo()
-  return grown
+/** A view of the string, valid until the keyspace changes; empty for node 0. */
+export function stringBytes(memory: Memory, node: number): Buffer {
+  if (node === 0) return Buffer.alloc(0)
+  const from = valueOffset(memory, node)
+  return pageBytes(memory, node).subarray(from, from + valueLength(memory, node))
 }

@@ -7,7 +7,8 @@ import {addLongDoubles} from '../../../base/long-double.ts'
 import {EVENT_STRING} from '../../events.ts'
 import {longestCommonSubsequence} from './lcs.ts'
 import {isKeyTooLong} from '../../command/access.ts'
-import {isString, resizeString, setBytes, setFromArgs} from './string-access.ts'
+import {isString, setBytes, setFromArgs, stringBytes} from './string-access.ts'
+import {editString, patchOf} from './string-patch.ts'
 import type {Context} from '../../command/context.ts'
 
 const ERR_OVERFLOW = 'ERR increment or decrement would overflow'
@@ -32,11 +33,8 @@ export function append(c: Context): void {
   const before = valueLength(memory, node)
   const total = before + len[2]!
   if (total > VALUE_BYTES_MAX) return c.fail(ERR_TOO_LONG)
-  const grown = resizeString(c, node, total)
-  buf.copy(pageBytes(memory, grown), valueOffset(memory, grown) + before, off[2], off[2]! + len[2]!)
-  c.effects.written(c.bucket, grown)
-  c.notify(EVENT_STRING, 'append')
-  c.out.integer(total)
+  const patches = [patchOf(before, buf, off[2], len[2])]
+  editString(c, node, {length: total, patches}, 'append', (out) => out.integer(total))
 }
 
 export function setrange(c: Context): void {
@@ -52,11 +50,8 @@ export function setrange(c: Context): void {
   if (len[3] === 0) return c.out.integer(before)
   if (offset + len[3]! > VALUE_BYTES_MAX) return c.fail(ERR_TOO_LONG)
   const total = Math.max(before, offset + len[3]!)
-  const grown = resizeString(c, node, total)
-  buf.copy(pageBytes(memory, grown), valueOffset(memory, grown) + offset, off[3], off[3]! + len[3]!)
-  c.effects.written(c.bucket, grown)
-  c.notify(EVENT_STRING, 'setrange')
-  c.out.integer(total)
+  const patches = [patchOf(offset, buf, off[3], len[3])]
+  editString(c, node, {length: total, patches}, 'setrange', (out) => out.integer(total))
 }
 
 export function getrange(c: Context): void {
@@ -179,8 +174,8 @@ export function lcs(c: Context): void {
     } else return c.fail(ERR_SYNTAX)
   }
   if (isIndex && isLength) return c.fail('ERR If you want both the length and indexes, please just use IDX.')
-  const left = stringBytes(c, a)
-  const right = stringBytes(c, b)
+  const left = stringBytes(c.keyspace.memory, a)
+  const right = stringBytes(c.keyspace.memory, b)
   if ((left.length + 1) * (right.length + 1) * 4 > VALUE_BYTES_MAX) {
     return c.fail('ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len')
   }
@@ -202,11 +197,4 @@ export function lcs(c: Context): void {
   }
   c.out.bulkString('len')
   c.out.integer(result.bytes.length)
-}
-
-function stringBytes(c: Context, node: number): Buffer {
-  if (node === 0) return Buffer.alloc(0)
-  const memory = c.keyspace.memory
-  const from = valueOffset(memory, node)
-  return pageBytes(memory, node).subarray(from, from + valueLength(memory, node))
 }

@@ -1,11 +1,12 @@
 /**
  * Strings: the value lies behind the key in the key's own node. Hot path: `apply`, measured by `npm run bench`.
  */
+import {VALUE_BYTES_MAX} from '../../../constants.ts'
 import {OP_SET} from '../../../record/op.ts'
 import {parseInt64} from '../../../base/numbers.ts'
 import {hashBytes} from '../../keyspace/hash.ts'
+import {SLAB_BYTES_MAX} from '../../keyspace/memory.ts'
 import {
-  FLAGS_KEPT,
   FLAG_EXPIRES,
   FLAG_LIVE,
   FLAG_RAW,
@@ -18,6 +19,7 @@ import {
   setExpireAt,
   setFlags,
   setValueLength,
+  typeOf,
   valueLength,
   valueOffset,
   valueRoom,
@@ -30,8 +32,9 @@ import type {Memory} from '../../keyspace/memory.ts'
 import type {KeyType, PartVisitor} from '../type.ts'
 
 const EMBSTR_BYTES_MAX = 44
-/** Room that a string has to spare when it grew, at most. */
-const SLACK_BYTES_MAX = 1 << 20
+/** A string that grows gets as much room again, up to this; a long one gets a share of its length, so that it is seldom copied. */
+const DOUBLED_BYTES_MAX = 1 << 20
+const SLACK_SHARE = 1 / 8
 
 export class StringStore implements KeyType {
   readonly code = TYPE_STRING
@@ -68,34 +71,51 @@ export class StringStore implements KeyType {
     return fresh
   }
 
-  /**
-   * A string with room for `valueBytes`, holding what of the old value fits, the rest zero: for APPEND and SETRANGE. `change` names the key; its node
-   * may be 0. Keeps the expiry. Growing doubles the room, up to 1 MB more, as Redis does.
-   */
-  resize(change: Change, valueBytes: number): number {
-    const keyspace = this.#keyspace
+  /** Does what a record of SET_RANGE says. */
+  applyRange(change: Change): number {
     const memory = this.#memory
-    const {node} = change
-    const flags = node === 0 ? FLAG_LIVE : nodeFlags(memory, node)
-    const oldBytes = node === 0 ? 0 : valueLength(memory, node)
-    if (node !== 0 && valueBytes <= valueRoom(memory, node)) {
-      this.#zero(node, oldBytes, valueBytes)
-      setValueLength(memory, node, valueBytes)
-      setFlags(memory, node, flags | FLAG_RAW)
-      return node
+    if (change.node !== 0 && typeOf(memory, change.node) !== TYPE_STRING) {
+      this.#keyspace.remove(change.bucket, change.node)
+      change.node = 0
     }
-    const slack = node === 0 ? 0 : Math.min(valueBytes, SLACK_BYTES_MAX)
-    const kept = (flags & FLAGS_KEPT) | FLAG_RAW
-    const fresh = keyspace.makeNode(change, kept, valueBytes + slack)
-    setValueLength(memory, fresh, valueBytes)
-    if (node !== 0) {
-      const from = valueOffset(memory, node)
-      writeBytes(memory, fresh, valueOffset(memory, fresh), pageBytes(memory, node), from, oldBytes)
-      if ((flags & FLAG_EXPIRES) !== 0) setExpireAt(memory, fresh, expireAt(memory, node))
+    const offset = change.part.readUInt32LE(change.partOff)
+    const before = change.node === 0 ? 0 : valueLength(memory, change.node)
+    const node = this.resize(change, Math.max(before, offset + change.valueLen))
+    writeBytes(memory, node, valueOffset(memory, node) + offset, change.value, change.valueOff, change.valueLen)
+    return node
+  }
+
+  /** Gives the string this length: what of the old value fits, then zeros. `change` names the key; its node may be 0. Keeps the expiry. */
+  resize(change: Change, valueBytes: number): number {
+    const memory = this.#memory
+    const old = change.node
+    const oldBytes = old === 0 ? 0 : valueLength(memory, old)
+    let node = old
+    if (old === 0) node = this.#keyspace.makeNode(change, FLAG_RAW, valueBytes)
+    else if (valueBytes <= valueRoom(memory, old)) setFlags(memory, old, nodeFlags(memory, old) | FLAG_RAW)
+    else {
+      node = this.makeLarger(old, valueBytes)
+      this.copyRange(old, node, 0, oldBytes)
     }
-    this.#zero(fresh, oldBytes, valueBytes)
-    keyspace.enterNode(change.bucket, node, fresh, change.hash)
+    this.#zero(node, oldBytes, valueBytes)
+    setValueLength(memory, node, valueBytes)
+    if (node !== old) this.#keyspace.enterNode(change.bucket, old, node, change.hash)
+    return node
+  }
+
+  /** A node with the key, expiry and length of `node` and room for more than `valueBytes`. It is in no index, and its bytes are yet to be copied. */
+  makeLarger(node: number, valueBytes: number): number {
+    const slack = Math.max(Math.min(valueBytes, DOUBLED_BYTES_MAX), Math.floor(valueBytes * SLACK_SHARE))
+    const fresh = this.#keyspace.remakeNode(node, FLAG_RAW, Math.min(valueBytes + slack, VALUE_BYTES_MAX))
+    setValueLength(this.#memory, fresh, valueLength(this.#memory, node))
     return fresh
+  }
+
+  /** Copies bytes of one string to the same offset of another. */
+  copyRange(source: number, target: number, offset: number, length: number): void {
+    const memory = this.#memory
+    const from = valueOffset(memory, source) + offset
+    writeBytes(memory, target, valueOffset(memory, target) + offset, pageBytes(memory, source), from, length)
   }
 
   each(node: number, part: Change, visit: PartVisitor): void {
@@ -129,10 +149,14 @@ export class StringStore implements KeyType {
     return hashBytes(pageBytes(memory, node), valueOffset(memory, node), valueLength(memory, node), seed)
   }
 
+  /**
+   * Old bytes lie at most SLAB_BYTES_MAX behind a value: a larger block is a new buffer, and no value shrinks by so much in its block. The rest
+   * is left untouched, so the system need not provide it.
+   */
   #zero(node: number, from: number, to: number): void {
     if (to <= from) return
     const memory = this.#memory
     const start = valueOffset(memory, node)
-    pageBytes(memory, node).fill(0, start + from, start + to)
+    pageBytes(memory, node).fill(0, start + from, start + Math.min(to, from + SLAB_BYTES_MAX))
   }
 }
