@@ -479,7 +479,7 @@ export class Engine {
         : keyBucket(request.buf, request.off[first]!, request.len[first]!)
     if (command.lastKey !== first || command.countAt !== 0) {
       const last = command.lastKeyOf(request)
-      for (let i = command.nextKey(first); i <= last; i = command.nextKey(i)) {
+      for (let i = command.nextKey(first, last); i <= last; i = command.nextKey(i, last)) {
         if (keyBucket(request.buf, request.off[i]!, request.len[i]!) !== bucket) {
           command.rejectedCalls++
           this.#reject(context, "CROSSSLOT Keys in request don't hash to the same slot")

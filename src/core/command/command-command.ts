@@ -9,6 +9,8 @@ import type {ArgumentSpec, Command, CommandSpec, KeyFlag, KeySpec} from './comma
 import type {Context} from './context.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 
+const DESTINATION_FLAGS: readonly KeyFlag[] = ['OW', 'update']
+
 function all(c: Context): void {
   const commands = [...c.engine.table.byName.values()]
   c.out.array(commands.length)
@@ -42,7 +44,7 @@ function replyInfo(out: ReplyWriter, command: Command): void {
   for (const flag of spec.flags) out.simple(flag)
   const hasFixedKeys = command.after === '' && (command.countAt === 0 || command.firstKey < command.countAt)
   out.integer(hasFixedKeys ? command.firstKey : 0)
-  out.integer(hasFixedKeys ? command.lastKey : 0)
+  out.integer(hasFixedKeys ? (spec.keys?.last ?? 0) : 0)
   out.integer(hasFixedKeys ? command.keyStep : 0)
   const categories = categoriesOf(spec)
   out.set(categories.length)
@@ -67,6 +69,8 @@ function categoriesOf(spec: CommandSpec): readonly string[] {
     'sorted-set': '@sortedset',
     stream: '@stream',
     bitmap: '@bitmap',
+    hyperloglog: '@hyperloglog',
+    geo: '@geo',
     generic: '@keyspace',
     transactions: '@transaction',
     connection: '@connection',
@@ -93,6 +97,10 @@ function replyKeySpecs(out: ReplyWriter, spec: CommandSpec): void {
     specs.push(...each.map((flags, n) => ({first: keys.first + n, last: keys.first + n, step: keys.step, flags})))
     if (keys.last < 0) specs.push({...keys, first: keys.first + each.length})
   } else if (keys) specs.push(keys)
+  if (keys?.destination) {
+    const {from, words} = keys.destination
+    specs.push(...words.map((after) => ({first: from, last: from, step: 1, after, flags: DESTINATION_FLAGS})))
+  }
   out.array(specs.length)
   for (const one of specs) replyKeySpec(out, one)
 }
@@ -126,7 +134,7 @@ function replyKeySpec(out: ReplyWriter, keys: KeySpec): void {
   out.bulkString('keystep')
   out.integer(keys.step)
   out.bulkString('limit')
-  out.integer(keys.after === undefined ? 0 : 2)
+  out.integer(keys.after !== undefined && keys.last < 0 ? 2 : 0)
 }
 
 function replyCountedKeys(out: ReplyWriter, {first, step}: KeySpec, countAt: number): void {
@@ -269,7 +277,7 @@ function keyIndices(c: Context): {readonly indices: readonly number[]; readonly 
   }
   const last = command.lastKeyOf(inner)
   const indices: number[] = []
-  for (let i = command.firstKeyOf(inner); i <= last; i = command.nextKey(i)) indices.push(i + 2)
+  for (let i = command.firstKeyOf(inner); i <= last; i = command.nextKey(i, last)) indices.push(i + 2)
   if (indices.length === 0) {
     c.fail('ERR Invalid arguments specified for command')
     return null
@@ -293,6 +301,7 @@ function getkeys(c: Context, hasFlags: boolean): void {
 }
 
 function flagsOfKey(c: Context, spec: KeySpec, n: number): readonly KeyFlag[] {
+  if (spec.destination && n > 0) return DESTINATION_FLAGS
   if (!spec.flagsFor) return spec.flagsOfEach?.[n] ?? spec.flags
   const words = Array.from({length: c.argc - 3}, (_, i) => c.text(i + 3).toUpperCase())
   return spec.flagsFor(words)

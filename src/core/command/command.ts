@@ -61,6 +61,16 @@ export interface ArgumentSpec {
   readonly args?: readonly ArgumentSpec[]
 }
 
+/** A second key that an option names, as in `SORT key STORE destination`. Of several such options the last one counts. */
+export interface DestinationSpec {
+  /** Argument at which the options begin. */
+  readonly from: number
+  /** The options that name it. */
+  readonly words: readonly string[]
+  /** How many arguments follow other options: those may look like one of the words. */
+  readonly operands?: ReadonlyMap<string, number>
+}
+
 export interface KeySpec {
   /** Index of the first key, of the last (negative counts from the end), and the distance between keys. */
   readonly first: number
@@ -70,6 +80,7 @@ export interface KeySpec {
   readonly countAt?: number
   /** The keys stand behind this word, which is looked for from argument `first` on, and make up half of what follows it. */
   readonly after?: string
+  readonly destination?: DestinationSpec
   readonly flags: readonly KeyFlag[]
   /** Where keys differ: the flags of each, or of the first ones. */
   readonly flagsOfEach?: readonly (readonly KeyFlag[])[]
@@ -112,6 +123,9 @@ export const IS_ADMIN = 128
 /** What a session of RESP2 may say while it is subscribed: its replies cannot be taken for messages. */
 export const IS_FOR_SUBSCRIBERS = 256
 
+/** No option has a longer name. */
+const OPTION_BYTES_MAX = 16
+
 const FOR_SUBSCRIBERS = new Set([
   ...['subscribe', 'psubscribe', 'ssubscribe', 'unsubscribe', 'punsubscribe', 'sunsubscribe'],
   ...['ping', 'quit', 'reset', 'goodbye'],
@@ -126,12 +140,14 @@ export class Command {
   readonly arity: number
   readonly bits: number
   readonly firstKey: number
+  /** Negative: it depends on the request. */
   readonly lastKey: number
   readonly keyStep: number
   /** Argument that says how many keys there are; 0: none does. */
   readonly countAt: number
   /** The word before the keys; empty: they stand in a fixed place. */
   readonly after: string
+  readonly destination: DestinationSpec | null
   readonly level: number
   readonly run: Run | null
   readonly subcommands: ReadonlyMap<string, Command> | null
@@ -149,7 +165,8 @@ export class Command {
     this.arity = spec.arity
     this.bits = bitsOf(spec, parent)
     this.firstKey = spec.keys?.first ?? 0
-    this.lastKey = spec.keys?.last ?? 0
+    this.destination = spec.keys?.destination ?? null
+    this.lastKey = this.destination === null ? (spec.keys?.last ?? 0) : -1
     this.keyStep = spec.keys?.step ?? 0
     this.countAt = spec.keys?.countAt ?? 0
     this.after = spec.keys?.after ?? ''
@@ -176,6 +193,7 @@ export class Command {
   /** Where the last key stands; 0: their count cannot be, and the command refuses it. */
   lastKeyOf(request: Request): number {
     const {argc, buf, off, len} = request
+    if (this.destination !== null) return destinationOf(request, this.destination) || this.firstKey
     if (this.after !== '') {
       const first = this.#behindWord(request)
       return first === 0 ? -1 : first + ((argc - first) >> 1) - 1
@@ -187,8 +205,9 @@ export class Command {
     return count > 0 && last < argc ? last : 0
   }
 
-  /** Where the key after that at `i` stands. */
-  nextKey(i: number): number {
+  /** Where the key after that at `i` stands; `last`: what `lastKeyOf` said. */
+  nextKey(i: number, last: number): number {
+    if (this.destination !== null && i < last) return last
     const next = i + this.keyStep
     return next === this.countAt ? next + 1 : next
   }
@@ -201,6 +220,18 @@ export class Command {
   acceptsArity(argc: number): boolean {
     return this.arity >= 0 ? argc === this.arity : argc >= -this.arity
   }
+}
+
+/** Where the destination stands; 0: there is none. */
+function destinationOf({argc, buf, off, len}: Request, {from, words, operands}: DestinationSpec): number {
+  let found = 0
+  for (let i = from; i + 1 < argc; i++) {
+    if (len[i]! > OPTION_BYTES_MAX) continue
+    const word = buf.toString('latin1', off[i], off[i]! + len[i]!).toUpperCase()
+    if (words.includes(word)) found = ++i
+    else i += operands?.get(word) ?? 0
+  }
+  return found
 }
 
 /** Of its cluster a node knows nothing before its data is read: it must not call itself one of its own to whoever asks. */

@@ -94,7 +94,7 @@ export class Gate {
     const {buf, off, len} = request
     const last = command.lastKeyOf(request)
     let ticket = 0
-    for (let i = command.firstKeyOf(request); i <= last; i = command.nextKey(i)) {
+    for (let i = command.firstKeyOf(request); i <= last; i = command.nextKey(i, last)) {
       const hash = effects.keyspace.hash(buf, off[i]!, len[i]!)
       ticket = Math.max(ticket, effects.ticketOfKey(bucket, hash))
     }

@@ -120,7 +120,7 @@ export class Tracking implements KeyListener {
   remember(session: Session, command: Command, request: Request, bucket: number): void {
     const {buf, off, len} = request
     const last = command.lastKeyOf(request)
-    for (let i = command.firstKeyOf(request); i <= last; i = command.nextKey(i)) {
+    for (let i = command.firstKeyOf(request); i <= last; i = command.nextKey(i, last)) {
       this.#add(session.id, buf.toString('latin1', off[i], off[i]! + len[i]!), bucket)
     }
     if (this.isOver) this.makeRoom()
