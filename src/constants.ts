@@ -47,6 +47,9 @@ export const VALUE_BYTES_MAX = BULK_BYTES_MAX
 export const STRING_WHOLE_RECORD_BYTES_MAX = 256
 /** A longer string that outgrows its block is copied in steps. */
 export const STRING_COPY_BYTES_MAX = 512 * 1024
+/** Of a list that SORT stores: with many GETs a short request could ask for more than any node has. */
+export const SORT_STORED_ELEMENTS_MAX = 100_000_000
+export const SORT_STORED_BYTES_MAX = 1024 * 1024 * 1024
 
 /** Aggregates inside aggregates that a client accepts in one reply. No command of ours nests deeper than 5; hiredis stops at 9. */
 export const REPLY_DEPTH_MAX = 32

@@ -21,6 +21,7 @@ import type {LatencyMonitor} from './latency.ts'
 import type {Job, Parking} from './parking.ts'
 import type {Pause} from './pause.ts'
 import type {PubSub} from './pubsub/pubsub.ts'
+import type {Gate} from './replication/gate.ts'
 import type {Roles} from './replication/roles.ts'
 import type {Session} from './session.ts'
 import type {Slowlog} from './slowlog.ts'
@@ -43,6 +44,7 @@ export interface ClusterPort {
   readonly host: Host
   readonly roles: Roles
   readonly cluster: Cluster | null
+  readonly gate: Gate | null
   readonly parking: Parking
   readonly blocking: Blocking
   readonly waits: Waits

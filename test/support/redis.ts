@@ -36,7 +36,8 @@ export async function startRedis(options: RedisOptions = {}): Promise<TestServer
     `--${name}`,
     ...(value === '' ? [''] : value.split(' ')),
   ])
-  const child = startChild('redis-server', args, {cwd: dir.path})
+  // SORT ALPHA follows the locale.
+  const child = startChild('redis-server', args, {cwd: dir.path, env: {LC_ALL: 'C'}})
 
   let stopping: Promise<void> | undefined
   const stop = (): Promise<void> =>

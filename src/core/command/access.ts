@@ -1,4 +1,4 @@
-/** What several families ask of keys. */
+/** What several families ask of their arguments. */
 import {KEY_BYTES_MAX} from '../../constants.ts'
 import {ERR_TOO_LONG} from './context.ts'
 import type {Context} from './context.ts'
@@ -8,4 +8,10 @@ export function isKeyTooLong(c: Context, i: number): boolean {
   if (c.request.len[i]! <= KEY_BYTES_MAX) return false
   c.fail(ERR_TOO_LONG)
   return true
+}
+
+/** Writes the error, for a reader of arguments that says so by null. */
+export function refuse(c: Context, error: string): null {
+  c.fail(error)
+  return null
 }

@@ -4,11 +4,14 @@ import {BIT_COMMANDS} from '../types/string/bit-commands.ts'
 import {CLUSTER_COMMANDS} from './cluster/cluster.ts'
 import {DATALOG_COMMANDS} from './cluster/datalog.ts'
 import {CONNECTION_COMMANDS} from './connection/connection.ts'
+import {GEO_COMMANDS} from '../types/geo/geo-commands.ts'
+import {HYPERLOGLOG_COMMANDS} from '../types/hyperloglog/hyperloglog-commands.ts'
 import {KEY_COMMANDS} from './keys/key.ts'
 import {LIST_COMMANDS} from '../types/list/list-commands.ts'
 import {MAP_COMMANDS} from '../types/map/map-commands.ts'
 import {PUBSUB_COMMANDS} from '../pubsub/pubsub-commands.ts'
 import {SERVER_COMMANDS} from './server/server.ts'
+import {SORT_COMMANDS} from './sort/sort.ts'
 import {SORTED_SET_COMMANDS} from '../types/sorted-set/sorted-set-commands.ts'
 import {SET_COMMANDS} from '../types/set/set-commands.ts'
 import {STREAM_COMMANDS} from '../types/stream/stream-commands.ts'
@@ -25,6 +28,9 @@ export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...SORTED_SET_COMMANDS,
   ...SET_COMMANDS,
   ...STREAM_COMMANDS,
+  ...HYPERLOGLOG_COMMANDS,
+  ...GEO_COMMANDS,
+  ...SORT_COMMANDS,
   ...TRANSACTION_COMMANDS,
   ...CONNECTION_COMMANDS,
   ...PUBSUB_COMMANDS,

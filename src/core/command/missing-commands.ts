@@ -1,13 +1,7 @@
 /** Commands of Redis and Valkey that are not here, and what of theirs kv lacks: whoever sends one should not look for a mistake of their own. */
 
 const BY_REASON: readonly (readonly [lacks: string, names: string])[] = [
-  [
-    'places on a map',
-    'geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore',
-  ],
-  ['HyperLogLogs', 'pfadd pfcount pfdebug pfmerge pfselftest'],
   ['scripts', 'eval eval_ro evalsha evalsha_ro fcall fcall_ro script'],
-  ['sorting', 'sort sort_ro'],
   ['digests of values', 'digest'],
   ['users beside the one with the password', 'acl'],
   ['an append-only file', 'bgrewriteaof waitaof'],

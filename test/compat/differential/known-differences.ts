@@ -77,6 +77,18 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     reason: 'Since Redis 7.2 small sets are packed whatever their members are.',
   },
   {
+    family: 'sort',
+    section: 'Patterns',
+    step: 'SORT {s}l BY {s}w*',
+    reason: 'Since Valkey 8 a cluster permits patterns whose keys lie in the bucket of the sorted key.',
+  },
+  {
+    family: 'sort',
+    section: 'Patterns',
+    step: 'SORT {s}l GET #',
+    reason: 'Since Valkey 8 a cluster permits patterns whose keys lie in the bucket of the sorted key.',
+  },
+  {
     family: 'strings-parts',
     section: 'OBJECT ENCODING of strings',
     step: 'OBJECT ENCODING i',

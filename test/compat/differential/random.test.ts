@@ -13,10 +13,12 @@ import type {TestServer} from '../../support/server.ts'
 import {startSubject, SUBJECT} from '../../support/subject.ts'
 import {normalise} from './normalise.ts'
 import {normaliserOf, randomCommand, RANDOM_KEYS} from './random-commands.ts'
+import {RANDOM_FAMILIES} from './random-families.ts'
 import {startLyingProxy} from './lying-proxy.ts'
 
 const SEED = runSeed()
 const ROUNDS = 600
+const FAMILY_ROUNDS = 40
 const COMMANDS_PER_ROUND = 60
 
 let reference: TestServer
@@ -57,9 +59,9 @@ async function repliesOf(server: TestServer, requests: readonly Request[], hello
 const shown = (args: Request): string => args.map((arg) => JSON.stringify(arg)).join(' ')
 
 /** One round on both servers; text of the first difference, with all that led to it. */
-async function firstDifference(a: TestServer, b: TestServer, round: number): Promise<string> {
+async function firstDifference(a: TestServer, b: TestServer, round: number, make = randomCommand): Promise<string> {
   const random = seededRandom(SEED ^ Math.imul(round + 1, 0x9e3779b1))
-  const requests = [...Array.from({length: COMMANDS_PER_ROUND}, () => randomCommand(random)), ...inventory()]
+  const requests = [...Array.from({length: COMMANDS_PER_ROUND}, () => make(random)), ...inventory()]
   const hello = round % 2 === 1
   const [want, got] = await Promise.all([repliesOf(a, requests, hello), repliesOf(b, requests, hello)])
   const at = got.findIndex((text, i) => text !== want[i])
@@ -74,6 +76,11 @@ async function firstDifference(a: TestServer, b: TestServer, round: number): Pro
 describe(`random commands (seed ${SEED})`, () => {
   it(`${ROUNDS * COMMANDS_PER_ROUND} of them get the same replies from ${SUBJECT} as from redis-server`, async () => {
     for (let round = 0; round < ROUNDS; round++) expect(await firstDifference(reference, subject, round)).toBe('')
+  })
+
+  it.each(Object.entries(RANDOM_FAMILIES))('so do those of %s', async (_family, make) => {
+    for (let round = 0; round < FAMILY_ROUNDS; round++)
+      expect(await firstDifference(reference, subject, round, make)).toBe('')
   })
 
   it('would notice one wrong word', async () => {

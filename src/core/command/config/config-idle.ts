@@ -8,7 +8,7 @@ import type {LiveSetting} from './setting-value.ts'
 /** With the values that Redis begins with. */
 const DEFAULTS: Readonly<Record<string, number>> = {
   ...{'list-max-listpack-size': -2, 'list-max-ziplist-size': -2, 'list-compress-depth': 0},
-  ...{'stream-node-max-bytes': 4096, 'hll-sparse-max-bytes': 3000},
+  ...{'stream-node-max-bytes': 4096},
 }
 
 export const IDLE: readonly (readonly [name: string, setting: LiveSetting])[] = Object.entries(DEFAULTS).map(

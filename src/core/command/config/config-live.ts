@@ -3,7 +3,8 @@ import {MAX_MEMORY_POLICIES} from '../../eviction.ts'
 import {APPEND_FSYNC, APPEND_ONLY} from './config-durability.ts'
 import {IDLE} from './config-idle.ts'
 import {formatEvents, parseEvents} from '../../events.ts'
-import {parseBytes, setBoolean, setInteger, setPercentiles} from './setting-value.ts'
+import {setBytes, setBoolean, setInteger, setPercentiles} from './setting-value.ts'
+import {HYPERLOGLOG_SETTINGS} from '../../types/hyperloglog/hyperloglog-settings.ts'
 import {MAP_SETTINGS} from '../../types/map/map-settings.ts'
 import {SET_SETTINGS} from '../../types/set/set-settings.ts'
 import {SORTED_SET_SETTINGS} from '../../types/sorted-set/sorted-set-settings.ts'
@@ -77,12 +78,7 @@ export const LIVE: ReadonlyMap<string, LiveSetting> = new Map<string, LiveSettin
     'maxmemory',
     {
       get: (c) => String(c.engine.eviction.maxBytes),
-      set: (c, value) => {
-        const bytes = parseBytes(value)
-        if (!Number.isSafeInteger(bytes)) return 'argument must be a memory value'
-        c.engine.eviction.maxBytes = bytes
-        return null
-      },
+      set: (c, value) => setBytes(value, (bytes) => (c.engine.eviction.maxBytes = bytes)),
     },
   ],
   [
@@ -105,6 +101,7 @@ export const LIVE: ReadonlyMap<string, LiveSetting> = new Map<string, LiveSettin
   ...SET_SETTINGS,
   ...SORTED_SET_SETTINGS,
   ...STREAM_SETTINGS,
+  ...HYPERLOGLOG_SETTINGS,
   ...IDLE,
   ['min-replicas-to-write', MIN_REPLICAS],
   ['min-slaves-to-write', MIN_REPLICAS],

@@ -32,6 +32,14 @@ export function setInteger(
   return null
 }
 
+/** As `setInteger`, for a size such as `100mb`. */
+export function setBytes(value: string, set: (bytes: number) => void): string | null {
+  const bytes = parseBytes(value)
+  if (!Number.isSafeInteger(bytes)) return 'argument must be a memory value'
+  set(bytes)
+  return null
+}
+
 export function setBoolean(value: string, set: (isOn: boolean) => void): string | null {
   if (!/^(yes|no)$/i.test(value)) return "argument must be 'yes' or 'no'"
   set(value.toLowerCase() === 'yes')

@@ -1,5 +1,5 @@
 /** CONFIG: up to which size a map is packed. Redis has an older name for each. */
-import {parseBytes, setInteger} from '../../command/config/setting-value.ts'
+import {setBytes, setInteger} from '../../command/config/setting-value.ts'
 import type {LiveSetting} from '../../command/config/setting-value.ts'
 
 const PACKED_FIELDS: LiveSetting = {
@@ -9,12 +9,7 @@ const PACKED_FIELDS: LiveSetting = {
 
 const PACKED_BYTES: LiveSetting = {
   get: (c) => String(c.types.maps.packedBytesMax),
-  set: (c, value) => {
-    const bytes = parseBytes(value)
-    if (!Number.isSafeInteger(bytes)) return 'argument must be a memory value'
-    c.types.maps.packedBytesMax = bytes
-    return null
-  },
+  set: (c, value) => setBytes(value, (bytes) => (c.types.maps.packedBytesMax = bytes)),
 }
 
 export const MAP_SETTINGS: readonly (readonly [string, LiveSetting])[] = [

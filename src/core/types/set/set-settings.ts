@@ -1,5 +1,5 @@
 /** CONFIG: up to which size a set is packed. */
-import {parseBytes, setInteger} from '../../command/config/setting-value.ts'
+import {setBytes, setInteger} from '../../command/config/setting-value.ts'
 import type {LiveSetting} from '../../command/config/setting-value.ts'
 
 export const SET_SETTINGS: readonly (readonly [string, LiveSetting])[] = [
@@ -21,12 +21,7 @@ export const SET_SETTINGS: readonly (readonly [string, LiveSetting])[] = [
     'set-max-listpack-value',
     {
       get: (c) => String(c.types.sets.packed.bytesMax),
-      set: (c, value) => {
-        const bytes = parseBytes(value)
-        if (!Number.isSafeInteger(bytes)) return 'argument must be a memory value'
-        c.types.sets.packed.bytesMax = bytes
-        return null
-      },
+      set: (c, value) => setBytes(value, (bytes) => (c.types.sets.packed.bytesMax = bytes)),
     },
   ],
 ]

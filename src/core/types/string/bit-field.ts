@@ -1,7 +1,7 @@
 /** BITFIELD: numbers of 1 to 64 bits anywhere in a string. */
 import {VALUE_BYTES_MAX} from '../../../constants.ts'
 import {parseInt64} from '../../../base/numbers.ts'
-import {isKeyTooLong} from '../../command/access.ts'
+import {isKeyTooLong, refuse} from '../../command/access.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX, ERR_WRONG_TYPE} from '../../command/context.ts'
 import {Draft} from './draft.ts'
 import {isString, stringBytes} from './string-access.ts'
@@ -73,11 +73,6 @@ function parse(c: Context): Operation[] | null {
     i += size
   }
   return operations
-}
-
-function refuse(c: Context, error: string): null {
-  c.fail(error)
-  return null
 }
 
 /** Argument `i` as the place of a bit, `#n`: of the n-th number; -1 if it is none. */

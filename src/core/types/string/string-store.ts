@@ -32,6 +32,7 @@ import type {Memory} from '../../keyspace/memory.ts'
 import type {KeyType, PartVisitor} from '../type.ts'
 
 const EMBSTR_BYTES_MAX = 44
+const SPARSE_BYTES_DEFAULT = 3000
 /** A string that grows gets as much room again, up to this; a long one gets a share of its length, so that it is seldom copied. */
 const DOUBLED_BYTES_MAX = 1 << 20
 const SLACK_SHARE = 1 / 8
@@ -41,6 +42,8 @@ export class StringStore implements KeyType {
   readonly name = 'string'
   readonly parts = null
   readonly foreign: ForeignString
+  /** A HyperLogLog that would get longer becomes dense. */
+  sparseBytesMax = SPARSE_BYTES_DEFAULT
   readonly #keyspace: Keyspace
   readonly #memory: Memory
 

@@ -1,0 +1,53 @@
+/** Copies of many byte strings, by number. They lie in a few buffers: millions of objects would make the collector pause. */
+const CHUNK_BYTES_MIN = 1024
+const CHUNK_BYTES_MAX = 1 << 20
+/** Longer rows are compared by a call into the runtime. */
+const LOOP_MAX = 64
+
+export class Rows {
+  count = 0
+  /** Of all rows. */
+  bytes = 0
+  readonly #chunks: Buffer[] = []
+  /** Chunk, offset and length of each row. */
+  readonly #places: Uint32Array
+  #used = 0
+
+  constructor(capacity: number) {
+    this.#places = new Uint32Array(3 * capacity)
+  }
+
+  add(bytes: Buffer, from: number, length: number): void {
+    if (this.#used + length > (this.#chunks.at(-1)?.length ?? -1)) {
+      this.#chunks.push(Buffer.allocUnsafe(Math.max(length, CHUNK_BYTES_MIN, Math.min(this.bytes, CHUNK_BYTES_MAX))))
+      this.#used = 0
+    }
+    bytes.copy(this.#chunks.at(-1)!, this.#used, from, from + length)
+    const at = 3 * this.count++
+    this.#places[at] = this.#chunks.length - 1
+    this.#places[at + 1] = this.#used
+    this.#places[at + 2] = length
+    this.#used += length
+    this.bytes += length
+  }
+
+  get(row: number): Buffer {
+    const places = this.#places
+    const from = places[3 * row + 1]!
+    return this.#chunks[places[3 * row]!]!.subarray(from, from + places[3 * row + 2]!)
+  }
+
+  /** As memcmp, the shorter one first. */
+  compare(a: number, b: number): number {
+    const places = this.#places
+    const length = Math.min(places[3 * a + 2]!, places[3 * b + 2]!)
+    if (length > LOOP_MAX) return this.get(a).compare(this.get(b))
+    const left = this.#chunks[places[3 * a]!]!
+    const right = this.#chunks[places[3 * b]!]!
+    for (let i = 0; i < length; i++) {
+      const difference = left[places[3 * a + 1]! + i]! - right[places[3 * b + 1]! + i]!
+      if (difference !== 0) return difference
+    }
+    return places[3 * a + 2]! - places[3 * b + 2]!
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * A HyperLogLog is a string in Redis' format, so GET and SET carry it between the two.
+ *
+ *   byte 0-3   "HYLL"
+ *   byte 4     0 = dense, 1 = sparse
+ *   byte 8-15  the last estimate, little-endian; its highest bit says that it is stale
+ *   dense      six bits for each register, the lowest first
+ *   sparse     runs of equal registers:  00llllll  zeros    01llllll llllllll  zeros    1vvvvvll  the value v + 1;  each is l + 1 long
+ *
+ * Clients can write any bytes there, so readers trust none.
+ */
+import {REGISTERS, REGISTER_BITS, REGISTER_MAX} from './registers.ts'
+
+const MAGIC = 'HYLL'
+export const ENCODING_AT = 4
+export const DENSE = 0
+const SPARSE = 1
+export const ESTIMATE_AT = 8
+export const STALE_AT = 15
+export const STALE = 0x80
+export const HEADER_BYTES = 16
+export const DENSE_BYTES = HEADER_BYTES + (REGISTERS * REGISTER_BITS) / 8
+/** A longer value has more runs than registers. */
+export const SPARSE_BYTES_MAX = HEADER_BYTES + 2 * REGISTERS
+
+const LONG_ZEROS = 0x40
+const VALUES = 0x80
+const SHORT_ZEROS_MAX = 64
+export const RUN_VALUE_MAX = 32
+/** Of a run that is not of zeros. */
+export const RUN_LENGTH_MAX = 4
+
+/** A HyperLogLog that has seen nothing. */
+export const EMPTY = Buffer.concat([Buffer.alloc(HEADER_BYTES), Buffer.from(encodeRun(0, REGISTERS))])
+EMPTY.write(MAGIC, 'latin1')
+EMPTY[ENCODING_AT] = SPARSE
+
+export function hasHeader(value: Buffer): boolean {
+  if (value.length < HEADER_BYTES || value.toString('latin1', 0, MAGIC.length) !== MAGIC) return false
+  return isDense(value) ? value.length === DENSE_BYTES : value[ENCODING_AT] === SPARSE
+}
+
+export function isDense(value: Buffer): boolean {
+  return value[ENCODING_AT] === DENSE
+}
+
+/** Offset of two bytes that hold the register. */
+export function denseOffset(index: number): number {
+  return Math.min(HEADER_BYTES + ((index * REGISTER_BITS) >> 3), DENSE_BYTES - 2)
+}
+
+function denseShift(index: number, offset: number): number {
+  return index * REGISTER_BITS - (offset - HEADER_BYTES) * 8
+}
+
+export function readDense(value: Buffer, index: number): number {
+  const at = denseOffset(index)
+  return ((value[at]! | (value[at + 1]! << 8)) >> denseShift(index, at)) & REGISTER_MAX
+}
+
+export function writeDense(value: Buffer, index: number, rank: number): void {
+  const at = denseOffset(index)
+  const flipped = (readDense(value, index) ^ rank) << denseShift(index, at)
+  value[at]! ^= flipped
+  value[at + 1]! ^= flipped >> 8
+}
+
+export function runBytes(value: Buffer, at: number): number {
+  return (value[at]! & (VALUES | LONG_ZEROS)) === LONG_ZEROS ? 2 : 1
+}
+
+export function runValue(value: Buffer, at: number): number {
+  return value[at]! < VALUES ? 0 : ((value[at]! - VALUES) >> 2) + 1
+}
+
+export function runLength(value: Buffer, at: number): number {
+  const first = value[at]!
+  if (first >= VALUES) return (first & 3) + 1
+  return first < LONG_ZEROS ? first + 1 : (((first - LONG_ZEROS) << 8) | (value[at + 1] ?? 0)) + 1
+}
+
+/** The bytes of a run; none if it is empty. */
+export function encodeRun(rank: number, length: number): number[] {
+  if (length === 0) return []
+  if (rank > 0) return [VALUES | ((rank - 1) << 2) | (length - 1)]
+  return length <= SHORT_ZEROS_MAX ? [length - 1] : [LONG_ZEROS | ((length - 1) >> 8), (length - 1) & 0xff]
+}
+
+/** Raises each of the registers, a byte each, to that of the value. False: the value is corrupt. */
+export function mergeInto(registers: Uint8Array, value: Buffer): boolean {
+  if (isDense(value)) {
+    for (let i = 0; i < REGISTERS; i++) registers[i] = Math.max(registers[i]!, readDense(value, i))
+    return true
+  }
+  let index = 0
+  for (let at = HEADER_BYTES; at < value.length; at += runBytes(value, at)) {
+    const end = index + runLength(value, at)
+    if (end > REGISTERS) return false
+    const rank = runValue(value, at)
+    for (let i = index; rank > 0 && i < end; i++) registers[i] = Math.max(registers[i]!, rank)
+    index = end
+  }
+  return index === REGISTERS
+}
+
+/** The registers, a byte each; null if the value is corrupt. */
+export function registersOf(value: Buffer): Uint8Array | null {
+  const registers = new Uint8Array(REGISTERS)
+  return mergeInto(registers, value) ? registers : null
+}
