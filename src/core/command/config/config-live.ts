@@ -5,6 +5,7 @@ import {IDLE} from './config-idle.ts'
 import {formatEvents, parseEvents} from '../../events.ts'
 import {setBytes, setBoolean, setInteger, setPercentiles} from './setting-value.ts'
 import {HYPERLOGLOG_SETTINGS} from '../../types/hyperloglog/hyperloglog-settings.ts'
+import {LIST_SETTINGS} from '../../types/list/list-settings.ts'
 import {MAP_SETTINGS} from '../../types/map/map-settings.ts'
 import {SET_SETTINGS} from '../../types/set/set-settings.ts'
 import {SORTED_SET_SETTINGS} from '../../types/sorted-set/sorted-set-settings.ts'
@@ -98,6 +99,7 @@ export const LIVE: ReadonlyMap<string, LiveSetting> = new Map<string, LiveSettin
   ['appendonly', APPEND_ONLY],
   ['appendfsync', APPEND_FSYNC],
   ...MAP_SETTINGS,
+  ...LIST_SETTINGS,
   ...SET_SETTINGS,
   ...SORTED_SET_SETTINGS,
   ...STREAM_SETTINGS,

@@ -2,7 +2,7 @@
  * CONFIG: settings by their Redis names. Where each is:
  *
  *   config-live.ts         takes effect in the engine
- *   config-idle.ts         may be anything: it is about types that kv has not
+ *   config-idle.ts         may be anything: it is about ways of packing that kv does not have
  *   node/settings.ts       takes effect in the process, or is given when it starts
  *   config-fixed.ts        cannot be changed here, and why
  */

@@ -41,6 +41,8 @@ const MERGE_BYTES_MAX = BLOCK_BYTES_MAX / 4
 const MERGED_BYTES_MAX = BLOCK_BYTES_MAX / 2
 
 export class ListStore {
+  /** `list-max-listpack-size`: see list-settings.ts. */
+  listpackSize = -2
   readonly #keyspace: Keyspace
   readonly #memory: Memory
   readonly #writer: BlockWriter

@@ -6,6 +6,7 @@ import {OP_PART_SET} from '../../../record/op.ts'
 import {LABEL_BYTES, PART_OF_LIST, readLabel, writeLabel} from './list-labels.ts'
 import {ForeignList} from './list-foreign.ts'
 import {ListCursor} from './list-cursor.ts'
+import {fitsListpack} from './list-settings.ts'
 import type {Change} from '../../../record/codec.ts'
 import type {Effects} from '../../effects.ts'
 import type {Keyspace} from '../../keyspace/keyspace.ts'
@@ -70,7 +71,8 @@ export class ListType implements KeyType, PartsOfType {
   }
 
   encoding(node: number): string {
-    return isLarge(this.#keyspace.memory, node) ? 'quicklist' : 'listpack'
+    this.#cursor.seek(node, 0)
+    return fitsListpack(this.#cursor, this.#store.listpackSize) ? 'listpack' : 'quicklist'
   }
 
   memoryBytes(node: number, samples: number): number {
