@@ -22,6 +22,7 @@ type Values = Readonly<Record<string, string | number>>
 
 const WITH_VALUES: readonly (readonly [why: string, values: Values])[] = [
   ["old files of a node's log go when it is larger than twice the data", {'auto-aof-rewrite-percentage': 100}],
+  ["a node's log holds records from its first byte on", {'aof-use-rdb-preamble': 'no'}],
   ['the savefile is written by SAVE, BGSAVE and the orderly stop, not by a timetable', {save: ''}],
   ['a save that failed does not stop writes', {'stop-writes-on-bgsave-error': 'no'}],
   ['savefiles always have checksums and are not compressed', {rdbchecksum: 'yes', rdbcompression: 'no'}],
@@ -91,7 +92,7 @@ const WITHOUT: readonly (readonly [why: string, names: string])[] = [
   [
     'there is no append-only file; copies on other nodes and a data log (kv log start) keep every change',
     'appendfilename appenddirname no-appendfsync-on-rewrite auto-aof-rewrite-min-size aof-load-truncated ' +
-      'aof-use-rdb-preamble aof-rewrite-incremental-fsync aof-timestamp-enabled aof-disable-auto-gc',
+      'aof-rewrite-incremental-fsync aof-timestamp-enabled aof-disable-auto-gc',
   ],
   ['there are no scripts', 'lua-time-limit busy-reply-threshold'],
   ['no policy counts how often keys are used', 'lfu-log-factor lfu-decay-time'],

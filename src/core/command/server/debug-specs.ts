@@ -32,6 +32,11 @@ export const DEBUG_SPEC: CommandSpec = {
       name: 'paused',
       type: 'integer',
     }),
+    debugSpec(
+      'quicklist-packed-threshold',
+      'Accepted and does nothing: a long element always has a block of its own.',
+      {name: 'size', type: 'string'},
+    ),
     {
       name: 'help',
       arity: 2,

@@ -141,5 +141,6 @@ export const DEBUG_COMMAND: CommandSpec = withSubcommands(DEBUG_SPEC, {
   protocol,
   'set-active-expire': setActiveExpire,
   'pause-cron': (c) => c.out.ok(),
+  'quicklist-packed-threshold': (c) => c.out.ok(),
   help: (c) => helpReply(c, DEBUG_SPEC),
 })
