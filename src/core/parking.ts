@@ -114,7 +114,7 @@ export class Parking {
   keysOf(command: Command, request: Request): number[] {
     const hashes: number[] = []
     const last = command.lastKeyOf(request)
-    for (let i = command.firstKeyOf(request); i > 0 && i <= last; i = command.nextKey(i)) {
+    for (let i = command.firstKeyOf(request); i > 0 && i <= last; i = command.nextKey(i, last)) {
       hashes.push(this.#effects.keyspace.hash(request.buf, request.off[i]!, request.len[i]!))
     }
     return hashes
