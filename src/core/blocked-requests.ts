@@ -6,18 +6,15 @@ import {ReplyTooLargeError, ReplyWriter} from '../resp/reply-writer.ts'
 import {movedError} from './cluster/route.ts'
 import type {Handler} from './command/handlers.ts'
 import type {BlockedRequest, BlockingPort} from './blocking.ts'
-import type {Gate} from './replication/gate.ts'
 import type {CommandPort} from './ports.ts'
 
-type Owner = CommandPort & {readonly gate: Gate | null}
-
 export class BlockedRequests implements BlockingPort {
-  readonly #engine: Owner
+  readonly #engine: CommandPort
   /** Not the engine's own: a request is executed again while another one ends. */
   readonly #context: Context
   readonly #out = new ReplyWriter()
 
-  constructor(engine: Owner) {
+  constructor(engine: CommandPort) {
     this.#engine = engine
     this.#context = new Context(engine, engine.effects)
   }
@@ -57,10 +54,12 @@ export class BlockedRequests implements BlockingPort {
     context.now = this.#engine.now
     context.out = out
     context.verdict = DONE
+    context.hasFailed = false
     if (session.tracking !== null) tracking.current = session
     try {
       const run = command.run as Handler
       run(context)
+      if (context.hasFailed) command.failedCalls++
     } catch (error) {
       if (!(error instanceof ReplyTooLargeError)) throw error
       out.clear()

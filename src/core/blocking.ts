@@ -29,8 +29,11 @@ export interface BlockedRequest {
   readonly type: number
   /** Unix ms, or Infinity. */
   readonly until: number
-  /** It is executed again also when a key of it is gone, or has another type: its reply says so. */
-  readonly isToldOfLoss?: boolean
+  /**
+   * The consumer group that it reads for. If a key has nothing for one request of a group, it has nothing for the others. Such a request is executed
+   * again also when a key of it is gone, or has another type: its reply says so.
+   */
+  readonly group: string | undefined
 }
 
 /** What the engine does for those who wait. */
@@ -55,8 +58,8 @@ export interface BlockingPort {
 class WaitedKey implements Watcher {
   readonly watched = new Set<string>()
   readonly blocked = new Set<BlockedRequest>()
-  /** Those among them who are told of its loss. */
-  toldOfLoss = 0
+  /** How many of them each group has. */
+  readonly groups = new Map<string, number>()
   readonly bytes: Buffer
   readonly bucket: number
   readonly #changed: (key: WaitedKey) => void
@@ -65,6 +68,22 @@ class WaitedKey implements Watcher {
     this.bytes = bytes
     this.bucket = bucket
     this.#changed = changed
+  }
+
+  add(blocked: BlockedRequest): void {
+    if (!this.blocked.has(blocked)) this.#count(blocked, 1)
+    this.blocked.add(blocked)
+  }
+
+  delete(blocked: BlockedRequest): void {
+    if (this.blocked.delete(blocked)) this.#count(blocked, -1)
+  }
+
+  #count({group}: BlockedRequest, change: number): void {
+    if (group === undefined) return
+    const count = (this.groups.get(group) ?? 0) + change
+    if (count === 0) this.groups.delete(group)
+    else this.groups.set(group, count)
   }
 
   get isDirty(): boolean {
@@ -121,6 +140,13 @@ export class Blocking {
     return this.#keys.size
   }
 
+  /** Keys that consumers of a group wait for. */
+  get groupKeyCount(): number {
+    let count = 0
+    for (const {groups} of this.#keys.values()) if (groups.size > 0) count++
+    return count
+  }
+
   /** Those whose time will be over. */
   get timedCount(): number {
     let count = 0
@@ -149,8 +175,7 @@ export class Blocking {
         this.#keys.set(name, key)
         this.#watches.watch(key, name)
       }
-      if (blocked.isToldOfLoss && !key.blocked.has(blocked)) key.toldOfLoss++
-      key.blocked.add(blocked)
+      key.add(blocked)
     }
   }
 
@@ -176,14 +201,24 @@ export class Blocking {
   #serveKey(key: WaitedKey): boolean {
     const port = this.#port
     let type = port.typeOf(key.bucket, key.bytes)
+    // Groups for which the key has nothing, and how many requests they have.
+    let idleGroups: Set<string> | undefined
+    let idle = 0
     for (const blocked of key.blocked) {
+      const {group} = blocked
+      if (idle === key.blocked.size) break
+      if (group !== undefined && idleGroups?.has(group)) continue
       if (!port.mayServe(blocked)) return false
-      if (type === TYPE_PART && key.toldOfLoss === 0) break
-      if (type !== blocked.type && !blocked.isToldOfLoss) continue
+      if (type === TYPE_PART && key.groups.size === 0) break
+      if (type !== blocked.type && group === undefined) continue
       this.isRetrying = true
       this.#waitsStill = false
       const reply = port.retry(blocked)
       this.isRetrying = false
+      if (this.#waitsStill && group !== undefined) {
+        idleGroups = (idleGroups ?? new Set()).add(group)
+        idle += key.groups.get(group)!
+      }
       if (this.#waitsStill) continue
       this.#remove(blocked)
       type = port.typeOf(key.bucket, key.bytes)
@@ -286,7 +321,7 @@ export class Blocking {
     for (let i = command.firstKeyOf(request); i <= last; i += command.keyStep) {
       const name = request.buf.toString('latin1', request.off[i], request.off[i]! + request.len[i]!)
       const key = this.#keys.get(name)
-      if (key?.blocked.delete(blocked) && blocked.isToldOfLoss) key.toldOfLoss--
+      key?.delete(blocked)
       if (key?.blocked.size !== 0) continue
       this.#keys.delete(name)
       this.#ready.delete(key)

@@ -24,10 +24,10 @@ export function waitUntil(c: Context, i: number): number {
 }
 
 /**
- * The command, which found nothing, waits for one of its keys to have a value of this type (TYPE_*). Not in a transaction. `isToldOfLoss`: see
+ * The command, which found nothing, waits for one of its keys to have a value of this type (TYPE_*). Not in a transaction. `group`: see
  * BlockedRequest.
  */
-export function waitForKeys(c: Context, type: number, until: number, isToldOfLoss = false): void {
+export function waitForKeys(c: Context, type: number, until: number, group?: string): void {
   const {session, command, bucket} = c
   c.verdict = WAITING
   if (c.engine.blocking.isRetrying) return c.engine.blocking.waitOn()
@@ -38,5 +38,5 @@ export function waitForKeys(c: Context, type: number, until: number, isToldOfLos
   for (let at = command.firstKeyOf(request); at <= last; at += command.keyStep) {
     keys.push(buf.subarray(off[at], off[at]! + len[at]!))
   }
-  c.engine.blocking.wait({session, command, request, bucket, type, until, isToldOfLoss}, keys)
+  c.engine.blocking.wait({session, command, request, bucket, type, until, group}, keys)
 }

@@ -67,7 +67,7 @@ function clients(c: Context): readonly Field[] {
     ['clients_in_timeout_table', blocking.timedCount],
     ['total_watched_keys', watchedKeys],
     ['total_blocking_keys', blocking.keyCount],
-    ['total_blocking_keys_on_nokey', 0],
+    ['total_blocking_keys_on_nokey', blocking.groupKeyCount],
   ]
 }
 

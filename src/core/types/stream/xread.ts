@@ -59,7 +59,7 @@ function waitOrNothing(c: Context, options: ReadOptions, positions: readonly Str
   if (!c.engine.roles.isServing(c.bucket)) return c.fail(c.engine.parking.refusal(c.bucket))
   const {request} = c
   if (!c.engine.blocking.isRetrying) c.request = withLastIds(c, options, positions)
-  waitForKeys(c, TYPE_STREAM, options.until, options.group !== 0)
+  waitForKeys(c, TYPE_STREAM, options.until, options.group === 0 ? undefined : c.latin1(options.group))
   c.request = request
 }
 
