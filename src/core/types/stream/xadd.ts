@@ -116,8 +116,11 @@ function trimStream(c: Context, {by, isAbout, length, id, limit}: Trim): number 
   if (isAbout) {
     const step = streams.nodeEntries > 0 ? streams.nodeEntries : NODES_AT_ONCE
     const most = limit === 0n ? excess : Math.min(excess, Number(limit))
+    // An exact trim may have taken a part of the first node.
+    const gone =
+      entries > step && most > 0 ? Number((streams.parts.head.added(c.node) - BigInt(entries)) % BigInt(step)) : 0
     // The last node goes whole, too, with few entries in it.
-    if (most < entries) excess = most - (most % step)
+    if (most < entries) excess = most - ((most + gone) % step)
   }
   if (excess <= 0) return 0
   return cutEntries(c, excess === entries ? null : streams.idAt(c.node, excess))
