@@ -4,13 +4,18 @@ import {WAITING} from './context.ts'
 import type {Context} from './context.ts'
 
 const DECIMAL = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i
+const HEX = /^0x[\da-f]+$/i
 const INFINITE = /^\+?inf(inity)?$/i
 const MS_MAX = 2 ** 63
 
 /** Argument `i`, seconds, as the Unix ms at which the wait is over: Infinity for 0. NaN if the error is written. */
 export function waitUntil(c: Context, i: number): number {
   const text = c.text(i)
-  const ms = INFINITE.test(text) ? Infinity : DECIMAL.test(text) ? Math.ceil(Number(text) * 1000) : Number.NaN
+  const ms = INFINITE.test(text)
+    ? Infinity
+    : DECIMAL.test(text) || HEX.test(text)
+      ? Math.ceil(Number(text) * 1000)
+      : Number.NaN
   const error = Number.isNaN(ms)
     ? 'ERR timeout is not a float or out of range'
     : ms >= MS_MAX
