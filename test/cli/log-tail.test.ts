@@ -60,6 +60,16 @@ const BUCKET = 15891
 const TIME = '2027-01-15T08:00:00.000Z'
 
 describe('lines', () => {
+  test('a range of a string has its offset', () => {
+    const recorder = new Recorder(['{t}a'])
+    recorder.follow()
+    recorder.subject.run('SETRANGE', '{t}a', 1000, 'v')
+    recorder.raise(0)
+    const filter = {images: false, ops: new Set(['set-range'])}
+    expect(person(recorder.log, filter)).toEqual([`${TIME} ${BUCKET} 0.1 set-range "{t}a" 1000 "v"`])
+    expect(json(recorder.log, filter)).toMatchObject([{op: 'set-range', key: '{t}a', start: 1000, value: 'v'}])
+  })
+
   test('a person reads what happened', () => {
     expect(person(everyKind())).toEqual([
       `${TIME} ${BUCKET} 0.0 image-begin (first)`,

@@ -129,7 +129,9 @@ describe('COMMAND DOCS', () => {
 
   it('has the shape that redis-cli and the others read', () => {
     const groups = new Set(
-      'string hash list set sorted-set stream bitmap generic transactions connection server cluster pubsub'.split(' '),
+      'string hash list set sorted-set stream bitmap hyperloglog geo generic transactions connection server cluster pubsub'.split(
+        ' ',
+      ),
     )
     const types = new Set([
       'key',

@@ -1,5 +1,5 @@
 /**
- * How long does the loop stand still? `node test/core/stalls.ts [fields] [budget]` runs the long commands on a large map and prints the
+ * How long does the loop stand still? `node test/core/stalls.ts [fields] [budget]` runs the long commands on large values and prints the
  * longest single call of `execute` and of `work`, in ms of CPU of this thread (so that a busy machine does not
  * count). Not a test: it depends on the machine.
  */
@@ -85,3 +85,18 @@ act('scan', 0, 'COUNT', 100_000)
 engine.effects.clear(bucketOf(subject, '{b}'))
 act('dbsize')
 act('flushall')
+console.log(`${fields} elements and positions, with a listener`)
+for (let from = 0; from < fields; from += 1000) {
+  const numbers = Array.from({length: 1000}, (_, i) => ((from + i) * 7919) % fields)
+  subject.run('rpush', '{t}list', ...numbers)
+  subject.run('geoadd', '{t}geo', ...numbers.flatMap((n) => [(n % 1000) / 100, n / fields, n]))
+  subject.run('pfadd', '{t}hll', ...numbers)
+}
+engine.effects.listen(bucketOf(subject, '{t}'), new RecordWriter())
+act('sort_ro', '{t}list')
+act('sort', '{t}list', 'BY', '{t}*', 'STORE', '{t}sorted')
+act('geosearch', '{t}geo', 'FROMLONLAT', 5, 0, 'BYRADIUS', 900, 'km', 'ASC', 'WITHCOORD')
+act('georadius', '{t}geo', 5, 0, 900, 'km', 'STORE', '{t}near')
+act('pfmerge', ...new Array<string>(500).fill('{t}hll'))
+act('setbit', '{t}bits', 2 ** 31, 1)
+act('setbit', '{t}bits', 2 ** 32 - 1, 1)

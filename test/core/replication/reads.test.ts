@@ -69,6 +69,14 @@ test('a write that changed nothing waits for nobody else', () => {
   expect(isTold('SET', '{room}a', '2', 'NX')).toBe(false)
 })
 
+test('SORT waits for the keys that its patterns form', () => {
+  isTold('RPUSH', '{room}list', 'a')
+  clean = stage.engine.effects.ticket++
+  expect(isTold('SET', '{room}a', '2')).toBe(false)
+  expect(isTold('SORT_RO', '{room}list', 'ALPHA')).toBe(true)
+  expect(isTold('SORT_RO', '{room}list', 'ALPHA', 'GET', '{room}*')).toBe(false)
+})
+
 test('who counts all keys waits for all changes', () => {
   expect(isTold('SET', '{room}a', '2')).toBe(false)
   expect(isTold('DBSIZE')).toBe(false)

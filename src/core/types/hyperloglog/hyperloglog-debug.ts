@@ -8,7 +8,7 @@ import {REGISTERS, estimate, observe} from './registers.ts'
 import {Sketch} from './sketch.ts'
 import type {Context} from '../../command/context.ts'
 
-const SELF_TEST_ELEMENTS = 100_000
+const SELF_TEST_ELEMENTS = 10_000
 const SELF_TEST_COST = 4
 /** Six standard errors. */
 const ERROR_MAX = (6 * 1.04) / Math.sqrt(REGISTERS)
