@@ -41,6 +41,12 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     reason: 'HELLO also tells our own version, as kv_version.',
   },
   {
+    family: 'lists',
+    section: 'Many elements',
+    step: 'OBJECT ENCODING l',
+    reason: 'A list that shrinks is a listpack as soon as it fits one; in Redis 7.2 at half of that, in 7.0 never.',
+  },
+  {
     family: 'maps',
     section: 'OBJECT ENCODING of maps',
     step: 'OBJECT ENCODING m',
