@@ -134,3 +134,18 @@ ofType(
     'xtrim {t}v maxlen 9',
   ],
 )
+console.log(`${fields} elements and positions, with a listener`)
+for (let from = 0; from < fields; from += 1000) {
+  const numbers = Array.from({length: 1000}, (_, i) => ((from + i) * 7919) % fields)
+  subject.run('rpush', '{t}list', ...numbers)
+  subject.run('geoadd', '{t}geo', ...numbers.flatMap((n) => [(n % 1000) / 100, n / fields, n]))
+  subject.run('pfadd', '{t}hll', ...numbers)
+}
+engine.effects.listen(bucketOf(subject, '{t}'), new RecordWriter())
+act('sort_ro', '{t}list')
+act('sort', '{t}list', 'BY', '{t}*', 'STORE', '{t}sorted')
+act('geosearch', '{t}geo', 'FROMLONLAT', 5, 0, 'BYRADIUS', 900, 'km', 'ASC', 'WITHCOORD')
+act('georadius', '{t}geo', 5, 0, 900, 'km', 'STORE', '{t}near')
+act('pfmerge', ...new Array<string>(500).fill('{t}hll'))
+act('setbit', '{t}bits', 2 ** 31, 1)
+act('setbit', '{t}bits', 2 ** 32 - 1, 1)

@@ -41,6 +41,12 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     reason: 'HELLO also tells our own version, as kv_version.',
   },
   {
+    family: 'lists',
+    section: 'Many elements',
+    step: 'OBJECT ENCODING l',
+    reason: 'A list that shrinks is a listpack as soon as it fits one; in Redis 7.2 at half of that, in 7.0 never.',
+  },
+  {
     family: 'maps',
     section: 'OBJECT ENCODING of maps',
     step: 'OBJECT ENCODING m',
@@ -75,6 +81,18 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     section: 'OBJECT ENCODING of sets',
     step: 'OBJECT ENCODING l',
     reason: 'Since Redis 7.2 small sets are packed whatever their members are.',
+  },
+  {
+    family: 'sort',
+    section: 'Patterns',
+    step: 'SORT {s}l BY {s}w*',
+    reason: 'Since Valkey 8 a cluster permits patterns whose keys lie in the bucket of the sorted key.',
+  },
+  {
+    family: 'sort',
+    section: 'Patterns',
+    step: 'SORT {s}l GET #',
+    reason: 'Since Valkey 8 a cluster permits patterns whose keys lie in the bucket of the sorted key.',
   },
   {
     family: 'strings-parts',

@@ -67,7 +67,7 @@ function clients(c: Context): readonly Field[] {
     ['clients_in_timeout_table', blocking.timedCount],
     ['total_watched_keys', watchedKeys],
     ['total_blocking_keys', blocking.keyCount],
-    ['total_blocking_keys_on_nokey', 0],
+    ['total_blocking_keys_on_nokey', blocking.groupKeyCount],
   ]
 }
 
@@ -78,7 +78,7 @@ function persistence(c: Context): readonly Field[] {
     ['loading', c.engine.isLoading || isWaiting(c.engine) ? 1 : 0],
     ['async_loading', 0],
     ...loadingFields(c),
-    ['rdb_changes_since_last_save', facts.changesSinceSave],
+    ['rdb_changes_since_last_save', facts.saveFile === '' ? c.effects.changes : facts.changesSinceSave],
     ['rdb_bgsave_in_progress', facts.isSaving ? 1 : 0],
     ['rdb_last_save_time', facts.lastSaveAt],
     ['rdb_last_bgsave_status', facts.lastSaveOk ? 'ok' : 'err'],
