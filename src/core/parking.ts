@@ -27,6 +27,8 @@ export interface Job {
   readonly bucket: number
   /** It only reads: if the client leaves, nobody needs it. */
   readonly isReadOnly: boolean
+  /** It reads keys that its command does not name: all keys of the bucket are parked. */
+  readonly holdsBucket?: boolean
   readonly isDone: boolean
   /** Does about `budget` nodes of work, at least something; returns what is left of the budget. Not called when it is done. */
   step(budget: number): number
@@ -93,7 +95,7 @@ export class Parking {
   /** True if the request, whose keys lie in this bucket, cannot be executed now. */
   mustWait(bucket: number, command: Command, request: Request): boolean {
     if (this.isFree(bucket)) return false
-    if (this.isParked(bucket)) return true
+    if (this.isParked(bucket) || command.spec.formsKeys) return true
     if (command.firstKey === 0) return false
     if ((command.bits & IS_READ_ONLY) === 0 && this.#effects.isBusy(bucket)) return true
     return this.keysOf(command, request).some((hash) => this.#isKeyParked(bucket, hash))
@@ -107,7 +109,7 @@ export class Parking {
   }
 
   #isKeyParked(bucket: number, hash: number): boolean {
-    return this.#jobs.some(({job, keys}) => job.bucket === bucket && keys.has(hash))
+    return this.#jobs.some(({job, keys}) => job.bucket === bucket && (job.holdsBucket || keys.has(hash)))
   }
 
   /** Hashes of the request's keys. */

@@ -69,6 +69,16 @@ test('a blocked client is not served while the one before it pops many elements'
   expect(subject.run('lrange', '{t}taken', 0, -1)).toEqual(['e2999'])
 })
 
+test('SORT BY waits for every job of its bucket, and parks all keys there', () => {
+  const subject = withList()
+  subject.run('rpush', '{t}few', 1)
+  subject.connect().send('lrange', '{t}list', 0, -1)
+  expect(subject.connect().send('sort_ro', '{t}few', 'BY', '{t}*').verdict).toBe(PARKED)
+  subject.settle()
+  expect(subject.connect().send('sort_ro', '{t}list', 'BY', '{t}*').verdict).toBe(WAITING)
+  expect(subject.connect().send('set', '{t}e1', 5).verdict).toBe(PARKED)
+})
+
 function draw(random: Prng): Argument[] {
   const key = (type: string): string => `{t}${type}${random.next32() % 4}`
   const commands = [

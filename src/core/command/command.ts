@@ -98,6 +98,8 @@ export interface CommandSpec {
   readonly arity: number
   readonly flags: readonly CommandFlag[]
   readonly keys?: KeySpec
+  /** It may use keys of its bucket that it does not name: it waits for every job there. */
+  readonly formsKeys?: boolean
   readonly group: CommandGroup
   readonly since: string
   /** Feature level that the cluster must have: below it other nodes know no records of what the command writes. Default: the first. */

@@ -30,7 +30,7 @@ const ARGS: readonly ArgumentSpec[] = [
   },
   {name: 'sorting', type: 'pure-token', token: 'ALPHA', optional: true},
 ]
-const BOTH = {arity: -2, group: 'generic', complexity: 'O(N*log(N)) for N elements.'} as const
+const BOTH = {arity: -2, formsKeys: true, group: 'generic', complexity: 'O(N*log(N)) for N elements.'} as const
 
 export const SORT_SPECS: readonly CommandSpec[] = [
   {
