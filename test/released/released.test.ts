@@ -10,6 +10,7 @@ import {startKv} from '../support/kv.ts'
 import {tempDir} from '../support/temp.ts'
 import {readJson, unpack} from './bundle.ts'
 import {readContent, send} from './content.ts'
+import {TYPE_READS, TYPES_FIXTURE} from './types.ts'
 import type {MapEntry} from '../../src/core/cluster/map-entry.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
 import type {TestServer} from '../support/server.ts'
@@ -26,6 +27,13 @@ let node: TestServer | null = null
 afterEach(async () => {
   await node?.stop()
   node = null
+})
+
+test.each(['log', 'kv.save'])('every type that 0.5 stored is opened whole: %s', async (name) => {
+  const {path} = tempDir('released')
+  unpack(TYPES_FIXTURE, path)
+  node = await startKv({load: join(path, name)})
+  expect(await send(node.port, TYPE_READS)).toEqual(JSON.parse(readFileSync(join(path, 'content.json'), 'utf8')))
 })
 
 describe.each(RELEASES)('%s', (release) => {
