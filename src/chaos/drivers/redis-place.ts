@@ -43,6 +43,8 @@ export class RedisPlace extends ProcessPlace {
     const {server, port, ownPort, ownBusPort, busPort, source, nodeTimeoutMs} = this.#redis
     const settings: Readonly<Record<string, string | number>> = {
       bind: '127.0.0.1',
+      // Protected mode lets in 127.0.0.1 alone, and replicas call from 127.0.1.n. `bind` keeps other machines out.
+      'protected-mode': 'no',
       port: ownPort,
       // Redis changes into its folder before it opens the log.
       dir: resolve(this.dataDir),
