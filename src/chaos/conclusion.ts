@@ -51,12 +51,14 @@ export function conclusionLines(record: RunRecord, report: WrittenReport, style:
 
 /** What became of the jobs, if clients worked with queues. */
 function queueLines({totals: {jobs = NO_JOBS}, findings}: RunRecord): string[] {
-  const {pushed, taken, excused} = jobs
+  const {pushed, taken, excused, lost, doubled} = jobs
   if (pushed === 0) return []
-  const lost = excused === 0 ? '' : `, ${formatCount(excused)} went to clients whose answer was lost`
-  const counts = `${formatCount(pushed)} jobs were pushed: ${formatCount(taken)} were taken${lost}, ${formatCount(Math.max(0, pushed - taken - excused))} are still there`
-  const wrong = findings.filter(({rule}) => rule === 'queue').length
-  const verdict = wrong === 0 ? 'none was lost, none was taken twice' : `${formatCount(wrong)} queues are wrong`
+  const unanswered = excused === 0 ? '' : `, ${formatCount(excused)} went to clients whose answer was lost`
+  const counts = `${formatCount(pushed)} jobs were pushed: ${formatCount(taken)} were taken${unanswered}, ${formatCount(Math.max(0, pushed - taken - excused - lost))} are still there`
+  const isRight = lost + doubled === 0 && !findings.some(({rule}) => rule === 'queue')
+  const verdict = isRight
+    ? 'none was lost, none was taken twice'
+    : `queues gave wrong answers: ${formatCount(lost)} jobs were lost, ${formatCount(doubled)} were taken again`
   return [`Queues: ${counts};`, `  ${verdict}.`]
 }
 

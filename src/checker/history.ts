@@ -86,4 +86,8 @@ export interface JobCounts {
   readonly taken: number
   /** Gone to clients whose answers were lost. */
   readonly excused: number
+  /** Gone, though no client can have taken them. */
+  readonly lost: number
+  /** Takes of jobs that a client had been given before. */
+  readonly doubled: number
 }

@@ -14,6 +14,8 @@
  * was gone first is spent first. A job that was excused may still show itself in the own list of a client (`keep`), once.
  *
  * A job is forgotten when it was taken before everything that is under way; whoever sees it after that sees what nobody pushed.
+ *
+ * Only a queue's first wrong answer is reported, but lost and doubled jobs are counted to the end. A job that was missed and comes back is not lost.
  */
 import {CHECKER_TRAIL_MAX} from '../constants.ts'
 import {NO_JOBS} from './totals.ts'
@@ -32,6 +34,8 @@ interface Job {
   takenBy: number
   /** Nobody is known to have it: a take whose answer was lost excuses it. */
   isExcused: boolean
+  /** It is gone, and nothing excuses that. */
+  isLost: boolean
 }
 
 /** A take whose answer was lost. */
@@ -65,6 +69,10 @@ class Queue {
     this.trail = trail
     this.counts = counts
   }
+
+  report(reason: string, culprits: readonly (Operation | null)[]): void {
+    if (!this.trail.isBroken) this.trail.report(reason, culprits)
+  }
 }
 
 export class QueueChecker implements RuleChecker {
@@ -92,8 +100,7 @@ export class QueueChecker implements RuleChecker {
       queue = new Queue(new Trail('queue', key, CHECKER_TRAIL_MAX, this.#report), this.counts)
       this.#queues.set(key, queue)
     }
-    if (queue.trail.isBroken) return
-    queue.trail.add(operation)
+    if (!queue.trail.isBroken) queue.trail.add(operation)
     queue.untidy++
     if (operation.kind === 'push') pushed(queue, operation)
     else if (saysNothing(operation)) return
@@ -102,7 +109,6 @@ export class QueueChecker implements RuleChecker {
       if (operation.kind !== 'take') return
       queue.excuses.push({start: operation.start, goneAt: operation.goneAt ?? Infinity})
     } else answered(queue, operation)
-    if (queue.trail.isBroken) return this.#forget(queue)
     this.#waiting.add(queue)
     if (queue.pending.length >= queue.workAt) this.#work(queue)
   }
@@ -117,22 +123,12 @@ export class QueueChecker implements RuleChecker {
 
   /** Judges what was answered before the floor, in the order of ends. */
   #work(queue: Queue): void {
-    const {trail} = queue
     const pending = queue.pending.sort((a, b) => a.end - b.end)
     let i = 0
-    for (; i < pending.length && pending[i]!.end < this.#floor && !trail.isBroken; i++) judge(queue, pending[i]!)
-    if (trail.isBroken) return this.#forget(queue)
+    for (; i < pending.length && pending[i]!.end < this.#floor; i++) judge(queue, pending[i]!)
     queue.pending = pending.slice(i)
     queue.workAt = Math.max(PENDING_MIN, 2 * queue.pending.length)
     if (queue.untidy >= queue.jobs.size || this.#floor === Infinity) tidy(queue, this.#floor)
-  }
-
-  #forget(queue: Queue): void {
-    this.#waiting.delete(queue)
-    queue.jobs.clear()
-    queue.here = []
-    queue.pending = []
-    queue.excuses = []
   }
 }
 
@@ -147,6 +143,7 @@ function jobOf(queue: Queue, value: string): Job {
       takenFrom: Infinity,
       takenBy: Infinity,
       isExcused: false,
+      isLost: false,
     }
     queue.jobs.set(value, job)
   }
@@ -159,14 +156,18 @@ function pushed(queue: Queue, push: Operation): void {
   if (!push.hasFailed && push.end !== Infinity) isIn(queue, job, push.end)
 }
 
-/** It has been pushed by then. What is told comes almost in the order of ends, so its place is near the end. */
+/** It has been pushed by then. */
 function isIn(queue: Queue, job: Job, at: number): void {
   if (job.inAt !== Infinity) return
   job.inAt = at
   queue.counts.pushed++
-  const {here, next} = queue
+  putHere(queue, job)
+}
+
+/** What is told comes almost in the order of ends, so its place is near the end. */
+function putHere({here, next}: Queue, job: Job): void {
   let place = here.length
-  while (place > next && here[place - 1]!.inAt > at) place--
+  while (place > next && here[place - 1]!.inAt > job.inAt) place--
   here.splice(place, 0, job)
 }
 
@@ -176,7 +177,7 @@ function answered(queue: Queue, operation: Operation): void {
   if (kind === 'miss') {
     const job = queue.jobs.get(String(value))
     const reason = `${show(value)} is gone from the list to which it had been moved${by(operation)}`
-    return queue.trail.report(reason, [job?.push ?? null, job?.taker ?? null, operation])
+    return queue.report(reason, [job?.push ?? null, job?.taker ?? null, operation])
   }
   queue.pending.push(operation)
   if (kind !== 'take' || value === null) return
@@ -185,12 +186,27 @@ function answered(queue: Queue, operation: Operation): void {
     const reason = job.isExcused
       ? `${show(value)} was taken${by(operation)}, though it had been gone before`
       : `${show(value)} was taken twice${by(job.taker)}${by(operation)}`
-    return queue.trail.report(reason, [job.push, job.taker, operation])
+    queue.report(reason, [job.push, job.taker, operation])
+    if (!takeBackMiss(queue, job)) {
+      queue.counts.doubled++
+      return
+    }
   }
   job.taker = operation
   queue.counts.taken++
   job.takenFrom = operation.start
   job.takenBy = operation.end
+}
+
+/** A job that was missed is there after all. False: it was not missed, a client has it. */
+function takeBackMiss(queue: Queue, job: Job): boolean {
+  if (job.isLost) queue.counts.lost--
+  else if (job.isExcused) {
+    queue.counts.excused--
+    queue.spare++
+  } else return false
+  Object.assign(job, {taker: null, takenFrom: Infinity, takenBy: Infinity, isExcused: false, isLost: false})
+  return true
 }
 
 function judge(queue: Queue, operation: Operation): void {
@@ -221,7 +237,12 @@ function seen(queue: Queue, operation: Operation, value: string): Job | null {
     isIn(queue, job!, operation.end)
     return job!
   }
-  queue.trail.report(`saw ${value}${by(operation)}, ${why}`, [push, operation])
+  if (push === null && job?.taker === operation) {
+    // Its first take is forgotten.
+    queue.counts.taken--
+    queue.counts.doubled++
+  }
+  queue.report(`saw ${value}${by(operation)}, ${why}`, [push, operation])
   return null
 }
 
@@ -231,7 +252,7 @@ function judgeRead(queue: Queue, operation: Operation, values: readonly string[]
   let latest: Job | null = null
   for (const value of values) {
     const job = seen(queue, operation, value)
-    if (job === null) return
+    if (job === null) continue
     const {push, taker} = job
     const fault = shown.has(job)
       ? 'is there twice'
@@ -241,7 +262,8 @@ function judgeRead(queue: Queue, operation: Operation, values: readonly string[]
           ? `stands behind ${latest.value}, which was pushed later`
           : null
     if (fault !== null) {
-      return queue.trail.report(`${value} ${fault}${by(operation)}`, [push, taker, latest?.push ?? null, operation])
+      queue.report(`${value} ${fault}${by(operation)}`, [push, taker, latest?.push ?? null, operation])
+      if (job.takenBy < operation.start && takeBackMiss(queue, job)) putHere(queue, job)
     }
     shown.add(job)
     if (latest === null || push!.start > latest.push!.start) latest = job
@@ -258,12 +280,12 @@ function judgeKept(queue: Queue, operation: Operation, job: Job): void {
     return
   }
   const why = isKnown ? `though another had taken it${by(job.taker!)}` : 'though nobody had moved it there'
-  queue.trail.report(`${job.value} is in the own list of a client, ${why}`, [job.push, job.taker, operation])
+  queue.report(`${job.value} is in the own list of a client, ${why}`, [job.push, job.taker, operation])
 }
 
 function judgeSeen(queue: Queue, operation: Operation, {value, push, taker, takenBy}: Job): void {
   if (takenBy >= operation.start) return
-  queue.trail.report(`${value} is there again, though it was gone${by(operation)}`, [push, taker, operation])
+  queue.report(`${value} is there again, though it was gone${by(operation)}`, [push, taker, operation])
 }
 
 /** Somebody looked for it, and it was not there. One that is forgotten was taken long before. */
@@ -271,14 +293,15 @@ function judgeOneGone(queue: Queue, proof: Operation, job: Job | undefined): voi
   if (job && job.inAt < proof.start) mustBeGone(queue, job, proof)
 }
 
-/** False: it is reported. */
-function mustBeGone(queue: Queue, job: Job, proof: Operation): boolean {
+function mustBeGone(queue: Queue, job: Job, proof: Operation): void {
   const {value, push, taker} = job
-  if (taker === null ? spendExcuse(queue, job, proof) : job.takenFrom <= proof.end) return true
+  if (taker === null ? spendExcuse(queue, job, proof) : job.takenFrom <= proof.end) return
   const what = proof.kind === 'take' && proof.value !== null ? 'was passed over' : 'was not there'
   const then = taker === null ? 'nobody has taken it' : `it was taken only later${by(taker)}`
-  queue.trail.report(`${value} ${what}${by(proof)}: ${then}`, [push, taker, proof])
-  return false
+  queue.report(`${value} ${what}${by(proof)}: ${then}`, [push, taker, proof])
+  if (taker !== null) return
+  Object.assign(job, {taker: proof, takenFrom: 0, takenBy: proof.end, isLost: true})
+  queue.counts.lost++
 }
 
 /** Whatever had been pushed before `since` is gone when this operation ends, but for what it shows. */
@@ -289,7 +312,7 @@ function judgeGone(queue: Queue, proof: Operation, since: number, shown?: Readon
   for (; i < here.length && here[i]!.inAt < since; i++) {
     const job = here[i]!
     if (shown?.has(job)) stay.push(job)
-    else if (!mustBeGone(queue, job, proof)) return
+    else mustBeGone(queue, job, proof)
   }
   for (let job = stay.pop(); job !== undefined; job = stay.pop()) here[--i] = job
   queue.next = i
@@ -321,9 +344,9 @@ function tidy(queue: Queue, floor: number): void {
   const limit = pending.reduce((least, {start}) => Math.min(least, start), floor)
   let oldest = limit
   for (const job of jobs.values()) {
-    const {value, takenBy, push, isExcused} = job
-    // One that is excused may still be found in somebody's own list.
-    if (takenBy < limit && !isExcused) jobs.delete(value)
+    const {value, takenBy, push, isExcused, isLost} = job
+    // One that is excused may still be found in somebody's own list, and one that is lost may come back.
+    if (takenBy < limit && !isExcused && !isLost) jobs.delete(value)
     else if (job.taker === null && push !== null) oldest = Math.min(oldest, push.start)
     else if (push?.hasFailed && push.end < limit) jobs.delete(value)
   }

@@ -1,7 +1,7 @@
 /** Figures of several checkers, or of none. */
-import type {CheckerTotals, JobCounts, Rule} from './history.ts'
+import type {CheckerTotals, JobCounts} from './history.ts'
 
-export const NO_JOBS: JobCounts = {pushed: 0, taken: 0, excused: 0}
+export const NO_JOBS: JobCounts = {pushed: 0, taken: 0, excused: 0, lost: 0, doubled: 0}
 
 export const NO_TOTALS: CheckerTotals = {
   operations: {register: 0, ledger: 0, cell: 0, counter: 0, pair: 0, queue: 0},
@@ -14,22 +14,22 @@ export const NO_TOTALS: CheckerTotals = {
 }
 
 export function sumTotals(a: CheckerTotals, b: CheckerTotals): CheckerTotals {
-  const operations = {...a.operations}
-  for (const rule of Object.keys(operations) as Rule[]) operations[rule] += b.operations[rule]
   return {
-    operations,
+    operations: sumCounts(a.operations, b.operations),
     ok: a.ok + b.ok,
     failed: a.failed + b.failed,
     unknown: a.unknown + b.unknown,
     reads: a.reads + b.reads,
     undecided: a.undecided + b.undecided,
     findings: a.findings + b.findings,
-    jobs: sumJobs(a.jobs, b.jobs),
+    jobs: sumCounts(a.jobs ?? NO_JOBS, b.jobs ?? NO_JOBS),
   }
 }
 
-function sumJobs(a = NO_JOBS, b = NO_JOBS): JobCounts {
-  return {pushed: a.pushed + b.pushed, taken: a.taken + b.taken, excused: a.excused + b.excused}
+function sumCounts<Name extends string>(a: Record<Name, number>, b: Record<Name, number>): Record<Name, number> {
+  const sum = {...a}
+  for (const name of Object.keys(sum) as Name[]) sum[name] += b[name]
+  return sum
 }
 
 /** Operations of all rules. */

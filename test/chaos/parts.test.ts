@@ -299,7 +299,7 @@ describe('what a person sees', () => {
       leftOut: ['leave', 'slow'],
       command: 'kv chaos --seed 7',
     } as unknown as RunRecord
-    const jobs = {pushed: 9, taken: 6, excused: 1}
+    const jobs = {pushed: 9, taken: 6, excused: 1, lost: 0, doubled: 0}
     const worked = {...record, findings: [], totals: {...record.totals, jobs}}
     const told = conclusionLines(worked, {files: [], trouble: undefined}, PLAIN).join(' ')
     expect(told).toContain('9 jobs were pushed: 6 were taken, 1 went to clients whose answer was lost, 2 are still')

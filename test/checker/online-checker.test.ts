@@ -57,7 +57,7 @@ describe('findings and totals', () => {
     ])
     expect(totals).toEqual({
       operations: {register: 4, ledger: 0, cell: 1, counter: 0, pair: 0, queue: 0},
-      jobs: {pushed: 0, taken: 0, excused: 0},
+      jobs: {pushed: 0, taken: 0, excused: 0, lost: 0, doubled: 0},
       ok: 3,
       failed: 1,
       unknown: 1,

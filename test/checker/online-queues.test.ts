@@ -124,3 +124,23 @@ test('a long queue is judged in linear time, and forgotten', () => {
   expect(checker.held).toBe(pushed - taken)
   expect(performance.now() - began).toBeLessThan(20_000)
 })
+
+test('lost and doubled jobs are counted beyond the first finding; a job that comes back is not lost', () => {
+  const findings: Finding[] = []
+  const checker = new QueueChecker((finding) => findings.push(finding))
+  let at = 0
+  const note = (kind: Operation['kind'], ...values: readonly Operation['value'][]): void => {
+    for (const value of values)
+      checker.take({rule: 'queue', key: 'q', kind, value, start: ++at, end: ++at, hasFailed: false})
+    checker.sweep(at + 1)
+  }
+  note('push', 'v1', 'v2', 'v3', 'v4', 'v5')
+  note('take', 'v1', 'v1', null)
+  expect(checker.counts).toMatchObject({taken: 1, lost: 4, doubled: 1})
+  note('take', 'v2')
+  note('read', ...Array.from({length: 10}, () => ['v1', 'v3']))
+  expect(checker.counts).toMatchObject({taken: 2, lost: 2, doubled: 1})
+  note('take', 'v1', null)
+  expect(checker.counts).toEqual({pushed: 5, taken: 2, excused: 0, lost: 3, doubled: 2})
+  expect(findings).toHaveLength(1)
+})
