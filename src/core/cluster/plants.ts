@@ -3,8 +3,10 @@
  * Each name is one of `verification.md`; what it breaks is said here.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
-import {OP_PART_DELETE, OP_PERSIST, OP_SET} from '../../record/op.ts'
+import {OP_PART_DELETE, OP_PART_SET, OP_PERSIST, OP_SET} from '../../record/op.ts'
 import {PART_OF_LIST} from '../types/list/list-labels.ts'
+import {ENTRY, GROUPS, KIND_AT, OF_GROUP, OF_PENDING} from '../types/stream/part-name.ts'
+import {PART_OF_STREAM} from '../types/stream/part-value.ts'
 import {formatBuckets} from './bucket-ranges.ts'
 import {NO_NODE} from './cluster-map.ts'
 import type {Change} from '../../record/codec.ts'
@@ -45,6 +47,10 @@ export const PLANTS: Readonly<Record<string, string>> = {
   'pop-unrecorded': 'an element that is taken from a list stays there on the copies',
   'give-twice': 'an element that somebody waits for is given to the next one who waits, too',
   'serve-gone': 'a client that waited for a list, and is gone, is still given an element',
+  'entry-unrecorded': 'an entry that is added to a stream does not reach the copies',
+  'group-unrecorded': 'copies do not learn how far a consumer group has read',
+  'pending-unrecorded': 'copies do not learn that an entry is pending',
+  'xack-unrecorded': 'an entry that is acknowledged stays pending on the copies',
   'any-past': 'a copy that comes back from its disk is given what follows its place, though its past is another',
 }
 
@@ -91,17 +97,37 @@ export function fillLost(cluster: Cluster): void {
   if (lost.length > 0) cluster.propose({type: 'accept-loss', node: cluster.self.id, buckets: formatBuckets(lost)})
 }
 
-/** Bugs of lists, and of clients that wait for them. */
+/** The changes that each of these bugs keeps from the copies. */
+const UNRECORDED: Readonly<Record<string, (change: Change) => boolean>> = {
+  'pop-unrecorded': ({op, type}) => op === OP_PART_DELETE && type === PART_OF_LIST,
+  'entry-unrecorded': ({op, type, part, partOff}) =>
+    op === OP_PART_SET && type === PART_OF_STREAM && part[partOff] === ENTRY,
+  'group-unrecorded': (change) => isOfGroup(change, OP_PART_SET, OF_GROUP) && hasRead(change),
+  'pending-unrecorded': (change) => isOfGroup(change, OP_PART_SET, OF_PENDING),
+  'xack-unrecorded': (change) => isOfGroup(change, OP_PART_DELETE, OF_PENDING),
+}
+
+function isOfGroup({op, type, part, partOff}: Change, wanted: number, kind: number): boolean {
+  return op === wanted && type === PART_OF_STREAM && part[partOff] === GROUPS && part[partOff + KIND_AT] === kind
+}
+
+/** A group's value begins with how many entries it has read: the change that makes the group is recorded. */
+function hasRead({value, valueOff}: Change): boolean {
+  return value.readBigInt64BE(valueOff) > 0n
+}
+
+/** Bugs of lists and streams, and of clients that wait for them. */
 function plantQueueBugs(names: ReadonlySet<string>, {effects, blocking}: ClusterEngine): void {
   blocking.givesTwice = names.has('give-twice')
   blocking.servesGone = names.has('serve-gone')
-  if (!names.has('pop-unrecorded')) return
+  const unrecorded = [...names].flatMap((name) => UNRECORDED[name] ?? [])
+  if (unrecorded.length === 0) return
   const open = effects as unknown as {write(writer: unknown, change: Change): void}
   const write = open.write.bind(effects)
   open.write = (writer, change) => {
-    const {op, type} = change
-    // The list has no expiry that this could take away.
-    if (op === OP_PART_DELETE && type === PART_OF_LIST) change.op = OP_PERSIST
+    const {op} = change
+    // The key has no expiry that this could take away.
+    if (unrecorded.some((isIt) => isIt(change))) change.op = OP_PERSIST
     write(writer, change)
     change.op = op
   }
