@@ -56,7 +56,8 @@ export default class Chaos extends BaseCommand {
     keys: Flags.string({default: '2k', helpValue: 'number', description: 'Keys, of all kinds together.'}),
     work: Flags.string({
       helpValue: 'kinds',
-      description: 'What clients work with: queue, score, register ... with commas between them; all by default.',
+      description:
+        'What clients work with: queue, stream, score, register ... with commas between them; all by default.',
     }),
     clients: wholeNumber({
       char: 'c',

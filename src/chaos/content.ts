@@ -30,17 +30,25 @@ export async function readContent(addresses: readonly Address[], keys: readonly 
 async function readOnce(addresses: readonly Address[], keys: readonly WorkKey[]): Promise<Content> {
   const client = await ClusterClient.connect(addresses, {resp: 2})
   try {
-    const requests = keys.flatMap(requestsOf)
+    const requests = keys.flatMap(readingsOf)
     const content = new Map<string, string>()
     for (let at = 0; at < requests.length; at += AT_A_TIME) {
       const some = requests.slice(at, at + AT_A_TIME)
-      const replies = await Promise.all(some.map((request) => client.send(request, request[1]!)))
-      replies.forEach((reply, i) => content.set(some[i]![1]!, textOf(reply, some[i]![0]!)))
+      const replies = await Promise.all(some.map(({request, key}) => client.send(request, key)))
+      replies.forEach((reply, i) => content.set(some[i]!.name, textOf(reply, some[i]!.request[0]!)))
     }
     return content
   } finally {
     await client.close()
   }
+}
+
+/** `name`: under which the answer stands in the content. */
+function readingsOf(
+  one: WorkKey,
+): {readonly name: string; readonly key: string; readonly request: readonly string[]}[] {
+  const values = requestsOf(one).map((request) => ({name: request[1]!, key: request[1]!, request}))
+  return [...values, ...(one.alsoRead ?? []).map((request) => ({name: request.join(' '), key: one.key, request}))]
 }
 
 function requestsOf({kind, key, read}: WorkKey): (readonly string[])[] {

@@ -58,6 +58,7 @@ async function valueAt({address}: Place, key: string): Promise<string> {
 function readerOf(type: string | undefined, key: string): readonly string[] {
   if (type === 'hash') return ['HGETALL', key]
   if (type === 'list') return ['LRANGE', key, '0', '-1']
+  if (type === 'stream') return ['XINFO', 'STREAM', key, 'FULL', 'COUNT', '0']
   if (type === 'set') return ['SMEMBERS', key]
   return type === 'zset' ? ['ZRANGE', key, '0', '-1', 'WITHSCORES'] : ['GET', key]
 }

@@ -8,10 +8,17 @@
  *   counter    read, increment         INCR: results are distinct and grow
  *   pair       read                    the two numbers that one transaction saw; their sum is 0 at any moment
  *   queue      push, take, read, ...   jobs: each is put in once and taken once. Checked directly, in the order of ends
+ *   stream     add, deliver, ack, ...  entries: each stays, and goes through each consumer group once. Checked likewise
  */
 
-export const RULES = ['register', 'ledger', 'cell', 'counter', 'pair', 'queue'] as const
+export const RULES = ['register', 'ledger', 'cell', 'counter', 'pair', 'queue', 'stream'] as const
 export type Rule = (typeof RULES)[number]
+
+/**
+ * Of streams, beside `read`. The value of `read`, `deliver` (as new, to a group) and `claim` is a list of `id=value`, that of `pending` one of `id=consumer`; a consumer
+ * has the number of its client. The value of `ack` is 1 if the entry was pending, else 0. `trim` deletes the entries below `id`.
+ */
+type StreamKind = 'add' | 'trim' | 'deliver' | 'claim' | 'pending' | 'ack'
 
 export interface Operation {
   readonly rule: Rule
@@ -23,7 +30,19 @@ export interface Operation {
    * `keep`: `value` is in the own list of a client that was not told whether it had moved something there; `miss`: it was told, and `value` is not there.
    */
   readonly kind:
-    'read' | 'write' | 'swap' | 'delete' | 'expire' | 'increment' | 'push' | 'take' | 'see' | 'gone' | 'keep' | 'miss'
+    | 'read'
+    | 'write'
+    | 'swap'
+    | 'delete'
+    | 'expire'
+    | 'increment'
+    | 'push'
+    | 'take'
+    | 'see'
+    | 'gone'
+    | 'keep'
+    | 'miss'
+    | StreamKind
   /** What was written, or read (null: nothing was there); the result of an increment (null: nobody knows); of a pair: both numbers; of a queue: all that is in it. */
   readonly value: string | number | null | readonly [number, number] | readonly string[]
   /** Of a swap. */
@@ -32,6 +51,12 @@ export interface Operation {
   readonly isInOrder?: boolean
   /** Of a take that nobody knows the end of: it took nothing that was pushed after this stamp, since its client was known to be gone. */
   readonly goneAt?: number
+  /** Of a stream: the consumer group, and the one entry that the operation is about. */
+  readonly group?: string
+  readonly id?: string
+  /** The answer speaks only of the entries behind the id `after`, up to and with the id `upTo`. */
+  readonly after?: string
+  readonly upTo?: string
   readonly start: number
   /** Infinity: nobody knows whether it happened. */
   readonly end: number

@@ -11,6 +11,7 @@ import {CounterChecker} from './online-counters.ts'
 import {PairChecker} from './online-pairs.ts'
 import {QueueChecker} from './online-queues.ts'
 import {RegisterChecker} from './online-registers.ts'
+import {StreamChecker} from './online-streams.ts'
 import {NO_TOTALS} from './totals.ts'
 import type {CheckerTotals, Finding, HistorySink, Operation, Rule} from './history.ts'
 import type {RuleChecker} from './trail.ts'
@@ -44,6 +45,7 @@ export class OnlineChecker implements HistorySink {
       counter: new CounterChecker(report),
       pair: new PairChecker(report),
       queue: this.#queues,
+      stream: new StreamChecker(report),
     }
   }
 

@@ -4,7 +4,7 @@ import type {CheckerTotals, JobCounts} from './history.ts'
 export const NO_JOBS: JobCounts = {pushed: 0, taken: 0, excused: 0, lost: 0, doubled: 0}
 
 export const NO_TOTALS: CheckerTotals = {
-  operations: {register: 0, ledger: 0, cell: 0, counter: 0, pair: 0, queue: 0},
+  operations: {register: 0, ledger: 0, cell: 0, counter: 0, pair: 0, queue: 0, stream: 0},
   ok: 0,
   failed: 0,
   unknown: 0,

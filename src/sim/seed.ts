@@ -7,7 +7,7 @@ import type {FsyncMode} from '../base/fsync-mode.ts'
 const LOGS: readonly (LogMode | undefined)[] = [undefined, 'async', undefined, 'sync']
 
 /** What clients do if nothing else is said. */
-const SEED_KINDS: readonly Kind[] = [...KINDS, 'queue', 'score']
+const SEED_KINDS: readonly Kind[] = [...KINDS, 'queue', 'score', 'stream']
 
 /** Every second seed has disks, and these half of the time each mode; so that in 32 seeds every kind of log and of versions meets both, and none. */
 export function fsyncOf(seed: number): FsyncMode {

@@ -88,6 +88,7 @@ const KEYS: Readonly<Record<Exclude<Kind, 'register'>, number>> = {
   swap: 2,
   queue: 5,
   score: 2,
+  stream: 3,
 }
 /** The node's clock counts whole ms, and deletes what is due with the next look at it. */
 const TTL_SLACK_MS = 2

@@ -11,11 +11,12 @@
  *   swap       GET, and SET if that is still there (WATCH, MULTI, EXEC, or IFEQ)   register
  *   queue      lists, sets, sorted sets: LPUSH, LPOP, LMOVE, BLPOP, BLMOVE, SADD, SPOP, ZADD, BZPOPMIN and their like   queue
  *   score      ZADD, ZREM, ZSCORE, ZRANGE: each member is a cell; ZINCRBY of one     cell, counter
+ *   stream     XADD, XTRIM, XRANGE, XREAD; XREADGROUP, XACK, XPENDING, XCLAIM, XAUTOCLAIM   stream
  */
 
 /** In the order in which the simulator's seeds draw them; new ones stand behind. */
 export const KINDS = ['register', 'field', 'cell', 'counter', 'pair'] as const
-export const ALL_KINDS = [...KINDS, 'ledger', 'swap', 'queue', 'score'] as const
+export const ALL_KINDS = [...KINDS, 'ledger', 'swap', 'queue', 'score', 'stream'] as const
 export type Kind = (typeof ALL_KINDS)[number]
 
 export interface WorkKey {
@@ -23,19 +24,21 @@ export interface WorkKey {
   readonly key: string
   /** What reads all of it, where the kind does not say that. */
   readonly read?: readonly string[]
+  /** What shows the rest of its state, as that of a stream's groups. */
+  readonly alsoRead?: readonly (readonly string[])[]
 }
 
 /** Servers of earlier versions lack what these need, and refuse it. */
-export const LATER_KINDS: ReadonlySet<Kind> = new Set(['queue', 'score'])
+export const LATER_KINDS: ReadonlySet<Kind> = new Set(['queue', 'score', 'stream'])
 
 /** Of these most operations put in or take out, and few only read. */
-export const HANDED_ON: ReadonlySet<Kind> = new Set(['queue'])
+export const HANDED_ON: ReadonlySet<Kind> = new Set(['queue', 'stream'])
 
 export const FIELDS = ['a', 'b', 'c']
 
 /** Of `keys` in all, those of each kind: most are in the ledger, since it is what looks for loss; the others are few enough to meet on. */
 const SHARES: Readonly<Record<Kind, number>> = {
-  ledger: 0.45,
+  ledger: 0.43,
   register: 0.25,
   field: 0.1,
   cell: 0.05,
@@ -44,6 +47,7 @@ const SHARES: Readonly<Record<Kind, number>> = {
   swap: 0.04,
   queue: 0.03,
   score: 0.02,
+  stream: 0.02,
 }
 
 /** How many keys each of these kinds gets of so many; at least one. */

@@ -7,6 +7,7 @@ import {FIELDS} from './kinds.ts'
 import {Queues} from './queues.ts'
 import {Scores} from './scores.ts'
 import {isOk, Sender} from './sender.ts'
+import {Streams} from './streams.ts'
 import type {Prng} from '../base/prng.ts'
 import type {Kind, WorkKey} from './kinds.ts'
 import type {Begun, Recorder, Span} from './recorder.ts'
@@ -33,6 +34,7 @@ export class Operations {
   readonly #sender: Sender
   readonly #queues: Queues
   readonly #scores: Scores
+  readonly #streams: Streams
   readonly #clockWatch: ClockWatch
   #wasSetBack = false
   /** Ends of lives that are not on record yet. */
@@ -56,6 +58,7 @@ export class Operations {
     this.#sender = new Sender(recorder, onEnd)
     this.#queues = new Queues(random, this.#sender, values)
     this.#scores = new Scores(random, this.#sender)
+    this.#streams = new Streams(random, this.#sender, values)
     this.#clockWatch = new ClockWatch(clock.now, clock.wallMs, shape.ttlSlackMs())
   }
 
@@ -64,9 +67,10 @@ export class Operations {
     return TTL_MS_MAX + 2 * this.#shape.ttlSlackMs()
   }
 
-  /** What is stored for these keys: what stands for a queue comes and goes. */
+  /** What is stored for these keys: what stands for a queue comes and goes, and a stream has to be made first. */
   stored(keys: readonly WorkKey[]): readonly WorkKey[] {
-    return [...keys.filter(({kind}) => kind !== 'queue'), ...this.#queues.stored]
+    const fixed = keys.filter(({kind}) => kind !== 'queue' && kind !== 'stream')
+    return [...fixed, ...this.#queues.stored, ...this.#streams.stored]
   }
 
   /** Nothing more comes: values whose time is not over yet may vanish at any time. */
@@ -95,6 +99,8 @@ export class Operations {
         return this.#queues.read(actor, key, then)
       case 'score':
         return this.#scores.read(actor, key, then)
+      case 'stream':
+        return this.#streams.read(actor, key, then)
     }
   }
 
@@ -142,6 +148,8 @@ export class Operations {
         return this.#queues.work(actor, key, then)
       case 'score':
         return this.#scores.write(actor, key, name, then)
+      case 'stream':
+        return this.#streams.work(actor, key, then)
     }
   }
 

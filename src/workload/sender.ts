@@ -22,9 +22,9 @@ export interface Ended {
 
 export type Then = (isOk: boolean) => void
 export type Take = (span: Span, replies: readonly Reply[]) => void
-export type What = Pick<Operation, 'rule' | 'key' | 'kind' | 'value' | 'expected' | 'isInOrder' | 'goneAt'>
+export type What = Omit<Operation, keyof Span>
 
-const READS = /GET|RANGE|SCORE|MEMBER|CARD/
+const READS = /GET|RANGE|SCORE|MEMBER|CARD|PENDING|READ$/
 
 export class Sender {
   readonly recorder: Recorder
@@ -39,8 +39,9 @@ export class Sender {
   run(actor: Actor, kind: Kind, key: string, requests: readonly Request[], then: Then, take: Take): void {
     const begun = this.recorder.begin(actor.id)
     const isRead = READS.test(requests.at(-1)![0]!)
+    const isWait = requests[0]!.includes('BLOCK')
     actor.client.send(key, requests, (outcome, replies, node) => {
-      this.finish({kind, key, isRead}, begun, outcome, node, (span) => take(span, replies))
+      this.finish({kind, key, isRead, isWait}, begun, outcome, node, (span) => take(span, replies))
       then(outcome === 'ok')
     })
   }

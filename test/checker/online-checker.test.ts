@@ -56,7 +56,7 @@ describe('findings and totals', () => {
       ...make('cell', ['write', 'a', 10, 11], ['expire', 'a', 12, 13]),
     ])
     expect(totals).toEqual({
-      operations: {register: 4, ledger: 0, cell: 1, counter: 0, pair: 0, queue: 0},
+      operations: {register: 4, ledger: 0, cell: 1, counter: 0, pair: 0, queue: 0, stream: 0},
       jobs: {pushed: 0, taken: 0, excused: 0, lost: 0, doubled: 0},
       ok: 3,
       failed: 1,

@@ -67,6 +67,10 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
   'give-twice': {kinds: ['queue'], seconds: 15, finds: /taken twice/},
   'serve-gone': {kinds: ['queue'], seconds: 15, finds: /nobody has taken it/},
   'pop-unrecorded': {kinds: ['queue'], seconds: 15},
+  'entry-unrecorded': {kinds: ['stream'], seconds: 10, finds: /is lost/},
+  'group-unrecorded': {kinds: ['stream'], seconds: 10, finds: /delivered twice/},
+  'pending-unrecorded': {kinds: ['stream'], seconds: 10, finds: /neither pending nor acknowledged/},
+  'xack-unrecorded': {kinds: ['stream'], seconds: 10, finds: /pending again|acknowledged twice/},
   // The packet with the second half is lost, and then its sender.
   'split-transaction': {
     faults: ['kill', 'quick-restart', 'loss'],
@@ -98,6 +102,8 @@ function hunt(name: string, {start = 1, seconds = 30, finds = /./, ...options}: 
 
 /** Of those that are about every kind of key: queues alone must show them, too. */
 const WITH_QUEUES = ['ack-before-replica', 'dirty-read', 'drop-tail'] as const
+/** The same for streams alone. */
+const WITH_STREAMS = ['ack-before-replica', 'dirty-read', 'give-twice'] as const
 
 test('every plant has a hunt', () => {
   expect([...Object.keys(HUNTS), ...Object.keys(NOT_HUNTED)].sort()).toEqual(Object.keys(PLANTS).sort())
@@ -107,6 +113,12 @@ describe('planted bugs are found', () => {
   for (const [name, options] of Object.entries(HUNTS)) {
     test(name, {timeout: 300_000}, () => {
       expect(hunt(name, options)).toMatch(/^seed \d+: at [\d.]+ ms: /)
+    })
+  }
+
+  for (const name of WITH_STREAMS) {
+    test(`${name}, by streams`, {timeout: 300_000}, () => {
+      expect(hunt(name, {kinds: ['stream'], seconds: 10, finds: /ms: stream:/})).toMatch(/^seed \d+: at [\d.]+ ms: /)
     })
   }
 

@@ -16,6 +16,10 @@ const RULES: Readonly<Record<Rule, {readonly what: string; readonly claim: strin
   counter: {what: 'counters', claim: 'each increment counted once, no number twice'},
   pair: {what: 'transactions over two keys', claim: 'seen whole or not at all'},
   queue: {what: 'queues', claim: 'each job taken once or still there, in order'},
+  stream: {
+    what: 'streams with consumer groups',
+    claim: 'no entry lost; each delivered once a group, and pending until it is acknowledged',
+  },
 }
 export const RULE_NAMES = Object.keys(RULES) as readonly Rule[]
 

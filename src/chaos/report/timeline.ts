@@ -53,7 +53,7 @@ function drawBar(operation: Operation, x: number, end: number, y: number, isCulp
 }
 
 /** What it did, and what it was told. */
-export function describe({kind, value, expected}: Operation): string {
+export function describe({kind, value, expected, group, id}: Operation): string {
   const shown = value === null ? 'nothing' : Array.isArray(value) ? value.join(', ') : String(value)
   switch (kind) {
     case 'swap':
@@ -64,8 +64,10 @@ export function describe({kind, value, expected}: Operation): string {
       return `${shown} expires`
     case 'increment':
       return value === null ? 'increment' : `increment: ${shown}`
+    case 'trim':
+      return `trim below ${id!}`
     default:
-      return `${kind} ${shown}`
+      return [kind, group, id, shown].filter((part) => part !== undefined).join(' ')
   }
 }
 

@@ -31,5 +31,7 @@ test('the folder of a report may be relative: Redis opens its log from its own f
   )
   await expect(place.start(() => [])).rejects.toThrow(/^n1: ended before it was ready/)
   const told = readFileSync(`${path}/told`, 'utf8')
+  // Replicas call from other loopback addresses, and no other machine can call.
+  expect(told).toContain('--bind 127.0.0.1 --protected-mode no')
   for (const name of ['dir', 'logfile']) expect(isAbsolute(told.split(`--${name} `)[1]!)).toBe(true)
 })

@@ -42,7 +42,7 @@ export function makeRecord(change: Partial<RunRecord> = {}, minutes = 6, seed = 
     settings: {nodes: 5, replicas: 1, clients: 20, keys: 10_000, 'value-size': 64, 'log-node': true},
     leftOut: [],
     totals: {
-      operations: {register: 812_345, ledger: 90_210, cell: 120_033, counter: 60_127, pair: 0, queue: 0},
+      operations: {register: 812_345, ledger: 90_210, cell: 120_033, counter: 60_127, pair: 0, queue: 0, stream: 0},
       ok: 1_080_112,
       failed: 1_403,
       unknown: 1_200,
