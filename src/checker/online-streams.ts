@@ -22,7 +22,7 @@ class Stream {
   }
 
   get held(): number {
-    return this.#groups.values().reduce((sum, {held}) => sum + held, this.#entries.held + this.#answers.length)
+    return [...this.#groups.values()].reduce((sum, {held}) => sum + held, this.#entries.held + this.#answers.length)
   }
 
   note(operation: Operation): void {
@@ -71,7 +71,7 @@ export class StreamChecker implements RuleChecker {
   }
 
   get held(): number {
-    return this.#streams.values().reduce((sum, {held}) => sum + held, 0)
+    return [...this.#streams.values()].reduce((sum, {held}) => sum + held, 0)
   }
 
   take(operation: Operation): void {

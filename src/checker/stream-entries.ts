@@ -70,7 +70,7 @@ export class StreamEntries {
   /** Its id is above all that were there when it began. */
   judgeAdd(add: Operation, id: string): void {
     const place = placeOf(id)
-    const higher = this.#entries.values().find((other) => other.inAt < add.start && other.place > place)
+    const higher = [...this.#entries.values()].find((other) => other.inAt < add.start && other.place > place)
     if (higher) this.wrong(`ids fall: ${id} was added after ${higher.id}${by(add)}`, higher.add, add)
   }
 

@@ -40,7 +40,7 @@ export class StreamGroup {
   }
 
   get held(): number {
-    return this.#progress.values().reduce((sum, {handovers}) => sum + 1 + handovers.length, this.#unanswered.size)
+    return [...this.#progress.values()].reduce((sum, {handovers}) => sum + 1 + handovers.length, this.#unanswered.size)
   }
 
   /** Takes down what the operation did, or may have done; in any order. */

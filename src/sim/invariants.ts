@@ -23,6 +23,7 @@ export class Invariants {
   readonly #served = new WeakMap<SimNode, Uint32Array>()
   #checks = 0
   lostBuckets = 0
+  comparesCopies = true
 
   readonly #logs: ReadonlyMap<string, SimLog>
 
@@ -133,6 +134,7 @@ export class Invariants {
 
   /** 8: the same position means the same state, on every copy. */
   compareCopies(): void {
+    if (!this.comparesCopies) return
     for (const bucket of this.#buckets) {
       const states = new Map<string, {id: string; image: Buffer}>()
       for (const {id, engine, cluster} of this.#nodes()) {

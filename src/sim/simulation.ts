@@ -56,6 +56,8 @@ export interface SimulationOptions {
   /** Processes of two versions, and a feature level that rises when all can. */
   readonly isMixed?: boolean
   readonly plants?: ReadonlySet<string>
+  /** False: copies may differ, so that an injected bug has to show in what clients are told. */
+  readonly comparesCopies?: boolean
   /** Kinds of faults, or all. */
   readonly faults?: readonly string[]
   /** What is the matter with the wall clocks; else the seed decides. */
@@ -137,6 +139,7 @@ export class Simulation {
       (text) => this.violated(text),
       this.logs,
     )
+    this.invariants.comparesCopies = options.comparesCopies ?? true
     this.faults = new Faults(this, this.random.fork())
     this.versions = new Versions(this, options.isMixed ? this.random.fork() : null)
     this.network.mayTalk = (a, b) => this.versions.mayTalk(a as SimNode, b as SimNode)

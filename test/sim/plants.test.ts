@@ -23,6 +23,7 @@ interface Hunt {
   readonly clients?: number
   readonly ballast?: number
   readonly workBudget?: number
+  readonly comparesCopies?: boolean
   readonly log?: LogMode
   /** No disks if not given: what is on them may make good what memory has lost. */
   readonly fsync?: FsyncMode
@@ -31,6 +32,8 @@ interface Hunt {
 }
 
 const SEEDS_MAX = 40
+/** The checker of streams has to find it, not the comparison of copies. */
+const BY_STREAMS: Hunt = {kinds: ['stream'], seconds: 10, comparesCopies: false}
 
 /** Total: a plant that is not here does not pass. */
 const HUNTS: Readonly<Record<string, Hunt>> = {
@@ -67,10 +70,10 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
   'give-twice': {kinds: ['queue'], seconds: 15, finds: /taken twice/},
   'serve-gone': {kinds: ['queue'], seconds: 15, finds: /nobody has taken it/},
   'pop-unrecorded': {kinds: ['queue'], seconds: 15},
-  'entry-unrecorded': {kinds: ['stream'], seconds: 10, finds: /is lost/},
-  'group-unrecorded': {kinds: ['stream'], seconds: 10, finds: /delivered twice/},
-  'pending-unrecorded': {kinds: ['stream'], seconds: 10, finds: /neither pending nor acknowledged/},
-  'xack-unrecorded': {kinds: ['stream'], seconds: 10, finds: /pending again|acknowledged twice/},
+  'entry-unrecorded': {...BY_STREAMS, finds: /is lost/},
+  'group-unrecorded': {...BY_STREAMS, finds: /delivered twice/},
+  'pending-unrecorded': {...BY_STREAMS, finds: /neither pending nor acknowledged/},
+  'xack-unrecorded': {...BY_STREAMS, finds: /pending again|acknowledged twice/},
   // The packet with the second half is lost, and then its sender.
   'split-transaction': {
     faults: ['kill', 'quick-restart', 'loss'],
@@ -118,7 +121,7 @@ describe('planted bugs are found', () => {
 
   for (const name of WITH_STREAMS) {
     test(`${name}, by streams`, {timeout: 300_000}, () => {
-      expect(hunt(name, {kinds: ['stream'], seconds: 10, finds: /ms: stream:/})).toMatch(/^seed \d+: at [\d.]+ ms: /)
+      expect(hunt(name, {...BY_STREAMS, finds: /ms: stream:/})).toMatch(/^seed \d+: at [\d.]+ ms: /)
     })
   }
 

@@ -96,7 +96,7 @@ test('every kind has keys, and every rule comes about', () => {
   run(trial, 10_000)
   const rules = new Set(trial.sink.operations.map(({rule}) => rule))
   expect(rules).toEqual(new Set(RULES))
-  expect(new Set(trial.sink.operations.map(({kind}) => kind)).size).toBe(9)
+  expect(new Set(trial.sink.operations.map(({kind}) => kind)).size).toBe(14)
 })
 
 test('a ledger key is written once', () => {
