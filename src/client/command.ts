@@ -3,6 +3,7 @@ import {ClientError} from './errors.ts'
 import {bucketOf, type Key} from './key-bucket.ts'
 import {keyPlaces, keysAt} from './key-places.ts'
 import {plainReply, type KvReply} from './plain-reply.ts'
+import {streamLastId, streamPlaces} from './stream-request.ts'
 import type {Connection} from './connection.ts'
 import type {Argument} from './encoder.ts'
 import type {Reply} from './reply.ts'
@@ -27,8 +28,11 @@ export interface Command<T> {
 export interface Wait<T> {
   /** From the call on; Infinity: for ever. */
   readonly ms: number
-  /** The argument that says it to the node, in seconds. */
-  readonly secondsAt: number
+  /** The argument that says it to the node, in seconds unless `isInMs`. */
+  readonly timeAt: number
+  readonly isInMs?: boolean
+  /** Arguments that must mean the same in every try, each with the read that gives its value: see stream-request.ts. */
+  readonly pins?: readonly {readonly at: number; readonly read: Command<string>}[]
   /** The same for who does not wait; it is tried first, because it keeps no connection. */
   readonly now?: Command<T>
 }
@@ -69,13 +73,18 @@ export function typedCommand(args: readonly Argument[], isText: boolean): Comman
   const keys = keysAt(places, args.length, (place) => textOf(args[place]!)).map((place) => keyOf(args[place]!))
   const bucket = commonBucket(keys, name.toUpperCase())
   const command: Command<KvReply> = {args, bucket, isRead: places.isRead, isText, convert: plainReply}
-  const wait = places.secondsAt === 0 ? undefined : typedWait(args, places.secondsAt)
+  const wait = places.hasStreams
+    ? streamWait(args, places.isRead)
+    : places.secondsAt === 0
+      ? undefined
+      : typedWait(args, places.secondsAt)
   return wait ? {...command, wait} : command
 }
 
 /** A command as typed that may wait for a key to have something; undefined for any other. Errors: as `typedCommand`. */
 export function waitingCommand(args: readonly Argument[]): Command<KvReply> | undefined {
-  if (keyPlaces(textOf(args[0] ?? '').toLowerCase()).secondsAt === 0) return undefined
+  const {secondsAt, hasStreams} = keyPlaces(textOf(args[0] ?? '').toLowerCase())
+  if (secondsAt === 0 && !hasStreams) return undefined
   const command = typedCommand(args, false)
   return command.wait && command
 }
@@ -85,7 +94,35 @@ function typedWait(args: readonly Argument[], place: number): Wait<KvReply> | un
   const secondsAt = place < 0 ? args.length + place : place
   const text = textOf(args[secondsAt] ?? '')
   const ms = text === '' ? Number.NaN : Number(text) * 1_000
-  return ms >= 0 && ms < Infinity ? {ms: ms === 0 ? Infinity : ms, secondsAt} : undefined
+  return ms >= 0 && ms < Infinity ? {ms: ms === 0 ? Infinity : ms, timeAt: secondsAt} : undefined
+}
+
+/** As `typedWait`, of XREAD (`isRead`) and XREADGROUP. */
+function streamWait(args: readonly Argument[], isRead: boolean): Wait<KvReply> | undefined {
+  const at = (place: number): string => textOf(args[place]!)
+  const {keys, blockAt} = streamPlaces(args.length, at)
+  if (blockAt === 0 || !/^(0|[1-9]\d*)$/.test(at(blockAt))) return undefined
+  const pins = keys
+    .filter((place) => isRead && at(place + keys.length) === '$')
+    .map((place) => ({at: place + keys.length, read: streamLastId(keyOf(args[place]!))}))
+  return {ms: Number(at(blockAt)) || Infinity, timeAt: blockAt, isInMs: true, pins}
+}
+
+/** The arguments of a command that waits, with the values of its pins. Errors: those of `run`. */
+export async function pinnedArgs(
+  {args, wait}: Command<unknown>,
+  run: (read: Command<string>) => Promise<string>,
+): Promise<Argument[]> {
+  const pinned = [...args]
+  await Promise.all((wait?.pins ?? []).map(async ({at, read}) => (pinned[at] = await run(read))))
+  return pinned
+}
+
+/** The first key of a command whose other arguments say where its keys stand: XREAD, LMPOP and their kin. */
+export function movableKey(args: readonly Buffer[]): Buffer | undefined {
+  const places = keyPlaces(textOf(args[0]!).toLowerCase())
+  const [first] = places.first === 0 ? keysAt(places, args.length, (place) => textOf(args[place]!)) : []
+  return first === undefined ? undefined : args[first]
 }
 
 function notAList(args: unknown): ClientError {

@@ -61,7 +61,7 @@ export function waiting<T>(
   secondsAt: number,
   convert: Convert<T>,
 ): Command<T> {
-  return ms === undefined ? now : {...now, args, convert, wait: {ms, secondsAt, now}}
+  return ms === undefined ? now : {...now, args, convert, wait: {ms, timeAt: secondsAt, now}}
 }
 
 export function get(key: Key): Command<string | null> {

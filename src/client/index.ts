@@ -16,6 +16,8 @@ export {KvList} from './kv-list.ts'
 export {KvMap} from './kv-map.ts'
 export {KvSet} from './kv-set.ts'
 export {KvSortedSet} from './kv-sorted-set.ts'
+export {KvStream} from './kv-stream.ts'
+export {KvStreamGroup} from './kv-stream-group.ts'
 export {Pipeline, type PipelineResult} from './pipeline.ts'
 export {
   Subscription,
@@ -46,3 +48,18 @@ export type {
   ScoreOptions,
   Scores,
 } from './sorted-set-commands.ts'
+export type {
+  Claimed,
+  ClaimIdleOptions,
+  ConsumerInfo,
+  GroupInfo,
+  Ids,
+  PageOptions,
+  PendingEntry,
+  PendingOptions,
+  StreamAddOptions,
+  StreamEntry,
+  StreamRangeOptions,
+  StreamReadOptions,
+  TrimOptions,
+} from './stream-commands.ts'

@@ -2,6 +2,8 @@
  * Where the keys of a command stand that a caller types (`send`), whether it only reads, and which argument says how long it waits. A command that is not in here is
  * taken for a write with one key, its first argument: wrong about a read costs a retry, wrong about a write could cost data.
  */
+import {streamPlaces} from './stream-request.ts'
+
 export interface KeyPlaces {
   /** Every `step`th from `first` to `last` (negative: from the end). */
   readonly first: number
@@ -9,6 +11,8 @@ export interface KeyPlaces {
   readonly step: number
   /** The argument that says how many more keys follow it; 0: none does. */
   readonly countAt: number
+  /** The keys follow the word STREAMS, and BLOCK says how long it waits. */
+  readonly hasStreams?: boolean
   readonly isRead: boolean
   /** The argument that says for how many seconds it waits (negative: from the end); 0: it never does. */
   readonly secondsAt: number
@@ -38,7 +42,11 @@ put('zrange zrevrange zrangebyscore zrevrangebyscore zrangebylex zrevrangebylex'
 put('mget exists touch sunion sinter sdiff', ALL, true)
 put('sintercard zunion zinter zdiff zintercard', COUNTED, true)
 put('lcs', TWO, true)
-put('object memory', {...ONE, first: 2, last: 2}, true)
+put('xlen xrange xrevrange xpending', ONE, true)
+put('xread', {...NONE, hasStreams: true}, true)
+put('xreadgroup', {...NONE, hasStreams: true}, false)
+put('xgroup', {...ONE, first: 2, last: 2}, false)
+put('object memory xinfo', {...ONE, first: 2, last: 2}, true)
 put('del unlink sunionstore sinterstore sdiffstore', ALL, false)
 put('mset msetnx', {...ALL, step: 2}, false)
 put('rename renamenx copy lmove rpoplpush smove zrangestore', TWO, false)
@@ -58,7 +66,8 @@ export function keyPlaces(name: string): KeyPlaces {
 }
 
 /** The places of the keys among so many arguments, the name counted; `at`: what stands at a place. */
-export function keysAt(places: KeyPlaces, argc: number, at: (place: number) => string): number[] {
+export function keysAt(places: KeyPlaces, argc: number, at: (place: number) => string): readonly number[] {
+  if (places.hasStreams) return streamPlaces(argc, at).keys
   const {first, last, step, countAt} = places
   const found: number[] = []
   const end = last < 0 ? argc + last : Math.min(last, argc - 1)

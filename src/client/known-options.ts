@@ -9,7 +9,7 @@ const KNOWN = {
   set: namesOf(SET),
   // Each method is handed the options of its call as a whole.
   call: namesOf(
-    `${SET} buffers sharded patterns bufferMax tries match count type waitMs from to rank reverse exclusive offset limit gt lt changed weights aggregate`,
+    `${SET} buffers sharded patterns bufferMax tries match count type waitMs from to rank reverse exclusive offset limit gt lt changed weights aggregate id maxSize minId after consumer minIdleMs`,
   ),
 } as const
 

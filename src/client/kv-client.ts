@@ -7,12 +7,14 @@ import {KvList} from './kv-list.ts'
 import {KvMap} from './kv-map.ts'
 import {KvSet} from './kv-set.ts'
 import {KvSortedSet} from './kv-sorted-set.ts'
+import {KvStream} from './kv-stream.ts'
 import {listPopMany, type ListEnd, type PoppedValues} from './list-commands.ts'
 import {readOptions, readServers, type CallOptions, type ConnectOptions, type WaitOptions} from './options.ts'
 import {Pipeline} from './pipeline.ts'
 import {Router} from './router.ts'
 import {scanKeyBuffers, scanKeys, type ScanOptions} from './scan.ts'
 import {sortedSetPopMany, type PoppedScores, type ScoreEnd} from './sorted-set-commands.ts'
+import {AS_TEXT} from './stream-commands.ts'
 import {Subscription, type SubscribeOptions} from './subscription.ts'
 import {runTransaction, type TransactionOptions, type TransactionResult} from './run-transaction.ts'
 import type {Address} from '../base/address.ts'
@@ -176,6 +178,11 @@ export class KvClient implements AsyncDisposable {
   /** The sorted set under this key. Nothing is sent by this. */
   sortedSet(key: Key): KvSortedSet {
     return new KvSortedSet(this.#router, key)
+  }
+
+  /** The stream under this key. Nothing is sent by this. */
+  stream(key: Key): KvStream {
+    return new KvStream(this.#router, key, AS_TEXT)
   }
 
   /** Takes values from the first of several lists that has some; null if none has, and none came within `waitMs`. All are in one bucket. */

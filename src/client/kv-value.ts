@@ -1,4 +1,4 @@
-/** What lists, sets and sorted sets have in common: a key, under which something lives or does not. */
+/** What lists, sets, sorted sets and streams have in common: a key, under which something lives or does not. */
 import * as commands from './commands.ts'
 import type {Key} from './key-bucket.ts'
 import type {CallOptions} from './options.ts'

@@ -18,6 +18,8 @@ import {
   type ScoreOptions,
   type Scores,
 } from './sorted-set-commands.ts'
+import {AS_TEXT, streamAck, streamAdd, streamDelete, streamRange, streamTrim} from './stream-commands.ts'
+import type {Ids, StreamAddOptions, StreamRangeOptions, TrimOptions} from './stream-commands.ts'
 import type {KvError} from '../errors.ts'
 import type {Entries, SetOptions, Value} from './commands.ts'
 import type {Argument} from './encoder.ts'
@@ -150,6 +152,26 @@ export class Pipeline {
 
   sortedSetRange(key: Key, first: number, last: number, options: RankOptions = {}): this {
     return this.#add(sortedSetRange(key, first, last, options))
+  }
+
+  streamAdd(key: Key, fields: Entries, options?: StreamAddOptions): this {
+    return this.#add(streamAdd(key, fields, options))
+  }
+
+  streamDelete(key: Key, ids: Ids): this {
+    return this.#add(streamDelete(key, ids))
+  }
+
+  streamTrim(key: Key, options: TrimOptions): this {
+    return this.#add(streamTrim(key, options))
+  }
+
+  streamAck(key: Key, group: string, ids: Ids): this {
+    return this.#add(streamAck(key, group, ids))
+  }
+
+  streamRange(key: Key, options: StreamRangeOptions = {}): this {
+    return this.#add(streamRange(key, options, AS_TEXT))
   }
 
   /** Sends everything; resolves when the last answer is there; rejects only for wrong options. The pipeline is empty afterwards. */

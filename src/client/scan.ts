@@ -33,7 +33,7 @@ export interface ScanOptions extends CallOptions {
 }
 
 /** What SCAN calls them. */
-const TYPES = {string: 'string', map: 'hash', list: 'list', set: 'set', sortedSet: 'zset'} as const
+const TYPES = {string: 'string', map: 'hash', list: 'list', set: 'set', sortedSet: 'zset', stream: 'stream'} as const
 
 interface Page {
   readonly cursor: bigint

@@ -14,6 +14,8 @@ import {
   type ScoreOptions,
   type Scores,
 } from './sorted-set-commands.ts'
+import {AS_TEXT, streamAck, streamAdd, streamDelete, streamRange, streamTrim} from './stream-commands.ts'
+import type {Ids, StreamAddOptions, StreamEntry, StreamRangeOptions, TrimOptions} from './stream-commands.ts'
 import type {Entries, SetOptions, Value} from './commands.ts'
 import type {Argument} from './encoder.ts'
 import type {Key} from './key-bucket.ts'
@@ -82,6 +84,10 @@ export class Transaction {
 
   sortedSetRange(key: Key, first: number, last: number, options: RankOptions = {}): Promise<Map<string, number>> {
     return this.#read(sortedSetRange(key, first, last, options))
+  }
+
+  streamRange(key: Key, options: StreamRangeOptions = {}): Promise<StreamEntry[]> {
+    return this.#read(streamRange(key, options, AS_TEXT))
   }
 
   /** Any command that only reads. */
@@ -153,6 +159,22 @@ export class Transaction {
 
   sortedSetIncrement(key: Key, member: Key, by = 1): void {
     this.#write(sortedSetIncrement(key, member, by))
+  }
+
+  streamAdd(key: Key, fields: Entries, options?: StreamAddOptions): void {
+    this.#write(streamAdd(key, fields, options))
+  }
+
+  streamDelete(key: Key, ids: Ids): void {
+    this.#write(streamDelete(key, ids))
+  }
+
+  streamTrim(key: Key, options: TrimOptions): void {
+    this.#write(streamTrim(key, options))
+  }
+
+  streamAck(key: Key, group: string, ids: Ids): void {
+    this.#write(streamAck(key, group, ids))
   }
 
   /** Gathers any command; its answer is in `replies`. */

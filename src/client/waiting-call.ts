@@ -1,12 +1,12 @@
 /**
- * A call that waits at a node until a key has something for it: BLPOP and its kin.
+ * A call that waits at a node until a key has something for it: BLPOP, XREAD and their kin.
  *
  *   asked without waiting, on the connection that all share -> something: succeed
  *     '-> nothing: BLPOP, with what is left of the time, on a connection that is its own meanwhile
  *     ^     |-> something, or nothing and the time is over ---------------------> succeed
  *     |     |-> MOVED, CLUSTERDOWN, unblocked by somebody: nothing was taken, so again, where the key is now
  *     |     |-> another error --------------------------------------------------> fail (none)
- *     |     '-> lost: something may have been taken on the way; again only if the call is idempotent, else -> fail (maybe)
+ *     |     '-> lost: something may have been taken on the way; again only if it reads or is idempotent, else -> fail (maybe)
  *     '-- pause, or a change of the map <-'
  *
  * `timeoutMs` does not end the wait, only the time in which no node can be asked. Who gives up has the node end the wait (CLIENT UNBLOCK) and hears on its own connection what it came
@@ -14,7 +14,7 @@
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {CLIENT_REDIRECTS_MAX, CLIENT_RETRY_MAX_MS, CLIENT_GOODBYE_TIMEOUT_MS} from '../constants.ts'
-import {nameOf, type Command, type Wait} from './command.ts'
+import {nameOf, pinnedArgs, type Command, type Wait} from './command.ts'
 import {givenUp} from './deadline.ts'
 import {ClientError, ReplyError} from './errors.ts'
 import {isHopeless, isPassing} from './operation.ts'
@@ -118,13 +118,17 @@ export class WaitingCall<T> {
   }
 
   async #run(): Promise<T> {
+    // These reads leave with the call, ahead of whatever its caller sends next.
+    const args = this.#wait.pins?.length
+      ? await pinnedArgs(this.#command, (read) => this.#router.run(() => read, this.#options))
+      : this.#command.args
     let first = this.#wait.now
     for (;;) {
       try {
         if (this.#end) throw this.#end
         const link = this.#router.linkFor(this.#command.bucket)
         if (!link) throw new Again(noNode(this.#command.bucket))
-        const value = first ? await this.#askNow(link, first) : await this.#askWaiting(link)
+        const value = first ? await this.#askNow(link, first) : await this.#askWaiting(link, args)
         const isOver = !first && performance.now() >= this.#untilMs
         if (value !== null || isOver) return value
         first = undefined
@@ -153,7 +157,7 @@ export class WaitingCall<T> {
   }
 
   /** On a connection of its own: whoever comes behind a request that waits would wait, too. */
-  async #askWaiting(link: ServerLink): Promise<T> {
+  async #askWaiting(link: ServerLink, pinned: readonly Argument[]): Promise<T> {
     const connection = await this.#lease(link)
     let isAnswered = false
     const end = (): void =>
@@ -167,16 +171,26 @@ export class WaitingCall<T> {
       })().catch(() => undefined)
     try {
       await this.#race(idOf(connection))
-      const args = [...this.#command.args]
-      args[this.#wait.secondsAt] = this.#leftSeconds()
+      const args = pinned.with(this.#wait.timeAt, this.#timeLeft())
       const stopWatching = this.#watch(link, connection)
-      const reply = await this.#request(connection, args, end, true).finally(stopWatching)
+      const sentMs = performance.now()
+      const reply = await this.#request(connection, args, end, true).finally(() => {
+        stopWatching()
+        this.#waitedSince(sentMs)
+      })
       isAnswered = true
       return this.#command.convert(this.#judge(reply, connection), connection)
     } finally {
       if (isAnswered) link.giveBack(connection)
       else link.discard(connection)
     }
+  }
+
+  /** A node that let the call wait could be asked: the next move or failover has the whole of `timeoutMs` again. */
+  #waitedSince(sentMs: number): void {
+    if (Math.min(performance.now(), this.#untilMs) - sentMs < CLIENT_RETRY_MAX_MS) return
+    this.#failures = 0
+    this.#troubleMs = Infinity
   }
 
   async #lease(link: ServerLink): Promise<Connection> {
@@ -190,9 +204,10 @@ export class WaitingCall<T> {
   }
 
   /** What is left of the time; 0 is for ever. */
-  #leftSeconds(): string {
-    const leftMs = this.#untilMs - performance.now()
-    return leftMs === Infinity ? '0' : (Math.max(1, leftMs) / 1_000).toFixed(3)
+  #timeLeft(): string {
+    const leftMs = Math.max(1, this.#untilMs - performance.now())
+    if (leftMs === Infinity) return '0'
+    return this.#wait.isInMs ? String(Math.ceil(leftMs)) : (leftMs / 1_000).toFixed(3)
   }
 
   /** Settles as the promise does, or ends with the call. Errors: those of which another try may know better are `Again`. */
@@ -267,7 +282,7 @@ export class WaitingCall<T> {
   /** What the loss of a request means. */
   #lost(error: ClientError): Error {
     if (this.#end) return new ClientError(this.#end.code, error.outcome, this.#end.message, this.#end.hint)
-    if (error.outcome !== 'maybe') return new Again(error)
+    if (error.outcome !== 'maybe' || this.#command.isRead) return new Again(error)
     if (this.#options.idempotent !== true) return new ClientError(error.code, 'maybe', error.message, LOST_HINT)
     this.#isDoubtful = true
     return new Again(error)

@@ -61,6 +61,36 @@ describe('what the node says while the call waits', () => {
     },
   )
 
+  test('MOVED, and long afterwards once more: the time of waiting between them is no time of trouble', async () => {
+    let tries = 0
+    const both: Pair = await waitingPair((_, socket) => {
+      const moved = `-MOVED ${bucketOf(BAR)} ${formatAddress(both.a.address)}\r\n`
+      if (++tries !== 2) return tries === 1 ? moved : GIVEN
+      setTimeout(() => socket.write(moved), 600)
+      return undefined
+    })
+    const kv = await client(both.a.address)
+    expect(await kv.send(['BLPOP', BAR, 0], {timeoutMs: 400})).toEqual([BAR, 'x'])
+  })
+
+  test.each([
+    ['read', (kv: KvClient) => kv.stream(BAR).read('$', {waitMs: 0})],
+    ['send', (kv: KvClient) => kv.send(['XREAD', 'BLOCK', 0, 'STREAMS', BAR, '$'])],
+  ])('%s: `$` of a stream is the same id after a lost connection and a move', async (_, call) => {
+    const entries = (id: string): string => `*1\r\n*2\r\n$3\r\n${id}\r\n*0\r\n`
+    const both = await pair()
+    let tries = 0
+    both.script.a = ([name], socket) => {
+      if (name === 'XREVRANGE') return entries('7-0')
+      if (++tries === 1) return void socket.destroy()
+      both.told = 0
+      return `-MOVED ${bucketOf(BAR)} ${formatAddress(both.b.address)}\r\n`
+    }
+    both.script.b = () => `*1\r\n*2\r\n$3\r\n${BAR}\r\n${entries('8-0')}`
+    expect(JSON.stringify(await call(await client(both.a.address)))).toContain('8-0')
+    expect(dataOf(both.b).map((request) => request.at(-1))).toEqual(['7-0'])
+  })
+
   test('any other error is the answer', async () => {
     const {a} = await waitingPair(() => '-WRONGTYPE no\r\n')
     const kv = await client(a.address)

@@ -57,3 +57,21 @@ test.each([
   expect(await list.size()).toBe(0)
   node.signal('SIGCONT')
 })
+
+test.each([
+  ['stops as planned', (node: NodeProcess) => node.stop()],
+  ['dies', (node: NodeProcess) => node.kill()],
+])('the node %s: readers at the end of a stream, and its group, get the next entry', async (what, end) => {
+  const key = `stream:${what}:${++runs}`
+  const stream = kv.stream(key)
+  await stream.add({is: 'old'})
+  await stream.group('g').create({after: '$'})
+  const calls = Array.from({length: 20}, () => stream.read('$', {waitMs: 0, count: 1}))
+  calls.push(stream.group('g').read('c', {waitMs: 0, count: 1, idempotent: true}))
+  const node = await ownerOf(key)
+  await sleep(1_000)
+  await end(node)
+  await stream.add({is: 'new'}, {idempotent: true})
+  const batches = await within(Promise.all(calls), 60_000, 'all have something')
+  expect(batches.map(([entry]) => entry?.fields.get('is'))).toEqual(calls.map(() => 'new'))
+})
