@@ -1,7 +1,7 @@
 import {Args, Flags} from '@oclif/core'
 import {formatAddress, type Address} from '../src/base/address.ts'
 import {utf8Text} from '../src/base/saved-text.ts'
-import {waitingCommand} from '../src/client/command.ts'
+import {pinnedArgs, waitingCommand} from '../src/client/command.ts'
 import {isError, type Reply} from '../src/client/reply.ts'
 import {ReplyError} from '../src/client/errors.ts'
 import {askAllMasters, isAboutAllKeys} from '../src/cli/all-keys.ts'
@@ -22,8 +22,8 @@ export default class Exec extends BaseCommand {
     FLUSHDB are about the keys of the whole cluster; the console asks one node: on NODE DBSIZE.
 
     Everything from the data command on is sent as it stands, also what looks like a flag; flags of kv come before it.
-    On a terminal the reply is shown with types, as redis-cli does; into a pipe go the bare bytes. An error reply goes
-    to stderr and exits 1.
+    On a terminal the reply is shown with types, as redis-cli does, and streams as tables; into a pipe go the bare
+    bytes. An error reply goes to stderr and exits 1.
 
     With -x the last argument is read from stdin, every byte of it; use it for values that are large, secret or not
     text. A lone "-" is an ordinary argument. --exact gives a value back like that: without the line end that a pipe or
@@ -68,7 +68,7 @@ export default class Exec extends BaseCommand {
     const {reply: answer, from} = await client
       .reachableSeed()
       .then((seed) =>
-        isAboutAllKeys(args.command[0]!) ? askCluster(client, seed, request) : client.sendTo(seed, request),
+        isAboutAllKeys(args.command[0]!) ? askCluster(client, seed, request) : askOwner(client, seed, request),
       )
       .catch((error: unknown) => {
         client.cut()
@@ -79,16 +79,36 @@ export default class Exec extends BaseCommand {
     const reply = pairedScores(args.command, answer)
     if (this.jsonEnabled()) return {reply: jsonReply(reply), node: formatAddress(from)}
     const isRaw = flags.exact || (flags.raw ?? !process.stdout.isTTY)
-    const text = isRaw ? rawReply(reply) : Buffer.from(formatReply(reply))
+    const text = isRaw ? rawReply(reply) : Buffer.from(await this.#show(args.command, reply))
     process.stdout.write(flags.exact ? text : Buffer.concat([text, Buffer.from('\n')]))
     // Who looks at pictures sees it at once, who unpacks archives too late.
     if (isRaw && !flags.exact && process.stderr.isTTY && Buffer.isBuffer(reply) && utf8Text(reply) === null)
       this.note('A line end was put behind these bytes; --exact leaves it out.')
     return undefined
   }
+
+  async #show(words: readonly string[], reply: Reply): Promise<string> {
+    // Scripts, which take bare bytes, do not load what makes tables.
+    const {showStream} = await import('../src/repl/show.ts')
+    return (
+      showStream(words, reply, {style: this.style, columns: process.stdout.columns || Infinity}) ?? formatReply(reply)
+    )
+  }
 }
 
-/** BLPOP and its kin wait for as long as they say themselves; then the node has the usual time. 0: for ever. */
+/** A request that waits is sent again when its key moves, and must mean the same then. Errors: those of any request. */
+async function askOwner(client: ClusterClient, seed: Address, request: readonly Argument[]): Promise<RoutedReply> {
+  const waiting = waitingCommand(request)
+  if (!waiting) return client.sendTo(seed, request)
+  const pinned = await pinnedArgs(waiting, async ({args, convert}) => {
+    const {reply, from} = await client.sendTo(seed, args)
+    if (isError(reply)) throw new ReplyError(reply.text)
+    return convert(reply, await client.connectionTo(from))
+  })
+  return client.sendTo(seed, pinned)
+}
+
+/** BLPOP, XREAD and their kin wait for as long as they say themselves; then the node has the usual time. 0: for ever. */
 function patienceMs(request: readonly Argument[], timeoutMs: number): number {
   const ms = timeoutMs + (waitingCommand(request)?.wait?.ms ?? 0)
   return timeoutMs === 0 || ms > 2 ** 30 ? 0 : ms

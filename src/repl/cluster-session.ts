@@ -122,13 +122,13 @@ export class ClusterSession {
       await router.ready()
       const convert = (reply: Reply, {address}: Connection): RoutedReply | null =>
         reply === null ? null : {reply, from: address}
-      const {ms, secondsAt} = command.wait!
-      const answer = await router.run(() => ({...command, convert, wait: {ms, secondsAt}}), {signal})
+      const {ms, timeAt, isInMs = false, pins = []} = command.wait!
+      const answer = await router.run(() => ({...command, convert, wait: {ms, timeAt, isInMs, pins}}), {signal})
       return answer ?? {reply: null, from: this.#home}
     } catch (error) {
       if (error instanceof ReplyError) return {reply: {kind: 'error', text: error.message}, from: this.#home}
       if (!(error instanceof ClientError) || error.code !== 'E_INTERRUPTED') throw error
-      const isSure = error.outcome === 'none'
+      const isSure = error.outcome === 'none' || command.isRead
       throw new KvError(
         'E_INTERRUPTED',
         `Interrupted. ${isSure ? 'Nothing was taken.' : 'Something may have been taken.'}`,
@@ -142,6 +142,23 @@ export class ClusterSession {
   async sendTo(address: Address, words: readonly Argument[]): Promise<RoutedReply> {
     const connection = await this.#client.connectionTo(address)
     return {reply: await connection.send(words), from: address}
+  }
+
+  /**
+   * As `sendTo`, for a request that waits: it has a connection of its own, and as long as it asks for. The signal cuts that connection, which ends the wait at the
+   * node. Errors: as `Connection.send`.
+   */
+  async waitAt(address: Address, words: readonly Argument[], signal: AbortSignal): Promise<RoutedReply> {
+    const connection = await Connection.connect(address, {...this.#options, replyTimeoutMs: 0})
+    const cut = (): void => connection.close()
+    signal.addEventListener('abort', cut, {once: true})
+    if (signal.aborted) cut()
+    try {
+      return {reply: await connection.send(words), from: address}
+    } finally {
+      signal.removeEventListener('abort', cut)
+      cut()
+    }
   }
 
   /** Asks the home. */

@@ -14,12 +14,13 @@ import {jsonReply, pairedScores, rawReply} from '../cli/format-reply.ts'
 import {failureJson, failureLine, toFailure} from '../cli/report.ts'
 import {parseDurationMs} from '../cli/units.ts'
 import {nearest} from '../cli/suggest.ts'
-import {waitingCommand} from '../client/command.ts'
+import {movableKey, waitingCommand} from '../client/command.ts'
 import {isError, isList, type Reply} from '../client/reply.ts'
 import {KvError} from '../errors.ts'
 import {runAdmin} from './admin-child.ts'
 import {whyDangerous} from './dangerous.ts'
 import {helpText, usageOf} from './help.ts'
+import {interruptible} from './interruptible.ts'
 import {openOutput, type Output} from './output.ts'
 import {nodesNote, showReply} from './show.ts'
 import {isStream, streamReplies} from './stream.ts'
@@ -181,12 +182,15 @@ export class Console {
     const bytes = command.map((word) => word.bytes)
     const targets = where.text === 'all' ? this.#o.session.masters : [this.#node(where.text)]
     if (isStream(command[0]!.text)) return this.#stream(command, targets, running)
+    const {session} = this.#o
+    const {signal} = running
     let isGood = true
     for (const address of targets) {
-      const {reply} = await this.#o.session.sendTo(address, bytes)
+      const sent = waitingCommand(bytes) ? session.waitAt(address, bytes, signal) : session.sendTo(address, bytes)
+      const {reply} = await interruptible(sent, signal)
       if (targets.length > 1 && !running.isJson)
         await running.out.write(`${this.#o.style.bold(formatAddress(address))}\n`)
-      isGood = (await this.#answer(reply, address, running)) && isGood
+      isGood = (await this.#answer(reply, address, running, command)) && isGood
     }
     return isGood
   }
@@ -229,7 +233,7 @@ export class Console {
       ? session.wait(waiting, running.signal)
       : interruptible(session.send(request), running.signal))
     const texts = words.map(({text}) => text)
-    const isGood = await this.#answer(pairedScores(texts, reply), from, running)
+    const isGood = await this.#answer(pairedScores(texts, reply), from, running, words)
     if (docs && running.out.isScreen && isError(reply) && MISUSED.test(reply.text))
       await running.out.write(`${this.#o.style.dim(usageOf(docs))}\n`)
     return isGood
@@ -278,11 +282,17 @@ export class Console {
     return areGood.every(Boolean)
   }
 
-  async #answer(reply: Reply, from: Address, {out, isJson, isExact}: Running): Promise<boolean> {
+  async #answer(
+    reply: Reply,
+    from: Address,
+    {out, isJson, isExact}: Running,
+    asked: readonly Word[] = [],
+  ): Promise<boolean> {
+    const words = asked.map(({text}) => text)
     if (isJson) await out.write(`${this.#jsonText(reply, from)}\n`)
     else if (out.isScreen && !isExact)
       await out.write(
-        `${showReply(reply, {style: this.#o.style, columns: process.stdout.columns || COLUMNS_DEFAULT})}\n`,
+        `${showReply(reply, {style: this.#o.style, columns: process.stdout.columns || COLUMNS_DEFAULT}, words)}\n`,
       )
     else if (isError(reply)) this.#complain(reply.text)
     else if (isExact) await out.write(rawReply(reply))
@@ -353,9 +363,10 @@ function errorJson(text: string): object {
   return failureJson(toFailure(new KvError('E_REPLY', text), {commandId: undefined}))
 }
 
-/** `firstKey`: number of the word that is the key; 0: there is none. */
+/** `firstKey`: number of the word that is the key; 0: it has no fixed place, or there is none. */
 function requestOf(words: readonly Word[], firstKey: number): Request {
-  return {words: words.map(({bytes}) => bytes), key: firstKey > 0 ? words[firstKey]?.bytes : undefined}
+  const args = words.map(({bytes}) => bytes)
+  return {words: args, key: firstKey > 0 ? args[firstKey] : movableKey(args)}
 }
 
 /** An object or a list. A number alone stays text: jq would round a long one. */
@@ -372,20 +383,4 @@ function isDocument(bytes: Buffer): boolean {
 
 function plain(style: ChalkInstance): ChalkInstance {
   return new (style.constructor as new (options: {level: 0}) => ChalkInstance)({level: 0})
-}
-
-/** Errors: E_INTERRUPTED when somebody does not want to wait for it any more. */
-async function interruptible<T>(answer: Promise<T>, signal: AbortSignal): Promise<T> {
-  const interrupted = Promise.withResolvers<never>()
-  const stop = (): void =>
-    interrupted.reject(new KvError('E_INTERRUPTED', 'Interrupted. What was sent may still be carried out.'))
-  if (signal.aborted) stop()
-  signal.addEventListener('abort', stop, {once: true})
-  try {
-    return await Promise.race([answer, interrupted.promise])
-  } finally {
-    signal.removeEventListener('abort', stop)
-    interrupted.promise.catch(() => undefined)
-    answer.catch(() => undefined)
-  }
 }

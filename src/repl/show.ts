@@ -1,13 +1,14 @@
 /**
- * Replies as a person wants to see them: maps and members with their scores as tables, the rest as redis-cli shows it, text of any language as text, and
+ * Replies as a person wants to see them: maps, members with their scores and streams as tables, the rest as redis-cli shows it, text of any language as text, and
  * never more than a screen can stand. What is cut off is said, with what shows it whole. Pure.
  */
 import type {ChalkInstance} from 'chalk'
 import {doubleText, formatReply, isScored} from '../cli/format-reply.ts'
 import {renderTable, type Column} from '../cli/table.ts'
 import {counted, formatCount} from '../cli/units.ts'
+import {streamTables, type StreamTable} from './stream-tables.ts'
 import {quoteBytes} from './words.ts'
-import {isError, isList, isTagged, type Reply} from '../client/reply.ts'
+import {isError, isList, isTagged, replyPairs, type Reply} from '../client/reply.ts'
 import {REPL_SHOWN_BYTES_MAX, REPL_SHOWN_ITEMS_MAX} from '../constants.ts'
 
 export interface Screen {
@@ -23,15 +24,47 @@ const CUT = '…'
 const FIELDS: readonly Column[] = [{title: 'FIELD'}, {title: 'VALUE'}]
 const SCORES: readonly Column[] = [{title: 'MEMBER'}, {title: 'SCORE', align: 'right'}]
 
-/** Without a line end. */
-export function showReply(reply: Reply, {style, columns}: Screen): string {
+/** Without a line end. `words`: the command that it answers. */
+export function showReply(reply: Reply, {style, columns}: Screen, words: readonly string[] = []): string {
   if (isError(reply)) return style.red(`(error) ${reply.text}`)
   const cut = new Cut()
   const shown = cut.reply(reply)
   const rows = tableRows(shown)
   const titles = isTagged(shown) ? FIELDS : SCORES
-  const text = rows ? showTable(titles, rows, style, columns) : formatReply(shown, quoteBytes)
+  const text =
+    showStream(words, shown, {style, columns}) ??
+    (rows ? showTable(titles, rows, style, columns) : formatReply(shown, quoteBytes))
   return cut.notes.length === 0 ? text : `${text}\n${style.dim(cut.notes.join('\n'))}`
+}
+
+/** The answer to a command about streams; undefined for any other, and for one that is too long to be laid out. */
+export function showStream(words: readonly string[], reply: Reply, screen: Screen): string | undefined {
+  const tables = streamTables(words, reply)
+  if (tables.length === 0 || tables.some(({rows}) => rows.length > REPL_SHOWN_ITEMS_MAX)) return undefined
+  return tables.map((table) => showStreamTable(table, screen)).join('\n\n')
+}
+
+function showStreamTable({heading, titles, rows}: StreamTable, {style, columns}: Screen): string {
+  const idChars = Math.max(...rows.map(([id = null]) => cellOf(id)?.length ?? 0))
+  const fieldsChars = Math.max(FIELD_CHARS_MIN, columns - idChars - GAP)
+  const textOf = (cell: Reply): string =>
+    isList(cell) ? folded(fieldsText(cell), fieldsChars).join('\n') : (cellOf(cell) ?? formatReply(cell, quoteBytes))
+  const cells = rows.map((row) => titles.map((_, i) => textOf(row[i] ?? null)))
+  const table = renderTable(
+    titles.map((title) => ({title})),
+    cells,
+    style.bold,
+  )
+  return heading.length === 0 ? table : `${style.cyan(heading.map(textOf).join(' '))}\n${table}`
+}
+
+/** `name=Ada city="New York"`. */
+function fieldsText(fields: readonly Reply[]): string {
+  const wordOf = (part: Reply): string =>
+    Buffer.isBuffer(part) && /[\s="]/.test(part.toString()) ? quoteBytes(part) : (cellOf(part) ?? '')
+  return replyPairs(fields)
+    .map((pair) => pair.map(wordOf).join('='))
+    .join(' ')
 }
 
 /** Takes from a reply what is too much, and notes what that was. */

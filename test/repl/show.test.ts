@@ -113,3 +113,33 @@ test.each([
 ])('history: %s is a secret: %s', (line, expected) => {
   expect(isSecret(line)).toBe(expected)
 })
+
+const ENTRY = ['1-0', ['user', 'ada', 'did', 'log in'].map((text) => Buffer.from(text))]
+const ENTRY_TABLE = 'ID   FIELDS\n1-0  user=ada did="log in"'
+
+test.each<[string, Reply, string]>([
+  ['xrange s - +', [ENTRY], ENTRY_TABLE],
+  ['xrange s - +', [], '(empty array)'],
+  ['xrange s - +', 'QUEUED', 'QUEUED'],
+  ['xread streams s 0', [['s', [ENTRY]]], `s\n${ENTRY_TABLE}`],
+  ['xread streams s 0', {kind: 'map', entries: [['s', [ENTRY]]]}, `s\n${ENTRY_TABLE}`],
+  ['xread streams s 0', null, '(nil)'],
+  ['xreadgroup group g c streams s 0', [['s', [['1-0', null]]]], 's\nID   FIELDS\n1-0  (nil)'],
+  ['xclaim s g c 0 1-0 justid', ['1-0'], 'ID\n1-0'],
+  ['xautoclaim s g c 0 0', ['3-0', [ENTRY], ['2-0']], `${ENTRY_TABLE}\n\nDELETED\n2-0\n\nNEXT\n3-0`],
+  [
+    'xpending s g',
+    [1, '1-0', '1-0', [['c', '1']]],
+    'PENDING  FIRST  LAST\n1        1-0    1-0\n\nCONSUMER  PENDING\nc         1',
+  ],
+  ['xpending s g - + 9', [['1-0', 'c', 5, 2]], 'ID   CONSUMER  IDLE MS  DELIVERIES\n1-0  c         5        2'],
+  ['xinfo groups s', [map({name: 'g', lag: '0'})], 'NAME  LAG\ng     0'],
+  ['xinfo stream s', ['length', 1, 'last-entry', ENTRY], `FIELD   VALUE\nlength  1\n\nlast-entry\n${ENTRY_TABLE}`],
+  [
+    'xinfo stream s full',
+    ['groups', [['name', 'g', 'pending', [['1-0', 'c', 5, 2]]]]],
+    'group g\nFIELD  VALUE\nname   g\n\ngroup g pending\nID   CONSUMER  DELIVERED AT  DELIVERIES\n1-0  c         5             2',
+  ],
+])('streams are shown by their shape: %s (%#)', (line, reply, text) => {
+  expect(showReply(reply, {style: new Chalk({level: 0}), columns: 80}, line.split(' '))).toBe(text)
+})

@@ -103,6 +103,26 @@ test('a command that waits for a key ends with Ctrl-C, and the next one is answe
   await screen.until(/\(integer\) 1/)
 })
 
+test('so does one that waits at a named node, or for a stream', async () => {
+  const {screen, prompt} = await open()
+  for (const line of ['on all blpop later 0', 'xread block 0 streams events $']) {
+    screen.type(line)
+    screen.press('Enter')
+    const typed = `${line.replace('$', '\\$')}\n`
+    await screen.until(new RegExp(typed))
+    screen.press('C-c')
+    await screen.until(new RegExp(`${typed}[^]*Interrupted`))
+    await screen.untilLast(prompt)
+  }
+  screen.type('xadd events 1-0 user ada')
+  screen.press('Enter')
+  await screen.until(/"1-0"/)
+  await screen.untilLast(prompt)
+  screen.type('xread block 0 streams events 0')
+  screen.press('Enter')
+  await screen.until(/events\nID +FIELDS\n1-0 +user=ada/)
+})
+
 test('history is kept for its owner alone, without passwords, and found with Ctrl-R', async () => {
   const {screen, history, prompt} = await open()
   for (const line of ['set greeting hello', 'hello 3 auth default secret', 'get greeting']) {
