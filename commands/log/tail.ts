@@ -24,6 +24,9 @@ export default class LogTail extends BaseCommand {
     expires. Long values are cut and strange bytes escaped; with --json all of it comes, one object a line, bytes
     that are no UTF-8 as base64.
 
+    Lists, sets, sorted sets and streams change by part-set, part-delete and part-cut, each with the type and what changed.
+    An element of a list has a label, which gives its order; groups and consumers have numbers beside their names.
+
     With -f it goes on as the log grows, beginning with the last ten lines (or --lines, or --since). The log may be
     written meanwhile; nothing is locked.
 

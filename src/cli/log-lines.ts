@@ -7,6 +7,7 @@
  * and only the rest is looked at byte by byte. What a value holds can never move the cursor of a terminal or begin a line of its own.
  */
 import {formatBuckets} from '../base/bucket-ranges.ts'
+import {isPartOp, partFacts, type Fact} from '../datalog/part-facts.ts'
 import {NO_EXPIRY, type RecordCursor} from '../record/codec.ts'
 import {
   IMAGE_COMPACTED,
@@ -31,6 +32,8 @@ import type {TailSink} from '../datalog/tail.ts'
 
 /** Bytes of a key, field or value that a person is shown. */
 const SHOWN_BYTES = 64
+/** ... and names and values of the fields of a stream's entry. */
+const SHOWN_STRINGS = 16
 const PLAIN = /^[ !#-[\]-~]*$/
 /** What a terminal would not show, or not where it stands: controls, what is no UTF-8, and marks that turn the direction of writing. */
 const UNSHOWABLE = /[\u0000-\u001f\u007f-\u009f\ufffd\u2028-\u202e\u2066-\u2069"\\]/
@@ -79,6 +82,8 @@ export class PersonLines implements TailSink {
     if (op !== OP_CLEAR) line += ` ${shown(buf, record.keyOff, record.keyLen)}`
     if (HAS_FIELD[op]) line += ` ${shown(buf, record.fieldOff, record.fieldLen)}`
     if (HAS_VALUE[op]) line += ` ${shown(buf, record.valueOff, record.valueLen)}`
+    if (isPartOp(op))
+      for (const [name, fact] of Object.entries(partFacts(record))) line += ` ${name}=${shownFact(fact)}`
     if (record.expireAt !== NO_EXPIRY) line += `  expires ${new Times().text(record.expireAt)}`
     this.#take(line)
   }
@@ -97,6 +102,12 @@ export class PersonLines implements TailSink {
     const bytes = Buffer.from(text)
     this.#take(`${this.#times.text(time)}     - - note ${shown(bytes, 0, bytes.length, 1_000)}`)
   }
+}
+
+function shownFact(fact: Fact): string {
+  if (typeof fact !== 'object') return String(fact)
+  if (Buffer.isBuffer(fact)) return shown(fact, 0, fact.length)
+  return `[${fact.slice(0, SHOWN_STRINGS).map(shownFact).join(' ')}${fact.length > SHOWN_STRINGS ? ' ...' : ''}]`
 }
 
 function sorted(lines: readonly LogLine[]): number[] {
@@ -140,6 +151,8 @@ export class JsonLines implements TailSink {
     if (op !== OP_CLEAR) line += `,"key":${json(buf, record.keyOff, record.keyLen)}`
     if (HAS_FIELD[op]) line += `,"field":${json(buf, record.fieldOff, record.fieldLen)}`
     if (HAS_VALUE[op]) line += `,"value":${json(buf, record.valueOff, record.valueLen)}`
+    if (isPartOp(op))
+      for (const [name, fact] of Object.entries(partFacts(record))) line += `,"${name}":${jsonFact(fact)}`
     if (expireAt !== NO_EXPIRY) line += `,"expireAt":${expireAt}`
     if (!record.isGroupEnd) line += ',"more":true'
     if (isImage) line += ',"image":true'
@@ -156,6 +169,11 @@ export class JsonLines implements TailSink {
   note(text: string, {time, segment, offset}: LoggedEntry): void {
     this.#take(JSON.stringify({time, op: 'note', note: text, segment, offset}))
   }
+}
+
+function jsonFact(fact: Fact): string {
+  if (typeof fact !== 'object') return JSON.stringify(fact)
+  return Buffer.isBuffer(fact) ? json(fact, 0, fact.length) : `[${fact.map(jsonFact).join(',')}]`
 }
 
 function json(buf: Buffer, off: number, length: number): string {

@@ -16,7 +16,7 @@ import {
   LOG_NOTE,
   LOG_RECORDS,
 } from '../record/log-entry.ts'
-import {OP_NAMES, OP_PART_SET} from '../record/op.ts'
+import {OP_NAMES} from '../record/op.ts'
 import {damaged} from './groups.ts'
 import {NEVER} from './outline.ts'
 import type {LogLine} from '../record/log-entry.ts'
@@ -36,7 +36,7 @@ export const LINE_NAMES: Readonly<Record<number, string>> = {
 }
 
 /** Everything that `ops` of a filter may name. */
-export const TAIL_OPS: readonly string[] = [...OP_NAMES.slice(1, OP_PART_SET), ...Object.values(LINE_NAMES)]
+export const TAIL_OPS: readonly string[] = [...OP_NAMES.slice(1), ...Object.values(LINE_NAMES)]
 
 export interface TailFilter {
   readonly buckets?: ReadonlySet<number> | undefined

@@ -37,6 +37,40 @@ function json(log: MemoryLog, filter: TailFilter = ALL): unknown[] {
   return lines
 }
 
+test('changes of lists, sets, sorted sets and streams say what changed', () => {
+  const recorder = new Recorder(['{t}l'])
+  recorder.follow()
+  const commands = [
+    'RPUSH {t}l a',
+    'SADD {t}s m',
+    'ZADD {t}z -inf m',
+    'XADD {t}x 1-2 f v',
+    'XGROUP CREATE {t}x g 0',
+    'XREADGROUP GROUP g c STREAMS {t}x >',
+    'XACK {t}x g 1-2',
+    'XADD {t}x MINID 2 2-0 f w',
+    'XGROUP DESTROY {t}x g',
+  ]
+  for (const command of commands) recorder.subject.run(...command.split(' '))
+  recorder.drain()
+  const lines = person(recorder.log).map((line) => line.replace(/^.* part-/, '').replaceAll(/=\d{5,}/g, '=N'))
+  expect(lines).toEqual(
+    expect.arrayContaining([
+      'set "{t}l" type=list label=N value="a"',
+      'set "{t}s" type=set member="m"',
+      'set "{t}z" type=sorted-set member="m" score=-inf',
+      'set "{t}x" type=stream id=1-2 fields=["f" "v"]',
+      'set "{t}x" type=stream group=N name="g" lastId=1-2',
+      'set "{t}x" type=stream group=N consumer=N name="c"',
+      'set "{t}x" type=stream group=N pending=1-2 consumer=N',
+      'delete "{t}x" type=stream group=N pending=1-2',
+      'cut "{t}x" type=stream from=0-0 below=2-0',
+      'cut "{t}x" type=stream group=N',
+    ]),
+  )
+  expect(json(recorder.log)).toContainEqual(expect.objectContaining({type: 'stream', id: '1-2', fields: ['f', 'v']}))
+})
+
 /** A change of every kind, and everything that is no change. */
 function everyKind(): MemoryLog {
   const recorder = new Recorder(['{t}a', '{t}m'])
