@@ -71,8 +71,6 @@ export const CLIENT_BACKOFF_MAX_MS = 1_000
 export const CLIENT_BACKOFF_JITTER = 0.5
 /** An operation that waits for the cluster looks again at least this often. */
 export const CLIENT_RETRY_MAX_MS = 250
-/** Entries of a stream that the client library asks for at once, unless the call says how many. */
-export const CLIENT_STREAM_COUNT = 100
 /** Bucket maps are asked for at most once in this time. */
 export const CLIENT_REFRESH_INTERVAL_MS = 50
 /** If a node does not send the bucket map in this time, another one is asked as well. */

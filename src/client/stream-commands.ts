@@ -1,5 +1,4 @@
 /** The commands behind the methods of streams and their groups: arguments in, typed answer out. Pure. */
-import {CLIENT_STREAM_COUNT} from '../constants.ts'
 import {typedCommand, usage, type Command} from './command.ts'
 import {asValues, pairsOf, read, write, type Convert, type Entries} from './commands.ts'
 import {bucketOf, type Key} from './key-bucket.ts'
@@ -8,6 +7,8 @@ import {toBuffer, toInteger, toList, toMap, toText, toTexts, unexpected} from '.
 import {isList, replyEntries, type Reply} from './reply.ts'
 import type {Argument} from './encoder.ts'
 
+/** Entries that a call asks for unless it says how many. */
+const COUNT_DEFAULT = 100
 /** No entry can have it. */
 const NO_ID = '0-0'
 
@@ -152,7 +153,7 @@ export function streamRead<V>(
     const [stream] = isList(reply) ? reply.map(toList) : (replyEntries(reply) ?? [])
     return entriesOf(stream?.[1] ?? unexpected(reply, 'entries of a stream'), as)
   }
-  const head = [...verb, 'COUNT', options.count ?? CLIENT_STREAM_COUNT]
+  const head = [...verb, 'COUNT', options.count ?? COUNT_DEFAULT]
   const tail = ['STREAMS', key, after]
   const now = {args: [...head, ...tail], bucket: bucketOf(key), isRead: verb[0] === 'XREAD', isText: as.isText, convert}
   const ms = waitLimitMs(options)
@@ -168,7 +169,7 @@ export function streamAck(key: Key, group: string, ids: Ids): Command<number> {
 }
 
 export function streamPending(key: Key, group: string, options: PendingOptions): Command<PendingEntry[]> {
-  const {after, count = CLIENT_STREAM_COUNT, consumer, minIdleMs = 0} = options
+  const {after, count = COUNT_DEFAULT, consumer, minIdleMs = 0} = options
   const range = [after === undefined ? '-' : `(${after}`, '+', count, ...(consumer === undefined ? [] : [consumer])]
   const rowOf = ([id, owner, idleMs = null, deliveries = null]: readonly Reply[]): PendingEntry => ({
     id: textOf(id),
@@ -187,7 +188,7 @@ export function streamClaim<V>(claim: Claim, ids: Ids, as: Decoding<V>): Command
 }
 
 export function streamClaimIdle<V>(claim: Claim, options: ClaimIdleOptions, as: Decoding<V>): Command<Claimed<V>> {
-  const {from = NO_ID, count = CLIENT_STREAM_COUNT} = options
+  const {from = NO_ID, count = COUNT_DEFAULT} = options
   const convert = (reply: Reply): Claimed<V> => {
     const [cursor, entries = null, deleted = []] = toList(reply)
     const next = textOf(cursor)
