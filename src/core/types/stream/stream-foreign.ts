@@ -2,8 +2,8 @@
  * A stream on another server: `DEL key`, `XADD key id field value ...` for each entry, `XSETID`, then its groups: `XGROUP CREATE`, their consumers, and what is
  * pending with `XCLAIM ... FORCE JUSTID`, `PEXPIREAT key ms`.
  *
- * A request whose reply was lost is sent again: that the entry or group is there already is what was wanted. What is pending of an entry that is gone cannot
- * be said to others, and is left out.
+ * A request whose reply was lost is sent again: that the entry or group is there already is what was wanted. XCLAIM takes only entries that are there, so one that
+ * is gone and still pending gets a placeholder until the groups are written.
  */
 import {REPLAY_CHUNK_BYTES_MAX, REPLAY_CHUNK_FIELDS_MAX} from '../../../constants.ts'
 import {NO_EXPIRY} from '../../keyspace/node.ts'
@@ -15,11 +15,13 @@ import {ENTRY, ENTRY_ID_AT, PartName} from './part-name.ts'
 import {PendingWalk} from './pending-walk.ts'
 import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {Compared, Dialogue, ForeignServer, ForeignType, OwnKey, Written} from '../foreign.ts'
+import type {Id} from './id.ts'
 import type {Consumer, Group, Pending} from './part-value.ts'
 import type {StreamStore} from './stream-store.ts'
 
 /** What an entry weighs while nobody has looked at it. */
 const ENTRY_BYTES = 128
+const PLACEHOLDER = [Buffer.alloc(0), Buffer.alloc(0)]
 
 interface Entry {
   readonly id: string
@@ -42,7 +44,8 @@ export class ForeignStream implements ForeignType {
     const {head, groups} = {head: this.#store.parts.head, groups: this.#store.groups.groups(node)}
     let bytes = key.length
     if (!isFresh) yield ['DEL', key]
-    for (const {id, fields} of this.#entries(node)) {
+    const gone = this.#goneButPending(node, groups)
+    for (const {id, fields} of this.#entries(node, gone)) {
       yield* sendOnce(['XADD', key, id, ...fields], 'equal or smaller')
       for (const {length} of fields) bytes += length
     }
@@ -56,8 +59,23 @@ export class ForeignStream implements ForeignType {
     // Before Redis 7 there are no such counts.
     yield* either(['XSETID', key, lastId, ...facts], ['XSETID', key, lastId])
     for (const group of groups) yield* this.#writeGroup(key, node, group)
+    if (gone.length > 0) yield* this.#deletePlaceholders(key, node, gone)
     if (expireAt !== NO_EXPIRY) yield ['PEXPIREAT', key, expireAt]
     return {isWritten: true, bytes, fields: 0, expiredFields: 0, leftOut: []}
+  }
+
+  /** In their order. */
+  #goneButPending(node: number, groups: readonly Group[]): Id[] {
+    const ids = groups.flatMap((group) => this.#pending(node, group, null).map(({id}) => id))
+    return [...new Set(ids.filter((id) => !this.#store.hasEntry(node, id)))].sort((a, b) => (a < b ? -1 : 1))
+  }
+
+  /** Those before the first entry are trimmed: XDEL would raise the highest deleted id. */
+  *#deletePlaceholders(key: Buffer, node: number, gone: readonly Id[]): Dialogue<void> {
+    const entries = this.#store.parts.head.entries(node)
+    const firstId = entries === 0 ? ID_MAX : this.#store.firstId(node)
+    for (const id of gone) if (id > firstId) yield ['XDEL', key, formatId(id)]
+    yield ['XTRIM', key, 'MAXLEN', entries]
   }
 
   *#writeGroup(key: Buffer, node: number, group: Group): Dialogue<void> {
@@ -102,18 +120,24 @@ export class ForeignStream implements ForeignType {
     return Math.min(REPLAY_CHUNK_BYTES_MAX, ENTRY_BYTES * this.#store.parts.head.entries(node))
   }
 
-  *#entries(node: number): Generator<Entry> {
+  /** With a placeholder for each id of `gone` among them. */
+  *#entries(node: number, gone: readonly Id[] = []): Generator<Entry> {
+    const placeholder = (id: Id): Entry => ({id: formatId(id), fields: PLACEHOLDER})
+    let next = 0
     // Others ask the store meanwhile.
     const cursor = new PartCursor(this.#keyspace.memory, this.#store.parts)
     const name = new PartName().entry(0n)
     for (let isThere = cursor.seek(node, name); isThere; isThere = cursor.forward()) {
       cursor.at.readName(name)
-      if (name.bytes[0] !== ENTRY) return
+      if (name.bytes[0] !== ENTRY) break
+      const id = readId(name.bytes, ENTRY_ID_AT)
+      while (next < gone.length && gone[next]! < id) yield placeholder(gone[next++]!)
       const {bytes, valueOff} = cursor.at
       const fields: Buffer[] = []
       eachField(bytes, valueOff, (off, length) => fields.push(bytes.subarray(off, off + length)))
-      yield {id: formatId(readId(name.bytes, ENTRY_ID_AT)), fields}
+      yield {id: formatId(id), fields}
     }
+    yield* gone.slice(next).map(placeholder)
   }
 
   /** The entries in portions that make replies of a bounded size (unless one alone is larger). */
@@ -133,12 +157,19 @@ export class ForeignStream implements ForeignType {
     if (chunk.length > 0) yield chunk
   }
 
-  /** What is pending of entries that are there. */
+  /** What is pending, but not above the last id, which XSETID may have lowered: no placeholder can stand there. */
   #pending(node: number, {number}: Group, consumer: Consumer | null): Pending[] {
     const found: Pending[] = []
-    const range = {group: number, consumer, first: 0n, last: ID_MAX, count: Infinity, until: Infinity}
+    const range = {
+      group: number,
+      consumer,
+      first: 0n,
+      last: this.#store.parts.head.lastId(node),
+      count: Infinity,
+      until: Infinity,
+    }
     new PendingWalk(this.#store, range, (pending) => found.push(pending)).step(node, Infinity)
-    return found.filter(({id}) => this.#store.hasEntry(node, id))
+    return found
   }
 }
 

@@ -94,3 +94,35 @@ test('streams: what another server has instead is found', () => {
   expect(differenceWith(2, own, [1])).toBe('its group g has 1 pending, not 2')
   expect(differenceWith(2, own, null)).toBe('its group g is missing')
 })
+
+test('streams: entries that are trimmed or deleted stay pending on the other server', async () => {
+  const losses = {trimmed: ['xtrim', 'maxlen', '2'], emptied: ['xtrim', 'maxlen', '0'], holed: ['xdel', '1', '3', '5']}
+  const recorder = new Recorder(Object.keys(losses))
+  const {subject} = recorder
+  recorder.follow()
+  for (const [key, [command, ...rest]] of Object.entries(losses)) {
+    for (let i = 1; i <= 5; i++) subject.run('xadd', key, i, 'f', 'v')
+    subject.run('xgroup', 'create', key, 'g', 0)
+    subject.run('xreadgroup', 'group', 'g', 'alice', 'streams', key, '>')
+    subject.run(command!, key, ...rest)
+  }
+  recorder.drain()
+  const port = await plainRedis()
+  expect(await replayTo({log: recorder.log, port})).toMatchObject({
+    refused: {count: 0},
+    verified: {differing: {count: 0}},
+  })
+  // How a server keeps the entries is its own affair.
+  const facts = (reply: string): string => reply.replaceAll(/radix-tree-\w+\r\n:\d+/g, '')
+  for (const key of Object.keys(losses)) {
+    for (const words of [
+      ['xpending', key, 'g'],
+      ['xinfo', 'groups', key],
+      ['xinfo', 'stream', key],
+    ]) {
+      expect(facts(await ask(port, ...words)), words.join(' ')).toBe(
+        facts(subject.client.raw(...words).toString('latin1')),
+      )
+    }
+  }
+})
