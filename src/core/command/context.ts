@@ -32,7 +32,7 @@ const TEXT_BYTES_MAX = KEY_BYTES_MAX
 
 /** What `execute` says of a request. */
 export const DONE = 0
-/** Not executed: the bucket is parked; the driver keeps the request and gives it again when it is woken. */
+/** Not executed: its bucket or a key is parked; the driver keeps the request and gives it again when it is woken. */
 export const PARKED = 1
 /** Taken, and answered later through `Host.complete`; the session's next request must wait for that. */
 export const WAITING = 2
@@ -188,6 +188,12 @@ export class Context {
   int64(i: number): bigint | null {
     const request = this.request
     return parseInt64(request.buf, request.off[i]!, request.len[i]!)
+  }
+
+  /** As `int64`, for an index or a count: not exact beyond 2^53, NaN if it is none. */
+  index(i: number): number {
+    const value = this.integer(i)
+    return Number.isNaN(value) ? Number(this.int64(i) ?? Number.NaN) : value
   }
 
   fail(error: string): void {
