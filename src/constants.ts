@@ -239,6 +239,22 @@ export const COPIES_MAX = REPLICAS_MAX + 2
 export const MEMBERS_MAX = 250
 /** Buckets of one node that the planner has under way at once. */
 export const PLAN_BUCKETS_MAX = 512
+/** A node with heavy buckets keeps at least this part of an even share of the others: requests go where buckets are. */
+export const PLAN_SHARE_MIN = 1 / 4
+/** A bucket is heavy from this size on ... */
+export const HEAVY_BUCKET_BYTES_MIN = 64 * 1024 * 1024
+/** ... if it also has so many times the bytes of its master's median bucket. */
+export const HEAVY_BUCKET_FACTOR = 16
+/** Keys that a master weighs in one tick of the cluster. */
+export const WEIGH_KEYS_PER_TICK = 500
+/** Pause between two rounds over its buckets. */
+export const WEIGH_PAUSE_MS = 1_000
+/** A heavy bucket that has shrunk keeps its weight for so long. */
+export const WEIGHT_FALL_MS = 60_000
+/** The leader waits for a node that is down as long as a new copy of its heavy bucket would take at this speed, within these bounds. */
+export const COPY_WAIT_BYTES_PER_MS = 100 * 1024
+export const COPY_WAIT_MS_MIN = 5_000
+export const COPY_WAIT_MS_MAX = 60_000
 /** A bucket with a new master keeps the copies that it has too many for so long. */
 export const PLAN_DROP_AFTER_MS = 200
 /** Entries of the agreed log that are kept before they are replaced by a snapshot of the map. */

@@ -7,6 +7,7 @@ import {projectFiles} from './support/project-files.ts'
 const LINES_MAX = 400
 /** Longer files, each with the reason why it is one idea. */
 const LONG_FILES: Readonly<Record<string, string>> = {
+  'src/constants.ts': 'every limit in one place, with the relations between them',
   'src/node/cluster-driver.ts':
     'every way in which the cluster core begins, ends and begins anew, beside what it is given and asks for',
   'src/core/cluster/cluster-map.ts':

@@ -7,7 +7,7 @@
  *   2  the entries `level` and `password`; records of parts (record/op.ts); format 2 of savefiles, data logs and Raft's files
  *   3  the entries `returned`, `recovered`, `fsync` and `disk`: nodes keep their data on disk, and come back with it; `given-up`: they go on without most voters
  *   4  `recovered` says whose copies have less
- *   5  lists, sets and sorted sets
+ *   5  lists, sets and sorted sets; the entry `weights`, and copies of heavy buckets that outlast `down` and `out-of-sync`; data logs write new images as they come
  *
  * A process says in its incarnation how far it can go: the only thing that nodes of level 1 carry everywhere as it is, hello, join, map and snapshot. Theirs have 16
  * digits; later ones have four more, the level.

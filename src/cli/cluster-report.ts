@@ -10,6 +10,8 @@ import {renderTable, type Column} from './table.ts'
 import {formatBytes, formatCount} from './units.ts'
 import type {ClusterState, MemberState, RebalancePlan} from './cluster-state.ts'
 
+const HEAVY_SHOWN = 3
+
 /** What every table of nodes begins with; `memberCells` fills them. */
 export const MEMBER_COLUMNS: readonly Column[] = [
   {title: 'NODE', rank: 2},
@@ -44,7 +46,15 @@ export function summaryLines(state: ClusterState, problems: readonly Problem[], 
     ['buckets', `${formatCount(served)} of ${formatCount(BUCKET_COUNT)} served, ${copiesText(state)}`],
     ['under way', movesText(state)],
   ]
+  if (state.heavy) facts.push(['heavy', heavyText(state.heavy)])
   return facts.map(([name, value]) => `${style.dim(name.padEnd(9))}  ${value}`).join('\n')
+}
+
+/** The heaviest buckets: they are why nodes that are in balance have different numbers of buckets. */
+function heavyText(heavy: NonNullable<ClusterState['heavy']>): string {
+  const shown = heavy.toSorted((a, b) => b.bytes - a.bytes).slice(0, HEAVY_SHOWN)
+  const rest = heavy.length > shown.length ? ` and ${formatCount(heavy.length - shown.length)} more` : ''
+  return shown.map(({bucket, bytes}) => `bucket ${bucket} (${formatBytes(bytes)})`).join(', ') + rest
 }
 
 function levelText(state: ClusterState): string {

@@ -105,6 +105,8 @@ export interface ClusterState {
   readonly underReplicated: string
   readonly moves: readonly Move[]
   readonly ranges: readonly RangeState[]
+  /** Buckets that are balanced by their bytes; absent: none. */
+  readonly heavy?: readonly {readonly bucket: number; readonly bytes: number}[]
   /** How far data-log nodes are behind the node that was asked. */
   readonly logLags?: readonly LogLagState[]
   readonly plan?: RebalancePlan

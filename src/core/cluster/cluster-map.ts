@@ -23,6 +23,7 @@ import {GIVEN_UP, NO_PAST} from './lineage.ts'
 import {giveUp} from './map-giving-up.ts'
 import {recover, takeBack} from './map-recovery.ts'
 import {strike} from './map-strike.ts'
+import {NO_WEIGHTS, withWeights} from './map-weights.ts'
 import {levelNeeded, type EpochBuckets, type MapEntry} from './map-entry.ts'
 import {type FsyncMode} from '../../base/fsync-mode.ts'
 
@@ -91,6 +92,8 @@ export class ClusterMap {
   /** One for each time that members were given up for good, and the ids of all of them (lineage.ts). */
   marks: readonly string[] = NO_PAST.marks
   givenUp: readonly string[] = NO_PAST.givenUp
+  /** Of heavy buckets. */
+  weights = NO_WEIGHTS
   /** +1 for each entry that changed something. */
   revision = 0
   /** Members came or went since the planner last found everything in balance. */
@@ -260,12 +263,22 @@ export class ClusterMap {
         if (this.wantsPassword === entry.isWanted) return 'it is so already'
         this.wantsPassword = entry.isWanted
         return null
+      case 'weights':
+        return this.#weigh(entry)
       case 'rebalance':
       case 'balanced':
         return this.#setBalancing(entry)
       default:
         return this.#order(entry)
     }
+  }
+
+  #weigh({node, weights}: Entry<'weights'>): string | null {
+    const slot = this.member(node)?.slot
+    const own = weights.filter(({bucket}) => this.master[bucket] === slot)
+    if (own.length === 0) return 'it is master of none of these buckets any more'
+    this.weights = withWeights(this.weights, own)
+    return null
   }
 
   #raiseLevel(level: number): string | null {
@@ -556,4 +569,10 @@ const MEMBER_ENTRIES: ReadonlySet<MapEntry['type']> = new Set([
   'level',
   'password',
 ])
-const SETTING_ENTRIES: ReadonlySet<MapEntry['type']> = new Set(['replicas', 'fsync', 'rebalance', 'balanced'])
+const SETTING_ENTRIES: ReadonlySet<MapEntry['type']> = new Set([
+  'replicas',
+  'fsync',
+  'rebalance',
+  'balanced',
+  'weights',
+])

@@ -9,6 +9,7 @@ import {LEVEL_FIRST, LEVEL_MAX} from '../../base/feature-level.ts'
 import {FSYNC_MODES, type FsyncMode} from '../../base/fsync-mode.ts'
 import {MEMBERS_MAX, REPLICAS_MAX} from '../../constants.ts'
 import {parseBuckets} from './bucket-ranges.ts'
+import {isWeightList, type Weight} from './map-weights.ts'
 import type {MemberInfo} from './cluster-map.ts'
 
 /** Buckets and the epoch that the proposer knows of them: if it is another by now, the proposal is void for them. */
@@ -91,6 +92,8 @@ export type MapEntry =
   | {readonly type: 'level'; readonly level: number}
   /** Whether clients need a password; see password.ts. */
   | {readonly type: 'password'; readonly isWanted: boolean}
+  /** A master says which of its buckets are heavy, or not any more; see map-weights.ts. */
+  | {readonly type: 'weights'; readonly node: string; readonly weights: readonly Weight[]}
 
 const PORT_MAX = 65_535
 const HOST_CHARS_MAX = 255
@@ -210,6 +213,7 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
   balanced: {revision: isRevision},
   level: {level: isLevel},
   password: {isWanted: isBoolean},
+  weights: {node: isId, weights: isWeightList},
 }
 
 /** The feature level that brought a type; older nodes pass over its entries as if they were not there. Those of the first are not listed. */
@@ -221,6 +225,7 @@ const SINCE: Partial<Record<MapEntry['type'], number>> = {
   'given-up': 3,
   fsync: 3,
   disk: 3,
+  weights: 5,
 }
 
 /** From this feature level on `recovered` says who has less. */

@@ -5,6 +5,7 @@ import {COPIES_MAX, NO_NODE} from './map-layout.ts'
 import {parseEntry} from './map-entry.ts'
 import {type FsyncMode} from '../../base/fsync-mode.ts'
 import {checkMap} from './map-strike.ts'
+import {isWeightList, NO_WEIGHTS, withWeights, type Weight, type Weights} from './map-weights.ts'
 import type {ClusterMap, Member} from './cluster-map.ts'
 
 /** [first, last, epoch, copies, syncing, target, assignment] */
@@ -22,6 +23,8 @@ interface Snapshot {
   /** Absent: nobody was given up. */
   readonly marks?: readonly string[]
   readonly givenUp?: readonly string[]
+  /** Absent: no bucket is heavy. */
+  readonly weights?: readonly Weight[]
   readonly revision: number
   readonly isBalancing: boolean
   readonly members: readonly (Member | null)[]
@@ -43,6 +46,7 @@ export function writeSnapshot(map: ClusterMap): string {
     ...(map.wantsPassword && {wantsPassword: true}),
     ...(map.fsync !== 'everysec' && {fsync: map.fsync}),
     ...(map.marks.length > 0 && {marks: map.marks, givenUp: map.givenUp}),
+    ...(map.weights.size > 0 && {weights: [...map.weights.values()]}),
   }
   const snapshot: Snapshot = {clusterId, replicas, ...raised, revision, isBalancing, members, runs}
   return JSON.stringify(snapshot)
@@ -82,10 +86,16 @@ export function readSnapshot(map: ClusterMap, text: string): void {
     must(member === null || (member.slot === slot && isMember(member)), `member ${slot}`)
     map.members.push(member)
   })
+  map.weights = readWeights(snapshot)
   let next = 0
   for (const run of runs) next = readRun(map, run, next)
   must(next === BUCKET_COUNT, 'the number of its buckets')
   checkMap(map)
+}
+
+function readWeights({weights = []}: Snapshot): Weights {
+  must(isWeightList(weights), 'its weights')
+  return withWeights(NO_WEIGHTS, weights)
 }
 
 function readRun(map: ClusterMap, run: Run, next: number): number {

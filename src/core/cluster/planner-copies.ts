@@ -61,9 +61,10 @@ function shedUsable(survey: Survey, orders: Orders, bucket: number, extra: numbe
   const {map} = survey
   const mayOrder = map.target[bucket] === NO_NODE && !orders.has(bucket)
   let droppable = mayOrder ? survey.usableCopies[bucket]! - survey.wanted : 0
+  const ofHeavy = survey.burdens.victims.get(bucket)
   let taken = 0
   for (let n = 0; n < extra; n++) {
-    const at = victimAt(survey, bucket, taken, last)
+    const at = ofHeavy ? (ofHeavy[n] ?? -1) : victimAt(survey, bucket, taken, last)
     if (at < 0) break
     taken |= 1 << at
     last = map.inSync[bucket * COPIES_MAX + at]!
@@ -133,7 +134,7 @@ export function fillUp(survey: Survey, orders: Orders, isUrgent: boolean): void 
     if (Survey.isRunStart(i)) last = NO_NODE
     const bucket = Survey.bucketAt(i)
     const copies = survey.usableCopies[bucket]!
-    if (copies >= wanted || survey.isServed[bucket] === 0) continue
+    if (copies >= wanted || survey.isServed[bucket] === 0 || survey.isHeavy[bucket] === 1) continue
     if (map.syncing[bucket] !== NO_NODE || orders.has(bucket) || map.copyCount(bucket) >= COPIES_MAX) continue
     if (copies + survey.leavingCopies[bucket]! < wanted !== isUrgent) continue
     const back = returner(survey, bucket)

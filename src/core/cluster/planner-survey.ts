@@ -8,6 +8,7 @@
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {COPIES_MAX, NO_NODE} from './map-layout.ts'
+import {Burdens, handicaps, sum} from './planner-weights.ts'
 import {Zones, type Pool} from './planner-zones.ts'
 import type {ClusterMap} from './cluster-map.ts'
 import type {Formers} from './former-copies.ts'
@@ -36,13 +37,16 @@ export class Survey {
   readonly wanted: number
   /** Null: the copies of a bucket lie in different zones whatever is done, or cannot. */
   readonly zones: Zones | null
+  readonly burdens: Burdens
+  /** 1: planner-heavy.ts places the bucket. */
+  readonly isHeavy = new Uint8Array(BUCKET_COUNT)
   /** Copies that each node shall have, or one more. */
   readonly floor = new Int32Array(SLOTS)
   /** 1: its pool's copies cannot be shared evenly, so one more is right, too. */
   readonly isOneMoreRight = new Uint8Array(SLOTS)
   /** Copies of each node when all that is ordered has happened. */
   readonly load = new Int32Array(SLOTS)
-  /** Buckets of which each node will be master. */
+  /** Buckets of which each node will be master, and as many more as it shall have fewer for its heavy ones. */
   readonly masters = new Int32Array(SLOTS)
   /** Copies of each node now, under way included, whatever its state. */
   readonly held = new Int32Array(SLOTS)
@@ -68,6 +72,8 @@ export class Survey {
   hasLeavingMaster = false
   #copiesGoal = 0
   #served = 0
+  /** What `masters` has beside buckets, of all nodes. */
+  #mastersHandicap = 0
   #pools: readonly Pool[] = []
 
   readonly #homes: Uint8Array | null
@@ -88,6 +94,8 @@ export class Survey {
     this.room.fill(moving)
     this.zones = Zones.of(map, this.nodes, this.usable, this.wanted)
     this.#countBuckets()
+    this.burdens = new Burdens(this)
+    for (const {bucket} of this.burdens.buckets) this.isHeavy[bucket] = 1
     this.#share()
   }
 
@@ -116,11 +124,11 @@ export class Survey {
   }
 
   get mastersFloor(): number {
-    return Math.floor(this.#served / this.nodes.length)
+    return Math.floor((this.#served + this.#mastersHandicap) / this.nodes.length)
   }
 
   get mastersCeil(): number {
-    return Math.ceil(this.#served / this.nodes.length)
+    return Math.ceil((this.#served + this.#mastersHandicap) / this.nodes.length)
   }
 
   /** Who will be master when all that is ordered has happened. */
@@ -142,26 +150,40 @@ export class Survey {
   }
 
   /** True if a copy of it may move for balance. One that an operator's order is still to bring home is left to that. */
-  mayMoveCopy(bucket: number): boolean {
+  isFree(bucket: number): boolean {
     const home = this.homeOf(bucket)
     return this.isSettled(bucket) && (home === NO_NODE || home === this.map.master[bucket])
   }
 
-  /** True if it may get another master for balance. */
+  /** True if a copy of it may move to even out numbers of buckets. */
+  mayMoveCopy(bucket: number): boolean {
+    return this.isHeavy[bucket] === 0 && this.isFree(bucket)
+  }
+
+  /** True if it may get another master for that. */
   mayMoveMaster(bucket: number): boolean {
-    return this.homeOf(bucket) === NO_NODE && this.isSettled(bucket)
+    return this.isHeavy[bucket] === 0 && this.homeOf(bucket) === NO_NODE && this.isSettled(bucket)
   }
 
   #share(): void {
     if (this.nodes.length === 0) return
     const goal = this.#copiesGoal
-    this.#pools = this.zones?.pools(goal, this.#served, this.wanted) ?? [{nodes: this.nodes, copies: goal}]
-    for (const {nodes, copies} of this.#pools) {
-      for (const slot of nodes) {
-        this.floor[slot] = Math.floor(copies / nodes.length)
-        this.isOneMoreRight[slot] = Number(copies % nodes.length > 0)
-      }
+    const pools = this.zones?.pools(goal, this.#served, this.wanted) ?? [{nodes: this.nodes, copies: goal}]
+    this.#pools = pools.map((pool) => this.#shareCopies(pool))
+    const fewer = handicaps(this.nodes, this.burdens.masters, this.#served, (slot) => this.floor[slot]!)
+    for (const [i, slot] of this.nodes.entries()) this.masters[slot]! += fewer[i]!
+    this.#mastersHandicap = sum(fewer)
+  }
+
+  /** Returns the pool with the handicaps of its nodes counted as copies. */
+  #shareCopies({nodes, copies: real}: Pool): Pool {
+    const fewer = handicaps(nodes, this.burdens.copies, real, () => this.#served)
+    const copies = real + sum(fewer)
+    for (const [i, slot] of nodes.entries()) {
+      this.floor[slot] = Math.floor(copies / nodes.length) - fewer[i]!
+      this.isOneMoreRight[slot] = Number(copies % nodes.length > 0)
     }
+    return {nodes, copies}
   }
 
   /**
@@ -171,7 +193,7 @@ export class Survey {
   setGoals(): void {
     for (const {nodes, copies} of this.#pools) {
       let larger = copies % nodes.length
-      const byLoad = [...nodes].sort((a, b) => this.load[b]! - this.load[a]! || a - b)
+      const byLoad = [...nodes].sort((a, b) => this.over(b) - this.over(a) || a - b)
       for (const slot of byLoad) this.surplus[slot] = this.over(slot) - (larger-- > 0 ? 1 : 0)
     }
   }

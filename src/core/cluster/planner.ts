@@ -4,7 +4,7 @@
  *
  *   goal      each bucket has min(replicas + 1, usable nodes) copies, all on usable nodes (neither down, leaving nor voter-only);
  *             in different zones as far as there are any (planner-zones.ts); each usable node has as many copies and masters as the others, or one
- *             more, where zones permit; who is leaving has nothing
+ *             more, where zones permit, but fewer for the heavy buckets that it has (planner-heavy.ts); who is leaving has nothing
  *   always    orders for leaving nodes are taken back; what is too many is dropped; missing copies are made, and those that share a zone moved apart;
  *             leaving nodes give up their masters, then their copies (which are replaced first); who has left everything is removed
  *   balance   copies, then masters: only while the map says so, so that what an operator moved by hand stays there; and around what an
@@ -21,6 +21,7 @@
 import {assert} from '../../base/assert.ts'
 import {balanceCopies, cancelUseless, fillUp, shedExtra, spreadOut} from './planner-copies.ts'
 import {balanceOverOthers} from './planner-detours.ts'
+import {balanceHeavy, placeHeavy} from './planner-heavy.ts'
 import {balanceMasters, relieveLeaving} from './planner-masters.ts'
 import {Orders} from './planner-orders.ts'
 import {Survey} from './planner-survey.ts'
@@ -59,11 +60,12 @@ export function plan(map: ClusterMap, {moving, homes = null, formers = null}: Pl
 function giveOrders(survey: Survey, orders: Orders): void {
   shedExtra(survey, orders)
   survey.setGoals()
+  placeHeavy(survey, orders)
   fillUp(survey, orders, true)
   relieveLeaving(survey, orders)
   fillUp(survey, orders, false)
   spreadOut(survey, orders)
-  if (!survey.map.isBalancing) return
+  if (!survey.map.isBalancing || !balanceHeavy(survey, orders)) return
   balanceCopies(survey, orders)
   balanceOverOthers(survey, orders)
   balanceMasters(survey, orders)

@@ -27,6 +27,7 @@ import {
   PROPOSAL_RETRY_MS,
 } from '../../constants.ts'
 import {COPIES_MAX, NO_NODE} from '../cluster/cluster-map.ts'
+import {Weigher} from '../cluster/weigher.ts'
 import {MESSAGE_SERVING, REFUSED_GAP, encodeEpochs} from '../peer/message.ts'
 import {CatchUp} from './catch-up.ts'
 import {Copier} from './copier.ts'
@@ -104,6 +105,7 @@ export class Master {
   /** What data-log nodes are given. */
   readonly logs: LogFeeds
   readonly proposals: Proposals
+  readonly weigher: Weigher
   #asks = new Map<number, Position[]>()
   #notices = new Map<number, BucketEpoch[]>()
   /** The last one who was master before us. */
@@ -137,6 +139,7 @@ export class Master {
       reign: this.reign,
       updatePeers: (bucket) => this.#updatePeers(bucket),
     })
+    this.weigher = new Weigher({...context, reign: this.reign})
     this.proposals = new Proposals({
       epochs: this.reign,
       assignmentOf: (bucket) => this.#addingBy[bucket]!,
@@ -267,6 +270,7 @@ export class Master {
 
   /** Takes peers out that owe acknowledgements for too long, and reminds those that owe an answer. */
   tick(now: number): void {
+    this.weigher.tick(now)
     const map = this.#c.map()
     for (const [bucket, agreement] of this.#agreements) {
       if (now - agreement.askedAt >= ACK_TIMEOUT_MS) this.#askAgain(bucket, agreement, now)

@@ -24,6 +24,8 @@ import type {Context} from '../context.ts'
 import type {Wait} from '../waits.ts'
 
 const VERSION = 1
+/** Heavy buckets move one at a time: a rehearsal plays up to so many more rounds a tick for them. */
+const HEAVY_ROUNDS_MAX = 5
 
 export function peers(c: Context): void {
   const {members} = viewOf(c.engine)
@@ -82,6 +84,7 @@ export function describeCluster(engine: ClusterPort): object {
     ...{wantedCopies, lost: formatBuckets(lost), down: formatBuckets(down)},
     underReplicated: formatBuckets(underReplicated),
     ...activity(map, underReplicated.length > 0),
+    ...heavyOf(map),
     logLags: cluster?.logLags() ?? [],
     waiting: {
       copies: cluster?.master.copier.count ?? 0,
@@ -94,6 +97,10 @@ export function describeCluster(engine: ClusterPort): object {
       replicas,
     ]),
   }
+}
+
+function heavyOf({weights}: ClusterMap): object {
+  return weights.size === 0 ? {} : {heavy: [...weights.values()].map(({bucket, bytes}) => ({bucket, bytes}))}
 }
 
 /** What should keep others from a node that other machines reach, and does not. */
@@ -201,8 +208,10 @@ class Rehearsal implements Wait {
   look(): ((out: ReplyWriter) => void) | null {
     const map = this.#after
     if (map.isBalancing && this.#rounds++ < PLAN_ROUNDS_MAX) {
-      for (const entry of plan(map, {moving: BUCKET_COUNT})) map.apply(entry)
-      carryOut(map)
+      for (let i = 0; i <= Math.min(map.weights.size, HEAVY_ROUNDS_MAX) && map.isBalancing; i++) {
+        for (const entry of plan(map, {moving: BUCKET_COUNT})) map.apply(entry)
+        carryOut(map)
+      }
       return null
     }
     const answer = JSON.stringify({...describeCluster(this.#engine), plan: difference(this.#before, map)})
@@ -215,6 +224,7 @@ function copyOf(map: ClusterMap): ClusterMap {
   copy.clusterId = map.clusterId
   copy.replicas = map.replicas
   copy.level = map.level
+  copy.weights = map.weights
   copy.revision = map.revision
   copy.isBalancing = map.isBalancing
   copy.members.push(...map.members.map((member) => member && {...member}))
