@@ -172,6 +172,8 @@ export const RELAY_QUEUE_BYTES_MAX = 8 * 1024 * 1024
 export const LINK_RESEND_MS = 250
 /** ... to a data-log node: its acknowledgement waits for a disk. */
 export const LOG_RESEND_MS = 2_000
+/** ... and no sooner than it could have arrived at this speed: each time copies all of it. */
+export const LINK_RESEND_BYTES_PER_MS = 16 * 1024
 /** Bytes of entries, about, that DATALOG READ gives if nothing is said. */
 export const LOG_PAGE_BYTES = 1024 * 1024
 export const LOG_PAGE_BYTES_MAX = 16 * 1024 * 1024
@@ -231,6 +233,8 @@ export const HANDOFF_LAST_MS = 300
 export const PARK_MS = 4_000
 /** Bytes of images on the way to one peer. */
 export const SYNC_WINDOW_BYTES = 512 * 1024
+/** After so much of one image the other buckets that wait for the same peer have their turn. */
+export const SYNC_TURN_BYTES = 16 * 1024 * 1024
 /** Copies of a bucket beside its master that may be wished for. */
 export const REPLICAS_MAX = 4
 /** In-sync copies of a bucket: those that may be wished for, the master's, and room for one that replaces another. */

@@ -145,6 +145,7 @@ export async function moveBuckets(options: MoveOptions): Promise<MoveResult> {
     }
   }
   return untilState(link, {...options, standing}, async (state) => {
+    if (total >= 0 && isAwaited(state, toId)) return undefined
     const plan = planNow(state)
     if (total < 0) {
       total = plan.moving.length
@@ -160,6 +161,11 @@ export async function moveBuckets(options: MoveOptions): Promise<MoveResult> {
     for (const entry of ordersFor(state, plan)) await link.change(entry)
     return undefined
   })
+}
+
+/** The node is down, but the cluster waits for it with the copy of a heavy bucket. */
+function isAwaited(state: ClusterState, id: string): boolean {
+  return memberById(state, id)?.isDown === true && state.moves.some(({to}) => to === id)
 }
 
 /** Tells the leader that what is there is to stay there: an order that changes nothing in the map. False: there is no leader to hear it. */

@@ -11,6 +11,7 @@ import {IS_SOAK} from '../support/soak.ts'
 import {disks} from './scenarios/disks.scenario.ts'
 import {failover} from './scenarios/failover.scenario.ts'
 import {handoff} from './scenarios/handoff.scenario.ts'
+import {heavy} from './scenarios/heavy.scenario.ts'
 import {join} from './scenarios/join.scenario.ts'
 import {knownBugs} from './scenarios/known-bugs.scenario.ts'
 import {leave} from './scenarios/leave.scenario.ts'
@@ -32,6 +33,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   orders,
   disks,
   unsynced,
+  'heavy buckets': heavy,
   'most disks are gone': recover,
   'known bugs of others': knownBugs,
   'faults of our own': ownFaults,

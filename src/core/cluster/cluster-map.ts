@@ -22,7 +22,7 @@ import {readSnapshot, writeSnapshot} from './map-snapshot.ts'
 import {GIVEN_UP, NO_PAST} from './lineage.ts'
 import {giveUp} from './map-giving-up.ts'
 import {recover, takeBack} from './map-recovery.ts'
-import {strike} from './map-strike.ts'
+import {keepSyncing, strike} from './map-strike.ts'
 import {NO_WEIGHTS, withWeights} from './map-weights.ts'
 import {levelNeeded, type EpochBuckets, type MapEntry} from './map-entry.ts'
 import {type FsyncMode} from '../../base/fsync-mode.ts'
@@ -451,9 +451,14 @@ export class ClusterMap {
   #assign(bucket: number, slot: number): boolean {
     if (this.master[bucket] === NO_NODE || this.syncing[bucket] !== NO_NODE) return false
     if (this.isInSync(bucket, slot) || this.copyCount(bucket) >= COPIES_MAX) return false
+    this.beginSyncing(bucket, slot)
+    return true
+  }
+
+  /** The entry that is being applied orders a copy. For map-strike.ts and this file. */
+  beginSyncing(bucket: number, slot: number): void {
     this.syncing[bucket] = slot
     this.assignment[bucket] = this.revision + 1
-    return true
   }
 
   #unassign(bucket: number, slot: number): boolean {
@@ -502,8 +507,14 @@ export class ClusterMap {
     const act =
       entry.type === 'move'
         ? (bucket: number) => this.#move(bucket, other)
-        : (bucket: number) => this.#drop(bucket, other.slot)
+        : (bucket: number) => this.#takeOut(bucket, other.slot)
     return this.#eachOf(entry.groups, from.slot, act)
+  }
+
+  #takeOut(bucket: number, slot: number): boolean {
+    if (!this.#drop(bucket, slot)) return false
+    if (!this.members[slot]!.isDown) keepSyncing(this, bucket, slot)
+    return true
   }
 
   #addCopies({groups}: Entry<'in-sync'>, from: Member, other: Member): null {

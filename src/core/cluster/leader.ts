@@ -9,6 +9,7 @@
  */
 import {levelOf, tooOld} from '../../base/feature-level.ts'
 import {CLOCK_DRIFT, HEARTBEAT_MS, LEASE_MS, PLAN_BUCKETS_MAX} from '../../constants.ts'
+import {AwaitedCopies} from './awaited-copies.ts'
 import {FormerCopies} from './former-copies.ts'
 import {FreshMasters} from './fresh-masters.ts'
 import {GIVEN_UP} from './lineage.ts'
@@ -72,6 +73,7 @@ export class Leader {
   readonly #fresh = new FreshMasters()
   readonly #orders = new OperatorOrders()
   readonly #formers = new FormerCopies()
+  readonly #awaited = new AwaitedCopies()
   readonly recovery = new Recovery()
   #plannedAt = Number.NEGATIVE_INFINITY
   #plannedIndex = 0
@@ -177,6 +179,7 @@ export class Leader {
     if (this.#recover(now)) return
     this.#chooseVoters(now)
     this.#orders.tick(this.#c.map(), now)
+    if (this.#awaited.tick(this.#c.map(), now)) this.#settledRevision = -1
     this.#plan(now)
   }
 
@@ -301,7 +304,7 @@ export class Leader {
     this.#fresh.note(this.#c.map(), now)
     const map = this.#c.map()
     const [homes, formers] = [this.#orders.standing(map), this.#formers.standing(map)]
-    const entries = plan(map, {moving: PLAN_BUCKETS_MAX, homes, formers})
+    const entries = plan(map, {moving: PLAN_BUCKETS_MAX, homes, formers, awaited: this.#awaited.buckets})
     if (entries.length === 0) {
       this.#settledRevision = revision
       return

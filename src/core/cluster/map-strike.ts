@@ -5,6 +5,9 @@
  *   others in sync and alive:  one of them becomes master, of those with the fewest buckets; the node is no copy any more
  *   others in sync, all down:  down: it stays, so that whoever returns first serves; gone: the first of them is master, when it returns
  *   nobody else:               down: it stays master, and the bucket waits for it; gone: the bucket is lost (rule R8)
+ *
+ * A copy of a heavy bucket (map-weights.ts) is too dear to be thrown away for a broken link. A node that is only down stays the one that is being given it,
+ * and a replica becomes that: nobody counts on it, but the master's stream to it goes on (replication/copier.ts) until the leader gives up (awaited-copies.ts).
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {COPIES_MAX, NO_NODE} from './map-layout.ts'
@@ -14,16 +17,26 @@ import type {ClusterMap} from './cluster-map.ts'
 export function strike(map: ClusterMap, slot: number, isGone: boolean | ((bucket: number) => boolean)): void {
   if (!isAnywhere(map, slot)) return
   const masters = countMasters(map)
+  const mayGoOn = isGone === false && !map.members[slot]!.isRecovering
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
     const wasSyncing = map.syncing[bucket] === slot
+    if (wasSyncing && mayGoOn && map.weights.has(bucket)) continue
+    const wasMaster = map.master[bucket] === slot
     const wasTarget = map.target[bucket] === slot
     if (wasSyncing) map.endSyncing(bucket)
     if (wasTarget) map.target[bucket] = NO_NODE
     const isGoneHere = typeof isGone === 'boolean' ? isGone : isGone(bucket)
     const isCopy = map.isInSync(bucket, slot) && strikeCopy(map, bucket, slot, isGoneHere, masters)
     if (isCopy) map.isRestoring = true
+    if (isCopy && mayGoOn && !wasMaster) keepSyncing(map, bucket, slot)
     if (isCopy || wasSyncing || wasTarget) map.touch(bucket)
   }
+}
+
+/** A replica was just taken out of the in-sync set: of a heavy bucket it is the one that is being given a copy now, unless another node is. */
+export function keepSyncing(map: ClusterMap, bucket: number, slot: number): void {
+  const isWorthIt = map.weights.has(bucket) && isAlive(map, map.master[bucket]!)
+  if (isWorthIt && map.syncing[bucket] === NO_NODE) map.beginSyncing(bucket, slot)
 }
 
 /** False for most who are struck again because another came back: then nothing need be counted. */
@@ -47,6 +60,8 @@ function strikeCopy(map: ClusterMap, bucket: number, slot: number, isGone: boole
     map.setCopies(bucket, NO_NODE, [])
     return true
   }
+  // The stream that could have gone on was the old master's.
+  if (map.weights.has(bucket) && !isAlive(map, map.syncing[bucket]!)) map.endSyncing(bucket)
   const heir = alive.length > 0 ? fewest(alive, masters) : others[0]!
   masters[heir]!++
   map.setCopies(bucket, heir, others)

@@ -12,11 +12,12 @@ import {heir} from './planner-masters.ts'
 import {Survey} from './planner-survey.ts'
 import type {Orders} from './planner-orders.ts'
 
-/** Takes back what was ordered for nodes that are leaving by now. */
-export function cancelUseless(survey: Survey, orders: Orders): void {
+/** Takes back what was ordered for nodes that are leaving by now, or down and not awaited. */
+export function cancelUseless(survey: Survey, orders: Orders, awaited?: ReadonlySet<number>): void {
   if (!survey.hasUseless) return
   const {map, usable} = survey
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
+    if (awaited?.has(bucket)) continue
     const coming = map.syncing[bucket]!
     const target = map.target[bucket]!
     // Taking back the copy takes the target with it, if it is the same.

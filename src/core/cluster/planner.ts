@@ -39,17 +39,19 @@ export interface PlanOptions {
   readonly homes?: Uint8Array | null
   /** Who still has some past of a bucket, and so can have a copy for little; null: nobody. */
   readonly formers?: Formers | null
+  /** Buckets whose copy for a node that is down is not to be taken back yet. */
+  readonly awaited?: ReadonlySet<number>
 }
 
 /**
  * The next entries towards the goal; none when it is reached, or while all that can be done is under way. In the moment when nothing is left
  * to do and the map is still balancing: the one entry `balanced`.
  */
-export function plan(map: ClusterMap, {moving, homes = null, formers = null}: PlanOptions): MapEntry[] {
+export function plan(map: ClusterMap, {moving, homes = null, formers = null, awaited}: PlanOptions): MapEntry[] {
   assert(moving >= 1, 'nothing would ever move')
   const survey = new Survey(map, moving, homes, formers)
   const orders = new Orders(map)
-  cancelUseless(survey, orders)
+  cancelUseless(survey, orders, awaited)
   if (survey.nodes.length > 0) giveOrders(survey, orders)
   const entries = [...orders.entries(), ...removals(survey)]
   if (entries.length > 0 || survey.underWay > 0 || !map.isBalancing) return entries

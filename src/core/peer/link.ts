@@ -16,7 +16,7 @@
  * What goes to an asynchronous data log waits up to `lazyMs` for company, and counts as its lag.
  */
 import {assert} from '../../base/assert.ts'
-import {LINK_BUFFER_BYTES_MAX, LINK_RESEND_MS, LINK_LAZY_BYTES} from '../../constants.ts'
+import {LINK_BUFFER_BYTES_MAX, LINK_RESEND_BYTES_PER_MS, LINK_RESEND_MS, LINK_LAZY_BYTES} from '../../constants.ts'
 import {LINK_HEAD_BYTES, MESSAGE_HEAD_BYTES, PacketWriter, type Packet} from './packet-writer.ts'
 
 const KIND_STREAM = 1
@@ -184,7 +184,8 @@ export class Link {
   }
 
   tick(now: number): void {
-    if (this.isConnected && this.#sent.length > 0 && now - this.#triedAt >= this.resendMs) this.#resend(now)
+    const waitMs = Math.max(this.resendMs, this.unackedBytes / LINK_RESEND_BYTES_PER_MS)
+    if (this.isConnected && this.#sent.length > 0 && now - this.#triedAt >= waitMs) this.#resend(now)
   }
 
   /** After a break: a new session begins; nobody may count on anything sent before. */

@@ -1,5 +1,5 @@
 /**
- * Gives buckets to peers, one bucket after the other for each peer, bounded by the bytes on their way:
+ * Gives buckets to peers, one bucket after the other for each peer (a large one in turns), bounded by the bytes on their way:
  *
  *   SYNC_BEGIN, then the image in steps between the bucket's live records, SYNC_END ... acknowledged -> in step
  *
@@ -7,8 +7,12 @@
  *
  * All travel in one stream, so that their order is the order in which things were. Whatever goes wrong (a gap, a lost stream, another
  * peer wanted) the copy is begun anew; nobody counts on it before the map says so.
+ *
+ * A connection that breaks is not that: the link keeps what is unacknowledged, and the image waits for the window. So a copy goes on for as long as the map
+ * wants it and the link has room for the live records. A replica of a heavy bucket that fell out of sync is *following* in the same way. It needs no image:
+ * when it has caught up, SYNC_RESUME makes it check that it is where the master is, and SYNC_END follows.
  */
-import {SYNC_WINDOW_BYTES} from '../../constants.ts'
+import {SYNC_TURN_BYTES, SYNC_WINDOW_BYTES} from '../../constants.ts'
 import {RecordWriter} from '../../record/codec.ts'
 import {BucketImage} from '../keyspace/image.ts'
 import {hasPlace, type Asked, type CatchUp} from './catch-up.ts'
@@ -17,8 +21,10 @@ import {
   MESSAGE_PAST,
   MESSAGE_SYNC_BEGIN,
   MESSAGE_SYNC_END,
+  MESSAGE_SYNC_RESUME,
   encodeEpochs,
   encodePositions,
+  encodeResume,
   encodeSyncBegin,
 } from '../peer/message.ts'
 import type {Link} from '../peer/link.ts'
@@ -33,7 +39,11 @@ interface Copy extends Asked {
   readonly slot: number
   /** The number of the map's order to make it (cluster-map.ts): a later order for the same peer wants a later copy. */
   readonly assignment: number
+  /** The peer had the whole bucket, and has been sent every record since. */
+  readonly isFollowing: boolean
   image: BucketImage | null
+  /** Of the image, since other buckets had their turn. */
+  turnBytes: number
   /** Position of the stream that must be acknowledged; 0 = it has not been sent whole. */
   position: number
   isSent: boolean
@@ -84,7 +94,7 @@ export class Copier {
   /** The peer that gets the bucket's records while it is being copied, or -1. */
   receiver(bucket: number): number {
     const copy = this.#copies.get(bucket)
-    return copy?.image || copy?.isSent ? copy.slot : -1
+    return copy?.image || copy?.isSent || copy?.isFollowing ? copy.slot : -1
   }
 
   get isBusy(): boolean {
@@ -95,12 +105,12 @@ export class Copier {
     return this.#copies.size
   }
 
-  /** The peer shall get a copy; again, if it was being given one. */
-  start(bucket: number, slot: number): void {
+  /** The peer shall get a copy; again, if it was being given one. `isFollowing`: see `Copy`. */
+  start(bucket: number, slot: number, isFollowing = false): void {
     this.cancel(bucket)
     const assignment = this.#context.assignmentOf(bucket)
     const begun = {image: null, position: 0, isSent: false, isCounted: false, askedAt: null, place: null}
-    const copy = {bucket, slot, assignment, ...begun}
+    const copy = {bucket, slot, assignment, isFollowing, turnBytes: 0, ...begun}
     this.#copies.set(bucket, copy)
     const queue = this.#queues.get(slot)
     if (queue) queue.push(copy)
@@ -111,7 +121,8 @@ export class Copier {
   answered(slot: number, places: readonly Position[]): void {
     for (const place of places) {
       const copy = this.#copies.get(place.bucket)
-      if (copy?.slot === slot && place.epoch === this.#context.epochOf(place.bucket)) copy.place = place
+      if (copy?.slot !== slot || copy.isFollowing) continue
+      if (place.epoch === this.#context.epochOf(place.bucket)) copy.place = place
     }
     this.#context.requestWork()
   }
@@ -181,15 +192,15 @@ export class Copier {
     if (this.#hasRoom()) this.#context.requestWork()
   }
 
-  /** What the peer has of the bucket is no use, or cannot be. */
-  #needsImage(copy: Copy): boolean {
-    if (copy.image !== null) return true
+  /** The backlog has no part in this copy: the peer follows, or what it has of the bucket is no use, or cannot be. */
+  #isDirect(copy: Copy): boolean {
+    if (copy.image !== null || copy.isFollowing) return true
     return this.#context.catchUp(copy.slot)?.needsImage(copy, this.#context.linkOf(copy.slot)) ?? true
   }
 
   /** A copy waits, not for an answer, and what its peer was sent before is half acknowledged. */
   #hasRoom(): boolean {
-    const isReady = (copy: Copy): boolean => copy.askedAt === null || hasPlace(copy) || this.#needsImage(copy)
+    const isReady = (copy: Copy): boolean => copy.askedAt === null || hasPlace(copy) || this.#isDirect(copy)
     for (const [slot, queue] of this.#queues) {
       const link = queue.some(isReady) ? this.#context.linkOf(slot) : null
       if (link?.isConnected && !link.isBroken && link.unackedBytes < SYNC_WINDOW_BYTES / 2) return true
@@ -212,11 +223,16 @@ export class Copier {
     const ended: Copy[] = []
     while (left > 0 && link.unackedBytes < SYNC_WINDOW_BYTES) {
       // While a long change is under way: others first.
-      const at = queue.findIndex((copy) => this.#needsImage(copy) && !this.#effects.isBusy(copy.bucket))
+      const at = queue.findIndex((copy) => this.#isDirect(copy) && !this.#effects.isBusy(copy.bucket))
       const copy = queue[at]
       if (!copy) break
-      left = this.#step(link, copy, left)
+      if (copy.isFollowing) this.#confirm(link, copy)
+      else left = this.#step(link, copy, left)
       if (copy.isSent) ended.push(...queue.splice(at, 1))
+      else if (copy.turnBytes >= SYNC_TURN_BYTES) {
+        copy.turnBytes = 0
+        queue.push(...queue.splice(at, 1))
+      }
       if (link.pendingBytes > SYNC_WINDOW_BYTES / 4) this.#flush(link, ended)
     }
     this.#flush(link, ended)
@@ -243,6 +259,17 @@ export class Copier {
     for (const copy of ended.splice(0)) copy.position = link.position
   }
 
+  /** A peer that is elsewhere after all refuses this, and gets an image. */
+  #confirm(link: Link, copy: Copy): void {
+    const {bucket} = copy
+    const {epoch, seq} = this.#effects
+    this.#sets.flush()
+    const places = [{bucket, epoch: this.#context.epochOf(bucket), positionEpoch: epoch[bucket]!, seq: seq[bucket]!}]
+    link.append(MESSAGE_SYNC_RESUME, encodeResume({index: this.#context.appliedIndex(), places}))
+    link.append(MESSAGE_SYNC_END, encodeEpochs(places))
+    this.#ended(copy)
+  }
+
   #step(link: Link, copy: Copy, budget: number): number {
     const {bucket} = copy
     // What happened before this step goes before it.
@@ -260,6 +287,7 @@ export class Copier {
     }
     const given = Math.min(budget, STEP_BUDGET)
     const left = copy.image.step(given)
+    copy.turnBytes += this.#writer.pendingBytes
     if (this.#writer.pendingBytes > 0) link.append(MESSAGE_IMAGE, Buffer.from(this.#writer.frame()))
     if (left > 0) {
       link.append(MESSAGE_SYNC_END, encodeEpochs([{bucket, epoch: this.#context.epochOf(bucket)}]))

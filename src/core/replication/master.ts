@@ -15,6 +15,7 @@
  * way, may still be on their way to it. A copy that differs from a new master's is not reconciled record by record but copied anew; with one replica that
  * never happens at a failover.
  */
+import {bucketsWhere, formatBuckets} from '../../base/bucket-ranges.ts'
 import {
   ACK_TIMEOUT_MS,
   BUCKET_COUNT,
@@ -361,7 +362,8 @@ export class Master {
     const isAdding = syncing !== NO_NODE && this.#isAdding(bucket, syncing)
     if (!isAdding) this.#adding[bucket] = NO_NODE
     if (syncing === NO_NODE) this.copier.cancel(bucket)
-    else if (!isAdding && !this.copier.isCopying(bucket, syncing)) this.copier.start(bucket, syncing)
+    else if (!isAdding && !this.copier.isCopying(bucket, syncing))
+      this.copier.start(bucket, syncing, !agreement && this.#wasReplica(bucket, kind))
     this.#updatePeers(bucket)
     const handing = this.#handing.get(bucket)
     if (handing && map.target[bucket] !== handing.to) {
@@ -369,6 +371,12 @@ export class Master {
       if (!this.#agreements.has(bucket)) this.#c.roles.set(bucket, ROLE_SERVING, this.#c.now())
     }
     this.#tryReady(bucket)
+  }
+
+  /** The peer that is to be given a copy was in sync until this very entry (map-strike.ts), so all records of the bucket are in its stream. */
+  #wasReplica(bucket: number, kind: MapEntry['type'] | 'snapshot'): boolean {
+    const {assignment, revision} = this.#c.map()
+    return (kind === 'down' || kind === 'out-of-sync') && assignment[bucket] === revision
   }
 
   /** Copies that the map does not have any more need not agree. */
@@ -464,6 +472,9 @@ export class Master {
       this.proposals.want('out-of-sync', bucket, slot)
       if (this.shrinksEarly) this.#updatePeers(bucket)
     }
+    // A new copy holds up replies before it is in sync, and may be proposed already: only the map can end that.
+    const buckets = formatBuckets(bucketsWhere((bucket) => this.#adding[bucket] === slot))
+    if (buckets !== '') this.#c.propose({type: 'unassign', node: map.members[slot]!.id, buckets})
   }
 
   #pumpHandoffs(now: number): void {
