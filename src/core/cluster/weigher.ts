@@ -95,10 +95,13 @@ export class Weigher {
 
   /** From which size on a bucket is heavy among these, and the mean of the others. */
   #scale(sizes: Float64Array): {heavyBytes: number; usualBytes: number} {
-    const sorted = Float64Array.from(this.#weighed, (bucket) => sizes[bucket]!).sort()
-    const heavyBytes = Math.max(this.heavyBytesMin, HEAVY_BUCKET_FACTOR * sorted[(sorted.length - 1) >> 1]!)
-    const light = sorted.filter((bytes) => bytes < heavyBytes)
-    const mean = light.reduce((sum, bytes) => sum + bytes, 0) / light.length
+    const weighed = this.#weighed
+    // A median below these would change nothing, and they are few: not all buckets are sorted.
+    const larger = weighed.filter((bucket) => HEAVY_BUCKET_FACTOR * sizes[bucket]! > this.heavyBytesMin)
+    const median = larger.map((bucket) => sizes[bucket]!).sort((a, b) => b - a)[weighed.length >> 1] ?? 0
+    const heavyBytes = Math.max(this.heavyBytesMin, HEAVY_BUCKET_FACTOR * median)
+    const light = weighed.filter((bucket) => sizes[bucket]! < heavyBytes)
+    const mean = light.reduce((sum, bucket) => sum + sizes[bucket]!, 0) / light.length
     return {heavyBytes, usualBytes: Math.ceil(Math.max(mean, this.heavyBytesMin * USUAL_SHARE_MIN))}
   }
 }
