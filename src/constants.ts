@@ -144,6 +144,10 @@ export const RAFT_LOG_SUPERSEDED_BYTES_MAX = 4 * 1024 * 1024
 
 /** With `everysec` a change is on the disk after this at the latest, if the disk keeps up. */
 export const LOG_LAZY_SYNC_MS = 1_000
+/** A node's own log is synced after so many bytes of images ... */
+export const JOURNAL_IMAGE_SYNC_BYTES = 8 * 1024 * 1024
+/** ... and images wait while so many of these syncs have not ended. */
+export const JOURNAL_IMAGE_SYNCS_MAX = 4
 /** A node's own disk that fails for longer costs it its buckets; and with `everysec` changes that are on no other disk are refused then. */
 export const DISK_GRACE_MS = 1_000
 /** After so long a folder that could not be written is opened again. */
@@ -197,7 +201,7 @@ export const LOG_REST_BYTES_MAX = 16 * 1024 * 1024
 export const CATCH_UP_BYTES_MAX = 4 * 1024 * 1024
 /** Images of buckets that a master sends to one data-log node without an answer. Each round waits for a disk, and most buckets are small; bytes have a limit of their own. */
 export const LOG_IMAGES_MAX = 1_024
-/** A bucket of which a data-log node wants a new image, though it misses nothing, may be this large: it is held in memory until it is whole. */
+/** Below feature level 5 a bucket of which a data-log node wants a new image, though it misses nothing, may be this large: it is held in memory until it is whole. */
 export const LOG_RENEWAL_BYTES_MAX = 1024 * 1024 * 1024
 /** A synchronous data-log node that was late is counted on again when it was in step for this long. */
 export const LOG_STEADY_MS = 2_000
@@ -233,6 +237,8 @@ export const HANDOFF_LAST_MS = 300
 export const PARK_MS = 4_000
 /** Bytes of images on the way to one peer. */
 export const SYNC_WINDOW_BYTES = 512 * 1024
+/** ... to a data-log node for which no client waits: each round takes a sync of its disk. */
+export const LOG_WINDOW_BYTES = 4 * 1024 * 1024
 /** After so much of one image the other buckets that wait for the same peer have their turn. */
 export const SYNC_TURN_BYTES = 16 * 1024 * 1024
 /** Copies of a bucket beside its master that may be wished for. */

@@ -37,6 +37,7 @@ export class BucketStore {
 
   apply(record: RecordCursor): void {
     this.#replay.apply(record)
+    this.effects.keyspace.collect(COLLECT_ALL)
   }
 
   count(bucket: number): number {

@@ -13,6 +13,7 @@
 import {BUCKET_COUNT} from '../constants.ts'
 import {
   IMAGE_DROPPED,
+  IMAGE_RENEWED,
   decodeLogLines,
   LOG_EPOCH,
   LOG_IMAGE,
@@ -21,8 +22,9 @@ import {
   LOG_NOTE,
   LOG_RECORDS,
 } from '../record/log-entry.ts'
-import {LOG_NONE, LOG_WHOLE, LogPositions} from '../record/log-position.ts'
+import {LOG_BEGUN, LOG_NONE, LOG_WHOLE, LogPositions} from '../record/log-position.ts'
 import {damaged, GroupReader} from './groups.ts'
+import type {LogLine} from '../record/log-entry.ts'
 import type {Group} from './groups.ts'
 import type {LoggedEntry, LogPlace} from './types.ts'
 
@@ -72,6 +74,8 @@ export class LogOutline {
   /** Entry of the last IMAGE_BEGIN, and whether that was before `until`. */
   readonly #begun = new Float64Array(BUCKET_COUNT).fill(NEVER)
   readonly #isPending = new Uint8Array(BUCKET_COUNT)
+  /** The last IMAGE_BEGIN was that of a renewal. */
+  readonly #isRenewed = new Uint8Array(BUCKET_COUNT)
 
   constructor(options: OutlineOptions = {}) {
     this.#options = options
@@ -158,7 +162,7 @@ export class LogOutline {
       const {bucket} = line
       // The image that it belongs to was in a segment that is not kept any more.
       if (entry.kind !== LOG_IMAGE_BEGIN && this.#positions.state[bucket] === LOG_NONE) continue
-      if (!this.#positions.line(entry.kind, line)) {
+      if (!this.#follows(entry.kind, line)) {
         this.#miss(entry, bucket, `position ${line.epoch}.${line.seq} of bucket ${bucket}`)
         if (entry.kind === LOG_EPOCH) this.#positions.epoch[bucket] = line.epoch
         continue
@@ -171,6 +175,18 @@ export class LogOutline {
       else if (entry.kind === LOG_IMAGE_END) this.#endImage(entry, bucket)
       else this.#goTo(bucket)
     }
+  }
+
+  /** A bucket may get a new master during a renewal, for it is whole then: but of that nothing is seen here once its old image has been removed. */
+  #follows(kind: number, line: LogLine): boolean {
+    const {state, epoch, seq} = this.#positions
+    const {bucket} = line
+    if (kind === LOG_IMAGE_BEGIN) this.#isRenewed[bucket] = Number(line.code === IMAGE_RENEWED)
+    const isInRenewal = state[bucket] === LOG_BEGUN && this.#isRenewed[bucket] === 1
+    if (kind !== LOG_EPOCH || !isInRenewal) return this.#positions.line(kind, line)
+    if (line.seq !== seq[bucket] || line.epoch < epoch[bucket]!) return false
+    epoch[bucket] = line.epoch
+    return true
   }
 
   #isLate(entry: LoggedEntry): boolean {

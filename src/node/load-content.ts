@@ -52,7 +52,11 @@ export async function loadContent(
       if (!options.acceptsLoss) refuseUnknown(path, unknown)
       const replay = new Replay(engine.effects)
       for (let partition = 0; partition < REBUILD_PARTITIONS; partition++) {
-        await rebuilt.each(partition, (record) => replay.apply(record))
+        await rebuilt.each(partition, (record) => {
+          replay.apply(record)
+          // A log may have many lives of a large key.
+          engine.keyspace.collect(Number.MAX_SAFE_INTEGER)
+        })
         await nextTurn()
       }
       const expired = await dropExpired(engine)

@@ -82,6 +82,8 @@ export class Copier {
   /** Of those the ones that wait for acknowledgements. */
   readonly #sent = new Set<Copy>()
   readonly #writer = new RecordWriter()
+  /** Images go on while a peer has less than this unacknowledged. */
+  windowBytes = SYNC_WINDOW_BYTES
   /** Planted bug `early-join`: the end of the image is taken for everything. */
   joinsEarly = false
 
@@ -203,7 +205,7 @@ export class Copier {
     const isReady = (copy: Copy): boolean => copy.askedAt === null || hasPlace(copy) || this.#isDirect(copy)
     for (const [slot, queue] of this.#queues) {
       const link = queue.some(isReady) ? this.#context.linkOf(slot) : null
-      if (link?.isConnected && !link.isBroken && link.unackedBytes < SYNC_WINDOW_BYTES / 2) return true
+      if (link?.isConnected && !link.isBroken && link.unackedBytes < this.windowBytes / 2) return true
     }
     return false
   }
@@ -221,7 +223,7 @@ export class Copier {
   #send(link: Link, queue: Copy[], budget: number): number {
     let left = budget
     const ended: Copy[] = []
-    while (left > 0 && link.unackedBytes < SYNC_WINDOW_BYTES) {
+    while (left > 0 && link.unackedBytes < this.windowBytes) {
       // While a long change is under way: others first.
       const at = queue.findIndex((copy) => this.#isDirect(copy) && !this.#effects.isBusy(copy.bucket))
       const copy = queue[at]
@@ -242,7 +244,7 @@ export class Copier {
   /** Gives the peer what it lacks of the buckets of which it has some past. */
   #resume(link: Link, queue: Copy[], catchUp: CatchUp): void {
     catchUp.ask(link, queue, this.#context.now(), (bucket) => this.#context.epochOf(bucket))
-    if (link.unackedBytes >= SYNC_WINDOW_BYTES || !queue.some(hasPlace) || this.#sets.backlog?.prepare() === false)
+    if (link.unackedBytes >= this.windowBytes || !queue.some(hasPlace) || this.#sets.backlog?.prepare() === false)
       return
     this.#sets.flush()
     const given = new Set(catchUp.give(link, queue.filter(hasPlace), this.#context.appliedIndex()))
@@ -288,7 +290,7 @@ export class Copier {
     const given = Math.min(budget, STEP_BUDGET)
     const left = copy.image.step(given)
     copy.turnBytes += this.#writer.pendingBytes
-    if (this.#writer.pendingBytes > 0) link.append(MESSAGE_IMAGE, Buffer.from(this.#writer.frame()))
+    if (this.#writer.pendingBytes > 0) link.append(MESSAGE_IMAGE, this.#writer.frame())
     if (left > 0) {
       link.append(MESSAGE_SYNC_END, encodeEpochs([{bucket, epoch: this.#context.epochOf(bucket)}]))
       this.#ended(copy)

@@ -37,8 +37,9 @@ export class JournalContent {
     this.#replay = new Replay(effects)
   }
 
-  /** Returns what is wrong with the entry, or null. */
+  /** Returns what is wrong with the entry, or null. What earlier entries have deleted is freed first: a log may hold a large bucket several times. */
   take(kind: number, body: Buffer): string | null {
+    this.#effects.keyspace.collect(Number.MAX_SAFE_INTEGER)
     if (kind === LOG_RECORDS || kind === LOG_IMAGE) {
       const isImage = kind === LOG_IMAGE
       // Whoever read the entry has checked all of it.

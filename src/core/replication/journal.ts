@@ -34,6 +34,7 @@ import {
 } from '../../record/log-entry.ts'
 import {LOG_WHOLE, type LogPositions} from '../../record/log-position.ts'
 import {BucketImage} from '../keyspace/image.ts'
+import {ImageWindow} from './image-window.ts'
 import {COPY_KEPT, COPY_SYNCING, COPY_WHOLE} from './replica.ts'
 import type {LogLine} from '../../record/log-entry.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
@@ -76,10 +77,13 @@ export class Journal {
   #mark = 0
   /** Number of the last end of an image. */
   #imageMark = 0
+  /** What must be durable before a master may send more of its images. */
+  #receivedMark = 0
   /** Turns with changes that are not durable. */
   readonly #turns: Turn[] = []
   /** Images to be written, the first one begun. */
   readonly #images = new Map<number, BucketImage>()
+  readonly #window = new ImageWindow()
   readonly #writer = new RecordWriter()
   /** Buckets of which the log has an image, and that want a new one. */
   readonly #stale = new Set<number>()
@@ -132,6 +136,7 @@ export class Journal {
     this.#empty = []
     this.#images.clear()
     this.#stale.clear()
+    this.#window.release(Number.POSITIVE_INFINITY)
   }
 
   /** The disk works again, and has the log up to `positions`. */
@@ -177,15 +182,17 @@ export class Journal {
     return this.#isWriting && this.#unsaved.size === 0
   }
 
-  /** Images are under way. */
+  /** Images are under way, and the disk can take more of them. */
   get isBusy(): boolean {
-    return this.#images.size + this.#stale.size > 0
+    return this.#images.size + this.#stale.size > 0 && this.#window.awaitedMark === 0
   }
 
   /** Of these buckets there is only an old image, in files that are to go. Those that are not here any more need none. */
   renew(buckets: readonly number[]): void {
     if (this.isBroken) return
     for (const bucket of buckets) {
+      // A large image fills many files, and the end of each asks for it again.
+      if (this.#images.has(bucket)) continue
       if (this.#state[bucket] === WHOLE) this.#stale.add(bucket)
       else if (this.#state[bucket] === OFF && this.isOn) this.#line(LOG_IMAGE_BEGIN, bucket, IMAGE_DROPPED)
     }
@@ -238,6 +245,7 @@ export class Journal {
   /** Records that a master sent, as they were applied; the bytes are ours. */
   received(kind: typeof LOG_RECORDS | typeof LOG_IMAGE, body: Buffer): void {
     if (this.#isWriting) this.#append(kind, body)
+    if (kind === LOG_IMAGE) this.#receivedMark = this.#window.awaitedMark
   }
 
   /** Records of this node as master; the bytes are copied. */
@@ -265,7 +273,8 @@ export class Journal {
     if (!this.isOn) return 0
     if (this.isBroken) return this.mode === 'always' ? this.#mark + 1 : 0
     this.flush()
-    return (this.mode === 'always' && !this.acksEarly) || this.#owed.size > 0 ? this.#mark : this.#imageMark
+    if ((this.mode === 'always' && !this.acksEarly) || this.#owed.size > 0) return this.#mark
+    return Math.max(this.#imageMark, this.#receivedMark)
   }
 
   /** What was received up to here may be acknowledged. */
@@ -276,6 +285,7 @@ export class Journal {
   /** Entries up to this one are durable. */
   logged(mark: number): void {
     if (this.isBroken) return
+    this.#window.release(mark)
     let count = 0
     while (count < this.#turns.length && this.#turns[count]!.mark <= mark) count++
     if (count > 0) this.#turns.splice(0, count)
@@ -358,6 +368,7 @@ export class Journal {
   #append(kind: number, body: Buffer): void {
     this.flush()
     this.#mark = this.#sink.append(kind, body)
+    if (kind === LOG_IMAGE && this.#window.add(this.#mark, body.length)) this.#sink.hurry()
   }
 
   /** At the position where the bucket is. */

@@ -20,7 +20,9 @@ import {
   LOG_REACH_BYTES,
   LOG_RESEND_MS,
   LOG_REST_BYTES_MAX,
+  LOG_WINDOW_BYTES,
   PROPOSAL_RETRY_MS,
+  SYNC_WINDOW_BYTES,
 } from '../../constants.ts'
 import {MESSAGE_AGREE, MESSAGE_RECORDS, encodePositions} from '../peer/message.ts'
 import {Copier} from './copier.ts'
@@ -210,6 +212,7 @@ export class LogFeed {
       this.#asks = []
     }
     for (const queue of [this.#queue, this.#renewals]) this.#startCopies(queue)
+    this.#copier.windowBytes = this.isOn ? SYNC_WINDOW_BYTES : LOG_WINDOW_BYTES
     this.#copier.progress()
     if (link) link.lazyMs = this.isOn ? 0 : LOG_LAZY_MS
     // What came from the backlog carries no ticket: until it is on the disk there, the bucket is not followed (the simulator's seed 1383).

@@ -6,11 +6,13 @@
  * A master asks (AGREE) where the log is with each of its buckets, and sends its records behind the question. If the log is where it is, it follows; else
  * the log refuses once and then keeps silent about that bucket until the image begins. Fences are the replica's: a deposed master writes nothing here.
  *
- * If old segments are to go, the log asks for new images of buckets of which it misses nothing (renewals.ts).
+ * If old segments are to go, the log asks for new images of buckets of which it misses nothing. Such an image is written as it comes, between the
+ * changes; until it ends the old one holds. Below LEVEL_OPEN_RENEWALS it is held back until it is whole (renewals.ts).
  *
  * What is written is acknowledged to the master when it is durable: the sink numbers what it is given, and `Link` waits for the number.
  */
 import {assert} from '../../base/assert.ts'
+import {LEVEL_FIRST} from '../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {RecordPicker} from '../../record/codec.ts'
 import {
@@ -34,6 +36,9 @@ import type {BucketEpoch, Position, SyncBegin, Verdict} from '../peer/message.ts
 import type {Effects} from '../effects.ts'
 import type {ReplicaHost} from './replica.ts'
 
+/** From this feature level on a data log may have a new image that is not finished. */
+const LEVEL_OPEN_RENEWALS = 5
+
 const TAKEN = 0
 /** Not written, and nothing is said about it. */
 const SILENT = -1
@@ -51,6 +56,10 @@ export class Recorder extends Replica {
   /** Buckets in which the log follows nobody: it said so, and waits for an image. */
   readonly #isAdrift = new Uint8Array(BUCKET_COUNT)
   readonly #renewals = new Renewals()
+  /** Buckets whose new image is being written. */
+  readonly #renewing = new Set<number>()
+  /** The cluster's feature level. */
+  level = LEVEL_FIRST
   /** Number of the last entry. */
   mark = 0
   recordCount = 0
@@ -78,7 +87,8 @@ export class Recorder extends Replica {
 
   /** A new image of the bucket would be taken, though nothing is missing. */
   isRenewable(bucket: number): boolean {
-    return this.isWhole(bucket) && this.#renewals.isPossible(bucket)
+    if (!this.isWhole(bucket) || this.#renewing.has(bucket)) return false
+    return this.level >= LEVEL_OPEN_RENEWALS || this.#renewals.isPossible(bucket)
   }
 
   /** Buckets of which the log has everything. */
@@ -113,18 +123,18 @@ export class Recorder extends Replica {
       const isCurrent = epoch === this.fence[bucket] && this.source[bucket] === slot
       if (isCurrent) this.#renewals.take(cursor)
       const isBegun = this.positions.state[bucket] === LOG_BEGUN && this.#isAdrift[bucket] === 0
-      return isCurrent && isBegun ? TAKEN : SILENT
+      return isCurrent && (isBegun || this.#renewing.has(bucket)) ? TAKEN : SILENT
     })
   }
 
   override syncBegin(slot: number, {bucket, epoch, seq}: SyncBegin): boolean {
     if (!this.admit(bucket, epoch, slot)) return false
     const {positions} = this
+    this.#cancelRenewal(bucket)
     if (this.isWhole(bucket) && positions.epoch[bucket] === epoch && positions.seq[bucket] === seq) {
-      this.#renewals.begin(bucket)
+      this.#beginRenewal({bucket, epoch, seq, code: IMAGE_RENEWED})
       return true
     }
-    this.#renewals.cancel(bucket)
     const code = this.positions.state[bucket] === LOG_NONE ? IMAGE_FIRST : IMAGE_GAP
     if (code === IMAGE_GAP) this.gaps++
     this.#isAdrift[bucket] = 0
@@ -135,7 +145,9 @@ export class Recorder extends Replica {
   override syncEnd(slot: number, {bucket, epoch}: BucketEpoch): void {
     const isCurrent = epoch === this.fence[bucket] && this.source[bucket] === slot
     if (isCurrent && this.#renewals.has(bucket)) return this.#renew(bucket)
-    if (!isCurrent || this.#isAdrift[bucket] === 1 || this.positions.state[bucket] !== LOG_BEGUN) return
+    if (!isCurrent || this.#isAdrift[bucket] === 1) return
+    if (this.#renewing.delete(bucket)) this.renewed++
+    else if (this.positions.state[bucket] !== LOG_BEGUN) return
     this.#line(LOG_IMAGE_END, {bucket, epoch, seq: this.positions.seq[bucket]!, code: 0})
   }
 
@@ -149,7 +161,7 @@ export class Recorder extends Replica {
     if (isSame) this.#isAdrift[bucket] = 0
     else this.#drift(bucket)
     // Its master begins anew.
-    this.#renewals.cancel(bucket)
+    this.#cancelRenewal(bucket)
     if (isSame && positions.epoch[bucket] !== epoch) this.#line(LOG_EPOCH, {bucket, epoch, seq, code: 0})
     return isSame
   }
@@ -169,10 +181,21 @@ export class Recorder extends Replica {
 
   #drift(bucket: number): void {
     this.#isAdrift[bucket] = 1
-    this.#renewals.cancel(bucket)
+    this.#cancelRenewal(bucket)
   }
 
-  /** Writes the new image, where the log is now. */
+  #beginRenewal(line: LogLine): void {
+    if (this.level < LEVEL_OPEN_RENEWALS) return this.#renewals.begin(line.bucket)
+    this.#renewing.add(line.bucket)
+    this.#line(LOG_IMAGE_BEGIN, line)
+  }
+
+  #cancelRenewal(bucket: number): void {
+    this.#renewals.cancel(bucket)
+    this.#renewing.delete(bucket)
+  }
+
+  /** Writes the new image that was held back, where the log is now. */
   #renew(bucket: number): void {
     const at = {bucket, epoch: this.positions.epoch[bucket]!, seq: this.positions.seq[bucket]!}
     this.#line(LOG_IMAGE_BEGIN, {...at, code: IMAGE_RENEWED})

@@ -1,7 +1,7 @@
 /**
- * New images of buckets of which a data log misses nothing. Each is held back until it is whole, with the changes that came while it did, and then written in
+ * New images of buckets of which a data log misses nothing, in a cluster whose log an early version of kv may still have to read. Each is held back until it is whole, with the changes that came while it did, and then written in
  * one go, where the log is by then. So at every moment the log has all that was acknowledged: an image that was begun and not finished, because the process died
- * or the master did, would stand in the way of the changes behind it.
+ * or the master did, would stand in the way of the changes behind it for that version.
  */
 import {LOG_RENEWAL_BYTES_MAX} from '../../constants.ts'
 import {RecordPicker} from '../../record/codec.ts'

@@ -3,6 +3,7 @@ import {beforeEach, describe, expect, test} from 'vitest'
 import {Engine} from '../../../src/core/engine.ts'
 import {REFUSED_GAP, REFUSED_STALE} from '../../../src/core/peer/message.ts'
 import {Recorder} from '../../../src/core/replication/recorder.ts'
+import {BUCKET_WHOLE, LogOutline} from '../../../src/datalog/outline.ts'
 import {RecordCursor, RecordWriter, checkFrame, readFrame} from '../../../src/record/codec.ts'
 import {
   IMAGE_FIRST,
@@ -114,7 +115,42 @@ test('a gap is refused once, and healed by an image that says so', () => {
   expect(recorder.gaps).toBe(1)
 })
 
-describe('a new image, though nothing is missing', () => {
+describe('a new image from level 5 on', () => {
+  beforeEach(() => {
+    recorder.level = 5
+    giveImage(7, 1)
+    entries = []
+    recorder.syncBegin(MASTER, {bucket: 7, epoch: EPOCH, positionEpoch: EPOCH, seq: 1, index: 0})
+    recorder.image(MASTER, message([[7, 1]]))
+    recorder.records(MASTER, message([[7, 2]]))
+  })
+
+  test('is written as it comes, while the old one counts', () => {
+    expect(written()).toEqual([`begin 7@5.1/${IMAGE_RENEWED}`, 'image 7.1|', 'records 7.2|'])
+    expect([recorder.isWhole(7), recorder.isRenewable(7)]).toEqual([true, false])
+    recorder.syncEnd(MASTER, {bucket: 7, epoch: EPOCH})
+    expect(written().at(-1)).toBe('end 7@5.2/0')
+    expect(recorder).toMatchObject({gaps: 0, renewed: 1})
+  })
+
+  test('has no end after a gap', () => {
+    recorder.records(MASTER, message([[7, 9]]))
+    recorder.syncEnd(MASTER, {bucket: 7, epoch: EPOCH})
+    expect(written()).toHaveLength(3)
+  })
+
+  test('that a new master cut short is no damage, also when the image before it has been removed', () => {
+    recorder.agree(MASTER, {bucket: 7, epoch: EPOCH + 1, positionEpoch: EPOCH, seq: 2})
+    expect(recorder.isRenewable(7)).toBe(true)
+    recorder.records(MASTER, message([[7, 3, EPOCH + 1]]))
+    giveImage(7, 3, EPOCH + 1)
+    const outline = new LogOutline()
+    entries.forEach(({kind, body}, offset) => outline.take({kind, body, segment: 2, offset, time: 0}))
+    expect([outline.stateOf(7), outline.seq[7]]).toEqual([BUCKET_WHOLE, 3])
+  })
+})
+
+describe('a new image below level 5, though nothing is missing', () => {
   beforeEach(() => {
     giveImage(7, 1)
     giveImage(9, 1)
