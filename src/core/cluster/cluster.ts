@@ -298,7 +298,7 @@ export class Cluster {
     this.#advance(now)
     this.master.pump(this.#now)
     this.record()
-    if (this.journal?.isBusy) this.#engine.host.requestWork()
+    if (this.journal?.hasWork) this.#engine.host.requestWork()
     for (const link of this.links.all) link.endTurn(this.#now)
     this.gate.progress(this.#now)
     this.relay.flush()

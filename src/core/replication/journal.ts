@@ -182,9 +182,14 @@ export class Journal {
     return this.#isWriting && this.#unsaved.size === 0
   }
 
-  /** Images are under way, and the disk can take more of them. */
+  /** Images are under way. */
   get isBusy(): boolean {
-    return this.#images.size + this.#stale.size > 0 && this.#window.awaitedMark === 0
+    return this.#images.size + this.#stale.size > 0
+  }
+
+  /** ... and the disk can take more of them. */
+  get hasWork(): boolean {
+    return this.isBusy && this.#window.awaitedMark === 0
   }
 
   /** Of these buckets there is only an old image, in files that are to go. Those that are not here any more need none. */
@@ -319,7 +324,7 @@ export class Journal {
 
   /** Goes on with images. True if there is more to do at once. */
   work(budget: number): boolean {
-    if (!this.isBusy) return false
+    if (!this.hasWork) return false
     this.flushChanges()
     if (this.#images.size === 0) this.#beginRenewals()
     let left = budget
@@ -333,7 +338,7 @@ export class Journal {
       this.#images.delete(bucket)
       this.#endImage(bucket)
     }
-    return this.isBusy
+    return this.hasWork
   }
 
   #beginRenewals(): void {
