@@ -24,7 +24,7 @@ export class NodeProcess {
   }
 
   /** Starts it and waits until it serves; `join`: ports of nodes to ask. */
-  async start(join: readonly number[]): Promise<void> {
+  async start(join: readonly number[], timeoutMs = 30_000): Promise<void> {
     const child = this.launch(join.filter((port) => port !== this.port).map((port) => ({host: HOST, port})))
     this.child = child
     await waitFor(
@@ -34,7 +34,7 @@ export class NodeProcess {
           throw new Error(`node ${this.port} ended: ${child.stdout()}${child.stderr()}`)
         return child.stdout().includes('"port"') ? true : undefined
       },
-      {timeoutMs: 30_000},
+      {timeoutMs},
     )
   }
 

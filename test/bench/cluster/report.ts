@@ -11,6 +11,8 @@ export interface PartOptions {
   readonly isQuick: boolean
   /** Instead of the part's own number of rounds. */
   readonly rounds: number | undefined
+  /** Instead of the part's own amount of data, for those that have one to choose. */
+  readonly bytes: number | undefined
 }
 
 /** Part of a row: a figure that is given as it is, or a number of milliseconds and the like. */
