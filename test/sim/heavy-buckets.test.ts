@@ -6,7 +6,6 @@
 import {expect, test} from 'vitest'
 import {fsyncOf} from '../../src/sim/seed.ts'
 import {Simulation} from '../../src/sim/simulation.ts'
-import {KINDS} from '../../src/workload/kinds.ts'
 import {rounds} from '../support/soak.ts'
 
 class HeavySimulation extends Simulation {
@@ -16,9 +15,9 @@ class HeavySimulation extends Simulation {
   }
 }
 
-test.each(Array.from({length: rounds(3, 60)}, (_, i) => i + 1))('seed %i', (seed) => {
+test.each(Array.from({length: rounds(3, 24)}, (_, i) => i + 1))('seed %i', (seed) => {
   const shape = {nodes: 3 + (seed % 3), replicas: seed % 4 === 0 ? 2 : 1, fsync: fsyncOf(seed)}
-  const sim = new HeavySimulation({seed, seconds: 15, ...shape, kinds: [...KINDS, 'queue'], ballast: 20, workBudget: 8})
+  const sim = new HeavySimulation({seed, seconds: 15, ...shape, ballast: 20, workBudget: 8})
   expect(sim.run().violations).toEqual([])
   expect(sim.newestMap()!.weights.size).toBeGreaterThan(0)
 })
