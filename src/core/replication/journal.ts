@@ -92,8 +92,8 @@ export class Journal {
   /** Buckets of which masters were told less than they wait for: no copy is acknowledged until their images are durable. */
   readonly #owed = new Set<number>()
   #released = 0
-  /** Buckets that begin empty: they are whole as soon as their beginning is written. */
-  #empty: number[] = []
+  /** Buckets that begin empty, and at which seq: they are whole there as soon as their beginning is written, though memory may be further by then. */
+  readonly #empty = new Map<number, number>()
   /** Planted bugs. */
   acksEarly = false
   renewsLate = false
@@ -133,7 +133,7 @@ export class Journal {
   fail(): void {
     this.isBroken = true
     this.#lines = []
-    this.#empty = []
+    this.#empty.clear()
     this.#images.clear()
     this.#stale.clear()
     this.#window.release(Number.POSITIVE_INFINITY)
@@ -216,6 +216,7 @@ export class Journal {
   /** What is here of the bucket is not continued. */
   forget(bucket: number): void {
     this.#state[bucket] = OFF
+    this.#empty.delete(bucket)
     this.#images.delete(bucket)
     this.#unsaved.delete(bucket)
     this.#owed.delete(bucket)
@@ -305,10 +306,10 @@ export class Journal {
   /** Hands on what was gathered. */
   flush(): void {
     if (this.#lines.length > 0) this.#writeLines()
-    if (this.#empty.length === 0) return
-    const empty = this.#empty
-    this.#empty = []
-    for (const bucket of empty) if (this.#state[bucket] === BEGUN) this.#endImage(bucket)
+    if (this.#empty.size === 0) return
+    const empty = [...this.#empty]
+    this.#empty.clear()
+    for (const [bucket, seq] of empty) this.#endImage(bucket, seq)
     if (this.#lines.length > 0) this.#writeLines()
   }
 
@@ -360,13 +361,16 @@ export class Journal {
     this.#state[bucket] = BEGUN
     this.#unsaved.set(bucket, Number.POSITIVE_INFINITY)
     this.#images.delete(bucket)
-    if (this.#effects.keyspace.bucketCount(bucket) === 0 && !this.#effects.isBusy(bucket)) this.#empty.push(bucket)
+    this.#empty.delete(bucket)
+    if (this.#effects.keyspace.bucketCount(bucket) === 0 && !this.#effects.isBusy(bucket))
+      this.#empty.set(bucket, this.#effects.settledSeq(bucket))
     else this.#images.set(bucket, new BucketImage(this.#effects, bucket, this.#writer, false))
   }
 
-  #endImage(bucket: number): void {
+  #endImage(bucket: number, seq?: number): void {
+    this.#empty.delete(bucket)
     for (const frames of this.#late.splice(0)) this.#append(LOG_IMAGE, frames)
-    this.#line(LOG_IMAGE_END, bucket)
+    this.#line(LOG_IMAGE_END, bucket, 0, seq)
     this.#state[bucket] = WHOLE
   }
 
@@ -377,10 +381,10 @@ export class Journal {
   }
 
   /** At the position where the bucket is. */
-  #line(kind: number, bucket: number, code = IMAGE_FIRST): void {
+  #line(kind: number, bucket: number, code = IMAGE_FIRST, seq = this.#effects.settledSeq(bucket)): void {
     if (this.#lineKind !== kind && this.#lines.length > 0) this.#writeLines()
     this.#lineKind = kind
     const epoch = this.#effects.epoch[bucket]!
-    this.#lines.push({bucket, epoch, seq: this.#effects.settledSeq(bucket), code})
+    this.#lines.push({bucket, epoch, seq, code})
   }
 }

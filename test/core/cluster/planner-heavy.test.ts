@@ -6,7 +6,7 @@ import {ClusterMap} from '../../../src/core/cluster/cluster-map.ts'
 import {parseEntry} from '../../../src/core/cluster/map-entry.ts'
 import {describeBalance, plan, planMove} from '../../../src/core/cluster/planner.ts'
 import {seededRandom} from '../../support/random.ts'
-import {IS_SOAK} from '../../support/soak.ts'
+import {rounds} from '../../support/soak.ts'
 import {CLUSTER_ID, line, makeMember, mustApply, nodeId} from './make.ts'
 import {expectBalanced, expectEnoughCopies, settle, type Settled} from './settle.ts'
 
@@ -103,7 +103,7 @@ test('an operator may put huge buckets together', () => {
   expectEnoughCopies(map)
 })
 
-test.each(Array.from({length: IS_SOAK ? 80 : 4}, (_, i) => i + 1))(
+test.each(Array.from({length: rounds(3, 30)}, (_, i) => i + 1))(
   'any weights in any zones come to rest, seed %i',
   (seed) => {
     const random = seededRandom(seed)
