@@ -17,6 +17,13 @@ const MARGIN = 1.25
 /** Two nodes are level while one has no more than so many times the bytes of the other. */
 const LEVEL_RATIO = 1.1
 
+interface HeavyMove {
+  readonly heavy: HeavyBucket
+  readonly to: number
+  /** Half of what it takes off the sum of squares. */
+  readonly gain: number
+}
+
 /** Makes the copies that are missing, and one in another zone where two share theirs. */
 export function placeHeavy(survey: Survey, orders: Orders): void {
   const {map, zones, burdens} = survey
@@ -46,10 +53,10 @@ export function balanceHeavy(survey: Survey, orders: Orders): boolean {
 }
 
 /** The move of a copy that lowers the sum of squares most; null: none is worth it. */
-function bestMove(survey: Survey, orders: Orders): {heavy: HeavyBucket; to: number} | null {
+function bestMove(survey: Survey, orders: Orders): HeavyMove | null {
   const {buckets, copies} = survey.burdens
   const total = (slot: number): number => copies[slot]! + survey.floor[slot]!
-  let best = null
+  let best: HeavyMove | null = null
   for (const heavy of buckets) {
     const {bucket, weight} = heavy
     if (orders.has(bucket) || !survey.isFree(bucket)) continue

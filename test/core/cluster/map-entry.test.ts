@@ -43,6 +43,7 @@ const EXAMPLES: Readonly<Record<MapEntry['type'], object>> = {
   'given-up': {nodes: [NODE], older: [{node: NODE, buckets: '0-5'}], mark: '0badcafe'},
   fsync: {mode: 'always'},
   disk: {node: NODE, incarnation: START, isBad: true},
+  weights: {node: nodeId(1), weights: [{bucket: 7, bytes: 2 ** 33, usualBytes: 65_536}]},
 }
 
 const ENTRIES = Object.entries(EXAMPLES).map(([type, fields]) => ({type, ...fields}))
