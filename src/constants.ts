@@ -151,6 +151,10 @@ export const RAFT_LOG_SUPERSEDED_BYTES_MAX = 4 * 1024 * 1024
 
 /** With `everysec` a change is on the disk after this at the latest, if the disk keeps up. */
 export const LOG_LAZY_SYNC_MS = 1_000
+/** A node's own log is synced after so many bytes of images ... */
+export const JOURNAL_IMAGE_SYNC_BYTES = 8 * 1024 * 1024
+/** ... and images wait while so many of these syncs have not ended. */
+export const JOURNAL_IMAGE_SYNCS_MAX = 4
 /** A node's own disk that fails for longer costs it its buckets; and with `everysec` changes that are on no other disk are refused then. */
 export const DISK_GRACE_MS = 1_000
 /** After so long a folder that could not be written is opened again. */
@@ -179,6 +183,8 @@ export const RELAY_QUEUE_BYTES_MAX = 8 * 1024 * 1024
 export const LINK_RESEND_MS = 250
 /** ... to a data-log node: its acknowledgement waits for a disk. */
 export const LOG_RESEND_MS = 2_000
+/** ... and no sooner than it could have arrived at this speed: each time copies all of it. */
+export const LINK_RESEND_BYTES_PER_MS = 16 * 1024
 /** Bytes of entries, about, that DATALOG READ gives if nothing is said. */
 export const LOG_PAGE_BYTES = 1024 * 1024
 export const LOG_PAGE_BYTES_MAX = 16 * 1024 * 1024
@@ -202,7 +208,7 @@ export const LOG_REST_BYTES_MAX = 16 * 1024 * 1024
 export const CATCH_UP_BYTES_MAX = 4 * 1024 * 1024
 /** Images of buckets that a master sends to one data-log node without an answer. Each round waits for a disk, and most buckets are small; bytes have a limit of their own. */
 export const LOG_IMAGES_MAX = 1_024
-/** A bucket of which a data-log node wants a new image, though it misses nothing, may be this large: it is held in memory until it is whole. */
+/** Below feature level 5 a bucket of which a data-log node wants a new image, though it misses nothing, may be this large: it is held in memory until it is whole. */
 export const LOG_RENEWAL_BYTES_MAX = 1024 * 1024 * 1024
 /** A synchronous data-log node that was late is counted on again when it was in step for this long. */
 export const LOG_STEADY_MS = 2_000
@@ -238,6 +244,10 @@ export const HANDOFF_LAST_MS = 300
 export const PARK_MS = 4_000
 /** Bytes of images on the way to one peer. */
 export const SYNC_WINDOW_BYTES = 512 * 1024
+/** ... to a data-log node for which no client waits: each round takes a sync of its disk. */
+export const LOG_WINDOW_BYTES = 4 * 1024 * 1024
+/** After so much of one image the other buckets that wait for the same peer have their turn. */
+export const SYNC_TURN_BYTES = 16 * 1024 * 1024
 /** Copies of a bucket beside its master that may be wished for. */
 export const REPLICAS_MAX = 4
 /** In-sync copies of a bucket: those that may be wished for, the master's, and room for one that replaces another. */
@@ -246,6 +256,22 @@ export const COPIES_MAX = REPLICAS_MAX + 2
 export const MEMBERS_MAX = 250
 /** Buckets of one node that the planner has under way at once. */
 export const PLAN_BUCKETS_MAX = 512
+/** A node with heavy buckets keeps at least this part of an even share of the others: requests go where buckets are. */
+export const PLAN_SHARE_MIN = 1 / 4
+/** A bucket is heavy from this size on ... */
+export const HEAVY_BUCKET_BYTES_MIN = 64 * 1024 * 1024
+/** ... if it also has so many times the bytes of its master's median bucket. */
+export const HEAVY_BUCKET_FACTOR = 16
+/** Keys that a master weighs in one tick of the cluster. */
+export const WEIGH_KEYS_PER_TICK = 500
+/** Pause between two rounds over its buckets. */
+export const WEIGH_PAUSE_MS = 1_000
+/** A heavy bucket that has shrunk keeps its weight for so long. */
+export const WEIGHT_FALL_MS = 60_000
+/** The leader waits for a node that is down as long as a new copy of its heavy bucket would take at this speed, within these bounds. */
+export const COPY_WAIT_BYTES_PER_MS = 100 * 1024
+export const COPY_WAIT_MS_MIN = 5_000
+export const COPY_WAIT_MS_MAX = 60_000
 /** A bucket with a new master keeps the copies that it has too many for so long. */
 export const PLAN_DROP_AFTER_MS = 200
 /** Entries of the agreed log that are kept before they are replaced by a snapshot of the map. */

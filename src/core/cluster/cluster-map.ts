@@ -22,7 +22,8 @@ import {readSnapshot, writeSnapshot} from './map-snapshot.ts'
 import {GIVEN_UP, NO_PAST} from './lineage.ts'
 import {giveUp} from './map-giving-up.ts'
 import {recover, takeBack} from './map-recovery.ts'
-import {strike} from './map-strike.ts'
+import {keepSyncing, strike} from './map-strike.ts'
+import {NO_WEIGHTS, withWeights} from './map-weights.ts'
 import {levelNeeded, type EpochBuckets, type MapEntry} from './map-entry.ts'
 import {type FsyncMode} from '../../base/fsync-mode.ts'
 
@@ -91,6 +92,8 @@ export class ClusterMap {
   /** One for each time that members were given up for good, and the ids of all of them (lineage.ts). */
   marks: readonly string[] = NO_PAST.marks
   givenUp: readonly string[] = NO_PAST.givenUp
+  /** Of heavy buckets. */
+  weights = NO_WEIGHTS
   /** +1 for each entry that changed something. */
   revision = 0
   /** Members came or went since the planner last found everything in balance. */
@@ -260,12 +263,22 @@ export class ClusterMap {
         if (this.wantsPassword === entry.isWanted) return 'it is so already'
         this.wantsPassword = entry.isWanted
         return null
+      case 'weights':
+        return this.#weigh(entry)
       case 'rebalance':
       case 'balanced':
         return this.#setBalancing(entry)
       default:
         return this.#order(entry)
     }
+  }
+
+  #weigh({node, weights}: Entry<'weights'>): string | null {
+    const slot = this.member(node)?.slot
+    const own = weights.filter(({bucket}) => this.master[bucket] === slot)
+    if (own.length === 0) return 'it is master of none of these buckets any more'
+    this.weights = withWeights(this.weights, own)
+    return null
   }
 
   #raiseLevel(level: number): string | null {
@@ -438,9 +451,14 @@ export class ClusterMap {
   #assign(bucket: number, slot: number): boolean {
     if (this.master[bucket] === NO_NODE || this.syncing[bucket] !== NO_NODE) return false
     if (this.isInSync(bucket, slot) || this.copyCount(bucket) >= COPIES_MAX) return false
+    this.beginSyncing(bucket, slot)
+    return true
+  }
+
+  /** The entry that is being applied orders a copy. For map-strike.ts and this file. */
+  beginSyncing(bucket: number, slot: number): void {
     this.syncing[bucket] = slot
     this.assignment[bucket] = this.revision + 1
-    return true
   }
 
   #unassign(bucket: number, slot: number): boolean {
@@ -489,8 +507,14 @@ export class ClusterMap {
     const act =
       entry.type === 'move'
         ? (bucket: number) => this.#move(bucket, other)
-        : (bucket: number) => this.#drop(bucket, other.slot)
+        : (bucket: number) => this.#takeOut(bucket, other.slot)
     return this.#eachOf(entry.groups, from.slot, act)
+  }
+
+  #takeOut(bucket: number, slot: number): boolean {
+    if (!this.#drop(bucket, slot)) return false
+    if (!this.members[slot]!.isDown) keepSyncing(this, bucket, slot)
+    return true
   }
 
   #addCopies({groups}: Entry<'in-sync'>, from: Member, other: Member): null {
@@ -556,4 +580,10 @@ const MEMBER_ENTRIES: ReadonlySet<MapEntry['type']> = new Set([
   'level',
   'password',
 ])
-const SETTING_ENTRIES: ReadonlySet<MapEntry['type']> = new Set(['replicas', 'fsync', 'rebalance', 'balanced'])
+const SETTING_ENTRIES: ReadonlySet<MapEntry['type']> = new Set([
+  'replicas',
+  'fsync',
+  'rebalance',
+  'balanced',
+  'weights',
+])

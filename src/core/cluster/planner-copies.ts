@@ -12,11 +12,12 @@ import {heir} from './planner-masters.ts'
 import {Survey} from './planner-survey.ts'
 import type {Orders} from './planner-orders.ts'
 
-/** Takes back what was ordered for nodes that are leaving by now. */
-export function cancelUseless(survey: Survey, orders: Orders): void {
+/** Takes back what was ordered for nodes that are leaving by now, or down and not awaited. */
+export function cancelUseless(survey: Survey, orders: Orders, awaited?: ReadonlySet<number>): void {
   if (!survey.hasUseless) return
   const {map, usable} = survey
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
+    if (awaited?.has(bucket)) continue
     const coming = map.syncing[bucket]!
     const target = map.target[bucket]!
     // Taking back the copy takes the target with it, if it is the same.
@@ -61,9 +62,10 @@ function shedUsable(survey: Survey, orders: Orders, bucket: number, extra: numbe
   const {map} = survey
   const mayOrder = map.target[bucket] === NO_NODE && !orders.has(bucket)
   let droppable = mayOrder ? survey.usableCopies[bucket]! - survey.wanted : 0
+  const ofHeavy = survey.burdens.victims.get(bucket)
   let taken = 0
   for (let n = 0; n < extra; n++) {
-    const at = victimAt(survey, bucket, taken, last)
+    const at = ofHeavy ? (ofHeavy[n] ?? -1) : victimAt(survey, bucket, taken, last)
     if (at < 0) break
     taken |= 1 << at
     last = map.inSync[bucket * COPIES_MAX + at]!
@@ -133,7 +135,7 @@ export function fillUp(survey: Survey, orders: Orders, isUrgent: boolean): void 
     if (Survey.isRunStart(i)) last = NO_NODE
     const bucket = Survey.bucketAt(i)
     const copies = survey.usableCopies[bucket]!
-    if (copies >= wanted || survey.isServed[bucket] === 0) continue
+    if (copies >= wanted || survey.isServed[bucket] === 0 || survey.isHeavy[bucket] === 1) continue
     if (map.syncing[bucket] !== NO_NODE || orders.has(bucket) || map.copyCount(bucket) >= COPIES_MAX) continue
     if (copies + survey.leavingCopies[bucket]! < wanted !== isUrgent) continue
     const back = returner(survey, bucket)

@@ -4,7 +4,7 @@
  *
  *   goal      each bucket has min(replicas + 1, usable nodes) copies, all on usable nodes (neither down, leaving nor voter-only);
  *             in different zones as far as there are any (planner-zones.ts); each usable node has as many copies and masters as the others, or one
- *             more, where zones permit; who is leaving has nothing
+ *             more, where zones permit, but fewer for the heavy buckets that it has (planner-heavy.ts); who is leaving has nothing
  *   always    orders for leaving nodes are taken back; what is too many is dropped; missing copies are made, and those that share a zone moved apart;
  *             leaving nodes give up their masters, then their copies (which are replaced first); who has left everything is removed
  *   balance   copies, then masters: only while the map says so, so that what an operator moved by hand stays there; and around what an
@@ -21,6 +21,7 @@
 import {assert} from '../../base/assert.ts'
 import {balanceCopies, cancelUseless, fillUp, shedExtra, spreadOut} from './planner-copies.ts'
 import {balanceOverOthers} from './planner-detours.ts'
+import {balanceHeavy, placeHeavy} from './planner-heavy.ts'
 import {balanceMasters, relieveLeaving} from './planner-masters.ts'
 import {Orders} from './planner-orders.ts'
 import {Survey} from './planner-survey.ts'
@@ -38,17 +39,19 @@ export interface PlanOptions {
   readonly homes?: Uint8Array | null
   /** Who still has some past of a bucket, and so can have a copy for little; null: nobody. */
   readonly formers?: Formers | null
+  /** Buckets whose copy for a node that is down is not to be taken back yet. */
+  readonly awaited?: ReadonlySet<number>
 }
 
 /**
  * The next entries towards the goal; none when it is reached, or while all that can be done is under way. In the moment when nothing is left
  * to do and the map is still balancing: the one entry `balanced`.
  */
-export function plan(map: ClusterMap, {moving, homes = null, formers = null}: PlanOptions): MapEntry[] {
+export function plan(map: ClusterMap, {moving, homes = null, formers = null, awaited}: PlanOptions): MapEntry[] {
   assert(moving >= 1, 'nothing would ever move')
   const survey = new Survey(map, moving, homes, formers)
   const orders = new Orders(map)
-  cancelUseless(survey, orders)
+  cancelUseless(survey, orders, awaited)
   if (survey.nodes.length > 0) giveOrders(survey, orders)
   const entries = [...orders.entries(), ...removals(survey)]
   if (entries.length > 0 || survey.underWay > 0 || !map.isBalancing) return entries
@@ -59,11 +62,12 @@ export function plan(map: ClusterMap, {moving, homes = null, formers = null}: Pl
 function giveOrders(survey: Survey, orders: Orders): void {
   shedExtra(survey, orders)
   survey.setGoals()
+  placeHeavy(survey, orders)
   fillUp(survey, orders, true)
   relieveLeaving(survey, orders)
   fillUp(survey, orders, false)
   spreadOut(survey, orders)
-  if (!survey.map.isBalancing) return
+  if (!survey.map.isBalancing || !balanceHeavy(survey, orders)) return
   balanceCopies(survey, orders)
   balanceOverOthers(survey, orders)
   balanceMasters(survey, orders)

@@ -34,6 +34,7 @@ import {
 } from '../../record/log-entry.ts'
 import {LOG_WHOLE, type LogPositions} from '../../record/log-position.ts'
 import {BucketImage} from '../keyspace/image.ts'
+import {ImageWindow} from './image-window.ts'
 import {COPY_KEPT, COPY_SYNCING, COPY_WHOLE} from './replica.ts'
 import type {LogLine} from '../../record/log-entry.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
@@ -76,10 +77,13 @@ export class Journal {
   #mark = 0
   /** Number of the last end of an image. */
   #imageMark = 0
+  /** What must be durable before a master may send more of its images. */
+  #receivedMark = 0
   /** Turns with changes that are not durable. */
   readonly #turns: Turn[] = []
   /** Images to be written, the first one begun. */
   readonly #images = new Map<number, BucketImage>()
+  readonly #window = new ImageWindow()
   readonly #writer = new RecordWriter()
   /** Buckets of which the log has an image, and that want a new one. */
   readonly #stale = new Set<number>()
@@ -88,8 +92,8 @@ export class Journal {
   /** Buckets of which masters were told less than they wait for: no copy is acknowledged until their images are durable. */
   readonly #owed = new Set<number>()
   #released = 0
-  /** Buckets that begin empty: they are whole as soon as their beginning is written. */
-  #empty: number[] = []
+  /** Buckets that begin empty, and at which seq: they are whole there as soon as their beginning is written, though memory may be further by then. */
+  readonly #empty = new Map<number, number>()
   /** Planted bugs. */
   acksEarly = false
   renewsLate = false
@@ -129,9 +133,10 @@ export class Journal {
   fail(): void {
     this.isBroken = true
     this.#lines = []
-    this.#empty = []
+    this.#empty.clear()
     this.#images.clear()
     this.#stale.clear()
+    this.#window.release(Number.POSITIVE_INFINITY)
   }
 
   /** The disk works again, and has the log up to `positions`. */
@@ -182,10 +187,17 @@ export class Journal {
     return this.#images.size + this.#stale.size > 0
   }
 
+  /** ... and the disk can take more of them. */
+  get hasWork(): boolean {
+    return this.isBusy && this.#window.awaitedMark === 0
+  }
+
   /** Of these buckets there is only an old image, in files that are to go. Those that are not here any more need none. */
   renew(buckets: readonly number[]): void {
     if (this.isBroken) return
     for (const bucket of buckets) {
+      // A large image fills many files, and the end of each asks for it again.
+      if (this.#images.has(bucket)) continue
       if (this.#state[bucket] === WHOLE) this.#stale.add(bucket)
       else if (this.#state[bucket] === OFF && this.isOn) this.#line(LOG_IMAGE_BEGIN, bucket, IMAGE_DROPPED)
     }
@@ -204,6 +216,7 @@ export class Journal {
   /** What is here of the bucket is not continued. */
   forget(bucket: number): void {
     this.#state[bucket] = OFF
+    this.#empty.delete(bucket)
     this.#images.delete(bucket)
     this.#unsaved.delete(bucket)
     this.#owed.delete(bucket)
@@ -238,6 +251,7 @@ export class Journal {
   /** Records that a master sent, as they were applied; the bytes are ours. */
   received(kind: typeof LOG_RECORDS | typeof LOG_IMAGE, body: Buffer): void {
     if (this.#isWriting) this.#append(kind, body)
+    if (kind === LOG_IMAGE) this.#receivedMark = this.#window.awaitedMark
   }
 
   /** Records of this node as master; the bytes are copied. */
@@ -265,7 +279,8 @@ export class Journal {
     if (!this.isOn) return 0
     if (this.isBroken) return this.mode === 'always' ? this.#mark + 1 : 0
     this.flush()
-    return (this.mode === 'always' && !this.acksEarly) || this.#owed.size > 0 ? this.#mark : this.#imageMark
+    if ((this.mode === 'always' && !this.acksEarly) || this.#owed.size > 0) return this.#mark
+    return Math.max(this.#imageMark, this.#receivedMark)
   }
 
   /** What was received up to here may be acknowledged. */
@@ -276,6 +291,7 @@ export class Journal {
   /** Entries up to this one are durable. */
   logged(mark: number): void {
     if (this.isBroken) return
+    this.#window.release(mark)
     let count = 0
     while (count < this.#turns.length && this.#turns[count]!.mark <= mark) count++
     if (count > 0) this.#turns.splice(0, count)
@@ -290,10 +306,10 @@ export class Journal {
   /** Hands on what was gathered. */
   flush(): void {
     if (this.#lines.length > 0) this.#writeLines()
-    if (this.#empty.length === 0) return
-    const empty = this.#empty
-    this.#empty = []
-    for (const bucket of empty) if (this.#state[bucket] === BEGUN) this.#endImage(bucket)
+    if (this.#empty.size === 0) return
+    const empty = [...this.#empty]
+    this.#empty.clear()
+    for (const [bucket, seq] of empty) this.#endImage(bucket, seq)
     if (this.#lines.length > 0) this.#writeLines()
   }
 
@@ -309,7 +325,7 @@ export class Journal {
 
   /** Goes on with images. True if there is more to do at once. */
   work(budget: number): boolean {
-    if (!this.isBusy) return false
+    if (!this.hasWork) return false
     this.flushChanges()
     if (this.#images.size === 0) this.#beginRenewals()
     let left = budget
@@ -323,7 +339,7 @@ export class Journal {
       this.#images.delete(bucket)
       this.#endImage(bucket)
     }
-    return this.isBusy
+    return this.hasWork
   }
 
   #beginRenewals(): void {
@@ -345,26 +361,30 @@ export class Journal {
     this.#state[bucket] = BEGUN
     this.#unsaved.set(bucket, Number.POSITIVE_INFINITY)
     this.#images.delete(bucket)
-    if (this.#effects.keyspace.bucketCount(bucket) === 0 && !this.#effects.isBusy(bucket)) this.#empty.push(bucket)
+    this.#empty.delete(bucket)
+    if (this.#effects.keyspace.bucketCount(bucket) === 0 && !this.#effects.isBusy(bucket))
+      this.#empty.set(bucket, this.#effects.settledSeq(bucket))
     else this.#images.set(bucket, new BucketImage(this.#effects, bucket, this.#writer, false))
   }
 
-  #endImage(bucket: number): void {
+  #endImage(bucket: number, seq?: number): void {
+    this.#empty.delete(bucket)
     for (const frames of this.#late.splice(0)) this.#append(LOG_IMAGE, frames)
-    this.#line(LOG_IMAGE_END, bucket)
+    this.#line(LOG_IMAGE_END, bucket, 0, seq)
     this.#state[bucket] = WHOLE
   }
 
   #append(kind: number, body: Buffer): void {
     this.flush()
     this.#mark = this.#sink.append(kind, body)
+    if (kind === LOG_IMAGE && this.#window.add(this.#mark, body.length)) this.#sink.hurry()
   }
 
   /** At the position where the bucket is. */
-  #line(kind: number, bucket: number, code = IMAGE_FIRST): void {
+  #line(kind: number, bucket: number, code = IMAGE_FIRST, seq = this.#effects.settledSeq(bucket)): void {
     if (this.#lineKind !== kind && this.#lines.length > 0) this.#writeLines()
     this.#lineKind = kind
     const epoch = this.#effects.epoch[bucket]!
-    this.#lines.push({bucket, epoch, seq: this.#effects.settledSeq(bucket), code})
+    this.#lines.push({bucket, epoch, seq, code})
   }
 }
