@@ -264,8 +264,10 @@ export const HEAVY_BUCKET_BYTES_MIN = 64 * 1024 * 1024
 export const HEAVY_BUCKET_FACTOR = 16
 /** Keys that a master weighs in one tick of the cluster. */
 export const WEIGH_KEYS_PER_TICK = 500
-/** Pause between two rounds over its buckets. */
+/** Pause between two rounds over its buckets: longer with many keys, whose weighing takes time from clients. */
 export const WEIGH_PAUSE_MS = 1_000
+export const WEIGH_PAUSE_MS_PER_KEY = 0.2
+export const WEIGH_PAUSE_MS_MAX = 60_000
 /** A heavy bucket that has shrunk keeps its weight for so long. */
 export const WEIGHT_FALL_MS = 60_000
 /** The leader waits for a node that is down as long as a new copy of its heavy bucket would take at this speed, within these bounds. */

@@ -288,7 +288,7 @@ export class Engine {
     if (this.pause.tick(unixMs)) this.parking.wakePaused()
     if (this.eviction.isOver) this.eviction.makeRoom()
     if (this.tracking.owesKeys) this.tracking.tellOwed()
-    this.defrag.plan()
+    this.defrag.tick()
     this.waits.tick()
     this.blocking.tick(unixMs)
     if (this.hasWork) this.host.requestWork()

@@ -29,7 +29,7 @@ interface Walk {
 export class BucketSizes {
   /** The last estimate of each bucket. */
   readonly bytes = new Float64Array(BUCKET_COUNT)
-  /** Keys and lines of the index that were looked at, ever: what the steps have cost. */
+  /** Keys and lines of the index that were looked at: what the steps have cost. */
   looks = 0
   readonly #effects: Effects
   readonly #walks = new Map<number, Walk>()

@@ -10,6 +10,8 @@ import {
   HEAVY_BUCKET_FACTOR,
   WEIGH_KEYS_PER_TICK,
   WEIGH_PAUSE_MS,
+  WEIGH_PAUSE_MS_MAX,
+  WEIGH_PAUSE_MS_PER_KEY,
   WEIGHT_FALL_MS,
 } from '../../constants.ts'
 import {BucketSizes} from './bucket-sizes.ts'
@@ -61,7 +63,9 @@ export class Weigher {
     const weights = this.#changes(sizes.bytes, now)
     this.#next = 0
     this.#weighed = []
-    this.#pausedUntil = now + WEIGH_PAUSE_MS
+    const keys = Math.min(sizes.looks, this.#c.effects.keyspace.keyCount)
+    sizes.looks = 0
+    this.#pausedUntil = now + Math.min(WEIGH_PAUSE_MS_MAX, Math.max(WEIGH_PAUSE_MS, keys * WEIGH_PAUSE_MS_PER_KEY))
     if (weights.length > 0) this.#c.propose({type: 'weights', node: this.#c.selfId, weights})
   }
 

@@ -25,6 +25,8 @@ const OCCUPANCY_MAX = 0.8
 /** Unused bytes below which nothing is done: 16 MB, or a tenth of what is in use. */
 const UNUSED_BYTES_MIN = 16 * 1024 * 1024
 const UNUSED_SHARE = 0.1
+/** A store that loses so much of itself from one tick to the next is being drained. */
+const DRAINED_SHARE = 0.001
 /** Copying a page costs about as much as moving so many nodes. */
 const PAGE_COST = 2000
 
@@ -35,6 +37,7 @@ export class Defrag {
   #page = -1
   #granule = 0
   #compacts = false
+  #usedBefore = 0
   movedNodes = 0
   movedPages = 0
 
@@ -52,7 +55,14 @@ export class Defrag {
     return total === 0 ? 0 : 1 - usedBytes / total
   }
 
-  /** Looks for pages worth emptying, if enough is unused; called from time to time. */
+  /** Plans, but not while a queue is drained: what would be moved is about to go. */
+  tick(): void {
+    const {usedBytes} = this.#keyspace.memory
+    if (usedBytes >= this.#usedBefore * (1 - DRAINED_SHARE)) this.plan()
+    this.#usedBefore = usedBytes
+  }
+
+  /** Looks for pages worth emptying, if enough is unused. */
   plan(): void {
     if (this.isBusy || this.#keyspace.hasGarbage) return
     const {memory} = this.#keyspace
