@@ -71,7 +71,7 @@ export class Pause {
     if (session.inTransaction && command.spec.name !== 'exec') return RUN
     const isExec = command.spec.name === 'exec'
     const bits = isExec ? queuedBits(session) : command.bits
-    if ((bits & IS_ADMIN) !== 0) return RUN
+    if ((bits & IS_ADMIN) !== 0 && command.firstKey === 0) return RUN
     if ((bits & IS_WRITE) !== 0) {
       if (this.#isRefusing) return REFUSE
       return WAIT
