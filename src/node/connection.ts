@@ -16,6 +16,7 @@ import type {Socket} from 'node:net'
 import {DONE, PARKED, WAITING} from '../core/command/context.ts'
 import {LOOK_AHEAD_REQUESTS} from '../core/look-ahead.ts'
 import {meterChunk} from './chunk-meter.ts'
+import {linger} from './linger.ts'
 import {BAD, COMPLETE, NEED_MORE, RequestDecoder, copyRequest, releaseRequest} from '../resp/request-decoder.ts'
 import {ReplyTooLargeError, type ReplyWriter} from '../resp/reply-writer.ts'
 import {Arrears} from './output-limits.ts'
@@ -32,8 +33,6 @@ const REPLY_PIECE_BYTES = 256 * 1024
 const LARGE_BYTES = 1024 * 1024
 /** Pieces of input that are kept of a client that waits for a key, and looked at for its end. */
 const BACKLOG_MAX = 16
-/** How long a connection that ended may go on without progress, ms. */
-const LINGER_MS = 2000
 
 export class Connection implements Recipient {
   readonly session: Session
@@ -52,7 +51,6 @@ export class Connection implements Recipient {
   #isEnding = false
   /** It will end in a moment, and executes nothing more. */
   #isKilled = false
-  #lingerTimer: NodeJS.Timeout | null = null
   /** The request that was executed last in this turn. */
   #lastRequest: Request | null = null
   #commandsBefore = 0
@@ -194,8 +192,16 @@ export class Connection implements Recipient {
   /** The client says no more, but reads: what waits for copies is sent before the end. */
   endWhenAnswered(): void {
     this.#pool.turn.flush()
-    if (this.#output.isHolding) this.session.closesAfterReply = true
-    else this.end()
+    if (!this.#output.isHolding) return this.end()
+    this.session.closesAfterReply = true
+    this.#dropWaiting()
+  }
+
+  /** What was not begun never will be: a client that may be gone must not be given an element of a queue. */
+  #dropWaiting(): void {
+    this.#pool.engine.blocking.forget(this.session)
+    this.#parkedRequest = null
+    this.#backlog = []
   }
 
   /** Sends what may leave now, then closes. A request that waits is dropped. */
@@ -203,31 +209,18 @@ export class Connection implements Recipient {
     if (this.#isEnding || this.#isClosed) return
     this.#pool.turn.flush()
     this.#isEnding = true
-    this.#pool.engine.blocking.forget(this.session)
-    this.#parkedRequest = null
-    this.#backlog = []
+    this.#dropWaiting()
     this.#output.end()
     // Read on, to see the client's end; what it still says is for nobody.
     this.socket.resume()
-    this.#linger(this.socket.writableLength)
+    linger(this.socket)
   }
 
   /** CLIENT KILL: ends it soon, whatever it asks until then. Not at once: another's replies may be half written in the turn's buffer. */
   kill(): void {
     this.#isKilled = true
-    this.#pool.engine.blocking.forget(this.session)
-    this.#parkedRequest = null
-    this.#backlog = []
+    this.#dropWaiting()
     setImmediate(() => this.end())
-  }
-
-  /** Cuts the connection once the socket makes no progress any more: all is sent, or the client reads nothing. */
-  #linger(unsent: number): void {
-    this.#lingerTimer = setTimeout(() => {
-      const left = this.socket.writableLength
-      if (left > 0 && left < unsent) this.#linger(left)
-      else this.destroy()
-    }, LINGER_MS)
   }
 
   destroy(): void {
@@ -238,7 +231,6 @@ export class Connection implements Recipient {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#backlog = []
-    if (this.#lingerTimer) clearTimeout(this.#lingerTimer)
     this.#output.closed()
     this.#pool.droppedBytes += this.#decoder.heldBytes
     this.#decoder.dropHeld()
