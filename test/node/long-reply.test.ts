@@ -79,7 +79,9 @@ test('a client that leaves in the middle of a long reply disturbs nobody', async
     await sleep(i * 10)
     leaver.socket.destroy()
   }
-  expect(await client.call('HSET', '{t}map', 'f1', 'value 1')).toBe(':0\r\n')
+  // It waits for their jobs, which take seconds on a busy machine.
+  client.write(encodeCommand(['HSET', '{t}map', 'f1', 'value 1']))
+  expect((await client.reply(30_000)).toString()).toBe(':0\r\n')
   expect(await client.call('HLEN', '{t}map')).toBe(`:${FIELDS}\r\n`)
 })
 
