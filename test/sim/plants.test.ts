@@ -6,7 +6,9 @@
  */
 import {describe, expect, test} from 'vitest'
 import {PLANTS} from '../../src/core/cluster/plants.ts'
+import {kill} from '../../src/sim/outages.ts'
 import {isVoid, runSeed} from '../../src/sim/seed.ts'
+import {Simulation} from '../../src/sim/simulation.ts'
 import type {LogMode} from '../../src/core/cluster/cluster-map.ts'
 import type {FsyncMode} from '../../src/base/fsync-mode.ts'
 import {KINDS, type Kind} from '../../src/workload/kinds.ts'
@@ -74,20 +76,12 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
   'group-unrecorded': {...BY_STREAMS, finds: /delivered twice/},
   'pending-unrecorded': {...BY_STREAMS, finds: /neither pending nor acknowledged/},
   'xack-unrecorded': {...BY_STREAMS, finds: /pending again|acknowledged twice/},
-  // The packet with the second half is lost, and then its sender.
-  'split-transaction': {
-    faults: ['kill', 'quick-restart', 'loss'],
-    kinds: ['pair'],
-    pace: 4,
-    clients: 20,
-    start: 8,
-    finds: /half/,
-  },
 }
 
 /** Not found by a hunt that is short enough for here; why, or where it is found. */
 const NOT_HUNTED: Readonly<Record<string, string>> = {
   'forget-vote': 'needs a split election and a crash within a few ms: found by test/core/consensus/raft-sim.test.ts',
+  'split-transaction': 'needs a master that dies between two packets: found by the aimed run below',
   'outsider-serves': 'needs the others to be late: found by a scenario (disks.scenario.ts)',
   'any-past': 'needs a master that comes back with what nobody acknowledged: found by a scenario (disks.scenario.ts)',
   'renewal-drops': 'the next write makes it good, and so does the next image: found by a scenario (disks.scenario.ts)',
@@ -110,6 +104,41 @@ const WITH_STREAMS = ['ack-before-replica', 'dirty-read', 'give-twice'] as const
 
 test('every plant has a hunt', () => {
   expect([...Object.keys(HUNTS), ...Object.keys(NOT_HUNTED)].sort()).toEqual(Object.keys(PLANTS).sort())
+})
+
+/** Transactions, and one fault: the second packet with their records is lost, and then its sender. */
+function loseSecondPacket(plants: readonly string[]): readonly string[] {
+  const sim = new Simulation({
+    seed: 1,
+    nodes: 3,
+    replicas: 1,
+    seconds: 8,
+    kinds: ['pair'],
+    faults: [],
+    plants: new Set(plants),
+  })
+  const {network} = sim
+  const {faults, onSend} = network
+  let packets = 0
+  network.onSend = (from, to, packet) => {
+    onSend(from, to, packet)
+    if (!packet.includes('pair') || ++packets !== 2) return
+    network.faults = {...faults, loss: 1}
+    sim.schedule.after(0, () => {
+      kill(
+        sim,
+        sim.running().find(({id}) => id === from)!,
+        false,
+      )
+      network.faults = faults
+    })
+  }
+  return sim.run().violations.filter((violation) => !isVoid(violation))
+}
+
+test('split-transaction is found, and nothing without it', () => {
+  expect(loseSecondPacket(['split-transaction']).join()).toMatch(/half of another/)
+  expect(loseSecondPacket([])).toEqual([])
 })
 
 describe('planted bugs are found', () => {
