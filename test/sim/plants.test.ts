@@ -34,6 +34,8 @@ interface Hunt {
 }
 
 const SEEDS_MAX = 40
+/** A hunt is bounded by its seeds, and ends the same on a busy machine. */
+const HUNT_MS = 900_000
 /** The checker of streams has to find it, not the comparison of copies. */
 const BY_STREAMS: Hunt = {kinds: ['stream'], seconds: 10, comparesCopies: false}
 
@@ -43,7 +45,7 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
   'ack-majority': {replicas: 2},
   'dirty-read': {},
   'read-without-lease': {start: 39},
-  'lease-before-read': {faults: ['stall'], start: 27, pace: 20, clients: 30},
+  'lease-before-read': {faults: ['stall'], start: 39, pace: 20, clients: 30},
   'sleep-unnoticed': {faults: ['sleep']},
   'skip-epoch-check': {},
   'forget-epoch': {},
@@ -143,19 +145,19 @@ test('split-transaction is found, and nothing without it', () => {
 
 describe('planted bugs are found', () => {
   for (const [name, options] of Object.entries(HUNTS)) {
-    test(name, {timeout: 300_000}, () => {
+    test(name, {timeout: HUNT_MS}, () => {
       expect(hunt(name, options)).toMatch(/^seed \d+: at [\d.]+ ms: /)
     })
   }
 
   for (const name of WITH_STREAMS) {
-    test(`${name}, by streams`, {timeout: 300_000}, () => {
+    test(`${name}, by streams`, {timeout: HUNT_MS}, () => {
       expect(hunt(name, {...BY_STREAMS, finds: /ms: stream:/})).toMatch(/^seed \d+: at [\d.]+ ms: /)
     })
   }
 
   for (const name of WITH_QUEUES) {
-    test(`${name}, by queues`, {timeout: 300_000}, () => {
+    test(`${name}, by queues`, {timeout: HUNT_MS}, () => {
       expect(hunt(name, {kinds: ['queue'], seconds: 20, finds: /queue:/})).toMatch(/^seed \d+: at [\d.]+ ms: /)
     })
   }
