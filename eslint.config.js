@@ -7,7 +7,7 @@ import {defineConfig, globalIgnores} from 'eslint/config'
 import tseslint from 'typescript-eslint'
 
 /** Layers that must be deterministic: time, chance and the outside world come in as arguments. */
-const PURE = ['src/core/**', 'src/resp/**', 'src/record/**', 'src/base/**']
+const PURE = ['src/core/**', 'src/resp/**', 'src/record/**', 'src/base/**', 'src/lua/**']
 
 const IMPURE_GLOBALS = [
   ['Date', 'Time is an argument here.'],
@@ -69,8 +69,9 @@ export default defineConfig(
         'error',
         {
           patterns: [
-            // crc32 is a pure function of bytes; nothing else that Node.js brings is let in.
-            {regex: '^node:(?!zlib$)', message: 'The core does no I/O.'},
+            // crc32 and hash are pure functions of bytes; nothing else that Node.js brings is let in.
+            {regex: '^node:(?!zlib$|crypto$)', message: 'The core does no I/O.'},
+            {regex: '^node:crypto$', allowImportNames: ['hash'], message: 'Only hash: chance is an argument here.'},
             {
               regex: '^node:zlib$',
               allowImportNames: ['crc32'],

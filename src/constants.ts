@@ -432,3 +432,40 @@ export const REPL_SHOWN_ITEMS_MAX = 1_000
 /** Keys or fields that Tab offers, and calls of SCAN that look for them on one node. */
 export const REPL_COMPLETIONS_MAX = 100
 export const REPL_SCAN_CALLS_MAX = 20
+
+/** The source of one script or library; compiling it must not hold up a node for long, hence the tokens. */
+export const SCRIPT_BYTES_MAX = 1024 * 1024
+export const LUA_TOKENS_MAX = 65_536
+/** Processor time that a script may take, unless `script-time-limit` says otherwise, and what that may say. */
+export const SCRIPT_TIME_LIMIT_MS = 35
+export const SCRIPT_TIME_LIMIT_MS_MAX = 250
+/** When scripts have taken so long in one turn of the loop, the next ones wait for another. */
+export const SCRIPT_TURN_MS = 5
+/** Steps that it gets for each of those ms, however fast the machine is; so many bytes of memory count as one. */
+export const SCRIPT_STEPS_PER_MS = 500_000
+export const LUA_BYTES_PER_STEP = 8
+export const LUA_STRING_BYTES_MAX = 32 * 1024 * 1024
+export const LUA_CALL_DEPTH_MAX = 5_000
+/** After so many steps of all functions a node loads its libraries anew. */
+export const LIBRARY_STEPS_MAX = 50_000_000
+/** Scripts that a node keeps compiled, and the bytes of their sources. */
+export const SCRIPT_CACHE_SCRIPTS_MAX = 1_000
+export const SCRIPT_CACHE_BYTES_MAX = 8 * 1024 * 1024
+/** Scripts in the agreed map, and those of them that came by EVAL; the oldest go. */
+export const CATALOG_SCRIPTS_MAX = 10_000
+export const CATALOG_EVAL_SCRIPTS_MAX = 500
+export const CATALOG_SCRIPT_BYTES_MAX = 8 * 1024 * 1024
+/** All libraries of functions; one more is refused. */
+export const CATALOG_LIBRARY_BYTES_MAX = 4 * 1024 * 1024
+/** How long SCRIPT LOAD and its kin wait for the cluster. */
+export const CATALOG_CHANGE_MS_MAX = 5_000
+/** Scripts of EVAL that wait to be agreed on; a node proposes about so many bytes of them, so often. */
+export const SCRIPT_SHARE_QUEUE_MAX = 128
+export const SCRIPT_SHARE_BYTES_MAX = 64 * 1024
+export const SCRIPT_SHARE_MS = 250
+assert(3 * SCRIPT_TIME_LIMIT_MS_MAX < LEASE_MS, 'a lease must outlast a script, and what it takes to undo it')
+assert(6 * SCRIPT_BYTES_MAX < CATALOG_SCRIPT_BYTES_MAX, 'the largest script fits the catalog')
+assert(
+  CATALOG_SCRIPT_BYTES_MAX + CATALOG_LIBRARY_BYTES_MAX < RAFT_ENTRY_BYTES_MAX,
+  'a cluster is founded with its catalog',
+)

@@ -1,0 +1,133 @@
+/**
+ * Pieces of JavaScript. In all of them `d` is the function's depth, `t` a temporary that is read right after it was set, `va` the varargs and `G` the
+ * globals; all other names are locals (scopes.ts) or the runtime's (compile.ts). Bytes of a script get into the code through `literal` only.
+ */
+
+export interface Expression {
+  /** Gives one value. It needs no parentheses as an operand. */
+  readonly code: string
+  /** What it is sure to be. */
+  readonly type?: 'nil' | 'boolean' | 'number' | 'string'
+  /** Gives whether it is true, if there is a shorter way than `code`. */
+  readonly condition?: string
+  /** Of a call or `...`: gives all results. */
+  readonly results?: string | undefined
+  /** Of a call: as `results`, in tail position. */
+  readonly tailCall?: (() => string) | undefined
+  /** As errors call it. */
+  readonly name?: string
+  /** Of a string constant. */
+  readonly text?: string
+  /** Where an assignment to it goes. */
+  readonly place?: Place | undefined
+}
+
+export type Place = string | {readonly object: string; readonly key: string; readonly name: string | undefined}
+
+const NAME_CHARS_MAX = 200
+
+export const NIL: Expression = {code: 'undefined', type: 'nil'}
+
+export function literal(text: string): string {
+  return JSON.stringify(text)
+}
+
+export function stringConstant(text: string): Expression {
+  return {code: literal(text), type: 'string', text}
+}
+
+/** The last two arguments of an operator: see runtime/stack.ts. */
+export function site(line: number, one = '', other = ''): string {
+  return `d,${literal(other === '' ? `${line}|${one}` : `${line}|${one}|${other}`)}`
+}
+
+export function named(kind: string, name: string): string {
+  return `${kind} '${name.length > NAME_CHARS_MAX || name.includes('|') ? '?' : name.split('\0', 1)[0]}'`
+}
+
+/** As in parentheses. */
+export function oneValue(expression: Expression): Expression {
+  return {...expression, results: undefined, tailCall: undefined, place: undefined}
+}
+
+export function conditionOf({code, type, condition}: Expression): string {
+  return condition ?? (type === 'boolean' ? code : `isTrue(${code})`)
+}
+
+/** With commas between them. Unlike `join` this copies nothing, so nesting does not multiply the work. */
+export function commas(pieces: readonly string[]): string {
+  return pieces.length === 0 ? '' : pieces.reduce((list, piece) => `${list},${piece}`)
+}
+
+/** Items of an array or arguments; the last one gives all its results. `wrap` is put around that. */
+export function listOf(items: readonly Expression[], wrap = (code: string): string => code): string {
+  const last = items.at(-1)
+  if (last === undefined) return ''
+  const end = last.results === undefined ? wrap(last.code) : `...${wrap(`spread(${last.results})`)}`
+  return commas([...items.slice(0, -1).map(({code}) => code), end])
+}
+
+/** Declares the variables, with these values, of which there may be more or fewer. */
+export function bind(variables: readonly string[], values: readonly Expression[]): string {
+  const last = values.length - 1
+  const results = variables.length > values.length ? values[last]?.results : undefined
+  const declarations = variables.map((variable, i) => {
+    if (results === undefined || i < last) return `${variable}=${(values[i] ?? NIL).code}`
+    return `${variable}=${i === last ? `(t=all(${results}))` : 't'}[${i - last}]`
+  })
+  return values.slice(variables.length).reduce((code, extra) => `${code}${extra.code};`, `let ${commas(declarations)};`)
+}
+
+export function store(place: Place, value: string, line: number): string {
+  if (typeof place === 'string') return `${place}=${value};`
+  return `assign(${place.object},${place.key},${value},${site(line, place.name)});`
+}
+
+const OPERATORS: Readonly<Record<string, string>> = {
+  '+': 'add',
+  '-': 'subtract',
+  '*': 'multiply',
+  '/': 'divide',
+  '%': 'modulo',
+  '^': 'exponentiate',
+  '..': 'concat',
+}
+const COMPARISONS: Readonly<Record<string, string>> = {'<': 'less', '<=': 'atMost', '>': 'greater', '>=': 'atLeast'}
+
+export function binary(operator: string, a: Expression, b: Expression, line: number): Expression {
+  if (operator === 'and' || operator === 'or') return logical(operator, a, b)
+  if (operator === '~=') return unary('not', binary('==', a, b, line), line)
+  if (operator === '==' && (a.type ?? b.type)) return {code: `(${a.code}===${b.code})`, type: 'boolean'}
+  const name = OPERATORS[operator]
+  if (name === undefined) {
+    return {code: `${COMPARISONS[operator] ?? 'equal'}(${a.code},${b.code},${site(line)})`, type: 'boolean'}
+  }
+  if (a.type === 'number' && b.type === 'number' && '+-*/'.includes(operator)) {
+    return {code: `(${a.code}${operator}${b.code})`, type: 'number'}
+  }
+  return {code: `${name}(${a.code},${b.code},${site(line, a.name, b.name)})`}
+}
+
+function logical(operator: 'and' | 'or', a: Expression, b: Expression): Expression {
+  const condition = `(${conditionOf(a)}${operator === 'and' ? '&&' : '||'}${conditionOf(b)})`
+  if (operator === 'and' && (a.type === 'number' || a.type === 'string'))
+    return {...oneValue(b), code: `(${a.code},${b.code})`, condition}
+  if (a.type === 'boolean' && b.type === 'boolean') return {code: condition, type: 'boolean'}
+  return {code: `(isTrue(t=${a.code})?${operator === 'and' ? `${b.code}:t` : `t:${b.code}`})`, condition}
+}
+
+export function unary(operator: string, a: Expression, line: number): Expression {
+  if (operator === 'not') return {code: `(!${conditionOf(a)})`, type: 'boolean'}
+  if (operator === '#') return {code: `length(${a.code},${site(line, a.name)})`, type: 'number'}
+  return a.type === 'number'
+    ? {code: `(-${a.code})`, type: 'number'}
+    : {code: `negate(${a.code},${site(line, a.name)})`}
+}
+
+export function indexed(object: Expression, key: Expression, line: number, kind = 'field'): Expression {
+  return {
+    code: `index(${object.code},${key.code},${site(line, object.name)})`,
+    name: named(kind, key.text ?? '?'),
+    place: {object: object.code, key: key.code, name: object.name},
+  }
+}

@@ -1,0 +1,73 @@
+/**
+ * What the running script may still do. Compiled code and library functions count steps; memory counts as steps, too, so one budget bounds both. After each
+ * slice of steps the embedder's meter is told, and may end the script. One script runs at a time, to its end, so this state is the module's.
+ */
+import {LUA_BYTES_PER_STEP, LUA_STRING_BYTES_MAX} from '../../constants.ts'
+
+const SLICE_STEPS = 10_000
+/** Comparing or hashing a string is one step, however long it is: the longer the script's strings are, the shorter its slices. */
+const SLICE_STEPS_TIMES_BYTES = 2 ** 24
+const SHORT_BYTES_MAX = 1024
+
+/** Ends a script; `pcall` does not catch it. */
+export class LimitError extends Error {
+  override readonly name = 'LimitError'
+  readonly limit: 'time' | 'memory'
+
+  constructor(limit: 'time' | 'memory') {
+    super(`a script is past its limit of ${limit}`)
+    this.limit = limit
+  }
+}
+
+/** Is told the steps so far; throws a LimitError if they are too many. */
+export type Meter = (steps: number) => void
+
+const UNMETERED: Meter = () => undefined
+
+const budget = {left: SLICE_STEPS, slice: SLICE_STEPS, spent: 0, meter: UNMETERED}
+
+export function beginBudget(meter: Meter): void {
+  budget.left = budget.slice = SLICE_STEPS
+  budget.spent = 0
+  budget.meter = meter
+}
+
+/** Returns the steps that were spent. */
+export function endBudget(): number {
+  budget.meter = UNMETERED
+  return budget.spent + budget.slice - budget.left
+}
+
+export function spend(steps: number): void {
+  if ((budget.left -= steps) < 0) nextSlice(budget.slice)
+}
+
+function nextSlice(slice: number): void {
+  budget.spent += budget.slice - budget.left
+  budget.left = budget.slice = slice
+  budget.meter(budget.spent)
+}
+
+/** So many bytes are about to be read or written. */
+export function spendBytes(bytes: number): void {
+  spend(1 + Math.floor(bytes / LUA_BYTES_PER_STEP))
+}
+
+/** A string of this length is about to be made, of which so many bytes are new. */
+export function allocate(length: number, newBytes = length): void {
+  if (length > SHORT_BYTES_MAX) noteLong(length)
+  spendBytes(newBytes)
+}
+
+function noteLong(length: number): void {
+  if (length > LUA_STRING_BYTES_MAX) throw new LimitError('memory')
+  const slice = Math.floor(SLICE_STEPS_TIMES_BYTES / length)
+  if (slice < budget.slice / 2) nextSlice(slice)
+}
+
+/** Both strings as one. V8 joins them without a copy. */
+export function joined(left: string, right: string): string {
+  allocate(left.length + right.length, Math.min(left.length, right.length) + 24)
+  return left + right
+}

@@ -1,0 +1,156 @@
+/**
+ * A table: the values of 1..n in an array, and all other keys in the order in which they came. A key whose value becomes nil keeps its slot until room is
+ * wanted, so that a traversal may clear fields. Hot path: most tables of scripts have a few fields and live for one call, so those are searched, not hashed.
+ */
+import {spend} from './budget.ts'
+import {successors} from './table-order.ts'
+import type {Value} from './value.ts'
+
+const SEARCHED_KEYS_MAX = 8
+/** Larger tables are traversed in the order of their slots. */
+const ORDERED_KEYS_MAX = 128
+const NEW_KEY_STEPS = 6
+const NONE: Value[] = []
+
+export class Table {
+  /** May have holes. The key behind its end is never among `keys`. */
+  readonly array: Value[]
+  keys: Value[]
+  values: Value[]
+  metatable: Table | null = null
+  isReadonly = false
+  #slots: Map<Value, number> | null = null
+  /** See table-order.ts; null: not known since a key came. */
+  #order: number[] | null = null
+  readonly #firstKeyCount: number
+
+  /** The arrays become the table's. `keys`: distinct strings. */
+  constructor(array: Value[] = [], keys = NONE, values = NONE, keyCount = keys.length) {
+    this.array = array
+    this.keys = keys
+    this.values = values
+    this.#firstKeyCount = keyCount
+  }
+
+  static of(fields: Readonly<Record<string, Value>>): Table {
+    return new Table([], Object.keys(fields), Object.values(fields))
+  }
+
+  get(key: Value): Value {
+    if (typeof key === 'number' && (key | 0) === key && key > 0 && key <= this.array.length) return this.array[key - 1]
+    return this.field(key)
+  }
+
+  /** As `get`, of a key that is no index of the array. */
+  field(key: Value): Value {
+    const slot = this.#slotOf(key)
+    return slot < 0 ? undefined : this.values[slot]
+  }
+
+  /** `key` is neither nil nor NaN. */
+  set(key: Value, value: Value): void {
+    const {array} = this
+    if (typeof key === 'number' && (key | 0) === key && key > 0 && key <= array.length + 1) {
+      if (key <= array.length) array[key - 1] = value
+      else if (value !== undefined) this.#append(value)
+      return
+    }
+    const slot = this.#slotOf(key)
+    if (slot >= 0) this.values[slot] = value
+    else if (value !== undefined) this.#add(key, value)
+  }
+
+  /** A border: a key with a value, or 0, behind which there is none. */
+  get length(): number {
+    const {array} = this
+    let high = array.length
+    if (high === 0 || array[high - 1] !== undefined) return high
+    let low = 0
+    while (high - low > 1) {
+      const middle = (low + high) >>> 1
+      if (array[middle - 1] === undefined) high = middle
+      else low = middle
+    }
+    return low
+  }
+
+  /** The key after this one, nil first and last; null if the table never had it. */
+  keyAfter(key: Value): Value | null {
+    const {array} = this
+    const isIndex = typeof key === 'number' && (key | 0) === key && key > 0 && key <= array.length
+    if (!isIndex && key !== undefined) {
+      const slot = this.#slotOf(key)
+      return slot < 0 ? null : this.#keyAfterSlot(slot)
+    }
+    for (let i = isIndex ? key : 0; i < array.length; i++) {
+      if (array[i] !== undefined) return i + 1
+      spend(1)
+    }
+    return this.#keyAfterSlot(-1)
+  }
+
+  forEach(visit: (key: Value, value: Value) => void): void {
+    for (let key = this.keyAfter(undefined); key !== undefined && key !== null; key = this.keyAfter(key)) {
+      spend(2)
+      visit(key, this.get(key))
+    }
+  }
+
+  #keyAfterSlot(from: number): Value {
+    const {keys, values} = this
+    const isOrdered = keys.length > 1 && keys.length <= ORDERED_KEYS_MAX
+    const order = isOrdered ? (this.#order ??= successors(keys, this.#firstKeyCount)) : null
+    for (let slot = from; ; spend(1)) {
+      slot = order === null ? slot + 1 : order[slot + 1]!
+      if (slot === keys.length) return undefined
+      if (values[slot] !== undefined) return keys[slot]
+    }
+  }
+
+  #slotOf(key: Value): number {
+    const {keys} = this
+    if (keys.length > SEARCHED_KEYS_MAX) return (this.#slots ?? this.#index()).get(key) ?? -1
+    for (let slot = 0; slot < keys.length; slot++) if (keys[slot] === key) return slot
+    return -1
+  }
+
+  #index(): Map<Value, number> {
+    const slots = new Map<Value, number>()
+    this.keys.forEach((key, slot) => slots.set(key, slot))
+    return (this.#slots = slots)
+  }
+
+  #append(value: Value): void {
+    const {array, values} = this
+    array.push(value)
+    for (;;) {
+      const slot = this.#slotOf(array.length + 1)
+      if (slot < 0 || values[slot] === undefined) return
+      array.push(values[slot])
+      values[slot] = undefined
+    }
+  }
+
+  #add(key: Value, value: Value): void {
+    spend(NEW_KEY_STEPS)
+    const count = this.keys.length
+    if (count === 0) {
+      this.keys = [key]
+      this.values = [value]
+      return
+    }
+    if (count >= SEARCHED_KEYS_MAX && (count & (count - 1)) === 0) this.#dropCleared()
+    this.#slots?.set(key, this.keys.length)
+    this.keys.push(key)
+    this.values.push(value)
+    this.#order = null
+  }
+
+  #dropCleared(): void {
+    const values = this.values.filter((value) => value !== undefined)
+    if (values.length > this.values.length / 2) return
+    this.keys = this.keys.filter((_key, slot) => this.values[slot] !== undefined)
+    this.values = values
+    this.#slots = null
+  }
+}
