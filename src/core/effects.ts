@@ -22,6 +22,7 @@ import {EVENT_EVICTED, EVENT_EXPIRED, EVENT_NEW, KeyEvents} from './events.ts'
 import {RecordFeed} from './record-feed.ts'
 import {Watches} from './watches.ts'
 import type {Keyspace} from './keyspace/keyspace.ts'
+import type {UndoLog} from './undo-log.ts'
 import type {Types} from './types/registry.ts'
 
 export class Effects extends RecordFeed {
@@ -38,6 +39,9 @@ export class Effects extends RecordFeed {
   evictedKeys = 0
   /** False: the bucket stays as it is, since another node is its master or writes are paused; what has expired is only hidden. */
   mayExpire: (bucket: number) => boolean = () => true
+  /** The bucket whose changes can still be taken back, or -1. */
+  #tentative = -1
+  #undo: UndoLog | null = null
 
   constructor(keyspace: Keyspace) {
     super()
@@ -51,10 +55,40 @@ export class Effects extends RecordFeed {
     if (writer !== null) this.write(writer, change)
     if (this.watches.isActive) this.watches.touch(change.key, change.keyOff, change.keyLen)
     if (change.node === 0) this.noteNew(change)
-    const node = this.#types.apply(change)
+    const node = this.#undo === null ? this.#types.apply(change) : this.#undo.apply(change)
     // The buffer of a large request ends with it.
     if (change.valueOff + change.valueLen > SHARED_READ_BYTES && change === this.change) change.letGo()
     return node
+  }
+
+  /** The bucket's changes from now until `endTentative` are one group, and can be taken back. */
+  beginTentative(bucket: number, undo: UndoLog): void {
+    this.hold(bucket)
+    this.#tentative = bucket
+    this.#undo = undo
+  }
+
+  endTentative(isKept: boolean): void {
+    if (isKept) this.#undo!.commit()
+    else this.#undo!.rollBack()
+    this.release(this.#tentative, isKept)
+    this.#tentative = -1
+    this.#undo = null
+  }
+
+  get isTentative(): boolean {
+    return this.#undo !== null
+  }
+
+  /** False while a long change of the bucket is under way, or tentative ones of another. */
+  takesChanges(bucket: number): boolean {
+    return this.#tentative < 0 ? !this.isBusy(bucket) : this.#tentative === bucket
+  }
+
+  /** The string that the change names is about to be made, or written where it lies; `written` follows. */
+  willWrite(change: Change): void {
+    if (change.node === 0) this.noteNew(change)
+    this.#undo?.copy(change)
   }
 
   /** The value of this key was written where it lies. */
@@ -180,8 +214,8 @@ export class Effects extends RecordFeed {
       watches.touch(pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node))
       watches.touch(change.key, change.keyOff, change.keyLen)
     }
-    if (change.node !== 0) keyspace.remove(change.bucket, change.node)
-    this.noteNew(change)
+    this.#makeWay(change)
+    this.#undo?.rename(change, node)
     return keyspace.rename(change, node)
   }
 
@@ -190,10 +224,17 @@ export class Effects extends RecordFeed {
     const {keyspace, own} = this
     keyspace.aim(own, bucket, value)
     if (this.watches.isActive) this.watches.touch(own.key, own.keyOff, own.keyLen)
-    if (target !== 0) keyspace.remove(bucket, target)
-    this.noteNew(own)
+    own.node = target
+    this.#makeWay(own)
     keyspace.enterNode(bucket, 0, value)
     own.letGo()
+  }
+
+  /** The change's key is about to get a value that was made elsewhere. */
+  #makeWay(change: Change): void {
+    if (this.#undo !== null) this.#undo.clearKey(change)
+    else if (change.node !== 0) this.keyspace.remove(change.bucket, change.node)
+    this.noteNew(change)
   }
 
   /** Advances seq by what it takes to build the key's value anew, and writes those records if someone listens. */

@@ -12,6 +12,9 @@ type HostCounter =
   | 'loopBusyUs'
 
 const ERR = 'ERR'
+/** Scripts can make up codes. */
+const CODES_MAX = 128
+const CODE_CHARS_MAX = 32
 
 export class EngineStats {
   /** Since the start, whatever was reset. */
@@ -33,7 +36,8 @@ export class EngineStats {
   /** `text`: the error as the client gets it, without the `-`. */
   countError(text: string): void {
     const end = text.indexOf(' ')
-    const code = end < 0 ? ERR : text.slice(0, end)
+    const word = end < 0 || end > CODE_CHARS_MAX ? ERR : text.slice(0, end)
+    const code = this.errors.has(word) || (this.errors.size < CODES_MAX && /^\w+$/.test(word)) ? word : ERR
     this.errors.set(code, (this.errors.get(code) ?? 0) + 1)
     this.errorReplies++
   }

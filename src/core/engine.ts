@@ -2,7 +2,7 @@
  * The engine: takes requests, answers them, and does a little background work when it is told to. The only file
  * that knows all parts. It is deterministic: time and randomness come in, effects go out through `Host`.
  *
- *   execute(session, request, out)   find the command -> check -> route to a bucket -> run -> reply bytes in `out`
+ *   execute(session, request, out)   find the command -> admission.ts -> run -> reply bytes in `out`
  *   tick(now, unixMs)                expiry, room, what is due
  *   work(budget)                     freeing, defragmentation, jobs, in steps of about `budget` nodes
  *
@@ -11,19 +11,8 @@
 import {BUCKET_COUNT} from '../constants.ts'
 import {keyBucket} from '../base/crc16.ts'
 import {Prng} from '../base/prng.ts'
-import {Context, DONE, ERR_OUT_OF_MEMORY, PARKED, WAITING} from './command/context.ts'
-import {
-  IS_ADMIN,
-  IS_DENY_OOM,
-  IS_FOR_SUBSCRIBERS,
-  IS_NO_AUTH,
-  IS_NO_MULTI,
-  IS_READ_ONLY,
-  IS_SKIP_MONITOR,
-  IS_TRANSACTION_CONTROL,
-  IS_WRITE,
-  answersWhileLoading,
-} from './command/command.ts'
+import {Context, DONE, PARKED, WAITING} from './command/context.ts'
+import {IS_ADMIN, IS_READ_ONLY, IS_SKIP_MONITOR, IS_WRITE, RUNS_SCRIPT} from './command/command.ts'
 import {CommandTable} from './command/command-table.ts'
 import {ALL_COMMANDS} from './command/all.ts'
 import {BlockedRequests} from './blocked-requests.ts'
@@ -35,20 +24,20 @@ import {Expiry} from './expiry.ts'
 import {Keyspace} from './keyspace/keyspace.ts'
 import {LookAhead} from './look-ahead.ts'
 import {monitorLine} from './monitor.ts'
-import {Parking} from './parking.ts'
+import {Parking, finishJob} from './parking.ts'
 import {Gate} from './replication/gate.ts'
-import {ROLE_SERVING, Roles} from './replication/roles.ts'
-import {levelRefusal, movedError, readsReplica, writeRefusal} from './cluster/route.ts'
+import {Roles} from './replication/roles.ts'
+import {movedError} from './cluster/route.ts'
 import {PubSub} from './pubsub/pubsub.ts'
 import {Tracking} from './tracking/tracking.ts'
-import {Pause, REFUSE, RUN} from './pause.ts'
+import {Pause} from './pause.ts'
 import {Waits} from './command/waits.ts'
 import {Slowlog} from './slowlog.ts'
 import {BucketStats} from './bucket-stats.ts'
 import {LatencyMonitor} from './latency.ts'
-import {abortTransaction, queueCommand} from './transaction/queue.ts'
-import {isFromBrowser, onlyForSubscribers, unknownCommand, unknownSubcommand} from './command/unknown.ts'
+import {admit, rejectUnknown} from './admission.ts'
 import {Defrag} from './keyspace/defrag.ts'
+import {Scripting} from './script/scripting.ts'
 import type {Command} from './command/command.ts'
 import type {Handler} from './command/handlers.ts'
 import type {Host} from './host.ts'
@@ -125,6 +114,7 @@ export class Engine {
   readonly lookAhead: LookAhead
 
   readonly #context: Context
+  #scripting: Scripting | null = null
 
   constructor(options: EngineOptions, host: Host) {
     this.nodeId = options.nodeId
@@ -133,7 +123,8 @@ export class Engine {
     this.keyspace = new Keyspace(this.random.next32(), options.now)
     this.lookAhead = new LookAhead(this.keyspace, this.bucketStats)
     this.effects = new Effects(this.keyspace)
-    this.effects.mayExpire = (bucket) => this.roles.isServing(bucket) && !this.#isStill && !this.effects.isBusy(bucket)
+    this.effects.mayExpire = (bucket) =>
+      this.roles.isServing(bucket) && !this.#isStill && this.effects.takesChanges(bucket)
     this.parking = new Parking(host, this.effects)
     this.waits = new Waits(host)
     this.roles = new Roles(this.parking)
@@ -156,6 +147,10 @@ export class Engine {
     this.defrag = new Defrag(this.keyspace)
     this.#context = new Context(this, this.effects)
     this.setTime(options.now)
+  }
+
+  get scripting(): Scripting {
+    return (this.#scripting ??= new Scripting(this, this.random.next32()))
   }
 
   /** Replies are held back from now on until the copies have what they speak of. */
@@ -236,8 +231,8 @@ export class Engine {
     context.isConfirmed = false
     if (session.tracking !== null) this.tracking.current = session
     const command = this.table.find(request)
-    if (command === null) this.#rejectUnknown(context)
-    else this.#dispatch(context, command)
+    if (command === null) rejectUnknown(context)
+    else if (admit(context, command)) this.#run(context, context.command)
     if (session.tracking !== null) this.#endTracked(context, command)
     if (this.tracking.owesKeys) this.tracking.tellOwed()
     if (context.verdict === PARKED) {
@@ -266,6 +261,7 @@ export class Engine {
     this.parking.forget(session)
     this.blocking.forget(session)
     this.waits.forget(session)
+    this.#scripting?.forget(session)
   }
 
   /** Runs a queued command of a transaction, whose checks were made when it was queued. */
@@ -281,6 +277,12 @@ export class Engine {
     context.command = outerCommand
   }
 
+  /** Runs a command of a script, which has made its checks, in that one's context. */
+  runInScript(context: Context, command: Command): void {
+    this.#perform(context, command)
+    if (this.monitors.size > 0) this.feedMonitors(context, 'lua')
+  }
+
   /** Periodic: what the clock makes due. The driver calls it about ten times a second. */
   tick(unixMs: number): void {
     this.setTime(unixMs)
@@ -290,6 +292,7 @@ export class Engine {
     if (this.tracking.owesKeys) this.tracking.tellOwed()
     this.defrag.tick()
     this.waits.tick()
+    this.#scripting?.tick()
     this.blocking.tick(unixMs)
     if (this.hasWork) this.host.requestWork()
   }
@@ -305,7 +308,7 @@ export class Engine {
 
   /** Writes are paused. One that runs all the same, in a transaction with CLIENT PAUSE, needs what has expired out of its way. */
   get #isStill(): boolean {
-    return this.pause.isOn && (this.#context.command.bits & IS_WRITE) === 0
+    return this.pause.isOn && (this.#context.command.bits & IS_WRITE) === 0 && !this.effects.isTentative
   }
 
   get #isBusy(): boolean {
@@ -329,6 +332,7 @@ export class Engine {
     left -= left * SHARE - this.parking.work(left * SHARE)
     if (this.blocking.isReady) this.blocking.serve()
     this.blocking.deliver()
+    const isResting = this.#scripting?.work() ?? false
     left -= left * SHARE - this.expiry.work(this.now, left * SHARE)
     left -= left * SHARE - this.keyspace.collect(left * SHARE)
     const room = this.eviction.work(left)
@@ -340,7 +344,7 @@ export class Engine {
     if (!cluster?.master.copier.isBusy) this.defrag.work(left)
     if (this.tracking.isOver) this.tracking.makeRoom()
     if (this.tracking.owesKeys) this.tracking.tellOwed()
-    return this.#isBusyHere || isCopying || isEvicting
+    return this.#isBusyHere || isCopying || isEvicting || isResting
   }
 
   /**
@@ -349,6 +353,7 @@ export class Engine {
    */
   startJob(context: Context, job: Job): void {
     const {session} = context
+    if (context.spend !== null) finishJob(job, context.spend)
     let left = session.inTransaction ? Infinity : this.firstStepBudget
     while (!job.isDone && left > 0) left = job.step(left)
     if (job.isDone) return this.#replyOf(job, context)
@@ -364,36 +369,6 @@ export class Engine {
     if (out.pos === start || out.buf[start] !== MINUS) return
     context.hasFailed = true
     this.stats.countError(out.buf.toString('latin1', start + 1, out.pos))
-  }
-
-  /** For a command that changes every bucket: true if it must wait, because a bucket or a key is parked. */
-  parkForAll(context: Context): boolean {
-    const bucket = this.parking.heldBucket
-    if (bucket < 0 || context.session.inTransaction) return false
-    this.parking.wait(context.session, bucket)
-    context.verdict = PARKED
-    return true
-  }
-
-  /** For EXEC: true if the transaction must wait for a parked bucket or key. */
-  parkTransaction(context: Context): boolean {
-    const {session} = context
-    const isForAll = session.queue.some(({command}) => command.firstKey === 0 && (command.bits & IS_WRITE) !== 0)
-    const bucket = isForAll ? this.parking.heldBucket : session.transactionBucket
-    if (bucket < 0) return false
-    if (!isForAll && !session.queue.some(({command, request}) => this.parking.mustWait(bucket, command, request)))
-      return false
-    this.parking.wait(session, bucket)
-    context.verdict = PARKED
-    return true
-  }
-
-  /** For EXEC: why the transaction cannot run here, or null. */
-  transactionProblem(session: Session): string | null {
-    const bucket = session.transactionBucket
-    if (bucket >= 0 && this.roles.role[bucket] !== ROLE_SERVING) return movedError(this, bucket)
-    const isWrite = session.queue.some(({command}) => (command.bits & IS_WRITE) !== 0)
-    return isWrite ? writeRefusal(this, bucket) : null
   }
 
   /** Bucket of the key that is argument `i`. */
@@ -414,138 +389,27 @@ export class Engine {
     this.parking.wakePaused()
   }
 
-  #dispatch(context: Context, found: Command): void {
-    let command = found
-    const {session, request} = context
-    if (command.subcommands !== null && (request.argc > 1 || command.run === null)) {
-      const resolved = request.argc > 1 ? command.subcommands.get(context.text(1).toLowerCase()) : undefined
-      if (resolved) command = resolved
-      else if (request.argc > 1) return this.#reject(context, unknownSubcommand(context, command))
-    }
-    context.command = command
-    if (!command.acceptsArity(request.argc) || command.run === null) {
-      command.rejectedCalls++
-      const error = `ERR wrong number of arguments for '${command.fullName}' command`
-      return command.fullName === 'exec' ? abortTransaction(context, error) : this.#reject(context, error)
-    }
-    if (!session.isAuthenticated && (command.bits & IS_NO_AUTH) === 0) {
-      command.rejectedCalls++
-      return this.#reject(context, 'NOAUTH Authentication required.')
-    }
-    if (this.isLoading && !answersWhileLoading(command)) {
-      command.rejectedCalls++
-      return this.#reject(context, 'LOADING Redis is loading the dataset in memory')
-    }
-    const first = command.firstKeyOf(request)
-    if (first !== 0 && first < request.argc) {
-      if (!this.#route(context, command, first)) return
-    } else {
-      context.bucket = -1
-      if (this.pause.isOn && this.#isPaused(context, command)) return
-    }
-    if (this.eviction.isOver && this.#needsMemory(command, session) && !this.eviction.makeRoom()) {
-      command.rejectedCalls++
-      return this.#reject(context, ERR_OUT_OF_MEMORY)
-    }
-    const refusal =
-      (command.bits & IS_WRITE) === 0 ? null : (levelRefusal(this, command.level) ?? writeRefusal(this, context.bucket))
-    if (refusal !== null) {
-      command.rejectedCalls++
-      return this.#reject(context, refusal)
-    }
-    if (session.subscriptions !== null && session.proto === 2 && (command.bits & IS_FOR_SUBSCRIBERS) === 0) {
-      command.rejectedCalls++
-      const error = onlyForSubscribers(command)
-      return command.fullName === 'exec' ? abortTransaction(context, error) : this.#reject(context, error)
-    }
-    if (session.inTransaction && (command.bits & IS_TRANSACTION_CONTROL) === 0) {
-      if ((command.bits & IS_NO_MULTI) !== 0) {
-        command.rejectedCalls++
-        return this.#reject(context, 'ERR Command not allowed inside a transaction')
-      }
-      return queueCommand(context, command)
-    }
-    this.#run(context, command)
-  }
-
-  /** Commands that are marked so, and those that are only queued: a queue takes memory, too. */
-  #needsMemory({bits}: Command, session: Session): boolean {
-    return (bits & IS_DENY_OOM) !== 0 || (session.inTransaction && (bits & IS_TRANSACTION_CONTROL) === 0)
-  }
-
-  /** Finds the bucket of the command's keys; false if it was answered or parked instead. */
-  #route(context: Context, command: Command, first: number): boolean {
-    const request = context.request
-    const bucket =
-      first === 1 && request.bucket >= 0
-        ? request.bucket
-        : keyBucket(request.buf, request.off[first]!, request.len[first]!)
-    if (command.lastKey !== first || command.countAt !== 0) {
-      const last = command.lastKeyOf(request)
-      for (let i = command.nextKey(first, last); i <= last; i = command.nextKey(i, last)) {
-        if (keyBucket(request.buf, request.off[i]!, request.len[i]!) !== bucket) {
-          command.rejectedCalls++
-          this.#reject(context, "CROSSSLOT Keys in request don't hash to the same slot")
-          return false
-        }
-      }
-    }
-    context.bucket = bucket
-    if (this.roles.role[bucket] !== ROLE_SERVING && !this.#admits(context, command)) return false
-    if (!this.parking.isFree(bucket) && this.#parks(context, command)) return false
-    return !this.pause.isOn || !this.#isPaused(context, command)
-  }
-
-  /** True if the request waits for its bucket or one of its keys. */
-  #parks(context: Context, command: Command): boolean {
-    const {session, bucket, request} = context
-    if (session.inTransaction || !this.parking.mustWait(bucket, command, request)) return false
-    this.parking.wait(session, bucket)
-    context.verdict = PARKED
-    return true
-  }
-
-  /** Another node's bucket: true if it may be read here all the same, or is parked; else MOVED or CLUSTERDOWN was answered. */
-  #admits(context: Context, command: Command): boolean {
-    const {bucket} = context
-    // A command of a transaction is queued; it is EXEC that waits.
-    if (this.parking.isParked(bucket)) return true
-    if (readsReplica(this, context, command)) return true
-    command.rejectedCalls++
-    this.#reject(context, movedError(this, bucket))
-    return false
-  }
-
-  /** True if the command waits for the end of a pause, or was refused instead. */
-  #isPaused(context: Context, command: Command): boolean {
-    // Its time may have come since the last tick.
-    if (this.pause.tick(context.now)) this.parking.wakePaused()
-    const verdict = this.pause.isOn ? this.pause.verdict(command, context.session) : RUN
-    if (verdict === RUN) return false
-    if (verdict === REFUSE) this.#reject(context, 'CLUSTERDOWN The cluster is down')
-    else {
-      this.parking.waitForUnpause(context.session)
-      context.verdict = PARKED
-    }
-    return true
-  }
-
   #run(context: Context, command: Command): void {
-    context.command = command
-    context.hasFailed = false
     context.session.lastCommand = command.fullName
     const replyStart = context.out.pos
+    if (!this.#perform(context, command)) return
+    if (command.firstKey !== 0 && context.bucket >= 0) this.#countInBucket(context, replyStart)
+    if (this.monitors.size > 0 && (command.bits & (IS_SKIP_MONITOR | IS_ADMIN)) === 0) this.feedMonitors(context)
+  }
+
+  /** False: it waits for a parked bucket, and comes again. */
+  #perform(context: Context, command: Command): boolean {
+    context.command = command
+    context.hasFailed = false
     const run = command.run as Handler
     run(context)
     if (context.session.tracking?.remembers && context.bucket >= 0) this.#remember(context, command)
     if (this.gate !== null) this.#touch(this.gate, context, command)
-    // It waits for a parked bucket, and comes again.
-    if (context.verdict === PARKED) return
+    if (context.verdict === PARKED) return false
     command.calls++
     this.stats.commandsEver++
-    if (command.firstKey !== 0) this.#countInBucket(context, replyStart)
     if (context.hasFailed) command.failedCalls++
-    if (this.monitors.size > 0 && (command.bits & (IS_SKIP_MONITOR | IS_ADMIN)) === 0) this.#feedMonitors(context)
+    return true
   }
 
   #countInBucket({bucket, request, session, out}: Context, replyStart: number): void {
@@ -554,7 +418,8 @@ export class Engine {
 
   /** The client may keep what it was just told; of what is not told yet (PARKED) that is decided later. */
   #remember({session, request, bucket, verdict}: Context, command: Command): void {
-    if ((command.bits & IS_READ_ONLY) === 0 || command.firstKey === 0 || verdict === PARKED) return
+    if ((command.bits & (IS_READ_ONLY | RUNS_SCRIPT)) !== IS_READ_ONLY || command.firstKey === 0 || verdict === PARKED)
+      return
     this.tracking.remember(session, command, request, bucket)
   }
 
@@ -567,21 +432,11 @@ export class Engine {
 
   /** The reply speaks of the command's keys, or of all buckets. */
   #touch(gate: Gate, context: Context, command: Command): void {
+    // The commands of a script have said it.
+    if ((command.bits & RUNS_SCRIPT) !== 0) return
     const isWrite = (command.bits & IS_WRITE) !== 0
     if (command.firstKey !== 0 && context.bucket >= 0) gate.touch(context.bucket, isWrite, command, context.request)
     else if ((command.bits & (IS_WRITE | IS_READ_ONLY)) !== 0) gate.touchAll(isWrite)
-  }
-
-  /** Answers with an error before anything was applied; a transaction that was being queued is spoilt. */
-  #reject(context: Context, error: string): void {
-    context.session.isTransactionBad ||= context.session.inTransaction
-    this.stats.countError(error)
-    context.out.error(error)
-  }
-
-  #rejectUnknown(context: Context): void {
-    this.#reject(context, unknownCommand(context))
-    if (isFromBrowser(context)) context.session.closesAfterReply = true
   }
 
   #muteReply({session, out, verdict, isConfirmed}: Context, start: number): void {
@@ -595,8 +450,9 @@ export class Engine {
     }
   }
 
-  #feedMonitors(context: Context): void {
-    const line = monitorLine(context.now, context.session.address, context.request)
+  feedMonitors(context: Context, from = context.session.address): void {
+    if (this.monitors.size === 0) return
+    const line = monitorLine(context.now, from, context.request)
     for (const monitor of this.monitors) this.host.push(monitor, (out) => out.simple(line))
   }
 }

@@ -112,6 +112,10 @@ export interface Host {
   /** Closes the connection, after its replies are sent. */
   close(session: Session): void
   facts(): HostFacts
+  /** Processor time that the engine's thread has taken, ms; a made-up process takes none. */
+  cpuMs(): number
+  /** A line that a script writes to the node's log. */
+  log(level: 'debug' | 'info' | 'warn', text: string): void
   /** Settings that only the host knows, for CONFIG GET and SET: null = unknown name; set returns an error text or null. */
   configGet(name: string): string | null
   configSet(name: string, value: string): string | null

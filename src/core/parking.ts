@@ -21,6 +21,9 @@ import type {Session} from './session.ts'
 
 /** So many of the oldest jobs take turns: a short one need not wait for a long one, and few replies are built at once. */
 const JOBS_AT_ONCE = 4
+/** A job of a script does so many nodes of work between two looks at that one's budget, each for so many steps. */
+const SCRIPT_JOB_BUDGET = 1000
+const STEPS_PER_NODE = 20
 
 export interface Job {
   /** The bucket of its keys, or -1. */
@@ -38,6 +41,15 @@ export interface Job {
   pieces(): readonly Buffer[] | null
   /** It is given up, and has done nothing: lets go of what it has built. It is not stepped again. Absent: there is nothing. */
   cancel?(): void
+}
+
+/** Runs a job of a script to its end, or gives it up when `spend` throws. */
+export function finishJob(job: Job, spend: (steps: number) => void): void {
+  try {
+    while (!job.isDone) spend(Math.ceil((SCRIPT_JOB_BUDGET - job.step(SCRIPT_JOB_BUDGET)) * STEPS_PER_NODE))
+  } finally {
+    if (!job.isDone) job.cancel?.()
+  }
 }
 
 interface Running {

@@ -7,7 +7,7 @@
  * Meanwhile the data stands still: nothing expires (it is hidden) and nothing is evicted.
  * When the save is done, what still waits is refused: by then a write would be lost, and the client is better told.
  */
-import {IS_ADMIN, IS_READ_ONLY, IS_WRITE} from './command/command.ts'
+import {IS_ADMIN, IS_READ_ONLY, IS_WRITE, MAY_REPLICATE, RUNS_SCRIPT} from './command/command.ts'
 import type {Command} from './command/command.ts'
 import type {Session} from './session.ts'
 
@@ -70,14 +70,13 @@ export class Pause {
   verdict(command: Command, session: Session): typeof RUN | typeof WAIT | typeof REFUSE {
     if (session.inTransaction && command.spec.name !== 'exec') return RUN
     const isExec = command.spec.name === 'exec'
-    const bits = isExec ? queuedBits(session) : command.bits
+    const bits = isExec ? queuedBits(session) : bitsOf(command)
     if ((bits & IS_ADMIN) !== 0 && command.firstKey === 0) return RUN
     if ((bits & IS_WRITE) !== 0) {
       if (this.#isRefusing) return REFUSE
       return WAIT
     }
-    const isMessage = isExec ? session.queue.some((queued) => isPublish(queued.command)) : isPublish(command)
-    if (isMessage && this.#until !== 0) return WAIT
+    if ((bits & MAY_REPLICATE) !== 0 && this.#until !== 0) return WAIT
     const isData = command.firstKey !== 0 || (bits & IS_READ_ONLY) !== 0
     return isData && this.#until !== 0 && !this.#isForWritesOnly ? WAIT : RUN
   }
@@ -87,13 +86,14 @@ export class Pause {
   }
 }
 
-function isPublish({spec}: Command): boolean {
-  return spec.name === 'publish' || spec.name === 'spublish'
+/** A script counts as a write, unless its command only reads. */
+function bitsOf({bits}: Command): number {
+  return (bits & (RUNS_SCRIPT | IS_READ_ONLY)) === RUNS_SCRIPT ? bits | IS_WRITE : bits
 }
 
 /** All that the commands of the session's transaction do. */
 function queuedBits(session: Session): number {
   let bits = 0
-  for (const {command} of session.queue) bits |= command.bits & (IS_WRITE | IS_READ_ONLY)
+  for (const {command} of session.queue) bits |= bitsOf(command) & (IS_WRITE | IS_READ_ONLY | MAY_REPLICATE)
   return bits
 }

@@ -23,6 +23,7 @@ import type {Pause} from './pause.ts'
 import type {PubSub} from './pubsub/pubsub.ts'
 import type {Gate} from './replication/gate.ts'
 import type {Roles} from './replication/roles.ts'
+import type {Scripting} from './script/scripting.ts'
 import type {Session} from './session.ts'
 import type {Slowlog} from './slowlog.ts'
 import type {Tracking} from './tracking/tracking.ts'
@@ -79,10 +80,10 @@ export interface ServerPort {
 export interface CommandPort extends DataPort, ClusterPort, ServerPort {
   password: string
   minReplicas: number
+  readonly scripting: Scripting
+  runInScript(context: Context, command: Command): void
+  feedMonitors(context: Context): void
   startJob(context: Context, job: Job): void
-  parkForAll(context: Context): boolean
-  parkTransaction(context: Context): boolean
-  transactionProblem(session: Session): string | null
   runQueued(command: Command, request: Request): void
   bucketOfArgument(request: Request, i: number): number
   servedKeys(): number

@@ -59,6 +59,8 @@ export class RecordFeed {
   #spareWriter: RecordWriter | null = null
   readonly #inGroup: RecordWriter[] = []
   #groupDepth = 0
+  /** How things stood when records began to be held. */
+  readonly #held = {seq: 0, changes: 0, groupDepth: 0}
 
   /**
    * From now on every record of the bucket is also written to `writer`; null ends it. Not inside a group, nor while the
@@ -130,8 +132,36 @@ export class RecordFeed {
 
   endGroup(): void {
     if (--this.#groupDepth > 0) return
-    for (const writer of this.#inGroup) writer.endGroup()
-    this.#inGroup.length = 0
+    while (this.#inGroup.length > 0) this.#inGroup.pop()!.endGroup()
+  }
+
+  /** The bucket's records form a group that `release` keeps or drops. No other bucket may change meanwhile: it may have the same listener. */
+  protected hold(bucket: number): void {
+    const held = this.#held
+    const writer = this.#writers[bucket]!
+    held.seq = this.seq[bucket]!
+    held.changes = this.changes
+    held.groupDepth = ++this.#groupDepth
+    if (writer === null) return
+    this.#joinGroup(writer)
+    writer.hold()
+  }
+
+  protected release(bucket: number, isKept: boolean): void {
+    this.#writers[bucket]?.release(isKept)
+    if (!isKept) {
+      this.seq[bucket] = this.#held.seq
+      this.changes = this.#held.changes
+      // A command may have been cut within a group of its own.
+      this.#groupDepth = this.#held.groupDepth
+    }
+    this.endGroup()
+  }
+
+  #joinGroup(writer: RecordWriter): void {
+    if (this.#inGroup.includes(writer)) return
+    writer.beginGroup()
+    this.#inGroup.push(writer)
   }
 
   /** True while a long change of the bucket is under way: no image of it may begin or go on. */
@@ -237,10 +267,7 @@ export class RecordFeed {
     this.seq[bucket]!++
     const writer = this.#writers[bucket]!
     if (writer === null) return null
-    if (this.#groupDepth > 0 && !this.#inGroup.includes(writer)) {
-      writer.beginGroup()
-      this.#inGroup.push(writer)
-    }
+    if (this.#groupDepth > 0) this.#joinGroup(writer)
     return writer
   }
 }

@@ -41,6 +41,7 @@ import {BUCKET_WHOLE, outlineLog, type LogOutline} from './outline.ts'
 import {bucketsOf} from './partition-files.ts'
 import {rebuildLog, type Rebuilt} from './rebuild.ts'
 import {COMPRESSED_SUFFIX, listSegments, PLAIN_SUFFIX, segmentStem} from './segment-files.ts'
+import {encodeCatalog} from '../record/catalog.ts'
 import type {BucketStore} from './bucket-store.ts'
 import type {LogReader, LogWriter} from './types.ts'
 
@@ -229,6 +230,8 @@ class ImageAppender {
   }
 
   async append(rebuilt: Rebuilt): Promise<void> {
+    if (rebuilt.catalog)
+      this.appended = this.#writer.append(LOG_NOTE, encodeCatalog(rebuilt.catalog), this.#outline.lastTime)
     const known = new Set(rebuilt.summary.known)
     for (let partition = 0; partition < REBUILD_PARTITIONS; partition++) {
       const {from, to} = bucketsOf(partition)

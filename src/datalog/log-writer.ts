@@ -33,6 +33,8 @@ import {recover, type LogCut, type Recovered} from './log-recovery.ts'
 import {OpenSegment} from './open-segment.ts'
 import {BLOCK_FOOT, BLOCK_HEAD_BYTES, BLOCK_MARK} from './segment-format.ts'
 import {LogUpkeep, type UpkeepOptions} from './log-upkeep.ts'
+import {isCatalogNote} from '../record/catalog.ts'
+import {LOG_NOTE} from '../record/log-entry.ts'
 import type {KvError} from '../errors.ts'
 import type {LogPositions} from '../record/log-position.ts'
 import type {SegmentTable} from './segment-table.ts'
@@ -68,6 +70,8 @@ interface Entry {
   readonly kind: number
   readonly body: Buffer
   readonly time: number
+  /** Of the last append up to here. */
+  readonly number: number
 }
 
 /** The end of a segment and the beginning of the next one. */
@@ -117,6 +121,8 @@ export class FolderWriter implements LogWriter {
   #offset: number
   #time: number
   #appended = 0
+  /** The last note of the functions: each segment begins with it, so that it does not go with an old one. */
+  #catalog: Buffer | null = null
   #queue: (Entry | Seal)[] = []
   readonly #upkeep: LogUpkeep
   /** As the disk has it. */
@@ -185,16 +191,24 @@ export class FolderWriter implements LogWriter {
     assert(body.length <= LOG_ENTRY_BYTES_MAX, 'an entry must fit its limit')
     assert(Number.isInteger(time) && time >= 0 && time <= TIME_MS_MAX, 'a time is in whole ms and has 48 bits')
     this.#time = Math.max(this.#time, time)
-    if (this.#mustSeal(BLOCK_HEAD_BYTES + body.length)) this.#seal()
+    if (this.#mustSeal(BLOCK_HEAD_BYTES + body.length)) {
+      this.#seal()
+      if (this.#catalog !== null) this.#enqueue(LOG_NOTE, this.#catalog)
+    }
+    if (isCatalogNote(kind, body)) this.#catalog = body
+    this.#appended++
+    this.#enqueue(kind, body)
+    return this.#appended
+  }
+
+  #enqueue(kind: number, body: Buffer): void {
     const words = this.#table.takeOwn(kind, body, this.#offset, this.#time)
     assert(words === null, `an entry of the log must follow what is there: ${words}`)
     this.#offset += BLOCK_HEAD_BYTES + body.length
-    if (this.#failure === null) {
-      this.#queue.push({kind, body, time: this.#time})
-      this.pendingBytes += body.length
-      this.#running ??= this.#run()
-    }
-    return ++this.#appended
+    if (this.#failure !== null) return
+    this.#queue.push({kind, body, time: this.#time, number: this.#appended})
+    this.pendingBytes += body.length
+    this.#running ??= this.#run()
   }
 
   /** Writes what was appended, unless the disk is busy: then it follows. True if it had to be synced, and is durable; `onDurable` has said so then. */
@@ -241,7 +255,7 @@ export class FolderWriter implements LogWriter {
 
   #mustSeal(bytes: number): boolean {
     if (this.#table.blocks === 0) return false
-    if (this.#offset + bytes > this.#segmentBytes) return true
+    if (this.#offset + bytes > this.#segmentBytes + (this.#catalog?.length ?? 0)) return true
     return this.#options.isDaily !== false && Math.floor(this.#time / DAY_MS) > Math.floor(this.#table.created / DAY_MS)
   }
 
@@ -330,10 +344,10 @@ export class FolderWriter implements LogWriter {
       this.#segment.addBlock(pieces, next.kind, next.body, next.time)
       bytes += next.body.length
       entries++
+      this.#writtenCount = next.number
     }
     const seal = next !== undefined && 'foot' in next ? next : null
     this.#queue.splice(0, seal === null ? entries : entries + 1)
-    this.#writtenCount += entries
     this.#unsyncedBytes += bytes
     return {pieces, seal, entries}
   }

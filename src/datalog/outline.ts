@@ -24,6 +24,7 @@ import {
 } from '../record/log-entry.ts'
 import {LOG_BEGUN, LOG_NONE, LOG_WHOLE, LogPositions} from '../record/log-position.ts'
 import {damaged, GroupReader} from './groups.ts'
+import {decodeCatalog, isCatalogNote, type CatalogContent} from '../record/catalog.ts'
 import type {LogLine} from '../record/log-entry.ts'
 import type {Group} from './groups.ts'
 import type {LoggedEntry, LogPlace} from './types.ts'
@@ -66,6 +67,8 @@ export class LogOutline {
   lastTime = 0
   /** Unix ms at which the first image was finished; NEVER: none was. */
   firstWholeTime = NEVER
+  /** Undefined: there never were functions. */
+  catalog: CatalogContent | undefined
 
   readonly #options: OutlineOptions
   readonly #reader = new GroupReader()
@@ -115,10 +118,17 @@ export class LogOutline {
       case LOG_EPOCH:
         return this.#takeLines(entry)
       case LOG_NOTE:
+        if (isCatalogNote(entry.kind, entry.body) && !this.#isLate(entry)) this.#takeCatalog(entry)
         return
       default:
         throw damaged(entry.segment, entry.offset, `there is no kind of entry ${entry.kind}`)
     }
+  }
+
+  #takeCatalog({body, segment, offset}: LoggedEntry): void {
+    const catalog = decodeCatalog(body)
+    if (catalog === null) throw damaged(segment, offset, 'its functions cannot be read')
+    this.catalog = catalog
   }
 
   #takeRecords(entry: LoggedEntry, group: Group): void {

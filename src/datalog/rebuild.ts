@@ -21,6 +21,7 @@ import {GroupReader} from './groups.ts'
 import {removedMeanwhile} from './log-errors.ts'
 import {BUCKET_UNFINISHED, BUCKET_UNKNOWN, isAfter, NEVER, outlineLog} from './outline.ts'
 import {bucketsOf, PartitionFiles} from './partition-files.ts'
+import type {CatalogContent} from '../record/catalog.ts'
 import type {Group} from './groups.ts'
 import type {LogOutline} from './outline.ts'
 import type {LogDamage, LoggedEntry, LogPlace, LogReader, ReadOptions} from './types.ts'
@@ -67,12 +68,15 @@ export class Rebuilt {
   readonly summary: RebuildSummary
   /** The outline of the log; null: a savefile. */
   readonly outline: LogOutline | null
+  /** Undefined: there are neither functions nor scripts. */
+  readonly catalog: CatalogContent | undefined
   readonly #files: PartitionFiles
   #store: BucketStore | null = null
   /** Planted bug `compact-drops-tombstone`: an op that `load` passes over. */
   ignoredOp = -1
 
-  constructor(summary: RebuildSummary, outline: LogOutline | null, files: PartitionFiles) {
+  constructor(summary: RebuildSummary, outline: LogOutline | null, files: PartitionFiles, catalog = outline?.catalog) {
+    this.catalog = catalog
     this.summary = summary
     this.outline = outline
     this.#files = files
@@ -258,7 +262,7 @@ function summaryOf(
 
 /** Rebuilds the content of a savefile, which has each of its buckets as of one moment. Errors: E_SAVEFILE, E_TEMP_FILE, E_INTERRUPTED. */
 export async function rebuildSavefile(path: string, options: RebuildOptions = {}): Promise<Rebuilt> {
-  const {createdUnixMs, listsBuckets} = await verifySavefile(path)
+  const {createdUnixMs, listsBuckets, catalog} = await verifySavefile(path)
   const files = await PartitionFiles.create(options.tempFolder)
   try {
     const cursor = new RecordCursor()
@@ -281,7 +285,7 @@ export async function rebuildSavefile(path: string, options: RebuildOptions = {}
     )
     // Of the others it says nothing, and need not: each node saves its own.
     const none = {unknown: [], unfinished: [], gaps: [], damages: 0, end: null}
-    return new Rebuilt({...none, known, records, applied, lastTime: createdUnixMs}, null, files)
+    return new Rebuilt({...none, known, records, applied, lastTime: createdUnixMs}, null, files, catalog)
   } catch (error) {
     await files.close()
     throw error

@@ -2,6 +2,7 @@
 import {bucketsWhere} from '../base/bucket-ranges.ts'
 import {FEATURE_LEVEL, LEVEL_FIRST} from '../base/feature-level.ts'
 import {BUCKET_COUNT} from '../constants.ts'
+import type {CatalogContent} from '../record/catalog.ts'
 import type {ClusterMap} from '../core/cluster/cluster-map.ts'
 import type {ContentLoaded} from './load-content.ts'
 import type {LoadResult} from './saver.ts'
@@ -15,6 +16,8 @@ export interface Brought {
   readonly isNamed: boolean
   /** The feature level that a cluster begins at which is founded with it: it does not rise by itself. Undefined: the newest. */
   readonly level: number | undefined
+  /** Scripts and functions, for such a cluster: one that goes on has its own. */
+  readonly catalog?: CatalogContent | undefined
   /** Called when the cluster has it. */
   placed(): Promise<void>
 }
@@ -32,15 +35,16 @@ function broughtBySavefile({summary, epochs}: LoadResult, isAlone: boolean, plac
     mayRestore: (bucket, map) => has(bucket) && (isAlone || epochs === null || isLast(bucket, map)),
     isNamed: false,
     level: Math.min(summary.level ?? LEVEL_FIRST, FEATURE_LEVEL),
+    catalog: summary.catalog,
     placed,
   }
 }
 
 /** What `--load` named: whoever did so wants it, however old it is. */
-function broughtByLoad(unknown: readonly number[]): Brought {
+function broughtByLoad({unknown, catalog}: ContentLoaded): Brought {
   const isUnknown = new Set(unknown)
   const has = (bucket: number): boolean => !isUnknown.has(bucket)
-  return {has, mayRestore: has, isNamed: true, level: undefined, placed: async () => undefined}
+  return {has, mayRestore: has, isNamed: true, level: undefined, catalog, placed: async () => undefined}
 }
 
 /** Null: it comes with nothing. `others`: where others of its cluster are or were; `placed`: for a savefile. */
@@ -51,7 +55,7 @@ export function broughtBy(
   placed: Brought['placed'],
 ): Brought | null {
   if (saved) return broughtBySavefile(saved, others.length === 0, placed)
-  return loaded && broughtByLoad(loaded.unknown)
+  return loaded && broughtByLoad(loaded)
 }
 
 /** The buckets that it has, ascending; null: all. */

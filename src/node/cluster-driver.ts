@@ -240,7 +240,12 @@ export class ClusterDriver implements ClusterHost {
     this.#makeCluster(await writeBootstrap(this.#options.nodeId, this.#stored.storage)).found(
       randomBytes(20).toString('hex'),
       this.#options.replicas ?? keptReplicas(this.#stored.facts),
-      {buckets: (brought && bucketsOf(brought)) ?? undefined, level: brought?.level, fsync: this.#options.fsync},
+      {
+        buckets: (brought && bucketsOf(brought)) ?? undefined,
+        level: brought?.level,
+        catalog: brought?.catalog,
+        fsync: this.#options.fsync,
+      },
     )
   }
 

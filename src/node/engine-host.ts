@@ -160,6 +160,15 @@ export class EngineHost implements Host {
     this.#othersAt = othersAt
   }
 
+  cpuMs(): number {
+    const {user, system} = process.threadCpuUsage()
+    return (user + system) / 1000
+  }
+
+  log(level: 'debug' | 'info' | 'warn', text: string): void {
+    this.#log[level]({text}, 'script')
+  }
+
   facts(): HostFacts {
     const {server, ticker, saver, journal} = this.#live
     const memory = process.memoryUsage()

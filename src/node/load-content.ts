@@ -16,6 +16,7 @@ import {dropExpired, type LoadResult, type Saver} from './saver.ts'
 import {findPeers} from './find-peers.ts'
 import {isComplete} from './savefile-format.ts'
 import {savefileExists, savefileHeader} from './savefile.ts'
+import type {CatalogContent} from '../record/catalog.ts'
 import type {Engine} from '../core/engine.ts'
 import type {RebuildSummary} from '../datalog/rebuild.ts'
 import type {NodeAddress, NodeOptions} from './options.ts'
@@ -30,6 +31,7 @@ export interface ContentLoaded {
   /** Buckets of which the content says nothing. */
   readonly unknown: readonly number[]
   readonly unfinished: number
+  readonly catalog: CatalogContent | undefined
 }
 
 /**
@@ -63,7 +65,7 @@ export async function loadContent(
       const {unfinished, lastTime} = rebuilt.summary
       return {
         ...{path, keys: engine.keyspace.keyCount, expired, lastTime},
-        ...{unknown, unfinished: unfinished.length},
+        ...{unknown, unfinished: unfinished.length, catalog: rebuilt.catalog},
       }
     } finally {
       await rebuilt.close()

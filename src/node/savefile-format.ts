@@ -4,7 +4,7 @@
  *   header                                      footer
  *   off  size  field                            off  size  field
  *     0    6   'KVSAVE'                           0    3   'KVE'
- *     6    2   format   1 or 2                    3    1   version 1
+ *     6    2   format   1 to 3                    3    1   version 1
  *     8    1   kind     1 final, 2 snapshot       4    4   crc of bytes 8..55
  *     9    1   flags    1 lists its buckets,      8    8   records
  *                       2 of a stop
@@ -15,7 +15,9 @@
  *    44   20   cluster id, zero = none           40    4   previous: crc of the last batch
  *    64   32   kv version, ASCII, zero-padded    44    4   crc of the header of the savefile that
  *                                                          it succeeds; zero = it does not say
- *    96   28   zero                              48    8   'KVSAVEND'
+ *    96    4   bytes of the catalog              48    8   'KVSAVEND'
+ *   100    4   its CRC32
+ *   104   20   zero
  *   124    4   CRC32 of bytes 0..123
  *
  * The batches are frames of src/record/batch.ts, chained: the first names the header's CRC, each the one before it, the
@@ -26,17 +28,21 @@
  *
  * Format 2 is for files that have records of parts (record/op.ts), which the first cannot hold: this version reads it and writes none.
  *
+ * Format 3 is for files with scripts or functions: their catalog (record/catalog.ts) stands between the header and the first batch.
+ *
  * The header's 128 bytes and their CRC stay where they are in all later formats: that is how an older kv can say "newer"
  * instead of "damaged", and mean it.
  */
 import {crc32} from 'node:zlib'
+import {encodeCatalog, type CatalogContent} from '../record/catalog.ts'
 import type {NodeId} from '../base/brand.ts'
 import {assert} from '../base/assert.ts'
 import {KV_VERSION, TIME_MS_MAX} from '../constants.ts'
 import type {Fault} from '../record/codec.ts'
 
 export const SAVEFILE_FORMAT = 1
-const SAVEFILE_FORMAT_MAX = 2
+const SAVEFILE_FORMAT_MAX = 3
+const FORMAT_WITH_CATALOG = 3
 export const SAVEFILE_HEADER_BYTES = 128
 export const SAVEFILE_FOOTER_BYTES = 56
 
@@ -55,6 +61,8 @@ export interface SavefileMeta {
   readonly isOfStop?: boolean
   /** That of its cluster: one that begins anew from the file does not rise by itself. Absent: the first. */
   readonly level?: number
+  /** Absent: it has neither scripts nor functions. */
+  readonly catalog?: CatalogContent
 }
 
 /** Nothing can have been changed after it was written. */
@@ -88,6 +96,7 @@ const NO_ID = '0'.repeat(40)
 const LEVEL_OFF = 10
 const VERSION_OFF = 64
 const VERSION_BYTES = 32
+const CATALOG_OFF = 96
 const HEADER_CRC_OFF = 124
 const FLAG_LISTS_BUCKETS = 1
 const FLAG_OF_STOP = 2
@@ -106,6 +115,7 @@ function writeUInt64(buf: Buffer, n: number, off: number): void {
   buf.writeUInt32LE(Math.floor(n / 2 ** 32), off + 4)
 }
 
+/** With the catalog behind it. */
 export function encodeHeader(meta: SavefileMeta): Buffer {
   assert(ID_DIGITS.test(meta.nodeId), 'a node id has 40 hex digits')
   assert(meta.clusterId === undefined || ID_DIGITS.test(meta.clusterId), 'a cluster id has 40 hex digits')
@@ -113,7 +123,10 @@ export function encodeHeader(meta: SavefileMeta): Buffer {
   assert(KV_VERSION.length <= VERSION_BYTES, 'the version must fit the header')
   const header = Buffer.alloc(SAVEFILE_HEADER_BYTES)
   MAGIC.copy(header, 0)
-  header.writeUInt16LE(SAVEFILE_FORMAT, 6)
+  const catalog = meta.catalog ? encodeCatalog(meta.catalog) : Buffer.alloc(0)
+  header.writeUInt16LE(meta.catalog ? FORMAT_WITH_CATALOG : SAVEFILE_FORMAT, 6)
+  header.writeUInt32LE(catalog.length, CATALOG_OFF)
+  header.writeUInt32LE(crc32(catalog), CATALOG_OFF + 4)
   header.writeUInt8(KINDS.indexOf(meta.kind) + 1, 8)
   header.writeUInt8((meta.listsBuckets ? FLAG_LISTS_BUCKETS : 0) | (meta.isOfStop ? FLAG_OF_STOP : 0), 9)
   header.writeUInt16LE(meta.level ?? 0, LEVEL_OFF)
@@ -122,7 +135,13 @@ export function encodeHeader(meta: SavefileMeta): Buffer {
   header.write(meta.clusterId ?? NO_ID, 44, 'hex')
   header.write(KV_VERSION, VERSION_OFF, 'latin1')
   header.writeUInt32LE(crc32(header.subarray(0, HEADER_CRC_OFF)), HEADER_CRC_OFF)
-  return header
+  return Buffer.concat([header, catalog])
+}
+
+/** What the good header at `off` says of the catalog behind it; null: there is none. */
+export function catalogOfHeader(buf: Buffer, off: number): {readonly bytes: number; readonly crc: number} | null {
+  if (buf.readUInt16LE(off + 6) < FORMAT_WITH_CATALOG) return null
+  return {bytes: buf.readUInt32LE(off + CATALOG_OFF), crc: buf.readUInt32LE(off + CATALOG_OFF + 4)}
 }
 
 /** What the file is, if it is not ours, by its first bytes; null if they may be ours (as far as there are any). */

@@ -7,9 +7,13 @@
  *
  * Every byte of a file is covered: a magic, a CRC or a check that it is zero, and the place where the file ends.
  */
+import {crc32} from 'node:zlib'
 import {assert} from '../base/assert.ts'
+import {RAFT_ENTRY_BYTES_MAX} from '../constants.ts'
+import {decodeCatalog} from '../record/catalog.ts'
 import {checkFrame, FrameChain, readFrame, RecordCursor, type Fault, type Frame} from '../record/codec.ts'
 import {
+  catalogOfHeader,
   checkForeign,
   decodeFooter,
   decodeHeader,
@@ -27,6 +31,7 @@ export interface SavefileSummary extends SavefileHeader, SavefileTotals {
 
 export type ScanStep =
   | {readonly kind: 'header'; readonly header: SavefileHeader}
+  | {readonly kind: 'catalog'}
   /** The frame and all of its records are good; offsets count in the window. */
   | {readonly kind: 'batch'; readonly frame: Frame}
   | {readonly kind: 'done'; readonly summary: SavefileSummary}
@@ -42,6 +47,8 @@ export class SavefileScanner {
   readonly #cursor = new RecordCursor()
   readonly #chain = new FrameChain(0)
   #header: SavefileHeader | null = null
+  /** Null: none is to come. */
+  #catalog: ReturnType<typeof catalogOfHeader> = null
   #records = 0
   #batches = 0
 
@@ -76,7 +83,7 @@ export class SavefileScanner {
     if (this.#size === 0) return this.#badHere('cut', 0, 'it is empty')
     const what =
       this.#header === null ? 'the header' : this.offset === this.#size ? 'the footer' : 'a batch or the footer'
-    const missing = `${what} that begins at byte ${this.offset} is not all there`
+    const missing = `${this.#catalog ? 'the catalog' : what} that begins at byte ${this.offset} is not all there`
     return this.#badHere('cut', this.#size, `it is cut: ${missing}`)
   }
 
@@ -87,12 +94,26 @@ export class SavefileScanner {
     const header = decodeHeader(buf, off)
     if ('code' in header) return {kind: 'bad', fault: header}
     this.#header = header
+    this.#catalog = catalogOfHeader(buf, off)
     this.#chain.previous = header.crc
     this.offset += SAVEFILE_HEADER_BYTES
     return {kind: 'header', header}
   }
 
+  #readCatalog(window: Buffer, header: SavefileHeader): ScanStep {
+    const {bytes, crc} = this.#catalog!
+    if (window.length < bytes && bytes <= RAFT_ENTRY_BYTES_MAX) return {kind: 'need', bytes}
+    const json = window.subarray(0, bytes)
+    const catalog = json.length === bytes && crc32(json) === crc ? decodeCatalog(json) : null
+    if (catalog === null) return this.#badHere('catalog', this.offset, 'its scripts and functions are damaged')
+    this.#header = {...header, catalog}
+    this.#catalog = null
+    this.offset += bytes
+    return {kind: 'catalog'}
+  }
+
   #readNext(buf: Buffer, off: number, end: number, header: SavefileHeader): ScanStep {
+    if (this.#catalog !== null) return this.#readCatalog(buf.subarray(off, end), header)
     if (end - off >= 3 && isFooter(buf, off)) return this.#readFooter(buf, off, end, header)
     // Three bytes tell a footer from a batch; the shortest good rest of a file is a footer.
     if (end - off < 3) return {kind: 'need', bytes: SAVEFILE_FOOTER_BYTES}

@@ -73,7 +73,7 @@ export class SavefileWriter {
   readonly #meta: SavefileMeta
   readonly #headerCrc: number
   readonly #chain: FrameChain
-  readonly #buffer = Buffer.allocUnsafeSlow(SAVEFILE_WRITE_BYTES)
+  readonly #buffer: Buffer
   #buffered = 0
   #records = 0
   #batches = 0
@@ -84,7 +84,8 @@ export class SavefileWriter {
     this.path = path
     this.#file = file
     this.#meta = meta
-    this.#headerCrc = header.readUInt32LE(header.length - 4)
+    this.#headerCrc = header.readUInt32LE(SAVEFILE_HEADER_BYTES - 4)
+    this.#buffer = Buffer.allocUnsafeSlow(Math.max(SAVEFILE_WRITE_BYTES, header.length))
     this.#chain = new FrameChain(this.#headerCrc)
     this.#buffered = header.copy(this.#buffer)
   }
@@ -311,12 +312,13 @@ export async function scanSavefile(source: ByteSource, apply: ApplyFrame | null)
   let start = 0
   let end = 0
   for (;;) {
+    const {offset} = scanner
     const step = scanner.step(buf, start, end)
     if (step.kind === 'done') return step.summary
     if (step.kind === 'bad') return step.fault
     if (step.kind === 'batch' && apply !== null) await apply(buf, step.frame)
     if (step.kind !== 'need') {
-      start = step.kind === 'header' ? start + SAVEFILE_HEADER_BYTES : step.frame.end
+      start += scanner.offset - offset
       continue
     }
     const capacity = Math.min(source.size - scanner.offset, Math.max(SAVEFILE_READ_BYTES, step.bytes))

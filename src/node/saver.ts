@@ -121,7 +121,8 @@ export class Saver {
     const {clusterId, level} = this.#engine.cluster?.map ?? {clusterId: '', level: LEVEL_FIRST}
     const nodeId = this.#engine.nodeId as NodeId
     const meta = {kind, nodeId, createdUnixMs: Date.now(), listsBuckets: true, isOfStop, level}
-    return clusterId ? {...meta, clusterId} : meta
+    const catalog = this.#engine.cluster?.map.catalog.content
+    return {...meta, ...(clusterId !== '' && {clusterId}), ...(catalog && {catalog})}
   }
 
   /**

@@ -43,6 +43,11 @@ export class BatchBuilder {
   /** Frames before the row in `buf`: our own, and those of other writers between them. */
   #adopted: Buffer[] = []
   #adoptedBytes = 0
+  /** Between `hold` and `release`: the sizes of the records since, and how things stood before them. */
+  #heldCount = -1
+  readonly #heldSizes: number[] = []
+  #endBefore = 0
+  #lastBefore = 0
 
   constructor(batchBytesMax: number) {
     assert(batchBytesMax > 0 && batchBytesMax <= RECORD_BATCH_BYTES_MAX, 'no reader takes a larger batch')
@@ -75,11 +80,39 @@ export class BatchBuilder {
     this.#depth--
   }
 
+  /** In a group: the records from now until `release` can be taken back. No frame is cut meanwhile. */
+  hold(): void {
+    assert(this.#depth > 0 && this.#heldCount < 0, 'records are held within a group, once')
+    this.#heldCount = 0
+    this.#endBefore = this.#end
+    this.#lastBefore = this.#last
+  }
+
+  release(isKept: boolean): void {
+    const count = this.#heldCount
+    this.#heldCount = -1
+    if (count === 0 || (isKept && this.#end - this.#start - FRAME_HEAD_BYTES <= this.#batchBytesMax)) return
+    const held = isKept ? Buffer.from(this.buf.subarray(this.#endBefore || FRAME_HEAD_BYTES, this.#end)) : NOTHING
+    this.#end = this.#endBefore
+    this.#last = this.#lastBefore
+    this.#count -= count
+    this.#groupCount -= count
+    this.recordCount -= count
+    if (this.#groupCount > 0) this.buf[this.#last + 1]! &= ~FLAG_MORE_IN_GROUP
+    // They have outgrown the frame, and are put in again.
+    for (let i = 0, from = 0; from < held.length; i++) {
+      const size = this.#heldSizes[i]!
+      const at = this.reserve(size)
+      from += held.copy(this.buf, at, from, from + size)
+    }
+  }
+
   /** Makes room for the next record and counts it. Returns where its `size` bytes belong; all of them must be written. */
   reserve(size: number): number {
     assert(size <= RECORD_BYTES_MAX, 'a record exceeds its limit')
     if (this.#end === 0) this.#begin()
-    if (this.#count > 0 && this.#end - this.#start - FRAME_HEAD_BYTES + size > this.#batchBytesMax) this.#cut(size)
+    if (this.#heldCount >= 0) this.#heldSizes[this.#heldCount++] = size
+    else if (this.#count > 0 && this.#end - this.#start - FRAME_HEAD_BYTES + size > this.#batchBytesMax) this.#cut(size)
     const at = this.#end
     if (at + size > this.buf.length) this.#grow(at + size)
     if (this.#depth > 0) {

@@ -92,6 +92,15 @@ export class RecordWriter {
     this.#batch.endGroup()
   }
 
+  /** In a group: the records from now until `release` are dropped, unless that keeps them. */
+  hold(): void {
+    this.#batch.hold()
+  }
+
+  release(isKept: boolean): void {
+    this.#batch.release(isKept)
+  }
+
   /**
    * Seals what is pending and gives it: one frame, or several back to back if the limit was passed; empty if nothing is
    * pending. The bytes are the caller's only until the next record is written: who keeps them longer (a socket that has

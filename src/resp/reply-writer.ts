@@ -9,6 +9,7 @@
  */
 import {assert} from '../base/assert.ts'
 import {copyBytes, knownView} from '../base/bytes.ts'
+import {writeLatin1} from '../base/latin1.ts'
 import {REPLY_BYTES_MAX} from '../constants.ts'
 
 const INITIAL_BYTES = 64 * 1024
@@ -154,6 +155,21 @@ export class ReplyWriter {
     this.#crlf()
   }
 
+  /** A string of one character for each byte. */
+  bulkLatin1(text: string): void {
+    this.reserve(text.length + 32)
+    this.#head(36, text.length)
+    writeLatin1(this.buf, this.pos, text)
+    this.pos += text.length
+    this.#crlf()
+  }
+
+  /** An integer of any size; a bulk string for RESP2. */
+  bigNumber(digits: string): void {
+    if (this.proto === 3) this.#line('(', oneLine(digits))
+    else this.bulkLatin1(oneLine(digits))
+  }
+
   bulkInteger(value: number): void {
     if (!Number.isSafeInteger(value) || value < 0) return this.bulkString(String(value))
     const digits = digitCount(value)
@@ -231,12 +247,12 @@ export class ReplyWriter {
   }
 
   /** Text with a three-letter format (`txt`, `mkd`); a plain bulk string for RESP2. */
-  verbatim(format: string, text: string): void {
-    if (this.proto !== 3) return this.bulkString(text)
-    const bytes = Buffer.byteLength(text)
+  verbatim(format: string, text: string, encoding: 'utf8' | 'latin1' = 'utf8'): void {
+    if (this.proto !== 3) return encoding === 'utf8' ? this.bulkString(text) : this.bulkLatin1(text)
+    const bytes = Buffer.byteLength(text, encoding)
     this.reserve(bytes + 32)
     this.#head(61, bytes + 4)
-    this.pos += this.buf.write(`${format}:${text}`, this.pos, 'utf8')
+    this.pos += this.buf.write(`${format}:${text}`, this.pos, encoding)
     this.#crlf()
   }
 

@@ -9,6 +9,12 @@ export class BareHost {
 
   meet(): void {}
 
+  cpuMs(): number {
+    return 0
+  }
+
+  log(): void {}
+
   readLog(): string | null {
     return 'ERR not here'
   }

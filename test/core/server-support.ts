@@ -192,6 +192,12 @@ export class Stage implements Host {
     this.clients.get(session)!.isClosed = true
   }
 
+  cpuMs(): number {
+    return 0
+  }
+
+  log(): void {}
+
   facts(): HostFacts {
     return {
       processId: 4321,

@@ -2,6 +2,7 @@
  * What a cluster core needs to begin, and what it asks of whoever drives it: `src/node` answers with sockets and disks, the simulator with made-up ones. The core
  * calls these in the middle of its work; none of them may call back into it.
  */
+import type {CatalogContent} from '../../record/catalog.ts'
 import type {MemberInfo} from './cluster-map.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {RaftState, RaftWrite} from '../consensus/types.ts'
@@ -75,6 +76,7 @@ export interface Founding {
   /** The feature level to begin at, if it is not the newest. */
   readonly level?: number | undefined
   readonly fsync?: FsyncMode | undefined
+  readonly catalog?: CatalogContent | undefined
 }
 
 export interface JournalOptions {

@@ -24,7 +24,8 @@ import {giveUp} from './map-giving-up.ts'
 import {recover, takeBack} from './map-recovery.ts'
 import {keepSyncing, strike} from './map-strike.ts'
 import {NO_WEIGHTS, withWeights} from './map-weights.ts'
-import {levelNeeded, type EpochBuckets, type MapEntry} from './map-entry.ts'
+import {Catalog, type CatalogEntry} from './catalog.ts'
+import {isCatalogEntry, levelNeeded, type EpochBuckets, type MapEntry} from './map-entry.ts'
 import {type FsyncMode} from '../../base/fsync-mode.ts'
 
 export {COPIES_MAX, NO_NODE}
@@ -94,6 +95,7 @@ export class ClusterMap {
   givenUp: readonly string[] = NO_PAST.givenUp
   /** Of heavy buckets. */
   weights = NO_WEIGHTS
+  catalog = new Catalog()
   /** +1 for each entry that changed something. */
   revision = 0
   /** Members came or went since the planner last found everything in balance. */
@@ -181,7 +183,12 @@ export class ClusterMap {
     if ((entry.type === 'genesis') !== (this.revision === 0))
       return this.#refuse('the cluster exists already, or not yet')
     const needed = levelNeeded(entry.type)
-    const error = needed > this.level ? `${entry.type}: this needs feature level ${needed}` : this.#dispatch(entry)
+    if (needed > this.level) return this.#refuse(`${entry.type}: this needs feature level ${needed}`)
+    if (isCatalogEntry(entry)) {
+      this.catalog.apply(entry)
+      return {changed: false, error: null, buckets: [], membersChanged: false}
+    }
+    const error = this.#dispatch(entry)
     if (error !== null) return this.#refuse(error)
     const isOfMembers = MEMBER_ENTRIES.has(entry.type)
     if (!isOfMembers && !SETTING_ENTRIES.has(entry.type) && this.#changed.length === 0) {
@@ -217,7 +224,7 @@ export class ClusterMap {
     return {changed: false, error, buckets: [], membersChanged: false}
   }
 
-  #dispatch(entry: MapEntry): string | null {
+  #dispatch(entry: Exclude<MapEntry, CatalogEntry>): string | null {
     switch (entry.type) {
       case 'genesis':
         return this.#genesis(entry)
@@ -299,7 +306,8 @@ export class ClusterMap {
     return null
   }
 
-  #genesis({clusterId, replicas, member, buckets, level = LEVEL_FIRST, fsync}: Entry<'genesis'>): null {
+  #genesis({clusterId, replicas, member, buckets, level = LEVEL_FIRST, fsync, catalog}: Entry<'genesis'>): null {
+    this.catalog = new Catalog(catalog)
     this.clusterId = clusterId
     this.replicas = replicas
     this.level = level

@@ -24,6 +24,7 @@ import {Replica} from '../replication/replica.ts'
 import {ReplicaSets} from '../replication/replica-sets.ts'
 import {BucketRoles} from './bucket-roles.ts'
 import {formatBuckets} from './bucket-ranges.ts'
+import {CatalogDuty} from './catalog-duty.ts'
 import {ClusterMap, NO_NODE} from './cluster-map.ts'
 import {Leader} from './leader.ts'
 import {OlderPeers} from './older-peers.ts'
@@ -74,6 +75,7 @@ export class Cluster {
   readonly #notices: MoveNotices
   readonly #older = new OlderPeers()
   readonly logDuty: LogDuty | null
+  readonly catalogDuty: CatalogDuty
   /** What `found` proposes, until it is proposed. */
   #genesis: MapEntry | null = null
   isGone = false
@@ -132,6 +134,7 @@ export class Cluster {
       refused: (reason) => host.event('join-refused', {reason}),
     })
     this.logDuty = this.recorder && new LogDuty({...shared, self, recorder: this.recorder})
+    this.catalogDuty = new CatalogDuty({...shared, recorder: this.recorder, journal: this.journal})
     // It begins with what is on the disk: the snapshot's map, if there is one, is told of at once.
     this.raft = this.#makeRaft(options)
     gate.renew = (at) => {
@@ -188,9 +191,9 @@ export class Cluster {
   found(
     clusterId: string,
     replicas: number,
-    {buckets, level = levelOf(this.self.incarnation), fsync}: Founding = {},
+    {buckets, level = levelOf(this.self.incarnation), fsync, catalog}: Founding = {},
   ): void {
-    const some = {...(buckets && {buckets: formatBuckets(buckets)}), ...(fsync && {fsync})}
+    const some = {...(buckets && {buckets: formatBuckets(buckets)}), ...(fsync && {fsync}), ...(catalog && {catalog})}
     this.#genesis = {type: 'genesis', clusterId, replicas, member: this.self, ...some, level}
     this.bucketRoles.isFounder = true
     this.tick(this.#now)
@@ -297,6 +300,7 @@ export class Cluster {
   flush(now: number): void {
     this.#advance(now)
     this.master.pump(this.#now)
+    this.catalogDuty.flush()
     this.record()
     if (this.journal?.hasWork) this.#engine.host.requestWork()
     for (const link of this.links.all) link.endTurn(this.#now)
@@ -353,6 +357,8 @@ export class Cluster {
         this.#changed(result.buckets, change.type, result.membersChanged)
       } else if (result?.error) this.#host.event('entry-refused', {error: result.error})
       else if (!change) this.#host.event('entry-unknown', {index: entry.index, entry: entry.data.slice(0, 200)})
+      // The catalog has changed: a client may wait for that.
+      else this.#engine.host.requestWork()
     }
     this.membership.applied()
   }

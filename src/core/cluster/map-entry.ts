@@ -10,6 +10,8 @@ import {FSYNC_MODES, type FsyncMode} from '../../base/fsync-mode.ts'
 import {MEMBERS_MAX, REPLICAS_MAX} from '../../constants.ts'
 import {parseBuckets} from './bucket-ranges.ts'
 import {isWeightList, type Weight} from './map-weights.ts'
+import {isCatalogContent, isLibraryList, isScriptList, isTextList, type CatalogContent} from '../../record/catalog.ts'
+import type {CatalogEntry} from './catalog.ts'
 import type {MemberInfo} from './cluster-map.ts'
 
 /** Buckets and the epoch that the proposer knows of them: if it is another by now, the proposal is void for them. */
@@ -40,7 +42,10 @@ export type MapEntry =
       /** The feature level that it begins at; absent: the first. */
       readonly level?: number
       readonly fsync?: FsyncMode
+      /** What came with the content that it is founded with. */
+      readonly catalog?: CatalogContent
     }
+  | CatalogEntry
   | {readonly type: 'joined'; readonly member: MemberInfo}
   /** As `joined`, of a process that has on its disk what the life before it (`previous`) held: `whole` are the buckets of which that is so. See map-recovery.ts. */
   | {readonly type: 'returned'; readonly member: MemberInfo; readonly previous: string; readonly whole: string}
@@ -107,6 +112,7 @@ const isBuckets = (value: unknown): boolean => typeof value === 'string' && pars
 const isCount = (value: unknown): boolean =>
   Number.isInteger(value) && Number(value) >= 0 && Number(value) <= REPLICAS_MAX
 const isRevision = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) > 0
+const isCounter = (value: unknown): boolean => value === 0 || isRevision(value)
 const isLevel = (value: unknown): boolean =>
   Number.isInteger(value) && Number(value) >= LEVEL_FIRST && Number(value) <= LEVEL_MAX
 const isFsync = (value: unknown): boolean => FSYNC_MODES.includes(value as FsyncMode)
@@ -177,6 +183,7 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
     buckets: (value) => value === undefined || isBuckets(value),
     level: (value) => value === undefined || isLevel(value),
     fsync: (value) => value === undefined || isFsync(value),
+    catalog: (value) => value === undefined || isCatalogContent(value),
   },
   joined: {member: isMember},
   returned: {member: isMember, previous: isIncarnation, whole: isBuckets},
@@ -214,6 +221,14 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
   level: {level: isLevel},
   password: {isWanted: isBoolean},
   weights: {node: isId, weights: isWeightList},
+  scripts: {flushes: isCounter, scripts: isScriptList},
+  'scripts-flushed': {flushes: isCounter},
+  libraries: {
+    version: isCounter,
+    token: isIncarnation,
+    removed: isTextList,
+    added: isLibraryList,
+  },
 }
 
 /** The feature level that brought a type; older nodes pass over its entries as if they were not there. Those of the first are not listed. */
@@ -226,6 +241,9 @@ const SINCE: Partial<Record<MapEntry['type'], number>> = {
   fsync: 3,
   disk: 3,
   weights: 5,
+  scripts: 5,
+  'scripts-flushed': 5,
+  libraries: 5,
 }
 
 /** From this feature level on `recovered` says who has less. */
@@ -235,6 +253,10 @@ export const LEVEL_BEHIND = 4
 export function levelNeeded(type: MapEntry['type']): number {
   // It is what leads there: refused by those who know it as long as one is a member who does not.
   return type === 'level' ? LEVEL_FIRST : (SINCE[type] ?? LEVEL_FIRST)
+}
+
+export function isCatalogEntry(entry: MapEntry): entry is CatalogEntry {
+  return entry.type === 'scripts' || entry.type === 'scripts-flushed' || entry.type === 'libraries'
 }
 
 /** The entry that a text is; null if it is none that a process of this level knows. */

@@ -6,6 +6,7 @@ import {parseEntry} from './map-entry.ts'
 import {type FsyncMode} from '../../base/fsync-mode.ts'
 import {checkMap} from './map-strike.ts'
 import {isWeightList, NO_WEIGHTS, withWeights, type Weight, type Weights} from './map-weights.ts'
+import {Catalog, isCatalogSnapshot, type CatalogSnapshot} from './catalog.ts'
 import type {ClusterMap, Member} from './cluster-map.ts'
 
 /** [first, last, epoch, copies, syncing, target, assignment] */
@@ -25,6 +26,8 @@ interface Snapshot {
   readonly givenUp?: readonly string[]
   /** Absent: no bucket is heavy. */
   readonly weights?: readonly Weight[]
+  /** Absent: there never was a script or function. */
+  readonly catalog?: CatalogSnapshot | undefined
   readonly revision: number
   readonly isBalancing: boolean
   readonly members: readonly (Member | null)[]
@@ -47,6 +50,7 @@ export function writeSnapshot(map: ClusterMap): string {
     ...(map.fsync !== 'everysec' && {fsync: map.fsync}),
     ...(map.marks.length > 0 && {marks: map.marks, givenUp: map.givenUp}),
     ...(map.weights.size > 0 && {weights: [...map.weights.values()]}),
+    catalog: map.catalog.toSnapshot(),
   }
   const snapshot: Snapshot = {clusterId, replicas, ...raised, revision, isBalancing, members, runs}
   return JSON.stringify(snapshot)
@@ -87,6 +91,8 @@ export function readSnapshot(map: ClusterMap, text: string): void {
     map.members.push(member)
   })
   map.weights = readWeights(snapshot)
+  must(snapshot.catalog === undefined || isCatalogSnapshot(snapshot.catalog), 'its scripts')
+  map.catalog = new Catalog(snapshot.catalog)
   let next = 0
   for (const run of runs) next = readRun(map, run, next)
   must(next === BUCKET_COUNT, 'the number of its buckets')

@@ -17,6 +17,8 @@ import {SET_COMMANDS} from '../types/set/set-commands.ts'
 import {STREAM_COMMANDS} from '../types/stream/stream-commands.ts'
 import {STRING_COMMANDS} from '../types/string/string-commands.ts'
 import {TRANSACTION_COMMANDS} from '../transaction/transaction-commands.ts'
+import {FUNCTION_COMMANDS} from '../script/function-commands.ts'
+import {SCRIPT_COMMANDS} from '../script/script-commands.ts'
 import type {CommandSpec} from './command.ts'
 
 export const ALL_COMMANDS: readonly CommandSpec[] = [
@@ -32,6 +34,8 @@ export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...GEO_COMMANDS,
   ...SORT_COMMANDS,
   ...TRANSACTION_COMMANDS,
+  ...SCRIPT_COMMANDS,
+  ...FUNCTION_COMMANDS,
   ...CONNECTION_COMMANDS,
   ...PUBSUB_COMMANDS,
   ...SERVER_COMMANDS,

@@ -73,11 +73,12 @@ function categoriesOf(spec: CommandSpec): readonly string[] {
     geo: '@geo',
     generic: '@keyspace',
     transactions: '@transaction',
+    scripting: '@scripting',
     connection: '@connection',
     pubsub: '@pubsub',
   }
   if (spec.flags.includes('write')) categories.push('@write')
-  if (spec.flags.includes('readonly')) categories.push('@read')
+  if (spec.flags.includes('readonly') && spec.group !== 'scripting') categories.push('@read')
   const group = groups[spec.group]
   if (group !== undefined) categories.push(group)
   if (spec.flags.includes('admin')) categories.push('@admin', '@dangerous')
@@ -276,6 +277,7 @@ function keyIndices(c: Context): {readonly indices: readonly number[]; readonly 
     return null
   }
   const last = command.lastKeyOf(inner)
+  if (last === 0 && command.spec.flags.includes('no_mandatory_keys')) return {indices: [], spec: command.spec.keys!}
   const indices: number[] = []
   for (let i = command.firstKeyOf(inner); i <= last; i = command.nextKey(i, last)) indices.push(i + 2)
   if (indices.length === 0) {

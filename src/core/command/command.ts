@@ -26,6 +26,7 @@ export type CommandFlag =
   | 'may_replicate'
   | 'no_async_loading'
   | 'no_multi'
+  | 'no_mandatory_keys'
   | 'movablekeys'
   | 'allow_busy'
 
@@ -45,6 +46,7 @@ export type CommandGroup =
   | 'geo'
   | 'generic'
   | 'transactions'
+  | 'scripting'
   | 'connection'
   | 'server'
   | 'cluster'
@@ -124,6 +126,11 @@ export const IS_READ_ONLY = 64
 export const IS_ADMIN = 128
 /** What a session of RESP2 may say while it is subscribed: its replies cannot be taken for messages. */
 export const IS_FOR_SUBSCRIBERS = 256
+export const IS_NO_SCRIPT = 512
+/** EVAL and its kin. */
+export const RUNS_SCRIPT = 1024
+/** It changes no key, but reaches other nodes: a message. */
+export const MAY_REPLICATE = 2048
 
 /** No option has a longer name. */
 const OPTION_BYTES_MAX = 16
@@ -181,6 +188,7 @@ export class Command {
 
   /** Where the first key stands among the arguments; 0: there is none. */
   firstKeyOf(request: Request): number {
+    if ((this.bits & RUNS_SCRIPT) !== 0 && this.lastKeyOf(request) === 0) return 0
     return this.after === '' ? this.firstKey : this.#behindWord(request)
   }
 
@@ -243,7 +251,13 @@ export function answersWhileLoading({spec, fullName}: Command): boolean {
 
 function bitsOf(spec: CommandSpec, parent: CommandSpec | undefined): number {
   const has = (flag: CommandFlag): boolean => spec.flags.includes(flag)
+  // In a script a command that may block does not; what writes every bucket could not be taken back.
+  const isNoScript =
+    (has('noscript') && !has('blocking')) || has('admin') || has('no_multi') || (has('write') && !spec.keys)
   return (
+    (isNoScript ? IS_NO_SCRIPT : 0) |
+    (has('no_mandatory_keys') ? RUNS_SCRIPT : 0) |
+    (spec.name === 'publish' || spec.name === 'spublish' ? MAY_REPLICATE : 0) |
     (has('write') ? IS_WRITE : 0) |
     (has('readonly') ? IS_READ_ONLY : 0) |
     (has('denyoom') ? IS_DENY_OOM : 0) |

@@ -62,6 +62,8 @@ export class Context {
   hasFailed = false
   /** What the command wrote are pushes, which CLIENT REPLY does not hold back. */
   isConfirmed = false
+  /** Of a script's commands: counts steps against its budget, and throws when that is spent. */
+  spend: ((steps: number) => void) | null = null
 
   constructor(engine: CommandPort, effects: Effects) {
     this.engine = engine

@@ -1,7 +1,6 @@
 /** Commands of Redis and Valkey that are not here, and what of theirs kv lacks: whoever sends one should not look for a mistake of their own. */
 
 const BY_REASON: readonly (readonly [lacks: string, names: string])[] = [
-  ['scripts', 'eval eval_ro evalsha evalsha_ro fcall fcall_ro script'],
   ['digests of values', 'digest'],
   ['users beside the one with the password', 'acl'],
   ['an append-only file', 'bgrewriteaof waitaof'],
@@ -23,7 +22,7 @@ export function lackFor(name: string): string | undefined {
 
 /** The same for subcommands: of these commands only a few are here. */
 export function lackOf(command: string): string | undefined {
-  return command === 'function' ? 'scripts' : command === 'module' ? 'modules' : undefined
+  return command === 'module' ? 'modules' : undefined
 }
 
 export function missingNames(): readonly string[] {

@@ -129,6 +129,15 @@ export class Keyspace {
     this.release(node)
   }
 
+  /** Removes the key and keeps its node, for `enterNode` or `dropDetached`. */
+  detach(bucket: number, node: number): void {
+    this.dict.remove(this.table(bucket), node)
+    this.#count(bucket, -1)
+    if (expireAt(this.memory, node) === NO_EXPIRY) return
+    this.expiringCount--
+    this.wheel.unlink(node)
+  }
+
   /** Sets or takes away (NO_EXPIRY) the key's expiry; the node may move. */
   setExpiry(bucket: number, node: number, at: number): number {
     const was = (nodeFlags(this.memory, node) & FLAG_EXPIRES) !== 0

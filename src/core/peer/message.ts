@@ -18,6 +18,8 @@
  *   SYNC_RESUME  index f64, lines as AGREE's                                       copies go on from these places, where you are: what you lack follows, then SYNC_END
  *   PAST         lines as AGREE's, the last first                                  of a copy that begins: where earlier epochs of the bucket ended
  *   PUBLISH      what was published, loose: core/pubsub/relay.ts
+ *   AWAITED      index f64, loose                                                  tell me when you have applied the agreed log so far
+ *   APPLIED      index f64, loose                                                  I have, so far
  *   the others   JSON or Raft's own bytes
  */
 import {BUCKET_COUNT} from '../../constants.ts'
@@ -45,6 +47,9 @@ export const MESSAGE_WHERE = 19
 export const MESSAGE_PLACES = 20
 export const MESSAGE_SYNC_RESUME = 21
 export const MESSAGE_PAST = 22
+/** Since feature level 5. */
+export const MESSAGE_AWAITED = 23
+export const MESSAGE_APPLIED = 24
 
 /** A newer epoch is known here. */
 export const REFUSED_STALE = 1

@@ -29,6 +29,9 @@ export class PubSub {
   /** Null: there are no other nodes. */
   relay: Relay | null = null
   readonly #host: Pick<Host, 'push'>
+  #isHolding = false
+  #copied: {readonly of: Buffer; readonly channel: Buffer; readonly message: Buffer} | null = null
+  #held: (() => void)[] = []
 
   constructor(host: Pick<Host, 'push'>) {
     this.#host = host
@@ -64,15 +67,30 @@ export class PubSub {
     }
   }
 
+  /** Messages wait from now until `release`: a script that is cut must not have told anybody of its work. */
+  hold(): void {
+    this.#isHolding = true
+  }
+
+  release(isKept: boolean): void {
+    this.#isHolding = false
+    if (this.#held.length === 0) return
+    if (isKept) for (const send of this.#held) send()
+    this.#held = []
+    this.#copied = null
+  }
+
   /** For subscribers of all nodes; returns how many of this one received it. */
   publish(channel: Buffer, message: Buffer): number {
-    this.relay?.publish(channel, message)
+    if (!this.#isHolding) this.relay?.publish(channel, message)
+    else this.#later(channel, message, (...copies) => this.relay?.publish(...copies))
     return this.deliver(channel, message)
   }
 
   /** For subscribers of this node; returns how many received it, one with several patterns counted as often. */
   deliver(channel: Buffer, message: Buffer): number {
     let receivers = 0
+    this.#copied = null
     for (const session of this.channels.of(channel.toString('latin1')) ?? []) {
       this.#send(session, ['message'], channel, message)
       receivers++
@@ -91,7 +109,16 @@ export class PubSub {
     return sessions?.size ?? 0
   }
 
+  #later(channel: Buffer, message: Buffer, send: (channel: Buffer, message: Buffer) => void): void {
+    // One copy for all its receivers.
+    if (this.#copied?.of !== message)
+      this.#copied = {of: message, channel: Buffer.from(channel), message: Buffer.from(message)}
+    const copied = this.#copied
+    this.#held.push(() => send(copied.channel, copied.message))
+  }
+
   #send(session: Session, head: readonly string[], channel: Buffer, message: Buffer): void {
+    if (this.#isHolding) return this.#later(channel, message, (...copies) => this.#send(session, head, ...copies))
     this.#host.push(session, (out) => {
       out.push(head.length + 2)
       for (const text of head) out.bulkBuffer(Buffer.from(text, 'latin1'))

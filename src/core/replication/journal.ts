@@ -147,7 +147,11 @@ export class Journal {
     this.#owed.clear()
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.#goOn(bucket, positions, copies[bucket]!)
     // What came meanwhile is acknowledged when something is durable that stands behind it.
-    this.#append(LOG_NOTE, Buffer.from('{"resumed":true}'))
+    this.note(Buffer.from('{"resumed":true}'))
+  }
+
+  note(body: Buffer): void {
+    this.#append(LOG_NOTE, body)
     this.#sink.hurry()
   }
 

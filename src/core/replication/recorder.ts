@@ -23,6 +23,7 @@ import {
   LOG_IMAGE,
   LOG_IMAGE_BEGIN,
   LOG_IMAGE_END,
+  LOG_NOTE,
   LOG_RECORDS,
   encodeLogLines,
 } from '../../record/log-entry.ts'
@@ -78,6 +79,10 @@ export class Recorder extends Replica {
     super(effects, host)
     this.#sink = sink
     this.positions.copyFrom(positions)
+  }
+
+  note(body: Buffer): void {
+    this.mark = this.#sink.append(LOG_NOTE, body)
   }
 
   /** True if the log has everything of the bucket up to the last record that its master sent. */

@@ -1,6 +1,7 @@
 /** MULTI EXEC DISCARD WATCH UNWATCH: check-and-set. */
 import {keyBucket} from '../../base/crc16.ts'
 import {Change} from '../../record/codec.ts'
+import {parkTransaction, transactionProblem} from '../admission.ts'
 import {isRefusal} from '../cluster/route.ts'
 import {ReplyTooLargeError} from '../../resp/reply-writer.ts'
 import {abortTransaction, endTransaction} from './queue.ts'
@@ -23,8 +24,8 @@ function multi(c: Context): void {
 function exec(c: Context): void {
   const {session, effects, out, engine} = c
   if (!session.inTransaction) return c.fail('ERR EXEC without MULTI')
-  if (engine.parkTransaction(c)) return
-  const problem = engine.transactionProblem(session)
+  if (parkTransaction(c)) return
+  const problem = transactionProblem(c)
   if (problem !== null && isRefusal(problem)) return abortTransaction(c, problem)
   if (problem !== null) {
     endTransaction(c)

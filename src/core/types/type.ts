@@ -59,6 +59,8 @@ export interface PartsOfType {
 
   /** As `each`, of some parts of a large value, from the cursor on (0 at first). Returns the next cursor, 0 = the end. The value may change between calls. */
   scan(node: number, cursor: number, part: Change, visit: PartVisitor): number
+  /** As `each`, of the parts of a large value that the change alters without naming them: those of a cut. Absent: commands make no such change. */
+  affected?(change: Change, part: Change, visit: PartVisitor): void
   /** A large value without parts for the key that the change names, with the expiry `at`. It is in no index yet. */
   make(change: Change): number
   /** Adds a part to a large value, whose node stays where it is. */

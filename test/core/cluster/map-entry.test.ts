@@ -44,6 +44,9 @@ const EXAMPLES: Readonly<Record<MapEntry['type'], object>> = {
   fsync: {mode: 'always'},
   disk: {node: NODE, incarnation: START, isBad: true},
   weights: {node: nodeId(1), weights: [{bucket: 7, bytes: 2 ** 33, usualBytes: 65_536}]},
+  scripts: {flushes: 0, scripts: [{source: 'return 1', isLoaded: true}]},
+  'scripts-flushed': {flushes: 3},
+  libraries: {version: 0, token: '0badcafe', removed: ['a'], added: [{name: 'b', source: '', functions: []}]},
 }
 
 const ENTRIES = Object.entries(EXAMPLES).map(([type, fields]) => ({type, ...fields}))

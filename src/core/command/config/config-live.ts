@@ -10,6 +10,7 @@ import {MAP_SETTINGS} from '../../types/map/map-settings.ts'
 import {SET_SETTINGS} from '../../types/set/set-settings.ts'
 import {SORTED_SET_SETTINGS} from '../../types/sorted-set/sorted-set-settings.ts'
 import {STREAM_SETTINGS} from '../../types/stream/stream-settings.ts'
+import {SCRIPT_SETTINGS} from '../../script/script-settings.ts'
 import type {LiveSetting} from './setting-value.ts'
 import type {MaxMemoryPolicy} from '../../eviction.ts'
 
@@ -103,6 +104,7 @@ export const LIVE: ReadonlyMap<string, LiveSetting> = new Map<string, LiveSettin
   ...SET_SETTINGS,
   ...SORTED_SET_SETTINGS,
   ...STREAM_SETTINGS,
+  ...SCRIPT_SETTINGS,
   ...HYPERLOGLOG_SETTINGS,
   ...IDLE,
   ['min-replicas-to-write', MIN_REPLICAS],

@@ -15,6 +15,7 @@ import {RenameJob} from './jobs-copy.ts'
 import {withHandlers} from '../handlers.ts'
 import {EVENT_GENERIC} from '../../events.ts'
 import {KEY_SPECS} from './key-specs.ts'
+import {parkForAll} from '../../admission.ts'
 import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
 
@@ -97,7 +98,7 @@ function randomkey(c: Context): void {
 
 function flush(c: Context): void {
   if (c.argc > 2 || (c.argc === 2 && !c.is(1, 'ASYNC') && !c.is(1, 'SYNC'))) return c.fail(ERR_SYNTAX)
-  if (c.engine.parkForAll(c)) return
+  if (parkForAll(c)) return
   c.effects.clearAll((bucket) => c.engine.roles.isServing(bucket))
   c.out.ok()
 }

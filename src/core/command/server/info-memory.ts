@@ -1,4 +1,5 @@
 /** INFO memory. `used_memory` is what keys, values and their tables take; the rest of the process is in `used_memory_rss`. */
+import {scriptMemory} from '../../script/script-settings.ts'
 import type {Context} from '../context.ts'
 import type {Field} from './info-field.ts'
 
@@ -51,6 +52,7 @@ export function memory(c: Context): readonly Field[] {
     ['allocator_resident', extentBytes],
     ['total_system_memory', systemBytes],
     ['total_system_memory_human', human(systemBytes)],
+    ...scriptMemory(c),
     ['maxmemory', eviction.maxBytes],
     ['maxmemory_human', human(eviction.maxBytes)],
     ['maxmemory_policy', eviction.policy],

@@ -21,6 +21,8 @@ export function stats(c: Context): readonly Field[] {
     ['client_output_buffer_limit_disconnections', counters.since(facts, 'connectionsTooSlow')],
     ['expired_keys', effects.expiredKeys],
     ['expired_subkeys', effects.expiredFields],
+    ['evicted_scripts', c.engine.scripting.cache.evictedCount],
+    ['killed_scripts', c.engine.scripting.runner.cutCount],
     ['evicted_keys', effects.evictedKeys],
     // No client is closed for the memory of all, and nothing is forked.
     ['evicted_clients', 0],

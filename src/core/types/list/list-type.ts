@@ -2,7 +2,7 @@
 import {DESCRIPTOR_BYTES} from '../../keyspace/dict.ts'
 import {hashBytes} from '../../keyspace/hash.ts'
 import {NO_EXPIRY, TYPE_LIST, isLarge, tableOf} from '../../keyspace/node.ts'
-import {OP_PART_SET} from '../../../record/op.ts'
+import {OP_PART_CUT, OP_PART_SET} from '../../../record/op.ts'
 import {LABEL_BYTES, PART_OF_LIST, readLabel, writeLabel} from './list-labels.ts'
 import {ForeignList} from './list-foreign.ts'
 import {ListCursor} from './list-cursor.ts'
@@ -126,6 +126,17 @@ export class ListType implements KeyType, PartsOfType {
       if (!at.forward()) return 0
     }
     return at.at.label
+  }
+
+  affected(cut: Change, part: Change, visit: PartVisitor): void {
+    if (cut.op !== OP_PART_CUT) return
+    const cursor = this.#cursor
+    const end = cut.valueLen === 0 ? Infinity : readLabel(cut.value, cut.valueOff, cut.valueLen)
+    let isThere = cursor.seekLabel(cut.node, cut.partLen === 0 ? 0 : readLabel(cut.part, cut.partOff, cut.partLen))
+    for (; isThere && cursor.at.label < end; isThere = cursor.forward()) {
+      this.#fill(part, cursor)
+      visit(part)
+    }
   }
 
   make(change: Change): number {

@@ -1,6 +1,6 @@
 /** What a stream answers as every type does. Its parts are in part-name.ts; how they are kept is in part-store.ts. */
 import {Change, NO_EXPIRY} from '../../../record/codec.ts'
-import {OP_PART_SET} from '../../../record/op.ts'
+import {OP_PART_CUT, OP_PART_SET} from '../../../record/op.ts'
 import {DESCRIPTOR_BYTES} from '../../keyspace/dict.ts'
 import {hashBytes} from '../../keyspace/hash.ts'
 import {TYPE_STREAM, isLarge, pageBytes, tableOf, valueOffset} from '../../keyspace/node.ts'
@@ -20,6 +20,7 @@ const DIGEST_START = 13
 const SCAN_STEP = 16
 /** Scans that are under way and remembered; the place of one more is forgotten, and it begins anew. */
 const MARKS_MAX = 64
+const HEAD_NAME = new PartName().head()
 
 export class StreamType implements KeyType, PartsOfType {
   readonly code = TYPE_STREAM
@@ -31,10 +32,14 @@ export class StreamType implements KeyType, PartsOfType {
   /** Where scans go on, by their cursor: a name does not fit into a number. */
   readonly #marks = new Map<number, PartName>()
   #lastMark = 0
+  /** For `read` and `affected`. */
+  readonly #cursor: PartCursor
+  readonly #name = new PartName()
 
   constructor(keyspace: Keyspace, store: StreamStore) {
     this.#keyspace = keyspace
     this.#store = store
+    this.#cursor = new PartCursor(keyspace.memory, store.parts)
     this.foreign = new ForeignStream(keyspace, store)
   }
 
@@ -54,18 +59,18 @@ export class StreamType implements KeyType, PartsOfType {
   }
 
   read(node: number, part: Change): boolean {
-    const name = new PartName().read(part.part, part.partOff, part.partLen)
+    const name = this.#name.read(part.part, part.partOff, part.partLen)
     if (name.bytes[0] === HEAD) {
       this.#readHead(node, part)
       return true
     }
-    const cursor = new PartCursor(this.#keyspace.memory, this.#store.parts)
+    const cursor = this.#cursor
     return cursor.seek(node, name) && cursor.at.isAt(name) && this.#fill(part, cursor, name)
   }
 
   #readHead(node: number, part: Change): void {
     const {memory} = this.#keyspace
-    const {bytes, length} = new PartName().head()
+    const {bytes, length} = HEAD_NAME
     part.op = OP_PART_SET
     part.type = PART_OF_STREAM
     part.setPart(bytes, 0, length)
@@ -150,6 +155,19 @@ export class StreamType implements KeyType, PartsOfType {
     this.#marks.set(mark, name)
     if (this.#marks.size > MARKS_MAX) this.#marks.delete(this.#marks.keys().next().value!)
     return mark
+  }
+
+  /** The head follows from every change. */
+  affected(change: Change, part: Change, visit: PartVisitor): void {
+    this.#readHead(change.node, part)
+    visit(part)
+    if (change.op !== OP_PART_CUT) return
+    const cursor = this.#cursor
+    const from = new PartName().read(change.part, change.partOff, change.partLen)
+    const end = new PartName().read(change.value, change.valueOff, change.valueLen)
+    const count = cursor.seek(change.node, from) ? cursor.countUntil(end, Infinity) : 0
+    cursor.seek(change.node, from)
+    for (let i = 0; i < count; i++, cursor.forward()) if (this.#fill(part, cursor, this.#name)) visit(part)
   }
 
   make(change: Change): number {

@@ -92,7 +92,7 @@ export function applyEdit(engine: CommandPort, change: Change, edit: StringEdit)
 
 function applyAsWhole({effects, keyspace}: CommandPort, change: Change, edit: StringEdit): void {
   const {memory} = keyspace
-  if (change.node === 0) effects.noteNew(change)
+  effects.willWrite(change)
   const node = keyspace.types.strings.resize(change, edit.length)
   const start = valueOffset(memory, node)
   for (const {offset, bytes, from, length} of edit.patches)

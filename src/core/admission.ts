@@ -1,0 +1,163 @@
+/**
+ * Whether a request runs now: its arity, AUTH, its bucket, room, MULTI. One that does not is answered, queued or parked here.
+ *
+ * Hot path: `admit`, measured by `npm run bench`.
+ */
+import {keyBucket} from '../base/crc16.ts'
+import {levelRefusal, movedError, readsReplica, writeRefusal} from './cluster/route.ts'
+import {
+  IS_DENY_OOM,
+  IS_FOR_SUBSCRIBERS,
+  IS_NO_AUTH,
+  IS_NO_MULTI,
+  IS_TRANSACTION_CONTROL,
+  IS_WRITE,
+  answersWhileLoading,
+} from './command/command.ts'
+import {ERR_OUT_OF_MEMORY, PARKED} from './command/context.ts'
+import {isFromBrowser, onlyForSubscribers, unknownCommand, unknownSubcommand} from './command/unknown.ts'
+import {REFUSE, RUN} from './pause.ts'
+import {ROLE_SERVING} from './replication/roles.ts'
+import {MANY_BUCKETS, NO_BUCKET} from './session.ts'
+import {abortTransaction, queueCommand} from './transaction/queue.ts'
+import type {Request} from '../resp/request-decoder.ts'
+import type {Command} from './command/command.ts'
+import type {Context} from './command/context.ts'
+
+/** True if it is to be run: the context has its command, or subcommand, and its bucket then. */
+export function admit(c: Context, found: Command): boolean {
+  const {session, request, engine} = c
+  const hasSubcommand = found.subcommands !== null && request.argc > 1
+  const command = hasSubcommand ? found.subcommands.get(c.text(1).toLowerCase()) : found
+  if (command === undefined) return reject(c, unknownSubcommand(c, found))
+  c.command = command
+  const {bits} = command
+  if (!command.acceptsArity(request.argc) || command.run === null) {
+    return refuseOrAbort(c, `ERR wrong number of arguments for '${command.fullName}' command`)
+  }
+  if (!session.isAuthenticated && (bits & IS_NO_AUTH) === 0) return refuse(c, 'NOAUTH Authentication required.')
+  if (engine.isLoading && !answersWhileLoading(command))
+    return refuse(c, 'LOADING Redis is loading the dataset in memory')
+  if (!route(c, command) || (engine.pause.isOn && isPaused(c))) return false
+  const isQueued = session.inTransaction && (bits & IS_TRANSACTION_CONTROL) === 0
+  // A queue takes memory, too.
+  if (engine.eviction.isOver && ((bits & IS_DENY_OOM) !== 0 || isQueued) && !engine.eviction.makeRoom()) {
+    return refuse(c, ERR_OUT_OF_MEMORY)
+  }
+  const refusal =
+    (bits & IS_WRITE) === 0 ? null : (levelRefusal(engine, command.level) ?? writeRefusal(engine, c.bucket))
+  if (refusal !== null) return refuse(c, refusal)
+  if (session.subscriptions !== null && session.proto === 2 && (bits & IS_FOR_SUBSCRIBERS) === 0) {
+    return refuseOrAbort(c, onlyForSubscribers(command))
+  }
+  if (!isQueued) return true
+  if ((bits & IS_NO_MULTI) !== 0) return refuse(c, 'ERR Command not allowed inside a transaction')
+  queueCommand(c, command)
+  return false
+}
+
+/** The bucket of the request's keys, NO_BUCKET or MANY_BUCKETS. */
+export function bucketOfKeys(command: Command, request: Request): number {
+  const first = command.firstKeyOf(request)
+  if (first === 0 || first >= request.argc) return NO_BUCKET
+  const {buf, off, len} = request
+  const bucket = first === 1 && request.bucket >= 0 ? request.bucket : keyBucket(buf, off[first]!, len[first]!)
+  if (command.lastKey === first && command.countAt === 0) return bucket
+  const last = command.lastKeyOf(request)
+  for (let i = command.nextKey(first, last); i <= last; i = command.nextKey(i, last)) {
+    if (keyBucket(buf, off[i]!, len[i]!) !== bucket) return MANY_BUCKETS
+  }
+  return bucket
+}
+
+/** Finds the command's bucket; false if the request was answered or parked instead. */
+function route(c: Context, command: Command): boolean {
+  const bucket = bucketOfKeys(command, c.request)
+  if (bucket === MANY_BUCKETS) return refuse(c, "CROSSSLOT Keys in request don't hash to the same slot")
+  c.bucket = bucket
+  if (bucket === NO_BUCKET) return true
+  const {engine} = c
+  const {parking} = engine
+  if (engine.roles.role[bucket] !== ROLE_SERVING && !parking.isParked(bucket) && !readsReplica(engine, c, command)) {
+    return refuse(c, movedError(engine, bucket))
+  }
+  // A command of a transaction is queued; it is EXEC that waits.
+  if (parking.isFree(bucket) || c.session.inTransaction || !parking.mustWait(bucket, command, c.request)) return true
+  park(c, bucket)
+  return false
+}
+
+/** True if the command waits for the end of a pause, or was refused instead. */
+function isPaused(c: Context): boolean {
+  const {pause, parking} = c.engine
+  // Its time may have come since the last tick.
+  if (pause.tick(c.now)) parking.wakePaused()
+  const verdict = pause.isOn ? pause.verdict(c.command, c.session) : RUN
+  if (verdict === RUN) return false
+  if (verdict === REFUSE) reject(c, 'CLUSTERDOWN The cluster is down')
+  else {
+    parking.waitForUnpause(c.session)
+    c.verdict = PARKED
+  }
+  return true
+}
+
+/** The request comes again when something has ended in this bucket. */
+export function park(c: Context, bucket: number): true {
+  c.engine.parking.wait(c.session, bucket)
+  c.verdict = PARKED
+  return true
+}
+
+/** For a command that changes every bucket: true if it must wait, because a bucket or a key is parked. */
+export function parkForAll(c: Context): boolean {
+  const bucket = c.engine.parking.heldBucket
+  return bucket >= 0 && !c.session.inTransaction && park(c, bucket)
+}
+
+/** For EXEC: true if the transaction must wait for a parked bucket or key, or its scripts for their turn. */
+export function parkTransaction(c: Context): boolean {
+  const {queue, transactionBucket} = c.session
+  const {parking} = c.engine
+  if (queue.some(({command}) => command.spec.group === 'scripting') && c.engine.scripting.runner.turns.mustWait(c))
+    return true
+  const isForAll = queue.some(({command}) => command.firstKey === 0 && (command.bits & IS_WRITE) !== 0)
+  const bucket = isForAll ? parking.heldBucket : transactionBucket
+  if (bucket < 0) return false
+  return (isForAll || queue.some(({command, request}) => parking.mustWait(bucket, command, request))) && park(c, bucket)
+}
+
+/** For EXEC: why the transaction cannot run here, or null. */
+export function transactionProblem({engine, session}: Context): string | null {
+  const bucket = session.transactionBucket
+  if (bucket >= 0 && engine.roles.role[bucket] !== ROLE_SERVING) return movedError(engine, bucket)
+  const isWrite = session.queue.some(({command}) => (command.bits & IS_WRITE) !== 0)
+  return isWrite ? writeRefusal(engine, bucket) : null
+}
+
+export function rejectUnknown(c: Context): void {
+  reject(c, unknownCommand(c))
+  if (isFromBrowser(c)) c.session.closesAfterReply = true
+}
+
+/** Answers with an error before anything was applied; a transaction that was being queued is spoilt. */
+function reject({session, engine, out}: Context, error: string): false {
+  session.isTransactionBad ||= session.inTransaction
+  engine.stats.countError(error)
+  out.error(error)
+  return false
+}
+
+/** As `reject`, counted for the command. */
+function refuse(c: Context, error: string): false {
+  c.command.rejectedCalls++
+  return reject(c, error)
+}
+
+/** As `refuse`; an EXEC that is refused so ends its transaction. */
+function refuseOrAbort(c: Context, error: string): false {
+  if (c.command.fullName !== 'exec') return refuse(c, error)
+  c.command.rejectedCalls++
+  abortTransaction(c, error)
+  return false
+}

@@ -1,0 +1,196 @@
+/**
+ * `redis.call`: the commands of the script that runs. They are executed as those of a transaction are, in the caller's session, and all in one bucket.
+ * From the first write on, the bucket's changes can be taken back (core/undo-log.ts). Hot path: `npm run bench:scripts`.
+ */
+import {writeLatin1} from '../../base/latin1.ts'
+import {spend, spendBytes} from '../../lua/runtime/budget.ts'
+import {ensureHeadroom} from '../../lua/runtime/stack.ts'
+import {ReplyWriter} from '../../resp/reply-writer.ts'
+import {Request} from '../../resp/request-decoder.ts'
+import {bucketOfKeys} from '../admission.ts'
+import {levelRefusal, writeRefusal} from '../cluster/route.ts'
+import {IS_DENY_OOM, IS_NO_SCRIPT, IS_WRITE, MAY_REPLICATE} from '../command/command.ts'
+import {Context, ERR_OUT_OF_MEMORY} from '../command/context.ts'
+import {MANY_BUCKETS, NO_BUCKET} from '../session.ts'
+import {scoreText} from '../types/sorted-set/score.ts'
+import {UndoLog} from '../undo-log.ts'
+import {ReplyParser, countedError, wrapped} from './from-reply.ts'
+import type {Value} from '../../lua/runtime/value.ts'
+import type {Command} from '../command/command.ts'
+import type {CommandPort} from '../ports.ts'
+
+const REQUEST_BYTES = 64 * 1024
+const CALL_STEPS = 150
+const MINUS = 45
+
+const ERR_OTHER_BUCKET = 'ERR Script attempted to access keys that do not hash to the same slot'
+const ERR_OTHER_NODE = 'ERR Script attempted to access a non local key in a cluster node'
+
+/** A script that declared no keys has come to a bucket in which it must wait. It has written nothing yet. */
+export class BucketHeld extends Error {
+  override readonly name = 'BucketHeld'
+}
+
+export class Calls {
+  /** Of the replies that the script gets. */
+  proto: 2 | 3 = 2
+  /** NO_BUCKET until the script has declared or used a key. */
+  bucket = NO_BUCKET
+  /** The last call gave an error. */
+  hasFailed = false
+  /** ... because its keys lie elsewhere. */
+  hasStrayed = false
+  readonly #engine: CommandPort
+  readonly #context: Context
+  readonly #request = new Request()
+  readonly #bytes = Buffer.allocUnsafeSlow(REQUEST_BYTES)
+  readonly #out = new ReplyWriter()
+  readonly #parser = new ReplyParser()
+  readonly #undo: UndoLog
+  #mayWrite = false
+  #isFull = false
+  #hasWritten = false
+  #callerProto: 2 | 3 = 2
+  #wasInTransaction = false
+
+  constructor(engine: CommandPort) {
+    this.#engine = engine
+    this.#context = new Context(engine, engine.effects)
+    this.#context.request = this.#request
+    this.#context.out = this.#out
+    this.#context.spend = spend
+    this.#request.buf = this.#bytes
+    this.#undo = new UndoLog(engine.keyspace, spendBytes)
+  }
+
+  /** `isFull`: there is no room for a first write that needs memory. */
+  begin({session, bucket, now}: Context, mayWrite: boolean, isFull: boolean): void {
+    this.#context.session = session
+    this.#context.now = now
+    this.proto = 2
+    this.bucket = bucket === NO_BUCKET ? session.transactionBucket : bucket
+    this.hasStrayed = this.#hasWritten = false
+    this.#mayWrite = mayWrite
+    this.#isFull = isFull
+    this.#callerProto = session.proto
+    this.#wasInTransaction = session.inTransaction
+    // So no command waits for a key, or leaves a job behind.
+    session.inTransaction = true
+    this.#engine.pubsub.hold()
+  }
+
+  /** `isKept` false: nothing of the script has happened. */
+  end(isKept: boolean): void {
+    const {session} = this.#context
+    session.proto = this.#callerProto
+    session.inTransaction = this.#wasInTransaction
+    if (this.#hasWritten) this.#engine.effects.endTentative(isKept)
+    this.#engine.pubsub.release(isKept)
+    this.#out.clear()
+    this.#request.buf = this.#bytes
+  }
+
+  /** The reply; an error is a table with `err`. */
+  call(args: readonly Value[]): Value {
+    spend(CALL_STEPS)
+    ensureHeadroom()
+    this.hasStrayed = false
+    const malformed = this.makeRequest(args)
+    this.hasFailed = true
+    if (malformed !== null) return wrapped('err', malformed)
+    const {command} = this
+    if (command === null) return this.#refuse('ERR Unknown Redis command called from script')
+    const refusal = this.#refusal(command)
+    if (refusal !== null) {
+      command.rejectedCalls++
+      return this.#refuse(refusal)
+    }
+    const out = this.#out
+    out.pos = 0
+    out.proto = this.#context.session.proto = this.proto
+    this.#engine.runInScript(this.#context, command)
+    this.hasFailed = out.buf[0] === MINUS
+    return this.#parser.parse(out.buf)
+  }
+
+  #refuse(error: string): Value {
+    this.#engine.stats.countError(error)
+    return countedError(error)
+  }
+
+  /** Returns why the arguments make none, or null. */
+  makeRequest(args: readonly Value[]): string | null {
+    const request = this.#request
+    if (args.length === 0) return 'ERR Please specify at least one argument for this redis lib call'
+    let at = 0
+    for (let i = 0; i < args.length; i++) {
+      const value = args[i]
+      const text = typeof value === 'number' ? argumentText(value) : value
+      if (typeof text !== 'string') return 'ERR Lua redis lib command arguments must be strings or integers'
+      spendBytes(text.length)
+      if (at + text.length > request.buf.length) request.buf = grown(request.buf, at + text.length)
+      writeLatin1(request.buf, at, text)
+      request.off[i] = at
+      at += request.len[i] = text.length
+    }
+    request.argc = args.length
+    return null
+  }
+
+  /** That of the last request. */
+  get command(): Command | null {
+    const found = this.#engine.table.find(this.#request)
+    if (!found?.subcommands || this.#request.argc === 1) return found
+    return found.subcommands.get(this.#context.text(1).toLowerCase()) ?? null
+  }
+
+  #refusal(command: Command): string | null {
+    const {bits} = command
+    if (!command.acceptsArity(this.#request.argc) || command.run === null)
+      return 'ERR Wrong number of args calling Redis command from script'
+    if ((bits & IS_NO_SCRIPT) !== 0) return 'ERR This Redis command is not allowed from script'
+    if (!this.#mayWrite && (bits & (IS_WRITE | MAY_REPLICATE)) !== 0)
+      return 'ERR Write commands are not allowed from read-only scripts.'
+    const bucket = (this.#context.bucket = bucketOfKeys(command, this.#request))
+    if (bucket === NO_BUCKET) return null
+    const elsewhere = bucket === this.bucket ? null : this.#enter(bucket)
+    this.hasStrayed = elsewhere !== null
+    return elsewhere ?? ((bits & IS_WRITE) === 0 ? null : this.#beforeWrite(command))
+  }
+
+  /** The bucket becomes the script's, if that has none yet; else returns why not. */
+  #enter(bucket: number): string | null {
+    const {roles, parking} = this.#engine
+    if (bucket === MANY_BUCKETS || this.bucket !== NO_BUCKET) return ERR_OTHER_BUCKET
+    if (!roles.isServing(bucket) && !parking.isParked(bucket)) return ERR_OTHER_NODE
+    this.bucket = bucket
+    if (!parking.isFree(bucket)) throw new BucketHeld()
+    // All of a transaction is one group of records, of one bucket.
+    if (this.#wasInTransaction) this.#context.session.transactionBucket = bucket
+    return null
+  }
+
+  /** As in Redis, a script that has begun to write is not stopped for want of memory. */
+  #beforeWrite({bits, level}: Command): string | null {
+    const engine = this.#engine
+    const refusal = levelRefusal(engine, level)
+    if (refusal !== null || this.#hasWritten) return refusal
+    const problem = this.#isFull && (bits & IS_DENY_OOM) !== 0 ? ERR_OUT_OF_MEMORY : writeRefusal(engine, this.bucket)
+    if (problem !== null) return problem
+    engine.effects.beginTentative(this.bucket, this.#undo)
+    this.#hasWritten = true
+    return null
+  }
+}
+
+function argumentText(value: number): string {
+  if (Number.isSafeInteger(value)) return `${value}`
+  if (Number.isInteger(value) && Math.abs(value) <= 2 ** 62) return String(BigInt(value))
+  return Number.isNaN(value) ? 'nan' : scoreText(value)
+}
+
+function grown(bytes: Buffer, length: number): Buffer {
+  const larger = Buffer.allocUnsafeSlow(length * 2)
+  bytes.copy(larger)
+  return larger
+}

@@ -1,0 +1,199 @@
+/** FCALL and FUNCTION. What FUNCTION DUMP gives is the catalog's JSON (record/catalog.ts) and its CRC32, little-endian. */
+import {crc32} from 'node:zlib'
+import {matchesGlob} from '../../base/glob.ts'
+import {CATALOG_LIBRARY_BYTES_MAX} from '../../constants.ts'
+import {decodeCatalog, encodeCatalog} from '../../record/catalog.ts'
+import {storedBytes} from '../cluster/catalog.ts'
+import {levelNeeded} from '../cluster/map-entry.ts'
+import {levelRefusal} from '../cluster/route.ts'
+import {withHandlers, withSubcommands} from '../command/handlers.ts'
+import {helpReply} from '../command/help.ts'
+import {subcommandSyntax} from '../command/unknown.ts'
+import {inTurn, isFlushMode, keyCountOf, kill, sourceArgument} from './access.ts'
+import {changeCatalog} from './catalog-change.ts'
+import {FCALL_SPECS, FUNCTION_SPEC} from './script-specs.ts'
+import {Refusal, parseLibrary} from './shebang.ts'
+import type {StoredLibrary} from '../../record/catalog.ts'
+import type {ReplyWriter} from '../../resp/reply-writer.ts'
+import type {CatalogEntry} from '../cluster/catalog.ts'
+import type {CommandSpec} from '../command/command.ts'
+import type {Context} from '../command/context.ts'
+
+const CRC_BYTES = 4
+
+type Libraries = readonly StoredLibrary[]
+
+const call = inTurn((c) => {
+  const {libraries, catalog, runner} = c.engine.scripting
+  c.engine.feedMonitors(c)
+  const program = libraries.find(catalog.libraries, c.latin1(1))
+  libraries.noteSteps(runner.run(c, program, keyCountOf(c, 'ERR Bad number of keys provided')))
+})
+
+/** `keep` says which of the present libraries stay, or throws a Refusal. It is asked again if another change comes first. */
+function changeLibraries(
+  c: Context,
+  added: Libraries,
+  keep: (present: Libraries) => Libraries,
+  answer?: (out: ReplyWriter) => void,
+): void {
+  const {engine, session} = c
+  const token = engine.nodeId.slice(0, 8) + (engine.chance() * 2 ** 32).toString(16)
+  let entry: Extract<CatalogEntry, {type: 'libraries'}> | null = null
+  changeCatalog(
+    c,
+    ({libraries, version, tokens}) => {
+      if (tokens.includes(token)) return null
+      if (entry?.version === version) return entry
+      const kept = new Set(keep(libraries))
+      if (added.length === 0 && kept.size === libraries.length) return null
+      const refusal = session.inTransaction
+        ? 'ERR Command not allowed inside a transaction'
+        : levelRefusal(engine, levelNeeded('libraries'))
+      if (refusal !== null) throw new Refusal(refusal)
+      checkTogether([...kept, ...added])
+      const removed = libraries.filter((library) => !kept.has(library)).map(({name}) => name)
+      return (entry = {type: 'libraries', version, token, removed, added})
+    },
+    answer,
+  )
+}
+
+function checkTogether(libraries: Libraries): void {
+  refuseDouble('Library', libraries, (name) => name)
+  refuseDouble(
+    'Function',
+    libraries.flatMap(({functions}) => functions),
+    (name) => name.toLowerCase(),
+  )
+  if (storedBytes(libraries) <= CATALOG_LIBRARY_BYTES_MAX) return
+  throw new Refusal(
+    `ERR all libraries together may have ${CATALOG_LIBRARY_BYTES_MAX} bytes: see FUNCTION LIST and FUNCTION DELETE`,
+  )
+}
+
+function refuseDouble(what: string, items: readonly {readonly name: string}[], keyOf: (name: string) => string): void {
+  const seen = new Set<string>()
+  for (const {name} of items) {
+    if (seen.has(keyOf(name))) throw new Refusal(`ERR ${what} ${name} already exists`)
+    seen.add(keyOf(name))
+  }
+}
+
+function without(libraries: Libraries, names: readonly string[]): Libraries {
+  const gone = new Set(names)
+  return libraries.filter(({name}) => !gone.has(name))
+}
+
+function load(c: Context): void {
+  for (let i = 2; i < c.argc - 1; i++)
+    if (!c.is(i, 'REPLACE')) return c.fail(`ERR Unknown option given: ${c.latin1(i)}`)
+  const mayReplace = c.argc > 3
+  const source = sourceArgument(c, c.argc - 1).toString('latin1')
+  const {name} = parseLibrary(source)
+  const keep = (present: Libraries): Libraries => {
+    const others = without(present, [name])
+    if (mayReplace || others.length === present.length) return others
+    throw new Refusal(`ERR Library '${name}' already exists`)
+  }
+  keep(c.engine.scripting.catalog.libraries)
+  changeLibraries(c, [c.engine.scripting.libraries.examine(source)], keep, (out) => out.bulkString(name))
+}
+
+function remove(c: Context): void {
+  const name = c.latin1(2)
+  changeLibraries(c, [], (present) => {
+    const others = without(present, [name])
+    if (others.length === present.length) throw new Refusal('ERR Library not found')
+    return others
+  })
+}
+
+function flush(c: Context): void {
+  if (c.argc > 3) return c.fail(subcommandSyntax(c))
+  if (!isFlushMode(c)) return c.fail('ERR FUNCTION FLUSH only supports SYNC|ASYNC option')
+  changeLibraries(c, [], () => [])
+}
+
+function dump(c: Context): void {
+  const json = encodeCatalog({libraries: c.engine.scripting.catalog.libraries, scripts: []})
+  const payload = Buffer.concat([json], json.length + CRC_BYTES)
+  payload.writeUInt32LE(crc32(json), json.length)
+  c.out.bulkBuffer(payload)
+}
+
+/** Sources are not run here: all of them might take longer than a node may be silent. One that fails says so when it is called. */
+function restore(c: Context): void {
+  if (c.argc > 4) return c.fail(subcommandSyntax(c))
+  const policy = c.argc === 3 ? 'APPEND' : ['APPEND', 'REPLACE', 'FLUSH'].find((word) => c.is(3, word))
+  if (policy === undefined)
+    return c.fail('ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.')
+  const length = c.request.len[2]! - CRC_BYTES
+  const payload = length > 0 && length <= 2 * CATALOG_LIBRARY_BYTES_MAX ? c.copy(2) : null
+  const json = payload?.subarray(0, length)
+  const added = json && crc32(json) === payload!.readUInt32LE(length) ? decodeCatalog(json)?.libraries : undefined
+  if (added === undefined) return c.fail('ERR DUMP payload version or checksum are wrong')
+  const replaced = policy === 'REPLACE' ? added.map(({name}) => name) : []
+  changeLibraries(c, added, (present) => (policy === 'FLUSH' ? [] : without(present, replaced)))
+}
+
+function list(c: Context): void {
+  let hasCode = false
+  let pattern: Buffer | null = null
+  for (let i = 2; i < c.argc; i++) {
+    if (!hasCode && c.is(i, 'WITHCODE')) hasCode = true
+    else if (pattern !== null || !c.is(i, 'LIBRARYNAME')) return c.fail(`ERR Unknown argument ${c.latin1(i)}`)
+    else if (++i === c.argc) return c.fail('ERR library name argument was not given')
+    else pattern = c.copy(i)
+  }
+  const libraries = c.engine.scripting.catalog.libraries.filter(
+    ({name}) => !pattern || matchesGlob(pattern, Buffer.from(name), true),
+  )
+  c.out.array(libraries.length)
+  for (const library of libraries) replyLibrary(c.out, library, hasCode)
+}
+
+function replyTexts(out: ReplyWriter, ...texts: (string | null)[]): void {
+  for (const text of texts) {
+    if (text === null) out.null()
+    else out.bulkLatin1(text)
+  }
+}
+
+function replyLibrary(out: ReplyWriter, library: StoredLibrary, hasCode: boolean): void {
+  out.map(hasCode ? 4 : 3)
+  replyTexts(out, 'library_name', library.name, 'engine', 'LUA', 'functions')
+  out.array(library.functions.length)
+  for (const {name, description, flags} of library.functions) {
+    out.map(3)
+    replyTexts(out, 'name', name, 'description', description, 'flags')
+    out.set(flags.length)
+    for (const flag of flags) out.simple(flag)
+  }
+  if (hasCode) replyTexts(out, 'library_code', library.source)
+}
+
+function stats({engine, out}: Context): void {
+  const {libraries} = engine.scripting.catalog
+  out.map(2)
+  replyTexts(out, 'running_script', null, 'engines')
+  out.map(1)
+  out.bulkString('LUA')
+  out.map(2)
+  out.bulkString('libraries_count')
+  out.integer(libraries.length)
+  out.bulkString('functions_count')
+  out.integer(libraries.flatMap(({functions}) => functions).length)
+}
+
+export const FUNCTION_COMMANDS: readonly CommandSpec[] = [
+  ...withHandlers(FCALL_SPECS, {fcall: call, fcall_ro: call}),
+  withSubcommands(FUNCTION_SPEC, {
+    ...{dump, kill, list, stats},
+    delete: inTurn(remove),
+    flush: inTurn(flush),
+    help: (c) => helpReply(c, FUNCTION_SPEC),
+    load: inTurn(load),
+    restore: inTurn(restore),
+  }),
+]

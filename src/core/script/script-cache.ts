@@ -1,0 +1,47 @@
+/** Compiled scripts by SHA-1. When there are too many, those go that have not run for longest (second chance); the catalog may still have their source. */
+import {SCRIPT_CACHE_BYTES_MAX, SCRIPT_CACHE_SCRIPTS_MAX} from '../../constants.ts'
+import type {Program} from './runner.ts'
+
+export interface Script {
+  readonly program: Program
+  readonly source: string
+  wasUsed: boolean
+}
+
+export class ScriptCache {
+  /** Of the sources. */
+  bytes = 0
+  evictedCount = 0
+  readonly #scripts = new Map<string, Script>()
+
+  get shas(): Iterable<string> {
+    return this.#scripts.keys()
+  }
+
+  get(sha: string): Script | undefined {
+    const script = this.#scripts.get(sha)
+    if (script) script.wasUsed = true
+    return script
+  }
+
+  add(script: Script): void {
+    const scripts = this.#scripts
+    this.bytes += script.source.length
+    for (const [sha, old] of scripts) {
+      if (scripts.size < SCRIPT_CACHE_SCRIPTS_MAX && this.bytes <= SCRIPT_CACHE_BYTES_MAX) break
+      scripts.delete(sha)
+      if (old.wasUsed) scripts.set(sha, old)
+      else {
+        this.bytes -= old.source.length
+        this.evictedCount++
+      }
+      old.wasUsed = false
+    }
+    scripts.set(script.program.name, script)
+  }
+
+  clear(): void {
+    this.#scripts.clear()
+    this.bytes = 0
+  }
+}

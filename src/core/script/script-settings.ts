@@ -1,0 +1,28 @@
+/** What CONFIG and INFO say of scripts. */
+import {SCRIPT_TIME_LIMIT_MS_MAX} from '../../constants.ts'
+import {setInteger} from '../command/config/setting-value.ts'
+import type {LiveSetting} from '../command/config/setting-value.ts'
+import type {Context} from '../command/context.ts'
+import type {Field} from '../command/server/info-field.ts'
+
+export const SCRIPT_SETTINGS: readonly (readonly [string, LiveSetting])[] = [
+  [
+    'script-time-limit',
+    {
+      get: (c) => String(c.engine.scripting.runner.timeLimitMs),
+      set: (c, value) =>
+        setInteger(value, (ms) => (c.engine.scripting.runner.timeLimitMs = ms), 1, SCRIPT_TIME_LIMIT_MS_MAX),
+    },
+  ],
+]
+
+export function scriptMemory(c: Context): Field[] {
+  const {cache, catalog} = c.engine.scripting
+  const {scripts, scriptBytes, libraries} = catalog
+  return [
+    ['used_memory_scripts_eval', scriptBytes + cache.bytes],
+    ['number_of_cached_scripts', scripts.size + [...cache.shas].filter((sha) => !scripts.has(sha)).length],
+    ['number_of_functions', libraries.flatMap(({functions}) => functions).length],
+    ['number_of_libraries', libraries.length],
+  ]
+}

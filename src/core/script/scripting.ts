@@ -1,0 +1,129 @@
+/**
+ * A node's scripts and functions: which it knows, and how one that came by EVAL gets to the others. That happens in the background and a few at a time, so
+ * that a client which never repeats a script cannot flood the agreed log.
+ */
+import {SCRIPT_SHARE_BYTES_MAX, SCRIPT_SHARE_MS, SCRIPT_SHARE_QUEUE_MAX} from '../../constants.ts'
+import {Catalog} from '../cluster/catalog.ts'
+import {levelNeeded} from '../cluster/map-entry.ts'
+import {Waits} from '../command/waits.ts'
+import {Libraries} from './libraries.ts'
+import {Runner} from './runner.ts'
+import {ScriptCache} from './script-cache.ts'
+import {parseScript} from './shebang.ts'
+import type {Session} from '../session.ts'
+import type {StoredScript} from '../../record/catalog.ts'
+import type {CommandPort} from '../ports.ts'
+import type {Script} from './script-cache.ts'
+
+/** A catalog that is full of loaded scripts takes none of EVAL: no node tries for ever. */
+const SHARE_TRIES_MAX = 20
+
+export class Scripting {
+  readonly runner: Runner
+  readonly libraries: Libraries
+  /** Changes of the catalog that are under way. */
+  readonly changes: Waits
+  readonly #engine: CommandPort
+  readonly #cache = new ScriptCache()
+  /** Of an engine without a cluster. */
+  readonly #ownCatalog = new Catalog()
+  #flushes = 0
+  /** Scripts that the catalog is to get, and how often each was proposed. */
+  readonly #unshared = new Map<string, number>()
+  #sharedAt = Number.NEGATIVE_INFINITY
+
+  constructor(engine: CommandPort, seed: number) {
+    this.#engine = engine
+    this.runner = new Runner(engine, seed)
+    this.libraries = new Libraries(this.runner, engine.host)
+    this.changes = new Waits(engine.host)
+  }
+
+  get catalog(): Catalog {
+    return this.#engine.cluster?.map.catalog ?? this.#ownCatalog
+  }
+
+  /** False: the cluster's feature level has no catalog, and scripts stay on the node that took them. */
+  get hasCatalog(): boolean {
+    return (this.#engine.cluster?.map.level ?? Infinity) >= levelNeeded('scripts')
+  }
+
+  /** Without what SCRIPT FLUSH has taken, on whichever node. */
+  get cache(): ScriptCache {
+    const {flushes} = this.catalog
+    if (flushes !== this.#flushes) this.#cache.clear()
+    this.#flushes = flushes
+    return this.#cache
+  }
+
+  sourceOf(sha: string): string | undefined {
+    return (this.cache.get(sha) ?? this.catalog.scripts.get(sha))?.source
+  }
+
+  /** Throws a Refusal. */
+  compiled(sha: string, source: string): Script {
+    return this.cache.get(sha) ?? this.#compile(sha, source)
+  }
+
+  #compile(name: string, source: string): Script {
+    const {flags, code} = parseScript(source)
+    const main = this.runner.compile(
+      code,
+      'user_script',
+      this.runner.globals,
+      'ERR Error compiling script (new function)',
+    )
+    const script = {program: {name, flags, main, isFunction: false}, source, wasUsed: false}
+    this.#cache.add(script)
+    return script
+  }
+
+  /** The session is gone. */
+  forget(session: Session): void {
+    this.changes.forget(session)
+    this.runner.turns.forget(session)
+  }
+
+  /** True if there is more to do at once. */
+  work(): boolean {
+    this.changes.tick()
+    return this.runner.turns.work()
+  }
+
+  share(sha: string): void {
+    const unshared = this.#unshared
+    if (unshared.size < SCRIPT_SHARE_QUEUE_MAX && !unshared.has(sha) && !this.catalog.scripts.has(sha))
+      unshared.set(sha, 0)
+  }
+
+  tick(): void {
+    this.changes.tick()
+    const {cluster} = this.#engine
+    if (
+      this.#unshared.size === 0 ||
+      !cluster?.hasLease ||
+      !this.hasCatalog ||
+      cluster.now - this.#sharedAt < SCRIPT_SHARE_MS
+    )
+      return
+    const scripts = this.#nextToShare()
+    if (scripts.length === 0) return
+    this.#sharedAt = cluster.now
+    cluster.propose({type: 'scripts', flushes: this.catalog.flushes, scripts})
+  }
+
+  #nextToShare(): StoredScript[] {
+    const scripts: StoredScript[] = []
+    let bytes = 0
+    for (const [sha, tries] of this.#unshared) {
+      const source = tries === SHARE_TRIES_MAX || this.catalog.scripts.has(sha) ? undefined : this.sourceOf(sha)
+      if (source === undefined) this.#unshared.delete(sha)
+      else if (bytes < SCRIPT_SHARE_BYTES_MAX) {
+        this.#unshared.set(sha, tries + 1)
+        scripts.push({source, isLoaded: false})
+        bytes += source.length
+      }
+    }
+    return scripts
+  }
+}

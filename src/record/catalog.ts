@@ -1,0 +1,81 @@
+/**
+ * Scripts and libraries of functions as they are stored: JSON in which a string has one character for each byte. The agreed map, savefiles, data logs and
+ * FUNCTION DUMP all hold them so. From feature level 5 on.
+ */
+import {LOG_NOTE} from './log-entry.ts'
+
+export interface StoredScript {
+  readonly source: string
+  /** It came by SCRIPT LOAD, not by EVAL: its client may not have the source at hand. */
+  readonly isLoaded: boolean
+}
+
+export interface StoredFunction {
+  readonly name: string
+  readonly description: string | null
+  readonly flags: readonly string[]
+}
+
+export interface StoredLibrary {
+  readonly name: string
+  /** With its first line, `#!lua name=...`. */
+  readonly source: string
+  readonly functions: readonly StoredFunction[]
+}
+
+export interface CatalogContent {
+  readonly scripts: readonly StoredScript[]
+  readonly libraries: readonly StoredLibrary[]
+}
+
+type Fields = Readonly<Record<string, unknown>>
+
+const NOTE_HEAD = Buffer.from('{"libraries":')
+
+const isText = (value: unknown): boolean => typeof value === 'string'
+
+function isListOf(value: unknown, isItem: (item: Fields) => boolean): boolean {
+  return (
+    Array.isArray(value) && value.every((item) => typeof item === 'object' && item !== null && isItem(item as Fields))
+  )
+}
+
+export function isTextList(value: unknown): boolean {
+  return Array.isArray(value) && value.every(isText)
+}
+
+export function isScriptList(value: unknown): boolean {
+  return isListOf(value, ({source, isLoaded}) => isText(source) && typeof isLoaded === 'boolean')
+}
+
+export function isLibraryList(value: unknown): boolean {
+  const isFunction = ({name, description, flags}: Fields): boolean =>
+    isText(name) && (description === null || isText(description)) && isTextList(flags)
+  return isListOf(
+    value,
+    ({name, source, functions}) => isText(name) && isText(source) && isListOf(functions, isFunction),
+  )
+}
+
+export function isCatalogContent(value: unknown): value is CatalogContent {
+  return isListOf([value], ({scripts, libraries}) => isScriptList(scripts) && isLibraryList(libraries))
+}
+
+export function encodeCatalog({libraries, scripts}: CatalogContent): Buffer {
+  return Buffer.from(JSON.stringify({libraries, scripts}))
+}
+
+/** Null: the bytes are none. */
+export function decodeCatalog(bytes: Buffer): CatalogContent | null {
+  try {
+    const value: unknown = JSON.parse(bytes.toString())
+    return isCatalogContent(value) ? value : null
+  } catch {
+    return null
+  }
+}
+
+/** True for the entry of a log that says which libraries there are from then on. */
+export function isCatalogNote(kind: number, body: Buffer): boolean {
+  return kind === LOG_NOTE && body.subarray(0, NOTE_HEAD.length).equals(NOTE_HEAD)
+}
