@@ -1,7 +1,7 @@
 import {Flags} from '@oclif/core'
 import {BaseCommand} from '../src/cli/base-command.ts'
 import {runBench, type BenchPlan} from '../src/cli/bench/bench.ts'
-import {parseMix} from '../src/cli/bench/mix.ts'
+import {parseMix, type BenchScript} from '../src/cli/bench/mix.ts'
 import {benchReport, benchTable, benchTrouble, progressLine} from '../src/cli/bench/report.ts'
 import {nodeAddresses, readPassword} from '../src/cli/connect.ts'
 import {amountOf, connectFlags, wholeNumber} from '../src/cli/flags.ts'
@@ -9,6 +9,8 @@ import {Progress} from '../src/cli/progress.ts'
 import {prose} from '../src/cli/prose.ts'
 import {BENCH_BATCH_BYTES_MAX, VALUE_BYTES_MAX} from '../src/constants.ts'
 import {EXIT, KvError} from '../src/errors.ts'
+import {sha1} from '../src/base/sha1.ts'
+import {readScript} from '../src/cli/script-file.ts'
 
 export default class Bench extends BaseCommand {
   static override summary = 'Put a load on the cluster and measure latencies.'
@@ -21,6 +23,8 @@ export default class Bench extends BaseCommand {
     moment a request was due, so a stall shows in every request that it delayed.
 
     It follows buckets that move and nodes that come and go, so it can run while a cluster is changed.
+
+    With --script each request runs a Lua script by its SHA-1, on one key. Its ARGV is the value, or what --arg says.
   `
   static override examples = [
     '<%= config.bin %> bench',
@@ -35,7 +39,15 @@ export default class Bench extends BaseCommand {
     ...connectFlags,
     mix: Flags.string({
       default: 'get:9,set:1',
-      description: 'Of get, set, hget, hset, incr, lpush, rpop, zincrby, zrange, with weights; or queue, leaderboard.',
+      description:
+        'Of get, set, hget, hset, incr, lpush, rpop, zincrby, zrange, script, with weights; or queue, leaderboard.',
+    }),
+    script: Flags.string({helpValue: 'file', description: 'Run this Lua script: alone, or as "script" of --mix.'}),
+    arg: Flags.string({
+      multiple: true,
+      dependsOn: ['script'],
+      helpValue: 'text',
+      description: 'An argument of the script.',
     }),
     clients: wholeNumber({char: 'c', default: 50, min: 1, max: 10_000, description: 'Connections.'}),
     pipeline: wholeNumber({char: 'P', default: 1, min: 1, max: 10_000, description: 'Requests in flight on each.'}),
@@ -56,8 +68,10 @@ export default class Bench extends BaseCommand {
   }
 
   async run(): Promise<unknown> {
-    const {flags} = await this.parse(Bench)
-    const plan = benchPlan(flags)
+    const {flags, metadata} = await this.parse(Bench)
+    const source = flags.script === undefined ? undefined : await readScript(flags.script)
+    const mix = source && metadata.flags['mix']?.setFromDefault ? 'script' : flags.mix
+    const plan = benchPlan({...flags, mix}, source && {source, sha: sha1(source), args: flags.arg})
     const abort = new AbortController()
     const interrupt = (): void => abort.abort()
     process.once('SIGINT', interrupt)
@@ -96,7 +110,15 @@ interface BenchFlags {
   readonly load: boolean
 }
 
-function benchPlan(flags: BenchFlags): BenchPlan {
+function benchPlan(flags: BenchFlags, script: BenchScript | undefined): BenchPlan {
+  const mix = parseMix(flags.mix)
+  if (mix.some(({name}) => name === 'script') !== (script !== undefined)) {
+    throw new KvError(
+      'E_USAGE',
+      '--script and "script" in --mix need each other.',
+      'For example: --script limit.lua --mix get:9,script:1',
+    )
+  }
   const valueBytes = amountOf('bytes', 'value-size', flags['value-size'])
   const size = positive('keys', amountOf('count', 'keys', flags.keys))
   if (valueBytes > VALUE_BYTES_MAX || valueBytes * flags.pipeline > BENCH_BATCH_BYTES_MAX) {
@@ -107,11 +129,11 @@ function benchPlan(flags: BenchFlags): BenchPlan {
   return {
     nodes: nodeAddresses(flags.node),
     password: readPassword(flags['password-file']),
-    mix: parseMix(flags.mix),
+    mix,
     clients: flags.clients,
     pipeline: flags.pipeline,
     valueBytes,
-    space: {prefix: flags.prefix, size},
+    space: {prefix: flags.prefix, size, ...(script && {script})},
     requests:
       flags.requests === undefined ? Infinity : positive('requests', amountOf('count', 'requests', flags.requests)),
     durationMs: seconds === undefined ? Infinity : positive('seconds', amountOf('milliseconds', 'seconds', seconds)),

@@ -12,6 +12,8 @@ import {amountOf, connectFlags} from '../src/cli/flags.ts'
 import {formatReply, jsonReply, pairedScores, rawReply} from '../src/cli/format-reply.ts'
 import {prose} from '../src/cli/prose.ts'
 import {readStdin} from '../src/cli/stdin.ts'
+import {evalRequest} from '../src/cli/script-file.ts'
+import {KvError} from '../src/errors.ts'
 import type {ClusterClient, RoutedReply} from '../src/client/cluster-client.ts'
 import type {Argument} from '../src/client/encoder.ts'
 
@@ -28,6 +30,8 @@ export default class Exec extends BaseCommand {
     With -x the last argument is read from stdin, every byte of it; use it for values that are large, secret or not
     text. A lone "-" is an ordinary argument. --exact gives a value back like that: without the line end that a pipe or
     a file gets behind each reply.
+
+    With --eval a Lua script is run in place of a command. Its keys follow, then a lone comma, then its arguments.
   `
   static override usage = 'exec [-n host:port] [-x] [--json] COMMAND [ARG...]'
   static override examples = [
@@ -35,11 +39,14 @@ export default class Exec extends BaseCommand {
     '<%= config.bin %> exec --json HGETALL user:1',
     {description: 'A value from a file:', command: '<%= config.bin %> exec -x SET photo < photo.jpg'},
     {description: 'And back, byte for byte:', command: '<%= config.bin %> exec --exact GET photo > photo.jpg'},
+    {
+      description: 'A script with one key and one argument:',
+      command: '<%= config.bin %> exec --eval limit.lua visits , 100',
+    },
     {description: 'Another node:', command: '<%= config.bin %> exec -n 10.0.0.7:7379 INFO memory'},
   ]
   static override args = {
     command: Args.string({
-      required: true,
       multiple: true,
       ignoreStdin: true,
       description: 'The data command and its arguments.',
@@ -47,6 +54,7 @@ export default class Exec extends BaseCommand {
   }
   static override flags = {
     ...connectFlags,
+    eval: Flags.string({helpValue: 'file', description: 'Run the Lua script in this file.'}),
     stdin: Flags.boolean({char: 'x', description: 'Read the last argument from stdin.'}),
     raw: Flags.boolean({allowNo: true, description: 'Bare bytes, or types; the default is types on a terminal only.'}),
     exact: Flags.boolean({exclusive: ['json'], description: 'Bare bytes, and no line end behind them.'}),
@@ -59,27 +67,34 @@ export default class Exec extends BaseCommand {
 
   async run(): Promise<unknown> {
     const {args, flags} = await this.parse(Exec)
-    const request: (string | Buffer)[] = [...args.command]
-    refuseEndlessCommand(args.command)
+    const given = args.command ?? []
+    const words = flags.eval === undefined ? given : ['EVAL']
+    if (words.length === 0) throw new KvError('E_USAGE', 'There is no command.', 'For example: kv exec GET greeting')
+    refuseEndlessCommand(words)
+    const request: (string | Buffer)[] =
+      flags.eval === undefined
+        ? [...given]
+        : await evalRequest(
+            flags.eval,
+            given.map((word) => Buffer.from(word)),
+          )
     if (flags.stdin) request.push(await readStdin())
     const client = clusterClient(flags, {
       replyTimeoutMs: patienceMs(request, amountOf('milliseconds', 'timeout', flags.timeout)),
     })
     const {reply: answer, from} = await client
       .reachableSeed()
-      .then((seed) =>
-        isAboutAllKeys(args.command[0]!) ? askCluster(client, seed, request) : askOwner(client, seed, request),
-      )
+      .then((seed) => (isAboutAllKeys(words[0]!) ? askCluster(client, seed, request) : askOwner(client, seed, request)))
       .catch((error: unknown) => {
         client.cut()
         throw error
       })
     await client.close()
     if (isError(answer)) throw new ReplyError(answer.text)
-    const reply = pairedScores(args.command, answer)
+    const reply = pairedScores(words, answer)
     if (this.jsonEnabled()) return {reply: jsonReply(reply), node: formatAddress(from)}
     const isRaw = flags.exact || (flags.raw ?? !process.stdout.isTTY)
-    const text = isRaw ? rawReply(reply) : Buffer.from(await this.#show(args.command, reply))
+    const text = isRaw ? rawReply(reply) : Buffer.from(await this.#show(words, reply))
     process.stdout.write(flags.exact ? text : Buffer.concat([text, Buffer.from('\n')]))
     // Who looks at pictures sees it at once, who unpacks archives too late.
     if (isRaw && !flags.exact && process.stderr.isTTY && Buffer.isBuffer(reply) && utf8Text(reply) === null)

@@ -55,7 +55,7 @@ function requestsOf({kind, key, read}: WorkKey): (readonly string[])[] {
   if (read) return [read]
   if (kind === 'field') return [['HGETALL', key]]
   if (kind === 'score') return [['ZRANGE', key, '0', '-1', 'WITHSCORES']]
-  if (kind !== 'pair') return [['GET', key]]
+  if (kind !== 'pair' && kind !== 'transfer') return [['GET', key]]
   return [
     ['GET', `{${key}}a`],
     ['GET', `{${key}}b`],

@@ -45,7 +45,14 @@ export function choicesAsListed(
 }
 
 /** Flags of `kv exec` that take a value in the next argument; a test holds them against the command. */
-export const EXEC_VALUE_FLAGS: readonly string[] = ['--node', '-n', '--context', '--password-file', '--timeout']
+export const EXEC_VALUE_FLAGS: readonly string[] = [
+  '--node',
+  '-n',
+  '--context',
+  '--password-file',
+  '--timeout',
+  '--eval',
+]
 
 /** The same arguments with `--` before the data command, if this is `exec` and none is there. */
 export function shieldExecArguments(argv: readonly string[]): string[] {

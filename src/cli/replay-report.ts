@@ -29,6 +29,7 @@ export function replayLines(report: ReplayReport): string[] {
   const lines = [
     `${counted(written.keys, 'key')} ${verb}: ${kinds}, ${formatBytes(written.bytes)}, ${formatCount(written.expiring)} with an expiry.`,
   ]
+  if (report.libraries.length > 0) lines.push(`Libraries of functions ${verb}: ${report.libraries.join(', ')}.`)
   if (expired.keys + expired.fields > 0) {
     lines.push(
       `${counted(expired.keys, 'key')} and ${counted(expired.fields, 'field')} ${isDryRun ? 'have' : 'had'} expired.`,
@@ -88,6 +89,7 @@ export function replayJson(report: ReplayReport): unknown {
       damages: summary.damages,
     },
     written,
+    libraries: report.libraries,
     expired,
     leftOut,
     refused,

@@ -81,6 +81,15 @@ export function typedCommand(args: readonly Argument[], isText: boolean): Comman
   return wait ? {...command, wait} : command
 }
 
+/** Errors of a script that has not begun, or was taken back. Those that a script raises end with its line. */
+const BEFORE_SCRIPT =
+  /^(MOVED|ASK|CLUSTERDOWN|TRYAGAIN|LOADING|NOAUTH|NOREPLICAS|MISCONF|OOM|NOSCRIPT|BUSY Redis|ERR (Error compiling|Function not))(?!.*, on @)/
+
+/** A script keeps what it wrote before its error. */
+export function mayHaveWritten({args}: Command<unknown>, error: string): boolean {
+  return /^(eval|evalsha|fcall)$/i.test(textOf(args[0]!)) && !BEFORE_SCRIPT.test(error)
+}
+
 /** A command as typed that may wait for a key to have something; undefined for any other. Errors: as `typedCommand`. */
 export function waitingCommand(args: readonly Argument[]): Command<KvReply> | undefined {
   const {secondsAt, hasStreams} = keyPlaces(textOf(args[0] ?? '').toLowerCase())

@@ -19,14 +19,14 @@ export class ClientError extends KvError {
 }
 
 /**
- * The node answered with an error reply. Redis' errors come before any effect, so the outcome is `none`.
+ * The node answered with an error reply. Redis' errors come before any effect, so the outcome is `none`, but for that of a script.
  */
 export class ReplyError extends ClientError {
   /** First word of the error: `WRONGTYPE`, `MOVED`, `ERR`... */
   readonly word: string
 
-  constructor(text: string, hint?: string) {
-    super('E_REPLY', 'none', text, hint)
+  constructor(text: string, hint?: string, outcome: Outcome = 'none') {
+    super('E_REPLY', outcome, text, hint)
     this.word = text.split(' ', 1)[0]!
   }
 }

@@ -14,6 +14,7 @@
 export {connect, KvClient, type PopOptions, type SendOptions, type SetAndGetOptions} from './kv-client.ts'
 export {KvList} from './kv-list.ts'
 export {KvMap} from './kv-map.ts'
+export {KvScript, type ScriptCallOptions, type ScriptOptions} from './kv-script.ts'
 export {KvSet} from './kv-set.ts'
 export {KvSortedSet} from './kv-sorted-set.ts'
 export {KvStream} from './kv-stream.ts'

@@ -58,9 +58,11 @@ put('zunionstore zinterstore zdiffstore', {...ONE, countAt: 2}, false)
 put('blpop brpop bzpopmin bzpopmax', {...ALL, last: -2}, false, -1)
 put('blmove brpoplpush', TWO, false, -1)
 put('blmpop bzmpop', {...NONE, countAt: 2}, false, 1)
+put('eval evalsha fcall', {...NONE, countAt: 2}, false)
+put('eval_ro evalsha_ro fcall_ro', {...NONE, countAt: 2}, true)
 put('ping echo info dbsize time cluster command randomkey keys scan role lastsave pubsub listbuckets', NONE, true)
 put('config latency slowlog client debug wait save bgsave flushall flushdb shutdown publish', NONE, false)
-put('requestmove dumpbucket bucketmoved', NONE, false)
+put('requestmove dumpbucket bucketmoved script function', NONE, false)
 
 /** Of a command in lower case. */
 export function keyPlaces(name: string): KeyPlaces {

@@ -5,6 +5,7 @@ import {ClientError} from './errors.ts'
 import {asKeys, bucketOf, type Key} from './key-bucket.ts'
 import {KvList} from './kv-list.ts'
 import {KvMap} from './kv-map.ts'
+import {KvScript, type ScriptOptions} from './kv-script.ts'
 import {KvSet} from './kv-set.ts'
 import {KvSortedSet} from './kv-sorted-set.ts'
 import {KvStream} from './kv-stream.ts'
@@ -183,6 +184,11 @@ export class KvClient implements AsyncDisposable {
   /** The stream under this key. Nothing is sent by this. */
   stream(key: Key): KvStream {
     return new KvStream(this.#router, key, AS_TEXT)
+  }
+
+  /** A Lua script, to be run many times. Nothing is sent by this. */
+  script(source: string | Uint8Array, options?: ScriptOptions): KvScript {
+    return new KvScript(this.#router, source, options)
   }
 
   /** Takes values from the first of several lists that has some; null if none has, and none came within `waitMs`. All are in one bucket. */

@@ -21,7 +21,7 @@ import {isError, type Reply} from './reply.ts'
 import {checkArguments} from './request-writer.ts'
 import {parseMoved} from './slot-map.ts'
 import {callLimitMs, type CallOptions} from './options.ts'
-import {nameOf, type Command} from './command.ts'
+import {mayHaveWritten, nameOf, type Command} from './command.ts'
 import type {Connection, Pending, ReplySink} from './connection.ts'
 import type {Argument} from './encoder.ts'
 import type {KvError} from '../errors.ts'
@@ -168,6 +168,7 @@ export class Operation<T> implements ReplySink {
   }
 
   #judge(text: string, connection: Connection): void {
+    if (mayHaveWritten(this.#command, text)) return this.#fail(new ReplyError(text, undefined, 'maybe'))
     const moved = parseMoved(text, connection.address)
     if (moved) {
       this.#router.moved(moved.bucket, moved.to)

@@ -101,6 +101,12 @@ export class ReplayTarget {
     return Number(reply)
   }
 
+  /** Gives a library of functions to every master, in place of one with its name. Errors: ReplyError, those of the connection. */
+  async loadLibrary(source: Buffer): Promise<void> {
+    for (const master of this.#client.map.masters)
+      await callAt(this.#client, master, ['FUNCTION', 'LOAD', 'REPLACE', source])
+  }
+
   /** Never throws. */
   close(): Promise<void> {
     return this.#client.close()

@@ -74,6 +74,8 @@ export interface ReplayReport {
     bytes: number
     expiring: number
   }
+  /** Names of the libraries of functions that were loaded, or would be. */
+  readonly libraries: string[]
   /** Not written: their time has come. */
   readonly expired: {keys: number; fields: number}
   /** Fields with an expiry that the target cannot express: left out. */
@@ -185,6 +187,7 @@ class Run {
         bytes: 0,
         expiring: 0,
       },
+      libraries: [],
       expired: {keys: 0, fields: 0},
       leftOut: none(),
       refused: none(),
@@ -193,6 +196,7 @@ class Run {
   }
 
   async run(): Promise<ReplayReport> {
+    await this.#loadLibraries()
     if (this.#options.isDryRun) {
       await this.#walk('count', async (entry) => this.#countKey(entry))
       return this.#report
@@ -217,6 +221,21 @@ class Run {
     this.#report.verified.differingBuckets.push(...[...this.#differing].sort((a, b) => a - b))
     await removeProgress(this.#path)
     return this.#report
+  }
+
+  /** They belong to no bucket and no key, so a replay of only some leaves them out. */
+  async #loadLibraries(): Promise<void> {
+    const {identity, isDryRun} = this.#options
+    if (identity.buckets !== '' || identity.key !== '') return
+    for (const library of this.#rebuilt.catalog?.libraries ?? []) {
+      try {
+        if (!isDryRun) await this.#target.loadLibrary(Buffer.from(library.source, 'latin1'))
+        this.#report.libraries.push(library.name)
+      } catch (error) {
+        if (!(error instanceof ReplyError)) throw error
+        name(this.#report.refused, `the library ${library.name}: ${error.message}`)
+      }
+    }
   }
 
   #save(): Promise<void> {

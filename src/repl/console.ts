@@ -5,6 +5,7 @@
  *   line -> words.ts -> catalogue.ts -> own word | admin-child.ts | cluster-session.ts -> show.ts -> output.ts
  */
 import {setTimeout as sleep} from 'node:timers/promises'
+import {evalRequest} from '../cli/script-file.ts'
 import type {ChalkInstance} from 'chalk'
 import {formatAddress, type Address} from '../base/address.ts'
 import {utf8Text} from '../base/saved-text.ts'
@@ -105,7 +106,7 @@ export class Console {
     const found = this.#o.catalogue.find(typed.map(({text}) => text))
     if (found?.kind === 'own') return this.#own(found.word.name, typed, running)
     if (found?.kind === 'admin') return this.#admin(typed, running)
-    return this.#data(typed, found, running)
+    return this.#data(await withScriptFile(typed), found, running)
   }
 
   async #own(name: string, words: readonly Word[], running: Running): Promise<boolean> {
@@ -353,6 +354,17 @@ export class Console {
   #complain(text: string): void {
     process.stderr.write(`${this.#o.errorStyle.red('kv:')} ${text}\n`)
   }
+}
+
+/** `eval @limit.lua key , argument` as the command that it stands for: no Lua begins with that sign. Errors: E_USAGE. */
+async function withScriptFile(words: readonly Word[]): Promise<readonly Word[]> {
+  const [name, file, ...rest] = words
+  if (name!.text.toLowerCase() !== 'eval' || !file?.text.startsWith('@')) return words
+  const request = await evalRequest(
+    file.text.slice(1),
+    rest.map(({bytes}) => bytes),
+  )
+  return request.map((bytes) => ({bytes, text: bytes.toString(), isQuoted: true}))
 }
 
 function prefixed(first: string, second: string | undefined): string | undefined {

@@ -12,11 +12,13 @@
  *   queue      lists, sets, sorted sets: LPUSH, LPOP, LMOVE, BLPOP, BLMOVE, SADD, SPOP, ZADD, BZPOPMIN and their like   queue
  *   score      ZADD, ZREM, ZSCORE, ZRANGE: each member is a cell; ZINCRBY of one     cell, counter
  *   stream     XADD, XTRIM, XRANGE, XREAD; XREADGROUP, XACK, XPENDING, XCLAIM, XAUTOCLAIM   stream
+ *   cas        as swap, by a script                                             register
+ *   transfer   as pair, by a script                                             pair
  */
 
 /** In the order in which the simulator's seeds draw them; new ones stand behind. */
 export const KINDS = ['register', 'field', 'cell', 'counter', 'pair'] as const
-export const ALL_KINDS = [...KINDS, 'ledger', 'swap', 'queue', 'score', 'stream'] as const
+export const ALL_KINDS = [...KINDS, 'ledger', 'swap', 'queue', 'score', 'stream', 'cas', 'transfer'] as const
 export type Kind = (typeof ALL_KINDS)[number]
 
 export interface WorkKey {
@@ -29,7 +31,7 @@ export interface WorkKey {
 }
 
 /** Servers of earlier versions lack what these need, and refuse it. */
-export const LATER_KINDS: ReadonlySet<Kind> = new Set(['queue', 'score', 'stream'])
+export const LATER_KINDS: ReadonlySet<Kind> = new Set(['queue', 'score', 'stream', 'cas', 'transfer'])
 
 /** Of these most operations put in or take out, and few only read. */
 export const HANDED_ON: ReadonlySet<Kind> = new Set(['queue', 'stream'])
@@ -38,7 +40,7 @@ export const FIELDS = ['a', 'b', 'c']
 
 /** Of `keys` in all, those of each kind: most are in the ledger, since it is what looks for loss; the others are few enough to meet on. */
 const SHARES: Readonly<Record<Kind, number>> = {
-  ledger: 0.43,
+  ledger: 0.39,
   register: 0.25,
   field: 0.1,
   cell: 0.05,
@@ -48,6 +50,8 @@ const SHARES: Readonly<Record<Kind, number>> = {
   queue: 0.03,
   score: 0.02,
   stream: 0.02,
+  cas: 0.02,
+  transfer: 0.02,
 }
 
 /** How many keys each of these kinds gets of so many; at least one. */

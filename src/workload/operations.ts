@@ -8,6 +8,7 @@ import {Queues} from './queues.ts'
 import {Scores} from './scores.ts'
 import {isOk, Sender} from './sender.ts'
 import {Streams} from './streams.ts'
+import {compareAndSet, transfer} from './scripts.ts'
 import type {Prng} from '../base/prng.ts'
 import type {Kind, WorkKey} from './kinds.ts'
 import type {Begun, Recorder, Span} from './recorder.ts'
@@ -82,6 +83,7 @@ export class Operations {
     switch (kind) {
       case 'register':
       case 'swap':
+      case 'cas':
         return this.#readValue(actor, kind, 'register', key, then)
       case 'ledger':
         return this.#readValue(actor, kind, 'ledger', key, then)
@@ -94,7 +96,9 @@ export class Operations {
           this.#sender.take({rule: 'counter', key, kind: 'read', value: isOk(span) ? Number(value ?? 0) : null}, span)
         })
       case 'pair':
-        return this.#transact(actor, key, [get(`{${key}}a`), get(`{${key}}b`)], then)
+        return this.#ofPair(actor, kind, key, transaction(get(`{${key}}a`), get(`{${key}}b`)), then)
+      case 'transfer':
+        return this.#ofPair(actor, kind, key, [['MGET', `{${key}}a`, `{${key}}b`]], then)
       case 'queue':
         return this.#queues.read(actor, key, then)
       case 'score':
@@ -130,20 +134,22 @@ export class Operations {
         })
       case 'pair': {
         const amount = String(1 + this.#random.below(AMOUNT_MAX))
-        return this.#transact(
+        return this.#ofPair(
           actor,
+          kind,
           key,
-          [
-            ['DECRBY', `{${key}}a`, amount],
-            ['INCRBY', `{${key}}b`, amount],
-          ],
+          transaction(['DECRBY', `{${key}}a`, amount], ['INCRBY', `{${key}}b`, amount]),
           then,
         )
       }
+      case 'transfer':
+        return this.#ofPair(actor, kind, key, [transfer(key, 1 + this.#random.below(AMOUNT_MAX))], then)
       case 'swap':
         return actor.client.sendTwice
           ? this.#swapWatched(actor, key, name, then)
-          : this.#swapIfEqual(actor, key, name, then)
+          : this.#swapIfEqual(actor, kind, key, name, then)
+      case 'cas':
+        return this.#swapIfEqual(actor, kind, key, name, then)
       case 'queue':
         return this.#queues.work(actor, key, then)
       case 'score':
@@ -228,8 +234,9 @@ export class Operations {
     return ballast > 0 ? [`{${key}}${this.#random.below(ballast)}`] : []
   }
 
-  #transact(actor: Actor, key: string, commands: readonly Request[], then: Then): void {
-    this.#sender.run(actor, 'pair', key, [['MULTI'], ...commands, ['EXEC']], then, (span, replies) => {
+  /** The last reply has both balances. */
+  #ofPair(actor: Actor, kind: Kind, key: string, requests: readonly Request[], then: Then): void {
+    this.#sender.run(actor, kind, key, requests, then, (span, replies) => {
       const results = replies.at(-1)
       const value = isOk(span) && Array.isArray(results) ? (results.map(Number) as [number, number]) : null
       this.#sender.take({rule: 'pair', key, kind: 'read', value}, span)
@@ -260,29 +267,34 @@ export class Operations {
         return then(false)
       }
       // EXEC says nil: somebody else was quicker, and nothing was done.
-      this.#swapped({key, name, expected}, swapping, outcome, replies.at(-1), node)
+      this.#swapped({kind: 'swap', key, name, expected}, swapping, outcome, replies.at(-1), node)
       then(outcome === 'ok')
     }
     client.sendTwice!(key, [['WATCH', key], get(key)], next, finish)
   }
 
-  /** The same in two requests that need no connection; only our server has IFEQ. */
-  #swapIfEqual(actor: Actor, key: string, name: string, then: Then): void {
+  /** The same in two requests that need no connection: by a script, or by IFEQ, which only our server has. */
+  #swapIfEqual(actor: Actor, kind: Kind, key: string, name: string, then: Then): void {
     const {id, client} = actor
     let expected: string | null = null
     this.#sender.run(
       actor,
-      'swap',
+      kind,
       key,
       [get(key)],
       (isRead) => {
         if (!isRead) return then(false)
         const swapping = this.#recorder.begin(id)
-        const condition = expected === null ? ['NX'] : ['IFEQ', this.#values.stored(expected)]
-        client.send(key, [['SET', key, this.#values.stored(name), ...condition]], (outcome, replies, node) => {
-          this.#swapped({key, name, expected}, swapping, outcome, replies[0], node)
-          then(outcome === 'ok')
-        })
+        const [old, fresh] = [expected === null ? null : this.#values.stored(expected), this.#values.stored(name)]
+        const condition = old === null ? ['NX'] : ['IFEQ', old]
+        client.send(
+          key,
+          [kind === 'cas' ? compareAndSet(key, old, fresh) : ['SET', key, fresh, ...condition]],
+          (outcome, replies, node) => {
+            this.#swapped({kind, key, name, expected}, swapping, outcome, replies[0], node)
+            then(outcome === 'ok')
+          },
+        )
       },
       (span, [found]) => {
         expected = this.#nameOf(found)
@@ -293,7 +305,7 @@ export class Operations {
 
   /** `reply`: nil says that something else was there, and nothing was done. */
   #swapped(
-    {key, name, expected}: {readonly key: string; readonly name: string; readonly expected: string | null},
+    {kind, key, name, expected}: WorkKey & {readonly name: string; readonly expected: string | null},
     begun: Begun,
     outcome: Outcome,
     reply: Reply | undefined,
@@ -302,7 +314,7 @@ export class Operations {
     const isRefused = outcome === 'ok' && reply === null
     const take = (span: Span): void =>
       this.#sender.take({rule: 'register', key, kind: 'swap', value: name, expected}, span)
-    this.#sender.finish({kind: 'swap', key, isRead: false}, begun, isRefused ? 'failed' : outcome, node, take, outcome)
+    this.#sender.finish({kind, key, isRead: false}, begun, isRefused ? 'failed' : outcome, node, take, outcome)
   }
 
   #field(): string {
@@ -312,6 +324,10 @@ export class Operations {
   #nameOf(reply: Reply | undefined): string | null {
     return typeof reply === 'string' ? this.#values.nameOf(reply) : null
   }
+}
+
+function transaction(...commands: Request[]): Request[] {
+  return [['MULTI'], ...commands, ['EXEC']]
 }
 
 function get(key: string): Request {

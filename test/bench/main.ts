@@ -4,6 +4,7 @@ import {runCpuBench} from './cpu.ts'
 import {runHandOverBench} from './hand-over.ts'
 import {runLatencyBench} from './latency.ts'
 import {runMemoryBench} from './memory.ts'
+import {runScriptsBench} from './scripts.ts'
 import {runTypesBench} from './types.ts'
 
 const rounds = Number(process.argv[2] ?? 7)
@@ -17,5 +18,7 @@ console.log()
 await runTypesBench(rounds)
 console.log()
 await runHandOverBench(rounds)
+console.log()
+await runScriptsBench(rounds)
 console.log()
 await runLatencyBench(5_000_000, 3)

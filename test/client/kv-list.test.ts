@@ -1,24 +1,9 @@
 /** Lists of the client library against a real node. */
-import {afterAll, beforeAll, beforeEach, expect, test} from 'vitest'
-import {connect, type KvClient} from '../../src/client/index.ts'
-import {startKv} from '../support/kv.ts'
+import {expect, test} from 'vitest'
 import {failure} from './library.ts'
-import type {TestServer} from '../support/server.ts'
+import {withNode} from './with-node.ts'
 
-let server: TestServer
-let kv: KvClient
-
-beforeAll(async () => {
-  server = await startKv()
-  kv = await connect(`127.0.0.1:${server.port}`)
-})
-afterAll(async () => {
-  await kv?.close()
-  await server?.stop()
-})
-beforeEach(async () => {
-  await kv.send(['FLUSHALL'])
-})
+const {kv} = await withNode()
 
 test('values come and go at both ends, in the order of an array', async () => {
   const list = kv.list('l')

@@ -1,24 +1,10 @@
 /** The methods of the client library against a real node. */
-import {afterAll, beforeAll, beforeEach, describe, expect, test} from 'vitest'
-import {connect, type ClientError, type KvClient} from '../../src/client/index.ts'
-import {startKv} from '../support/kv.ts'
+import {describe, expect, test} from 'vitest'
+import {connect, type ClientError} from '../../src/client/index.ts'
 import {failure} from './library.ts'
-import type {TestServer} from '../support/server.ts'
+import {withNode} from './with-node.ts'
 
-let server: TestServer
-let kv: KvClient
-
-beforeAll(async () => {
-  server = await startKv()
-  kv = await connect(`127.0.0.1:${server.port}`)
-})
-afterAll(async () => {
-  await kv?.close()
-  await server?.stop()
-})
-beforeEach(async () => {
-  await kv.send(['FLUSHALL'])
-})
+const {server, kv} = await withNode()
 
 describe('strings', () => {
   test('text, bytes, numbers, conditions', async () => {

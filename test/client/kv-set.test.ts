@@ -1,24 +1,9 @@
 /** Sets and sorted sets of the client library against a real node. */
-import {afterAll, beforeAll, beforeEach, describe, expect, test} from 'vitest'
-import {connect, type KvClient} from '../../src/client/index.ts'
-import {startKv} from '../support/kv.ts'
+import {describe, expect, test} from 'vitest'
 import {failure} from './library.ts'
-import type {TestServer} from '../support/server.ts'
+import {withNode} from './with-node.ts'
 
-let server: TestServer
-let kv: KvClient
-
-beforeAll(async () => {
-  server = await startKv()
-  kv = await connect(`127.0.0.1:${server.port}`)
-})
-afterAll(async () => {
-  await kv?.close()
-  await server?.stop()
-})
-beforeEach(async () => {
-  await kv.send(['FLUSHALL'])
-})
+const {kv} = await withNode()
 
 const BYTES = Buffer.from([0xff, 0x00, 0x0a])
 

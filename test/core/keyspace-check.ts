@@ -1,4 +1,6 @@
 /** What must hold of every keyspace, checked node by node; and its contents as plain values. */
+// For each node: `expect` takes a hundred times as long.
+import {equal} from 'node:assert/strict'
 import {expect} from 'vitest'
 import {BUCKET_COUNT} from '../../src/constants.ts'
 import {
@@ -68,7 +70,7 @@ function checkKey(engine: Engine, bucket: number, node: number, all: Sums): void
   const {keyspace} = engine
   const {memory, types} = keyspace
   const type = types.of(node)
-  expect(keyspace.bucketOf(node)).toBe(bucket)
+  equal(keyspace.bucketOf(node), bucket)
   if (type.parts === null) return
   expect(type.parts.count(node)).toBeGreaterThan(0)
   if (!isLarge(memory, node)) {
@@ -80,7 +82,7 @@ function checkKey(engine: Engine, bucket: number, node: number, all: Sums): void
   const table = tableOf(memory, node)
   expect(keyspace.dict.owner(table)).toBe(node)
   all.bytes += memory.capacity(table)
-  const sums = checkTable(engine, table, (field) => expect(ownerOf(memory, field)).toBe(table))
+  const sums = checkTable(engine, table, (field) => equal(ownerOf(memory, field), table))
   add(all, sums)
 }
 
@@ -95,9 +97,9 @@ function checkTable(engine: Engine, table: number, visit: (node: number) => void
       if ((nodeFlags(memory, node) & FLAG_EXPIRES) !== 0) sums.expiring++
       const bytes = pageBytes(memory, node)
       const hash = engine.keyspace.hash(bytes, keyOffset(memory, node), keyLength(memory, node))
-      expect(hash).toBe(engine.keyspace.hashOf(node))
-      expect(slotOf(engine, table, hash)).toBe(slot)
-      expect(dict.find(table, hash, bytes, keyOffset(memory, node), keyLength(memory, node))).toBe(node)
+      equal(hash, engine.keyspace.hashOf(node))
+      equal(slotOf(engine, table, hash), slot)
+      equal(dict.find(table, hash, bytes, keyOffset(memory, node), keyLength(memory, node)), node)
       visit(node)
     })
   }

@@ -1,5 +1,5 @@
 /**
- * The records that feature level 5 brought, as version 0.5 stores them. `node test/released/types.ts` made types.json.zst: a node's log, its savefile, and
+ * The records and functions that feature level 5 brought, as version 0.5 stores them. `node test/released/types.ts` made types.json.zst: a node's log, its savefile, and
  * what clients read from it.
  */
 import {cpSync, mkdtempSync, rmSync, writeFileSync} from 'node:fs'
@@ -18,17 +18,21 @@ const WRITES = requestsOf(`
   SADD set 1 2 3; SREM set 2; ZADD scores 1.5 a -inf b 3 c; ZREM scores c;
   XADD stream 1-1 f a; XADD stream 2-1 f b; XADD stream 3-1 f c; XADD stream 4-1 f d; XTRIM stream MAXLEN 3; XDEL stream 4-1;
   XGROUP CREATE stream group 0; XREADGROUP GROUP group ada STREAMS stream >; XACK stream group 2-1;
-  SETRANGE bits 300 end; SETBIT bits 7 1; PFADD visitors a b c; GEOADD places 8.54 47.37 zurich; SAVE`)
+  SETRANGE bits 300 end; SETBIT bits 7 1; PFADD visitors a b c; GEOADD places 8.54 47.37 zurich`)
+const CODE = [
+  ['FUNCTION', 'LOAD', "#!lua name=shop\nredis.register_function('price', function() return '3 €' end)"],
+  ['SCRIPT', 'LOAD', 'return 1'],
+]
 
 export const TYPE_READS = requestsOf(`
   DBSIZE; LRANGE list 0 -1; SMEMBERS set; ZRANGE scores 0 -1 WITHSCORES; XRANGE stream - +; XINFO GROUPS stream;
-  XPENDING stream group; GET bits; PFCOUNT visitors; GEOHASH places zurich`)
+  XPENDING stream group; GET bits; PFCOUNT visitors; GEOHASH places zurich; FCALL price 0; FUNCTION LIST WITHCODE`)
 
 if (import.meta.main) {
   const work = mkdtempSync(join(tmpdir(), 'kv-release-'))
   const [live, kept] = [join(work, 'live'), join(work, 'kept')]
   const node = await startKv({dataDir: live, saveFile: join(live, 'kv.save'), fsync: 'always'})
-  await send(node.port, WRITES)
+  await send(node.port, [...WRITES, ...CODE, ['SAVE']])
   for (const name of ['log', 'kv.save'])
     cpSync(join(live, name), join(kept, name), {recursive: true, filter: (path) => !path.includes('lock')})
   writeFileSync(join(kept, 'content.json'), JSON.stringify(await send(node.port, TYPE_READS)))

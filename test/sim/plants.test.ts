@@ -94,7 +94,9 @@ function hunt(name: string, {start = 1, seconds = 30, finds = /./, ...options}: 
   for (let seed = start; seed < start + SEEDS_MAX; seed++) {
     const {violations} = runSeed(seed, {seconds, fsync: 'no', kinds: KINDS, plants: new Set([name]), ...options})
     const found = violations.find((violation) => finds.test(violation) && !isVoid(violation))
-    if (found !== undefined) return `seed ${seed}: ${found}`
+    if (found === undefined) continue
+    if (seed > start) console.log(`${expect.getState().currentTestName}: would be quicker with start: ${seed}`)
+    return `seed ${seed}: ${found}`
   }
   return null
 }
@@ -109,13 +111,13 @@ test('every plant has a hunt', () => {
 })
 
 /** Transactions, and one fault: the second packet with their records is lost, and then its sender. */
-function loseSecondPacket(plants: readonly string[]): readonly string[] {
+function loseSecondPacket(kind: Kind, plants: readonly string[]): readonly string[] {
   const sim = new Simulation({
     seed: 1,
     nodes: 3,
     replicas: 1,
     seconds: 8,
-    kinds: ['pair'],
+    kinds: [kind],
     faults: [],
     plants: new Set(plants),
   })
@@ -124,7 +126,7 @@ function loseSecondPacket(plants: readonly string[]): readonly string[] {
   let packets = 0
   network.onSend = (from, to, packet) => {
     onSend(from, to, packet)
-    if (!packet.includes('pair') || ++packets !== 2) return
+    if (!packet.includes(kind) || ++packets !== 2) return
     network.faults = {...faults, loss: 1}
     sim.schedule.after(0, () => {
       kill(
@@ -138,9 +140,9 @@ function loseSecondPacket(plants: readonly string[]): readonly string[] {
   return sim.run().violations.filter((violation) => !isVoid(violation))
 }
 
-test('split-transaction is found, and nothing without it', () => {
-  expect(loseSecondPacket(['split-transaction']).join()).toMatch(/half of another/)
-  expect(loseSecondPacket([])).toEqual([])
+test.each(['pair', 'transfer'] as const)('split-transaction is found by %s, and nothing without it', (kind) => {
+  expect(loseSecondPacket(kind, ['split-transaction']).join()).toMatch(/half of another/)
+  expect(loseSecondPacket(kind, [])).toEqual([])
 })
 
 describe('planted bugs are found', () => {
@@ -155,6 +157,12 @@ describe('planted bugs are found', () => {
       expect(hunt(name, {...BY_STREAMS, finds: /ms: stream:/})).toMatch(/^seed \d+: at [\d.]+ ms: /)
     })
   }
+
+  test('ack-before-replica, by scripts', {timeout: HUNT_MS}, () => {
+    expect(hunt('ack-before-replica', {kinds: ['cas'], seconds: 10, finds: /cas:/})).toMatch(
+      /^seed \d+: at [\d.]+ ms: /,
+    )
+  })
 
   for (const name of WITH_QUEUES) {
     test(`${name}, by queues`, {timeout: HUNT_MS}, () => {

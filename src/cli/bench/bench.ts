@@ -70,6 +70,11 @@ export async function runBench(plan: BenchPlan, watch: BenchWatch): Promise<Benc
     if (masters === 0) throw new KvError('E_CONNECT', 'No node serves any bucket.')
     const clients = Math.max(plan.clients, masters)
     const bench: Bench = {plan, watch, client, clients, value: makeValue(plan.valueBytes)}
+    const {script} = plan.space
+    // Each master of a Redis cluster has its own scripts.
+    if (script)
+      for (const master of client.map.masters)
+        await (await client.connectionTo(master)).call(['SCRIPT', 'LOAD', script.source])
     for (const name of plan.isLoading ? loadsFor(plan.mix) : []) await load(bench, name)
     const stats = new Stats(plan.mix.length)
     const outcome = await measure(bench, stats)

@@ -3,18 +3,25 @@ import type {Argument} from '../../client/encoder.ts'
 import {KvError} from '../../errors.ts'
 import {typedList} from '../typed.ts'
 
+export interface BenchScript {
+  readonly source: Buffer
+  readonly sha: string
+  /** Undefined: the value is its only one. */
+  readonly args: readonly string[] | undefined
+}
+
 /**
  * An element of the run's key space is a number; each operation says which key it is. Maps, lists and sorted sets hold ten
  * elements each, so that element 42 is the field `f2` of the map 4.
  */
 export interface Operation {
   /** Part of the key's name, so that strings, maps, counters, lists and sorted sets never meet. */
-  readonly family: 's' | 'm' | 'c' | 'l' | 'z'
+  readonly family: 's' | 'm' | 'c' | 'l' | 'z' | 'e'
   /** Elements that share one key. */
   readonly elementsPerKey: number
   /** What must have been written before, for a read to find something. */
   readonly loadedBy?: OperationName
-  readonly args: (key: string, field: string, value: Uint8Array) => Argument[]
+  readonly args: (key: string, field: string, value: Uint8Array, script?: BenchScript) => Argument[]
 }
 
 export const OPERATIONS = {
@@ -31,6 +38,11 @@ export const OPERATIONS = {
     elementsPerKey: 10,
     loadedBy: 'zincrby',
     args: (key) => ['ZRANGE', key, '0', '9', 'REV', 'WITHSCORES'],
+  },
+  script: {
+    family: 'e',
+    elementsPerKey: 1,
+    args: (key, _field, value, script) => ['EVALSHA', script!.sha, 1, key, ...(script!.args ?? [value])],
   },
 } as const satisfies Record<string, Omit<Operation, 'loadedBy'> & {loadedBy?: string}>
 

@@ -3,7 +3,7 @@
  * written over. Per request that costs a copy of some hundred bytes and no object.
  */
 import {encodeRequest, type Argument} from '../../client/encoder.ts'
-import {OPERATIONS, type OperationName, type Share} from './mix.ts'
+import {OPERATIONS, type BenchScript, type OperationName, type Share} from './mix.ts'
 
 /** Digits of a key's number; every key is equally long. */
 const KEY_DIGITS = 10
@@ -13,6 +13,8 @@ export interface KeySpace {
   readonly prefix: string
   /** Elements: strings, fields or counters. */
   readonly size: number
+  /** What the operation `script` runs on them. */
+  readonly script?: BenchScript
 }
 
 /** The name of the key that holds an element. */
@@ -31,7 +33,7 @@ export function requestArgs(
 ): {readonly key: string; readonly args: Argument[]} {
   const {args, elementsPerKey} = OPERATIONS[name]
   const key = keyName(space, name, element)
-  return {key, args: args(key, `f${element % elementsPerKey}`, value)}
+  return {key, args: args(key, `f${element % elementsPerKey}`, value, space.script)}
 }
 
 /** One operation, encoded, with the places to write over. */
@@ -46,7 +48,7 @@ class Template {
     const {key, args} = requestArgs(space, name, 0, value)
     this.bytes = encodeRequest(args)
     this.#keyAt = this.bytes.indexOf(key) + key.length - KEY_DIGITS
-    const field = this.bytes.indexOf('\r\nf0\r\n')
+    const field = elementsPerKey === 1 ? -1 : this.bytes.indexOf('\r\nf0\r\n')
     this.#fieldAt = field >= 0 ? field + 3 : -1
     this.#elementsPerKey = elementsPerKey
   }

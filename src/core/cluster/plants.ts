@@ -31,7 +31,7 @@ export const PLANTS: Readonly<Record<string, string>> = {
   'early-join': 'a copy counts at the end of its image, before it has it',
   'copy-ignores-delete': 'a copy that is being made ignores deletes',
   'drop-record': 'a frame of records is lost now and then',
-  'split-transaction': 'the changes of a transaction travel one by one',
+  'split-transaction': 'the changes of a transaction or script travel one by one',
   'relative-ttl': 'a copy counts the time to live from when it hears of it',
   'serve-after-handoff': 'the source serves while a bucket is handed over, and after it until the map says so',
   'lost-is-empty': 'a lost bucket is begun anew, empty',
@@ -137,6 +137,7 @@ function plantQueueBugs(names: ReadonlySet<string>, {effects, blocking}: Cluster
 export function splitTransactions(effects: Effects, flush: () => void): void {
   effects.beginGroup = () => undefined
   effects.endGroup = () => undefined
+  effects.beginTentative = effects.endTentative = () => undefined
   const apply = effects.apply.bind(effects)
   const written = effects.written.bind(effects)
   effects.apply = (change) => {

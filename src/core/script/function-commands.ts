@@ -12,7 +12,7 @@ import {subcommandSyntax} from '../command/unknown.ts'
 import {inTurn, isFlushMode, keyCountOf, kill, sourceArgument} from './access.ts'
 import {changeCatalog} from './catalog-change.ts'
 import {FCALL_SPECS, FUNCTION_SPEC} from './script-specs.ts'
-import {Refusal, parseLibrary} from './shebang.ts'
+import {NAME, Refusal, parseLibrary} from './shebang.ts'
 import type {StoredLibrary} from '../../record/catalog.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {CatalogEntry} from '../cluster/catalog.ts'
@@ -132,7 +132,7 @@ function restore(c: Context): void {
   const payload = length > 0 && length <= 2 * CATALOG_LIBRARY_BYTES_MAX ? c.copy(2) : null
   const json = payload?.subarray(0, length)
   const added = json && crc32(json) === payload!.readUInt32LE(length) ? decodeCatalog(json)?.libraries : undefined
-  if (added === undefined) return c.fail('ERR DUMP payload version or checksum are wrong')
+  if (!added?.every(({name}) => NAME.test(name))) return c.fail('ERR DUMP payload version or checksum are wrong')
   const replaced = policy === 'REPLACE' ? added.map(({name}) => name) : []
   changeLibraries(c, added, (present) => (policy === 'FLUSH' ? [] : without(present, replaced)))
 }

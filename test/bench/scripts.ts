@@ -1,0 +1,150 @@
+/** Scripts beside redis-server, in one run: `npm run bench:scripts -- [rounds] [calls|queue|limits]`. */
+import {spawnSync} from 'node:child_process'
+import {Queue, Worker} from 'bullmq'
+import {sha1} from '../../src/base/sha1.ts'
+import {ENDLESS} from '../lua/endless.ts'
+import {encodeCommand, withConnection} from '../support/raw-connection.ts'
+import {LOAD_CORE, cpuUs, median, redisBenchmark, residentBytes, startKv, startRedisLike} from './processes.ts'
+import type {BenchServer} from './processes.ts'
+
+const KEYS = 100_000
+const JOBS = 5_000
+const GENERATED = 100_000
+const TOKEN = '3f2b8c1e9d4a4f6b8e7c5a2d1b0f9e8d'
+
+const LIMITER = `
+redis.call('set', KEYS[1], 0, 'EX', ARGV[2], 'NX')
+local used = redis.call('incrby', KEYS[1], ARGV[1])
+if used > tonumber(ARGV[3]) then return {used, -1} end
+redis.call('expire', KEYS[1], ARGV[2])
+return {used, redis.call('pttl', KEYS[1])}`
+const RELEASE = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0"
+
+/** Each with its key and arguments, and what is done before: most locks are held when they are released. */
+const CALLS = [
+  {
+    name: 'rate limiter',
+    source: LIMITER,
+    words: ['limit:__rand_int__', '1', '600', '1000000'],
+    keys: KEYS,
+    before: null,
+  },
+  {
+    name: 'lock release',
+    source: RELEASE,
+    words: ['lock:__rand_int__', TOKEN],
+    keys: 3 * KEYS,
+    before: ['set', 'lock:__rand_int__', TOKEN, 'EX', '600'],
+  },
+] as const
+
+/** The servers take turns; the first round warms them up. */
+async function compare(
+  name: string,
+  bar: string,
+  servers: BenchServer[],
+  rounds: number,
+  measure: (server: BenchServer) => Promise<number>,
+): Promise<void> {
+  const samples = servers.map((): number[] => [])
+  for (let round = 0; round <= rounds; round++) {
+    for (const [i, server] of servers.entries()) samples[i]!.push(await measure(server))
+  }
+  const [redis, kv] = samples.map((list) => median(list.slice(1))) as [number, number]
+  console.log(
+    `${name.padEnd(32)} redis ${redis.toFixed(2)}, kv ${kv.toFixed(2)}, ratio ${(kv / redis).toFixed(2)} (${bar})`,
+  )
+}
+
+async function calls(servers: BenchServer[], rounds: number): Promise<void> {
+  for (const {name, source, words, keys, before} of CALLS) {
+    for (const {port} of servers) await withConnection(port, (connection) => connection.call('SCRIPT', 'LOAD', source))
+    for (const [pipeline, requests] of [
+      [16, 160_000],
+      [1, 50_000],
+    ] as const) {
+      await compare(`${name} -P ${pipeline}, CPU us`, '<= 1.5', servers, rounds, async ({port, pid}) => {
+        if (before) redisBenchmark(port, 3 * requests, 64, keys, before)
+        const began = cpuUs(pid)
+        redisBenchmark(port, requests, pipeline, keys, ['evalsha', sha1(source), '1', ...words])
+        return (cpuUs(pid) - began) / requests
+      })
+    }
+  }
+}
+
+/** From the first job that is added to the last that is done. */
+async function jobsPerSecond({port}: BenchServer): Promise<number> {
+  const options = {connection: {host: '127.0.0.1', port}, prefix: '{bench}'}
+  const queue = new Queue('jobs', options)
+  const worker = new Worker('jobs', async () => 'done', {...options, concurrency: 50})
+  await Promise.all([queue.waitUntilReady(), worker.waitUntilReady()])
+  let left = JOBS
+  const done = new Promise((resolve, reject) =>
+    worker.on('completed', () => --left === 0 && resolve(null)).on('error', reject),
+  )
+  const began = performance.now()
+  for (let added = 0; added < JOBS; added += 100) {
+    await queue.addBulk(Array.from({length: 100}, (_, i) => ({name: 'mail', data: {to: added + i}})))
+  }
+  await done
+  const tookMs = performance.now() - began
+  await Promise.all([worker.close(), queue.close()])
+  return (JOBS * 1000) / tookMs
+}
+
+/** How long the scripts take, and the longest that another client waits meanwhile; ms. */
+function stall(port: number, sources: readonly string[]): Promise<[number, number]> {
+  return withConnection(port, (hog) =>
+    withConnection(port, async (other) => {
+      const state = {tookMs: 0, longestMs: 0}
+      const requests = Buffer.concat(sources.map((source) => encodeCommand(['EVAL', source, 1, 'k'])))
+      const began = performance.now()
+      hog.write(requests)
+      void hog.replies(sources.length).then(() => (state.tookMs = performance.now() - began))
+      while (state.tookMs === 0) {
+        const asked = performance.now()
+        await other.call('GET', 'other')
+        state.longestMs = Math.max(state.longestMs, performance.now() - asked)
+      }
+      return [state.tookMs, state.longestMs]
+    }),
+  )
+}
+
+async function limits({port, pid}: BenchServer, rounds: number): Promise<void> {
+  const show = async (name: string, sources: readonly string[], times: number): Promise<void> => {
+    const samples: [number, number][] = []
+    while (samples.length < times) samples.push(await stall(port, sources))
+    const [took, waited] = [0, 1]
+      .map((i) => samples.map((sample) => sample[i]!))
+      .map((ms) => `${median(ms).toFixed(0)} (worst ${Math.max(...ms).toFixed(0)})`)
+    console.log(
+      `${name.padEnd(32)} ends after ${took} ms, others wait ${waited} ms, RSS ${residentBytes(pid) >> 20} MB`,
+    )
+  }
+  for (const [name, [source]] of Object.entries(ENDLESS)) await show(name, [source], rounds)
+  await show('50 loops in one pipeline', Array<string>(50).fill('while true do end'), 1)
+  await show(
+    `${GENERATED} different scripts`,
+    Array.from({length: GENERATED}, (_, i) => `return redis.call('strlen', KEYS[1]) + ${i}`),
+    1,
+  )
+}
+
+export async function runScriptsBench(rounds: number, part?: string): Promise<void> {
+  const servers = [await startRedisLike('redis', 'redis-server'), await startKv()]
+  spawnSync('taskset', ['-acp', LOAD_CORE, `${process.pid}`])
+  const parts = {
+    calls: () => calls(servers, rounds),
+    queue: () => compare('bullmq, jobs a second', '>= 0.8', servers, rounds, jobsPerSecond),
+    limits: () => limits(servers[1]!, rounds),
+  }
+  try {
+    for (const [name, run] of Object.entries(parts)) if ((part ?? name) === name) await run()
+  } finally {
+    for (const server of servers) await server.stop()
+  }
+}
+
+if (import.meta.main) await runScriptsBench(Number(process.argv[2] ?? 5), process.argv[3])
