@@ -1,6 +1,7 @@
 import {availableParallelism} from 'node:os'
 import {defineConfig} from 'vitest/config'
 import {LeftOut} from './test/support/left-out.ts'
+import {NATIVE_SOURCE} from './test/support/native-source.ts'
 import {RETRY} from './test/support/retry.ts'
 import {leftOutByTag, TAGS, tagsFilter} from './test/support/tags.ts'
 
@@ -13,6 +14,7 @@ export default defineConfig({
     // Slow tests wait for nodes half of the time: one file more at once makes use of that.
     maxWorkers: Math.max(2, availableParallelism() - 1) + (tagsFilter() === 'slow' ? 1 : 0),
     globalSetup: ['test/support/fresh-build.ts', 'test/support/compile-cache.ts', 'test/support/temp-folder.ts'],
+    server: NATIVE_SOURCE,
     tags: TAGS,
     retry: RETRY,
     // Whatever the terminal is from which they are started.

@@ -107,7 +107,7 @@ export function checkIdentity(file: string, body: Buffer, wanted: LogIdentity | 
 /** How the reading of a segment ended: at its FOOT, at the end of what is wanted or there, or it was gone. */
 type Ending = {readonly kind: 'sealed'; readonly crc: number | null} | {readonly kind: 'done'} | {readonly kind: 'gone'}
 
-class FolderReader implements LogReader {
+export class FolderReader implements LogReader {
   readonly identity: LogIdentity
   readonly #dir: string
   readonly #fs: LogFileSystem

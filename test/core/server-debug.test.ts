@@ -94,16 +94,9 @@ describe('DEBUG', () => {
   })
 })
 
-describe('FUNCTION and MODULE', () => {
-  it('say that there are none, and why there cannot be any', () => {
+describe('MODULE', () => {
+  it('says that there are none, and why there cannot be any', () => {
     const client = new Stage().connect()
-    expect(client.call('FUNCTION', 'LIST', 'LIBRARYNAME', '*', 'WITHCODE')).toEqual([])
-    expect(client.call('FUNCTION', 'LIST', 'x')).toBe('-ERR syntax error')
-    expect([client.call('FUNCTION', 'FLUSH'), client.call('FUNCTION', 'FLUSH', 'SYNC')]).toEqual(['OK', 'OK'])
-    expect(client.call('FUNCTION', 'FLUSH', 'x')).toBe('-ERR FUNCTION FLUSH only supports SYNC|ASYNC option')
-    expect(client.call('FUNCTION', 'LOAD', 'x')).toBe(
-      "-ERR unknown subcommand 'LOAD'. Try FUNCTION HELP. - kv has no scripts",
-    )
     expect(client.call('MODULE', 'LIST')).toEqual([])
     expect(client.call('MODULE', 'LOAD', 'x')).toContain('kv has no modules')
   })

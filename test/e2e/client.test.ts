@@ -6,7 +6,7 @@
 import {afterAll, afterEach, beforeAll, expect, test} from 'vitest'
 import {formatAddress} from '../../src/base/address.ts'
 import {connect, type ClientError, type KvClient} from '../../src/client/index.ts'
-import {sleep, within} from '../support/wait.ts'
+import {sleep, waitFor, within} from '../support/wait.ts'
 import {failure} from '../client/library.ts'
 import {ProcessCluster, type NodeProcess} from './processes.ts'
 
@@ -72,6 +72,7 @@ test('a node that hangs costs the reply timeout, a slow one does not; afterwards
 
 test('increments under kill -9: every one that was told done counts, none twice', async () => {
   const keys = Array.from({length: 64}, (_, i) => `count:${i}`)
+  await kv.delete(keys)
   const done = new Array<number>(keys.length).fill(0)
   const maybe = new Array<number>(keys.length).fill(0)
   let isOver = false
@@ -86,15 +87,17 @@ test('increments under kill -9: every one that was told done counts, none twice'
     }
   }
   const workers = Array.from({length: 16}, (_, lane) => work(lane))
-  await sleep(500)
+  const untilEachGrew = (before = [...done]): Promise<unknown> =>
+    waitFor('every key is counted up', () => done.every((count, i) => count > before[i]! + 20), {timeoutMs: 60_000})
+  await untilEachGrew()
   await cluster.nodes[2]!.kill()
-  await sleep(3_000)
+  await untilEachGrew()
   isOver = true
   await Promise.all(workers)
   const values = (await kv.getMany(keys)).map(Number)
   values.forEach((value, i) => {
-    expect(value).toBeGreaterThanOrEqual(done[i]!)
-    expect(value).toBeLessThanOrEqual(done[i]! + maybe[i]!)
+    expect(value, 'a violation').toBeGreaterThanOrEqual(done[i]!)
+    expect(value, 'a violation').toBeLessThanOrEqual(done[i]! + maybe[i]!)
   })
   expect(done.reduce((a, b) => a + b)).toBeGreaterThan(1_000)
 })

@@ -1,5 +1,6 @@
 import {defineConfig} from 'vitest/config'
 import {LeftOut} from '../support/left-out.ts'
+import {NATIVE_SOURCE} from '../support/native-source.ts'
 import {RETRY} from '../support/retry.ts'
 import {leftOutByTag, TAGS} from '../support/tags.ts'
 
@@ -13,6 +14,7 @@ export default defineConfig({
     exclude: leftOutByTag(),
     maxWorkers: 2,
     globalSetup: ['test/support/fresh-build.ts', 'test/support/compile-cache.ts', 'test/support/temp-folder.ts'],
+    server: NATIVE_SOURCE,
     tags: TAGS,
     retry: RETRY,
     // Whatever the terminal is from which they are started.

@@ -1,6 +1,7 @@
 /** Data dirs that a node must not go on with: it says what happened, why, and what to type, and nothing of them is half loaded. */
 import {execFile} from 'node:child_process'
-import {cpSync, readFileSync, rmSync, writeFileSync} from 'node:fs'
+import {cpSync, promises, readFileSync, rmSync, writeFileSync} from 'node:fs'
+import {syncBuiltinESMExports} from 'node:module'
 import {join} from 'node:path'
 import {promisify} from 'node:util'
 import {expect, test, vi} from 'vitest'
@@ -13,15 +14,13 @@ import {connectTo, fill, HOST, liveNode, nodeChild, pipeline, refusalOf, type No
 /** A folder of this name is on a disk that is mounted for reading only, in this process. */
 const READ_ONLY = 'read-only'
 
-vi.mock(import('node:fs/promises'), async (importOriginal) => {
-  const original = await importOriginal()
-  const mkdir = async (path: string, options?: object): Promise<unknown> => {
-    const error = {code: 'EROFS', errno: -30, syscall: 'mkdir'}
-    if (path.includes(`/${READ_ONLY}/`)) throw Object.assign(new Error('EROFS: read-only file system'), error)
-    return original.mkdir(path, options)
-  }
-  return {...original, mkdir: mkdir as unknown as typeof original.mkdir}
+const {mkdir} = promises
+vi.spyOn(promises, 'mkdir').mockImplementation(async (path, options) => {
+  const error = {code: 'EROFS', errno: -30, syscall: 'mkdir'}
+  if (String(path).includes(`/${READ_ONLY}/`)) throw Object.assign(new Error('EROFS: read-only file system'), error)
+  return mkdir(path, options)
 })
+syncBuiltinESMExports()
 
 async function killed({process, exited}: NodeChild): Promise<void> {
   process.kill('SIGKILL')

@@ -8,6 +8,7 @@ import {join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
 import {expect, test, vi} from 'vitest'
 import {RETURN_EVERYSEC_MS} from '../../src/constants.ts'
+import {FolderReader} from '../../src/datalog/log-reader.ts'
 import {freePort} from '../support/ports.ts'
 import {waitFor} from '../support/wait.ts'
 import {makeFolder} from './folder.ts'
@@ -18,23 +19,13 @@ import {connectTo, fill, HOST, isAtRest, liveNode, nodeChild, type NodeChild} fr
 const READ_MS = RETURN_EVERYSEC_MS + 4_000
 
 /** In this process reading a log takes so long, a little for each entry. */
-vi.mock(import('../../src/datalog/log-reader.ts'), async (importOriginal) => {
-  const original = await importOriginal()
-  return {
-    ...original,
-    openLogReader: async (...args) => {
-      const reader = await original.openLogReader(...args)
-      const entries = reader.entries.bind(reader)
-      reader.entries = async function* (options) {
-        const all: LoggedEntry[] = []
-        for await (const entry of entries(options)) all.push(entry)
-        for (const entry of all) {
-          await sleep(READ_MS / all.length)
-          yield entry
-        }
-      }
-      return reader
-    },
+const {entries} = FolderReader.prototype
+vi.spyOn(FolderReader.prototype, 'entries').mockImplementation(async function* (this: FolderReader, options) {
+  const all: LoggedEntry[] = []
+  for await (const entry of entries.call(this, options)) all.push(entry)
+  for (const entry of all) {
+    await sleep(READ_MS / all.length)
+    yield entry
   }
 })
 

@@ -9,5 +9,8 @@ import {nodeBinary, REPO_ROOT} from './paths.ts'
 export function setup(): void {
   process.env['NODE_COMPILE_CACHE'] ??= join(REPO_ROOT, 'node_modules/.cache/kv-tests')
   // It is written when a process ends by itself, which those that tests kill do not.
-  execFileSync(nodeBinary(), ['--input-type=module', '--eval', "await import('./src/node/node.ts')"], {cwd: REPO_ROOT})
+  const imports = ['node/node', 'sim/seed', 'client/index', 'cli/cluster-link']
+    .map((name) => `await import('./src/${name}.ts');`)
+    .join('')
+  execFileSync(nodeBinary(), ['--input-type=module', '--eval', imports], {cwd: REPO_ROOT})
 }

@@ -14,7 +14,8 @@ import {TestEngine} from '../../support.ts'
 import {SetModel} from './set-model.ts'
 import type {Plain} from '../../support.ts'
 
-const RUNS = Number(process.env['KV_TEST_RUNS'] ?? 300)
+const RUNS = Number(process.env['KV_TEST_RUNS'] ?? 60)
+const SEEDS = [1, 2, 3, 4, 5]
 
 const key = fc.constantFrom('{t}a', '{t}b', '{t}c', '{t}d')
 const member = fc.constantFrom(
@@ -50,25 +51,28 @@ const command = fc.oneof(
 )
 const commands = fc.array(command, {maxLength: 60, size: 'max'})
 
-test('random commands answer and end as the model does, and everything is given back', () => {
-  fc.assert(
-    fc.property(commands, fc.integer(), (list, seed) => {
-      const subject = started(seed)
-      const model = new SetModel()
-      for (const step of list) model.check(step, run(subject, step))
-      subject.collect()
-      expect(contents(subject.engine)).toEqual(model.contents())
-      checkKeyspace(subject.engine)
-      for (const name of model.keys.keys()) subject.run('del', name)
-      subject.collect()
-      checkKeyspace(subject.engine)
-      expect(subject.engine.keyspace.memory.usedBytes).toBe(emptyBytes())
-    }),
-    {numRuns: RUNS},
-  )
-})
+test.each(SEEDS)(
+  'random commands answer and end as the model does, and everything is given back (seed %i)',
+  (firstSeed) => {
+    fc.assert(
+      fc.property(commands, fc.integer(), (list, seed) => {
+        const subject = started(seed)
+        const model = new SetModel()
+        for (const step of list) model.check(step, run(subject, step))
+        subject.collect()
+        expect(contents(subject.engine)).toEqual(model.contents())
+        checkKeyspace(subject.engine)
+        for (const name of model.keys.keys()) subject.run('del', name)
+        subject.collect()
+        checkKeyspace(subject.engine)
+        expect(subject.engine.keyspace.memory.usedBytes).toBe(emptyBytes())
+      }),
+      {numRuns: RUNS, seed: firstSeed},
+    )
+  },
+)
 
-test('records replayed once or twice give the same sets and the same seqs', () => {
+test.each(SEEDS)('records replayed once or twice give the same sets and the same seqs (seed %i)', (firstSeed) => {
   fc.assert(
     fc.property(commands, fc.integer(), (list, seed) => {
       const subject = started(seed)
@@ -84,7 +88,7 @@ test('records replayed once or twice give the same sets and the same seqs', () =
       copy.collect()
       checkKeyspace(copy.engine)
     }),
-    {numRuns: RUNS},
+    {numRuns: RUNS, seed: firstSeed},
   )
 })
 
