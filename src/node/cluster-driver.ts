@@ -37,7 +37,7 @@ import {
 import {beginDisks} from './disk-hosts.ts'
 import {DiskWatch} from './disk-watch.ts'
 import {requireData, type ClusterDriverOptions} from './driver-options.ts'
-import {findPeers, isGivenUp, noneToJoin, notLetIn, type Asker, type NoneFound} from './find-peers.ts'
+import {findPeers, findWaiting, isGivenUp, noneToJoin, notLetIn, type Asker, type NoneFound} from './find-peers.ts'
 import {HeldSessions} from './held-sessions.ts'
 import {LateReaders} from './late-readers.ts'
 import {logEvent} from './log-events.ts'
@@ -395,29 +395,35 @@ export class ClusterDriver implements ClusterHost {
 
   /**
    * Others may have been started anew at another address as well. If the one who leads now is among them, neither knows where the other is; but those that
-   * stayed where they were know both.
+   * stayed where they were know both. If none has stayed, each is asked where it is itself.
    */
   async #seekPeers(now: number): Promise<void> {
     const cluster = this.#cluster
     if (!cluster || cluster.isAdmitted || cluster.isGone || this.#isOut || now - this.#soughtAt < SEEK_MS) return
-    await this.#askForPeers().catch((error: Error) => this.#disk.fail(error))
+    this.#soughtAt = Number.POSITIVE_INFINITY
+    const waiting = await findWaiting(this.rejoin, this.#asker)
+    await this.#askForPeers(waiting).catch((error: Error) => this.#disk.fail(error))
   }
 
   /** Asks those that it knows or was told of where its cluster is; null: they have said it. */
-  async #askForPeers(): Promise<NoneFound | null> {
+  async #askForPeers(waiting: readonly PeerAddress[] = []): Promise<NoneFound | null> {
     const cluster = this.#cluster
     const isFree = hasLeft(this.#stored.facts)
     this.#soughtAt = Number.POSITIVE_INFINITY
     const found = await findPeers(this.rejoin, {...this.#asker, isFree, clusterId: isFree ? '' : this.#clusterId})
     this.#soughtAt = performance.now()
-    if ('problems' in found) return found
-    if (cluster !== this.#cluster || cluster?.isAdmitted || this.#isOut) return null
+    if (cluster !== this.#cluster || cluster?.isAdmitted || this.#isOut) return 'problems' in found ? found : null
+    const located = (peer: PeerAddress): PeerAddress => waiting.find(({id}) => id === peer.id) ?? peer
+    if ('problems' in found) {
+      if (waiting.length > 0) this.#net.setPeers(this.#knownPeers.map(located))
+      return found
+    }
     // The cluster that it left has ended, and began anew from its savefile.
     if (isFree && found.clusterId !== '' && found.clusterId !== this.#clusterId) {
       await this.#forgetCluster()
       this.#makeCluster(null).join()
     }
-    this.#net.setPeers(found.peers)
+    this.#net.setPeers(found.peers.map(located))
     return null
   }
 
@@ -428,9 +434,14 @@ export class ClusterDriver implements ClusterHost {
     if (this.#hasBegun) this.#options.failed(this.#outcast)
   }
 
+  /** Of the map, or as they were written down while the map is not known again. */
+  get #knownPeers(): readonly PeerAddress[] {
+    const kept = this.#stored.facts?.['peers']
+    return Array.isArray(kept) && this.#peers.length === 0 ? (kept as PeerAddress[]) : this.#peers
+  }
+
   async #findPeers(): Promise<void> {
-    const known = this.#stored.facts?.['peers']
-    if (Array.isArray(known) && this.#peers.length === 0) this.#net.setPeers(known as PeerAddress[])
+    this.#net.setPeers(this.#knownPeers)
     if (this.rejoin.length === 0) return
     const none = await this.#askForPeers()
     if (!none) return

@@ -21,6 +21,8 @@ export interface Answer extends Found {
   /** Where it takes who asks to be; null: it knows no such node. */
   readonly askerAt: Address | null
   readonly isAdmitted: boolean
+  /** Where it listens for peers, while it waits to be let in. */
+  readonly waitsAt: PeerAddress | undefined
   /** Who asks was given up. */
   readonly knowsUsGone: boolean
 }
@@ -77,6 +79,18 @@ export async function findPeers(addresses: readonly Address[], self: Asker): Pro
   return {problems, isElsewhere, hint}
 }
 
+/** Where the others listen that wait to be let in: after all have come back on other ports, no map has those. Never rejects. */
+export async function findWaiting(addresses: readonly Address[], self: Asker): Promise<PeerAddress[]> {
+  return (await askOthers(addresses, self)).flatMap(({waitsAt}) => waitsAt ?? [])
+}
+
+/** All at once. */
+async function askOthers(addresses: readonly Address[], self: Asker): Promise<Answer[]> {
+  const others = addresses.filter(({host, port}) => host !== self.host || port !== self.port)
+  const answers = await Promise.all(others.map((address) => ask(address, self)))
+  return answers.filter((answer): answer is Answer => !(answer instanceof Error))
+}
+
 function isForeign({clusterId: its}: Found, {clusterId: own = ''}: Asker): boolean {
   return own !== '' && its !== '' && its !== own
 }
@@ -97,9 +111,7 @@ const GIVEN_UP_HINT =
  * alive after all. Asks all at once; never rejects.
  */
 export async function isGivenUp(addresses: readonly Address[], self: Asker): Promise<boolean> {
-  const others = addresses.filter(({host, port}) => host !== self.host || port !== self.port)
-  const answers = await Promise.all(others.map((address) => ask(address, self)))
-  const found = answers.filter((answer): answer is Answer => !(answer instanceof Error))
+  const found = await askOthers(addresses, self)
   return found.some(({knowsUsGone}) => knowsUsGone) && !found.some((one) => one.isAdmitted && !one.knowsUsGone)
 }
 
@@ -164,21 +176,32 @@ function unmapped(address: string): string {
 
 /** What CLUSTER PEERS says (core/command/cluster/cluster-state.ts); null for what is nothing of the kind. */
 function parsePeers(text: string, asker: string): (Answer & {readonly ownHost: string}) | null {
-  let said: Partial<Record<'members' | 'clusterId' | 'isAdmitted' | 'self' | 'givenUp', unknown>> | null
+  let said: Partial<Record<'members' | 'clusterId' | 'isAdmitted' | 'self' | 'givenUp' | 'waitsAt', unknown>> | null
   try {
     said = JSON.parse(text) as typeof said
   } catch {
     return null
   }
   if (!Array.isArray(said?.members)) return null
-  const peers = said.members.flatMap((member: Partial<Record<'id' | 'peerHost' | 'peerPort', unknown>> | null) => {
-    const {id, peerHost: host, peerPort: port} = member ?? {}
-    return typeof id === 'string' && typeof host === 'string' && typeof port === 'number' ? [{id, host, port}] : []
-  })
+  const peers = said.members.flatMap(peerIn)
   const clusterId = typeof said.clusterId === 'string' ? said.clusterId : ''
   const ownHost = peers.find(({id}) => id === said.self)?.host ?? ''
   const line = said.members.find((member: {id?: unknown} | null) => member?.id === asker) as Address | undefined
   const known = {self: String(said.self), askerAt: line ? {host: line.host, port: line.port} : null}
   const knowsUsGone = Array.isArray(said.givenUp) && said.givenUp.includes(asker)
-  return {clusterId, peers, isAdmitted: said.isAdmitted === true, ownHost, knowsUsGone, ...known}
+  return {
+    clusterId,
+    peers,
+    isAdmitted: said.isAdmitted === true,
+    ownHost,
+    knowsUsGone,
+    waitsAt: peerIn(said.waitsAt)[0],
+    ...known,
+  }
+}
+
+/** One, or none. */
+function peerIn(member: unknown): PeerAddress[] {
+  const {id, peerHost: host, peerPort: port} = (member ?? {}) as Record<string, unknown>
+  return typeof id === 'string' && typeof host === 'string' && typeof port === 'number' ? [{id, host, port}] : []
 }

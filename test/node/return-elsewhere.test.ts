@@ -3,7 +3,8 @@
  *
  * @module-tag slow
  */
-import {expect, test} from 'vitest'
+import {expect, onTestFinished, test} from 'vitest'
+import {ProcessCluster} from '../e2e/processes.ts'
 import {waitFor} from '../support/wait.ts'
 import {makeFolder} from './folder.ts'
 import {connectTo, HOST, nodeChild} from './live-node.ts'
@@ -33,6 +34,15 @@ test('two of three come back elsewhere, and are members again', {timeout: 240_00
     )
   }
   expect(moving).toHaveLength(2)
+})
+
+test('all come back with other ports for peers, and find each other', {timeout: 240_000}, async () => {
+  const cluster = await ProcessCluster.start(3, {peerPort: 0})
+  onTestFinished(() => cluster.stop())
+  await cluster.settled(2)
+  await cluster.stop()
+  await Promise.all(cluster.nodes.map((node) => node.start([], 90_000)))
+  await expect(cluster.settled(2, 90_000)).resolves.toBeUndefined()
 })
 
 interface Member {

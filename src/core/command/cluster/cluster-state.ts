@@ -29,7 +29,9 @@ const HEAVY_ROUNDS_MAX = 5
 
 export function peers(c: Context): void {
   const {members} = viewOf(c.engine)
-  c.out.bulkString(JSON.stringify({...head(c.engine), members: members.map(memberJson)}))
+  const {cluster} = c.engine
+  const waitsAt = cluster?.isAdmitted === false ? cluster.self : undefined
+  c.out.bulkString(JSON.stringify({...head(c.engine), members: members.map(memberJson), waitsAt}))
 }
 
 function head(engine: ClusterPort): object {
