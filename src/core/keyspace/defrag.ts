@@ -27,6 +27,8 @@ const UNUSED_BYTES_MIN = 16 * 1024 * 1024
 const UNUSED_SHARE = 0.1
 /** A store that loses so much of itself from one tick to the next is being drained. */
 const DRAINED_SHARE = 0.001
+/** A value that grows and shrinks passes through many size classes: each new extent for their pages would cost a garbage collection. */
+const IDLE_TICKS = 20
 /** Copying a page costs about as much as moving so many nodes. */
 const PAGE_COST = 2000
 
@@ -58,18 +60,19 @@ export class Defrag {
   /** Plans, but not while a queue is drained: what would be moved is about to go. */
   tick(): void {
     const {usedBytes} = this.#keyspace.memory
-    if (usedBytes >= this.#usedBefore * (1 - DRAINED_SHARE)) this.plan()
+    if (usedBytes >= this.#usedBefore * (1 - DRAINED_SHARE)) this.plan(IDLE_TICKS)
     this.#usedBefore = usedBytes
+    this.#keyspace.memory.ticks++
   }
 
   /** Looks for pages worth emptying, if enough is unused. */
-  plan(): void {
+  plan(idleTicks = 0): void {
     if (this.isBusy || this.#keyspace.hasGarbage) return
     const {memory} = this.#keyspace
     const {usedBytes, pageBytes: total} = memory.stats()
     const isWorthIt = total - usedBytes > Math.max(UNUSED_BYTES_MIN, total * UNUSED_SHARE)
     if (isWorthIt) {
-      memory.trim()
+      memory.trim(idleTicks)
       const candidates: {page: number; occupancy: number}[] = []
       for (let page = 1; page < memory.pageLimit; page++) {
         if (memory.liveBlocks(page) === 0 || !memory.isNodePage(page)) continue

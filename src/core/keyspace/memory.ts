@@ -121,6 +121,9 @@ export class Memory {
   readonly #freed = new Int32Array(PAGES_MAX).fill(-1)
   /** Granule of the first block never handed out. */
   readonly #fresh = new Int32Array(PAGES_MAX)
+  /** Of the engine, so far; and that in which each page that is kept became empty. */
+  ticks = 0
+  readonly #emptiedAt = new Uint32Array(PAGES_MAX)
   /** Pages with room, a doubly linked list a class; -1 ends it. */
   readonly #partial = new Int32Array(CLASS_COUNT * 2).fill(-1)
   readonly #next = new Int32Array(PAGES_MAX).fill(-1)
@@ -176,14 +179,16 @@ export class Memory {
     if (!isOnly || page === this.#evacuating) return this.#dropPage(page, index, wasFull)
     this.#freed[page] = -1
     this.#fresh[page] = 0
+    this.#emptiedAt[page] = this.ticks
     if (!isLinked) this.#linkPartial(page, index)
   }
 
-  /** Gives back the pages that `free` kept; called when the store is idle. */
-  trim(): void {
+  /** Gives back the pages that `free` kept, if they have been empty for so many ticks. */
+  trim(idleTicks = 0): void {
     for (let page = 1; page < this.words.length; page++) {
       const index = this.#class[page]!
-      if (index < CLASS_COUNT * 2 && this.#live[page] === 0) this.#dropPage(page, index, false)
+      const isIdle = this.#live[page] === 0 && this.ticks - this.#emptiedAt[page]! >= idleTicks
+      if (index < CLASS_COUNT * 2 && isIdle) this.#dropPage(page, index, false)
     }
   }
 

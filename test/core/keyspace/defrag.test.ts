@@ -162,3 +162,17 @@ test('defrag: a page that others empty while it is being emptied is left, and it
   for (let i = 0; i < 200; i++) expect(subject.run('get', `other${i}`)).toBe('w'.repeat(5000))
   checkKeyspace(subject.engine)
 })
+
+test('defrag: a queue that fills and empties all the time keeps its pages, and gives them back at rest', () => {
+  const subject = new TestEngine()
+  const {memory} = subject.engine.keyspace
+  for (let round = 0; round < 20; round++) {
+    for (let i = 0; i < 200; i++) subject.run('rpush', 'jobs', 'job')
+    for (let bytes = 256; bytes < 4096; bytes += 32) subject.run('set', 'job', 'x'.repeat(bytes))
+    subject.run('del', 'jobs')
+    subject.advance(100)
+  }
+  expect(memory.droppedBytes).toBe(0)
+  for (let tick = 0; tick < 30; tick++) subject.advance(100)
+  expect(memory.pagesInUse).toBeLessThan(4)
+})
