@@ -1,8 +1,8 @@
-/** Bytes as a string of one character each, and back. Hot path of scripts: a call into the runtime costs as much as a loop over a few dozen bytes. */
+/** Bytes as a string of one character each, and back. Hot path of scripts: a call into the runtime costs as much as a loop over a dozen bytes. */
 
 /** V8 joins longer strings by reference, and has to copy them later. */
 const READ_LOOP_MAX = 12
-const WRITE_LOOP_MAX = 32
+const WRITE_LOOP_MAX = 16
 
 /** What `toString` and `write` call when they have checked their arguments. */
 interface Latin1Buffer extends Buffer {

@@ -4,11 +4,21 @@ import {Queue, Worker} from 'bullmq'
 import {sha1} from '../../src/base/sha1.ts'
 import {ENDLESS} from '../lua/endless.ts'
 import {encodeCommand, withConnection} from '../support/raw-connection.ts'
-import {LOAD_CORE, cpuUs, median, redisBenchmark, residentBytes, startKv, startRedisLike} from './processes.ts'
+import {
+  LOAD_CORE,
+  SERVER_CORE,
+  cpuUs,
+  median,
+  redisBenchmark,
+  residentBytes,
+  startKv,
+  startRedisLike,
+} from './processes.ts'
 import type {BenchServer} from './processes.ts'
 
 const KEYS = 100_000
-const JOBS = 5_000
+/** V8 has compiled what a queue needs after about 15,000. */
+const JOBS = 20_000
 const GENERATED = 100_000
 const TOKEN = '3f2b8c1e9d4a4f6b8e7c5a2d1b0f9e8d'
 
@@ -113,6 +123,8 @@ function stall(port: number, sources: readonly string[]): Promise<[number, numbe
 }
 
 async function limits({port, pid}: BenchServer, rounds: number): Promise<void> {
+  // As a node runs: V8 compiles and collects on threads of its own.
+  spawnSync('taskset', ['-acp', `${SERVER_CORE},${LOAD_CORE}`, `${pid}`])
   const show = async (name: string, sources: readonly string[], times: number): Promise<void> => {
     const samples: [number, number][] = []
     while (samples.length < times) samples.push(await stall(port, sources))

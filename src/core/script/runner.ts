@@ -52,9 +52,11 @@ export class Runner {
   readonly #calls: Calls
   /** Where KEYS stands among the globals; ARGV follows. */
   readonly #keysSlot: number
-  /** CPU time when the script had spent its first slice of steps: most end before that, and never ask. */
-  #startedMs = -1
+  /** CPU time at the end of the last slice of steps; -1: most scripts end within their first, and never ask. */
+  #lookedMs = -1
   #takenMs = 0
+  #longestSliceMs = 0
+  #steps = 0
 
   constructor(engine: CommandPort, seed: number) {
     this.#engine = engine
@@ -74,14 +76,20 @@ export class Runner {
     return this.#lua.globals
   }
 
-  /** Steps do not all take as long, least of all those of commands: so the processor's time counts, too. */
+  /**
+   * Steps do not all take as long, least of all those of commands: so the processor's time counts, too. The longest slice does not: one garbage collection,
+   * or a virtual machine that stood still, must not fail a short script.
+   */
   readonly #meter = (steps: number): void => {
     const now = this.#engine.host.cpuMs()
-    if (this.#startedMs < 0) this.#startedMs = now
-    const takenMs = Math.max(now - this.#startedMs, steps / SCRIPT_STEPS_PER_MS)
-    this.turns.note(Math.min(takenMs, this.timeLimitMs) - this.#takenMs)
-    this.#takenMs = takenMs
-    if (takenMs > this.timeLimitMs) throw new LimitError('time')
+    const sliceMs = this.#lookedMs < 0 ? 0 : now - this.#lookedMs
+    this.turns.note(Math.max(sliceMs, Math.min((steps - this.#steps) / SCRIPT_STEPS_PER_MS, this.timeLimitMs)))
+    this.#lookedMs = now
+    this.#steps = steps
+    this.#takenMs += sliceMs
+    this.#longestSliceMs = Math.max(this.#longestSliceMs, sliceMs)
+    if (Math.max(this.#takenMs - this.#longestSliceMs, steps / SCRIPT_STEPS_PER_MS) > this.timeLimitMs)
+      throw new LimitError('time')
   }
 
   /** Throws a Refusal that begins with these words. */
@@ -99,8 +107,8 @@ export class Runner {
 
   /** Lua runs under the limits from now until `endBudget`. */
   beginBudget(): void {
-    this.#startedMs = -1
-    this.#takenMs = 0
+    this.#lookedMs = -1
+    this.#takenMs = this.#longestSliceMs = this.#steps = 0
     this.#lua.begin(this.#meter)
   }
 

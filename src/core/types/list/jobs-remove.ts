@@ -27,7 +27,7 @@ export class RemoveJob extends ListWalk {
   /** The list that is built, or 0. */
   #copy = 0
   #next = 0
-  readonly #name = Buffer.alloc(LABEL_BYTES)
+  readonly #name = Buffer.allocUnsafe(LABEL_BYTES)
   readonly #part = new Change()
 
   /** The value is argument 3; at most `wanted` go, from the first or the last on. */

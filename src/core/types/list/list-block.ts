@@ -30,9 +30,12 @@ const HAS_JUMPS = 0x8000
 const LABEL_BYTES = 8
 const MORE = 0x80
 
+const NO_BYTES: Buffer = Buffer.alloc(0)
+const NO_VIEW = new DataView(NO_BYTES.buffer)
+
 export class Block {
-  bytes: Buffer = Buffer.alloc(0)
-  view = new DataView(this.bytes.buffer)
+  bytes: Buffer = NO_BYTES
+  view = NO_VIEW
   start = 0
   end = 0
   count = 0

@@ -91,6 +91,12 @@ export class StreamHead {
     return raise(view, start + TOP_ID_AT)
   }
 
+  /** True if the entry with this name is higher than any that the stream ever had. */
+  isAboveAll(node: number, name: PartName): boolean {
+    widenId(name.bytes, ENTRY_ID_AT, entered)
+    return isBelowEntered(pageView(this.#memory, node), valueOffset(this.#memory, node) + TOP_ID_AT)
+  }
+
   /** Makes `name` that of the entry which `*` stands for at `now`; false where `writeNextId` cannot. */
   nameNext(node: number, now: number, name: PartName): boolean {
     const last = valueOffset(this.#memory, node) + LAST_ID_AT
@@ -115,11 +121,15 @@ export class StreamHead {
 
 /** The id at this place becomes the one that is being entered, if that is higher: true. */
 function raise(view: DataView, at: number): boolean {
+  if (!isBelowEntered(view, at)) return false
+  for (let i = 0; i < 4; i++) view.setUint32(at + i * 4, entered[i]!)
+  return true
+}
+
+function isBelowEntered(view: DataView, at: number): boolean {
   let i = 0
   while (i < 4 && view.getUint32(at + i * 4) === entered[i]) i++
-  if (i === 4 || view.getUint32(at + i * 4) > entered[i]!) return false
-  for (; i < 4; i++) view.setUint32(at + i * 4, entered[i]!)
-  return true
+  return i < 4 && view.getUint32(at + i * 4) < entered[i]!
 }
 
 /** The value of the part HEAD. */

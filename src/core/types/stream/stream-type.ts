@@ -6,7 +6,7 @@ import {hashBytes} from '../../keyspace/hash.ts'
 import {TYPE_STREAM, isLarge, pageBytes, tableOf, valueOffset} from '../../keyspace/node.ts'
 import {RECORDED_AT, RECORDED_BYTES} from './head.ts'
 import {PartCursor} from './part-cursor.ts'
-import {GROUPS, HEAD, KIND_AT, OF_CONSUMER_PENDING, PartName} from './part-name.ts'
+import {ENTRY, GROUPS, HEAD, KIND_AT, OF_CONSUMER_PENDING, PartName} from './part-name.ts'
 import {ForeignStream} from './stream-foreign.ts'
 import {PART_OF_STREAM} from './part-value.ts'
 import type {Effects} from '../../effects.ts'
@@ -64,6 +64,7 @@ export class StreamType implements KeyType, PartsOfType {
       this.#readHead(node, part)
       return true
     }
+    if (name.bytes[0] === ENTRY && this.#store.parts.head.isAboveAll(node, name)) return false
     const cursor = this.#cursor
     return cursor.seek(node, name) && cursor.at.isAt(name) && this.#fill(part, cursor, name)
   }
