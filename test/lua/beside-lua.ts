@@ -52,7 +52,7 @@ for head in io.lines() do print(run(head:sub(1, 1), io.read(tonumber(head:sub(2)
 
 /** The sign of NaN is the processor's whim; Lua's compiler takes 0 and -0 for one constant. */
 export function comparable(text: string): string {
-  return text.replace(/-(nan|0(?![.\d])|inf)/gi, '$1')
+  return text.replace(/-(nan|0(?![.0])|inf)/gi, '$1')
 }
 
 export function differencesFromLua(firstSeed: number, count: number): Difference[] {

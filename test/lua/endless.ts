@@ -21,6 +21,10 @@ export const ENDLESS: Readonly<Record<string, readonly [source: string, error: R
     STACK,
   ],
   'recursion by a metamethod': ['return setmetatable({}, {__index = function(t, k) return t[k] end}).x', STACK],
+  'a loop at the end of the stack': [
+    'local function f(...) while true do pcall(f, ...) end end f(unpack({}, 1, 100))',
+    TIME,
+  ],
   'nested MessagePack': ["cmsgpack.unpack(string.rep('\\145', 1e6))", STACK],
   'a pattern that backtracks': ["string.find(string.rep('a', 300), string.rep('a*', 30) .. 'b')", TIME],
 }

@@ -3,7 +3,7 @@
  * From the first write on, the bucket's changes can be taken back (core/undo-log.ts). Hot path: `npm run bench:scripts`.
  */
 import {writeLatin1} from '../../base/latin1.ts'
-import {spend, spendBytes} from '../../lua/runtime/budget.ts'
+import {endSlice, spend, spendBytes} from '../../lua/runtime/budget.ts'
 import {ensureHeadroom} from '../../lua/runtime/stack.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {Request} from '../../resp/request-decoder.ts'
@@ -109,6 +109,8 @@ export class Calls {
     out.pos = 0
     out.proto = this.#context.session.proto = this.proto
     this.#engine.runInScript(this.#context, command)
+    // INFO and its kin take far longer than their steps say.
+    if (command.firstKey === 0 && !command.spec.flags.includes('fast')) endSlice()
     this.hasFailed = out.buf[0] === MINUS
     return this.#parser.parse(out.buf)
   }
@@ -148,7 +150,8 @@ export class Calls {
     const {bits} = command
     if (!command.acceptsArity(this.#request.argc) || command.run === null)
       return 'ERR Wrong number of args calling Redis command from script'
-    if ((bits & IS_NO_SCRIPT) !== 0) return 'ERR This Redis command is not allowed from script'
+    if ((bits & IS_NO_SCRIPT) !== 0 && !(this.#engine.scripting.allowsDebug && command.fullName.startsWith('debug|')))
+      return 'ERR This Redis command is not allowed from script'
     if (!this.#mayWrite && (bits & (IS_WRITE | MAY_REPLICATE)) !== 0)
       return 'ERR Write commands are not allowed from read-only scripts.'
     const bucket = (this.#context.bucket = bucketOfKeys(command, this.#request))

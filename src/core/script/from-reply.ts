@@ -46,6 +46,10 @@ export class ReplyParser {
       for (let left = this.#integer(); left > 0; left--) table.set(this.#value(), kind === '~' || this.#value())
       return wrapped(kind === '%' ? 'map' : 'set', table)
     }
+    if (kind === '|' || kind === '>') {
+      for (let left = this.#integer() * (kind === '|' ? 2 : 1); left > 0; left--) this.#value()
+      return this.#value()
+    }
     if (kind === '=') {
       const text = this.#bulk() as string
       return wrapped('verbatim_string', Table.of({string: text.slice(4), format: text.slice(0, 3)}))

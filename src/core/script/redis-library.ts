@@ -3,9 +3,9 @@ import {sha1} from '../../base/sha1.ts'
 import {REDIS_COMPAT_VERSION} from '../../constants.ts'
 import {anyAt, library, untilZero} from '../../lua/lib/arguments.ts'
 import {protectedCall} from '../../lua/lib/base.ts'
-import {spend} from '../../lua/runtime/budget.ts'
+import {spend, touch} from '../../lua/runtime/budget.ts'
 import {toNumber, toText} from '../../lua/runtime/number.ts'
-import {fail, raise} from '../../lua/runtime/stack.ts'
+import {ensureHeadroom, fail, raise} from '../../lua/runtime/stack.ts'
 import {Table} from '../../lua/runtime/table.ts'
 import {NO_VALUES} from '../../lua/runtime/value.ts'
 import {wrapped} from './from-reply.ts'
@@ -48,6 +48,7 @@ function reply(field: string, args: readonly Value[], form = (text: string): str
 /** The first word is the error's code, unless it is the only one. */
 function withCode(given: string): string {
   const text = untilZero(given).replace(/^-/, '')
+  spend(text.length)
   const start = text.indexOf(' ') + 1
   return (text.slice(0, start) || 'ERR ') + withoutLineEnds(text.slice(start)).replace(/^[\r\n]+/, '')
 }
@@ -66,6 +67,8 @@ export function commonFields(host: Host): Record<string, Value> {
     const level =
       LOG_LEVELS[Math.trunc(toNumber(args[0]) ?? refuse('First argument must be a number (log level).'))] ??
       refuse('Invalid debug level.')
+    ensureHeadroom()
+    args.forEach(touch)
     const words = args.slice(1).flatMap((value) => toText(value)?.slice(0, LOG_CHARS_MAX) ?? [])
     spend(level === 'debug' ? 100 : LOG_STEPS)
     host.log(level, Buffer.from(words.join(' ').slice(0, LOG_CHARS_MAX), 'latin1').toString())

@@ -11,7 +11,7 @@ import {Environment} from '../../lua/environment.ts'
 import {library, untilZero} from '../../lua/lib/arguments.ts'
 import {LimitError, allocate, endBudget} from '../../lua/runtime/budget.ts'
 import {toText} from '../../lua/runtime/number.ts'
-import {caught, position} from '../../lua/runtime/stack.ts'
+import {caught, ensureMeterHeadroom, position} from '../../lua/runtime/stack.ts'
 import {Table} from '../../lua/runtime/table.ts'
 import {first, typeName} from '../../lua/runtime/value.ts'
 import {ReplyTooLargeError} from '../../resp/reply-writer.ts'
@@ -81,6 +81,7 @@ export class Runner {
    * or a virtual machine that stood still, must not fail a short script.
    */
   readonly #meter = (steps: number): void => {
+    ensureMeterHeadroom()
     const now = this.#engine.host.cpuMs()
     const sliceMs = this.#lookedMs < 0 ? 0 : now - this.#lookedMs
     this.turns.note(Math.max(sliceMs, Math.min((steps - this.#steps) / SCRIPT_STEPS_PER_MS, this.timeLimitMs)))

@@ -20,7 +20,9 @@ export function scriptMemory(c: Context): Field[] {
   const {cache, catalog} = c.engine.scripting
   const {scripts, scriptBytes, libraries} = catalog
   return [
-    ['used_memory_scripts_eval', scriptBytes + cache.bytes],
+    // Both count sources: compiled code is part of used_memory_heap.
+    ['used_memory_lua', cache.bytes],
+    ['used_memory_scripts_eval', scriptBytes],
     ['number_of_cached_scripts', scripts.size + [...cache.shas].filter((sha) => !scripts.has(sha)).length],
     ['number_of_functions', libraries.flatMap(({functions}) => functions).length],
     ['number_of_libraries', libraries.length],

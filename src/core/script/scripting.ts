@@ -23,6 +23,8 @@ export class Scripting {
   readonly libraries: Libraries
   /** Changes of the catalog that are under way. */
   readonly changes: Waits
+  /** Scripts may call DEBUG. */
+  allowsDebug = false
   readonly #engine: CommandPort
   readonly #cache = new ScriptCache()
   /** Of an engine without a cluster. */

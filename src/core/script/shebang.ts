@@ -1,5 +1,7 @@
 /** The first line of a script (`#!lua flags=...`) or of a library (`#!lua name=...`). */
 
+const LINE_CHARS_MAX = 1024
+
 /** Why a script or library is not taken: the message is the error that the client gets. */
 export class Refusal extends Error {
   override readonly name = 'Refusal'
@@ -34,7 +36,7 @@ export function flagsOf(names: readonly string[], areDeclared = true): ScriptFla
 /** The code keeps the line's end, so that its lines keep their numbers. */
 function split(source: string, refusal: string): {readonly words: string[]; readonly code: string} {
   const end = source.indexOf('\n')
-  if (end < 0) throw new Refusal(refusal)
+  if (end < 0 || end > LINE_CHARS_MAX) throw new Refusal(refusal)
   const words = source.slice(0, end).trim().split(/\s+/)
   return {words: words.map((word) => word.replace(/(["'])(.*)\1$/, '$2')), code: source.slice(end)}
 }

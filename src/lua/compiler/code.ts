@@ -8,6 +8,8 @@ export interface Expression {
   readonly code: string
   /** What it is sure to be. */
   readonly type?: 'nil' | 'boolean' | 'number' | 'string'
+  /** Of a boolean constant. */
+  readonly truth?: boolean | undefined
   /** Gives whether it is true, if there is a shorter way than `code`. */
   readonly condition?: string
   /** Of a call or `...`: gives all results. */
@@ -97,27 +99,34 @@ const COMPARISONS: Readonly<Record<string, string>> = {'<': 'less', '<=': 'atMos
 export function binary(operator: string, a: Expression, b: Expression, line: number): Expression {
   if (operator === 'and' || operator === 'or') return logical(operator, a, b)
   if (operator === '~=') return unary('not', binary('==', a, b, line), line)
-  if (operator === '==' && (a.type ?? b.type)) return {code: `(${a.code}===${b.code})`, type: 'boolean'}
+  const isShort = (a.text ?? b.text ?? '').length <= NAME_CHARS_MAX
+  if (operator === '==' && (a.type ?? b.type) && isShort) return {code: `(${a.code}===${b.code})`, type: 'boolean'}
   const name = OPERATORS[operator]
   if (name === undefined) {
     return {code: `${COMPARISONS[operator] ?? 'equal'}(${a.code},${b.code},${site(line)})`, type: 'boolean'}
   }
-  if (a.type === 'number' && b.type === 'number' && '+-*/'.includes(operator)) {
+  const isNumeric = a.type === 'number' && b.type === 'number' && operator !== '..'
+  if (isNumeric && '+-*/'.includes(operator)) {
     return {code: `(${a.code}${operator}${b.code})`, type: 'number'}
   }
-  return {code: `${name}(${a.code},${b.code},${site(line, a.name, b.name)})`}
+  return {code: `${name}(${a.code},${b.code},${site(line, a.name, b.name)})`, ...(isNumeric && {type: 'number'})}
+}
+
+/** Undefined: it is not known. Lua's errors name the other operand of an `and` or `or` that a constant decides. */
+function truthOf({type, truth}: Expression): boolean | undefined {
+  return type === undefined || type === 'boolean' ? truth : type !== 'nil'
 }
 
 function logical(operator: 'and' | 'or', a: Expression, b: Expression): Expression {
   const condition = `(${conditionOf(a)}${operator === 'and' ? '&&' : '||'}${conditionOf(b)})`
-  if (operator === 'and' && (a.type === 'number' || a.type === 'string'))
-    return {...oneValue(b), code: `(${a.code},${b.code})`, condition}
+  if (truthOf(a) === (operator === 'and')) return {...oneValue(b), code: `(${a.code},${b.code})`, condition}
   if (a.type === 'boolean' && b.type === 'boolean') return {code: condition, type: 'boolean'}
   return {code: `(isTrue(t=${a.code})?${operator === 'and' ? `${b.code}:t` : `t:${b.code}`})`, condition}
 }
 
 export function unary(operator: string, a: Expression, line: number): Expression {
-  if (operator === 'not') return {code: `(!${conditionOf(a)})`, type: 'boolean'}
+  if (operator === 'not')
+    return {code: `(!${conditionOf(a)})`, type: 'boolean', truth: truthOf(a) === undefined ? undefined : !truthOf(a)}
   if (operator === '#') return {code: `length(${a.code},${site(line, a.name)})`, type: 'number'}
   return a.type === 'number'
     ? {code: `(-${a.code})`, type: 'number'}

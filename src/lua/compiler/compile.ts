@@ -1,7 +1,12 @@
 /**
  * Compiles Lua 5.1 to a JavaScript function, in one pass.
  *
- * TRIAL
+ * Why no library: the rate limiter of `npm run bench:scripts` with commands that do nothing, CPU for each call, in turns on one AMD EPYC, Node 24.
+ * redis-server takes about 10 us for all of it, commands and socket included.
+ *
+ *   lua-redis-wasm 1.5   43 us   parses the script for each call
+ *   fengari 0.1.5        13 us   compiled once; it is Lua 5.3, and has none of Redis' libraries
+ *   this compiler         2 us
  *
  * Why a script cannot get out: the code is put together from fixed pieces, numbered variables, numbers and JSON literals (code.ts). It never reads a
  * property by a name that the script gave: fields live in `Table`. It is given the functions below and its table of globals, and nothing else.

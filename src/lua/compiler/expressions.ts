@@ -13,8 +13,6 @@ const PRECEDENCE: ReadonlyMap<string, number> = new Map(
 )
 const UNARY_PRECEDENCE = 7
 const LIST_ITEMS_MAX = 250
-/** Code without loops and calls looks at the budget after so many operations. */
-const UNCHECKED_OPERATIONS_MAX = 32
 const TABLE_STEPS = 16
 
 interface Field {
@@ -30,7 +28,6 @@ export class Expressions {
   readonly #scopes: Scopes
   readonly #isResumable: boolean
   readonly #functionBody: () => string
-  #operations = 0
 
   constructor(lexer: Lexer, scopes: Scopes, isResumable: boolean, functionBody: () => string) {
     this.#lexer = lexer
@@ -59,21 +56,17 @@ export class Expressions {
         if (precedence <= limit) return left
         lexer.next()
         const right = this.one(operator === '..' || operator === '^' ? precedence - 1 : precedence)
-        left = binary(operator, left, this.#checked(right), lexer.lastLine)
+        left = binary(operator, left, right, lexer.lastLine)
       }
     })
-  }
-
-  #checked(operand: Expression): Expression {
-    if (++this.#operations % UNCHECKED_OPERATIONS_MAX !== 0) return operand
-    return {...operand, code: `(spend(1),${operand.code})`}
   }
 
   #simple(): Expression {
     const lexer = this.#lexer
     if (lexer.is('<number>')) return {code: String(parseNumber(lexer.next().text)), type: 'number'}
     if (lexer.is('<string>')) return stringConstant(lexer.next().value)
-    if (lexer.is('true') || lexer.is('false')) return {code: lexer.next().kind, type: 'boolean'}
+    if (lexer.is('true') || lexer.is('false'))
+      return {truth: lexer.is('true'), code: lexer.next().kind, type: 'boolean'}
     if (lexer.accept('nil')) return NIL
     if (lexer.is('{')) return this.#table()
     if (lexer.accept('function')) return {code: this.#functionBody()}
@@ -124,7 +117,7 @@ export class Expressions {
     this.#lexer.expect('[')
     const key = this.one()
     this.#lexer.expect(']')
-    return this.#checked(key)
+    return key
   }
 
   #call({code, name}: Expression, self: readonly Expression[]): Expression {

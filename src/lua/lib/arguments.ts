@@ -1,4 +1,5 @@
 /** Arguments of library functions, counted from 0, with Lua's words for those that are wrong. */
+import {touch} from '../runtime/budget.ts'
 import {toInt64, toNumber, toText} from '../runtime/number.ts'
 import {READONLY} from '../runtime/operators.ts'
 import {fail, operandName, raise} from '../runtime/stack.ts'
@@ -32,10 +33,12 @@ export function badType(args: Args, i: number, expected: string): never {
 }
 
 export function anyAt(args: Args, i: number): Value {
+  touch(args[i])
   return i < args.length ? args[i] : badArgument(i, 'value expected')
 }
 
 export function stringAt(args: Args, i: number, absent?: string): string {
+  touch(args[i])
   return toText(args[i] ?? absent) ?? badType(args, i, 'string')
 }
 
@@ -67,6 +70,7 @@ export function writable(table: Table): Table {
 
 /** What a function of C sees of a string. */
 export function untilZero(text: string): string {
+  touch(text)
   const end = text.indexOf('\0')
   return end < 0 ? text : text.slice(0, end)
 }

@@ -96,7 +96,7 @@ function error(...args: Value[]): never {
 }
 
 function select(...args: Value[]): Results {
-  if (typeof args[0] === 'string' && args[0].startsWith('#')) return args.length - 1
+  if (typeof args[0] === 'string' && stringAt(args, 0).startsWith('#')) return args.length - 1
   const i = int32At(args, 0)
   if (i === 0 || i <= -args.length) badArgument(0, 'index out of range')
   return args.slice(i)

@@ -1,5 +1,5 @@
 /** The string library. */
-import {allocate, joined, spend, spendBytes} from '../runtime/budget.ts'
+import {allocate, joined, spend, spendBytes, touch} from '../runtime/budget.ts'
 import {STRING_METATABLE, callBack} from '../runtime/calls.ts'
 import {isDigit, toText} from '../runtime/number.ts'
 import {index} from '../runtime/operators.ts'
@@ -124,6 +124,7 @@ function gsub(...args: Value[]): Results {
 function replacer(text: string, matcher: Matcher, how: Value): (from: number, to: number) => string {
   const template = toText(how)
   if (template !== undefined) {
+    touch(template)
     return (from, to) => expanded(template, (i) => (i === 0 ? text.slice(from, to) : matcher.capture(i - 1, from, to)))
   }
   if (typeof how !== 'function' && !(how instanceof Table)) badArgument(2, 'string/function/table expected')

@@ -5,9 +5,8 @@
 import {LUA_BYTES_PER_STEP, LUA_STRING_BYTES_MAX} from '../../constants.ts'
 
 const SLICE_STEPS = 10_000
-/** Comparing or hashing a string is one step, however long it is: the longer the script's strings are, the shorter its slices. */
-const SLICE_STEPS_TIMES_BYTES = 2 ** 24
-const SHORT_BYTES_MAX = 1024
+/** Comparing, hashing or flattening so many bytes of a string may take as long as some dozen steps. */
+const TOUCHED_BYTES_SHIFT = 10
 
 /** Ends a script; `pcall` does not catch it. */
 export class LimitError extends Error {
@@ -25,10 +24,10 @@ export type Meter = (steps: number) => void
 
 const UNMETERED: Meter = () => undefined
 
-const budget = {left: SLICE_STEPS, slice: SLICE_STEPS, spent: 0, meter: UNMETERED}
+const budget = {left: SLICE_STEPS, spent: 0, meter: UNMETERED}
 
 export function beginBudget(meter: Meter): void {
-  budget.left = budget.slice = SLICE_STEPS
+  budget.left = SLICE_STEPS
   budget.spent = 0
   budget.meter = meter
 }
@@ -36,17 +35,27 @@ export function beginBudget(meter: Meter): void {
 /** Returns the steps that were spent. */
 export function endBudget(): number {
   budget.meter = UNMETERED
-  return budget.spent + budget.slice - budget.left
+  return budget.spent + SLICE_STEPS - budget.left
 }
 
 export function spend(steps: number): void {
-  if ((budget.left -= steps) < 0) nextSlice(budget.slice)
+  if ((budget.left -= steps) < 0) endSlice()
 }
 
-function nextSlice(slice: number): void {
-  budget.spent += budget.slice - budget.left
-  budget.left = budget.slice = slice
-  budget.meter(budget.spent)
+/** If the meter throws, be it for want of stack, the next step asks it again. */
+export function endSlice(): void {
+  const spent = budget.spent + SLICE_STEPS - budget.left
+  budget.meter(spent)
+  budget.spent = spent
+  budget.left = SLICE_STEPS
+}
+
+/** The value is about to be used in a way that may go over all its bytes, or over none. That costs no steps, but the meter looks at its clock sooner. */
+export function touch(value: unknown): void {
+  const steps = typeof value === 'string' ? value.length >> TOUCHED_BYTES_SHIFT : 0
+  if (steps === 0) return
+  budget.spent -= steps
+  spend(steps)
 }
 
 /** So many bytes are about to be read or written. */
@@ -56,14 +65,8 @@ export function spendBytes(bytes: number): void {
 
 /** A string of this length is about to be made, of which so many bytes are new. */
 export function allocate(length: number, newBytes = length): void {
-  if (length > SHORT_BYTES_MAX) noteLong(length)
-  spendBytes(newBytes)
-}
-
-function noteLong(length: number): void {
   if (length > LUA_STRING_BYTES_MAX) throw new LimitError('memory')
-  const slice = Math.floor(SLICE_STEPS_TIMES_BYTES / length)
-  if (slice < budget.slice / 2) nextSlice(slice)
+  spendBytes(newBytes)
 }
 
 /** Both strings as one. V8 joins them without a copy. */

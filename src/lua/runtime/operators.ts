@@ -2,7 +2,7 @@
  * What compiled code calls for Lua's operators. Hot path: each does the common case itself, so that V8 puts it in the caller's place, and leaves coercion,
  * metamethods and errors to another function. That is why all take the caller's depth and site (stack.ts).
  */
-import {joined, spend} from './budget.ts'
+import {joined, spend, touch} from './budget.ts'
 import {callable, failOnType, metamethod} from './calls.ts'
 import {toNumber, toText} from './number.ts'
 import {at, fail, operandName, stack} from './stack.ts'
@@ -167,22 +167,29 @@ function compared(event: string, a: Value, b: Value): boolean | undefined {
 }
 
 export function equal(a: Value, b: Value, depth: number, site: string): boolean {
+  touch(a)
   if (a === b) return true
   if (!(a instanceof Table) || a.metatable === null) return false
   at(depth, site)
   return compared('__eq', a, b) ?? false
 }
 
+function isBefore(a: string, b: string): boolean {
+  touch(a)
+  touch(b)
+  return a < b
+}
+
 export function less(a: Value, b: Value, depth: number, site: string): boolean {
   if (typeof a === 'number' && typeof b === 'number') return a < b
-  if (typeof a === 'string' && typeof b === 'string') return a < b
+  if (typeof a === 'string' && typeof b === 'string') return isBefore(a, b)
   at(depth, site)
   return compared('__lt', a, b) ?? failOnOrder(a, b)
 }
 
 export function atMost(a: Value, b: Value, depth: number, site: string): boolean {
   if (typeof a === 'number' && typeof b === 'number') return a <= b
-  if (typeof a === 'string' && typeof b === 'string') return a <= b
+  if (typeof a === 'string' && typeof b === 'string') return !isBefore(b, a)
   at(depth, site)
   return compared('__le', a, b) ?? !(compared('__lt', b, a) ?? failOnOrder(a, b))
 }

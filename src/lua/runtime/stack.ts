@@ -11,9 +11,11 @@ export const NATIVE = ''
 /** Stands for the second name in the site of a tail call. */
 export const TAIL = 'tail'
 /** Up to so many calls, of so many values each, take a small part of JavaScript's stack. */
-const SHALLOW_DEPTH_MAX = 64
+const SHALLOW_DEPTH_MAX = 24
 export const SHALLOW_VALUES_MAX = 250
-const HEADROOM = new Array<undefined>(12_000).fill(undefined)
+/** As arguments they take 8 bytes of it each. */
+const HEADROOM = new Array<undefined>(20_000).fill(undefined)
+const METER_HEADROOM = HEADROOM.slice(0, 6_000)
 const ERROR_STEPS = 500
 
 export const stack = {
@@ -71,6 +73,11 @@ export function saveStack(): () => void {
 /** Throws now if JavaScript's stack is nearly full: the embedder calls this before work that must not end halfway. */
 export function ensureHeadroom(): void {
   if (stack.depth > SHALLOW_DEPTH_MAX || stack.hasLargeFrames) Reflect.apply(Boolean, undefined, HEADROOM)
+}
+
+/** As `ensureHeadroom`, for a meter: that may be called in the middle of such work, and from any recursion of a library. */
+export function ensureMeterHeadroom(): void {
+  Reflect.apply(Boolean, undefined, METER_HEADROOM)
 }
 
 /** `chunk:line` of the function so many levels up, 1 = the one that runs; '' if that is no Lua function. */

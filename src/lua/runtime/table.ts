@@ -2,7 +2,7 @@
  * A table: the values of 1..n in an array, and all other keys in the order in which they came. A key whose value becomes nil keeps its slot until room is
  * wanted, so that a traversal may clear fields. Hot path: most tables of scripts have a few fields and live for one call, so those are searched, not hashed.
  */
-import {spend} from './budget.ts'
+import {spend, touch} from './budget.ts'
 import {successors} from './table-order.ts'
 import type {Value} from './value.ts'
 
@@ -109,6 +109,7 @@ export class Table {
 
   #slotOf(key: Value): number {
     const {keys} = this
+    touch(key)
     if (keys.length > SEARCHED_KEYS_MAX) return (this.#slots ?? this.#index()).get(key) ?? -1
     for (let slot = 0; slot < keys.length; slot++) if (keys[slot] === key) return slot
     return -1

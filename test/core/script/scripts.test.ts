@@ -42,6 +42,14 @@ describe('limits', () => {
     expect(evaluate(source)).toEqual(failure(/^BUSY .*script-time-limit \(6 ms\)/))
   })
 
+  test.each(['a == b', 'a < b', 'rawequal(a, b)', '({})[a]', 'a:byte()'])('so does %s, of long strings', (use) => {
+    let ms = 0
+    subject.host.cpuMs = () => ms++
+    expect(evaluate(`local a, b = ('a'):rep(2^22), ('b'):rep(2^22) for i = 1, 50 do local c = ${use} end`)).toEqual(
+      failure(/^BUSY /),
+    )
+  })
+
   test('a chain of tail calls needs no stack', () => {
     expect(
       evaluate('local function f(n) if n == 0 then return tostring(n) end return f(n - 1) end return f(5e4)'),
@@ -133,6 +141,18 @@ test('a script waits for a bucket that is parked, also for one that it has not d
 test('no command blocks in a script, and none changes every bucket', () => {
   expect(evaluate("return redis.call('blpop', KEYS[1], 0)")).toBeNull()
   expect(evaluate("return redis.call('flushall')")).toEqual(failure('not allowed from script'))
+})
+
+test('replies of every type reach a script, if it may call DEBUG', () => {
+  const ask = (type: string): Plain =>
+    evaluate(`redis.setresp(3) return cjson.encode(redis.call('debug', 'protocol', '${type}'))`)
+  expect(ask('true')).toEqual(failure('not allowed from script'))
+  subject.run('DEBUG', 'SET-DISABLE-DENY-SCRIPTS', 1)
+  expect(['true', 'null', 'attrib', 'bignum', 'verbatim'].map(ask)).toEqual(
+    [/^true$/, /^null$/, /^"Some real/, /^{"big_number":"123/, /"format":"txt"/].map((form): unknown =>
+      expect.stringMatching(form),
+    ),
+  )
 })
 
 test('monitors see the script, then its commands', () => {

@@ -76,10 +76,10 @@ function sleep(c: Context): void {
   })
 }
 
-function setActiveExpire(c: Context): void {
+function setSwitch(c: Context, set: (isOn: boolean) => void): void {
   const value = c.integer(2)
   if (value !== 0 && value !== 1) return c.fail(ERR_NOT_INTEGER)
-  c.engine.expiry.isActive = value === 1
+  set(value === 1)
   c.out.ok()
 }
 
@@ -88,7 +88,7 @@ const PROTOCOL: Readonly<Record<string, (c: Context) => void>> = {
   string: ({out}) => out.bulkString('Hello World'),
   integer: ({out}) => out.integer(12_345),
   double: ({out}) => out.double(3.141),
-  bignum: ({out}) => (out.proto === 3 ? out.raw(Buffer.from(`(${BIG_NUMBER}\r\n`)) : out.bulkString(BIG_NUMBER)),
+  bignum: ({out}) => out.bigNumber(BIG_NUMBER),
   null: ({out}) => out.null(),
   array: ({out}) => {
     out.array(3)
@@ -139,7 +139,8 @@ export const DEBUG_COMMAND: CommandSpec = withSubcommands(DEBUG_SPEC, {
   object,
   'digest-value': digestValue,
   protocol,
-  'set-active-expire': setActiveExpire,
+  'set-active-expire': (c) => setSwitch(c, (isOn) => (c.engine.expiry.isActive = isOn)),
+  'set-disable-deny-scripts': (c) => setSwitch(c, (isOn) => (c.engine.scripting.allowsDebug = isOn)),
   'pause-cron': (c) => c.out.ok(),
   'quicklist-packed-threshold': (c) => c.out.ok(),
   help: (c) => helpReply(c, DEBUG_SPEC),
