@@ -69,7 +69,8 @@ export default class Exec extends BaseCommand {
     const {args, flags} = await this.parse(Exec)
     const given = args.command ?? []
     const words = flags.eval === undefined ? given : ['EVAL']
-    if (words.length === 0) throw new KvError('E_USAGE', 'There is no command.', 'For example: kv exec GET greeting')
+    if (words.length === 0)
+      throw new KvError('E_USAGE', 'Missing argument COMMAND.', 'For example: kv exec GET greeting')
     refuseEndlessCommand(words)
     const request: (string | Buffer)[] =
       flags.eval === undefined

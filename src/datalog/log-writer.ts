@@ -193,20 +193,19 @@ export class FolderWriter implements LogWriter {
     this.#time = Math.max(this.#time, time)
     if (this.#mustSeal(BLOCK_HEAD_BYTES + body.length)) {
       this.#seal()
-      if (this.#catalog !== null) this.#enqueue(LOG_NOTE, this.#catalog)
+      if (this.#catalog !== null) this.#enqueue(LOG_NOTE, this.#catalog, this.#appended)
     }
     if (isCatalogNote(kind, body)) this.#catalog = body
-    this.#appended++
-    this.#enqueue(kind, body)
-    return this.#appended
+    this.#enqueue(kind, body, this.#appended + 1)
+    return ++this.#appended
   }
 
-  #enqueue(kind: number, body: Buffer): void {
+  #enqueue(kind: number, body: Buffer, number: number): void {
     const words = this.#table.takeOwn(kind, body, this.#offset, this.#time)
     assert(words === null, `an entry of the log must follow what is there: ${words}`)
     this.#offset += BLOCK_HEAD_BYTES + body.length
     if (this.#failure !== null) return
-    this.#queue.push({kind, body, time: this.#time, number: this.#appended})
+    this.#queue.push({kind, body, time: this.#time, number})
     this.pendingBytes += body.length
     this.#running ??= this.#run()
   }

@@ -8,7 +8,7 @@ import type {CommandSpec} from '../../src/core/command/command.ts'
 const FLAGS = new Set(
   (
     'write readonly denyoom admin pubsub noscript blocking loading stale skip_monitor skip_slowlog asking fast no_auth ' +
-    'may_replicate no_async_loading no_multi movablekeys allow_busy'
+    'may_replicate no_async_loading no_multi no_mandatory_keys movablekeys allow_busy'
   ).split(' '),
 )
 const CATEGORIES = new Set(
@@ -129,7 +129,7 @@ describe('COMMAND DOCS', () => {
 
   it('has the shape that redis-cli and the others read', () => {
     const groups = new Set(
-      'string hash list set sorted-set stream bitmap hyperloglog geo generic transactions connection server cluster pubsub'.split(
+      'string hash list set sorted-set stream bitmap hyperloglog geo generic transactions connection server cluster pubsub scripting'.split(
         ' ',
       ),
     )
@@ -218,7 +218,7 @@ describe('COMMAND GETKEYS', () => {
       // Channels have buckets, but they are no keys.
       if (!spec.keys || spec.keys.flags.includes('not_key')) continue
       const words = name.split('|')
-      const count = Math.abs(spec.arity) - words.length
+      const count = Math.abs(spec.arity) - words.length + (spec.flags.includes('no_mandatory_keys') ? 1 : 0)
       const args = Array.from({length: count}, (_, i) => `arg${i + words.length}`)
       const farthest = spec.keys.last < 0 ? words.length + count + spec.keys.last : spec.keys.last
       const {after, countAt, first} = spec.keys

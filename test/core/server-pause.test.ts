@@ -151,7 +151,7 @@ describe('the hold of a node that stops', () => {
     const pause = new Pause()
     pause.hold()
     for (const [name, command] of stage.engine.table.byName) {
-      const isWrite = command.spec.flags.includes('write')
+      const isWrite = command.spec.flags.includes('write') || ['eval', 'evalsha', 'fcall'].includes(name)
       expect(pause.verdict(command, client.session), name).toBe(isWrite ? WAIT : RUN)
     }
     stage.engine.pause.hold()

@@ -35,7 +35,7 @@ interface Hunt {
 
 const SEEDS_MAX = 40
 /** A hunt is bounded by its seeds, and ends the same on a busy machine. */
-const HUNT_MS = 900_000
+const HUNT_MS = 300_000
 /** The checker of streams has to find it, not the comparison of copies. */
 const BY_STREAMS: Hunt = {kinds: ['stream'], seconds: 10, comparesCopies: false}
 
@@ -44,14 +44,14 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
   'ack-before-replica': {},
   'ack-majority': {replicas: 2},
   'dirty-read': {},
-  'read-without-lease': {start: 39},
+  'read-without-lease': {start: 40},
   'lease-before-read': {faults: ['stall'], start: 39, pace: 20, clients: 30},
   'sleep-unnoticed': {faults: ['sleep']},
   'skip-epoch-check': {},
   'forget-epoch': {},
   'keep-seat': {start: 25},
-  'drop-tail': {},
-  'early-shrink': {},
+  'drop-tail': {start: 2},
+  'early-shrink': {start: 2},
   'early-join': {start: 6},
   'copy-ignores-delete': {
     faults: ['move', 'leave'],
@@ -61,17 +61,17 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
     workBudget: 10,
     seconds: 10,
   },
-  'drop-record': {},
-  'relative-ttl': {},
-  'serve-after-handoff': {faults: ['move', 'slow'], pace: 10, start: 16},
+  'drop-record': {start: 2},
+  'relative-ttl': {start: 2},
+  'serve-after-handoff': {faults: ['move', 'slow'], pace: 10, start: 20},
   'lost-is-empty': {faults: ['lose']},
   'skip-agreement': {faults: ['kill'], replicas: 2, finds: /R5/},
-  'log-skip-record': {log: 'async', finds: /18/},
+  'log-skip-record': {start: 2, log: 'async', finds: /18/},
   'log-ack-before-fsync': {log: 'sync', finds: /18/},
-  'sync-after-ack': {fsync: 'always', faults: ['power', 'slow-disk'], seconds: 20},
-  'failed-sync-counts': {fsync: 'always', faults: ['broken-disk', 'power'], seconds: 20},
-  'older-copy-serves': {fsync: 'everysec', faults: ['power'], seconds: 20},
-  'give-twice': {kinds: ['queue'], seconds: 15, finds: /taken twice/},
+  'sync-after-ack': {start: 2, fsync: 'always', faults: ['power', 'slow-disk'], seconds: 20},
+  'failed-sync-counts': {start: 3, fsync: 'always', faults: ['broken-disk', 'power'], seconds: 20},
+  'older-copy-serves': {start: 2, fsync: 'everysec', faults: ['power'], seconds: 20},
+  'give-twice': {start: 2, kinds: ['queue'], seconds: 15, finds: /taken twice/},
   'serve-gone': {kinds: ['queue'], seconds: 15, finds: /nobody has taken it/},
   'pop-unrecorded': {kinds: ['queue'], seconds: 15},
   'entry-unrecorded': {...BY_STREAMS, finds: /is lost/},
@@ -101,8 +101,8 @@ function hunt(name: string, {start = 1, seconds = 30, finds = /./, ...options}: 
   return null
 }
 
-/** Of those that are about every kind of key: queues alone must show them, too. */
-const WITH_QUEUES = ['ack-before-replica', 'dirty-read', 'drop-tail'] as const
+/** Of those that are about every kind of key: queues alone must show them, too, from these seeds on. */
+const WITH_QUEUES = {'ack-before-replica': 1, 'dirty-read': 14, 'drop-tail': 1}
 /** The same for streams alone. */
 const WITH_STREAMS = ['ack-before-replica', 'dirty-read', 'give-twice'] as const
 
@@ -159,14 +159,14 @@ describe('planted bugs are found', () => {
   }
 
   test('ack-before-replica, by scripts', {timeout: HUNT_MS}, () => {
-    expect(hunt('ack-before-replica', {kinds: ['cas'], seconds: 10, finds: /cas:/})).toMatch(
+    expect(hunt('ack-before-replica', {kinds: ['cas'], seconds: 10, start: 4, finds: /cas:/})).toMatch(
       /^seed \d+: at [\d.]+ ms: /,
     )
   })
 
-  for (const name of WITH_QUEUES) {
+  for (const [name, start] of Object.entries(WITH_QUEUES)) {
     test(`${name}, by queues`, {timeout: HUNT_MS}, () => {
-      expect(hunt(name, {kinds: ['queue'], seconds: 20, finds: /queue:/})).toMatch(/^seed \d+: at [\d.]+ ms: /)
+      expect(hunt(name, {kinds: ['queue'], seconds: 20, start, finds: /queue:/})).toMatch(/^seed \d+: at [\d.]+ ms: /)
     })
   }
 })

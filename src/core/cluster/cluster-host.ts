@@ -2,9 +2,7 @@
  * What a cluster core needs to begin, and what it asks of whoever drives it: `src/node` answers with sockets and disks, the simulator with made-up ones. The core
  * calls these in the middle of its work; none of them may call back into it.
  */
-import type {CatalogContent} from '../../record/catalog.ts'
 import type {MemberInfo} from './cluster-map.ts'
-import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {RaftState, RaftWrite} from '../consensus/types.ts'
 import type {LogPositions} from '../../record/log-position.ts'
 import type {JournalSink} from '../replication/journal.ts'
@@ -69,15 +67,6 @@ export type ClusterEvent =
   /** Somebody runs a newer kv, and uses what this one does not know. */
   | 'entry-unknown'
   | 'peer-too-new'
-
-/** What a node that founds a cluster decides. */
-export interface Founding {
-  readonly buckets?: readonly number[] | undefined
-  /** The feature level to begin at, if it is not the newest. */
-  readonly level?: number | undefined
-  readonly fsync?: FsyncMode | undefined
-  readonly catalog?: CatalogContent | undefined
-}
 
 export interface JournalOptions {
   readonly sink: JournalSink

@@ -23,7 +23,7 @@ import {Recorder} from '../replication/recorder.ts'
 import {Replica} from '../replication/replica.ts'
 import {ReplicaSets} from '../replication/replica-sets.ts'
 import {BucketRoles} from './bucket-roles.ts'
-import {formatBuckets} from './bucket-ranges.ts'
+import {genesisOf, type Founding} from './founding.ts'
 import {CatalogDuty} from './catalog-duty.ts'
 import {ClusterMap, NO_NODE} from './cluster-map.ts'
 import {Leader} from './leader.ts'
@@ -36,8 +36,7 @@ import {OwnDisk} from './own-disk.ts'
 import {MoveNotices} from './move-notices.ts'
 import {parseEntry} from './map-entry.ts'
 import {fillLost, plantBugs, splitTransactions} from './plants.ts'
-import type {ClusterHost, ClusterOptions, Founding} from './cluster-host.ts'
-import type {ClusterEngine} from './cluster-host.ts'
+import type {ClusterEngine, ClusterHost, ClusterOptions} from './cluster-host.ts'
 import type {MapEntry} from './map-entry.ts'
 import type {MemberLag} from './log-duty.ts'
 import type {MemberInfo} from './cluster-map.ts'
@@ -188,13 +187,8 @@ export class Cluster {
   }
 
   /** Begins a cluster of one; all buckets (or only `buckets`) are here, as they are. Only with `Raft.bootstrap` as the state. */
-  found(
-    clusterId: string,
-    replicas: number,
-    {buckets, level = levelOf(this.self.incarnation), fsync, catalog}: Founding = {},
-  ): void {
-    const some = {...(buckets && {buckets: formatBuckets(buckets)}), ...(fsync && {fsync}), ...(catalog && {catalog})}
-    this.#genesis = {type: 'genesis', clusterId, replicas, member: this.self, ...some, level}
+  found(clusterId: string, replicas: number, founding: Founding = {}): void {
+    this.#genesis = genesisOf(clusterId, replicas, this.self, founding)
     this.bucketRoles.isFounder = true
     this.tick(this.#now)
   }

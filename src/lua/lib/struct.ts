@@ -92,16 +92,15 @@ function unpack(...args: Value[]): Results {
   let at = int64At(args, 2, 1) - 1
   if (at === -1) badArgument(2, 'offset must be 1 or greater')
   const take = (size: number): string =>
-    at >= 0 && size >= 0 && at + size <= bytes.length
-      ? bytes.slice(at, (at += size))
-      : badArgument(1, 'data string too short')
+    at >= 0 && at + size <= bytes.length ? bytes.slice(at, (at += size)) : badArgument(1, 'data string too short')
+  if (format !== '') take(0)
   for (const item of itemsOf(format)) {
     const {option, size} = item
     at += padding(at, item)
     const field = take(size)
     if (values.length >= RESULTS_MAX) fail('stack overflow (too many results)')
     if (option === 'c')
-      values.push(field || take(Math.trunc(toNumber(values.pop()) ?? fail("format 'c0' needs a previous size"))))
+      values.push(field || take(Number(toUint64(toNumber(values.pop()) ?? fail("format 'c0' needs a previous size")))))
     else if (option === 's')
       values.push(take((bytes.indexOf('\0', at) + 1 || fail('unfinished string in data')) - at).slice(0, -1))
     else if (option === 'f' || option === 'd') values.push(unpackFloat(ordered(field, item), 0, size))

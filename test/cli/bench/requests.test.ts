@@ -50,8 +50,13 @@ describe('mixes', () => {
 
 describe('requests', () => {
   test('each operation is a request of its own, on keys of its own', () => {
+    const script = {source: Buffer.alloc(0), sha: 'SHA', args: undefined}
     const requests = Object.keys(OPERATIONS).map((name) => {
-      const source = new LoadSource(name as OperationName, space, value, {elements: undefined, first: 42, step: 1})
+      const source = new LoadSource(name as OperationName, {...space, script}, value, {
+        elements: undefined,
+        first: 42,
+        step: 1,
+      })
       return take(source, 1)[0]
     })
     expect(requests).toEqual([
@@ -64,6 +69,7 @@ describe('requests', () => {
       ['RPOP', 't:l:0000000004'],
       ['ZINCRBY', 't:z:0000000004', '1', 'f2'],
       ['ZRANGE', 't:z:0000000004', '0', '9', 'REV', 'WITHSCORES'],
+      ['EVALSHA', 'SHA', '1', 't:e:0000000042', 'VALUE'],
     ])
   })
 
