@@ -2,11 +2,12 @@
  * From a push until a blocked client has the element, with 1,000 clients in BLPOP on one key, beside redis-server: `node test/bench/hand-over.ts [rounds]`. One
  * element is under way at a time, and the client that got it blocks again.
  */
+import {spawnSync} from 'node:child_process'
 import {once} from 'node:events'
 import {connect, type Socket} from 'node:net'
 import {encodeCommand, withConnection} from '../support/raw-connection.ts'
 import {waitFor} from '../support/wait.ts'
-import {median, startKv, startRedisLike} from './processes.ts'
+import {LOAD_CORE, median, startKv, startRedisLike} from './processes.ts'
 
 const CLIENTS = 1000
 const ELEMENTS = 20_000
@@ -51,6 +52,7 @@ async function sample(port: number): Promise<Float64Array> {
 
 export async function runHandOverBench(rounds: number): Promise<void> {
   const servers = [await startRedisLike('redis', 'redis-server'), await startKv()]
+  spawnSync('taskset', ['-acp', LOAD_CORE, `${process.pid}`])
   try {
     const samples = servers.map((): Float64Array[] => [])
     for (let round = 0; round <= rounds; round++) {
