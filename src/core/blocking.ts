@@ -19,6 +19,10 @@ import type {Host} from './host.ts'
 import type {Session} from './session.ts'
 import type {Watcher, Watches} from './watches.ts'
 
+/** Replies in one step of background work: each costs a write to a socket. */
+const STEP_ANSWERS = 200
+const MINUS = 45
+
 export interface BlockedRequest {
   readonly session: Session
   readonly command: Command
@@ -96,10 +100,9 @@ class WaitedKey implements Watcher {
 }
 
 interface Answer {
-  readonly session: Session
   /** Of which the reply speaks; -1: of none. */
   readonly bucket: number
-  /** It says that nothing came; else it gives what was popped. */
+  /** It says that nothing came, or is an error; else it gives what was popped. */
   readonly isNothing: boolean
   readonly write: (out: ReplyWriter) => void
 }
@@ -113,7 +116,7 @@ export class Blocking {
   readonly #blocked = new Map<Session, BlockedRequest>()
   readonly #keys = new Map<string, WaitedKey>()
   #ready = new Set<WaitedKey>()
-  #answers: Answer[] = []
+  readonly #answers = new Map<Session, Answer>()
   /** A bucket has left since `deliver` was last called. */
   #hasForeign = false
   /** The next time that somebody's time is over, or earlier. */
@@ -222,7 +225,7 @@ export class Blocking {
       if (this.#waitsStill) continue
       this.#remove(blocked)
       type = port.typeOf(key.bucket, key.bytes)
-      if (reply.length > 0) this.#answer(blocked, blocked.bucket, false, (out) => out.raw(reply))
+      if (reply.length > 0) this.#answer(blocked, blocked.bucket, reply[0] === MINUS, (out) => out.raw(reply))
       if (this.givesTwice) this.#giveAgain(key, blocked, reply)
     }
     return true
@@ -258,29 +261,35 @@ export class Blocking {
 
   /** The bucket has another master, or none. */
   bucketLeft(): void {
-    if (this.#blocked.size === 0 && this.#answers.length === 0) return
+    if (this.#blocked.size === 0 && this.#answers.size === 0) return
     this.#hasForeign = true
     this.#host.requestWork()
   }
 
-  /** Sends the replies. Called while no client is served. */
-  deliver(): void {
+  /**
+   * Sends replies; true if some are left. Called while no client is served. What was popped is never left for later: its bucket might move
+   * meanwhile.
+   */
+  deliver(): boolean {
     if (this.#hasForeign) this.#sendOn()
-    const port = this.#port
-    while (this.#answers.length > 0) {
-      const answers = this.#answers
-      this.#answers = []
-      for (const {session, bucket, isNothing, write} of answers) {
-        if (bucket >= 0 && !port.isMaster(bucket)) {
-          // What it popped may be lost with this node's mastership, or not: the client must not take it for done.
-          if (isNothing) this.#host.complete(session, (out) => out.error(port.refusal(bucket)))
-          else this.#host.close(session)
-        } else {
-          if (bucket >= 0) port.touch(bucket)
-          this.#host.complete(session, write)
-        }
-      }
+    if (this.#answers.size === 0) return false
+    let count = 0
+    for (const [session, answer] of this.#answers) {
+      if (++count > STEP_ANSWERS && answer.isNothing) continue
+      this.#answers.delete(session)
+      this.#send(session, answer)
     }
+    return this.#answers.size > 0
+  }
+
+  #send(session: Session, {bucket, isNothing, write}: Answer): void {
+    const port = this.#port
+    if (bucket < 0 || port.isMaster(bucket)) {
+      if (bucket >= 0) port.touch(bucket)
+      this.#host.complete(session, write)
+    } else if (isNothing) this.#host.complete(session, (out) => out.error(port.refusal(bucket)))
+    // What it popped may be lost with this node's mastership, or not: the client must not take it for done.
+    else this.#host.close(session)
   }
 
   #sendOn(): void {
@@ -296,12 +305,12 @@ export class Blocking {
     if (this.servesGone) return
     const blocked = this.#blocked.get(session)
     if (blocked) this.#remove(blocked)
-    else if (this.#answers.length > 0) this.#answers = this.#answers.filter((answer) => answer.session !== session)
+    else this.#answers.delete(session)
   }
 
   #refuse(blocked: BlockedRequest, error: string): void {
     this.#remove(blocked)
-    this.#answer(blocked, -1, false, (out) => out.error(error))
+    this.#answer(blocked, -1, true, (out) => out.error(error))
   }
 
   #nothingCame(blocked: BlockedRequest): void {
@@ -310,7 +319,7 @@ export class Blocking {
   }
 
   #answer({session}: BlockedRequest, bucket: number, isNothing: boolean, write: (out: ReplyWriter) => void): void {
-    this.#answers.push({session, bucket, isNothing, write})
+    this.#answers.set(session, {bucket, isNothing, write})
     this.#host.requestWork()
   }
 

@@ -331,7 +331,7 @@ export class Engine {
     let left = budget
     left -= left * SHARE - this.parking.work(left * SHARE)
     if (this.blocking.isReady) this.blocking.serve()
-    this.blocking.deliver()
+    const owesAnswers = this.blocking.deliver()
     const isResting = this.#scripting?.work() ?? false
     left -= left * SHARE - this.expiry.work(this.now, left * SHARE)
     left -= left * SHARE - this.keyspace.collect(left * SHARE)
@@ -344,7 +344,7 @@ export class Engine {
     if (!cluster?.master.copier.isBusy) this.defrag.work(left)
     if (this.tracking.isOver) this.tracking.makeRoom()
     if (this.tracking.owesKeys) this.tracking.tellOwed()
-    return this.#isBusyHere || isCopying || isEvicting || isResting
+    return this.#isBusyHere || isCopying || isEvicting || isResting || owesAnswers
   }
 
   /**

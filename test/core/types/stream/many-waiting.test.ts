@@ -36,3 +36,19 @@ test('consumers that lose their stream count as failed calls', () => {
   expect(subject.engine.blocking.groupKeyCount).toBe(0)
   expect(subject.engine.table.byName.get('xreadgroup')).toMatchObject({calls: 3, failedCalls: 3})
 })
+
+test('the consumers of a stream that is deleted are told in steps, and an element does not wait for them', () => {
+  const subject = new TestEngine()
+  const {engine, host} = subject
+  const readers = consumers(subject, 'g', 1000)
+  const taker = waiting(subject, 'blpop', 'q', 0)
+  subject.run('del', 's')
+  subject.run('rpush', 'q', 'job')
+  expect(engine.work(1000)).toBe(true)
+  expect(host.answers.size).toBeLessThan(300)
+  expect(host.answers.has(taker.session)).toBe(true)
+  engine.disconnect(readers.pop()!.session)
+  subject.settle()
+  expect(host.answers.size).toBe(1000)
+  expect(JSON.stringify(answer(subject, readers.at(-1)!))).toContain('NOGROUP')
+})
