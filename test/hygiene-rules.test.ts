@@ -71,7 +71,8 @@ describe('layers', () => {
   test.each([
     ['no-cycles', {'src/base/a.ts': "import './b.ts'", 'src/base/b.ts': "import './a.ts'"}],
     ['base-stands-alone', {'src/base/a.ts': "import '../core/b.ts'", 'src/core/b.ts': NOTHING}],
-    ['codecs-stand-on-base', {'src/resp/a.ts': "import '../record/b.ts'", 'src/record/b.ts': NOTHING}],
+    ['codecs-and-lua-stand-on-base', {'src/lua/a.ts': "import '../core/b.ts'", 'src/core/b.ts': NOTHING}],
+    ['codecs-and-lua-stand-on-base', {'src/resp/a.ts': "import '../record/b.ts'", 'src/record/b.ts': NOTHING}],
     ['core-is-pure', {'src/core/a.ts': "import '../node/b.ts'", 'src/node/b.ts': NOTHING}],
     ['core-is-pure', {'src/core/a.ts': "import 'node:fs'"}],
     ['client-knows-no-server', {'src/client/a.ts': "import '../record/b.ts'", 'src/record/b.ts': NOTHING}],
