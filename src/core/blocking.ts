@@ -119,6 +119,8 @@ export class Blocking {
   readonly #answers = new Map<Session, Answer>()
   /** A bucket has left since `deliver` was last called. */
   #hasForeign = false
+  /** Consumers have lost their stream, more than one step refuses. */
+  #hasOrphans = false
   /** The next time that somebody's time is over, or earlier. */
   #nextUntil = Infinity
   /** A request that has waited is executed again. */
@@ -185,6 +187,7 @@ export class Blocking {
   /** Who waits for the keys that have changed gets what they have. */
   serve(): void {
     const later = new Set<WaitedKey>()
+    this.#hasOrphans = false
     while (this.#ready.size > 0) {
       const ready = this.#ready
       this.#ready = new Set()
@@ -214,6 +217,10 @@ export class Blocking {
       if (!port.mayServe(blocked)) return false
       if (type === TYPE_PART && key.groups.size === 0) break
       if (type !== blocked.type && group === undefined) continue
+      if (type !== blocked.type && this.#answers.size >= STEP_ANSWERS) {
+        this.#hasOrphans = true
+        return false
+      }
       this.isRetrying = true
       this.#waitsStill = false
       const reply = port.retry(blocked)
@@ -272,6 +279,7 @@ export class Blocking {
    */
   deliver(): boolean {
     if (this.#hasForeign) this.#sendOn()
+    if (this.#hasOrphans) this.serve()
     if (this.#answers.size === 0) return false
     let count = 0
     for (const [session, answer] of this.#answers) {
@@ -279,7 +287,7 @@ export class Blocking {
       this.#answers.delete(session)
       this.#send(session, answer)
     }
-    return this.#answers.size > 0
+    return this.#answers.size > 0 || this.#hasOrphans
   }
 
   #send(session: Session, {bucket, isNothing, write}: Answer): void {
