@@ -40,6 +40,8 @@ export class Calls {
   hasFailed = false
   /** ... because its keys lie elsewhere. */
   hasStrayed = false
+  /** Of all scripts so far. */
+  count = 0
   readonly #engine: CommandPort
   readonly #context: Context
   readonly #request = new Request()
@@ -93,6 +95,7 @@ export class Calls {
   /** The reply; an error is a table with `err`. */
   call(args: readonly Value[]): Value {
     spend(CALL_STEPS)
+    this.count++
     ensureHeadroom()
     this.hasStrayed = false
     const malformed = this.makeRequest(args)

@@ -32,6 +32,9 @@ import type {ScriptFlags} from './shebang.ts'
 
 const FIRST_KEY = 3
 const ERROR_CHARS_MAX = 64 * 1024
+/** Until V8 has compiled their way, calls take ten times as long: what fits the limit should not fail for a restart or a failover. */
+const COLD_CALLS = 50_000
+const COLD_GRACE_MS = 40
 
 export interface Program {
   /** A script's SHA-1, or a function's name. */
@@ -57,6 +60,7 @@ export class Runner {
   #takenMs = 0
   #longestSliceMs = 0
   #steps = 0
+  #callsBefore = 0
 
   constructor(engine: CommandPort, seed: number) {
     this.#engine = engine
@@ -89,8 +93,9 @@ export class Runner {
     this.#steps = steps
     this.#takenMs += sliceMs
     this.#longestSliceMs = Math.max(this.#longestSliceMs, sliceMs)
-    if (Math.max(this.#takenMs - this.#longestSliceMs, steps / SCRIPT_STEPS_PER_MS) > this.timeLimitMs)
-      throw new LimitError('time')
+    const isCold = this.#callsBefore < Math.min(this.#calls.count, COLD_CALLS)
+    const countedMs = this.#takenMs - this.#longestSliceMs - (isCold ? COLD_GRACE_MS : 0)
+    if (Math.max(countedMs, steps / SCRIPT_STEPS_PER_MS) > this.timeLimitMs) throw new LimitError('time')
   }
 
   /** Throws a Refusal that begins with these words. */
@@ -109,6 +114,7 @@ export class Runner {
   /** Lua runs under the limits from now until `endBudget`. */
   beginBudget(): void {
     this.#lookedMs = -1
+    this.#callsBefore = this.#calls.count
     this.#takenMs = this.#longestSliceMs = this.#steps = 0
     this.#lua.begin(this.#meter)
   }

@@ -42,6 +42,18 @@ describe('limits', () => {
     expect(evaluate(source)).toEqual(failure(/^BUSY .*script-time-limit \(6 ms\)/))
   })
 
+  test('the first commands of scripts on a node have more time', () => {
+    const timeToCut = (sliceMs: number): number => {
+      let ms = 0
+      subject.host.cpuMs = () => (ms += sliceMs)
+      expect(evaluate("while true do redis.call('ping') end")).toEqual(failure(/^BUSY /))
+      return ms
+    }
+    expect(timeToCut(2)).toBeGreaterThan(46)
+    for (let i = 0; i < 3; i++) timeToCut(0)
+    expect(timeToCut(2)).toBeLessThan(16)
+  })
+
   test.each(['a == b', 'a < b', 'rawequal(a, b)', '({})[a]', 'a:byte()'])('so does %s, of long strings', (use) => {
     let ms = 0
     subject.host.cpuMs = () => ms++
