@@ -216,7 +216,13 @@ export class JournalFolder implements JournalSink {
 
   async #openFirst(clusterId: string): Promise<void> {
     const writer = await this.#open(clusterId)
-    for (const {kind, body} of this.#waiting.splice(0)) writer.append(kind, body, Date.now())
+    try {
+      for (const {kind, body} of this.#waiting.splice(0)) writer.append(kind, body, Date.now())
+    } catch (error) {
+      // It has the folder's lock, which the next try needs.
+      await writer.close()
+      throw error
+    }
     writer.hurry()
     this.#writer = writer
   }

@@ -98,7 +98,7 @@ export class Journal {
   acksEarly = false
   renewsLate = false
   readonly #late: Buffer[] = []
-  /** Called before an image goes on: changes that were made before it go before it. */
+  /** Called before an image begins or goes on: changes that were made before it go before it. */
   flushChanges: () => void = () => undefined
 
   /** `whole`: buckets that the log has, and that were loaded from it. */
@@ -119,6 +119,8 @@ export class Journal {
   /** The cluster agreed on this mode. `copies`: what is here of each bucket (COPY_*). */
   follow(mode: FsyncMode, copies: Uint8Array): void {
     if (mode === this.mode) return
+    // They belong to the mode in which they were made: an image that begins now has them already.
+    this.flushChanges()
     const wasOn = this.isOn
     if (mode === 'no') this.#end()
     this.mode = mode

@@ -64,7 +64,7 @@ export class ReplicaSets {
       this.#late.set(bucket, [required, receiving])
       return
     }
-    this.#late.delete(bucket)
+    const isLate = this.#late.delete(bucket)
     const set = this.#find(required, receiving)
     const before = this.#setOf[bucket]
     if (set === before) return
@@ -73,6 +73,8 @@ export class ReplicaSets {
     if (before) this.#flushSet(before)
     this.#setOf[bucket] = set
     this.#effects.listen(bucket, set?.writer ?? null)
+    // The long change was meant for nobody and has no records: an image that was begun before its end begins again.
+    if (isLate && !before) this.journal?.hold(bucket, true)
   }
 
   /** The bucket is not ours any more. */

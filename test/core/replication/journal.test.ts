@@ -1,7 +1,10 @@
-/** What a node's own log needs of its old files. */
+/** Where the images in a node's own log begin and end, and what it needs of its old files. */
 import {expect, test} from 'vitest'
 import {Journal} from '../../../src/core/replication/journal.ts'
 import {JournalContent} from '../../../src/core/replication/journal-content.ts'
+import {COPY_WHOLE} from '../../../src/core/replication/replica.ts'
+import {ReplicaSets} from '../../../src/core/replication/replica-sets.ts'
+import {keyBucket} from '../../../src/base/crc16.ts'
 import {LogOutline} from '../../../src/datalog/outline.ts'
 import {SegmentTable} from '../../../src/datalog/segment-table.ts'
 import {BUCKET_COUNT} from '../../../src/constants.ts'
@@ -61,4 +64,27 @@ test('the image of an empty bucket ends where it began, and not at all if a copy
   journal.copyBegins(MOVED)
   journal.flush()
   expect([KEPT, MOVED].map((bucket) => table.positions.state[bucket])).toEqual([LOG_WHOLE, LOG_BEGUN])
+})
+
+test('a change of the turn in which the log is switched on is in the image, and not written after it', () => {
+  const stage = new Stage()
+  const {effects} = stage.engine
+  const table = new SegmentTable()
+  const append = (kind: number, body: Buffer): number => {
+    expect(table.takeOwn(kind, body, 1, 0)).toBeNull()
+    return table.blocks
+  }
+  const bucket = keyBucket(Buffer.from('n'), 0, 1)
+  const journal = new Journal(effects, {append, hurry: () => undefined}, [])
+  const sets = new ReplicaSets(effects, () => null)
+  sets.journal = journal
+  journal.flushChanges = () => sets.flush()
+  sets.assign(bucket, [1], [])
+  const client = stage.connect()
+  client.call('INCR', 'n')
+  journal.follow('everysec', new Uint8Array(BUCKET_COUNT).with(bucket, COPY_WHOLE))
+  client.call('INCR', 'n')
+  while (journal.work(100));
+  journal.flush()
+  expect([table.records, table.positions.seq[bucket], table.positions.state[bucket]]).toEqual([1, 2, LOG_WHOLE])
 })
