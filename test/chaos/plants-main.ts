@@ -29,7 +29,7 @@ const HUNTS: Readonly<Record<string, readonly [faults: string, ...flags: string[
   'drop-record': ['kill,move'],
   'split-transaction': ['kill,bounce,one-way'],
   'relative-ttl': ['late,move,kill'],
-  'serve-after-handoff': ['move,join'],
+  'serve-after-handoff': ['move,join', '--keys', '200', '--work', 'register,counter'],
   'give-twice': ['kill', '--work', 'queue', '--seconds', '30'],
   'serve-gone': ['kill', '--work', 'queue', '--seconds', '30'],
   'pop-unrecorded': ['kill,move', '--work', 'queue'],

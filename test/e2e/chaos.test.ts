@@ -64,11 +64,13 @@ test('a machine whose wall clock is set forward again and again is no violation:
 
 describe('a planted bug is found within two minutes:', () => {
   test.each([
-    ['ack-before-replica', 'partition,one-way,late,kill'],
-    ['read-without-lease', 'partition,one-way,isolate-leader,pause'],
-    ['serve-after-handoff', 'move,join'],
-  ])('%s', async (plant, faults) => {
-    const run = startChaos('--minutes', '2', '--every', '2s', '--nodes', '4', '--plant', plant, '--faults', faults)
+    ['ack-before-replica', 'partition,one-way,late,kill', []],
+    ['read-without-lease', 'partition,one-way,isolate-leader,pause', []],
+    // It shows for a millisecond of a move, to two clients of one key: there are few keys, so that they meet.
+    ['serve-after-handoff', 'move,join', ['--keys', '200', '--work', 'register,counter']],
+  ])('%s', async (plant, faults, work) => {
+    const hunt = ['--plant', plant, '--faults', faults, ...work]
+    const run = startChaos('--minutes', '2', '--every', '2s', '--nodes', '4', ...hunt)
     expect(await run.child.exited, run.child.stdout()).toBe(8)
     const {verdict, findings, evidence} = recordOf(run)
     expect(verdict).toBe('violation')
