@@ -2,7 +2,7 @@ import {availableParallelism} from 'node:os'
 import {defineConfig} from 'vitest/config'
 import {LeftOut} from './test/support/left-out.ts'
 import {NATIVE_SOURCE} from './test/support/native-source.ts'
-import {RETRY} from './test/support/retry.ts'
+import {FirstTries, RETRY} from './test/support/retry.ts'
 import {leftOutByTag, TAGS, tagsFilter} from './test/support/tags.ts'
 
 export default defineConfig({
@@ -19,7 +19,7 @@ export default defineConfig({
     retry: RETRY,
     // Whatever the terminal is from which they are started.
     env: {TERM: 'xterm', NO_COLOR: ''},
-    reporters: ['default', new LeftOut()],
+    reporters: ['default', new FirstTries(), new LeftOut()],
     disableConsoleIntercept: true,
     testTimeout: 60_000,
     hookTimeout: 60_000,

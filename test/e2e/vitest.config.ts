@@ -1,7 +1,7 @@
 import {defineConfig} from 'vitest/config'
 import {LeftOut} from '../support/left-out.ts'
 import {NATIVE_SOURCE} from '../support/native-source.ts'
-import {RETRY} from '../support/retry.ts'
+import {FirstTries, RETRY} from '../support/retry.ts'
 import {leftOutByTag, TAGS} from '../support/tags.ts'
 
 /**
@@ -19,7 +19,7 @@ export default defineConfig({
     retry: RETRY,
     // Whatever the terminal is from which they are started.
     env: {TERM: 'xterm', NO_COLOR: ''},
-    reporters: ['default', new LeftOut()],
+    reporters: ['default', new FirstTries(), new LeftOut()],
     disableConsoleIntercept: true,
     testTimeout: 300_000,
     hookTimeout: 60_000,
