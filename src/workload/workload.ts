@@ -235,8 +235,8 @@ export class Workload {
 
   #ended(ended: Ended): void {
     this.counts[ended.outcome]++
-    // While a cluster is upgraded its new nodes answer reads of kinds that the old ones do not know; nobody takes a write.
-    if (ended.outcome === 'ok' && !ended.isRead) this.#written.add(ended.kind)
+    // While a cluster is upgraded its new nodes answer reads of kinds that the old ones do not know; nobody takes a write. A wait may end without an answer.
+    if (ended.outcome === 'ok' && !ended.isRead && !ended.isWait) this.#written.add(ended.kind)
     if (ended.outcome === 'ok' && ended.isRead) this.counts.reads++
     this.#onEnd(ended)
   }

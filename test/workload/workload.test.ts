@@ -3,7 +3,7 @@ import {describe, expect, test} from 'vitest'
 import {Prng} from '../../src/base/prng.ts'
 import {runSeed} from '../../src/sim/seed.ts'
 import {Schedule} from '../../src/sim/schedule.ts'
-import {ALL_KINDS, shareKeys} from '../../src/workload/kinds.ts'
+import {ALL_KINDS, LATER_KINDS, shareKeys} from '../../src/workload/kinds.ts'
 import {Recorder} from '../../src/workload/recorder.ts'
 import {Values} from '../../src/workload/values.ts'
 import {Workload, type WorkloadShape} from '../../src/workload/workload.ts'
@@ -105,6 +105,26 @@ test('a ledger key is written once', () => {
   const writes = trial.clients.flatMap(({sent}) => sent.filter(([name]) => name === 'SET'))
   expect(writes.length).toBe(4)
   expect(new Set(writes.map(([, key]) => key)).size).toBe(4)
+})
+
+test('what a cluster in the middle of an upgrade only reads is not looked for at the end', () => {
+  const reads = 'GET MGET LRANGE LPOS SMEMBERS SISMEMBER ZRANGE ZSCORE XRANGE XREAD XPENDING'.split(' ')
+  const schedule = new Schedule()
+  const makeClient = (): WorkClient => ({
+    send: (key, requests, then) => {
+      const isRead = requests.every(([name]) => reads.includes(name!))
+      const other = Math.floor(schedule.now) % 10 === 0 ? 'unknown' : 'failed'
+      new Client(schedule, () => (isRead ? 'ok' : other)).send(key, requests, then)
+    },
+    leave: (_key, _request, ms, then) => schedule.after(ms, () => then('gone', [], 'n1')),
+  })
+  const keys = Object.fromEntries([...LATER_KINDS].map((kind) => [kind, 5]))
+  const shape = {keys, pace: 20, ttlSlackMs: () => 2, choice: 'even'} as const
+  const workload = new Workload(clockOf(schedule), new Prng(1), makeClient, new Sink(), shape)
+  workload.start(5)
+  schedule.run(20_000, () => true)
+  expect(workload.counts.reads).toBeGreaterThan(100)
+  expect(workload.stored.map(({key}) => key)).toEqual([])
 })
 
 describe('a swap', () => {
