@@ -241,7 +241,8 @@ test(
     // Not before it is calm.
     const paused = await injected(driver, 'pause')
     const pid = inner.places.find(({address}) => driver.places.find(({name}) => name === paused.places[0])?.address.port === address.port)!.pid! // prettier-ignore
-    expect(readFileSync(`/proc/${pid}/stat`, 'utf8')).toMatch(/^\d+ \(.*\) T/)
+    // A process stops when it next has a processor.
+    await expect.poll(() => readFileSync(`/proc/${pid}/stat`, 'utf8'), {timeout: 10_000}).toMatch(/^\d+ \(.*\) T/)
     await driver.heal()
     expect(readFileSync(`/proc/${pid}/stat`, 'utf8')).not.toMatch(/^\d+ \(.*\) T/)
     await healthy(driver)
