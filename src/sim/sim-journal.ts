@@ -32,7 +32,8 @@ export interface SimJournalUser {
   delay(): number
   durable(mark: number): void
   failed(): void
-  works(positions: LogPositions): void
+  /** The process calls `reopen` when it next runs, and learns how far the log is. */
+  works(reopen: () => LogPositions): void
 }
 
 export class SimJournal {
@@ -49,6 +50,8 @@ export class SimJournal {
   /** Grows with each failure: syncs of before say nothing any more. */
   #failures = 0
   isBroken = false
+  /** A writer that has failed takes nothing more, also if the disk works again before its paused process has heard of either. */
+  #isOpen = false
   /** What each sync takes longer than others do, ms. */
   lateMs = 0
   /** Planted bug: syncs fail and nobody cares, and where the first entry stands that only the system's memory has. */
@@ -95,13 +98,14 @@ export class SimJournal {
   open(user: SimJournalUser): JournalSink {
     this.lives.push(user.life)
     this.#user = user
+    this.#isOpen = true
     this.#offset = -this.#entries.length
     this.#isSyncing = false
     this.#failures++
     this.#settle()
     return {
       append: (kind, body) => {
-        if (this.isBroken) return ++this.#offset + this.#entries.length
+        if (!this.#isOpen) return ++this.#offset + this.#entries.length
         this.#entries.push({kind, body: Buffer.from(body)})
         this.#take(kind, body)
         if (!this.#isSyncing) this.#sync(user.mode === 'always' ? 0 : LAZY_MS)
@@ -114,7 +118,7 @@ export class SimJournal {
   #sync(after: number): void {
     const user = this.#user!
     const failures = this.#failures
-    if (this.isBroken || (this.#isSyncing && after > 0)) return
+    if (!this.#isOpen || (this.#isSyncing && after > 0)) return
     this.#isSyncing = true
     const isOver = (): boolean => this.#failures !== failures
     this.#schedule.after(after, () => {
@@ -137,6 +141,7 @@ export class SimJournal {
     this.#failsUnnoticed = this.#user?.countsFailed ?? false
     if (this.#failsUnnoticed) return
     this.isBroken = true
+    this.#isOpen = false
     this.#failures++
     this.#isSyncing = false
     const left = this.#synced + Math.floor((this.#entries.length - this.#synced) * kept)
@@ -149,7 +154,10 @@ export class SimJournal {
     this.#failsUnnoticed = false
     if (!this.isBroken) return
     this.#settle()
-    this.#user?.works(this.#table.positions)
+    this.#user?.works(() => {
+      this.#isOpen = !this.isBroken
+      return this.#table.positions
+    })
   }
 
   /** Whoever opens a log makes durable what is there before it counts. */

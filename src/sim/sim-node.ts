@@ -110,7 +110,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
       delay: () => this.#o.disk.delay * (0.5 + this.#o.random.next32() / 2 ** 32),
       durable: (mark) => this.#enter(() => this.cluster.logged(mark, this.#clock())),
       failed: () => this.#enter(() => this.cluster.disk!.fail('It fails', this.#clock())),
-      works: (positions) => this.#enter(() => this.cluster.disk!.resume(positions)),
+      works: (reopen) => this.#enter(() => this.cluster.disk!.resume(reopen())),
     })
     return {sink, whole, lives: [...disk.lives]}
   }

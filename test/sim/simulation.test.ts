@@ -22,6 +22,10 @@ test('no seed finds a lost, stale or torn answer, and every cluster heals', {tim
   }
 })
 
+test('a disk fails and works again while its process is paused', () => {
+  expect(runSeed(70_808, {seconds: 15}).violations).toEqual([])
+})
+
 test('two runs of one seed are the same to the last event, two seeds are not', () => {
   const lines: string[][] = [[], []]
   const [one, other] = lines.map((list) => runSeed(7, {seconds: 5, trace: (line) => list.push(line)}))
