@@ -31,11 +31,12 @@ export interface Ending {
   makeClient(first: Address | undefined): WorkClient & {close(): void}
 }
 
-/** Ends the faults and waits until all is well; clients go on meanwhile. */
-export async function healAll({driver, prefix}: Ending, timeoutMs = CHAOS_HEAL_TIMEOUT_MS): Promise<Check[]> {
+/** Ends the faults and waits until all is well; clients go on meanwhile. `patienceMs`: for the faults to end. */
+export async function healAll({driver, prefix}: Ending, patienceMs: number): Promise<Check[]> {
+  const timeoutMs = CHAOS_HEAL_TIMEOUT_MS
   const keys = bucketKeys(prefix)
   // What still hangs then is an ailment of the cluster, or the tester's own trouble: the run is void at least.
-  const isOver = await endsWithin(timeoutMs, driver.heal())
+  const isOver = await endsWithin(patienceMs, driver.heal())
   const beganMs = performance.now()
   const stuck = await writeAll(driver, keys, timeoutMs)
   const tookMs = performance.now() - beganMs
@@ -55,7 +56,7 @@ export async function healAll({driver, prefix}: Ending, timeoutMs = CHAOS_HEAL_T
     detail: left.length === 0 ? `after ${seconds(performance.now() - beganMs)}` : left.slice(0, NAMES_MAX).join('; '),
   }
   if (isOver) return [writable, healed]
-  const late = `some still go on after ${seconds(timeoutMs)}`
+  const late = `some still go on after ${seconds(patienceMs)}`
   return [writable, healed, {what: 'all faults end when they are told to', result: 'missed', detail: late}]
 }
 

@@ -219,7 +219,7 @@ describe.concurrent('a run', () => {
     const prepare = (driver: FakeDriver): void => {
       driver.heal = () => new Promise(() => undefined)
     }
-    const {record} = await runTrial({settings: {faults: []}, prepare, patienceMs: 5_000})
+    const {record} = await runTrial({settings: {faults: []}, prepare, patienceMs: 200})
     expect(record).toMatchObject({
       verdict: 'void',
       reasons: [expect.stringMatching(/all faults end when they are told to/)],
@@ -228,8 +228,8 @@ describe.concurrent('a run', () => {
 
   test('does not wait for ever for a checker that does not end', async () => {
     const meddle: Trial['meddle'] = (_, judge) => (judge.finish = () => new Promise(() => undefined))
-    const {record} = await runTrial({settings: {faults: []}, meddle, patienceMs: 5_000})
-    expect(record).toMatchObject({verdict: 'void', reasons: ['the checker was not through 5.0 s after the end']})
+    const {record} = await runTrial({settings: {faults: []}, meddle, patienceMs: 200})
+    expect(record).toMatchObject({verdict: 'void', reasons: ['the checker was not through 0.2 s after the end']})
   })
 
   test('is void if the end cannot be looked at', async () => {
