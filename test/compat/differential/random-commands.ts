@@ -53,7 +53,11 @@ function numberInBits(random: Random): string[] {
   const overflow = maybe(random, 'OVERFLOW', random.pick(['WRAP', 'SAT', 'FAIL']))
   const place = `${random.pick(['', '#'])}${random.below(50)}`
   const name = random.pick(['GET', 'SET', 'INCRBY'])
-  return [...overflow, name, type, place, ...(name === 'GET' ? [] : [integer(random)])]
+  if (name === 'GET') return [...overflow, name, type, place]
+  const number = integer(random)
+  // redis-server's own check overflows on this one, and it saturates to the wrong end (docs/wire.md).
+  const isMisjudged = name === 'SET' && type.startsWith('i') && number === '-9223372036854775808'
+  return [...overflow, name, type, place, isMisjudged ? '-4611686018427387904' : number]
 }
 
 /** Absolute expiry, in seconds or milliseconds, and now and then in the past. */

@@ -72,3 +72,8 @@ test.each(['\0\0', '\0\0\0\x20'])('a record with the offset %j is refused', (fie
   expect(() => replay(subject, frame)).toThrow(/length/)
   expect(subject.run('DBSIZE')).toBe(0)
 })
+
+test('a signed bit field saturates to its minimum however far below that the number is', () => {
+  const set = ['OVERFLOW', 'SAT', 'SET', 'i9', 0, '-9223372036854775808']
+  expect(new TestEngine().run('BITFIELD', 'k', ...set, 'GET', 'i9', 0)).toEqual([0, -256])
+})
