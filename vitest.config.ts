@@ -14,6 +14,7 @@ export default defineConfig({
     // Slow tests wait for nodes half of the time: one file more at once makes use of that.
     maxWorkers: Math.max(2, availableParallelism() - 1) + (tagsFilter() === 'slow' ? 1 : 0),
     globalSetup: ['test/support/fresh-build.ts', 'test/support/compile-cache.ts', 'test/support/temp-folder.ts'],
+    setupFiles: ['test/support/seed-properties.ts'],
     server: NATIVE_SOURCE,
     tags: TAGS,
     retry: RETRY,

@@ -28,10 +28,11 @@ export function seededRandom(seed: number): Random {
   }
 }
 
+const WANTED = process.env['KV_TEST_SEED'] ?? '1'
 /** One for all tests of a file, and for their second try, too. */
-const SEED = Number(process.env['KV_TEST_SEED'] ?? Math.floor(Math.random() * 2 ** 31))
+const SEED = WANTED === 'random' ? Math.floor(Math.random() * 2 ** 31) : Number(WANTED)
 
-/** A seed for this run: KV_TEST_SEED repeats an earlier one. */
+/** The same in every run, so that a failure is the change's. `KV_TEST_SEED=n` takes another, `KV_TEST_SEED=random` draws one. */
 export function runSeed(): number {
   return SEED
 }

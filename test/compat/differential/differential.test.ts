@@ -18,7 +18,7 @@ const scripts = loadScripts('scripts')
 const newer = loadScripts('newer')
 const table = SUBJECT === 'kv' ? KNOWN_DIFFERENCES : []
 
-/** Random chunks differ from run to run; the seed is in the test's name, and KV_TEST_SEED repeats it. */
+/** The seed of the random chunks is in the test's name; KV_TEST_SEED takes another. */
 const seed = runSeed()
 
 const modes: RunMode[] = ([2, 3] as Protocol[]).flatMap((protocol) =>
