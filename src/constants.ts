@@ -16,6 +16,9 @@ export const REDIS_COMPAT_VERSION = '7.2.4'
 export const DEFAULT_PORT = 7379
 /** The peer port is the client port plus this, unless it is given. */
 export const PEER_PORT_OFFSET = 10_000
+/** Databases of the standalone port. The longest tag, `{1023}`, just fits over what stands before a key in a request. */
+export const DATABASES_DEFAULT = 16
+export const DATABASES_MAX = 1024
 
 /** One read from a socket; all connections share the buffer. An argument that is larger has a buffer of its own. */
 export const SHARED_READ_BYTES = 64 * 1024

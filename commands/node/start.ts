@@ -7,7 +7,7 @@ import {NodeCommand} from '../../src/cli/node-command.ts'
 import {networkOptions, nodeFlags, type NodeFlags} from '../../src/cli/node-flags.ts'
 import {prose} from '../../src/cli/prose.ts'
 import {refuseRedisFile} from '../../src/cli/redis-file.ts'
-import {REPLICAS_MAX} from '../../src/constants.ts'
+import {DATABASES_MAX, REPLICAS_MAX} from '../../src/constants.ts'
 import {KvError} from '../../src/errors.ts'
 import {FSYNC_MODES, type FsyncMode} from '../../src/base/fsync-mode.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
@@ -51,6 +51,17 @@ export default class NodeStart extends NodeCommand {
       helpValue: 'dir',
       description:
         'Keeps all that the node has, and is made if missing. Without it a crash of all copies loses the data.',
+    }),
+    'standalone-port': wholeNumber({
+      min: 0,
+      max: 65_535,
+      helpValue: 'port',
+      description: 'A second port, on which the cluster is one Redis server with databases; 0 picks a free one.',
+    }),
+    databases: wholeNumber({
+      min: 1,
+      max: DATABASES_MAX,
+      description: 'How many databases that port has; default 16. Give all nodes the same.',
     }),
     replicas: wholeNumber({
       min: 0,
@@ -127,6 +138,8 @@ interface StartFlags extends NodeFlags {
   readonly 'data-dir': string | undefined
   readonly 'save-file': string | undefined
   readonly load: string | undefined
+  readonly 'standalone-port': number | undefined
+  readonly databases: number | undefined
   readonly replicas: number | undefined
   readonly fsync: FsyncMode | undefined
   readonly 'min-replicas': number
@@ -145,6 +158,8 @@ function nodeOptions(flags: StartFlags): NodeOptions {
     ...(flags['data-dir'] !== undefined && {dataDir: flags['data-dir']}),
     ...(flags['save-file'] !== undefined && {saveFile: flags['save-file']}),
     ...(flags.load !== undefined && {load: flags.load}),
+    ...(flags['standalone-port'] !== undefined && {standalonePort: flags['standalone-port']}),
+    ...(flags.databases !== undefined && {databases: flags.databases}),
     ...(flags.replicas !== undefined && {replicas: flags.replicas}),
     ...(flags.fsync !== undefined && {fsync: flags.fsync}),
     minReplicas: flags['min-replicas'],

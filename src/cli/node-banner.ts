@@ -16,6 +16,7 @@ export function nodeBanner(node: RunningNode, options: NodeOptions, style: Chalk
     ['data dir', dataText(node, options)],
     ...saveFileFact(options),
     ['memory', memoryText(options)],
+    ...standaloneFact(node),
     ...adminFact(node),
   ]
   const lines = facts.map(([name, value]) => `  ${style.dim(name.padEnd(9))} ${value}`)
@@ -29,6 +30,10 @@ export function nodeBanner(node: RunningNode, options: NodeOptions, style: Chalk
     `  ${style.dim('stop')}      Ctrl-C (twice: at once, saving nothing), or ${self} node stop ${local}`,
     '',
   ].join('\n')
+}
+
+function standaloneFact({standalone}: RunningNode): [string, string][] {
+  return standalone ? [['databases', `redis://${formatAddress(reachable(standalone))}/0`]] : []
 }
 
 /** Where figures are read, if anywhere. */

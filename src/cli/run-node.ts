@@ -35,6 +35,7 @@ export type NodeEvent =
       readonly keysLoaded: number
       /** Null: none was asked for. */
       readonly adminPort: number | null
+      readonly standalonePort: number | null
       readonly pid: number
     }
   | {readonly event: 'stopping'; readonly cause: string}
@@ -69,6 +70,7 @@ export async function runNode(options: RunOptions): Promise<NodeExit> {
     nodeId: node.nodeId,
     keysLoaded: node.keysLoaded,
     adminPort: node.admin?.port ?? null,
+    standalonePort: node.standalone?.port ?? null,
     pid: process.pid,
   })
   ui.banner(node)

@@ -12,13 +12,16 @@ import {
   IS_NO_MULTI,
   IS_TRANSACTION_CONTROL,
   IS_WRITE,
+  USES_DATABASE,
   answersWhileLoading,
 } from './command/command.ts'
 import {ERR_OUT_OF_MEMORY, PARKED} from './command/context.ts'
 import {isFromBrowser, onlyForSubscribers, unknownCommand, unknownSubcommand} from './command/unknown.ts'
+import {LEVEL_DATABASES} from './database/databases.ts'
+import {enterDatabase} from './database/route.ts'
 import {REFUSE, RUN} from './pause.ts'
 import {ROLE_SERVING} from './replication/roles.ts'
-import {MANY_BUCKETS, NO_BUCKET} from './session.ts'
+import {MANY_BUCKETS, NO_BUCKET, NO_DATABASE} from './session.ts'
 import {abortTransaction, queueCommand} from './transaction/queue.ts'
 import type {Request} from '../resp/request-decoder.ts'
 import type {Command} from './command/command.ts'
@@ -44,8 +47,9 @@ export function admit(c: Context, found: Command): boolean {
   if (engine.eviction.isOver && ((bits & IS_DENY_OOM) !== 0 || isQueued) && !engine.eviction.makeRoom()) {
     return refuse(c, ERR_OUT_OF_MEMORY)
   }
-  const refusal =
-    (bits & IS_WRITE) === 0 ? null : (levelRefusal(engine, command.level) ?? writeRefusal(engine, c.bucket))
+  // Whether a database takes the writes of a transaction is for its master to say, at EXEC.
+  const isWrite = (bits & IS_WRITE) !== 0 && !(isQueued && session.database !== NO_DATABASE)
+  const refusal = isWrite ? (levelRefusal(engine, command.level) ?? writeRefusal(engine, c.bucket)) : null
   if (refusal !== null) return refuse(c, refusal)
   if (session.subscriptions !== null && session.proto === 2 && (bits & IS_FOR_SUBSCRIBERS) === 0) {
     return refuseOrAbort(c, onlyForSubscribers(command))
@@ -72,6 +76,7 @@ export function bucketOfKeys(command: Command, request: Request): number {
 
 /** Finds the command's bucket; false if the request was answered or parked instead. */
 function route(c: Context, command: Command): boolean {
+  if (c.session.database !== NO_DATABASE) return routeToDatabase(c, command)
   const bucket = bucketOfKeys(command, c.request)
   if (bucket === MANY_BUCKETS) return refuse(c, "CROSSSLOT Keys in request don't hash to the same slot")
   c.bucket = bucket
@@ -85,6 +90,16 @@ function route(c: Context, command: Command): boolean {
   if (parking.isFree(bucket) || c.session.inTransaction || !parking.mustWait(bucket, command, c.request)) return true
   park(c, bucket)
   return false
+}
+
+function routeToDatabase(c: Context, command: Command): boolean {
+  const refusal = (command.bits & USES_DATABASE) === 0 ? null : levelRefusal(c.engine, LEVEL_DATABASES)
+  if (refusal !== null) return refuse(c, refusal)
+  if (!enterDatabase(c, command)) return false
+  const {bucket} = c
+  const {parking} = c.engine
+  if (bucket === NO_BUCKET || parking.isFree(bucket) || !parking.mustWait(bucket, command, c.request)) return true
+  return !park(c, bucket)
 }
 
 /** True if the command waits for the end of a pause, or was refused instead. */

@@ -12,11 +12,13 @@ import {BUCKET_COUNT} from '../constants.ts'
 import {keyBucket} from '../base/crc16.ts'
 import {Prng} from '../base/prng.ts'
 import {Context, DONE, PARKED, WAITING} from './command/context.ts'
-import {IS_ADMIN, IS_READ_ONLY, IS_SKIP_MONITOR, IS_WRITE, RUNS_SCRIPT} from './command/command.ts'
+import {IS_ADMIN, IS_READ_ONLY, IS_SKIP_MONITOR, IS_WRITE, RUNS_SCRIPT, USES_DATABASE} from './command/command.ts'
 import {CommandTable} from './command/command-table.ts'
 import {ALL_COMMANDS} from './command/all.ts'
 import {BlockedRequests} from './blocked-requests.ts'
 import {Blocking} from './blocking.ts'
+import {Databases} from './database/databases.ts'
+import {leaveDatabase} from './database/route.ts'
 import {Effects} from './effects.ts'
 import {EngineStats} from './engine-stats.ts'
 import {Eviction} from './eviction.ts'
@@ -44,7 +46,7 @@ import type {Host} from './host.ts'
 import type {Job} from './parking.ts'
 import type {Request} from '../resp/request-decoder.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
-import {REPLY_OFF, REPLY_ON, REPLY_SKIP, REPLY_SKIP_NEXT} from './session.ts'
+import {NO_DATABASE, REPLY_OFF, REPLY_ON, REPLY_SKIP, REPLY_SKIP_NEXT} from './session.ts'
 import type {Session} from './session.ts'
 import type {Cluster} from './cluster/cluster.ts'
 import type {GateHost} from './replication/gate.ts'
@@ -87,6 +89,7 @@ export class Engine {
   /** Holds replies back until they may be told; null without a cluster. */
   gate: Gate | null = null
   cluster: Cluster | null = null
+  readonly databases = new Databases()
   readonly pause = new Pause()
   readonly pubsub: PubSub
   readonly tracking: Tracking
@@ -216,7 +219,7 @@ export class Engine {
 
   /**
    * Executes one request and writes its reply to `out`. DONE: answered. PARKED: not touched, give it again after
-   * `Host.wake`. WAITING: taken, answered later by `Host.complete`; nothing else of this session until then.
+   * `Host.wake`. WAITING: taken, answered later by `Host.complete`; nothing else of this session until then. ELSEWHERE: see context.ts.
    */
   execute(session: Session, request: Request, out: ReplyWriter): number {
     if (request.argc === 0) return DONE
@@ -236,6 +239,7 @@ export class Engine {
     if (session.tracking !== null) this.#endTracked(context, command)
     if (this.tracking.owesKeys) this.tracking.tellOwed()
     if (context.verdict === PARKED) {
+      if (session.database !== NO_DATABASE) leaveDatabase(context)
       out.rewind(start)
       return PARKED
     }
@@ -271,7 +275,9 @@ export class Engine {
     const outerCommand = context.command
     context.request = request
     const first = command.firstKeyOf(request)
-    context.bucket = first === 0 || request.argc <= first ? -1 : this.bucketOfArgument(request, first)
+    const {database, transactionBucket} = context.session
+    if (database !== NO_DATABASE) context.bucket = (command.bits & USES_DATABASE) === 0 ? -1 : transactionBucket
+    else context.bucket = first === 0 || request.argc <= first ? -1 : this.bucketOfArgument(request, first)
     this.#run(context, command)
     context.request = outer
     context.command = outerCommand
@@ -436,12 +442,13 @@ export class Engine {
     if ((command.bits & RUNS_SCRIPT) !== 0) return
     const isWrite = (command.bits & IS_WRITE) !== 0
     if (command.firstKey !== 0 && context.bucket >= 0) gate.touch(context.bucket, isWrite, command, context.request)
+    else if (context.bucket >= 0 && context.session.database !== NO_DATABASE) gate.touch(context.bucket, isWrite)
     else if ((command.bits & (IS_WRITE | IS_READ_ONLY)) !== 0) gate.touchAll(isWrite)
   }
 
   #muteReply({session, out, verdict, isConfirmed}: Context, start: number): void {
     const isMuted = !isConfirmed && (session.replyMode === REPLY_OFF || session.replyMode === REPLY_SKIP)
-    session.isAnswerMuted = isMuted && verdict === WAITING
+    session.isAnswerMuted = isMuted && verdict !== DONE
     if (isMuted) out.rewind(start)
     if (session.replyMode === REPLY_SKIP) session.replyMode = REPLY_ON
     else if (session.replyMode === REPLY_SKIP_NEXT) {

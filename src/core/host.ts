@@ -29,6 +29,7 @@ export interface HostFacts {
   readonly runId: string
   readonly host: string
   readonly port: number
+  readonly standalonePort?: number | undefined
   readonly peerPort: number
   /** Other machines reach it. */
   readonly isReachable: boolean

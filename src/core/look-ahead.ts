@@ -10,6 +10,7 @@ import {keyBucket} from '../base/crc16.ts'
 import {PREFETCH_MAX, Prefetch} from './keyspace/prefetch.ts'
 import {FLAG_LARGE, isLarge, tableOf} from './keyspace/node.ts'
 import {OPERATIONS, type BucketStats} from './bucket-stats.ts'
+import type {Database} from './database/databases.ts'
 import type {Keyspace} from './keyspace/keyspace.ts'
 import type {Request} from '../resp/request-decoder.ts'
 
@@ -24,6 +25,7 @@ export class LookAhead {
   readonly #prefetch: Prefetch
   /** For each request, which of them is its key. */
   readonly #places = new Int32Array(LOOK_AHEAD_REQUESTS)
+  readonly #covered = new Uint8Array(8)
 
   constructor(keyspace: Keyspace, stats: BucketStats) {
     this.#keyspace = keyspace
@@ -32,8 +34,9 @@ export class LookAhead {
   }
 
   /** Warms the cache for `requests[0, count)`; `count` is at most LOOK_AHEAD_REQUESTS. */
-  warm(requests: readonly Request[], count: number): void {
-    const keys = this.#aimAtKeys(requests, count)
+  warm(requests: readonly Request[], count: number, database: Database | null = null): void {
+    const keys = database === null ? this.#aimAtKeys(requests, count) : this.#aimAtNames(requests, count, database)
+    if (keys === 0) return
     let touched = 0
     for (let i = 0; i < count; i++) touched += this.#stats.get(Math.max(0, requests[i]!.bucket), OPERATIONS)
     this.#prefetch.touched = touched | 0
@@ -61,6 +64,33 @@ export class LookAhead {
         before = request
       }
       this.#places[i] = keys - 1
+    }
+    return keys
+  }
+
+  /** The same in a database. Its prefix stands before a key only while that is hashed: the bytes may be read as a request once more. */
+  #aimAtNames(requests: readonly Request[], count: number, {prefix, bucket, tag}: Database): number {
+    const table = this.#keyspace.table(bucket)
+    const {length} = prefix
+    let keys = 0
+    for (let i = 0; i < count; i++) {
+      const request = requests[i]!
+      const {buf, off, len} = request
+      const from = off[1]! - length
+      if (request.argc < 2) continue
+      // An inline request may have no room.
+      if (from < 0) return 0
+      for (let j = 0; j < length; j++) {
+        this.#covered[j] = buf[from + j]!
+        buf[from + j] = prefix[j]!
+      }
+      request.hash = this.#keyspace.hash(buf, from, length + len[1]!)
+      for (let j = 0; j < length; j++) buf[from + j] = this.#covered[j]!
+      request.bucket = bucket
+      request.tag = tag
+      this.#prefetch.tables[keys] = table
+      this.#prefetch.hashes[keys] = request.hash
+      this.#places[i] = keys++
     }
     return keys
   }

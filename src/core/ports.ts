@@ -10,6 +10,7 @@ import type {CommandTable} from './command/command-table.ts'
 import type {Command} from './command/command.ts'
 import type {Context} from './command/context.ts'
 import type {Waits} from './command/waits.ts'
+import type {Databases} from './database/databases.ts'
 import type {Effects} from './effects.ts'
 import type {EngineStats} from './engine-stats.ts'
 import type {Eviction} from './eviction.ts'
@@ -81,6 +82,7 @@ export interface CommandPort extends DataPort, ClusterPort, ServerPort {
   password: string
   minReplicas: number
   readonly scripting: Scripting
+  readonly databases: Databases
   runInScript(context: Context, command: Command): void
   feedMonitors(context: Context): void
   startJob(context: Context, job: Job): void

@@ -14,8 +14,20 @@ export interface QueuedCommand {
   readonly request: Request
 }
 
+/** A blocking request may be sent to one master after the other (database/receipts.ts). */
+export interface Attempt {
+  /** Names the client's connection in the whole cluster. */
+  readonly client: string
+  /** Names the request among that client's. */
+  readonly request: number
+  readonly waitedMs: number
+}
+
 export const NO_BUCKET = -1
 export const MANY_BUCKETS = -2
+
+export const NO_DATABASE = -1
+export const MANY_DATABASES = -2
 
 export const REPLY_ON = 0
 export const REPLY_OFF = 1
@@ -32,6 +44,13 @@ export class Session implements Watcher {
   readonly createdAt: number
   /** Unix ms of the last request. */
   activeAt: number
+
+  /** The index that it has selected; NO_DATABASE: it is a client of the cluster port. */
+  database = NO_DATABASE
+  /** Of a tunnelled session: the id of the node that its client is connected to. Else empty. */
+  entryNode = ''
+  /** Of a tunnelled session whose request may wait for a key; else null. */
+  attempt: Attempt | null = null
 
   proto: 2 | 3 = 2
   isAuthenticated: boolean
@@ -74,6 +93,9 @@ export class Session implements Watcher {
 
   readonly watched = new Set<string>()
   isDirty = false
+  /** That of its watched keys, NO_DATABASE or MANY_DATABASES, and whether another node watches some for it. */
+  watchedDatabase = NO_DATABASE
+  watchesElsewhere = false
 
   constructor(id: number, address: string, localAddress: string, now: number, isAuthenticated: boolean) {
     this.id = id

@@ -287,7 +287,12 @@ export class Connection implements Recipient {
         requests[count] = decoder.swap(requests[count]!)
         ends[count++] = at
       }
-      if (count > 1) engine.lookAhead.warm(requests, count)
+      if (count > 1)
+        engine.lookAhead.warm(
+          requests,
+          count,
+          this.session.database < 0 ? null : engine.databases.of(this.session.database),
+        )
       const done = this.#execute(requests, count)
       if (done < count) {
         // This one waits, or was the last: those behind it are kept as bytes and read again.

@@ -179,6 +179,7 @@ export class EngineHost implements Host {
       runId: this.#runId,
       host: this.address.host,
       port: this.address.port,
+      standalonePort: server.standalonePort,
       peerPort: this.peerPort,
       isReachable: isBeyond(this.#options.host),
       hasSecret: this.#options.secret !== undefined,

@@ -13,6 +13,7 @@ export interface Purpose {
 }
 
 export const CLIENT_PORT: Purpose = {name: 'port', flag: '--port'}
+export const STANDALONE_PORT: Purpose = {name: 'standalone port', flag: '--standalone-port'}
 
 /** Whether the port can be had, before a start that may take long. It is free again when this resolves. Errors: E_PORT_IN_USE, E_ADDRESS. */
 export async function tryPort(host: string, port: number): Promise<void> {

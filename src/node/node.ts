@@ -23,7 +23,7 @@ import {KvError} from '../errors.ts'
 import {tryPort} from './listen.ts'
 import {loadContent, loadSaved, requireNoLoad, whomToJoin} from './load-content.ts'
 import {outlives} from './leave-cluster.ts'
-import {PEER_PORT_OFFSET} from '../constants.ts'
+import {DATABASES_DEFAULT, PEER_PORT_OFFSET} from '../constants.ts'
 import {SILENT_LOG} from './log.ts'
 import {driverOptionsOf, openStore} from './driver-options.ts'
 import {tuneRuntime} from './runtime-flags.ts'
@@ -99,7 +99,7 @@ async function startWith(wanted: NodeOptions, log: NodeLog, dataDir: DataDir | n
   let keysLoaded: number
   try {
     await admin?.listen(options.adminHost ?? LOOPBACK, options.adminPort!)
-    const port = await server.listen(options.host, options.port)
+    const port = await server.listen(options.host, options.port, options.standalonePort)
     const loading = loadAll(engine, options, {...disks, driver, saver}, log)
     const {loaded, content} = await openWhileLoading(server, engine, loading, isShut)
     keysLoaded = engine.keyspace.keyCount
@@ -124,6 +124,7 @@ async function startWith(wanted: NodeOptions, log: NodeLog, dataDir: DataDir | n
   return {
     nodeId,
     address: {host: options.host, port: server.port},
+    ...(server.standalonePort !== undefined && {standalone: {host: options.host, port: server.standalonePort}}),
     keysLoaded,
     ...(admin && {admin: admin.address}),
     stop: (cause) => shutdown.stop(cause),
@@ -175,6 +176,7 @@ function makeEngine(options: NodeOptions, nodeId: string, host: EngineHost): Eng
   engine.eviction.policy = options.maxMemoryPolicy
   engine.password = options.password ?? ''
   engine.minReplicas = options.minReplicas ?? 0
+  engine.databases.count = options.databases ?? DATABASES_DEFAULT
   return engine
 }
 
@@ -212,7 +214,7 @@ function makeShutdown(options: NodeOptions, log: NodeLog, parts: Parts): Shutdow
     log,
     stopListening: () => server.stopListening(),
     listenAgain: async () => {
-      await server.listen(options.host, server.port)
+      await server.listen(options.host, server.port, server.standalonePort)
     },
     leave: (isHasty, maySave) =>
       driver.leave({isHasty, stranded: () => void saveStranded(maySave ? saver : null, log)}),

@@ -10,6 +10,10 @@ export interface NodeOptions {
   readonly host: string
   /** Client port; 0 picks a free one. */
   readonly port: number
+  /** Port for clients that know no cluster; 0 picks a free one, absent: there is none. */
+  readonly standalonePort?: number
+  /** How many databases they may select; default 16. */
+  readonly databases?: number
   /** Host (or host:port) that clients and peers are told instead of the listening address. */
   readonly announce?: string
   /** Folder that keeps the node id and a lock; made if missing. Without it the node keeps nothing on disk and draws a new id. */
@@ -88,6 +92,8 @@ export interface RunningNode {
   readonly nodeId: string
   /** Where it listens (the port that was picked, if 0 was asked for). */
   readonly address: NodeAddress
+  /** Absent without --standalone-port. */
+  readonly standalone?: NodeAddress
   readonly keysLoaded: number
   /** Where those who watch it ask; absent without --admin-port. */
   readonly admin?: NodeAddress

@@ -1,5 +1,5 @@
 /**
- * The client port: accepts connections, reads them all into one buffer, and knows who is connected.
+ * The client ports: accepts connections, reads them all into one buffer, and knows who is connected.
  *
  * Node gives each accepted socket a fresh 64 KB buffer per read. `onread` avoids that, but only for sockets that one makes;
  * so the accepted handle is put into a socket of our own. Should a later Node hide the handle, plain `data` events serve.
@@ -9,13 +9,13 @@ import {SHARED_READ_BYTES, TCP_KEEPALIVE_S} from '../constants.ts'
 import type {Server} from 'node:net'
 import {LOOK_AHEAD_REQUESTS} from '../core/look-ahead.ts'
 import {Request} from '../resp/request-decoder.ts'
-import {Session} from '../core/session.ts'
+import {NO_DATABASE, Session} from '../core/session.ts'
 import {IdleTime} from './idle-time.ts'
 import {Rate} from './rate.ts'
 import {Turn} from './turn.ts'
 import {ClientTrouble} from './client-trouble.ts'
 import {clientsThatFit} from './descriptors.ts'
-import {CLIENT_PORT, listenOn} from './listen.ts'
+import {CLIENT_PORT, STANDALONE_PORT, listenOn} from './listen.ts'
 import {Connection} from './connection.ts'
 import {OutputLimits} from './output-limits.ts'
 import type {ConnectionPool} from './connection-pool.ts'
@@ -51,6 +51,7 @@ export class ClientServer implements ConnectionPool {
   tooSlow = 0
   /** Where it listens, or did last; 0: not yet. */
   port = 0
+  standalonePort: number | undefined
   readonly outputLimits = new OutputLimits()
   readonly rateIn = new Rate()
   readonly rateOut = new Rate()
@@ -60,15 +61,16 @@ export class ClientServer implements ConnectionPool {
   /** A silent connection is probed after so long, seconds, and closed if nobody is there any more; 0 = never. */
   #keepAliveS: number
 
-  readonly #server: Server
+  readonly #server = this.#makeServer(NO_DATABASE)
+  readonly #standalone = this.#makeServer(0)
   readonly #trouble: ClientTrouble
   readonly #log: NodeLog
   readonly #readBuffer = Buffer.allocUnsafeSlow(SHARED_READ_BYTES)
   #nextId = 1
   #idleTimer: NodeJS.Timeout | null = null
   readonly #idleTime = new IdleTime(IDLE_CHECK_MS)
-  /** Clients that connected before `open`; null = it is open. */
-  #early: Socket[] | null = []
+  /** Clients that connected before `open`, with their databases; null = it is open. */
+  #early: Map<Socket, number> | null = new Map()
 
   constructor(engine: Engine, clock: NodeClock, options: ClientOptions, log: NodeLog) {
     this.engine = engine
@@ -78,20 +80,28 @@ export class ClientServer implements ConnectionPool {
     this.#keepAliveS = options.tcpKeepAliveS ?? TCP_KEEPALIVE_S
     this.#log = log
     this.#trouble = new ClientTrouble(log)
-    this.#server = createServer({pauseOnConnect: true, noDelay: true}, (socket) => {
-      if (this.#early === null) return this.#accept(socket)
+  }
+
+  /** `database`: the one that its clients begin in. */
+  #makeServer(database: number): Server {
+    const server = createServer({pauseOnConnect: true, noDelay: true}, (socket) => {
+      if (this.#early === null) return this.#accept(socket, database)
       socket.on('error', () => socket.destroy())
-      this.#early.push(socket)
+      this.#early.set(socket, database)
     })
     // A client that gave up before it was accepted, no descriptor left: that one is lost, not the node.
-    this.#server.on('error', (error) => {
+    return server.on('error', (error) => {
       if (this.port !== 0) this.#trouble.notAccepted(error)
     })
   }
 
   /** Takes the port; clients may connect but are not served before `open`. Resolves with the port. Errors: E_PORT_IN_USE, E_ADDRESS. */
-  async listen(host: string, port: number): Promise<number> {
+  async listen(host: string, port: number, standalonePort?: number): Promise<number> {
     this.port = await listenOn(this.#server, {host, port, backlog: BACKLOG}, CLIENT_PORT)
+    if (standalonePort !== undefined) {
+      const place = {host, port: standalonePort, backlog: BACKLOG}
+      this.standalonePort = await listenOn(this.#standalone, place, STANDALONE_PORT)
+    }
     this.#fit()
     return this.port
   }
@@ -112,7 +122,7 @@ export class ClientServer implements ConnectionPool {
     if (this.#early === null) return
     const early = this.#early
     this.#early = null
-    for (const socket of early) this.#accept(socket)
+    for (const [socket, database] of early) this.#accept(socket, database)
     this.#idleTimer = setInterval(() => {
       for (const connection of this.connections.values()) connection.lookAtArrears()
       this.#closeIdle()
@@ -125,7 +135,8 @@ export class ClientServer implements ConnectionPool {
   /** New connections are refused from now on. */
   stopListening(): void {
     this.#server.close()
-    for (const socket of this.#early ?? []) socket.destroy()
+    this.#standalone.close()
+    for (const socket of this.#early?.keys() ?? []) socket.destroy()
   }
 
   /** The node does not start after all. */
@@ -195,7 +206,7 @@ export class ClientServer implements ConnectionPool {
     this.connections.delete(connection.session.id)
   }
 
-  #accept(accepted: Socket): void {
+  #accept(accepted: Socket, database: number): void {
     if (accepted.destroyed) return
     this.received++
     if (this.connections.size >= this.maxClients) {
@@ -206,6 +217,7 @@ export class ClientServer implements ConnectionPool {
     const address = `${accepted.remoteAddress ?? '?'}:${accepted.remotePort ?? 0}`
     const local = `${accepted.localAddress ?? '?'}:${accepted.localPort ?? 0}`
     const session = new Session(this.#nextId++, address, local, Date.now(), this.engine.password === '')
+    session.database = database
     const holder: {connection: Connection | null} = {connection: null}
     const socket = this.#adopt(accepted, holder)
     const connection = new Connection(this, session, socket)

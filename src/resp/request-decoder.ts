@@ -31,6 +31,8 @@ export class Request {
   /** Bucket and hash of argument 1, if someone formed them already (the engine's look-ahead); bucket -1 = not yet. */
   bucket = -1
   hash = 0
+  /** For a session that has a database: the tag with which they were formed. */
+  tag = -1
 }
 
 /**

@@ -50,6 +50,7 @@ export interface MemberInfo {
   readonly version?: string
   /** What fails together with it; see base/zone.ts. Absent: its host. */
   readonly zone?: string
+  readonly standalonePort?: number
 }
 
 export interface Member extends MemberInfo {

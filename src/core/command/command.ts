@@ -131,6 +131,9 @@ export const IS_NO_SCRIPT = 512
 export const RUNS_SCRIPT = 1024
 /** It changes no key, but reaches other nodes: a message. */
 export const MAY_REPLICATE = 2048
+/** On the standalone port it runs on the master of the selected database. */
+export const USES_DATABASE = 4096
+export const IS_BLOCKING = 8192
 
 /** No option has a longer name. */
 const OPTION_BYTES_MAX = 16
@@ -139,6 +142,7 @@ const FOR_SUBSCRIBERS = new Set([
   ...['subscribe', 'psubscribe', 'ssubscribe', 'unsubscribe', 'punsubscribe', 'sunsubscribe'],
   ...['ping', 'quit', 'reset', 'goodbye'],
 ])
+const OF_WHOLE_DATABASE = new Set(['keys', 'scan', 'randomkey', 'dbsize', 'flushdb', 'wait'])
 const CONTROL = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset', 'goodbye'])
 
 /** A spec made ready for execution: one shape for all commands, numbers instead of words. */
@@ -258,6 +262,8 @@ function bitsOf(spec: CommandSpec, parent: CommandSpec | undefined): number {
     (isNoScript ? IS_NO_SCRIPT : 0) |
     (has('no_mandatory_keys') ? RUNS_SCRIPT : 0) |
     (spec.name === 'publish' || spec.name === 'spublish' ? MAY_REPLICATE : 0) |
+    ((spec.keys ? spec.group !== 'pubsub' : !parent && OF_WHOLE_DATABASE.has(spec.name)) ? USES_DATABASE : 0) |
+    (has('blocking') && spec.keys ? IS_BLOCKING : 0) |
     (has('write') ? IS_WRITE : 0) |
     (has('readonly') ? IS_READ_ONLY : 0) |
     (has('denyoom') ? IS_DENY_OOM : 0) |

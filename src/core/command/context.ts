@@ -36,6 +36,8 @@ export const DONE = 0
 export const PARKED = 1
 /** Taken, and answered later through `Host.complete`; the session's next request must wait for that. */
 export const WAITING = 2
+/** Not executed: its database is not served here, and the driver passes it on. Of EXEC the whole transaction, which is still open. */
+export const ELSEWHERE = 3
 
 export class Context {
   readonly engine: CommandPort

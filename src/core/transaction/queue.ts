@@ -4,7 +4,7 @@ import {copyRequest} from '../../resp/request-decoder.ts'
 import type {Request} from '../../resp/request-decoder.ts'
 import type {Command} from '../command/command.ts'
 import type {Context} from '../command/context.ts'
-import {MANY_BUCKETS, NO_BUCKET} from '../session.ts'
+import {MANY_BUCKETS, NO_BUCKET, NO_DATABASE} from '../session.ts'
 
 /** What a queued command takes beside its bytes, and each of its arguments, about. */
 const QUEUED_BYTES = 512
@@ -42,12 +42,18 @@ export function abortTransaction(context: Context, error: string): void {
 }
 
 /** Ends the session's transaction, its watches too. */
-export function endTransaction(context: Context): void {
+export function endTransaction(context: Pick<Context, 'session' | 'effects'>): void {
   const {session} = context
   session.inTransaction = false
   session.isTransactionBad = false
   session.queue = []
   session.queuedBytes = 0
   session.transactionBucket = NO_BUCKET
-  context.effects.watches.unwatch(session)
+  endWatches(context)
+}
+
+export function endWatches({session, effects}: Pick<Context, 'session' | 'effects'>): void {
+  effects.watches.unwatch(session)
+  session.watchedDatabase = NO_DATABASE
+  session.watchesElsewhere = false
 }

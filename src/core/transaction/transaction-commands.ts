@@ -4,8 +4,9 @@ import {Change} from '../../record/codec.ts'
 import {parkTransaction, transactionProblem} from '../admission.ts'
 import {isRefusal} from '../cluster/route.ts'
 import {ReplyTooLargeError} from '../../resp/reply-writer.ts'
-import {abortTransaction, endTransaction} from './queue.ts'
-import {MANY_BUCKETS} from '../session.ts'
+import {abortTransaction, endTransaction, endWatches} from './queue.ts'
+import {enterTransaction} from '../database/route.ts'
+import {MANY_BUCKETS, NO_DATABASE} from '../session.ts'
 import {isKeyTooLong} from '../command/access.ts'
 import {IS_DENY_OOM} from '../command/command.ts'
 import type {CommandSpec} from '../command/command.ts'
@@ -24,6 +25,7 @@ function multi(c: Context): void {
 function exec(c: Context): void {
   const {session, effects, out, engine} = c
   if (!session.inTransaction) return c.fail('ERR EXEC without MULTI')
+  if (session.database !== NO_DATABASE && !enterTransaction(c)) return
   if (parkTransaction(c)) return
   const problem = transactionProblem(c)
   if (problem !== null && isRefusal(problem)) return abortTransaction(c, problem)
@@ -127,7 +129,7 @@ function watch(c: Context): void {
 }
 
 function unwatch(c: Context): void {
-  c.effects.watches.unwatch(c.session)
+  endWatches(c)
   c.out.ok()
 }
 

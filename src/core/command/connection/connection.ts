@@ -1,7 +1,7 @@
 /** What a connection says about itself: HELLO, AUTH, PING, QUIT, GOODBYE, RESET, SELECT ... CLIENT is in client.ts. */
 import {REDIS_COMPAT_VERSION, KV_VERSION} from '../../../constants.ts'
 import {endTransaction} from '../../transaction/queue.ts'
-import {REPLY_ON} from '../../session.ts'
+import {NO_DATABASE, REPLY_ON} from '../../session.ts'
 import {withHandlers} from '../handlers.ts'
 import {CONNECTION_SPECS} from './connection-specs.ts'
 import {CLIENT_COMMAND} from './client.ts'
@@ -108,7 +108,7 @@ function replyHello(c: Context): void {
   out.bulkString('id')
   out.integer(session.id)
   out.bulkString('mode')
-  out.bulkString('cluster')
+  out.bulkString(session.database === NO_DATABASE ? 'cluster' : 'standalone')
   out.bulkString('role')
   out.bulkString(roleName(c))
   out.bulkString('modules')
@@ -120,14 +120,17 @@ function replyHello(c: Context): void {
 function select(c: Context): void {
   const index = c.int64(1)
   if (index === null) return c.fail(ERR_NOT_INTEGER)
-  if (index !== 0n) return c.fail('ERR SELECT is not allowed in cluster mode')
+  if (c.session.database === NO_DATABASE) {
+    if (index !== 0n) return c.fail('ERR SELECT is not allowed in cluster mode')
+  } else if (index < 0 || index >= c.engine.databases.count) return c.fail('ERR DB index is out of range')
+  else c.session.database = Number(index)
   c.out.ok()
 }
 
 function reset(c: Context): void {
   const {session} = c
-  if (session.inTransaction) endTransaction(c)
-  c.effects.watches.unwatch(session)
+  endTransaction(c)
+  if (session.database !== NO_DATABASE) session.database = 0
   c.engine.monitors.delete(session)
   c.engine.pubsub.forget(session)
   c.engine.tracking.stop(session)

@@ -1,0 +1,102 @@
+/**
+ * Where a request of the standalone port runs: on the master of its database, if it uses one, and else on the node that its client is connected to.
+ * A transaction is queued on that node, too, and goes to the master as a whole. Keys have their tag only while their command runs, or waits for them.
+ */
+import {parseSafeInteger} from '../../base/numbers.ts'
+import {IS_TRANSACTION_CONTROL, USES_DATABASE} from '../command/command.ts'
+import {ELSEWHERE} from '../command/context.ts'
+import {ROLE_DOWN, ROLE_FOREIGN} from '../replication/roles.ts'
+import {MANY_DATABASES, NO_BUCKET, NO_DATABASE} from '../session.ts'
+import {abortTransaction} from '../transaction/queue.ts'
+import {tagKeys, untagKeys} from './tagging.ts'
+import type {Command} from '../command/command.ts'
+import type {Context} from '../command/context.ts'
+import type {Roles} from '../replication/roles.ts'
+import type {QueuedCommand, Session} from '../session.ts'
+
+const ERR_MANY = 'ERR a transaction must use the keys of one database'
+const ERR_WATCHED_OTHER = 'ERR a transaction must watch keys of the database that it uses'
+
+/** False also while the bucket is parked: its requests wait here. */
+export function isElsewhere({role}: Roles, bucket: number): boolean {
+  return role[bucket] === ROLE_FOREIGN || role[bucket] === ROLE_DOWN
+}
+
+/** Gives the context its bucket and the keys their tag; false if the request is for another node. */
+export function enterDatabase(c: Context, command: Command): boolean {
+  const {session, engine} = c
+  const {bits} = command
+  c.bucket = NO_BUCKET
+  if ((bits & USES_DATABASE) === 0 || session.inTransaction) return true
+  // It is refused.
+  if (session.subscriptions !== null && session.proto === 2) return true
+  if ((bits & IS_TRANSACTION_CONTROL) !== 0) session.watchedDatabase = both(session.watchedDatabase, session.database)
+  const database = engine.databases.of(session.database)
+  if (isElsewhere(engine.roles, database.bucket)) {
+    c.verdict = ELSEWHERE
+    return false
+  }
+  c.bucket = database.bucket
+  if (c.request.tag !== database.tag) c.request.bucket = -1
+  tagKeys(command, c.request, database.prefix)
+  return true
+}
+
+/** The request is PARKED: when it comes again its database may be on another node. */
+export function leaveDatabase({command, request, session, bucket}: Context): void {
+  if (bucket !== NO_BUCKET) untagKeys(command, request)
+  if (session.transactionBucket === NO_BUCKET) return
+  session.transactionBucket = NO_BUCKET
+  for (const queued of session.queue.filter(usesDatabase)) untagKeys(queued.command, queued.request)
+}
+
+/** For EXEC: as `enterDatabase`; false also if it was refused. */
+export function enterTransaction(c: Context): boolean {
+  const {session, engine} = c
+  if (session.isTransactionBad || session.isDirty) return true
+  const index = transactionDatabase(session, engine.databases.count)
+  if (index === NO_DATABASE) return true
+  if (index === MANY_DATABASES) return refuse(c, ERR_MANY)
+  const {bucket, prefix} = engine.databases.of(index)
+  const isAway = isElsewhere(engine.roles, bucket)
+  if (session.watchesElsewhere || (isAway && session.watched.size > 0)) {
+    if (session.watchedDatabase !== index) return refuse(c, ERR_WATCHED_OTHER)
+    // The database has moved since.
+    session.isDirty = !isAway || session.watched.size > 0
+    if (session.isDirty) return true
+  }
+  if (isAway) {
+    c.verdict = ELSEWHERE
+    return false
+  }
+  session.transactionBucket = bucket
+  for (const {command, request} of session.queue.filter(usesDatabase)) tagKeys(command, request, prefix)
+  return true
+}
+
+/** The database that the queued commands use, after the SELECTs among them, or NO_DATABASE or MANY_DATABASES. */
+export function transactionDatabase(session: Session, count: number): number {
+  let selected = session.database
+  let used = NO_DATABASE
+  for (const queued of session.queue) {
+    if (usesDatabase(queued)) used = both(used, selected)
+    if (queued.command.fullName !== 'select') continue
+    const {buf, off, len} = queued.request
+    const index = parseSafeInteger(buf, off[1]!, len[1]!)
+    if (index >= 0 && index < count) selected = index
+  }
+  return used === NO_DATABASE && session.watchesElsewhere ? session.watchedDatabase : used
+}
+
+function usesDatabase({command}: QueuedCommand): boolean {
+  return (command.bits & USES_DATABASE) !== 0
+}
+
+function both(before: number, index: number): number {
+  return before === NO_DATABASE || before === index ? index : MANY_DATABASES
+}
+
+function refuse(c: Context, error: string): false {
+  abortTransaction(c, error)
+  return false
+}
