@@ -149,6 +149,19 @@ export const PEER_BACKOFF_MS_MAX = 1_000
 export const PEER_DIAL_DELAY_MS = 1_000
 /** Of two connections that come up within this the first one stays; later, the second one is there because its dialler lost the first. */
 export const PEER_DUPLICATE_MS = 1_000
+
+/** What one tunnelled session may have under way: unanswered requests, and bytes of them or of replies that wait for the tunnel. */
+export const TUNNEL_SESSION_REQUESTS = 1024
+export const TUNNEL_SESSION_BYTES = 256 * 1024
+/** What a tunnel may have sent that its other end has not taken. Beyond it sessions take turns. */
+export const TUNNEL_WINDOW_BYTES = 1024 * 1024
+export const TUNNEL_HEARTBEAT_MS = 250
+/** A tunnel whose other end is silent for so long is given up. */
+export const TUNNEL_SILENCE_MS = 3_000
+/** So long requests wait for their database to have a master that can be reached; then CLUSTERDOWN. */
+export const DATABASE_PATIENCE_MS = 5_000
+/** Far longer than a request is sent again: wall clocks may be set. */
+export const RECEIPT_MS = 24 * 3_600_000
 /** Bytes of Raft's log file that no longer count; with more, and more than those that do count, the file is written anew. */
 export const RAFT_LOG_SUPERSEDED_BYTES_MAX = 4 * 1024 * 1024
 

@@ -12,6 +12,7 @@ const LONG_FILES: Readonly<Record<string, string>> = {
     'every way in which the cluster core begins, ends and begins anew, beside what it is given and asks for',
   'src/core/cluster/cluster-map.ts':
     'every entry of the agreed log and its condition, beside the lines that they change',
+  'src/node/connection.ts': 'one state machine on the hot path: a session is served, waits, is answered and ends',
   'src/core/engine.ts': 'joins all parts of the engine: the only file that knows all',
   'src/core/replication/master.ts': 'the life of a bucket at its master, one transition after the other',
   'src/core/keyspace/dict.ts': 'one table with linear hashing: find, grow, shrink and scan share its layout',

@@ -4,6 +4,7 @@ import {TYPE_PART, typeOf} from './keyspace/node.ts'
 import {ROLE_DOWN, ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING} from './replication/roles.ts'
 import {ReplyTooLargeError, ReplyWriter} from '../resp/reply-writer.ts'
 import {movedError} from './cluster/route.ts'
+import {NO_DATABASE} from './session.ts'
 import type {Handler} from './command/handlers.ts'
 import type {BlockedRequest, BlockingPort} from './blocking.ts'
 import type {CommandPort} from './ports.ts'
@@ -73,7 +74,10 @@ export class BlockedRequests implements BlockingPort {
     this.#engine.gate?.touch(bucket, true)
   }
 
-  refusal(bucket: number): string {
-    return movedError(this.#engine, bucket)
+  sendOn(blocked: BlockedRequest): void {
+    const {session, bucket} = blocked
+    const {databases, host} = this.#engine
+    if (session.database !== NO_DATABASE && databases.forwarding) databases.forwarding.handBack(session, blocked)
+    else host.complete(session, (out) => out.error(movedError(this.#engine, bucket)))
   }
 }

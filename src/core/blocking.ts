@@ -22,6 +22,7 @@ import type {Watcher, Watches} from './watches.ts'
 /** Replies in one step of background work: each costs a write to a socket. */
 const STEP_ANSWERS = 200
 const MINUS = 45
+export const ERR_UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK'
 
 export interface BlockedRequest {
   readonly session: Session
@@ -54,8 +55,8 @@ export interface BlockingPort {
   retry(blocked: BlockedRequest): Buffer
   /** The next reply speaks of a change of this bucket. */
   touch(bucket: number): void
-  /** Where requests for this bucket are sent. */
-  refusal(bucket: number): string
+  /** It cannot wait here any longer: its client is told where to ask, or that is done for it. */
+  sendOn(blocked: BlockedRequest): void
 }
 
 /** Those who wait for one key, in the order they came. */
@@ -100,11 +101,13 @@ class WaitedKey implements Watcher {
 }
 
 interface Answer {
+  readonly blocked: BlockedRequest
   /** Of which the reply speaks; -1: of none. */
   readonly bucket: number
   /** It says that nothing came, or is an error; else it gives what was popped. */
   readonly isNothing: boolean
-  readonly write: (out: ReplyWriter) => void
+  /** Null: it is sent on. */
+  readonly write: ((out: ReplyWriter) => void) | null
 }
 
 export class Blocking {
@@ -157,6 +160,10 @@ export class Blocking {
     let count = 0
     for (const {until} of this.#blocked.values()) if (until !== Infinity) count++
     return count
+  }
+
+  of(session: Session): BlockedRequest | undefined {
+    return this.#blocked.get(session)
   }
 
   has(session: Session): boolean {
@@ -261,7 +268,7 @@ export class Blocking {
   unblock(session: Session, isError: boolean): boolean {
     const blocked = this.#blocked.get(session)
     if (!blocked) return false
-    if (isError) this.#refuse(blocked, 'UNBLOCKED client unblocked via CLIENT UNBLOCK')
+    if (isError) this.#refuse(blocked, ERR_UNBLOCKED)
     else this.#nothingCame(blocked)
     return true
   }
@@ -290,12 +297,12 @@ export class Blocking {
     return this.#answers.size > 0 || this.#hasOrphans
   }
 
-  #send(session: Session, {bucket, isNothing, write}: Answer): void {
+  #send(session: Session, {blocked, bucket, isNothing, write}: Answer): void {
     const port = this.#port
-    if (bucket < 0 || port.isMaster(bucket)) {
+    if (write !== null && (bucket < 0 || port.isMaster(bucket))) {
       if (bucket >= 0) port.touch(bucket)
       this.#host.complete(session, write)
-    } else if (isNothing) this.#host.complete(session, (out) => out.error(port.refusal(bucket)))
+    } else if (isNothing) port.sendOn(blocked)
     // What it popped may be lost with this node's mastership, or not: the client must not take it for done.
     else this.#host.close(session)
   }
@@ -303,9 +310,16 @@ export class Blocking {
   #sendOn(): void {
     this.#hasForeign = false
     for (const blocked of this.#blocked.values()) {
-      const {bucket} = blocked
-      if (this.#port.isForeign(bucket)) this.#refuse(blocked, this.#port.refusal(bucket))
+      if (this.#port.isForeign(blocked.bucket)) this.handBack(blocked.session)
     }
+  }
+
+  /** If the session waits, its request is sent on, to wherever it belongs now. */
+  handBack(session: Session): void {
+    const blocked = this.#blocked.get(session)
+    if (!blocked) return
+    this.#remove(blocked)
+    this.#answer(blocked, -1, true, null)
   }
 
   /** The session is gone. */
@@ -326,8 +340,8 @@ export class Blocking {
     this.#answer(blocked, blocked.bucket, true, (out) => out.nullArray())
   }
 
-  #answer({session}: BlockedRequest, bucket: number, isNothing: boolean, write: (out: ReplyWriter) => void): void {
-    this.#answers.set(session, {bucket, isNothing, write})
+  #answer(blocked: BlockedRequest, bucket: number, isNothing: boolean, write: Answer['write']): void {
+    this.#answers.set(blocked.session, {blocked, bucket, isNothing, write})
     this.#host.requestWork()
   }
 

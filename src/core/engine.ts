@@ -142,7 +142,7 @@ export class Engine {
       this.blocking.bucketLeft()
     }
     this.effects.events.deliver = (channel, message) => this.pubsub.deliver(channel, message)
-    this.tracking = new Tracking(host, this.effects.watches)
+    this.tracking = new Tracking(this, this.effects.watches)
     this.roles.onLeft = (bucket) => this.effects.watches.bucketLeft(bucket)
     this.eviction = new Eviction(this.effects, this.random.fork(), this.roles, this.pause)
     this.eviction.spare = () => this.cluster?.replica.forgetStale() ?? false

@@ -188,6 +188,7 @@ export class ClusterDriver implements ClusterHost {
     const {nodeId: id, isVoterOnly, zone, join, dataLog, acceptsLoss} = this.#options
     const {standalonePort} = server
     this.#held.server = server
+    server.tunnels.attach(this.#net)
     server.flushSoon = () => this.flushSoon()
     server.turn.beforeSend = () => this.#beforeReplies()
     this.#soughtAt = performance.now()
@@ -388,6 +389,7 @@ export class ClusterDriver implements ClusterHost {
 
   #tick(): void {
     this.#input((cluster, now) => cluster.tick(now))
+    this.#held.server?.tunnels.tick()
     // What was to be written down meanwhile is not there.
     if (this.#disk.look(this.#stored.storage.trouble)) void this.#saveFacts(false)
     if (this.#cluster) this.#lateReaders.look(this.#cluster, this.#engine.password)

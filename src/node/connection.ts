@@ -12,18 +12,17 @@
  *
  * Hot path: measured by `npm run bench`.
  */
-import type {Socket} from 'node:net'
 import {DONE, PARKED, WAITING} from '../core/command/context.ts'
 import {LOOK_AHEAD_REQUESTS} from '../core/look-ahead.ts'
 import {meterChunk} from './chunk-meter.ts'
-import {linger} from './linger.ts'
 import {BAD, COMPLETE, NEED_MORE, RequestDecoder, copyRequest, releaseRequest} from '../resp/request-decoder.ts'
 import {ReplyTooLargeError, type ReplyWriter} from '../resp/reply-writer.ts'
 import {Arrears} from './output-limits.ts'
 import {Output} from './output.ts'
 import type {Barrier} from '../core/replication/gate.ts'
 import type {Request} from '../resp/request-decoder.ts'
-import type {ConnectionPool} from './connection-pool.ts'
+import type {ConnectionPool, Router} from './connection-pool.ts'
+import type {Transport} from './transport.ts'
 import type {Recipient} from './turn.ts'
 import type {Session} from '../core/session.ts'
 
@@ -36,7 +35,9 @@ const BACKLOG_MAX = 16
 
 export class Connection implements Recipient {
   readonly session: Session
-  readonly socket: Socket
+  readonly transport: Transport
+  /** Null on the cluster port. */
+  router: Router | null = null
   readonly #pool: ConnectionPool
   readonly #output: Output
   readonly #arrears: Arrears
@@ -61,18 +62,19 @@ export class Connection implements Recipient {
   /** The request that waits is SHUTDOWN. */
   awaitsStop = false
 
-  constructor(pool: ConnectionPool, session: Session, socket: Socket) {
+  constructor(pool: ConnectionPool, session: Session, transport: Transport) {
     this.#pool = pool
     this.session = session
-    this.socket = socket
+    this.transport = transport
     this.#arrears = new Arrears(pool.outputLimits, session)
-    this.#output = new Output(pool.turn, this, socket, (bytes) => (pool.droppedBytes += bytes))
+    this.#output = new Output(pool.turn, this, transport)
     this.#decoder.isRestricted = !session.isAuthenticated
   }
 
   /** True while a request that was taken is not answered; SHUTDOWN is not waited for by the stop that it asked for. */
   get isBusy(): boolean {
     if (this.awaitsStop || this.#isEnding) return false
+    if (this.router?.isWaiting) return !this.router.isBlocked
     return this.#owesAnswer || this.#output.isHolding || this.#isPassing
   }
 
@@ -101,7 +103,9 @@ export class Connection implements Recipient {
 
   /** It waits for a key, perhaps for hours: if the client leaves, it must not be given what others could have. */
   get #looksForEnd(): boolean {
-    return this.#backlog.length < BACKLOG_MAX && this.#pool.engine.blocking.has(this.session)
+    return (
+      this.#backlog.length < BACKLOG_MAX && (this.router?.isBlocked || this.#pool.engine.blocking.has(this.session))
+    )
   }
 
   /** A parked request may be tried again. */
@@ -142,17 +146,31 @@ export class Connection implements Recipient {
   /** Answers the request that was WAITING with these bytes, which are not copied. */
   completeWith(pieces: readonly Buffer[]): void {
     if (this.#isClosed || this.#isEnding) return
-    if (!this.session.isAnswerMuted) {
-      // What was answered before comes first, be it held.
-      this.#pool.turn.flush()
-      const barrier = this.#pool.engine.gate?.seal(this.session, this.#pool.clock.now()) ?? null
-      if (barrier !== null || this.#output.isHolding) this.#output.holdAll(pieces, barrier)
-      else {
-        for (const piece of pieces) this.#pool.bytesOut += piece.length
-        this.#output.give(pieces)
-      }
-    }
+    if (!this.session.isAnswerMuted) this.relayPieces(pieces)
     this.complete(() => undefined)
+  }
+
+  /** Sends whole replies that were made elsewhere. Not while any connection is served. */
+  relay(bytes: Buffer, from: number, to: number): void {
+    if (this.#isClosed || this.#isEnding) return
+    const {writer} = this.#pool.turn
+    if (this.#output.hasMessages) this.#output.addMessages()
+    this.#replyStart = writer.pos
+    writer.rawRange(bytes, from, to - from)
+    this.#queue(null)
+  }
+
+  /** The same for one that is too large to be copied. */
+  relayPieces(pieces: readonly Buffer[]): void {
+    if (this.#isClosed || this.#isEnding || this.#isTooSlow(this.#output.owedBytes)) return
+    // What was answered before comes first, be it held.
+    this.#pool.turn.flush()
+    const barrier = this.#pool.engine.gate?.seal(this.session, this.#pool.clock.now()) ?? null
+    if (barrier !== null || this.#output.isHolding) this.#output.holdAll(pieces, barrier)
+    else {
+      for (const piece of pieces) this.#pool.bytesOut += piece.length
+      this.#output.give(pieces)
+    }
   }
 
   /** Barriers were opened. Not while another connection writes its replies. */
@@ -162,7 +180,7 @@ export class Connection implements Recipient {
 
   /** Sends an out-of-band message, behind all that this session was answered so far. */
   push(write: (out: ReplyWriter) => void): void {
-    if (this.#isClosed || this.#isEnding || this.socket.destroyed) return
+    if (this.#isClosed || this.#isEnding || this.transport.isDestroyed) return
     if (this.#isTooSlow(this.#output.owedBytes)) return
     this.#output.push(this.session.proto, write, this.#isServing || this.#owesAnswer)
   }
@@ -179,7 +197,7 @@ export class Connection implements Recipient {
   }
 
   #cutOff(): true {
-    if (!this.socket.destroyed) this.#pool.cutOff(this, this.#output.owedBytes)
+    if (!this.transport.isDestroyed) this.#pool.cutOff(this, this.#output.owedBytes)
     this.destroy()
     return true
   }
@@ -191,6 +209,7 @@ export class Connection implements Recipient {
 
   /** The client says no more, but reads: what waits for copies is sent before the end. */
   endWhenAnswered(): void {
+    if (this.router?.isWaiting) return this.router.drain(() => this.endWhenAnswered())
     this.#pool.turn.flush()
     if (!this.#output.isHolding) return this.end()
     this.session.closesAfterReply = true
@@ -207,13 +226,21 @@ export class Connection implements Recipient {
   /** Sends what may leave now, then closes. A request that waits is dropped. */
   end(): void {
     if (this.#isEnding || this.#isClosed) return
+    if (this.router?.isWaiting) return this.#endAfter(this.router, () => undefined)
     this.#pool.turn.flush()
     this.#isEnding = true
     this.#dropWaiting()
     this.#output.end()
-    // Read on, to see the client's end; what it still says is for nobody.
-    this.socket.resume()
-    linger(this.socket)
+  }
+
+  /** Executes nothing more, and ends with these words when the other node has answered. */
+  #endAfter(router: Router, write: (out: ReplyWriter) => void): void {
+    this.#isKilled = true
+    this.#dropWaiting()
+    router.drain(() => {
+      this.complete(write)
+      this.end()
+    })
   }
 
   /** CLIENT KILL: ends it soon, whatever it asks until then. Not at once: another's replies may be half written in the turn's buffer. */
@@ -224,7 +251,7 @@ export class Connection implements Recipient {
   }
 
   destroy(): void {
-    this.socket.destroy()
+    this.transport.destroy()
   }
 
   onClose(): void {
@@ -234,6 +261,7 @@ export class Connection implements Recipient {
     this.#output.closed()
     this.#pool.droppedBytes += this.#decoder.heldBytes
     this.#decoder.dropHeld()
+    this.router?.close()
     this.#pool.engine.disconnect(this.session)
     this.#pool.closed(this)
   }
@@ -287,12 +315,7 @@ export class Connection implements Recipient {
         requests[count] = decoder.swap(requests[count]!)
         ends[count++] = at
       }
-      if (count > 1)
-        engine.lookAhead.warm(
-          requests,
-          count,
-          this.session.database < 0 ? null : engine.databases.of(this.session.database),
-        )
+      if (count > 1) this.#warm(count)
       const done = this.#execute(requests, count)
       if (done < count) {
         // This one waits, or was the last: those behind it are kept as bytes and read again.
@@ -302,12 +325,20 @@ export class Connection implements Recipient {
       }
       if (result === NEED_MORE) this.session.activeAt = engine.now
       if (result === BAD) {
+        if (this.router?.isWaiting) return this.#endAfter(this.router, (out) => out.error(`ERR ${decoder.error}`))
         turn.writer.proto = this.session.proto
         turn.writer.error(`ERR ${decoder.error}`)
         this.session.closesAfterReply = true
         return
       }
     }
+  }
+
+  #warm(count: number): void {
+    const {engine, requests} = this.#pool
+    if (this.router === null) return engine.lookAhead.warm(requests, count)
+    const database = engine.databases.of(this.session.database)
+    if (engine.roles.isServing(database.bucket)) engine.lookAhead.warm(requests, count, database)
   }
 
   /** Executes requests until one waits or is the last of the session; returns that one's index, or `count`. */
@@ -325,7 +356,7 @@ export class Connection implements Recipient {
       }
       if (turn.writer.pos - this.#replyStart > REPLY_PIECE_BYTES) this.#handOver(this.#pool.clock.now())
       // Cut off because it reads nothing: the rest is not worth the work.
-      if (session.closesAfterReply || this.socket.destroyed) return i
+      if (session.closesAfterReply || this.transport.isDestroyed) return i
     }
     if (this.#decoder.isRestricted) this.#decoder.isRestricted = !session.isAuthenticated
     return count
@@ -333,7 +364,10 @@ export class Connection implements Recipient {
 
   /** Executes a request; messages that it brought about for its own session follow the reply. */
   #run(request: Request): number {
-    const verdict = this.#pool.engine.execute(this.session, request, this.#pool.turn.writer)
+    const {engine, turn} = this.#pool
+    const {router, session} = this
+    const verdict =
+      router === null ? engine.execute(session, request, turn.writer) : router.execute(request, turn.writer)
     if (this.#output.hasMessages && verdict !== WAITING) this.#output.writeMessages()
     return verdict
   }
@@ -345,18 +379,27 @@ export class Connection implements Recipient {
 
   /** Goes on with the input that gathered while the session waited. */
   #resume(): void {
-    while (!this.isWaiting && this.#backlog.length > 0 && !this.session.closesAfterReply && !this.socket.destroyed) {
+    while (
+      !this.isWaiting &&
+      this.#backlog.length > 0 &&
+      !this.session.closesAfterReply &&
+      !this.transport.isDestroyed
+    ) {
       const bytes = this.#backlog.shift()!
       this.#serve(bytes, 0, bytes.length)
     }
-    if (!this.isWaiting) this.socket.resume()
+    if (!this.isWaiting) this.transport.resume()
   }
 
   /** Hands over the replies written since the last time. `now`: monotonic ms, read after their commands were executed. */
   #handOver(now: number): void {
-    const {turn, engine} = this.#pool
+    const {gate} = this.#pool.engine
+    this.#queue(gate === null ? null : gate.seal(this.session, now))
+  }
+
+  #queue(barrier: Barrier | null): void {
+    const {turn} = this.#pool
     const start = this.#replyStart
-    const barrier = engine.gate === null ? null : engine.gate.seal(this.session, now)
     const isEmpty = turn.writer.pos === start
     // Nothing needs no place behind what waits already.
     if (isEmpty && this.#output.isHolding) return this.#pool.flushSoon()

@@ -8,6 +8,7 @@ import type {Session} from '../core/session.ts'
 import {isBeyond} from './exposure.ts'
 import {SaveTimes} from './save-times.ts'
 import {Settings} from './settings.ts'
+import {NOTE_MESSAGE, writeNote} from './tunnel/protocol.ts'
 import type {ClientServer} from './server.ts'
 import type {DataLog, LogPage} from './data-log.ts'
 import type {JournalFolder} from './journal-folder.ts'
@@ -80,7 +81,9 @@ export class EngineHost implements Host {
   }
 
   push(session: Session, write: (out: ReplyWriter) => void): void {
-    this.#live.server.find(session)?.push(write)
+    this.#live.server
+      .find(session)
+      ?.push(session.entryNode === '' ? write : (out) => writeNote(out, NOTE_MESSAGE, write))
   }
 
   requestWork(): void {

@@ -11,10 +11,9 @@
  *
  * A session's own message follows the reply to its PUBLISH, as since Redis 7.2.
  */
-import {Sender} from './sender.ts'
-import type {Socket} from 'node:net'
 import type {Barrier} from '../core/replication/gate.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
+import type {Outlet} from './transport.ts'
 import type {Recipient, Turn} from './turn.ts'
 
 interface Held {
@@ -26,7 +25,7 @@ interface Held {
 export class Output {
   readonly #turn: Turn
   readonly #recipient: Recipient
-  readonly #sender: Sender
+  readonly #sender: Outlet
   #held: Held[] = []
   #heldBytes = 0
   /** A piece of this turn was held: those after it are as well. */
@@ -35,11 +34,10 @@ export class Output {
   #messages: Buffer[] = []
   #messageBytes = 0
 
-  /** `dropped` is told of buffers that were let go, bytes. */
-  constructor(turn: Turn, recipient: Recipient, socket: Socket, dropped: (bytes: number) => void) {
+  constructor(turn: Turn, recipient: Recipient, sender: Outlet) {
     this.#turn = turn
     this.#recipient = recipient
-    this.#sender = new Sender(socket, dropped)
+    this.#sender = sender
   }
 
   /** Reply bytes that the client has not read, as far as we know. */

@@ -12,6 +12,8 @@ import {Request} from '../resp/request-decoder.ts'
 import {NO_DATABASE, Session} from '../core/session.ts'
 import {IdleTime} from './idle-time.ts'
 import {Rate} from './rate.ts'
+import {SocketTransport} from './transport.ts'
+import {Tunnels} from './tunnel/tunnels.ts'
 import {Turn} from './turn.ts'
 import {ClientTrouble} from './client-trouble.ts'
 import {clientsThatFit} from './descriptors.ts'
@@ -38,6 +40,8 @@ export class ClientServer implements ConnectionPool {
   readonly requests = Array.from({length: LOOK_AHEAD_REQUESTS}, () => new Request())
   readonly ends = new Array<number>(LOOK_AHEAD_REQUESTS).fill(0)
   readonly connections = new Map<number, Connection>()
+  readonly guests = new Map<number, Connection>()
+  readonly tunnels: Tunnels
   /** Set once there is a cluster. */
   flushSoon: () => void = () => undefined
   bytesIn = 0
@@ -65,7 +69,7 @@ export class ClientServer implements ConnectionPool {
   readonly #standalone = this.#makeServer(0)
   readonly #trouble: ClientTrouble
   readonly #log: NodeLog
-  readonly #readBuffer = Buffer.allocUnsafeSlow(SHARED_READ_BYTES)
+  readonly readBuffer = Buffer.allocUnsafeSlow(SHARED_READ_BYTES)
   #nextId = 1
   #idleTimer: NodeJS.Timeout | null = null
   readonly #idleTime = new IdleTime(IDLE_CHECK_MS)
@@ -79,6 +83,7 @@ export class ClientServer implements ConnectionPool {
     this.idleTimeoutS = options.clientIdleTimeoutS
     this.#keepAliveS = options.tcpKeepAliveS ?? TCP_KEEPALIVE_S
     this.#log = log
+    this.tunnels = new Tunnels(this, log)
     this.#trouble = new ClientTrouble(log)
   }
 
@@ -146,16 +151,20 @@ export class ClientServer implements ConnectionPool {
     this.closeAll(true)
   }
 
+  get #all(): Connection[] {
+    return [...this.connections.values(), ...this.guests.values()]
+  }
+
   /** Connections that owe their client a reply. Requests that wait for the end of a pause are not counted: they were not begun. */
   busyCount(): number {
     let busy = 0
-    for (const connection of this.connections.values()) if (connection.isBusy) busy++
+    for (const connection of this.#all) if (connection.isBusy) busy++
     return busy
   }
 
   /** Ends every connection once its replies are sent; `isNow`: at once. */
   closeAll(isNow: boolean): void {
-    for (const connection of this.connections.values()) {
+    for (const connection of this.#all) {
       if (isNow) connection.destroy()
       else connection.end()
     }
@@ -168,7 +177,9 @@ export class ClientServer implements ConnectionPool {
   /** Of those who are connected, too. */
   set keepAliveS(seconds: number) {
     this.#keepAliveS = seconds
-    for (const {socket} of this.connections.values()) socket.setKeepAlive(seconds > 0, seconds * 1000)
+    for (const {transport} of this.connections.values()) {
+      if (transport instanceof SocketTransport) transport.socket.setKeepAlive(seconds > 0, seconds * 1000)
+    }
   }
 
   stopIdleTimer(): void {
@@ -183,7 +194,7 @@ export class ClientServer implements ConnectionPool {
       const {session} = connection
       const isListening = session.isMonitor || session.subscriptions !== null
       const isIdle = this.#idleTime.of(session, now) > this.idleTimeoutS * 1000
-      if (isIdle && !connection.isWaiting && !isListening) connection.end()
+      if (isIdle && !connection.isWaiting && !connection.router?.isWaiting && !isListening) connection.end()
     }
   }
 
@@ -198,12 +209,19 @@ export class ClientServer implements ConnectionPool {
     return bytes
   }
 
+  newSession(address: string, localAddress: string, database: number): Session {
+    const session = new Session(this.#nextId++, address, localAddress, Date.now(), this.engine.password === '')
+    session.database = database
+    return session
+  }
+
   find(session: Session): Connection | undefined {
-    return this.connections.get(session.id)
+    return this.connections.get(session.id) ?? this.guests.get(session.id)
   }
 
   closed(connection: Connection): void {
     this.connections.delete(connection.session.id)
+    this.guests.delete(connection.session.id)
   }
 
   #accept(accepted: Socket, database: number): void {
@@ -216,11 +234,15 @@ export class ClientServer implements ConnectionPool {
     }
     const address = `${accepted.remoteAddress ?? '?'}:${accepted.remotePort ?? 0}`
     const local = `${accepted.localAddress ?? '?'}:${accepted.localPort ?? 0}`
-    const session = new Session(this.#nextId++, address, local, Date.now(), this.engine.password === '')
-    session.database = database
+    const session = this.newSession(address, local, database)
     const holder: {connection: Connection | null} = {connection: null}
     const socket = this.#adopt(accepted, holder)
-    const connection = new Connection(this, session, socket)
+    const connection = new Connection(
+      this,
+      session,
+      new SocketTransport(socket, (bytes) => (this.droppedBytes += bytes)),
+    )
+    if (database !== NO_DATABASE) connection.router = this.tunnels.forwarderOf(connection)
     holder.connection = connection
     if (this.#keepAliveS > 0) socket.setKeepAlive(true, this.#keepAliveS * 1000)
     this.connections.set(session.id, connection)
@@ -246,7 +268,7 @@ export class ClientServer implements ConnectionPool {
     ;(accepted as unknown as {_handle: null})._handle = null
     handle.reading = false
     const onread = {
-      buffer: this.#readBuffer,
+      buffer: this.readBuffer,
       callback: (length: number, buffer: Uint8Array): boolean => holder.connection!.receive(buffer as Buffer, length),
     }
     const options = {handle, onread, allowHalfOpen: true}

@@ -36,13 +36,18 @@ export class ReplyTooLargeError extends Error {
 }
 
 export class ReplyWriter {
-  buf: Buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES)
+  buf: Buffer
   /** Of all of `buf`. */
-  #view = new DataView(this.buf.buffer)
+  #view: DataView
   /** Bytes written: the replies are `buf[0, pos)`. */
   pos = 0
   /** Protocol of the client that is being answered. */
   proto: 2 | 3 = 2
+
+  constructor(bytes = INITIAL_BYTES) {
+    this.buf = Buffer.allocUnsafeSlow(bytes)
+    this.#view = new DataView(this.buf.buffer)
+  }
 
   #use(buf: Buffer): void {
     this.buf = buf

@@ -1,8 +1,9 @@
 /** Planned work as an operator orders it: buckets are moved by hand, and spread evenly again. */
 import {expect} from 'vitest'
+import {tagBucket} from '../../src/base/database-tag.ts'
 import {moveBuckets} from '../../src/cli/move-buckets.ts'
 import {rebalance} from '../../src/cli/rebalance.ts'
-import type {ProcessCluster} from './processes.ts'
+import type {NodeProcess, ProcessCluster} from './processes.ts'
 
 const MOVE_TIMEOUT_MS = 60_000
 
@@ -18,6 +19,23 @@ export async function moveSome(nodes: ProcessCluster, port: number, first: numbe
     })
     expect(blocked).toEqual([])
     expect(moved).toBeGreaterThan(100)
+  })
+}
+
+export async function moveDatabase(nodes: ProcessCluster, tag: number, {port}: NodeProcess): Promise<void> {
+  const {signal} = new AbortController()
+  await nodes.linked(async (link) => {
+    const toId = (await link.state()).members.find((member) => member.port === port)!.id
+    const buckets = [tagBucket(tag)]
+    const {blocked} = await moveBuckets({
+      link,
+      buckets,
+      toId,
+      timeoutMs: MOVE_TIMEOUT_MS,
+      signal,
+      onProgress: () => undefined,
+    })
+    expect(blocked).toEqual([])
   })
 }
 

@@ -69,6 +69,10 @@ export class NodeProcess {
     this.child!.process.kill(name)
   }
 
+  get standalonePort(): number {
+    return Number(/"standalonePort":(\d+)/.exec(this.child!.stdout())![1])
+  }
+
   get isRunning(): boolean {
     return this.child !== null && this.child.process.exitCode === null && this.child.process.signalCode === null
   }

@@ -1,5 +1,6 @@
 /** The order of what one client is sent: nothing overtakes what was said before it, whatever has to wait. */
 import {expect, test} from 'vitest'
+import {Sender} from '../../src/node/sender.ts'
 import {Output} from '../../src/node/output.ts'
 import {Turn, type Recipient} from '../../src/node/turn.ts'
 import type {Socket} from 'node:net'
@@ -34,7 +35,7 @@ function makeClient(turn = new Turn()): {turn: Turn; output: Output; recipient: 
       if (output.hasMessages) output.sendMessages()
     },
   }
-  const output: Output = new Output(turn, recipient, socket as unknown as Socket, () => undefined)
+  const output: Output = new Output(turn, recipient, new Sender(socket as unknown as Socket, () => undefined))
   return {turn, output, recipient, socket}
 }
 

@@ -33,7 +33,7 @@ try {
   const folder = process.env['KV_TEST_LOG']
   const node = await startNode(options, folder ? fileLog(join(folder, `${options.port}.log`)) : SILENT_LOG)
   for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => void node.stop(signal).catch(complain))
-  say({port: node.address.port, keys: node.keysLoaded})
+  say({port: node.address.port, keys: node.keysLoaded, standalonePort: node.standalone?.port})
   const exit = await node.stopped
   say(exit)
   process.exitCode = exit.exitCode

@@ -19,6 +19,7 @@ import {STRING_COMMANDS} from '../types/string/string-commands.ts'
 import {TRANSACTION_COMMANDS} from '../transaction/transaction-commands.ts'
 import {FUNCTION_COMMANDS} from '../script/function-commands.ts'
 import {SCRIPT_COMMANDS} from '../script/script-commands.ts'
+import {withReceipt} from '../database/receipts.ts'
 import type {CommandSpec} from './command.ts'
 
 export const ALL_COMMANDS: readonly CommandSpec[] = [
@@ -42,4 +43,4 @@ export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...ABSENT_COMMANDS,
   ...CLUSTER_COMMANDS,
   ...DATALOG_COMMANDS,
-]
+].map(withReceipt)

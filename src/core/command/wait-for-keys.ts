@@ -43,5 +43,6 @@ export function waitForKeys(c: Context, type: number, until: number, group?: str
   for (let at = command.firstKeyOf(request); at <= last; at += command.keyStep) {
     keys.push(buf.subarray(off[at], off[at]! + len[at]!))
   }
-  c.engine.blocking.wait({session, command, request, bucket, type, until, group}, keys)
+  const waitedMs = session.attempt?.waitedMs ?? 0
+  c.engine.blocking.wait({session, command, request, bucket, type, until: until - waitedMs, group}, keys)
 }

@@ -3,7 +3,7 @@
  * so nothing is copied. Hot path: `npm run bench:standalone`.
  */
 import {prefixLength} from '../../base/database-tag.ts'
-import type {Request} from '../../resp/request-decoder.ts'
+import {copyRequest, type Request} from '../../resp/request-decoder.ts'
 import type {Command} from '../command/command.ts'
 
 export function tagKeys(command: Command, request: Request, prefix: Buffer): void {
@@ -34,6 +34,13 @@ export function untagKeys(command: Command, request: Request): void {
     len[i]! -= length
   }
   request.bucket = -1
+}
+
+/** A copy of a request that waits, as its client sent it. */
+export function untagged({command, request}: {readonly command: Command; readonly request: Request}): Request {
+  const copy = copyRequest(request)
+  untagKeys(command, copy)
+  return copy
 }
 
 /** An inline request has no room before its arguments: it gets other bytes. */

@@ -12,7 +12,11 @@
  */
 import {BUCKET_COUNT, TRACKED_KEYS_MAX} from '../../constants.ts'
 import {keyBucket} from '../../base/crc16.ts'
+import {NO_TAG, prefixLength, tagOf} from '../../base/database-tag.ts'
+import {NO_DATABASE} from '../session.ts'
 import {TrackingState} from './tracking-state.ts'
+import type {Databases} from '../database/databases.ts'
+import type {Roles} from '../replication/roles.ts'
 import type {Host} from '../host.ts'
 import type {Request} from '../../resp/request-decoder.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
@@ -26,8 +30,16 @@ const CHANNEL = Buffer.from('__redis__:invalidate')
 /** Keys that are told of at a time when there are too many. */
 const ROOM_STEP = 2000
 
+interface TrackingPort {
+  readonly host: Pick<Host, 'push'>
+  readonly roles: Roles
+  readonly databases: Databases
+}
+
 export class Tracking implements KeyListener {
   readonly #host: Pick<Host, 'push'>
+  readonly #roles: Roles
+  readonly #databases: Databases
   readonly #watches: Watches
   /** By session id: a key that somebody read long ago must not keep a session that is gone. */
   readonly #sessions = new Map<number, Session>()
@@ -48,8 +60,10 @@ export class Tracking implements KeyListener {
   /** Whose command is being executed, if it tracks: for NOLOOP. */
   current: Session | null = null
 
-  constructor(host: Pick<Host, 'push'>, watches: Watches) {
+  constructor({host, roles, databases}: TrackingPort, watches: Watches) {
     this.#host = host
+    this.#roles = roles
+    this.#databases = databases
     this.#watches = watches
   }
 
@@ -160,9 +174,16 @@ export class Tracking implements KeyListener {
     for (const session of this.#take(bucket, key)) {
       if (!this.#isOwn(session)) this.#tell(session, [Buffer.from(key, 'latin1')])
     }
+    // Clients of databases hear it from the master, not from a copy.
+    const isOfDatabase = tagOf(bytes, from, length) !== NO_TAG && this.#roles.isServing(bucket)
     for (const [prefix, sessions] of this.#broadcasts) {
-      if (!key.startsWith(prefix)) continue
-      for (const session of sessions) if (!this.#isOwn(session)) this.#owe(session, prefix, key)
+      const isKey = key.startsWith(prefix)
+      const isName = isOfDatabase && key.startsWith(prefix, prefixLength(bytes, from))
+      if (!isKey && !isName) continue
+      for (const session of sessions) {
+        if ((session.database === NO_DATABASE ? isKey : isName) && !this.#isOwn(session))
+          this.#owe(session, prefix, key)
+      }
     }
   }
 
@@ -261,15 +282,26 @@ export class Tracking implements KeyListener {
 
   /** `keys`: null for all. */
   #tell(session: Session, keys: readonly Buffer[] | null): void {
-    const state = session.tracking!
-    const {redirect} = state.options
+    const names =
+      keys === null || session.database === NO_DATABASE ? keys : keys.map((key) => key.subarray(prefixLength(key)))
+    if (session.entryNode === '') this.#push(session, (out) => writeKeys(out, names))
+    else this.#databases.forwarding?.invalidate(session, names)
+  }
+
+  /** Passes on what the master of the session's database has told: an array in RESP, or null for all keys. */
+  pass(session: Session, keys: Buffer | null): void {
+    if (session.tracking !== null) this.#push(session, (out) => (keys === null ? out.null() : out.raw(keys)))
+  }
+
+  #push(session: Session, write: (out: ReplyWriter) => void): void {
+    const {redirect} = session.tracking!.options
     if (redirect?.isGone) return
     const target = redirect ?? session
     if (target.proto === 3) {
       return this.#host.push(target, (out) => {
         out.push(2)
         out.bulkString('invalidate')
-        writeKeys(out, keys)
+        write(out)
       })
     }
     // Of RESP2 only one who is subscribed understands messages that nobody asked for.
@@ -278,7 +310,7 @@ export class Tracking implements KeyListener {
       out.push(3)
       out.bulkString('message')
       out.bulkBuffer(CHANNEL)
-      writeKeys(out, keys)
+      write(out)
     })
   }
 
@@ -293,7 +325,7 @@ export class Tracking implements KeyListener {
   }
 }
 
-function writeKeys(out: ReplyWriter, keys: readonly Buffer[] | null): void {
+export function writeKeys(out: ReplyWriter, keys: readonly Buffer[] | null): void {
   if (keys === null) return out.null()
   out.array(keys.length)
   for (const key of keys) out.bulkBuffer(key)

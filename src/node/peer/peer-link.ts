@@ -7,6 +7,8 @@
  *                 both ways   both ways  id: open or  goodbye   dropped until the
  *                                        duplicate              socket is shut
  *
+ * A dialler that says `tunnel` before its proof wants a connection beside that one, for sessions (node/tunnel/): the acceptor opens it.
+ *
  * Any frame that has no place in the state, and any damaged one, ends the connection with a refusal that says why. Each state
  * can go to `ending` and to `closed`.
  */
@@ -32,7 +34,7 @@ export type LinkState = 'connecting' | 'greeting' | 'proving' | 'deciding' | 'op
 const EXPECTED: Record<LinkState, readonly FrameType[]> = {
   connecting: [],
   greeting: [FRAME.hello, FRAME.refuse],
-  proving: [FRAME.proof, FRAME.refuse],
+  proving: [FRAME.tunnel, FRAME.proof, FRAME.refuse],
   deciding: [FRAME.open, FRAME.duplicate, FRAME.refuse],
   open: [FRAME.packet, FRAME.goodbye, FRAME.refuse],
   ending: [],
@@ -75,6 +77,8 @@ export class Link {
   peer: Hello | null = null
   /** We had dialled, and found another node there, or ourselves. */
   isMisled = false
+  /** It carries sessions, not the cluster's packets. */
+  isTunnel = false
   /** When it was opened, ms of the monotonic clock. */
   openedAt = 0
   /** The node that was dialled; null if it was the other that dialled. */
@@ -120,6 +124,11 @@ export class Link {
     this.#outbox.push(FRAME.packet, bytes)
     this.#host.stats.packetsOut++
     return true
+  }
+
+  /** What is queued leaves now, not at the end of the turn. */
+  flush(): void {
+    this.#outbox.flush()
   }
 
   /** Ends it in good order: what is queued is sent, then a goodbye. One that is not open yet is cut off. */
@@ -169,6 +178,7 @@ export class Link {
 
   #takeControl(type: FrameType, payload: Buffer): void {
     if (type === FRAME.hello) this.#onHello(payload)
+    else if (type === FRAME.tunnel) this.isTunnel ||= this.expectedId === null
     else if (type === FRAME.proof) this.#onProof(payload)
     else if (type === FRAME.open) this.#onOpen()
     else if (type === FRAME.refuse) this.#onRefuse(payload)
@@ -187,6 +197,7 @@ export class Link {
     const {secret} = this.#host
     const [mine, yours]: [Role, Role] = this.expectedId === null ? ['acceptor', 'dialler'] : ['dialler', 'acceptor']
     this.#wantedProof = makeProof(secret, yours, bytes, this.#ownHello)
+    if (this.isTunnel) this.#say(FRAME.tunnel)
     this.#say(FRAME.proof, makeProof(secret, mine, this.#ownHello, bytes))
   }
 
@@ -211,7 +222,7 @@ export class Link {
 
   /** The smaller id decides which connection stays. */
   get #decides(): boolean {
-    return this.#own!.nodeId < this.peer!.nodeId
+    return this.isTunnel ? this.expectedId === null : this.#own!.nodeId < this.peer!.nodeId
   }
 
   #onOpen(): void {

@@ -64,7 +64,12 @@ export interface PeerNetEvents {
   refused(address: PeerAddress | null, reason: string, isAboutUs: boolean): void
 }
 
+/** Who is told of the links that are tunnels. */
+export type TunnelEvents = Pick<LinkHost, 'opened' | 'packet' | 'left'>
+
 export class PeerNet {
+  /** Null: none is taken. */
+  tunnels: TunnelEvents | null = null
   readonly stats: PeerStats = {bytesIn: 0, bytesOut: 0, packetsIn: 0, packetsOut: 0, connects: 0}
   readonly #options: PeerNetOptions
   readonly #events: PeerNetEvents
@@ -121,6 +126,14 @@ export class PeerNet {
     return this.#open.get(id)?.send(bytes) ?? false
   }
 
+  /** Dials once, for a tunnel; null after `close`. */
+  dialTunnel(address: PeerAddress): Link | null {
+    if (this.#closing) return null
+    const link = this.#dial(address)
+    link.isTunnel = true
+    return link
+  }
+
   isConnected(id: string): boolean {
     return this.#open.has(id)
   }
@@ -158,10 +171,13 @@ export class PeerNet {
       hello: (): Hello => ({nodeId, incarnation, clusterId: this.#options.clusterId()}),
       level: () => this.#options.level(),
       past: () => this.#options.past?.() ?? NO_PAST,
-      mayOpen: (link) => this.#mayOpen(link),
-      opened: (link) => this.#opened(link),
-      packet: (link, bytes) => this.#events.packet(link.peer!.nodeId, link.peer!.incarnation, bytes),
-      left: (link) => this.#left(link),
+      mayOpen: (link) => (link.isTunnel ? this.tunnels !== null : this.#mayOpen(link)),
+      opened: (link) => (link.isTunnel ? this.tunnels?.opened(link) : this.#opened(link)),
+      packet: (link, bytes) =>
+        link.isTunnel
+          ? this.tunnels?.packet(link, bytes)
+          : this.#events.packet(link.peer!.nodeId, link.peer!.incarnation, bytes),
+      left: (link) => (link.isTunnel ? this.tunnels?.left(link) : this.#left(link)),
       refused: (link, reason) => this.#refused(link, reason),
       gone: (link) => this.#gone(link),
     }
@@ -239,6 +255,7 @@ export class PeerNet {
   }
 
   #refused(link: Link, reason: string): void {
+    if (link.isTunnel) return this.#options.log.debug({reason}, 'tunnel refused')
     const dialer = this.#dialers.get(link.expectedId ?? link.peer?.nodeId ?? '')
     dialer?.slowDown()
     const isNews = reason !== (dialer ? dialer.lastReason : this.#lastStranger)
@@ -253,7 +270,7 @@ export class PeerNet {
 
   #gone(link: Link): void {
     this.#links.delete(link)
-    const dialer = this.#dialers.get(link.expectedId ?? '')
+    const dialer = link.isTunnel ? undefined : this.#dialers.get(link.expectedId ?? '')
     dialer?.finished(link)
     if (dialer && !this.#open.has(dialer.address.id)) dialer.retry(0)
     if (this.#links.size === 0) this.#onEmpty?.()

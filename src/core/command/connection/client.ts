@@ -1,4 +1,5 @@
 /** CLIENT: what is known of connections, and what one may say about oneself. */
+import {ERR_UNBLOCKED} from '../../blocking.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../context.ts'
 import {isClientName} from './connection-name.ts'
 import {caching, redirectOf, tracking, trackinginfo} from './client-tracking.ts'
@@ -67,13 +68,13 @@ function flagsOf(session: Session, isBlocked: boolean): string {
 
 /** The fields of Redis 7.2 in their order: go-redis refuses a line with any other. */
 function describe({engine, now}: Context, session: Session): string {
-  const isBlocked = engine.blocking.has(session)
+  const isBlocked = engine.blocking.has(session) || engine.databases.forwarding?.isBlocked(session) === true
   const seconds = (from: number): number => Math.max(0, Math.floor((now - from) / 1000))
   const multi = session.inTransaction ? session.queue.length : -1
   const [sub, psub, ssub] = session.subscriptions?.names.map((names) => names.size) ?? [0, 0, 0]
   return (
     `id=${session.id} addr=${session.address} laddr=${session.localAddress} fd=${session.id} name=${session.name} ` +
-    `age=${seconds(session.createdAt)} idle=${seconds(session.activeAt)} flags=${flagsOf(session, isBlocked)} db=0 ` +
+    `age=${seconds(session.createdAt)} idle=${seconds(session.activeAt)} flags=${flagsOf(session, isBlocked)} db=${Math.max(0, session.database)} ` +
     `sub=${sub} psub=${psub} ssub=${ssub} ` +
     `multi=${multi} qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=${session.queuedBytes} rbs=0 rbp=0 obl=0 oll=0 omem=${session.owedBytes} tot-mem=${session.owedBytes + session.queuedBytes} ` +
     `events=r cmd=${session.lastCommand} user=default redir=${redirectOf(session)} resp=${session.proto} lib-name=${session.libraryName} lib-ver=${session.libraryVersion}`
@@ -204,9 +205,16 @@ function unblock(c: Context): void {
   if (Number.isNaN(id)) return c.fail(ERR_NOT_INTEGER)
   let isUnblocked = false
   for (const session of c.engine.host.sessions()) {
-    if (session.id === id) isUnblocked = c.engine.blocking.unblock(session, c.argc === 4 && c.is(3, 'ERROR'))
+    if (session.id === id) isUnblocked = unblockSession(c, session, c.argc === 4 && c.is(3, 'ERROR'))
   }
   c.out.integer(isUnblocked ? 1 : 0)
+}
+
+function unblockSession({engine}: Context, session: Session, isError: boolean): boolean {
+  const {forwarding} = engine.databases
+  if (!forwarding?.isBlocked(session)) return engine.blocking.unblock(session, isError)
+  forwarding.unblock(session, (out) => (isError ? out.error(ERR_UNBLOCKED) : out.nullArray()))
+  return true
 }
 
 function capa(c: Context): void {

@@ -1,0 +1,277 @@
+/**
+ * Takes a session's requests to the master of their database, whoever that is by then, and brings the replies back.
+ *
+ *   handed back      nothing more was executed there: all that is unanswered goes to the next master
+ *   the leg is lost  what was not sent, and reads, go to the next master; writes under way get an error; a blocking request is repeated, and its
+ *                    receipt (core/database/receipts.ts) sees to it that it happens once
+ *   no master        after DATABASE_PATIENCE_MS: CLUSTERDOWN
+ *
+ * With a leg go its watches, which count as changed, and what was tracked, which the client is told to forget.
+ */
+import {DATABASE_PATIENCE_MS} from '../../constants.ts'
+import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../core/database/forwarding.ts'
+import {Leg, stateOf} from './leg.ts'
+import {
+  CONTROL_UNWATCH,
+  NOTE_HANDED_BACK,
+  NOTE_INVALIDATE,
+  NOTE_MESSAGE,
+  NOTE_REPHRASED,
+  NOTE_TRANSACTION,
+  NOTE_UNSERVED,
+  controlRequest,
+} from './protocol.ts'
+import {UNKNOWN, Unanswered} from './unanswered.ts'
+import type {Engine} from '../../core/engine.ts'
+import type {Session} from '../../core/session.ts'
+import type {Connection} from '../connection.ts'
+import type {LegOwner} from './leg.ts'
+import type {Tunnel} from './tunnel.ts'
+
+/** A master that kept the requests for so long was the right one: patience begins anew. */
+const SETTLED_MS = 1_000
+/** A node that has handed requests back is not sent them again at once. */
+const RETRY_MS_MIN = 2
+const RETRY_MS_MAX = 100
+const UNWATCH = controlRequest(CONTROL_UNWATCH)
+
+/** A request that nothing follows until it is answered. */
+export interface Solo {
+  readonly kind: 'blocking' | 'watch' | 'transaction' | 'watched transaction' | 'other'
+  readonly isExcepted: boolean
+  /** When the client sent it, monotonic ms. */
+  readonly since: number
+}
+
+export interface Addressee extends Pick<Connection, 'session' | 'relay' | 'relayPieces' | 'push'> {
+  /** The transaction was executed; its reply follows. */
+  executed(): void
+  /** Replies were relayed, and are no longer among the unanswered. */
+  answered(): void
+}
+
+export interface Dispatch {
+  readonly engine: Engine
+  /** Names this process. */
+  readonly name: string
+  /** The open tunnel to the master of this database; null: there is none now. */
+  tunnelTo(database: number): Tunnel | null
+  /** Have `Courier.send` called at the end of the turn, and in a few ms. */
+  soon(courier: Courier): void
+  later(courier: Courier): void
+}
+
+export class Courier implements LegOwner {
+  readonly unanswered = new Unanswered()
+  /** Of the unanswered requests. */
+  database = 0
+  solo: Solo | null = null
+  /** The session as its masters are told it; empty: it may have changed. */
+  state = ''
+  /** Called in place of a reply, when the request that waits for a key was called back. */
+  recalled: (() => void) | null = null
+  readonly #dispatch: Dispatch
+  readonly #addressee: Addressee
+  readonly #session: Session
+  #legs: Leg[] = []
+  /** Those that have the requests under way, and the watches. */
+  #carrying: Leg | null = null
+  #watching: Leg | null = null
+  #isPlanned = false
+  #soloCount = 0
+  /** A blocking request may have been served by a master that was lost. */
+  #isInDoubt = false
+  /** Since when the requests get nowhere, who had them last, and when they were sent or came back; monotonic ms. */
+  #stuck: {readonly since: number; tunnel: Tunnel | null; at: number} | null = null
+
+  constructor(dispatch: Dispatch, addressee: Addressee) {
+    this.#dispatch = dispatch
+    this.#addressee = addressee
+    this.#session = addressee.session
+  }
+
+  /** Requests were added. */
+  plan(): void {
+    if (this.#isPlanned) return
+    this.#isPlanned = true
+    this.#dispatch.soon(this)
+  }
+
+  send(): void {
+    this.#isPlanned = false
+    if (this.unanswered.count === 0) return
+    const leg = this.#carrying ?? this.#findLeg()
+    if (leg === null) return
+    this.#carrying = leg
+    this.unanswered.sendRest(leg.stream)
+    if (this.recalled === null) return
+    // Again and again: it may not have begun to wait yet.
+    leg.stream.tunnel.recall(leg.stream.id)
+    this.#dispatch.later(this)
+  }
+
+  /** The leg that takes the requests, told of the session. Null: they were answered here, or will be tried again. */
+  #findLeg(): Leg | null {
+    const {solo, recalled} = this
+    if (recalled !== null && !this.#isInDoubt) {
+      this.#drop(1)
+      recalled()
+      return null
+    }
+    const tunnel = this.#dispatch.tunnelTo(this.database)
+    if ((tunnel === null || this.#stuck !== null) && !this.#mayTry(tunnel)) return null
+    const leg = this.#legOver(tunnel!)
+    if (solo === null) leg.tell((this.state ||= stateOf(this.#session)), true)
+    else if (solo.kind === 'watched transaction' && leg !== this.#watching) {
+      this.answerHere(this.#session.proto === 3 ? '_\r\n' : '*-1\r\n', 1)
+      return null
+    } else leg.tell(this.#stateFor(solo), false)
+    return leg
+  }
+
+  #stateFor({kind, isExcepted, since}: Solo): string {
+    if (kind !== 'blocking') return stateOf(this.#session, isExcepted)
+    const client = `${this.#dispatch.name}:${this.#session.id}`
+    return stateOf(this.#session, isExcepted, {
+      client,
+      request: this.#soloCount,
+      waitedMs: Math.floor(performance.now() - since),
+    })
+  }
+
+  #mayTry(tunnel: Tunnel | null): boolean {
+    const now = performance.now()
+    const stuck = (this.#stuck ??= {since: now, tunnel: null, at: now})
+    const pause = Math.min(RETRY_MS_MAX, RETRY_MS_MIN + (stuck.at - stuck.since) / 2)
+    if (now - stuck.since > DATABASE_PATIENCE_MS) this.#giveUp()
+    else if (tunnel === null || (tunnel === stuck.tunnel && now - stuck.at < pause)) this.#dispatch.later(this)
+    else {
+      stuck.at = now
+      return true
+    }
+    return false
+  }
+
+  #giveUp(): void {
+    const errors = this.unanswered
+      .take()
+      .map((bytes) => (this.#isInDoubt || bytes.equals(UNKNOWN) ? ERR_OUTCOME_UNKNOWN : ERR_NO_MASTER))
+    for (const error of errors) this.#dispatch.engine.stats.countError(error)
+    this.answerHere(errors.map((error) => `-${error}\r\n`).join(''), 0)
+  }
+
+  /** `count`: of the unanswered that these replies are for. */
+  answerHere(replies: string, count: number): void {
+    this.#addressee.relay(Buffer.from(replies), 0, replies.length)
+    this.#answered(count)
+  }
+
+  #legOver(tunnel: Tunnel): Leg {
+    for (const leg of this.#legs) if (leg.stream.tunnel === tunnel) return leg
+    const leg = new Leg(tunnel.open(this.#session.address), this)
+    this.#legs.push(leg)
+    return leg
+  }
+
+  /** For a session that is told things unasked: the master at this tunnel's end knows it as it is now. */
+  listenOver(tunnel: Tunnel): Leg {
+    const leg = this.#legOver(tunnel)
+    if (leg !== this.#carrying) leg.tell((this.state ||= stateOf(this.#session)), true)
+    return leg
+  }
+
+  unwatch(): void {
+    this.#watching?.stream.send(UNWATCH)
+    this.#watching = null
+  }
+
+  replies(bytes: Buffer, from: number, to: number, count: number): void {
+    this.#addressee.relay(bytes, from, to)
+    this.#answered(count)
+  }
+
+  longReply(pieces: readonly Buffer[]): void {
+    this.#addressee.relayPieces(pieces)
+    this.#answered(1)
+  }
+
+  #answered(count: number): void {
+    const kind = this.solo?.kind
+    if (kind === 'watched transaction') this.unwatch()
+    if (kind === 'watch') {
+      const leg = this.#carrying
+      if (leg === null || (this.#watching !== null && this.#watching !== leg)) {
+        this.unwatch()
+        this.#session.isDirty = true
+      }
+      this.#watching = leg
+      this.#session.watchesElsewhere = true
+    }
+    this.#drop(count)
+    this.#addressee.answered()
+  }
+
+  #drop(count: number): void {
+    this.unanswered.drop(count)
+    this.#stuck = null
+    if (this.unanswered.sentCount === 0) this.#carrying = null
+    if (this.solo === null) return
+    this.solo = this.recalled = null
+    this.#isInDoubt = false
+    this.#soloCount++
+  }
+
+  note(leg: Leg, kind: number, body: Buffer): void {
+    if (kind === NOTE_INVALIDATE) this.#dispatch.engine.tracking.pass(this.#session, body.length === 0 ? null : body)
+    else if (kind === NOTE_MESSAGE) {
+      if (this.#session.isMonitor) this.#addressee.push((out) => out.raw(body))
+    } else if (leg !== this.#carrying) return
+    else if (kind === NOTE_HANDED_BACK || kind === NOTE_UNSERVED) {
+      if (kind === NOTE_UNSERVED) this.#isInDoubt = false
+      this.#leave(leg)
+    } else if (kind === NOTE_REPHRASED) {
+      this.unanswered.drop(1)
+      this.unanswered.addBytes(body)
+      this.unanswered.sentCount = 1
+    } else if (kind === NOTE_TRANSACTION) {
+      if (/^\*\d/.test(body.toString('latin1', 0, 2))) this.#addressee.executed()
+      this.replies(body, 0, body.length, 1)
+    }
+  }
+
+  lost(leg: Leg): void {
+    if (leg === this.#carrying) {
+      if (this.solo?.kind === 'blocking') this.#isInDoubt = true
+      else this.#giveUpWrites()
+    }
+    this.#leave(leg)
+  }
+
+  #giveUpWrites(): void {
+    const hasGivenUp = this.unanswered.giveUpWrites(this.#dispatch.engine.table)
+    // It must not be answered as one whose watched keys have changed.
+    if (hasGivenUp && this.solo !== null) this.solo = {...this.solo, kind: 'other'}
+  }
+
+  #leave(leg: Leg): void {
+    leg.close()
+    this.#legs = this.#legs.filter((other) => other !== leg)
+    this.#dispatch.engine.tracking.pass(this.#session, null)
+    if (leg === this.#watching) {
+      this.#watching = null
+      this.#session.isDirty ||= this.#session.watchesElsewhere
+    }
+    if (leg !== this.#carrying) return
+    const now = performance.now()
+    const since = this.#stuck !== null && now - this.#stuck.at < SETTLED_MS ? this.#stuck.since : now
+    this.#stuck = {since, tunnel: leg.stream.tunnel, at: now}
+    this.#carrying = null
+    this.unanswered.sentCount = 0
+    this.plan()
+  }
+
+  close(): void {
+    for (const leg of this.#legs.splice(0)) leg.close()
+    this.#drop(this.unanswered.count)
+  }
+}

@@ -1,0 +1,200 @@
+/**
+ * The entry node's end of a session of the standalone port. Requests go to the engine; one that it calls ELSEWHERE goes to the courier, and so do those for the
+ * same database behind it. Any other waits until these are answered, so that replies and effects keep their order. Hot path: `npm run bench:standalone`.
+ */
+import {IS_BLOCKING, IS_TRANSACTION_CONTROL, USES_DATABASE} from '../../core/command/command.ts'
+import {DONE, ELSEWHERE, PARKED} from '../../core/command/context.ts'
+import {isElsewhere, transactionDatabase} from '../../core/database/route.ts'
+import {untagged} from '../../core/database/tagging.ts'
+import {REPLY_OFF, REPLY_ON} from '../../core/session.ts'
+import {endTransaction} from '../../core/transaction/queue.ts'
+import {ReplyWriter} from '../../resp/reply-writer.ts'
+import {Courier} from './courier.ts'
+import type {BlockedRequest} from '../../core/blocking.ts'
+import type {Engine} from '../../core/engine.ts'
+import type {QueuedCommand, Session} from '../../core/session.ts'
+import type {Request} from '../../resp/request-decoder.ts'
+import type {Router} from '../connection-pool.ts'
+import type {Connection} from '../connection.ts'
+import type {Addressee, Dispatch, Solo} from './courier.ts'
+import type {Leg} from './leg.ts'
+
+const IS_SOLO = IS_BLOCKING | IS_TRANSACTION_CONTROL
+/** What these do in a transaction on another node is done to the session here, too. */
+const CHANGES_SESSION = /^(select|hello|[ps]?(un)?subscribe|client\|(setname|setinfo|tracking|no-touch|no-evict))$/
+
+export class Forwarder implements Router, Addressee {
+  readonly session: Session
+  readonly #connection: Connection
+  readonly #dispatch: Dispatch
+  readonly #engine: Engine
+  readonly #listeners: Set<Forwarder>
+  readonly #courier: Courier
+  /** The unanswered requests fell under CLIENT REPLY OFF or SKIP. */
+  #isMuted = false
+  #isParked = false
+  #sessionChanges: readonly QueuedCommand[] = []
+  #whenDrained: (() => void) | null = null
+  /** Over which it hears its master; null: that is this node, or out of reach. */
+  #heard: Leg | null = null
+
+  /** `listeners`: those whose `listen` is called again and again. */
+  constructor(dispatch: Dispatch, connection: Connection, listeners: Set<Forwarder>) {
+    this.session = connection.session
+    this.#connection = connection
+    this.#dispatch = dispatch
+    this.#engine = dispatch.engine
+    this.#listeners = listeners
+    this.#courier = new Courier(dispatch, this)
+  }
+
+  get isWaiting(): boolean {
+    return this.#courier.unanswered.count > 0
+  }
+
+  get isBlocked(): boolean {
+    return this.#courier.solo?.kind === 'blocking'
+  }
+
+  execute(request: Request, out: ReplyWriter): number {
+    const courier = this.#courier
+    if (courier.unanswered.count > 0) return this.#follow(request)
+    const {session} = this
+    const {watchesElsewhere} = session
+    const isExcepted = session.tracking !== null && session.tracking.isExcepted
+    const verdict = this.#engine.execute(session, request, out)
+    if (verdict === ELSEWHERE) return this.#begin(request, isExcepted)
+    courier.state = ''
+    if (watchesElsewhere && !session.watchesElsewhere) courier.unwatch()
+    if (session.tracking !== null || session.isMonitor) this.listen()
+    return verdict
+  }
+
+  #begin(request: Request, isExcepted: boolean): number {
+    const {session} = this
+    const courier = this.#courier
+    const {bits, fullName} = this.#engine.lastCommand
+    let kind: Solo['kind'] = (bits & IS_BLOCKING) !== 0 ? 'blocking' : fullName === 'watch' ? 'watch' : 'other'
+    session.lastCommand = fullName
+    courier.database = session.database
+    if (session.inTransaction) kind = this.#takeTransaction()
+    else courier.unanswered.add(request)
+    this.#start(kind !== 'other' || isExcepted ? {kind, isExcepted, since: performance.now()} : null)
+    return DONE
+  }
+
+  #takeTransaction(): Solo['kind'] {
+    const {session} = this
+    const {queue, watchesElsewhere, tracking} = session
+    const {databases, effects} = this.#engine
+    this.#courier.database = transactionDatabase(session, databases.count)
+    this.#courier.unanswered.addTransaction(queue.map(({request}) => request))
+    this.#sessionChanges = queue.filter(({command}) => CHANGES_SESSION.test(command.fullName))
+    endTransaction({session, effects})
+    if (tracking !== null) tracking.isExcepted = false
+    return watchesElsewhere ? 'watched transaction' : 'transaction'
+  }
+
+  #start(solo: Solo | null): void {
+    this.#isMuted = this.session.isAnswerMuted
+    this.session.isAnswerMuted = false
+    this.#courier.solo = solo
+    this.#courier.plan()
+  }
+
+  #follow(request: Request): number {
+    if (request.argc === 0) return DONE
+    const courier = this.#courier
+    const {table, roles, databases, now} = this.#engine
+    const command = table.find(request)
+    this.#isParked =
+      command === null ||
+      (command.bits & (USES_DATABASE | IS_SOLO)) !== USES_DATABASE ||
+      courier.solo !== null ||
+      courier.unanswered.isFull ||
+      this.session.replyMode !== (this.#isMuted ? REPLY_OFF : REPLY_ON) ||
+      !isElsewhere(roles, databases.of(courier.database).bucket)
+    if (this.#isParked) return PARKED
+    this.session.activeAt = now
+    courier.unanswered.add(request)
+    courier.plan()
+    return DONE
+  }
+
+  /** The request has waited for a key on this node, and goes on at the next master. */
+  handBack(blocked: BlockedRequest): void {
+    const waitedMs = Math.max(0, this.#engine.now - this.session.activeAt)
+    this.#courier.database = this.session.database
+    this.#courier.unanswered.add(untagged(blocked))
+    this.#start({kind: 'blocking', isExcepted: false, since: performance.now() - waitedMs})
+    this.#connection.complete(() => undefined)
+  }
+
+  unblock(write: (out: ReplyWriter) => void): void {
+    const out = new ReplyWriter()
+    out.proto = this.session.proto
+    write(out)
+    this.#recall(() => this.#courier.answerHere(out.take().toString(), 0))
+  }
+
+  drain(then: () => void): void {
+    this.#whenDrained = then
+    if (this.isBlocked) this.#recall(then)
+  }
+
+  #recall(then: () => void): void {
+    this.#courier.recalled = then
+    this.#courier.plan()
+  }
+
+  /** MONITOR and tracking with BCAST hear from the master of the selected database without asking it anything. */
+  listen(): void {
+    const {session} = this
+    const {roles, databases, tracking} = this.#engine
+    if (!session.isMonitor && !session.tracking?.options.isBroadcast) return void this.#listeners.delete(this)
+    const isAway = isElsewhere(roles, databases.of(session.database).bucket)
+    const tunnel = isAway ? this.#dispatch.tunnelTo(session.database) : null
+    const leg = tunnel && this.#courier.listenOver(tunnel)
+    // It may have missed changes.
+    if (leg !== this.#heard && this.#listeners.has(this)) tracking.pass(session, null)
+    this.#heard = leg
+    this.#listeners.add(this)
+  }
+
+  relay(bytes: Buffer, from: number, to: number): void {
+    if (!this.#isMuted) this.#connection.relay(bytes, from, to)
+  }
+
+  relayPieces(pieces: readonly Buffer[]): void {
+    if (!this.#isMuted) this.#connection.relayPieces(pieces)
+  }
+
+  push(write: (out: ReplyWriter) => void): void {
+    this.#connection.push(write)
+  }
+
+  executed(): void {
+    if (this.#sessionChanges.length === 0) return
+    const out = new ReplyWriter()
+    for (const {request} of this.#sessionChanges) this.#engine.execute(this.session, request, out)
+    this.#courier.state = ''
+    this.listen()
+  }
+
+  answered(): void {
+    if (this.#isParked) {
+      this.#isParked = false
+      this.#connection.wake()
+    }
+    const then = this.#whenDrained
+    if (then === null) return
+    this.#whenDrained = null
+    if (this.isWaiting) this.drain(then)
+    else then()
+  }
+
+  close(): void {
+    this.#listeners.delete(this)
+    this.#courier.close()
+  }
+}

@@ -1,0 +1,172 @@
+/** The master's end of a tunnelled session: an ordinary connection over a stream, which hands back what it cannot do instead of saying MOVED. */
+import {DATABASES_MAX, TUNNEL_SESSION_BYTES} from '../../constants.ts'
+import {DONE, ELSEWHERE, PARKED, WAITING} from '../../core/command/context.ts'
+import {ERR_OUTCOME_UNKNOWN} from '../../core/database/forwarding.ts'
+import {dropReceipt} from '../../core/database/receipts.ts'
+import {untagged} from '../../core/database/tagging.ts'
+import {REPLY_ON} from '../../core/session.ts'
+import {endWatches} from '../../core/transaction/queue.ts'
+import {Connection} from '../connection.ts'
+import {
+  CONTROL_STATE,
+  CONTROL_UNKNOWN,
+  CONTROL_UNWATCH,
+  NOTE_HANDED_BACK,
+  NOTE_REPHRASED,
+  NOTE_TRANSACTION,
+  NOTE_UNSERVED,
+  writeNote,
+  writeRequest,
+} from './protocol.ts'
+import type {Engine} from '../../core/engine.ts'
+import type {Session} from '../../core/session.ts'
+import type {ReplyWriter} from '../../resp/reply-writer.ts'
+import type {Request} from '../../resp/request-decoder.ts'
+import type {ConnectionPool, Router} from '../connection-pool.ts'
+import type {SessionState} from './protocol.ts'
+import type {Stream, StreamReader} from './stream.ts'
+
+export class Guest implements Router, StreamReader {
+  readonly connection: Connection
+  readonly isWaiting = false
+  readonly isBlocked = false
+  readonly #pool: ConnectionPool
+  readonly #engine: Engine
+  readonly #session: Session
+  readonly #stream: Stream
+  /** Its next request waits until the replies so far have left. */
+  #isThrottled = false
+  /** Where its last blocking request may have left a receipt. */
+  #receipt: {readonly database: number; readonly client: string} | null = null
+
+  constructor(pool: ConnectionPool, stream: Stream, entryNode: string, address: string) {
+    this.#pool = pool
+    this.#engine = pool.engine
+    this.#stream = stream
+    this.#session = pool.newSession(address, '', 0)
+    this.#session.entryNode = entryNode
+    this.#session.isAuthenticated = true
+    this.connection = new Connection(pool, this.#session, stream)
+    this.connection.router = this
+  }
+
+  execute(request: Request, out: ReplyWriter): number {
+    const session = this.#session
+    if (session.closesAfterReply) return DONE
+    if (request.len[0] === 0 && request.argc === 3) return this.#control(request, out)
+    this.#isThrottled = this.#stream.unreadBytes > TUNNEL_SESSION_BYTES
+    if (this.#isThrottled) return PARKED
+    const start = out.pos
+    const verdict = session.inTransaction
+      ? this.#inTransaction(request, out)
+      : this.#engine.execute(session, request, out)
+    // The entry node has answered MULTI and what was queued.
+    if (session.inTransaction) out.rewind(start)
+    if (verdict === WAITING) this.#rephrase(out)
+    if (verdict !== ELSEWHERE) return verdict
+    this.#receipt = null
+    this.#writeLast(out, NOTE_HANDED_BACK)
+    return DONE
+  }
+
+  #inTransaction(request: Request, out: ReplyWriter): number {
+    const session = this.#session
+    let verdict = DONE
+    writeNote(out, NOTE_TRANSACTION, () => (verdict = this.#engine.execute(session, request, out)))
+    // These are the entry node's matter.
+    this.#engine.pubsub.forget(session)
+    session.replyMode = REPLY_ON
+    return verdict
+  }
+
+  #rephrase(out: ReplyWriter): void {
+    const blocked = this.#engine.blocking.of(this.#session)
+    if (blocked?.command.fullName === 'xread')
+      writeNote(out, NOTE_REPHRASED, () => writeRequest(out, untagged(blocked)))
+  }
+
+  /** The request that was WAITING is not done. */
+  handBack(): void {
+    this.#dropReceipt()
+    this.connection.complete((out) => this.#writeLast(out, NOTE_UNSERVED))
+  }
+
+  #writeLast(out: ReplyWriter, kind: number): void {
+    writeNote(out, kind)
+    this.#session.closesAfterReply = true
+  }
+
+  #dropReceipt(): void {
+    if (this.#receipt) dropReceipt(this.#engine, this.#receipt.database, this.#receipt.client)
+    this.#receipt = null
+  }
+
+  #control({buf, off, len}: Request, out: ReplyWriter): number {
+    const kind = String.fromCharCode(buf[off[1]!]!)
+    if (kind === CONTROL_UNKNOWN) out.error(ERR_OUTCOME_UNKNOWN)
+    else if (kind === CONTROL_UNWATCH) endWatches({session: this.#session, effects: this.#engine.effects})
+    else {
+      const state = kind === CONTROL_STATE ? parseState(buf.toString('utf8', off[2], off[2]! + len[2]!)) : null
+      if (state === null) this.#stream.destroy()
+      else this.#adopt(state)
+    }
+    return DONE
+  }
+
+  #adopt(state: SessionState): void {
+    const session = this.#session
+    const {tracking, monitors} = this.#engine
+    session.database = state.database
+    session.proto = state.proto
+    session.name = state.name
+    session.isNoTouch = state.isNoTouch
+    session.isMonitor = state.isMonitor
+    session.attempt = state.attempt
+    if (state.attempt) this.#receipt = {database: state.database, client: state.attempt.client}
+    if (state.isMonitor) monitors.add(session)
+    else monitors.delete(session)
+    if (state.tracking === null || session.tracking?.options.isBroadcast) tracking.stop(session)
+    if (state.tracking === null) return
+    tracking.start(session, {...state.tracking, redirect: null})
+    session.tracking!.isExcepted = state.isExcepted
+  }
+
+  /** By way of the buffer that sockets are read into, for which the decoder has a view at hand. */
+  data(bytes: Buffer, from: number, to: number): void {
+    const {readBuffer} = this.#pool
+    this.connection.receive(readBuffer, bytes.copy(readBuffer, 0, from, to))
+  }
+
+  recalled(): void {
+    this.#engine.blocking.handBack(this.#session)
+  }
+
+  drained(): void {
+    if (this.#isThrottled) this.connection.wake()
+  }
+
+  closed(isByPeer: boolean): void {
+    if (isByPeer) this.#dropReceipt()
+    this.connection.onClose()
+  }
+
+  drain(then: () => void): void {
+    then()
+  }
+
+  close(): void {
+    this.#stream.destroy()
+  }
+}
+
+function parseState(text: string): SessionState | null {
+  try {
+    const state = JSON.parse(text) as SessionState
+    const {database, proto, name, tracking, attempt} = state
+    const texts = [name, ...(tracking === null ? [] : tracking.prefixes), attempt === null ? '' : attempt.client]
+    const isDatabase = Number.isInteger(database) && database >= 0 && database < DATABASES_MAX
+    return isDatabase && (proto === 2 || proto === 3) && texts.every((one) => typeof one === 'string') ? state : null
+  } catch {
+    return null
+  }
+}

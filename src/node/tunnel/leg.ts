@@ -1,0 +1,70 @@
+/** A session's stream to one master, at the entry node. It stays open while the session lives, since that master may watch and track keys for it. */
+import {CONTROL_STATE, controlRequest, readNote} from './protocol.ts'
+import {ReplySplitter} from './reply-splitter.ts'
+import type {Attempt, Session} from '../../core/session.ts'
+import type {SessionState} from './protocol.ts'
+import type {ReplySink} from './reply-splitter.ts'
+import type {Stream, StreamReader} from './stream.ts'
+
+export interface LegOwner extends Omit<ReplySink, 'note'> {
+  note(leg: Leg, kind: number, body: Buffer): void
+  lost(leg: Leg): void
+}
+
+export class Leg implements StreamReader, ReplySink {
+  readonly stream: Stream
+  /** Null: it has let go of this leg. */
+  #owner: LegOwner | null
+  readonly #splitter = new ReplySplitter(this)
+  /** The state that the master has; empty: not known. */
+  #told = ''
+
+  constructor(stream: Stream, owner: LegOwner) {
+    this.stream = stream
+    this.#owner = owner
+    stream.reader = this
+  }
+
+  /** `isLasting` false: the next request may change it there. */
+  tell(state: string, isLasting: boolean): void {
+    if (state !== this.#told) this.stream.send(controlRequest(CONTROL_STATE, state))
+    this.#told = isLasting ? state : ''
+  }
+
+  close(): void {
+    this.#owner = null
+    this.stream.destroy()
+  }
+
+  data(bytes: Buffer, from: number, to: number): void {
+    this.#splitter.receive(bytes, from, to)
+  }
+
+  closed(): void {
+    this.#owner?.lost(this)
+  }
+
+  replies(bytes: Buffer, from: number, to: number, count: number): void {
+    this.#owner?.replies(bytes, from, to, count)
+  }
+
+  longReply(pieces: readonly Buffer[]): void {
+    this.#owner?.longReply(pieces)
+  }
+
+  note(note: Buffer): void {
+    const {kind, body} = readNote(note)
+    this.#owner?.note(this, kind, body)
+  }
+}
+
+export function stateOf(session: Session, isExcepted = false, attempt: Attempt | null = null): string {
+  const {database, proto, name, isNoTouch, isMonitor} = session
+  const tracking = session.tracking && {
+    ...session.tracking.options,
+    redirect: null,
+    prefixes: session.tracking.prefixes,
+  }
+  const state: SessionState = {database, proto, name, isNoTouch, isMonitor, tracking, isExcepted, attempt}
+  return JSON.stringify(state)
+}

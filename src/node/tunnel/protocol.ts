@@ -1,0 +1,72 @@
+/**
+ * What is said in one stream of a tunnel. The entry node, to which the client is connected, sends requests in RESP and the master answers each, in order.
+ * Between them stand two things that no client can say or hear:
+ *
+ *   to the master   a control request: its name is empty, then a kind and perhaps a text
+ *   from it         a note: as a bulk string, but with `&`; its first byte is its kind
+ */
+import type {Attempt} from '../../core/session.ts'
+import type {TrackingOptions} from '../../core/tracking/tracking-state.ts'
+import type {ReplyWriter} from '../../resp/reply-writer.ts'
+import type {Request} from '../../resp/request-decoder.ts'
+
+/** With a SessionState in JSON. No reply. */
+export const CONTROL_STATE = 's'
+/** No reply. */
+export const CONTROL_UNWATCH = 'u'
+/** Stands for a write that must not be repeated, so that its error comes in its place among the replies. */
+export const CONTROL_UNKNOWN = '?'
+
+export const NOTE = 38
+/** The next request was not executed, and no other will be in this stream. */
+export const NOTE_HANDED_BACK = 1
+/** The same of one that has waited for a key: so no master before this one has served it either. */
+export const NOTE_UNSERVED = 6
+/** The whole reply to a transaction. */
+export const NOTE_TRANSACTION = 2
+/** A push for the client. */
+export const NOTE_MESSAGE = 3
+/** An array of keys that the client must forget; nothing: all. */
+export const NOTE_INVALIDATE = 4
+/** The request waits, and is to be repeated in this form: XREAD with ids in place of `$`. */
+export const NOTE_REPHRASED = 5
+
+/** What the master must know of a session. */
+export interface SessionState {
+  readonly database: number
+  readonly proto: 2 | 3
+  readonly name: string
+  readonly isNoTouch: boolean
+  readonly isMonitor: boolean
+  readonly tracking: TrackingOptions | null
+  /** CLIENT CACHING was sent before the next request. */
+  readonly isExcepted: boolean
+  readonly attempt: Attempt | null
+}
+
+export function controlRequest(kind: string, text = ''): Buffer {
+  return Buffer.from(`*3\r\n$0\r\n\r\n$1\r\n${kind}\r\n$${Buffer.byteLength(text)}\r\n${text}\r\n`)
+}
+
+export function writeRequest(out: ReplyWriter, {argc, buf, off, len}: Request): void {
+  out.array(argc)
+  for (let i = 0; i < argc; i++) out.bulk(buf, off[i]!, len[i]!)
+}
+
+const LENGTH_DIGITS = 10
+const NOTE_HEAD = Buffer.from(`&${'0'.repeat(LENGTH_DIGITS)}\r\n\0`)
+const CRLF = Buffer.from('\r\n')
+
+export function writeNote(out: ReplyWriter, kind: number, write?: (out: ReplyWriter) => void): void {
+  const start = out.pos
+  out.raw(NOTE_HEAD)
+  const from = out.pos - 1
+  write?.(out)
+  out.buf[from] = kind
+  out.buf.write(String(out.pos - from).padStart(LENGTH_DIGITS, '0'), start + 1, 'latin1')
+  out.raw(CRLF)
+}
+
+export function readNote(note: Buffer): {readonly kind: number; readonly body: Buffer} {
+  return {kind: note[NOTE_HEAD.length - 1]!, body: note.subarray(NOTE_HEAD.length, -CRLF.length)}
+}

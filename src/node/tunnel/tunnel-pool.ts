@@ -1,0 +1,95 @@
+/**
+ * A node's tunnels: one to each master that its clients need, dialled when first needed, and one from each node whose clients need it. They are connections
+ * to the peer port beside the cluster's own, where a large reply would delay leases. Requests that were on their way when this node became their master reach
+ * it through a tunnel to itself.
+ */
+import {PEER_BACKOFF_MS_MIN, TUNNEL_HEARTBEAT_MS} from '../../constants.ts'
+import {Tunnel} from './tunnel.ts'
+import type {ClusterMap, Member} from '../../core/cluster/cluster-map.ts'
+import type {NodeLog} from '../log.ts'
+import type {Link} from '../peer/peer-link.ts'
+import type {PeerNet, TunnelEvents} from '../peer/peer-net.ts'
+import type {Stream} from './stream.ts'
+import type {Line} from './tunnel.ts'
+
+type Accept = (stream: Stream, entryNode: string, address: string) => void
+
+export class TunnelPool implements TunnelEvents {
+  net: PeerNet | null = null
+  readonly #selfId: string
+  readonly #accept: Accept
+  readonly #log: NodeLog
+  readonly #open = new Map<Link, Tunnel>()
+  /** By node id, the last link that was dialled, and when (monotonic ms). */
+  readonly #dialled = new Map<string, {readonly link: Link; readonly at: number}>()
+  #toSelf: Tunnel | null = null
+  #beatAt = 0
+
+  constructor(selfId: string, accept: Accept, log: NodeLog) {
+    this.#selfId = selfId
+    this.#accept = accept
+    this.#log = log
+  }
+
+  get toSelf(): Tunnel {
+    if (this.#toSelf !== null) return this.#toSelf
+    const lineTo = (end: () => Tunnel): Line => ({
+      send: (packet) => void setImmediate(() => end().receive(packet)),
+      destroy: () => end().destroy(),
+    })
+    const far: Tunnel = new Tunnel(
+      lineTo(() => near),
+      (stream, address) => this.#accept(stream, this.#selfId, address),
+    )
+    const near = new Tunnel(lineTo(() => far))
+    return (this.#toSelf = near)
+  }
+
+  /** Null: it is not open yet. */
+  to({id, peerHost, peerPort}: Member): Tunnel | null {
+    const last = this.#dialled.get(id)
+    if (last && last.link.state !== 'closed' && last.link.state !== 'ending') return this.#open.get(last.link) ?? null
+    const at = performance.now()
+    if (last && at - last.at < PEER_BACKOFF_MS_MIN) return null
+    const link = this.net?.dialTunnel({id, host: peerHost, port: peerPort})
+    if (link) this.#dialled.set(id, {link, at})
+    return null
+  }
+
+  tick(map: ClusterMap): void {
+    for (const [id, {link}] of this.#dialled) {
+      const member = map.member(id)
+      if (member?.isDown) link.destroy()
+      if (!member && link.state === 'closed') this.#dialled.delete(id)
+    }
+    const now = performance.now()
+    if (now - this.#beatAt < TUNNEL_HEARTBEAT_MS) return
+    this.#beatAt = now
+    for (const tunnel of this.#open.values()) tunnel.beat()
+  }
+
+  opened(link: Link): void {
+    const {nodeId} = link.peer!
+    const isOurs = link.expectedId !== null
+    // Its dialler has given the old one up: nothing more of that may be executed.
+    if (!isOurs)
+      for (const old of this.#open.keys()) if (old.expectedId === null && old.peer!.nodeId === nodeId) old.destroy()
+    const line: Line = {
+      send: (packet) => (link.send(packet) ? link.flush() : process.nextTick(() => link.destroy())),
+      destroy: () => link.destroyUnlessEnding(),
+    }
+    this.#open.set(link, new Tunnel(line, isOurs ? null : (stream, address) => this.#accept(stream, nodeId, address)))
+    this.#log.info({peer: nodeId, dialled: isOurs}, 'tunnel opened')
+  }
+
+  packet(link: Link, bytes: Buffer): void {
+    this.#open.get(link)?.receive(bytes)
+  }
+
+  left(link: Link): void {
+    const tunnel = this.#open.get(link)
+    if (!this.#open.delete(link)) return
+    this.#log.info({peer: link.peer!.nodeId}, 'tunnel closed')
+    tunnel!.destroy()
+  }
+}

@@ -1,0 +1,174 @@
+/**
+ * Many streams of bytes over one line between two nodes. Its packets hold frames:
+ *
+ *   u32 LE stream | u8 type | u24 LE length | payload
+ *
+ * Only the node that dialled opens streams. No more than a window is under way; what has no room waits in its stream, and such streams take turns, so that a
+ * large reply does not hold up the others. Hot path: `npm run bench:standalone`.
+ */
+import {SHARED_READ_BYTES, TUNNEL_SILENCE_MS, TUNNEL_HEARTBEAT_MS, TUNNEL_WINDOW_BYTES} from '../../constants.ts'
+import {Stream} from './stream.ts'
+
+/** With the client's address. */
+const OPEN = 1
+const DATA = 2
+const CLOSE = 3
+/** Hand back the request, if it waits for a key. */
+const RECALL = 4
+/** In place of a stream: bytes of data that were taken since the last one. Also the heartbeat. */
+const CREDIT = 5
+
+const HEAD_BYTES = 8
+const SLICE_BYTES = SHARED_READ_BYTES
+const BLOCK_BYTES = 4 * SLICE_BYTES
+const LOOP_MAX = 64
+const NOTHING = Buffer.alloc(0)
+
+export interface Line {
+  /** The bytes do not change afterwards. */
+  send(packet: Buffer): void
+  destroy(): void
+}
+
+export class Tunnel {
+  isOpen = true
+  readonly #line: Line
+  readonly #accept: ((stream: Stream, address: string) => void) | null
+  readonly #streams = new Map<number, Stream>()
+  /** Those that have more to send, in the order of their turns. */
+  readonly #backlogged = new Set<Stream>()
+  #lastId = 0
+  #credit = TUNNEL_WINDOW_BYTES
+  #taken = 0
+  #silentBeats = 0
+  /** The next packet is `#block[#start, #end)`. */
+  #block = NOTHING
+  #start = 0
+  #end = 0
+  #isFlushPlanned = false
+
+  /** `accept`: takes the streams that the other end opens. */
+  constructor(line: Line, accept: ((stream: Stream, address: string) => void) | null = null) {
+    this.#line = line
+    this.#accept = accept
+  }
+
+  open(address: string): Stream {
+    do this.#lastId = (this.#lastId + 1) & 0x3fff_ffff
+    while (this.#streams.has(this.#lastId))
+    this.#frame(this.#lastId, OPEN, Buffer.from(address))
+    return this.#add(this.#lastId)
+  }
+
+  #add(id: number): Stream {
+    const stream = new Stream(this, id)
+    this.#streams.set(id, stream)
+    return stream
+  }
+
+  /** False: there is no room, and the stream must keep the bytes and ask for a turn. */
+  write(id: number, bytes: Buffer, from: number, to: number): boolean {
+    if (this.#credit <= 0 || to - from > SLICE_BYTES) return false
+    this.#credit -= to - from
+    this.#frame(id, DATA, bytes, from, to)
+    return true
+  }
+
+  askForTurn(stream: Stream): void {
+    this.#backlogged.add(stream)
+    this.#planFlush()
+  }
+
+  recall(id: number): void {
+    this.#frame(id, RECALL)
+  }
+
+  closeStream(stream: Stream): void {
+    this.#backlogged.delete(stream)
+    if (this.#streams.delete(stream.id)) this.#frame(stream.id, CLOSE)
+  }
+
+  receive(packet: Buffer): void {
+    this.#silentBeats = 0
+    for (let at = 0; at < packet.length && this.isOpen;) {
+      const from = at + HEAD_BYTES
+      if (from > packet.length) return this.destroy()
+      const id = packet.readInt32LE(at)
+      const word = packet.readInt32LE(at + 4)
+      at = from + (word >>> 8)
+      if (at > packet.length || at - from > SLICE_BYTES) return this.destroy()
+      if ((word & 0xff) === DATA) {
+        this.#taken += at - from
+        this.#streams.get(id)?.reader.data(packet, from, at)
+      } else this.#control(id, word & 0xff, packet.subarray(from, at))
+    }
+    if (this.#taken >= TUNNEL_WINDOW_BYTES / 4) this.#giveCredit()
+  }
+
+  #control(id: number, type: number, payload: Buffer): void {
+    if (type === OPEN && this.#accept && !this.#streams.has(id)) this.#accept(this.#add(id), payload.toString())
+    else if (type === CLOSE) this.#streams.get(id)?.lose(true)
+    else if (type === RECALL) this.#streams.get(id)?.reader.recalled?.()
+    else if (type === CREDIT) {
+      this.#credit += id
+      this.#planFlush()
+    } else this.destroy()
+  }
+
+  /** Every TUNNEL_HEARTBEAT_MS. Silence is counted in these, since time in which this process stood still says nothing of the other. */
+  beat(): void {
+    if (++this.#silentBeats * TUNNEL_HEARTBEAT_MS > TUNNEL_SILENCE_MS) this.destroy()
+    else this.#giveCredit()
+  }
+
+  /** Not while a client is served: all streams are told. */
+  destroy(): void {
+    if (!this.isOpen) return
+    this.isOpen = false
+    this.#line.destroy()
+    for (const stream of this.#streams.values()) stream.lose(false)
+  }
+
+  #giveCredit(): void {
+    this.#frame(this.#taken, CREDIT)
+    this.#taken = 0
+  }
+
+  #frame(id: number, type: number, bytes: Buffer = NOTHING, from = 0, to = bytes.length): void {
+    if (!this.isOpen) return
+    const length = to - from
+    if (this.#end + HEAD_BYTES + length > this.#block.length) {
+      this.#sendPacket()
+      this.#block = Buffer.allocUnsafeSlow(BLOCK_BYTES)
+      this.#start = this.#end = 0
+    }
+    const block = this.#block
+    const at = block.writeInt32LE(type | (length << 8), block.writeInt32LE(id, this.#end))
+    if (length > LOOP_MAX) bytes.copy(block, at, from, to)
+    else for (let i = 0; i < length; i++) block[at + i] = bytes[from + i]!
+    this.#end = at + length
+    this.#planFlush()
+  }
+
+  /** Both ends write all that a turn has for the tunnel in one go, so there is nothing to wait for. */
+  #planFlush(): void {
+    if (this.#isFlushPlanned) return
+    this.#isFlushPlanned = true
+    process.nextTick(this.#flush)
+  }
+
+  readonly #flush = (): void => {
+    for (const stream of this.#backlogged) {
+      if (this.#credit <= 0) break
+      this.#backlogged.delete(stream)
+      stream.takeTurn(SLICE_BYTES)
+    }
+    this.#isFlushPlanned = false
+    this.#sendPacket()
+  }
+
+  #sendPacket(): void {
+    if (this.#end > this.#start && this.isOpen) this.#line.send(this.#block.subarray(this.#start, this.#end))
+    this.#start = this.#end
+  }
+}

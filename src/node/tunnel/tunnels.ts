@@ -1,0 +1,138 @@
+/**
+ * Every node takes every command of the standalone port, and passes on what is for a database that it does not serve:
+ *
+ *   entry node   client -> Connection -> Forwarder -> Courier -> Leg -> Stream -+
+ *                                                                               | Tunnel
+ *   master       engine <- Guest <- Connection <----------------------- Stream -+
+ *
+ * This file joins them, and is what the engine knows of them.
+ */
+import {randomBytes} from 'node:crypto'
+import {ERR_NO_MASTER} from '../../core/database/forwarding.ts'
+import {isElsewhere} from '../../core/database/route.ts'
+import {writeKeys} from '../../core/tracking/tracking.ts'
+import {Courier} from './courier.ts'
+import {Forwarder} from './forwarder.ts'
+import {Guest} from './guest.ts'
+import {NOTE_INVALIDATE, writeNote} from './protocol.ts'
+import {TunnelPool} from './tunnel-pool.ts'
+import type {BlockedRequest} from '../../core/blocking.ts'
+import type {Forwarding} from '../../core/database/forwarding.ts'
+import type {Engine} from '../../core/engine.ts'
+import type {Session} from '../../core/session.ts'
+import type {ReplyWriter} from '../../resp/reply-writer.ts'
+import type {ConnectionPool} from '../connection-pool.ts'
+import type {Connection} from '../connection.ts'
+import type {NodeLog} from '../log.ts'
+import type {PeerNet} from '../peer/peer-net.ts'
+import type {Dispatch} from './courier.ts'
+import type {Stream} from './stream.ts'
+import type {Tunnel} from './tunnel.ts'
+
+const RETRY_MS = 3
+/** Couriers that send in one turn: after a failover all want to, and heartbeats must get through. */
+const TURN_COURIERS = 1_000
+
+export class Tunnels implements Forwarding, Dispatch {
+  readonly engine: Engine
+  readonly name = randomBytes(8).toString('hex')
+  readonly #connections: ConnectionPool
+  readonly #pool: TunnelPool
+  readonly #listeners = new Set<Forwarder>()
+  readonly #soon: Courier[] = []
+  readonly #later = new Set<Courier>()
+
+  constructor(connections: ConnectionPool, log: NodeLog) {
+    this.engine = connections.engine
+    this.#connections = connections
+    this.#pool = new TunnelPool(this.engine.nodeId, this.#accept, log)
+    this.engine.databases.forwarding = this
+  }
+
+  attach(net: PeerNet): void {
+    this.#pool.net = net
+    net.tunnels = this.#pool
+  }
+
+  forwarderOf(connection: Connection): Forwarder {
+    return new Forwarder(this, connection, this.#listeners)
+  }
+
+  readonly #accept = (stream: Stream, entryNode: string, address: string): void => {
+    const guest = new Guest(this.#connections, stream, entryNode, address)
+    stream.reader = guest
+    this.#connections.guests.set(guest.connection.session.id, guest.connection)
+  }
+
+  tick(): void {
+    if (this.engine.cluster) this.#pool.tick(this.engine.cluster.map)
+    for (const listener of this.#listeners) listener.listen()
+  }
+
+  tunnelTo(database: number): Tunnel | null {
+    const {databases, roles, cluster, nodeId} = this.engine
+    const {bucket} = databases.of(database)
+    if (!isElsewhere(roles, bucket)) return this.#pool.toSelf
+    const master = cluster?.map.members[cluster.map.master[bucket]!]
+    return master && !master.isDown && master.id !== nodeId ? this.#pool.to(master) : null
+  }
+
+  soon(courier: Courier): void {
+    if (this.#soon.push(courier) === 1) setImmediate(this.#send)
+  }
+
+  readonly #send = (): void => {
+    const couriers = this.#soon.splice(0, TURN_COURIERS)
+    if (this.#soon.length > 0) setImmediate(this.#send)
+    for (const courier of couriers) courier.send()
+  }
+
+  later(courier: Courier): void {
+    if (this.#later.size === 0) setTimeout(this.#retry, RETRY_MS).unref()
+    this.#later.add(courier)
+  }
+
+  readonly #retry = (): void => {
+    for (const courier of this.#later) courier.plan()
+    this.#later.clear()
+  }
+
+  handBack(session: Session, blocked: BlockedRequest | null): void {
+    const connection = this.#connections.find(session)
+    const router = connection?.router
+    if (router instanceof Guest) router.handBack()
+    else if (router instanceof Forwarder && blocked !== null) router.handBack(blocked)
+    else connection?.complete((out) => out.error(ERR_NO_MASTER))
+  }
+
+  isBlocked(session: Session): boolean {
+    return this.#connections.find(session)?.router?.isBlocked ?? false
+  }
+
+  unblock(session: Session, write: (out: ReplyWriter) => void): void {
+    const router = this.#connections.find(session)?.router
+    if (router instanceof Forwarder) router.unblock(write)
+  }
+
+  invalidate(session: Session, keys: readonly Buffer[] | null): void {
+    this.#connections.find(session)?.push((out) => writeNote(out, NOTE_INVALIDATE, () => keys && writeKeys(out, keys)))
+  }
+
+  ask(database: number, args: readonly (string | Buffer)[], done: (reply: Buffer) => void): void {
+    let reply: readonly Buffer[] = []
+    const courier: Courier = new Courier(this, {
+      session: this.#connections.newSession('node', '', database),
+      relay: (bytes, from, to) => (reply = [bytes.subarray(from, to)]),
+      relayPieces: (pieces) => (reply = pieces),
+      push: () => undefined,
+      executed: () => undefined,
+      answered: () => {
+        courier.close()
+        done(Buffer.concat(reply))
+      },
+    })
+    courier.database = database
+    courier.unanswered.addArguments(args)
+    courier.plan()
+  }
+}

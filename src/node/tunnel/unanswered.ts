@@ -1,0 +1,127 @@
+/**
+ * The requests of a session that were passed on, or are to be, and have no reply yet: kept as the bytes that are sent, so that another master can be sent
+ * them again. A transaction counts as one. Hot path: `npm run bench:standalone`.
+ */
+import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from '../../constants.ts'
+import {IS_READ_ONLY, IS_WRITE, MAY_REPLICATE, RUNS_SCRIPT} from '../../core/command/command.ts'
+import {ReplyWriter} from '../../resp/reply-writer.ts'
+import {COMPLETE, RequestDecoder} from '../../resp/request-decoder.ts'
+import {CONTROL_UNKNOWN, controlRequest, writeRequest} from './protocol.ts'
+import type {CommandTable} from '../../core/command/command-table.ts'
+import type {Request} from '../../resp/request-decoder.ts'
+import type {Stream} from './stream.ts'
+
+/** There may be 10,000 sessions. */
+const INITIAL_BYTES = 256
+const KEEP_BYTES_MAX = 16 * 1024
+const MULTI = Buffer.from('*1\r\n$5\r\nMULTI\r\n')
+const EXEC = Buffer.from('*1\r\n$4\r\nEXEC\r\n')
+export const UNKNOWN = controlRequest(CONTROL_UNKNOWN)
+
+export class Unanswered {
+  count = 0
+  /** The first so many are under way. */
+  sentCount = 0
+  #out = new ReplyWriter(INITIAL_BYTES)
+  /** Request i lies between `#bounds[#first + i]` and the next. */
+  readonly #bounds = [0]
+  #first = 0
+
+  get isFull(): boolean {
+    return this.count >= TUNNEL_SESSION_REQUESTS || this.#out.pos - this.#bounds[this.#first]! >= TUNNEL_SESSION_BYTES
+  }
+
+  add(request: Request): void {
+    writeRequest(this.#out, request)
+    this.#close()
+  }
+
+  addTransaction(requests: readonly Request[]): void {
+    this.#out.raw(MULTI)
+    for (const request of requests) writeRequest(this.#out, request)
+    this.addBytes(EXEC)
+  }
+
+  addArguments(args: readonly (string | Buffer)[]): void {
+    this.#out.array(args.length)
+    for (const arg of args) this.#out.bulkBuffer(typeof arg === 'string' ? Buffer.from(arg) : arg)
+    this.#close()
+  }
+
+  addBytes(bytes: Buffer): void {
+    this.#out.raw(bytes)
+    this.#close()
+  }
+
+  #close(): void {
+    this.#bounds[this.#first + ++this.count] = this.#out.pos
+  }
+
+  sendRest(stream: Stream): void {
+    stream.send(this.#out.buf, this.#bounds[this.#first + this.sentCount], this.#out.pos)
+    this.sentCount = this.count
+  }
+
+  /** The first so many have their replies. */
+  drop(count: number): void {
+    const out = this.#out
+    const bounds = this.#bounds
+    this.#first += count
+    this.count -= count
+    this.sentCount = Math.max(0, this.sentCount - count)
+    const start = bounds[this.#first]!
+    if (start < out.pos - start) return
+    if (this.count > 0) out.buf.copyWithin(0, start, out.pos)
+    else if (out.buf.length > KEEP_BYTES_MAX) this.#out = new ReplyWriter(INITIAL_BYTES)
+    out.pos -= start
+    for (let i = 0; i <= this.count; i++) bounds[i] = bounds[this.#first + i]! - start
+    this.#first = 0
+  }
+
+  /** Copies of all; none is left. */
+  take(): Buffer[] {
+    const bounds = this.#bounds.slice(this.#first, this.#first + this.count + 1)
+    const all = bounds.slice(1).map((end, i) => Buffer.from(this.#out.buf.subarray(bounds[i], end)))
+    this.drop(this.count)
+    return all
+  }
+
+  /**
+   * Nobody knows what became of those under way. Writes among them are replaced by UNKNOWN, and so is a read that would now see what a write behind it
+   * has done. True if there was a write.
+   */
+  giveUpWrites(table: CommandTable): boolean {
+    const {sentCount} = this
+    const all = this.take()
+    const written = new Set<string | null>()
+    for (let i = sentCount - 1; i >= 0; i--) {
+      const {isWrite, keys} = accessOf(all[i]!, table)
+      const isOvertaken = written.size > 0 && keys.some((key) => key === null || written.has(key) || written.has(null))
+      if (isWrite) for (const key of keys) written.add(key)
+      if (isWrite || isOvertaken) all[i] = UNKNOWN
+    }
+    for (const bytes of all) this.addBytes(bytes)
+    return written.size > 0
+  }
+}
+
+/** Of the requests in these bytes. A key that is null stands for any. */
+function accessOf(bytes: Buffer, table: CommandTable): {isWrite: boolean; keys: (string | null)[]} {
+  const decoder = new RequestDecoder()
+  const keys: (string | null)[] = []
+  let isWrite = false
+  while (decoder.used < bytes.length && decoder.next(bytes, decoder.used, bytes.length) === COMPLETE) {
+    const {request} = decoder
+    const text = (i: number): string => bytes.toString('latin1', request.off[i], request.off[i]! + request.len[i]!)
+    const found = table.find(request)
+    const command = (request.argc > 1 && found?.subcommands?.get(text(1).toLowerCase())) || found
+    if (!command) continue
+    const {bits, spec} = command
+    isWrite ||= (bits & (IS_WRITE | MAY_REPLICATE | RUNS_SCRIPT)) !== 0 && (bits & IS_READ_ONLY) === 0
+    const first = command.firstKeyOf(request)
+    const last = Math.min(command.lastKeyOf(request), request.argc - 1)
+    if (first === 0 || spec.formsKeys) keys.push(null)
+    else for (let i = first; i <= last; i = command.nextKey(i, last)) keys.push(text(i))
+  }
+  return {isWrite, keys}
+}
