@@ -5,6 +5,7 @@ import {runHandOverBench} from './hand-over.ts'
 import {runLatencyBench} from './latency.ts'
 import {runMemoryBench} from './memory.ts'
 import {runScriptsBench} from './scripts.ts'
+import {runHop} from './standalone/hop.ts'
 import {runTypesBench} from './types.ts'
 
 const rounds = Number(process.argv[2] ?? 7)
@@ -20,5 +21,7 @@ console.log()
 await runHandOverBench(rounds)
 console.log()
 await runScriptsBench(rounds)
+console.log()
+await runHop({rounds})
 console.log()
 await runLatencyBench(5_000_000, 3)

@@ -22,7 +22,12 @@ export async function moveSome(nodes: ProcessCluster, port: number, first: numbe
   })
 }
 
-export async function moveDatabase(nodes: ProcessCluster, tag: number, {port}: NodeProcess): Promise<void> {
+export async function moveDatabase(
+  nodes: ProcessCluster,
+  tag: number,
+  {port}: NodeProcess,
+  timeoutMs = MOVE_TIMEOUT_MS,
+): Promise<void> {
   const {signal} = new AbortController()
   await nodes.linked(async (link) => {
     const toId = (await link.state()).members.find((member) => member.port === port)!.id
@@ -31,7 +36,7 @@ export async function moveDatabase(nodes: ProcessCluster, tag: number, {port}: N
       link,
       buckets,
       toId,
-      timeoutMs: MOVE_TIMEOUT_MS,
+      timeoutMs,
       signal,
       onProgress: () => undefined,
     })

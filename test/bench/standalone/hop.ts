@@ -1,0 +1,104 @@
+/** What the standalone port costs, on the database's master and one hop away. All servers share one core, the load has the other. */
+import {spawnSync} from 'node:child_process'
+import {writeFileSync} from 'node:fs'
+import {join} from 'node:path'
+import {startChild} from '../../support/child.ts'
+import {withConnection} from '../../support/raw-connection.ts'
+import {tempDir} from '../../support/temp.ts'
+import {waitFor} from '../../support/wait.ts'
+import {printTable, type Cell, type PartOptions} from '../cluster/report.ts'
+import {kvBench} from '../load.ts'
+import {SERVER_CORE, cpuUs, freePort, median, redisBenchmark, startRedisLike, type BenchServer} from '../processes.ts'
+import {withNodes} from './nodes.ts'
+
+const KEYS = 100_000
+const VALUE = 'v'.repeat(64)
+
+interface Way {
+  readonly name: string
+  readonly port: number
+  readonly pids: readonly number[]
+  readonly prefix: string
+}
+
+/** Null: twemproxy is not installed. */
+async function startProxy(redis: BenchServer): Promise<BenchServer | null> {
+  if (spawnSync('nutcracker', ['-V']).error) return null
+  const folder = tempDir('proxy')
+  const [port, file] = [await freePort(), join(folder.path, 'proxy.yml')]
+  writeFileSync(
+    file,
+    `pool:\n  listen: 127.0.0.1:${port}\n  redis: true\n  servers:\n    - 127.0.0.1:${redis.port}:1\n`,
+  )
+  const child = startChild('nutcracker', ['-c', file, '-v', '0', '-a', '127.0.0.1', '-s', `${await freePort()}`])
+  await waitFor('the proxy', () => withConnection(port, (client) => client.call('PING')).catch(() => false))
+  return {name: 'twemproxy', port, pid: child.pid, stop: () => child.stop().then(() => folder.remove())}
+}
+
+/** The ways take turns; the first round warms them up. Each figure is followed by its ratio to the first way's. */
+function compare(ways: readonly Way[], rounds: number, measure: (way: Way) => number): Cell[] {
+  const samples = Array.from({length: rounds + 1}, () => ways.map(measure)).slice(1)
+  return ways.map((_, i) => {
+    const ratio = median(samples.map((round) => round[i]! / round[0]!))
+    return `${median(samples.map((round) => round[i]!)).toFixed(2)} (${ratio.toFixed(2)})`
+  })
+}
+
+function cpuRows(ways: readonly Way[], rounds: number): Cell[][] {
+  const usedUs = ({pids}: Way): number => pids.reduce((sum, pid) => sum + cpuUs(pid), 0)
+  return (
+    [
+      [16, 1_000_000],
+      [1, 100_000],
+    ] as const
+  ).flatMap(([pipeline, requests]) =>
+    [['SET', VALUE], ['GET']].map(([name, ...rest]) => [
+      `${name} -P ${pipeline}, CPU us`,
+      ...compare(ways, rounds, (way) => {
+        const began = usedUs(way)
+        redisBenchmark(way.port, requests, pipeline, KEYS, [name!, `${way.prefix}__rand_int__`, ...rest])
+        return (usedUs(way) - began) / requests
+      }),
+    ]),
+  )
+}
+
+/** At half of what the slowest way takes. */
+function latencyRow(ways: readonly Way[], rounds: number): Cell[] {
+  const run = ({port, prefix}: Way, ...more: string[]): ReturnType<typeof kvBench> =>
+    kvBench(
+      port,
+      '--mix',
+      'get:1,set:1',
+      '--keys',
+      `${KEYS}`,
+      '--no-load',
+      '--prefix',
+      prefix,
+      '--seconds',
+      '3',
+      ...more,
+    )
+  const rate = Math.round(Math.min(...ways.map((way) => run(way).requestsPerSecond)) / 2)
+  return [`p99 at ${rate}/s, ms`, ...compare(ways, rounds, (way) => run(way, '--rate', `${rate}`).latencyMs.p99)]
+}
+
+export async function runHop({rounds = 5}: Partial<PartOptions>): Promise<void> {
+  const redis = await startRedisLike('redis', 'redis-server')
+  const proxy = await startProxy(redis)
+  await withNodes(2, 0, async ({nodes: [master, entry]}) => {
+    const [near, far] = [master!.child!.pid, entry!.child!.pid]
+    const ways: Way[] = [
+      {name: 'cluster port', port: master!.port, pids: [near], prefix: '{0}key:'},
+      {name: 'standalone port', port: master!.standalonePort, pids: [near], prefix: 'key:'},
+      {name: 'one hop', port: entry!.standalonePort, pids: [near, far], prefix: 'key:'},
+      {...redis, pids: [redis.pid], prefix: 'key:'},
+    ]
+    const all = proxy ? [...ways, {...proxy, pids: [redis.pid, proxy.pid], prefix: 'key:'}] : ways
+    for (const pid of all.flatMap(({pids}) => pids)) spawnSync('taskset', ['-acp', SERVER_CORE, `${pid}`])
+    const title = 'Ratios to the cluster port; wanted: standalone port 1.03, one hop 2.2, its p99 2'
+    // The proxy does not answer what kv bench asks first.
+    const rows = [...cpuRows(all, rounds), [...latencyRow(ways, rounds), ...(proxy ? [NaN] : [])]]
+    printTable(title, ['', ...all.map(({name}) => name)], rows)
+  }).finally(() => Promise.all([redis.stop(), proxy?.stop()]))
+}
