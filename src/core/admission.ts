@@ -17,7 +17,7 @@ import {
 } from './command/command.ts'
 import {ERR_OUT_OF_MEMORY, PARKED} from './command/context.ts'
 import {isFromBrowser, onlyForSubscribers, unknownCommand, unknownSubcommand} from './command/unknown.ts'
-import {LEVEL_DATABASES} from './database/databases.ts'
+import {LEVEL_DATABASES, ERR_NO_CLUSTER} from './database/databases.ts'
 import {enterDatabase} from './database/route.ts'
 import {REFUSE, RUN} from './pause.ts'
 import {ROLE_SERVING} from './replication/roles.ts'
@@ -93,13 +93,18 @@ function route(c: Context, command: Command): boolean {
 }
 
 function routeToDatabase(c: Context, command: Command): boolean {
-  const refusal = (command.bits & USES_DATABASE) === 0 ? null : levelRefusal(c.engine, LEVEL_DATABASES)
+  const refusal =
+    (command.bits & USES_DATABASE) === 0 ? clusterRefusal(command) : levelRefusal(c.engine, LEVEL_DATABASES)
   if (refusal !== null) return refuse(c, refusal)
   if (!enterDatabase(c, command)) return false
   const {bucket} = c
   const {parking} = c.engine
   if (bucket === NO_BUCKET || parking.isFree(bucket) || !parking.mustWait(bucket, command, c.request)) return true
   return !park(c, bucket)
+}
+
+function clusterRefusal({spec}: Command): string | null {
+  return spec.group === 'cluster' ? ERR_NO_CLUSTER : null
 }
 
 /** True if the command waits for the end of a pause, or was refused instead. */
@@ -136,7 +141,9 @@ export function parkTransaction(c: Context): boolean {
   const {parking} = c.engine
   if (queue.some(({command}) => command.spec.group === 'scripting') && c.engine.scripting.runner.turns.mustWait(c))
     return true
-  const isForAll = queue.some(({command}) => command.firstKey === 0 && (command.bits & IS_WRITE) !== 0)
+  const isForAll =
+    c.session.database === NO_DATABASE &&
+    queue.some(({command}) => command.firstKey === 0 && (command.bits & IS_WRITE) !== 0)
   const bucket = isForAll ? parking.heldBucket : transactionBucket
   if (bucket < 0) return false
   return (isForAll || queue.some(({command, request}) => parking.mustWait(bucket, command, request))) && park(c, bucket)

@@ -123,7 +123,7 @@ export class Effects extends RecordFeed {
 
   /** Empties the bucket; nothing happens if it is empty. */
   clear(bucket: number): void {
-    if (this.watches.isActive) this.watches.touchBucket(bucket, (key) => this.#has(key))
+    if (this.watches.isActive) this.watches.touchBucket(bucket, (key) => this.has(key))
     this.#clear(bucket)
   }
 
@@ -134,16 +134,29 @@ export class Effects extends RecordFeed {
     this.keyspace.clearBucket(bucket)
   }
 
+  /** Empties the bucket but for these keys, which its records build anew. The caller tells the watches. */
+  clearExcept(bucket: number, kept: readonly number[]): void {
+    this.beginGroup()
+    for (const node of kept) this.keyspace.detach(bucket, node)
+    this.#clear(bucket)
+    for (const node of kept) {
+      this.keyspace.enterNode(bucket, 0, node)
+      this.#recordWhole(bucket, node)
+    }
+    this.endGroup()
+  }
+
   /** Empties every bucket: FLUSHALL. */
   clearAll(isOurs: (bucket: number) => boolean): void {
     const {keyspace} = this
-    if (this.watches.isActive) this.watches.touchAll((key) => this.#has(key))
+    if (this.watches.isActive) this.watches.touchAll((key) => this.has(key))
     for (let bucket = keyspace.nextBucket(0); bucket >= 0; bucket = keyspace.nextBucket(bucket + 1)) {
       if (isOurs(bucket)) this.#clear(bucket)
     }
   }
 
-  #has(key: Buffer): boolean {
+  /** True if the key is there, expired or not. */
+  has(key: Buffer): boolean {
     const {keyspace} = this
     const bucket = keyBucket(key, 0, key.length)
     return keyspace.find(bucket, keyspace.hash(key, 0, key.length), key, 0, key.length) !== 0

@@ -25,7 +25,7 @@ import {Eviction} from './eviction.ts'
 import {Expiry} from './expiry.ts'
 import {Keyspace} from './keyspace/keyspace.ts'
 import {LookAhead} from './look-ahead.ts'
-import {monitorLine} from './monitor.ts'
+import {monitorLine, asSent} from './monitor.ts'
 import {Parking, finishJob} from './parking.ts'
 import {Gate} from './replication/gate.ts'
 import {Roles} from './replication/roles.ts'
@@ -132,7 +132,11 @@ export class Engine {
     this.waits = new Waits(host)
     this.roles = new Roles(this.parking)
     this.roles.onChanged = (bucket) => this.bucketStats.reset(bucket)
-    this.parking.refusal = (bucket) => movedError(this, bucket)
+    this.parking.sendOn = (session, bucket) => {
+      const {forwarding} = this.databases
+      if (session.database !== NO_DATABASE && forwarding) forwarding.handBack(session, null)
+      else host.complete(session, (out) => out.error(movedError(this, bucket)))
+    }
     this.parking.onReply = (bucket, bytes) => this.bucketStats.countReply(bucket, bytes)
     this.pubsub = new PubSub(host)
     this.blocking = new Blocking(host, this.effects.watches, new BlockedRequests(this))
@@ -232,6 +236,7 @@ export class Engine {
     context.verdict = DONE
     context.hasFailed = false
     context.isConfirmed = false
+    request.isTagged = false
     if (session.tracking !== null) this.tracking.current = session
     const command = this.table.find(request)
     if (command === null) rejectUnknown(context)
@@ -275,8 +280,8 @@ export class Engine {
     const outerCommand = context.command
     context.request = request
     const first = command.firstKeyOf(request)
-    const {database, transactionBucket} = context.session
-    if (database !== NO_DATABASE) context.bucket = (command.bits & USES_DATABASE) === 0 ? -1 : transactionBucket
+    const {database} = context
+    if (database !== null) context.bucket = (command.bits & USES_DATABASE) === 0 ? -1 : database.bucket
     else context.bucket = first === 0 || request.argc <= first ? -1 : this.bucketOfArgument(request, first)
     this.#run(context, command)
     context.request = outer
@@ -459,7 +464,7 @@ export class Engine {
 
   feedMonitors(context: Context, from = context.session.address): void {
     if (this.monitors.size === 0) return
-    const line = monitorLine(context.now, from, context.request)
+    const line = monitorLine(context.now, context.session.database, from, asSent(this.table, context.request))
     for (const monitor of this.monitors) this.host.push(monitor, (out) => out.simple(line))
   }
 }

@@ -1,6 +1,7 @@
 /** How MONITOR and SLOWLOG show requests: text that is safe to print, and no secrets. */
-import {copyRequest} from '../resp/request-decoder.ts'
-import type {Request} from '../resp/request-decoder.ts'
+import {copyRequest, Request} from '../resp/request-decoder.ts'
+import {untagKeys} from './database/tagging.ts'
+import type {CommandTable} from './command/command-table.ts'
 
 const SHOWN_SECRET = '(redacted)'
 /** Also those that kv refuses: somebody may have sent a password all the same. */
@@ -22,9 +23,9 @@ const ESCAPES: Readonly<Record<number, string>> = {
 }
 
 /** The line that monitors get, as Redis writes it. */
-export function monitorLine(unixMs: number, address: string, request: Request): string {
+export function monitorLine(unixMs: number, database: number, address: string, request: Request): string {
   const hidden = secretArguments(request)
-  let line = `${(unixMs / 1000).toFixed(6)} [0 ${address}]`
+  let line = `${(unixMs / 1000).toFixed(6)} [${Math.max(database, 0)} ${address}]`
   let left = LINE_BYTES_MAX
   for (let i = 0; i < request.argc; i++) {
     if (left <= 0) return `${line} ... (${request.argc - i} more arguments)`
@@ -35,6 +36,17 @@ export function monitorLine(unixMs: number, address: string, request: Request): 
     if (shown < length) line += `... (${length - shown} more bytes)`
   }
   return line
+}
+
+/** The request as its client sent it, without the tags of a database; it shares the bytes. */
+export function asSent(table: CommandTable, request: Request): Request {
+  if (!request.isTagged) return request
+  const {buf, off, len} = request
+  const found = table.find(request)!
+  const command = found.subcommands?.get(buf.toString('latin1', off[1], off[1]! + len[1]!).toLowerCase()) ?? found
+  const sent = Object.assign(new Request(), request, {off: off.slice(), len: len.slice()})
+  untagKeys(command, sent)
+  return sent
 }
 
 /** As Redis' sdscatrepr. */

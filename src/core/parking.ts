@@ -11,7 +11,7 @@
  * on.
  */
 import {BUCKET_COUNT} from '../constants.ts'
-import {IS_READ_ONLY} from './command/command.ts'
+import {IS_READ_ONLY, IS_WRITE} from './command/command.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
 import type {Request} from '../resp/request-decoder.ts'
 import type {Command} from './command/command.ts'
@@ -81,8 +81,8 @@ export class Parking {
   onReply: (bucket: number, bytes: number) => void = () => undefined
   /** Called when a job has let go of its keys. */
   onEnd: () => void = () => undefined
-  /** What the client of a job that was given up is told; nothing of it was done. */
-  refusal: (bucket: number) => string = () => 'CLUSTERDOWN The cluster is down'
+  /** Answers the client of a job that was given up; nothing of it was done. */
+  sendOn: (session: Session, bucket: number) => void = () => undefined
 
   constructor(host: Host, effects: Effects) {
     this.#host = host
@@ -108,7 +108,8 @@ export class Parking {
   mustWait(bucket: number, command: Command, request: Request): boolean {
     if (this.isFree(bucket)) return false
     if (this.isParked(bucket) || command.spec.formsKeys) return true
-    if (command.firstKey === 0) return false
+    // FLUSHDB changes all keys.
+    if (command.firstKey === 0) return (command.bits & IS_WRITE) !== 0
     if ((command.bits & IS_READ_ONLY) === 0 && this.#effects.isBusy(bucket)) return true
     return this.keysOf(command, request).some((hash) => this.#isKeyParked(bucket, hash))
   }
@@ -258,7 +259,7 @@ export class Parking {
   #end(running: Running): void {
     this.#jobs = this.#jobs.filter((other) => other !== running)
     const {session, job, isVoid} = running
-    if (session && isVoid) this.#host.complete(session, (out) => out.error(this.refusal(job.bucket)))
+    if (session && isVoid) this.sendOn(session, job.bucket)
     else if (session) this.#answer(session, job)
     if (job.bucket < 0) return
     this.onEnd()

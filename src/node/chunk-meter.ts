@@ -3,7 +3,7 @@
  * not for each command. The time of a pipeline counts as its last command's in sums, and each command's share of it as the sample.
  */
 import {LatencyHistogram} from '../core/latency.ts'
-import {withoutSecrets} from '../core/monitor.ts'
+import {withoutSecrets, asSent} from '../core/monitor.ts'
 import {shownArguments} from '../core/slowlog.ts'
 import type {Engine} from '../core/engine.ts'
 import type {Request} from '../resp/request-decoder.ts'
@@ -21,7 +21,8 @@ export function meterChunk(
   lastCommand.usec += tookUs
   if (latency.isTracking) (lastCommand.latency ??= new LatencyHistogram()).add(tookUs / count)
   if (slowlog.isSlow(tookUs)) {
-    const args = last === null ? [Buffer.from(session.lastCommand)] : shownArguments(withoutSecrets(last))
+    const args =
+      last === null ? [Buffer.from(session.lastCommand)] : shownArguments(withoutSecrets(asSent(engine.table, last)))
     slowlog.add(session, now, tookUs, args)
   }
   if (latency.thresholdMs > 0 && tookUs >= latency.thresholdMs * 1000) {

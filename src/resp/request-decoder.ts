@@ -33,6 +33,8 @@ export class Request {
   hash = 0
   /** For a session that has a database: the tag with which they were formed. */
   tag = -1
+  /** Its keys have the prefix of a database before them. */
+  isTagged = false
 }
 
 /**

@@ -34,7 +34,16 @@ class Batch {
 
   constructor() {
     for (let i = 0; i < BATCH; i++) {
-      const request = {buf: this.buf, argc: 2, off: [0, i * 32], len: [0, 14], bucket: -1, hash: 0, tag: -1}
+      const request = {
+        buf: this.buf,
+        argc: 2,
+        off: [0, i * 32],
+        len: [0, 14],
+        bucket: -1,
+        hash: 0,
+        tag: -1,
+        isTagged: false,
+      }
       this.requests.push(request)
       this.buf.write('key:', i * 32)
     }

@@ -142,7 +142,17 @@ const FOR_SUBSCRIBERS = new Set([
   ...['subscribe', 'psubscribe', 'ssubscribe', 'unsubscribe', 'punsubscribe', 'sunsubscribe'],
   ...['ping', 'quit', 'reset', 'goodbye'],
 ])
-const OF_WHOLE_DATABASE = new Set(['keys', 'scan', 'randomkey', 'dbsize', 'flushdb', 'wait'])
+/** They use a database, and declare no keys. */
+const OF_WHOLE_DATABASE = new Set([
+  'keys',
+  'scan',
+  'randomkey',
+  'dbsize',
+  'flushdb',
+  'wait',
+  'debug|object',
+  'debug|digest-value',
+])
 const CONTROL = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset', 'goodbye'])
 
 /** A spec made ready for execution: one shape for all commands, numbers instead of words. */
@@ -176,7 +186,7 @@ export class Command {
     this.spec = spec
     this.fullName = parent ? `${parent.name}|${spec.name}` : spec.name
     this.arity = spec.arity
-    this.bits = bitsOf(spec, parent)
+    this.bits = bitsOf(spec, parent, this.fullName)
     this.firstKey = spec.keys?.first ?? 0
     this.destination = spec.keys?.destination ?? null
     this.lastKey = this.destination === null ? (spec.keys?.last ?? 0) : -1
@@ -253,7 +263,7 @@ export function answersWhileLoading({spec, fullName}: Command): boolean {
   return spec.flags.includes('loading') && !fullName.startsWith('cluster')
 }
 
-function bitsOf(spec: CommandSpec, parent: CommandSpec | undefined): number {
+function bitsOf(spec: CommandSpec, parent: CommandSpec | undefined, fullName: string): number {
   const has = (flag: CommandFlag): boolean => spec.flags.includes(flag)
   // In a script a command that may block does not; what writes every bucket could not be taken back.
   const isNoScript =
@@ -262,7 +272,7 @@ function bitsOf(spec: CommandSpec, parent: CommandSpec | undefined): number {
     (isNoScript ? IS_NO_SCRIPT : 0) |
     (has('no_mandatory_keys') ? RUNS_SCRIPT : 0) |
     (spec.name === 'publish' || spec.name === 'spublish' ? MAY_REPLICATE : 0) |
-    ((spec.keys ? spec.group !== 'pubsub' : !parent && OF_WHOLE_DATABASE.has(spec.name)) ? USES_DATABASE : 0) |
+    ((spec.keys ? spec.group !== 'pubsub' : OF_WHOLE_DATABASE.has(fullName)) ? USES_DATABASE : 0) |
     (has('blocking') && spec.keys ? IS_BLOCKING : 0) |
     (has('write') ? IS_WRITE : 0) |
     (has('readonly') ? IS_READ_ONLY : 0) |

@@ -5,6 +5,8 @@
  * The texts of errors that many commands share are here, once.
  */
 import {Request} from '../../resp/request-decoder.ts'
+import {NO_DATABASE} from '../session.ts'
+import type {Database} from '../database/databases.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import {KEY_BYTES_MAX} from '../../constants.ts'
 import {expireAt, setUsed} from '../keyspace/node.ts'
@@ -76,6 +78,23 @@ export class Context {
 
   get argc(): number {
     return this.request.argc
+  }
+
+  /** The one that the session has selected; null on the cluster port. */
+  get database(): Database | null {
+    const index = this.session.database
+    return index === NO_DATABASE ? null : this.engine.databases.of(index)
+  }
+
+  /** Bytes at the beginning of each key that the client does not know of. */
+  get tagBytes(): number {
+    return this.database?.prefix.length ?? 0
+  }
+
+  /** Answers with the key that is argument `i`, as the client named it. */
+  replyKey(i: number): void {
+    const {request, tagBytes} = this
+    this.out.bulk(request.buf, request.off[i]! + tagBytes, request.len[i]! - tagBytes)
   }
 
   /** The live node of the key that is argument `i`, or 0; a key whose time has come is deleted first. */

@@ -6,6 +6,10 @@ import type {Forwarding} from './forwarding.ts'
 /** From this feature level on all nodes take tunnelled sessions. */
 export const LEVEL_DATABASES = 5
 
+export const ERR_NO_CLUSTER = 'ERR This instance has cluster support disabled'
+export const ERR_NOT_INT32 = 'ERR value is out of range, value must between -2147483648 and 2147483647'
+export const ERR_NO_SUCH_DATABASE = 'ERR DB index is out of range'
+
 export class Database {
   readonly tag: number
   readonly prefix: Buffer
@@ -24,6 +28,11 @@ export class Databases {
   /** Null: there are no other nodes to reach. */
   forwarding: Forwarding | null = null
   readonly #byTag = new Array<Database | null>(DATABASES_MAX).fill(null)
+
+  /** All that may be selected. */
+  get indexes(): number[] {
+    return Array.from({length: this.count}, (_, index) => index)
+  }
 
   /** The one that `SELECT index` selects now. */
   of(index: number): Database {

@@ -11,6 +11,7 @@ export function tagKeys(command: Command, request: Request, prefix: Buffer): voi
   if (first === 0) return
   const last = Math.min(command.lastKeyOf(request), request.argc - 1)
   for (let i = first; i <= last; i = command.nextKey(i, last)) tagArgument(request, i, prefix)
+  request.isTagged = true
 }
 
 export function tagArgument(request: Request, i: number, prefix: Buffer): void {
@@ -34,6 +35,7 @@ export function untagKeys(command: Command, request: Request): void {
     len[i]! -= length
   }
   request.bucket = -1
+  request.isTagged = false
 }
 
 /** A copy of a request that waits, as its client sent it. */

@@ -36,6 +36,7 @@ import {
 } from './node.ts'
 import {OP_CLEAR, OP_DELETE, OP_PERSIST} from '../../record/op.ts'
 import {Types} from '../types/registry.ts'
+import {TagCounts} from './tag-counts.ts'
 import type {Change} from '../../record/codec.ts'
 
 const DESCRIPTOR_GRANULES = DESCRIPTOR_BYTES / 8
@@ -48,11 +49,6 @@ const FREE_NOW_MAX = 16
 /** Nodes of a table that are freed before what they brought with them is counted. */
 const CLEAR_STEP = 64
 
-/** A table whose nodes wait to be freed. */
-interface Garbage {
-  readonly dict: number
-}
-
 export class Keyspace {
   readonly memory: Memory
   readonly dict: Dict
@@ -60,6 +56,7 @@ export class Keyspace {
   /** What every type of value can do. */
   readonly types: Types
   readonly seed: number
+  readonly tags = new TagCounts(this)
 
   /** Keys, and keys with an expiry. */
   keyCount = 0
@@ -69,7 +66,8 @@ export class Keyspace {
 
   readonly #buckets: number
   readonly #groups = new Int32Array(GROUPS)
-  readonly #garbage: Garbage[] = []
+  /** Tables whose nodes wait to be freed. */
+  readonly #garbage: number[] = []
   /** What else hung on values that are gone: each frees about so many blocks, and says whether that was all. */
   readonly #remains: ((blocks: number) => boolean)[] = []
   #freedNodes = 0
@@ -123,19 +121,21 @@ export class Keyspace {
 
   /** Removes the key and frees it, a large value in steps. */
   remove(bucket: number, node: number): void {
-    this.dict.remove(this.table(bucket), node)
-    this.#count(bucket, -1)
-    if (expireAt(this.memory, node) !== NO_EXPIRY) this.expiringCount--
+    this.#takeOut(bucket, node)
     this.release(node)
   }
 
   /** Removes the key and keeps its node, for `enterNode` or `dropDetached`. */
   detach(bucket: number, node: number): void {
+    this.#takeOut(bucket, node)
+    if (expireAt(this.memory, node) !== NO_EXPIRY) this.wheel.unlink(node)
+  }
+
+  #takeOut(bucket: number, node: number): void {
     this.dict.remove(this.table(bucket), node)
     this.#count(bucket, -1)
-    if (expireAt(this.memory, node) === NO_EXPIRY) return
-    this.expiringCount--
-    this.wheel.unlink(node)
+    this.tags.count(bucket, node, -1)
+    if (expireAt(this.memory, node) !== NO_EXPIRY) this.#countExpiry(bucket, node, -1)
   }
 
   /** Sets or takes away (NO_EXPIRY) the key's expiry; the node may move. */
@@ -167,10 +167,9 @@ export class Keyspace {
     const fresh = this.makeNode(change, flags, bytes)
     this.#copyValue(node, fresh, flags, bytes)
     if ((flags & FLAG_EXPIRES) !== 0) setExpireAt(memory, fresh, expireAt(memory, node))
-    this.dict.remove(this.table(bucket), node)
+    this.#takeOut(bucket, node)
     this.#freeNode(node)
-    this.dict.insert(this.table(bucket), fresh, change.hash)
-    if ((flags & FLAG_EXPIRES) !== 0) this.wheel.link(fresh)
+    this.enterNode(bucket, 0, fresh, change.hash)
     return fresh
   }
 
@@ -181,7 +180,8 @@ export class Keyspace {
     if (count === 0) return
     this.expiringCount -= this.dict.expiring(table)
     this.#count(bucket, -count)
-    this.#garbage.push({dict: this.dict.detach(table)})
+    this.tags.cleared(bucket)
+    this.#garbage.push(this.dict.detach(table))
   }
 
   get hasGarbage(): boolean {
@@ -200,7 +200,7 @@ export class Keyspace {
       if (this.#remains.at(-1)!(CLEAR_STEP)) this.#remains.pop()
     }
     while (left > 0 && this.#garbage.length > 0) {
-      const {dict} = this.#garbage[this.#garbage.length - 1]!
+      const dict = this.#garbage[this.#garbage.length - 1]!
       // Releasing a key may append its own table; this one is then finished later.
       const before = this.#garbage.length
       const freed = this.#freedNodes
@@ -227,7 +227,7 @@ export class Keyspace {
       this.dict.clear(table, Number.MAX_SAFE_INTEGER, this.#releaseVisitor)
       this.memory.free(table)
     } else {
-      this.#garbage.push({dict: table})
+      this.#garbage.push(table)
     }
   }
 
@@ -334,14 +334,15 @@ export class Keyspace {
     if (old === 0) {
       this.dict.insert(table, fresh, hash)
       this.#count(bucket, 1)
+      this.tags.count(bucket, fresh, 1)
     } else {
       this.dict.replace(table, old, fresh, hash)
-      if (expireAt(this.memory, old) !== NO_EXPIRY) this.expiringCount--
+      if (expireAt(this.memory, old) !== NO_EXPIRY) this.#countExpiry(bucket, old, -1)
       this.release(old)
     }
     if ((nodeFlags(this.memory, fresh) & FLAG_EXPIRES) !== 0) {
       this.wheel.link(fresh)
-      this.expiringCount++
+      this.#countExpiry(bucket, fresh, 1)
     }
   }
 
@@ -360,7 +361,7 @@ export class Keyspace {
       setExpireAt(memory, fresh, at)
       this.wheel.link(fresh)
     }
-    this.expiringCount += at === NO_EXPIRY ? -1 : 1
+    this.#countExpiry(bucket, fresh, at === NO_EXPIRY ? -1 : 1)
     return fresh
   }
 
@@ -385,6 +386,11 @@ export class Keyspace {
   }
 
   readonly #releaseVisitor = (node: number): void => this.release(node)
+
+  #countExpiry(bucket: number, node: number, change: number): void {
+    this.expiringCount += change
+    this.tags.countExpiry(bucket, node, change)
+  }
 
   #count(bucket: number, change: number): void {
     this.keyCount += change

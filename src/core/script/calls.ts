@@ -9,18 +9,24 @@ import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {Request} from '../../resp/request-decoder.ts'
 import {bucketOfKeys} from '../admission.ts'
 import {levelRefusal, writeRefusal} from '../cluster/route.ts'
-import {IS_DENY_OOM, IS_NO_SCRIPT, IS_WRITE, MAY_REPLICATE} from '../command/command.ts'
+import {IS_DENY_OOM, IS_NO_SCRIPT, IS_WRITE, MAY_REPLICATE, USES_DATABASE} from '../command/command.ts'
 import {Context, ERR_OUT_OF_MEMORY} from '../command/context.ts'
-import {MANY_BUCKETS, NO_BUCKET} from '../session.ts'
+import {MANY_BUCKETS, NO_BUCKET, NO_DATABASE} from '../session.ts'
 import {scoreText} from '../types/sorted-set/score.ts'
 import {UndoLog} from '../undo-log.ts'
 import {ReplyParser, countedError, wrapped} from './from-reply.ts'
+import {tagPrefix} from '../../base/database-tag.ts'
+import {DATABASES_MAX} from '../../constants.ts'
+import {tagKeys} from '../database/tagging.ts'
+import {ERR_NO_CLUSTER} from '../database/databases.ts'
 import type {Value} from '../../lua/runtime/value.ts'
 import type {Command} from '../command/command.ts'
 import type {CommandPort} from '../ports.ts'
 
 const REQUEST_BYTES = 64 * 1024
 const CALL_STEPS = 150
+/** Before each argument, for the prefix of a database. */
+const TAG_ROOM = tagPrefix(DATABASES_MAX - 1).length
 const MINUS = 45
 
 const ERR_OTHER_BUCKET = 'ERR Script attempted to access keys that do not hash to the same slot'
@@ -54,6 +60,7 @@ export class Calls {
   #hasWritten = false
   #callerProto: 2 | 3 = 2
   #wasInTransaction = false
+  #callerDatabase = NO_DATABASE
 
   constructor(engine: CommandPort) {
     this.#engine = engine
@@ -75,6 +82,7 @@ export class Calls {
     this.#mayWrite = mayWrite
     this.#isFull = isFull
     this.#callerProto = session.proto
+    this.#callerDatabase = session.database
     this.#wasInTransaction = session.inTransaction
     // So no command waits for a key, or leaves a job behind.
     session.inTransaction = true
@@ -85,6 +93,7 @@ export class Calls {
   end(isKept: boolean): void {
     const {session} = this.#context
     session.proto = this.#callerProto
+    session.database = this.#callerDatabase
     session.inTransaction = this.#wasInTransaction
     if (this.#hasWritten) this.#engine.effects.endTentative(isKept)
     this.#engine.pubsub.release(isKept)
@@ -133,12 +142,14 @@ export class Calls {
       const text = typeof value === 'number' ? argumentText(value) : value
       if (typeof text !== 'string') return 'ERR Lua redis lib command arguments must be strings or integers'
       spendBytes(text.length)
+      at += TAG_ROOM
       if (at + text.length > request.buf.length) request.buf = grown(request.buf, at + text.length)
       writeLatin1(request.buf, at, text)
       request.off[i] = at
       at += request.len[i] = text.length
     }
     request.argc = args.length
+    request.isTagged = false
     return null
   }
 
@@ -157,11 +168,25 @@ export class Calls {
       return 'ERR This Redis command is not allowed from script'
     if (!this.#mayWrite && (bits & (IS_WRITE | MAY_REPLICATE)) !== 0)
       return 'ERR Write commands are not allowed from read-only scripts.'
+    if (this.#callerDatabase !== NO_DATABASE) return this.#enterDatabase(command)
     const bucket = (this.#context.bucket = bucketOfKeys(command, this.#request))
     if (bucket === NO_BUCKET) return null
     const elsewhere = bucket === this.bucket ? null : this.#enter(bucket)
     this.hasStrayed = elsewhere !== null
     return elsewhere ?? ((bits & IS_WRITE) === 0 ? null : this.#beforeWrite(command))
+  }
+
+  /** Gives the keys their tag; returns why the command cannot run, or null. */
+  #enterDatabase(command: Command): string | null {
+    const c = this.#context
+    const {bucket, prefix} = c.database!
+    c.bucket = NO_BUCKET
+    if ((command.bits & USES_DATABASE) === 0) return command.spec.group === 'cluster' ? ERR_NO_CLUSTER : null
+    this.hasStrayed = bucket !== this.bucket
+    if (this.hasStrayed) return 'ERR a script must use the keys of one database'
+    c.bucket = bucket
+    tagKeys(command, this.#request, prefix)
+    return (command.bits & IS_WRITE) === 0 ? null : this.#beforeWrite(command)
   }
 
   /** The bucket becomes the script's, if that has none yet; else returns why not. */

@@ -126,8 +126,8 @@ export class Runner {
     const start = c.out.pos
     this.beginBudget()
     try {
-      const keys = listOf(c, FIRST_KEY, FIRST_KEY + keyCount)
-      const args = listOf(c, FIRST_KEY + keyCount, c.argc)
+      const keys = listOf(c, FIRST_KEY, FIRST_KEY + keyCount, c.tagBytes)
+      const args = listOf(c, FIRST_KEY + keyCount, c.argc, 0)
       if (!program.isFunction) this.#setArguments(keys, args)
       replyValue(c, first(program.isFunction ? program.main(keys, args) : program.main()), calls.proto)
       calls.end(true)
@@ -154,7 +154,8 @@ export class Runner {
     const isReadOnly = (c.command.bits & IS_READ_ONLY) !== 0
     const isFull =
       eviction.isOver && mayWrite && !isReadOnly && !allowsOom && (c.session.inTransaction || !eviction.makeRoom())
-    let refusal = refusesCluster ? "ERR Can not run script on cluster, 'no-cluster' flag is set." : null
+    let refusal =
+      refusesCluster && c.database === null ? "ERR Can not run script on cluster, 'no-cluster' flag is set." : null
     if (areDeclared && mayWrite) {
       refusal ??= isReadOnly
         ? 'ERR Can not execute a script with write flag using *_ro command.'
@@ -198,11 +199,12 @@ export function errorText(value: Value): string {
   return untilZero(text.slice(0, ERROR_CHARS_MAX))
 }
 
-function listOf({request: {buf, off, len}}: Context, from: number, to: number): Table {
+/** Of these arguments, each without its first `skipped` bytes. */
+function listOf({request: {buf, off, len}}: Context, from: number, to: number, skipped: number): Table {
   const items = new Array<Value>(to - from)
   for (let i = from; i < to; i++) {
     allocate(len[i]!)
-    items[i - from] = latin1(buf, off[i]!, len[i]!)
+    items[i - from] = latin1(buf, off[i]! + skipped, len[i]! - skipped)
   }
   return new Table(items)
 }

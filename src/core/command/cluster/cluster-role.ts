@@ -16,7 +16,8 @@ interface Position {
 }
 
 function positionOf(c: Context): Position {
-  if (!c.engine.cluster) return {master: null, replicas: []}
+  // The standalone port takes writes on every node.
+  if (!c.engine.cluster || c.database !== null) return {master: null, replicas: []}
   const view = viewOf(c.engine)
   const slot = view.map.member(c.engine.nodeId)?.slot ?? NO_NODE
   const master = view.map.members[view.mainMaster(slot)] ?? null
@@ -82,6 +83,7 @@ export function replicationFields(c: Context): (readonly [string, string | numbe
 /** WAIT: every reply that was given before speaks only of what all in-sync copies have. The fewest that a bucket of ours has. */
 export function replicasOfEach(c: Context): number {
   if (!c.engine.cluster) return 0
+  if (c.database !== null) return Math.max(0, c.engine.cluster.map.copyCount(c.bucket) - 1)
   const view = viewOf(c.engine)
   const slot = view.map.member(c.engine.nodeId)?.slot ?? NO_NODE
   let fewest = Number.POSITIVE_INFINITY

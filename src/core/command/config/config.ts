@@ -27,8 +27,16 @@ function namesOf(c: Context): readonly string[] {
   return [...LIVE.keys(), ...c.engine.host.configNames(), ...fixed]
 }
 
+/** What the standalone port says in its own way. */
+function standaloneValue({engine}: Context, name: string): string | undefined {
+  if (name === 'databases') return String(engine.databases.count)
+  if (name === 'port') return engine.host.facts().standalonePort?.toString()
+  return name === 'cluster-enabled' ? 'no' : undefined
+}
+
 function valueOf(c: Context, name: string): string | null {
-  return LIVE.get(name)?.get(c) ?? c.engine.host.configGet(name) ?? FIXED.get(name)?.value ?? null
+  const own = c.database === null ? undefined : standaloneValue(c, name)
+  return own ?? LIVE.get(name)?.get(c) ?? c.engine.host.configGet(name) ?? FIXED.get(name)?.value ?? null
 }
 
 function get(c: Context): void {
@@ -99,6 +107,7 @@ function wrongName(c: Context): string | null {
 }
 
 function change(c: Context, name: string, value: string): string | null {
+  if (c.database !== null && standaloneValue(c, name) !== undefined) return "can't set immutable config"
   const live = LIVE.get(name)
   if (live) return live.set(c, value)
   if (c.engine.host.configGet(name) !== null) return c.engine.host.configSet(name, value)

@@ -8,6 +8,7 @@ import {CLIENT_COMMAND} from './client.ts'
 import {roleName} from '../cluster/cluster-role.ts'
 import {isClientName} from './connection-name.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../context.ts'
+import {ERR_NOT_INT32, ERR_NO_SUCH_DATABASE} from '../../database/databases.ts'
 import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
 
@@ -122,7 +123,8 @@ function select(c: Context): void {
   if (index === null) return c.fail(ERR_NOT_INTEGER)
   if (c.session.database === NO_DATABASE) {
     if (index !== 0n) return c.fail('ERR SELECT is not allowed in cluster mode')
-  } else if (index < 0 || index >= c.engine.databases.count) return c.fail('ERR DB index is out of range')
+  } else if (BigInt.asIntN(32, index) !== index) return c.fail(ERR_NOT_INT32)
+  else if (index < 0 || index >= c.engine.databases.count) return c.fail(ERR_NO_SUCH_DATABASE)
   else c.session.database = Number(index)
   c.out.ok()
 }

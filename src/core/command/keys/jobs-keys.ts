@@ -1,11 +1,14 @@
 /**
  * KEYS as a job: bucket by bucket, while other commands go on. A bucket of ordinary size is listed in one go; a very large
  * one by the cursor of its table, which may name a key twice if the bucket shrinks meanwhile.
+ *
+ * KEYS of a database parks its bucket, so the reply is that of one moment, as on a single Redis.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {keyLength, keyOffset, pageBytes} from '../../keyspace/node.ts'
 import {LongReply} from '../long-reply.ts'
 import {isMatch} from './scan-options.ts'
+import type {Database} from '../../database/databases.ts'
 import type {Context} from '../context.ts'
 import type {DataPort} from '../../ports.ts'
 import type {Job} from '../../parking.ts'
@@ -17,12 +20,14 @@ const SLOT_COST = 0.25
 const BYTES_PER_COST = 64
 
 export class KeysJob implements Job {
-  readonly bucket = -1
+  readonly bucket: number
+  readonly holdsBucket = true
   readonly isReadOnly = true
   isDone = false
   readonly #engine: DataPort
   readonly #pattern: Buffer | null
   readonly #reply: LongReply
+  readonly #database: Database | null
   #bucket = 0
   #cursor = 0
   #cost = 0
@@ -30,6 +35,8 @@ export class KeysJob implements Job {
 
   /** `pattern`: null for all keys. */
   constructor(c: Context, pattern: Buffer | null) {
+    this.#database = c.database
+    this.bucket = c.database?.bucket ?? -1
     this.#engine = c.engine
     this.#pattern = pattern
     this.#reply = new LongReply(c.session.proto)
@@ -39,14 +46,14 @@ export class KeysJob implements Job {
     const {keyspace} = this.#engine
     this.#cost = 0
     while (this.#cost < budget) {
-      const bucket = this.#bucket < BUCKET_COUNT ? keyspace.nextBucket(this.#bucket) : -1
+      const bucket = this.#nextBucket()
       if (bucket < 0) {
         this.isDone = true
         this.#reply.begin((out) => out.array(this.#found))
         break
       }
       if (bucket !== this.#bucket) this.#cursor = 0
-      if (!this.#engine.roles.isServing(bucket)) {
+      if (this.#database === null && !this.#engine.roles.isServing(bucket)) {
         this.#bucket = bucket + 1
         this.#cursor = 0
         this.#cost += SLOT_COST
@@ -68,6 +75,12 @@ export class KeysJob implements Job {
     return this.#reply.pieces
   }
 
+  /** -1: there is none. */
+  #nextBucket(): number {
+    if (this.#database !== null) return this.#bucket > this.bucket ? -1 : this.bucket
+    return this.#bucket < BUCKET_COUNT ? this.#engine.keyspace.nextBucket(this.#bucket) : -1
+  }
+
   #visitBucket(): void {
     const {dict} = this.#engine.keyspace
     const table = this.#engine.keyspace.table(this.#bucket)
@@ -87,9 +100,11 @@ export class KeysJob implements Job {
     const {keyspace, now} = this.#engine
     const {memory} = keyspace
     const bytes = pageBytes(memory, node)
-    const from = keyOffset(memory, node)
-    const length = keyLength(memory, node)
+    const hidden = this.#database?.prefix.length ?? 0
+    const from = keyOffset(memory, node) + hidden
+    const length = keyLength(memory, node) - hidden
     this.#cost += 1 + length / BYTES_PER_COST
+    if (this.#database !== null && keyspace.tags.of(node) !== this.#database.tag) return
     if (keyspace.isExpired(node, now) || !isMatch(this.#pattern, bytes, from, length)) return
     this.#found++
     this.#reply.out.bulk(bytes, from, length)

@@ -16,6 +16,8 @@ import {withHandlers} from '../handlers.ts'
 import {EVENT_GENERIC} from '../../events.ts'
 import {KEY_SPECS} from './key-specs.ts'
 import {parkForAll} from '../../admission.ts'
+import {randomKeyOf} from '../../database/walks.ts'
+import {flushAll, flushOne} from '../../database/flush.ts'
 import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
 
@@ -82,6 +84,7 @@ function moveName(c: Context, isNew: boolean): void {
 }
 
 function randomkey(c: Context): void {
+  if (c.database !== null) return randomKeyOf(c, c.database)
   const {keyspace, engine, effects, out} = c
   const {memory} = keyspace
   for (let expired = 0; expired < EXPIRED_MAX; expired++) {
@@ -98,6 +101,7 @@ function randomkey(c: Context): void {
 
 function flush(c: Context): void {
   if (c.argc > 2 || (c.argc === 2 && !c.is(1, 'ASYNC') && !c.is(1, 'SYNC'))) return c.fail(ERR_SYNTAX)
+  if (c.database !== null) return c.bucket < 0 ? flushAll(c) : flushOne(c, c.database)
   if (parkForAll(c)) return
   c.effects.clearAll((bucket) => c.engine.roles.isServing(bucket))
   c.out.ok()
@@ -127,7 +131,7 @@ export const KEY_COMMANDS: readonly CommandSpec[] = [
     randomkey,
     dump,
     restore,
-    dbsize: (c) => c.out.integer(c.engine.servedKeys()),
+    dbsize: (c) => c.out.integer(c.database === null ? c.engine.servedKeys() : c.keyspace.tags.keys[c.database.tag]!),
     flushall: flush,
     flushdb: flush,
   }),

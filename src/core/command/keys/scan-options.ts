@@ -1,6 +1,7 @@
 /** Arguments of SCAN and HSCAN. */
 import {matchesGlobAt} from '../../../base/glob.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../context.ts'
+import {ownCursor} from '../../database/cursor.ts'
 import type {Context} from '../context.ts'
 
 const STAR = 42
@@ -24,11 +25,11 @@ export interface ScanOptions {
  */
 export function scanCursor(c: Context, i: number): number {
   const small = c.integer(i)
-  if (small >= 0) return small
+  if (small >= 0) return ownCursor(c, small)
   const text = c.latin1(i)
   if (/^([-+]?\d+)?$/.test(text)) {
     const value = BigInt(text)
-    if (value <= CURSOR_MAX && value >= -CURSOR_MAX) return Number(BigInt.asUintN(53, value))
+    if (value <= CURSOR_MAX && value >= -CURSOR_MAX) return ownCursor(c, Number(BigInt.asUintN(53, value)))
   }
   c.fail('ERR invalid cursor')
   return Number.NaN

@@ -7,6 +7,7 @@ import {BUCKET_COUNT} from '../../../constants.ts'
 import {keyLength, keyOffset, pageBytes} from '../../keyspace/node.ts'
 import {isMatch, patternOf, scanCursor, scanOptions} from './scan-options.ts'
 import {KeysJob} from './jobs-keys.ts'
+import {scanDatabase} from '../../database/walks.ts'
 import type {ScanOptions} from './scan-options.ts'
 import type {Context} from '../context.ts'
 
@@ -14,6 +15,7 @@ import type {Context} from '../context.ts'
 const SLOTS_PER_KEY = 10
 
 export function scan(c: Context): void {
+  if (c.database !== null) return scanDatabase(c, c.database)
   const cursor = scanCursor(c, 1)
   if (Number.isNaN(cursor)) return
   const options = scanOptions(c, 2, false)

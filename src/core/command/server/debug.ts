@@ -7,6 +7,7 @@ import {withSubcommands} from '../handlers.ts'
 import {DEBUG_SPEC} from './debug-specs.ts'
 import {helpReply} from '../help.ts'
 import {SAMPLES_DEFAULT} from '../../types/type.ts'
+import {tagArgument} from '../../database/tagging.ts'
 import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
 
@@ -15,8 +16,13 @@ const SLEEP_SECONDS_MAX = 3600
 const DIGEST_SUMS = 5
 
 function peekArgument(c: Context, i: number): number {
-  c.bucket = c.engine.bucketOfArgument(c.request, i)
-  return c.peek(i)
+  const {request, database, tagBytes} = c
+  if (database !== null) tagArgument(request, i, database.prefix)
+  c.bucket = c.engine.bucketOfArgument(request, i)
+  const node = c.peek(i)
+  request.off[i]! += tagBytes
+  request.len[i]! -= tagBytes
+  return node
 }
 
 function object(c: Context): void {

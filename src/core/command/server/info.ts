@@ -18,16 +18,17 @@ const LRU_CLOCK_BITS = 24
 function server(c: Context): readonly Field[] {
   const {host} = c.engine
   const facts = host.facts()
+  const port = c.database === null ? undefined : facts.standalonePort
   const uptimeS = Math.floor((c.now - facts.startedAt) / 1000)
   return [
     ['redis_version', REDIS_COMPAT_VERSION],
     ['kv_version', KV_VERSION],
-    ['redis_mode', 'cluster'],
+    ['redis_mode', c.database === null ? 'cluster' : 'standalone'],
     ['os', facts.system],
     ['arch_bits', 64],
     ['process_id', facts.processId],
     ['run_id', facts.runId],
-    ['tcp_port', facts.port],
+    ['tcp_port', port ?? facts.port],
     ['server_time_usec', c.now * 1000],
     ['uptime_in_seconds', uptimeS],
     ['uptime_in_days', Math.floor(uptimeS / 86_400)],
@@ -37,7 +38,7 @@ function server(c: Context): readonly Field[] {
     ['executable', facts.executable],
     ['config_file', ''],
     ['io_threads_active', 0],
-    ['listener0', `name=tcp,bind=${host.configGet('bind') ?? ''},port=${host.configGet('port') ?? facts.port}`],
+    ['listener0', `name=tcp,bind=${host.configGet('bind') ?? ''},port=${port ?? host.configGet('port') ?? facts.port}`],
   ]
 }
 
@@ -133,7 +134,7 @@ const SECTIONS: readonly (readonly [name: string, title: string, section: Sectio
   ['commandstats', 'Commandstats', commandstats, false],
   ['errorstats', 'Errorstats', errorstats, true],
   ['latencystats', 'Latencystats', latencystats, false],
-  ['cluster', 'Cluster', () => [['cluster_enabled', 1]], true],
+  ['cluster', 'Cluster', (c) => [['cluster_enabled', c.database === null ? 1 : 0]], true],
   ['keyspace', 'Keyspace', keyspace, true],
 ]
 

@@ -23,7 +23,7 @@ export class Pattern {
 
   /** Argument `i`. */
   constructor(c: Context, i: number) {
-    const text = c.copy(i)
+    const text = c.database === null ? c.copy(i) : Buffer.concat([c.database.prefix, c.copy(i)])
     this.isElement = c.is(i, '#')
     this.#engine = c.engine
     this.#bucket = c.bucket

@@ -26,6 +26,7 @@ export class RangeJob extends ListWalk {
   readonly isReadOnly: boolean
   readonly #options: RangeOptions
   readonly #reply: LongReply
+  readonly #tagBytes: number
   #given = 0
 
   constructor(c: Context, options: RangeOptions) {
@@ -34,6 +35,7 @@ export class RangeJob extends ListWalk {
     this.isReadOnly = !options.takes
     this.cost = COPY_COST
     this.#options = options
+    this.#tagBytes = c.tagBytes
     this.#reply = new LongReply(c.session.proto)
   }
 
@@ -55,7 +57,7 @@ export class RangeJob extends ListWalk {
     this.#reply.begin((out) => {
       if (this.#options.key !== undefined) {
         out.array(2)
-        out.bulkBuffer(this.change.key)
+        out.bulkBuffer(this.change.key.subarray(this.#tagBytes))
       }
       out.array(this.#given)
     })

@@ -96,9 +96,8 @@ function findList(c: Context, first: number, last: number): number {
 }
 
 function replyKey(c: Context, i: number): void {
-  const {buf, off, len} = c.request
   c.out.array(2)
-  c.out.bulk(buf, off[i]!, len[i]!)
+  c.replyKey(i)
 }
 
 export function lmpop(c: Context): void {

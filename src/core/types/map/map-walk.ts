@@ -5,6 +5,7 @@ import {FieldsJob} from './jobs-map.ts'
 import {Change} from '../../../record/codec.ts'
 import {expireMap} from './field-expiry.ts'
 import {isLarge} from '../../keyspace/node.ts'
+import {signedCursor} from '../../database/cursor.ts'
 import type {FieldWriter} from './jobs-map.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {ScanOptions} from '../../command/keys/scan-options.ts'
@@ -98,7 +99,7 @@ function scanFields(c: Context, cursor: number, options: ScanOptions): void {
     if (options.hasValues) found.push(value.subarray(valueOff, valueOff + valueLen))
   })
   out.array(2)
-  out.bulkInteger(next)
+  out.bulkInteger(signedCursor(c, next))
   out.array(found.length)
   for (const bytes of found) out.bulkBuffer(bytes)
 }

@@ -19,6 +19,7 @@ import {
 import {sdiff, sdiffstore, sinter, sintercard, sinterstore, sunion, sunionstore} from './set-combine.ts'
 import {giveAll, spop, srandmember} from './set-random.ts'
 import {SET_SPECS} from './set-specs.ts'
+import {signedCursor} from '../../database/cursor.ts'
 import type {CommandSpec} from '../../command/command.ts'
 import type {Context} from '../../command/context.ts'
 
@@ -115,7 +116,7 @@ function sscan(c: Context): void {
     if (isMatch(options.pattern, part, partOff, partLen)) found.push(part.subarray(partOff, partOff + partLen))
   })
   out.array(2)
-  out.bulkInteger(next)
+  out.bulkInteger(signedCursor(c, next))
   out.array(found.length)
   for (const member of found) out.bulkBuffer(member)
 }

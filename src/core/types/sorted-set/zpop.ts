@@ -105,7 +105,7 @@ function popFirst(c: Context, isMax: boolean): void {
   if (i === 0) return c.session.inTransaction ? c.out.nullArray() : waitForKeys(c, TYPE_SORTED_SET, until)
   const head: RangeFormat['head'] = (out) => {
     out.array(3)
-    replyKey(c, i)
+    c.replyKey(i)
   }
   pop(c, i, isMax, 1, {head, give: memberGiver(false)})
 }
@@ -117,11 +117,6 @@ function findSet(c: Context, first: number, last: number): number {
     if (c.node !== 0) return i
   }
   return 0
-}
-
-function replyKey(c: Context, i: number): void {
-  const {buf, off, len} = c.request
-  c.out.bulk(buf, off[i]!, len[i]!)
 }
 
 export function zmpop(c: Context): void {
@@ -157,7 +152,7 @@ function popSome(c: Context, countAt: number, timeout: number): void {
     if (timeout === 0 || c.session.inTransaction) return c.out.nullArray()
     return waitForKeys(c, TYPE_SORTED_SET, until)
   }
-  const key = c.copy(i)
+  const key = c.copy(i).subarray(c.tagBytes)
   const head: RangeFormat['head'] = (out, taken) => {
     out.array(2)
     out.bulkBuffer(key)

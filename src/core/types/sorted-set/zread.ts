@@ -6,6 +6,7 @@ import {Bound} from './bound.ts'
 import {scoreIn} from './member-record.ts'
 import {BY_LEX, BY_SCORE, ranksOf, readLimits} from './range.ts'
 import {replyScore, scoreText} from './score.ts'
+import {signedCursor} from '../../database/cursor.ts'
 import type {Context} from '../../command/context.ts'
 
 export function zcard(c: Context): void {
@@ -82,7 +83,7 @@ export function zscan(c: Context): void {
     found.push(part.subarray(partOff, partOff + partLen), Buffer.from(scoreText(scoreIn(member))))
   })
   out.array(2)
-  out.bulkInteger(next)
+  out.bulkInteger(signedCursor(c, next))
   out.array(found.length)
   for (const bytes of found) out.bulkBuffer(bytes)
 }

@@ -208,5 +208,7 @@ export function shown(c: Context, i: number): string {
 }
 
 export function noGroup(c: Context, text: string, key: number, group: number): void {
-  c.fail(`NOGROUP ${text.replace('$key', () => shown(c, key)).replace('$group', () => shown(c, group))}`)
+  c.fail(
+    `NOGROUP ${text.replace('$key', () => shown(c, key).slice(c.tagBytes)).replace('$group', () => shown(c, group))}`,
+  )
 }

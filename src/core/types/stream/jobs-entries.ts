@@ -19,6 +19,7 @@ export class EntriesJob implements Job {
   readonly #engine: DataPort
   readonly #ranges: readonly StreamRange[]
   readonly #hasKeys: boolean
+  readonly #tagBytes: number
   readonly #reply: LongReply
   /** Of the stream that is being given. */
   #part: LongReply
@@ -32,6 +33,7 @@ export class EntriesJob implements Job {
     this.#engine = c.engine
     this.#ranges = ranges
     this.#hasKeys = hasKeys
+    this.#tagBytes = c.tagBytes
     this.#reply = new LongReply(c.session.proto)
     this.#part = new LongReply(c.session.proto)
     this.#walk = new EntryWalk(c.types.streams, ranges[0]!.range)
@@ -53,7 +55,7 @@ export class EntriesJob implements Job {
     const {given} = this.#walk
     this.#part.begin((out) => {
       if (this.#hasKeys && out.proto === 2) out.array(2)
-      if (this.#hasKeys) out.bulkBuffer(key)
+      if (this.#hasKeys) out.bulkBuffer(key.subarray(this.#tagBytes))
       out.array(given)
     })
     const {pieces} = this.#part

@@ -25,9 +25,8 @@ function beginStreams(c: Context, start: number, streams: number): void {
 
 /** Begins the part of the reply that one stream has, with so many entries. */
 function beginStream(c: Context, key: number, entries: number): void {
-  const {buf, off, len} = c.request
   if (c.out.proto === 2) c.out.array(2)
-  c.out.bulk(buf, off[key]!, len[key]!)
+  c.replyKey(key)
   c.out.array(entries)
 }
 

@@ -1,0 +1,57 @@
+/** SCAN and RANDOMKEY of a database: they go over its bucket, and give the names of the keys that have its tag. */
+import {isMatch, scanCursor, scanOptions} from '../command/keys/scan-options.ts'
+import {keyLength, keyOffset, pageBytes} from '../keyspace/node.ts'
+import {signedCursor} from './cursor.ts'
+import type {Context} from '../command/context.ts'
+import type {Keyspace} from '../keyspace/keyspace.ts'
+import type {Database} from './databases.ts'
+
+const RANDOM_TRIES = 100
+
+/** A view of the keyspace. */
+export function nameOf({memory}: Keyspace, {prefix}: Database, node: number): Buffer {
+  const from = keyOffset(memory, node)
+  return pageBytes(memory, node).subarray(from + prefix.length, from + keyLength(memory, node))
+}
+
+export function scanDatabase(c: Context, database: Database): void {
+  let cursor = scanCursor(c, 1)
+  const options = Number.isNaN(cursor) ? null : scanOptions(c, 2, false)
+  if (options === null) return
+  const {keyspace, bucket, out} = c
+  const found: Buffer[] = []
+  const expired: number[] = []
+  let seen = 0
+  const visit = (node: number): void => {
+    seen++
+    if (keyspace.tags.of(node) !== database.tag) return
+    const name = nameOf(keyspace, database, node)
+    if (!isMatch(options.pattern, name, 0, name.length)) return
+    if (keyspace.isExpired(node, c.now)) expired.push(node)
+    else if (options.type === null || options.type === c.types.of(node).name) found.push(name)
+  }
+  do cursor = keyspace.dict.scan(keyspace.table(bucket), cursor, visit)
+  while (cursor !== 0 && seen < options.count)
+  out.array(2)
+  out.bulkInteger(signedCursor(c, cursor))
+  out.array(found.length)
+  for (const name of found) out.bulkBuffer(name)
+  for (const node of expired) if (c.engine.roles.mayChange(bucket, node)) c.effects.expire(bucket, node)
+}
+
+export function randomKeyOf(c: Context, database: Database): void {
+  const {keyspace, engine, bucket, out} = c
+  const table = keyspace.table(bucket)
+  let found = 0
+  const look = (node: number): void => {
+    if (keyspace.tags.of(node) === database.tag && !keyspace.isExpired(node, c.now)) found = node
+  }
+  if (keyspace.tags.keys[database.tag] === 0) return out.null()
+  for (let i = 0; found === 0 && i < RANDOM_TRIES; i++) look(keyspace.fairNode(table, () => engine.chance()))
+  // Nearly all are strangers, or have expired.
+  const slots = keyspace.dict.slots(table)
+  const first = Math.floor(engine.chance() * slots)
+  for (let i = 0; found === 0 && i < slots; i++) keyspace.dict.visit(table, (first + i) % slots, look)
+  if (found === 0) out.null()
+  else out.bulkBuffer(nameOf(keyspace, database, found))
+}
