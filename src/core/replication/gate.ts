@@ -51,6 +51,8 @@ export class Gate {
   #ticket = 0
   /** Buckets that fell since anybody who waits was looked at, and whether all of their changes were acknowledged then. */
   readonly #fallen = new Map<number, boolean>()
+  /** Their barriers are dropped together: a tunnel takes thousands of sessions with it. */
+  readonly #gone = new Set<Session>()
   /** False: no barrier has anything unproven. */
   #hasUnproven = false
   /** Monotonic ms until which reads may be answered. */
@@ -70,6 +72,7 @@ export class Gate {
 
   /** Sessions whose replies wait. */
   get waitingCount(): number {
+    this.#dropGone()
     return this.#barriers.length
   }
 
@@ -138,6 +141,7 @@ export class Gate {
 
   /** Something was acknowledged, the lease renewed or the in-sync sets changed: opens what can be opened. */
   progress(now: number): void {
+    this.#dropGone()
     this.#cutOff()
     if (this.#barriers.length === 0) return
     if (now >= this.leaseUntil && !this.isLeaseIgnored) return
@@ -165,6 +169,7 @@ export class Gate {
   #cutOff(): void {
     const fallen = this.#fallen
     if (fallen.size === 0) return
+    this.#dropGone()
     const failed = new Set<Session>()
     for (const {session, buckets, unproven} of this.#barriers) {
       const isLost = buckets.some((bucket) => fallen.get(bucket) === false)
@@ -179,12 +184,19 @@ export class Gate {
   /** True while replies that were read without a lease wait for one. */
   isUnproven(bucket: number): boolean {
     if (!this.#hasUnproven) return false
+    this.#dropGone()
     return this.#barriers.some(({unproven}) => unproven.includes(bucket) || unproven.includes(ALL))
   }
 
   /** The session is gone. */
   forget(session: Session): void {
-    if (this.#barriers.length > 0) this.#retain((barrier) => barrier.session !== session)
+    if (this.#barriers.length > 0) this.#gone.add(session)
+  }
+
+  #dropGone(): void {
+    if (this.#gone.size === 0) return
+    this.#retain(({session}) => !this.#gone.has(session))
+    this.#gone.clear()
   }
 
   #retain(isWaiting: (barrier: Barrier) => boolean): void {

@@ -90,6 +90,6 @@ export class TunnelPool implements TunnelEvents {
     const tunnel = this.#open.get(link)
     if (!this.#open.delete(link)) return
     this.#log.info({peer: link.peer!.nodeId}, 'tunnel closed')
-    tunnel!.destroy()
+    tunnel!.lineEnded()
   }
 }

@@ -21,6 +21,9 @@ const CREDIT = 5
 const HEAD_BYTES = 8
 const SLICE_BYTES = SHARED_READ_BYTES
 const BLOCK_BYTES = 4 * SLICE_BYTES
+/** After so much the rest is read in the next turn of the loop; a frame counts for some more than its bytes. */
+const TURN_BYTES = 512 * 1024
+const FRAME_COST_BYTES = 1024
 const LOOP_MAX = 64
 const NOTHING = Buffer.alloc(0)
 
@@ -41,6 +44,10 @@ export class Tunnel {
   #credit = TUNNEL_WINDOW_BYTES
   #taken = 0
   #silentBeats = 0
+  /** Packets that are not read to their end; the first is up to `#at`. */
+  readonly #received: Buffer[] = []
+  #at = 0
+  #budget = TURN_BYTES
   /** The next packet is `#block[#start, #end)`. */
   #block = NOTHING
   #start = 0
@@ -90,19 +97,31 @@ export class Tunnel {
 
   receive(packet: Buffer): void {
     this.#silentBeats = 0
-    for (let at = 0; at < packet.length && this.isOpen;) {
-      const from = at + HEAD_BYTES
-      if (from > packet.length) return this.destroy()
-      const id = packet.readInt32LE(at)
-      const word = packet.readInt32LE(at + 4)
-      at = from + (word >>> 8)
-      if (at > packet.length || at - from > SLICE_BYTES) return this.destroy()
-      if ((word & 0xff) === DATA) {
-        this.#taken += at - from
-        this.#streams.get(id)?.reader.data(packet, from, at)
-      } else this.#control(id, word & 0xff, packet.subarray(from, at))
-    }
+    if (this.#received.push(packet) === 1) this.#read()
+  }
+
+  /** One packet may bring work for thousands of sessions: the cluster's heartbeats must get through between them. */
+  #read(): void {
+    while (this.#received.length > 0 && this.isOpen && this.#budget > 0) this.#readFrame(this.#received[0]!)
     if (this.#taken >= TUNNEL_WINDOW_BYTES / 4) this.#giveCredit()
+    if (this.#received.length === 0 || !this.isOpen) return
+    this.#budget = TURN_BYTES
+    setImmediate(() => this.#read())
+  }
+
+  #readFrame(packet: Buffer): void {
+    const from = this.#at + HEAD_BYTES
+    if (from > packet.length) return this.destroy()
+    const id = packet.readInt32LE(this.#at)
+    const word = packet.readInt32LE(this.#at + 4)
+    const to = from + (word >>> 8)
+    if (to > packet.length || to - from > SLICE_BYTES) return this.destroy()
+    this.#budget -= FRAME_COST_BYTES + to - from
+    this.#at = to === packet.length ? 0 : to
+    if (this.#at === 0) this.#received.shift()
+    if ((word & 0xff) !== DATA) return this.#control(id, word & 0xff, packet.subarray(from, to))
+    this.#taken += to - from
+    this.#streams.get(id)?.reader.data(packet, from, to)
   }
 
   #control(id: number, type: number, payload: Buffer): void {
@@ -119,6 +138,13 @@ export class Tunnel {
   beat(): void {
     if (++this.#silentBeats * TUNNEL_HEARTBEAT_MS > TUNNEL_SILENCE_MS) this.destroy()
     else this.#giveCredit()
+  }
+
+  /** The line has ended. Replies that have come count; requests are not begun, since nobody would hear of them. */
+  lineEnded(): void {
+    this.#budget = Infinity
+    if (this.#accept === null) this.#read()
+    this.destroy()
   }
 
   /** Not while a client is served: all streams are told. */

@@ -30,8 +30,9 @@ import type {Stream} from './stream.ts'
 import type {Tunnel} from './tunnel.ts'
 
 const RETRY_MS = 3
+const RETRIES_PER_MS = 200
 /** Couriers that send in one turn: after a failover all want to, and heartbeats must get through. */
-const TURN_COURIERS = 1_000
+const TURN_COURIERS = 500
 
 export class Tunnels implements Forwarding, Dispatch {
   readonly engine: Engine
@@ -41,6 +42,7 @@ export class Tunnels implements Forwarding, Dispatch {
   readonly #listeners = new Set<Forwarder>()
   readonly #soon: Courier[] = []
   readonly #later = new Set<Courier>()
+  #retryMs = RETRY_MS
 
   constructor(connections: ConnectionPool, log: NodeLog) {
     this.engine = connections.engine
@@ -88,12 +90,13 @@ export class Tunnels implements Forwarding, Dispatch {
   }
 
   later(courier: Courier): void {
-    if (this.#later.size === 0) setTimeout(this.#retry, RETRY_MS).unref()
+    if (this.#later.size === 0) setTimeout(this.#retry, this.#retryMs).unref()
     this.#later.add(courier)
   }
 
   readonly #retry = (): void => {
     for (const courier of this.#later) courier.plan()
+    this.#retryMs = RETRY_MS + Math.floor(this.#later.size / RETRIES_PER_MS)
     this.#later.clear()
   }
 
