@@ -19,6 +19,10 @@ export const PEER_PORT_OFFSET = 10_000
 /** Databases of the standalone port. The longest tag, `{1023}`, just fits over what stands before a key in a request. */
 export const DATABASES_DEFAULT = 16
 export const DATABASES_MAX = 1024
+/** Keys that SWAPDB may move inside a transaction, in which it cannot wait for the cluster. */
+export const SWAPPED_KEYS_MAX = 100_000
+/** INFO waits so long for the masters of databases; then it tells what they said last. */
+export const CENSUS_PATIENCE_MS = 300
 
 /** One read from a socket; all connections share the buffer. An argument that is larger has a buffer of its own. */
 export const SHARED_READ_BYTES = 64 * 1024

@@ -23,6 +23,7 @@ import {REFUSE, RUN} from './pause.ts'
 import {ROLE_SERVING} from './replication/roles.ts'
 import {MANY_BUCKETS, NO_BUCKET, NO_DATABASE} from './session.ts'
 import {abortTransaction, queueCommand} from './transaction/queue.ts'
+import {ERR_IN_USE} from './database/forwarding.ts'
 import type {Request} from '../resp/request-decoder.ts'
 import type {Command} from './command/command.ts'
 import type {Context} from './command/context.ts'
@@ -100,6 +101,7 @@ function routeToDatabase(c: Context, command: Command): boolean {
   const {bucket} = c
   const {parking} = c.engine
   if (bucket === NO_BUCKET || parking.isFree(bucket) || !parking.mustWait(bucket, command, c.request)) return true
+  if (command.fullName === 'dbtake' && c.is(4, 'MOVE')) return refuse(c, ERR_IN_USE)
   return !park(c, bucket)
 }
 

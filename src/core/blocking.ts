@@ -166,6 +166,10 @@ export class Blocking {
     return this.#blocked.get(session)
   }
 
+  get sessions(): Iterable<Session> {
+    return this.#blocked.keys()
+  }
+
   has(session: Session): boolean {
     return this.#blocked.has(session)
   }

@@ -82,7 +82,7 @@ export class Effects extends RecordFeed {
 
   /** False while a long change of the bucket is under way, or tentative ones of another. */
   takesChanges(bucket: number): boolean {
-    return this.#tentative < 0 ? !this.isBusy(bucket) : this.#tentative === bucket
+    return this.#tentative < 0 ? !this.isBusy(bucket) : this.#tentative === bucket || this.alsoHeld.has(bucket)
   }
 
   /** The string that the change names is about to be made, or written where it lies; `written` follows. */

@@ -40,6 +40,7 @@ import {LatencyMonitor} from './latency.ts'
 import {admit, rejectUnknown} from './admission.ts'
 import {Defrag} from './keyspace/defrag.ts'
 import {Scripting} from './script/scripting.ts'
+import {Census} from './database/census.ts'
 import type {Command} from './command/command.ts'
 import type {Handler} from './command/handlers.ts'
 import type {Host} from './host.ts'
@@ -90,6 +91,7 @@ export class Engine {
   gate: Gate | null = null
   cluster: Cluster | null = null
   readonly databases = new Databases()
+  readonly census: Census = new Census(this)
   readonly pause = new Pause()
   readonly pubsub: PubSub
   readonly tracking: Tracking
@@ -329,7 +331,7 @@ export class Engine {
   get #isBusyHere(): boolean {
     return (
       this.keyspace.hasGarbage ||
-      this.parking.hasJobs ||
+      this.parking.hasWork ||
       this.defrag.isBusy ||
       this.expiry.isBehind ||
       this.tracking.isOver

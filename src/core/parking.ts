@@ -33,6 +33,8 @@ export interface Job {
   /** It reads keys that its command does not name: all keys of the bucket are parked. */
   readonly holdsBucket?: boolean
   readonly isDone: boolean
+  /** It waits for other nodes: it keeps its keys, and is not stepped. */
+  readonly isIdle?: boolean
   /** Does about `budget` nodes of work, at least something; returns what is left of the budget. Not called when it is done. */
   step(budget: number): number
   /** Writes the reply, when it is done. */
@@ -41,6 +43,8 @@ export interface Job {
   pieces(): readonly Buffer[] | null
   /** It is given up, and has done nothing: lets go of what it has built. It is not stepped again. Absent: there is nothing. */
   cancel?(): void
+  /** Called when it is done or given up. True: it sees to its reply, now or later. */
+  answersItself?(): boolean
 }
 
 /** Runs a job of a script to its end, or gives it up when `spend` throws. */
@@ -139,6 +143,11 @@ export class Parking {
     return this.#jobs.length > 0
   }
 
+  /** A job can take a step now. */
+  get hasWork(): boolean {
+    return this.#jobs.some(canStep)
+  }
+
   /** A job of this bucket is under way. */
   hasJob(bucket: number): boolean {
     return this.#holds[bucket]! > this.#parked[bucket]!
@@ -226,7 +235,7 @@ export class Parking {
   work(budget: number): number {
     let left = budget
     while (left > 0) {
-      if (this.#jobs.length === 0) return left
+      if (!this.hasWork) return left
       const running = this.#next()
       if (!running.isVoid) {
         left = running.job.step(left)
@@ -239,7 +248,9 @@ export class Parking {
 
   /** A job that would change a bucket while another one writes its records gives its turn to that one. */
   #next(): Running {
-    const running = this.#jobs[this.#turn++ % Math.min(this.#jobs.length, JOBS_AT_ONCE)]!
+    const oldest: Running[] = []
+    for (const one of this.#jobs) if (canStep(one) && oldest.push(one) === JOBS_AT_ONCE) break
+    const running = oldest[this.#turn++ % oldest.length]!
     if (running.isVoid || !this.#meetsLongChange(running.job)) return running
     return this.#recorderOf(running.job.bucket)!
   }
@@ -259,8 +270,10 @@ export class Parking {
   #end(running: Running): void {
     this.#jobs = this.#jobs.filter((other) => other !== running)
     const {session, job, isVoid} = running
-    if (session && isVoid) this.sendOn(session, job.bucket)
-    else if (session) this.#answer(session, job)
+    if (session && !job.answersItself?.()) {
+      if (isVoid) this.sendOn(session, job.bucket)
+      else this.#answer(session, job)
+    }
     if (job.bucket < 0) return
     this.onEnd()
     this.#release(job.bucket)
@@ -283,6 +296,10 @@ export class Parking {
     job.reply(out)
     if (job.bucket >= 0) this.onReply(job.bucket, out.pos - start)
   }
+}
+
+function canStep({job, isVoid}: Running): boolean {
+  return isVoid || !job.isIdle
 }
 
 function removeFrom(sessions: Session[], session: Session): void {

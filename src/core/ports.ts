@@ -2,6 +2,7 @@
  * What the engine is to its commands and jobs: engine.ts joins all parts and knows all files, so none of them knows it. Who needs less asks for
  * less; what a part beside the commands needs of the engine stands where it is used.
  */
+import type {Census} from './database/census.ts'
 import type {Request} from '../resp/request-decoder.ts'
 import type {Blocking} from './blocking.ts'
 import type {BucketStats} from './bucket-stats.ts'
@@ -83,6 +84,7 @@ export interface CommandPort extends DataPort, ClusterPort, ServerPort {
   minReplicas: number
   readonly scripting: Scripting
   readonly databases: Databases
+  readonly census: Census
   runInScript(context: Context, command: Command): void
   feedMonitors(context: Context): void
   startJob(context: Context, job: Job): void

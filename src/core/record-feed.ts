@@ -60,7 +60,10 @@ export class RecordFeed {
   readonly #inGroup: RecordWriter[] = []
   #groupDepth = 0
   /** How things stood when records began to be held. */
-  readonly #held = {seq: 0, changes: 0, groupDepth: 0}
+  readonly #held = {bucket: 0, seq: 0, changes: 0, groupDepth: 0}
+  /** More buckets whose records are held, with their seqs then, and the writers that came with them. */
+  protected readonly alsoHeld = new Map<number, number>()
+  readonly #alsoHeldWriters = new Set<RecordWriter>()
 
   /**
    * From now on every record of the bucket is also written to `writer`; null ends it. Not inside a group, nor while the
@@ -139,6 +142,7 @@ export class RecordFeed {
   protected hold(bucket: number): void {
     const held = this.#held
     const writer = this.#writers[bucket]!
+    held.bucket = bucket
     held.seq = this.seq[bucket]!
     held.changes = this.changes
     held.groupDepth = ++this.#groupDepth
@@ -147,7 +151,26 @@ export class RecordFeed {
     writer.hold()
   }
 
+  /** While records are held: those of this bucket are, too. */
+  holdAlso(bucket: number): void {
+    if (this.alsoHeld.has(bucket)) return
+    this.alsoHeld.set(bucket, this.seq[bucket]!)
+    const writer = this.#writers[bucket]!
+    if (writer === null || writer === this.#writers[this.#held.bucket] || this.#alsoHeldWriters.has(writer)) return
+    this.#alsoHeldWriters.add(writer)
+    this.#joinGroup(writer)
+    writer.hold()
+  }
+
+  #releaseOthers(isKept: boolean): void {
+    for (const writer of this.#alsoHeldWriters) writer.release(isKept)
+    if (!isKept) for (const [bucket, seq] of this.alsoHeld) this.seq[bucket] = seq
+    this.#alsoHeldWriters.clear()
+    this.alsoHeld.clear()
+  }
+
   protected release(bucket: number, isKept: boolean): void {
+    if (this.alsoHeld.size > 0) this.#releaseOthers(isKept)
     this.#writers[bucket]?.release(isKept)
     if (!isKept) {
       this.seq[bucket] = this.#held.seq

@@ -2,6 +2,7 @@
  * Scripts and libraries of functions as they are stored: JSON in which a string has one character for each byte. The agreed map, savefiles, data logs and
  * FUNCTION DUMP all hold them so. From feature level 5 on.
  */
+import {DATABASES_MAX} from '../constants.ts'
 import {LOG_NOTE} from './log-entry.ts'
 
 export interface StoredScript {
@@ -26,6 +27,8 @@ export interface StoredLibrary {
 export interface CatalogContent {
   readonly scripts: readonly StoredScript[]
   readonly libraries: readonly StoredLibrary[]
+  /** After SWAPDB: the tag of each database, by its index. One that is missing has its index as tag. */
+  readonly databaseTags?: readonly number[]
 }
 
 type Fields = Readonly<Record<string, unknown>>
@@ -57,12 +60,22 @@ export function isLibraryList(value: unknown): boolean {
   )
 }
 
-export function isCatalogContent(value: unknown): value is CatalogContent {
-  return isListOf([value], ({scripts, libraries}) => isScriptList(scripts) && isLibraryList(libraries))
+function isPermutation(value: unknown): boolean {
+  if (!Array.isArray(value) || value.length > DATABASES_MAX) return false
+  const tags = new Set<unknown>(value)
+  return value.every((_, index) => tags.has(index))
 }
 
-export function encodeCatalog({libraries, scripts}: CatalogContent): Buffer {
-  return Buffer.from(JSON.stringify({libraries, scripts}))
+export function isCatalogContent(value: unknown): value is CatalogContent {
+  return isListOf(
+    [value],
+    ({scripts, libraries, databaseTags = []}) =>
+      isPermutation(databaseTags) && isScriptList(scripts) && isLibraryList(libraries),
+  )
+}
+
+export function encodeCatalog({libraries, scripts, databaseTags = []}: CatalogContent): Buffer {
+  return Buffer.from(JSON.stringify({libraries, scripts, ...(databaseTags.length > 0 && {databaseTags})}))
 }
 
 /** Null: the bytes are none. */
@@ -75,7 +88,7 @@ export function decodeCatalog(bytes: Buffer): CatalogContent | null {
   }
 }
 
-/** True for the entry of a log that says which libraries there are from then on. */
+/** True for the entry of a log that says which libraries there are, and which tags databases have, from then on. */
 export function isCatalogNote(kind: number, body: Buffer): boolean {
   return kind === LOG_NOTE && body.subarray(0, NOTE_HEAD.length).equals(NOTE_HEAD)
 }

@@ -1,5 +1,5 @@
 /**
- * What a node does for the catalog beside agreeing on it: it writes the libraries into its log, and finds out when the other nodes have applied an entry.
+ * What a node does for the catalog beside agreeing on it: it writes the libraries and the databases' tags into its log, and finds out when the other nodes have applied an entry.
  * A client that has loaded a script may call it on any node in the next moment, and Raft tells a proposer only of a majority.
  */
 import {HEARTBEAT_MS} from '../../constants.ts'
@@ -8,7 +8,7 @@ import {MESSAGE_APPLIED, MESSAGE_AWAITED} from '../peer/message.ts'
 import {NO_NODE} from './map-layout.ts'
 import type {Journal} from '../replication/journal.ts'
 import type {Recorder} from '../replication/recorder.ts'
-import type {StoredLibrary} from '../../record/catalog.ts'
+import type {CatalogContent} from '../../record/catalog.ts'
 import type {Link} from '../peer/link.ts'
 import type {ClusterMap} from './cluster-map.ts'
 
@@ -32,7 +32,7 @@ export class CatalogDuty {
   /** Of each peer that waits for this node, the index that it waits for. */
   readonly #awaited = new Map<Link, number>()
   #asked = {index: 0, at: 0}
-  #logged: readonly StoredLibrary[] | null = null
+  #logged: CatalogContent | null = null
 
   constructor(owner: CatalogOwner) {
     this.#c = owner
@@ -65,7 +65,7 @@ export class CatalogDuty {
 
   /** At the end of each turn. */
   flush(): void {
-    this.#writeLibraries()
+    this.#writeToLog()
     if (this.#awaited.size === 0) return
     for (const [link, index] of this.#awaited) {
       if (index > this.#c.appliedIndex()) continue
@@ -74,13 +74,16 @@ export class CatalogDuty {
     }
   }
 
-  #writeLibraries(): void {
-    const {libraries, version} = this.#c.map().catalog
-    if (version + libraries.length === 0 || this.#c.selfSlot() === NO_NODE) return
+  #writeToLog(): void {
+    const {libraries, databaseTags, version} = this.#c.map().catalog
+    if (version + libraries.length + databaseTags.length === 0 || this.#c.selfSlot() === NO_NODE) return
     const {recorder, journal} = this.#c
     const log = journal?.isOn && !journal.isBroken ? journal : recorder
-    if (libraries !== this.#logged) log?.note(encodeCatalog({libraries, scripts: []}))
-    this.#logged = log && libraries
+    if (!log) this.#logged = null
+    else if (libraries !== this.#logged?.libraries || databaseTags !== this.#logged.databaseTags) {
+      this.#logged = {libraries, databaseTags, scripts: []}
+      log.note(encodeCatalog(this.#logged))
+    }
   }
 
   #say(link: Link, type: number): void {

@@ -1,9 +1,14 @@
 /**
- * The scripts and functions of a cluster: a part of the agreed map, so that every node has them, a new or restarted one too. Its entries name the state that
+ * The scripts and functions of a cluster, and what holds for its databases: a part of the agreed map, so that every node has them, a new or restarted one too. Its entries name the state that
  * they follow, since a proposal may come late or twice. They leave the map's revision alone: no client has to learn of them.
  */
 import {sha1} from '../../base/sha1.ts'
-import {CATALOG_EVAL_SCRIPTS_MAX, CATALOG_SCRIPTS_MAX, CATALOG_SCRIPT_BYTES_MAX} from '../../constants.ts'
+import {
+  CATALOG_EVAL_SCRIPTS_MAX,
+  CATALOG_SCRIPTS_MAX,
+  CATALOG_SCRIPT_BYTES_MAX,
+  DATABASES_MAX,
+} from '../../constants.ts'
 import {isCatalogContent, isTextList} from '../../record/catalog.ts'
 import type {CatalogContent, StoredLibrary, StoredScript} from '../../record/catalog.ts'
 
@@ -19,6 +24,13 @@ export type CatalogEntry =
       readonly token: string
       readonly removed: readonly string[]
       readonly added: readonly StoredLibrary[]
+    }
+  | {
+      readonly type: 'swap-databases'
+      readonly version: number
+      readonly token: string
+      readonly first: number
+      readonly second: number
     }
 
 export interface CatalogSnapshot extends CatalogContent {
@@ -45,13 +57,17 @@ export class Catalog {
   flushes: number
   /** Another array after each change. */
   libraries: readonly StoredLibrary[]
-  /** Changes of the libraries. */
+  /** As in CatalogContent; another array after each change. */
+  databaseTags: readonly number[]
+  /** Changes of the libraries and databases. */
   version: number
   tokens: readonly string[]
   /** Those of the scripts that came by EVAL. */
   readonly #evaluated = new Set<string>()
 
-  constructor({scripts = [], libraries = [], flushes = 0, version = 0, tokens = []}: Partial<CatalogSnapshot> = {}) {
+  constructor(snapshot: Partial<CatalogSnapshot> = {}) {
+    const {scripts = [], libraries = [], flushes = 0, version = 0, tokens = []} = snapshot
+    this.databaseTags = snapshot.databaseTags ?? []
     for (const script of scripts) this.#add(script)
     this.flushes = flushes
     this.libraries = libraries
@@ -61,8 +77,9 @@ export class Catalog {
 
   /** Null: there is nothing in it. */
   get content(): CatalogContent | null {
-    const {scripts, libraries} = this
-    return scripts.size + libraries.length === 0 ? null : {scripts: [...scripts.values()], libraries}
+    const {scripts, libraries, databaseTags} = this
+    if (scripts.size + libraries.length + databaseTags.length === 0) return null
+    return {scripts: [...scripts.values()], libraries, ...(databaseTags.length > 0 && {databaseTags})}
   }
 
   /** Undefined: it was never used. */
@@ -74,10 +91,13 @@ export class Catalog {
   }
 
   apply(entry: CatalogEntry): void {
-    if (entry.type === 'libraries') {
+    if (entry.type !== 'scripts' && entry.type !== 'scripts-flushed') {
       if (entry.version !== this.version) return
-      const removed = new Set(entry.removed)
-      this.libraries = [...this.libraries.filter(({name}) => !removed.has(name)), ...entry.added]
+      if (entry.type === 'swap-databases') this.#swap(entry.first, entry.second)
+      else {
+        const removed = new Set(entry.removed)
+        this.libraries = [...this.libraries.filter(({name}) => !removed.has(name)), ...entry.added]
+      }
       this.tokens = [...this.tokens, entry.token].slice(-TOKENS_MAX)
       this.version++
     } else if (entry.flushes !== this.flushes) return
@@ -88,6 +108,14 @@ export class Catalog {
       this.scriptBytes = 0
       this.flushes++
     }
+  }
+
+  #swap(first: number, second: number): void {
+    const before = (index: number): number => this.databaseTags[index] ?? index
+    const tags = Array.from({length: DATABASES_MAX}, (_, index) => before(index))
+    tags[first] = before(second)
+    tags[second] = before(first)
+    this.databaseTags = tags.slice(0, tags.findLastIndex((tag, index) => tag !== index) + 1)
   }
 
   #add(script: StoredScript): void {

@@ -2,6 +2,7 @@
  * What a cluster core needs to begin, and what it asks of whoever drives it: `src/node` answers with sockets and disks, the simulator with made-up ones. The core
  * calls these in the middle of its work; none of them may call back into it.
  */
+import type {Databases} from '../database/databases.ts'
 import type {MemberInfo} from './cluster-map.ts'
 import type {RaftState, RaftWrite} from '../consensus/types.ts'
 import type {LogPositions} from '../../record/log-position.ts'
@@ -25,6 +26,7 @@ export interface ClusterEngine {
   readonly blocking: Blocking
   readonly roles: Roles
   readonly pubsub: PubSub
+  readonly databases: Databases
   readonly tracking: Tracking
   readonly host: Host
   readonly password: string

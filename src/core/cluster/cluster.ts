@@ -36,6 +36,7 @@ import {OwnDisk} from './own-disk.ts'
 import {MoveNotices} from './move-notices.ts'
 import {parseEntry} from './map-entry.ts'
 import {fillLost, plantBugs, splitTransactions} from './plants.ts'
+import {followCatalog} from '../database/follow.ts'
 import type {ClusterEngine, ClusterHost, ClusterOptions} from './cluster-host.ts'
 import type {MapEntry} from './map-entry.ts'
 import type {MemberLag} from './log-duty.ts'
@@ -296,7 +297,7 @@ export class Cluster {
     this.master.pump(this.#now)
     this.catalogDuty.flush()
     this.record()
-    if (this.journal?.hasWork) this.#engine.host.requestWork()
+    if (this.journal?.hasWork || this.#engine.parking.hasWork) this.#engine.host.requestWork()
     for (const link of this.links.all) link.endTurn(this.#now)
     this.gate.progress(this.#now)
     this.relay.flush()
@@ -346,6 +347,7 @@ export class Cluster {
     if (entry.kind === 'data') {
       const change = parseEntry(entry.data, levelOf(this.self.incarnation))
       const result = change && this.map.apply(change)
+      followCatalog(this.#engine, this.map.catalog)
       if (change && result?.changed) {
         this.#host.event('entry', {index: entry.index, change})
         this.#changed(result.buckets, change.type, result.membersChanged)
@@ -362,6 +364,7 @@ export class Cluster {
     const {plants} = this.map
     this.map = snapshot.data === '' ? new ClusterMap() : ClusterMap.fromSnapshot(snapshot.data)
     this.map.plants = plants
+    followCatalog(this.#engine, this.map.catalog)
     this.#changed(null, 'snapshot', true)
     this.membership.applied()
   }

@@ -7,7 +7,7 @@
  */
 import {LEVEL_FIRST, LEVEL_MAX} from '../../base/feature-level.ts'
 import {FSYNC_MODES, type FsyncMode} from '../../base/fsync-mode.ts'
-import {MEMBERS_MAX, REPLICAS_MAX} from '../../constants.ts'
+import {MEMBERS_MAX, REPLICAS_MAX, DATABASES_MAX} from '../../constants.ts'
 import {parseBuckets} from './bucket-ranges.ts'
 import {isWeightList, type Weight} from './map-weights.ts'
 import {isCatalogContent, isLibraryList, isScriptList, isTextList, type CatalogContent} from '../../record/catalog.ts'
@@ -170,6 +170,10 @@ function isAssignedGroups(value: unknown): boolean {
   return isGroups(value) && (value as Fields[]).every(({assignment}) => isRevision(assignment))
 }
 
+function isDatabase(value: unknown): boolean {
+  return isCounter(value) && Number(value) < DATABASES_MAX
+}
+
 const NODE_BUCKETS = {node: isId, buckets: isBuckets}
 const NODE_INCARNATION = {node: isId, incarnation: isIncarnation}
 const FROM = {from: isId, incarnation: isIncarnation, groups: isGroups}
@@ -223,6 +227,7 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
   weights: {node: isId, weights: isWeightList},
   scripts: {flushes: isCounter, scripts: isScriptList},
   'scripts-flushed': {flushes: isCounter},
+  'swap-databases': {version: isCounter, token: isIncarnation, first: isDatabase, second: isDatabase},
   libraries: {
     version: isCounter,
     token: isIncarnation,
@@ -244,6 +249,7 @@ const SINCE: Partial<Record<MapEntry['type'], number>> = {
   scripts: 5,
   'scripts-flushed': 5,
   libraries: 5,
+  'swap-databases': 5,
 }
 
 /** From this feature level on `recovered` says who has less. */
@@ -256,7 +262,7 @@ export function levelNeeded(type: MapEntry['type']): number {
 }
 
 export function isCatalogEntry(entry: MapEntry): entry is CatalogEntry {
-  return entry.type === 'scripts' || entry.type === 'scripts-flushed' || entry.type === 'libraries'
+  return ['scripts', 'scripts-flushed', 'libraries', 'swap-databases'].includes(entry.type)
 }
 
 /** The entry that a text is; null if it is none that a process of this level knows. */

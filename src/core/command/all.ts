@@ -20,10 +20,12 @@ import {TRANSACTION_COMMANDS} from '../transaction/transaction-commands.ts'
 import {FUNCTION_COMMANDS} from '../script/function-commands.ts'
 import {SCRIPT_COMMANDS} from '../script/script-commands.ts'
 import {withReceipt} from '../database/receipts.ts'
+import {DATABASE_COMMANDS} from '../database/database-commands.ts'
 import type {CommandSpec} from './command.ts'
 
 export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...KEY_COMMANDS,
+  ...DATABASE_COMMANDS,
   ...STRING_COMMANDS,
   ...BIT_COMMANDS,
   ...MAP_COMMANDS,

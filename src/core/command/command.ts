@@ -134,6 +134,8 @@ export const MAY_REPLICATE = 2048
 /** On the standalone port it runs on the master of the selected database. */
 export const USES_DATABASE = 4096
 export const IS_BLOCKING = 8192
+/** It may change other databases than the selected one. */
+export const CROSSES_DATABASES = 16_384
 
 /** No option has a longer name. */
 const OPTION_BYTES_MAX = 16
@@ -153,6 +155,7 @@ const OF_WHOLE_DATABASE = new Set([
   'debug|object',
   'debug|digest-value',
 ])
+const ACROSS_DATABASES = new Set(['move', 'copy', 'swapdb', 'flushall'])
 const CONTROL = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset', 'goodbye'])
 
 /** A spec made ready for execution: one shape for all commands, numbers instead of words. */
@@ -274,6 +277,7 @@ function bitsOf(spec: CommandSpec, parent: CommandSpec | undefined, fullName: st
     (spec.name === 'publish' || spec.name === 'spublish' ? MAY_REPLICATE : 0) |
     ((spec.keys ? spec.group !== 'pubsub' : OF_WHOLE_DATABASE.has(fullName)) ? USES_DATABASE : 0) |
     (has('blocking') && spec.keys ? IS_BLOCKING : 0) |
+    (ACROSS_DATABASES.has(fullName) ? CROSSES_DATABASES : 0) |
     (has('write') ? IS_WRITE : 0) |
     (has('readonly') ? IS_READ_ONLY : 0) |
     (has('denyoom') ? IS_DENY_OOM : 0) |

@@ -4,7 +4,6 @@ const BY_REASON: readonly (readonly [lacks: string, names: string])[] = [
   ['digests of values', 'digest'],
   ['users beside the one with the password', 'acl'],
   ['an append-only file', 'bgrewriteaof waitaof'],
-  ['more than one database', 'move swapdb'],
   ["replication in Redis' way", 'failover psync replconf replicaof slaveof sync'],
   ['moves of single keys between nodes', 'migrate restore-asking'],
   ['a log of large requests', 'commandlog'],

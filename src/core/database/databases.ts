@@ -27,6 +27,8 @@ export class Databases {
   count = DATABASES_DEFAULT
   /** Null: there are no other nodes to reach. */
   forwarding: Forwarding | null = null
+  /** As the catalog has them. */
+  tags: readonly number[] = []
   readonly #byTag = new Array<Database | null>(DATABASES_MAX).fill(null)
 
   /** All that may be selected. */
@@ -36,6 +38,7 @@ export class Databases {
 
   /** The one that `SELECT index` selects now. */
   of(index: number): Database {
-    return (this.#byTag[index] ??= new Database(index))
+    const tag = index < this.tags.length ? this.tags[index]! : index
+    return (this.#byTag[tag] ??= new Database(tag))
   }
 }

@@ -52,7 +52,7 @@ function replyOfAll(out: ReplyWriter, replies: readonly Buffer[]): void {
 }
 
 /** Their buckets are served here, and free. */
-function flushDatabases(c: Context, databases: readonly Database[]): void {
+export function flushDatabases(c: Context, databases: readonly Database[]): void {
   const {effects, keyspace} = c
   const tags = new Set(databases.map(({tag}) => tag))
   effects.watches.touchAll((key) => tags.has(tagOf(key, 0, key.length)) && effects.has(key))

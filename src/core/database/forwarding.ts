@@ -8,6 +8,8 @@ export const ERR_OUTCOME_UNKNOWN =
   'ERR outcome unknown: the master of the database was lost, and the command may or may not have been executed'
 /** Nothing was executed. */
 export const ERR_NO_MASTER = 'CLUSTERDOWN The cluster is down'
+/** Between nodes only: see jobs-transfer.ts. */
+export const ERR_IN_USE = 'TRYAGAIN The key is in use'
 
 export interface Forwarding {
   /** The session's request that was WAITING is not done, and its database is not served here any more. `blocked`: it waited for a key. */

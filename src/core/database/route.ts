@@ -2,19 +2,21 @@
  * Where a request of the standalone port runs: on the master of its database, if it uses one, and else on the node that its client is connected to.
  * A transaction is queued on that node, too, and goes to the master as a whole. Keys have their tag only while their command runs, or waits for them.
  */
-import {parseSafeInteger} from '../../base/numbers.ts'
 import {IS_TRANSACTION_CONTROL, USES_DATABASE} from '../command/command.ts'
-import {ELSEWHERE} from '../command/context.ts'
+import {ELSEWHERE, PARKED} from '../command/context.ts'
 import {ROLE_DOWN, ROLE_FOREIGN} from '../replication/roles.ts'
 import {MANY_DATABASES, NO_BUCKET, NO_DATABASE} from '../session.ts'
 import {abortTransaction} from '../transaction/queue.ts'
 import {tagKeys, untagKeys} from './tagging.ts'
+import {NOT_ALL_HERE, indexAt, isOnlyHere, reachOf} from './reach.ts'
+import {SWAPPED_KEYS_MAX} from '../../constants.ts'
 import type {Command} from '../command/command.ts'
 import type {Context} from '../command/context.ts'
 import type {Roles} from '../replication/roles.ts'
 import type {QueuedCommand, Session} from '../session.ts'
 
-const ERR_MANY = 'ERR a transaction must use the keys of one database'
+const ERR_MANY = `ERR a transaction ${NOT_ALL_HERE}`
+const ERR_LARGE_SWAP = `ERR in a transaction SWAPDB moves each key, and at most ${SWAPPED_KEYS_MAX}: send it by itself`
 const ERR_WATCHED_OTHER = 'ERR a transaction must watch keys of the database that it uses'
 
 /** False also while the bucket is parked: its requests wait here. */
@@ -56,7 +58,7 @@ export function enterTransaction(c: Context): boolean {
   if (session.isTransactionBad || session.isDirty) return true
   const index = transactionDatabase(session, engine.databases.count)
   if (index === NO_DATABASE) return true
-  if (index === MANY_DATABASES) return refuse(c, ERR_MANY)
+  if (index === MANY_DATABASES) return enterSeveral(c)
   const {bucket, prefix} = engine.databases.of(index)
   const isAway = isElsewhere(engine.roles, bucket)
   if (session.watchesElsewhere || (isAway && session.watched.size > 0)) {
@@ -74,17 +76,53 @@ export function enterTransaction(c: Context): boolean {
   return true
 }
 
+/** As `enterTransaction`, for one that uses several databases: it runs here or nowhere. False also if it is PARKED. */
+function enterSeveral(c: Context): boolean {
+  const {session, engine, keyspace} = c
+  const {databases, parking} = engine
+  const used = new Set<number>()
+  let swappedKeys = 0
+  eachQueued(session, databases.count, (queued, selected) => {
+    if (usesDatabase(queued)) used.add(selected)
+    for (const index of reachOf(queued.command, queued.request, databases.count)) {
+      used.add(index)
+      if (queued.command.fullName === 'swapdb') swappedKeys += keyspace.tags.keys[databases.of(index).tag]!
+    }
+  })
+  const buckets = [...used].map((index) => databases.of(index).bucket)
+  if (!buckets.every((bucket) => isOnlyHere(engine, bucket))) return refuse(c, ERR_MANY)
+  if (session.watchesElsewhere) return refuse(c, ERR_WATCHED_OTHER)
+  if (swappedKeys > SWAPPED_KEYS_MAX) return refuse(c, ERR_LARGE_SWAP)
+  const held = buckets.find((bucket) => !parking.isFree(bucket))
+  if (held !== undefined) {
+    parking.wait(session, held)
+    c.verdict = PARKED
+    return false
+  }
+  session.transactionBucket = buckets[0]!
+  eachQueued(session, databases.count, (queued, selected) => {
+    if (usesDatabase(queued)) tagKeys(queued.command, queued.request, databases.of(selected).prefix)
+  })
+  return true
+}
+
+/** Visits each queued command with the database that is selected when it runs. */
+function eachQueued(session: Session, count: number, visit: (queued: QueuedCommand, selected: number) => void): void {
+  let selected = session.database
+  for (const queued of session.queue) {
+    visit(queued, selected)
+    const index = queued.command.fullName === 'select' ? indexAt(queued.request, 1, count) : -1
+    if (index >= 0) selected = index
+  }
+}
+
 /** The database that the queued commands use, after the SELECTs among them, or NO_DATABASE or MANY_DATABASES. */
 export function transactionDatabase(session: Session, count: number): number {
-  let selected = session.database
   let used = NO_DATABASE
-  for (const queued of session.queue) {
+  eachQueued(session, count, (queued, selected) => {
     if (usesDatabase(queued)) used = both(used, selected)
-    if (queued.command.fullName !== 'select') continue
-    const {buf, off, len} = queued.request
-    const index = parseSafeInteger(buf, off[1]!, len[1]!)
-    if (index >= 0 && index < count) selected = index
-  }
+    for (const index of reachOf(queued.command, queued.request, count)) used = both(used, index)
+  })
   return used === NO_DATABASE && session.watchesElsewhere ? session.watchedDatabase : used
 }
 

@@ -9,7 +9,14 @@ import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {Request} from '../../resp/request-decoder.ts'
 import {bucketOfKeys} from '../admission.ts'
 import {levelRefusal, writeRefusal} from '../cluster/route.ts'
-import {IS_DENY_OOM, IS_NO_SCRIPT, IS_WRITE, MAY_REPLICATE, USES_DATABASE} from '../command/command.ts'
+import {
+  IS_DENY_OOM,
+  IS_NO_SCRIPT,
+  IS_WRITE,
+  MAY_REPLICATE,
+  USES_DATABASE,
+  CROSSES_DATABASES,
+} from '../command/command.ts'
 import {Context, ERR_OUT_OF_MEMORY} from '../command/context.ts'
 import {MANY_BUCKETS, NO_BUCKET, NO_DATABASE} from '../session.ts'
 import {scoreText} from '../types/sorted-set/score.ts'
@@ -19,6 +26,7 @@ import {tagPrefix} from '../../base/database-tag.ts'
 import {DATABASES_MAX} from '../../constants.ts'
 import {tagKeys} from '../database/tagging.ts'
 import {ERR_NO_CLUSTER} from '../database/databases.ts'
+import {NOT_ALL_HERE, isOnlyHere, reachOf} from '../database/reach.ts'
 import type {Value} from '../../lua/runtime/value.ts'
 import type {Command} from '../command/command.ts'
 import type {CommandPort} from '../ports.ts'
@@ -32,7 +40,7 @@ const MINUS = 45
 const ERR_OTHER_BUCKET = 'ERR Script attempted to access keys that do not hash to the same slot'
 const ERR_OTHER_NODE = 'ERR Script attempted to access a non local key in a cluster node'
 
-/** A script that declared no keys has come to a bucket in which it must wait. It has written nothing yet. */
+/** A script has come to a bucket that it did not declare, and must wait there. It leaves nothing, and runs again. */
 export class BucketHeld extends Error {
   override readonly name = 'BucketHeld'
 }
@@ -164,7 +172,7 @@ export class Calls {
     const {bits} = command
     if (!command.acceptsArity(this.#request.argc) || command.run === null)
       return 'ERR Wrong number of args calling Redis command from script'
-    if ((bits & IS_NO_SCRIPT) !== 0 && !(this.#engine.scripting.allowsDebug && command.fullName.startsWith('debug|')))
+    if ((bits & IS_NO_SCRIPT) !== 0 && !this.#isAllowedAllTheSame(command))
       return 'ERR This Redis command is not allowed from script'
     if (!this.#mayWrite && (bits & (IS_WRITE | MAY_REPLICATE)) !== 0)
       return 'ERR Write commands are not allowed from read-only scripts.'
@@ -179,14 +187,39 @@ export class Calls {
   /** Gives the keys their tag; returns why the command cannot run, or null. */
   #enterDatabase(command: Command): string | null {
     const c = this.#context
+    const {bits} = command
     const {bucket, prefix} = c.database!
     c.bucket = NO_BUCKET
-    if ((command.bits & USES_DATABASE) === 0) return command.spec.group === 'cluster' ? ERR_NO_CLUSTER : null
-    this.hasStrayed = bucket !== this.bucket
-    if (this.hasStrayed) return 'ERR a script must use the keys of one database'
-    c.bucket = bucket
+    if ((bits & (USES_DATABASE | CROSSES_DATABASES)) === 0)
+      return command.spec.group === 'cluster' ? ERR_NO_CLUSTER : null
+    if ((bits & USES_DATABASE) !== 0) c.bucket = bucket
     tagKeys(command, this.#request, prefix)
-    return (command.bits & IS_WRITE) === 0 ? null : this.#beforeWrite(command)
+    if (bucket !== this.bucket || (bits & CROSSES_DATABASES) !== 0) return this.#enterOthers(command, bucket)
+    return (bits & IS_WRITE) === 0 ? null : this.#beforeWrite(command)
+  }
+
+  /** For a command that may use other databases than the one that the script began in. */
+  #enterOthers(command: Command, selectedBucket: number): string | null {
+    const engine = this.#engine
+    const {databases, parking, effects} = engine
+    const named = reachOf(command, this.#request, databases.count).map((index) => databases.of(index).bucket)
+    const others = [selectedBucket, ...named].filter((bucket) => bucket !== this.bucket)
+    this.hasStrayed = others.some((bucket) => !isOnlyHere(engine, bucket) || !isOnlyHere(engine, this.bucket))
+    if (this.hasStrayed) return `ERR a script ${NOT_ALL_HERE}`
+    const held = others.find((bucket) => !parking.isFree(bucket))
+    if (held !== undefined) {
+      this.bucket = held
+      throw new BucketHeld()
+    }
+    if ((command.bits & IS_WRITE) === 0) return null
+    const refusal = this.#beforeWrite(command)
+    if (refusal === null) for (const bucket of others) effects.holdAlso(bucket)
+    return refusal
+  }
+
+  #isAllowedAllTheSame({fullName}: Command): boolean {
+    if (fullName.startsWith('debug|')) return this.#engine.scripting.allowsDebug
+    return this.#callerDatabase !== NO_DATABASE && ['flushdb', 'flushall', 'swapdb'].includes(fullName)
   }
 
   /** The bucket becomes the script's, if that has none yet; else returns why not. */

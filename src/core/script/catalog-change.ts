@@ -5,6 +5,7 @@
 import {CATALOG_CHANGE_MS_MAX, PROPOSAL_RETRY_MS} from '../../constants.ts'
 import {WAITING} from '../command/context.ts'
 import {Refusal} from './shebang.ts'
+import {followCatalog} from '../database/follow.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Catalog, CatalogEntry} from '../cluster/catalog.ts'
 import type {Cluster} from '../cluster/cluster.ts'
@@ -22,13 +23,21 @@ const ERR_NOT_AGREED = 'CLUSTERDOWN The cluster has not agreed on it in time, bu
 export function changeCatalog(c: Context, plan: Plan, answer: Answer = (out) => out.ok()): void {
   const {cluster, scripting, host} = c.engine
   const entry = plan(scripting.catalog)
-  if (entry !== null && cluster === null) scripting.catalog.apply(entry)
+  if (entry !== null && cluster === null) {
+    scripting.catalog.apply(entry)
+    followCatalog(c.engine, scripting.catalog)
+  }
   if (entry === null || cluster === null) return answer(c.out)
   const session = c.session.inTransaction ? null : c.session
   scripting.changes.add(new CatalogChange(session, cluster, plan, answer))
   host.requestWork()
   if (session === null) answer(c.out)
   else c.verdict = WAITING
+}
+
+/** Names a change among those of all nodes. */
+export function newToken({engine}: Context): string {
+  return engine.nodeId.slice(0, 8) + (engine.chance() * 2 ** 32).toString(16)
 }
 
 class CatalogChange implements Wait {

@@ -10,7 +10,7 @@ import {withHandlers, withSubcommands} from '../command/handlers.ts'
 import {helpReply} from '../command/help.ts'
 import {subcommandSyntax} from '../command/unknown.ts'
 import {inTurn, isFlushMode, keyCountOf, kill, sourceArgument} from './access.ts'
-import {changeCatalog} from './catalog-change.ts'
+import {changeCatalog, newToken} from './catalog-change.ts'
 import {FCALL_SPECS, FUNCTION_SPEC} from './script-specs.ts'
 import {NAME, Refusal, parseLibrary} from './shebang.ts'
 import type {StoredLibrary} from '../../record/catalog.ts'
@@ -38,7 +38,7 @@ function changeLibraries(
   answer?: (out: ReplyWriter) => void,
 ): void {
   const {engine, session} = c
-  const token = engine.nodeId.slice(0, 8) + (engine.chance() * 2 ** 32).toString(16)
+  const token = newToken(c)
   let entry: Extract<CatalogEntry, {type: 'libraries'}> | null = null
   changeCatalog(
     c,

@@ -72,6 +72,7 @@ export function describeCluster(engine: ClusterPort): object {
     ...head(engine),
     replicas: map.replicas,
     level: map.level,
+    databaseTags: map.catalog.databaseTags,
     fsync: map.syncMode,
     wantsPassword: map.wantsPassword,
     term: cluster?.raft.term ?? 0,

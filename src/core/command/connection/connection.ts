@@ -8,7 +8,7 @@ import {CLIENT_COMMAND} from './client.ts'
 import {roleName} from '../cluster/cluster-role.ts'
 import {isClientName} from './connection-name.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../context.ts'
-import {ERR_NOT_INT32, ERR_NO_SUCH_DATABASE} from '../../database/databases.ts'
+import {databaseArgument} from '../../database/transfer.ts'
 import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
 
@@ -119,13 +119,14 @@ function replyHello(c: Context): void {
 }
 
 function select(c: Context): void {
-  const index = c.int64(1)
-  if (index === null) return c.fail(ERR_NOT_INTEGER)
   if (c.session.database === NO_DATABASE) {
-    if (index !== 0n) return c.fail('ERR SELECT is not allowed in cluster mode')
-  } else if (BigInt.asIntN(32, index) !== index) return c.fail(ERR_NOT_INT32)
-  else if (index < 0 || index >= c.engine.databases.count) return c.fail(ERR_NO_SUCH_DATABASE)
-  else c.session.database = Number(index)
+    const index = c.int64(1)
+    if (index !== 0n) return c.fail(index === null ? ERR_NOT_INTEGER : 'ERR SELECT is not allowed in cluster mode')
+  } else {
+    const index = databaseArgument(c, 1)
+    if (index < 0) return
+    c.session.database = index
+  }
   c.out.ok()
 }
 

@@ -5,6 +5,7 @@ import {expireAt} from '../../keyspace/node.ts'
 import {CopyJob} from './jobs-copy.ts'
 import {EVENT_GENERIC, EVENT_NEW} from '../../events.ts'
 import {isKeyTooLong} from '../access.ts'
+import {ERR_SAME_OBJECT, databaseArgument, transfer} from '../../database/transfer.ts'
 import type {Context} from '../context.ts'
 
 /** Redis has as many, though a cluster uses only the first. */
@@ -13,9 +14,13 @@ const DATABASES = 16n
 export function copy(c: Context): void {
   let isReplace = false
   let isElsewhere = false
+  let index = c.session.database
   for (let i = 3; i < c.argc; i++) {
     if (c.is(i, 'REPLACE')) isReplace = true
-    else if (c.is(i, 'DB') && i + 1 < c.argc) {
+    else if (c.is(i, 'DB') && i + 1 < c.argc && c.database !== null) {
+      index = databaseArgument(c, ++i)
+      if (index < 0) return
+    } else if (c.is(i, 'DB') && i + 1 < c.argc) {
       const database = c.int64(++i)
       if (database === null) return c.fail(ERR_NOT_INTEGER)
       if (database < 0n || database >= DATABASES) return c.fail('ERR DB index is out of range')
@@ -23,9 +28,11 @@ export function copy(c: Context): void {
     } else return c.fail(ERR_SYNTAX)
   }
   if (isElsewhere) return c.fail('ERR Copying to another database is not allowed in cluster mode')
+  if (index !== c.session.database)
+    return transfer(c, {index, name: c.copy(2).subarray(c.tagBytes), mode: isReplace ? 'REPLACE' : 'COPY'})
   const {buf, off, len} = c.request
   const isSame = buf.compare(buf, off[1], off[1]! + len[1]!, off[2], off[2]! + len[2]!) === 0
-  if (isSame) return c.fail('ERR source and destination objects are the same')
+  if (isSame) return c.fail(ERR_SAME_OBJECT)
   if (isKeyTooLong(c, 2)) return
   const source = c.lookupRead(1)
   if (source === 0) return c.out.integer(0)

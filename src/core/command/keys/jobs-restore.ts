@@ -26,6 +26,8 @@ export interface RestoreOptions {
   readonly until: number
   /** Seconds since it was used; -1 = not given. */
   readonly idle: number
+  /** What subscribers are told; absent: `restore`. */
+  readonly event?: string
 }
 
 const CHECK = 0
@@ -185,7 +187,7 @@ export class RestoreJob implements Job {
     effects.put(this.bucket, this.#target(), this.#value)
     effects.endLong(this.bucket)
     this.#use(this.#value)
-    this.#notify('restore')
+    this.#notify()
     this.isDone = true
   }
 
@@ -212,12 +214,12 @@ export class RestoreJob implements Job {
     if (node !== 0 && until !== NO_EXPIRY && !isWhole) node = effects.setExpiry(this.bucket, node, until)
     effects.endGroup()
     if (node !== 0) this.#use(node)
-    if (node !== 0) this.#notify('restore')
+    if (node !== 0) this.#notify()
     else if (target !== 0) this.#notify('del')
     this.isDone = true
   }
 
-  #notify(event: string): void {
+  #notify(event = this.#options.event ?? 'restore'): void {
     const {events} = this.#engine.effects
     if ((events.mask & EVENT_GENERIC) !== 0) events.emit(event, this.#change.key, 0, this.#change.keyLen)
   }

@@ -293,6 +293,6 @@ export const KEY_SPECS: readonly CommandSpec[] = [
     summary: 'Counts the keys of the node.',
     tips: ['request_policy:all_shards', 'response_policy:agg_sum'],
   },
-  flushSpec('flushall', 'Deletes all keys of the node.'),
-  flushSpec('flushdb', 'Deletes all keys of the node.'),
+  flushSpec('flushall', 'Deletes all keys of the node; on the standalone port, of all databases.'),
+  flushSpec('flushdb', 'Deletes all keys of the node; on the standalone port, of the selected database.'),
 ]

@@ -7,6 +7,7 @@ import {aofFields, loadingFields} from './info-disk.ts'
 import {keyspace} from './info-keyspace.ts'
 import {memory, unacknowledgedBytes} from './info-memory.ts'
 import {commandstats, errorstats, latencystats, stats} from './info-stats.ts'
+import {WAITING} from '../context.ts'
 import type {Context} from '../context.ts'
 import type {Field} from './info-field.ts'
 
@@ -145,8 +146,25 @@ export function info(c: Context): void {
   const parts: string[] = []
   for (const [name, title, section, isDefaultSection] of SECTIONS) {
     if (!isAll && !wanted.has(name) && !(isDefault && isDefaultSection)) continue
-    const lines = section(c).map(([field, value]) => `${field}:${value}\r\n`)
-    parts.push(`# ${title}\r\n${lines.join('')}`)
+    if (section === keyspace && waitsForCensus(c, parts)) return
+    parts.push(sectionText(title, section(c)))
   }
   c.out.verbatim('txt', parts.join('\r\n'))
+}
+
+function sectionText(title: string, fields: readonly Field[]): string {
+  return `# ${title}\r\n${fields.map(([field, value]) => `${field}:${value}\r\n`).join('')}`
+}
+
+/** True if the last section needs other nodes: the reply follows, with these sections before it. */
+function waitsForCensus(c: Context, parts: readonly string[]): boolean {
+  const {session} = c
+  const {census, host} = c.engine
+  const answer = (): void => {
+    const text = [...parts, sectionText('Keyspace', census.fields())].join('\r\n')
+    if (!session.isGone) host.complete(session, (out) => out.verbatim('txt', text))
+  }
+  if (c.database === null || session.inTransaction || !census.refresh(answer)) return false
+  c.verdict = WAITING
+  return true
 }

@@ -1,0 +1,93 @@
+/**
+ * The sizes of all databases, for INFO. Each master is asked once in a round, and all clients that come during a round share the next: a crowd that connects
+ * costs a few requests. A master that is late is not asked again until it has answered; meanwhile its last answer stands.
+ */
+import {CENSUS_PATIENCE_MS} from '../../constants.ts'
+import {databaseSize} from '../command/server/info-keyspace.ts'
+import type {Context} from '../command/context.ts'
+import type {Field} from '../command/server/info-field.ts'
+import type {CommandPort} from '../ports.ts'
+
+/** DBSIZES: `tag:size` of each database that is served here, with blanks between. */
+export function dbsizes({engine, out}: Context): void {
+  const {databases, roles} = engine
+  const served = databases.indexes.map((index) => databases.of(index)).filter(({bucket}) => roles.isServing(bucket))
+  out.simple(served.map((database) => `${database.tag}:${databaseSize(engine, database)}`).join(' '))
+}
+
+export class Census {
+  readonly #engine: CommandPort
+  /** By tag, as it was last known. */
+  readonly #sizes = new Map<number, string>()
+  /** Slots of the masters that owe an answer. */
+  readonly #asked = new Set<number>()
+  /** Who waits for this round (null: there is none), and for the next. */
+  #round: (() => void)[] | null = null
+  #next: (() => void)[] = []
+
+  constructor(engine: CommandPort) {
+    this.#engine = engine
+  }
+
+  /** The lines of INFO keyspace. */
+  fields(): Field[] {
+    const {databases, roles} = this.#engine
+    return databases.indexes.flatMap((index): Field[] => {
+      const database = databases.of(index)
+      if (roles.isServing(database.bucket)) this.#sizes.set(database.tag, databaseSize(this.#engine, database))
+      const size = this.#sizes.get(database.tag)
+      return size ? [[`db${index}`, size]] : []
+    })
+  }
+
+  /** Calls `done` later, when the sizes are fresh or patience is over. False: there is no master to wait for, and it is not called. */
+  refresh(done: () => void): boolean {
+    if (this.#round === null) return this.#begin([done])
+    this.#next.push(done)
+    return true
+  }
+
+  #begin(round: (() => void)[]): boolean {
+    const {cluster, databases, roles, waits} = this.#engine
+    const {forwarding} = databases
+    if (!cluster?.hasLease || forwarding === null) return false
+    let owed = 0
+    for (const index of databases.indexes) {
+      const {bucket} = databases.of(index)
+      const slot = cluster.map.master[bucket]!
+      if (roles.isServing(bucket) || this.#asked.has(slot)) continue
+      this.#asked.add(slot)
+      owed++
+      forwarding.ask(index, ['DBSIZES'], (reply) => {
+        this.#asked.delete(slot)
+        this.#note(reply.toString('latin1'))
+        if (--owed === 0) this.#end(round)
+      })
+    }
+    if (owed === 0) return false
+    this.#round = round
+    const until = cluster.now + CENSUS_PATIENCE_MS
+    waits.add({
+      session: null,
+      look: () => {
+        if (cluster.now > until) this.#end(round)
+        return this.#round === round ? null : (): void => undefined
+      },
+    })
+    return true
+  }
+
+  #note(reply: string): void {
+    if (reply.startsWith('+'))
+      for (const [, tag, size] of reply.matchAll(/(\d+):(\S*)/g)) this.#sizes.set(Number(tag), size!)
+  }
+
+  #end(round: readonly (() => void)[]): void {
+    if (this.#round !== round) return
+    const next = this.#next
+    this.#round = null
+    this.#next = []
+    const hasNext = next.length > 0 && this.#begin(next)
+    for (const done of hasNext ? round : [...round, ...next]) done()
+  }
+}

@@ -1,0 +1,28 @@
+/** What the catalog says of databases takes effect on this node. */
+import {tagOf} from '../../base/database-tag.ts'
+import {MANY_DATABASES} from '../session.ts'
+import type {Catalog} from '../cluster/catalog.ts'
+import type {CommandPort} from '../ports.ts'
+
+type Follower = Pick<CommandPort, 'databases' | 'effects' | 'blocking' | 'host'>
+
+export function followCatalog(engine: Follower, catalog: Catalog): void {
+  const {databases} = engine
+  const before = databases.tags
+  const now = (databases.tags = catalog.databaseTags)
+  if (before === now) return
+  const indexes = [...(before.length > now.length ? before : now).keys()]
+  const swapped = indexes.filter((index) => (before[index] ?? index) !== (now[index] ?? index))
+  if (swapped.length > 0) tellOfSwap(engine, swapped)
+}
+
+/** These databases have other keys now, and perhaps other masters. */
+function tellOfSwap({databases, effects, blocking, host}: Follower, indexes: readonly number[]): void {
+  for (const session of blocking.sessions) if (indexes.includes(session.database)) blocking.handBack(session)
+  const tags = indexes.map((index) => databases.of(index).tag)
+  effects.watches.touchAll((key) => tags.includes(tagOf(key, 0, key.length)))
+  for (const session of host.sessions()) {
+    const watched = session.watchedDatabase
+    if (watched === MANY_DATABASES || indexes.includes(watched)) session.isDirty = true
+  }
+}
