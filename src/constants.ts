@@ -23,6 +23,8 @@ export const DATABASES_MAX = 1024
 export const SWAPPED_KEYS_MAX = 100_000
 /** INFO waits so long for the masters of databases; then it tells what they said last. */
 export const CENSUS_PATIENCE_MS = 300
+/** After so long a node notices that it has missed news of another node's subscribers. */
+export const ROSTER_BEAT_MS = 1_000
 
 /** One read from a socket; all connections share the buffer. An argument that is larger has a buffer of its own. */
 export const SHARED_READ_BYTES = 64 * 1024

@@ -95,7 +95,7 @@ function route(c: Context, command: Command): boolean {
 
 function routeToDatabase(c: Context, command: Command): boolean {
   const refusal =
-    (command.bits & USES_DATABASE) === 0 ? clusterRefusal(command) : levelRefusal(c.engine, LEVEL_DATABASES)
+    (command.bits & USES_DATABASE) === 0 ? clusterRefusal(c, command) : levelRefusal(c.engine, LEVEL_DATABASES)
   if (refusal !== null) return refuse(c, refusal)
   if (!enterDatabase(c, command)) return false
   const {bucket} = c
@@ -105,7 +105,9 @@ function routeToDatabase(c: Context, command: Command): boolean {
   return !park(c, bucket)
 }
 
-function clusterRefusal({spec}: Command): string | null {
+function clusterRefusal({session}: Context, {spec}: Command): string | null {
+  // It is refused in other words.
+  if (session.subscriptions !== null && session.proto === 2) return null
   return spec.group === 'cluster' ? ERR_NO_CLUSTER : null
 }
 

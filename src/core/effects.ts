@@ -172,7 +172,7 @@ export class Effects extends RecordFeed {
   #deleteAs(kind: number, event: string, bucket: number, node: number): void {
     const key = this.keyFor(kind, node)
     this.deleteOfNode(bucket, node)
-    if (key !== null) this.events.emit(event, key, 0, key.length)
+    if (key !== null) this.events.emit(kind, event, key, 0, key.length)
   }
 
   /** Deletes a key because this node says so, not a client. */
@@ -192,7 +192,7 @@ export class Effects extends RecordFeed {
 
   /** The change makes a key that was not there. */
   noteNew({key, keyOff, keyLen}: Change): void {
-    if ((this.events.mask & EVENT_NEW) !== 0) this.events.emit('new', key, keyOff, keyLen)
+    if ((this.events.mask & EVENT_NEW) !== 0) this.events.emit(EVENT_NEW, 'new', key, keyOff, keyLen)
   }
 
   /** Room is needed. */

@@ -30,7 +30,7 @@ import {Parking, finishJob} from './parking.ts'
 import {Gate} from './replication/gate.ts'
 import {Roles} from './replication/roles.ts'
 import {movedError} from './cluster/route.ts'
-import {PubSub} from './pubsub/pubsub.ts'
+import {PubSub, TO_CLUSTER_PORT, TO_STANDALONE} from './pubsub/pubsub.ts'
 import {Tracking} from './tracking/tracking.ts'
 import {Pause} from './pause.ts'
 import {Waits} from './command/waits.ts'
@@ -147,7 +147,9 @@ export class Engine {
       this.pubsub.bucketLeft(bucket)
       this.blocking.bucketLeft()
     }
-    this.effects.events.deliver = (channel, message) => this.pubsub.deliver(channel, message)
+    this.effects.events.deliver = (channel, message, isOfDatabase) =>
+      this.pubsub.publish(channel, message, isOfDatabase ? TO_STANDALONE : TO_CLUSTER_PORT)
+    this.effects.events.indexOf = (tag) => this.databases.indexOf(tag)
     this.tracking = new Tracking(this, this.effects.watches)
     this.roles.onLeft = (bucket) => this.effects.watches.bucketLeft(bucket)
     this.eviction = new Eviction(this.effects, this.random.fork(), this.roles, this.pause)

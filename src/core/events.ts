@@ -3,9 +3,12 @@
  *
  *   __keyspace@0__:<key>    says the event          __keyevent@0__:<event>    says the key
  *
+ * Databases have a setting of their own, which the cluster agrees on. Their events have their index and the bare name, and reach the standalone port of all nodes.
+ *
  * Commands name their events as Redis does (`Context.notify`); expiry, eviction and new keys are named where they happen (effects.ts). Only a
  * master executes commands, so copies say nothing. While nothing is asked for `mask` is 0, and that is all that a command looks at.
  */
+import {NO_TAG, prefixLength, tagOf} from '../base/database-tag.ts'
 
 export const EVENT_GENERIC = 4
 export const EVENT_STRING = 8
@@ -64,12 +67,19 @@ function lettersOf(table: readonly (readonly [string, number])[], bits: number):
   return table.map(([letter, bit]) => ((bits & bit) !== 0 ? letter : '')).join('')
 }
 
+function classesOf(bits: number): number {
+  return (bits & (BY_KEY | BY_EVENT)) === 0 ? 0 : bits & ~(BY_KEY | BY_EVENT)
+}
+
 export class KeyEvents {
   #setting = 0
+  #databaseSetting = 0
   /** Classes of events that somebody is to be told; 0: none. */
   mask = 0
-  /** Publishes to subscribers of this node. */
-  deliver: (channel: Buffer, message: Buffer) => void = () => undefined
+  /** Publishes to the subscribers of standalone ports, or to those of this node's cluster port. */
+  deliver: (channel: Buffer, message: Buffer, isOfDatabase: boolean) => void = () => undefined
+  /** The index of the database that has this tag. */
+  indexOf: (tag: number) => number = (tag) => tag
 
   get setting(): number {
     return this.#setting
@@ -77,14 +87,30 @@ export class KeyEvents {
 
   set setting(bits: number) {
     this.#setting = bits
-    this.mask = (bits & (BY_KEY | BY_EVENT)) === 0 ? 0 : bits & ~(BY_KEY | BY_EVENT)
+    this.mask = classesOf(bits) | classesOf(this.#databaseSetting)
   }
 
-  /** `event` happened to the key `bytes[from, from + length)`; the caller has looked at `mask`. */
-  emit(event: string, bytes: Buffer, from: number, length: number): void {
+  get databaseSetting(): number {
+    return this.#databaseSetting
+  }
+
+  set databaseSetting(bits: number) {
+    this.#databaseSetting = bits
+    this.mask = classesOf(bits) | classesOf(this.#setting)
+  }
+
+  /** `event`, of this class, happened to the key `bytes[from, from + length)`; the caller has looked at `mask`. */
+  emit(kind: number, event: string, bytes: Buffer, from: number, length: number): void {
     const key = Buffer.from(bytes.subarray(from, from + length))
-    const name = Buffer.from(event)
-    if ((this.#setting & BY_KEY) !== 0) this.deliver(Buffer.concat([Buffer.from('__keyspace@0__:'), key]), name)
-    if ((this.#setting & BY_EVENT) !== 0) this.deliver(Buffer.from(`__keyevent@0__:${event}`), key)
+    if ((this.#setting & kind) !== 0) this.#publish(event, key, 0, false)
+    const tag = (this.#databaseSetting & kind) === 0 ? NO_TAG : tagOf(key, 0, length)
+    if (tag !== NO_TAG) this.#publish(event, key.subarray(prefixLength(key)), this.indexOf(tag), true)
+  }
+
+  #publish(event: string, key: Buffer, index: number, isOfDatabase: boolean): void {
+    const bits = isOfDatabase ? this.#databaseSetting : this.#setting
+    if ((bits & BY_KEY) !== 0)
+      this.deliver(Buffer.concat([Buffer.from(`__keyspace@${index}__:`), key]), Buffer.from(event), isOfDatabase)
+    if ((bits & BY_EVENT) !== 0) this.deliver(Buffer.from(`__keyevent@${index}__:${event}`), key, isOfDatabase)
   }
 }

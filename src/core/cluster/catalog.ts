@@ -32,8 +32,10 @@ export type CatalogEntry =
       readonly first: number
       readonly second: number
     }
+  | {readonly type: 'database-events'; readonly version: number; readonly token: string; readonly bits: number}
 
 export interface CatalogSnapshot extends CatalogContent {
+  readonly databaseEvents?: number
   readonly flushes: number
   readonly version: number
   readonly tokens: readonly string[]
@@ -46,7 +48,9 @@ export function storedBytes(value: StoredScript | readonly StoredLibrary[]): num
 
 export function isCatalogSnapshot(value: CatalogSnapshot): boolean {
   return (
-    isCatalogContent(value) && [value.flushes, value.version].every(Number.isSafeInteger) && isTextList(value.tokens)
+    isCatalogContent(value) &&
+    [value.flushes, value.version, value.databaseEvents ?? 0].every(Number.isSafeInteger) &&
+    isTextList(value.tokens)
   )
 }
 
@@ -59,6 +63,8 @@ export class Catalog {
   libraries: readonly StoredLibrary[]
   /** As in CatalogContent; another array after each change. */
   databaseTags: readonly number[]
+  /** notify-keyspace-events of the standalone port, as bits of events.ts. */
+  databaseEvents: number
   /** Changes of the libraries and databases. */
   version: number
   tokens: readonly string[]
@@ -68,6 +74,7 @@ export class Catalog {
   constructor(snapshot: Partial<CatalogSnapshot> = {}) {
     const {scripts = [], libraries = [], flushes = 0, version = 0, tokens = []} = snapshot
     this.databaseTags = snapshot.databaseTags ?? []
+    this.databaseEvents = snapshot.databaseEvents ?? 0
     for (const script of scripts) this.#add(script)
     this.flushes = flushes
     this.libraries = libraries
@@ -84,9 +91,17 @@ export class Catalog {
 
   /** Undefined: it was never used. */
   toSnapshot(): CatalogSnapshot | undefined {
-    const {content, flushes, version, tokens} = this
+    const {content, flushes, version, tokens, databaseEvents} = this
     return content || flushes + version > 0
-      ? {scripts: [], libraries: [], ...content, flushes, version, tokens}
+      ? {
+          scripts: [],
+          libraries: [],
+          ...content,
+          flushes,
+          version,
+          tokens,
+          ...(databaseEvents !== 0 && {databaseEvents}),
+        }
       : undefined
   }
 
@@ -94,6 +109,7 @@ export class Catalog {
     if (entry.type !== 'scripts' && entry.type !== 'scripts-flushed') {
       if (entry.version !== this.version) return
       if (entry.type === 'swap-databases') this.#swap(entry.first, entry.second)
+      else if (entry.type === 'database-events') this.databaseEvents = entry.bits
       else {
         const removed = new Set(entry.removed)
         this.libraries = [...this.libraries.filter(({name}) => !removed.has(name)), ...entry.added]

@@ -101,11 +101,8 @@ export class Cluster {
       requestWork: (): void => engine.host.requestWork(),
     }
     this.#notices = new MoveNotices(engine.host)
-    const linkHost: LinkOwner = {
-      host,
-      ordered: (link, slot, type, body) => this.#inbox.receive(link, slot, type, body),
-    }
-    this.links = new Links((id, incarnation) => makeLink(this, linkHost, id, incarnation))
+    const ordered: LinkOwner['ordered'] = (link, slot, type, body) => this.#inbox.receive(link, slot, type, body)
+    this.links = new Links((id, incarnation) => makeLink(this, {host, ordered}, id, incarnation))
     this.relay = new PeerRelay(engine.pubsub, {...shared, links: this.links, selfId: self.id, host})
     this.roles = engine.roles
     this.sets = new ReplicaSets(effects, shared.linkOf)
@@ -228,8 +225,7 @@ export class Cluster {
     if (this.raft.role === 'leader') {
       this.leader?.noteProposal(entry)
       this.raft.propose(text, this.#now)
-      this.#older.note(entry, this.raft.lastIndex)
-      return
+      return this.#older.note(entry, this.raft.lastIndex)
     }
     const {leader} = this.raft
     if (leader !== null) this.links.connectedTo(leader)?.sendLoose(MESSAGE_PROPOSE, Buffer.from(text))
@@ -278,6 +274,7 @@ export class Cluster {
     this.#engine.tracking.noteLease(this.hasLease)
     this.leader?.tick(this.#now)
     this.logDuty?.tick(this.#now)
+    this.relay.roster.tick(this.#now)
     if (this.fillsLost) fillLost(this)
     for (const link of this.links.all) link.tick(this.#now)
     if (this.isAdmitted) this.master.tick(this.#now)

@@ -2,7 +2,14 @@
 import {levelOf} from '../../base/feature-level.ts'
 import {decodeMessage} from '../consensus/message-codec.ts'
 import {Link} from '../peer/link.ts'
-import {MESSAGE_APPLIED, MESSAGE_AWAITED, MESSAGE_PROPOSE, MESSAGE_PUBLISH, MESSAGE_RAFT} from '../peer/message.ts'
+import {
+  MESSAGE_APPLIED,
+  MESSAGE_AWAITED,
+  MESSAGE_PROPOSE,
+  MESSAGE_PUBLISH,
+  MESSAGE_RAFT,
+  MESSAGE_SUBSCRIBERS,
+} from '../peer/message.ts'
 import {parseEntry} from './map-entry.ts'
 import type {Cluster} from './cluster.ts'
 import type {ClusterHost} from './cluster-host.ts'
@@ -50,6 +57,7 @@ function loose(cluster: Cluster, link: Link, type: number, body: Buffer): void {
     const entry = parseEntry(body.toString(), levelOf(cluster.self.incarnation))
     if (entry && raft.role === 'leader') cluster.propose(entry)
   } else if (type === MESSAGE_PUBLISH) relay.receive(body)
+  else if (type === MESSAGE_SUBSCRIBERS) relay.roster.receive(link, body)
   else if (type === MESSAGE_AWAITED || type === MESSAGE_APPLIED) cluster.catalogDuty.receive(link, type, body)
   else cluster.membership.receive(link, type, body)
 }

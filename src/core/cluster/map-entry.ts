@@ -228,6 +228,7 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
   scripts: {flushes: isCounter, scripts: isScriptList},
   'scripts-flushed': {flushes: isCounter},
   'swap-databases': {version: isCounter, token: isIncarnation, first: isDatabase, second: isDatabase},
+  'database-events': {version: isCounter, token: isIncarnation, bits: isCounter},
   libraries: {
     version: isCounter,
     token: isIncarnation,
@@ -249,6 +250,7 @@ const SINCE: Partial<Record<MapEntry['type'], number>> = {
   scripts: 5,
   'scripts-flushed': 5,
   libraries: 5,
+  'database-events': 5,
   'swap-databases': 5,
 }
 
@@ -262,7 +264,7 @@ export function levelNeeded(type: MapEntry['type']): number {
 }
 
 export function isCatalogEntry(entry: MapEntry): entry is CatalogEntry {
-  return ['scripts', 'scripts-flushed', 'libraries', 'swap-databases'].includes(entry.type)
+  return ['scripts', 'scripts-flushed', 'libraries', 'swap-databases', 'database-events'].includes(entry.type)
 }
 
 /** The entry that a text is; null if it is none that a process of this level knows. */

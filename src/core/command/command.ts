@@ -151,6 +151,7 @@ const OF_WHOLE_DATABASE = new Set([
   'randomkey',
   'dbsize',
   'flushdb',
+  'dbsizes',
   'wait',
   'debug|object',
   'debug|digest-value',

@@ -147,7 +147,7 @@ export class Context {
     const {events} = this.effects
     if ((events.mask & kind) === 0) return
     const {buf, off, len} = this.request
-    events.emit(event, buf, off[i]!, len[i]!)
+    events.emit(kind, event, buf, off[i]!, len[i]!)
   }
 
   /**

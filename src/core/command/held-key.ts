@@ -27,6 +27,6 @@ export class HeldKey {
   /** As `Context.notify`. */
   notify(kind: number, event: string): void {
     const {events} = this.effects
-    if ((events.mask & kind) !== 0) events.emit(event, this.change.key, 0, this.change.keyLen)
+    if ((events.mask & kind) !== 0) events.emit(kind, event, this.change.key, 0, this.change.keyLen)
   }
 }

@@ -36,6 +36,10 @@ export class Databases {
     return Array.from({length: this.count}, (_, index) => index)
   }
 
+  indexOf(tag: number): number {
+    return tag < this.tags.length ? this.tags.indexOf(tag) : tag
+  }
+
   /** The one that `SELECT index` selects now. */
   of(index: number): Database {
     const tag = index < this.tags.length ? this.tags[index]! : index

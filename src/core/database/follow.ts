@@ -8,6 +8,7 @@ type Follower = Pick<CommandPort, 'databases' | 'effects' | 'blocking' | 'host'>
 
 export function followCatalog(engine: Follower, catalog: Catalog): void {
   const {databases} = engine
+  engine.effects.events.databaseSetting = catalog.databaseEvents
   const before = databases.tags
   const now = (databases.tags = catalog.databaseTags)
   if (before === now) return

@@ -67,7 +67,7 @@ function transferHere(c: Context, source: number, {index, name, mode}: Destinati
   }
   effects.endGroup()
   engine.gate?.touch(bucket, true)
-  if ((effects.events.mask & EVENT_GENERIC) !== 0) effects.events.emit(eventOf(mode), key, 0, key.length)
+  if ((effects.events.mask & EVENT_GENERIC) !== 0) effects.events.emit(EVENT_GENERIC, eventOf(mode), key, 0, key.length)
   return true
 }
 

@@ -18,6 +18,7 @@
  *   SYNC_RESUME  index f64, lines as AGREE's                                       copies go on from these places, where you are: what you lack follows, then SYNC_END
  *   PAST         lines as AGREE's, the last first                                  of a copy that begins: where earlier epochs of the bucket ended
  *   PUBLISH      what was published, loose: core/pubsub/relay.ts
+ *   SUBSCRIBERS  how many each channel has, loose: core/pubsub/roster.ts
  *   AWAITED      index f64, loose                                                  tell me when you have applied the agreed log so far
  *   APPLIED      index f64, loose                                                  I have, so far
  *   the others   JSON or Raft's own bytes
@@ -50,6 +51,7 @@ export const MESSAGE_PAST = 22
 /** Since feature level 5. */
 export const MESSAGE_AWAITED = 23
 export const MESSAGE_APPLIED = 24
+export const MESSAGE_SUBSCRIBERS = 25
 
 /** A newer epoch is known here. */
 export const REFUSED_STALE = 1

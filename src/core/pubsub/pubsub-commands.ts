@@ -7,9 +7,11 @@ import {subcommandSyntax} from '../command/unknown.ts'
 import {helpReply} from '../command/help.ts'
 import {withHandlers, withSubcommands} from '../command/handlers.ts'
 import {PUBSUB_SPEC, PUBSUB_SPECS} from './pubsub-specs.ts'
+import {TO_STANDALONE_SHARD} from './pubsub.ts'
+import type {Roster} from './roster.ts'
 import type {CommandSpec} from '../command/command.ts'
 import type {Context} from '../command/context.ts'
-import type {Kind, Registry} from './subscriptions.ts'
+import type {Kind} from './subscriptions.ts'
 
 const ERR_MESSAGE_TOO_LONG = `ERR a channel and its message together may have ${PUBLISH_BYTES_MAX} bytes: store the value under a key and publish the key's name`
 
@@ -40,22 +42,46 @@ function publish(c: Context, send: (channel: Buffer, message: Buffer) => number)
   c.out.integer(send(channel, buf.subarray(off[2], off[2]! + len[2]!)))
 }
 
+/** The subscribers of other nodes, if they count for this client. */
+function others({database, engine}: Context): Roster | undefined {
+  return database === null ? undefined : engine.cluster?.relay.roster
+}
+
+function sendPlain(c: Context, channel: Buffer, message: Buffer): number {
+  const roster = others(c)
+  const here = c.engine.pubsub.publish(channel, message)
+  return roster ? here + roster.count(CHANNEL, c.latin1(1)) + roster.countMatching(channel) : here
+}
+
+function sendSharded(c: Context, channel: Buffer, message: Buffer): number {
+  const {pubsub} = c.engine
+  if (c.database === null) return pubsub.deliverSharded(channel, message)
+  return pubsub.publish(channel, message, TO_STANDALONE_SHARD) + (others(c)?.count(SHARD, c.latin1(1)) ?? 0)
+}
+
+function namesOf(c: Context, kind: Kind): string[] {
+  const here = [...c.engine.pubsub.registry(kind, c.session).names()]
+  const roster = others(c)
+  return roster ? [...new Set([...here, ...roster.names(kind)])] : here
+}
+
 /** The names that match the pattern in argument 2, if there is one. */
-function listNames(c: Context, registry: Registry): void {
+function listNames(c: Context, kind: Kind): void {
   if (c.argc > 3) return c.fail(subcommandSyntax(c))
   const pattern = c.argc === 3 ? c.copy(2) : null
-  const names = [...registry.names()].map((name) => Buffer.from(name, 'latin1'))
+  const names = namesOf(c, kind).map((name) => Buffer.from(name, 'latin1'))
   const matching = pattern === null ? names : names.filter((name) => matchesGlob(pattern, name))
   c.out.array(matching.length)
   for (const name of matching) c.out.bulkBuffer(name)
 }
 
-function countListeners(c: Context, registry: Registry): void {
+function countListeners(c: Context, kind: Kind): void {
+  const registry = c.engine.pubsub.registry(kind, c.session)
   const {buf, off, len} = c.request
   c.out.array((c.argc - 2) * 2)
   for (let i = 2; i < c.argc; i++) {
     c.out.bulk(buf, off[i]!, len[i]!)
-    c.out.integer(registry.of(c.latin1(i))?.size ?? 0)
+    c.out.integer((registry.of(c.latin1(i))?.size ?? 0) + (others(c)?.count(kind, c.latin1(i)) ?? 0))
   }
 }
 
@@ -67,15 +93,15 @@ export const PUBSUB_COMMANDS: readonly CommandSpec[] = [
     unsubscribe: (c) => unsubscribe(c, CHANNEL),
     punsubscribe: (c) => unsubscribe(c, PATTERN),
     sunsubscribe: (c) => unsubscribe(c, SHARD),
-    publish: (c) => publish(c, (channel, message) => c.engine.pubsub.publish(channel, message)),
-    spublish: (c) => publish(c, (channel, message) => c.engine.pubsub.deliverSharded(channel, message)),
+    publish: (c) => publish(c, (channel, message) => sendPlain(c, channel, message)),
+    spublish: (c) => publish(c, (channel, message) => sendSharded(c, channel, message)),
   }),
   withSubcommands(PUBSUB_SPEC, {
-    channels: (c) => listNames(c, c.engine.pubsub.channels),
-    numsub: (c) => countListeners(c, c.engine.pubsub.channels),
-    numpat: (c) => c.out.integer(c.engine.pubsub.patterns.size),
-    shardchannels: (c) => listNames(c, c.engine.pubsub.shardChannels),
-    shardnumsub: (c) => countListeners(c, c.engine.pubsub.shardChannels),
+    channels: (c) => listNames(c, CHANNEL),
+    numsub: (c) => countListeners(c, CHANNEL),
+    numpat: (c) => c.out.integer(others(c) ? namesOf(c, PATTERN).length : c.engine.pubsub.patterns.size),
+    shardchannels: (c) => listNames(c, SHARD),
+    shardnumsub: (c) => countListeners(c, SHARD),
     help: (c) => helpReply(c, PUBSUB_SPEC),
   }),
 ]

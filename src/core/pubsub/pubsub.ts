@@ -6,9 +6,12 @@
  *
  * A bucket that gets another master takes its sharded channels with it: subscribers are told (`sunsubscribe`), and subscribe again there.
  * Until then a message may be missed, as in Redis.
+ *
+ * The standalone port has sharded channels of its own, which belong to no bucket and are relayed as the others are.
  */
 import {matchesGlob} from '../../base/glob.ts'
 import {CHANNEL, PATTERN, Registry, SHARD, ShardRegistry, subscriptionCount} from './subscriptions.ts'
+import {NO_DATABASE} from '../session.ts'
 import type {Kind} from './subscriptions.ts'
 import type {Host} from '../host.ts'
 import type {Session} from '../session.ts'
@@ -17,15 +20,22 @@ import type {ReplyWriter} from '../../resp/reply-writer.ts'
 const SUBSCRIBED = ['subscribe', 'psubscribe', 'ssubscribe'] as const
 const UNSUBSCRIBED = ['unsubscribe', 'punsubscribe', 'sunsubscribe'] as const
 
+/** Whom a message is for. The last stays on its node. */
+export const TO_ALL = 0
+export const TO_STANDALONE = 1
+export const TO_STANDALONE_SHARD = 2
+export const TO_CLUSTER_PORT = 3
+
 /** Passes messages on to other nodes. */
 export interface Relay {
-  publish(channel: Buffer, message: Buffer): void
+  publish(channel: Buffer, message: Buffer, audience: number): void
 }
 
 export class PubSub {
   readonly channels = new Registry(CHANNEL)
   readonly patterns = new Registry(PATTERN)
   readonly shardChannels = new ShardRegistry()
+  readonly standaloneShards = new Registry(SHARD)
   /** Null: there are no other nodes. */
   relay: Relay | null = null
   readonly #host: Pick<Host, 'push'>
@@ -37,18 +47,19 @@ export class PubSub {
     this.#host = host
   }
 
-  registry(kind: Kind): Registry {
+  registry(kind: Kind, session: Session): Registry {
+    if (kind === SHARD && session.database !== NO_DATABASE) return this.standaloneShards
     return kind === CHANNEL ? this.channels : kind === PATTERN ? this.patterns : this.shardChannels
   }
 
   /** Subscribes the session and says so in `out`. */
   subscribe(session: Session, kind: Kind, name: string, out: ReplyWriter): void {
-    this.registry(kind).add(session, name)
+    this.registry(kind, session).add(session, name)
     confirm(out, SUBSCRIBED[kind], name, subscriptionCount(session, kind))
   }
 
   unsubscribe(session: Session, kind: Kind, name: string, out: ReplyWriter): void {
-    this.registry(kind).remove(session, name)
+    this.registry(kind, session).remove(session, name)
     confirm(out, UNSUBSCRIBED[kind], name, subscriptionCount(session, kind))
   }
 
@@ -63,7 +74,7 @@ export class PubSub {
   forget(session: Session): void {
     if (session.subscriptions === null) return
     for (const [kind, names] of session.subscriptions.names.entries()) {
-      for (const name of [...names]) this.registry(kind as Kind).remove(session, name)
+      for (const name of [...names]) this.registry(kind as Kind, session).remove(session, name)
     }
   }
 
@@ -80,31 +91,37 @@ export class PubSub {
     this.#copied = null
   }
 
-  /** For subscribers of all nodes; returns how many of this one received it. */
-  publish(channel: Buffer, message: Buffer): number {
-    if (!this.#isHolding) this.relay?.publish(channel, message)
-    else this.#later(channel, message, (...copies) => this.relay?.publish(...copies))
-    return this.deliver(channel, message)
+  /** Returns how many subscribers of this node received it. */
+  publish(channel: Buffer, message: Buffer, audience = TO_ALL): number {
+    const relay = audience === TO_CLUSTER_PORT ? null : this.relay
+    if (!this.#isHolding) relay?.publish(channel, message, audience)
+    else if (relay) this.#later(channel, message, (...copies) => relay.publish(...copies, audience))
+    return this.deliver(channel, message, audience)
   }
 
   /** For subscribers of this node; returns how many received it, one with several patterns counted as often. */
-  deliver(channel: Buffer, message: Buffer): number {
+  deliver(channel: Buffer, message: Buffer, audience = TO_ALL): number {
     let receivers = 0
     this.#copied = null
+    if (audience === TO_STANDALONE_SHARD) return this.deliverSharded(channel, message, this.standaloneShards)
     for (const session of this.channels.of(channel.toString('latin1')) ?? []) {
+      if (!isAmong(session, audience)) continue
       this.#send(session, ['message'], channel, message)
       receivers++
     }
     for (const [pattern, sessions] of this.patterns.entries()) {
       if (!matchesGlob(Buffer.from(pattern, 'latin1'), channel)) continue
-      for (const session of sessions) this.#send(session, ['pmessage', pattern], channel, message)
-      receivers += sessions.size
+      for (const session of sessions) {
+        if (!isAmong(session, audience)) continue
+        this.#send(session, ['pmessage', pattern], channel, message)
+        receivers++
+      }
     }
     return receivers
   }
 
-  deliverSharded(channel: Buffer, message: Buffer): number {
-    const sessions = this.shardChannels.of(channel.toString('latin1'))
+  deliverSharded(channel: Buffer, message: Buffer, registry: Registry = this.shardChannels): number {
+    const sessions = registry.of(channel.toString('latin1'))
     for (const session of sessions ?? []) this.#send(session, ['smessage'], channel, message)
     return sessions?.size ?? 0
   }
@@ -136,6 +153,10 @@ export class PubSub {
       }
     }
   }
+}
+
+function isAmong({database}: Session, audience: number): boolean {
+  return audience === TO_ALL || (audience === TO_CLUSTER_PORT) === (database === NO_DATABASE)
 }
 
 function confirm(out: ReplyWriter, word: string, name: string | null, count: number): void {

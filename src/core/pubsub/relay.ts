@@ -5,18 +5,25 @@
  *
  *   PUBLISH   any number of: channelLength u32, messageLength u32, channel, message
  *
+ * From feature level 5 on the two highest bits of channelLength say whom the message is for (TO_* of pubsub.ts).
+ *
  * Nodes that hold no buckets (voters, data logs) have no subscribers and are sent nothing.
  *
  * Channel and message together may have 32 MB, where Redis' own limit for a subscriber's output ends: a larger packet would keep heartbeats waiting.
  */
 import {RELAY_GATHER_BYTES, RELAY_QUEUE_BYTES_MAX} from '../../constants.ts'
 import {MESSAGE_PUBLISH} from '../peer/message.ts'
+import {Roster} from './roster.ts'
+import {TO_ALL} from './pubsub.ts'
+import {LEVEL_DATABASES} from '../database/databases.ts'
 import type {ClusterHost} from '../cluster/cluster-host.ts'
 import type {ClusterMap} from '../cluster/cluster-map.ts'
 import type {Links} from '../cluster/links.ts'
 import type {PubSub, Relay} from './pubsub.ts'
 
 const HEAD_BYTES = 8
+const AUDIENCE_SHIFT = 30
+const LENGTH_MASK = (1 << AUDIENCE_SHIFT) - 1
 
 export interface PeerRelayContext {
   readonly links: Links
@@ -26,6 +33,7 @@ export interface PeerRelayContext {
 }
 
 export class PeerRelay implements Relay {
+  readonly roster: Roster
   readonly #pubsub: PubSub
   readonly #c: PeerRelayContext
   #gathered: Buffer[] = []
@@ -36,14 +44,16 @@ export class PeerRelay implements Relay {
   constructor(pubsub: PubSub, context: PeerRelayContext) {
     this.#pubsub = pubsub
     this.#c = context
+    this.roster = new Roster(pubsub, context)
     pubsub.relay = this
   }
 
   /** The bytes are copied. */
-  publish(channel: Buffer, message: Buffer): void {
+  publish(channel: Buffer, message: Buffer, audience = TO_ALL): void {
+    if (audience !== TO_ALL && this.#c.map().level < LEVEL_DATABASES) return
     if (this.#bytes === 0 && this.#peers().length === 0) return
     const head = Buffer.allocUnsafe(HEAD_BYTES)
-    head.writeUInt32LE(channel.length, 0)
+    head.writeInt32LE(channel.length | (audience << AUDIENCE_SHIFT), 0)
     head.writeUInt32LE(message.length, 4)
     const frame = Buffer.concat([head, channel, message])
     this.#gathered.push(frame)
@@ -54,6 +64,7 @@ export class PeerRelay implements Relay {
 
   /** Sends what has gathered. */
   flush(): void {
+    this.roster.flush()
     if (this.#bytes === 0) return
     const body = this.#gathered.length === 1 ? this.#gathered[0]! : Buffer.concat(this.#gathered)
     this.#gathered = []
@@ -76,10 +87,15 @@ export class PeerRelay implements Relay {
   /** A packet of a peer: its messages are for subscribers here. A damaged rest is passed over. */
   receive(body: Buffer): void {
     for (let at = 0; at + HEAD_BYTES <= body.length;) {
-      const channelEnd = at + HEAD_BYTES + body.readUInt32LE(at)
+      const word = body.readInt32LE(at)
+      const channelEnd = at + HEAD_BYTES + (word & LENGTH_MASK)
       const end = channelEnd + body.readUInt32LE(at + 4)
       if (end > body.length) return
-      this.#pubsub.deliver(body.subarray(at + HEAD_BYTES, channelEnd), body.subarray(channelEnd, end))
+      this.#pubsub.deliver(
+        body.subarray(at + HEAD_BYTES, channelEnd),
+        body.subarray(channelEnd, end),
+        word >>> AUDIENCE_SHIFT,
+      )
       at = end
     }
   }

@@ -33,6 +33,8 @@ export function subscriptionCount({subscriptions}: Session, kind: Kind): number 
 
 /** All subscriptions of one kind. */
 export class Registry {
+  /** The name has more subscribers, or fewer. */
+  onChange: (name: string) => void = () => undefined
   readonly #kind: Kind
   readonly #sessions = new Map<string, Set<Session>>()
 
@@ -60,6 +62,7 @@ export class Registry {
   add(session: Session, name: string): void {
     session.subscriptions ??= new Subscriptions()
     session.subscriptions.names[this.#kind].add(name)
+    this.onChange(name)
     const sessions = this.#sessions.get(name)
     if (sessions) sessions.add(session)
     else {
@@ -70,6 +73,7 @@ export class Registry {
 
   remove(session: Session, name: string): void {
     if (!session.subscriptions?.names[this.#kind].delete(name)) return
+    this.onChange(name)
     if (session.subscriptions.isEmpty) session.subscriptions = null
     const sessions = this.#sessions.get(name)
     sessions?.delete(session)

@@ -105,6 +105,7 @@ export class TakeJob implements Job {
     const {head, eventKind, event} = this.#options
     effects.endLong(this.bucket)
     this.#reply.begin(head)
-    if ((effects.events.mask & eventKind) !== 0) effects.events.emit(event, this.#change.key, 0, this.#change.keyLen)
+    if ((effects.events.mask & eventKind) !== 0)
+      effects.events.emit(eventKind, event, this.#change.key, 0, this.#change.keyLen)
   }
 }

@@ -11,6 +11,8 @@ import {SET_SETTINGS} from '../../types/set/set-settings.ts'
 import {SORTED_SET_SETTINGS} from '../../types/sorted-set/sorted-set-settings.ts'
 import {STREAM_SETTINGS} from '../../types/stream/stream-settings.ts'
 import {SCRIPT_SETTINGS} from '../../script/script-settings.ts'
+import {levelRefusal} from '../../cluster/route.ts'
+import {LEVEL_DATABASES} from '../../database/databases.ts'
 import type {LiveSetting} from './setting-value.ts'
 import type {MaxMemoryPolicy} from '../../eviction.ts'
 
@@ -25,10 +27,12 @@ export const LIVE: ReadonlyMap<string, LiveSetting> = new Map<string, LiveSettin
   [
     'notify-keyspace-events',
     {
-      get: (c) => formatEvents(c.effects.events.setting),
+      get: (c) => formatEvents(c.database === null ? c.effects.events.setting : c.effects.events.databaseSetting),
       set: (c, value) => {
         const bits = parseEvents(value)
         if (bits === null) return "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."
+        // That of databases is proposed when all values of the command are good (config.ts).
+        if (c.database !== null) return levelRefusal(c.engine, LEVEL_DATABASES)
         c.effects.events.setting = bits
         return null
       },

@@ -14,6 +14,8 @@ import {ERR_SYNTAX} from '../context.ts'
 import {FIXED, setFixed} from './config-fixed.ts'
 import {LIVE} from './config-live.ts'
 import {CONFIG_SPEC} from '../server/server-container-specs.ts'
+import {changeCatalog, newToken} from '../../script/catalog-change.ts'
+import {parseEvents} from '../../events.ts'
 import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
 
@@ -82,7 +84,18 @@ function set(c: Context): void {
     c.engine.cluster?.membership.password.note(c.engine.password !== '')
   // Only now: keys that went for a limit that is set back would be gone.
   if (c.engine.eviction.isOver) makeRoom(c)
+  for (let i = 2; i < c.argc; i += 2) {
+    if (c.database !== null && c.is(i, 'NOTIFY-KEYSPACE-EVENTS')) return agreeOnEvents(c, parseEvents(c.text(i + 1))!)
+  }
   c.out.ok()
+}
+
+/** Any node may become the master of a database, so all must have its setting. */
+function agreeOnEvents(c: Context, bits: number): void {
+  const token = newToken(c)
+  changeCatalog(c, ({databaseEvents, version, tokens}) =>
+    databaseEvents === bits || tokens.includes(token) ? null : {type: 'database-events', version, token, bits},
+  )
 }
 
 /** In a transaction, what comes next may be CLIENT PAUSE, which keeps all keys. */

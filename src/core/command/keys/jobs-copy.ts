@@ -80,7 +80,7 @@ abstract class WriteJob implements Job {
 
   protected notify(event: string, key: Buffer): void {
     const {events} = this.engine.effects
-    if ((events.mask & EVENT_GENERIC) !== 0) events.emit(event, key, 0, key.length)
+    if ((events.mask & EVENT_GENERIC) !== 0) events.emit(EVENT_GENERIC, event, key, 0, key.length)
   }
 
   readonly #visit: PartVisitor = (part) => {

@@ -221,7 +221,7 @@ export class RestoreJob implements Job {
 
   #notify(event = this.#options.event ?? 'restore'): void {
     const {events} = this.#engine.effects
-    if ((events.mask & EVENT_GENERIC) !== 0) events.emit(event, this.#change.key, 0, this.#change.keyLen)
+    if ((events.mask & EVENT_GENERIC) !== 0) events.emit(EVENT_GENERIC, event, this.#change.key, 0, this.#change.keyLen)
   }
 
   #use(node: number): void {

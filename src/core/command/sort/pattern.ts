@@ -81,7 +81,8 @@ export class Pattern {
     }
     stats.keyspaceMisses++
     const {events} = effects
-    if ((events.mask & EVENT_MISS) !== 0 && roles.isServing(this.#bucket)) events.emit('keymiss', key, 0, key.length)
+    if ((events.mask & EVENT_MISS) !== 0 && roles.isServing(this.#bucket))
+      events.emit(EVENT_MISS, 'keymiss', key, 0, key.length)
     return 0
   }
 }

@@ -87,7 +87,7 @@ export abstract class ListWalk implements Job {
 
   protected notify(kind: number, event: string): void {
     const {events} = this.engine.effects
-    if ((events.mask & kind) !== 0) events.emit(event, this.change.key, 0, this.change.keyLen)
+    if ((events.mask & kind) !== 0) events.emit(kind, event, this.change.key, 0, this.change.keyLen)
   }
 }
 

@@ -57,6 +57,6 @@ export function expireMap(effects: Effects, bucket: number, node: number): void 
 }
 
 function tellExpired({events}: Effects, key: Buffer, isLast: boolean): void {
-  if ((events.mask & EVENT_MAP) !== 0) events.emit('hexpired', key, 0, key.length)
-  if (isLast && (events.mask & EVENT_GENERIC) !== 0) events.emit('del', key, 0, key.length)
+  if ((events.mask & EVENT_MAP) !== 0) events.emit(EVENT_MAP, 'hexpired', key, 0, key.length)
+  if (isLast && (events.mask & EVENT_GENERIC) !== 0) events.emit(EVENT_GENERIC, 'del', key, 0, key.length)
 }

@@ -209,6 +209,6 @@ export class StoreJob implements Job {
 
   #notify(kind: number, event: string): void {
     const {events} = this.#engine.effects
-    if ((events.mask & kind) !== 0) events.emit(event, this.#change.key, 0, this.#change.keyLen)
+    if ((events.mask & kind) !== 0) events.emit(kind, event, this.#change.key, 0, this.#change.keyLen)
   }
 }

@@ -87,7 +87,7 @@ export class MembersJob implements Job {
 
   #notify(kind: number, event: string): void {
     const {events} = this.#engine.effects
-    if ((events.mask & kind) !== 0) events.emit(event, this.#key, 0, this.#key.length)
+    if ((events.mask & kind) !== 0) events.emit(kind, event, this.#key, 0, this.#key.length)
   }
 
   readonly #visit: PartVisitor = (member) => {

@@ -139,6 +139,6 @@ export class StoreJob implements Job {
   #notify(kind: number, event: string): void {
     const {events} = this.#engine.effects
     const {key, keyLen} = this.#result.change
-    if ((events.mask & kind) !== 0) events.emit(event, key, 0, keyLen)
+    if ((events.mask & kind) !== 0) events.emit(kind, event, key, 0, keyLen)
   }
 }

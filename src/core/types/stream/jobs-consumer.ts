@@ -52,7 +52,7 @@ export class DeleteConsumerJob implements Job {
     if (this.isDone) this.#delete(this.#name.consumer(this.#group, this.#consumer.number))
     effects.endGroup()
     if (this.isDone && (effects.events.mask & EVENT_STREAM) !== 0) {
-      effects.events.emit('xgroup-delconsumer', change.key, 0, change.keyLen)
+      effects.events.emit(EVENT_STREAM, 'xgroup-delconsumer', change.key, 0, change.keyLen)
     }
     return left
   }

@@ -8,6 +8,7 @@ import {EntriesJob} from './jobs-entries.ts'
 import {positionsOf, readOptions, withLastIds} from './read-options.ts'
 import {giveToConsumer} from './group-read.ts'
 import {DIRECT_BUDGET} from './xrange.ts'
+import {movedError} from '../../cluster/route.ts'
 import type {Context} from '../../command/context.ts'
 import type {Range} from './entries.ts'
 import type {StreamRange} from './jobs-entries.ts'
@@ -55,7 +56,7 @@ export function xread(c: Context): void {
 function waitOrNothing(c: Context, options: ReadOptions, positions: readonly StreamPosition[]): void {
   if (Number.isNaN(options.until) || c.session.inTransaction) return c.out.nullArray()
   // A copy is read with READONLY, but who waits for what is new waits at the master.
-  if (!c.engine.roles.isServing(c.bucket)) return c.fail(c.engine.parking.refusal(c.bucket))
+  if (!c.engine.roles.isServing(c.bucket)) return c.fail(movedError(c.engine, c.bucket))
   const {request} = c
   if (!c.engine.blocking.isRetrying) c.request = withLastIds(c, options, positions)
   waitForKeys(c, TYPE_STREAM, options.until, options.group === 0 ? undefined : c.latin1(options.group))

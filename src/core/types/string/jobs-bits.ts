@@ -216,6 +216,6 @@ export class JoinBitsJob implements Job {
 
   #notify(kind: number, event: string): void {
     const {events} = this.#engine.effects
-    if ((events.mask & kind) !== 0) events.emit(event, this.#change.key, 0, this.#change.keyLen)
+    if ((events.mask & kind) !== 0) events.emit(kind, event, this.#change.key, 0, this.#change.keyLen)
   }
 }
