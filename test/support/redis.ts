@@ -54,6 +54,7 @@ export async function startRedis(options: RedisOptions = {}): Promise<TestServer
         () => false,
       )
     })
+    if (settings['cluster-enabled'] === 'no') return {kind: 'redis', host: HOST, port, pid: child.pid, stop}
     const connection = await rawConnection(port)
     const password = options.config?.['requirepass']
     if (password !== undefined) await connection.call('AUTH', password)
