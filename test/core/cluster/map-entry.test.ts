@@ -46,8 +46,8 @@ const EXAMPLES: Readonly<Record<MapEntry['type'], object>> = {
   weights: {node: nodeId(1), weights: [{bucket: 7, bytes: 2 ** 33, usualBytes: 65_536}]},
   scripts: {flushes: 0, scripts: [{source: 'return 1', isLoaded: true}]},
   'scripts-flushed': {flushes: 3},
-  'swap-databases': {version: 0, token: 't', first: 0, second: 1},
-  'database-events': {version: 0, token: 't', bits: 5},
+  'swap-databases': {version: 0, token: 'abcdef0123', first: 0, second: 1},
+  'database-events': {version: 0, token: 'abcdef0123', bits: 5},
   libraries: {version: 0, token: '0badcafe', removed: ['a'], added: [{name: 'b', source: '', functions: []}]},
 }
 
