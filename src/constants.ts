@@ -166,6 +166,11 @@ export const TUNNEL_HEARTBEAT_MS = 250
 export const TUNNEL_SILENCE_MS = 3_000
 /** So long requests wait for their database to have a master that can be reached; then CLUSTERDOWN. */
 export const DATABASE_PATIENCE_MS = 5_000
+/** A database goes to the node that has brought this share of its requests, and at least so many, in each of so many rounds. */
+export const LOCALITY_SHARE = 0.9
+export const LOCALITY_REQUESTS_MIN = 100
+export const LOCALITY_ROUNDS = 3
+export const LOCALITY_ROUND_MS = 10_000
 /** Far longer than a request is sent again: wall clocks may be set. */
 export const RECEIPT_MS = 24 * 3_600_000
 /** Bytes of Raft's log file that no longer count; with more, and more than those that do count, the file is written anew. */

@@ -18,6 +18,7 @@ import {
 import {ERR_OUT_OF_MEMORY, PARKED} from './command/context.ts'
 import {isFromBrowser, onlyForSubscribers, unknownCommand, unknownSubcommand} from './command/unknown.ts'
 import {LEVEL_DATABASES, ERR_NO_CLUSTER} from './database/databases.ts'
+import {admitAttempt} from './database/receipts.ts'
 import {enterDatabase} from './database/route.ts'
 import {REFUSE, RUN} from './pause.ts'
 import {ROLE_SERVING} from './replication/roles.ts'
@@ -94,15 +95,22 @@ function route(c: Context, command: Command): boolean {
 }
 
 function routeToDatabase(c: Context, command: Command): boolean {
-  const refusal =
-    (command.bits & USES_DATABASE) === 0 ? clusterRefusal(c, command) : levelRefusal(c.engine, LEVEL_DATABASES)
+  const refusal = (command.bits & USES_DATABASE) === 0 ? clusterRefusal(c, command) : databaseRefusal(c)
   if (refusal !== null) return refuse(c, refusal)
   if (!enterDatabase(c, command)) return false
   const {bucket} = c
   const {parking} = c.engine
-  if (bucket === NO_BUCKET || parking.isFree(bucket) || !parking.mustWait(bucket, command, c.request)) return true
+  const {attempt} = c.session
+  if (bucket === NO_BUCKET || parking.isFree(bucket) || !parking.mustWait(bucket, command, c.request))
+    return attempt === null || admitAttempt(c, attempt)
   if (command.fullName === 'dbtake' && c.is(4, 'MOVE')) return refuse(c, ERR_IN_USE)
   return !park(c, bucket)
+}
+
+/** A node that is not let in yet may not know its cluster's level. */
+function databaseRefusal({engine}: Context): string | null {
+  const refusal = levelRefusal(engine, LEVEL_DATABASES)
+  return refusal !== null && engine.cluster!.isAdmitted ? refusal : null
 }
 
 function clusterRefusal({session}: Context, {spec}: Command): string | null {

@@ -4,6 +4,7 @@ import {TYPE_PART, typeOf} from './keyspace/node.ts'
 import {ROLE_DOWN, ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING} from './replication/roles.ts'
 import {ReplyTooLargeError, ReplyWriter} from '../resp/reply-writer.ts'
 import {movedError} from './cluster/route.ts'
+import {runWithReceipt} from './database/receipts.ts'
 import {NO_DATABASE} from './session.ts'
 import type {Handler} from './command/handlers.ts'
 import type {BlockedRequest, BlockingPort} from './blocking.ts'
@@ -59,7 +60,8 @@ export class BlockedRequests implements BlockingPort {
     if (session.tracking !== null) tracking.current = session
     try {
       const run = command.run as Handler
-      run(context)
+      if (session.attempt === null) run(context)
+      else runWithReceipt(context, session.attempt, () => run(context))
       if (context.hasFailed) command.failedCalls++
     } catch (error) {
       if (!(error instanceof ReplyTooLargeError)) throw error

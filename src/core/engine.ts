@@ -18,6 +18,8 @@ import {ALL_COMMANDS} from './command/all.ts'
 import {BlockedRequests} from './blocked-requests.ts'
 import {Blocking} from './blocking.ts'
 import {Databases} from './database/databases.ts'
+import {Locality} from './database/locality.ts'
+import {runWithReceipt} from './database/receipts.ts'
 import {leaveDatabase} from './database/route.ts'
 import {Effects} from './effects.ts'
 import {EngineStats} from './engine-stats.ts'
@@ -119,6 +121,7 @@ export class Engine {
   readonly lookAhead: LookAhead
 
   readonly #context: Context
+  readonly #locality = new Locality(this.databases)
   #scripting: Scripting | null = null
 
   constructor(options: EngineOptions, host: Host) {
@@ -244,7 +247,10 @@ export class Engine {
     if (session.tracking !== null) this.tracking.current = session
     const command = this.table.find(request)
     if (command === null) rejectUnknown(context)
-    else if (admit(context, command)) this.#run(context, context.command)
+    else if (admit(context, command)) {
+      if (session.attempt === null) this.#run(context, context.command)
+      else runWithReceipt(context, session.attempt, this.#runAdmitted)
+    }
     if (session.tracking !== null) this.#endTracked(context, command)
     if (this.tracking.owesKeys) this.tracking.tellOwed()
     if (context.verdict === PARKED) {
@@ -307,6 +313,7 @@ export class Engine {
     if (this.tracking.owesKeys) this.tracking.tellOwed()
     this.defrag.tick()
     this.waits.tick()
+    if (this.cluster) this.#locality.tick(this.cluster)
     this.#scripting?.tick()
     this.blocking.tick(unixMs)
     if (this.hasWork) this.host.requestWork()
@@ -403,6 +410,8 @@ export class Engine {
     else this.pause.release()
     this.parking.wakePaused()
   }
+
+  readonly #runAdmitted = (): void => this.#run(this.#context, this.#context.command)
 
   #run(context: Context, command: Command): void {
     context.session.lastCommand = command.fullName

@@ -7,6 +7,7 @@
  * One call does a bounded amount of work. What is left - a large map to be freed, a limit that was lowered - goes on in the
  * background, and meanwhile writes are let through, as in Redis: each of them makes more room than it takes.
  */
+import {isNeededReceipt} from './database/receipt-key.ts'
 import {TYPE_PART, expireAt, idleSeconds, typeOf} from './keyspace/node.ts'
 import {OwnKeys} from './own-keys.ts'
 import type {Prng} from '../base/prng.ts'
@@ -114,11 +115,11 @@ export class Eviction {
     let found = 0
     for (let tries = 0; found < SAMPLES && tries < TRIES; tries++) {
       const node = keyspace.randomKey(this.#chance(), this.#chance(), this.#chance())
-      if (node === 0 || !this.#roles.mayChange(keyspace.bucketOf(node), node)) continue
+      if (this.#unlessNeeded(node) === 0 || !this.#roles.mayChange(keyspace.bucketOf(node), node)) continue
       found++
       if (best === 0 || isBetter(node, best)) best = node
     }
-    return best === 0 ? this.#ofNextBucket(isBetter) : best
+    return best === 0 ? this.#unlessNeeded(this.#ofNextBucket(isBetter)) : best
   }
 
   #ofNextBucket(isBetter: IsBetter): number {
@@ -151,14 +152,18 @@ export class Eviction {
     }
     if (this.policy === 'volatile-ttl') keyspace.wheel.soonest(visit)
     else keyspace.wheel.sample(this.#chance(), visit)
-    return best === 0 ? this.#ownKeys.nextExpiring() : best
+    return best === 0 ? this.#unlessNeeded(this.#ownKeys.nextExpiring()) : best
   }
 
   #isCandidate(node: number): boolean {
     const {keyspace} = this.#effects
-    if (typeOf(keyspace.memory, node) === TYPE_PART) return false
+    if (typeOf(keyspace.memory, node) === TYPE_PART || this.#unlessNeeded(node) === 0) return false
     const bucket = keyspace.bucketOf(node)
     return this.#roles.mayChange(bucket, node) && keyspace.isReachable(bucket, node)
+  }
+
+  #unlessNeeded(node: number): number {
+    return node !== 0 && isNeededReceipt(this.#effects.keyspace.memory, node, this.#effects.time) ? 0 : node
   }
 
   #isOlder(a: number, b: number): boolean {

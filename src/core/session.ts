@@ -2,6 +2,7 @@
  * What the engine knows of one client connection. The driver (src/node) makes it, hands it in with each request and
  * tells the engine when it is gone.
  */
+import {NO_NODE} from './cluster/map-layout.ts'
 import type {Request} from '../resp/request-decoder.ts'
 import type {Command} from './command/command.ts'
 import type {Subscriptions} from './pubsub/subscriptions.ts'
@@ -14,13 +15,16 @@ export interface QueuedCommand {
   readonly request: Request
 }
 
-/** A blocking request may be sent to one master after the other (database/receipts.ts). */
+/** A request that may be sent to one master after the other (database/receipts.ts). */
 export interface Attempt {
   /** Names the client's connection in the whole cluster. */
   readonly client: string
   /** Names the request among that client's. */
   readonly request: number
+  /** What it has waited for a key at other masters. */
   readonly waitedMs: number
+  /** Of a transaction: another master watched keys for it. */
+  readonly isWatchLost: boolean
 }
 
 export const NO_BUCKET = -1
@@ -49,7 +53,9 @@ export class Session implements Watcher {
   database = NO_DATABASE
   /** Of a tunnelled session: the id of the node that its client is connected to. Else empty. */
   entryNode = ''
-  /** Of a tunnelled session whose request may wait for a key; else null. */
+  /** That node's slot in the map. */
+  entrySlot = NO_NODE
+  /** Of a tunnelled session whose next request leaves a receipt; else null. */
   attempt: Attempt | null = null
 
   proto: 2 | 3 = 2

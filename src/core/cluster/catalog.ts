@@ -10,6 +10,7 @@ import {
   DATABASES_MAX,
 } from '../../constants.ts'
 import {isCatalogContent, isTextList} from '../../record/catalog.ts'
+import {parseBuckets} from './bucket-ranges.ts'
 import type {CatalogContent, StoredLibrary, StoredScript} from '../../record/catalog.ts'
 
 /** By these a proposer knows that a change was its own, also when a snapshot has brought it. */
@@ -33,8 +34,12 @@ export type CatalogEntry =
       readonly second: number
     }
   | {readonly type: 'database-events'; readonly version: number; readonly token: string; readonly bits: number}
+  /** An operator wants the databases in these buckets on this node; or leaves all to the cluster again. */
+  | {readonly type: 'pin'; readonly node: string; readonly buckets: string}
+  | {readonly type: 'unpin'}
 
 export interface CatalogSnapshot extends CatalogContent {
+  readonly pins?: readonly (readonly [bucket: number, node: string])[]
   readonly databaseEvents?: number
   readonly flushes: number
   readonly version: number
@@ -46,11 +51,16 @@ export function storedBytes(value: StoredScript | readonly StoredLibrary[]): num
   return Buffer.byteLength(JSON.stringify(value))
 }
 
+function isPin(value: unknown): boolean {
+  return Array.isArray(value) && Number.isInteger(value[0]) && typeof value[1] === 'string'
+}
+
 export function isCatalogSnapshot(value: CatalogSnapshot): boolean {
   return (
     isCatalogContent(value) &&
     [value.flushes, value.version, value.databaseEvents ?? 0].every(Number.isSafeInteger) &&
-    isTextList(value.tokens)
+    isTextList(value.tokens) &&
+    (value.pins === undefined || (Array.isArray(value.pins) && value.pins.every(isPin)))
   )
 }
 
@@ -65,6 +75,8 @@ export class Catalog {
   databaseTags: readonly number[]
   /** notify-keyspace-events of the standalone port, as bits of events.ts. */
   databaseEvents: number
+  /** By bucket, the id of the node on which its database stays wherever its clients are. */
+  readonly pins: Map<number, string>
   /** Changes of the libraries and databases. */
   version: number
   tokens: readonly string[]
@@ -73,6 +85,7 @@ export class Catalog {
 
   constructor(snapshot: Partial<CatalogSnapshot> = {}) {
     const {scripts = [], libraries = [], flushes = 0, version = 0, tokens = []} = snapshot
+    this.pins = new Map(snapshot.pins)
     this.databaseTags = snapshot.databaseTags ?? []
     this.databaseEvents = snapshot.databaseEvents ?? 0
     for (const script of scripts) this.#add(script)
@@ -91,8 +104,8 @@ export class Catalog {
 
   /** Undefined: it was never used. */
   toSnapshot(): CatalogSnapshot | undefined {
-    const {content, flushes, version, tokens, databaseEvents} = this
-    return content || flushes + version > 0
+    const {content, flushes, version, tokens, databaseEvents, pins} = this
+    return content || flushes + version + pins.size > 0
       ? {
           scripts: [],
           libraries: [],
@@ -100,13 +113,16 @@ export class Catalog {
           flushes,
           version,
           tokens,
+          ...(pins.size > 0 && {pins: [...pins]}),
           ...(databaseEvents !== 0 && {databaseEvents}),
         }
       : undefined
   }
 
   apply(entry: CatalogEntry): void {
-    if (entry.type !== 'scripts' && entry.type !== 'scripts-flushed') {
+    if (entry.type === 'pin') for (const bucket of parseBuckets(entry.buckets) ?? []) this.pins.set(bucket, entry.node)
+    else if (entry.type === 'unpin') this.pins.clear()
+    else if (entry.type !== 'scripts' && entry.type !== 'scripts-flushed') {
       if (entry.version !== this.version) return
       if (entry.type === 'swap-databases') this.#swap(entry.first, entry.second)
       else if (entry.type === 'database-events') this.databaseEvents = entry.bits

@@ -228,6 +228,8 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
   scripts: {flushes: isCounter, scripts: isScriptList},
   'scripts-flushed': {flushes: isCounter},
   'swap-databases': {version: isCounter, token: isIncarnation, first: isDatabase, second: isDatabase},
+  pin: NODE_BUCKETS,
+  unpin: {},
   'database-events': {version: isCounter, token: isIncarnation, bits: isCounter},
   libraries: {
     version: isCounter,
@@ -251,6 +253,8 @@ const SINCE: Partial<Record<MapEntry['type'], number>> = {
   'scripts-flushed': 5,
   libraries: 5,
   'database-events': 5,
+  pin: 5,
+  unpin: 5,
   'swap-databases': 5,
 }
 
@@ -264,7 +268,9 @@ export function levelNeeded(type: MapEntry['type']): number {
 }
 
 export function isCatalogEntry(entry: MapEntry): entry is CatalogEntry {
-  return ['scripts', 'scripts-flushed', 'libraries', 'swap-databases', 'database-events'].includes(entry.type)
+  return ['scripts', 'scripts-flushed', 'libraries', 'swap-databases', 'database-events', 'pin', 'unpin'].includes(
+    entry.type,
+  )
 }
 
 /** The entry that a text is; null if it is none that a process of this level knows. */

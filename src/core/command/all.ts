@@ -19,7 +19,6 @@ import {STRING_COMMANDS} from '../types/string/string-commands.ts'
 import {TRANSACTION_COMMANDS} from '../transaction/transaction-commands.ts'
 import {FUNCTION_COMMANDS} from '../script/function-commands.ts'
 import {SCRIPT_COMMANDS} from '../script/script-commands.ts'
-import {withReceipt} from '../database/receipts.ts'
 import {DATABASE_COMMANDS} from '../database/database-commands.ts'
 import type {CommandSpec} from './command.ts'
 
@@ -45,4 +44,4 @@ export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...ABSENT_COMMANDS,
   ...CLUSTER_COMMANDS,
   ...DATALOG_COMMANDS,
-].map(withReceipt)
+]

@@ -1,6 +1,7 @@
 /** The databases that clients of the standalone port select: which tag each has, and so which bucket. */
 import {tagBucket, tagPrefix} from '../../base/database-tag.ts'
 import {DATABASES_DEFAULT, DATABASES_MAX} from '../../constants.ts'
+import {NO_NODE} from '../cluster/map-layout.ts'
 import type {Forwarding} from './forwarding.ts'
 
 /** From this feature level on all nodes take tunnelled sessions. */
@@ -14,6 +15,10 @@ export class Database {
   readonly tag: number
   readonly prefix: Buffer
   readonly bucket: number
+  /** A client has sent this node a command for it that may wait for a key. */
+  hasQueue = false
+  /** Requests that were served here lately, by `Session.entrySlot`. */
+  readonly requests = new Uint32Array(NO_NODE + 1)
 
   constructor(tag: number) {
     this.tag = tag

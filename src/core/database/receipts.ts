@@ -1,60 +1,82 @@
 /**
- * A client that waits for a key goes on waiting when its database's master dies. But that master may have popped an element for it, and died before the reply left:
- * to repeat the request would lose the element. So what a tunnelled blocking request takes is written down with its reply, in the same group of records, and
- * a master that finds this *receipt* answers from it.
- *
- * A receipt is a string in the database's bucket but not in the database, one for each connection: `kv:receipt:{0}<client>` = `<request> <reply>`.
+ * Requests that happen once although they are sent to one master after the other (`Session.attempt`). A master may pop a job and die before its reply leaves:
+ * an error would lose that job, and so would a second pop. So the reply is replicated with the change, and a master that finds this *receipt* answers from it.
+ * A receipt is a string: `<request> <reply>`.
  */
-import {tagOf, tagPrefix} from '../../base/database-tag.ts'
 import {RECEIPT_MS, VALUE_BYTES_MAX} from '../../constants.ts'
 import {OP_SET} from '../../record/op.ts'
-import {stringBytes, isString} from '../types/string/string-access.ts'
+import {IS_BLOCKING, IS_READ_ONLY} from '../command/command.ts'
+import {DONE, ELSEWHERE, PARKED} from '../command/context.ts'
+import {endTransaction} from '../transaction/queue.ts'
+import {isString, stringBytes} from '../types/string/string-access.ts'
 import {ERR_OUTCOME_UNKNOWN} from './forwarding.ts'
-import type {CommandSpec} from '../command/command.ts'
+import {receiptKey} from './receipt-key.ts'
+import {isElsewhere} from './route.ts'
 import type {Context} from '../command/context.ts'
-import type {Handler} from '../command/handlers.ts'
 import type {Keyspace} from '../keyspace/keyspace.ts'
 import type {CommandPort} from '../ports.ts'
 import type {Attempt} from '../session.ts'
 
-const TOO_LARGE = Buffer.from(`-${ERR_OUTCOME_UNKNOWN}\r\n`)
+const UNKNOWN = Buffer.from(`-${ERR_OUTCOME_UNKNOWN}\r\n`)
 
-export function withReceipt(spec: CommandSpec): CommandSpec {
-  if (!spec.flags.includes('blocking') || !spec.flags.includes('write')) return spec
-  const run = spec.run as Handler
-  return {...spec, run: (c: Context) => (c.session.attempt === null ? run(c) : runOnce(c, run, c.session.attempt))}
+/** False if it was answered from its receipt, or that cannot be looked for here and now. Before all refusals, which would say that it was not done. */
+export function admitAttempt(c: Context, {client, request, isWatchLost}: Attempt): boolean {
+  const {session, engine, keyspace, command} = c
+  if (session.inTransaction ? command.fullName !== 'exec' : command.fullName === 'multi') return true
+  const {tag, bucket} = c.database!
+  if (!engine.roles.isServing(bucket)) {
+    c.verdict = isElsewhere(engine.roles, bucket) ? ELSEWHERE : PARKED
+    if (c.verdict === PARKED) engine.parking.wait(session, bucket)
+    return false
+  }
+  const node = find(keyspace, bucket, receiptKey(tag, client))
+  const receipt = stringBytes(keyspace.memory, node !== 0 && isString(c, node) ? node : 0)
+  const head = `${request} `
+  session.isDirty ||= isWatchLost
+  if (receipt.toString('latin1', 0, head.length) !== head) return true
+  if (session.inTransaction) endTransaction(c)
+  engine.gate?.touch(bucket, true)
+  c.out.raw(receipt.subarray(head.length))
+  return false
 }
 
-function runOnce(c: Context, run: Handler, {client, request}: Attempt): void {
-  const {out, effects, engine, bucket} = c
-  const {buf, off, len} = c.request
-  const first = c.command.firstKeyOf(c.request)
-  // It names no key, and is refused.
-  if (first === 0 || c.command.lastKeyOf(c.request) < first) return run(c)
-  const key = keyOf(tagOf(buf, off[first]!, len[first]!), client)
-  const head = Buffer.from(`${request} `)
-  const node = find(c.keyspace, bucket, key)
-  if (node !== 0 && isString(c, node) && head.equals(stringBytes(c.keyspace.memory, node).subarray(0, head.length))) {
-    engine.gate?.touch(bucket, true)
-    return out.raw(stringBytes(c.keyspace.memory, node).subarray(head.length))
-  }
+export function runWithReceipt(c: Context, attempt: Attempt, run: () => void): void {
+  const {bits, fullName} = c.command
+  if ((bits & IS_READ_ONLY) !== 0 || fullName === 'multi') return run()
+  if ((bits & IS_BLOCKING) !== 0 || fullName === 'exec') return runAsGroup(c, attempt, run)
+  const start = c.out.pos
+  // It may become a job, whose reply is not written down.
+  write(c, attempt, UNKNOWN)
+  run()
+  if (c.verdict === DONE) write(c, attempt, c.out.buf.subarray(start, c.out.pos))
+  else if (c.verdict === PARKED) write(c, {...attempt, request: -1}, UNKNOWN)
+}
+
+/** One that changes nothing leaves no receipt. */
+function runAsGroup(c: Context, attempt: Attempt, run: () => void): void {
+  const {out, effects} = c
+  const {bucket} = c.database!
   const start = out.pos
   const seq = effects.seq[bucket]
+  let reply: Buffer = UNKNOWN
   effects.beginGroup()
-  // A job runs to its end, so that there is a reply to write down.
+  // A job runs to its end, so that there is a reply.
   c.spend = () => undefined
   try {
-    run(c)
-    if (effects.seq[bucket] === seq || out.pos === start) return
-    const reply = out.buf.subarray(start, out.pos)
-    write(c, key, Buffer.concat([head, head.length + reply.length > VALUE_BYTES_MAX ? TOO_LARGE : reply]))
+    run()
+    reply = out.buf.subarray(start, out.pos)
   } finally {
+    if (effects.seq[bucket] !== seq && reply.length > 0) write(c, attempt, reply)
     c.spend = null
     effects.endGroup()
   }
 }
 
-function write({effects, keyspace, bucket, now}: Context, key: Buffer, value: Buffer): void {
+function write({effects, keyspace, database, now}: Context, {client, request}: Attempt, reply: Buffer): void {
+  const {tag, bucket} = database!
+  const key = receiptKey(tag, client)
+  const head = Buffer.from(`${request} `)
+  const value = Buffer.concat([head, head.length + reply.length > VALUE_BYTES_MAX ? UNKNOWN : reply])
   const {change} = effects
   change.op = OP_SET
   change.bucket = bucket
@@ -73,12 +95,8 @@ export function dropReceipt(
   client: string,
 ): void {
   const {tag, bucket} = databases.of(database)
-  const node = find(keyspace, bucket, keyOf(tag, client))
+  const node = find(keyspace, bucket, receiptKey(tag, client))
   if (node !== 0 && roles.mayChange(bucket, node) && effects.mayExpire(bucket)) effects.deleteOfNode(bucket, node)
-}
-
-function keyOf(tag: number, client: string): Buffer {
-  return Buffer.from(`kv:receipt:${tagPrefix(tag)}${client}`)
 }
 
 function find(keyspace: Keyspace, bucket: number, key: Buffer): number {

@@ -2,7 +2,7 @@
  * Where a request of the standalone port runs: on the master of its database, if it uses one, and else on the node that its client is connected to.
  * A transaction is queued on that node, too, and goes to the master as a whole. Keys have their tag only while their command runs, or waits for them.
  */
-import {IS_TRANSACTION_CONTROL, USES_DATABASE} from '../command/command.ts'
+import {IS_BLOCKING, IS_TRANSACTION_CONTROL, USES_DATABASE} from '../command/command.ts'
 import {ELSEWHERE, PARKED} from '../command/context.ts'
 import {ROLE_DOWN, ROLE_FOREIGN} from '../replication/roles.ts'
 import {MANY_DATABASES, NO_BUCKET, NO_DATABASE} from '../session.ts'
@@ -34,10 +34,12 @@ export function enterDatabase(c: Context, command: Command): boolean {
   if (session.subscriptions !== null && session.proto === 2) return true
   if ((bits & IS_TRANSACTION_CONTROL) !== 0) session.watchedDatabase = both(session.watchedDatabase, session.database)
   const database = engine.databases.of(session.database)
+  if ((bits & IS_BLOCKING) !== 0) database.hasQueue = true
   if (isElsewhere(engine.roles, database.bucket)) {
     c.verdict = ELSEWHERE
     return false
   }
+  database.requests[session.entrySlot]!++
   c.bucket = database.bucket
   if (c.request.tag !== database.tag) c.request.bucket = -1
   tagKeys(command, c.request, database.prefix)
@@ -59,7 +61,7 @@ export function enterTransaction(c: Context): boolean {
   const index = transactionDatabase(session, engine.databases.count)
   if (index === NO_DATABASE) return true
   if (index === MANY_DATABASES) return enterSeveral(c)
-  const {bucket, prefix} = engine.databases.of(index)
+  const {bucket, prefix, requests} = engine.databases.of(index)
   const isAway = isElsewhere(engine.roles, bucket)
   if (session.watchesElsewhere || (isAway && session.watched.size > 0)) {
     if (session.watchedDatabase !== index) return refuse(c, ERR_WATCHED_OTHER)
@@ -71,6 +73,7 @@ export function enterTransaction(c: Context): boolean {
     c.verdict = ELSEWHERE
     return false
   }
+  requests[session.entrySlot]!++
   session.transactionBucket = bucket
   for (const {command, request} of session.queue.filter(usesDatabase)) tagKeys(command, request, prefix)
   return true

@@ -2,8 +2,8 @@
  * Takes a session's requests to the master of their database, whoever that is by then, and brings the replies back.
  *
  *   handed back      nothing more was executed there: all that is unanswered goes to the next master
- *   the leg is lost  what was not sent, and reads, go to the next master; writes under way get an error; a blocking request is repeated, and its
- *                    receipt (core/database/receipts.ts) sees to it that it happens once
+ *   the leg is lost  what was not sent, and reads, go to the next master; writes under way get an error, but for one that leaves a
+ *                    receipt (core/database/receipts.ts): that is sent again, and happens once
  *   no master        after DATABASE_PATIENCE_MS: CLUSTERDOWN
  *
  * With a leg go its watches, which count as changed, and what was tracked, which the client is told to forget.
@@ -23,7 +23,8 @@ import {
 } from './protocol.ts'
 import {UNKNOWN, Unanswered} from './unanswered.ts'
 import type {Engine} from '../../core/engine.ts'
-import type {Session} from '../../core/session.ts'
+import type {Database} from '../../core/database/databases.ts'
+import type {Attempt, Session} from '../../core/session.ts'
 import type {Connection} from '../connection.ts'
 import type {LegOwner} from './leg.ts'
 import type {Tunnel} from './tunnel.ts'
@@ -66,6 +67,8 @@ export class Courier implements LegOwner {
   /** Of the unanswered requests. */
   database = 0
   solo: Solo | null = null
+  /** Where the first of them leaves a receipt; null: it leaves none. */
+  receiptIn: Database | null = null
   /** The session as its masters are told it; empty: it may have changed. */
   state = ''
   /** Called in place of a reply, when the request that waits for a key was called back. */
@@ -78,8 +81,8 @@ export class Courier implements LegOwner {
   #carrying: Leg | null = null
   #watching: Leg | null = null
   #isPlanned = false
-  #soloCount = 0
-  /** A blocking request may have been served by a master that was lost. */
+  #requestNumber = 0
+  /** The request with a receipt may have been executed by a master that was lost. */
   #isInDoubt = false
   /** Since when the requests get nowhere, who had them last, and when they were sent or came back; monotonic ms. */
   #stuck: {readonly since: number; tunnel: Tunnel | null; at: number} | null = null
@@ -118,32 +121,40 @@ export class Courier implements LegOwner {
       recalled()
       return null
     }
+    if (this.#isInDoubt && this.receiptIn !== this.#dispatch.engine.databases.of(this.database)) {
+      // SWAPDB has taken the receipt elsewhere.
+      this.answerHere(`-${ERR_OUTCOME_UNKNOWN}\r\n`, 1)
+      this.plan()
+      return null
+    }
     const tunnel = this.#dispatch.tunnelTo(this.database)
     if ((tunnel === null || this.#stuck !== null) && !this.#mayTry(tunnel)) return null
     const leg = this.#legOver(tunnel!)
-    if (solo === null) leg.tell((this.state ||= stateOf(this.#session)), true)
-    else if (solo.kind === 'watched transaction' && leg !== this.#watching) {
+    const isWatchLost = solo?.kind === 'watched transaction' && leg !== this.#watching
+    if (isWatchLost && !this.#isInDoubt) {
       this.answerHere(this.#session.proto === 3 ? '_\r\n' : '*-1\r\n', 1)
       return null
-    } else leg.tell(this.#stateFor(solo), false)
+    }
+    if (solo === null && this.receiptIn === null) leg.tell((this.state ||= stateOf(this.#session)), true)
+    else leg.tell(stateOf(this.#session, solo?.isExcepted, this.#attempt(isWatchLost)), false)
     return leg
   }
 
-  #stateFor({kind, isExcepted, since}: Solo): string {
-    if (kind !== 'blocking') return stateOf(this.#session, isExcepted)
-    const client = `${this.#dispatch.name}:${this.#session.id}`
-    return stateOf(this.#session, isExcepted, {
-      client,
-      request: this.#soloCount,
-      waitedMs: Math.floor(performance.now() - since),
-    })
+  #attempt(isWatchLost: boolean): Attempt | null {
+    if (this.receiptIn === null) return null
+    const {name, engine} = this.#dispatch
+    const waitedMs = this.solo === null ? 0 : Math.floor(performance.now() - this.solo.since)
+    this.receiptIn = engine.databases.of(this.database)
+    return {client: `${name}:${this.#session.id}`, request: this.#requestNumber, waitedMs, isWatchLost}
   }
 
   #mayTry(tunnel: Tunnel | null): boolean {
     const now = performance.now()
     const stuck = (this.#stuck ??= {since: now, tunnel: null, at: now})
     const pause = Math.min(RETRY_MS_MAX, RETRY_MS_MIN + (stuck.at - stuck.since) / 2)
-    if (now - stuck.since > DATABASE_PATIENCE_MS) this.#giveUp()
+    // A node that has left hears of no new master.
+    const patienceMs = this.#dispatch.engine.cluster?.isGone ? RETRY_MS_MAX : DATABASE_PATIENCE_MS
+    if (now - stuck.since > patienceMs) this.#giveUp()
     else if (tunnel === null || (tunnel === stuck.tunnel && now - stuck.at < pause)) this.#dispatch.later(this)
     else {
       stuck.at = now
@@ -155,7 +166,7 @@ export class Courier implements LegOwner {
   #giveUp(): void {
     const errors = this.unanswered
       .take()
-      .map((bytes) => (this.#isInDoubt || bytes.equals(UNKNOWN) ? ERR_OUTCOME_UNKNOWN : ERR_NO_MASTER))
+      .map((bytes, i) => ((this.#isInDoubt && i === 0) || bytes.equals(UNKNOWN) ? ERR_OUTCOME_UNKNOWN : ERR_NO_MASTER))
     for (const error of errors) this.#dispatch.engine.stats.countError(error)
     this.answerHere(errors.map((error) => `-${error}\r\n`).join(''), 0)
   }
@@ -215,10 +226,10 @@ export class Courier implements LegOwner {
     this.unanswered.drop(count)
     this.#stuck = null
     if (this.unanswered.sentCount === 0) this.#carrying = null
-    if (this.solo === null) return
-    this.solo = this.recalled = null
+    if (this.solo === null && this.receiptIn === null) return
+    this.solo = this.recalled = this.receiptIn = null
     this.#isInDoubt = false
-    this.#soloCount++
+    this.#requestNumber++
   }
 
   note(leg: Leg, kind: number, body: Buffer): void {
@@ -240,15 +251,13 @@ export class Courier implements LegOwner {
   }
 
   lost(leg: Leg): void {
-    if (leg === this.#carrying) {
-      if (this.solo?.kind === 'blocking') this.#isInDoubt = true
-      else this.#giveUpWrites()
-    }
+    if (leg === this.#carrying) this.#giveUpWrites()
     this.#leave(leg)
   }
 
   #giveUpWrites(): void {
-    const hasGivenUp = this.unanswered.giveUpWrites(this.#dispatch.engine.table)
+    this.#isInDoubt = this.receiptIn !== null
+    const hasGivenUp = this.unanswered.giveUpWrites(this.#dispatch.engine.table, Number(this.#isInDoubt))
     // It must not be answered as one whose watched keys have changed.
     if (hasGivenUp && this.solo !== null) this.solo = {...this.solo, kind: 'other'}
   }

@@ -2,7 +2,7 @@
  * The entry node's end of a session of the standalone port. Requests go to the engine; one that it calls ELSEWHERE goes to the courier, and so do those for the
  * same database behind it. Any other waits until these are answered, so that replies and effects keep their order. Hot path: `npm run bench:standalone`.
  */
-import {IS_BLOCKING, IS_TRANSACTION_CONTROL, USES_DATABASE} from '../../core/command/command.ts'
+import {CROSSES_DATABASES, IS_BLOCKING, IS_TRANSACTION_CONTROL, USES_DATABASE} from '../../core/command/command.ts'
 import {DONE, ELSEWHERE, PARKED} from '../../core/command/context.ts'
 import {isElsewhere, transactionDatabase} from '../../core/database/route.ts'
 import {untagged} from '../../core/database/tagging.ts'
@@ -10,6 +10,9 @@ import {REPLY_OFF, REPLY_ON} from '../../core/session.ts'
 import {endTransaction} from '../../core/transaction/queue.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {Courier} from './courier.ts'
+import {mayWrite} from './unanswered.ts'
+import type {Command} from '../../core/command/command.ts'
+import type {Database} from '../../core/database/databases.ts'
 import type {BlockedRequest} from '../../core/blocking.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {QueuedCommand, Session} from '../../core/session.ts'
@@ -73,7 +76,10 @@ export class Forwarder implements Router, Addressee {
   #begin(request: Request, isExcepted: boolean): number {
     const {session} = this
     const courier = this.#courier
-    const {bits, fullName} = this.#engine.lastCommand
+    const {lastCommand, databases} = this.#engine
+    const {bits, fullName} = lastCommand
+    const database = databases.of(session.database)
+    courier.receiptIn = leavesReceipt(session, lastCommand, database) ? database : null
     let kind: Solo['kind'] = (bits & IS_BLOCKING) !== 0 ? 'blocking' : fullName === 'watch' ? 'watch' : 'other'
     session.lastCommand = fullName
     courier.database = session.database
@@ -125,6 +131,7 @@ export class Forwarder implements Router, Addressee {
   handBack(blocked: BlockedRequest): void {
     const waitedMs = Math.max(0, this.#engine.now - this.session.activeAt)
     this.#courier.database = this.session.database
+    this.#courier.receiptIn = this.#engine.databases.of(this.session.database)
     this.#courier.unanswered.add(untagged(blocked))
     this.#start({kind: 'blocking', isExcepted: false, since: performance.now() - waitedMs})
     this.#connection.complete(() => undefined)
@@ -182,6 +189,12 @@ export class Forwarder implements Router, Addressee {
   }
 
   answered(): void {
+    // What its own write invalidates follows the reply, and must come before the next one.
+    if (this.session.tracking === null) this.#goOn()
+    else process.nextTick(() => this.#goOn())
+  }
+
+  #goOn(): void {
     if (this.#isParked) {
       this.#isParked = false
       this.#connection.wake()
@@ -197,4 +210,18 @@ export class Forwarder implements Router, Addressee {
     this.#listeners.delete(this)
     this.#courier.close()
   }
+}
+
+/**
+ * A receipt costs records, so not every write has one. Where jobs are taken, those do that are not pipelined behind others: a worker that gets an error
+ * between its pop and its work ends, and the job with it.
+ */
+function leavesReceipt({inTransaction, queue}: Session, command: Command, {hasQueue}: Database): boolean {
+  if (!inTransaction)
+    return (command.bits & IS_BLOCKING) !== 0 || (hasQueue && mayWrite(command) && staysInDatabase(command))
+  return queue.some((queued) => mayWrite(queued.command)) && queue.every((queued) => staysInDatabase(queued.command))
+}
+
+function staysInDatabase({bits, fullName}: Command): boolean {
+  return (bits & CROSSES_DATABASES) === 0 && fullName !== 'select'
 }

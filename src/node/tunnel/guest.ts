@@ -1,5 +1,6 @@
 /** The master's end of a tunnelled session: an ordinary connection over a stream, which hands back what it cannot do instead of saying MOVED. */
 import {DATABASES_MAX, TUNNEL_SESSION_BYTES} from '../../constants.ts'
+import {NO_NODE} from '../../core/cluster/map-layout.ts'
 import {DONE, ELSEWHERE, PARKED, WAITING} from '../../core/command/context.ts'
 import {ERR_OUTCOME_UNKNOWN} from '../../core/database/forwarding.ts'
 import {dropReceipt} from '../../core/database/receipts.ts'
@@ -36,8 +37,8 @@ export class Guest implements Router, StreamReader {
   readonly #stream: Stream
   /** Its next request waits until the replies so far have left. */
   #isThrottled = false
-  /** Where its last blocking request may have left a receipt. */
-  #receipt: {readonly database: number; readonly client: string} | null = null
+  /** The databases in which it may have left a receipt, and under which name. */
+  readonly #receipts = new Map<number, string>()
 
   constructor(pool: ConnectionPool, stream: Stream, entryNode: string, address: string) {
     this.#pool = pool
@@ -45,6 +46,7 @@ export class Guest implements Router, StreamReader {
     this.#stream = stream
     this.#session = pool.newSession(address, '', 0)
     this.#session.entryNode = entryNode
+    this.#session.entrySlot = pool.engine.cluster?.map.member(entryNode)?.slot ?? NO_NODE
     this.#session.isAuthenticated = true
     this.connection = new Connection(pool, this.#session, stream)
     this.connection.router = this
@@ -62,9 +64,11 @@ export class Guest implements Router, StreamReader {
       : this.#engine.execute(session, request, out)
     // The entry node has answered MULTI and what was queued.
     if (session.inTransaction) out.rewind(start)
+    else if (session.attempt !== null && verdict !== PARKED && !this.#engine.blocking.has(session))
+      session.attempt = null
     if (verdict === WAITING) this.#rephrase(out)
     if (verdict !== ELSEWHERE) return verdict
-    this.#receipt = null
+    this.#receipts.clear()
     this.#writeLast(out, NOTE_HANDED_BACK)
     return DONE
   }
@@ -87,7 +91,8 @@ export class Guest implements Router, StreamReader {
 
   /** The request that was WAITING is not done. */
   handBack(): void {
-    this.#dropReceipt()
+    // Only a blocking request is sure to have nothing unanswered before it.
+    if (this.#session.attempt !== null) this.#dropReceipts()
     this.connection.complete((out) => this.#writeLast(out, NOTE_UNSERVED))
   }
 
@@ -96,9 +101,9 @@ export class Guest implements Router, StreamReader {
     this.#session.closesAfterReply = true
   }
 
-  #dropReceipt(): void {
-    if (this.#receipt) dropReceipt(this.#engine, this.#receipt.database, this.#receipt.client)
-    this.#receipt = null
+  #dropReceipts(): void {
+    for (const [database, client] of this.#receipts) dropReceipt(this.#engine, database, client)
+    this.#receipts.clear()
   }
 
   #control({buf, off, len}: Request, out: ReplyWriter): number {
@@ -122,7 +127,7 @@ export class Guest implements Router, StreamReader {
     session.isNoTouch = state.isNoTouch
     session.isMonitor = state.isMonitor
     session.attempt = state.attempt
-    if (state.attempt) this.#receipt = {database: state.database, client: state.attempt.client}
+    if (state.attempt) this.#receipts.set(state.database, state.attempt.client)
     if (state.isMonitor) monitors.add(session)
     else monitors.delete(session)
     if (state.tracking === null || session.tracking?.options.isBroadcast) tracking.stop(session)
@@ -146,7 +151,7 @@ export class Guest implements Router, StreamReader {
   }
 
   closed(isByPeer: boolean): void {
-    if (isByPeer) this.#dropReceipt()
+    if (isByPeer) this.#dropReceipts()
     this.connection.onClose()
   }
 

@@ -3,7 +3,7 @@
  * them again. A transaction counts as one. Hot path: `npm run bench:standalone`.
  */
 import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from '../../constants.ts'
-import {IS_READ_ONLY, IS_WRITE, MAY_REPLICATE, RUNS_SCRIPT} from '../../core/command/command.ts'
+import {IS_READ_ONLY, IS_WRITE, MAY_REPLICATE, RUNS_SCRIPT, type Command} from '../../core/command/command.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {COMPLETE, RequestDecoder} from '../../resp/request-decoder.ts'
 import {CONTROL_UNKNOWN, controlRequest, writeRequest} from './protocol.ts'
@@ -88,13 +88,13 @@ export class Unanswered {
 
   /**
    * Nobody knows what became of those under way. Writes among them are replaced by UNKNOWN, and so is a read that would now see what a write behind it
-   * has done. True if there was a write.
+   * has done. True if there was a write. `kept`: so many at the front stay as they are.
    */
-  giveUpWrites(table: CommandTable): boolean {
+  giveUpWrites(table: CommandTable, kept: number): boolean {
     const {sentCount} = this
     const all = this.take()
     const written = new Set<string | null>()
-    for (let i = sentCount - 1; i >= 0; i--) {
+    for (let i = sentCount - 1; i >= kept; i--) {
       const {isWrite, keys} = accessOf(all[i]!, table)
       const isOvertaken = written.size > 0 && keys.some((key) => key === null || written.has(key) || written.has(null))
       if (isWrite) for (const key of keys) written.add(key)
@@ -103,6 +103,10 @@ export class Unanswered {
     for (const bytes of all) this.addBytes(bytes)
     return written.size > 0
   }
+}
+
+export function mayWrite({bits}: Command): boolean {
+  return (bits & (IS_WRITE | RUNS_SCRIPT)) !== 0 && (bits & IS_READ_ONLY) === 0
 }
 
 /** Of the requests in these bytes. A key that is null stands for any. */
@@ -117,7 +121,7 @@ function accessOf(bytes: Buffer, table: CommandTable): {isWrite: boolean; keys: 
     const command = (request.argc > 1 && found?.subcommands?.get(text(1).toLowerCase())) || found
     if (!command) continue
     const {bits, spec} = command
-    isWrite ||= (bits & (IS_WRITE | MAY_REPLICATE | RUNS_SCRIPT)) !== 0 && (bits & IS_READ_ONLY) === 0
+    isWrite ||= mayWrite(command) || (bits & MAY_REPLICATE) !== 0
     const first = command.firstKeyOf(request)
     const last = Math.min(command.lastKeyOf(request), request.argc - 1)
     if (first === 0 || spec.formsKeys) keys.push(null)

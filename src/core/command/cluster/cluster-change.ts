@@ -5,7 +5,7 @@
  */
 import {assert} from '../../../base/assert.ts'
 import {BUCKET_COUNT, CLUSTER_CHANGE_BYTES_MAX} from '../../../constants.ts'
-import {formatBuckets} from '../../cluster/bucket-ranges.ts'
+import {formatBuckets, parseBuckets} from '../../cluster/bucket-ranges.ts'
 import {levelNeeded, parseEntry} from '../../cluster/map-entry.ts'
 import {NO_NODE} from '../../cluster/map-layout.ts'
 import {selfOf, viewOf} from '../../cluster/view.ts'
@@ -50,8 +50,19 @@ export function change(c: Context): void {
   if (!FOR_OPERATORS.has(entry.type)) return c.fail(`ERR entries of type '${entry.type}' are not for operators`)
   const problem = entryProblem(c, entry) ?? proposalProblem(cluster)
   if (problem !== null) return c.fail(problem)
+  proposePins(c, cluster, entry)
   cluster.propose(entry)
   c.out.ok()
+}
+
+/** Databases that an operator moves do not follow their clients (database/locality.ts), until the next rebalance. */
+function proposePins({engine: {databases}}: Context, cluster: Cluster, entry: MapEntry): void {
+  const {level, members, catalog} = cluster.map
+  if (entry.type === 'rebalance' && catalog.pins.size > 0) cluster.propose({type: 'unpin'})
+  if (entry.type !== 'target' || level < levelNeeded('pin') || !members.some((member) => member?.standalonePort)) return
+  const ofDatabases = new Set(databases.indexes.map((index) => databases.of(index).bucket))
+  const buckets = parseBuckets(entry.buckets)!.filter((bucket) => ofDatabases.has(bucket))
+  if (buckets.length > 0) cluster.propose({type: 'pin', node: entry.node, buckets: formatBuckets(buckets)})
 }
 
 /** What is already certain to be refused. */

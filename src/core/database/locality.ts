@@ -1,0 +1,57 @@
+/**
+ * A master sends a database to the node through which nearly all of its requests have come for a while, if the cluster is calm: that saves them a hop.
+ * One that an operator has put here stays. A heavy one goes only where it has a copy already, since nobody knows that another node has the room.
+ */
+import {LOCALITY_REQUESTS_MIN, LOCALITY_ROUNDS, LOCALITY_ROUND_MS, LOCALITY_SHARE} from '../../constants.ts'
+import {NO_NODE} from '../cluster/map-layout.ts'
+import {planMove} from '../cluster/planner.ts'
+import type {Cluster} from '../cluster/cluster.ts'
+import type {Database, Databases} from './databases.ts'
+
+type Home = Pick<Cluster, 'map' | 'now' | 'selfSlot' | 'propose'>
+
+export class Locality {
+  readonly #databases: Databases
+  #roundAt = 0
+  /** For each database the node that it should go to, and in how many rounds in a row that was so. */
+  readonly #pulls = new Map<Database, {readonly slot: number; readonly rounds: number}>()
+
+  constructor(databases: Databases) {
+    this.#databases = databases
+  }
+
+  tick(home: Home): void {
+    if (home.now - this.#roundAt < LOCALITY_ROUND_MS) return
+    this.#roundAt = home.now
+    for (const index of this.#databases.indexes) {
+      const database = this.#databases.of(index)
+      const slot = mainEntry(database)
+      const before = this.#pulls.get(database)
+      database.requests.fill(0)
+      this.#pulls.delete(database)
+      if (slot === NO_NODE || !mayGo(home, database, slot)) continue
+      const rounds = before?.slot === slot ? before.rounds + 1 : 1
+      if (rounds < LOCALITY_ROUNDS) this.#pulls.set(database, {slot, rounds})
+      else
+        for (const entry of planMove(home.map, [database.bucket], home.map.members[slot]!.id).entries)
+          home.propose(entry)
+    }
+  }
+}
+
+/** NO_NODE: there is none, or it is this node. */
+function mainEntry({requests}: Database): number {
+  const most = Math.max(...requests)
+  const all = requests.reduce((sum, count) => sum + count, 0)
+  return most >= Math.max(LOCALITY_REQUESTS_MIN, LOCALITY_SHARE * all) ? requests.indexOf(most) : NO_NODE
+}
+
+function mayGo({map, selfSlot}: Home, {bucket}: Database, slot: number): boolean {
+  const isCalm = !map.isBalancing && map.members.every((member) => !member?.isDown && !member?.isLeaving)
+  const isAtRest = map.master[bucket] === selfSlot && map.target[bucket] === NO_NODE && map.syncing[bucket] === NO_NODE
+  if (!isCalm || !isAtRest || slot === selfSlot || !map.isUsable(slot)) return false
+  return (
+    map.catalog.pins.get(bucket) !== map.members[selfSlot]!.id &&
+    (!map.weights.has(bucket) || map.isInSync(bucket, slot))
+  )
+}
