@@ -8,6 +8,7 @@ import {NodeCommand} from '../../src/cli/node-command.ts'
 import {networkOptions, nodeFlags, type NodeFlags} from '../../src/cli/node-flags.ts'
 import {prose} from '../../src/cli/prose.ts'
 import {refuseRedisFile} from '../../src/cli/redis-file.ts'
+import {typedList} from '../../src/cli/typed.ts'
 import {CORES_MAX, DATABASES_MAX, REPLICAS_MAX} from '../../src/constants.ts'
 import {KvError} from '../../src/errors.ts'
 import {FSYNC_MODES, type FsyncMode} from '../../src/base/fsync-mode.ts'
@@ -69,6 +70,15 @@ export default class NodeStart extends NodeCommand {
       min: 1,
       max: DATABASES_MAX,
       description: 'How many databases that port has; default 16. Give all nodes the same.',
+    }),
+    'sentinel-name': Flags.string({
+      helpValue: 'name,...',
+      dependsOn: ['standalone-port'],
+      description: 'Master names that SENTINEL MASTERS lists besides mymaster; redis-py looks its name up there.',
+    }),
+    'sentinel-open': Flags.boolean({
+      dependsOn: ['standalone-port'],
+      description: 'Tell Sentinel clients the addresses of nodes without the password; data still needs it.',
     }),
     replicas: wholeNumber({
       min: 0,
@@ -148,6 +158,8 @@ interface StartFlags extends NodeFlags {
   readonly load: string | undefined
   readonly 'standalone-port': number | undefined
   readonly databases: number | undefined
+  readonly 'sentinel-name': string | undefined
+  readonly 'sentinel-open': boolean
   readonly replicas: number | undefined
   readonly fsync: FsyncMode | undefined
   readonly 'min-replicas': number
@@ -170,6 +182,8 @@ function nodeOptions(flags: StartFlags): NodeOptions {
     ...(flags.databases !== undefined && {databases: flags.databases}),
     ...(flags.replicas !== undefined && {replicas: flags.replicas}),
     ...(flags.fsync !== undefined && {fsync: flags.fsync}),
+    ...(flags['sentinel-name'] !== undefined && {sentinelNames: typedList(flags['sentinel-name'])}),
+    isSentinelOpen: flags['sentinel-open'],
     minReplicas: flags['min-replicas'],
     isVoterOnly: flags['voter-only'],
     acceptsLoss: flags['accept-loss'],

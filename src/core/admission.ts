@@ -16,6 +16,7 @@ import {
   answersWhileLoading,
 } from './command/command.ts'
 import {ERR_OUT_OF_MEMORY, PARKED} from './command/context.ts'
+import {isOpenSentinelTalk} from './command/sentinel/sentinel-access.ts'
 import {isFromBrowser, onlyForSubscribers, unknownCommand, unknownSubcommand} from './command/unknown.ts'
 import {LEVEL_DATABASES, ERR_NO_CLUSTER} from './database/databases.ts'
 import {enterDatabase} from './database/route.ts'
@@ -39,7 +40,8 @@ export function admit(c: Context, found: Command): boolean {
   if (!command.acceptsArity(request.argc) || command.run === null) {
     return refuseOrAbort(c, `ERR wrong number of arguments for '${command.fullName}' command`)
   }
-  if (!session.isAuthenticated && (bits & IS_NO_AUTH) === 0) return refuse(c, 'NOAUTH Authentication required.')
+  if (!session.isAuthenticated && (bits & IS_NO_AUTH) === 0 && !isOpenSentinelTalk(c))
+    return refuse(c, 'NOAUTH Authentication required.')
   if (engine.isLoading && !answersWhileLoading(command))
     return refuse(c, 'LOADING Redis is loading the dataset in memory')
   if (!route(c, command) || (engine.pause.isOn && isPaused(c))) return false

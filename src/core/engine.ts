@@ -15,6 +15,8 @@ import {Context, DONE, PARKED, WAITING} from './command/context.ts'
 import {IS_ADMIN, IS_READ_ONLY, IS_SKIP_MONITOR, IS_WRITE, RUNS_SCRIPT, USES_DATABASE} from './command/command.ts'
 import {CommandTable} from './command/command-table.ts'
 import {ALL_COMMANDS} from './command/all.ts'
+import {SENTINEL_DEFAULTS} from './command/sentinel/sentinel.ts'
+import {findSentinel} from './command/sentinel/sentinel-access.ts'
 import {BlockedRequests} from './blocked-requests.ts'
 import {Blocking} from './blocking.ts'
 import {Databases} from './database/databases.ts'
@@ -92,6 +94,7 @@ export class Engine {
   cluster: Cluster | null = null
   readonly databases = new Databases()
   readonly census: Census = new Census(this)
+  sentinel = SENTINEL_DEFAULTS
   readonly pause = new Pause()
   readonly pubsub: PubSub
   readonly tracking: Tracking
@@ -242,7 +245,7 @@ export class Engine {
     context.isConfirmed = false
     request.isTagged = false
     if (session.tracking !== null) this.tracking.current = session
-    const command = this.table.find(request)
+    const command = this.table.find(request) ?? findSentinel(context)
     if (command === null) rejectUnknown(context)
     else if (admit(context, command)) this.#run(context, context.command)
     if (session.tracking !== null) this.#endTracked(context, command)

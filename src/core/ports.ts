@@ -10,6 +10,7 @@ import type {Cluster} from './cluster/cluster.ts'
 import type {CommandTable} from './command/command-table.ts'
 import type {Command} from './command/command.ts'
 import type {Context} from './command/context.ts'
+import type {SentinelSettings} from './command/sentinel/sentinel.ts'
 import type {Waits} from './command/waits.ts'
 import type {Databases} from './database/databases.ts'
 import type {Effects} from './effects.ts'
@@ -72,6 +73,7 @@ export interface ServerPort {
   readonly monitors: Set<Session>
   readonly idleSettings: Map<string, string>
   readonly isLoading: boolean
+  readonly sentinel: SentinelSettings
   password: string
   minReplicas: number
   unpause(): void

@@ -200,6 +200,7 @@ function makeEngine(options: NodeOptions, nodeId: string, host: EngineHost): Eng
   engine.password = options.password ?? ''
   engine.minReplicas = options.minReplicas ?? 0
   engine.databases.count = options.databases ?? DATABASES_DEFAULT
+  engine.sentinel = {names: options.sentinelNames ?? [], isOpen: options.isSentinelOpen ?? false}
   return engine
 }
 

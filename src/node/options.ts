@@ -15,6 +15,10 @@ export interface NodeOptions {
   readonly standalonePort?: number
   /** How many databases they may select; default 16. */
   readonly databases?: number
+  /** What SENTINEL MASTERS lists besides `mymaster`. */
+  readonly sentinelNames?: readonly string[]
+  /** What clients say to a sentinel needs no password. */
+  readonly isSentinelOpen?: boolean
   /** Host (or host:port) that clients and peers are told instead of the listening address. */
   readonly announce?: string
   /** Folder that keeps the node id and a lock; made if missing. Without it the node keeps nothing on disk and draws a new id. */

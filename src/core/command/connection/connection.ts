@@ -6,6 +6,7 @@ import {withHandlers} from '../handlers.ts'
 import {CONNECTION_SPECS} from './connection-specs.ts'
 import {CLIENT_COMMAND} from './client.ts'
 import {roleName} from '../cluster/cluster-role.ts'
+import {isOpenSentinelTalk} from '../sentinel/sentinel-access.ts'
 import {isClientName} from './connection-name.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../context.ts'
 import {databaseArgument} from '../../database/transfer.ts'
@@ -86,7 +87,7 @@ function hello(c: Context): void {
     } else return c.fail(`ERR Syntax error in HELLO option '${c.latin1(i)}'`)
   }
   if (credentials && !authenticate(c, ...credentials)) return c.fail(WRONG_PASSWORD)
-  if (!session.isAuthenticated) {
+  if (!session.isAuthenticated && !isOpenSentinelTalk(c)) {
     return c.fail(
       'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time',
     )

@@ -1,0 +1,27 @@
+/**
+ * Who may talk to the sentinel. Many applications have a password for the master and none for sentinels, and here the two are one port: with --sentinel-open
+ * a client may say without the password what client libraries say to a sentinel. None of that reaches a key, or a channel of the application.
+ */
+import {NO_DATABASE} from '../../session.ts'
+import {SENTINEL} from './sentinel.ts'
+import type {Command} from '../command.ts'
+import type {Context} from '../context.ts'
+
+const HARMLESS = new Set(['hello', 'ping', 'client|setname', 'client|setinfo', 'unsubscribe', 'punsubscribe'])
+/** Channels of a sentinel's events, and patterns that match only those. */
+const EVENTS =
+  /^(?:[+-]|\[-\+\])?(?:switch-master|(?:slave|replica)-reconf-done)$|^(?:[+-]|\[-\+\])(?:[so]down|slave|sentinel)$/
+
+/** For a request whose name is not in the table. */
+export function findSentinel(c: Context): Command | null {
+  return c.session.database !== NO_DATABASE && c.is(0, 'SENTINEL') ? SENTINEL : null
+}
+
+/** True if the context's command needs no password. */
+export function isOpenSentinelTalk(c: Context): boolean {
+  if (!c.engine.sentinel.isOpen || c.session.database === NO_DATABASE) return false
+  const name = c.command.fullName
+  if (name !== 'subscribe' && name !== 'psubscribe') return HARMLESS.has(name)
+  for (let i = 1; i < c.argc; i++) if (!EVENTS.test(c.latin1(i))) return false
+  return true
+}
