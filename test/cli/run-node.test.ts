@@ -59,6 +59,7 @@ describe('a node in the foreground', () => {
         nodeId: 'ab'.repeat(20),
         keysLoaded: 3,
         adminPort: null,
+        standalonePort: null,
         pid: process.pid,
       },
     ])
