@@ -29,6 +29,7 @@ export default class Chaos extends BaseCommand {
     '<%= config.bin %> chaos --hours 6 --log-node',
     '<%= config.bin %> chaos --minutes 3 --faults kill,pause,partition --every 5s --seed 42',
     {description: 'Queues alone:', command: '<%= config.bin %> chaos --minutes 1 --work queue'},
+    {description: 'Clients that know no cluster:', command: '<%= config.bin %> chaos --standalone --minutes 20'},
     {description: 'Simulated clusters:', command: '<%= config.bin %> chaos --driver sim --seeds 500'},
     {description: 'What Redis does:', command: '<%= config.bin %> chaos --driver redis --minutes 10 --nodes 6'},
     {
@@ -48,6 +49,10 @@ export default class Chaos extends BaseCommand {
     'log-node': Flags.boolean({
       default: false,
       description: 'A data-log node as well; its faults, and a replay at the end.',
+    }),
+    standalone: Flags.boolean({
+      default: false,
+      description: 'Clients know no cluster: they use three databases through the standalone ports of random nodes.',
     }),
     fsync: Flags.option({
       options: ['always', 'everysec', 'no'] as const,

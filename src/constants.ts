@@ -367,6 +367,8 @@ export const CHAOS_OUTAGE_MS = 200
 export const CHAOS_OUTAGE_SPAN_MS = 1_000
 /** After the last fault all buckets are to be writable within this. */
 export const CHAOS_WRITABLE_TARGET_MS = 2_000
+/** A database should take writes again so soon after its master was killed. */
+export const CHAOS_KILL_GAP_TARGET_MS = 1_500
 /** ... and everything is to be well within this; else the run has found that it does not heal. */
 export const CHAOS_HEAL_TIMEOUT_MS = 120_000
 /** A process that is started or stopped, the checker at the end: none of them may take longer. Some hundred times what is usual, for busy machines. */

@@ -14,7 +14,7 @@ import {replay} from '../datalog/replay.ts'
 import {differences, readContent, type Content} from './content.ts'
 import {KvDriver} from './drivers/kv-driver.ts'
 import type {Address} from '../base/address.ts'
-import type {Workload, WorkKey} from '../workload/workload.ts'
+import type {Workload} from '../workload/workload.ts'
 import type {DriverOptions} from './driver.ts'
 import type {Check} from './run-record.ts'
 
@@ -34,19 +34,20 @@ export async function checkAftermath(
 ): Promise<Check[]> {
   const keys = workload.stored
   const {logFolder} = driver
+  const read = (addresses: readonly Address[]): Promise<Content> => readContent(addresses, keys, options.isStandalone)
   let content: Content | undefined
   let last = ''
   const revived = await checked(
     'all nodes, without power at once, have the same content from their disks',
     async () => {
       if (options.fsync === 'no') return null
-      const before = await readContent(driver.addresses(), keys)
+      const before = await read(driver.addresses())
       await driver.restartAll()
-      return compare(driver.addresses(), keys, before)
+      return compare(await read(driver.addresses()), before)
     },
   )
   const stopping = await checked('nodes that are stopped one after the other end in good order', async () => {
-    content = await readContent(driver.addresses(), keys)
+    content = await read(driver.addresses())
     last = await driver.stopAll()
     return `the last one was ${last}`
   })
@@ -54,10 +55,10 @@ export async function checkAftermath(
   const expected = content
   const replayed = await checked('a fresh cluster has the same content after a replay of the data log', async () => {
     if (logFolder === null) return null
-    return withReplay(logFolder, options, signal, (addresses) => compare(addresses, keys, expected))
+    return withReplay(logFolder, options, signal, async (addresses) => compare(await read(addresses), expected))
   })
   const restarted = await checked('the last node has the same content after a restart from its savefile', async () =>
-    compare([await driver.startLast(last)], keys, expected),
+    compare(await read([await driver.startLast(last)]), expected),
   )
   return [revived, stopping, replayed, restarted]
 }
@@ -74,8 +75,8 @@ export async function checked(what: string, look: () => Promise<string | null>):
   }
 }
 
-async function compare(addresses: readonly Address[], keys: readonly WorkKey[], expected: Content): Promise<string> {
-  const {count, first} = differences(expected, await readContent(addresses, keys))
+function compare(found: Content, expected: Content): string {
+  const {count, first} = differences(expected, found)
   if (count > 0)
     throw new Error(`${formatCount(count)} of ${formatCount(expected.size)} keys differ: ${first.join('; ')}`)
   return `${formatCount(expected.size)} keys`

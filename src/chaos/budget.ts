@@ -12,6 +12,8 @@
  */
 
 export interface BudgetFacts {
+  /** By bucket: the masters of the databases that clients use; absent if they use none. */
+  readonly databaseMasters?: ReadonlyMap<number, string>
   /** Data nodes and the data-log node that run and are not disturbed themselves. */
   readonly up: readonly string[]
   /** Links between which something is laid, or was a moment ago; the direction does not matter. */

@@ -9,21 +9,26 @@
  *
  * It gives up after 2 s, longer than a failover. One client in four goes on asking a node that did not answer, so that reads are under way when a paused
  * master comes back.
+ *
+ * On standalone ports it stays with any node for each database, selects that before a request where it must, and follows no MOVED.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../base/address.ts'
-import {keyBucket} from '../base/crc16.ts'
 import {CHAOS_CONNECT_TIMEOUT_MS, CHAOS_REDIRECTS_MAX, CHAOS_REPLY_TIMEOUT_MS} from '../constants.ts'
 import {Connection} from '../client/connection.ts'
-import {ClientError} from '../client/errors.ts'
+import {ClientError, isOutcomeUnknown} from '../client/errors.ts'
+import {bucketOf} from '../client/key-bucket.ts'
 import {isError, isList, replyText} from '../client/reply.ts'
 import {parseMoved} from '../client/slot-map.ts'
+import {databaseOf, withoutTags} from './databases.ts'
+import type {StandaloneWatch, Trouble} from './standalone-watch.ts'
 import type {Prng} from '../base/prng.ts'
 import type {Reply as WireReply} from '../client/reply.ts'
 import type {Finish, Leave, Next, Outcome, Reply, Request, WorkClient} from '../workload/types.ts'
 
 /** One time in so many it asks anybody, as after a restart. */
 const ASKS_ANYBODY = 50
+const UNBLOCK_PAUSE_MS = 20
 
 /** First words of errors that come before anything is applied. */
 const REFUSALS: ReadonlySet<string> = new Set([
@@ -57,6 +62,8 @@ export interface ChaosClientOptions {
   readonly first?: Address
   /** It asks a node that did not answer again, about other buckets: there must be some who meet one that comes back. */
   readonly isStubborn?: boolean
+  /** The addresses are standalone ports; this is told of every request that fails. */
+  readonly standalone?: Pick<StandaloneWatch, 'troubled'> | undefined
 }
 
 interface Answer {
@@ -81,10 +88,11 @@ const ELSEWHERE: Elsewhere = {to: undefined, isAsk: false}
 export class ChaosClient implements WorkClient {
   readonly #options: ChaosClientOptions
   readonly #connections = new Map<string, Connection>()
-  /** By bucket. */
+  /** By bucket, or database. */
   readonly #routes = new Map<number, Address>()
   /** Of a request that it may leave alone. */
   #waiting: Connection | undefined
+  readonly #selected = new WeakMap<Connection, number>()
   #isClosed = false
 
   constructor(options: ChaosClientOptions) {
@@ -120,15 +128,22 @@ export class ChaosClient implements WorkClient {
   }
 
   async #waitAndLeave(key: string, request: Request, waitMs: number): Promise<Left> {
-    const bucket = keyBucket(Buffer.from(key), 0, Buffer.byteLength(key))
+    const bucket = this.#placeOf(key)
     const address = this.#routeOf(bucket)
     const waiting = address && (await this.#connect(address))
     if (!waiting) return FAILED
     this.#waiting = waiting
     try {
-      const id = await this.#ask(waiting, [['CLIENT', 'ID']])
+      const id = await this.#ask(waiting, [['CLIENT', 'ID']], this.#selecting(waiting, bucket))
       if (!('outcome' in id) || id.outcome !== 'ok') return FAILED
-      const answer = await Promise.race([this.#ask(waiting, [request]), sleep(waitMs)])
+      const asked = this.#ask(waiting, [request])
+      let answer = await Promise.race([asked, sleep(waitMs)])
+      // The master hears later than this node that a client has left, and no reply says when. So the wait is ended in a way that is answered.
+      while (!answer && this.#options.standalone) {
+        const other = await this.#connectionTo(address)
+        if (other) await this.#ask(other, [['CLIENT', 'UNBLOCK', String(id.replies[0])]])
+        answer = await Promise.race([asked, sleep(UNBLOCK_PAUSE_MS)])
+      }
       if (answer) return 'outcome' in answer ? answer : FAILED
       waiting.close()
       const other = await this.#connectionTo(address)
@@ -149,13 +164,14 @@ export class ChaosClient implements WorkClient {
 
   /** One round, at the master if it can be found. */
   async #exchange(key: string, requests: readonly Request[]): Promise<Answer> {
-    const bucket = keyBucket(Buffer.from(key), 0, Buffer.byteLength(key))
+    const bucket = this.#placeOf(key)
     let address = this.#options.first ?? this.#routeOf(bucket)
     let isAsking = false
     for (let tries = 0; tries <= CHAOS_REDIRECTS_MAX; tries++) {
       if (!address || this.#isClosed) return FAILED
       const connection = await this.#connectionTo(address)
-      const answer: Answer | Elsewhere = connection ? await this.#ask(connection, requests, isAsking) : ELSEWHERE
+      const ahead: Request | undefined = isAsking ? ['ASKING'] : connection && this.#selecting(connection, bucket)
+      const answer: Answer | Elsewhere = connection ? await this.#ask(connection, requests, ahead) : ELSEWHERE
       if ('outcome' in answer) {
         if (answer.outcome === 'ok') this.#learn(bucket, address, isAsking)
         else this.#forget(bucket, address, answer.outcome)
@@ -167,6 +183,22 @@ export class ChaosClient implements WorkClient {
       address = answer.to ?? this.#anybody()
     }
     return FAILED
+  }
+
+  #placeOf(key: string): number {
+    return this.#options.standalone ? databaseOf(key) : bucketOf(key)
+  }
+
+  /** What must be sent first, so that the connection has this database. */
+  #selecting(connection: Connection, database: number): Request | undefined {
+    if (!this.#options.standalone || (this.#selected.get(connection) ?? 0) === database) return undefined
+    this.#selected.set(connection, database)
+    return ['SELECT', String(database)]
+  }
+
+  #tell(kind: Trouble['kind'], text: string, {address}: Connection, requests: readonly Request[]): void {
+    const names = requests.map(([name]) => name).join(' ')
+    if (!this.#isClosed) this.#options.standalone?.troubled({kind, text: `${names}: ${text}`, address})
   }
 
   #forget(bucket: number, address: Address, outcome: Outcome): void {
@@ -216,20 +248,24 @@ export class ChaosClient implements WorkClient {
   }
 
   /** Sends a round and judges what came back. */
-  async #ask(connection: Connection, requests: readonly Request[], isAsking = false): Promise<Answer | Elsewhere> {
-    const sent = isAsking ? [['ASKING'], ...requests] : requests
+  async #ask(connection: Connection, requests: readonly Request[], ahead?: Request): Promise<Answer | Elsewhere> {
+    const named = this.#options.standalone ? requests.map(withoutTags) : requests
+    const sent = ahead ? [ahead, ...named] : named
     let replies: readonly WireReply[]
     try {
       replies = await Promise.all(sent.map((request) => connection.send(request)))
     } catch (error) {
       // What comes later on this connection belongs to nobody.
       connection.close()
+      if (error instanceof ClientError)
+        this.#tell(error.code === 'E_TIMEOUT' ? 'late' : 'closed', error.message, connection, sent)
       return error instanceof ClientError && error.outcome === 'none' ? ELSEWHERE : UNKNOWN
     }
-    const own = isAsking ? replies.slice(1) : replies
+    const own = ahead ? replies.slice(1) : replies
     // Those inside the reply of EXEC, too: what else the transaction did is done.
-    const errors = own.flatMap((reply) => (isList(reply) ? reply : [reply])).filter(isError)
+    const errors = replies.flatMap((reply) => (isList(reply) ? reply : [reply])).filter(isError)
     const texts = errors.map(({text}) => text)
+    if (errors.length > 0) this.#tell('error', texts[0]!, connection, sent)
     if (errors.length > 0) return this.#judge(connection, own.at(-1)!, texts, sent.length > 1)
     return {outcome: 'ok', replies: own.map(plain), connection}
   }
@@ -244,9 +280,10 @@ export class ChaosClient implements WorkClient {
     if (isTransaction) connection.close()
     // Of several requests the last does it: an error of that is given before anything is applied.
     if (!isRefusal(isError(last) ? last.text : '')) {
-      this.#options.onOddReply?.(errors[0]!)
+      if (!isOutcomeUnknown(errors[0]!)) this.#options.onOddReply?.(errors[0]!)
       return {...UNKNOWN, connection}
     }
+    if (this.#options.standalone) return {...FAILED, connection}
     const isAsk = errors[0]!.startsWith('ASK ')
     const texts = errors.map((text) => text.replace(/^ASK /, 'MOVED '))
     const moved = texts.map((text) => parseMoved(text, connection.address)).find(Boolean)

@@ -2,6 +2,7 @@
 import {ClusterClient} from '../client/cluster-client.ts'
 import {isError, isList, replyText, type Reply} from '../client/reply.ts'
 import {pause} from './deadline.ts'
+import {storedKey} from './databases.ts'
 import type {Address} from '../base/address.ts'
 import type {WorkKey} from '../workload/workload.ts'
 
@@ -14,11 +15,15 @@ const NAMES_MAX = 5
 export type Content = ReadonlyMap<string, string>
 
 /** Reads every key of the workload. Errors: those of the connection, if they last; E_REPLY. */
-export async function readContent(addresses: readonly Address[], keys: readonly WorkKey[]): Promise<Content> {
+export async function readContent(
+  addresses: readonly Address[],
+  keys: readonly WorkKey[],
+  isStandalone = false,
+): Promise<Content> {
   let lastError: unknown
   for (let i = 0; i < TRIES; i++) {
     try {
-      return await readOnce(addresses, keys)
+      return await readOnce(addresses, keys, isStandalone)
     } catch (error) {
       lastError = error
       await pause(PAUSE_MS)
@@ -27,10 +32,17 @@ export async function readContent(addresses: readonly Address[], keys: readonly 
   throw lastError
 }
 
-async function readOnce(addresses: readonly Address[], keys: readonly WorkKey[]): Promise<Content> {
+async function readOnce(
+  addresses: readonly Address[],
+  keys: readonly WorkKey[],
+  isStandalone: boolean,
+): Promise<Content> {
   const client = await ClusterClient.connect(addresses, {resp: 2})
   try {
-    const requests = keys.flatMap(readingsOf)
+    const requests = keys.flatMap(readingsOf).map(({name, key, request}) => {
+      const stored = storedKey(key, isStandalone)
+      return {name, key: stored, request: request.map((word) => (word === key ? stored : word))}
+    })
     const content = new Map<string, string>()
     for (let at = 0; at < requests.length; at += AT_A_TIME) {
       const some = requests.slice(at, at + AT_A_TIME)

@@ -35,6 +35,8 @@ export interface Place {
   /** n1, n2, ...; the data-log node: log. */
   readonly name: string
   readonly address: Address
+  /** Its standalone port, if it has one. */
+  readonly standalone?: Address | undefined
   /** `off`: was never started, or left. */
   readonly state: 'off' | 'starting' | 'up' | 'paused' | 'down' | 'stopping'
   readonly pid: number | null
@@ -110,6 +112,8 @@ export interface DriverOptions {
   readonly nodes: number
   readonly replicas: number
   readonly hasLogNode: boolean
+  /** Data nodes open a standalone port, and faults aim at the masters of the databases. */
+  readonly isStandalone?: boolean
   /** When a change is safe on the nodes' disks; their default if not given. */
   readonly fsync?: FsyncMode | undefined
   readonly faults: readonly FaultKind[]
@@ -121,4 +125,10 @@ export interface DriverOptions {
   now(): number
   /** For the report: something happened that a reader wants to know. */
   event(text: string): void
+}
+
+/** Where the clients of the workload may connect now: standalone ports, if the nodes have them. */
+export function workAddresses(driver: Driver): Address[] {
+  const ports = driver.places.flatMap(({state, standalone}) => (standalone && state === 'up' ? [standalone] : []))
+  return ports.length > 0 ? ports : driver.addresses()
 }

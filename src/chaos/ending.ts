@@ -10,6 +10,7 @@ import {operationCount} from '../checker/totals.ts'
 import {formatCount} from '../cli/units.ts'
 import {bucketKeys, writeAll} from './buckets.ts'
 import {endsWithin, pause} from './deadline.ts'
+import {workAddresses} from './driver.ts'
 import type {Workload, WorkKey} from '../workload/workload.ts'
 import type {WorkClient} from '../workload/types.ts'
 import type {CopyHash, Driver} from './driver.ts'
@@ -75,7 +76,7 @@ export async function readBack(ending: Ending): Promise<Check[]> {
   const keys = workload.stored
   const unread = await readKeys(ending, keys, undefined)
   const ledger = workload.keys.filter(({kind}) => kind === 'ledger')
-  const addresses = driver.addresses()
+  const addresses = workAddresses(driver)
   const through = await Promise.all(
     addresses.map(async (address) => {
       const client = ending.makeClient(address)

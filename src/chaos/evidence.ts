@@ -1,6 +1,7 @@
 /** What is kept when an answer was wrong: what each node has under the key, and what each thinks of the cluster. Taken before the processes are stopped. */
 import {Connection} from '../client/connection.ts'
 import {isError, isList, replyText, type Reply} from '../client/reply.ts'
+import {storedKey} from './databases.ts'
 import type {Finding} from '../checker/history.ts'
 import type {Driver, FaultRecord, Place} from './driver.ts'
 
@@ -17,8 +18,14 @@ export interface ViolationEvidence {
   readonly cluster: unknown
 }
 
-export async function gatherEvidence(driver: Driver, findings: readonly Finding[]): Promise<ViolationEvidence> {
-  const keys = [...new Set(findings.slice(0, FINDINGS_LOOKED_AT).flatMap(storedKeys))]
+export async function gatherEvidence(
+  driver: Driver,
+  findings: readonly Finding[],
+  isStandalone = false,
+): Promise<ViolationEvidence> {
+  const keys = [...new Set(findings.slice(0, FINDINGS_LOOKED_AT).flatMap(storedKeys))].map((key) =>
+    storedKey(key, isStandalone),
+  )
   const values = await Promise.all(keys.map(async (key) => [key, await valuesOf(driver.places, key)] as const))
   return {
     values: Object.fromEntries(values),

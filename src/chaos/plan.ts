@@ -21,6 +21,7 @@ export interface ChaosFlags {
   readonly nodes: number
   readonly replicas: number
   readonly 'log-node': boolean
+  readonly standalone?: boolean
   readonly fsync?: FsyncMode | undefined
   readonly keys: string
   readonly work?: string | undefined
@@ -83,6 +84,7 @@ export function planChaos(flags: ChaosFlags, kvVersion: string, random: () => nu
     nodes: flags.nodes,
     replicas: flags.replicas,
     hasLogNode: flags['log-node'],
+    ...(flags.standalone && {isStandalone: true}),
     fsync: flags.fsync,
     keys: positive('keys', amountOf('count', 'keys', flags.keys)),
     ...(flags.work !== undefined && {work: parseWork(flags.work)}),
@@ -104,6 +106,12 @@ export function planChaos(flags: ChaosFlags, kvVersion: string, random: () => nu
 
 function targetOf(flags: ChaosFlags): Target {
   const {driver, attach, 'on-fault': onFault, 'password-file': passwordFile, server, seeds} = flags
+  if (flags.standalone && (driver !== 'kv' || attach !== undefined))
+    throw new KvError(
+      'E_USAGE',
+      '--standalone is for kv processes that the tester starts.',
+      'Leave out --driver and --attach.',
+    )
   if (attach !== undefined) {
     if (onFault === undefined) {
       throw new KvError(
@@ -189,6 +197,7 @@ const REPEATED: readonly (keyof ChaosFlags)[] = [
     'nodes',
     'replicas',
     'log-node',
+    'standalone',
     'fsync',
     'keys',
     'work',

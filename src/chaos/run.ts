@@ -22,6 +22,7 @@ import {shareKeys} from '../workload/kinds.ts'
 import {Workload} from '../workload/workload.ts'
 import {ChaosClient} from './client.ts'
 import {endsWithin} from './deadline.ts'
+import {DATABASE_BUCKETS} from './databases.ts'
 import {freeBytes} from './free-bytes.ts'
 import {compareCopies, countCrashes, decided, healAll, readBack, seconds, type Ending} from './ending.ts'
 import {gatherEvidence, type ViolationEvidence} from './evidence.ts'
@@ -32,11 +33,12 @@ import {judgeRun} from './verdict.ts'
 import type {CheckerTotals, Finding} from '../checker/history.ts'
 import type {Address} from '../base/address.ts'
 import type {Clock} from '../workload/types.ts'
-import type {Driver, FaultRecord, Place} from './driver.ts'
+import {workAddresses, type Driver, type FaultRecord, type Place} from './driver.ts'
 import type {Events} from './events.ts'
 import type {Judge, JudgeEvents} from './judge.ts'
 import type {Check, RunRecord, Sample} from './run-record.ts'
 import {shown, type Settings} from './settings.ts'
+import {StandaloneWatch} from './standalone-watch.ts'
 
 /** Clocks of one machine differ, too: a node counts whole ms of its wall clock, and we go by the monotonic one. */
 const TTL_SLACK_MS = 20
@@ -90,6 +92,7 @@ export class ChaosRun {
   readonly #o: RunOptions
   readonly #judge: Judge
   readonly #meter: Meter
+  readonly #standalone: StandaloneWatch | undefined
   readonly #clockWatch: ClockWatch
   readonly #workload: Workload
   readonly #clients = new Set<ChaosClient>()
@@ -118,6 +121,7 @@ export class ChaosRun {
     })
     this.#random = new Prng(settings.seed)
     this.#meter = new Meter(() => driver.faults)
+    this.#standalone = settings.isStandalone ? new StandaloneWatch(driver, clock.now) : undefined
     this.#clockWatch = new ClockWatch(clock.now, clock.wallMs, CLOCK_STEP_MS)
     const shape = {
       keys: shareKeys(settings.keys, settings.work),
@@ -130,16 +134,17 @@ export class ChaosRun {
       mustWait: () => driver.isResting === true || this.#isCheckerBehind(),
     } as const
     const makeClient = (): ChaosClient => this.#makeClient(undefined)
-    this.#workload = new Workload(clock, this.#random.fork(), makeClient, this.#judge, shape, (ended) =>
-      this.#meter.ended(ended),
-    )
+    this.#workload = new Workload(clock, this.#random.fork(), makeClient, this.#judge, shape, (ended) => {
+      this.#meter.ended(ended)
+      this.#standalone?.ended(ended)
+    })
     void this.#interrupted.promise.then(this.#halt.resolve)
     signal.addEventListener('abort', () => this.#interrupted.resolve(INTERRUPTED), {once: true})
   }
 
   /** Of the keys that are used most. */
   get hotBuckets(): readonly number[] {
-    return this.#workload.hotBuckets
+    return this.#standalone ? DATABASE_BUCKETS : this.#workload.hotBuckets
   }
 
   get status(): Status {
@@ -263,7 +268,7 @@ export class ChaosRun {
     const {driver, events} = this.#o
     events.add('an answer was wrong; faults stop, all processes are stopped where they are')
     this.#workload.stop()
-    this.#evidence = await gatherEvidence(driver, this.#findings)
+    this.#evidence = await gatherEvidence(driver, this.#findings, this.#o.settings.isStandalone)
     driver.freeze()
   }
 
@@ -287,7 +292,7 @@ export class ChaosRun {
     await sleep(CLOSE_MS)
     this.#workload.close()
     const {totals, findings} = await this.#judged()
-    this.#checks.push(countCrashes(driver), decided(totals))
+    this.#checks.push(...(this.#standalone?.checks() ?? []), countCrashes(driver), decided(totals))
     const {faults: kinds, rate} = settings
     const proof = {findings, checks: this.#checks, totals, kinds, faults: driver.faults, rate}
     const verdict = judgeRun({...proof, workedMs: this.#workedMs, cutShort: this.#cutShort})
@@ -361,7 +366,8 @@ export class ChaosRun {
   #makeClient(first: Address | undefined): ChaosClient {
     const {driver, events} = this.#o
     const client = new ChaosClient({
-      addresses: () => driver.addresses(),
+      addresses: () => workAddresses(driver),
+      standalone: this.#standalone,
       password: driver.password,
       random: this.#random.fork(),
       isStubborn: this.#clients.size % STUBBORN_ONE_IN === 0,

@@ -116,8 +116,19 @@ export async function runSession(plan: SessionPlan, ui: SessionUi): Promise<Sess
 }
 
 function driverOptions(settings: Settings, folder: string, clock: Clock, events: Events): DriverOptions {
-  const {nodes, replicas, hasLogNode, fsync, faults, plants} = settings
-  return {nodes, replicas, hasLogNode, fsync, faults, plants, folder, now: () => clock.now(), event: events.add}
+  const {nodes, replicas, hasLogNode, fsync, faults, plants, isStandalone = false} = settings
+  return {
+    nodes,
+    replicas,
+    hasLogNode,
+    isStandalone,
+    fsync,
+    faults,
+    plants,
+    folder,
+    now: () => clock.now(),
+    event: events.add,
+  }
 }
 
 export function exitCodeOf({verdict}: Pick<RunRecord, 'verdict'>, isInterrupted: boolean): number {

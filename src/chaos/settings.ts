@@ -10,6 +10,8 @@ export interface Settings {
   readonly nodes: number
   readonly replicas: number
   readonly hasLogNode: boolean
+  /** Clients use databases, through standalone ports. */
+  readonly isStandalone?: boolean
   /** Undefined: the nodes' default; simulated clusters have all modes. */
   readonly fsync?: FsyncMode | undefined
   readonly keys: number

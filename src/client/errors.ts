@@ -19,14 +19,20 @@ export class ClientError extends KvError {
 }
 
 /**
- * The node answered with an error reply. Redis' errors come before any effect, so the outcome is `none`, but for that of a script.
+ * The node answered with an error reply. Redis' errors come before any effect, so the outcome is `none`, but for that of a script, and of a write
+ * that a standalone port had passed on to a master that was lost.
  */
 export class ReplyError extends ClientError {
   /** First word of the error: `WRONGTYPE`, `MOVED`, `ERR`... */
   readonly word: string
 
-  constructor(text: string, hint?: string, outcome: Outcome = 'none') {
+  constructor(text: string, hint?: string, outcome: Outcome = isOutcomeUnknown(text) ? 'maybe' : 'none') {
     super('E_REPLY', outcome, text, hint)
     this.word = text.split(' ', 1)[0]!
   }
+}
+
+/** Of an error reply: a standalone port lost the master of the database while the request was under way. */
+export function isOutcomeUnknown(text: string): boolean {
+  return text.startsWith('ERR outcome unknown')
 }

@@ -5,10 +5,14 @@ const COMPARE_AND_SET = `
 if (redis.call('GET', KEYS[1]) or '') ~= ARGV[1] then return nil end
 return redis.call('SET', KEYS[1], ARGV[2])`
 
-/** Its accounts are keys that it does not declare. */
-const TRANSFER = `
-local prefix = '{' .. KEYS[1] .. '}'
+/** Its accounts are keys that it does not declare: its key between `open` and `close`, and a letter. */
+export function transferScript(open: string, close: string): string {
+  return `
+local prefix = '${open}' .. KEYS[1] .. '${close}'
 return {redis.call('DECRBY', prefix .. 'a', ARGV[1]), redis.call('INCRBY', prefix .. 'b', ARGV[1])}`
+}
+
+export const TRANSFER = transferScript('{', '}')
 
 /** Answers nil if the key does not have the expected value. */
 export function compareAndSet(key: string, expected: string | null, value: string): Request {

@@ -49,6 +49,14 @@ test('a right cluster passes, and all that is looked at is in order', async () =
   expect(readFileSync(join(run.folder, 'report.html'), 'utf8')).toContain('</html>')
 })
 
+test('clients that know no cluster pass while the masters of their databases are killed and cut off', async () => {
+  const load = ['--nodes', '3', '--clients', '20', '--rate', '400', '--keys', '300']
+  const run = startChaos('--standalone', '--seconds', '10', '--every', '3s', '--faults', 'kill,move,partition', ...load)
+  expect(await run.child.exited, run.child.stdout()).toBe(0)
+  expect(recordOf(run).command).toContain('--standalone')
+  expect(run.child.stdout()).toMatch(/ok +no client is told MOVED or CROSSSLOT/)
+})
+
 test('a machine whose wall clock is set forward again and again is no violation: keys expire by it', async () => {
   // In every process of the run: 200 ms each 2 s.
   const source = 'const now = Date.now; Date.now = () => now() + 200 * Math.floor((now() % 1e7) / 2e3)'

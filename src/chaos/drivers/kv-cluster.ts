@@ -8,6 +8,7 @@ import {formatAddress, type Address} from '../../base/address.ts'
 import {removeNode} from '../../cli/remove-node.ts'
 import {ClusterLink} from '../../cli/cluster-link.ts'
 import {LEASE_MS} from '../../constants.ts'
+import {DATABASE_BUCKETS} from '../databases.ts'
 import {pause} from '../deadline.ts'
 import {calmPlaces, type BudgetFacts} from '../budget.ts'
 import {Disturbances} from './disturbances.ts'
@@ -53,7 +54,7 @@ export class KvCluster implements FaultyCluster {
 
   /** Takes ports, opens the proxies, starts the guardian; no node runs yet. Errors: E_PORT_IN_USE, those of the disk. */
   async prepare(): Promise<void> {
-    const {nodes, hasLogNode, replicas, fsync, folder, plants} = this.#options
+    const {nodes, hasLogNode, replicas, fsync, folder, plants, isStandalone} = this.#options
     await this.processes.begin()
     const ports = new Ports()
     const names = Array.from({length: nodes + SPARES}, (_, i) => `n${i + 1}`)
@@ -75,6 +76,7 @@ export class KvCluster implements FaultyCluster {
           {
             ...{name, role: name === 'log' ? 'log' : 'data', isSpare: name !== 'log' && i >= nodes},
             ...{port, peerPort: port + PEER_OFFSET, folder, replicas, fsync},
+            standalonePort: isStandalone && name !== 'log' ? await ports.take() : undefined,
             env: {...planting, KV_PEER_VIA: via.join(',')},
             now: () => this.#options.now(),
             crashed: (place, how) => {
@@ -107,6 +109,10 @@ export class KvCluster implements FaultyCluster {
   /** When its changes are safe on disk. */
   get fsync(): FsyncMode {
     return this.#options.fsync ?? 'everysec'
+  }
+
+  get isStandalone(): boolean {
+    return this.#options.isStandalone === true
   }
 
   get dataPlaces(): KvPlace[] {
@@ -145,7 +151,10 @@ export class KvCluster implements FaultyCluster {
     const nameOf = (id: string | undefined): string => this.placeOf(id ?? null)?.name ?? ''
     const ids = new Map(newest.members.map(({slot, id}) => [slot, id]))
     const copySets = new Map<string, readonly string[]>()
-    for (const [, , master, replicas] of newest.ranges) {
+    const databaseMasters = new Map<number, string>()
+    for (const [first, last, master, replicas] of newest.ranges) {
+      for (const bucket of DATABASE_BUCKETS)
+        if (bucket >= first && bucket <= last) databaseMasters.set(bucket, nameOf(ids.get(master)))
       const slots = [master, ...replicas].filter((slot) => slot >= 0)
       copySets.set(slots.join(), [...new Set(slots.map((slot) => nameOf(ids.get(slot))))])
     }
@@ -154,6 +163,7 @@ export class KvCluster implements FaultyCluster {
       disturbed,
       leader: nameOf(newest.leader ?? undefined) || null,
       voters: newest.members.filter(({isVoter}) => isVoter).map(({id}) => nameOf(id)),
+      ...(this.isStandalone && {databaseMasters}),
       copySets: [...copySets.values()],
       hasLeftovers: newest.members.some(({id, isDown, isLeaving}) => isDown || isLeaving || nameOf(id) === ''),
     }

@@ -17,6 +17,7 @@ const KEEP_LITTLE = ['--segment-size', '1mb', '--keep-bytes', '4mb']
 
 export interface KvPlaceOptions extends PlaceOptions {
   readonly peerPort: number
+  readonly standalonePort?: number | undefined
   readonly replicas: number
   /** Of the cluster that it founds; the default if not given. */
   readonly fsync?: FsyncMode | undefined
@@ -34,6 +35,11 @@ export class KvPlace extends ProcessPlace {
     super(options, processes)
     this.#kv = options
     this.#preload = new PreloadControl(join(options.folder, 'preload', options.name))
+  }
+
+  get standalone(): Address | undefined {
+    const port = this.#kv.standalonePort
+    return port === undefined ? undefined : {host: this.address.host, port}
   }
 
   protected override launch(others: readonly Address[]): Running {
@@ -92,6 +98,7 @@ export class KvPlace extends ProcessPlace {
     const founding = role === 'data' && others.length === 0 && fsync !== undefined ? ['--fsync', fsync] : []
     const joining = others.length > 0 ? ['--join', others.map(formatAddress).join(',')] : []
     const ports = ['--host', this.address.host, '--port', String(port), '--peer-port', String(peerPort)]
+    if (this.standalone) ports.push('--standalone-port', String(this.standalone.port))
     return [...own, ...founding, ...ports, ...joining, '--log-level', 'info', '--json', '--stop-with-parent']
   }
 

@@ -18,7 +18,11 @@ export async function planMove(tools: KvFaultTools): Promise<FaultPlan | null> {
   if (!to) return null
   const hot = tools.hotBuckets()
   const all = hot.length > 0 ? hot : Array.from({length: BUCKET_COUNT}, (_, bucket) => bucket)
-  const buckets = drawSome(prng, all, 1 + prng.below(MOVE_BUCKETS_MAX)).sort((a, b) => a - b)
+  // Databases are few: a move to where they are would often be all that happens.
+  const masters = cluster.isStandalone ? (await cluster.facts())?.databaseMasters : undefined
+  const away = all.filter((bucket) => masters?.get(bucket) !== to.name)
+  if (away.length === 0) return null
+  const buckets = drawSome(prng, away, 1 + prng.below(masters ? away.length : MOVE_BUCKETS_MAX)).sort((a, b) => a - b)
   return {
     places: [to.name],
     note: `${buckets.length} buckets to ${to.name}`,

@@ -14,6 +14,8 @@ export const KILLED_MS_MIN = 200
 export const KILLED_MS_MAX = 6_000
 const BOUNCE_MS_MAX = 50
 const BUDGET_POLL_MS = 50
+/** Where clients use databases the victim is a master of one; but copies and nodes that only pass requests on must die, too. */
+const ANY_VICTIM_ONE_IN = 4
 const LEASES = [0.5, 1, 3]
 
 export const PROCESS_FAULTS: Readonly<Record<ProcessKind, Planner>> = {
@@ -60,7 +62,9 @@ export async function drawVictim({cluster, prng}: FaultTools, losesDisk: boolean
   if (!facts) return null
   // One that has just come is taken, too, but not before it is calm: the facts know.
   const may = freeData(cluster).filter(({name}) => whyNotLose(facts, name, losesDisk) === null)
-  return pick(prng, may) ?? null
+  const masters = new Set(facts.databaseMasters?.values())
+  const aimed = may.filter(({name}) => masters.has(name))
+  return pick(prng, aimed.length > 0 && prng.below(ANY_VICTIM_ONE_IN) > 0 ? aimed : may) ?? null
 }
 
 async function planStop(tools: FaultTools): Promise<FaultPlan | null> {
