@@ -72,7 +72,9 @@ interface Answer {
   readonly connection?: Connection
 }
 
-type Left = Answer | {readonly outcome: 'gone'; readonly replies: readonly Reply[]; readonly connection?: Connection}
+type Left =
+  | Answer
+  | {readonly outcome: 'gone' | 'unblocked'; readonly replies: readonly Reply[]; readonly connection?: Connection}
 
 /** Nothing was done at this node; where to go instead, if it said so. */
 interface Elsewhere {
@@ -137,13 +139,8 @@ export class ChaosClient implements WorkClient {
       const id = await this.#ask(waiting, [['CLIENT', 'ID']], this.#selecting(waiting, bucket))
       if (!('outcome' in id) || id.outcome !== 'ok') return FAILED
       const asked = this.#ask(waiting, [request])
-      let answer = await Promise.race([asked, sleep(waitMs)])
-      // The master hears later than this node that a client has left, and no reply says when. So the wait is ended in a way that is answered.
-      while (!answer && this.#options.standalone) {
-        const other = await this.#connectionTo(address)
-        if (other) await this.#ask(other, [['CLIENT', 'UNBLOCK', String(id.replies[0])]])
-        answer = await Promise.race([asked, sleep(UNBLOCK_PAUSE_MS)])
-      }
+      const answer = await Promise.race([asked, sleep(waitMs)])
+      if (!answer && this.#options.standalone) return await this.#unblock(address, String(id.replies[0]), asked)
       if (answer) return 'outcome' in answer ? answer : FAILED
       waiting.close()
       const other = await this.#connectionTo(address)
@@ -152,6 +149,18 @@ export class ChaosClient implements WorkClient {
       return killed && 'outcome' in killed && killed.outcome === 'ok' ? {outcome: 'gone', replies: []} : UNKNOWN
     } finally {
       waiting.close()
+    }
+  }
+
+  /** A master hears later than a standalone port that a client has left, and no reply says when. So the wait is ended in a way that is answered. */
+  async #unblock(address: Address, id: string, asked: Promise<Answer | Elsewhere>): Promise<Left> {
+    for (;;) {
+      const other = await this.#connectionTo(address)
+      if (other) await this.#ask(other, [['CLIENT', 'UNBLOCK', id]])
+      const answer = await Promise.race([asked, sleep(UNBLOCK_PAUSE_MS)])
+      if (!answer) continue
+      if (!('outcome' in answer)) return FAILED
+      return answer.replies[0] === null ? {outcome: 'unblocked', replies: []} : answer
     }
   }
 

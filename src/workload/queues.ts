@@ -142,8 +142,13 @@ export class Queues {
     const {recorder} = this.#sender
     const waitMs = 1 + this.#random.below(WAIT_MS_MAX)
     const begun = recorder.begin(actor.id)
-    const finish = (outcome: Outcome, replies: readonly Reply[], node?: string, goneAt?: number): void => {
-      const answered = goneAt === undefined ? outcome : 'ok'
+    const finish = (
+      outcome: Outcome,
+      replies: readonly Reply[],
+      node?: string,
+      answered = outcome,
+      goneAt?: number,
+    ): void => {
       const what = {kind: 'queue', key: name, isRead: false, isWait: true} as const
       const take = (span: Span): void => {
         // The key stands before the job.
@@ -157,7 +162,8 @@ export class Queues {
       return client.send(name, [dialect.wait!(name, String(waitMs / 1000), takeAt)], finish)
     }
     client.leave(name, dialect.wait!(name, '0', takeAt), waitMs, (outcome, replies, node) => {
-      if (outcome === 'gone') finish('unknown', [], node, recorder.stamp())
+      if (outcome === 'gone') finish('unknown', [], node, 'ok', recorder.stamp())
+      else if (outcome === 'unblocked') finish('failed', [], node, 'ok')
       else finish(outcome, replies, node)
     })
   }

@@ -27,11 +27,11 @@ export interface WorkClient {
   sendTwice?(key: string, first: readonly Request[], next: Next, then: Finish): void
   /**
    * Sends a request that waits, and leaves if there is no answer after `waitMs`. `gone`: the server knows that the client has left, and does nothing for it any more; what it did
-   * before nobody knows.
+   * before nobody knows. `unblocked`: nothing was taken, and the request may not have reached the key.
    */
   leave?(key: string, request: Request, waitMs: number, then: Leave): void
 }
 
-export type Leave = (outcome: Outcome | 'gone', replies: readonly Reply[], node?: string) => void
+export type Leave = (outcome: Outcome | 'gone' | 'unblocked', replies: readonly Reply[], node?: string) => void
 
 export type Next = (replies: readonly Reply[]) => readonly Request[] | null
