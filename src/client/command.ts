@@ -12,7 +12,7 @@ export interface Command<T> {
   readonly args: readonly Argument[]
   /** Requests that are sent right before it, as MULTI is before EXEC; the first error among their replies counts instead of its own. */
   readonly ahead?: readonly (readonly Argument[])[]
-  /** -1: any node will do. */
+  /** Or ANY_BUCKET: any node will do; or MANY_BUCKETS. */
   readonly bucket: number
   /** It changes nothing, so it may be sent again. */
   readonly isRead: boolean
@@ -38,6 +38,8 @@ export interface Wait<T> {
 }
 
 export const ANY_BUCKET = -1
+/** Only a standalone server takes these keys together. */
+export const MANY_BUCKETS = -2
 
 /** They change what a connection is, and the client's are shared; with the way to do it instead. */
 const REFUSED: Readonly<Record<string, string>> = {
@@ -50,13 +52,13 @@ const REFUSED: Readonly<Record<string, string>> = {
   ...Object.fromEntries(['quit', 'goodbye'].map((name) => [name, 'client.close()'])),
   ...Object.fromEntries(['auth', 'hello'].map((name) => [name, 'the options of connect()'])),
   ...Object.fromEntries(
-    ['asking', 'monitor', 'readonly', 'readwrite', 'reset', 'select'].map((name) => [name, 'a connection of its own']),
+    ['asking', 'monitor', 'readonly', 'readwrite', 'reset'].map((name) => [name, 'a connection of its own']),
   ),
+  select: 'the option db of connect()',
 }
 
 /**
- * A command as typed by a caller. Errors: E_USAGE, before anything is sent, if there is none, if it would change a shared connection, or
- * if its keys are in different buckets (CROSSSLOT).
+ * A command as typed by a caller. Errors: E_USAGE, before anything is sent, if there is none, or if it would change a shared connection.
  */
 export function typedCommand(args: readonly Argument[], isText: boolean): Command<KvReply> {
   const isList: boolean = Array.isArray(args)
@@ -71,7 +73,7 @@ export function typedCommand(args: readonly Argument[], isText: boolean): Comman
   }
   const places = keyPlaces(name)
   const keys = keysAt(places, args.length, (place) => textOf(args[place]!)).map((place) => keyOf(args[place]!))
-  const bucket = commonBucket(keys, name.toUpperCase())
+  const bucket = commonBucket(keys)
   const command: Command<KvReply> = {args, bucket, isRead: places.isRead, isText, convert: plainReply}
   const wait = places.hasStreams
     ? streamWait(args, places.isRead)
@@ -140,18 +142,19 @@ function notAList(args: unknown): ClientError {
   return usage(text, `Write ${JSON.stringify(words)}.`)
 }
 
-/** The bucket of all these keys, -1 if there are none. Errors: E_USAGE if they have no common one. */
-export function commonBucket(keys: readonly Key[], name: string): number {
+/** The bucket of all these keys; ANY_BUCKET if there are none, MANY_BUCKETS if they have no common one. */
+export function commonBucket(keys: readonly Key[]): number {
   if (keys.length === 0) return ANY_BUCKET
-  const bucket = bucketOf(keys[0]!)
-  for (let i = 1; i < keys.length; i++) {
-    if (bucketOf(keys[i]!) === bucket) continue
-    throw usage(
-      `CROSSSLOT The keys of ${name} are in different buckets.`,
-      'Give them a common hash tag, as in {user:1}:name and {user:1}:mail, or use one call for each.',
-    )
-  }
+  let bucket = bucketOf(keys[0]!)
+  for (let i = 1; i < keys.length; i++) if (bucketOf(keys[i]!) !== bucket) bucket = MANY_BUCKETS
   return bucket
+}
+
+export function crossSlot(name: string): ClientError {
+  return usage(
+    `CROSSSLOT The keys of ${name} are in different buckets.`,
+    'Give them a common hash tag, as in {user:1}:name and {user:1}:mail, or use one call for each.',
+  )
 }
 
 /** Name of a command, for messages. */

@@ -21,19 +21,16 @@ import {KvError} from '../errors.ts'
 import {ReplyDecoder} from './decoder.ts'
 import type {Argument} from './encoder.ts'
 import {ClientError, ReplyError, type Outcome} from './errors.ts'
-import {shakeHands} from './handshake.ts'
+import {shakeHands, type HandshakeOptions} from './handshake.ts'
 import {isError, replyText, type Push, type Reply} from './reply.ts'
 import {RequestWriter} from './request-writer.ts'
 import {connectError, openSocket} from './socket.ts'
 
-export interface ConnectionOptions {
+export interface ConnectionOptions extends HandshakeOptions {
   /** Milliseconds until the TCP connection must be there. */
   readonly connectTimeoutMs?: number
   /** Milliseconds until a reply must be there, counted from its request; 0 = wait for ever. */
   readonly replyTimeoutMs?: number
-  readonly password?: string | undefined
-  /** Protocol to ask for; with 3 (the default) a server that knows only 2 is spoken to in 2. */
-  readonly resp?: 2 | 3
   /** Ends everything that is under way on this connection, and the connection. */
   readonly signal?: AbortSignal | undefined
   readonly onPush?: (push: Push) => void

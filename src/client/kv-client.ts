@@ -10,15 +10,25 @@ import {KvSet} from './kv-set.ts'
 import {KvSortedSet} from './kv-sorted-set.ts'
 import {KvStream} from './kv-stream.ts'
 import {listPopMany, type ListEnd, type PoppedValues} from './list-commands.ts'
-import {readOptions, readServers, type CallOptions, type ConnectOptions, type WaitOptions} from './options.ts'
+import {
+  readOptions,
+  readServers,
+  type CallOptions,
+  type ConnectOptions,
+  type Settings,
+  type WaitOptions,
+} from './options.ts'
 import {Pipeline} from './pipeline.ts'
 import {Router} from './router.ts'
 import {scanKeyBuffers, scanKeys, type ScanOptions} from './scan.ts'
+import {connectFailure} from './server-link.ts'
+import {chosenDatabase} from './server-url.ts'
+import {findStandalonePorts} from './standalone-ports.ts'
 import {sortedSetPopMany, type PoppedScores, type ScoreEnd} from './sorted-set-commands.ts'
 import {AS_TEXT} from './stream-commands.ts'
 import {Subscription, type SubscribeOptions} from './subscription.ts'
 import {runTransaction, type TransactionOptions, type TransactionResult} from './run-transaction.ts'
-import type {Address} from '../base/address.ts'
+import {formatAddress, type Address} from '../base/address.ts'
 import type {SetOptions, Value} from './commands.ts'
 import type {Argument} from './encoder.ts'
 import type {KvReply} from './plain-reply.ts'
@@ -46,6 +56,7 @@ export interface PopOptions<End> extends WaitOptions {
  *
  *     const client = await connect('127.0.0.1:7379', {replyTimeoutMs: 1_000})
  *     const other = await connect('redis://:password@10.0.0.1:7379')
+ *     const database = await connect('127.0.0.1:7379', {db: 3})
  *
  * Errors: `ClientError` with the code E_CONNECT (no address answers), E_TIMEOUT, E_AUTH, E_PROTOCOL, E_USAGE, E_INTERRUPTED.
  */
@@ -54,8 +65,14 @@ export async function connect(
   options: ConnectOptions = {},
 ): Promise<KvClient> {
   const servers = readServers(addresses)
-  const settings = readOptions({...options, password: options.password ?? servers.password})
-  const router = new Router(servers.addresses, settings)
+  const settings = readOptions({
+    ...options,
+    password: options.password ?? servers.password,
+    db: chosenDatabase(options.db, servers),
+  })
+  const {db} = settings
+  const seeds = db === undefined ? servers.addresses : await databaseSeeds(servers.addresses, db, settings)
+  const router = new Router(seeds, settings)
   const abort = (): void => router.cut('The signal of the client was aborted.')
   settings.signal?.addEventListener('abort', abort, {once: true})
   if (settings.signal?.aborted) abort()
@@ -67,6 +84,14 @@ export async function connect(
     throw error
   }
   return new KvClient(router, () => settings.signal?.removeEventListener('abort', abort))
+}
+
+function databaseSeeds(named: readonly Address[], db: number, settings: Settings): Promise<readonly Address[]> {
+  const {signal, timeoutMs} = settings
+  const ends = [signal ?? [], timeoutMs === Infinity ? [] : AbortSignal.timeout(Math.ceil(timeoutMs))].flat()
+  return findStandalonePorts(named, db, {...settings, signal: AbortSignal.any(ends)}).catch((error: unknown) => {
+    throw connectFailure(error, formatAddress(named[0]!))
+  })
 }
 
 /**
@@ -217,7 +242,7 @@ export class KvClient implements AsyncDisposable {
    *       return left
    *     })
    *
-   * All keys are in one bucket (give them a common hash tag). Errors beside the usual: E_USAGE (CROSSSLOT) before anything is sent, E_CONFLICT after too many tries, and
+   * All keys are in one bucket (give them a common hash tag), or the client uses a database. Errors beside the usual: E_USAGE (CROSSSLOT) before anything is sent, E_CONFLICT after too many tries, and
    * whatever the body throws, in which case nothing is written. A lost answer to the end of it is E_CLOSED_MAYBE or E_TIMEOUT with outcome maybe;
    * it is never repeated.
    */
@@ -272,7 +297,7 @@ export class KvClient implements AsyncDisposable {
     if (list.length === 1) return this.#router.run(() => command(list), options)
     const groups = new Map<number, Key[]>()
     for (const key of list) {
-      const bucket = bucketOf(key)
+      const bucket = this.#router.topology.isStandalone ? 0 : bucketOf(key)
       const group = groups.get(bucket)
       if (group) group.push(key)
       else groups.set(bucket, [key])

@@ -80,7 +80,7 @@ export function listPopMany(
     return {key: toText(key ?? null) ?? unexpected(reply, 'a key'), values: toTexts(values ?? null)}
   }
   const rest = [keys.length, ...keys, sideOf(end), 'COUNT', count]
-  const bucket = commonBucket(keys, 'LMPOP')
+  const bucket = commonBucket(keys)
   const now: Command<PoppedValues | null> = {args: ['LMPOP', ...rest], bucket, isRead: false, isText: true, convert}
   return waiting(now, waitLimitMs(options), ['BLMPOP', 0, ...rest], 1, convert)
 }
@@ -100,10 +100,9 @@ function move<T>(
   convert: Convert<T | null>,
   isText: boolean,
 ): Command<T | null> {
-  commonBucket([key, to], 'LMOVE')
   const rest = [key, to, sideOf(options.from ?? 'first'), sideOf(options.to ?? 'last')]
   return waiting(
-    write(['LMOVE', ...rest], convert, isText),
+    {...write(['LMOVE', ...rest], convert, isText), bucket: commonBucket([key, to])},
     waitLimitMs(options),
     ['BLMOVE', ...rest, 0],
     rest.length + 1,

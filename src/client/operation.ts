@@ -16,7 +16,7 @@
  */
 import {CLIENT_REDIRECTS_MAX, CLIENT_RETRY_MAX_MS} from '../constants.ts'
 import {givenUp} from './deadline.ts'
-import {ClientError, ReplyError} from './errors.ts'
+import {ClientError, isOutcomeUnknown, ReplyError} from './errors.ts'
 import {isError, type Reply} from './reply.ts'
 import {checkArguments} from './request-writer.ts'
 import {parseMoved} from './slot-map.ts'
@@ -168,6 +168,7 @@ export class Operation<T> implements ReplySink {
   }
 
   #judge(text: string, connection: Connection): void {
+    if (isOutcomeUnknown(text)) return this.onLoss(new ReplyError(text), connection)
     if (mayHaveWritten(this.#command, text)) return this.#fail(new ReplyError(text, undefined, 'maybe'))
     const moved = parseMoved(text, connection.address)
     if (moved) {
@@ -175,6 +176,7 @@ export class Operation<T> implements ReplySink {
       if (++this.#redirects % (CLIENT_REDIRECTS_MAX + 1) !== 0) return this.#try()
     }
     const error = new ReplyError(text)
+    if (isPassing(error)) this.#router.topology.shun(connection)
     if (moved || isPassing(error)) this.#again(error)
     else this.#fail(error)
   }

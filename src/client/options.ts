@@ -11,7 +11,7 @@ import {
 } from '../constants.ts'
 import {ClientError} from './errors.ts'
 import {refuseUnknownOptions} from './known-options.ts'
-import {isUrl, parseServerUrl, type ServerUrl} from './server-url.ts'
+import {isUrl, parseServerUrl, serversOf, type Servers, type ServerUrl} from './server-url.ts'
 
 /** When a server that failed is tried again. */
 export interface BackoffOptions {
@@ -34,6 +34,8 @@ export interface ConnectOptions {
    */
   readonly timeoutMs?: number
   readonly password?: string | undefined
+  /** A database of the standalone ports, which are found by any address of the cluster. Any of its keys can be used together. */
+  readonly db?: number | undefined
   readonly backoff?: BackoffOptions
   /** Closes the client at once; what is under way fails with E_INTERRUPTED. */
   readonly signal?: AbortSignal | undefined
@@ -68,6 +70,7 @@ export interface Settings {
   /** Infinity = for ever. */
   readonly timeoutMs: number
   readonly password: string | undefined
+  readonly db: number | undefined
   readonly backoff: Required<BackoffOptions>
   readonly signal: AbortSignal | undefined
 }
@@ -75,8 +78,10 @@ export interface Settings {
 /** Errors: E_USAGE, with the name of the option. */
 export function readOptions(options: ConnectOptions): Settings {
   refuseUnknownOptions('connect', options)
-  const {connectTimeoutMs, replyTimeoutMs, timeoutMs, password, backoff = {}, signal} = options
+  const {connectTimeoutMs, replyTimeoutMs, timeoutMs, db, password, backoff = {}, signal} = options
   if (password !== undefined && typeof password !== 'string') throw wrongOption('password', password, 'a string')
+  if (db !== undefined && !(Number.isSafeInteger(db) && db >= 0))
+    throw wrongOption('db', db, 'a whole number, 0 or more')
   const baseMs = milliseconds('backoff.baseMs', backoff.baseMs, CLIENT_BACKOFF_BASE_MS, 1)
   const maxMs = milliseconds('backoff.maxMs', backoff.maxMs, Math.max(baseMs, CLIENT_BACKOFF_MAX_MS), baseMs)
   const {jitter = CLIENT_BACKOFF_JITTER} = backoff
@@ -86,6 +91,7 @@ export function readOptions(options: ConnectOptions): Settings {
     replyTimeoutMs: milliseconds('replyTimeoutMs', replyTimeoutMs, CLIENT_LIBRARY_REPLY_TIMEOUT_MS, 0),
     timeoutMs: limitMs(milliseconds('timeoutMs', timeoutMs, CLIENT_OPERATION_TIMEOUT_MS, 0)),
     password,
+    db,
     backoff: {baseMs, maxMs, jitter},
     signal,
   }
@@ -105,12 +111,6 @@ export function waitLimitMs({waitMs}: WaitOptions): number | undefined {
 
 type Given = string | Address
 
-/** Where to connect, and with which password. */
-export interface Servers {
-  readonly addresses: readonly Address[]
-  readonly password: string | undefined
-}
-
 /**
  * Addresses as a caller gives them: one or several (in a text with commas, too), `host:port`, `host` (port 7379), `redis://:password@host:port` or
  * `{host, port}`. Errors: E_USAGE.
@@ -120,11 +120,7 @@ export function readServers(given: Given | readonly Given[]): Servers {
     typeof one === 'string' && !isUrl(one) ? one.split(',').map((part) => part.trim()) : [one],
   )
   if (list.length === 0) throw new ClientError('E_USAGE', 'none', 'No address is given.', 'Name at least one node.')
-  const servers = list.map(readServer)
-  const passwords = new Set(servers.flatMap(({password}) => (password === undefined ? [] : [password])))
-  if (passwords.size > 1)
-    throw new ClientError('E_USAGE', 'none', 'The addresses have different passwords.', 'Nodes of a cluster have one.')
-  return {addresses: servers.map(({address}) => address), password: [...passwords][0]}
+  return serversOf(list.map(readServer))
 }
 
 function readServer(one: Given): ServerUrl {

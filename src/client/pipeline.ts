@@ -206,7 +206,7 @@ export class Pipeline {
 
   #add(command: Command<unknown>): this {
     if (this.#router.closed) throw this.#router.closed
-    this.#commands.push(command)
+    this.#commands.push(this.#router.checked(command))
     return this
   }
 }

@@ -1,11 +1,11 @@
 /** What all operations of a client share: the servers, the settings, and the list of those that wait for the cluster. */
 import {CLIENT_GOODBYE_TIMEOUT_MS} from '../constants.ts'
+import {crossSlot, MANY_BUCKETS, nameOf, type Command} from './command.ts'
 import {ClientError} from './errors.ts'
 import {Operation} from './operation.ts'
 import {Topology} from './topology.ts'
 import {WaitingCall} from './waiting-call.ts'
 import type {Address} from '../base/address.ts'
-import type {Command} from './command.ts'
 import type {Connection} from './connection.ts'
 import type {KvError} from '../errors.ts'
 import type {CallOptions, Settings} from './options.ts'
@@ -59,10 +59,16 @@ export class Router {
 
   /** Makes a command and carries it out. Errors: ClientError, never thrown but always in the promise, those of `make`, too. */
   run<T>(make: () => Command<T>, options?: CallOptions): Promise<T> {
-    return new Promise((resolve, reject) => this.begin(make(), options, resolve, reject))
+    return new Promise((resolve, reject) => this.begin(this.checked(make()), options, resolve, reject))
   }
 
-  /** As `run`, without a promise. */
+  /** Errors: E_USAGE (CROSSSLOT) if the servers cannot take its keys together. */
+  checked<T>(command: Command<T>): Command<T> {
+    if (command.bucket !== MANY_BUCKETS || this.topology.isStandalone) return command
+    throw crossSlot(nameOf(command).toUpperCase())
+  }
+
+  /** As `run`, without a promise, of a command that is `checked`. */
   begin<T>(
     command: Command<T>,
     options: CallOptions | undefined,

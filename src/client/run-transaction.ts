@@ -13,7 +13,7 @@
 import {setTimeout as sleep} from 'node:timers/promises'
 import {CLIENT_REDIRECTS_MAX, CLIENT_RETRY_MAX_MS, CLIENT_TRANSACTION_TRIES_MAX} from '../constants.ts'
 import {KvError} from '../errors.ts'
-import {commonBucket, usage, type Command} from './command.ts'
+import {commonBucket, crossSlot, MANY_BUCKETS, usage, type Command} from './command.ts'
 import {Deadline} from './deadline.ts'
 import {ClientError, ReplyError} from './errors.ts'
 import {callLimitMs, type CallOptions} from './options.ts'
@@ -55,7 +55,10 @@ export async function runTransaction<T>(
   options: TransactionOptions,
 ): Promise<TransactionResult<T>> {
   if (keys.length === 0) throw usage('A transaction needs a key.', 'Name the keys that it watches.')
-  const bucket = commonBucket(keys, 'the transaction')
+  const {isStandalone} = router.topology
+  const common = commonBucket(keys)
+  if (common === MANY_BUCKETS && !isStandalone) throw crossSlot('the transaction')
+  const bucket = isStandalone ? MANY_BUCKETS : common
   const deadline = new Deadline('The transaction', callLimitMs(options, router.settings), options.signal)
   const pauses = new Pauses(router, deadline, options.tries ?? CLIENT_TRANSACTION_TRIES_MAX)
   let run: Run | undefined
@@ -237,11 +240,13 @@ class Run {
     })
   }
 
-  /** Nothing was applied; if it can be otherwise in a moment, or elsewhere, there is another try. */
+  /** If nothing was applied and it can be otherwise in a moment, or elsewhere, there is another try. */
   #refused(text: string): Error {
     const error = new ReplyError(text)
     const moved = parseMoved(text, this.#connection!.address)
     if (moved) this.#router.moved(moved.bucket, moved.to)
+    if (error.outcome === 'maybe' && !this.#isExecuting) return new Void(error)
+    if (isPassing(error)) this.#router.topology.shun(this.#connection!)
     return moved || isPassing(error) ? new Void(error) : error
   }
 }

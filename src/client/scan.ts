@@ -15,9 +15,10 @@
  */
 import {BUCKET_COUNT, CLIENT_SCAN_COUNT, CLIENT_SCAN_WINDOW_BUCKETS} from '../constants.ts'
 import {keyBucket} from '../base/crc16.ts'
-import {typedCommand, usage, type Command} from './command.ts'
+import {ANY_BUCKET, typedCommand, usage, type Command} from './command.ts'
 import {toInteger, toList, unexpected} from './plain-reply.ts'
 import {replyText, type Reply} from './reply.ts'
+import {followCursor} from './value-scan.ts'
 import type {Connection} from './connection.ts'
 import type {Argument} from './encoder.ts'
 import type {CallOptions} from './options.ts'
@@ -53,6 +54,12 @@ export async function* scanKeys(router: Router, options: ScanOptions): AsyncGene
 
 /** Errors: those of any read; E_USAGE if the nodes are not kv's. */
 export async function* scanKeyBuffers(router: Router, options: ScanOptions): AsyncGenerator<Buffer, void, void> {
+  if (router.topology.isStandalone) {
+    const tail = options.type === undefined ? [] : ['TYPE', TYPES[options.type]]
+    for await (const [key] of followCursor(router, {head: ['SCAN'], tail, bucket: ANY_BUCKET, size: 1}, options))
+      yield key!
+    return
+  }
   await refuseOthers(router, options)
   const count = options.count ?? CLIENT_SCAN_COUNT
   for (let first = 0; first < BUCKET_COUNT; first += CLIENT_SCAN_WINDOW_BUCKETS) {

@@ -169,7 +169,7 @@ export class ServerLink {
 }
 
 /** Words for a program's author instead of those for someone at a shell. */
-function connectFailure(error: unknown, name: string): ClientError {
+export function connectFailure(error: unknown, name: string): ClientError {
   if (error instanceof ReplyError) return error
   if (!(error instanceof KvError)) throw error
   const hints: Partial<Record<string, string>> = {

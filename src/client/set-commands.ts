@@ -63,8 +63,7 @@ export function setPopMany(key: Key, count: number): Command<string[]> {
 }
 
 export function setMove(key: Key, to: Key, member: Value): Command<boolean> {
-  commonBucket([key, to], 'SMOVE')
-  return write(['SMOVE', key, to, member], toBoolean)
+  return {...write(['SMOVE', key, to, member], toBoolean), bucket: commonBucket([key, to])}
 }
 
 export function setCombine(how: Combination, keys: readonly Key[]): Command<Set<string>> {
@@ -78,12 +77,11 @@ export function setIntersectionSize(keys: readonly Key[], limit: number): Comman
 
 export function setStore(how: Combination, to: Key, keys: readonly Key[]): Command<number> {
   if (keys.length === 0) throw usage('There is no set to make it from.', 'Give at least one key.')
-  commonBucket([to, ...keys], `S${how}STORE`)
-  return write([`S${how}STORE`, to, ...keys], toInteger)
+  return {...write([`S${how}STORE`, to, ...keys], toInteger), bucket: commonBucket([to, ...keys])}
 }
 
 function combined<T>(args: readonly Argument[], keys: readonly Key[], convert: (reply: Reply) => T): Command<T> {
-  return {args, bucket: commonBucket(keys, String(args[0])), isRead: true, isText: true, convert}
+  return {args, bucket: commonBucket(keys), isRead: true, isText: true, convert}
 }
 
 function toTextSet(reply: Reply): Set<string> {

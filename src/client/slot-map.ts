@@ -10,10 +10,13 @@ const NO_OWNER = -1
 export class SlotMap {
   /** Masters, in the order in which they were first named. */
   readonly masters: readonly Address[]
+  /** The one master knows no buckets: it takes any keys together. */
+  readonly isStandalone: boolean
   /** For each bucket an index into `masters`, or -1. */
   readonly #owners: Int16Array
 
-  constructor(masters: readonly Address[], owners: Int16Array) {
+  constructor(masters: readonly Address[], owners: Int16Array, isStandalone = false) {
+    this.isStandalone = isStandalone
     this.masters = masters
     this.#owners = owners
   }
@@ -55,9 +58,14 @@ export function emptyMap(): SlotMap {
   return new SlotMap([], new Int16Array(BUCKET_COUNT).fill(NO_OWNER))
 }
 
-/** One node that serves everything: a Redis that runs outside a cluster. */
+/** One node that serves everything: a Redis that runs outside a cluster, or a standalone port. */
 export function singleNodeMap(address: Address): SlotMap {
-  return new SlotMap([address], new Int16Array(BUCKET_COUNT))
+  return new SlotMap([address], new Int16Array(BUCKET_COUNT), true)
+}
+
+/** Of the reply to a CLUSTER command. */
+export function saysStandalone(reply: Reply): boolean {
+  return isError(reply) && reply.text.includes('cluster support disabled')
 }
 
 /**
@@ -66,7 +74,7 @@ export function singleNodeMap(address: Address): SlotMap {
  */
 export function parseSlots(reply: Reply, asked: Address): SlotMap {
   if (isError(reply)) {
-    if (reply.text.includes('cluster support disabled')) return singleNodeMap(asked)
+    if (saysStandalone(reply)) return singleNodeMap(asked)
     throw new ReplyError(reply.text)
   }
   if (!isList(reply)) throw unreadable()

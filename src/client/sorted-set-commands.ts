@@ -262,7 +262,7 @@ export function sortedSetPopMany(
   }
   if (end !== 'min' && end !== 'max') throw usage(`The end is ${String(end)}.`, 'Write min or max.')
   const rest = [keys.length, ...keys, end.toUpperCase(), 'COUNT', count]
-  const bucket = commonBucket(keys, 'ZMPOP')
+  const bucket = commonBucket(keys)
   const now: Command<PoppedScores | null> = {args: ['ZMPOP', ...rest], bucket, isRead: false, isText: true, convert}
   return waiting(now, waitLimitMs(options), ['BZMPOP', 0, ...rest], 1, convert)
 }
@@ -273,13 +273,13 @@ export function sortedSetCombine(
   options: CombineOptions,
 ): Command<Map<string, number>> {
   const args = [`Z${how}`, keys.length, ...keys, ...combineArgs(options), 'WITHSCORES']
-  return {args, bucket: commonBucket(keys, `Z${how}`), isRead: true, isText: true, convert: toScores}
+  return {args, bucket: commonBucket(keys), isRead: true, isText: true, convert: toScores}
 }
 
 /** `limit` 0: counts all. */
 export function sortedSetIntersectionSize(keys: readonly Key[], limit: number): Command<number> {
   const args = ['ZINTERCARD', keys.length, ...keys, 'LIMIT', limit]
-  return {args, bucket: commonBucket(keys, 'ZINTERCARD'), isRead: true, isText: true, convert: toInteger}
+  return {args, bucket: commonBucket(keys), isRead: true, isText: true, convert: toInteger}
 }
 
 export function sortedSetStore(
@@ -289,8 +289,10 @@ export function sortedSetStore(
   options: CombineOptions,
 ): Command<number> {
   if (keys.length === 0) throw usage('There is no sorted set to make it from.', 'Give at least one key.')
-  commonBucket([to, ...keys], `Z${how}STORE`)
-  return write([`Z${how}STORE`, to, keys.length, ...keys, ...combineArgs(options)], toInteger)
+  return {
+    ...write([`Z${how}STORE`, to, keys.length, ...keys, ...combineArgs(options)], toInteger),
+    bucket: commonBucket([to, ...keys]),
+  }
 }
 
 function combineArgs({weights, aggregate}: CombineOptions): Argument[] {

@@ -6,6 +6,8 @@
  * known may be old; nothing depends on it but speed, because a node that is asked in vain says `MOVED`.
  *
  * A node that hangs takes the question for the map and does not answer: after a moment the next one is asked as well, and the first answer counts.
+ *
+ * Of several standalone ports each says that it has everything. One is used until it fails or says CLUSTERDOWN, so that calls keep their order.
  */
 import {formatAddress, type Address} from '../base/address.ts'
 import {CLIENT_REFRESH_HEDGE_MS, CLIENT_REFRESH_INTERVAL_MS} from '../constants.ts'
@@ -32,6 +34,8 @@ export class Topology {
   #refreshing: Promise<void> | undefined
   #refreshedMs = -Infinity
   #timer: NodeJS.Timeout | undefined
+  /** Standalone ports that could not reach the database. */
+  readonly #shunned = new Set<ServerLink>()
   #turn = 0
   #isClosed = false
 
@@ -45,6 +49,10 @@ export class Topology {
     return this.#masters
   }
 
+  get isStandalone(): boolean {
+    return this.#map.isStandalone
+  }
+
   /** The link to the master of the bucket; undefined if nobody is known to serve it. */
   ownerOf(bucket: number): ServerLink | undefined {
     return this.#masters[this.#map.ownerIndexOf(bucket)]
@@ -52,6 +60,7 @@ export class Topology {
 
   /** A link to any node, the next one each time; one that is connected and has buckets if there is any. */
   anyone(): ServerLink {
+    if (this.isStandalone) return this.#masters[0]!
     const links = this.#known()
     const open = links.filter(({connection}) => connection)
     this.#serving ??= new Set([...this.#map.servingIndexes()].map((index) => this.#masters[index]!))
@@ -76,6 +85,14 @@ export class Topology {
   /** A request on this connection was not answered in time. */
   suspect(connection: Connection): void {
     this.#links.get(formatAddress(connection.address))?.suspect(connection)
+  }
+
+  /** The server of this connection cannot serve now; a standalone port may be cut off from its cluster, so the next refresh prefers another one. */
+  shun({address}: Connection): void {
+    if (!this.isStandalone) return
+    const link = this.linkTo(address)
+    if (this.#seeds.every((seed) => seed === link || seed.isFailed || this.#shunned.has(seed))) this.#shunned.clear()
+    this.#shunned.add(link)
   }
 
   /** A `MOVED` said so. */
@@ -125,7 +142,8 @@ export class Topology {
   /** The first answer of the nodes, who are asked one after the other. */
   #ask(): Promise<void> {
     // Those that are connected first; those that failed last.
-    const rank = (link: ServerLink): number => (link.connection ? 0 : link.isFailed ? 2 : 1)
+    const rank = (link: ServerLink): number =>
+      this.#shunned.has(link) ? 3 : link.connection ? 0 : link.isFailed ? 2 : 1
     const candidates = this.#known().sort((a, b) => rank(a) - rank(b))
     const shift = this.#turn++ % Math.max(1, candidates.filter((link) => rank(link) === 0).length)
     candidates.push(...candidates.splice(0, shift))
@@ -166,6 +184,11 @@ export class Topology {
       throw error
     }
     if (map.masters.length === 0 && this.#map.masters.length > 0) return
+    const [current] = this.#masters
+    // The two ports of a node have different keys under one name.
+    if (current && map.isStandalone !== this.isStandalone)
+      throw new ClientError('E_USAGE', 'none', `${link.name} and ${current.name} are ports of different kinds.`)
+    if (map.isStandalone && current?.connection && !this.#shunned.has(current)) return
     this.#use(map)
     this.#prune()
   }

@@ -1,5 +1,5 @@
 /** What the body of a transaction has in its hands: reads that are made at once, and writes that are gathered for the end. */
-import {nameOf, typedCommand, usage, type Command} from './command.ts'
+import {MANY_BUCKETS, nameOf, typedCommand, usage, type Command} from './command.ts'
 import * as commands from './commands.ts'
 import {checkArguments} from './request-writer.ts'
 import {listPop, listPush, listRange} from './list-commands.ts'
@@ -26,7 +26,7 @@ export type ReadNow = <T>(command: Command<T>) => Promise<T>
 
 /**
  * One try of a transaction. Reads give what is stored (not what this transaction has gathered); writes are applied together at the end, or not at all. Every key must be in
- * the bucket of the keys that were named.
+ * the bucket of the keys that were named, unless the client uses a database.
  */
 export class Transaction {
   readonly #bucket: number
@@ -195,7 +195,7 @@ export class Transaction {
   #check(command: Command<unknown>): void {
     if (this.#isOver) throw usage('The transaction is over.', 'Await everything that its body does, inside the body.')
     checkArguments(command.args)
-    if (command.bucket === this.#bucket) return
+    if (command.bucket === this.#bucket || this.#bucket === MANY_BUCKETS) return
     throw usage(
       `CROSSSLOT ${nameOf(command)} is about another bucket than the transaction.`,
       'Give all keys a common hash tag, as in {user:1}:name and {user:1}:mail.',

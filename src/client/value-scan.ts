@@ -74,23 +74,38 @@ export async function* iterateSortedSetBuffers(
   for await (const [member, score] of scanValue(router, 'ZSCAN', key, 2, options)) yield [member!, toScore(score!)]
 }
 
-/** Everything once, in groups of `size`, of which the first item is the name. */
-async function* scanValue(
+function scanValue(
   router: Router,
   name: string,
   key: Key,
   size: number,
   options: IterateOptions,
 ): AsyncGenerator<readonly Buffer[], void, void> {
+  return followCursor(router, {head: [name, key], tail: [], bucket: bucketOf(key), size}, options)
+}
+
+interface Walk {
+  /** The words before the cursor, and those at the end. */
+  readonly head: readonly Key[]
+  readonly tail: readonly string[]
+  readonly bucket: number
+  readonly size: number
+}
+
+/** Everything once, in groups of `size`, of which the first item is the name. */
+export async function* followCursor(
+  router: Router,
+  {head, tail, bucket, size}: Walk,
+  options: IterateOptions,
+): AsyncGenerator<readonly Buffer[], void, void> {
   const {match, count = CLIENT_SCAN_COUNT} = options
   const filter = match === undefined ? [] : ['MATCH', match]
-  const bucket = bucketOf(key)
   // As latin1. A small value comes whole, in one page, and needs none.
   let seen: Set<string> | undefined
   let cursor = '0'
   let from: Connection | undefined
   for (;;) {
-    const args = [name, key, cursor, ...filter, 'COUNT', count]
+    const args = [...head, cursor, ...filter, 'COUNT', count, ...tail]
     const page: ScanPage = await router.run(() => scanCommand(args, bucket), options)
     const isElsewhere = cursor !== '0' && page.from !== from
     from = page.from

@@ -292,6 +292,8 @@ export class WaitingCall<T> {
   #judge(reply: Reply, connection: Connection): Reply {
     if (!isError(reply)) return reply
     const error = new ReplyError(reply.text)
+    if (error.outcome === 'maybe') throw this.#lost(error)
+    if (isPassing(error)) this.#router.topology.shun(connection)
     if (error.word === 'UNBLOCKED') return null
     const moved = parseMoved(reply.text, connection.address)
     if (moved) this.#router.moved(moved.bucket, moved.to)

@@ -15,7 +15,7 @@ test.each([
   ['valkey://h/', 'h', 7379, undefined],
   ['redis://:a:b/c@h:1', 'h', 1, 'a:b/c'],
 ])('%s is a server', (url, host, port, password) => {
-  expect(readServers(url)).toEqual({addresses: [{host, port}], password})
+  expect(readServers(url)).toMatchObject({addresses: [{host, port}], password})
 })
 
 test('several servers, in one text or in a list', () => {
@@ -30,7 +30,7 @@ test('several servers, in one text or in a list', () => {
 test.each([
   ['rediss://h:1', 'asks for TLS, which kv does not speak'],
   ['redis://ada:secret@h:1', 'kv has one user, "default"'],
-  ['redis://h:1/5', 'kv has one database'],
+  ['redis://h:1/five', 'no number of a database'],
   ['redis://:50%@h:1', 'Write %25'],
   ['https://h:1', 'is no address of a kv node'],
 ])('%s is refused in a sentence', async (url, sentence) => {
@@ -52,7 +52,7 @@ test('what no method reads is refused before anything is sent', async () => {
   const kv = await client(a.address)
   expect(said(await failure(kv.set(FOO, 1, {EX: 5} as never)))).toBe('There is no option "EX" of set. Write ex.')
   expect(said(await failure(kv.get(FOO, {timeout: 5} as never)))).toContain('There is no option "timeout".')
-  expect(said(await failure(connect(a.address, {db: 1} as never)))).toContain('There is no option "db" of connect.')
+  expect(said(await failure(connect(a.address, {tls: 1} as never)))).toContain('There is no option "tls" of connect.')
   expect(said(await failure(kv.set(FOO, Number.NaN)))).toContain('Argument 2 of SET is NaN.')
   expect(said(await failure(kv.expire(FOO, Number.NaN)))).toContain('Argument 2 of PEXPIRE is NaN.')
   expect(said(await failure(kv.send('GET a' as never)))).toBe(

@@ -27,7 +27,7 @@ const dir = tempDir('docs')
 let server: TestServer
 
 beforeAll(async () => {
-  server = await startKv()
+  server = await startKv({standalonePort: 0})
   // A program that has installed the package.
   mkdirSync(`${dir.path}/node_modules/@kvdev`, {recursive: true})
   symlinkSync(REPO_ROOT, `${dir.path}/node_modules/@kvdev/kv`)
