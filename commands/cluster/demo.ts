@@ -5,7 +5,7 @@ import {Flags} from '@oclif/core'
 import {wholeNumber} from '../../src/cli/flags.ts'
 import {formatAddress} from '../../src/base/address.ts'
 import {BaseCommand} from '../../src/cli/base-command.ts'
-import {demoLines, logLine, startDemo, type Demo} from '../../src/cli/demo.ts'
+import {demoLines, demoUrl, logLine, startDemo, type Demo} from '../../src/cli/demo.ts'
 import {isPortFree} from '../../src/cli/free-port.ts'
 import {hasPerson} from '../../src/cli/guide.ts'
 import {outliveReader} from '../../src/cli/pipe.ts'
@@ -16,6 +16,9 @@ import {renderTable} from '../../src/cli/table.ts'
 import {formatCount} from '../../src/cli/units.ts'
 import {untilInterrupted} from '../../src/cli/watch-cluster.ts'
 import {BUCKET_COUNT, DEFAULT_PORT} from '../../src/constants.ts'
+
+/** Where clients look for a Redis unless they are told otherwise. */
+const REDIS_PORT = 6379
 
 export default class ClusterDemo extends BaseCommand {
   static override summary = 'Start a throw-away cluster to play with.'
@@ -37,6 +40,12 @@ export default class ClusterDemo extends BaseCommand {
       max: 65_535,
       description: `Port to use; without it ${DEFAULT_PORT}, or a free one if that is taken.`,
     }),
+    'standalone-port': wholeNumber({
+      min: 0,
+      max: 65_535,
+      helpValue: 'port',
+      description: `First port for clients that know no cluster; ${REDIS_PORT} unless --port is given. Free ones stand in for those that are taken.`,
+    }),
     nodes: wholeNumber({default: 3, min: 1, max: 20, description: 'How many nodes.'}),
     replicas: wholeNumber({default: 1, min: 0, max: 4, description: 'Copies of each bucket besides its master.'}),
     'log-node': Flags.boolean({description: 'A data-log node as well, which writes every change to files.'}),
@@ -56,6 +65,7 @@ export default class ClusterDemo extends BaseCommand {
       const demo = await untilInterrupted((signal) =>
         startDemo({
           ...{port, nodes: flags.nodes, replicas: flags.replicas, isDetached: flags.detach, signal},
+          standalonePort: flags['standalone-port'] ?? (flags.port === undefined ? REDIS_PORT : 0),
           ...(logDir !== undefined && {logDir}),
           ...(dataDir !== undefined && {dataDir}),
           onProgress: (text) => progress.update(() => text),
@@ -132,13 +142,17 @@ export default class ClusterDemo extends BaseCommand {
       node.nodeId.slice(0, 8),
       `${formatCount(node.bucketCount)} of ${formatCount(BUCKET_COUNT)}`,
       String(node.pid),
+      String(node.standalonePort ?? '-'),
     ])
-    const titles = ['NODE', 'ADDRESS', 'ID', 'BUCKETS', 'PID'].map((title) => ({title}))
+    const titles = ['NODE', 'ADDRESS', 'ID', 'BUCKETS', 'PID', 'STANDALONE'].map((title) => ({title}))
     this.print(indent(renderTable(titles, rows, this.style.bold)))
     this.print(
       `\nSay hello from another terminal, in any of three languages${demo.nodes.at(-1)!.name === 'log' ? ', and watch it' : ''}:\n`,
     )
     this.print(`${indent(lines.join('\n'))}\n`)
+    this.print(
+      `To a client that knows no cluster, all of it is one Redis:\n\n  ${this.style.green(demoUrl(demo.nodes[0]!))}\n`,
+    )
     const victim = demo.nodes[2]
     if (victim && victim.name !== 'log' && replicas > 0)
       this.print(`Then kill a node, and see that nothing is lost:\n\n  kill -9 ${victim.pid}\n`)
@@ -185,7 +199,7 @@ function lossText(how: number | NodeJS.Signals): string {
 
 function demoJson(demo: Demo, lines: readonly string[], logDir: string | undefined): object {
   const nodes = demo.nodes.map((node) => ({...node, address: formatAddress(node.address)}))
-  return {nodes, readyMs: demo.readyMs, try: lines, ...(logDir !== undefined && {logDir})}
+  return {nodes, url: demoUrl(demo.nodes[0]!), readyMs: demo.readyMs, try: lines, ...(logDir !== undefined && {logDir})}
 }
 
 function indent(text: string): string {

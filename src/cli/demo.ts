@@ -22,6 +22,7 @@ import {BUCKET_COUNT} from '../constants.ts'
 import {ERROR_KINDS, KvError, type ErrorCode} from '../errors.ts'
 import {parseState} from './cluster-state.ts'
 import {isRunning, watchNodes, type Ending} from './demo-power.ts'
+import {isPortFree} from './free-port.ts'
 import {shellAddress} from './shell.ts'
 import {counted, formatCount} from './units.ts'
 import type {NodeEvent} from './run-node.ts'
@@ -31,6 +32,8 @@ const LAUNCHER = fileURLToPath(new URL('../../../bin/run.js', import.meta.url))
 export interface DemoOptions {
   /** Of the first node; the others take free ones. */
   readonly port: number
+  /** Of the first node, and the others count on from it; 0, and one that is taken: a free one. */
+  readonly standalonePort: number
   readonly nodes: number
   readonly replicas: number
   readonly isDetached: boolean
@@ -53,6 +56,8 @@ export interface DemoOptions {
 export interface DemoNode {
   readonly name: string
   readonly address: Address
+  /** A data-log node has none. */
+  readonly standalonePort: number | undefined
   readonly nodeId: string
   readonly pid: number
   /** Buckets of which it is the master. */
@@ -159,7 +164,14 @@ function nodeName(index: number): string {
 function describe(event: StartedEvent, name: string, counts: ReadonlyMap<string, number>): DemoNode {
   const address = {host: event.host, port: event.port}
   const bucketCount = counts.get(formatAddress(address)) ?? 0
-  return {name, address, nodeId: event.nodeId, pid: event.pid, bucketCount}
+  return {
+    name,
+    address,
+    standalonePort: event.standalonePort ?? undefined,
+    nodeId: event.nodeId,
+    pid: event.pid,
+    bucketCount,
+  }
 }
 
 /** With the ports and folders that they had. Null: they keep nothing, or one does not start. */
@@ -169,8 +181,9 @@ async function startAgain(options: DemoOptions, nodes: readonly DemoNode[]): Pro
   const sinceMs = performance.now()
   onDark?.()
   const wanted = nodes.slice(0, options.nodes)
-  const starts = wanted.map(({name, address}) =>
-    startChild(
+  const starts = wanted.map(({name, address, standalonePort = 0}) =>
+    startWithStandalone(
+      standalonePort,
       ['node', 'start', '--port', String(address.port), '--data-dir', join(dataDir, name)],
       {isDetached: false, signal: new AbortController().signal},
       undefined,
@@ -215,7 +228,21 @@ function startOne(
   if (options.dataDir !== undefined) args.push('--data-dir', join(options.dataDir, nodeName(index)))
   if (others) args.push('--join', formatAddress(others))
   else args.push('--replicas', String(options.replicas))
-  return startChild(args, options, logFile)
+  return startWithStandalone(options.standalonePort && options.standalonePort + index, args, options, logFile)
+}
+
+/** 6379 is often that of a Redis: then the node takes a free port, and only what it says of itself is shown. */
+async function startWithStandalone(
+  wanted: number,
+  ...[command, ...rest]: Parameters<typeof startChild>
+): Promise<Started> {
+  const start = (port: number): Promise<Started> => startChild([...command, '--standalone-port', String(port)], ...rest)
+  if (wanted === 0 || !(await isPortFree(wanted))) return start(0)
+  return start(wanted).catch((error: unknown) => {
+    // Another process was quicker.
+    if (error instanceof KvError && error.code === 'E_PORT_IN_USE') return start(0)
+    throw error
+  })
 }
 
 async function startChild(
@@ -314,6 +341,11 @@ async function firstEvent(child: ChildProcess): Promise<StartedEvent> {
 function childError(error: {readonly code: string; readonly message: string; readonly hint?: string}): KvError {
   const code = Object.hasOwn(ERROR_KINDS, error.code) ? (error.code as ErrorCode) : 'E_INTERNAL'
   return new KvError(code, error.message, error.hint)
+}
+
+/** For clients that know no cluster. */
+export function demoUrl({address, standalonePort: port}: DemoNode): string | undefined {
+  return port === undefined ? undefined : `redis://${formatAddress({...address, port})}/0`
 }
 
 /** The line that shows every change as the data-log node writes it. */

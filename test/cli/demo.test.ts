@@ -6,10 +6,11 @@
 import {once} from 'node:events'
 import {existsSync, rmSync} from 'node:fs'
 import {createServer} from 'node:net'
-import {afterEach, describe, expect, test} from 'vitest'
+import {afterEach, describe, expect, onTestFinished, test} from 'vitest'
 import {parseAddress} from '../../src/base/address.ts'
 import {ClusterClient} from '../../src/client/cluster-client.ts'
 import {demoLines} from '../../src/cli/demo.ts'
+import {startScriptedServer} from '../client/scripted-server.ts'
 import type {Child} from '../support/child.ts'
 import {rawConnection} from '../support/raw-connection.ts'
 import {freePort} from '../support/ports.ts'
@@ -32,6 +33,7 @@ interface DemoJson {
     readonly pid: number
     readonly bucketCount: number
   }[]
+  readonly url: string
   readonly try: readonly string[]
   readonly logFile?: string
   readonly logDir?: string
@@ -66,6 +68,14 @@ async function listens(port: number): Promise<boolean> {
 }
 
 describe('kv cluster demo', () => {
+  test('shows an URL for ordinary clients, and keeps away from a port that another server has', async () => {
+    const other = await startScriptedServer(() => '+OK\r\n')
+    onTestFinished(() => other.stop())
+    const {demo} = await startDemo(await freePort(), ['--nodes', '1', '--standalone-port', String(other.address.port)])
+    expect((await kv(['exec', '-n', demo.url, 'MSET', 'a', '1', 'b', '2'])).stdout).toBe('OK\n')
+    expect(other.requests).toEqual([])
+  })
+
   test('starts nodes that share every bucket, and Ctrl-C takes them away', async () => {
     const port = await freePort()
     const {child, demo} = await startDemo(port)
