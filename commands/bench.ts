@@ -3,8 +3,8 @@ import {BaseCommand} from '../src/cli/base-command.ts'
 import {runBench, type BenchPlan} from '../src/cli/bench/bench.ts'
 import {parseMix, type BenchScript} from '../src/cli/bench/mix.ts'
 import {benchReport, benchTable, benchTrouble, progressLine} from '../src/cli/bench/report.ts'
-import {nodeAddresses, readPassword} from '../src/cli/connect.ts'
-import {amountOf, connectFlags, wholeNumber} from '../src/cli/flags.ts'
+import {dataTarget} from '../src/cli/data-target.ts'
+import {amountOf, connectFlags, databaseFlags, wholeNumber} from '../src/cli/flags.ts'
 import {Progress} from '../src/cli/progress.ts'
 import {prose} from '../src/cli/prose.ts'
 import {BENCH_BATCH_BYTES_MAX, VALUE_BYTES_MAX} from '../src/constants.ts'
@@ -37,6 +37,7 @@ export default class Bench extends BaseCommand {
   ]
   static override flags = {
     ...connectFlags,
+    ...databaseFlags,
     mix: Flags.string({
       default: 'get:9,set:1',
       description:
@@ -71,7 +72,9 @@ export default class Bench extends BaseCommand {
     const {flags, metadata} = await this.parse(Bench)
     const source = flags.script === undefined ? undefined : await readScript(flags.script)
     const mix = source && metadata.flags['mix']?.setFromDefault ? 'script' : flags.mix
-    const plan = benchPlan({...flags, mix}, source && {source, sha: sha1(source), args: flags.arg})
+    const load = benchPlan({...flags, mix}, source && {source, sha: sha1(source), args: flags.arg})
+    const {seeds: nodes, password, db} = await dataTarget(flags)
+    const plan = {...load, nodes, password, db}
     const abort = new AbortController()
     const interrupt = (): void => abort.abort()
     process.once('SIGINT', interrupt)
@@ -96,8 +99,6 @@ export default class Bench extends BaseCommand {
 }
 
 interface BenchFlags {
-  readonly node: string
-  readonly 'password-file': string | undefined
   readonly mix: string
   readonly clients: number
   readonly pipeline: number
@@ -110,7 +111,7 @@ interface BenchFlags {
   readonly load: boolean
 }
 
-function benchPlan(flags: BenchFlags, script: BenchScript | undefined): BenchPlan {
+function benchPlan(flags: BenchFlags, script: BenchScript | undefined): Omit<BenchPlan, 'nodes' | 'password'> {
   const mix = parseMix(flags.mix)
   if (mix.some(({name}) => name === 'script') !== (script !== undefined)) {
     throw new KvError(
@@ -127,8 +128,6 @@ function benchPlan(flags: BenchFlags, script: BenchScript | undefined): BenchPla
   if (size > 2 ** 32) throw new KvError('E_USAGE', '--keys can be at most 4,294,967,296.')
   const seconds = flags.seconds ?? (flags.requests === undefined ? '10s' : undefined)
   return {
-    nodes: nodeAddresses(flags.node),
-    password: readPassword(flags['password-file']),
     mix,
     clients: flags.clients,
     pipeline: flags.pipeline,

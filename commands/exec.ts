@@ -6,15 +6,15 @@ import {isError, type Reply} from '../src/client/reply.ts'
 import {ReplyError} from '../src/client/errors.ts'
 import {askAllMasters, isAboutAllKeys} from '../src/cli/all-keys.ts'
 import {BaseCommand} from '../src/cli/base-command.ts'
-import {clusterClient} from '../src/cli/connect.ts'
+import {dataTarget} from '../src/cli/data-target.ts'
 import {refuseEndlessCommand} from '../src/cli/endless-commands.ts'
-import {amountOf, connectFlags} from '../src/cli/flags.ts'
+import {amountOf, connectFlags, databaseFlags} from '../src/cli/flags.ts'
 import {formatReply, jsonReply, pairedScores, rawReply} from '../src/cli/format-reply.ts'
 import {prose} from '../src/cli/prose.ts'
 import {readStdin} from '../src/cli/stdin.ts'
 import {evalRequest} from '../src/cli/script-file.ts'
 import {KvError} from '../src/errors.ts'
-import type {ClusterClient, RoutedReply} from '../src/client/cluster-client.ts'
+import {ClusterClient, type RoutedReply} from '../src/client/cluster-client.ts'
 import type {Argument} from '../src/client/encoder.ts'
 
 export default class Exec extends BaseCommand {
@@ -43,6 +43,7 @@ export default class Exec extends BaseCommand {
       description: 'A script with one key and one argument:',
       command: '<%= config.bin %> exec --eval limit.lua visits , 100',
     },
+    {description: 'Any keys of a database:', command: '<%= config.bin %> exec --db 0 MSET a 1 b 2'},
     {description: 'Another node:', command: '<%= config.bin %> exec -n 10.0.0.7:7379 INFO memory'},
   ]
   static override args = {
@@ -54,6 +55,7 @@ export default class Exec extends BaseCommand {
   }
   static override flags = {
     ...connectFlags,
+    ...databaseFlags,
     eval: Flags.string({helpValue: 'file', description: 'Run the Lua script in this file.'}),
     stdin: Flags.boolean({char: 'x', description: 'Read the last argument from stdin.'}),
     raw: Flags.boolean({allowNo: true, description: 'Bare bytes, or types; the default is types on a terminal only.'}),
@@ -80,9 +82,9 @@ export default class Exec extends BaseCommand {
             given.map((word) => Buffer.from(word)),
           )
     if (flags.stdin) request.push(await readStdin())
-    const client = clusterClient(flags, {
-      replyTimeoutMs: patienceMs(request, amountOf('milliseconds', 'timeout', flags.timeout)),
-    })
+    const replyTimeoutMs = patienceMs(request, amountOf('milliseconds', 'timeout', flags.timeout))
+    const {seeds, password, db} = await dataTarget(flags)
+    const client = new ClusterClient(seeds, {password, db, replyTimeoutMs})
     const {reply: answer, from} = await client
       .reachableSeed()
       .then((seed) => (isAboutAllKeys(words[0]!) ? askCluster(client, seed, request) : askOwner(client, seed, request)))

@@ -1,7 +1,8 @@
 import {Flags} from '@oclif/core'
 import {BaseCommand} from '../src/cli/base-command.ts'
 import {clusterFlags} from '../src/cli/cluster-flags.ts'
-import {nodeAddresses, readPassword} from '../src/cli/connect.ts'
+import {dataTarget} from '../src/cli/data-target.ts'
+import {databaseFlags} from '../src/cli/flags.ts'
 import {outliveReader} from '../src/cli/pipe.ts'
 import {prose} from '../src/cli/prose.ts'
 import {EXIT} from '../src/errors.ts'
@@ -22,6 +23,7 @@ export default class Repl extends BaseCommand {
   ]
   static override flags = {
     ...clusterFlags,
+    ...databaseFlags,
     'keep-going': Flags.boolean({
       description: 'In a script: go on after a line that failed; the exit code is 1 all the same.',
     }),
@@ -33,8 +35,7 @@ export default class Repl extends BaseCommand {
     outliveReader()
     const {runConsole} = await import('../src/repl/main.ts')
     const isGood = await runConsole({
-      seeds: nodeAddresses(flags.node),
-      password: readPassword(flags['password-file']),
+      ...(await dataTarget(flags)),
       commands: this.config.commands,
       isJson: this.jsonEnabled(),
       isYes: flags.yes,

@@ -1,6 +1,7 @@
-import {Flags} from '@oclif/core'
+import {Args, Flags} from '@oclif/core'
 import {clusterFlags} from '../../src/cli/cluster-flags.ts'
 import {bucketsByNode, bucketsTable, rangesTable} from '../../src/cli/cluster-report.ts'
+import {databasesTable, listDatabases, requireDatabases} from '../../src/cli/databases.ts'
 import {prose} from '../../src/cli/prose.ts'
 import {WatchCommand, watchFlags} from '../../src/cli/watch-command.ts'
 
@@ -9,11 +10,17 @@ export default class BucketsList extends WatchCommand {
   static override description = prose`
     One line for each node, with the buckets of which it is master. With --wide one line for each range of buckets that
     have the same master and the same replicas. --json always has everything.
+
+    If a node has a standalone port, the databases that have keys follow; with --wide all of them.
   `
   static override examples = [
     '<%= config.bin %> buckets list',
     {description: 'With replicas, range by range:', command: '<%= config.bin %> buckets list --wide'},
+    {description: 'Where a database is:', command: '<%= config.bin %> buckets list db0'},
   ]
+  static override args = {
+    databases: Args.string({ignoreStdin: true, description: 'Only these databases, such as db0,db3.'}),
+  }
   static override flags = {
     ...clusterFlags,
     ...watchFlags,
@@ -21,9 +28,13 @@ export default class BucketsList extends WatchCommand {
   }
 
   async run(): Promise<unknown> {
-    const {flags} = await this.parse(BucketsList)
+    const {args, flags} = await this.parse(BucketsList)
+    const wanted = args.databases === undefined ? undefined : requireDatabases(args.databases)
     return this.show(flags, async (link) => {
       const state = await link.state()
+      const databases = await listDatabases(state, link, wanted)
+      const table = databases && databasesTable(state, databases, this.style, this.columns, flags.wide || !!wanted)
+      if (wanted && table) return {text: table, document: {revision: state.revision, databases}}
       const text = flags.wide ? rangesTable(state, this.style) : bucketsTable(state, this.style, this.columns)
       const idOf = (slot: number): string | null => state.members.find((member) => member.slot === slot)?.id ?? null
       const document = {
@@ -31,12 +42,13 @@ export default class BucketsList extends WatchCommand {
         nodes: bucketsByNode(state).map(({member, masters, replicas}) => ({
           ...{id: member.id, host: member.host, port: member.port, masters, replicas},
         })),
+        ...(databases && {databases}),
         lost: state.lost,
         ranges: state.ranges.map(([first, last, master, replicas]) => ({
           ...{first, last, master: idOf(master), replicas: replicas.map(idOf)},
         })),
       }
-      return {text, document}
+      return {text: table ? `${text}\n\n${table}` : text, document}
     })
   }
 }

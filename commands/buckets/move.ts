@@ -3,7 +3,8 @@ import {BaseCommand} from '../../src/cli/base-command.ts'
 import {shortRanges} from '../../src/cli/cluster-check.ts'
 import {clusterFlags} from '../../src/cli/cluster-flags.ts'
 import {withCluster, type ClusterLink} from '../../src/cli/cluster-link.ts'
-import {addressOf, findMember, memberById, memberName, requireBuckets} from '../../src/cli/cluster-state.ts'
+import {addressOf, findMember, memberById, memberName} from '../../src/cli/cluster-state.ts'
+import {requireNamedBuckets} from '../../src/cli/databases.ts'
 import {amountOf} from '../../src/cli/flags.ts'
 import {moveBuckets, planBuckets, type MovePlan, type MoveResult} from '../../src/cli/move-buckets.ts'
 import {whatAndWhere} from '../../src/cli/guided-move.ts'
@@ -26,10 +27,14 @@ export default class BucketsMove extends BaseCommand {
   `
   static override examples = [
     '<%= config.bin %> buckets move 0-99,200 --to 10.0.0.3:7379',
+    {description: 'A database:', command: '<%= config.bin %> buckets move db0 --to 10.0.0.3:7379'},
     {description: 'What would happen:', command: '<%= config.bin %> buckets move 0-8191 --to ab12 --dry-run'},
   ]
   static override args = {
-    ranges: Args.string({ignoreStdin: true, description: 'Buckets, such as 0-99,200. At a terminal you are asked.'}),
+    ranges: Args.string({
+      ignoreStdin: true,
+      description: 'Buckets, such as 0-99,200, or databases, such as db0. At a terminal you are asked.',
+    }),
   }
   static override flags = {
     ...clusterFlags,
@@ -44,10 +49,12 @@ export default class BucketsMove extends BaseCommand {
   async run(): Promise<unknown> {
     const {args, flags} = await this.parse(BucketsMove)
     const {ranges, to: target} = await whatAndWhere(args.ranges, flags, (line) => this.note(line))
-    const buckets = requireBuckets(ranges)
+    // A slip is told before any node is asked.
+    requireNamedBuckets(ranges, {})
     const timeoutMs = amountOf('milliseconds', 'timeout', flags.timeout)
     return withCluster(flags, async (link) => {
       const state = await link.state()
+      const buckets = requireNamedBuckets(ranges, state)
       const to = findMember(state, target)
       const plan = planBuckets(state, buckets, to.id)
       if (flags['dry-run']) return this.#showPlan(state, plan)

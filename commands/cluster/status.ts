@@ -1,6 +1,7 @@
 import {askedOf, clusterFlags} from '../../src/cli/cluster-flags.ts'
 import {problemsOf} from '../../src/cli/cluster-check.ts'
 import {healthOf, membersTable, problemLines, summaryLines} from '../../src/cli/cluster-report.ts'
+import {databasesTable, listDatabases} from '../../src/cli/databases.ts'
 import {prose} from '../../src/cli/prose.ts'
 import {WatchCommand, watchFlags} from '../../src/cli/watch-command.ts'
 import {EXIT} from '../../src/errors.ts'
@@ -9,7 +10,7 @@ export default class ClusterStatus extends WatchCommand {
   static override summary = 'Show how the cluster is.'
   static override description = prose`
     Health, leader, members, and what is under way, as one node of the cluster knows it. Any node will do: they agree on
-    all of it, except for the column LINK, which is that node's own.
+    all of it, except for the column LINK, which is that node's own. If a node has a standalone port, databases are shown, too.
 
     Exits 3 if clients cannot reach some of their data. What is wrong is listed with the command that mends it; kv cluster
     check also asks every node for itself.
@@ -31,8 +32,10 @@ export default class ClusterStatus extends WatchCommand {
       const problems = problemsOf(state, askedOf(flags, link.address))
       const health = healthOf(problems)
       const parts = [summaryLines(state, problems, this.style), membersTable(state, this.style, this.columns)]
+      const databases = await listDatabases(state, link)
+      if (databases) parts.push(databasesTable(state, databases, this.style, this.columns))
       if (problems.length > 0) parts.push(problemLines(problems, this.style))
-      const document = {health, problems, ...state}
+      const document = {health, problems, ...state, ...(databases && {databases})}
       return {text: parts.join('\n\n'), document, ...(health === 'unhealthy' && {exit: EXIT.unhealthy})}
     })
   }

@@ -1,7 +1,7 @@
 import {Args, Flags} from '@oclif/core'
 import {BaseCommand} from '../../src/cli/base-command.ts'
-import {nodeAddresses, readPassword} from '../../src/cli/connect.ts'
-import {amountOf, connectFlags} from '../../src/cli/flags.ts'
+import {dataTarget, typedServers} from '../../src/cli/data-target.ts'
+import {amountOf, connectFlags, wholeNumber} from '../../src/cli/flags.ts'
 import {bucketsOf, keyMatcher, requireFixedTime} from '../../src/cli/log-flags.ts'
 import {Progress} from '../../src/cli/progress.ts'
 import {prose} from '../../src/cli/prose.ts'
@@ -9,8 +9,10 @@ import {refuseRedisFile} from '../../src/cli/redis-file.ts'
 import {replayExit, replayJson, replayLines, replayRemarks} from '../../src/cli/replay-report.ts'
 import {formatCount, formatRate} from '../../src/cli/units.ts'
 import {untilInterrupted} from '../../src/cli/watch-cluster.ts'
+import {DATABASES_MAX} from '../../src/constants.ts'
 import {KvError} from '../../src/errors.ts'
 import {openContent, type Content} from '../../src/datalog/open-content.ts'
+import {rebuildDatabase} from '../../src/datalog/replay-database.ts'
 import {ReplayTarget} from '../../src/datalog/replay-target.ts'
 import {replay, type ReplayMode, type ReplayOptions} from '../../src/datalog/replay.ts'
 
@@ -29,6 +31,9 @@ export default class LogReplay extends BaseCommand {
     The target must be empty, or --mode overwrite says that keys of the log replace those of the target; it keeps its
     others. No server tells when a key was last written, so --mode if-newer is refused. Fields of maps that expire are left out,
     and named, if the target cannot express that (Redis before 7.4, Valkey before 9).
+
+    With --db the keys of that database go, without their tag, into the same database of a standalone server, or into the
+    one that --to redis://host:port/5 names.
 
     Exits 0 if everything is there, 7 if something could not be brought over, 8 if what was read back differs.
   `
@@ -63,6 +68,13 @@ export default class LogReplay extends BaseCommand {
       helpValue: 'ranges',
       description: 'Only these buckets, such as 0-99,200.',
     }),
+    db: wholeNumber({
+      min: 0,
+      max: DATABASES_MAX - 1,
+      exclusive: ['bucket'],
+      helpValue: 'number',
+      description: 'Only this database, with keys as its clients name them.',
+    }),
     key: Flags.string({helpValue: 'glob', description: 'Only keys like this.'}),
     rate: Flags.string({default: '0', helpValue: 'keys/s', description: 'No more keys a second; 0 = no limit.'}),
     'dry-run': Flags.boolean({description: 'Count what would be written, and write nothing.'}),
@@ -73,8 +85,7 @@ export default class LogReplay extends BaseCommand {
   async run(): Promise<unknown> {
     const {args, flags} = await this.parse(LogReplay)
     const mode = requireMode(flags.mode)
-    const password = readPassword(flags['password-file'])
-    const seeds = nodeAddresses(flags.to)
+    const {db: into = flags.db} = typedServers(flags.to)
     const until = flags.until === undefined ? undefined : requireFixedTime('until', flags.until)
     const choice = {until, buckets: bucketsOf(flags.bucket)}
     const rate = amountOf('count', 'rate', flags.rate)
@@ -85,7 +96,7 @@ export default class LogReplay extends BaseCommand {
       const report = await untilInterrupted((signal) => {
         const onDamage = flags.salvage ? this.#damage : undefined
         const rebuild: ReplayOptions['rebuild'] = (end) =>
-          content.rebuild({
+          rebuildDatabase(content, flags.db, {
             ...choice,
             end: end ?? undefined,
             onDamage,
@@ -95,7 +106,14 @@ export default class LogReplay extends BaseCommand {
         return replay({
           identity: identityOf(content, {...flags, until}, mode),
           rebuild,
-          connect: () => ReplayTarget.connect(seeds, {password, signal}),
+          connect: async () => {
+            const {seeds, password, db} = await dataTarget({
+              ...flags,
+              node: flags.to,
+              db: flags.db === undefined ? undefined : into,
+            })
+            return ReplayTarget.connect(seeds, {password, db, signal})
+          },
           mode,
           matches: keyMatcher(flags.key),
           rate,
@@ -133,14 +151,15 @@ interface Choice {
   readonly until: number | undefined
   readonly bucket: string | undefined
   readonly key: string | undefined
+  readonly db: number | undefined
 }
 
 function identityOf(
   {path, source}: Content,
-  {to, until, bucket, key}: Choice,
+  {to, until, bucket, key, db}: Choice,
   mode: string,
 ): ReplayOptions['identity'] {
-  return {path, source, to, until, buckets: bucket ?? '', key: key ?? '', mode}
+  return {path, source, to, until, buckets: bucket ?? '', key: key ?? '', mode, db}
 }
 
 function showReading(progress: Progress, entries: number): void {

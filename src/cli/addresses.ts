@@ -20,7 +20,13 @@ export function requireAddress(text: string): Address {
 }
 
 function addressOfUrl(text: string): Address {
-  const {address, password} = parseServerUrl(text)
+  const {address, password, db} = parseServerUrl(text)
+  if (db)
+    throw new KvError(
+      'E_USAGE',
+      `The address names database ${db}, where a node is wanted.`,
+      'Write host:port, with the cluster port of the node.',
+    )
   if (password === undefined) return address
   const hint = 'Write host:port, and the password into a file (--password-file) or KV_PASSWORD.'
   throw new KvError('E_USAGE', 'An address with a password in it can be read by every user of the machine.', hint)

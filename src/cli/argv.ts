@@ -50,6 +50,7 @@ export const EXEC_VALUE_FLAGS: readonly string[] = [
   '-n',
   '--context',
   '--password-file',
+  '--db',
   '--timeout',
   '--eval',
 ]

@@ -9,6 +9,7 @@ import {isError, replyText, type Reply} from '../client/reply.ts'
 import {KvError, type ErrorCode} from '../errors.ts'
 import {nodeAddresses, readPassword, type ConnectFlags} from './connect.ts'
 import {parseState, type ClusterState} from './cluster-state.ts'
+import {fromClusterPort} from './cluster-port.ts'
 
 /** Another node may do better. */
 const ELSEWHERE: ReadonlySet<ErrorCode> = new Set(['E_CONNECT', 'E_CLOSED_UNSENT', 'E_CLOSED_MAYBE', 'E_TIMEOUT'])
@@ -98,7 +99,7 @@ export class ClusterLink {
 
   /** Errors: also E_CONNECT of a node that still reads its data: another may know more. */
   async #sendBy(attempt: Connection | Address, args: readonly string[]): Promise<Reply> {
-    const reply = await this.#ask(attempt, args)
+    const reply = fromClusterPort(await this.#ask(attempt, args), this.address)
     if (!isError(reply) || !reply.text.startsWith('LOADING')) return reply
     const name = formatAddress(attempt instanceof Connection ? attempt.address : attempt)
     throw new StillReading('E_CONNECT', `${name} still reads its data from disk.`, 'Try again when it has.')

@@ -25,6 +25,7 @@ export interface MemberState {
   readonly port: number
   readonly peerHost: string
   readonly peerPort: number
+  readonly standalonePort?: number
   /** What fails together with it; older nodes do not say it. */
   readonly zone?: string
   readonly slot: number
@@ -107,6 +108,8 @@ export interface ClusterState {
   readonly ranges: readonly RangeState[]
   /** Buckets that are balanced by their bytes; absent: none. */
   readonly heavy?: readonly {readonly bucket: number; readonly bytes: number}[]
+  /** By the number of a database; where one is missing its tag is its number. */
+  readonly databaseTags?: Readonly<Record<number, number>>
   /** How far data-log nodes are behind the node that was asked. */
   readonly logLags?: readonly LogLagState[]
   readonly plan?: RebalancePlan

@@ -1,6 +1,4 @@
-/** From flags to a client: the address, the password, and errors that name what was typed. */
-import {ClusterClient, type ClusterOptions} from '../client/cluster-client.ts'
-import {nodeAddresses} from './addresses.ts'
+/** From flags to a connection: the address, the password, and errors that name what was typed. */
 import {readPasswordLine} from './secret-line.ts'
 
 export {nodeAddresses, requireAddress} from './addresses.ts'
@@ -20,9 +18,4 @@ export function readPassword(file: string | undefined): string | undefined {
   if (file !== undefined) return readPasswordLine(file)
   // $(cat FILE) leaves the carriage return of a Windows file.
   return process.env['KV_PASSWORD']?.replace(/[\r\n]+$/, '') || undefined
-}
-
-/** A client of the cluster that the named node belongs to; it connects with its first request. Errors: E_USAGE. */
-export function clusterClient(flags: ConnectFlags, options: ClusterOptions = {}): ClusterClient {
-  return new ClusterClient(nodeAddresses(flags.node), {...options, password: readPassword(flags['password-file'])})
 }

@@ -70,3 +70,12 @@ export const connectFlags = {
     description: 'File that holds the password (first line). KV_PASSWORD does the same.',
   }),
 }
+
+/** Of the commands that work with keys. */
+export const databaseFlags = {
+  db: wholeNumber({
+    min: 0,
+    helpValue: 'number',
+    description: 'Use this database, through a standalone port. --node redis://host:port/3 names one, too.',
+  }),
+}

@@ -1,7 +1,8 @@
 /** `kv buckets move` for a person who does not know yet which buckets, or where to. */
 import {shortRanges} from './cluster-check.ts'
 import {withCluster} from './cluster-link.ts'
-import {findMember, requireBuckets} from './cluster-state.ts'
+import {findMember} from './cluster-state.ts'
+import {requireNamedBuckets} from './databases.ts'
 import {askChoice, askText, askWhether, bucketsProblem, nodeChoices, requirePerson, sameCommand} from './guide.ts'
 import {planBuckets} from './move-buckets.ts'
 import {counted} from './units.ts'
@@ -32,7 +33,7 @@ export async function whatAndWhere(
       nodeChoices(state, ({isVoterOnly}) => !isVoterOnly),
     ))
   if (!flags['dry-run']) {
-    const {moving, blocked} = planBuckets(state, requireBuckets(ranges), findMember(state, to).id)
+    const {moving, blocked} = planBuckets(state, requireNamedBuckets(ranges, state), findMember(state, to).id)
     for (const {buckets, reason} of blocked) note(`Cannot move: ${shortRanges(buckets)}, ${reason}.`)
     await askWhether(`Move ${counted(moving.length, 'bucket')} to ${to}? Clients go on meanwhile.`)
   }

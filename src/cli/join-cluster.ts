@@ -6,6 +6,7 @@ import {isError, replyText} from '../client/reply.ts'
 import {KvError} from '../errors.ts'
 import {countOf, parseState} from './cluster-state.ts'
 import {formatCount} from './units.ts'
+import {fromClusterPort} from './cluster-port.ts'
 
 export interface JoinOptions {
   /** The node that shall join. */
@@ -33,7 +34,7 @@ export async function joinCluster({address, to, password, timeoutMs}: JoinOption
   const host = await resolveHost(to.host)
   const connection = await Connection.connect(address, {password, replyTimeoutMs: timeoutMs})
   try {
-    const before = await connection.send(['CLUSTER', 'STATE'])
+    const before = fromClusterPort(await connection.send(['CLUSTER', 'STATE']), address)
     const wasMember = !isError(before) && parseState(replyText(before) ?? '', address).members.length > 1
     const reply = await connection.send(['CLUSTER', 'MEET', host, String(to.port)])
     if (isError(reply)) throw refusal(reply.text, address)

@@ -3,6 +3,7 @@ import {formatAddress, type Address} from '../base/address.ts'
 import {Connection} from '../client/connection.ts'
 import {isError, replyText} from '../client/reply.ts'
 import {KvError, type ErrorCode} from '../errors.ts'
+import {fromClusterPort} from './cluster-port.ts'
 import type {MemberState, RangeState} from './cluster-state.ts'
 
 const ASK_TIMEOUT_MS = 2_000
@@ -76,7 +77,7 @@ async function ask(address: Address, password: string | undefined): Promise<Surv
   const limits = {connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS}
   const connection = await Connection.connect(address, {password, ...limits})
   try {
-    const reply = await connection.send(['CLUSTER', 'RECOVER'])
+    const reply = fromClusterPort(await connection.send(['CLUSTER', 'RECOVER']), address)
     const name = formatAddress(address)
     if (isError(reply))
       throw new KvError('E_REPLY', `${name} is there, but does not say what it has: ${reply.text}`, hintOf(reply.text))

@@ -13,6 +13,7 @@ import {parseState, type MemberState} from './cluster-state.ts'
 import {keysOf, parseFigures} from './node-figures.ts'
 import {shellAddress} from './shell.ts'
 import {formatCount} from './units.ts'
+import {fromClusterPort} from './cluster-port.ts'
 
 const POLL_INTERVAL_MS = 100
 
@@ -48,7 +49,7 @@ export async function stopNode(options: StopOptions): Promise<StopResult> {
     const keys = keysOf(figures)
     // Its next start goes on with what is there.
     const isLogged = figures.get('kv_aof_complete') === '1'
-    const heirs = countHeirs(await connection.send(['CLUSTER', 'STATE']), address)
+    const heirs = countHeirs(fromClusterPort(await connection.send(['CLUSTER', 'STATE']), address), address)
     const saveFile = heirs > 0 ? undefined : readSetting(await connection.call(['CONFIG', 'GET', 'save-file']))
     const isKept = heirs > 0 || keys === 0 || saveFile !== undefined || isLogged
     if (!isKept && !options.isForced) throw lossRefusal(address, keys)

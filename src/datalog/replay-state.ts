@@ -28,6 +28,8 @@ export interface ReplayIdentity {
   /** Glob; '' = all keys. */
   readonly key: string
   readonly mode: string
+  /** Only the keys of this database, without their tag. */
+  readonly db?: number | undefined
 }
 
 export interface ReplayProgress {

@@ -37,6 +37,8 @@ export interface TargetFacts {
 
 export interface TargetOptions {
   readonly password?: string | undefined
+  /** Of a standalone server. */
+  readonly db?: number | undefined
   /** Aborted: nothing is waited out any more. */
   readonly signal?: AbortSignal | undefined
   /** How long a target that is away is waited for; default REPLAY_RETRY_MS. */
@@ -56,7 +58,7 @@ export class ReplayTarget {
 
   /** Connects and asks. Errors: those of the connection, E_TARGET if it cannot take the data. */
   static async connect(seeds: readonly Address[], options: TargetOptions = {}): Promise<ReplayTarget> {
-    const client = await ClusterClient.connect(seeds, {password: options.password})
+    const client = await ClusterClient.connect(seeds, {password: options.password, db: options.db})
     try {
       return new ReplayTarget(client, await ask(client), options)
     } catch (error) {
@@ -114,7 +116,9 @@ export class ReplayTarget {
 }
 
 function isPassing(error: KvError): boolean {
-  return error instanceof ReplyError ? PASSING_WORDS.has(error.word) : PASSING_CODES.has(error.code)
+  return error instanceof ReplyError
+    ? PASSING_WORDS.has(error.word) || error.outcome === 'maybe'
+    : PASSING_CODES.has(error.code)
 }
 
 async function ask(client: ClusterClient): Promise<TargetFacts> {

@@ -12,6 +12,7 @@ import {ReplyError} from '../client/errors.ts'
 import {REPLAY_NAMES_MAX, REPLAY_REFUSED_MAX} from '../constants.ts'
 import {bucketsOf} from './partition-files.ts'
 import {partitionsWith} from './rebuild.ts'
+import {keysOf} from './replay-database.ts'
 import {countKey, differenceOf, weightOf, writeKey} from './replay-key.ts'
 import type {Written} from '../core/types/foreign.ts'
 import {readProgress, removeProgress, statePath, writeProgress} from './replay-state.ts'
@@ -226,7 +227,7 @@ class Run {
   /** They belong to no bucket and no key, so a replay of only some leaves them out. */
   async #loadLibraries(): Promise<void> {
     const {identity, isDryRun} = this.#options
-    if (identity.buckets !== '' || identity.key !== '') return
+    if (identity.buckets !== '' || identity.key !== '' || identity.db !== undefined) return
     for (const library of this.#rebuilt.catalog?.libraries ?? []) {
       try {
         if (!isDryRun) await this.#target.loadLibrary(Buffer.from(library.source, 'latin1'))
@@ -281,10 +282,10 @@ class Run {
     work: (entry: RebuiltKey) => Promise<void>,
     tell: () => void,
   ): Promise<void> {
-    const {signal, matches} = this.#options
+    const {signal, matches, identity} = this.#options
     const {from, to} = bucketsOf(partition)
     for (let bucket = from; bucket < to; bucket++) {
-      for (const entry of store.keys(bucket)) {
+      for (const entry of keysOf(store, bucket, this.#rebuilt, identity.db)) {
         if (matches && !matches(entry.key)) continue
         const weight = weightOf(entry)
         if (signal.aborted) {

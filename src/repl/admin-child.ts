@@ -7,7 +7,6 @@
  */
 import {spawn} from 'node:child_process'
 import {fileURLToPath} from 'node:url'
-import {formatAddress, type Address} from '../base/address.ts'
 import type {Output} from './output.ts'
 
 const LAUNCHER = fileURLToPath(new URL('../../../bin/run.js', import.meta.url))
@@ -15,8 +14,8 @@ const LAUNCHER = fileURLToPath(new URL('../../../bin/run.js', import.meta.url))
 export interface AdminRun {
   readonly words: readonly string[]
   readonly out: Output
-  /** Who is asked, the console's own node first. */
-  readonly nodes: readonly Address[]
+  /** Who is asked, as KV_NODE says it; the console's own node first. */
+  readonly nodes: string
   readonly password: string | undefined
   /** Somebody is there who can be asked. */
   readonly hasPerson: boolean
@@ -26,7 +25,7 @@ export interface AdminRun {
 export async function runAdmin({words, out, nodes, password, hasPerson}: AdminRun): Promise<boolean> {
   const env = {
     ...process.env,
-    KV_NODE: nodes.map((address) => formatAddress(address)).join(','),
+    KV_NODE: nodes,
     ...(password !== undefined && {KV_PASSWORD: password}),
   }
   const child = spawn(process.execPath, [LAUNCHER, ...words], {

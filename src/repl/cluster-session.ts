@@ -5,6 +5,8 @@
  *
  * MULTI, WATCH and what follows them live in one connection of their own, to the node that has the keys: MULTI is sent
  * with the first command that has one.
+ *
+ * On a standalone port all requests go to the home. After SELECT every connection is made anew, so that all have that database.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../base/address.ts'
@@ -13,7 +15,7 @@ import {ClusterClient, type RoutedReply} from '../client/cluster-client.ts'
 import {Connection, type ConnectionOptions} from '../client/connection.ts'
 import {ClientError, ReplyError} from '../client/errors.ts'
 import {readOptions} from '../client/options.ts'
-import {isError, type Reply} from '../client/reply.ts'
+import {isError, replyText, type Reply} from '../client/reply.ts'
 import {Router} from '../client/router.ts'
 import {parseMoved} from '../client/slot-map.ts'
 import {REPL_RETRY_MS} from '../constants.ts'
@@ -34,22 +36,26 @@ export interface Request {
 interface Transaction {
   readonly connection: Connection
   hasBegun: boolean
+  hasSelected?: boolean
 }
 
 export class ClusterSession {
-  readonly #client: ClusterClient
-  readonly #options: ConnectionOptions
+  #client: ClusterClient
+  #options: ConnectionOptions
+  #seeds: readonly Address[] = []
+  #named: readonly Address[] = []
   readonly #note: (text: string) => void
   #home: Address
   #transaction: Transaction | undefined
   /** MULTI was typed, and no command with a key since. */
   #isMultiPending = false
 
-  /** Errors: E_CONNECT and its kin if none of the seeds answers. */
+  /** `named`: the addresses by which the seeds were found. Errors: E_CONNECT and its kin if none of the seeds answers. */
   static async connect(
     seeds: readonly Address[],
     options: ConnectionOptions,
     note: (text: string) => void,
+    named = seeds,
   ): Promise<ClusterSession> {
     let firstError: unknown
     for (const seed of seeds) {
@@ -57,7 +63,11 @@ export class ClusterSession {
       try {
         await client.connectionTo(seed)
         await client.refresh()
-        return new ClusterSession(client, seed, options, note)
+        const session = new ClusterSession(client, seed, options, note)
+        session.#seeds = seeds
+        session.#named = named
+        if (client.map.isStandalone && options.db === undefined) session.#select(0)
+        return session
       } catch (error) {
         client.cut()
         firstError ??= error
@@ -78,7 +88,25 @@ export class ClusterSession {
   }
 
   get masters(): readonly Address[] {
-    return this.#client.map.masters
+    return this.db === undefined ? this.#client.map.masters : [this.#home]
+  }
+
+  /** Undefined: it is on cluster ports. */
+  get db(): number | undefined {
+    return this.#options.db
+  }
+
+  /** KV_NODE for a command of kv; one that works with keys gets the console's database. */
+  nodesFor(usesKeys: boolean): string {
+    const {db, home} = this
+    if (db !== undefined && usesKeys) return `redis://${formatAddress(home)}/${db}`
+    const nodes = db === undefined ? [home, ...this.masters.filter((address) => address !== home)] : this.#named
+    return nodes.map((address) => formatAddress(address)).join(',')
+  }
+
+  /** The home, and those that may take its place. */
+  get #candidates(): readonly Address[] {
+    return [this.#home, ...(this.db === undefined ? this.masters : this.#seeds)]
   }
 
   get isInTransaction(): boolean {
@@ -99,7 +127,9 @@ export class ClusterSession {
     let until = Infinity
     for (;;) {
       try {
-        return await this.#client.sendTo(this.ownerOf(request.key), request.words)
+        const answer = await this.#client.sendTo(this.ownerOf(request.key), request.words)
+        if (this.#isSelecting(name) && !isError(answer.reply)) this.#select(Number(request.words[1]?.toString() ?? 0))
+        return answer
       } catch (error) {
         // Counted from the first failure: a node that hangs fails late.
         until = Math.min(until, performance.now() + REPL_RETRY_MS)
@@ -116,8 +146,8 @@ export class ClusterSession {
    * `send`.
    */
   async wait(command: Command<unknown>, signal: AbortSignal): Promise<RoutedReply> {
-    const {password} = this.#options
-    const router = new Router([this.#home, ...this.masters], readOptions({password}))
+    const {password, db} = this.#options
+    const router = new Router(this.#candidates, readOptions({password, db}))
     try {
       await router.ready()
       const convert = (reply: Reply, {address}: Connection): RoutedReply | null =>
@@ -178,7 +208,7 @@ export class ClusterSession {
 
   async #look(): Promise<void> {
     await this.#client.refresh().catch(() => undefined)
-    for (const address of [this.#home, ...this.masters]) {
+    for (const address of this.#candidates) {
       try {
         await this.#client.connectionTo(address)
         if (address !== this.#home && formatAddress(address) !== formatAddress(this.#home)) {
@@ -194,6 +224,7 @@ export class ClusterSession {
 
   /** The master of a key as far as is known; of none: the home. */
   ownerOf(key: Buffer | undefined): Address {
+    if (this.db !== undefined) return this.#home
     return (key && this.#client.map.ownerOf(keyBucket(key, 0, key.length))) ?? this.#home
   }
 
@@ -233,8 +264,24 @@ export class ClusterSession {
     }
     if (name === 'MULTI' && !isError(reply)) transaction.hasBegun = true
     const isOver = name === 'EXEC' || name === 'DISCARD' || (name === 'UNWATCH' && !transaction.hasBegun)
+    transaction.hasSelected ||= this.#isSelecting(name)
+    // Only the server knows whether a SELECT in a transaction came about.
+    if (isOver && transaction.hasSelected) {
+      const info = replyText(await connection.send(['CLIENT', 'INFO']).catch(() => null)) ?? ''
+      this.#select(Number(/ db=(\d+)/.exec(info)?.[1] ?? this.db))
+    }
     if (isOver) this.#endTransaction()
     return {reply, from: connection.address}
+  }
+
+  #isSelecting(name: string): boolean {
+    return this.db !== undefined && (name === 'SELECT' || name === 'RESET')
+  }
+
+  #select(db: number): void {
+    this.#client.cut()
+    this.#options = {...this.#options, db}
+    this.#client = new ClusterClient(this.#candidates, this.#options)
   }
 
   async #pin(address: Address): Promise<Transaction> {

@@ -211,7 +211,7 @@ export class Console {
     const more = [...(isJson && !isHelp ? ['--json'] : []), ...(isYes && takesYes && !isHelp ? ['--yes'] : [])]
     // The home may have gone since somebody asked it something.
     await session.look()
-    const nodes = [session.home, ...session.masters.filter((address) => address !== session.home)]
+    const nodes = session.nodesFor(words[0] === 'exec' || words[0] === 'bench')
     return runAdmin({words: [...words, ...more], out, password, nodes, hasPerson: isInteractive})
   }
 
@@ -317,7 +317,8 @@ export class Console {
 
   /** Errors: E_REFUSED. */
   async #requireConfirmation(words: readonly Word[]): Promise<void> {
-    const why = whyDangerous(words.map(({text}) => text))
+    const texts = words.map(({text}) => text)
+    const why = whyDangerous(texts, this.#o.session.db)
     if (why === undefined || this.#o.isYes) return
     if (!this.#o.isInteractive) throw new KvError('E_REFUSED', why, 'Start `kv repl` with --yes to do it.')
     if (!(await this.#o.confirm(why))) throw new KvError('E_REFUSED', 'Nothing was done.')

@@ -11,8 +11,10 @@ const DANGEROUS: Readonly<Record<string, string>> = {
   'DEBUG SLEEP': 'DEBUG SLEEP lets all clients of the node wait.',
 }
 
-/** A sentence, or undefined if it is harmless. */
-export function whyDangerous(words: readonly string[]): string | undefined {
+/** A sentence, or undefined if it is harmless. `db`: the database that is selected. */
+export function whyDangerous(words: readonly string[], db?: number): string | undefined {
   const [first = '', second = ''] = words.map((word) => word.toUpperCase())
+  if (first === 'FLUSHDB' && db !== undefined) return `FLUSHDB deletes every key of database ${db}.`
+  if (first === 'FLUSHALL' && db !== undefined) return 'FLUSHALL deletes every key of every database.'
   return DANGEROUS[`${first} ${second}`] ?? DANGEROUS[first]
 }

@@ -20,6 +20,9 @@ import {runTerminal} from './terminal.ts'
 export interface RunConsole {
   readonly seeds: readonly Address[]
   readonly password: string | undefined
+  readonly db?: number | undefined
+  /** What was typed, if `seeds` are the standalone ports that were found by it. */
+  readonly named?: readonly Address[]
   readonly commands: Parameters<typeof adminCommands>[0]
   readonly isJson: boolean
   readonly isYes: boolean
@@ -34,9 +37,9 @@ export interface RunConsole {
 
 /** Resolves to true if nothing went wrong, or a person saw it. Errors: E_CONNECT and its kin if no node answers. */
 export async function runConsole(options: RunConsole): Promise<boolean> {
-  const {password, errorStyle, seeds} = options
+  const {password, errorStyle, seeds, db, named} = options
   const note = (text: string): void => void process.stderr.write(`${errorStyle.dim(text)}\n`)
-  const session = await ClusterSession.connect(seeds, {password}, note)
+  const session = await ClusterSession.connect(seeds, {password, db}, note, named)
   try {
     const [docs, table] = [await session.ask('COMMAND', 'DOCS'), await session.ask('COMMAND')]
     const catalogue = new Catalogue(adminCommands(options.commands), parseDocs(docs, table))
@@ -96,12 +99,13 @@ async function talk({session, catalogue, nodes, console, note, options}: Talk): 
   })
 }
 
-/** `demo1234 127.0.0.1:7379> `: which cluster, which of its nodes, and whether a transaction is open. */
+/** `demo1234 127.0.0.1:7379> `: which cluster, which of its nodes, which database, and whether a transaction is open. */
 function promptOf(session: ClusterSession, nodes: Nodes, style: ChalkInstance): string {
   const columns = process.stdout.columns || 80
   const address = formatAddress(session.home)
   const name =
     nodes.clusterName === '' || columns < 2 * (address.length + nodes.clusterName.length) ? '' : `${nodes.clusterName} `
+  const database = session.db === undefined ? '' : `[${session.db}]`
   const mark = session.isInTransaction ? '(tx)> ' : '> '
-  return `${style.dim(name)}${style.green(columns < 2 * address.length ? '' : address)}${mark}`
+  return `${style.dim(name)}${style.green(columns < 2 * address.length ? '' : address)}${database}${mark}`
 }

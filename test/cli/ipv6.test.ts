@@ -1,7 +1,8 @@
 /** A cluster on IPv6 addresses: nodes that join, redirects, the command line and the client library. */
 import {networkInterfaces} from 'node:os'
 import {expect, onTestFinished, test} from 'vitest'
-import {clusterClient} from '../../src/cli/connect.ts'
+import {nodeAddresses} from '../../src/cli/connect.ts'
+import {ClusterClient} from '../../src/client/cluster-client.ts'
 import {connect} from '../../src/client/index.ts'
 import {formatAddress} from '../../src/base/address.ts'
 import {replyText} from '../../src/client/reply.ts'
@@ -18,7 +19,7 @@ test('nodes join, MOVED is followed, and each is named in brackets', async (cont
   const second = await liveNode({host: HOST, join: [address]})
   const node = formatAddress(address)
   expect(node).toBe(`[::1]:${address.port}`)
-  const client = clusterClient({node})
+  const client = new ClusterClient(nodeAddresses(node))
   onTestFinished(() => client.close())
   await waitFor('both have buckets', async () => {
     await client.refresh()

@@ -78,7 +78,7 @@ describe('addresses', () => {
     expect(refusal(() => requireAddress('redis://:secret@h:1'))).toContain('--password-file')
     expect(refusal(() => requireAddress('rediss://h:1'))).toContain('asks for TLS, which kv does not speak')
     expect(refusal(() => requireAddress('http://h:1/'))).toContain('http:// is no address of a kv node')
-    expect(refusal(() => requireAddress('redis://h:1/5'))).toContain('kv has one database')
+    expect(refusal(() => requireAddress('redis://h:1/5'))).toContain('names database 5')
   })
 
   test('a host to listen on is one address, without a port', () => {

@@ -21,6 +21,7 @@ export interface BenchPlan {
   /** Of one cluster; the first that answers will do. */
   readonly nodes: readonly Address[]
   readonly password: string | undefined
+  readonly db?: number | undefined
   readonly mix: readonly Share[]
   readonly clients: number
   readonly pipeline: number
@@ -64,7 +65,7 @@ interface Bench {
 
 /** Errors: those of `ClusterClient.connect`, and E_CLOSED_MAYBE or E_TIMEOUT while loading. */
 export async function runBench(plan: BenchPlan, watch: BenchWatch): Promise<BenchOutcome> {
-  const client = await ClusterClient.connect(plan.nodes, {password: plan.password})
+  const client = await ClusterClient.connect(plan.nodes, {password: plan.password, db: plan.db})
   try {
     const masters = client.map.masters.length
     if (masters === 0) throw new KvError('E_CONNECT', 'No node serves any bucket.')
@@ -163,7 +164,8 @@ function lanesOf(
     openLane: async (lane) => {
       const address = homeOf(lane)
       try {
-        return await Lane.open({address, password: plan.password, source: sources[lane]!, stats, inFlightMax, follow})
+        const {password, db} = plan
+        return await Lane.open({address, password, db, source: sources[lane]!, stats, inFlightMax, follow})
       } catch (error) {
         // Another node may have taken over from this one.
         client.refreshSoon()

@@ -29,6 +29,7 @@ export type Follow = (operation: number, element: number) => Promise<Reply>
 export interface LaneOptions {
   readonly address: Address
   readonly password: string | undefined
+  readonly db?: number | undefined
   readonly source: RequestSource
   readonly stats: Stats
   /** Most requests in flight; rounded up to a power of two. */
@@ -59,7 +60,7 @@ export class Lane {
   #endedBy: KvError | undefined
   #isOver = false
 
-  /** Connects and authenticates. Errors: E_CONNECT, E_AUTH. */
+  /** Connects, authenticates and selects. Errors: E_CONNECT, E_AUTH, E_USAGE. */
   static async open(options: LaneOptions): Promise<Lane> {
     let onBytes: (length: number, bytes: Uint8Array) => void = () => undefined
     const onread = {
@@ -70,18 +71,25 @@ export class Lane {
       },
     }
     const socket = await openSocket(options.address, {onread})
-    if (options.password !== undefined) {
+    const ask = (request: readonly string[], code: 'E_AUTH' | 'E_USAGE'): Promise<void> => {
       const counter = new ReplyCounter()
-      const authenticated = new Promise<void>((resolve, reject) => {
+      const answered = new Promise<void>((resolve, reject) => {
         onBytes = (length, bytes) => {
           if (counter.count(bytes as Buffer, length) === 0) return
           if (counter.firstError === undefined) resolve()
-          else reject(new KvError('E_AUTH', counter.firstError))
+          else reject(new KvError(code, counter.firstError))
         }
         socket.once('close', () => reject(new KvError('E_CONNECT', 'The node closed the connection at once.')))
       })
-      socket.write(encodeRequest(['AUTH', options.password]))
-      await authenticated
+      socket.write(encodeRequest(request))
+      return answered
+    }
+    try {
+      if (options.password !== undefined) await ask(['AUTH', options.password], 'E_AUTH')
+      if (options.db) await ask(['SELECT', String(options.db)], 'E_USAGE')
+    } catch (error) {
+      socket.destroy()
+      throw error
     }
     const lane = new Lane(socket, options)
     onBytes = (length, bytes) => lane.#takeBytes(bytes as Buffer, length)
