@@ -15,6 +15,9 @@ import {NEEDS} from './left-out.ts'
 const LIBRARIES: Readonly<Record<string, () => boolean>> = {
   'python3-redis': () => imports('redis'),
   'python3-yaml': () => imports('yaml'),
+  'python3-celery': () => imports('celery'),
+  'python3-rq': () => imports('rq'),
+  'python3-django-redis': () => imports('django_redis'),
   Linux: () => process.platform === 'linux',
   'libhiredis-dev': () => existsSync('/usr/include/hiredis/hiredis.h') && hasProgram('gcc'),
 }

@@ -1,0 +1,113 @@
+/**
+ * Applications that know no cluster, as they come, each with a database of its own. All are connected to one node of three, while their databases are moved and
+ * their master is stopped and killed. That node stays: a reply that is lost on a worker's own socket is lost with any server.
+ *
+ * @module-tag slow
+ */
+import {afterAll, beforeAll, expect, test} from 'vitest'
+import {tagBucket} from '../../../src/base/database-tag.ts'
+import {moveBuckets} from '../../../src/cli/move-buckets.ts'
+import {nodeBinary} from '../../support/paths.ts'
+import {hasProgram, needsPrograms} from '../../support/programs.ts'
+import {rawConnection} from '../../support/raw-connection.ts'
+import {waitFor} from '../../support/wait.ts'
+import {ProcessCluster, type NodeProcess} from '../processes.ts'
+import {Application, type Recipe} from './application.ts'
+
+const PYTHON = '/usr/bin/python3'
+
+const RECIPES: readonly Recipe[] = [
+  {
+    name: 'Celery',
+    needs: ['python3-celery', 'python3-redis'],
+    producer: [PYTHON, 'celery_jobs.py'],
+    worker: [PYTHON, '-m', 'celery', '-A', 'celery_jobs', 'worker', '--pool', 'solo'],
+    isIdleAtKill: true,
+  },
+  {
+    name: 'Sidekiq',
+    needs: ['sidekiq'],
+    producer: ['ruby', 'sidekiq_jobs.rb'],
+    worker: ['sidekiq', '-r', './sidekiq_jobs.rb', '-c', '2'],
+  },
+  {
+    name: 'RQ',
+    needs: ['python3-rq'],
+    producer: [PYTHON, 'rq_jobs.py'],
+    worker: [PYTHON, '-c', 'from rq.cli import main; main()', 'worker'],
+    isIdleAtKill: true,
+  },
+  {name: "Django's cache", needs: ['python3-django-redis'], producer: [PYTHON, 'django_cache.py']},
+  // Sidekiq brings Ruby and its client.
+  {name: 'a cache of MSET and MGET', needs: ['sidekiq'], producer: ['ruby', 'fragment_cache.rb']},
+  {name: 'redis-py', needs: ['python3-redis'], producer: [PYTHON, 'plain_redis.py']},
+  {name: 'ioredis', needs: [], producer: [nodeBinary(), 'node-client.ts', 'ioredis']},
+  {name: 'node-redis', needs: [], producer: [nodeBinary(), 'node-client.ts', 'node-redis']},
+]
+
+let cluster: ProcessCluster | undefined
+const applications: Application[] = []
+
+async function allGoOn(): Promise<void> {
+  await Promise.all(applications.map((application) => application.goesOn()))
+}
+
+async function moveAllTo(nodes: ProcessCluster, {port}: NodeProcess): Promise<void> {
+  await nodes.linked(async (link) => {
+    const toId = (await link.state()).members.find((member) => member.port === port)!.id
+    const buckets = RECIPES.map((_, db) => tagBucket(db)).sort((a, b) => a - b)
+    const {signal} = new AbortController()
+    const {blocked} = await moveBuckets({link, buckets, toId, timeoutMs: 60_000, signal, onProgress: () => undefined})
+    expect(blocked).toEqual([])
+  })
+  await allGoOn()
+}
+
+async function idleWorkers(port: number): Promise<void> {
+  const connection = await rawConnection(port)
+  const pausing = applications.map(async (application) => {
+    const db = RECIPES.findIndex(({name}) => name === application.name)
+    if (!RECIPES[db]!.isIdleAtKill) return []
+    await application.pause()
+    return [db]
+  })
+  for (const db of (await Promise.all(pausing)).flat())
+    await waitFor(`a worker waits in database ${db}`, async () =>
+      (await connection.call('CLIENT', 'LIST')).includes(`flags=b db=${db} `),
+    )
+  connection.close()
+}
+
+beforeAll(async () => {
+  const nodes = (cluster = await ProcessCluster.start(3, {standalonePort: 0}))
+  await nodes.settled(2)
+  const [entry, stopped, killed] = nodes.nodes as [NodeProcess, NodeProcess, NodeProcess]
+  const {members} = await nodes.linked((link) => link.state())
+  const port = members.find((member) => member.port === entry.port)!.standalonePort!
+  for (const [db, recipe] of RECIPES.entries())
+    if (recipe.needs.every(hasProgram)) applications.push(new Application(recipe, `redis://127.0.0.1:${port}/${db}`))
+  await allGoOn()
+  await moveAllTo(nodes, entry)
+  await moveAllTo(nodes, stopped)
+  expect(await stopped.stop()).toBe(0)
+  await stopped.start(nodes.ports)
+  await nodes.settled(2)
+  await moveAllTo(nodes, killed)
+  expect(applications.flatMap((application) => application.lines('errors'))).toEqual([])
+  await idleWorkers(port)
+  await killed.kill()
+  for (const application of applications) application.resume()
+  await allGoOn()
+}, 300_000)
+
+afterAll(async () => {
+  await Promise.all(applications.map((application) => application.stop()))
+  await cluster?.stop()
+})
+
+test.each(RECIPES)('$name loses nothing that was acknowledged', async ({name, needs}) => {
+  needsPrograms(...needs)
+  const application = applications.find((one) => one.name === name)!
+  await application.finish()
+  expect(application.lines('errors').filter((text) => !text.includes('outcome unknown'))).toEqual([])
+})
