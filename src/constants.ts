@@ -270,6 +270,8 @@ export const REPLICAS_MAX = 4
 export const COPIES_MAX = REPLICAS_MAX + 2
 /** Nodes of one cluster: they have numbers of one byte in the map. */
 export const MEMBERS_MAX = 250
+/** Of one `kv node start --cores`; each is a member. */
+export const CORES_MAX = 64
 /** Buckets of one node that the planner has under way at once. */
 export const PLAN_BUCKETS_MAX = 512
 /** A node with heavy buckets keeps at least this part of an even share of the others: requests go where buckets are. */

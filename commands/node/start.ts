@@ -1,13 +1,14 @@
 import {mkdirSync} from 'node:fs'
 import {dirname} from 'node:path'
 import {Flags} from '@oclif/core'
+import {starterOfCores} from '../../src/cli/cores/start.ts'
 import {amountOf, wholeNumber} from '../../src/cli/flags.ts'
 import {nodeBanner} from '../../src/cli/node-banner.ts'
 import {NodeCommand} from '../../src/cli/node-command.ts'
 import {networkOptions, nodeFlags, type NodeFlags} from '../../src/cli/node-flags.ts'
 import {prose} from '../../src/cli/prose.ts'
 import {refuseRedisFile} from '../../src/cli/redis-file.ts'
-import {DATABASES_MAX, REPLICAS_MAX} from '../../src/constants.ts'
+import {CORES_MAX, DATABASES_MAX, REPLICAS_MAX} from '../../src/constants.ts'
 import {KvError} from '../../src/errors.ts'
 import {FSYNC_MODES, type FsyncMode} from '../../src/base/fsync-mode.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
@@ -33,6 +34,7 @@ export default class NodeStart extends NodeCommand {
   static override examples = [
     '<%= config.bin %> node start',
     {description: 'Keep the data over a crash:', command: '<%= config.bin %> node start --data-dir ./data'},
+    {description: 'On four cores:', command: '<%= config.bin %> node start --cores 4 --data-dir ./data'},
     {
       description: 'Everything that a data log holds, in a new cluster:',
       command: '<%= config.bin %> node start --data-dir ./new --load ./log',
@@ -51,6 +53,11 @@ export default class NodeStart extends NodeCommand {
       helpValue: 'dir',
       description:
         'Keeps all that the node has, and is made if missing. Without it a crash of all copies loses the data.',
+    }),
+    cores: wholeNumber({
+      min: 1,
+      max: CORES_MAX,
+      description: 'Run this many nodes as one, on --port and the ports after it; default 1.',
     }),
     'standalone-port': wholeNumber({
       min: 0,
@@ -118,8 +125,9 @@ export default class NodeStart extends NodeCommand {
     const {flags} = await this.parse(NodeStart)
     for (const path of [flags.load, flags['save-file']]) refuseRedisFile(path)
     const options = nodeOptions(flags)
-    if (options.saveFile !== undefined) makeFolderOf(options.saveFile)
-    await this.keepRunning(options, flags, (node) => nodeBanner(node, options, this.style))
+    const starter = await starterOfCores(flags.cores, options.dataDir, flags['log-level'])
+    if (options.saveFile !== undefined && !starter) makeFolderOf(options.saveFile)
+    await this.keepRunning(options, flags, (node) => nodeBanner(node, options, this.style), starter)
   }
 }
 

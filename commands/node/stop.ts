@@ -17,6 +17,7 @@ export default class NodeStop extends BaseCommand {
   static override description = prose`
     Asks the node to stop and waits until it has: clients get the replies they wait for, and its buckets go to the
     other nodes of its cluster. The last node keeps them in its data dir, and writes its savefile, if it has one.
+    The cores of one \`kv node start --cores\` stop together, whichever of them is named.
 
     A last node that holds keys and has neither would take them with it; then this refuses (exit code 6) unless
     --yes is given.

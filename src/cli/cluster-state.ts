@@ -6,6 +6,7 @@ import {formatAddress, type Address} from '../base/address.ts'
 import {parseBuckets} from '../base/bucket-ranges.ts'
 import {BUCKET_COUNT, DEFAULT_PORT} from '../constants.ts'
 import {KvError} from '../errors.ts'
+import type {CorePlace} from '../base/core-place.ts'
 import type {FsyncMode} from '../base/fsync-mode.ts'
 import {requireAddress} from './addresses.ts'
 import {cleanTyped, typedList} from './typed.ts'
@@ -27,6 +28,7 @@ export interface MemberState {
   readonly peerPort: number
   /** What fails together with it; older nodes do not say it. */
   readonly zone?: string
+  readonly core?: CorePlace
   readonly slot: number
   readonly isVoterOnly: boolean
   /** A data-log node: is it to be waited for, and is it? */

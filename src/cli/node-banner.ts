@@ -12,7 +12,9 @@ export function nodeBanner(node: RunningNode, options: NodeOptions, style: Chalk
   const local = shellAddress(reachable(address))
   const self = selfCommand()
   const facts: [string, string][] = [
-    ['node id', node.nodeId],
+    node.cores
+      ? ['cores', `${node.cores.length}, on ports ${node.cores.map(({port}) => port).join(', ')}`]
+      : ['node id', node.nodeId],
     ['data dir', dataText(node, options)],
     ...saveFileFact(options),
     ['memory', memoryText(options)],
@@ -47,8 +49,9 @@ function reachable(address: Address): Address {
   return address.host === '::' ? {host: '::1', port: address.port} : address
 }
 
-function dataText({keysLoaded}: RunningNode, {dataDir}: NodeOptions): string {
-  const loaded = keysLoaded === 1 ? '1 key loaded' : `${formatCount(keysLoaded)} keys loaded`
+function dataText({keysLoaded, cores}: RunningNode, {dataDir}: NodeOptions): string {
+  const keys = keysLoaded === 1 ? '1 key loaded' : `${formatCount(keysLoaded)} keys loaded`
+  const loaded = cores && keysLoaded > 0 ? `${keys}, copies included` : keys
   return dataDir === undefined ? `none: keys live as long as the process (${loaded})` : `${dataDir} (${loaded})`
 }
 

@@ -2,23 +2,24 @@
 import {BaseCommand} from './base-command.ts'
 import {makeLogger} from './log.ts'
 import {outliveReader} from './pipe.ts'
-import {runNode} from './run-node.ts'
+import {runNode, type StartNode} from './run-node.ts'
 import type {NodeFlags} from './node-flags.ts'
 import type {NodeOptions, RunningNode} from '../node/options.ts'
 
 export abstract class NodeCommand extends BaseCommand {
-  /** Resolves when the node has ended; its exit code is the process'. `banner`: what a person sees when it is ready. Errors: those of `startNode`. */
+  /** Resolves when the node has ended; its exit code is the process'. `banner`: what a person sees when it is ready. `starter`: instead of `startNode`. Errors: those of `startNode`. */
   protected async keepRunning(
     node: NodeOptions,
     flags: Pick<NodeFlags, 'log-level' | 'stop-with-parent'>,
     banner: (node: RunningNode) => string,
+    starter?: StartNode,
   ): Promise<void> {
     outliveReader()
     const log = await makeLogger(flags['log-level'])
     const isBoundToParent = flags['stop-with-parent']
     const isJson = this.jsonEnabled()
     // The node brings the whole engine, which no other command should load.
-    const {startNode} = await import('../node/node.ts')
+    const start = starter ?? (await import('../node/node.ts')).startNode
     const ui = {
       banner: (running: RunningNode) => {
         if (process.stdout.isTTY) this.print(banner(running))
@@ -26,7 +27,7 @@ export abstract class NodeCommand extends BaseCommand {
       event: (event: unknown) => isJson && this.emitJson(event),
       log,
     }
-    const exit = await runNode({start: startNode, node, ui, source: process, isBoundToParent})
+    const exit = await runNode({start, node, ui, source: process, isBoundToParent})
     process.exitCode = exit.exitCode
   }
 }

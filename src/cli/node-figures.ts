@@ -42,7 +42,7 @@ export interface NodeRow {
 /** All nodes of the cluster, those that should answer asked at once. Errors: none, they are part of the answer. */
 export function listNodes(state: ClusterState, password: string | undefined, asked: Address): Promise<NodeRow[]> {
   return Promise.all(
-    state.members.map(async (member): Promise<NodeRow> => {
+    coresTogether(state.members).map(async (member): Promise<NodeRow> => {
       if (member.isDown) return {member, figures: undefined, error: undefined}
       // What a node without a cluster calls itself may be an address for others.
       const address = isAlone(state) ? asked : {host: member.host, port: member.port}
@@ -54,4 +54,11 @@ export function listNodes(state: ClusterState, password: string | undefined, ask
       }
     }),
   )
+}
+
+/** The cores of a machine follow each other, where the first of them stands. */
+function coresTogether(members: readonly MemberState[]): MemberState[] {
+  const placeOf = (member: MemberState): number =>
+    members.findIndex((other) => (member.core ? other.core?.of === member.core.of : other === member))
+  return members.toSorted((a, b) => placeOf(a) - placeOf(b) || (a.core?.index ?? 0) - (b.core?.index ?? 0))
 }

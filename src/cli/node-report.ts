@@ -20,12 +20,15 @@ const COLUMNS: readonly Column[] = [
 
 export function nodesTable(state: ClusterState, rows: readonly NodeRow[], style: ChalkInstance, width: number): string {
   const isZoned = hasNamedZones(state)
+  const hasCores = rows.some(({member}) => member.core)
   const cells = rows.map(({member, figures}) => [
     ...memberCells(state, member, style),
     ...(figures ? figureCells(figures) : ['-', '-', '-', '-', '-']),
     ...(isZoned ? [zoneOfMember(member)] : []),
+    ...(hasCores ? [member.core ? `${member.core.index} of ${member.core.of}` : '-'] : []),
   ])
-  return renderTable(isZoned ? [...COLUMNS, {title: 'ZONE', rank: 5}] : COLUMNS, cells, style.bold, width)
+  const more = [...(isZoned ? ['ZONE'] : []), ...(hasCores ? ['CORE'] : [])].map((title) => ({title, rank: 5}))
+  return renderTable([...COLUMNS, ...more], cells, style.bold, width)
 }
 
 function figureCells(figures: Figures): string[] {
@@ -54,6 +57,7 @@ export function nodeJson(state: ClusterState, {member, figures, error}: NodeRow)
       address: addressOf(member),
       peerAddress: formatAddress(peerOf(member)),
       zone: zoneOfMember(member),
+      ...(member.core && {core: member.core}),
     },
     ...{role, isLeader: state.leader === id, isVoter, isVoterOnly, isDown, isLeaving, masters, copies, syncing},
     version: figures?.get('kv_version') ?? null,

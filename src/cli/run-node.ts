@@ -37,6 +37,7 @@ export type NodeEvent =
       readonly adminPort: number | null
       readonly standalonePort: number | null
       readonly pid: number
+      readonly cores?: RunningNode['cores']
     }
   | {readonly event: 'stopping'; readonly cause: string}
   | {readonly event: 'notStopped'; readonly message: string}
@@ -72,6 +73,7 @@ export async function runNode(options: RunOptions): Promise<NodeExit> {
     adminPort: node.admin?.port ?? null,
     standalonePort: node.standalone?.port ?? null,
     pid: process.pid,
+    ...(node.cores && {cores: node.cores}),
   })
   ui.banner(node)
   const exit = await node.stopped

@@ -10,7 +10,7 @@ import {isError, replyEntries, replyText, type Reply} from '../client/reply.ts'
 import {openSocket} from '../client/socket.ts'
 import {EXIT, KvError} from '../errors.ts'
 import {parseState, type MemberState} from './cluster-state.ts'
-import {keysOf, parseFigures} from './node-figures.ts'
+import {keysOf, nodeFigures, parseFigures} from './node-figures.ts'
 import {shellAddress} from './shell.ts'
 import {formatCount} from './units.ts'
 
@@ -45,10 +45,12 @@ export async function stopNode(options: StopOptions): Promise<StopResult> {
   try {
     // Not DBSIZE: without a majority that waits for a leader, and such nodes must stop, too.
     const figures = parseFigures(replyText(await connection.call(['INFO'])) ?? '')
-    const keys = keysOf(figures)
-    // Its next start goes on with what is there.
-    const isLogged = figures.get('kv_aof_complete') === '1'
-    const heirs = countHeirs(await connection.send(['CLUSTER', 'STATE']), address)
+    const {heirs, siblings} = othersOf(await connection.send(['CLUSTER', 'STATE']), address)
+    const shares = await Promise.all(siblings.map((core) => nodeFigures(core, password).then(keysOf, () => 0)))
+    const keys = shares.reduce((sum, share) => sum + share, keysOf(figures))
+    // Its next start goes on with what is there. Cores finish the images of buckets that they have just passed each other.
+    const isLogging = figures.get('aof_enabled') === '1' && figures.get('aof_last_write_status') === 'ok'
+    const isLogged = siblings.length > 0 ? isLogging : figures.get('kv_aof_complete') === '1'
     const saveFile = heirs > 0 ? undefined : readSetting(await connection.call(['CONFIG', 'GET', 'save-file']))
     const isKept = heirs > 0 || keys === 0 || saveFile !== undefined || isLogged
     if (!isKept && !options.isForced) throw lossRefusal(address, keys)
@@ -56,7 +58,7 @@ export async function stopNode(options: StopOptions): Promise<StopResult> {
     const timer = setInterval(() => options.onWait(performance.now() - startedMs), POLL_INTERVAL_MS)
     try {
       await shutDown(connection, address)
-      await portClosed(address, startedMs + timeoutMs)
+      for (const one of [address, ...siblings]) await portClosed(one, startedMs + timeoutMs)
     } finally {
       clearInterval(timer)
     }
@@ -110,14 +112,16 @@ function lossRefusal(address: Address, keys: number): KvError {
   return new KvError('E_REFUSED', text, 'Add --yes to stop it all the same.')
 }
 
-/** Nodes that can take its buckets; none if it has none (a voter, a data log), or knows of no cluster. */
-function countHeirs(reply: Reply, address: Address): number {
-  if (isError(reply)) return 0
+/** `heirs`: nodes that can take its buckets; none if it has none (a voter, a data log), or knows of no cluster. `siblings`: cores that stop with it. */
+function othersOf(reply: Reply, address: Address): {heirs: number; siblings: readonly Address[]} {
+  if (isError(reply)) return {heirs: 0, siblings: []}
   const {members, self} = parseState(replyText(reply) ?? '', address)
-  if (members.find(({id}) => id === self)?.isVoterOnly) return 0
+  const own = members.find(({id}) => id === self)
+  const others = members.filter((member) => member !== own && !member.isDown)
+  const siblings = others.filter(({core}) => core && core.of === own?.core?.of)
   const isHeir = (member: MemberState): boolean =>
-    member.id !== self && !member.isDown && !member.isLeaving && !member.isVoterOnly
-  return members.filter(isHeir).length
+    !siblings.includes(member) && !member.isLeaving && !member.isVoterOnly
+  return {heirs: own?.isVoterOnly ? 0 : others.filter(isHeir).length, siblings}
 }
 
 /** The value in a reply to CONFIG GET; undefined if the node does not know the setting or it is empty. */

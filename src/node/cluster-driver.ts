@@ -185,7 +185,7 @@ export class ClusterDriver implements ClusterHost {
 
   /** Resolves when the node serves, or is at least a part of its cluster. `address`, `peerPort`: where it is found. Errors: E_JOIN, those of `brought`. */
   async begin(server: ClientServer, address: Address, peerPort: number, brought: Brought | null): Promise<void> {
-    const {nodeId: id, isVoterOnly, zone, join, dataLog, acceptsLoss} = this.#options
+    const {nodeId: id, isVoterOnly, zone, core, join, dataLog, acceptsLoss} = this.#options
     const {standalonePort} = server
     this.#held.server = server
     server.tunnels.attach(this.#net)
@@ -193,7 +193,7 @@ export class ClusterDriver implements ClusterHost {
     server.turn.beforeSend = () => this.#beforeReplies()
     this.#soughtAt = performance.now()
     const place = {...address, peerHost: address.host, peerPort, ...(dataLog && {log: dataLog.mode})}
-    const own = {isVoterOnly, version: KV_VERSION, ...(zone !== undefined && {zone})}
+    const own = {isVoterOnly, version: KV_VERSION, ...(zone !== undefined && {zone}), ...(core && {core})}
     this.#self = {id, incarnation: this.#incarnation, ...place, ...own, ...(standalonePort && {standalonePort})}
     const {isFounder, isNewcomer} = this
     this.#timer = setInterval(() => this.#tick(), TICK_MS)

@@ -1,5 +1,6 @@
 /** What the cluster driver of a node is told at its start, and where it keeps what it agreed on. */
 import type {Address} from '../base/address.ts'
+import type {CorePlace} from '../base/core-place.ts'
 import {FEATURE_LEVEL, tooOld} from '../base/feature-level.ts'
 import {KvError} from '../errors.ts'
 import {MemoryRaftStore} from './memory-raft-store.ts'
@@ -24,6 +25,7 @@ export interface ClusterDriverOptions {
   readonly isVoterOnly: boolean
   /** What fails together with the node; undefined: its host. */
   readonly zone: string | undefined
+  readonly core: CorePlace | undefined
   /** Clients' addresses of nodes of the cluster to be joined. */
   readonly join: readonly Address[]
   /** Buckets that are lost because this node's memory went with its last process begin empty. */
@@ -88,6 +90,7 @@ export function driverOptionsOf(
     fsync: options.fsync,
     isVoterOnly: options.isVoterOnly ?? false,
     zone: options.zone,
+    core: options.core?.place,
     join: options.join ?? [],
     acceptsLoss: options.acceptsLoss ?? false,
     plants: options.plants ?? new Set(),

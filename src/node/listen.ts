@@ -10,10 +10,12 @@ export interface Purpose {
   readonly flag: string
   /** The flag that chooses another address; `--host` if it is not said. */
   readonly hostFlag?: string
+  /** The cores of a machine all listen on it, and take turns. */
+  readonly isShared?: boolean
 }
 
 export const CLIENT_PORT: Purpose = {name: 'port', flag: '--port'}
-export const STANDALONE_PORT: Purpose = {name: 'standalone port', flag: '--standalone-port'}
+export const STANDALONE_PORT: Purpose = {name: 'standalone port', flag: '--standalone-port', isShared: true}
 
 /** Whether the port can be had, before a start that may take long. It is free again when this resolves. Errors: E_PORT_IN_USE, E_ADDRESS. */
 export async function tryPort(host: string, port: number): Promise<void> {
@@ -41,7 +43,7 @@ export function listenOn(
     }
     server.once('error', fail)
     try {
-      server.listen(options, begun)
+      server.listen({...options, exclusive: !purpose.isShared}, begun)
     } catch (error) {
       server.off('error', fail)
       fail(error as NodeJS.ErrnoException)
@@ -77,4 +79,15 @@ function listenError(
     )
   }
   return new KvError('E_ADDRESS', `cannot listen on ${name} ${port} of ${host}: ${error.message}`)
+}
+
+/** What clients are told: `host`, `host:port`, `[::1]:port`, or an IPv6 address as it is. */
+export function announced(text: string, port: number): {host: string; port: number} {
+  const match = /^(?:\[(.+)\](?::(\d+))?|([^:]*):(\d+))$/.exec(text)
+  const host = match ? (match[1] ?? match[3]!) : text
+  return {host: isWildcard(host) ? '127.0.0.1' : host, port: Number(match?.[2] ?? match?.[4] ?? port)}
+}
+
+function isWildcard(host: string): boolean {
+  return host === '0.0.0.0' || host === '::' || host === ''
 }

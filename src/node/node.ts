@@ -14,13 +14,14 @@ import {Engine} from '../core/engine.ts'
 import {Admin} from './admin/admin.ts'
 import {broughtBy} from './brought.ts'
 import {Collector} from './collector.ts'
+import {controlOf, type Supervisor} from './core-control.ts'
 import {DataDir, newNodeId} from './data-dir.ts'
 import {EngineHost} from './engine-host.ts'
 import {ClusterDriver} from './cluster-driver.ts'
 import {DataLog} from './data-log.ts'
 import {JournalFolder} from './journal-folder.ts'
 import {KvError} from '../errors.ts'
-import {tryPort} from './listen.ts'
+import {announced, tryPort} from './listen.ts'
 import {loadContent, loadSaved, requireNoLoad, whomToJoin} from './load-content.ts'
 import {outlives} from './leave-cluster.ts'
 import {DATABASES_DEFAULT, PEER_PORT_OFFSET} from '../constants.ts'
@@ -50,8 +51,12 @@ const LOG_NODE_DIR = 'node'
 const LOOPBACK = '127.0.0.1'
 const ERR_STARTING = 'ERR the node is still starting and has nothing to hand over or save: end its process with SIGTERM'
 
-/** Starts a node; resolves when it serves. Errors: KvError of the data dir, the savefile, the port. */
-export async function startNode(options: NodeOptions, log: NodeLog = SILENT_LOG): Promise<RunningNode> {
+/** Starts a node; resolves when it serves. `supervisor`: of one that is a core. Errors: KvError of the data dir, the savefile, the port. */
+export async function startNode(
+  options: NodeOptions,
+  log: NodeLog = SILENT_LOG,
+  supervisor?: Supervisor,
+): Promise<RunningNode> {
   tuneRuntime()
   const {dataLog} = options
   // A data-log node keeps its id beside the log.
@@ -60,7 +65,7 @@ export async function startNode(options: NodeOptions, log: NodeLog = SILENT_LOG)
   try {
     // Before much is loaded for nothing.
     if (dataDir || (await hasContent(options))) await tryPort(options.host, options.port)
-    return await startWith(options, log, dataDir)
+    return await startWith(options, log, dataDir, supervisor)
   } catch (error) {
     await dataDir?.release()
     throw error
@@ -71,7 +76,12 @@ async function hasContent({load, saveFile}: NodeOptions): Promise<boolean> {
   return load !== undefined || (saveFile !== undefined && (await savefileExists(saveFile)))
 }
 
-async function startWith(wanted: NodeOptions, log: NodeLog, dataDir: DataDir | null): Promise<RunningNode> {
+async function startWith(
+  wanted: NodeOptions,
+  log: NodeLog,
+  dataDir: DataDir | null,
+  supervisor: Supervisor | undefined,
+): Promise<RunningNode> {
   const nodeId = dataDir?.nodeId ?? newNodeId()
   const {stored, options, isShut} = await openPast(wanted, nodeId, dataDir)
   const host = new EngineHost(options, log)
@@ -86,20 +96,17 @@ async function startWith(wanted: NodeOptions, log: NodeLog, dataDir: DataDir | n
   const phase = {isServing: false}
   const watched = {engine, phase: () => ({...phase, isStopping: shutdown.isStopping}), clients: server.connections}
   const admin = options.adminPort === undefined ? null : new Admin(watched)
-  const shutdown = makeShutdown(options, log, {engine, server, ticker, saver, dataDir, driver, admin})
+  const parts = {engine, server, ticker, saver, dataDir, driver, admin, supervisor}
+  const shutdown = makeShutdown(options, log, parts)
+  supervisor?.attach(controlOf(engine, shutdown, admin))
   host.connect({
-    server,
-    ticker,
-    saver,
+    ...{server, ticker, saver, ...disks},
     meet: (address) => driver.meet(address),
-    dataLog: disks.dataLog,
-    journal: disks.journal,
-    shutdown: (wanted) => (phase.isServing ? shutDownFor(shutdown, wanted) : Promise.resolve(ERR_STARTING)),
+    shutdown: (wanted) => (phase.isServing ? shutDownFor(shutdown, wanted, supervisor) : Promise.resolve(ERR_STARTING)),
   })
   let keysLoaded: number
   try {
-    await admin?.listen(options.adminHost ?? LOOPBACK, options.adminPort!)
-    const port = await server.listen(options.host, options.port, options.standalonePort)
+    const port = await takePorts(options, parts)
     const loading = loadAll(engine, options, {...disks, driver, saver}, log)
     const {loaded, content} = await openWhileLoading(server, engine, loading, isShut)
     keysLoaded = engine.keyspace.keyCount
@@ -111,6 +118,7 @@ async function startWith(wanted: NodeOptions, log: NodeLog, dataDir: DataDir | n
     const placed = async (): Promise<void> => void (loaded && noteLoaded(log, loaded, await saver!.markUsed()))
     const brought = broughtBy(loaded, content, driver.rejoin, placed)
     await openWhenLate(server, engine, driver.begin(server, host.address, peerPort, brought), isShut)
+    if (options.core?.isLate) await server.listenStandalone(options.host, options.standalonePort)
   } catch (error) {
     server.abandon()
     ticker.stop()
@@ -121,26 +129,36 @@ async function startWith(wanted: NodeOptions, log: NodeLog, dataDir: DataDir | n
   serve(server, engine)
   phase.isServing = true
   noteServing(log, options, {nodeId, port: server.port, keys: engine.keyspace.keyCount})
+  return {nodeId, keysLoaded, ...portsOf(options, parts), stop: (why) => shutdown.stop(why), stopped: shutdown.stopped}
+}
+
+/** Resolves with the client port. The admin port of a core is its supervisor's. Errors: E_PORT_IN_USE, E_ADDRESS. */
+async function takePorts(options: NodeOptions, {server, admin}: Parts): Promise<number> {
+  const {host, port, standalonePort, core} = options
+  if (core) admin?.watch()
+  else await admin?.listen(options.adminHost ?? LOOPBACK, options.adminPort!)
+  server.standalonePort = standalonePort
+  return server.listen(host, port, core?.isLate ? undefined : standalonePort)
+}
+
+function portsOf({host}: NodeOptions, {server, admin}: Parts): Pick<RunningNode, 'address' | 'standalone' | 'admin'> {
   return {
-    nodeId,
-    address: {host: options.host, port: server.port},
-    ...(server.standalonePort !== undefined && {standalone: {host: options.host, port: server.standalonePort}}),
-    keysLoaded,
+    address: {host, port: server.port},
+    ...(server.standalonePort !== undefined && {standalone: {host, port: server.standalonePort}}),
     ...(admin && {admin: admin.address}),
-    stop: (cause) => shutdown.stop(cause),
-    stopped: shutdown.stopped,
   }
 }
 
 /** Where it writes: the changes of its whole cluster, or what it holds itself. */
 function disksOf(
-  {dataLog, isVoterOnly}: NodeOptions,
+  {dataLog, isVoterOnly, core}: NodeOptions,
   nodeId: string,
   dataDir: DataDir | null,
   log: NodeLog,
 ): {readonly dataLog: DataLog | null; readonly journal: JournalFolder | null} {
   if (dataLog) return {dataLog: new DataLog(dataLog, nodeId, log), journal: null}
-  return {dataLog: null, journal: dataDir && !isVoterOnly ? new JournalFolder(dataDir.path, nodeId, log) : null}
+  const keepsData = !isVoterOnly && (core?.keepsData ?? true)
+  return {dataLog: null, journal: dataDir && keepsData ? new JournalFolder(dataDir.path, nodeId, log) : null}
 }
 
 /** What the node begins with. Errors: those of its log, of what --load names, of the savefile. */
@@ -161,9 +179,14 @@ async function loadAll(
 }
 
 /** For a client that sent SHUTDOWN: an error text if the node goes on. */
-async function shutDownFor(shutdown: Shutdown, options: ShutdownOptions): Promise<string | null> {
+async function shutDownFor(
+  shutdown: Shutdown,
+  options: ShutdownOptions,
+  supervisor: Supervisor | undefined,
+): Promise<string | null> {
   try {
-    await shutdown.join('SHUTDOWN', options)
+    supervisor?.shutDown(options)
+    await (supervisor ? shutdown.stopped : shutdown.join('SHUTDOWN', options))
     return null
   } catch (error) {
     return `ERR Errors trying to SHUTDOWN: ${error instanceof Error ? error.message : String(error)}`
@@ -206,10 +229,11 @@ interface Parts {
   readonly dataDir: DataDir | null
   readonly driver: ClusterDriver
   readonly admin: Admin | null
+  readonly supervisor: Supervisor | undefined
 }
 
 function makeShutdown(options: NodeOptions, log: NodeLog, parts: Parts): Shutdown {
-  const {engine, server, ticker, saver, dataDir, driver, admin} = parts
+  const {engine, server, ticker, saver, dataDir, driver, admin, supervisor} = parts
   const shutdown = new Shutdown({
     log,
     stopListening: () => server.stopListening(),
@@ -219,6 +243,13 @@ function makeShutdown(options: NodeOptions, log: NodeLog, parts: Parts): Shutdow
     leave: (isHasty, maySave) =>
       driver.leave({isHasty, stranded: () => void saveStranded(maySave ? saver : null, log)}),
     stay: () => driver.stay(),
+    ...(supervisor && {drained: () => supervisor.drained()}),
+    dismissClients: () => {
+      const clients = [...server.connections.values()].filter(({awaitsStop}) => !awaitsStop)
+      for (const client of clients) client.end()
+      return clients.length === 0
+    },
+    isLogBusy: () => engine.cluster?.journal?.isBusy ?? false,
     hold: () => engine.pause.hold(),
     release: (isStopping) => engine.release(isStopping),
     arrivalCount: () => server.received + server.bytesIn,
@@ -302,15 +333,4 @@ async function saveStranded(saver: Saver | null, log: NodeLog): Promise<void> {
     (error: unknown) =>
       log.error({error: String(error)}, `${what}. Its savefile was not written: its data would be gone`),
   )
-}
-
-/** What clients are told: `host`, `host:port`, `[::1]:port`, or an IPv6 address as it is. */
-function announced(text: string, port: number): {host: string; port: number} {
-  const match = /^(?:\[(.+)\](?::(\d+))?|([^:]*):(\d+))$/.exec(text)
-  const host = match ? (match[1] ?? match[3]!) : text
-  return {host: isWildcard(host) ? '127.0.0.1' : host, port: Number(match?.[2] ?? match?.[4] ?? port)}
-}
-
-function isWildcard(host: string): boolean {
-  return host === '0.0.0.0' || host === '::' || host === ''
 }

@@ -1,5 +1,6 @@
 /** What a node is started with, and what the one who started it can do with it. `startNode` in `node.ts` takes and returns these. */
 
+import type {CorePlace} from '../base/core-place.ts'
 import type {FsyncMode} from '../base/fsync-mode.ts'
 
 export type EvictionPolicy =
@@ -56,10 +57,20 @@ export interface NodeOptions {
   readonly secret?: string
   /** Buckets whose only copy went with the last process of this node begin empty. */
   readonly acceptsLoss?: boolean
+  /** It is one of the cores of `kv node start --cores`. */
+  readonly core?: CoreOptions
   /** Faults on purpose (KV_PLANT). */
   readonly plants?: ReadonlySet<string>
   /** Where to dial peers instead of their own address (host:port), so that a tester can stand between (KV_PEER_VIA). */
   readonly peerVia?: ReadonlyMap<string, NodeAddress>
+}
+
+export interface CoreOptions {
+  readonly place: CorePlace
+  /** False: its data dir is only for its id and its votes. */
+  readonly keepsData: boolean
+  /** Other cores serve the standalone port already: it takes none of those clients before it serves, too. */
+  readonly isLate: boolean
 }
 
 export interface DataLogOptions {
@@ -95,6 +106,8 @@ export interface RunningNode {
   /** Absent without --standalone-port. */
   readonly standalone?: NodeAddress
   readonly keysLoaded: number
+  /** With --cores: each as it was at the start. `nodeId` and `address` are those of the first. */
+  readonly cores?: readonly {readonly nodeId: string; readonly port: number; readonly pid: number}[]
   /** Where those who watch it ask; absent without --admin-port. */
   readonly admin?: NodeAddress
   /**

@@ -103,12 +103,15 @@ export class ClientServer implements ConnectionPool {
   /** Takes the port; clients may connect but are not served before `open`. Resolves with the port. Errors: E_PORT_IN_USE, E_ADDRESS. */
   async listen(host: string, port: number, standalonePort?: number): Promise<number> {
     this.port = await listenOn(this.#server, {host, port, backlog: BACKLOG}, CLIENT_PORT)
-    if (standalonePort !== undefined) {
-      const place = {host, port: standalonePort, backlog: BACKLOG}
-      this.standalonePort = await listenOn(this.#standalone, place, STANDALONE_PORT)
-    }
+    await this.listenStandalone(host, standalonePort)
     this.#fit()
     return this.port
+  }
+
+  /** Undefined: it has none. Errors: as `listen`. */
+  async listenStandalone(host: string, port: number | undefined): Promise<void> {
+    if (port === undefined) return
+    this.standalonePort = await listenOn(this.#standalone, {host, port, backlog: BACKLOG}, STANDALONE_PORT)
   }
 
   /** Clients for whom there is no descriptor would be cut off without a word: the limit goes down, so that they are told. */

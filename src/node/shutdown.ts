@@ -33,6 +33,11 @@ const ARRIVED_MS = 250
 
 const DEFAULT_OPTIONS: ShutdownOptions = {mode: 'default', isNow: false, isForced: false}
 
+export interface StopOrder extends ShutdownOptions {
+  /** It stays a member and keeps its buckets: all nodes that could take them are cores that stop with it. */
+  readonly isInPlace?: boolean
+}
+
 export interface ShutdownParts {
   readonly log: NodeLog
   stopListening(): void
@@ -44,6 +49,12 @@ export interface ShutdownParts {
   readonly leave?: (isHasty: () => boolean, maySave: boolean) => Promise<boolean>
   /** The stop was called off. */
   readonly stay?: () => void
+  /** For a stop in place: says that this node owes no reply, and resolves when none of the others does. */
+  readonly drained?: () => Promise<void>
+  /** Ends the connections of this node's own clients, but for one that sent SHUTDOWN; true if none is left. */
+  readonly dismissClients?: () => boolean
+  /** Images are on their way into the node's own log. */
+  readonly isLogBusy?: () => boolean
   /** Writes wait from now on. */
   hold(): void
   /** Those that wait are executed after all, or, if the node stops, refused. */
@@ -95,7 +106,7 @@ export class Shutdown {
   }
 
   /** Fires the event, or waits for its end if it was fired already: nothing is lost because two clients send SHUTDOWN. */
-  async join(cause: string, options: ShutdownOptions = DEFAULT_OPTIONS): Promise<NodeExit> {
+  async join(cause: string, options: StopOrder = DEFAULT_OPTIONS): Promise<NodeExit> {
     if (this.#running) return this.#running
     this.#parts.log.info({cause}, 'shutting down')
     this.#running = this.#run(cause, options)
@@ -121,15 +132,17 @@ export class Shutdown {
     this.#parts.closeClients(true)
   }
 
-  async #run(cause: string, options: ShutdownOptions): Promise<NodeExit> {
+  async #run(cause: string, options: StopOrder): Promise<NodeExit> {
     const parts = this.#parts
     const maySave = options.mode !== 'nosave'
-    const hasLeft = !options.isNow && parts.leave !== undefined && (await parts.leave(() => this.#isHasty, maySave))
+    const mayLeave = !options.isNow && !options.isInPlace
+    const hasLeft = mayLeave && parts.leave !== undefined && (await parts.leave(() => this.#isHasty, maySave))
     if (hasLeft) return this.#goodbye(cause)
     if (!options.isNow) await this.#untilQuiet()
     parts.stopListening()
     parts.hold()
-    if (!options.isNow) await this.#until(() => parts.busyCount() === 0, DRAIN_MS)
+    if (options.isInPlace && !options.isNow) await this.#drainTogether()
+    else if (!options.isNow) await this.#until(() => parts.busyCount() === 0, DRAIN_MS)
     const keys = parts.keyCount()
     const isLogged = parts.isLogged()
     const wantsSave = maySave && parts.save !== null
@@ -150,6 +163,18 @@ export class Shutdown {
     parts.log.info({cause, keys, saved: isSaved}, 'stopped')
     this.#settle(exit)
     return exit
+  }
+
+  /** The replies of the other cores need this one: its copies, its vote, and its answer to the writes that they have passed on. */
+  async #drainTogether(): Promise<void> {
+    const parts = this.#parts
+    parts.release(true)
+    await this.#until(() => parts.busyCount() === 0 && !parts.isLogBusy?.(), DRAIN_MS)
+    // One that waits for a key on another core must be called back while that core can say that nothing was taken.
+    await this.#until(() => parts.dismissClients?.() ?? true, CLOSE_MS)
+    let areAllDrained = false
+    void parts.drained?.().then(() => (areAllDrained = true))
+    await this.#until(() => areAllDrained, DRAIN_MS + CLOSE_MS)
   }
 
   /** The buckets are with others. Clients are told so for a while, then sent away; there is nothing to save. */

@@ -26,6 +26,7 @@ import {keepSyncing, strike} from './map-strike.ts'
 import {NO_WEIGHTS, withWeights} from './map-weights.ts'
 import {Catalog, type CatalogEntry} from './catalog.ts'
 import {isCatalogEntry, levelNeeded, type EpochBuckets, type MapEntry} from './map-entry.ts'
+import type {CorePlace} from '../../base/core-place.ts'
 import {type FsyncMode} from '../../base/fsync-mode.ts'
 
 export {COPIES_MAX, NO_NODE}
@@ -51,6 +52,7 @@ export interface MemberInfo {
   /** What fails together with it; see base/zone.ts. Absent: its host. */
   readonly zone?: string
   readonly standalonePort?: number
+  readonly core?: CorePlace
 }
 
 export interface Member extends MemberInfo {

@@ -24,7 +24,7 @@ export interface Answer {
 }
 
 /** What is there for each path; `query`: what stands behind the `?`. */
-export type Routes = Readonly<Record<string, (query: URLSearchParams) => Answer>>
+export type Routes = Readonly<Record<string, (query: URLSearchParams) => Answer | Promise<Answer>>>
 
 export function textAnswer(status: number, body: string): Answer {
   return {status, type: 'text/plain; charset=utf-8', body}
@@ -46,7 +46,7 @@ export class AdminServer {
         keepAliveTimeout: ADMIN_REQUEST_TIMEOUT_MS,
         connectionsCheckingInterval: ADMIN_REQUEST_TIMEOUT_MS / 4,
       },
-      (request, response) => this.#answer(request, response),
+      (request, response) => void this.#answer(request, response),
     )
     this.#server.maxConnections = ADMIN_CONNECTIONS_MAX
     // Nothing moved on the socket for so long, in either direction: also one that reads nothing of its answer.
@@ -64,8 +64,8 @@ export class AdminServer {
     this.#server.closeAllConnections()
   }
 
-  #answer(request: IncomingMessage, response: ServerResponse): void {
-    const {status, type, body} = this.#answerTo(request)
+  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const {status, type, body} = await this.#answerTo(request)
     // Nobody here wants a body: what else comes on this connection is not waited for.
     const hasBody =
       request.headers['transfer-encoding'] !== undefined || Number(request.headers['content-length'] ?? 0) > 0
@@ -81,7 +81,7 @@ export class AdminServer {
     })
   }
 
-  #answerTo({method, url = ''}: IncomingMessage): Answer {
+  #answerTo({method, url = ''}: IncomingMessage): Answer | Promise<Answer> {
     const [path = '', query = ''] = url.split('?', 2)
     const route = Object.hasOwn(this.#routes, path) ? this.#routes[path] : undefined
     if (!route) return textAnswer(404, `nothing is here; there are ${Object.keys(this.#routes).join(', ')}\n`)

@@ -24,6 +24,7 @@ export class Admin {
   readonly #server: AdminServer
   readonly #readiness: Readiness
   #timer: NodeJS.Timeout | undefined
+  readonly routes: Readonly<Record<string, (query: URLSearchParams) => Answer>>
   /** Where it listens. */
   address: Address = {host: '', port: 0}
 
@@ -32,17 +33,23 @@ export class Admin {
     this.#parts = parts
     this.#readiness = new Readiness(engine, parts.phase)
     this.#meter = new ProcessMeter((ms) => engine.latency.note('gc', Date.now(), ms))
-    this.#server = new AdminServer({
+    this.routes = {
       '/metrics': () => this.#metrics(),
       '/livez': () => textAnswer(200, 'alive\n'),
       '/readyz': (query) => this.#readyz(query.has('verbose')),
       '/cluster': () => ({status: 200, type: 'application/json', body: `${JSON.stringify(describeCluster(engine))}\n`}),
-    })
+    }
+    this.#server = new AdminServer(this.routes)
   }
 
   /** Port 0: any free one. Errors: E_PORT_IN_USE, E_ADDRESS. */
   async listen(host: string, port: number): Promise<void> {
     this.address = {host, port: await this.#server.listen(host, port)}
+    this.watch()
+  }
+
+  /** Instead of `listen`, where another process serves the routes. */
+  watch(): void {
     this.#timer = setInterval(() => void this.#readiness.look(), READINESS_MS)
   }
 

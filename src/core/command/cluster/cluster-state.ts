@@ -117,7 +117,7 @@ function membersLine(
   member: Member,
   {masters, copies, syncing}: MemberBalance,
 ): object {
-  const {id, slot, incarnation, version} = member
+  const {id, slot, incarnation, version, standalonePort, core} = member
   const isVoter = (cluster?.raft.config.voters ?? [id]).includes(id)
   const link = cluster?.links.state(slot)
   return {
@@ -125,6 +125,8 @@ function membersLine(
     slot,
     incarnation,
     ...(version !== undefined && {version}),
+    ...(standalonePort !== undefined && {standalonePort}),
+    ...(core && {core}),
     level: levelOf(incarnation),
     role: cluster?.raft.leader === id ? 'leader' : isVoter ? 'voter' : 'learner',
     isVoter,

@@ -1,0 +1,7 @@
+/** Of a node that is one of the cores of `kv node start --cores`. */
+export interface CorePlace {
+  /** The same for all of them: host:port of the first. */
+  readonly of: string
+  /** From 0. */
+  readonly index: number
+}

@@ -1,0 +1,21 @@
+/** Whether `kv node start` runs a plain node or a supervisor of cores. */
+import {KvError} from '../../errors.ts'
+import type {LogLevel} from '../log.ts'
+import type {StartNode} from '../run-node.ts'
+import {coresIn} from './folder-names.ts'
+
+/** Undefined: a plain node. `count`: what --cores says. Errors: E_USAGE. */
+export async function starterOfCores(
+  count: number | undefined,
+  dataDir: string | undefined,
+  logLevel: LogLevel,
+): Promise<StartNode | undefined> {
+  const before = 1 + Math.max(0, ...(dataDir === undefined ? [] : await coresIn(dataDir)))
+  if (before === 1 && (count ?? 1) === 1) return undefined
+  if (count === undefined) {
+    const text = `The data dir ${dataDir} is of ${before} cores, and one node would have only a part of it.`
+    throw new KvError('E_USAGE', text, `Add --cores ${before}, or --cores 1 to gather the data on one.`)
+  }
+  const {startCores} = await import('./supervisor.ts')
+  return (options, log) => startCores(options, {count, logLevel}, log)
+}
