@@ -43,7 +43,7 @@ describe('what is not there', () => {
     [['bench', '--seconds', '-5'], 'kv: '],
     [['exec'], 'Missing argument COMMAND.'],
     [['log', 'start'], '--dir is missing.'],
-    [['buckets', 'list', '5'], '"kv buckets list" takes no argument, but was given "5".'],
+    [['node', 'list', '5'], '"kv node list" takes no argument, but was given "5".'],
     [['exec', 'subscribe', 'a'], 'SUBSCRIBE does not give one reply'],
   ])('kv %j is a usage error', async (args, message) => {
     const {exit, stdout, stderr} = await kv(args)
