@@ -13,6 +13,7 @@ import {parseState, type MemberState} from './cluster-state.ts'
 import {keysOf, nodeFigures, parseFigures} from './node-figures.ts'
 import {shellAddress} from './shell.ts'
 import {formatCount} from './units.ts'
+import {fromClusterPort} from './cluster-port.ts'
 
 const POLL_INTERVAL_MS = 100
 
@@ -45,7 +46,7 @@ export async function stopNode(options: StopOptions): Promise<StopResult> {
   try {
     // Not DBSIZE: without a majority that waits for a leader, and such nodes must stop, too.
     const figures = parseFigures(replyText(await connection.call(['INFO'])) ?? '')
-    const {heirs, siblings} = othersOf(await connection.send(['CLUSTER', 'STATE']), address)
+    const {heirs, siblings} = othersOf(fromClusterPort(await connection.send(['CLUSTER', 'STATE']), address), address)
     const shares = await Promise.all(siblings.map((core) => nodeFigures(core, password).then(keysOf, () => 0)))
     const keys = shares.reduce((sum, share) => sum + share, keysOf(figures))
     // Its next start goes on with what is there. Cores finish the images of buckets that they have just passed each other.
