@@ -130,7 +130,7 @@ export async function moveBuckets(options: MoveOptions): Promise<MoveResult> {
   let total = -1
   let already = 0
   let left = 0
-  let toldAbout = ''
+  let toldAbout: string | null = null
   const standing = (): {text: string; hint: string} => ({
     text: `${formatCount(total - left)} of ${formatCount(total)} buckets have moved. Those under way will still arrive.`,
     hint: 'Run the same command again to go on.',
@@ -156,6 +156,8 @@ export async function moveBuckets(options: MoveOptions): Promise<MoveResult> {
     total = Math.max(total, left)
     onProgress(total - left, total)
     const balancer = state.isBalancing ? `${state.leader} ${state.term}` : ''
+    // The claim also keeps a database from following its clients.
+    if (!state.members.some(({standalonePort}) => standalonePort)) toldAbout ??= ''
     if (balancer !== toldAbout && (await claim(link, plan))) toldAbout = balancer
     if (left === 0) return {moved: plan.already - already, already, blocked: plan.blocked}
     for (const entry of ordersFor(state, plan)) await link.change(entry)

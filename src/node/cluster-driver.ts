@@ -282,6 +282,7 @@ export class ClusterDriver implements ClusterHost {
     if (cluster.logDuty) return endDuty(cluster.logDuty, leaving.isHasty)
     const isOut = await leaveCluster(cluster, leaving)
     if (!isOut) return false
+    this.#held.server?.dismissStandalone()
     await this.#saveFacts(true)
     // The others keep the line until this node knows that it is out.
     this.#net.setPeers([])

@@ -147,6 +147,13 @@ export class ClientServer implements ConnectionPool {
     for (const socket of this.#early?.keys() ?? []) socket.destroy()
   }
 
+  /** A node that has left its cluster hears of no new master: its standalone clients go elsewhere, once they are answered. */
+  dismissStandalone(): void {
+    this.#standalone.close()
+    for (const connection of this.connections.values())
+      if (connection.router !== null && !connection.awaitsStop) connection.end()
+  }
+
   /** The node does not start after all. */
   abandon(): void {
     this.stopListening()

@@ -119,7 +119,8 @@ describe('through another node', () => {
     client.close()
     await untilBlocked(master, 0)
     expect(await pipeline(other, 'RPUSH q y', 'LLEN q')).toEqual([':1\r\n', ':1\r\n'])
-    await waitFor('the receipt is gone', async () => (await ask(master, 'KEYS', 'kv:receipt:*')) === '*0\r\n')
+    other.close()
+    await waitFor('the receipts are gone', async () => (await ask(master, 'KEYS', 'kv:receipt:*')) === '*0\r\n')
   })
 
   test('tracking and MONITOR hear of changes', async () => {
@@ -195,21 +196,23 @@ describe('when the master dies', () => {
     expect(await read(cache, 1)).toEqual([`>2\r\n${bulk('invalidate')}_\r\n`])
   })
 
-  test('an element that was popped, and whose reply died with it, is given once', async () => {
+  test('an element that was popped, and whose reply died with it, is given once, and its worker is spared errors', async () => {
     const client = await connect()
-    await client.call('RPUSH', 'q', ...Array.from({length: 20_000}, (_, i) => i))
+    await client.call('RPUSH', 'q', ...Array.from({length: 5_000}, (_, i) => i))
     const got: string[] = []
     const workers = Array.from({length: 100}, async () => {
       const worker = await connect()
       for (;;) {
         const [reply] = await pipeline(worker, 'BLPOP q 0.1')
         if (reply === '*-1\r\n') return
-        if (got.push(reply!) === 5_000) await master.kill()
+        if (got.push(reply!) === 2_000) void master.kill()
+        await pipeline(worker, 'INCR begun', 'MULTI', 'INCR done', 'EXEC')
       }
     })
     await Promise.all(workers)
     expect(got.filter((reply) => reply.startsWith('-'))).toEqual([])
-    expect([got.length, new Set(got).size]).toEqual([20_000, 20_000])
+    expect([got.length, new Set(got).size]).toEqual([5_000, 5_000])
+    expect(await client.call('MGET', 'begun', 'done')).toBe(`*2\r\n${bulk(5_000).repeat(2)}`)
   })
 
   test('and a majority with it, the node says CLUSTERDOWN and keeps the connection', async () => {

@@ -48,6 +48,8 @@ const EXAMPLES: Readonly<Record<MapEntry['type'], object>> = {
   'scripts-flushed': {flushes: 3},
   'swap-databases': {version: 0, token: 'abcdef0123', first: 0, second: 1},
   'database-events': {version: 0, token: 'abcdef0123', bits: 5},
+  pin: {node: NODE, buckets: '1'},
+  unpin: {},
   libraries: {version: 0, token: '0badcafe', removed: ['a'], added: [{name: 'b', source: '', functions: []}]},
 }
 
