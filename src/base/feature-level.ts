@@ -9,7 +9,8 @@
  *   4  `recovered` says whose copies have less
  *   5  lists, sets, sorted sets and streams; records of a range of a string;
  *      the entry `weights`, and copies of heavy buckets that outlast `down` and `out-of-sync`; data logs write new images as they come;
- *      scripts and functions in the agreed map, in savefiles (format 3) and in data logs
+ *      scripts and functions in the agreed map, in savefiles (format 3) and in data logs;
+ *      databases: tunnels, their entries of the catalog, rosters of subscribers
  *
  * A process says in its incarnation how far it can go: the only thing that nodes of level 1 carry everywhere as it is, hello, join, map and snapshot. Theirs have 16
  * digits; later ones have four more, the level.

@@ -14,7 +14,7 @@ import {waitFor} from '../support/wait.ts'
 const SERVING = /^kv (node|log) start\b/
 /** Show something until Ctrl-C. */
 const ENDLESS = /^kv (log tail .*-f|top|repl)\b/
-const PORT = /\b7[34]\d\d\b/g
+const PORT = /\b(?:7[34]|63)\d\d\b/g
 const COMMAND_TIMEOUT_MS = 120_000
 
 export interface Block {
