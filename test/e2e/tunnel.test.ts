@@ -141,6 +141,15 @@ describe('through another node', () => {
   })
 })
 
+test('a node without buckets takes commands, and hears what is published elsewhere', async () => {
+  const voter = await nodes.add({isVoterOnly: true, standalonePort: 0})
+  onTestFinished(async () => void (await nodes.nodes.pop()!.stop()))
+  const [subscriber, publisher] = [await connect(voter), await connect()]
+  expect((await pipeline(subscriber, 'INCR n', 'SUBSCRIBE news'))[0]).toBe(':1\r\n')
+  await waitFor('it is counted', async () => (await publisher.call('PUBLISH', 'news', 'x')) === ':1\r\n')
+  expect((await read(subscriber, 1))[0]).toContain('message')
+})
+
 describe('a move', () => {
   test('costs a pipeline no error, and does each write once', async () => {
     const client = await connect()

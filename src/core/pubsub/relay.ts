@@ -7,7 +7,7 @@
  *
  * From feature level 5 on the two highest bits of channelLength say whom the message is for (TO_* of pubsub.ts).
  *
- * Nodes that hold no buckets (voters, data logs) have no subscribers and are sent nothing.
+ * Nodes that hold no buckets (voters, data logs) have no subscribers and are sent nothing, unless they have a standalone port.
  *
  * Channel and message together may have 32 MB, where Redis' own limit for a subscriber's output ends: a larger packet would keep heartbeats waiting.
  */
@@ -17,13 +17,17 @@ import {Roster} from './roster.ts'
 import {TO_ALL} from './pubsub.ts'
 import {LEVEL_DATABASES} from '../database/databases.ts'
 import type {ClusterHost} from '../cluster/cluster-host.ts'
-import type {ClusterMap} from '../cluster/cluster-map.ts'
+import type {ClusterMap, MemberInfo} from '../cluster/cluster-map.ts'
 import type {Links} from '../cluster/links.ts'
 import type {PubSub, Relay} from './pubsub.ts'
 
 const HEAD_BYTES = 8
 const AUDIENCE_SHIFT = 30
 const LENGTH_MASK = (1 << AUDIENCE_SHIFT) - 1
+
+export function hasSubscribers({isVoterOnly, log, standalonePort}: MemberInfo): boolean {
+  return (!isVoterOnly && !log) || standalonePort !== undefined
+}
 
 export interface PeerRelayContext {
   readonly links: Links
@@ -81,7 +85,7 @@ export class PeerRelay implements Relay {
     const {selfId} = this.#c
     const members = this.#c.map().members.filter((member) => member !== null)
     if (!members.some(({id}) => id === selfId)) return []
-    return members.filter(({id, isVoterOnly, log}) => !isVoterOnly && !log && id !== selfId).map(({id}) => id)
+    return members.filter((member) => hasSubscribers(member) && member.id !== selfId).map(({id}) => id)
   }
 
   /** A packet of a peer: its messages are for subscribers here. A damaged rest is passed over. */

@@ -12,6 +12,7 @@ import {RELAY_GATHER_BYTES, RELAY_QUEUE_BYTES_MAX, ROSTER_BEAT_MS} from '../../c
 import {LEVEL_DATABASES} from '../database/databases.ts'
 import {MESSAGE_SUBSCRIBERS} from '../peer/message.ts'
 import {PATTERN} from './subscriptions.ts'
+import {hasSubscribers} from './relay.ts'
 import type {Link} from '../peer/link.ts'
 import type {PubSub} from './pubsub.ts'
 import type {PeerRelayContext} from './relay.ts'
@@ -79,7 +80,7 @@ export class Roster {
     const {members, level} = this.#c.map()
     const isWanted = level >= LEVEL_DATABASES && members.some((member) => member?.standalonePort !== undefined)
     this.#peers = (isWanted ? members : []).flatMap((member) => {
-      const link = member && !member.isDown && !member.isVoterOnly && this.#c.links.ofSlot(member.slot)
+      const link = member && !member.isDown && hasSubscribers(member) && this.#c.links.ofSlot(member.slot)
       return link && link.isConnected ? [link] : []
     })
     for (const link of this.#heard.keys()) if (link.isClosed) this.#heard.delete(link)

@@ -18,7 +18,6 @@ interface Way {
   readonly name: string
   readonly port: number
   readonly pids: readonly number[]
-  readonly prefix: string
 }
 
 /** Null: twemproxy is not installed. */
@@ -56,7 +55,7 @@ function cpuRows(ways: readonly Way[], rounds: number): Cell[][] {
       `${name} -P ${pipeline}, CPU us`,
       ...compare(ways, rounds, (way) => {
         const began = usedUs(way)
-        redisBenchmark(way.port, requests, pipeline, KEYS, [name!, `${way.prefix}__rand_int__`, ...rest])
+        redisBenchmark(way.port, requests, pipeline, KEYS, [name!, 'key:__rand_int__', ...rest])
         return (usedUs(way) - began) / requests
       }),
     ]),
@@ -65,7 +64,7 @@ function cpuRows(ways: readonly Way[], rounds: number): Cell[][] {
 
 /** At half of what the slowest way takes. */
 function latencyRow(ways: readonly Way[], rounds: number): Cell[] {
-  const run = ({port, prefix}: Way, ...more: string[]): ReturnType<typeof kvBench> =>
+  const run = ({port}: Way, ...more: string[]): ReturnType<typeof kvBench> =>
     kvBench(
       port,
       '--mix',
@@ -74,7 +73,7 @@ function latencyRow(ways: readonly Way[], rounds: number): Cell[] {
       `${KEYS}`,
       '--no-load',
       '--prefix',
-      prefix,
+      'key:',
       '--seconds',
       '3',
       ...more,
@@ -89,12 +88,12 @@ export async function runHop({rounds = 5}: Partial<PartOptions>): Promise<void> 
   await withNodes(2, 0, async ({nodes: [master, entry]}) => {
     const [near, far] = [master!.child!.pid, entry!.child!.pid]
     const ways: Way[] = [
-      {name: 'cluster port', port: master!.port, pids: [near], prefix: '{0}key:'},
-      {name: 'standalone port', port: master!.standalonePort, pids: [near], prefix: 'key:'},
-      {name: 'one hop', port: entry!.standalonePort, pids: [near, far], prefix: 'key:'},
-      {...redis, pids: [redis.pid], prefix: 'key:'},
+      {name: 'cluster port', port: master!.port, pids: [near]},
+      {name: 'standalone port', port: master!.standalonePort, pids: [near]},
+      {name: 'one hop', port: entry!.standalonePort, pids: [near, far]},
+      {...redis, pids: [redis.pid]},
     ]
-    const all = proxy ? [...ways, {...proxy, pids: [redis.pid, proxy.pid], prefix: 'key:'}] : ways
+    const all = proxy ? [...ways, {...proxy, pids: [redis.pid, proxy.pid]}] : ways
     for (const pid of all.flatMap(({pids}) => pids)) spawnSync('taskset', ['-acp', SERVER_CORE, `${pid}`])
     const title = 'Ratios to the cluster port; wanted: standalone port 1.03, one hop 2.2, its p99 2'
     // The proxy does not answer what kv bench asks first.

@@ -1,4 +1,4 @@
-/** Clusters of built nodes with standalone ports; database 0 is pinned to the first. */
+/** Clusters of built nodes with standalone ports; database 0 is pinned to the first. Without replicas that one has all buckets. */
 import {moveDatabase} from '../../e2e/moves.ts'
 import {NodeProcess, ProcessCluster} from '../../e2e/processes.ts'
 import {startChild, type Child} from '../../support/child.ts'
@@ -14,7 +14,9 @@ export async function withNodes(
 ): Promise<void> {
   class BuiltNode extends NodeProcess {
     protected override launch([member]: readonly NodeAddress[]): Child {
-      const place = member ? ['--join', `${member.host}:${member.port}`] : ['--replicas', `${replicas}`]
+      const place = member
+        ? ['--join', `${member.host}:${member.port}`, ...(replicas === 0 ? ['--voter-only'] : [])]
+        : ['--replicas', `${replicas}`]
       const ports = ['--port', `${this.port}`, '--standalone-port', '0', '--max-clients', '11000']
       return startChild(`${REPO_ROOT}bin/kv`, ['node', 'start', '--json', ...ports, ...place])
     }

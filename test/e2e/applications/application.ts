@@ -1,5 +1,5 @@
 /** An application in processes of its own, and what it has written down (journal.py). */
-import {existsSync, readFileSync, rmSync, writeFileSync} from 'node:fs'
+import {existsSync, readFileSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {startChild, type Child} from '../../support/child.ts'
 import {tempDir} from '../../support/temp.ts'
@@ -13,8 +13,6 @@ export interface Recipe {
   readonly producer: CommandLine
   /** Without one the producer reads back what it has stored, at its end. */
   readonly worker?: CommandLine
-  /** `ERR outcome unknown` for its own bookkeeping can end the worker, so the master is killed while the worker waits for a job. */
-  readonly isIdleAtKill?: boolean
 }
 
 export class Application {
@@ -31,7 +29,7 @@ export class Application {
     this.#worker = worker && start(worker)
   }
 
-  lines(name: 'acknowledged' | 'done' | 'errors' | 'paused'): string[] {
+  lines(name: 'acknowledged' | 'done' | 'errors'): string[] {
     const path = join(this.#journal, name)
     return existsSync(path) ? readFileSync(path, 'utf8').split('\n').slice(0, -1) : []
   }
@@ -42,16 +40,6 @@ export class Application {
       const before = this.lines(name).length
       await this.#until(`more are ${name}`, () => this.lines(name).length > before + 2)
     }
-  }
-
-  /** Resolves when the producer rests, and all that it has sent is done. */
-  async pause(): Promise<void> {
-    writeFileSync(join(this.#journal, 'pause'), '')
-    await this.#until('all are done', () => this.lines('paused').length > 0 && this.#missing().length === 0)
-  }
-
-  resume(): void {
-    rmSync(join(this.#journal, 'pause'), {force: true})
   }
 
   /** Resolves when the producer has ended well, and all that was acknowledged is done. */

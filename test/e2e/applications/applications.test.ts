@@ -9,8 +9,6 @@ import {tagBucket} from '../../../src/base/database-tag.ts'
 import {moveBuckets} from '../../../src/cli/move-buckets.ts'
 import {nodeBinary} from '../../support/paths.ts'
 import {hasProgram, needsPrograms} from '../../support/programs.ts'
-import {rawConnection} from '../../support/raw-connection.ts'
-import {waitFor} from '../../support/wait.ts'
 import {ProcessCluster, type NodeProcess} from '../processes.ts'
 import {Application, type Recipe} from './application.ts'
 
@@ -22,7 +20,6 @@ const RECIPES: readonly Recipe[] = [
     needs: ['python3-celery', 'python3-redis'],
     producer: [PYTHON, 'celery_jobs.py'],
     worker: [PYTHON, '-m', 'celery', '-A', 'celery_jobs', 'worker', '--pool', 'solo'],
-    isIdleAtKill: true,
   },
   {
     name: 'Sidekiq',
@@ -35,7 +32,6 @@ const RECIPES: readonly Recipe[] = [
     needs: ['python3-rq'],
     producer: [PYTHON, 'rq_jobs.py'],
     worker: [PYTHON, '-c', 'from rq.cli import main; main()', 'worker'],
-    isIdleAtKill: true,
   },
   {name: "Django's cache", needs: ['python3-django-redis'], producer: [PYTHON, 'django_cache.py']},
   // Sidekiq brings Ruby and its client.
@@ -63,21 +59,6 @@ async function moveAllTo(nodes: ProcessCluster, {port}: NodeProcess): Promise<vo
   await allGoOn()
 }
 
-async function idleWorkers(port: number): Promise<void> {
-  const connection = await rawConnection(port)
-  const pausing = applications.map(async (application) => {
-    const db = RECIPES.findIndex(({name}) => name === application.name)
-    if (!RECIPES[db]!.isIdleAtKill) return []
-    await application.pause()
-    return [db]
-  })
-  for (const db of (await Promise.all(pausing)).flat())
-    await waitFor(`a worker waits in database ${db}`, async () =>
-      (await connection.call('CLIENT', 'LIST')).includes(`flags=b db=${db} `),
-    )
-  connection.close()
-}
-
 beforeAll(async () => {
   const nodes = (cluster = await ProcessCluster.start(3, {standalonePort: 0}))
   await nodes.settled(2)
@@ -94,9 +75,7 @@ beforeAll(async () => {
   await nodes.settled(2)
   await moveAllTo(nodes, killed)
   expect(applications.flatMap((application) => application.lines('errors'))).toEqual([])
-  await idleWorkers(port)
   await killed.kill()
-  for (const application of applications) application.resume()
   await allGoOn()
 }, 300_000)
 

@@ -18,9 +18,6 @@ def note(name, text):
 def produce(step):
     """Calls step with 0, 1, 2 ... until there is a file `stop`. One that fails is not repeated."""
     for number in itertools.count():
-        while os.path.exists(path('pause')):
-            note('paused', number)
-            time.sleep(0.05)
         if os.path.exists(path('stop')):
             return
         try:

@@ -1,4 +1,4 @@
-# As journal.py, without pauses.
+# As journal.py.
 module Journal
   def self.path(name) = File.join(ENV.fetch('JOURNAL'), name)
 
