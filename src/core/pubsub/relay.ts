@@ -13,21 +13,17 @@
  */
 import {RELAY_GATHER_BYTES, RELAY_QUEUE_BYTES_MAX} from '../../constants.ts'
 import {MESSAGE_PUBLISH} from '../peer/message.ts'
-import {Roster} from './roster.ts'
+import {Roster, hasSubscribers} from './roster.ts'
 import {TO_ALL} from './pubsub.ts'
 import {LEVEL_DATABASES} from '../database/databases.ts'
 import type {ClusterHost} from '../cluster/cluster-host.ts'
-import type {ClusterMap, MemberInfo} from '../cluster/cluster-map.ts'
+import type {ClusterMap} from '../cluster/cluster-map.ts'
 import type {Links} from '../cluster/links.ts'
 import type {PubSub, Relay} from './pubsub.ts'
 
 const HEAD_BYTES = 8
 const AUDIENCE_SHIFT = 30
 const LENGTH_MASK = (1 << AUDIENCE_SHIFT) - 1
-
-export function hasSubscribers({isVoterOnly, log, standalonePort}: MemberInfo): boolean {
-  return (!isVoterOnly && !log) || standalonePort !== undefined
-}
 
 export interface PeerRelayContext {
   readonly links: Links
