@@ -48,8 +48,11 @@ export function replayLines(report: ReplayReport): string[] {
 }
 
 /** Lines about what is not. */
-export function replayRemarks({summary, refused, leftOut, verified}: ReplayReport): string[] {
-  const remarks: string[] = []
+export function replayRemarks({summary, refused, leftOut, verified, swapped}: ReplayReport): string[] {
+  const remarks = swapped.map(
+    ({db, tag}) =>
+      `After SWAPDB database ${db} has the tag {${tag}}, so the target has it as database ${tag}: swap it there, or replay with --db ${db}.`,
+  )
   const {unknown, unfinished, gaps, damages} = summary
   if (damages > 0) remarks.push(`The log is damaged in ${formatCount(damages)} places; what stood there is missing.`)
   const ofBuckets = (list: readonly number[], words: string): void => {

@@ -77,6 +77,8 @@ export interface ReplayReport {
   }
   /** Names of the libraries of functions that were loaded, or would be. */
   readonly libraries: string[]
+  /** Databases whose keys were written with another one's tag, which SWAPDB had given them. */
+  readonly swapped: {readonly db: number; readonly tag: number}[]
   /** Not written: their time has come. */
   readonly expired: {keys: number; fields: number}
   /** Fields with an expiry that the target cannot express: left out. */
@@ -189,6 +191,7 @@ class Run {
         expiring: 0,
       },
       libraries: [],
+      swapped: [],
       expired: {keys: 0, fields: 0},
       leftOut: none(),
       refused: none(),
@@ -198,6 +201,8 @@ class Run {
 
   async run(): Promise<ReplayReport> {
     await this.#loadLibraries()
+    const tags = this.#options.identity.db === undefined ? this.#rebuilt.catalog?.databaseTags : undefined
+    for (const [db, tag] of tags?.entries() ?? []) if (db !== tag) this.#report.swapped.push({db, tag})
     if (this.#options.isDryRun) {
       await this.#walk('count', async (entry) => this.#countKey(entry))
       return this.#report

@@ -82,4 +82,6 @@ test('a replay takes one database, as it is after SWAPDB, into another one', asy
   expect((await printed('exec --db 7 KEYS *')).split('\n').sort()).toEqual(['', 'a', '{b}c'])
   await printed(`log replay ${saveFile} --db 7 --key a* --to ${url}/0`)
   expect(await printed('exec --db 0 KEYS *')).toBe('a\n')
+  const {stderr} = await kv(`log replay ${saveFile} --to ${node} --mode overwrite --dry-run`.split(' '))
+  expect(stderr).toContain('database 7 has the tag {1}')
 })

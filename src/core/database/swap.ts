@@ -36,13 +36,11 @@ function swapKeys(c: Context, both: readonly [Database, Database]): void {
   const moved = both.flatMap((from, i) => {
     const {bucket, prefix} = both[1 - i]!
     c.spend?.(keyspace.tags.keys[from.tag]! * STEPS_PER_KEY)
-    return keyspace.tags
-      .nodes(from.bucket, from.tag)
-      .map((node) => ({
-        bucket,
-        key: Buffer.concat([prefix, nameOf(keyspace, from, node)]),
-        parcel: new Parcel(c, node),
-      }))
+    return keyspace.tags.nodes(from.bucket, from.tag).map((node) => ({
+      bucket,
+      key: Buffer.concat([prefix, nameOf(keyspace, from, node)]),
+      parcel: new Parcel(c, node),
+    }))
   })
   if (moved.some(({key}) => key.length > KEY_BYTES_MAX)) return c.fail(ERR_TOO_LONG)
   flushDatabases(c, both)
