@@ -25,6 +25,8 @@ export interface Attempt {
   readonly waitedMs: number
   /** Of a transaction: another master watched keys for it. */
   readonly isWatchLost: boolean
+  /** Its client waits no longer: it is answered from its receipt, or handed back. */
+  readonly isRecalled: boolean
 }
 
 export const NO_BUCKET = -1

@@ -6,7 +6,7 @@ import {Stage} from './server-support.ts'
 function attempt(stage: Stage, request: number | null, lines: readonly string[], isWatchLost = false): unknown {
   const client = stage.connect()
   client.session.database = 0
-  client.session.attempt = request === null ? null : {client: 'c', request, waitedMs: 0, isWatchLost}
+  client.session.attempt = request === null ? null : {client: 'c', request, waitedMs: 0, isWatchLost, isRecalled: false}
   return lines.map((line) => client.call(...line.split(' '))).at(-1)
 }
 

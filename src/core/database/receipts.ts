@@ -20,7 +20,7 @@ import type {Attempt} from '../session.ts'
 const UNKNOWN = Buffer.from(`-${ERR_OUTCOME_UNKNOWN}\r\n`)
 
 /** False if it was answered from its receipt, or that cannot be looked for here and now. Before all refusals, which would say that it was not done. */
-export function admitAttempt(c: Context, {client, request, isWatchLost}: Attempt): boolean {
+export function admitAttempt(c: Context, {client, request, isWatchLost, isRecalled}: Attempt): boolean {
   const {session, engine, keyspace, command} = c
   if (session.inTransaction ? command.fullName !== 'exec' : command.fullName === 'multi') return true
   const {tag, bucket} = c.database!
@@ -33,7 +33,10 @@ export function admitAttempt(c: Context, {client, request, isWatchLost}: Attempt
   const receipt = stringBytes(keyspace.memory, node !== 0 && isString(c, node) ? node : 0)
   const head = `${request} `
   session.isDirty ||= isWatchLost
-  if (receipt.toString('latin1', 0, head.length) !== head) return true
+  if (receipt.toString('latin1', 0, head.length) !== head) {
+    if (isRecalled) c.verdict = ELSEWHERE
+    return !isRecalled
+  }
   if (session.inTransaction) endTransaction(c)
   engine.gate?.touch(bucket, true)
   c.out.raw(receipt.subarray(head.length))

@@ -145,7 +145,13 @@ export class Courier implements LegOwner {
     const {name, engine} = this.#dispatch
     const waitedMs = this.solo === null ? 0 : Math.floor(performance.now() - this.solo.since)
     this.receiptIn = engine.databases.of(this.database)
-    return {client: `${name}:${this.#session.id}`, request: this.#requestNumber, waitedMs, isWatchLost}
+    return {
+      client: `${name}:${this.#session.id}`,
+      request: this.#requestNumber,
+      waitedMs,
+      isWatchLost,
+      isRecalled: this.recalled !== null,
+    }
   }
 
   #mayTry(tunnel: Tunnel | null): boolean {

@@ -59,17 +59,19 @@ export class Guest implements Router, StreamReader {
     this.#isThrottled = this.#stream.unreadBytes > TUNNEL_SESSION_BYTES
     if (this.#isThrottled) return PARKED
     const start = out.pos
+    const {attempt} = session
     const verdict = session.inTransaction
       ? this.#inTransaction(request, out)
       : this.#engine.execute(session, request, out)
     // The entry node has answered MULTI and what was queued.
     if (session.inTransaction) out.rewind(start)
-    else if (session.attempt !== null && verdict !== PARKED && !this.#engine.blocking.has(session))
-      session.attempt = null
+    else if (attempt !== null && verdict !== PARKED && !this.#engine.blocking.has(session)) session.attempt = null
     if (verdict === WAITING) this.#rephrase(out)
     if (verdict !== ELSEWHERE) return verdict
     this.#receipts.clear()
-    this.#writeLast(out, NOTE_HANDED_BACK)
+    const {roles, databases} = this.#engine
+    const isUnserved = attempt?.isRecalled && roles.isServing(databases.of(session.database).bucket)
+    this.#writeLast(out, isUnserved ? NOTE_UNSERVED : NOTE_HANDED_BACK)
     return DONE
   }
 

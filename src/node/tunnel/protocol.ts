@@ -21,15 +21,15 @@ export const NOTE = 38
 /** The next request was not executed, and no other will be in this stream. */
 export const NOTE_HANDED_BACK = 1
 /** The same of one that has waited for a key: so no master before this one has served it either. */
-export const NOTE_UNSERVED = 6
+export const NOTE_UNSERVED = 2
 /** The whole reply to a transaction. */
-export const NOTE_TRANSACTION = 2
+export const NOTE_TRANSACTION = 3
 /** A push for the client. */
-export const NOTE_MESSAGE = 3
+export const NOTE_MESSAGE = 4
 /** An array of keys that the client must forget; nothing: all. */
-export const NOTE_INVALIDATE = 4
+export const NOTE_INVALIDATE = 5
 /** The request waits, and is to be repeated in this form: XREAD with ids in place of `$`. */
-export const NOTE_REPHRASED = 5
+export const NOTE_REPHRASED = 6
 
 /** What the master must know of a session. */
 export interface SessionState {
