@@ -166,6 +166,8 @@ export const TUNNEL_HEARTBEAT_MS = 250
 export const TUNNEL_SILENCE_MS = 3_000
 /** So long requests wait for their database to have a master that can be reached; then CLUSTERDOWN. */
 export const DATABASE_PATIENCE_MS = 5_000
+/** A master whose lease has been over for so long executes nothing more for clients of databases. */
+export const CUT_OFF_MS = 300
 /** A database goes to the node that has brought this share of its requests, and at least so many, in each of so many rounds. */
 export const LOCALITY_SHARE = 0.9
 export const LOCALITY_REQUESTS_MIN = 100

@@ -242,3 +242,18 @@ describe('when the master dies', () => {
     expect(await pipeline(client, 'GET a', 'PING')).toEqual([down, '+PONG\r\n'])
   })
 })
+
+test('a master without a majority cuts who waits for it, then says CLUSTERDOWN, and serves again with one', async () => {
+  const [early, late] = [await connect(master), await connect(master)]
+  await early.call('SET', 'a', 1)
+  for (const node of [entry, third]) node.signal('SIGSTOP')
+  try {
+    send(early, 'SET b 1')
+    expect(String(await early.untilClosed(PATIENCE_MS))).toBe('')
+    expect(await pipeline(late, 'SET a 2', 'GET a')).toEqual(Array(2).fill('-CLUSTERDOWN The cluster is down\r\n'))
+  } finally {
+    for (const node of [entry, third]) node.signal('SIGCONT')
+  }
+  await nodes.settled(2)
+  expect(await pipeline(late, 'GET a')).toEqual([bulk(1)])
+})

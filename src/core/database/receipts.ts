@@ -24,7 +24,7 @@ export function admitAttempt(c: Context, {client, request, isWatchLost, isRecall
   const {session, engine, keyspace, command} = c
   if (session.inTransaction ? command.fullName !== 'exec' : command.fullName === 'multi') return true
   const {tag, bucket} = c.database!
-  if (!engine.roles.isServing(bucket)) {
+  if (!engine.roles.isServing(bucket) || engine.roles.isCutOff) {
     c.verdict = isElsewhere(engine.roles, bucket) ? ELSEWHERE : PARKED
     if (c.verdict === PARKED) engine.parking.wait(session, bucket)
     return false

@@ -20,8 +20,8 @@ const ERR_LARGE_SWAP = `ERR in a transaction SWAPDB moves each key, and at most 
 const ERR_WATCHED_OTHER = 'ERR a transaction must watch keys of the database that it uses'
 
 /** False also while the bucket is parked: its requests wait here. */
-export function isElsewhere({role}: Roles, bucket: number): boolean {
-  return role[bucket] === ROLE_FOREIGN || role[bucket] === ROLE_DOWN
+export function isElsewhere({role, isCutOff}: Roles, bucket: number): boolean {
+  return isCutOff || role[bucket] === ROLE_FOREIGN || role[bucket] === ROLE_DOWN
 }
 
 /** Gives the context its bucket and the keys their tag; false if the request is for another node. */

@@ -176,6 +176,16 @@ export class Gate {
       if (isLost || unproven.some((bucket) => bucket === ALL || fallen.has(bucket))) failed.add(session)
     }
     fallen.clear()
+    this.#abort(failed)
+  }
+
+  /** Cuts off those of these sessions whose replies wait. */
+  abortWhere(isMeant: (session: Session) => boolean): void {
+    this.#dropGone()
+    this.#abort(new Set(this.#barriers.map(({session}) => session).filter(isMeant)))
+  }
+
+  #abort(failed: ReadonlySet<Session>): void {
     if (failed.size === 0) return
     this.#retain(({session}) => !failed.has(session))
     for (const session of failed) this.#host.abort(session)

@@ -21,6 +21,8 @@ const IS_PARKED = [false, false, true, true, false]
 export class Roles {
   readonly role = new Uint8Array(BUCKET_COUNT)
   servingCount = BUCKET_COUNT
+  /** It has had no lease for a while (database/cut-off.ts). */
+  isCutOff = false
   /** The bucket is not served here any more, at least for now. */
   onLeft: (bucket: number) => void = () => undefined
   /** The bucket became another node's, or is not any more: what was counted of it here is over. */

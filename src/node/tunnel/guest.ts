@@ -4,6 +4,7 @@ import {NO_NODE} from '../../core/cluster/map-layout.ts'
 import {DONE, ELSEWHERE, PARKED, WAITING} from '../../core/command/context.ts'
 import {ERR_OUTCOME_UNKNOWN} from '../../core/database/forwarding.ts'
 import {dropReceipt} from '../../core/database/receipts.ts'
+import {isElsewhere} from '../../core/database/route.ts'
 import {untagged} from '../../core/database/tagging.ts'
 import {REPLY_ON} from '../../core/session.ts'
 import {endWatches} from '../../core/transaction/queue.ts'
@@ -70,7 +71,7 @@ export class Guest implements Router, StreamReader {
     if (verdict !== ELSEWHERE) return verdict
     this.#receipts.clear()
     const {roles, databases} = this.#engine
-    const isUnserved = attempt?.isRecalled && roles.isServing(databases.of(session.database).bucket)
+    const isUnserved = attempt?.isRecalled && !isElsewhere(roles, databases.of(session.database).bucket)
     this.#writeLast(out, isUnserved ? NOTE_UNSERVED : NOTE_HANDED_BACK)
     return DONE
   }

@@ -8,6 +8,7 @@
  * This file joins them, and is what the engine knows of them.
  */
 import {randomBytes} from 'node:crypto'
+import {lookAtLease} from '../../core/database/cut-off.ts'
 import {ERR_NO_MASTER} from '../../core/database/forwarding.ts'
 import {isElsewhere} from '../../core/database/route.ts'
 import {writeKeys} from '../../core/tracking/tracking.ts'
@@ -67,7 +68,10 @@ export class Tunnels implements Forwarding, Dispatch {
   }
 
   tick(): void {
-    if (this.engine.cluster) this.#pool.tick(this.engine.cluster.map)
+    const {cluster} = this.engine
+    if (cluster === null) return
+    lookAtLease(cluster)
+    this.#pool.tick(cluster.map)
     for (const listener of this.#listeners) listener.listen()
   }
 

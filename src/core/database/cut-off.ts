@@ -1,0 +1,14 @@
+/**
+ * A master without a majority holds replies until it has a lease again, however long. A cluster client has other nodes to ask; one of a database has only this
+ * one, and must be told. So soon nothing more is executed for it, and it waits for a master as on any node. What was executed and is never confirmed costs the
+ * session its connection, or its stream of a tunnel.
+ */
+import {CUT_OFF_MS, DATABASE_PATIENCE_MS} from '../../constants.ts'
+import {NO_DATABASE} from '../session.ts'
+import type {Cluster} from '../cluster/cluster.ts'
+
+export function lookAtLease({now, gate, roles}: Cluster): void {
+  const lapseMs = now - gate.leaseUntil
+  roles.isCutOff = lapseMs > CUT_OFF_MS
+  if (lapseMs > DATABASE_PATIENCE_MS) gate.abortWhere(({database}) => database !== NO_DATABASE)
+}
