@@ -62,7 +62,7 @@ function cpuRows(ways: readonly Way[], rounds: number): Cell[][] {
   )
 }
 
-/** At half of what the slowest way takes. */
+/** At half of what the slowest way takes. Tails vary more than CPU does, so there are more rounds. */
 function latencyRow(ways: readonly Way[], rounds: number): Cell[] {
   const run = ({port}: Way, ...more: string[]): ReturnType<typeof kvBench> =>
     kvBench(
@@ -79,7 +79,7 @@ function latencyRow(ways: readonly Way[], rounds: number): Cell[] {
       ...more,
     )
   const rate = Math.round(Math.min(...ways.map((way) => run(way).requestsPerSecond)) / 2)
-  return [`p99 at ${rate}/s, ms`, ...compare(ways, rounds, (way) => run(way, '--rate', `${rate}`).latencyMs.p99)]
+  return [`p99 at ${rate}/s, ms`, ...compare(ways, 2 * rounds, (way) => run(way, '--rate', `${rate}`).latencyMs.p99)]
 }
 
 export async function runHop({rounds = 5}: Partial<PartOptions>): Promise<void> {
