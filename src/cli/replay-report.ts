@@ -1,7 +1,7 @@
 /** What `kv log replay` says of a replay that ran through, for a person and for a machine, and with which exit code it ends. */
 import {formatBuckets} from '../base/bucket-ranges.ts'
 import {EXIT} from '../errors.ts'
-import type {Named, ReplayReport} from '../datalog/replay.ts'
+import type {Named, ReplayReport} from '../datalog/replay-result.ts'
 import {counted, formatBytes, formatCount} from './units.ts'
 
 /** 0: all is there. 7: something could not be brought over. 8: what is there is not what was sent. */

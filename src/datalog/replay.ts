@@ -18,6 +18,7 @@ import type {Written} from '../core/types/foreign.ts'
 import {readProgress, removeProgress, statePath, writeProgress} from './replay-state.ts'
 import {ReplayWindow} from './replay-window.ts'
 import type {BucketStore, RebuiltKey} from './bucket-store.ts'
+import type {Named, ReplayReport} from './replay-result.ts'
 import type {ReplayIdentity, ReplayProgress} from './replay-state.ts'
 import type {ReplayTarget, TargetFacts} from './replay-target.ts'
 import type {Rebuilt, RebuildSummary} from './rebuild.ts'
@@ -48,45 +49,6 @@ export interface ReplaySteps {
   readonly done: number
   readonly total: number
   readonly keys: number
-}
-
-/** A count, and the first few names. */
-export interface Named {
-  count: number
-  readonly names: string[]
-}
-
-export interface ReplayReport {
-  readonly summary: RebuildSummary
-  readonly target: TargetFacts
-  /** It went on with what an earlier run had begun. */
-  readonly isResumed: boolean
-  readonly isDryRun: boolean
-  /** Of this run; with `isDryRun`, what would be written. */
-  readonly written: {
-    keys: number
-    strings: number
-    maps: number
-    lists: number
-    sortedSets: number
-    sets: number
-    streams: number
-    fields: number
-    bytes: number
-    expiring: number
-  }
-  /** Names of the libraries of functions that were loaded, or would be. */
-  readonly libraries: string[]
-  /** Databases whose keys were written with another one's tag, which SWAPDB had given them. */
-  readonly swapped: {readonly db: number; readonly tag: number}[]
-  /** Not written: their time has come. */
-  readonly expired: {keys: number; fields: number}
-  /** Fields with an expiry that the target cannot express: left out. */
-  readonly leftOut: Named
-  /** Keys that the target refused, and why. */
-  readonly refused: Named
-  /** Keys read back, and those that differ. Buckets: that have a difference. */
-  readonly verified: {keys: number; buckets: number; readonly differing: Named; readonly differingBuckets: number[]}
 }
 
 /**
