@@ -14,6 +14,8 @@ export interface OwnLogFacts {
   readonly pendingBytes: number
   /** False: old files could not be removed. */
   readonly isUpkeepOk: boolean
+  /** By BGREWRITEAOF: those that succeeded; whole seconds that the last one took and the running one has taken, -1: there is none. */
+  readonly rewrites: {readonly count: number; readonly lastS: number; readonly currentS: number}
 }
 
 /** Reading a log into memory, from unix ms on. */
@@ -109,6 +111,8 @@ export interface Host {
   readLog(session: Session, from: {readonly segment: number; readonly offset: number}, bytes: number): string | null
   /** Starts a save; `session` is completed when it ends, or answered at once for a background one. Returns an error text if it cannot start. */
   save(session: Session | null, isBackground: boolean): string | null
+  /** Begins to replace the files of the node's own log by new images. Returns an error text if it cannot. */
+  rewriteLog(): string | null
   sessions(): Iterable<Session>
   /** Closes the connection, after its replies are sent. */
   close(session: Session): void

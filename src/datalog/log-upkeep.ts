@@ -39,6 +39,8 @@ export interface UpkeepOptions {
   readonly keepBytes?: number
   /** Remove segments whose last entry is older than so many days. Default: keep all. */
   readonly keepDays?: number
+  /** Remove the segments up to this one, whatever their size and age. Default: none. */
+  readonly discardUpTo?: number
   /** Compression or removal failed; the log itself goes on. */
   readonly onTrouble?: (error: KvError) => void
   /** Segments up to this one are too old or too much, but the present cannot be rebuilt without them. */
@@ -127,8 +129,8 @@ export class LogUpkeep {
   }
 
   async #removeOld({open, neededFrom, now}: Standing): Promise<void> {
-    const {keepBytes = Infinity, keepDays = Infinity} = this.#options
-    if (keepBytes === Infinity && keepDays === Infinity) return
+    const {keepBytes = Infinity, keepDays = Infinity, discardUpTo = 0} = this.#options
+    if (keepBytes === Infinity && keepDays === Infinity && discardUpTo === 0) return
     const names = await listSegments(this.#dir, this.#fs)
     const sizes = await Promise.all(names.map(async ({file}) => this.#sizeOf(file)))
     let total = sizes.reduce((sum, size) => sum + size, 0)
@@ -136,7 +138,7 @@ export class LogUpkeep {
     for (const [i, name] of names.entries()) {
       if (this.#isStopped) return
       if (name.number >= open) break
-      const isOld = await this.#isOlder(name, now - keepDays * DAY_MS)
+      const isOld = name.number <= discardUpTo || (await this.#isOlder(name, now - keepDays * DAY_MS))
       if (!isOld && total <= keepBytes) break
       if (name.number < neededFrom) await this.#remove(name.number)
       else if (isOld) tooOld = name.number

@@ -29,42 +29,20 @@ import {
 import {FolderInUse, type FolderLock} from '../disk/folder-lock.ts'
 import {logError, logInUse} from './log-errors.ts'
 import {nodeLogFileSystem, type LogFileSystem} from './log-fs.ts'
-import {recover, type LogCut, type Recovered} from './log-recovery.ts'
+import {recover, type Recovered} from './log-recovery.ts'
 import {OpenSegment} from './open-segment.ts'
 import {BLOCK_FOOT, BLOCK_HEAD_BYTES, BLOCK_MARK} from './segment-format.ts'
-import {LogUpkeep, type UpkeepOptions} from './log-upkeep.ts'
+import {LogUpkeep} from './log-upkeep.ts'
 import {isCatalogNote} from '../record/catalog.ts'
 import {LOG_NOTE} from '../record/log-entry.ts'
 import type {KvError} from '../errors.ts'
 import type {LogPositions} from '../record/log-position.ts'
+import type {LogWriterOptions} from './log-writer-options.ts'
 import type {SegmentTable} from './segment-table.ts'
 import type {LogIdentity, LogWriter} from './types.ts'
 
 const DAY_MS = 86_400_000
 const NOTHING = Buffer.alloc(0)
-
-export interface LogWriterOptions extends UpkeepOptions {
-  readonly identity: LogIdentity
-  /** Unix ms; default: the clock. */
-  readonly now?: number
-  /** A segment is sealed before it grows beyond this. Default LOG_SEGMENT_BYTES. */
-  readonly segmentBytes?: number
-  /** A segment is sealed when a day (UTC) has ended. Default true. */
-  readonly isDaily?: boolean
-  /** The number of the first segment, if the folder has none yet. Default 1. */
-  readonly firstSegment?: number
-  /** True while appends need not be synced at once. Default: they must. */
-  readonly isLazy?: () => boolean
-  /** All appends up to this one are on the disk. */
-  readonly onDurable?: (number: number) => void
-  /** Told once: nothing more will be durable. */
-  readonly onFailed?: (error: KvError) => void
-  /** What is to be known of the lock of a process that cannot be seen from here. */
-  readonly onLock?: (words: string) => void
-  /** A torn tail was cut off, before the writer is returned. */
-  readonly onCut?: (cut: LogCut) => void
-  readonly fs?: LogFileSystem
-}
 
 interface Entry {
   readonly kind: number
@@ -121,6 +99,8 @@ export class FolderWriter implements LogWriter {
   #offset: number
   #time: number
   #appended = 0
+  /** The next entry begins a segment. */
+  #isRotating = false
   /** The last note of the functions: each segment begins with it, so that it does not go with an old one. */
   #catalog: Buffer | null = null
   #queue: (Entry | Seal)[] = []
@@ -183,6 +163,12 @@ export class FolderWriter implements LogWriter {
   /** Buckets whose present cannot be rebuilt without this segment or one before it. */
   neededBy(segment: number): readonly number[] {
     return this.#table.neededBy(segment)
+  }
+
+  /** Seals the open segment before the next entry, however little it has. Returns the last segment that has entries from before. */
+  rotate(): number {
+    this.#isRotating = this.#table.blocks > 0
+    return this.#isRotating ? this.#number : this.#number - 1
   }
 
   /** What is appended must be well-formed and follow what is there (LogPositions); records of buckets of which the log has no image yet may be among it. */
@@ -254,11 +240,12 @@ export class FolderWriter implements LogWriter {
 
   #mustSeal(bytes: number): boolean {
     if (this.#table.blocks === 0) return false
-    if (this.#offset + bytes > this.#segmentBytes + (this.#catalog?.length ?? 0)) return true
+    if (this.#isRotating || this.#offset + bytes > this.#segmentBytes + (this.#catalog?.length ?? 0)) return true
     return this.#options.isDaily !== false && Math.floor(this.#time / DAY_MS) > Math.floor(this.#table.created / DAY_MS)
   }
 
   #seal(): void {
+    this.#isRotating = false
     const time = this.#time
     const foot = this.#table.encodeFoot(this.identity, this.#offset)
     this.#table.begin(++this.#number, time)

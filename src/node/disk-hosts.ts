@@ -46,5 +46,6 @@ export async function beginDisks(options: ClusterDriverOptions, owner: DiskOwner
     mode: () => owner.cluster()?.map.syncMode ?? 'everysec',
     keepBytes: () => 2 * Math.max(engine.keyspace.memory.usedBytes, JOURNAL_BYTES_MIN),
     renew: (buckets) => owner.input((core) => core.journal?.renew(buckets)),
+    note: (body) => owner.input((core) => core.journal?.note(body)),
   })
 }

@@ -148,6 +148,10 @@ export class EngineHost implements Host {
     return null
   }
 
+  rewriteLog(): string | null {
+    return this.#live.journal!.rewrite()
+  }
+
   *sessions(): Iterable<Session> {
     for (const {session} of this.#live.server.connections.values()) if (!session.isGone) yield session
   }

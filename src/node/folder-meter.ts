@@ -8,14 +8,12 @@ export class FolderMeter {
   /** Bytes of its files. */
   bytes = 0
   /** As it was when it was opened, or when old segments went last. */
-  get baseBytes(): number {
-    return Math.min(this.#baseBytes, this.bytes)
-  }
+  baseBytes = 0
 
   readonly #dir: string
   #timer: NodeJS.Timeout | undefined
-  #isLooking = false
-  #baseBytes = Infinity
+  #looking: Promise<void> | null = null
+  #isNew = true
 
   constructor(dir: string) {
     this.#dir = dir
@@ -24,8 +22,8 @@ export class FolderMeter {
   /** The folder was opened. */
   begin(): void {
     this.stop()
-    this.#baseBytes = Infinity
-    this.#timer = setInterval(() => void this.look(), LOOK_MS).unref()
+    this.#isNew = true
+    this.#timer = setInterval(() => void (this.#looking ?? this.look()), LOOK_MS).unref()
     void this.look()
   }
 
@@ -33,9 +31,14 @@ export class FolderMeter {
     clearInterval(this.#timer)
   }
 
+  /** Resolves when the figures are of a look that began after this call. */
   async look(): Promise<void> {
-    if (this.#isLooking) return
-    this.#isLooking = true
+    while (this.#looking) await this.#looking
+    this.#looking = this.#measure()
+    await this.#looking
+  }
+
+  async #measure(): Promise<void> {
     const names = await readdir(this.#dir).catch(() => [])
     const sizes = await Promise.all(
       names.map((name) =>
@@ -45,8 +48,10 @@ export class FolderMeter {
         ),
       ),
     )
-    this.bytes = sizes.reduce((total, size) => total + size, 0)
-    this.#baseBytes = this.baseBytes
-    this.#isLooking = false
+    const bytes = sizes.reduce((total, size) => total + size, 0)
+    if (this.#isNew || bytes < this.bytes) this.baseBytes = bytes
+    this.#isNew = false
+    this.bytes = bytes
+    this.#looking = null
   }
 }

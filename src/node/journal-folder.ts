@@ -19,11 +19,14 @@ import {clusterOfLog, openLogReader} from '../datalog/log-reader.ts'
 import {openLogWriter, type FolderWriter} from '../datalog/log-writer.ts'
 import {nodeLogFileSystem} from '../datalog/log-fs.ts'
 import {listSegments} from '../datalog/segment-files.ts'
-import {describeErrno, errnoCode, replaceFile} from '../disk/durable-file.ts'
+import {errnoCode, replaceFile} from '../disk/durable-file.ts'
 import {LOG_NOTE} from '../record/log-entry.ts'
 import {damaged, logError} from '../datalog/log-errors.ts'
 import {FolderMeter} from './folder-meter.ts'
+import {isDamage, notLoaded, systemWords} from './journal-errors.ts'
+import {rewriteJournal} from './journal-rewrite.ts'
 import {ReadingMeter} from './reading-meter.ts'
+import {SaveTimes} from './save-times.ts'
 import type {FsyncMode} from '../base/fsync-mode.ts'
 import type {JournalSink} from '../core/replication/journal.ts'
 import type {Engine} from '../core/engine.ts'
@@ -35,8 +38,6 @@ import type {NodeLog} from './log.ts'
 const FOLDER = 'log'
 const LIVES = 'lives.json'
 const OF_ANOTHER = 'what this node held is of a cluster that it is no member of; to begin a new one with it, use --load'
-/** What is wrong with the files, not with the disk. */
-const DAMAGE: readonly string[] = ['E_LOG_DAMAGED', 'E_LOG_MISSING', 'E_LOG_FORMAT']
 
 /** What the node's last life knew of its cluster. */
 export interface JournalPast {
@@ -61,6 +62,7 @@ export interface JournalHost {
   keepBytes(): number
   /** Old segments can go when these buckets have new images. */
   renew(buckets: readonly number[]): void
+  note(body: Buffer): void
 }
 
 interface Waiting {
@@ -91,6 +93,9 @@ export class JournalFolder implements JournalSink {
   /** Old segments could not be removed. */
   #isUpkeepOk = true
   readonly #meter: FolderMeter
+  readonly #rewrites = new SaveTimes()
+  /** Of the present writer: what a rewrite has replaced. */
+  #discardUpTo = 0
 
   constructor(dataDir: string, nodeId: string, log: NodeLog) {
     this.dir = join(dataDir, FOLDER)
@@ -146,7 +151,32 @@ export class JournalFolder implements JournalSink {
 
   get facts(): OwnLogFacts {
     const {bytes, baseBytes} = this.#meter
-    return {bytes, baseBytes, pendingBytes: this.#writer?.pendingBytes ?? 0, isUpkeepOk: this.#isUpkeepOk}
+    const {count, lastS, currentS} = this.#rewrites
+    const pendingBytes = this.#writer?.pendingBytes ?? 0
+    return {bytes, baseBytes, pendingBytes, isUpkeepOk: this.#isUpkeepOk, rewrites: {count, lastS, currentS}}
+  }
+
+  /** Begins to replace all files by new images. Returns an error text if it cannot. */
+  rewrite(): string | null {
+    const [writer, host] = [this.#writer, this.#host]
+    if (this.#rewrites.currentS >= 0) return 'ERR Background append only file rewriting already in progress'
+    if (!writer || !host) return `ERR the log of this node cannot be written: ${this.#problem || 'it is not open yet'}`
+    this.#isUpkeepOk = true
+    const problem = (): string => {
+      if (writer !== this.#writer) return this.#problem || 'the disk has failed meanwhile'
+      if (host.mode() === 'no') return 'the cluster writes nothing to its disks any more'
+      return this.#isUpkeepOk ? '' : 'old segments could not be removed'
+    }
+    const discardUpTo = (segment: number): void => void (this.#discardUpTo = segment)
+    const rewritten = rewriteJournal(this.dir, writer, {...host, discardUpTo, problem}).then(() => this.#meter.look())
+    this.#rewrites.of(rewritten).then(
+      () => this.#log.info({dir: this.dir, bytes: this.#meter.bytes}, 'the log was rewritten'),
+      (error: unknown) => {
+        this.#isUpkeepOk = false
+        this.#log.warn({dir: this.dir, error: String(error)}, 'the log was not rewritten; nothing is lost')
+      },
+    )
+    return null
   }
 
   /** This life is noted before the cluster hears of it. Errors: the disk's. */
@@ -232,6 +262,8 @@ export class JournalFolder implements JournalSink {
     const made = await mkdir(this.dir, {recursive: true})
     if (made !== undefined) await this.#writeLives()
     const host = (): JournalHost | null => this.#host
+    const discardUpTo = (): number => this.#discardUpTo
+    this.#discardUpTo = 0
     const proof = Promise.withResolvers<void>()
     // The core's number of an entry less the writer's.
     let offset = 0
@@ -240,6 +272,9 @@ export class JournalFolder implements JournalSink {
       isDaily: false,
       get keepBytes() {
         return host()?.keepBytes() ?? Infinity
+      },
+      get discardUpTo() {
+        return discardUpTo()
       },
       onNeeded: (segment) => this.#host?.renew(this.#writer?.neededBy(segment) ?? []),
       isLazy: () => this.#host?.mode() !== 'always',
@@ -303,8 +338,8 @@ export class JournalFolder implements JournalSink {
       if (!(await this.#hasRoom())) return null
       return await this.#open(this.#host!.clusterId())
     } catch (error) {
-      const isDamage = error instanceof KvError && DAMAGE.includes(error.code)
-      if (isDamage) await this.#putAside('damaged', error.message).catch(() => undefined)
+      if (error instanceof KvError && isDamage(error))
+        await this.#putAside('damaged', error.message).catch(() => undefined)
       else if (systemWords(error) !== this.#problem) {
         this.#problem = systemWords(error)
         this.#host?.failed(this.#problem)
@@ -351,25 +386,4 @@ export class JournalFolder implements JournalSink {
   #writeLives(): Promise<void> {
     return replaceFile(join(this.dir, LIVES), Buffer.from(`${JSON.stringify(this.lives)}\n`))
   }
-}
-
-/** With what to type next: there is a way for who has other nodes with the data, and one for who has not. */
-function notLoaded(dir: string, error: KvError): KvError {
-  const {code, message, hint: known} = error
-  if (code === 'E_LOG_FOREIGN' && known) return error
-  if (code === 'E_LOG_IN_USE') return new KvError(code, message, 'stop the process that writes it')
-  if (!DAMAGE.includes(code))
-    return new KvError(code, message, `make room on its disk, and let the user that runs kv write there`)
-  if (code === 'E_LOG_FORMAT')
-    return new KvError(code, message, 'start this node with that version or a newer one; nothing was changed here')
-  const aside = `mv ${dir} ${dir}.damaged`
-  const hint = `if other nodes have the data: ${aside}, and start again: it is copied from them; if not: kv log verify ${dir} says what is lost, and a new cluster begins with the rest by --load`
-  return new KvError(code, message, hint)
-}
-
-/** As Redis would quote it: 'No space left on device'. */
-function systemWords(error: unknown): string {
-  const words = error instanceof KvError ? error.message : describeErrno(error)
-  const system = /([^:]+) \(E[A-Z0-9]+\)$/.exec(words)?.[1]?.trim() ?? words
-  return system.charAt(0).toUpperCase() + system.slice(1)
 }

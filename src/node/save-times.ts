@@ -1,4 +1,4 @@
-/** How many saves there were, and how long they take: for INFO. */
+/** How many saves, or rewrites of the log, there were, and how long they take: for INFO. */
 export class SaveTimes {
   /** Those that succeeded. */
   count = 0

@@ -23,6 +23,10 @@ export class BareHost {
     return 'ERR not here'
   }
 
+  rewriteLog(): string | null {
+    return 'ERR not here'
+  }
+
   sessions(): Iterable<Session> {
     return []
   }

@@ -184,6 +184,10 @@ export class Stage implements Host {
     return this.refusal
   }
 
+  rewriteLog(): string | null {
+    return this.refusal
+  }
+
   sessions(): Iterable<Session> {
     return this.clients.keys()
   }

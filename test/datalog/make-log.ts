@@ -11,7 +11,8 @@ import {
   LOG_RECORDS,
 } from '../../src/record/log-entry.ts'
 import {openLogReader} from '../../src/datalog/log-reader.ts'
-import {openLogWriter, type FolderWriter, type LogWriterOptions} from '../../src/datalog/log-writer.ts'
+import {openLogWriter, type FolderWriter} from '../../src/datalog/log-writer.ts'
+import type {LogWriterOptions} from '../../src/datalog/log-writer-options.ts'
 import type {LogFileSystem} from '../../src/datalog/log-fs.ts'
 import type {LogIdentity, LoggedEntry, ReadOptions} from '../../src/datalog/types.ts'
 import type {Prng} from '../../src/base/prng.ts'

@@ -1,5 +1,5 @@
 /**
- * How long the loop of a node stalls while it saves and while it loads, by hand: `node test/node/stall-bench.ts [keys] [bytes]`.
+ * How long the loop of a node stalls while it saves, rewrites its log and loads, by hand: `node test/node/stall-bench.ts [keys] [bytes]`.
  * The node runs in this process; a client of it only polls. Prints the longest turns of the loop, in ms of the clock and in
  * ms of CPU time of this thread: on a machine that is busy with other work the clock counts what others take.
  */
@@ -10,14 +10,14 @@ import {monitorEventLoopDelay} from 'node:perf_hooks'
 import {startNode} from '../../src/node/node.ts'
 import {encodeCommand, rawConnection, type RawConnection} from '../support/raw-connection.ts'
 import {sleep} from '../support/wait.ts'
-import type {RunningNode} from '../../src/node/options.ts'
+import type {NodeOptions, RunningNode} from '../../src/node/options.ts'
 
 const [keys, bytes] = [Number(process.argv[2] ?? 300_000), Number(process.argv[3] ?? 100)]
 const HUGE_BYTES = 200e6
 const folder = mkdtempSync(join(tmpdir(), 'kv-stall-'))
 const saveFile = join(folder, 'data')
 
-function start(): Promise<RunningNode> {
+function start(place: Partial<NodeOptions> = {saveFile}): Promise<RunningNode> {
   return startNode({
     host: '127.0.0.1',
     port: 0,
@@ -25,7 +25,7 @@ function start(): Promise<RunningNode> {
     maxMemoryPolicy: 'noeviction',
     maxClients: 100,
     clientIdleTimeoutS: 0,
-    saveFile,
+    ...place,
   })
 }
 
@@ -71,9 +71,9 @@ function cpuMs(): number {
   return (user + system) / 1000
 }
 
-async function saved(client: RawConnection): Promise<void> {
-  await client.call('BGSAVE')
-  while ((await client.call('INFO', 'persistence')).includes('rdb_bgsave_in_progress:1')) await sleep(5)
+async function saved(client: RawConnection, command = 'BGSAVE'): Promise<void> {
+  await client.call(command)
+  while ((await client.call('INFO', 'persistence')).includes('_in_progress:1')) await sleep(5)
 }
 
 let node = await start()
@@ -95,6 +95,12 @@ await measure('BGSAVE of one bucket', () => saved(client))
 await client.call('FLUSHALL')
 await client.call('SET', 'huge', 'v'.repeat(HUGE_BYTES))
 await measure(`BGSAVE of a value of ${HUGE_BYTES / 1e6} MB`, () => saved(client))
+client.close()
+await node.stop('bench')
+node = await start({dataDir: join(folder, 'node')})
+client = await rawConnection(node.address.port)
+await fill(client, 'key:')
+for (let i = 0; i < 3; i++) await measure('BGREWRITEAOF', () => saved(client, 'BGREWRITEAOF'))
 client.close()
 await node.stop('bench')
 rmSync(folder, {recursive: true})

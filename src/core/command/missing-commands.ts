@@ -2,8 +2,14 @@
 
 const BY_REASON: readonly (readonly [lacks: string, names: string])[] = [
   ['digests of values', 'digest'],
+  [
+    'arrays',
+    'arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan arseek arset',
+  ],
+  ['idempotent producers of streams', 'xcfgset xidmprecord'],
+  ['way to give a pending entry back beside XCLAIM', 'xnack'],
   ['users beside the one with the password', 'acl'],
-  ['an append-only file', 'bgrewriteaof waitaof'],
+  ['wait for a sync beside appendfsync always, with which every write waits', 'waitaof'],
   ["replication in Redis' way", 'failover psync replconf replicaof slaveof sync'],
   ['moves of single keys between nodes', 'migrate restore-asking'],
   ['a log of large requests', 'commandlog'],

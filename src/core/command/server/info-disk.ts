@@ -25,13 +25,15 @@ export function aofFields({engine}: Context): readonly Field[] {
   const disk = engine.cluster?.disk ?? null
   const isOn = disk?.journal.isOn ?? false
   const {ownLog} = engine.host.facts()
+  const {count = 0, lastS = -1, currentS = -1} = ownLog?.rewrites ?? {}
   const fields: Field[] = [
     ['aof_enabled', isOn ? 1 : 0],
-    ['aof_rewrite_in_progress', isOn && disk!.journal.isBusy ? 1 : 0],
+    ['aof_rewrite_in_progress', currentS >= 0 || (isOn && disk!.journal.isBusy) ? 1 : 0],
     ['aof_rewrite_scheduled', 0],
-    ['aof_last_rewrite_time_sec', -1],
-    ['aof_current_rewrite_time_sec', -1],
+    ['aof_last_rewrite_time_sec', lastS],
+    ['aof_current_rewrite_time_sec', currentS],
     ['aof_last_bgrewrite_status', ownLog?.isUpkeepOk === false ? 'err' : 'ok'],
+    ['aof_rewrites', count],
     ['aof_last_write_status', isOn && disk!.problem !== '' ? 'err' : 'ok'],
     ['aof_last_cow_size', 0],
   ]

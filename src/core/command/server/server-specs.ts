@@ -57,6 +57,14 @@ export const SERVER_SPECS: readonly CommandSpec[] = [
     args: [{name: 'schedule', type: 'pure-token', token: 'SCHEDULE', optional: true}],
   },
   {
+    name: 'bgrewriteaof',
+    arity: 1,
+    flags: ['admin', 'noscript', 'no_async_loading'],
+    group: 'server',
+    since: '1.0.0',
+    summary: "Replaces the files of this node's log by snapshots, in the background.",
+  },
+  {
     name: 'lastsave',
     arity: 1,
     flags: ['loading', 'stale', 'fast'],

@@ -39,6 +39,15 @@ function bgsave(c: Context): void {
   c.out.simple('Background saving started')
 }
 
+function bgrewriteaof(c: Context): void {
+  const journal = c.engine.cluster?.journal
+  if (!journal) return c.fail('ERR this node keeps nothing on disk: start it with --data-dir')
+  if (!journal.isOn) return c.fail('ERR this node writes no log now: kv cluster fsync shows the mode, and changes it')
+  const error = c.engine.host.rewriteLog()
+  if (error !== null) return c.fail(error)
+  c.out.simple('Background append only file rewriting started')
+}
+
 function shutdown(c: Context): void {
   let mode: ShutdownOptions['mode'] = 'default'
   let isNow = false
@@ -70,6 +79,7 @@ export const SERVER_COMMANDS: readonly CommandSpec[] = [
     wait,
     save,
     bgsave,
+    bgrewriteaof,
     lastsave: (c) => c.out.integer(c.engine.host.facts().lastSaveAt),
     shutdown,
     monitor,
