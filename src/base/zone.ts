@@ -13,6 +13,11 @@ export function isZone(value: unknown): value is string {
   return value.trim() !== '' && !UNPRINTABLE.test(value)
 }
 
+/** The zone that a node names. Clients are told only this: they compare it with a name from their own settings. */
+export function namedZoneOf({zone}: {readonly zone?: unknown; readonly host: string}): string | undefined {
+  return isZone(zone) ? zone : undefined
+}
+
 /** The zone of a node: the one it names, or else its host. Entries with any other value hold (older nodes look at none), so that counts as no name. */
 export function zoneOf({zone, host}: {readonly zone?: unknown; readonly host: string}): string {
   return isZone(zone) ? zone : host

@@ -7,6 +7,7 @@
  *
  * A node without a cluster is shown as what it is: a cluster of one.
  */
+import {namedZoneOf} from '../../base/zone.ts'
 import {assert} from '../../base/assert.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {ClusterMap} from './cluster-map.ts'
@@ -219,6 +220,11 @@ export function selfOf(engine: ClusterPort): MemberInfo {
   if (engine.cluster) return engine.cluster.self
   const {host, port, peerPort, runId} = engine.host.facts()
   return {id: engine.nodeId, incarnation: runId, host, port, peerHost: host, peerPort, isVoterOnly: false}
+}
+
+/** The zone that this node was started with, if any. */
+export function ownZone({cluster}: ClusterPort): string | undefined {
+  return cluster ? namedZoneOf(cluster.self) : undefined
 }
 
 function loneMap(engine: ClusterPort): ClusterMap {

@@ -2,6 +2,7 @@
  * The cluster as clients are told of it: SLOTS, SHARDS, NODES, INFO, REPLICAS, LINKS. All from the committed map (see view.ts), so that all
  * nodes tell the same. SLOTS and SHARDS are written once for each revision of the map and protocol, and copied from then on.
  */
+import {namedZoneOf} from '../../../base/zone.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map-layout.ts'
 import {servedCount} from '../../cluster/needs.ts'
@@ -63,12 +64,14 @@ function writeSlots(out: ReplyWriter, view: ClusterView): void {
   }
 }
 
-function writeSlotsNode(out: ReplyWriter, {id, host, port}: Member): void {
+function writeSlotsNode(out: ReplyWriter, member: Member): void {
+  const {id, host, port} = member
+  const zone = namedZoneOf(member)
   out.array(4)
   out.bulkString(host)
   out.integer(port)
   out.bulkString(id)
-  out.map(0)
+  writeFields(out, zone === undefined ? [] : [['availability-zone', zone]])
 }
 
 export function shards(c: Context): void {
@@ -96,6 +99,7 @@ function writeShards(out: ReplyWriter, view: ClusterView, offset: number): void 
   }
 }
 
+/** Without the zone, which Valkey 9.1 has here: clients that refuse a field they do not know would stop working. */
 function writeShardNode(out: ReplyWriter, shard: Shard, member: Member, offset: number): void {
   const {id, host, port, isDown} = member
   const fields: readonly Field[] = [

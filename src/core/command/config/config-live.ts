@@ -12,6 +12,7 @@ import {SORTED_SET_SETTINGS} from '../../types/sorted-set/sorted-set-settings.ts
 import {STREAM_SETTINGS} from '../../types/stream/stream-settings.ts'
 import {SCRIPT_SETTINGS} from '../../script/script-settings.ts'
 import {levelRefusal} from '../../cluster/route.ts'
+import {ownZone} from '../../cluster/view.ts'
 import {LEVEL_DATABASES} from '../../database/databases.ts'
 import type {LiveSetting} from './setting-value.ts'
 import type {MaxMemoryPolicy} from '../../eviction.ts'
@@ -99,6 +100,13 @@ export const LIVE: ReadonlyMap<string, LiveSetting> = new Map<string, LiveSettin
         c.engine.eviction.policy = policy
         return null
       },
+    },
+  ],
+  [
+    'availability-zone',
+    {
+      get: (c) => ownZone(c.engine) ?? '',
+      set: (c, value) => (value === (ownZone(c.engine) ?? '') ? null : 'copies are placed by it: restart with --zone'),
     },
   ],
   ['appendonly', APPEND_ONLY],

@@ -1,5 +1,6 @@
 /** What a connection says about itself: HELLO, AUTH, PING, QUIT, GOODBYE, RESET, SELECT ... CLIENT is in client.ts. */
 import {REDIS_COMPAT_VERSION, KV_VERSION} from '../../../constants.ts'
+import {ownZone} from '../../cluster/view.ts'
 import {endTransaction} from '../../transaction/queue.ts'
 import {NO_DATABASE, REPLY_ON} from '../../session.ts'
 import {withHandlers} from '../handlers.ts'
@@ -100,7 +101,8 @@ function hello(c: Context): void {
 
 function replyHello(c: Context): void {
   const {out, session} = c
-  out.map(8)
+  const zone = ownZone(c.engine)
+  out.map(zone === undefined ? 8 : 9)
   out.bulkString('server')
   out.bulkString('redis')
   out.bulkString('version')
@@ -117,6 +119,9 @@ function replyHello(c: Context): void {
   out.array(0)
   out.bulkString('kv_version')
   out.bulkString(KV_VERSION)
+  if (zone === undefined) return
+  out.bulkString('availability_zone')
+  out.bulkString(zone)
 }
 
 function select(c: Context): void {

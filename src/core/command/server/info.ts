@@ -1,6 +1,7 @@
 /** INFO: the node's figures as text, section by section. redis_exporter and every dashboard parse these names. A figure that is not known is absent. */
 import {KV_VERSION, REDIS_COMPAT_VERSION} from '../../../constants.ts'
 import {isWaiting} from '../../cluster/needs.ts'
+import {ownZone} from '../../cluster/view.ts'
 import {replicationFields} from '../cluster/cluster-role.ts'
 import {datalogFields} from '../cluster/datalog-fields.ts'
 import {aofFields, loadingFields} from './info-disk.ts'
@@ -20,6 +21,7 @@ function server(c: Context): readonly Field[] {
   const {host} = c.engine
   const facts = host.facts()
   const port = c.database === null ? undefined : facts.standalonePort
+  const zone = ownZone(c.engine)
   const uptimeS = Math.floor((c.now - facts.startedAt) / 1000)
   return [
     ['redis_version', REDIS_COMPAT_VERSION],
@@ -39,6 +41,7 @@ function server(c: Context): readonly Field[] {
     ['executable', facts.executable],
     ['config_file', ''],
     ['io_threads_active', 0],
+    ...(zone === undefined ? [] : [['availability_zone', zone] as const]),
     ['listener0', `name=tcp,bind=${host.configGet('bind') ?? ''},port=${port ?? host.configGet('port') ?? facts.port}`],
   ]
 }
