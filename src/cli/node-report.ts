@@ -63,6 +63,7 @@ export function nodeJson(state: ClusterState, {member, figures, error}: NodeRow)
     version: figures?.get('kv_version') ?? null,
     keys: figures ? keysOf(figures) : null,
     usedMemoryBytes: figure('used_memory'),
+    diskBytes: figures?.has('aof_current_size') ? figure('aof_current_size') : null,
     clients: figure('connected_clients'),
     opsPerSecond: figure('instantaneous_ops_per_sec'),
     uptimeSeconds: figure('uptime_in_seconds'),
@@ -96,6 +97,7 @@ export function nodeFacts(state: ClusterState, member: MemberState, figures: Fig
     ['keys', formatCount(keysOf(figures))],
     ['memory', `${formatBytes(numberOf(figures, 'used_memory'))} (${limit})`],
     ['process', `${formatBytes(numberOf(figures, 'used_memory_rss'))} resident`],
+    ['disk', diskText(figures)],
     ['clients', formatCount(numberOf(figures, 'connected_clients'))],
     ['requests', `${formatCount(numberOf(figures, 'instantaneous_ops_per_sec'))} a second`],
     ['behind', lagText(figures)],
@@ -109,6 +111,13 @@ export function logLag(figures: Figures, field: 'lag_bytes' | 'lag_seconds'): nu
   const logs = [...figures].filter(([name]) => /^log\d+$/.test(name))
   const lags = logs.map(([, text]) => Number(new RegExp(`${field}=([\\d.]+)`).exec(text)?.[1] ?? 0))
   return lags.length === 0 ? null : Math.max(...lags)
+}
+
+function diskText(figures: Figures): string {
+  if (!figures.has('aof_current_size')) return 'it keeps no log of its own'
+  const size = `${formatBytes(numberOf(figures, 'aof_current_size'))} in its log`
+  if (figures.get('aof_last_write_status') === 'err') return `${size}, which cannot be written: see kv cluster check`
+  return figures.get('aof_rewrite_in_progress') === '1' ? `${size}; snapshots are being written` : size
 }
 
 function lagText(figures: Figures): string {

@@ -1,4 +1,4 @@
-/** Who can reach this node beyond its machine, and what keeps them from its data. It serves all the same; whoever runs it is told. */
+/** Who can reach this node beyond its machine, and what keeps them from its data, and whether that is on a disk. It serves all the same; whoever runs it is told. */
 import {isLoopback} from './find-peers.ts'
 import type {NodeLog} from './log.ts'
 import type {NodeOptions} from './options.ts'
@@ -10,11 +10,14 @@ export function isBeyond(host: string): boolean {
 
 export function noteServing(
   log: NodeLog,
-  {host, password = '', secret}: NodeOptions,
+  {host, password = '', secret, dataDir, dataLog, isVoterOnly, core}: NodeOptions,
   facts: {readonly nodeId: string; readonly port: number; readonly keys: number},
 ): void {
   const {nodeId, port, keys} = facts
   log.info({nodeId, host, port, keys}, 'serving')
+  const keepsData = core?.keepsData ?? dataDir !== undefined
+  if (!keepsData && !dataLog && !isVoterOnly)
+    log.info({}, 'this node keeps nothing on disk: with --data-dir DIR it comes back from a crash with its data')
   if (!isBeyond(host)) return
   if (password === '')
     log.warn(

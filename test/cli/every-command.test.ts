@@ -103,7 +103,13 @@ const NODE: Shape = {
     usedMemoryBytes: 'number',
   },
   ...{clients: 'number', opsPerSecond: 'number', uptimeSeconds: 'number', unacknowledgedBytes: 'number'},
-  ...{logLagBytes: 'number?', logLagSeconds: 'number?', slowlogEntries: 'number', error: 'string?'},
+  ...{
+    diskBytes: 'number?',
+    logLagBytes: 'number?',
+    logLagSeconds: 'number?',
+    slowlogEntries: 'number',
+    error: 'string?',
+  },
 }
 const TIMES: Shape = {p50: 'number', p90: 'number', p99: 'number', p999: 'number', max: 'number', mean: 'number'}
 const OPERATION: Shape = {requests: 'number', latencyMs: TIMES}

@@ -4,9 +4,9 @@ import {isBeyond, noteServing} from '../../src/node/exposure.ts'
 import {SILENT_LOG} from '../../src/node/log.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
 
-function warnings(options: Partial<NodeOptions>): string[] {
+function warnings(options: Partial<NodeOptions>, level = 'warn'): string[] {
   const said: string[] = []
-  const log = {...SILENT_LOG, warn: (_: object, message: string) => void said.push(message)}
+  const log = {...SILENT_LOG, [level]: (_: object, message: string) => void said.push(message)}
   noteServing(log, options as NodeOptions, {nodeId: 'ab', port: 7379, keys: 0})
   return said
 }
@@ -19,6 +19,13 @@ test('what is missing is named with its flag, and only where others can come', (
     expect.stringMatching(/^no secret: .*--secret-file FILE$/),
   ])
   expect(warnings({host: '10.0.0.1', password: 'pw'})).toHaveLength(1)
+})
+
+test('a node that holds data without a data dir says that it keeps nothing', () => {
+  const host = '127.0.0.1'
+  expect(warnings({host}, 'info')).toEqual(['serving', expect.stringMatching(/keeps nothing on disk.*--data-dir/)])
+  expect(warnings({host, dataDir: 'data'}, 'info')).toEqual(['serving'])
+  expect(warnings({host, isVoterOnly: true}, 'info')).toEqual(['serving'])
 })
 
 test('who is on the same machine is nobody else', () => {
