@@ -16,7 +16,7 @@ export function nameOf({memory}: Keyspace, {prefix}: Database, node: number): Bu
 
 export function scanDatabase(c: Context, database: Database): void {
   let cursor = scanCursor(c, 1)
-  const options = Number.isNaN(cursor) ? null : scanOptions(c, 2, false)
+  const options = Number.isNaN(cursor) ? null : scanOptions(c, 2)
   if (options === null) return
   const {keyspace, bucket, out} = c
   const found: Buffer[] = []

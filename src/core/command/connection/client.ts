@@ -31,7 +31,7 @@ function setinfo(c: Context): void {
   const isName = c.is(2, 'LIB-NAME')
   if (!isName && !c.is(2, 'LIB-VER')) return c.fail(`ERR Unrecognized option '${c.latin1(2)}'`)
   if (!isClientName(value)) {
-    return c.fail(`ERR ${isName ? 'lib-name' : 'lib-ver'} cannot contain spaces, newlines or special characters.`)
+    return c.fail(`ERR ${c.latin1(2)} cannot contain spaces, newlines or special characters.`)
   }
   if (isName) c.session.libraryName = value
   else c.session.libraryVersion = value

@@ -1,4 +1,4 @@
-/** Arguments of SCAN and HSCAN. */
+/** Arguments of SCAN, HSCAN, SSCAN and ZSCAN. */
 import {matchesGlobAt} from '../../../base/glob.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../context.ts'
 import {ownCursor} from '../../database/cursor.ts'
@@ -16,6 +16,7 @@ export interface ScanOptions {
   count: number
   /** Lower case; null: any type. */
   type: string | null
+  /** False with NOVALUES of HSCAN and NOSCORES of ZSCAN. */
   hasValues: boolean
 }
 
@@ -35,8 +36,9 @@ export function scanCursor(c: Context, i: number): number {
   return Number.NaN
 }
 
-/** Reads the options from argument `first` on; null if an error was written. `hasParts`: of one value's parts, not of keys. */
-export function scanOptions(c: Context, first: number, hasParts: boolean): ScanOptions | null {
+/** Reads the options from argument `first` on; null if an error was written. */
+export function scanOptions(c: Context, first: number): ScanOptions | null {
+  const name = c.command.fullName
   const options: ScanOptions = {pattern: null, count: COUNT_DEFAULT, type: null, hasValues: true}
   for (let i = first; i < c.argc; i++) {
     const hasNext = i + 1 < c.argc
@@ -47,10 +49,13 @@ export function scanOptions(c: Context, first: number, hasParts: boolean): ScanO
       options.count = Number(count > COUNT_MAX ? COUNT_MAX : count)
     } else if (c.is(i, 'MATCH') && hasNext) {
       options.pattern = patternOf(c, ++i)
-    } else if (c.is(i, 'TYPE') && hasNext && !hasParts) {
+    } else if (c.is(i, 'TYPE') && hasNext && name === 'scan') {
       options.type = c.text(++i).toLowerCase()
     } else if (c.is(i, 'NOVALUES')) {
-      if (!hasParts) return refuse(c, 'ERR NOVALUES option can only be used in HSCAN')
+      if (name !== 'hscan') return refuse(c, 'ERR NOVALUES option can only be used in HSCAN')
+      options.hasValues = false
+    } else if (c.is(i, 'NOSCORES')) {
+      if (name !== 'zscan') return refuse(c, 'ERR NOSCORES option can only be used in ZSCAN')
       options.hasValues = false
     } else return refuse(c, ERR_SYNTAX)
   }

@@ -18,7 +18,7 @@ export function scan(c: Context): void {
   if (c.database !== null) return scanDatabase(c, c.database)
   const cursor = scanCursor(c, 1)
   if (Number.isNaN(cursor)) return
-  const options = scanOptions(c, 2, false)
+  const options = scanOptions(c, 2)
   if (options === null) return
   const found: number[] = []
   const expired: number[] = []

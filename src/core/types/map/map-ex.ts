@@ -1,5 +1,6 @@
-/** HGETEX HSETEX HGETDEL: reading or writing fields together with their expiry, as in Redis 8. */
+/** HGETEX HSETEX HGETDEL: reading or writing fields together with their expiry, as in Redis 8; NX and XX of HSETEX are Valkey's. */
 import {NO_EXPIRY} from '../../keyspace/node.ts'
+import {ERR_SYNTAX} from '../../command/context.ts'
 import {expiryUnit} from '../../command/keys/expire-time.ts'
 import {EVENT_MAP} from '../../events.ts'
 import {areNamesTooLong, deleteField, findField, notifyDeleted, openMap, replyField, setField} from './map-access.ts'
@@ -53,6 +54,8 @@ export function hgetdel(c: Context): void {
 interface SetOptions {
   /** Argument of the first field. */
   first: number
+  /** With a condition on the key, whether it must exist, or must not. */
+  mustKeyExist: boolean | null
   mustExist: boolean
   mustBeNew: boolean
   keepsTime: boolean
@@ -91,6 +94,7 @@ function notifySet(c: Context, {at}: SetOptions): void {
 }
 
 function isAllowed(c: Context, options: SetOptions): boolean {
+  if (options.mustKeyExist === (c.node === 0)) return false
   if (!options.mustExist && !options.mustBeNew) return true
   for (let i = options.first; i < c.argc; i += 2) if (findField(c, i) !== options.mustExist) return false
   return true
@@ -98,7 +102,10 @@ function isAllowed(c: Context, options: SetOptions): boolean {
 
 /** Reads the arguments of HSETEX; null if an error was written. */
 function setOptions(c: Context): SetOptions | null {
-  const options: SetOptions = {first: 0, mustExist: false, mustBeNew: false, keepsTime: false, at: NO_EXPIRY}
+  const options: SetOptions = {
+    ...{first: 0, mustKeyExist: null, mustExist: false, mustBeNew: false},
+    ...{keepsTime: false, at: NO_EXPIRY},
+  }
   let hasTime = false
   for (let i = 2; i < c.argc; i++) {
     if (c.is(i, 'FIELDS')) {
@@ -119,6 +126,9 @@ function setOptions(c: Context): SetOptions | null {
         return refuse(c, 'ERR Only one of FXX or FNX arguments can be specified')
       options.mustExist = c.is(i, 'FXX')
       options.mustBeNew = !options.mustExist
+    } else if (c.is(i, 'XX') || c.is(i, 'NX')) {
+      if (options.mustKeyExist === c.is(i, 'NX')) return refuse(c, ERR_SYNTAX)
+      options.mustKeyExist = c.is(i, 'XX')
     } else return refuse(c, `ERR unknown argument: ${c.latin1(i)}`)
   }
   c.wrongArity()

@@ -213,6 +213,15 @@ const EXPIRY_SPECS: readonly CommandSpec[] = [
     'Sets fields, with their expiry, all or none.',
     [
       {
+        name: 'key-condition',
+        type: 'oneof',
+        optional: true,
+        args: [
+          {name: 'nx', type: 'pure-token', token: 'NX'},
+          {name: 'xx', type: 'pure-token', token: 'XX'},
+        ],
+      },
+      {
         name: 'condition',
         type: 'oneof',
         optional: true,

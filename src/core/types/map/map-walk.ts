@@ -86,7 +86,7 @@ export function hscan(c: Context): void {
     out.bulkString('0')
     return out.array(0)
   }
-  const options = scanOptions(c, 3, true)
+  const options = scanOptions(c, 3)
   if (options !== null) scanFields(c, cursor, options)
 }
 

@@ -108,9 +108,8 @@ function sscan(c: Context): void {
     out.bulkString('0')
     return out.array(0)
   }
-  const options = scanOptions(c, 3, true)
+  const options = scanOptions(c, 3)
   if (options === null) return
-  if (!options.hasValues) return c.fail('ERR NOVALUES option can only be used in HSCAN')
   const found: Buffer[] = []
   const next = c.types.scan(c.node, cursor, options.count, ({part, partOff, partLen}) => {
     if (isMatch(options.pattern, part, partOff, partLen)) found.push(part.subarray(partOff, partOff + partLen))

@@ -102,6 +102,7 @@ const READ_SPECS = [
       {name: 'cursor', type: 'integer'},
       {name: 'pattern', type: 'pattern', token: 'MATCH', optional: true},
       {name: 'count', type: 'integer', token: 'COUNT', optional: true},
+      {name: 'noscores', type: 'pure-token', token: 'NOSCORES', optional: true},
     ],
     {complexity: 'O(1) for every call; O(N) for a whole iteration over N members.', tips: RANDOM},
   ),

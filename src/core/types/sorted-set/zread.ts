@@ -73,14 +73,14 @@ export function zscan(c: Context): void {
     out.bulkString('0')
     return out.array(0)
   }
-  const options = scanOptions(c, 3, true)
+  const options = scanOptions(c, 3)
   if (options === null) return
-  if (!options.hasValues) return c.fail('ERR NOVALUES option can only be used in HSCAN')
   const found: Buffer[] = []
   const next = c.types.scan(c.node, cursor, options.count, (member) => {
     const {part, partOff, partLen} = member
     if (!isMatch(options.pattern, part, partOff, partLen)) return
-    found.push(part.subarray(partOff, partOff + partLen), Buffer.from(scoreText(scoreIn(member))))
+    found.push(part.subarray(partOff, partOff + partLen))
+    if (options.hasValues) found.push(Buffer.from(scoreText(scoreIn(member))))
   })
   out.array(2)
   out.bulkInteger(signedCursor(c, next))

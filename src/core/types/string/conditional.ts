@@ -1,34 +1,30 @@
 /** Strings: deleting one if it is what it should be, which releases a lock, and setting several with one expiry. DELIFEQ DELEX MSETEX. */
 import {isKeyTooLong} from '../../command/access.ts'
 import {ERR_SYNTAX, ERR_WRONG_TYPE} from '../../command/context.ts'
-import {expireTime, expiryUnit} from '../../command/keys/expire-time.ts'
+import {expireTime, nextExpiryUnit, type ExpiryUnit} from '../../command/keys/expire-time.ts'
 import {EVENT_GENERIC, EVENT_STRING} from '../../events.ts'
 import {NO_EXPIRY, expireAt} from '../../keyspace/node.ts'
 import {isString, setFromArgs, stringEquals} from './string-access.ts'
 import type {Context} from '../../command/context.ts'
 
 export function delifeq(c: Context): void {
-  deleteIf(c, 2, true)
+  const node = c.lookup(1)
+  if (node !== 0 && !isString(c, node)) return c.fail(ERR_WRONG_TYPE)
+  deleteKey(c, node !== 0 && stringEquals(c, node, 2) ? node : 0)
 }
 
 /** DELEX key [IFEQ value | IFNE value] */
 export function delex(c: Context): void {
-  if (c.argc === 2) return deleteKey(c, c.lookup(1))
-  if (c.argc !== 4) return c.fail(ERR_SYNTAX)
+  if (c.argc !== 2 && c.argc !== 4) return c.wrongArity()
+  const node = c.lookup(1)
+  if (c.argc === 2 || node === 0) return deleteKey(c, node)
+  if (!isString(c, node)) return c.fail('ERR Key should be of string type if conditions are specified')
   const isEqual = c.is(2, 'IFEQ')
-  if (isEqual || c.is(2, 'IFNE')) return deleteIf(c, 3, isEqual)
+  if (isEqual || c.is(2, 'IFNE')) return deleteKey(c, stringEquals(c, node, 3) === isEqual ? node : 0)
   if (c.is(2, 'IFDEQ') || c.is(2, 'IFDNE')) {
     return c.fail('ERR kv has no digests of values; compare the value itself, with IFEQ or IFNE')
   }
-  c.fail(ERR_SYNTAX)
-}
-
-/** Deletes the key if its string is argument `i`, or if it is not. */
-function deleteIf(c: Context, i: number, isEqual: boolean): void {
-  const node = c.lookup(1)
-  if (node !== 0 && !isString(c, node)) return c.fail(ERR_WRONG_TYPE)
-  if (node === 0 || stringEquals(c, node, i) !== isEqual) return c.out.integer(0)
-  deleteKey(c, node)
+  c.fail('ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE')
 }
 
 function deleteKey(c: Context, node: number): void {
@@ -49,9 +45,9 @@ interface MsetexOptions {
 /** MSETEX numkeys key value ... [NX | XX] [EX seconds | ... | KEEPTTL]: all of them or none. */
 export function msetex(c: Context): void {
   const count = c.integer(1)
-  if (!(count > 0)) return c.fail('ERR invalid numkeys value')
+  if (!(count > 0)) return c.fail('ERR invalid numkeys value or out of range')
   const end = 2 + 2 * count
-  if (end > c.argc) return c.fail('ERR wrong number of key-value pairs')
+  if (end > c.argc) return c.fail(ERR_SYNTAX)
   const options = readOptions(c, end)
   if (options === null) return
   const {mustExist, at} = options
@@ -72,24 +68,24 @@ export function msetex(c: Context): void {
 
 /** Arguments from `first` on; null if the error is written. */
 function readOptions(c: Context, first: number): MsetexOptions | null {
-  const options: MsetexOptions = {mustExist: null, at: NO_EXPIRY}
-  let hasExpiry = false
+  let mustExist: boolean | null = null
+  let unit: ExpiryUnit | null = null
+  let keepsTime = false
+  let timeAt = 0
   for (let i = first; i < c.argc; i++) {
     const isExisting = c.is(i, 'XX')
-    const unit = expiryUnit(c, i)
-    if ((isExisting || c.is(i, 'NX')) && options.mustExist === null) options.mustExist = isExisting
-    else if (c.is(i, 'KEEPTTL') && !hasExpiry) {
-      options.at = null
-      hasExpiry = true
-    } else if (unit !== null && i + 1 < c.argc && !hasExpiry) {
-      const at = expireTime(c, ++i, unit.unitMs, unit.isAbsolute, true)
-      if (Number.isNaN(at)) return null
-      options.at = at
-      hasExpiry = true
-    } else {
-      c.fail(ERR_SYNTAX)
-      return null
+    if ((isExisting || c.is(i, 'NX')) && mustExist !== !isExisting) mustExist = isExisting
+    else if (c.is(i, 'KEEPTTL') && unit === null) keepsTime = true
+    else {
+      unit = nextExpiryUnit(c, i, unit)
+      if (unit === null || keepsTime) {
+        c.fail(ERR_SYNTAX)
+        return null
+      }
+      timeAt = ++i
     }
   }
-  return options
+  if (unit === null) return {mustExist, at: keepsTime ? null : NO_EXPIRY}
+  const at = expireTime(c, timeAt, unit.unitMs, unit.isAbsolute, true)
+  return Number.isNaN(at) ? null : {mustExist, at}
 }

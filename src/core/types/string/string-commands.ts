@@ -1,7 +1,7 @@
 /** Strings: getting and setting whole values. Editing parts of them is in string-edit.ts. */
 import {NO_EXPIRY, expireAt} from '../../keyspace/node.ts'
 import {ERR_SYNTAX, ERR_WRONG_TYPE} from '../../command/context.ts'
-import {expireTime, expiryUnit} from '../../command/keys/expire-time.ts'
+import {expireTime, nextExpiryUnit} from '../../command/keys/expire-time.ts'
 import type {ExpiryUnit} from '../../command/keys/expire-time.ts'
 import {isKeyTooLong} from '../../command/access.ts'
 import {isString, replyString, setFromArgs, stringEquals} from './string-access.ts'
@@ -20,7 +20,8 @@ const SET_XX = 2
 const SET_IFEQ = 4
 const SET_GET = 8
 const SET_KEEPTTL = 16
-const SET_EXPIRES = 32
+const SET_IFNE = 32
+const SET_COMPARES = SET_IFEQ | SET_IFNE
 
 function get(c: Context): void {
   const node = c.lookupRead(1)
@@ -43,42 +44,35 @@ function setWithOptions(c: Context): void {
   let options = 0
   let compared = 0
   let timeAt = 0
-  let unitMs = 0
-  let isAbsolute = false
+  let unit: ExpiryUnit | null = null
   for (let i = 3; i < c.argc; i++) {
     const hasNext = i + 1 < c.argc
-    if (c.is(i, 'NX') && (options & (SET_XX | SET_IFEQ)) === 0) options |= SET_NX
-    else if (c.is(i, 'XX') && (options & (SET_NX | SET_IFEQ)) === 0) options |= SET_XX
-    else if (c.is(i, 'IFEQ') && hasNext && (options & (SET_NX | SET_XX | SET_IFEQ)) === 0) {
-      options |= SET_IFEQ
+    if (c.is(i, 'NX') && (options & (SET_XX | SET_COMPARES)) === 0) options |= SET_NX
+    else if (c.is(i, 'XX') && (options & (SET_NX | SET_COMPARES)) === 0) options |= SET_XX
+    else if ((c.is(i, 'IFEQ') || c.is(i, 'IFNE')) && hasNext && (options & (SET_NX | SET_XX | SET_COMPARES)) === 0) {
+      options |= c.is(i, 'IFEQ') ? SET_IFEQ : SET_IFNE
       compared = ++i
     } else if (c.is(i, 'GET')) options |= SET_GET
-    else if (c.is(i, 'KEEPTTL') && (options & SET_EXPIRES) === 0) options |= SET_KEEPTTL
+    else if (c.is(i, 'KEEPTTL') && unit === null) options |= SET_KEEPTTL
     else {
-      const unit = expiryUnit(c, i)
-      if (unit === null || !hasNext || (options & (SET_KEEPTTL | SET_EXPIRES)) !== 0) return c.fail(ERR_SYNTAX)
-      options |= SET_EXPIRES
-      unitMs = unit.unitMs
-      isAbsolute = unit.isAbsolute
+      unit = nextExpiryUnit(c, i, unit)
+      if (unit === null || (options & SET_KEEPTTL) !== 0) return c.fail(ERR_SYNTAX)
       timeAt = ++i
     }
   }
-  let at = NO_EXPIRY
-  if ((options & SET_EXPIRES) !== 0) {
-    at = expireTime(c, timeAt, unitMs, isAbsolute, true)
-    if (Number.isNaN(at)) return
-  }
-  finishSet(c, options, compared, at)
+  const at = unit === null ? NO_EXPIRY : expireTime(c, timeAt, unit.unitMs, unit.isAbsolute, true)
+  if (!Number.isNaN(at)) finishSet(c, options, compared, at)
 }
 
 function finishSet(c: Context, options: number, compared: number, at: number): void {
   const isOldWanted = (options & SET_GET) !== 0
   const node = isOldWanted ? c.lookupRead(1) : c.lookup(1)
-  if (node !== 0 && !isString(c, node) && (options & (SET_GET | SET_IFEQ)) !== 0) return c.fail(ERR_WRONG_TYPE)
+  if (node !== 0 && !isString(c, node) && (options & (SET_GET | SET_COMPARES)) !== 0) return c.fail(ERR_WRONG_TYPE)
   const isBlocked =
     ((options & SET_NX) !== 0 && node !== 0) ||
     ((options & SET_XX) !== 0 && node === 0) ||
-    ((options & SET_IFEQ) !== 0 && (node === 0 || !stringEquals(c, node, compared)))
+    ((options & SET_IFEQ) !== 0 && (node === 0 || !stringEquals(c, node, compared))) ||
+    ((options & SET_IFNE) !== 0 && node !== 0 && stringEquals(c, node, compared))
   if (isOldWanted) {
     if (node === 0) c.out.null()
     else replyString(c, node)
@@ -87,7 +81,7 @@ function finishSet(c: Context, options: number, compared: number, at: number): v
   const until = (options & SET_KEEPTTL) !== 0 && node !== 0 ? expireAt(c.keyspace.memory, node) : at
   setFromArgs(c, 1, 2, node, until)
   c.notify(EVENT_STRING, 'set')
-  if ((options & SET_EXPIRES) !== 0) c.notify(EVENT_GENERIC, 'expire')
+  if (at !== NO_EXPIRY) c.notify(EVENT_GENERIC, 'expire')
   if (!isOldWanted) c.out.ok()
 }
 
@@ -134,11 +128,10 @@ function getex(c: Context): void {
   let unit: ExpiryUnit | null = null
   let isPersist = false
   for (let i = 2; i < c.argc; i++) {
-    if (c.is(i, 'PERSIST') && unit === null && !isPersist) isPersist = true
+    if (c.is(i, 'PERSIST') && unit === null) isPersist = true
     else {
-      const found = expiryUnit(c, i)
-      if (found === null || i + 1 >= c.argc || unit !== null || isPersist) return c.fail(ERR_SYNTAX)
-      unit = found
+      unit = nextExpiryUnit(c, i, unit)
+      if (unit === null || isPersist) return c.fail(ERR_SYNTAX)
       i++
     }
   }
@@ -147,7 +140,7 @@ function getex(c: Context): void {
   if (!isString(c, node)) return c.fail(ERR_WRONG_TYPE)
   let at = NO_EXPIRY
   if (unit !== null) {
-    at = expireTime(c, 3, unit.unitMs, unit.isAbsolute, true)
+    at = expireTime(c, c.argc - 1, unit.unitMs, unit.isAbsolute, true)
     if (Number.isNaN(at)) return
   }
   replyString(c, node)

@@ -63,7 +63,12 @@ export const STRING_SPECS: readonly CommandSpec[] = [
         name: 'condition',
         type: 'oneof',
         optional: true,
-        args: [NX, XX, {name: 'comparison-value', type: 'string', token: 'IFEQ'}],
+        args: [
+          NX,
+          XX,
+          {name: 'comparison-value', type: 'string', token: 'IFEQ'},
+          {name: 'ifne-value', type: 'string', token: 'IFNE'},
+        ],
       },
       {name: 'get', type: 'pure-token', token: 'GET', optional: true},
       EXPIRATION_KEEP,
