@@ -1,5 +1,5 @@
 /**
- * Files of Redis, where a savefile or a data log of kv is wanted: what they are, and how their strings and hashes come over.
+ * Files of Redis, where a savefile or a data log of kv is wanted: what they are, and how their data comes over.
  * Redis writes them as commands if it is told to, and redis-cli sends those; to a node that is alone, because it follows
  * no MOVED.
  */
@@ -52,7 +52,7 @@ function pipeHint(path: string): string {
 function serverHint(kind: 'rdb' | 'log'): string {
   const write = kind === 'rdb' ? 'config set appendonly yes' : 'bgrewriteaof'
   return (
-    'Redis itself brings its strings and hashes over: start redis-server with it and a kv node that is alone, then type ' +
+    'Redis itself brings its data over: start redis-server with it and a kv node that is alone, then type ' +
     `redis-cli config set aof-use-rdb-preamble no; redis-cli ${write}; and, when that is written, cat appendonlydir/*.aof | ${TO_KV}`
   )
 }
