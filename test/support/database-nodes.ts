@@ -1,5 +1,5 @@
 /** A cluster in this process whose nodes have standalone ports. */
-import {tagPrefix} from '../../src/base/database-tag.ts'
+import {tagBucket, tagPrefix} from '../../src/base/database-tag.ts'
 import {startNode} from '../../src/node/node.ts'
 import {HOST, isAtRest} from '../node/live-node.ts'
 import {rawConnection, type Arg} from './raw-connection.ts'
@@ -43,8 +43,12 @@ export class DatabaseNodes {
     })
   }
 
+  /** The master is told to keep the database, as by an operator: else that would follow its clients to the other node. */
   async otherThanMasterOf(tag: number): Promise<RunningNode> {
     const master = await this.masterOf(tag)
+    const order = JSON.stringify({type: 'target', node: master.nodeId, buckets: String(tagBucket(tag))})
+    const reply = await callOnce(master.address.port, 'CLUSTER', 'CHANGE', order)
+    if (reply !== '+OK\r\n') throw new Error(`the database is not held in its place: ${reply}`)
     return this.nodes.find((node) => node !== master)!
   }
 
