@@ -50,8 +50,9 @@ export async function whenWell(
       untilState(link, {timeoutMs, signal, standing}, async (state) => {
         const now = await checkState(state, link, flags)
         seen[0] = now
+        if (now.problems.length === 0) return now
         progress.update(() => `Waiting: ${countText(now.problems)}`)
-        return now.problems.length === 0 ? now : undefined
+        return undefined
       }),
     )
     return {checked, late: null}
