@@ -138,7 +138,8 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     const buckets = this.#buckets()
     const body = Buffer.alloc(HEAD_ROWS_OFF + buckets.length * HEAD_ROW_BYTES)
     writeIdentity(body, identity, buckets.length)
-    buckets.forEach((bucket, i) => this.#writeRow(body, HEAD_ROWS_OFF + i * HEAD_ROW_BYTES, bucket))
+    const view = viewOf(body)
+    buckets.forEach((bucket, i) => this.#writeRow(view, HEAD_ROWS_OFF + i * HEAD_ROW_BYTES, bucket))
     return body
   }
 
@@ -152,11 +153,12 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     body.writeUIntLE(this.to, 92, 6)
     const counts = [this.blocks, this.records, this.imageRecords, this.images, this.gaps]
     counts.forEach((count, i) => body.writeDoubleLE(count, 100 + 8 * i))
+    const view = viewOf(body)
     buckets.forEach((bucket, i) => {
       const at = FOOT_ROWS_OFF + i * FOOT_ROW_BYTES
-      this.#writeRow(body, at, bucket)
-      body.writeUIntLE(this.#first[bucket]!, at + 24, 6)
-      body.writeUIntLE(this.#last[bucket]!, at + 30, 6)
+      this.#writeRow(view, at, bucket)
+      writeUint48(view, at + 24, this.#first[bucket]!)
+      writeUint48(view, at + 30, this.#last[bucket]!)
     })
     writeTrailer(body, offset)
     return body
@@ -182,14 +184,14 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     return buckets
   }
 
-  #writeRow(body: Buffer, at: number, bucket: number): void {
+  #writeRow(view: DataView, at: number, bucket: number): void {
     assert(bucket < BUCKET_COUNT, 'a row is of a bucket')
-    body.writeUInt16LE(bucket, at)
-    body[at + 2] = this.positions.state[bucket]!
-    body.writeUInt32LE(this.positions.epoch[bucket]!, at + 4)
-    body.writeDoubleLE(this.positions.seq[bucket]!, at + 8)
-    body.writeUInt32LE(this.image[bucket]!, at + 16)
-    body.writeUInt32LE(this.begun[bucket]!, at + 20)
+    view.setUint16(at, bucket, true)
+    view.setUint8(at + 2, this.positions.state[bucket]!)
+    view.setUint32(at + 4, this.positions.epoch[bucket]!, true)
+    view.setFloat64(at + 8, this.positions.seq[bucket]!, true)
+    view.setUint32(at + 16, this.image[bucket]!, true)
+    view.setUint32(at + 20, this.begun[bucket]!, true)
   }
 
   #touch(bucket: number): void {
@@ -200,6 +202,16 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
   #position(bucket: number): string {
     return `${this.positions.epoch[bucket]}.${this.positions.seq[bucket]}`
   }
+}
+
+/** A seal writes 32,768 rows in one turn, too seldom for V8 to have compiled Buffer's methods. */
+function viewOf(body: Buffer): DataView {
+  return new DataView(body.buffer, body.byteOffset, body.length)
+}
+
+function writeUint48(view: DataView, at: number, value: number): void {
+  view.setUint32(at, value % 2 ** 32, true)
+  view.setUint16(at + 4, Math.floor(value / 2 ** 32), true)
 }
 
 /** What HEAD and FOOT say of a bucket. */

@@ -11,6 +11,8 @@ import {listSegments} from '../datalog/segment-files.ts'
 import type {FolderWriter} from '../datalog/log-writer.ts'
 
 const LOOK_MS = 100
+/** Buckets that are asked for in one turn. */
+const RENEWALS_MAX = 4_096
 
 export interface RewriteHost {
   /** Appends a note; as all entries, by way of the core, which counts them. */
@@ -37,9 +39,11 @@ export async function rewriteJournal(dir: string, writer: FolderWriter, host: Re
   // The engine is in the middle of the command.
   await pause(0)
   const last = rotate('begins')
+  // A seal is enough for one turn.
+  await pause(0)
   // Again and again: a copy that was coming in has its beginning in an old segment, and can be renewed only when it is whole.
   for (let needed = writer.neededBy(last); needed.length > 0; needed = writer.neededBy(last)) {
-    host.renew(needed)
+    host.renew(needed.slice(0, RENEWALS_MAX))
     await pause(LOOK_MS)
   }
   host.discardUpTo(last)
