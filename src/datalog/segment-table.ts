@@ -3,6 +3,7 @@
  * one; it is written down in HEAD and FOOT (segment-format.ts has the bytes).
  */
 import {assert} from '../base/assert.ts'
+import {viewOf} from '../base/bytes.ts'
 import {BUCKET_COUNT} from '../constants.ts'
 import {RecordCursor, walkSealed} from '../record/codec.ts'
 import {IMAGE_DROPPED, IMAGE_GAP, LOG_IMAGE, LOG_IMAGE_BEGIN, LOG_IMAGE_END, LOG_RECORDS} from '../record/log-entry.ts'
@@ -184,6 +185,7 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     return buckets
   }
 
+  /** By a view: a seal writes 32,768 rows in one turn, too seldom for V8 to have compiled Buffer's methods. */
   #writeRow(view: DataView, at: number, bucket: number): void {
     assert(bucket < BUCKET_COUNT, 'a row is of a bucket')
     view.setUint16(at, bucket, true)
@@ -202,11 +204,6 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
   #position(bucket: number): string {
     return `${this.positions.epoch[bucket]}.${this.positions.seq[bucket]}`
   }
-}
-
-/** A seal writes 32,768 rows in one turn, too seldom for V8 to have compiled Buffer's methods. */
-function viewOf(body: Buffer): DataView {
-  return new DataView(body.buffer, body.byteOffset, body.length)
 }
 
 function writeUint48(view: DataView, at: number, value: number): void {
