@@ -75,7 +75,7 @@ export interface Demo {
   stop(): void
 }
 
-/** How long the nodes may take to share the buckets, and the data log to follow them. */
+/** How long the nodes may take to move another bucket, and the data log to follow them all. */
 const SHARE_MS = 10_000
 const POLL_MS = 25
 /**
@@ -269,15 +269,19 @@ async function startChild(
   }
 }
 
-/** Buckets of each address, once they are dealt out evenly. */
+/** Buckets of each address, once they are dealt out evenly. On a busy machine that takes longer: it waits for as long as they move. */
 async function sharedOut(address: Address, nodes: number): Promise<ReadonlyMap<string, number>> {
   const client = await ClusterClient.connect([address])
-  const until = performance.now() + SHARE_MS
+  let until = performance.now() + SHARE_MS
+  let mostBefore = BUCKET_COUNT
   try {
     for (;;) {
       const counts = countBuckets(client)
       const all = [...counts.values()]
-      const isDone = counts.size === nodes && Math.max(...all) - Math.min(...all) <= 1
+      const most = Math.max(...all)
+      if (most < mostBefore) until = performance.now() + SHARE_MS
+      mostBefore = most
+      const isDone = counts.size === nodes && most - Math.min(...all) <= 1
       if (isDone || performance.now() > until) return counts
       await sleep(POLL_MS)
       await client.refresh()
