@@ -73,8 +73,8 @@ export default class Bench extends BaseCommand {
     const source = flags.script === undefined ? undefined : await readScript(flags.script)
     const mix = source && metadata.flags['mix']?.setFromDefault ? 'script' : flags.mix
     const load = benchPlan({...flags, mix}, source && {source, sha: sha1(source), args: flags.arg})
-    const {seeds: nodes, password, db} = await dataTarget(flags)
-    const plan = {...load, nodes, password, db}
+    const {seeds: nodes, access, db} = await dataTarget(flags)
+    const plan = {...load, nodes, access, db}
     const abort = new AbortController()
     const interrupt = (): void => abort.abort()
     process.once('SIGINT', interrupt)
@@ -111,7 +111,7 @@ interface BenchFlags {
   readonly load: boolean
 }
 
-function benchPlan(flags: BenchFlags, script: BenchScript | undefined): Omit<BenchPlan, 'nodes' | 'password'> {
+function benchPlan(flags: BenchFlags, script: BenchScript | undefined): Omit<BenchPlan, 'nodes' | 'access'> {
   const mix = parseMix(flags.mix)
   if (mix.some(({name}) => name === 'script') !== (script !== undefined)) {
     throw new KvError(

@@ -1,5 +1,5 @@
 import {Flags} from '@oclif/core'
-import {wholeNumber} from '../src/cli/flags.ts'
+import {accessFlags, wholeNumber} from '../src/cli/flags.ts'
 import {BaseCommand} from '../src/cli/base-command.ts'
 import {outliveReader} from '../src/cli/pipe.ts'
 import {prose} from '../src/cli/prose.ts'
@@ -93,10 +93,7 @@ export default class Chaos extends BaseCommand {
     server: Flags.string({helpValue: 'path', description: 'With --driver redis: the server program.'}),
     attach: Flags.string({helpValue: 'host:port', description: 'Test the cluster of this node, which runs already.'}),
     'on-fault': Flags.string({helpValue: 'command', description: 'With --attach: what stops and starts nodes.'}),
-    'password-file': Flags.string({
-      helpValue: 'file',
-      description: 'With --attach: file that holds the password (first line). KV_PASSWORD does the same.',
-    }),
+    ...accessFlags,
     seeds: wholeNumber({
       min: 1,
       description: 'With --driver sim: how many clusters; without it as many as there is time for.',

@@ -83,8 +83,8 @@ export default class Exec extends BaseCommand {
           )
     if (flags.stdin) request.push(await readStdin())
     const replyTimeoutMs = patienceMs(request, amountOf('milliseconds', 'timeout', flags.timeout))
-    const {seeds, password, db} = await dataTarget(flags)
-    const client = new ClusterClient(seeds, {password, db, replyTimeoutMs})
+    const {seeds, access, db} = await dataTarget(flags)
+    const client = new ClusterClient(seeds, {...access, db, replyTimeoutMs})
     const {reply: answer, from} = await client
       .reachableSeed()
       .then((seed) => (isAboutAllKeys(words[0]!) ? askCluster(client, seed, request) : askOwner(client, seed, request)))

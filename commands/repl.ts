@@ -36,6 +36,7 @@ export default class Repl extends BaseCommand {
     const {runConsole} = await import('../src/repl/main.ts')
     const isGood = await runConsole({
       ...(await dataTarget(flags)),
+      flags,
       commands: this.config.commands,
       isJson: this.jsonEnabled(),
       isYes: flags.yes,

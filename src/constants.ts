@@ -8,7 +8,7 @@ import {assert} from './base/assert.ts'
 export const BUCKET_COUNT = 16_384
 
 /** Our own version, shown by `kv --version` and in `INFO` as `kv_version`. */
-export const KV_VERSION = '0.5.0'
+export const KV_VERSION = '0.6.0'
 /** The version that clients are told: the safe value for feature detection in every stock client. */
 export const REDIS_COMPAT_VERSION = '7.2.4'
 
@@ -490,6 +490,18 @@ export const CATALOG_EVAL_SCRIPTS_MAX = 500
 export const CATALOG_SCRIPT_BYTES_MAX = 8 * 1024 * 1024
 /** All libraries of functions; one more is refused. */
 export const CATALOG_LIBRARY_BYTES_MAX = 4 * 1024 * 1024
+/** How long a client of a port with TLS may be silent at first, and then take for its handshake. */
+export const TLS_FIRST_BYTE_MS = 3_000
+export const TLS_HANDSHAKE_MS = 10_000
+/** How often the files of a certificate are looked at, and from how long before its end the log warns once a day. */
+export const TLS_LOOK_MS = 1_000
+export const TLS_EXPIRY_WARNING_MS = 14 * 24 * 3_600_000
+/** A file of certificates; all roots of a system take a quarter of it. */
+export const PEM_BYTES_MAX = 1024 * 1024
+/** All users with their rules, as they are stored. */
+export const USERS_BYTES_MAX = 1024 * 1024
+/** Entries of ACL LOG, unless acllog-max-len says otherwise. */
+export const ACL_LOG_LENGTH_DEFAULT = 128
 /** How long SCRIPT LOAD and its kin wait for the cluster. */
 export const CATALOG_CHANGE_MS_MAX = 5_000
 /** Scripts of EVAL that wait to be agreed on; a node proposes about so many bytes of them, so often. */
@@ -499,6 +511,6 @@ export const SCRIPT_SHARE_MS = 250
 assert(3 * SCRIPT_TIME_LIMIT_MS_MAX < LEASE_MS, 'a lease must outlast a script, and what it takes to undo it')
 assert(6 * SCRIPT_BYTES_MAX < CATALOG_SCRIPT_BYTES_MAX, 'the largest script fits the catalog')
 assert(
-  CATALOG_SCRIPT_BYTES_MAX + CATALOG_LIBRARY_BYTES_MAX < RAFT_ENTRY_BYTES_MAX,
+  CATALOG_SCRIPT_BYTES_MAX + CATALOG_LIBRARY_BYTES_MAX + 2 * USERS_BYTES_MAX < RAFT_ENTRY_BYTES_MAX,
   'a cluster is founded with its catalog',
 )

@@ -66,7 +66,11 @@ export const ERROR_KINDS = {
   E_TIMEOUT: {exitCode: EXIT.timeout, when: 'An answer did not come in time.'},
   E_REPLY: {exitCode: EXIT.failed, when: 'The node answered with an error.'},
   E_PROTOCOL: {exitCode: EXIT.failed, when: 'What answers does not speak RESP, or broke its rules.'},
-  E_AUTH: {exitCode: EXIT.failed, when: 'The node wants a password, or another one.'},
+  E_AUTH: {exitCode: EXIT.failed, when: 'The node wants a password, or another one, or another user.'},
+  E_TLS: {
+    exitCode: EXIT.failed,
+    when: 'A certificate or key cannot be used or is not trusted, or only one side speaks TLS.',
+  },
   E_PARTIAL: {exitCode: EXIT.partial, when: 'Some of it was done and some of it failed.'},
   E_CONFLICT: {
     exitCode: EXIT.failed,
@@ -75,7 +79,7 @@ export const ERROR_KINDS = {
   E_INTERRUPTED: {exitCode: EXIT.interrupted, when: 'Ctrl-C, or the caller gave up.'},
   E_UNKNOWN_COMMAND: {exitCode: EXIT.unknownCommand, when: 'There is no such `kv` command.'},
   E_INTERNAL: {exitCode: EXIT.failed, when: 'A bug in `kv`; the message says where.'},
-  E_NOT_FOUND: {exitCode: EXIT.notFound, when: 'There is no such node in the cluster, or no such context.'},
+  E_NOT_FOUND: {exitCode: EXIT.notFound, when: 'There is no such node or user in the cluster, or no such context.'},
   E_CONTEXT: {exitCode: EXIT.failed, when: 'The file of the contexts is damaged, or cannot be read or written.'},
   E_REFUSED: {exitCode: EXIT.refused, when: 'The action needs --yes.'},
   E_TARGET: {

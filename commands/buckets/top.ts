@@ -39,7 +39,7 @@ export default class BucketsTop extends BaseCommand {
     const intervalMs = Math.max(1, amountOf('milliseconds', 'interval', flags.interval))
     return withCluster(flags, async (link) => {
       const state = await link.state()
-      const sampler = await BucketSampler.open(state, link.password, isAlone(state) ? link.address : null)
+      const sampler = await BucketSampler.open(state, link.access, isAlone(state) ? link.address : null)
       const progress = new Progress()
       try {
         progress.update(() => `Counting for ${flags.interval}`)

@@ -122,7 +122,7 @@ export default class ClusterDemo extends BaseCommand {
     const {runConsole} = await import('../../src/repl/main.ts')
     try {
       await runConsole({
-        ...{seeds: demo.nodes.map(({address}) => address), password: undefined, commands: this.config.commands},
+        ...{seeds: demo.nodes.map(({address}) => address), access: {}, flags: {}, commands: this.config.commands},
         ...{isJson: false, isYes: false, keepsGoing: false, style: this.style, errorStyle: this.errorStyle},
         ...{isGreeting: false, onOpen: (tell) => (this.#tell = tell)},
       })

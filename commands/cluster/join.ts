@@ -1,8 +1,8 @@
 import {Args, Flags} from '@oclif/core'
 import {formatAddress} from '../../src/base/address.ts'
 import {BaseCommand} from '../../src/cli/base-command.ts'
-import {readPassword, requireAddress} from '../../src/cli/connect.ts'
-import {amountOf, connectFlags} from '../../src/cli/flags.ts'
+import {readAccess, requireAddress} from '../../src/cli/connect.ts'
+import {amountOf, accessFlags} from '../../src/cli/flags.ts'
 import {addressProblem, askText, requirePerson, sameCommand} from '../../src/cli/guide.ts'
 import {joinCluster, joinedText} from '../../src/cli/join-cluster.ts'
 import {prose} from '../../src/cli/prose.ts'
@@ -28,7 +28,7 @@ export default class ClusterJoin extends BaseCommand {
       description: 'Any node of the cluster; must be given, or you are asked.',
     }),
     timeout: Flags.string({default: '30s', helpValue: 'time', description: 'Longest wait until it is a member.'}),
-    'password-file': connectFlags['password-file'],
+    ...accessFlags,
   }
 
   async run(): Promise<unknown> {
@@ -40,7 +40,7 @@ export default class ClusterJoin extends BaseCommand {
     const result = await joinCluster({
       address,
       to: requireAddress(cluster),
-      password: readPassword(flags['password-file']),
+      access: readAccess(flags),
       timeoutMs: amountOf('milliseconds', 'timeout', flags.timeout),
     })
     this.print(joinedText(result, {address}))

@@ -6,7 +6,7 @@ import {askedOf, clusterFlags} from '../../src/cli/cluster-flags.ts'
 import {withCluster} from '../../src/cli/cluster-link.ts'
 import {problemLines} from '../../src/cli/cluster-report.ts'
 import {confirm} from '../../src/cli/confirm.ts'
-import {nodeAddresses, readPassword} from '../../src/cli/connect.ts'
+import {nodeAddresses, readAccess} from '../../src/cli/connect.ts'
 import {amountOf} from '../../src/cli/flags.ts'
 import {prose} from '../../src/cli/prose.ts'
 import {
@@ -51,8 +51,8 @@ export default class ClusterRecover extends BaseCommand {
   async run(): Promise<unknown> {
     const {flags} = await this.parse(ClusterRecover)
     const timeoutMs = amountOf('milliseconds', 'timeout', flags.timeout)
-    const password = readPassword(flags['password-file'])
-    const look = async (): Promise<RecoveryPlan> => planRecovery(await survey(nodeAddresses(flags.node), password))
+    const access = readAccess(flags)
+    const look = async (): Promise<RecoveryPlan> => planRecovery(await survey(nodeAddresses(flags.node), access))
     const plan = await look()
     const document = documentOf(plan)
     for (const line of planLines(plan)) this.print(line)
@@ -61,7 +61,7 @@ export default class ClusterRecover extends BaseCommand {
     // Somebody may have come back while a person thought about it.
     if (!flags.yes && JSON.stringify(documentOf(await look())) !== JSON.stringify(document))
       throw new KvError('E_REFUSED', 'It is not as it was any more; nothing was done.', 'Run this again.')
-    await orderRecovery(plan, password)
+    await orderRecovery(plan, access)
     const node = formatAddress(plan.from.address)
     const state = await withCluster({...flags, node}, (link) =>
       untilInterrupted((signal) => untilRecovered(link, plan, {timeoutMs, signal})),

@@ -15,19 +15,29 @@ export default class ContextList extends BaseCommand {
   async run(): Promise<unknown> {
     await this.parse(ContextList)
     const {current, byName} = readContexts()
-    const rows = [...byName].map(([name, {node, passwordFile}]) => [
+    const rows = [...byName].map(([name, {node, passwordFile, user, tls}]) => [
       name === current ? '*' : '',
       name,
       node,
       passwordFile ?? '-',
+      user ?? '-',
+      tls ? 'yes' : 'no',
     ])
-    const columns = [{title: ''}, {title: 'NAME'}, {title: 'NODE'}, {title: 'PASSWORD FILE'}]
+    const columns = [
+      {title: ''},
+      {title: 'NAME'},
+      {title: 'NODE'},
+      {title: 'PASSWORD FILE'},
+      {title: 'USER'},
+      {title: 'TLS'},
+    ]
     if (rows.length > 0) this.print(renderTable(columns, rows, this.style.bold))
     else this.note(personalHint('There are no contexts. Make one: `kv context add NAME --node host:port`.'))
-    const contexts = [...byName].map(([name, {node, passwordFile}]) => ({
+    const contexts = [...byName].map(([name, {node, passwordFile, ...more}]) => ({
       name,
       node,
       passwordFile: passwordFile ?? null,
+      ...more,
     }))
     return {current, contexts, file: contextsPath()}
   }

@@ -1,7 +1,7 @@
 import {Args, Flags} from '@oclif/core'
 import {BaseCommand} from '../../src/cli/base-command.ts'
 import {dataTarget, typedServers} from '../../src/cli/data-target.ts'
-import {amountOf, connectFlags, wholeNumber} from '../../src/cli/flags.ts'
+import {amountOf, accessFlags, wholeNumber} from '../../src/cli/flags.ts'
 import {bucketsOf, keyMatcher, requireFixedTime} from '../../src/cli/log-flags.ts'
 import {Progress} from '../../src/cli/progress.ts'
 import {prose} from '../../src/cli/prose.ts'
@@ -79,7 +79,7 @@ export default class LogReplay extends BaseCommand {
     rate: Flags.string({default: '0', helpValue: 'keys/s', description: 'No more keys a second; 0 = no limit.'}),
     'dry-run': Flags.boolean({description: 'Count what would be written, and write nothing.'}),
     salvage: Flags.boolean({description: 'Go on after damage in the log; what is missing is named.'}),
-    'password-file': connectFlags['password-file'],
+    ...accessFlags,
   }
 
   async run(): Promise<unknown> {
@@ -107,12 +107,12 @@ export default class LogReplay extends BaseCommand {
           identity: identityOf(content, {...flags, until}, mode),
           rebuild,
           connect: async () => {
-            const {seeds, password, db} = await dataTarget({
+            const {seeds, access, db} = await dataTarget({
               ...flags,
               node: flags.to,
               db: flags.db === undefined ? undefined : into,
             })
-            return ReplayTarget.connect(seeds, {password, db, signal})
+            return ReplayTarget.connect(seeds, {access, db, signal})
           },
           mode,
           matches: keyMatcher(flags.key),

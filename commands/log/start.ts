@@ -57,8 +57,8 @@ export default class LogStart extends NodeCommand {
 
   async run(): Promise<void> {
     const {flags} = await this.parse(LogStart)
-    const {dir, 'log-ack': ack} = flags
-    await this.keepRunning(nodeOptions(flags), flags, (node) => logBanner(node, dir, ack, this.style))
+    const options = nodeOptions(flags)
+    await this.keepRunning(options, flags, (node) => logBanner(node, options, this.style))
   }
 }
 

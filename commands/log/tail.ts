@@ -4,8 +4,8 @@ import {BaseCommand} from '../../src/cli/base-command.ts'
 import {LineOutput} from '../../src/cli/line-output.ts'
 import {bucketsOf, timeOf} from '../../src/cli/log-flags.ts'
 import {JsonLines, PersonLines} from '../../src/cli/log-lines.ts'
-import {connectFlags, wholeNumber} from '../../src/cli/flags.ts'
-import {readPassword, requireAddress} from '../../src/cli/connect.ts'
+import {accessFlags, wholeNumber} from '../../src/cli/flags.ts'
+import {readAccess, requireAddress, type AccessFlags} from '../../src/cli/connect.ts'
 import {RemoteLog} from '../../src/cli/remote-log.ts'
 import {prose} from '../../src/cli/prose.ts'
 import {showTail} from '../../src/cli/show-tail.ts'
@@ -58,7 +58,7 @@ export default class LogTail extends BaseCommand {
     until: Flags.string({helpValue: 'time', description: 'Changes made until then.'}),
     images: Flags.boolean({description: 'Images of buckets too, marked as such.'}),
     salvage: Flags.boolean({description: 'Go on after damage in the log (of a folder).'}),
-    'password-file': connectFlags['password-file'],
+    ...accessFlags,
   }
 
   async run(): Promise<void> {
@@ -71,7 +71,7 @@ export default class LogTail extends BaseCommand {
       until: timeOf('until', flags.until),
       images: flags.images,
     }
-    const log = await openSource(args.log, flags['password-file'])
+    const log = await openSource(args.log, flags)
     const output = new LineOutput()
     const makeSink = (take: (line: string) => void) =>
       this.jsonEnabled() ? new JsonLines(take) : new PersonLines(take)
@@ -108,9 +108,9 @@ interface Source {
 }
 
 /** A folder, or else a node. Errors: those of both. */
-async function openSource(text: string, passwordFile: string | undefined): Promise<Source> {
+async function openSource(text: string, flags: AccessFlags): Promise<Source> {
   if (text.includes(':') && !existsSync(text)) {
-    const source = await RemoteLog.connect(requireAddress(text), readPassword(passwordFile))
+    const source = await RemoteLog.connect(requireAddress(text), readAccess(flags))
     return {source, recent: () => source.recent(), close: () => source.close()}
   }
   const source = await openLogReader(text)

@@ -41,7 +41,7 @@ export default class NodeInfo extends BaseCommand {
       const member = isAsked ? memberById(state, state.self) : findMember(state, node)
       if (!member) throw new KvError('E_NOT_FOUND', `${formatAddress(link.address)} is not a member of a cluster yet.`)
       const address = isAsked || isAlone(state) ? link.address : {host: member.host, port: member.port}
-      const figures = await nodeFigures(address, link.password)
+      const figures = await nodeFigures(address, link.access)
       this.print(factLines(nodeFacts(state, member, figures), this.style))
       return {...nodeJson(state, {member, figures, error: undefined}), info: Object.fromEntries(figures)}
     })

@@ -36,7 +36,7 @@ export default class NodeList extends WatchCommand {
     const {flags} = await this.parse(NodeList)
     return this.show(flags, async (link) => {
       const state = await link.state()
-      const rows = await listNodes(state, link.password, link.address)
+      const rows = await listNodes(state, link.access, link.address)
       const silent = rows.flatMap(({error}) => (error ? [error.message] : []))
       const problems = hiddenProblems(problemsOf(state, askedOf(flags, link.address)))
       const notes = [...silent, ...problems.map(({text, command}) => `${text} ${shownCommand(command)}`)]

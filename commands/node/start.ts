@@ -1,5 +1,5 @@
 import {mkdirSync} from 'node:fs'
-import {dirname} from 'node:path'
+import {dirname, resolve} from 'node:path'
 import {Flags} from '@oclif/core'
 import {starterOfCores} from '../../src/cli/cores/start.ts'
 import {amountOf, wholeNumber} from '../../src/cli/flags.ts'
@@ -65,6 +65,10 @@ export default class NodeStart extends NodeCommand {
       max: 65_535,
       helpValue: 'port',
       description: 'A second port, on which the cluster is one Redis server with databases; 0 picks a free one.',
+    }),
+    'unix-socket': Flags.string({
+      helpValue: 'path',
+      description: 'The same as that port for programs on this machine, of its user or group.',
     }),
     databases: wholeNumber({
       min: 1,
@@ -157,6 +161,7 @@ interface StartFlags extends NodeFlags {
   readonly 'save-file': string | undefined
   readonly load: string | undefined
   readonly 'standalone-port': number | undefined
+  readonly 'unix-socket': string | undefined
   readonly databases: number | undefined
   readonly 'sentinel-name': string | undefined
   readonly 'sentinel-open': boolean
@@ -179,6 +184,7 @@ function nodeOptions(flags: StartFlags): NodeOptions {
     ...(flags['save-file'] !== undefined && {saveFile: flags['save-file']}),
     ...(flags.load !== undefined && {load: flags.load}),
     ...(flags['standalone-port'] !== undefined && {standalonePort: flags['standalone-port']}),
+    ...(flags['unix-socket'] !== undefined && {unixSocket: resolve(flags['unix-socket'])}),
     ...(flags.databases !== undefined && {databases: flags.databases}),
     ...(flags.replicas !== undefined && {replicas: flags.replicas}),
     ...(flags.fsync !== undefined && {fsync: flags.fsync}),

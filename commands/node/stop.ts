@@ -4,7 +4,7 @@ import {BaseCommand} from '../../src/cli/base-command.ts'
 import {clusterFlags} from '../../src/cli/cluster-flags.ts'
 import {withCluster} from '../../src/cli/cluster-link.ts'
 import {addressOf, findMember} from '../../src/cli/cluster-state.ts'
-import {readPassword, requireAddress, type ConnectFlags} from '../../src/cli/connect.ts'
+import {readAccess, requireAddress, type ConnectFlags} from '../../src/cli/connect.ts'
 import {amountOf} from '../../src/cli/flags.ts'
 import {askChoice, askWhether, nodeChoices, requirePerson, sameCommand} from '../../src/cli/guide.ts'
 import {Progress} from '../../src/cli/progress.ts'
@@ -47,7 +47,7 @@ export default class NodeStop extends BaseCommand {
     try {
       const result = await stopNode({
         address,
-        password: readPassword(flags['password-file']),
+        access: readAccess(flags),
         isForced: flags.yes,
         timeoutMs: amountOf('milliseconds', 'timeout', flags.timeout),
         onWait: (waitedMs) => progress.update(() => `Stopping ${name}, ${(waitedMs / 1000).toFixed(0)} s`),

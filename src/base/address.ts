@@ -40,7 +40,13 @@ function makeAddress(host: string, portText: string): Address | undefined {
   return port >= 1 && port <= PORT_MAX ? {host: bare, port} : undefined
 }
 
+/** A Unix socket stands in an address as its path, with port 0. */
+export function isSocketPath({host}: Address): boolean {
+  return host.startsWith('/')
+}
+
 /** `host:port`, with brackets around an IPv6 host; what `parseAddress` reads back. */
 export function formatAddress(address: Address): string {
+  if (isSocketPath(address)) return `unix://${address.host}`
   return address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`
 }

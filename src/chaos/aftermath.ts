@@ -12,7 +12,7 @@ import {openContent} from '../datalog/open-content.ts'
 import {ReplayTarget} from '../datalog/replay-target.ts'
 import {replay} from '../datalog/replay.ts'
 import {differences, readContent, type Content} from './content.ts'
-import {KvDriver} from './drivers/kv-driver.ts'
+import {KvDriver, type KvDriverOptions} from './drivers/kv-driver.ts'
 import type {Address} from '../base/address.ts'
 import type {Workload} from '../workload/workload.ts'
 import type {DriverOptions} from './driver.ts'
@@ -33,8 +33,8 @@ export async function checkAftermath(
   signal: AbortSignal,
 ): Promise<Check[]> {
   const keys = workload.stored
-  const {logFolder} = driver
-  const read = (addresses: readonly Address[]): Promise<Content> => readContent(addresses, keys, options.isStandalone)
+  const {logFolder, access, tls} = driver
+  const read = (addresses: readonly Address[]): Promise<Content> => readContent(addresses, keys, {...options, access})
   let content: Content | undefined
   let last = ''
   const revived = await checked(
@@ -55,7 +55,9 @@ export async function checkAftermath(
   const expected = content
   const replayed = await checked('a fresh cluster has the same content after a replay of the data log', async () => {
     if (logFolder === null) return null
-    return withReplay(logFolder, options, signal, async (addresses) => compare(await read(addresses), expected))
+    return withReplay(logFolder, {...options, tls}, signal, async (addresses) =>
+      compare(await read(addresses), expected),
+    )
   })
   const restarted = await checked('the last node has the same content after a restart from its savefile', async () =>
     compare(await read([await driver.startLast(last)]), expected),
@@ -85,7 +87,7 @@ function compare(found: Content, expected: Content): string {
 /** Writes all of the log into a cluster that is there for this alone, and looks at that. */
 async function withReplay(
   logFolder: string,
-  options: DriverOptions,
+  options: KvDriverOptions,
   signal: AbortSignal,
   look: (addresses: readonly Address[]) => Promise<string>,
 ): Promise<string> {
@@ -102,7 +104,7 @@ async function withReplay(
     const report = await replay({
       identity: {path, source, to: 'fresh', until: undefined, buckets: '', key: '', mode: 'into-empty'},
       rebuild: (end) => content.rebuild({end: end ?? undefined, signal}),
-      connect: () => ReplayTarget.connect(fresh.addresses(), {signal}),
+      connect: () => ReplayTarget.connect(fresh.addresses(), {access: fresh.access, signal}),
       mode: 'into-empty',
       rate: 0,
       isDryRun: false,

@@ -24,7 +24,7 @@ export function bucketKeys(prefix: string): readonly string[] {
 
 /** Writes each key once, again and again those that are refused; resolves to those that were not written within `timeoutMs`. */
 export async function writeAll(
-  driver: Pick<Driver, 'addresses' | 'password'>,
+  driver: Pick<Driver, 'addresses' | 'access'>,
   keys: readonly string[],
   timeoutMs: number,
 ): Promise<readonly string[]> {
@@ -49,14 +49,14 @@ export async function writeAll(
   }
 }
 
-async function open(driver: Pick<Driver, 'addresses' | 'password'>): Promise<ClusterClient | null> {
+async function open(driver: Pick<Driver, 'addresses' | 'access'>): Promise<ClusterClient | null> {
   const addresses = driver.addresses()
   if (addresses.length === 0) return null
   const timeouts = {
     connectTimeoutMs: CHAOS_CONNECT_TIMEOUT_MS,
     replyTimeoutMs: CHAOS_REPLY_TIMEOUT_MS,
     resp: 2,
-    password: driver.password,
+    ...driver.access,
   } as const
   return ClusterClient.connect(addresses, timeouts).catch(() => null)
 }

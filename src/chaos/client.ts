@@ -25,6 +25,7 @@ import type {StandaloneWatch, Trouble} from './standalone-watch.ts'
 import type {Prng} from '../base/prng.ts'
 import type {Reply as WireReply} from '../client/reply.ts'
 import type {Finish, Leave, Next, Outcome, Reply, Request, WorkClient} from '../workload/types.ts'
+import type {Access} from '../client/access.ts'
 
 /** One time in so many it asks anybody, as after a restart. */
 const ASKS_ANYBODY = 50
@@ -52,7 +53,7 @@ const REFUSALS: ReadonlySet<string> = new Set([
 export interface ChaosClientOptions {
   /** Where one may connect now. */
   readonly addresses: () => readonly Address[]
-  readonly password?: string | undefined
+  readonly access?: Access | undefined
   readonly random: Prng
   /** An error reply that nobody expects: for the report. */
   readonly onOddReply?: (text: string) => void
@@ -244,12 +245,8 @@ export class ChaosClient implements WorkClient {
   }
 
   async #connect(address: Address): Promise<Connection | undefined> {
-    const {
-      password,
-      connectTimeoutMs = CHAOS_CONNECT_TIMEOUT_MS,
-      replyTimeoutMs = CHAOS_REPLY_TIMEOUT_MS,
-    } = this.#options
-    const made = await Connection.connect(address, {connectTimeoutMs, replyTimeoutMs, resp: 2, password}).catch(
+    const {access, connectTimeoutMs = CHAOS_CONNECT_TIMEOUT_MS, replyTimeoutMs = CHAOS_REPLY_TIMEOUT_MS} = this.#options
+    const made = await Connection.connect(address, {connectTimeoutMs, replyTimeoutMs, resp: 2, ...access}).catch(
       () => undefined,
     )
     if (this.#isClosed) made?.close()

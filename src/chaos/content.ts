@@ -5,6 +5,7 @@ import {pause} from './deadline.ts'
 import {storedKey} from './databases.ts'
 import type {Address} from '../base/address.ts'
 import type {WorkKey} from '../workload/workload.ts'
+import type {Access} from '../client/access.ts'
 
 const AT_A_TIME = 500
 const TRIES = 5
@@ -18,12 +19,12 @@ export type Content = ReadonlyMap<string, string>
 export async function readContent(
   addresses: readonly Address[],
   keys: readonly WorkKey[],
-  isStandalone = false,
+  {isStandalone = false, access}: {readonly isStandalone?: boolean | undefined; readonly access?: Access | undefined},
 ): Promise<Content> {
   let lastError: unknown
   for (let i = 0; i < TRIES; i++) {
     try {
-      return await readOnce(addresses, keys, isStandalone)
+      return await readOnce(addresses, keys, isStandalone, access)
     } catch (error) {
       lastError = error
       await pause(PAUSE_MS)
@@ -36,8 +37,9 @@ async function readOnce(
   addresses: readonly Address[],
   keys: readonly WorkKey[],
   isStandalone: boolean,
+  access: Access | undefined,
 ): Promise<Content> {
-  const client = await ClusterClient.connect(addresses, {resp: 2})
+  const client = await ClusterClient.connect(addresses, {resp: 2, ...access})
   try {
     const requests = keys.flatMap(readingsOf).map(({name, key, request}) => {
       const stored = storedKey(key, isStandalone)

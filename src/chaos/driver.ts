@@ -5,6 +5,7 @@
 import type {Address} from '../base/address.ts'
 import type {FsyncMode} from '../base/fsync-mode.ts'
 import type {Prng} from '../base/prng.ts'
+import type {Access} from '../client/access.ts'
 
 /** What is done to a cluster on purpose. What each does exactly: `FAULTS` in faults.ts. */
 export type FaultKind =
@@ -40,6 +41,8 @@ export interface Place {
   /** `off`: was never started, or left. */
   readonly state: 'off' | 'starting' | 'up' | 'paused' | 'down' | 'stopping'
   readonly pid: number | null
+  /** As that of its driver. */
+  readonly access?: Access | undefined
 }
 
 /** One fault, from its beginning to the moment in which its cause was gone; the cluster may need longer. */
@@ -68,7 +71,7 @@ export interface CopyHash {
 }
 
 export interface Driver {
-  /** 'kv', 'redis' or 'attached'; and what it is exactly, for the report: "kv 0.5.0", "redis-server 7.0.15". */
+  /** 'kv', 'redis' or 'attached'; and what it is exactly, for the report: "kv 0.6.0", "redis-server 7.0.15". */
   readonly name: string
   readonly version: string
   /** Which faults it can do, in this shape (a log node's only where there is one). */
@@ -82,8 +85,8 @@ export interface Driver {
   readonly isResting?: boolean
   /** How far the wall clocks of its nodes may be apart, known once it has started; absent: all have that of this machine. */
   readonly clocksApartMs?: number
-  /** Of clients; absent: it needs none. */
-  readonly password?: string | undefined
+  /** What its clients need; absent: nothing. */
+  readonly access?: Access | undefined
   /** Starts everything; resolves when clients can use every bucket. */
   start(): Promise<void>
   /** Where clients may connect now: places that are up. */

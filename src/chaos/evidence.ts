@@ -46,10 +46,10 @@ async function valuesOf(places: readonly Place[], key: string): Promise<Record<s
   return Object.fromEntries(pairs)
 }
 
-async function valueAt({address}: Place, key: string): Promise<string> {
+async function valueAt({address, access}: Place, key: string): Promise<string> {
   try {
     const timeouts = {connectTimeoutMs: TIMEOUT_MS, replyTimeoutMs: TIMEOUT_MS, resp: 2} as const
-    const connection = await Connection.connect(address, timeouts)
+    const connection = await Connection.connect(address, {...timeouts, ...access})
     try {
       await connection.send(['READONLY'])
       const type = replyText(await connection.send(['TYPE', key]))

@@ -1,6 +1,9 @@
 /** From flags to a plan: what is to be run, with words for everything that makes no sense, before anything is started. */
 import {parseAddress, type Address} from '../base/address.ts'
-import {readPassword} from '../cli/connect.ts'
+import {resolve} from 'node:path'
+import {isUrl} from '../client/server-url.ts'
+import type {TlsFiles} from './drivers/kv-place.ts'
+import {readAccess, requireAddress, wantsTls, type AccessFlags} from '../cli/connect.ts'
 import {amountOf} from '../cli/flags.ts'
 import {selfCommand, shellQuote} from '../cli/shell.ts'
 import {nearest} from '../cli/suggest.ts'
@@ -13,8 +16,9 @@ import {allFaults, FAULT_KINDS, fitFaults, requireNodes} from './faults.ts'
 import {durationOf, parseFaults, parseWork, type Settings} from './settings.ts'
 import type {FsyncMode} from '../base/fsync-mode.ts'
 import type {FaultKind} from './driver.ts'
+import type {Access} from '../client/access.ts'
 
-export interface ChaosFlags {
+export interface ChaosFlags extends AccessFlags {
   readonly hours?: string | undefined
   readonly minutes?: string | undefined
   readonly seconds?: string | undefined
@@ -36,7 +40,6 @@ export interface ChaosFlags {
   readonly server?: string | undefined
   readonly attach?: string | undefined
   readonly 'on-fault'?: string | undefined
-  readonly 'password-file'?: string | undefined
   readonly seeds?: number | undefined
   readonly 'seed-seconds': number
   readonly plants: readonly string[]
@@ -45,14 +48,14 @@ export interface ChaosFlags {
 }
 
 export type Target =
-  | {readonly kind: 'kv'}
+  | {readonly kind: 'kv'; readonly tls?: TlsFiles}
   | {readonly kind: 'sim'; readonly seeds: number; readonly seedSeconds: number}
   | {readonly kind: 'redis'; readonly server: string}
   | {
       readonly kind: 'attached'
       readonly attach: Address
       readonly onFault: string
-      readonly password: string | undefined
+      readonly access: Access
     }
 
 export interface ChaosPlan {
@@ -104,6 +107,17 @@ export function planChaos(flags: ChaosFlags, kvVersion: string, random: () => nu
   return {target, settings, folder, endsLeftovers, command: commandOf(flags, seed), kvVersion}
 }
 
+/** Its own nodes, and its clients, all get this one certificate. */
+function tlsFilesOf(flags: ChaosFlags): TlsFiles {
+  const {driver, ca, cert, 'cert-key': key} = flags
+  if (driver !== 'kv') throw new KvError('E_USAGE', 'TLS is for kv processes, and for --attach.', 'Leave out --driver.')
+  if (ca === undefined || cert === undefined || key === undefined) {
+    const hint = 'Add --ca, --cert and --cert-key, of a certificate for IP:127.0.0.1.'
+    throw new KvError('E_USAGE', 'The nodes that the tester starts need a certificate for TLS.', hint)
+  }
+  return {ca: resolve(ca), cert: resolve(cert), 'cert-key': resolve(key)}
+}
+
 function targetOf(flags: ChaosFlags): Target {
   const {driver, attach, 'on-fault': onFault, 'password-file': passwordFile, server, seeds} = flags
   if (flags.standalone && (driver !== 'kv' || attach !== undefined))
@@ -120,13 +134,14 @@ function targetOf(flags: ChaosFlags): Target {
         'Give a command; it is called with the fault, begin or end, and host:port.',
       )
     }
-    const address = parseAddress(attach, DEFAULT_PORT)
+    const address = isUrl(attach) ? requireAddress(attach) : parseAddress(attach, DEFAULT_PORT)
     if (!address) throw new KvError('E_USAGE', `"${attach}" is not an address.`, 'Write host:port.')
     if (driver !== 'kv') throw new KvError('E_USAGE', '--attach and --driver exclude each other.')
-    return {kind: 'attached', attach: address, onFault, password: readPassword(passwordFile)}
+    return {kind: 'attached', attach: address, onFault, access: readAccess(flags)}
   }
   if (onFault !== undefined) throw new KvError('E_USAGE', '--on-fault is for --attach.')
   if (passwordFile !== undefined) throw new KvError('E_USAGE', '--password-file is for --attach.')
+  if (wantsTls(flags)) return {kind: 'kv', tls: tlsFilesOf(flags)}
   if (server !== undefined && driver !== 'redis') throw new KvError('E_USAGE', '--server is for --driver redis.')
   if (seeds !== undefined && driver !== 'sim')
     throw new KvError('E_USAGE', '--seeds is for --driver sim.', 'A run of processes has one seed: --seed.')
@@ -186,7 +201,7 @@ const REPEATED: readonly (keyof ChaosFlags)[] = [
     'server',
     'attach',
     'on-fault',
-    'password-file',
+    ...(['user', 'password-file', 'tls', 'ca', 'cert', 'cert-key'] as const),
     'seeds',
     'seed-seconds',
     'hours',

@@ -368,7 +368,7 @@ export class ChaosRun {
     const client = new ChaosClient({
       addresses: () => workAddresses(driver),
       standalone: this.#standalone,
-      password: driver.password,
+      access: driver.access,
       random: this.#random.fork(),
       isStubborn: this.#clients.size % STUBBORN_ONE_IN === 0,
       onOddReply: (text) => events.add(`a node answered: ${text}`),

@@ -49,11 +49,31 @@ export const EXEC_VALUE_FLAGS: readonly string[] = [
   '--node',
   '-n',
   '--context',
+  '--user',
   '--password-file',
+  '--ca',
+  '--cert',
+  '--cert-key',
   '--db',
   '--timeout',
   '--eval',
 ]
+
+/** The same arguments with `--` before the name and the rules, if this is `user set`: `-@admin` and `-hset` are no flags. */
+export function shieldRules(argv: readonly string[]): string[] {
+  if (argv[0] !== 'user' || argv[1] !== 'set' || argv.includes('--')) return [...argv]
+  const flags: string[] = []
+  const words: string[] = []
+  for (let at = 2; at < argv.length; at++) {
+    const arg = argv[at]!
+    if (!/^(--|-.$)/.test(arg)) words.push(arg)
+    else if (!EXEC_VALUE_FLAGS.includes(arg) && !/^--[\w-]+-file$/.test(arg)) flags.push(arg)
+    // Without its value it would take the `--` for one.
+    else if (++at === argv.length) return ['user', 'set', ...flags, arg]
+    else flags.push(arg, argv[at]!)
+  }
+  return ['user', 'set', ...flags, '--', ...words]
+}
 
 /** The same arguments with `--` before the data command, if this is `exec` and none is there. */
 export function shieldExecArguments(argv: readonly string[]): string[] {

@@ -7,11 +7,13 @@ import {existsSync} from 'node:fs'
 import {Command} from '@oclif/core'
 import type {Interfaces} from '@oclif/core'
 import type {ChalkInstance} from 'chalk'
+import {isUrl, parseServerUrl} from '../client/server-url.ts'
 import {KvError, type EXIT} from '../errors.ts'
 import {choicesAsListed} from './argv.ts'
-import {chosenContext} from './contexts.ts'
+import {accessFlagsOf, chosenContext} from './contexts.ts'
 import {failureJson, failureLine, toFailure} from './report.ts'
 import {styleFor} from './style.ts'
+import {cleanTyped, typedList} from './typed.ts'
 
 /** Names of keys, which may have no letter, and a context, of which none is the current one. */
 const MAY_BE_EMPTY: ReadonlySet<string> = new Set(['context', 'key', 'prefix'])
@@ -48,9 +50,9 @@ export abstract class BaseCommand extends Command {
     const isNamed = metadata.flags['node']?.setFromDefault !== true && (isTyped('node') || !isTyped('context'))
     const isFree = !isNamed && 'context' in (this.ctor.flags ?? {})
     const context = isFree ? chosenContext(flags['context'] as string | undefined) : null
-    if (!context) return output
-    flags['node'] = context.node
-    if (!process.env['KV_PASSWORD']) flags['password-file'] ??= context.passwordFile
+    if (context) flags['node'] = context.node
+    if ('tls' in known) followUrls(flags, output.args)
+    for (const [name, value] of Object.entries(context ? accessFlagsOf(context) : {})) flags[name] ??= value
     return output
   }
 
@@ -93,6 +95,17 @@ export abstract class BaseCommand extends Command {
     // Flags that could not be parsed are not flags that nobody parsed, of which oclif would warn.
     this.parsed = true
     return Promise.resolve()
+  }
+}
+
+/** Wherever a node is named, `rediss://user@` says what --tls and --user say. */
+function followUrls(flags: Named, args: Named): void {
+  for (const text of [flags['node'], flags['to'], flags['attach'], args['node'], args['log']]) {
+    const urls = typeof text === 'string' ? typedList(text).map(cleanTyped).filter(isUrl) : []
+    for (const {user, isTls} of urls.map((url) => parseServerUrl(url.replace(/\/+$/, '')))) {
+      flags['tls'] ||= isTls
+      flags['user'] ??= user
+    }
   }
 }
 

@@ -16,6 +16,7 @@ import {renderTable, type Column} from './table.ts'
 import {formatBytes, formatCount} from './units.ts'
 import type {ClusterState, MemberState} from './cluster-state.ts'
 import type {Address} from '../base/address.ts'
+import type {Access} from '../client/access.ts'
 
 const ASK_TIMEOUT_MS = 5_000
 /** Buckets of one request: its reply should keep no node for long. */
@@ -94,9 +95,9 @@ export class BucketSampler {
   }
 
   /** Errors: none, who cannot be reached is among the `silent`. `alone`: where the node was found if it is in no cluster. */
-  static async open(state: ClusterState, password: string | undefined, alone: Address | null): Promise<BucketSampler> {
+  static async open(state: ClusterState, access: Access, alone: Address | null): Promise<BucketSampler> {
     const sampler = new BucketSampler(state)
-    const options = {password, connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS}
+    const options = {...access, connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS}
     const members = state.members.filter(({isDown, masters, copies}) => !isDown && masters + copies > 0)
     const connect = async (member: MemberState): Promise<void> => {
       const connection = await Connection.connect(alone ?? {host: member.host, port: member.port}, options)

@@ -13,6 +13,7 @@ import {shellAddress} from './shell.ts'
 import {formatCount} from './units.ts'
 import {zoneProblems} from './zone-check.ts'
 import type {ClusterState, MemberState} from './cluster-state.ts'
+import type {Access} from '../client/access.ts'
 
 const ASK_TIMEOUT_MS = 2_000
 /** Longer lists of ranges are for `--json`. */
@@ -183,15 +184,15 @@ export interface Witness extends Clocked {
 }
 
 /** Asks every member that is not down, all at once. Errors: none, they are part of the answer. */
-export function askMembers(state: ClusterState, password: string | undefined): Promise<Witness[]> {
+export function askMembers(state: ClusterState, access: Access): Promise<Witness[]> {
   const living = state.members.filter(({isDown}) => !isDown)
-  return Promise.all(living.map((member) => askMember(member, password)))
+  return Promise.all(living.map((member) => askMember(member, access)))
 }
 
-async function askMember(member: MemberState, password: string | undefined): Promise<Witness> {
+async function askMember(member: MemberState, access: Access): Promise<Witness> {
   let connection: Connection | undefined
   try {
-    const options = {password, connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS}
+    const options = {...access, connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS}
     connection = await Connection.connect({host: member.host, port: member.port}, options)
     const clock = await readClock(connection)
     const reply = await connection.send(['CLUSTER', 'STATE'])

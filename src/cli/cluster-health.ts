@@ -28,7 +28,7 @@ export async function checkCluster(link: ClusterLink, flags: ConnectFlags): Prom
 }
 
 async function checkState(state: ClusterState, link: ClusterLink, flags: ConnectFlags): Promise<Checked> {
-  const witnesses = await askMembers(state, link.password)
+  const witnesses = await askMembers(state, link.access)
   const problems = [...problemsOf(state, askedOf(flags, link.address)), ...disagreements(state, witnesses)]
   return {state, problems, notes: lacksNotes(witnesses)}
 }

@@ -7,9 +7,10 @@ import {Connection} from '../client/connection.ts'
 import {ReplyError} from '../client/errors.ts'
 import {isError, replyText, type Reply} from '../client/reply.ts'
 import {KvError, type ErrorCode} from '../errors.ts'
-import {nodeAddresses, readPassword, type ConnectFlags} from './connect.ts'
+import {nodeAddresses, readAccess, type ConnectFlags} from './connect.ts'
 import {parseState, type ClusterState} from './cluster-state.ts'
 import {fromClusterPort} from './cluster-port.ts'
+import type {Access} from '../client/access.ts'
 
 /** Another node may do better. */
 const ELSEWHERE: ReadonlySet<ErrorCode> = new Set(['E_CONNECT', 'E_CLOSED_UNSENT', 'E_CLOSED_MAYBE', 'E_TIMEOUT'])
@@ -30,7 +31,7 @@ export async function withCluster<T>(flags: ConnectFlags, work: (link: ClusterLi
 export class StillReading extends KvError {}
 
 export class ClusterLink {
-  readonly password: string | undefined
+  readonly access: Access
   readonly #seeds: readonly Address[]
   readonly #timeoutMs: number | undefined
   #members: readonly Address[] = []
@@ -40,7 +41,7 @@ export class ClusterLink {
   constructor(flags: ConnectFlags, timeoutMs?: number) {
     this.#timeoutMs = timeoutMs
     this.#seeds = nodeAddresses(flags.node)
-    this.password = readPassword(flags['password-file'])
+    this.access = readAccess(flags)
   }
 
   /** The node that answered last. */
@@ -52,7 +53,8 @@ export class ClusterLink {
   async state(options: {readonly withPlan?: boolean} = {}): Promise<ClusterState> {
     const reply = await this.#send(['CLUSTER', 'STATE', ...(options.withPlan ? ['PLAN'] : [])])
     if (isError(reply)) {
-      const hint = reply.text.includes('unknown') ? 'Is that a kv node?' : undefined
+      const lacksRight = reply.text.startsWith('NOPERM') ? 'Name a user who may: --user NAME.' : undefined
+      const hint = reply.text.includes('unknown') ? 'Is that a kv node?' : lacksRight
       throw new ReplyError(`${formatAddress(this.address)} does not describe its cluster: ${reply.text}`, hint)
     }
     const state = parseState(replyText(reply) ?? '', this.address)
@@ -69,6 +71,13 @@ export class ClusterLink {
     if (!isError(reply)) return true
     if (reply.text.includes(NO_LEADER)) return false
     throw new ReplyError(reply.text)
+  }
+
+  /** For a request that may be sent twice. Errors: E_REPLY, and as `state`. */
+  async call(args: readonly string[]): Promise<Reply> {
+    const reply = await this.#send(args)
+    if (isError(reply)) throw new ReplyError(reply.text)
+    return reply
   }
 
   close(): void {
@@ -109,7 +118,7 @@ export class ClusterLink {
     if (!(attempt instanceof Connection)) {
       const ms = this.#timeoutMs
       const limits = ms === undefined ? {} : {connectTimeoutMs: ms, replyTimeoutMs: ms}
-      this.#connection = await Connection.connect(attempt, {password: this.password, ...limits})
+      this.#connection = await Connection.connect(attempt, {...this.access, ...limits})
       return this.#connection.send(args)
     }
     return attempt.send(args)

@@ -1,6 +1,6 @@
 /**
- * Contexts: names for clusters, so that nobody types addresses. They are kept in one file of the user's, readable by nobody else. Passwords are
- * not in it, only the names of the files that hold them.
+ * Contexts: names for clusters, so that nobody types addresses. They are kept in one file of the user's, readable by nobody else. Passwords and
+ * keys are not in it, only the names of the files that hold them.
  *
  * Which node a command asks: --node, --context, KV_NODE, KV_CONTEXT, the current context, 127.0.0.1:7379: what is typed goes before what is set.
  */
@@ -9,6 +9,7 @@ import {dirname, join, resolve} from 'node:path'
 import {savedText, strangeWords, type StrangeLine} from '../base/saved-text.ts'
 import {KvError} from '../errors.ts'
 import {nodeAddresses} from './addresses.ts'
+import {wantsTls, type AccessFlags, type ConnectFlags} from './connect.ts'
 import {shellQuote} from './shell.ts'
 import {xdgFolder} from './xdg.ts'
 
@@ -18,8 +19,21 @@ const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/
 export interface Context {
   /** As `--node` takes it. */
   readonly node: string
-  /** Absolute. */
+  readonly user?: string
+  readonly tls?: true
+  /** Absolute paths. */
   readonly passwordFile?: string
+  readonly ca?: string
+  readonly cert?: string
+  readonly certKey?: string
+}
+
+const FILES = {passwordFile: 'password-file', ca: 'ca', cert: 'cert', certKey: 'cert-key'} as const
+
+/** The flags that it stands for, beside `node`; KV_PASSWORD goes before its file. */
+export function accessFlagsOf(context: Context, env: Env = process.env): AccessFlags {
+  const {user, tls, passwordFile, ca, cert, certKey} = context
+  return {user, tls, ca, cert, 'cert-key': certKey, 'password-file': env['KV_PASSWORD'] ? undefined : passwordFile}
 }
 
 export interface Contexts {
@@ -68,7 +82,9 @@ function parseContexts(text: string): Contexts | null {
     if (version !== VERSION || typeof contexts !== 'object' || contexts === null || Array.isArray(contexts)) return null
     const entries = Object.entries(contexts as Readonly<Record<string, Context | null>>)
     const isWhole = entries.every(
-      ([, one]) => typeof one?.node === 'string' && ['string', 'undefined'].includes(typeof one.passwordFile),
+      ([, one]) =>
+        typeof one?.node === 'string' &&
+        [one.user, one.passwordFile, one.ca, one.cert, one.certKey].every((text = '') => typeof text === 'string'),
     )
     if (!isWhole || (current !== null && typeof current !== 'string')) return null
     return {current, byName: new Map(entries as [string, Context][])}
@@ -98,7 +114,7 @@ function writeContexts({current, byName}: Contexts, path = contextsPath()): void
 }
 
 /** The first one becomes the current one. Errors: E_USAGE for a name or an address that is none, E_CONTEXT. */
-export function addContext(name: string, {node, passwordFile}: Context): Contexts {
+export function addContext(name: string, flags: ConnectFlags): Contexts {
   if (!NAME.test(name)) {
     throw new KvError(
       'E_USAGE',
@@ -106,9 +122,18 @@ export function addContext(name: string, {node, passwordFile}: Context): Context
       'Use letters, digits, and . _ - behind the first.',
     )
   }
+  const {node, user} = flags
   nodeAddresses(node)
   const {current, byName} = readContexts()
-  const context = {node, ...(passwordFile !== undefined && {passwordFile: resolve(passwordFile)})}
+  const files = Object.entries(FILES).flatMap(([field, flag]) =>
+    flags[flag] ? [[field, resolve(flags[flag])] as const] : [],
+  )
+  const context: Context = {
+    node,
+    ...(user && {user}),
+    ...(wantsTls(flags) && {tls: true}),
+    ...Object.fromEntries(files),
+  }
   const next = {current: current ?? name, byName: new Map(byName).set(name, context)}
   writeContexts(next)
   return next

@@ -1,13 +1,14 @@
 /** Where the commands that work with keys go: to a cluster, or with `--db` or an URL to one database. */
 import {chosenDatabase, isUrl, parseServerUrl, serversOf, type Servers} from '../client/server-url.ts'
 import {findStandalonePorts} from '../client/standalone-ports.ts'
-import {nodeAddresses, readPassword, requireAddress, type ConnectFlags} from './connect.ts'
+import {nodeAddresses, readAccess, requireAddress, type ConnectFlags} from './connect.ts'
 import {cleanTyped, typedList} from './typed.ts'
 import type {Address} from '../base/address.ts'
+import type {Access} from '../client/access.ts'
 
 export interface DataTarget {
   readonly seeds: readonly Address[]
-  readonly password: string | undefined
+  readonly access: Access
   /** Undefined: the keys that the seeds have without SELECT. */
   readonly db: number | undefined
   /** As they were typed, which may be cluster ports. */
@@ -27,7 +28,8 @@ export function typedServers(text: string): Servers {
 export async function dataTarget(flags: ConnectFlags & {readonly db?: number | undefined}): Promise<DataTarget> {
   const servers = typedServers(flags.node)
   const named = servers.addresses
-  const password = servers.password ?? readPassword(flags['password-file'])
+  const given = readAccess(flags)
+  const access = {...given, password: servers.password ?? given.password}
   const db = chosenDatabase(flags.db, servers)
-  return {seeds: db === undefined ? named : await findStandalonePorts(named, db, {password}), password, db, named}
+  return {seeds: db === undefined ? named : await findStandalonePorts(named, db, access), access, db, named}
 }

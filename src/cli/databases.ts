@@ -11,6 +11,7 @@ import {renderTable, type Column} from './table.ts'
 import {typedList} from './typed.ts'
 import {counted, formatCount} from './units.ts'
 import type {ClusterLink} from './cluster-link.ts'
+import type {Access} from '../client/access.ts'
 
 const ASK_TIMEOUT_MS = 2_000
 const NAME = /^db(\d+)$/i
@@ -50,7 +51,7 @@ export function requireNamedBuckets(text: string, state: Pick<ClusterState, 'dat
 /** Undefined if no node has a standalone port. Errors: E_NOT_FOUND if one of `wanted` does not exist. */
 export async function listDatabases(
   state: ClusterState,
-  {address, password}: ClusterLink,
+  {address, access}: ClusterLink,
   wanted?: readonly number[],
 ): Promise<DatabaseRow[] | undefined> {
   const portOf = (db: number): Address | undefined => standalonePorts(state, address, db)[0]
@@ -63,7 +64,7 @@ export async function listDatabases(
       'The cluster has no databases: no node has a standalone port.',
       'Start its nodes with `kv node start --standalone-port 6379`.',
     )
-  const [setting] = await ask(any, password, [['CONFIG', 'GET', 'databases']])
+  const [setting] = await ask(any, access, [['CONFIG', 'GET', 'databases']])
   const count = (setting && isList(setting) && Number(replyText(setting[1]))) || DATABASES_DEFAULT
   const missing = wanted?.find((db) => db >= count)
   if (missing !== undefined)
@@ -74,7 +75,7 @@ export async function listDatabases(
   const asking = [...Map.groupBy(rows, ({master}) => master)].map(async ([master, some]) => {
     if (memberById(state, master)?.isDown !== false) return
     const requests = some.flatMap(({db}) => [['SELECT', String(db)], ['DBSIZE']])
-    const replies = await ask(portOf(some[0]!.db)!, password, requests)
+    const replies = await ask(portOf(some[0]!.db)!, access, requests)
     for (const [i, {db}] of some.entries()) {
       const size = replies[2 * i + 1]
       if (replyText(replies[2 * i]) === 'OK' && typeof size === 'number') keys.set(db, size)
@@ -92,10 +93,10 @@ function placeOf(state: ClusterState, db: number): Omit<DatabaseRow, 'keys'> {
 }
 
 /** Empty if the node does not answer: the rest of a status is wanted most then. */
-async function ask(address: Address, password: string | undefined, requests: readonly string[][]): Promise<Reply[]> {
+async function ask(address: Address, access: Access, requests: readonly string[][]): Promise<Reply[]> {
   try {
     const limits = {connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS}
-    const connection = await Connection.connect(address, {...limits, password, resp: 2})
+    const connection = await Connection.connect(address, {...limits, ...access, resp: 2})
     return await Promise.all(requests.map((request) => connection.send(request))).finally(() => connection.close())
   } catch (error) {
     if (error instanceof KvError) return []

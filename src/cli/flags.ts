@@ -51,6 +51,29 @@ export const contextArg = {
   }),
 }
 
+/** Who a command is to a node, and whom it trusts. */
+export const accessFlags = {
+  user: Flags.string({env: 'KV_USER', helpValue: 'name', helpGroup: 'ACCESS', description: 'Log in as this user.'}),
+  'password-file': Flags.string({
+    helpValue: 'file',
+    helpGroup: 'ACCESS',
+    description: 'File that holds the password (first line). KV_PASSWORD does the same.',
+  }),
+  tls: Flags.boolean({
+    env: 'KV_TLS',
+    helpGroup: 'ACCESS',
+    description: 'Speak TLS, as with --ca or a rediss:// address.',
+  }),
+  ca: Flags.string({
+    env: 'KV_CA',
+    helpValue: 'file',
+    helpGroup: 'ACCESS',
+    description: "Who has signed the nodes' certificates; default the public authorities.",
+  }),
+  cert: Flags.string({env: 'KV_CERT', helpValue: 'file', helpGroup: 'ACCESS', description: 'A certificate to show.'}),
+  'cert-key': Flags.string({env: 'KV_CERT_KEY', helpValue: 'file', helpGroup: 'ACCESS', description: 'Its key.'}),
+}
+
 /** How a command reaches the cluster: any node will do. */
 export const connectFlags = {
   node: Flags.string({
@@ -65,10 +88,7 @@ export const connectFlags = {
     helpValue: 'name',
     description: 'Named cluster to ask if no node is named (kv context list).',
   }),
-  'password-file': Flags.string({
-    helpValue: 'file',
-    description: 'File that holds the password (first line). KV_PASSWORD does the same.',
-  }),
+  ...accessFlags,
 }
 
 /** Of the commands that work with keys. */

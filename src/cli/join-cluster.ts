@@ -7,13 +7,14 @@ import {KvError} from '../errors.ts'
 import {countOf, parseState} from './cluster-state.ts'
 import {formatCount} from './units.ts'
 import {fromClusterPort} from './cluster-port.ts'
+import type {Access} from '../client/access.ts'
 
 export interface JoinOptions {
   /** The node that shall join. */
   readonly address: Address
   /** Any node of the cluster. */
   readonly to: Address
-  readonly password: string | undefined
+  readonly access: Access
   readonly timeoutMs: number
 }
 
@@ -30,9 +31,9 @@ export interface JoinResult {
  * Resolves when the node is a member. Errors: E_JOIN (what is in the way, in the node's words), E_ADDRESS (`to` has no such name),
  * E_TIMEOUT, and those of `Connection.connect`.
  */
-export async function joinCluster({address, to, password, timeoutMs}: JoinOptions): Promise<JoinResult> {
+export async function joinCluster({address, to, access, timeoutMs}: JoinOptions): Promise<JoinResult> {
   const host = await resolveHost(to.host)
-  const connection = await Connection.connect(address, {password, replyTimeoutMs: timeoutMs})
+  const connection = await Connection.connect(address, {...access, replyTimeoutMs: timeoutMs})
   try {
     const before = fromClusterPort(await connection.send(['CLUSTER', 'STATE']), address)
     const wasMember = !isError(before) && parseState(replyText(before) ?? '', address).members.length > 1

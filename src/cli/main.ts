@@ -5,8 +5,9 @@
  */
 import {fileURLToPath} from 'node:url'
 import {KV_VERSION} from '../constants.ts'
-import {flagsBehind, helpAsFlag, shieldExecArguments} from './argv.ts'
+import {flagsBehind, helpAsFlag, shieldExecArguments, shieldRules} from './argv.ts'
 import {watchReader} from './pipe.ts'
+import {hideArguments} from './secret-words.ts'
 
 const NAMES_WORD = '__names'
 const VERSION_FLAGS = ['--version', '-v', '-V']
@@ -16,10 +17,12 @@ export async function runCli(argv: readonly string[], root: URL): Promise<void> 
   watchReader()
   if (VERSION_FLAGS.includes(argv[0] ?? '')) return printVersion(argv.includes('--json'))
   if (argv[0] === NAMES_WORD) return printNames(argv.slice(1))
+  const words = shieldRules(shieldExecArguments(helpAsFlag(flagsBehind(argv))))
+  hideArguments(words)
   // Loaded only now: the version above should not wait for all of oclif.
   const {run} = await import('@oclif/core/run')
   try {
-    await run(shieldExecArguments(helpAsFlag(flagsBehind(argv))), {root: fileURLToPath(root)})
+    await run(words, {root: fileURLToPath(root)})
   } catch (error) {
     await report(error, argv)
   }

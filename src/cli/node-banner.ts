@@ -2,6 +2,7 @@
 import type {ChalkInstance} from 'chalk'
 import {formatAddress, type Address} from '../base/address.ts'
 import {KV_VERSION} from '../constants.ts'
+import {announced} from '../node/listen.ts'
 import type {NodeOptions, RunningNode} from '../node/options.ts'
 import {selfCommand, shellAddress, shellQuote} from './shell.ts'
 import {formatBytes, formatCount} from './units.ts'
@@ -9,7 +10,10 @@ import {formatBytes, formatCount} from './units.ts'
 /** Several lines, with a blank one before and after. */
 export function nodeBanner(node: RunningNode, options: NodeOptions, style: ChalkInstance): string {
   const {address} = node
-  const local = shellAddress(reachable(address))
+  const {tls} = options
+  // With TLS it is known by the name in its certificate.
+  const named = tls?.isOnly ? announced(options.announce ?? options.host, address.port) : reachable(address)
+  const local = shellAddress(named) + (tls?.isOnly ? ` --ca ${shellQuote(tls.ca)}` : '')
   const self = selfCommand()
   const facts: [string, string][] = [
     node.cores
@@ -18,8 +22,9 @@ export function nodeBanner(node: RunningNode, options: NodeOptions, style: Chalk
     ['data dir', dataText(node, options)],
     ...saveFileFact(options),
     ['memory', memoryText(options)],
-    ...standaloneFact(node),
-    ...adminFact(node),
+    ...standaloneFact(node, options),
+    ...tlsFact(node, options),
+    ...adminFact(node, options),
   ]
   const lines = facts.map(([name, value]) => `  ${style.dim(name.padEnd(9))} ${value}`)
   return [
@@ -34,13 +39,21 @@ export function nodeBanner(node: RunningNode, options: NodeOptions, style: Chalk
   ].join('\n')
 }
 
-function standaloneFact({standalone}: RunningNode): [string, string][] {
-  return standalone ? [['databases', `redis://${formatAddress(reachable(standalone))}/0`]] : []
+function standaloneFact({standalone}: RunningNode, {tls, unixSocket}: NodeOptions): [string, string][] {
+  const url = standalone && `redis${tls ? 's' : ''}://${formatAddress(reachable(standalone))}/0`
+  const urls = [url ?? [], unixSocket === undefined ? [] : `unix://${unixSocket}`].flat()
+  return urls.length > 0 ? [['databases', urls.join(', ')]] : []
+}
+
+function tlsFact({tlsPort}: RunningNode, {tls}: NodeOptions): [string, string][] {
+  if (!tls) return []
+  const ports = tlsPort === undefined ? 'on every port' : `on ${tlsPort} and every other port`
+  return [['TLS', `${ports}; plain text is ${tls.isOnly ? 'refused' : 'taken too, until --tls-only'}`]]
 }
 
 /** Where figures are read, if anywhere. */
-function adminFact({admin}: RunningNode): [string, string][] {
-  return admin ? [['admin', `http://${formatAddress(reachable(admin))}/metrics`]] : []
+function adminFact({admin}: RunningNode, {tls}: NodeOptions): [string, string][] {
+  return admin ? [['admin', `http${tls ? 's' : ''}://${formatAddress(reachable(admin))}/metrics`]] : []
 }
 
 /** An address that can be typed on this machine: listening everywhere is not a place to connect to. */
@@ -65,7 +78,8 @@ function memoryText(options: NodeOptions): string {
 }
 
 /** The same of a data-log node. */
-export function logBanner(node: RunningNode, dir: string, ack: string, style: ChalkInstance): string {
+export function logBanner(node: RunningNode, options: NodeOptions, style: ChalkInstance): string {
+  const {dir, ack} = options.dataLog!
   const self = selfCommand()
   return [
     '',
@@ -74,7 +88,7 @@ export function logBanner(node: RunningNode, dir: string, ack: string, style: Ch
     `  ${style.dim('node id')}   ${node.nodeId}`,
     `  ${style.dim('address')}   ${formatAddress(node.address)}`,
     `  ${style.dim('ack')}       ${ack}`,
-    ...adminFact(node).map(([name, value]) => `  ${style.dim(name.padEnd(9))} ${value}`),
+    ...adminFact(node, options).map(([name, value]) => `  ${style.dim(name.padEnd(9))} ${value}`),
     '',
     `  ${style.dim('watch')}     ${self} log tail ${shellQuote(dir)} -f`,
     `  ${style.dim('stop')}      Ctrl-C`,

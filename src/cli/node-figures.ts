@@ -4,14 +4,15 @@ import {replyText} from '../client/reply.ts'
 import {KvError} from '../errors.ts'
 import {isAlone, type ClusterState, type MemberState} from './cluster-state.ts'
 import type {Address} from '../base/address.ts'
+import type {Access} from '../client/access.ts'
 
 const ASK_TIMEOUT_MS = 2_000
 
 export type Figures = ReadonlyMap<string, string>
 
 /** Errors: as `Connection.connect` and `call`. */
-export async function nodeFigures(address: Address, password: string | undefined): Promise<Figures> {
-  const options = {password, connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS}
+export async function nodeFigures(address: Address, access: Access): Promise<Figures> {
+  const options = {...access, connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS}
   const connection = await Connection.connect(address, options)
   try {
     return parseFigures(replyText(await connection.call(['INFO'])) ?? '')
@@ -40,14 +41,14 @@ export interface NodeRow {
 }
 
 /** All nodes of the cluster, those that should answer asked at once. Errors: none, they are part of the answer. */
-export function listNodes(state: ClusterState, password: string | undefined, asked: Address): Promise<NodeRow[]> {
+export function listNodes(state: ClusterState, access: Access, asked: Address): Promise<NodeRow[]> {
   return Promise.all(
     coresTogether(state.members).map(async (member): Promise<NodeRow> => {
       if (member.isDown) return {member, figures: undefined, error: undefined}
       // What a node without a cluster calls itself may be an address for others.
       const address = isAlone(state) ? asked : {host: member.host, port: member.port}
       try {
-        return {member, figures: await nodeFigures(address, password), error: undefined}
+        return {member, figures: await nodeFigures(address, access), error: undefined}
       } catch (error) {
         if (error instanceof KvError) return {member, figures: undefined, error}
         throw error

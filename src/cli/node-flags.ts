@@ -5,10 +5,9 @@ import {isZone} from '../base/zone.ts'
 import {DEFAULT_PORT} from '../constants.ts'
 import {KvError} from '../errors.ts'
 import {nodeAddresses, requireHost} from './addresses.ts'
-import {readPassword} from './connect.ts'
-import {connectFlags, wholeNumber} from './flags.ts'
+import {wholeNumber} from './flags.ts'
 import {LOG_LEVELS, type LogLevel} from './log.ts'
-import {readSecretLine} from './secret-line.ts'
+import {securityFlags, securityOptions, type SecurityFlags, type SecurityOptions} from './security-flags.ts'
 import {cleanTyped} from './typed.ts'
 import type {NodeOptions} from '../node/options.ts'
 
@@ -43,11 +42,7 @@ export const nodeFlags = {
     dependsOn: ['admin-port'],
     description: 'Address of the admin port; default 127.0.0.1. Who reaches it reads figures without a password.',
   }),
-  'secret-file': Flags.string({
-    helpValue: 'file',
-    description: 'What nodes must share to talk to each other; one line.',
-  }),
-  'password-file': connectFlags['password-file'],
+  ...securityFlags,
   'log-level': Flags.option({options: LOG_LEVELS, default: 'info' as const, description: 'How much to log.'})(),
   'stop-with-parent': Flags.boolean({
     hidden: true,
@@ -55,7 +50,7 @@ export const nodeFlags = {
   }),
 }
 
-export interface NodeFlags {
+export interface NodeFlags extends SecurityFlags {
   readonly host: string
   readonly port: number
   readonly announce: string | undefined
@@ -64,39 +59,23 @@ export interface NodeFlags {
   readonly 'peer-port': number | undefined
   readonly 'admin-port': number | undefined
   readonly 'admin-host': string | undefined
-  readonly 'secret-file': string | undefined
-  readonly 'password-file': string | undefined
   readonly 'log-level': LogLevel
   readonly 'stop-with-parent': boolean
 }
 
 type NetworkOptions = Pick<
   NodeOptions,
-  | 'host'
-  | 'port'
-  | 'announce'
-  | 'zone'
-  | 'password'
-  | 'secret'
-  | 'join'
-  | 'peerPort'
-  | 'plants'
-  | 'peerVia'
-  | 'adminPort'
-  | 'adminHost'
+  'host' | 'port' | 'announce' | 'zone' | 'join' | 'peerPort' | 'plants' | 'peerVia' | 'adminPort' | 'adminHost'
 >
 
 /** Where the node is, whom it joins, and whom it trusts. Errors: E_USAGE, and those of reading a file. */
-export function networkOptions(flags: NodeFlags): NetworkOptions {
-  const password = readPassword(flags['password-file'])
-  const secret = flags['secret-file'] === undefined ? undefined : readSecretLine(flags['secret-file'])
+export function networkOptions(flags: NodeFlags): NetworkOptions & SecurityOptions {
   return {
     host: requireHost('host', flags.host),
     port: flags.port,
     ...(flags.announce !== undefined && {announce: announcedAddress(flags.announce)}),
     ...(flags.zone !== undefined && {zone: zoneName(flags.zone)}),
-    ...(password !== undefined && {password}),
-    ...(secret !== undefined && {secret}),
+    ...securityOptions(flags),
     ...(flags.join !== undefined && {join: nodeAddresses(flags.join)}),
     ...(flags['peer-port'] !== undefined && {peerPort: flags['peer-port']}),
     ...(flags['admin-port'] !== undefined && {adminPort: flags['admin-port']}),

@@ -15,6 +15,7 @@ import {formatCount} from './units.ts'
 import {untilState, type WatchOptions} from './watch-cluster.ts'
 import type {ClusterLink} from './cluster-link.ts'
 import type {Survivor} from './recover-survey.ts'
+import type {Access} from '../client/access.ts'
 
 type Left = Survivor['members'][number]
 
@@ -121,13 +122,10 @@ function bucketsText(ranges: string): string {
 }
 
 /** Tells the survivor. Errors: E_REPLY if it sees more than we do. */
-export async function orderRecovery(
-  {from, givenUp, holders}: RecoveryPlan,
-  password: string | undefined,
-): Promise<void> {
+export async function orderRecovery({from, givenUp, holders}: RecoveryPlan, access: Access): Promise<void> {
   const mark = randomBytes(4).toString('hex')
   const entry = {type: 'given-up', nodes: givenUp.map(({id}) => id), older: holders, mark}
-  const connection = await Connection.connect(from.address, {password})
+  const connection = await Connection.connect(from.address, access)
   try {
     const reply = await connection.send(['CLUSTER', 'RECOVER', JSON.stringify(entry)])
     if (isError(reply)) throw new KvError('E_REPLY', `Nothing was done: ${reply.text.replace(/^ERR /, '')}.`)

@@ -5,6 +5,7 @@ import {isError, replyText} from '../client/reply.ts'
 import {KvError, type ErrorCode} from '../errors.ts'
 import {fromClusterPort} from './cluster-port.ts'
 import type {MemberState, RangeState} from './cluster-state.ts'
+import type {Access} from '../client/access.ts'
 
 const ASK_TIMEOUT_MS = 2_000
 const VERSION = 1
@@ -30,8 +31,8 @@ export interface Survivor {
 }
 
 /** All that answer, the one that was named first. Errors: E_CONNECT and its kin if that one does not; E_REPLY, E_AUTH of any that is there and says no. */
-export async function survey(seeds: readonly Address[], password: string | undefined): Promise<Survivor[]> {
-  const first = await firstOf(seeds, password)
+export async function survey(seeds: readonly Address[], access: Access): Promise<Survivor[]> {
+  const first = await firstOf(seeds, access)
   const survivors = [first]
   const asked = new Set([formatAddress(first.address)])
   for (;;) {
@@ -40,18 +41,18 @@ export async function survey(seeds: readonly Address[], password: string | undef
     for (const name of asked) next.delete(name)
     if (next.size === 0) break
     for (const name of next.keys()) asked.add(name)
-    const answers = await Promise.all([...next.values()].map((address) => askIfThere(address, password)))
+    const answers = await Promise.all([...next.values()].map((address) => askIfThere(address, access)))
     survivors.push(...answers.filter((answer) => answer !== null))
   }
   const isFirst = ({self}: Survivor, i: number): boolean => survivors.findIndex((other) => other.self === self) === i
   return survivors.filter(({clusterId}) => clusterId === first.clusterId).filter(isFirst)
 }
 
-async function firstOf(seeds: readonly Address[], password: string | undefined): Promise<Survivor> {
+async function firstOf(seeds: readonly Address[], access: Access): Promise<Survivor> {
   let problem: unknown
   for (const address of seeds) {
     try {
-      return await ask(address, password)
+      return await ask(address, access)
     } catch (error) {
       if (!isSilent(error)) throw error
       problem ??= error
@@ -60,9 +61,9 @@ async function firstOf(seeds: readonly Address[], password: string | undefined):
   throw problem
 }
 
-async function askIfThere(address: Address, password: string | undefined): Promise<Survivor | null> {
+async function askIfThere(address: Address, access: Access): Promise<Survivor | null> {
   try {
-    return await ask(address, password)
+    return await ask(address, access)
   } catch (error) {
     if (isSilent(error)) return null
     throw error
@@ -73,9 +74,9 @@ function isSilent(error: unknown): boolean {
   return error instanceof KvError && SILENT.has(error.code)
 }
 
-async function ask(address: Address, password: string | undefined): Promise<Survivor> {
+async function ask(address: Address, access: Access): Promise<Survivor> {
   const limits = {connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS}
-  const connection = await Connection.connect(address, {password, ...limits})
+  const connection = await Connection.connect(address, {...access, ...limits})
   try {
     const reply = fromClusterPort(await connection.send(['CLUSTER', 'RECOVER']), address)
     const name = formatAddress(address)

@@ -7,6 +7,7 @@ import {isError, type Reply} from '../client/reply.ts'
 import {KvError} from '../errors.ts'
 import type {TailSource} from '../datalog/tail.ts'
 import type {LogPlace, LoggedEntry, ReadOptions} from '../datalog/types.ts'
+import type {Access} from '../client/access.ts'
 
 /** How long it waits for more when there was none. */
 const POLL_MS = 100
@@ -25,8 +26,8 @@ export class RemoteLog implements TailSource {
   }
 
   /** Errors: those of `Connection.connect`; E_REPLY if the node keeps no log. */
-  static async connect(address: Address, password: string | undefined): Promise<RemoteLog> {
-    const log = new RemoteLog(await Connection.connect(address, {password}))
+  static async connect(address: Address, access: Access): Promise<RemoteLog> {
+    const log = new RemoteLog(await Connection.connect(address, access))
     try {
       await log.#read({segment: 0, offset: 0}, 0)
     } catch (error) {

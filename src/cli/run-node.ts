@@ -36,6 +36,8 @@ export type NodeEvent =
       /** Null: none was asked for. */
       readonly adminPort: number | null
       readonly standalonePort: number | null
+      /** Absent without --tls-port. */
+      readonly tlsPort?: number
       readonly pid: number
       readonly cores?: RunningNode['cores']
     }
@@ -72,6 +74,7 @@ export async function runNode(options: RunOptions): Promise<NodeExit> {
     keysLoaded: node.keysLoaded,
     adminPort: node.admin?.port ?? null,
     standalonePort: node.standalone?.port ?? null,
+    ...(node.tlsPort !== undefined && {tlsPort: node.tlsPort}),
     pid: process.pid,
     ...(node.cores && {cores: node.cores}),
   })

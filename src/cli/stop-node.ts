@@ -14,12 +14,13 @@ import {keysOf, nodeFigures, parseFigures} from './node-figures.ts'
 import {shellAddress} from './shell.ts'
 import {formatCount} from './units.ts'
 import {fromClusterPort} from './cluster-port.ts'
+import type {Access} from '../client/access.ts'
 
 const POLL_INTERVAL_MS = 100
 
 export interface StopOptions {
   readonly address: Address
-  readonly password: string | undefined
+  readonly access: Access
   /** Stop it even if its data is lost with it. */
   readonly isForced: boolean
   readonly timeoutMs: number
@@ -41,13 +42,13 @@ export interface StopResult {
  * refused), and those of `Connection.connect`.
  */
 export async function stopNode(options: StopOptions): Promise<StopResult> {
-  const {address, password, timeoutMs} = options
-  const connection = await Connection.connect(address, {password, replyTimeoutMs: timeoutMs}).catch(explainAbsence)
+  const {address, access, timeoutMs} = options
+  const connection = await Connection.connect(address, {...access, replyTimeoutMs: timeoutMs}).catch(explainAbsence)
   try {
     // Not DBSIZE: without a majority that waits for a leader, and such nodes must stop, too.
     const figures = parseFigures(replyText(await connection.call(['INFO'])) ?? '')
     const {heirs, siblings} = othersOf(fromClusterPort(await connection.send(['CLUSTER', 'STATE']), address), address)
-    const shares = await Promise.all(siblings.map((core) => nodeFigures(core, password).then(keysOf, () => 0)))
+    const shares = await Promise.all(siblings.map((core) => nodeFigures(core, access).then(keysOf, () => 0)))
     const keys = shares.reduce((sum, share) => sum + share, keysOf(figures))
     // Its next start goes on with what is there. Cores finish the images of buckets that they have just passed each other.
     const isLogging = figures.get('aof_enabled') === '1' && figures.get('aof_last_write_status') === 'ok'

@@ -19,13 +19,13 @@ export class ConnectionSet {
 
   /** Errors: as `Connection.connect`. */
   async dial(address: Address, events: ConnectionEvents): Promise<Connection> {
-    const {connectTimeoutMs, replyTimeoutMs, password, db} = this.#settings
+    const {connectTimeoutMs, replyTimeoutMs, access, db} = this.#settings
     const own: {connection?: Connection} = {}
     const connection = await Connection.connect(address, {
       ...events,
       connectTimeoutMs,
       replyTimeoutMs,
-      password,
+      ...access,
       db,
       signal: this.#cutter.signal,
       onClose: (error) => {

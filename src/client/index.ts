@@ -30,6 +30,7 @@ export {
 export {Transaction} from './transaction.ts'
 export {ClientError, ReplyError, type Outcome} from './errors.ts'
 export type {Address} from '../base/address.ts'
+export type {TlsOptions} from './access.ts'
 export type {Entries, SetOptions, Value} from './commands.ts'
 export type {Argument} from './encoder.ts'
 export type {Key} from './key-bucket.ts'

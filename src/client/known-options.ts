@@ -5,7 +5,8 @@ import {ClientError} from './errors.ts'
 const CALL = 'signal timeoutMs idempotent'
 const SET = `ex px keepTtl nx xx get ${CALL}`
 const KNOWN = {
-  connect: namesOf('connectTimeoutMs replyTimeoutMs timeoutMs password db backoff signal'),
+  connect: namesOf('connectTimeoutMs replyTimeoutMs timeoutMs user password tls db backoff signal'),
+  tls: namesOf('ca cert key servername'),
   set: namesOf(SET),
   // Each method is handed the options of its call as a whole.
   call: namesOf(

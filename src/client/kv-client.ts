@@ -55,10 +55,10 @@ export interface PopOptions<End> extends WaitOptions {
  * Connects to a cluster (or a single node) by one or several of its addresses, of which one must answer; the client learns the others itself.
  *
  *     const client = await connect('127.0.0.1:7379', {replyTimeoutMs: 1_000})
- *     const other = await connect('redis://:password@10.0.0.1:7379')
+ *     const other = await connect('rediss://shop:password@10.0.0.1:7379', {tls: {ca}})
  *     const database = await connect('127.0.0.1:7379', {db: 3})
  *
- * Errors: `ClientError` with the code E_CONNECT (no address answers), E_TIMEOUT, E_AUTH, E_PROTOCOL, E_USAGE, E_INTERRUPTED.
+ * Errors: `ClientError` with the code E_CONNECT (no address answers), E_TIMEOUT, E_AUTH, E_TLS, E_PROTOCOL, E_USAGE, E_INTERRUPTED.
  */
 export async function connect(
   addresses: string | Address | readonly (string | Address)[],
@@ -67,7 +67,9 @@ export async function connect(
   const servers = readServers(addresses)
   const settings = readOptions({
     ...options,
+    user: options.user ?? servers.user,
     password: options.password ?? servers.password,
+    tls: options.tls || servers.isTls,
     db: chosenDatabase(options.db, servers),
   })
   const {db} = settings
@@ -89,9 +91,11 @@ export async function connect(
 function databaseSeeds(named: readonly Address[], db: number, settings: Settings): Promise<readonly Address[]> {
   const {signal, timeoutMs} = settings
   const ends = [signal ?? [], timeoutMs === Infinity ? [] : AbortSignal.timeout(Math.ceil(timeoutMs))].flat()
-  return findStandalonePorts(named, db, {...settings, signal: AbortSignal.any(ends)}).catch((error: unknown) => {
-    throw connectFailure(error, formatAddress(named[0]!))
-  })
+  return findStandalonePorts(named, db, {...settings, ...settings.access, signal: AbortSignal.any(ends)}).catch(
+    (error: unknown) => {
+      throw connectFailure(error, formatAddress(named[0]!))
+    },
+  )
 }
 
 /**

@@ -37,7 +37,7 @@ export function isPassing({word}: ReplyError): boolean {
 
 /** A server that turns us away is not asked again and again: the password does not become right. */
 export function isHopeless({code}: KvError): boolean {
-  return code === 'E_AUTH' || code === 'E_PROTOCOL'
+  return code === 'E_AUTH' || code === 'E_TLS' || code === 'E_PROTOCOL'
 }
 
 export class Operation<T> implements ReplySink {

@@ -11,6 +11,8 @@ import {
 } from '../constants.ts'
 import {ClientError} from './errors.ts'
 import {refuseUnknownOptions} from './known-options.ts'
+import {secureContextOf} from './tls.ts'
+import type {Access, TlsOptions} from './access.ts'
 import {isUrl, parseServerUrl, serversOf, type Servers, type ServerUrl} from './server-url.ts'
 
 /** When a server that failed is tried again. */
@@ -33,7 +35,11 @@ export interface ConnectOptions {
    * 15,000. Each call can set its own.
    */
   readonly timeoutMs?: number
+  /** Default: `default`. */
+  readonly user?: string | undefined
   readonly password?: string | undefined
+  /** True: TLS, to nodes whose certificates are signed by an authority that Node.js trusts. */
+  readonly tls?: boolean | TlsOptions | undefined
   /** A database of the standalone ports, which are found by any address of the cluster. Any of its keys can be used together. */
   readonly db?: number | undefined
   readonly backoff?: BackoffOptions
@@ -69,7 +75,7 @@ export interface Settings {
   readonly replyTimeoutMs: number
   /** Infinity = for ever. */
   readonly timeoutMs: number
-  readonly password: string | undefined
+  readonly access: Access
   readonly db: number | undefined
   readonly backoff: Required<BackoffOptions>
   readonly signal: AbortSignal | undefined
@@ -78,8 +84,7 @@ export interface Settings {
 /** Errors: E_USAGE, with the name of the option. */
 export function readOptions(options: ConnectOptions): Settings {
   refuseUnknownOptions('connect', options)
-  const {connectTimeoutMs, replyTimeoutMs, timeoutMs, db, password, backoff = {}, signal} = options
-  if (password !== undefined && typeof password !== 'string') throw wrongOption('password', password, 'a string')
+  const {connectTimeoutMs, replyTimeoutMs, timeoutMs, db, backoff = {}, signal} = options
   if (db !== undefined && !(Number.isSafeInteger(db) && db >= 0))
     throw wrongOption('db', db, 'a whole number, 0 or more')
   const baseMs = milliseconds('backoff.baseMs', backoff.baseMs, CLIENT_BACKOFF_BASE_MS, 1)
@@ -90,11 +95,23 @@ export function readOptions(options: ConnectOptions): Settings {
     connectTimeoutMs: milliseconds('connectTimeoutMs', connectTimeoutMs, CLIENT_CONNECT_TIMEOUT_MS, 1),
     replyTimeoutMs: milliseconds('replyTimeoutMs', replyTimeoutMs, CLIENT_LIBRARY_REPLY_TIMEOUT_MS, 0),
     timeoutMs: limitMs(milliseconds('timeoutMs', timeoutMs, CLIENT_OPERATION_TIMEOUT_MS, 0)),
-    password,
+    access: readAccess(options),
     db,
     backoff: {baseMs, maxMs, jitter},
     signal,
   }
+}
+
+function readAccess({user, password, tls}: ConnectOptions): Access {
+  if (user !== undefined && typeof user !== 'string') throw wrongOption('user', user, 'a string')
+  if (password !== undefined && typeof password !== 'string')
+    throw wrongOption('password', `a ${typeof password}`, 'a string')
+  if (!tls) return {user, password}
+  if (tls !== true && typeof tls !== 'object') throw wrongOption('tls', `a ${typeof tls}`, 'true, or {ca, cert, key}')
+  const own = tls === true ? {} : tls
+  refuseUnknownOptions('tls', own)
+  secureContextOf(own)
+  return {user, password, tls: own}
 }
 
 /** The limit of one call. Errors: E_USAGE. */
@@ -112,7 +129,7 @@ export function waitLimitMs({waitMs}: WaitOptions): number | undefined {
 type Given = string | Address
 
 /**
- * Addresses as a caller gives them: one or several (in a text with commas, too), `host:port`, `host` (port 7379), `redis://:password@host:port` or
+ * Addresses as a caller gives them: one or several (in a text with commas, too), `host:port`, `host` (port 7379), an URL (server-url.ts) or
  * `{host, port}`. Errors: E_USAGE.
  */
 export function readServers(given: Given | readonly Given[]): Servers {

@@ -174,7 +174,7 @@ export function connectFailure(error: unknown, name: string): ClientError {
   if (!(error instanceof KvError)) throw error
   const hints: Partial<Record<string, string>> = {
     E_CONNECT: 'Check the address, and that a node runs there (`kv node list` shows all of a cluster).',
-    E_AUTH: 'See the option `password`.',
+    E_AUTH: 'See the options `user` and `password`.',
   }
   const message = error.code === 'E_AUTH' ? `${name}: ${error.message}` : error.message
   return new ClientError(error.code, 'none', message, hints[error.code] ?? error.hint)

@@ -1,9 +1,11 @@
 /**
- * Whether a request runs now: its arity, AUTH, its bucket, room, MULTI. One that does not is answered, queued or parked here.
+ * Whether a request runs now: its arity, AUTH, its user's rights, its bucket, room, MULTI. One that does not is answered, queued or parked here.
  *
  * Hot path: `admit`, measured by `npm run bench`.
  */
 import {keyBucket} from '../base/crc16.ts'
+import {denial, userOf} from './acl/guard.ts'
+import {isNodeTalk} from './acl/node-talk.ts'
 import {levelRefusal, movedError, readsReplica, writeRefusal} from './cluster/route.ts'
 import {
   IS_DENY_OOM,
@@ -41,8 +43,7 @@ export function admit(c: Context, found: Command): boolean {
   if (!command.acceptsArity(request.argc) || command.run === null) {
     return refuseOrAbort(c, `ERR wrong number of arguments for '${command.fullName}' command`)
   }
-  if (!session.isAuthenticated && (bits & IS_NO_AUTH) === 0 && !isOpenSentinelTalk(c))
-    return refuse(c, 'NOAUTH Authentication required.')
+  if (!(session.isAuthenticated && userOf(engine, session).mayDoAll) && !isPermitted(c, command)) return false
   if (engine.isLoading && !answersWhileLoading(command))
     return refuse(c, 'LOADING Redis is loading the dataset in memory')
   if (!route(c, command) || (engine.pause.isOn && isPaused(c))) return false
@@ -62,6 +63,16 @@ export function admit(c: Context, found: Command): boolean {
   if ((bits & IS_NO_MULTI) !== 0) return refuse(c, 'ERR Command not allowed inside a transaction')
   queueCommand(c, command)
   return false
+}
+
+/** False if the request was answered instead. Those of a tunnel were looked at where their client is. */
+function isPermitted(c: Context, command: Command): boolean {
+  const {session} = c
+  if (session.entryNode !== '' || isNodeTalk(c)) return true
+  if (!session.isAuthenticated)
+    return (command.bits & IS_NO_AUTH) !== 0 || isOpenSentinelTalk(c) || refuse(c, 'NOAUTH Authentication required.')
+  const why = denial(c, command, c.request)
+  return why === null || refuseOrAbort(c, `NOPERM ${why}`)
 }
 
 /** The bucket of the request's keys, NO_BUCKET or MANY_BUCKETS. */
@@ -88,7 +99,7 @@ function route(c: Context, command: Command): boolean {
   const {engine} = c
   const {parking} = engine
   if (engine.roles.role[bucket] !== ROLE_SERVING && !parking.isParked(bucket) && !readsReplica(engine, c, command)) {
-    return refuse(c, movedError(engine, bucket))
+    return refuse(c, movedError(engine, bucket, c.session))
   }
   // A command of a transaction is queued; it is EXEC that waits.
   if (parking.isFree(bucket) || c.session.inTransaction || !parking.mustWait(bucket, command, c.request)) return true
@@ -166,7 +177,7 @@ export function parkTransaction(c: Context): boolean {
 /** For EXEC: why the transaction cannot run here, or null. */
 export function transactionProblem({engine, session}: Context): string | null {
   const bucket = session.transactionBucket
-  if (bucket >= 0 && engine.roles.role[bucket] !== ROLE_SERVING) return movedError(engine, bucket)
+  if (bucket >= 0 && engine.roles.role[bucket] !== ROLE_SERVING) return movedError(engine, bucket, session)
   const isWrite = session.queue.some(({command}) => (command.bits & IS_WRITE) !== 0)
   return isWrite ? writeRefusal(engine, bucket) : null
 }

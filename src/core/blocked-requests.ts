@@ -3,6 +3,8 @@ import {Context, DONE} from './command/context.ts'
 import {TYPE_PART, typeOf} from './keyspace/node.ts'
 import {ROLE_DOWN, ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING} from './replication/roles.ts'
 import {ReplyTooLargeError, ReplyWriter} from '../resp/reply-writer.ts'
+import {denial, userOf} from './acl/guard.ts'
+import {untagged} from './database/tagging.ts'
 import {movedError} from './cluster/route.ts'
 import {runWithReceipt} from './database/receipts.ts'
 import {NO_DATABASE} from './session.ts'
@@ -60,7 +62,9 @@ export class BlockedRequests implements BlockingPort {
     if (session.tracking !== null) tracking.current = session
     try {
       const run = command.run as Handler
-      if (session.attempt === null) run(context)
+      const denied = userOf(this.#engine, session).mayDoAll ? null : deniedNow(context)
+      if (denied !== null) context.fail(`NOPERM ${denied}`)
+      else if (session.attempt === null) run(context)
       else runWithReceipt(context, session.attempt, () => run(context))
       if (context.hasFailed) command.failedCalls++
     } catch (error) {
@@ -80,6 +84,11 @@ export class BlockedRequests implements BlockingPort {
     const {session, bucket} = blocked
     const {databases, host} = this.#engine
     if (session.database !== NO_DATABASE && databases.forwarding) databases.forwarding.handBack(session, blocked)
-    else host.complete(session, (out) => out.error(movedError(this.#engine, bucket)))
+    else host.complete(session, (out) => out.error(movedError(this.#engine, bucket, session)))
   }
+}
+
+/** Its user may have lost the right while it waited. */
+function deniedNow(c: Context): string | null {
+  return denial(c, c.command, c.session.database === NO_DATABASE ? c.request : untagged(c))
 }

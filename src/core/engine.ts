@@ -17,6 +17,8 @@ import {CommandTable} from './command/command-table.ts'
 import {ALL_COMMANDS} from './command/all.ts'
 import {SENTINEL_DEFAULTS} from './command/sentinel/sentinel.ts'
 import {findSentinel} from './command/sentinel/sentinel-access.ts'
+import {revoke} from './acl/revoke.ts'
+import {Users} from './acl/users.ts'
 import {BlockedRequests} from './blocked-requests.ts'
 import {Blocking} from './blocking.ts'
 import {Databases} from './database/databases.ts'
@@ -108,8 +110,7 @@ export class Engine {
   readonly latency = new LatencyMonitor()
   /** Sessions that sent MONITOR. */
   readonly monitors = new Set<Session>()
-  /** Password that AUTH wants, or '' for none. */
-  password = ''
+  readonly users: Users = new Users(this.table, (changes) => revoke(this, changes))
   /** The node still reads its data: only commands that need none are answered. */
   isLoading = false
   /** A write to a bucket with fewer in-sync copies beside the master's is refused; 0 = none is. */
@@ -143,7 +144,7 @@ export class Engine {
     this.parking.sendOn = (session, bucket) => {
       const {forwarding} = this.databases
       if (session.database !== NO_DATABASE && forwarding) forwarding.handBack(session, null)
-      else host.complete(session, (out) => out.error(movedError(this, bucket)))
+      else host.complete(session, (out) => out.error(movedError(this, bucket, session)))
     }
     this.parking.onReply = (bucket, bytes) => this.bucketStats.countReply(bucket, bytes)
     this.pubsub = new PubSub(host)

@@ -37,6 +37,8 @@ export interface HostFacts {
   readonly isReachable: boolean
   /** Peers must know the cluster's secret. */
   readonly hasSecret: boolean
+  /** Absent: it has no certificate. `expiresAt`: unix ms. */
+  readonly tls?: {readonly isOnly: boolean; readonly expiresAt: number}
   /** Where others of its cluster are or were, as it was told or has written down; absent: nobody is known. */
   readonly othersAt?: readonly {readonly host: string; readonly port: number}[]
   readonly startedAt: number
@@ -92,7 +94,18 @@ export interface ShutdownOptions {
   readonly isForced: boolean
 }
 
+/** What ACL LOAD reads and ACL SAVE writes. Its text has one character for each byte. */
+export interface UsersFile {
+  readonly path: string
+  read(): string | Error
+  write(text: string): Error | null
+}
+
 export interface Host {
+  /** Null: none was named. */
+  readonly usersFile: UsersFile | null
+  /** Bytes that nobody can guess, unlike the engine's own chance. */
+  secretBytes(count: number): Buffer
   /** Answers a request for which `execute` said WAITING; the session then goes on with its next one. */
   complete(session: Session, write: (out: ReplyWriter) => void): void
   /** As `complete`, for a reply too large to be copied at once: these bytes, one after the other, which are the host's now. */

@@ -41,11 +41,9 @@ export function monitorLine(unixMs: number, database: number, address: string, r
 /** The request as its client sent it, without the tags of a database; it shares the bytes. */
 export function asSent(table: CommandTable, request: Request): Request {
   if (!request.isTagged) return request
-  const {buf, off, len} = request
-  const found = table.find(request)!
-  const command = found.subcommands?.get(buf.toString('latin1', off[1], off[1]! + len[1]!).toLowerCase()) ?? found
+  const {off, len} = request
   const sent = Object.assign(new Request(), request, {off: off.slice(), len: len.slice()})
-  untagKeys(command, sent)
+  untagKeys(table.resolve(request)!, sent)
   return sent
 }
 
@@ -73,10 +71,12 @@ export function withoutSecrets(request: Request): Request {
   return shown
 }
 
-/** Which arguments nobody else may read: those of AUTH, of HELLO's AUTH, and the passwords that CONFIG is to set. */
+/** Which arguments nobody else may read: those of AUTH, of HELLO's AUTH, the rules of a user, and the passwords that CONFIG is to set. */
 function secretArguments(request: Request): ReadonlySet<number> {
   const hidden = new Set<number>()
   if (isWord(request, 0, 'auth')) for (let i = 1; i < request.argc; i++) hidden.add(i)
+  if (isWord(request, 0, 'acl') && (isWord(request, 1, 'setuser') || isWord(request, 1, 'dryrun')))
+    for (let i = 3; i < request.argc; i++) hidden.add(i)
   if (isWord(request, 0, 'hello')) {
     for (let i = 2; i < request.argc; i++) if (isWord(request, i, 'auth')) hidden.add(i + 1).add(i + 2)
   }

@@ -2,6 +2,7 @@
  * What the engine is to its commands and jobs: engine.ts joins all parts and knows all files, so none of them knows it. Who needs less asks for
  * less; what a part beside the commands needs of the engine stands where it is used.
  */
+import type {Users} from './acl/users.ts'
 import type {Census} from './database/census.ts'
 import type {Request} from '../resp/request-decoder.ts'
 import type {Blocking} from './blocking.ts'
@@ -52,7 +53,7 @@ export interface ClusterPort {
   readonly parking: Parking
   readonly blocking: Blocking
   readonly waits: Waits
-  readonly password: string
+  readonly users: Users
   readonly minReplicas: number
   readonly diskProblem: string
 }
@@ -74,7 +75,6 @@ export interface ServerPort {
   readonly idleSettings: Map<string, string>
   readonly isLoading: boolean
   readonly sentinel: SentinelSettings
-  password: string
   minReplicas: number
   unpause(): void
   leave(session: Session): void
@@ -82,7 +82,6 @@ export interface ServerPort {
 
 /** All that a command may ask for. */
 export interface CommandPort extends DataPort, ClusterPort, ServerPort {
-  password: string
   minReplicas: number
   readonly scripting: Scripting
   readonly databases: Databases

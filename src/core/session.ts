@@ -4,6 +4,7 @@
  */
 import {NO_NODE} from './cluster/map-layout.ts'
 import type {Request} from '../resp/request-decoder.ts'
+import type {User} from './acl/user.ts'
 import type {Command} from './command/command.ts'
 import type {Subscriptions} from './pubsub/subscriptions.ts'
 import type {TrackingState} from './tracking/tracking-state.ts'
@@ -62,6 +63,15 @@ export class Session implements Watcher {
 
   proto: 2 | 3 = 2
   isAuthenticated: boolean
+  /** Null: `default`. */
+  user: User | null = null
+  /** It is another node's, see acl/node-talk.ts; and it has shown a node's certificate. */
+  isNode = false
+  hasNodeCertificate = false
+  /** It came by --tls-port, and is told those of other nodes. */
+  isOfTlsPort = false
+  /** It came by a Unix socket. */
+  isLocal = false
   name = ''
   libraryName = ''
   libraryVersion = ''

@@ -13,6 +13,7 @@ import {ClusterClient} from '../client/cluster-client.ts'
 import {ReplyError} from '../client/errors.ts'
 import {isError, replyText, type Reply} from '../client/reply.ts'
 import type {Argument} from '../client/encoder.ts'
+import type {Access} from '../client/access.ts'
 
 /** What ends by itself: a node that is gone for a moment, or what a server says meanwhile. */
 const PASSING_CODES: ReadonlySet<ErrorCode> = new Set(['E_CONNECT', 'E_CLOSED_UNSENT', 'E_CLOSED_MAYBE', 'E_TIMEOUT'])
@@ -36,7 +37,7 @@ export interface TargetFacts {
 }
 
 export interface TargetOptions {
-  readonly password?: string | undefined
+  readonly access?: Access
   /** Of a standalone server. */
   readonly db?: number | undefined
   /** Aborted: nothing is waited out any more. */
@@ -58,7 +59,7 @@ export class ReplayTarget {
 
   /** Connects and asks. Errors: those of the connection, E_TARGET if it cannot take the data. */
   static async connect(seeds: readonly Address[], options: TargetOptions = {}): Promise<ReplayTarget> {
-    const client = await ClusterClient.connect(seeds, {password: options.password, db: options.db})
+    const client = await ClusterClient.connect(seeds, {...options.access, db: options.db})
     try {
       return new ReplayTarget(client, await ask(client), options)
     } catch (error) {

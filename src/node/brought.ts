@@ -2,7 +2,8 @@
 import {bucketsWhere} from '../base/bucket-ranges.ts'
 import {FEATURE_LEVEL, LEVEL_FIRST} from '../base/feature-level.ts'
 import {BUCKET_COUNT} from '../constants.ts'
-import type {CatalogContent} from '../record/catalog.ts'
+import type {Founding} from '../core/cluster/founding.ts'
+import type {CatalogContent, StoredUser} from '../record/catalog.ts'
 import type {ClusterMap} from '../core/cluster/cluster-map.ts'
 import type {ContentLoaded} from './load-content.ts'
 import type {LoadResult} from './saver.ts'
@@ -56,6 +57,16 @@ export function broughtBy(
 ): Brought | null {
   if (saved) return broughtBySavefile(saved, others.length === 0, placed)
   return loaded && broughtByLoad(loaded)
+}
+
+/**
+ * What a cluster is founded with beside its data. `users`: those that the founder knew last or has in its file; they go before those that were brought, which
+ * may be older. Users need the newest feature level.
+ */
+export function foundingWith(brought: Brought | null, users: readonly StoredUser[]): Founding {
+  const buckets = (brought && bucketsOf(brought)) ?? undefined
+  if (users.length === 0) return {buckets, level: brought?.level, catalog: brought?.catalog}
+  return {buckets, catalog: {scripts: [], libraries: [], ...brought?.catalog, users}}
 }
 
 /** The buckets that it has, ascending; null: all. */

@@ -38,6 +38,11 @@ export class ClientTrouble {
     this.#say('many', {maxClients}, `a client was turned away, since there are as many as may be: ${cure}`)
   }
 
+  /** It did not come as the port wants it. */
+  refused(address: string, why: string): void {
+    this.#say(why, {client: address}, `a client was turned away: ${why}`)
+  }
+
   /** A connection could not be accepted. */
   notAccepted({code, message}: NodeJS.ErrnoException): void {
     if (code === 'EMFILE' || code === 'ENFILE') {

@@ -16,7 +16,7 @@ import type {Address} from '../base/address.ts'
 import {Cluster} from '../core/cluster/cluster.ts'
 import {GIVEN_UP, nameBetweenNodes, type Past} from '../core/cluster/lineage.ts'
 import {KvError} from '../errors.ts'
-import {bucketsOf, type Brought} from './brought.ts'
+import {foundingWith, type Brought} from './brought.ts'
 import {endDuty} from './data-log.ts'
 import {TURNED_AWAY} from './peer/peer-link.ts'
 import {PeerNet} from './peer/peer-net.ts'
@@ -51,6 +51,8 @@ import type {MapEntry} from '../core/cluster/map-entry.ts'
 import type {RaftState, RaftWrite} from '../core/consensus/types.ts'
 import type {Engine} from '../core/engine.ts'
 import type {Session} from '../core/session.ts'
+import type {StoredUser} from '../record/catalog.ts'
+import type {NodeAccess} from './ask-node.ts'
 import type {JournalPast} from './journal-folder.ts'
 import type {NodeLog} from './log.ts'
 import type {ClientServer} from './server.ts'
@@ -80,6 +82,7 @@ export class ClusterDriver implements ClusterHost {
   #peers: readonly PeerAddress[] = []
   #soughtAt = 0
   readonly #factsKeeper: FactsKeeper
+  #savedUsers: readonly StoredUser[]
   #isOut = false
   readonly #disk: DiskWatch
   /** Why a peer turned this node away, or ''. */
@@ -97,6 +100,7 @@ export class ClusterDriver implements ClusterHost {
     this.rejoin = whomToAsk(options.join, stored.facts)
     this.#log = log
     this.#factsKeeper = new FactsKeeper(log)
+    this.#savedUsers = engine.users.stored
     this.#disk = new DiskWatch(engine, log)
     this.#net = new PeerNet(
       {
@@ -107,6 +111,7 @@ export class ClusterDriver implements ClusterHost {
         past: () => this.#past,
         level: () => Math.max(this.#cluster?.map.level ?? LEVEL_FIRST, keptLevel(this.#stored.facts)),
         secret: options.secret,
+        certificates: options.certificates,
         via: options.peerVia,
         log,
       },
@@ -133,7 +138,7 @@ export class ClusterDriver implements ClusterHost {
    */
   async prepare(address: Address): Promise<void> {
     const {nodeId: id, host: listensOn} = this.#options
-    const self = {id, ...address, listensOn, password: this.#engine.password}
+    const self = {id, ...address, listensOn, access: this.#access}
     if (this.past.isMember) await requireOnly(this.rejoin, keptPlace(this.#stored.facts), self)
     if (this.isFounder) requireData(this.#options)
     await beginDisks(this.#options, {
@@ -179,14 +184,18 @@ export class ClusterDriver implements ClusterHost {
     return map && map.marks.length >= kept.marks.length ? map : kept
   }
 
+  get #access(): NodeAccess {
+    return {users: this.#engine.users, certificates: this.#options.certificates}
+  }
+
   get #asker(): Asker {
-    return {...this.#self!, password: this.#engine.password, listensOn: this.#options.host}
+    return {...this.#self!, access: this.#access, listensOn: this.#options.host}
   }
 
   /** Resolves when the node serves, or is at least a part of its cluster. `address`, `peerPort`: where it is found. Errors: E_JOIN, those of `brought`. */
   async begin(server: ClientServer, address: Address, peerPort: number, brought: Brought | null): Promise<void> {
     const {nodeId: id, isVoterOnly, zone, core, join, dataLog, acceptsLoss} = this.#options
-    const {standalonePort} = server
+    const {standalonePort, tlsPort} = server.ports
     this.#held.server = server
     server.tunnels.attach(this.#net)
     server.flushSoon = () => this.flushSoon()
@@ -194,7 +203,14 @@ export class ClusterDriver implements ClusterHost {
     this.#soughtAt = performance.now()
     const place = {...address, peerHost: address.host, peerPort, ...(dataLog && {log: dataLog.mode})}
     const own = {isVoterOnly, version: KV_VERSION, ...(zone !== undefined && {zone}), ...(core && {core})}
-    this.#self = {id, incarnation: this.#incarnation, ...place, ...own, ...(standalonePort && {standalonePort})}
+    this.#self = {
+      id,
+      incarnation: this.#incarnation,
+      ...place,
+      ...own,
+      ...(standalonePort && {standalonePort}),
+      ...(tlsPort && {tlsPort}),
+    }
     const {isFounder, isNewcomer} = this
     this.#timer = setInterval(() => this.#tick(), TICK_MS)
     if (isFounder) await this.#found(brought)
@@ -242,12 +258,7 @@ export class ClusterDriver implements ClusterHost {
     this.#makeCluster(await writeBootstrap(this.#options.nodeId, this.#stored.storage)).found(
       randomBytes(20).toString('hex'),
       this.#options.replicas ?? keptReplicas(this.#stored.facts),
-      {
-        buckets: (brought && bucketsOf(brought)) ?? undefined,
-        level: brought?.level,
-        catalog: brought?.catalog,
-        fsync: this.#options.fsync,
-      },
+      {...foundingWith(brought, this.#engine.users.stored), fsync: this.#options.fsync},
     )
   }
 
@@ -392,8 +403,9 @@ export class ClusterDriver implements ClusterHost {
     this.#input((cluster, now) => cluster.tick(now))
     this.#held.server?.tunnels.tick()
     // What was to be written down meanwhile is not there.
-    if (this.#disk.look(this.#stored.storage.trouble)) void this.#saveFacts(false)
-    if (this.#cluster) this.#lateReaders.look(this.#cluster, this.#engine.password)
+    if (this.#disk.look(this.#stored.storage.trouble) || this.#savedUsers !== this.#engine.users.stored)
+      void this.#saveFacts(false)
+    if (this.#cluster) this.#lateReaders.look(this.#cluster, this.#access)
     void this.#seekPeers(performance.now())
   }
 
@@ -473,7 +485,8 @@ export class ClusterDriver implements ClusterHost {
     // Still being made, from what is on the disk already.
     if (!this.#cluster || this.#isOut) return
     this.#isOut = isLast
-    const facts = factsOf(this.#cluster.map, this.#self!, this.#clusterId, isLast ? [] : this.#peers)
+    this.#savedUsers = this.#engine.users.stored
+    const facts = factsOf(this.#cluster.map, this.#self!, this.#clusterId, isLast ? [] : this.#peers, this.#savedUsers)
     await this.#factsKeeper.save(this.#stored.storage, facts)
   }
 }

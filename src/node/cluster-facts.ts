@@ -5,6 +5,7 @@
 import {LEVEL_FIRST} from '../base/feature-level.ts'
 import {NO_PAST, type Past} from '../core/cluster/lineage.ts'
 import {Raft} from '../core/consensus/raft.ts'
+import {isUserList, type StoredUser} from '../record/catalog.ts'
 import type {ClusterMap, MemberInfo} from '../core/cluster/cluster-map.ts'
 import type {RaftState} from '../core/consensus/types.ts'
 import type {NodeAddress} from './options.ts'
@@ -42,22 +43,28 @@ export function keptPassword(facts: Facts): boolean {
   return facts?.['wantsPassword'] === true
 }
 
+/** The users of its cluster when this was written. */
+export function keptUsers(facts: Facts): readonly StoredUser[] {
+  const kept = facts?.['users']
+  return isUserList(kept) ? kept : []
+}
+
 /** Who was given up before this was written. */
 export function keptPast(facts: Facts): Past {
   const {marks, givenUp} = facts ?? {}
   return Array.isArray(marks) && Array.isArray(givenUp) ? {marks, givenUp} : NO_PAST
 }
 
-/** The cluster has ended with this node: one that begins anew here makes as many copies, and needs a password if this one did. Errors: none; these are wishes, not data. */
+/** The cluster has ended with this node: one that begins anew here makes as many copies, has the same users, and needs a password if this one did. Errors: none; these are wishes, not data. */
 export async function keepWishes(
   openStore: () => Promise<Stored>,
-  {replicas, wantsPassword}: Pick<ClusterMap, 'replicas' | 'wantsPassword'>,
+  {replicas, wantsPassword, catalog: {users}}: Pick<ClusterMap, 'replicas' | 'wantsPassword' | 'catalog'>,
 ): Promise<void> {
-  if (replicas === REPLICAS_DEFAULT && !wantsPassword) return
+  if (replicas === REPLICAS_DEFAULT && !wantsPassword && users.length === 0) return
   try {
     const {storage} = await openStore()
     await storage
-      .saveFacts({clusterId: '', replicas, ...(wantsPassword && {wantsPassword})})
+      .saveFacts({clusterId: '', replicas, ...(wantsPassword && {wantsPassword}), ...(users.length > 0 && {users})})
       .finally(() => storage.close())
   } catch {
     // The disk is full, or gone: the node ends in good order all the same.
@@ -101,14 +108,29 @@ export function hasLeft(facts: Facts): boolean {
   return facts?.['peers'] instanceof Array && facts['peers'].length === 0 && keptAddresses(facts).length > 0
 }
 
-/** `peers`: those to dial at once at the next start; none if the node has left. */
-export function factsOf(map: ClusterMap, self: MemberInfo, clusterId: string, peers: readonly PeerAddress[]) {
+/** `peers`: those to dial at once at the next start; none if the node has left. `users`: those that hold, since the map may be of the past. */
+export function factsOf(
+  map: ClusterMap,
+  self: MemberInfo,
+  clusterId: string,
+  peers: readonly PeerAddress[],
+  users: readonly StoredUser[],
+) {
   const others = map.members.filter((member) => member !== null && member.id !== self.id)
   const rejoin = others.map((member) => ({host: member!.host, port: member!.port}))
   const {level, wantsPassword, marks, givenUp} = map
   const past = marks.length > 0 && {marks, givenUp}
   const at = {host: self.host, port: self.port}
-  return {clusterId, at, peers, rejoin, level, ...(wantsPassword && {wantsPassword}), ...past}
+  return {
+    clusterId,
+    at,
+    peers,
+    rejoin,
+    level,
+    ...(wantsPassword && {wantsPassword}),
+    ...past,
+    ...(users.length > 0 && {users}),
+  }
 }
 
 /** Writes facts down when they have changed. */

@@ -45,4 +45,6 @@ export interface ConnectionPool {
   newSession(address: string, localAddress: string, database: number): Session
   find(session: Session): Connection | undefined
   closed(connection: Connection): void
+  /** Its first bytes were a handshake, which a node without a certificate cannot answer. */
+  spokeTls(session: Session): void
 }

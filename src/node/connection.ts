@@ -12,6 +12,7 @@
  *
  * Hot path: measured by `npm run bench`.
  */
+import {NO_TLS} from '../base/tls-words.ts'
 import {DONE, PARKED, WAITING} from '../core/command/context.ts'
 import {LOOK_AHEAD_REQUESTS} from '../core/look-ahead.ts'
 import {meterChunk} from './chunk-meter.ts'
@@ -325,6 +326,7 @@ export class Connection implements Recipient {
       }
       if (result === NEED_MORE) this.session.activeAt = engine.now
       if (result === BAD) {
+        if (decoder.error === NO_TLS) this.#pool.spokeTls(this.session)
         if (this.router?.isWaiting) return this.#endAfter(this.router, (out) => out.error(`ERR ${decoder.error}`))
         turn.writer.proto = this.session.proto
         turn.writer.error(`ERR ${decoder.error}`)

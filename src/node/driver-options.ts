@@ -14,12 +14,14 @@ import type {JournalFolder} from './journal-folder.ts'
 import type {FsyncMode} from '../base/fsync-mode.ts'
 import type {Engine} from '../core/engine.ts'
 import type {NodeOptions} from './options.ts'
+import type {Certificates} from './tls/certificates.ts'
 import type {Saver} from './saver.ts'
 
 export interface ClusterDriverOptions {
   readonly nodeId: string
   readonly host: string
   readonly secret: string | null
+  readonly certificates: Certificates | null
   /** Copies besides the master in a cluster that it founds; undefined: as many as its last one had. */
   readonly replicas: number | undefined
   readonly isVoterOnly: boolean
@@ -79,7 +81,7 @@ export function driverOptionsOf(
   dataDir: DataDir | null,
   engine: Engine,
   failed: (error: Error) => void,
-): Omit<ClusterDriverOptions, 'dataLog' | 'saver' | 'journal'> {
+): Omit<ClusterDriverOptions, 'dataLog' | 'saver' | 'journal' | 'certificates'> {
   return {
     failed,
     guard: new PasswordGuard(options.password, failed),

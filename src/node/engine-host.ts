@@ -2,13 +2,14 @@
 import {randomBytes} from 'node:crypto'
 import {machine, release, totalmem, type} from 'node:os'
 import type {Address} from '../base/address.ts'
-import type {Host, HostFacts, ShutdownOptions} from '../core/host.ts'
+import type {Host, HostFacts, ShutdownOptions, UsersFile} from '../core/host.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
 import type {Session} from '../core/session.ts'
 import {isBeyond} from './exposure.ts'
 import {SaveTimes} from './save-times.ts'
 import {Settings} from './settings.ts'
 import {NOTE_MESSAGE, writeNote} from './tunnel/protocol.ts'
+import {usersFileAt} from './users-file.ts'
 import type {ClientServer} from './server.ts'
 import type {DataLog, LogPage} from './data-log.ts'
 import type {JournalFolder} from './journal-folder.ts'
@@ -42,6 +43,8 @@ export class EngineHost implements Host {
   #parts: HostParts | null = null
   #allSettings: Settings | null = null
   readonly #saveTimes = new SaveTimes()
+  readonly usersFile: UsersFile | null
+  readonly secretBytes = randomBytes
   address = {host: '', port: 0}
   peerPort = 0
   #othersAt: readonly Address[] = []
@@ -49,6 +52,7 @@ export class EngineHost implements Host {
   constructor(options: NodeOptions, log: NodeLog) {
     this.#options = options
     this.#log = log
+    this.usersFile = options.aclFile === undefined ? null : usersFileAt(options.aclFile)
   }
 
   /** Somebody set the wall clock forward by so many ms, or back if below 0. */
@@ -153,7 +157,7 @@ export class EngineHost implements Host {
   }
 
   *sessions(): Iterable<Session> {
-    for (const {session} of this.#live.server.connections.values()) if (!session.isGone) yield session
+    for (const {session} of this.#parts?.server.connections.values() ?? []) if (!session.isGone) yield session
   }
 
   close(session: Session): void {
@@ -178,6 +182,7 @@ export class EngineHost implements Host {
 
   facts(): HostFacts {
     const {server, ticker, saver, journal} = this.#live
+    const {certificates} = server
     const memory = process.memoryUsage()
     const cpu = process.cpuUsage()
     const threadCpu = process.threadCpuUsage()
@@ -186,10 +191,11 @@ export class EngineHost implements Host {
       runId: this.#runId,
       host: this.address.host,
       port: this.address.port,
-      standalonePort: server.standalonePort,
+      standalonePort: server.ports.standalonePort,
       peerPort: this.peerPort,
       isReachable: isBeyond(this.#options.host),
       hasSecret: this.#options.secret !== undefined,
+      ...(certificates && {tls: {isOnly: certificates.settings.isOnly, expiresAt: certificates.expiresAt}}),
       othersAt: this.#othersAt,
       startedAt: this.#startedAt,
       system: `${type()} ${release()} ${machine()}`,

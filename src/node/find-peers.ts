@@ -1,10 +1,11 @@
 /** What a node that joins asks first, on the client port of the nodes that it was told of: are you a kv node, and who is with you? */
 import {formatAddress, type Address} from '../base/address.ts'
-import {Connection} from '../client/connection.ts'
+import type {Connection} from '../client/connection.ts'
 import {isError, replyText} from '../client/reply.ts'
 import {GIVEN_UP} from '../core/cluster/lineage.ts'
 import {NEEDS_PASSWORD} from '../core/cluster/password.ts'
 import {KvError} from '../errors.ts'
+import {askNode, type NodeAccess} from './ask-node.ts'
 import type {PeerAddress} from './peer/peer-net.ts'
 
 const TIMEOUT_MS = 2_000
@@ -44,8 +45,7 @@ export interface Asker {
   readonly port: number
   /** Its `--host`; `host` is what others are told. */
   readonly listensOn: string
-  /** Clients' password of the cluster; '': none. */
-  readonly password: string
+  readonly access: NodeAccess
   /** It belongs to nobody: only who is in a cluster itself can tell of one, and not who remembers the one that has ended. */
   readonly isFree?: boolean
   /** The cluster that it is of and returns to; absent or empty: none. */
@@ -121,29 +121,26 @@ export function notLetIn(why: string): KvError {
   if (reason === GIVEN_UP) return new KvError('E_JOIN', `not let in: ${reason}`, GIVEN_UP_HINT)
   const hint = reason.includes('secret')
     ? 'nodes of one cluster need the same --secret-file'
-    : reason === NEEDS_PASSWORD
-      ? 'start it with --password-file; a cluster forgets its password with CONFIG SET requirepass "" on a node that runs'
-      : 'see `kv cluster status` on a node of that cluster'
+    : /certificate|TLS/.test(reason)
+      ? 'nodes of one cluster need certificates of one authority: --tls-cert, --tls-key, --tls-ca'
+      : reason === NEEDS_PASSWORD
+        ? 'start it with --password-file; a cluster forgets its password with CONFIG SET requirepass "" on a node that runs'
+        : 'see `kv cluster status` on a node of that cluster'
   return new KvError('E_JOIN', `not let in: ${reason}`, hint)
 }
 
 /** The members of the cluster that the node there is in, or why there is no answer, or none that helps. */
 export async function ask(address: Address, self: Asker, timeoutMs = TIMEOUT_MS): Promise<Answer | Error> {
-  const {password, isFree = false} = self
-  let connection: Connection | null = null
+  const {access, isFree = false} = self
   try {
-    const timeouts = {connectTimeoutMs: timeoutMs, replyTimeoutMs: timeoutMs}
-    connection = await Connection.connect(address, {...timeouts, ...(password !== '' && {password})})
-    const reply = await connection.send(['CLUSTER', 'PEERS'])
+    const {reply, ends} = await askNode(address, ['CLUSTER', 'PEERS'], access, timeoutMs)
     if (isError(reply) && reply.text.startsWith('LOADING')) return new Error('still reads its data from disk')
     const said = isError(reply) ? null : parsePeers(replyText(reply) ?? '', self.id)
     if (!said) return new Error('answers, but is no kv node')
-    requireReach(connection.ends, self, address, said.ownHost)
+    requireReach(ends, self, address, said.ownHost)
     return isFree && !said.isAdmitted ? {...said, peers: []} : said
   } catch (error) {
     return error as Error
-  } finally {
-    connection?.close()
   }
 }
 

@@ -3,8 +3,8 @@
  * cluster yet and cannot ask to be waited for. But its client port answers, and says how far it is: so the leader asks there, and as long as a node comes further it
  * is not given up.
  */
-import {Connection} from '../client/connection.ts'
 import {isError, replyText} from '../client/reply.ts'
+import {askNode, type NodeAccess} from './ask-node.ts'
 import type {Address} from '../base/address.ts'
 import type {Cluster} from '../core/cluster/cluster.ts'
 
@@ -15,13 +15,13 @@ export class LateReaders {
   /** Bytes that each node had read when it was asked last. */
   readonly #read = new Map<string, number>()
 
-  /** To be called often. `password`: of this node's clients, and likely of the other's. */
-  look(cluster: Cluster, password: string): void {
+  /** To be called often. */
+  look(cluster: Cluster, access: NodeAccess): void {
     const awaited = cluster.leader?.recovery.awaited ?? []
     if (awaited.length === 0 || cluster.now - this.#askedAt < ASK_MS) return
     this.#askedAt = cluster.now
     for (const {id, host, port} of awaited) {
-      void bytesRead({host, port}, password).then((bytes) => {
+      void bytesRead({host, port}, access).then((bytes) => {
         if (bytes === null || bytes <= (this.#read.get(id) ?? -1)) return
         this.#read.set(id, bytes)
         cluster.leader?.recovery.noteReading(id, cluster.now)
@@ -31,17 +31,12 @@ export class LateReaders {
 }
 
 /** Null: nobody is there who reads. */
-async function bytesRead(address: Address, password: string): Promise<number | null> {
-  let connection: Connection | null = null
+async function bytesRead(address: Address, access: NodeAccess): Promise<number | null> {
   try {
-    const limits = {connectTimeoutMs: ASK_MS, replyTimeoutMs: ASK_MS}
-    connection = await Connection.connect(address, {...limits, ...(password !== '' && {password})})
-    const reply = await connection.send(['INFO', 'persistence'])
+    const {reply} = await askNode(address, ['INFO', 'persistence'], access, ASK_MS)
     const digits = isError(reply) ? undefined : /^loading_loaded_bytes:(\d+)/m.exec(replyText(reply) ?? '')?.[1]
     return digits === undefined ? null : Number(digits)
   } catch {
     return null
-  } finally {
-    connection?.close()
   }
 }

@@ -1,5 +1,8 @@
 /** Takes a port, for clients or for peers, and says in words what was in the way. */
-import {createServer} from 'node:net'
+import {once} from 'node:events'
+import {chmod, lstat, rm} from 'node:fs/promises'
+import {connect, createServer} from 'node:net'
+import {describeErrno, errnoCode} from '../disk/durable-file.ts'
 import {KvError} from '../errors.ts'
 import type {ListenOptions, Server} from 'node:net'
 
@@ -16,6 +19,44 @@ export interface Purpose {
 
 export const CLIENT_PORT: Purpose = {name: 'port', flag: '--port'}
 export const STANDALONE_PORT: Purpose = {name: 'standalone port', flag: '--standalone-port', isShared: true}
+
+export const TLS_PORT: Purpose = {name: 'TLS port', flag: '--tls-port'}
+
+/** Of the systems that kv runs on, the least. A longer one is cut without a word. */
+const SOCKET_PATH_BYTES_MAX = 103
+/** Its user and its group. */
+const SOCKET_MODE = 0o660
+
+/** Takes away the socket of a process that was killed. Errors: E_PORT_IN_USE, E_USAGE. */
+export async function clearSocketPath(path: string): Promise<void> {
+  const other = 'choose another with --unix-socket'
+  if (Buffer.byteLength(path) > SOCKET_PATH_BYTES_MAX)
+    throw new KvError(
+      'E_USAGE',
+      `the path of a Unix socket may have ${SOCKET_PATH_BYTES_MAX} bytes, and ${path} has more`,
+      other,
+    )
+  const found = await lstat(path).catch(() => null)
+  if (found === null) return
+  if (!found.isSocket()) throw new KvError('E_PORT_IN_USE', `${path} is there already, and is no socket`, other)
+  const probe = connect(path)
+  const code = await once(probe, 'connect').then(() => '', errnoCode)
+  probe.destroy()
+  if (code !== 'ECONNREFUSED') throw new KvError('E_PORT_IN_USE', `another process listens on ${path}`, other)
+  await rm(path, {force: true})
+}
+
+/** `isShared`: the cores of a machine all listen on it, and their supervisor has cleared it. Errors: E_PORT_IN_USE, E_ADDRESS, E_USAGE. */
+export async function listenOnPath(server: Server, path: string, isShared: boolean): Promise<void> {
+  if (!isShared) await clearSocketPath(path)
+  try {
+    await once(server.listen({path, exclusive: !isShared}), 'listening')
+    await chmod(path, SOCKET_MODE)
+  } catch (error) {
+    const hint = 'name a path in a folder that exists, and that this user may write'
+    throw new KvError('E_ADDRESS', `cannot listen on ${path}: ${describeErrno(error)}`, hint)
+  }
+}
 
 /** Whether the port can be had, before a start that may take long. It is free again when this resolves. Errors: E_PORT_IN_USE, E_ADDRESS. */
 export async function tryPort(host: string, port: number): Promise<void> {

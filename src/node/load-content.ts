@@ -17,6 +17,7 @@ import {findPeers} from './find-peers.ts'
 import {isComplete} from './savefile-format.ts'
 import {savefileExists, savefileHeader} from './savefile.ts'
 import type {CatalogContent} from '../record/catalog.ts'
+import type {NodeAccess} from './ask-node.ts'
 import type {Engine} from '../core/engine.ts'
 import type {RebuildSummary} from '../datalog/rebuild.ts'
 import type {NodeAddress, NodeOptions} from './options.ts'
@@ -81,15 +82,16 @@ export async function loadContent(
  * would be missing.
  */
 export async function whomToJoin(
-  {join = [], saveFile, host, port, password = ''}: NodeOptions,
+  {join = [], saveFile, host, port}: NodeOptions,
   id: string,
   isMember: boolean,
+  access: NodeAccess,
 ): Promise<readonly NodeAddress[]> {
   if (join.length === 0 || isMember || saveFile === undefined) return join
   const header = await savefileHeader(saveFile)
   if (header === null || !isComplete(header)) return join
   const isFinal = header.kind === 'final'
-  if (!('peers' in (await findPeers(join, {id, host, port, listensOn: host, password, isFree: true}))))
+  if (!('peers' in (await findPeers(join, {id, host, port, listensOn: host, access, isFree: true}))))
     return isFinal ? [] : join
   if (isFinal)
     throw new KvError(

@@ -35,6 +35,8 @@ import {Saver} from './saver.ts'
 import type {LoadResult} from './saver.ts'
 import type {ContentLoaded} from './load-content.ts'
 import {ClientServer} from './server.ts'
+import {beginUsers, bringsUsers} from './security.ts'
+import {Certificates} from './tls/certificates.ts'
 import {Shutdown} from './shutdown.ts'
 import {Ticker} from './ticker.ts'
 import {noteServing} from './exposure.ts'
@@ -58,6 +60,7 @@ export async function startNode(
   supervisor?: Supervisor,
 ): Promise<RunningNode> {
   tuneRuntime()
+  const certificates = Certificates.of(options, log)
   const {dataLog} = options
   // A data-log node keeps its id beside the log.
   const path = dataLog ? join(dataLog.dir, LOG_NODE_DIR) : options.dataDir
@@ -65,8 +68,10 @@ export async function startNode(
   try {
     // Before much is loaded for nothing.
     if (dataDir || (await hasContent(options))) await tryPort(options.host, options.port)
-    return await startWith(options, log, dataDir, supervisor)
+    certificates?.watch()
+    return await startWith(options, log, {dataDir, certificates, supervisor})
   } catch (error) {
+    certificates?.stop()
     await dataDir?.release()
     throw error
   }
@@ -79,25 +84,24 @@ async function hasContent({load, saveFile}: NodeOptions): Promise<boolean> {
 async function startWith(
   wanted: NodeOptions,
   log: NodeLog,
-  dataDir: DataDir | null,
-  supervisor: Supervisor | undefined,
+  {dataDir, certificates, supervisor}: Pick<Parts, 'dataDir' | 'certificates' | 'supervisor'>,
 ): Promise<RunningNode> {
   const nodeId = dataDir?.nodeId ?? newNodeId()
-  const {stored, options, isShut} = await openPast(wanted, nodeId, dataDir)
-  const host = new EngineHost(options, log)
-  const engine = makeEngine(options, nodeId, host)
+  const host = new EngineHost(wanted, log)
+  const engine = makeEngine(wanted, nodeId, host)
+  const {stored, options, isShut} = await openPast(wanted, engine, {dataDir, certificates}, log)
   const saver = makeSaver(options, log, engine, host)
   const disks = disksOf(options, nodeId, dataDir, log)
   const failed = (error: Error): void => void shutdown.fail(error.message)
-  const driverOptions = {...driverOptionsOf(options, nodeId, dataDir, engine, failed), ...disks, saver}
+  const driverOptions = {...driverOptionsOf(options, nodeId, dataDir, engine, failed), ...disks, saver, certificates}
   const driver = new ClusterDriver(engine, driverOptions, stored, log)
-  const server = new ClientServer(engine, driverOptions.clock, options, log)
+  const server = new ClientServer(engine, driverOptions.clock, options, certificates, log)
   const ticker = new Ticker(engine, new Collector([engine.keyspace.memory, server]), driverOptions.clock, host.clockSet)
   const phase = {isServing: false}
   const watched = {engine, phase: () => ({...phase, isStopping: shutdown.isStopping}), clients: server.connections}
-  const admin = options.adminPort === undefined ? null : new Admin(watched)
-  const parts = {engine, server, ticker, saver, dataDir, driver, admin, supervisor}
-  const shutdown = makeShutdown(options, log, parts)
+  const admin = options.adminPort === undefined ? null : new Admin(watched, certificates)
+  const parts = {engine, server, ticker, saver, dataDir, driver, admin, certificates, supervisor}
+  const shutdown = makeShutdown(log, parts)
   supervisor?.attach(controlOf(engine, shutdown, admin))
   host.connect({
     ...{server, ticker, saver, ...disks},
@@ -118,7 +122,7 @@ async function startWith(
     const placed = async (): Promise<void> => void (loaded && noteLoaded(log, loaded, await saver!.markUsed()))
     const brought = broughtBy(loaded, content, driver.rejoin, placed)
     await openWhenLate(server, engine, driver.begin(server, host.address, peerPort, brought), isShut)
-    if (options.core?.isLate) await server.listenStandalone(options.host, options.standalonePort)
+    if (options.core?.isLate) await server.listenStandalone()
   } catch (error) {
     server.abandon()
     ticker.stop()
@@ -128,23 +132,28 @@ async function startWith(
   }
   serve(server, engine)
   phase.isServing = true
-  noteServing(log, options, {nodeId, port: server.port, keys: engine.keyspace.keyCount})
+  noteServing(log, options, engine.users, {nodeId, port: server.ports.port, keys: engine.keyspace.keyCount})
   return {nodeId, keysLoaded, ...portsOf(options, parts), stop: (why) => shutdown.stop(why), stopped: shutdown.stopped}
 }
 
 /** Resolves with the client port. The admin port of a core is its supervisor's. Errors: E_PORT_IN_USE, E_ADDRESS. */
 async function takePorts(options: NodeOptions, {server, admin}: Parts): Promise<number> {
-  const {host, port, standalonePort, core} = options
+  const {core} = options
   if (core) admin?.watch()
   else await admin?.listen(options.adminHost ?? LOOPBACK, options.adminPort!)
-  server.standalonePort = standalonePort
-  return server.listen(host, port, core?.isLate ? undefined : standalonePort)
+  await server.listen(core?.isLate)
+  return server.ports.port
 }
 
-function portsOf({host}: NodeOptions, {server, admin}: Parts): Pick<RunningNode, 'address' | 'standalone' | 'admin'> {
+function portsOf(
+  {host}: NodeOptions,
+  {server, admin}: Parts,
+): Pick<RunningNode, 'address' | 'standalone' | 'tlsPort' | 'admin'> {
+  const {port, standalonePort, tlsPort} = server.ports
   return {
-    address: {host, port: server.port},
-    ...(server.standalonePort !== undefined && {standalone: {host, port: server.standalonePort}}),
+    address: {host, port},
+    ...(standalonePort !== undefined && {standalone: {host, port: standalonePort}}),
+    ...(tlsPort !== undefined && {tlsPort}),
     ...(admin && {admin: admin.address}),
   }
 }
@@ -197,7 +206,6 @@ function makeEngine(options: NodeOptions, nodeId: string, host: EngineHost): Eng
   const engine = new Engine({nodeId, seed: randomBytes(4).readUInt32LE(), now: Date.now()}, host)
   engine.eviction.maxBytes = options.maxMemoryBytes
   engine.eviction.policy = options.maxMemoryPolicy
-  engine.password = options.password ?? ''
   engine.minReplicas = options.minReplicas ?? 0
   engine.databases.count = options.databases ?? DATABASES_DEFAULT
   engine.sentinel = {names: options.sentinelNames ?? [], isOpen: options.isSentinelOpen ?? false}
@@ -230,17 +238,16 @@ interface Parts {
   readonly dataDir: DataDir | null
   readonly driver: ClusterDriver
   readonly admin: Admin | null
+  readonly certificates: Certificates | null
   readonly supervisor: Supervisor | undefined
 }
 
-function makeShutdown(options: NodeOptions, log: NodeLog, parts: Parts): Shutdown {
-  const {engine, server, ticker, saver, dataDir, driver, admin, supervisor} = parts
+function makeShutdown(log: NodeLog, parts: Parts): Shutdown {
+  const {engine, server, ticker, saver, dataDir, driver, admin, certificates, supervisor} = parts
   const shutdown = new Shutdown({
     log,
-    stopListening: () => server.stopListening(),
-    listenAgain: async () => {
-      await server.listen(options.host, server.port, server.standalonePort)
-    },
+    stopListening: () => server.ports.close(),
+    listenAgain: () => server.listen(),
     leave: (isHasty, maySave) =>
       driver.leave({isHasty, stranded: () => void saveStranded(maySave ? saver : null, log)}),
     stay: () => driver.stay(),
@@ -266,6 +273,7 @@ function makeShutdown(options: NodeOptions, log: NodeLog, parts: Parts): Shutdow
       server.stopIdleTimer()
       ticker.stop()
       admin?.stop()
+      certificates?.stop()
       await driver.end(isOver && !engine.cluster?.isGone && !saver?.isForReturn)
       await dataDir?.release()
     },
@@ -302,15 +310,18 @@ async function listenForPeers(
 /** What the node's last life knew, and whom it therefore joins. `isShut`: nobody may connect before its cluster lets it in. Errors: E_RAFT_STORE, E_SAVEFILE, E_JOIN. */
 async function openPast(
   wanted: NodeOptions,
-  nodeId: string,
-  dataDir: DataDir | null,
+  engine: Engine,
+  {dataDir, certificates}: Pick<Parts, 'dataDir' | 'certificates'>,
+  log: NodeLog,
 ): Promise<{stored: Stored; options: NodeOptions & {join: readonly NodeAddress[]}; isShut: boolean}> {
   const stored = await openStore(dataDir)
   try {
-    const join = await whomToJoin(wanted, nodeId, stored.state !== null)
-    const isShut = lacksPassword(stored.facts, wanted.password)
+    beginUsers(engine, wanted, stored.facts, log)
+    const join = await whomToJoin(wanted, engine.nodeId, stored.state !== null, {users: engine.users, certificates})
+    const lacks = lacksPassword(stored.facts, wanted.password)
+    const isShut = lacks || (engine.users.stored.length === 0 && (await bringsUsers(wanted)))
     // It would found a cluster with the content of one that had a password.
-    if (isShut && stored.state === null && join.length === 0) throw notLetIn(NEEDS_PASSWORD)
+    if (lacks && stored.state === null && join.length === 0) throw notLetIn(NEEDS_PASSWORD)
     return {stored, options: {...wanted, join}, isShut}
   } catch (error) {
     await stored.storage.close()

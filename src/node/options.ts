@@ -13,6 +13,16 @@ export interface NodeOptions {
   readonly port: number
   /** Port for clients that know no cluster; 0 picks a free one, absent: there is none. */
   readonly standalonePort?: number
+  /** The same as a Unix socket, by its whole path. */
+  readonly unixSocket?: string
+  /** Absent: it speaks no TLS. */
+  readonly tls?: TlsSettings
+  /** A second client port, for TLS alone; 0 picks a free one. */
+  readonly tlsPort?: number
+  /** What ACL LOAD reads and ACL SAVE writes; a cluster that this node founds begins with its users. */
+  readonly aclFile?: string
+  /** With it RESCUE_USER may do everything on this node. */
+  readonly rescuePassword?: string
   /** How many databases they may select; default 16. */
   readonly databases?: number
   /** What SENTINEL MASTERS lists besides `mymaster`. */
@@ -69,6 +79,19 @@ export interface NodeOptions {
   readonly peerVia?: ReadonlyMap<string, NodeAddress>
 }
 
+export interface TlsSettings {
+  /** Paths of files in PEM. */
+  readonly cert: string
+  readonly key: string
+  readonly ca: string
+  /** No port takes plain text. */
+  readonly isOnly: boolean
+  /** Whether clients must show a certificate; `optional`: one that is shown must be good. */
+  readonly authClients: 'no' | 'optional' | 'yes'
+  /** A client is the user that the common name of its certificate names. */
+  readonly isNameUser: boolean
+}
+
 export interface CoreOptions {
   readonly place: CorePlace
   /** False: its data dir is only for its id and its votes. */
@@ -109,6 +132,8 @@ export interface RunningNode {
   readonly address: NodeAddress
   /** Absent without --standalone-port. */
   readonly standalone?: NodeAddress
+  /** Absent without --tls-port. */
+  readonly tlsPort?: number
   readonly keysLoaded: number
   /** With --cores: each as it was at the start. `nodeId` and `address` are those of the first. */
   readonly cores?: readonly {readonly nodeId: string; readonly port: number; readonly pid: number}[]

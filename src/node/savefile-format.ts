@@ -4,7 +4,7 @@
  *   header                                      footer
  *   off  size  field                            off  size  field
  *     0    6   'KVSAVE'                           0    3   'KVE'
- *     6    2   format   1 to 3                    3    1   version 1
+ *     6    2   format   1 to 4                    3    1   version 1
  *     8    1   kind     1 final, 2 snapshot       4    4   crc of bytes 8..55
  *     9    1   flags    1 lists its buckets,      8    8   records
  *                       2 of a stop
@@ -29,6 +29,7 @@
  * Format 2 is for files that have records of parts (record/op.ts), which the first cannot hold: this version reads it and writes none.
  *
  * Format 3 is for files with scripts or functions: their catalog (record/catalog.ts) stands between the header and the first batch.
+ * Format 4 is the same with users among it: an older kv, which would serve the data without them, refuses it.
  *
  * The header's 128 bytes and their CRC stay where they are in all later formats: that is how an older kv can say "newer"
  * instead of "damaged", and mean it.
@@ -41,8 +42,9 @@ import {KV_VERSION, TIME_MS_MAX} from '../constants.ts'
 import type {Fault} from '../record/codec.ts'
 
 export const SAVEFILE_FORMAT = 1
-const SAVEFILE_FORMAT_MAX = 3
+const SAVEFILE_FORMAT_MAX = 4
 const FORMAT_WITH_CATALOG = 3
+const FORMAT_WITH_USERS = 4
 export const SAVEFILE_HEADER_BYTES = 128
 export const SAVEFILE_FOOTER_BYTES = 56
 
@@ -61,7 +63,7 @@ export interface SavefileMeta {
   readonly isOfStop?: boolean
   /** That of its cluster: one that begins anew from the file does not rise by itself. Absent: the first. */
   readonly level?: number
-  /** Absent: it has neither scripts nor functions. */
+  /** Absent: it has no scripts, functions or users. */
   readonly catalog?: CatalogContent
 }
 
@@ -73,6 +75,8 @@ export function isComplete({kind, isOfStop}: SavefileMeta): boolean {
 export interface SavefileHeader extends SavefileMeta {
   /** The version of kv that wrote it. */
   readonly kvVersion: string
+  /** Known before its catalog is read. */
+  readonly hasUsers?: true
   /** What the first batch names as the one before it. */
   readonly crc: number
 }
@@ -124,7 +128,10 @@ export function encodeHeader(meta: SavefileMeta): Buffer {
   const header = Buffer.alloc(SAVEFILE_HEADER_BYTES)
   MAGIC.copy(header, 0)
   const catalog = meta.catalog ? encodeCatalog(meta.catalog) : Buffer.alloc(0)
-  header.writeUInt16LE(meta.catalog ? FORMAT_WITH_CATALOG : SAVEFILE_FORMAT, 6)
+  header.writeUInt16LE(
+    meta.catalog?.users ? FORMAT_WITH_USERS : meta.catalog ? FORMAT_WITH_CATALOG : SAVEFILE_FORMAT,
+    6,
+  )
   header.writeUInt32LE(catalog.length, CATALOG_OFF)
   header.writeUInt32LE(crc32(catalog), CATALOG_OFF + 4)
   header.writeUInt8(KINDS.indexOf(meta.kind) + 1, 8)
@@ -182,6 +189,7 @@ export function decodeHeader(buf: Buffer, off: number): SavefileHeader | Fault<S
     ...((flags & FLAG_LISTS_BUCKETS) !== 0 && {listsBuckets: true}),
     ...((flags & FLAG_OF_STOP) !== 0 && {isOfStop: true}),
     ...(level !== 0 && {level}),
+    ...(format === FORMAT_WITH_USERS && {hasUsers: true}),
   }
 }
 

@@ -1,16 +1,12 @@
 /**
- * Bytes out to one client. Most replies fit the kernel's buffer: a plain write(2) on the socket's descriptor then costs half
- * of what the stream does. The rest, and all that comes behind it, goes through the stream; from then on replies gather in an
- * outbox until the stream has taken everything.
+ * Bytes out to one client. What the transport cannot write at once, and all that comes behind it, goes through the socket's stream;
+ * from then on replies gather in an outbox until the stream has taken everything.
  *
  * The outbox copies replies together: a client that sends PING by PING and reads nothing must not pin a buffer, a request
  * object and a callback for each seven bytes that it is owed.
  *
- * The descriptor (`_handle.fd`) is not public in Node. Without it everything goes through the stream.
- *
  * Hot path: measured by `npm run bench`.
  */
-import {writeSync} from 'node:fs'
 import type {Socket} from 'node:net'
 
 /** A rest that the socket did not take is copied if it is no larger, so that it does not pin the buffer it lies in. */
@@ -18,7 +14,7 @@ const COPY_BYTES_MAX = 16 * 1024
 const CHUNK_BYTES_MIN = 4 * 1024
 const CHUNK_BYTES_MAX = 256 * 1024
 
-export class Sender {
+export abstract class Sender {
   readonly #socket: Socket
   readonly #outbox = new Outbox()
   /** Is told of buffers that were let go, bytes: until a collection they take room. */
@@ -31,6 +27,9 @@ export class Sender {
     this.#dropped = dropped
   }
 
+  /** Writes as much as can be without the stream, and says how much that was. */
+  protected abstract writeNow(bytes: Buffer): number
+
   /** Bytes that the client has not read, as far as we know. */
   get unreadBytes(): number {
     return this.#socket.writableLength + this.#outbox.bytes
@@ -42,7 +41,7 @@ export class Sender {
       this.#outbox.add(bytes)
       return false
     }
-    const written = writeNow(this.#socket, bytes)
+    const written = this.writeNow(bytes)
     if (written === bytes.length) return false
     const rest = bytes.subarray(written)
     const isSmall = rest.length <= COPY_BYTES_MAX
@@ -86,18 +85,6 @@ export class Sender {
     for (const chunk of chunks) this.#socket.write(chunk)
     this.#socket.write(last, this.#taken)
     this.#socket.uncork()
-  }
-}
-
-/** Writes what the kernel takes at once; 0 where a full buffer, a broken connection or a Node that hides descriptors forbids it. */
-function writeNow(socket: Socket, bytes: Buffer): number {
-  const fd = (socket as unknown as {_handle?: {fd?: number} | null})._handle?.fd ?? -1
-  if (fd < 0) return 0
-  try {
-    return writeSync(fd, bytes, 0, bytes.length)
-  } catch {
-    // The stream will find out what it is.
-    return 0
   }
 }
 

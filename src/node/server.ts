@@ -1,23 +1,21 @@
-/**
- * The client ports: accepts connections, reads them all into one buffer, and knows who is connected.
- *
- * Node gives each accepted socket a fresh 64 KB buffer per read. `onread` avoids that, but only for sockets that one makes;
- * so the accepted handle is put into a socket of our own. Should a later Node hide the handle, plain `data` events serve.
- */
-import {createServer, Socket} from 'node:net'
+/** The clients of a node: takes their connections from the ports, reads them all into one buffer, and knows who is connected. */
 import {SHARED_READ_BYTES, TCP_KEEPALIVE_S} from '../constants.ts'
-import type {Server} from 'node:net'
+import type {Socket} from 'node:net'
+import type {TLSSocket} from 'node:tls'
 import {LOOK_AHEAD_REQUESTS} from '../core/look-ahead.ts'
 import {Request} from '../resp/request-decoder.ts'
 import {NO_DATABASE, Session} from '../core/session.ts'
 import {IdleTime} from './idle-time.ts'
 import {Rate} from './rate.ts'
-import {SocketTransport} from './transport.ts'
+import {SocketTransport, transportOf} from './transport.ts'
+import {addressOf, certificateOf, isEncrypted} from './tls/door.ts'
+import {certificateRefusal, identify} from './client-certificate.ts'
+import {ClientPorts, type Entrance} from './client-ports.ts'
+import {turnAway} from './linger.ts'
 import {Tunnels} from './tunnel/tunnels.ts'
 import {Turn} from './turn.ts'
 import {ClientTrouble} from './client-trouble.ts'
 import {clientsThatFit} from './descriptors.ts'
-import {CLIENT_PORT, STANDALONE_PORT, listenOn} from './listen.ts'
 import {Connection} from './connection.ts'
 import {OutputLimits} from './output-limits.ts'
 import type {ConnectionPool} from './connection-pool.ts'
@@ -25,13 +23,9 @@ import type {Engine} from '../core/engine.ts'
 import type {NodeClock} from './node-clock.ts'
 import type {NodeLog} from './log.ts'
 import type {NodeOptions} from './options.ts'
+import type {Certificates} from './tls/certificates.ts'
 
-export const BACKLOG = 511
 const IDLE_CHECK_MS = 1000
-/** How long a client that was turned away may take to read why, ms. */
-const REJECT_MS = 1000
-
-type ClientOptions = Pick<NodeOptions, 'maxClients' | 'clientIdleTimeoutS' | 'tcpKeepAliveS'>
 
 export class ClientServer implements ConnectionPool {
   readonly engine: Engine
@@ -53,9 +47,8 @@ export class ClientServer implements ConnectionPool {
   /** There are descriptors for no more. */
   clientsThatFit = Infinity
   tooSlow = 0
-  /** Where it listens, or did last; 0: not yet. */
-  port = 0
-  standalonePort: number | undefined
+  readonly ports: ClientPorts
+  readonly certificates: Certificates | null
   readonly outputLimits = new OutputLimits()
   readonly rateIn = new Rate()
   readonly rateOut = new Rate()
@@ -65,18 +58,15 @@ export class ClientServer implements ConnectionPool {
   /** A silent connection is probed after so long, seconds, and closed if nobody is there any more; 0 = never. */
   #keepAliveS: number
 
-  readonly #server = this.#makeServer(NO_DATABASE)
-  readonly #standalone = this.#makeServer(0)
+  readonly #isCore: boolean
   readonly #trouble: ClientTrouble
   readonly #log: NodeLog
   readonly readBuffer = Buffer.allocUnsafeSlow(SHARED_READ_BYTES)
   #nextId = 1
   #idleTimer: NodeJS.Timeout | null = null
   readonly #idleTime = new IdleTime(IDLE_CHECK_MS)
-  /** Clients that connected before `open`, with their databases; null = it is open. */
-  #early: Map<Socket, number> | null = new Map()
 
-  constructor(engine: Engine, clock: NodeClock, options: ClientOptions, log: NodeLog) {
+  constructor(engine: Engine, clock: NodeClock, options: NodeOptions, certificates: Certificates | null, log: NodeLog) {
     this.engine = engine
     this.clock = clock
     this.maxClients = options.maxClients
@@ -85,33 +75,21 @@ export class ClientServer implements ConnectionPool {
     this.#log = log
     this.tunnels = new Tunnels(this, log)
     this.#trouble = new ClientTrouble(log)
+    this.#isCore = options.core !== undefined
+    this.certificates = certificates
+    this.ports = new ClientPorts(options, certificates, this, this.#trouble)
   }
 
-  /** `database`: the one that its clients begin in. */
-  #makeServer(database: number): Server {
-    const server = createServer({pauseOnConnect: true, noDelay: true}, (socket) => {
-      if (this.#early === null) return this.#accept(socket, database)
-      socket.on('error', () => socket.destroy())
-      this.#early.set(socket, database)
-    })
-    // A client that gave up before it was accepted, no descriptor left: that one is lost, not the node.
-    return server.on('error', (error) => {
-      if (this.port !== 0) this.#trouble.notAccepted(error)
-    })
-  }
-
-  /** Takes the port; clients may connect but are not served before `open`. Resolves with the port. Errors: E_PORT_IN_USE, E_ADDRESS. */
-  async listen(host: string, port: number, standalonePort?: number): Promise<number> {
-    this.port = await listenOn(this.#server, {host, port, backlog: BACKLOG}, CLIENT_PORT)
-    await this.listenStandalone(host, standalonePort)
+  /** Takes the ports; clients may connect but are not served before `open`. `isLate`: not yet those of standalone clients. Errors: E_PORT_IN_USE, E_ADDRESS. */
+  async listen(isLate = false): Promise<void> {
+    await this.ports.listen()
+    if (!isLate) await this.listenStandalone()
     this.#fit()
-    return this.port
   }
 
-  /** Undefined: it has none. Errors: as `listen`. */
-  async listenStandalone(host: string, port: number | undefined): Promise<void> {
-    if (port === undefined) return
-    this.standalonePort = await listenOn(this.#standalone, {host, port, backlog: BACKLOG}, STANDALONE_PORT)
+  /** Errors: as `listen`. */
+  listenStandalone(): Promise<void> {
+    return this.ports.listenStandalone(this.#isCore)
   }
 
   /** Clients for whom there is no descriptor would be cut off without a word: the limit goes down, so that they are told. */
@@ -127,10 +105,8 @@ export class ClientServer implements ConnectionPool {
 
   /** Serves clients from now on. Again: it does so already. */
   open(): void {
-    if (this.#early === null) return
-    const early = this.#early
-    this.#early = null
-    for (const [socket, database] of early) this.#accept(socket, database)
+    if (this.ports.isOpen) return
+    this.ports.open()
     this.#idleTimer = setInterval(() => {
       for (const connection of this.connections.values()) connection.lookAtArrears()
       this.#closeIdle()
@@ -140,23 +116,16 @@ export class ClientServer implements ConnectionPool {
     }, IDLE_CHECK_MS)
   }
 
-  /** New connections are refused from now on. */
-  stopListening(): void {
-    this.#server.close()
-    this.#standalone.close()
-    for (const socket of this.#early?.keys() ?? []) socket.destroy()
-  }
-
   /** A node that has left its cluster hears of no new master: its standalone clients go elsewhere, once they are answered. */
   dismissStandalone(): void {
-    this.#standalone.close()
+    this.ports.closeStandalone()
     for (const connection of this.connections.values())
       if (connection.router !== null && !connection.awaitsStop) connection.end()
   }
 
   /** The node does not start after all. */
   abandon(): void {
-    this.stopListening()
+    this.ports.close()
     this.stopIdleTimer()
     this.closeAll(true)
   }
@@ -220,7 +189,7 @@ export class ClientServer implements ConnectionPool {
   }
 
   newSession(address: string, localAddress: string, database: number): Session {
-    const session = new Session(this.#nextId++, address, localAddress, Date.now(), this.engine.password === '')
+    const session = new Session(this.#nextId++, address, localAddress, Date.now(), this.engine.users.isOpen)
     session.database = database
     return session
   }
@@ -234,63 +203,41 @@ export class ClientServer implements ConnectionPool {
     this.guests.delete(connection.session.id)
   }
 
-  #accept(accepted: Socket, database: number): void {
-    if (accepted.destroyed) return
+  accept(socket: Socket, {database, isOnlyTls = false, path}: Entrance): void {
+    if (socket.destroyed) return
     this.received++
     if (this.connections.size >= this.maxClients) {
       this.rejected++
       this.#trouble.tooMany(this.maxClients)
-      return this.#turnAway(accepted)
+      return turnAway(socket, '-ERR max number of clients reached\r\n')
     }
-    const address = `${accepted.remoteAddress ?? '?'}:${accepted.remotePort ?? 0}`
-    const local = `${accepted.localAddress ?? '?'}:${accepted.localPort ?? 0}`
-    const session = this.newSession(address, local, database)
-    const holder: {connection: Connection | null} = {connection: null}
-    const socket = this.#adopt(accepted, holder)
-    const connection = new Connection(
-      this,
-      session,
-      new SocketTransport(socket, (bytes) => (this.droppedBytes += bytes)),
-    )
+    const local = path === undefined ? `${socket.localAddress ?? '?'}:${socket.localPort ?? 0}` : `${path}:0`
+    const session = this.newSession(path === undefined ? addressOf(socket) : local, local, database)
+    session.isOfTlsPort = isOnlyTls
+    session.isLocal = path !== undefined
+    if (isEncrypted(socket) && !this.#admitsCertificate(socket, session)) return
+    const transport = transportOf(socket, this)
+    const connection = new Connection(this, session, transport)
     if (database !== NO_DATABASE) connection.router = this.tunnels.forwarderOf(connection)
-    holder.connection = connection
-    if (this.#keepAliveS > 0) socket.setKeepAlive(true, this.#keepAliveS * 1000)
+    if (this.#keepAliveS > 0) transport.socket.setKeepAlive(true, this.#keepAliveS * 1000)
     this.connections.set(session.id, connection)
-    socket.on('error', () => socket.destroy())
-    socket.on('close', () => connection.onClose())
-    socket.on('end', () => connection.endWhenAnswered())
-    socket.resume()
+    transport.start(connection)
   }
 
-  /** Says why and closes. What the client sent is read and dropped: unread, it would make the kernel drop our words instead. */
-  #turnAway(socket: Socket): void {
-    socket.on('error', () => socket.destroy())
-    socket.end('-ERR max number of clients reached\r\n')
-    socket.resume()
-    const timer = setTimeout(() => socket.destroy(), REJECT_MS)
-    socket.on('close', () => clearTimeout(timer))
-  }
-
-  /** The socket to use for an accepted connection, with our read buffer if that can be had. */
-  #adopt(accepted: Socket, holder: {readonly connection: Connection | null}): Socket {
-    const handle = (accepted as unknown as {_handle: {reading: boolean} | null})._handle
-    if (!handle) return this.#readPlainly(accepted, holder)
-    ;(accepted as unknown as {_handle: null})._handle = null
-    handle.reading = false
-    const onread = {
-      buffer: this.readBuffer,
-      callback: (length: number, buffer: Uint8Array): boolean => holder.connection!.receive(buffer as Buffer, length),
+  /** False: it was turned away. */
+  #admitsCertificate(socket: TLSSocket, session: Session): boolean {
+    const {settings} = this.certificates!
+    const shown = certificateOf(socket)
+    const refusal = certificateRefusal(shown, settings)
+    if (refusal === null) identify(session, shown, settings, this.engine.users)
+    else {
+      this.#trouble.refused(session.address, refusal)
+      turnAway(socket, `-ERR ${refusal}\r\n`)
     }
-    const options = {handle, onread, allowHalfOpen: true}
-    const socket = new Socket(options as unknown as ConstructorParameters<typeof Socket>[0])
-    socket.setNoDelay(true)
-    return socket
+    return refusal === null
   }
 
-  #readPlainly(socket: Socket, holder: {readonly connection: Connection | null}): Socket {
-    socket.on('data', (bytes: Buffer) => {
-      if (!holder.connection!.receive(bytes, bytes.length)) socket.pause()
-    })
-    return socket
+  spokeTls({address}: Session): void {
+    this.#trouble.refused(address, 'it speaks TLS, and this node has no certificate (--tls-cert)')
   }
 }

@@ -1,7 +1,7 @@
 /** What CONFIG GET and SET know of a running node, by the names of Redis. Settings of the data are in src/core/command/config/config-live.ts. */
 import {basename} from 'node:path'
 import {setInteger} from '../core/command/config/setting-value.ts'
-import {BACKLOG} from './server.ts'
+import {BACKLOG} from './client-ports.ts'
 import type {ClientServer} from './server.ts'
 import type {NodeAddress, NodeOptions} from './options.ts'
 import type {NodeLog} from './log.ts'
@@ -86,6 +86,13 @@ export class Settings {
       ],
       ['loglevel', logLevel(log)],
       ['port', {get: () => String(address().port), set: atStart('--port')}],
+      ['tls-port', {get: () => String(server.ports.tlsPort ?? 0), set: atStart('--tls-port')}],
+      ['tls-cert-file', {get: () => options.tls?.cert ?? '', set: atStart('--tls-cert')}],
+      ['tls-key-file', {get: () => options.tls?.key ?? '', set: atStart('--tls-key')}],
+      ['tls-ca-cert-file', {get: () => options.tls?.ca ?? '', set: atStart('--tls-ca')}],
+      ['tls-auth-clients', {get: () => options.tls?.authClients ?? 'no', set: atStart('--tls-auth-clients')}],
+      ['unixsocket', {get: () => options.unixSocket ?? '', set: atStart('--unix-socket')}],
+      ['aclfile', {get: () => options.aclFile ?? '', set: atStart('--acl-file')}],
       ['bind', {get: () => options.host, set: atStart('--host')}],
       ['tcp-backlog', {get: () => String(BACKLOG), set: 'the limit of the system counts: net.core.somaxconn'}],
       ['cluster-announce-ip', {get: () => options.announce ?? '', set: atStart('--announce')}],

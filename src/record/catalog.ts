@@ -1,5 +1,5 @@
 /**
- * Scripts and libraries of functions as they are stored: JSON in which a string has one character for each byte. The agreed map, savefiles, data logs and
+ * Scripts, libraries of functions and users as they are stored: JSON in which a string has one character for each byte. The agreed map, savefiles, data logs and
  * FUNCTION DUMP all hold them so. From feature level 5 on.
  */
 import {DATABASES_MAX} from '../constants.ts'
@@ -24,11 +24,21 @@ export interface StoredLibrary {
   readonly functions: readonly StoredFunction[]
 }
 
+export interface StoredUser {
+  readonly name: string
+  /** As ACL SETUSER takes them, for a user that is new. Passwords are there as hashes. */
+  readonly rules: readonly string[]
+  /** Of `default`: its password is not among the rules, but the one that each node was given. */
+  readonly hasNodePassword?: true
+}
+
 export interface CatalogContent {
   readonly scripts: readonly StoredScript[]
   readonly libraries: readonly StoredLibrary[]
   /** After SWAPDB: the tag of each database, by its index. One that is missing has its index as tag. */
   readonly databaseTags?: readonly number[]
+  /** From feature level 6 on; not in data logs, which more people read. */
+  readonly users?: readonly StoredUser[]
 }
 
 type Fields = Readonly<Record<string, unknown>>
@@ -60,6 +70,13 @@ export function isLibraryList(value: unknown): boolean {
   )
 }
 
+export function isUserList(value: unknown): value is readonly StoredUser[] {
+  return isListOf(
+    value,
+    ({name, rules, hasNodePassword = true}) => isText(name) && isTextList(rules) && hasNodePassword === true,
+  )
+}
+
 function isPermutation(value: unknown): boolean {
   if (!Array.isArray(value) || value.length > DATABASES_MAX) return false
   const tags = new Set<unknown>(value)
@@ -69,13 +86,13 @@ function isPermutation(value: unknown): boolean {
 export function isCatalogContent(value: unknown): value is CatalogContent {
   return isListOf(
     [value],
-    ({scripts, libraries, databaseTags = []}) =>
-      isPermutation(databaseTags) && isScriptList(scripts) && isLibraryList(libraries),
+    ({scripts, libraries, databaseTags = [], users = []}) =>
+      isPermutation(databaseTags) && isUserList(users) && isScriptList(scripts) && isLibraryList(libraries),
   )
 }
 
-export function encodeCatalog({libraries, scripts, databaseTags = []}: CatalogContent): Buffer {
-  return Buffer.from(JSON.stringify({libraries, scripts, ...(databaseTags.length > 0 && {databaseTags})}))
+export function encodeCatalog({libraries, scripts, databaseTags = [], users}: CatalogContent): Buffer {
+  return Buffer.from(JSON.stringify({libraries, scripts, ...(databaseTags.length > 0 && {databaseTags}), users}))
 }
 
 /** Null: the bytes are none. */

@@ -16,17 +16,18 @@ export interface AdminRun {
   readonly out: Output
   /** Who is asked, as KV_NODE says it; the console's own node first. */
   readonly nodes: string
-  readonly password: string | undefined
+  /** Who asks, as `accessEnv` says it. */
+  readonly accessEnv: Readonly<Record<string, string>>
   /** Somebody is there who can be asked. */
   readonly hasPerson: boolean
 }
 
 /** Resolves to true if it ended well. It says itself what went wrong. */
-export async function runAdmin({words, out, nodes, password, hasPerson}: AdminRun): Promise<boolean> {
+export async function runAdmin({words, out, nodes, accessEnv, hasPerson}: AdminRun): Promise<boolean> {
   const env = {
     ...process.env,
     KV_NODE: nodes,
-    ...(password !== undefined && {KV_PASSWORD: password}),
+    ...accessEnv,
   }
   const child = spawn(process.execPath, [LAUNCHER, ...words], {
     env,

@@ -146,8 +146,8 @@ export class ClusterSession {
    * `send`.
    */
   async wait(command: Command<unknown>, signal: AbortSignal): Promise<RoutedReply> {
-    const {password, db} = this.#options
-    const router = new Router(this.#candidates, readOptions({password, db}))
+    const {user, password, tls, db} = this.#options
+    const router = new Router(this.#candidates, readOptions({user, password, tls, db}))
     try {
       await router.ready()
       const convert = (reply: Reply, {address}: Connection): RoutedReply | null =>

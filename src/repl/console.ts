@@ -18,7 +18,7 @@ import {nearest} from '../cli/suggest.ts'
 import {movableKey, waitingCommand} from '../client/command.ts'
 import {isError, isList, type Reply} from '../client/reply.ts'
 import {KvError} from '../errors.ts'
-import {runAdmin} from './admin-child.ts'
+import {runAdmin, type AdminRun} from './admin-child.ts'
 import {whyDangerous} from './dangerous.ts'
 import {helpText, usageOf} from './help.ts'
 import {interruptible} from './interruptible.ts'
@@ -29,6 +29,7 @@ import {parseLine, type Statement, type Word} from './words.ts'
 import type {Argument} from '../client/encoder.ts'
 import type {Catalogue, Found} from './catalogue.ts'
 import type {ClusterSession, Request} from './cluster-session.ts'
+import type {Access} from '../client/access.ts'
 
 export type Outcome = 'done' | 'failed' | 'leave'
 
@@ -37,7 +38,8 @@ export interface ConsoleOptions {
   readonly catalogue: Catalogue
   readonly style: ChalkInstance
   readonly errorStyle: ChalkInstance
-  readonly password: string | undefined
+  readonly access: Access
+  readonly accessEnv: AdminRun['accessEnv']
   /** A person is there, who can be asked. */
   readonly isInteractive: boolean
   readonly isJson: boolean
@@ -204,7 +206,7 @@ export class Console {
   }
 
   async #child(words: readonly string[], {out, isJson}: Running): Promise<boolean> {
-    const {session, password, isInteractive, catalogue, isYes} = this.#o
+    const {session, accessEnv, isInteractive, catalogue, isYes} = this.#o
     const found = catalogue.find(words)
     const takesYes = found?.kind === 'admin' && found.command.flags.some(({name}) => name === 'yes')
     const isHelp = words.includes('--help')
@@ -212,7 +214,7 @@ export class Console {
     // The home may have gone since somebody asked it something.
     await session.look()
     const nodes = session.nodesFor(words[0] === 'exec' || words[0] === 'bench')
-    return runAdmin({words: [...words, ...more], out, password, nodes, hasPerson: isInteractive})
+    return runAdmin({words: [...words, ...more], out, accessEnv, nodes, hasPerson: isInteractive})
   }
 
   async #data(words: readonly Word[], found: Found | undefined, running: Running): Promise<boolean> {
@@ -255,7 +257,7 @@ export class Console {
 
   /** Of several nodes each line says whose it is. */
   async #stream(words: readonly Word[], nodes: readonly Address[], running: Running): Promise<boolean> {
-    const {session, password, isInteractive, style} = this.#o
+    const {session, access, isInteractive, style} = this.#o
     const {out, signal} = running
     const addresses = nodes.length === 0 ? [session.home] : nodes
     if (isInteractive && out.isScreen) await out.write(style.dim('Ctrl-C ends it.\n'))
@@ -265,7 +267,7 @@ export class Console {
       const onReply = (reply: Reply): void => {
         written = written.then(() => out.write(mark)).then(() => this.#answer(reply, address, running))
       }
-      await streamReplies({address, password, words: words.map(({bytes}) => bytes), signal, onReply})
+      await streamReplies({address, access, words: words.map(({bytes}) => bytes), signal, onReply})
     }
     // The others go on when one has gone.
     const isAlone = addresses.length === 1

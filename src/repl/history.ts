@@ -4,6 +4,7 @@
  */
 import {accessSync, chmodSync, closeSync, constants, mkdirSync, openSync} from 'node:fs'
 import {dirname, join} from 'node:path'
+import {mayHavePassword} from '../cli/secret-words.ts'
 import {xdgFolder} from '../cli/xdg.ts'
 import {describeErrno} from '../disk/durable-file.ts'
 
@@ -29,7 +30,5 @@ export function prepareHistory(path: string): string | undefined {
 
 /** A line that must not be kept: it has, or may have, a password in it. */
 export function isSecret(line: string): boolean {
-  return /^\s*(kv\s+)?("?auth"?\b|hello\b.*\bauth\b|config\s+set\b.*\b(requirepass|masterauth)\b|acl\s+setuser\b|migrate\b.*\bauth2?\b)/i.test(
-    line,
-  )
+  return mayHavePassword(line.replace(/^\s*(kv\s+)?(exec\s+)?/i, ''))
 }

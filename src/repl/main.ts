@@ -1,6 +1,7 @@
 /** The console, from the first connection to the last line: who it talks to, what can be typed, and whether a person or a script types it. */
 import type {ChalkInstance} from 'chalk'
 import {formatAddress, type Address} from '../base/address.ts'
+import {accessEnv, type AccessFlags} from '../cli/connect.ts'
 import {counted} from '../cli/units.ts'
 import {isRichTerminal} from '../cli/style.ts'
 import {KV_VERSION} from '../constants.ts'
@@ -16,10 +17,13 @@ import {Nodes} from './nodes.ts'
 import {runScript} from './script.ts'
 import {sourcesOf} from './sources.ts'
 import {runTerminal} from './terminal.ts'
+import type {Access} from '../client/access.ts'
 
 export interface RunConsole {
   readonly seeds: readonly Address[]
-  readonly password: string | undefined
+  readonly access: Access
+  /** Those that `access` came from. */
+  readonly flags: AccessFlags
   readonly db?: number | undefined
   /** What was typed, if `seeds` are the standalone ports that were found by it. */
   readonly named?: readonly Address[]
@@ -37,16 +41,17 @@ export interface RunConsole {
 
 /** Resolves to true if nothing went wrong, or a person saw it. Errors: E_CONNECT and its kin if no node answers. */
 export async function runConsole(options: RunConsole): Promise<boolean> {
-  const {password, errorStyle, seeds, db, named} = options
+  const {access, errorStyle, seeds, db, named} = options
   const note = (text: string): void => void process.stderr.write(`${errorStyle.dim(text)}\n`)
-  const session = await ClusterSession.connect(seeds, {password, db}, note, named)
+  const session = await ClusterSession.connect(seeds, {...access, db}, note, named)
   try {
     const [docs, table] = [await session.ask('COMMAND', 'DOCS'), await session.ask('COMMAND')]
     const catalogue = new Catalogue(adminCommands(options.commands), parseDocs(docs, table))
     const nodes = new Nodes(session)
     const isInteractive = process.stdin.isTTY === true && process.stdout.isTTY === true
     const console = new Console({
-      ...{session, catalogue, isInteractive, isJson: options.isJson, isYes: options.isYes, password},
+      ...{session, catalogue, isInteractive, isJson: options.isJson, isYes: options.isYes, access},
+      accessEnv: accessEnv(access, options.flags),
       ...{style: options.style, errorStyle, findNode: (text) => nodes.find(text), confirm: askPerson},
     } satisfies ConsoleOptions)
     if (isInteractive) {

@@ -6,6 +6,7 @@ import {shakeHands} from '../client/handshake.ts'
 import {openSocket} from '../client/socket.ts'
 import {KvError} from '../errors.ts'
 import type {Reply} from '../client/reply.ts'
+import type {Access} from '../client/access.ts'
 
 const STREAMS: ReadonlySet<string> = new Set(['MONITOR', 'SUBSCRIBE', 'PSUBSCRIBE', 'SSUBSCRIBE'])
 
@@ -15,7 +16,7 @@ export function isStream(name: string): boolean {
 
 export interface StreamOptions {
   readonly address: Address
-  readonly password: string | undefined
+  readonly access: Access
   readonly words: readonly Argument[]
   /** Ends it, without an error. */
   readonly signal: AbortSignal
@@ -24,8 +25,8 @@ export interface StreamOptions {
 }
 
 /** Resolves when the signal ends it. Errors: those of the connection; E_CLOSED_MAYBE when the node closes it. */
-export async function streamReplies({address, password, words, signal, onReply}: StreamOptions): Promise<void> {
-  const socket = await openSocket(address, {})
+export async function streamReplies({address, access, words, signal, onReply}: StreamOptions): Promise<void> {
+  const socket = await openSocket(address, access)
   const ended = Promise.withResolvers<void>()
   let answer: ((reply: Reply) => void) | undefined
   const take = (reply: Reply): void => {
@@ -53,7 +54,7 @@ export async function streamReplies({address, password, words, signal, onReply}:
     return Promise.race([new Promise<Reply>((resolve) => (answer = resolve)), ended.promise.then(() => null)])
   }
   try {
-    await shakeHands(send, {password})
+    await shakeHands(send, access)
     if (!signal.aborted) socket.write(encodeRequest(words))
     await ended.promise
   } finally {

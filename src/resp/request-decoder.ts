@@ -9,6 +9,7 @@
  *
  * Hot path: measured by `npm run bench`.
  */
+import {NO_TLS, TLS_HANDSHAKE_BYTE} from '../base/tls-words.ts'
 import {BULK_BYTES_MAX, INLINE_BYTES_MAX, REQUEST_ARGS_MAX, REQUEST_BYTES_MAX} from '../constants.ts'
 import {viewOf} from '../base/bytes.ts'
 import {splitInline} from './inline.ts'
@@ -58,6 +59,16 @@ export function copyRequest(request: Request): Request {
   copy.off = request.off.slice(0, request.argc).map((offset) => offset - from)
   copy.len = request.len.slice(0, request.argc)
   return copy
+}
+
+/** The request that begins at argument `first` of another; it shares the bytes. */
+export function requestFrom({buf, argc, off, len}: Request, first: number): Request {
+  const inner = new Request()
+  inner.buf = buf
+  inner.argc = argc - first
+  inner.off = off.slice(first, argc)
+  inner.len = len.slice(first, argc)
+  return inner
 }
 
 export const NEED_MORE = 0
@@ -312,6 +323,8 @@ export class RequestDecoder {
   }
 
   #readInline(bytes: Buffer, start: number, end: number): number {
+    // Its sender would wait for an answer, and we for the end of a line.
+    if (bytes[start] === TLS_HANDSHAKE_BYTE && start + 1 < end && bytes[start + 1] === 3) return this.#fail(NO_TLS)
     const found = bytes.indexOf(LF, start + this.#scanned)
     const newline = found < 0 || found >= end ? -1 : found
     // However the line was cut: one that is too long is refused, its end in sight or not.

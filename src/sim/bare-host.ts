@@ -3,6 +3,12 @@ import type {HostFacts} from '../core/host.ts'
 import type {Session} from '../core/session.ts'
 
 export class BareHost {
+  readonly usersFile = null
+
+  secretBytes(_count: number): Buffer {
+    throw new Error('a made-up process has no secrets')
+  }
+
   shutdown(): string | null {
     return 'ERR not here'
   }

@@ -150,7 +150,7 @@ describe('what is wrong', () => {
   test('members that do not answer, or answer otherwise, are found by asking them', async () => {
     await joinDeaf(fake, 1)
     const state = await link.state()
-    const witnesses = await askMembers(state, undefined)
+    const witnesses = await askMembers(state, {})
     expect(disagreements(state, witnesses).map(({kind}) => kind)).toEqual(['no-answer'])
     const own = witnesses.find(({state: said}) => said)!
     const kindOf = (said: Partial<ClusterState>): string[] =>
@@ -185,7 +185,7 @@ describe('wall clocks', () => {
   })
 
   test('are asked for with the rest', async () => {
-    const [witness] = await askMembers(await link.state(), undefined)
+    const [witness] = await askMembers(await link.state(), {})
     expect(witness!.clock!.errorMs).toBeGreaterThanOrEqual(0)
     expect(witness!.clock!.aheadMs).toBeCloseTo(fake.stage.stage.now - Date.now(), -5)
   })

@@ -7,7 +7,7 @@ const CLEAN = {
   KV_NODE: '',
   KV_CONTEXT: '',
   XDG_CONFIG_HOME: '/nonexistent',
-  KV_PASSWORD: '',
+  ...{KV_USER: '', KV_PASSWORD: '', KV_TLS: '', KV_CA: '', KV_CERT: '', KV_CERT_KEY: ''},
   NO_COLOR: '',
   TERM: 'xterm',
   NODE_ENV: '',

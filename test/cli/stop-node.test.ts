@@ -43,7 +43,7 @@ function bulk(text: string): string {
 }
 
 function stop(target: ScriptedServer, isForced = false): Promise<StopResult> {
-  return stopNode({address: target.address, password: undefined, isForced, timeoutMs: 1_000, onWait: () => {}})
+  return stopNode({address: target.address, access: {}, isForced, timeoutMs: 1_000, onWait: () => {}})
 }
 
 const namesOf = (target: ScriptedServer): string[] => target.requests.map(([name]) => name!)

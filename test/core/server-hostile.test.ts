@@ -104,7 +104,7 @@ it(`takes ${CASES} requests that make no sense`, () => {
       if (String(replies[0]).startsWith('-')) errors++
       client.session.closesAfterReply = false
       stage.engine.eviction.maxBytes = 0
-      stage.engine.password = ''
+      stage.engine.users.nodePassword = ''
       client.session.isAuthenticated = true
       if (i % 50 === 0) {
         stage.pass(1000)

@@ -9,7 +9,7 @@ import {COMPLETE, copyRequest, RequestDecoder} from '../../src/resp/request-deco
 import {ReplyWriter} from '../../src/resp/reply-writer.ts'
 import {encodeCommand, type Arg} from '../support/raw-connection.ts'
 import {parseReply, replyEnd, type Reply} from '../support/resp-split.ts'
-import type {Host, HostFacts, ShutdownOptions} from '../../src/core/host.ts'
+import type {Host, UsersFile, HostFacts, ShutdownOptions} from '../../src/core/host.ts'
 import type {Request} from '../../src/resp/request-decoder.ts'
 
 export const START_MS = 1_790_000_000_000
@@ -112,12 +112,12 @@ export class Stage implements Host {
 
   constructor(password = '') {
     this.engine = new Engine({nodeId: 'ab'.repeat(20), seed: 7, now: START_MS}, this)
-    this.engine.password = password
+    this.engine.users.nodePassword = password
   }
 
   connect(): Client {
     const id = this.clients.size + 1
-    const isOpen = this.engine.password === ''
+    const isOpen = this.engine.users.isOpen
     const session = new Session(id, `10.0.0.${id}:5000`, '10.0.0.99:7379', this.now, isOpen)
     const client = new Client(this, session)
     this.clients.set(session, client)
@@ -182,6 +182,12 @@ export class Stage implements Host {
   save(session: Session | null, isBackground: boolean): string | null {
     this.asked.push(`save ${session?.id ?? '-'} ${isBackground ? 'background' : 'foreground'}`)
     return this.refusal
+  }
+
+  usersFile: UsersFile | null = null
+
+  secretBytes(count: number): Buffer {
+    return Buffer.alloc(count, 0xab)
   }
 
   rewriteLog(): string | null {

@@ -5,6 +5,7 @@
  */
 import {expect, test} from 'vitest'
 import {blocksOf, Typist} from './typed.ts'
+import {needsPrograms} from '../support/programs.ts'
 import {tempDir} from '../support/temp.ts'
 
 const TIMEOUT_MS = 600_000
@@ -16,11 +17,13 @@ const UNTIL_LOG_IS_WHOLE =
 test.each([
   ['src/docs/operations.md', 8],
   ['src/docs/data-log.md', 2],
+  ['src/docs/security.md', 2],
 ])(
   '%s can be typed as it stands',
   async (page, count) => {
     const typist = new Typist(tempDir('typed').path)
     const blocks = blocksOf(page, 'sh')
+    if (blocks.some(({commands}) => commands[0]?.startsWith('openssl'))) needsPrograms('openssl')
     expect(blocks.length).toBeGreaterThanOrEqual(count)
     try {
       for (const {line, commands} of blocks) {

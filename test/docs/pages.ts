@@ -22,6 +22,7 @@ interface Flag {
   readonly required?: boolean
   readonly multiple?: boolean
   readonly hidden?: boolean
+  readonly helpGroup?: string
 }
 
 interface ManifestCommand {
@@ -92,7 +93,27 @@ export function commandsPage(): string {
     readonly commands: Readonly<Record<string, ManifestCommand>>
   }
   const shown = Object.values(commands).filter(({hidden}) => hidden !== true)
-  return [HEAD, ...shown.sort((a, b) => (a.id < b.id ? -1 : 1)).map(commandSection)].join('\n')
+  const access = Object.values(commands['exec']!.flags).filter(isOfAccess)
+  const common = [
+    'Commands that talk to a node take these [flags of access](security.md):',
+    '',
+    ...tableOf(access.map(flagRow)),
+  ].join('\n')
+  return [HEAD, common, ...shown.sort((a, b) => (a.id < b.id ? -1 : 1)).map(commandSection)].join('\n')
+}
+
+function isOfAccess({helpGroup}: Flag): boolean {
+  return helpGroup === 'ACCESS'
+}
+
+function flagRow(flag: Flag): string[] {
+  return [flagText(flag), flagDescription(flag)]
+}
+
+function tableOf(rows: readonly (readonly string[])[]): string[] {
+  return rows.length === 0
+    ? []
+    : ['| | |', '|---|---|', ...rows.map((cells) => `| ${cells.map(cell).join(' | ')} |`), '']
 }
 
 function commandSection(command: ManifestCommand): string {
@@ -102,10 +123,10 @@ function commandSection(command: ManifestCommand): string {
     ...Object.entries(args).map(([arg, {description: text}]) => [`\`${arg.toUpperCase()}\``, text]),
     ...Object.values(flags)
       .filter(({hidden, name: flag}) => hidden !== true && flag !== 'json')
-      .map((flag) => [flagText(flag), flagDescription(flag)]),
+      .filter((flag) => !isOfAccess(flag))
+      .map(flagRow),
+    ...(Object.values(flags).some(isOfAccess) ? [['`--user`, `--ca` ...', 'The flags of access.']] : []),
   ]
-  const table =
-    rows.length === 0 ? [] : ['| | |', '|---|---|', ...rows.map((cells) => `| ${cells.map(cell).join(' | ')} |`), '']
   return [
     `## ${name}`,
     '',
@@ -115,7 +136,7 @@ function commandSection(command: ManifestCommand): string {
     usage(name, command),
     '```',
     '',
-    ...table,
+    ...tableOf(rows),
     '```',
     ...examples.flatMap(exampleLines),
     '```',

@@ -7,6 +7,7 @@ import {freePort} from '../support/ports.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
 import {withCluster, type ClusterLink} from '../../src/cli/cluster-link.ts'
+import type {AccessFlags} from '../../src/cli/connect.ts'
 import type {ClusterState} from '../../src/cli/cluster-state.ts'
 import type {NodeAddress, NodeOptions} from '../../src/node/options.ts'
 
@@ -80,6 +81,8 @@ export class NodeProcess {
 
 export class ProcessCluster {
   readonly nodes: NodeProcess[] = []
+  /** How the test gets in. */
+  access: AccessFlags = {}
   readonly #folder = tempDir('cluster').path
 
   /** Starts so many nodes; the first founds the cluster. */
@@ -120,7 +123,7 @@ export class ProcessCluster {
 
   /** Calls `work` with a link to nodes that run. */
   linked<T>(work: (link: ClusterLink) => Promise<T>): Promise<T> {
-    return withCluster({node: this.ports.map((port) => `${HOST}:${port}`).join(',')}, work)
+    return withCluster({node: this.ports.map((port) => `${HOST}:${port}`).join(','), ...this.access}, work)
   }
 
   /**
@@ -130,7 +133,9 @@ export class ProcessCluster {
   async settled(copies: number, timeoutMs = 60_000): Promise<void> {
     let said: unknown = ''
     const isSettled = async (): Promise<boolean> => {
-      const states = await Promise.all(this.ports.map(stateOf)).catch((error: unknown) => String(error))
+      const states = await Promise.all(this.ports.map((port) => stateOf(port, this.access))).catch((error: unknown) =>
+        String(error),
+      )
       said = typeof states === 'string' ? states : states.map(summary)
       if (typeof states === 'string') return false
       const isOne = states.every(({revision}) => revision === states[0]!.revision)
@@ -148,8 +153,8 @@ export class ProcessCluster {
   }
 }
 
-async function stateOf(port: number): Promise<ClusterState> {
-  return withCluster({node: `${HOST}:${port}`}, (link) => link.state())
+async function stateOf(port: number, access: AccessFlags): Promise<ClusterState> {
+  return withCluster({node: `${HOST}:${port}`, ...access}, (link) => link.state())
 }
 
 function isAtRest(state: ClusterState, ports: readonly number[], copies: number): boolean {

@@ -1,6 +1,6 @@
 /**
  * The stock clients of JavaScript in cluster mode, each as its documentation shows it, behind the few calls that the load makes. Nothing is set
- * but where the cluster is; what each does by itself when a node goes away is therefore part of what is tested:
+ * but where the cluster is and how to get in; what each does by itself when a node goes away is therefore part of what is tested:
  *
  *   ioredis 6, iovalkey 0.4   follow 16 redirections; a command whose connection closed is sent again after 100 ms, as is one that was told
  *                             CLUSTERDOWN or TRYAGAIN; connections to nodes are not made again; the slots are read again after each MOVED
@@ -9,6 +9,7 @@
  *
  * redis-py is a process of its own: stock_load.py.
  */
+import {readFileSync} from 'node:fs'
 import {Cluster as IoredisCluster} from 'ioredis'
 import {Cluster as IovalkeyCluster} from 'iovalkey'
 import {createCluster} from 'redis'
@@ -44,8 +45,26 @@ export interface StockClient {
   close(): Promise<void>
 }
 
+/** Over TLS, as a user. `ca`: the path of a file. */
+export interface Secure {
+  readonly ca: string
+  readonly username: string
+  readonly password: string
+  readonly resp?: 2 | 3
+}
+
+function ioredisOptions(secure: Secure | undefined): object {
+  if (!secure) return {}
+  const {ca, username, password, resp} = secure
+  return {redisOptions: {tls: {ca: readFileSync(ca)}, username, password, ...(resp && {protocol: resp})}}
+}
+
 /** `onEvent`: errors that the client tells of outside of any command. */
-export type OpenStockClient = (ports: readonly number[], onEvent: (error: unknown) => void) => Promise<StockClient>
+export type OpenStockClient = (
+  ports: readonly number[],
+  onEvent: (error: unknown) => void,
+  secure?: Secure,
+) => Promise<StockClient>
 
 type Chain = ReturnType<IoredisCluster['pipeline']>
 
@@ -76,15 +95,32 @@ async function readyIoredis(cluster: IoredisCluster, onEvent: (error: unknown) =
   return fromIoredis(cluster)
 }
 
-export const openIoredis: OpenStockClient = (ports, onEvent) =>
-  readyIoredis(new IoredisCluster(ports.map((port) => ({host: HOST, port}))), onEvent)
+export const openIoredis: OpenStockClient = (ports, onEvent, secure) =>
+  readyIoredis(
+    new IoredisCluster(
+      ports.map((port) => ({host: HOST, port})),
+      ioredisOptions(secure),
+    ),
+    onEvent,
+  )
 
 // A fork of ioredis: the part of the API that is used here is the same.
-export const openIovalkey: OpenStockClient = (ports, onEvent) =>
-  readyIoredis(new IovalkeyCluster(ports.map((port) => ({host: HOST, port}))) as unknown as IoredisCluster, onEvent)
+export const openIovalkey: OpenStockClient = (ports, onEvent, secure) =>
+  readyIoredis(
+    new IovalkeyCluster(
+      ports.map((port) => ({host: HOST, port})),
+      ioredisOptions(secure),
+    ) as unknown as IoredisCluster,
+    onEvent,
+  )
 
-export const openNodeRedis: OpenStockClient = async (ports, onEvent) => {
-  const cluster = createCluster({rootNodes: ports.map((port) => ({url: `redis://${HOST}:${port}`}))})
+export const openNodeRedis: OpenStockClient = async (ports, onEvent, secure) => {
+  const rootNodes = ports.map((port) => ({url: `redis${secure ? 's' : ''}://${HOST}:${port}`}))
+  const defaults = secure && {
+    ...{username: secure.username, password: secure.password},
+    socket: {tls: true as const, ca: readFileSync(secure.ca)},
+  }
+  const cluster = createCluster({rootNodes, ...(defaults && {defaults}), ...(secure?.resp && {RESP: secure.resp})})
   cluster.on('error', onEvent)
   cluster.on('node-error', onEvent)
   await cluster.connect()

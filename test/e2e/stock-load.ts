@@ -9,7 +9,14 @@ import {startChild, type Child} from '../support/child.ts'
 import {sleep, waitFor} from '../support/wait.ts'
 import {hasProgram} from '../support/programs.ts'
 import {KeyBook} from './key-book.ts'
-import {openIoredis, openIovalkey, openNodeRedis, type OpenStockClient, type StockClient} from './stock-clients.ts'
+import {
+  openIoredis,
+  openIovalkey,
+  openNodeRedis,
+  type OpenStockClient,
+  type Secure,
+  type StockClient,
+} from './stock-clients.ts'
 
 /** Operations that one client has in flight at once. */
 const LANES = 4
@@ -45,12 +52,12 @@ export class StockLoad {
   }
 
   /** Starts all clients; resolves when each of them has done something. `ports`: nodes that they are told of. */
-  static async start(ports: readonly number[]): Promise<StockLoad> {
+  static async start(ports: readonly number[], secure?: Secure): Promise<StockLoad> {
     const load = new StockLoad([
-      await NodeWorker.start('ioredis', openIoredis, ports),
-      await NodeWorker.start('redis', openNodeRedis, ports),
-      await NodeWorker.start('iovalkey', openIovalkey, ports),
-      ...(hasProgram('python3-redis') ? [new PythonWorker(ports)] : []),
+      await NodeWorker.start('ioredis', openIoredis, ports, secure),
+      await NodeWorker.start('redis', openNodeRedis, ports, secure),
+      await NodeWorker.start('iovalkey', openIovalkey, ports, secure),
+      ...(hasProgram('python3-redis') ? [new PythonWorker(ports, secure)] : []),
     ])
     await load.progress(1)
     return load
@@ -88,9 +95,14 @@ class NodeWorker implements Worker {
     for (let lane = 0; lane < LANES; lane++) this.#lanes.push(this.#work(lane))
   }
 
-  static async start(name: string, open: OpenStockClient, ports: readonly number[]): Promise<NodeWorker> {
+  static async start(
+    name: string,
+    open: OpenStockClient,
+    ports: readonly number[],
+    secure?: Secure,
+  ): Promise<NodeWorker> {
     // Events are news about connections, which come and go here. What they cost the user is in the errors of its calls.
-    return new NodeWorker(name, await open(ports, () => undefined))
+    return new NodeWorker(name, await open(ports, () => undefined, secure))
   }
 
   async end(): Promise<StockReport> {
@@ -176,9 +188,11 @@ class PythonWorker implements Worker {
   readonly client = 'redis-py'
   readonly #child: Child
 
-  constructor(ports: readonly number[]) {
+  constructor(ports: readonly number[], secure?: Secure) {
     const script = fileURLToPath(new URL('./stock_load.py', import.meta.url))
-    this.#child = startChild(PYTHON, [script, this.client, ...ports.map(String)])
+    this.#child = startChild(PYTHON, [script, this.client, ...ports.map(String)], {
+      env: {SECURE: JSON.stringify(secure ?? null)},
+    })
   }
 
   get ok(): number {

@@ -8,6 +8,7 @@ are read again, three times over; each MOVED corrects one slot, each tenth reads
 """
 import json
 import logging
+import os
 import signal
 import sys
 import time
@@ -23,7 +24,9 @@ PROGRESS_S = 0.5
 
 owner = sys.argv[1]
 nodes = [ClusterNode("127.0.0.1", int(port)) for port in sys.argv[2:]]
-cluster = RedisCluster(startup_nodes=nodes)
+secure = json.loads(os.environ.get("SECURE", "null"))
+access = dict(ssl=True, ssl_ca_certs=secure["ca"], username=secure["username"], password=secure["password"]) if secure else {}
+cluster = RedisCluster(startup_nodes=nodes, **access)
 acknowledged = {}
 unknown = {}
 errors = {}

@@ -58,7 +58,7 @@ async function valuesIn(dir: string, key: string, summary: object = {}): Promise
 }
 
 async function tailOf(node: RunningNode): Promise<string[]> {
-  const remote = await RemoteLog.connect(node.address, undefined)
+  const remote = await RemoteLog.connect(node.address, {})
   const lines: string[] = []
   const tail = new Tail({images: false}, new PersonLines((line) => lines.push(line)))
   for await (const entry of remote.entries({})) tail.take(entry)

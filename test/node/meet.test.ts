@@ -49,14 +49,14 @@ test('what has keys, is a member, or names itself or nobody is refused in words,
   expect(await client.call('GET', 'k')).toBe('$1\r\nv\r\n')
   const nobody = await freePort()
   expect(await meet(empty, nobody)).toMatch(/^-ERR cannot join: .* nothing listens there/)
-  const toItself = joinCluster({address: empty.address, to: empty.address, password: undefined, timeoutMs: 20_000})
+  const toItself = joinCluster({address: empty.address, to: empty.address, access: {}, timeoutMs: 20_000})
   await expect(toItself).rejects.toMatchObject({
     code: 'E_JOIN',
     message: `${formatAddress(empty.address)} is that node itself.`,
   })
-  const done = await joinCluster({address: empty.address, to: first.address, password: undefined, timeoutMs: 20_000})
+  const done = await joinCluster({address: empty.address, to: first.address, access: {}, timeoutMs: 20_000})
   expect(done).toMatchObject({id: empty.nodeId, members: 2, wasMember: false})
-  const again = joinCluster({address: empty.address, to: first.address, password: undefined, timeoutMs: 20_000})
+  const again = joinCluster({address: empty.address, to: first.address, access: {}, timeoutMs: 20_000})
   await expect(again).resolves.toMatchObject({members: 2, wasMember: true})
   expect(await meet(first, full.address.port)).toMatch(/^-ERR nodes join by themselves: kv cluster join/)
 })

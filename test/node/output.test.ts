@@ -14,6 +14,12 @@ interface FakeSocket {
   write(bytes: Uint8Array, done: () => void): void
 }
 
+class StreamSender extends Sender {
+  protected writeNow(): number {
+    return 0
+  }
+}
+
 /** One client whose socket takes everything at once. */
 function makeClient(turn = new Turn()): {turn: Turn; output: Output; recipient: Recipient; socket: FakeSocket} {
   const socket: FakeSocket = {
@@ -35,7 +41,7 @@ function makeClient(turn = new Turn()): {turn: Turn; output: Output; recipient: 
       if (output.hasMessages) output.sendMessages()
     },
   }
-  const output: Output = new Output(turn, recipient, new Sender(socket as unknown as Socket, () => undefined))
+  const output: Output = new Output(turn, recipient, new StreamSender(socket as unknown as Socket, () => undefined))
   return {turn, output, recipient, socket}
 }
 

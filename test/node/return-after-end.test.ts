@@ -5,6 +5,7 @@
  * @module-tag slow
  */
 import {expect, test} from 'vitest'
+import {Catalog} from '../../src/core/cluster/catalog.ts'
 import {keepWishes} from '../../src/node/cluster-facts.ts'
 import {freePort} from '../support/ports.ts'
 import {waitFor} from '../support/wait.ts'
@@ -38,7 +39,7 @@ test.each([
 })
 
 test('a stop in good order does not fail because the number of copies cannot be kept', async () => {
-  const wishes = {replicas: 2, wantsPassword: true}
+  const wishes = {replicas: 2, wantsPassword: true, catalog: new Catalog()}
   await expect(keepWishes(() => Promise.reject(new Error('the disk is full')), wishes)).resolves.toBeUndefined()
 })
 

@@ -22,6 +22,8 @@ export function unpackProgram(release: string): string {
 export class VersionedNode extends NodeProcess {
   /** The `kv` of its next start. */
   kv: string
+  /** More flags of its next start. */
+  flags: readonly string[] = []
   readonly #command: readonly string[]
 
   /** `command`: what starts it, without port and seeds. */
@@ -33,7 +35,7 @@ export class VersionedNode extends NodeProcess {
 
   protected override launch(join: readonly NodeAddress[]): Child {
     const seeds = join.length === 0 ? [] : ['--join', join.map(({host, port}) => `${host}:${port}`).join(',')]
-    return startChild(this.kv, [...this.#command, '--port', `${this.port}`, '--json', ...seeds])
+    return startChild(this.kv, [...this.#command, ...this.flags, '--port', `${this.port}`, '--json', ...seeds])
   }
 
   /** Stops it in good order and starts it as this version. Returns the exit code of the old process. */

@@ -7,10 +7,12 @@ import {readContexts} from '../../src/cli/contexts.ts'
 import {ClusterMap} from '../../src/core/cluster/cluster-map.ts'
 import {RaftStore} from '../../src/node/raft-store.ts'
 import {startKv} from '../support/kv.ts'
+import {encodeCommand} from '../support/raw-connection.ts'
 import {tempDir} from '../support/temp.ts'
 import {readJson, unpack} from './bundle.ts'
 import {readContent, send} from './content.ts'
 import {TYPE_READS, TYPES_FIXTURE} from './types.ts'
+import {USER_LINES, USERS_FIXTURE} from './users.ts'
 import type {MapEntry} from '../../src/core/cluster/map-entry.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
 import type {TestServer} from '../support/server.ts'
@@ -34,6 +36,20 @@ test.each(['log', 'kv.save'])('every type that 0.5 stored is opened whole: %s', 
   unpack(TYPES_FIXTURE, path)
   node = await startKv({load: join(path, name)})
   expect(await send(node.port, TYPE_READS)).toEqual(JSON.parse(readFileSync(join(path, 'content.json'), 'utf8')))
+})
+
+test.each([
+  ['dataDir', 'data'],
+  ['saveFile', 'kv.save'],
+])('the users that 0.6 stored are there: %s', async (option, name) => {
+  const {path} = tempDir('released')
+  unpack(USERS_FIXTURE, path)
+  node = await startKv({[option]: join(path, name)})
+  const replies = await send(node.port, [
+    ['ACL', 'LIST'],
+    ['AUTH', 'shop', 'pw'],
+  ])
+  expect(replies).toEqual([encodeCommand(USER_LINES).toString('latin1'), '+OK\r\n'])
 })
 
 describe.each(RELEASES)('%s', (release) => {

@@ -20,13 +20,14 @@ import {drawTime, FAULT_MS_MAX, FAULT_MS_MIN, pick} from './draws.ts'
 import {FaultBook, type FaultPlan} from './fault-book.ts'
 import type {Prng} from '../../base/prng.ts'
 import type {Driver, DriverOptions, FaultKind, FaultRecord, Place} from '../driver.ts'
+import type {Access} from '../../client/access.ts'
 
 export interface AttachedDriverOptions extends DriverOptions {
   /** Any node of the cluster. */
   readonly attach: Address
   /** The user's command, run by the shell with three more arguments. */
   readonly onFault: string
-  readonly password?: string | undefined
+  readonly access?: Access | undefined
 }
 
 export const ATTACHED_FAULTS: readonly FaultKind[] = ['stop', 'kill', 'pause']
@@ -53,7 +54,7 @@ export class AttachedDriver implements Driver {
 
   /** Errors: E_USAGE if there is nothing to attach to, or no command. */
   static from(
-    options: DriverOptions & Partial<Pick<AttachedDriverOptions, 'attach' | 'onFault' | 'password'>>,
+    options: DriverOptions & Partial<Pick<AttachedDriverOptions, 'attach' | 'onFault' | 'access'>>,
   ): AttachedDriver {
     const {attach, onFault} = options
     if (!attach)
@@ -78,8 +79,8 @@ export class AttachedDriver implements Driver {
     return this.#clocksApartMs
   }
 
-  get password(): string | undefined {
-    return this.#options.password
+  get access(): Access | undefined {
+    return this.#options.access
   }
 
   get places(): readonly Place[] {
@@ -92,7 +93,7 @@ export class AttachedDriver implements Driver {
 
   /** Looks at the cluster. Errors: E_CONNECT and its kin; E_REPLY if it is none. */
   async start(): Promise<void> {
-    const {nodes, version} = await attachedState(this.#options.attach, this.password)
+    const {nodes, version} = await attachedState(this.#options.attach, this.access)
     this.#version = version
     for (const [i, {address}] of nodes.entries()) {
       this.#places.push({name: `n${i + 1}`, address, state: 'up', pid: null, disturbedMs: -CALM_MS})
@@ -189,7 +190,7 @@ export class AttachedDriver implements Driver {
   /** As the first that answers says. */
   async #nodes(): Promise<readonly AttachedNode[] | null> {
     for (const address of this.addresses()) {
-      const state = await attachedState(address, this.password).catch(() => null)
+      const state = await attachedState(address, this.access).catch(() => null)
       if (state) return state.nodes
     }
     return null
@@ -218,8 +219,7 @@ export class AttachedDriver implements Driver {
   async #ask<T>(address: Address, question: (connection: Connection) => Promise<T>): Promise<T | undefined> {
     let connection: Connection | undefined
     try {
-      const {password} = this
-      connection = await Connection.connect(address, {connectTimeoutMs: 1_000, replyTimeoutMs: 3_000, password})
+      connection = await Connection.connect(address, {connectTimeoutMs: 1_000, replyTimeoutMs: 3_000, ...this.access})
       return await question(connection)
     } catch {
       return undefined

@@ -5,6 +5,7 @@ import {isError, replyText} from '../../client/reply.ts'
 import {parseState, type ClusterState} from '../../cli/cluster-state.ts'
 import {KvError} from '../../errors.ts'
 import {parseNodes, type NodeLine} from './redis-state.ts'
+import type {Access} from '../../client/access.ts'
 
 const TIMEOUT_MS = 3_000
 
@@ -26,9 +27,9 @@ export interface AttachedState {
 }
 
 /** Errors: E_CONNECT and its kin if it does not answer, E_REPLY if it is no node of a cluster. */
-export async function attachedState(address: Address, password: string | undefined): Promise<AttachedState> {
+export async function attachedState(address: Address, access: Access | undefined): Promise<AttachedState> {
   const timeouts = {connectTimeoutMs: TIMEOUT_MS, replyTimeoutMs: TIMEOUT_MS}
-  const connection = await Connection.connect(address, {...timeouts, password})
+  const connection = await Connection.connect(address, {...timeouts, ...access})
   try {
     const version = versionIn(replyText(await connection.send(['INFO', 'server'])) ?? '')
     const state = await connection.send(['CLUSTER', 'STATE'])

@@ -46,7 +46,7 @@ export async function planRestartAfterCheck(tools: KvFaultTools): Promise<FaultP
 
 /** Errors: E_TIMEOUT if it is not content in time. */
 async function untilContent({cluster}: KvFaultTools, {address}: ProcessPlace): Promise<void> {
-  const flags = {node: formatAddress(address), 'password-file': undefined}
+  const flags = {node: formatAddress(address), ...cluster.tls}
   const link = new ClusterLink(flags)
   const until = performance.now() + TIMEOUT_MS
   let problems = ['no node answers']

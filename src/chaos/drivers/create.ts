@@ -8,9 +8,9 @@ export type DriverKind = 'kv' | 'redis' | 'attached'
 
 /** What some drivers take beside the rest. */
 export type CreateDriverOptions = DriverOptions &
-  Pick<KvDriverOptions, 'hotBuckets'> &
+  Pick<KvDriverOptions, 'hotBuckets' | 'tls'> &
   Partial<Pick<RedisDriverOptions, 'server' | 'nodeTimeoutMs'>> &
-  Partial<Pick<AttachedDriverOptions, 'attach' | 'onFault' | 'password'>>
+  Partial<Pick<AttachedDriverOptions, 'attach' | 'onFault' | 'access'>>
 
 /** Nothing is started yet. Errors: E_NOT_FOUND (no redis-server), E_USAGE (`attached` without `attach` and `onFault`). */
 export function createDriver(kind: 'kv', options: CreateDriverOptions): KvDriver

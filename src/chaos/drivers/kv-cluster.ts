@@ -12,7 +12,7 @@ import {DATABASE_BUCKETS} from '../databases.ts'
 import {pause} from '../deadline.ts'
 import {calmPlaces, type BudgetFacts} from '../budget.ts'
 import {Disturbances} from './disturbances.ts'
-import {KvPlace} from './kv-place.ts'
+import {KvPlace, type TlsFiles} from './kv-place.ts'
 import {newestOf, stateOf, statesOf} from './kv-states.ts'
 import type {ProcessPlace} from './place.ts'
 import {Ports} from './ports.ts'
@@ -75,7 +75,7 @@ export class KvCluster implements FaultyCluster {
         new KvPlace(
           {
             ...{name, role: name === 'log' ? 'log' : 'data', isSpare: name !== 'log' && i >= nodes},
-            ...{port, peerPort: port + PEER_OFFSET, folder, replicas, fsync},
+            ...{port, peerPort: port + PEER_OFFSET, folder, replicas, fsync, tls: this.tls},
             standalonePort: isStandalone && name !== 'log' ? await ports.take() : undefined,
             env: {...planting, KV_PEER_VIA: via.join(',')},
             now: () => this.#options.now(),
@@ -109,6 +109,10 @@ export class KvCluster implements FaultyCluster {
   /** When its changes are safe on disk. */
   get fsync(): FsyncMode {
     return this.#options.fsync ?? 'everysec'
+  }
+
+  get tls(): TlsFiles | undefined {
+    return this.#options.tls
   }
 
   get isStandalone(): boolean {
@@ -189,7 +193,7 @@ export class KvCluster implements FaultyCluster {
   /** A link for the operator's commands, to nodes that are up. */
   link(): ClusterLink {
     const up = this.dataPlaces.filter(({state}) => state === 'up')
-    return new ClusterLink({node: up.map(({address}) => formatAddress(address)).join(','), 'password-file': undefined})
+    return new ClusterLink({node: up.map(({address}) => formatAddress(address)).join(','), ...this.tls})
   }
 
   /** The cluster forgets the node that will not come back, once it has noticed that it is gone. Errors: E_TIMEOUT. */
@@ -216,7 +220,7 @@ export class KvCluster implements FaultyCluster {
 
   /** State as one place sees it. Errors: as `stateOf`. */
   stateAt(place: KvPlace): Promise<ClusterState> {
-    return stateOf(place.address)
+    return stateOf(place)
   }
 
   logFolder(): string | null {

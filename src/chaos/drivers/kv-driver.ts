@@ -9,15 +9,18 @@ import {ailmentsOf} from './kv-ailments.ts'
 import {FaultBook} from './fault-book.ts'
 import {KvCluster} from './kv-cluster.ts'
 import {KV_FAULTS, type KvFaultTools} from './kv-faults.ts'
+import {accessBy, type TlsFiles} from './kv-place.ts'
 import {hashesOf, newestOf, statesOf} from './kv-states.ts'
 import {cutPower} from './power.ts'
 import {launcher} from './processes.ts'
 import type {Address} from '../../base/address.ts'
+import type {Access} from '../../client/access.ts'
 import type {CopyHash, Driver, DriverOptions, FaultKind, FaultRecord, Place} from '../driver.ts'
 
 export interface KvDriverOptions extends DriverOptions {
   /** Buckets that are used much, for `move`; without it any may be moved. */
   hotBuckets?(): readonly number[]
+  readonly tls?: TlsFiles | undefined
 }
 
 const READY_TIMEOUT_MS = 90_000
@@ -26,6 +29,8 @@ export class KvDriver implements Driver {
   readonly name = 'kv'
   readonly version: string
   readonly faultKinds: readonly FaultKind[]
+  readonly tls: TlsFiles | undefined
+  readonly access: Access
   readonly #cluster: KvCluster
   readonly #book: FaultBook
   readonly #options: KvDriverOptions
@@ -34,6 +39,8 @@ export class KvDriver implements Driver {
     this.#options = options
     this.version = `kv ${productVersion()}`
     this.faultKinds = FAULT_KINDS.filter((kind) => options.hasLogNode || !FAULTS[kind].needsLogNode)
+    this.tls = options.tls
+    this.access = accessBy(options.tls)
     this.#cluster = new KvCluster(options)
     this.#book = new FaultBook(() => options.now())
   }

@@ -2,11 +2,13 @@
 import {mkdirSync} from 'node:fs'
 import {join} from 'node:path'
 import {formatAddress, type Address} from '../../base/address.ts'
+import {readAccess} from '../../cli/connect.ts'
 import {ProcessPlace, type PlaceOptions, type StartProblem} from './place.ts'
 import {PreloadControl} from './preload-control.ts'
 import {launcher, type Processes, type Running} from './processes.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {Prng} from '../../base/prng.ts'
+import type {Access} from '../../client/access.ts'
 import type {NodeEvent} from '../../cli/run-node.ts'
 
 /** May be otherwise a moment later: its cluster cannot be heard, or its last process is not quite gone. */
@@ -15,7 +17,16 @@ const PASSING: ReadonlySet<string> = new Set(['E_JOIN', 'E_PORT_IN_USE', 'E_DATA
 /** Old files of the data log go all the time: what is compared at the end stands on images that it asked for meanwhile. */
 const KEEP_LITTLE = ['--segment-size', '1mb', '--keep-bytes', '4mb']
 
+/** As the flags name them: one certificate for all nodes and clients. */
+export type TlsFiles = Readonly<Record<'ca' | 'cert' | 'cert-key', string>>
+
+/** A password in the environment is another cluster's. Errors: E_TLS. */
+export function accessBy(tls: TlsFiles | undefined): Access {
+  return {tls: tls && readAccess(tls).tls}
+}
+
 export interface KvPlaceOptions extends PlaceOptions {
+  readonly tls?: TlsFiles | undefined
   readonly peerPort: number
   readonly standalonePort?: number | undefined
   readonly replicas: number
@@ -25,6 +36,7 @@ export interface KvPlaceOptions extends PlaceOptions {
 }
 
 export class KvPlace extends ProcessPlace {
+  readonly access: Access
   readonly #kv: KvPlaceOptions
   /** What is wrong with the world of its process. */
   readonly #preload: PreloadControl
@@ -34,6 +46,7 @@ export class KvPlace extends ProcessPlace {
   constructor(options: KvPlaceOptions, processes: Processes) {
     super(options, processes)
     this.#kv = options
+    this.access = accessBy(options.tls)
     this.#preload = new PreloadControl(join(options.folder, 'preload', options.name))
   }
 
@@ -45,7 +58,9 @@ export class KvPlace extends ProcessPlace {
   protected override launch(others: readonly Address[]): Running {
     mkdirSync(this.dataDir, {recursive: true})
     const preload = this.#preload.forProcess()
-    const args = [...preload.args, launcher(), ...this.#args(others)]
+    const {tls} = this.#kv
+    const secure = tls ? ['--tls-only', '--tls-ca', tls.ca, '--tls-cert', tls.cert, '--tls-key', tls['cert-key']] : []
+    const args = [...preload.args, launcher(), ...this.#args(others), ...secure]
     const env = {...this.#kv.env, ...preload.env}
     return this.processes.start({...{name: this.name, command: process.execPath, args, env, hasChannel: true}})
   }

@@ -6,6 +6,7 @@ import {BUCKET_COUNT, COPYHASH_BUCKETS_MAX} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import type {Address} from '../../base/address.ts'
 import type {CopyHash} from '../driver.ts'
+import type {Access} from '../../client/access.ts'
 
 const CONNECT_TIMEOUT_MS = 1_000
 const REPLY_TIMEOUT_MS = 3_000
@@ -15,23 +16,24 @@ const HASH_TIMEOUT_MS = 60_000
 export interface Asked {
   readonly name: string
   readonly address: Address
+  readonly access?: Access | undefined
 }
 
 /** What each of them says, by name; what it does not say in time is left out. */
 export async function statesOf(places: readonly Asked[]): Promise<Map<string, ClusterState>> {
   const states = new Map<string, ClusterState>()
-  const asking = places.map(async ({name, address}) => {
-    const state = await stateOf(address).catch(() => null)
-    if (state) states.set(name, state)
+  const asking = places.map(async (place) => {
+    const state = await stateOf(place).catch(() => null)
+    if (state) states.set(place.name, state)
   })
   await Promise.all(asking)
   return states
 }
 
 /** Errors: E_CONNECT and its kin, E_PROTOCOL. */
-export async function stateOf(address: Address): Promise<ClusterState> {
-  const text = await ask(address, ['CLUSTER', 'STATE'], REPLY_TIMEOUT_MS)
-  return parseState(text, address)
+export async function stateOf(place: Asked): Promise<ClusterState> {
+  const text = await ask(place, ['CLUSTER', 'STATE'], REPLY_TIMEOUT_MS)
+  return parseState(text, place.address)
 }
 
 /** Of several nodes' views the newest. */
@@ -41,8 +43,12 @@ export function newestOf(states: Iterable<ClusterState>): ClusterState | null {
   return newest
 }
 
-async function ask(address: Address, request: readonly string[], replyTimeoutMs: number): Promise<string> {
-  const connection = await Connection.connect(address, {connectTimeoutMs: CONNECT_TIMEOUT_MS, replyTimeoutMs})
+async function ask({address, access}: Asked, request: readonly string[], replyTimeoutMs: number): Promise<string> {
+  const connection = await Connection.connect(address, {
+    ...access,
+    connectTimeoutMs: CONNECT_TIMEOUT_MS,
+    replyTimeoutMs,
+  })
   try {
     const reply = await connection.send(request)
     if (isError(reply)) throw new KvError('E_REPLY', reply.text)
@@ -65,7 +71,7 @@ export async function hashesOf(
   const holders = new Map<number, {readonly name: string; readonly lines: ReadonlyMap<number, HashLine>}>()
   for (const {id, slot, copies} of state.members) {
     const place = placeOf(id)
-    if (place && copies > 0) holders.set(slot, {name: place.name, lines: await hashLines(place.address)})
+    if (place && copies > 0) holders.set(slot, {name: place.name, lines: await hashLines(place)})
   }
   const hashes: CopyHash[] = []
   for (const [first, last, master, replicas] of state.ranges) {
@@ -80,9 +86,9 @@ export async function hashesOf(
   return hashes
 }
 
-async function hashLines(address: Address): Promise<ReadonlyMap<number, HashLine>> {
+async function hashLines({address, access}: Asked): Promise<ReadonlyMap<number, HashLine>> {
   const lines = new Map<number, HashLine>()
-  const connection = await Connection.connect(address, {replyTimeoutMs: HASH_TIMEOUT_MS})
+  const connection = await Connection.connect(address, {...access, replyTimeoutMs: HASH_TIMEOUT_MS})
   try {
     for (let first = 0; first < BUCKET_COUNT; first += COPYHASH_BUCKETS_MAX) {
       const last = Math.min(first + COPYHASH_BUCKETS_MAX, BUCKET_COUNT) - 1

@@ -12,6 +12,7 @@ import {loadsFor, type OperationName, type Share} from './mix.ts'
 import {Placement} from './placement.ts'
 import {LoadSource, makeValue, MixSource, requestArgs, type KeySpace, type RequestSource} from './requests.ts'
 import {Stats} from './stats.ts'
+import type {Access} from '../../client/access.ts'
 
 /** Requests in flight on one lane: loading; and at a fixed rate, when the server falls behind. */
 const LOAD_PIPELINE = 64
@@ -20,7 +21,7 @@ const OPEN_LOOP_IN_FLIGHT_MAX = 65_536
 export interface BenchPlan {
   /** Of one cluster; the first that answers will do. */
   readonly nodes: readonly Address[]
-  readonly password: string | undefined
+  readonly access: Access
   readonly db?: number | undefined
   readonly mix: readonly Share[]
   readonly clients: number
@@ -65,7 +66,7 @@ interface Bench {
 
 /** Errors: those of `ClusterClient.connect`, and E_CLOSED_MAYBE or E_TIMEOUT while loading. */
 export async function runBench(plan: BenchPlan, watch: BenchWatch): Promise<BenchOutcome> {
-  const client = await ClusterClient.connect(plan.nodes, {password: plan.password, db: plan.db})
+  const client = await ClusterClient.connect(plan.nodes, {...plan.access, db: plan.db})
   try {
     const masters = client.map.masters.length
     if (masters === 0) throw new KvError('E_CONNECT', 'No node serves any bucket.')
@@ -164,8 +165,8 @@ function lanesOf(
     openLane: async (lane) => {
       const address = homeOf(lane)
       try {
-        const {password, db} = plan
-        return await Lane.open({address, password, db, source: sources[lane]!, stats, inFlightMax, follow})
+        const {access, db} = plan
+        return await Lane.open({address, access, db, source: sources[lane]!, stats, inFlightMax, follow})
       } catch (error) {
         // Another node may have taken over from this one.
         client.refreshSoon()

@@ -14,10 +14,12 @@ import type {Address} from '../../base/address.ts'
 import {encodeRequest} from '../../client/encoder.ts'
 import type {Reply} from '../../client/reply.ts'
 import {ReplyCounter} from '../../client/reply-counter.ts'
+import {loginOf} from '../../client/handshake.ts'
 import {openSocket} from '../../client/socket.ts'
 import {KvError} from '../../errors.ts'
 import type {RequestSource} from './requests.ts'
 import type {Stats} from './stats.ts'
+import type {Access} from '../../client/access.ts'
 
 const READ_BUFFER_BYTES = 64 * 1024
 /** In place of an operation in the ring: its reply will come from another node. */
@@ -28,7 +30,7 @@ export type Follow = (operation: number, element: number) => Promise<Reply>
 
 export interface LaneOptions {
   readonly address: Address
-  readonly password: string | undefined
+  readonly access: Access
   readonly db?: number | undefined
   readonly source: RequestSource
   readonly stats: Stats
@@ -70,7 +72,7 @@ export class Lane {
         return true
       },
     }
-    const socket = await openSocket(options.address, {onread})
+    const socket = await openSocket(options.address, {onread, tls: options.access.tls})
     const ask = (request: readonly string[], code: 'E_AUTH' | 'E_USAGE'): Promise<void> => {
       const counter = new ReplyCounter()
       const answered = new Promise<void>((resolve, reject) => {
@@ -85,7 +87,8 @@ export class Lane {
       return answered
     }
     try {
-      if (options.password !== undefined) await ask(['AUTH', options.password], 'E_AUTH')
+      const login = loginOf(options.access)
+      if (login) await ask(['AUTH', ...login], 'E_AUTH')
       if (options.db) await ask(['SELECT', String(options.db)], 'E_USAGE')
     } catch (error) {
       socket.destroy()

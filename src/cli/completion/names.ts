@@ -6,7 +6,8 @@ import {formatAddress} from '../../base/address.ts'
 import {nodeAddresses} from '../addresses.ts'
 import {ClusterLink} from '../cluster-link.ts'
 import {addressOf} from '../cluster-state.ts'
-import {chosenContext, readContexts} from '../contexts.ts'
+import type {AccessFlags} from '../connect.ts'
+import {accessFlagsOf, chosenContext, readContexts} from '../contexts.ts'
 import {DEFAULT_PORT} from '../../constants.ts'
 
 const ANSWER_MS_MAX = 500
@@ -28,9 +29,16 @@ async function members(typed: readonly string[]): Promise<string[]> {
   const context = valueOf(typed, ['--context']) ?? env['KV_CONTEXT']
   const named = valueOf(typed, ['--node', '-n', '--to']) ?? (valueOf(typed, ['--context']) ? undefined : env['KV_NODE'])
   const chosen = named ? undefined : chosenContext(context)
-  const passwordFile = valueOf(typed, ['--password-file']) ?? (env['KV_PASSWORD'] ? undefined : chosen?.passwordFile)
+  const known = chosen ? accessFlagsOf(chosen) : {}
+  const given = (flag: Exclude<keyof AccessFlags, 'tls'>): string | undefined =>
+    valueOf(typed, [`--${flag}`]) ?? (env[`KV_${flag.toUpperCase().replace('-', '_')}`] || known[flag])
+  const access = {
+    ...{user: given('user'), 'password-file': given('password-file'), ca: given('ca')},
+    ...{cert: given('cert'), 'cert-key': given('cert-key')},
+    tls: known.tls ?? (typed.includes('--tls') || !!env['KV_TLS'] || /(redis|valkey)s:/i.test(named ?? '')),
+  }
   const node = named || (chosen?.node ?? `127.0.0.1:${DEFAULT_PORT}`)
-  const link = new ClusterLink({node, 'password-file': passwordFile}, ANSWER_MS_MAX)
+  const link = new ClusterLink({node, ...access}, ANSWER_MS_MAX)
   try {
     return (await link.state()).members.map(addressOf)
   } finally {

@@ -1,17 +1,24 @@
 /** One admin port for all cores: each is asked, and the answers are joined. */
 import {AdminServer, textAnswer, type Answer} from '../../node/admin/admin-server.ts'
 import {METRICS_CONTENT_TYPE} from '../../node/admin/metrics-text.ts'
+import type {Certificates} from '../../node/tls/certificates.ts'
 
 /** By core; null: it does not answer. */
 type Answers = readonly (Answer | null)[]
 
-export function coresAdmin(ask: (path: string, query: string) => Promise<Answers>): AdminServer {
-  return new AdminServer({
-    '/metrics': async () => ({status: 200, type: METRICS_CONTENT_TYPE, body: joinMetrics(await ask('/metrics', ''))}),
-    '/livez': () => textAnswer(200, 'alive\n'),
-    '/readyz': async (query) => joinReadiness(await ask('/readyz', query.toString()), query.has('verbose')),
-    '/cluster': async () => (await ask('/cluster', '')).find(Boolean) ?? textAnswer(503, 'no core answers\n'),
-  })
+export function coresAdmin(
+  ask: (path: string, query: string) => Promise<Answers>,
+  certificates: Certificates | null,
+): AdminServer {
+  return new AdminServer(
+    {
+      '/metrics': async () => ({status: 200, type: METRICS_CONTENT_TYPE, body: joinMetrics(await ask('/metrics', ''))}),
+      '/livez': () => textAnswer(200, 'alive\n'),
+      '/readyz': async (query) => joinReadiness(await ask('/readyz', query.toString()), query.has('verbose')),
+      '/cluster': async () => (await ask('/cluster', '')).find(Boolean) ?? textAnswer(503, 'no core answers\n'),
+    },
+    certificates,
+  )
 }
 
 /** Each point gets the label `core`. The format wants the points of a family together, under one head. */

@@ -2,7 +2,15 @@
 import {createServer, type Server} from 'node:net'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {KvError} from '../../errors.ts'
-import {announced, CLIENT_PORT, listenOn, STANDALONE_PORT, type Purpose} from '../../node/listen.ts'
+import {
+  announced,
+  clearSocketPath,
+  CLIENT_PORT,
+  listenOn,
+  STANDALONE_PORT,
+  TLS_PORT,
+  type Purpose,
+} from '../../node/listen.ts'
 import {coresIn, folderOf} from './folder-names.ts'
 import {clearAway, readPast, type CorePast} from './folders.ts'
 import type {NodeLog} from '../../node/log.ts'
@@ -15,6 +23,7 @@ export interface Seat {
   readonly folder: string
   readonly past: CorePast
   readonly port: number
+  readonly tlsPort?: number
   /** Left from a start with more cores: it runs until it has handed its buckets over. */
   readonly isSurplus: boolean
 }
@@ -28,16 +37,17 @@ export interface Layout {
 
 /** Errors: E_USAGE. */
 export function requireFitFlags(options: NodeOptions, count: number): void {
-  const {saveFile, isVoterOnly, port, peerPort, standalonePort, adminPort} = options
+  const {saveFile, isVoterOnly, port, peerPort, tlsPort, standalonePort, adminPort} = options
   if (saveFile !== undefined) {
     const hint = `Keep the data with --data-dir instead; to begin with what the file has, add --load ${saveFile} once.`
     throw new KvError('E_USAGE', '--save-file does not go with --cores: no core has all keys to write it.', hint)
   }
   if (isVoterOnly) throw new KvError('E_USAGE', 'A node that only votes needs one core.', 'Leave --cores out.')
-  for (const [flag, first] of Object.entries({'--port': port, '--peer-port': peerPort})) {
+  const ranges = Object.entries({'--port': port, '--peer-port': peerPort, '--tls-port': tlsPort})
+  for (const [flag, first] of ranges) {
     if (!first) continue
     const last = first + count - 1
-    const others = [standalonePort, adminPort, flag === '--port' ? peerPort : port]
+    const others = [standalonePort, adminPort, ...ranges.flatMap(([other, its]) => (other === flag ? [] : [its]))]
     const taken = others.find((other = 0) => other >= first && other <= last)
     if (last <= PORT_MAX && taken === undefined) continue
     const why = taken === undefined ? `ports end at ${PORT_MAX}` : `another flag names ${taken}`
@@ -63,9 +73,13 @@ export async function layOut(options: NodeOptions, count: number, dataDir: strin
         continue
       }
       const purpose = index === 0 ? CLIENT_PORT : {...CLIENT_PORT, name: `core ${index}'s port`}
-      seats.push({index, folder, past, isSurplus, port: await take(options.port && options.port + index, purpose)})
+      const port = await take(options.port && options.port + index, purpose)
+      const {tlsPort} = options
+      const tls = tlsPort !== undefined && {tlsPort: await take(tlsPort && tlsPort + index, TLS_PORT)}
+      seats.push({index, folder, past, isSurplus, port, ...tls})
     }
-    const {standalonePort} = options
+    const {standalonePort, unixSocket} = options
+    if (unixSocket !== undefined) await clearSocketPath(unixSocket)
     const shared = standalonePort !== undefined && {standalonePort: await take(standalonePort, STANDALONE_PORT)}
     return {options: {...options, ...shared}, count, seats}
   } finally {
@@ -88,7 +102,7 @@ export interface Launch {
 }
 
 export function optionsOf({options, seats}: Layout, seat: Seat, {via, turn, maxMemoryBytes}: Launch): NodeOptions {
-  const {load, standalonePort, peerPort, join = [], ...common} = options
+  const {load, standalonePort, unixSocket, peerPort, join = [], ...common} = options
   const {index, past} = seat
   const siblings = via.filter((other) => other !== seat).map((other) => addressOf(options, other))
   const known = [...siblings, ...join, ...(siblings.length > 0 && past.standing === 'member' ? past.others : [])]
@@ -105,6 +119,8 @@ export function optionsOf({options, seats}: Layout, seat: Seat, {via, turn, maxM
     ...(options.announce !== undefined && {announce: formatAddress(addressOf(options, seat))}),
     ...(peerPort === undefined ? options.port === 0 && {peerPort: 0} : {peerPort: peerPort + index}),
     ...(standalonePort !== undefined && !seat.isSurplus && {standalonePort}),
+    ...(unixSocket !== undefined && !seat.isSurplus && {unixSocket}),
+    ...(seat.tlsPort !== undefined && {tlsPort: seat.tlsPort}),
     core: {
       place: {of: formatAddress(addressOf(options, seats[0]!)), index},
       keepsData: options.dataDir !== undefined,

@@ -10,10 +10,12 @@
  */
 import {rm} from 'node:fs/promises'
 import {setTimeout as sleep} from 'node:timers/promises'
+import {Certificates} from '../../node/tls/certificates.ts'
 import {coresAdmin} from './admin.ts'
 import {CoreProcess} from './core-process.ts'
 import {clearAway, makeScratchDir} from './folders.ts'
 import {layOut, optionsOf, requireFitFlags, type Launch, type Layout, type Seat} from './layout.ts'
+import type {AdminServer} from '../../node/admin/admin-server.ts'
 import type {CoreStatus} from '../../node/core-control.ts'
 import type {NodeLog} from '../../node/log.ts'
 import type {NodeExit, NodeOptions, RunningNode} from '../../node/options.ts'
@@ -36,13 +38,14 @@ export async function startCores(
   log: NodeLog,
 ): Promise<RunningNode> {
   requireFitFlags(options, count)
+  const certificates = Certificates.of(options, log)
   const dataDir = options.dataDir ?? (await makeScratchDir())
   const scratchDir = options.dataDir === undefined ? dataDir : null
   const layout = await layOut(options, count, dataDir, log).catch(async (error: unknown) => {
     if (scratchDir !== null) await rm(scratchDir, {recursive: true})
     throw error
   })
-  return new Supervisor(layout, {logLevel, scratchDir}, log).start()
+  return new Supervisor(layout, {logLevel, scratchDir}, certificates, log).start()
 }
 
 class Supervisor {
@@ -53,9 +56,9 @@ class Supervisor {
   readonly #wanted: readonly Seat[]
   /** The latest life of each. */
   readonly #cores = new Map<Seat, CoreProcess>()
-  readonly #admin = coresAdmin((path, query) =>
-    Promise.all(this.#wanted.map(async (seat) => this.#cores.get(seat)?.admin(path, query) ?? null)),
-  )
+  readonly #admin: AdminServer
+  /** For the admin port. */
+  readonly #certificates: Certificates | null
   /** Of one core. */
   #maxMemoryBytes: number
   #isStopping = false
@@ -67,10 +70,15 @@ class Supervisor {
   /** A SHUTDOWN waits for it. */
   #starting: Promise<unknown> = Promise.resolve()
 
-  constructor(layout: Layout, common: Omit<CoreStart, 'options'>, log: NodeLog) {
+  constructor(layout: Layout, common: Omit<CoreStart, 'options'>, certificates: Certificates | null, log: NodeLog) {
     this.#layout = layout
     this.#common = common
     this.#log = log
+    this.#certificates = certificates
+    this.#admin = coresAdmin(
+      (path, query) => Promise.all(this.#wanted.map(async (seat) => this.#cores.get(seat)?.admin(path, query) ?? null)),
+      certificates,
+    )
     this.#wanted = layout.seats.filter(({isSurplus}) => !isSurplus)
     this.#maxMemoryBytes = layout.options.maxMemoryBytes
   }
@@ -92,6 +100,7 @@ class Supervisor {
   async #start(): Promise<RunningNode> {
     const {host, standalonePort, adminPort, adminHost = '127.0.0.1'} = this.#layout.options
     const admin = adminPort !== undefined && {host: adminHost, port: await this.#admin.listen(adminHost, adminPort)}
+    if (admin) this.#certificates?.watch()
     await this.#launchAll()
     const started = await Promise.all([...this.#cores.values()].map((core) => core.started))
     const cores = await Promise.all(
@@ -108,6 +117,7 @@ class Supervisor {
       address: {host, port: cores[0]!.port},
       ...(standalonePort !== undefined && {standalone: {host, port: standalonePort}}),
       ...(admin && {admin}),
+      ...(this.#wanted[0]!.tlsPort !== undefined && {tlsPort: this.#wanted[0]!.tlsPort}),
       keysLoaded: started.reduce((sum, {keysLoaded}) => sum + keysLoaded, 0),
       cores,
       stop: (cause) => (this.#isStopping ? this.#makeHaste(cause) : this.#stop(cause, IN_ORDER)),
@@ -203,6 +213,7 @@ class Supervisor {
   async #end(cause: string, order: StopOrder): Promise<NodeExit> {
     const exits = await this.#stopCores(cause, order)
     this.#admin.stop()
+    this.#certificates?.stop()
     const {scratchDir} = this.#common
     if (scratchDir !== null) await rm(scratchDir, {recursive: true, force: true})
     const seats = [...this.#cores.keys()]

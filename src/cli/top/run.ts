@@ -123,7 +123,7 @@ class BucketWatch {
     if (this.#revision !== state.revision || (this.#sampler?.silent.length ?? 0) > 0) {
       this.#sampler?.close()
       this.#revision = state.revision
-      this.#sampler = await BucketSampler.open(state, this.#link.password, isAlone(state) ? this.#link.address : null)
+      this.#sampler = await BucketSampler.open(state, this.#link.access, isAlone(state) ? this.#link.address : null)
     }
     const sampler = this.#sampler!
     try {

@@ -78,9 +78,9 @@ export class ClusterPoller {
     const known = this.#connections.get(member.id)
     if (known?.isOpen) return known
     const address = isAlone(state) ? this.#link.address : {host: member.host, port: member.port}
-    const {password} = this.#link
+    const {access} = this.#link
     const fresh = await Connection.connect(address, {
-      ...{password, connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS},
+      ...{...access, connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS},
     })
     this.#connections.set(member.id, fresh)
     return fresh

@@ -1,5 +1,5 @@
 /**
- * The scripts and functions of a cluster, and what holds for its databases: a part of the agreed map, so that every node has them, a new or restarted one too. Its entries name the state that
+ * The scripts, functions and users of a cluster, and what holds for its databases: a part of the agreed map, so that every node has them, a new or restarted one too. Its entries name the state that
  * they follow, since a proposal may come late or twice. They leave the map's revision alone: no client has to learn of them.
  */
 import {sha1} from '../../base/sha1.ts'
@@ -11,7 +11,7 @@ import {
 } from '../../constants.ts'
 import {isCatalogContent, isTextList} from '../../record/catalog.ts'
 import {parseBuckets} from './bucket-ranges.ts'
-import type {CatalogContent, StoredLibrary, StoredScript} from '../../record/catalog.ts'
+import type {CatalogContent, StoredLibrary, StoredScript, StoredUser} from '../../record/catalog.ts'
 
 /** By these a proposer knows that a change was its own, also when a snapshot has brought it. */
 const TOKENS_MAX = 256
@@ -25,6 +25,13 @@ export type CatalogEntry =
       readonly token: string
       readonly removed: readonly string[]
       readonly added: readonly StoredLibrary[]
+    }
+  | {
+      readonly type: 'users'
+      readonly version: number
+      readonly token: string
+      readonly removed: readonly string[]
+      readonly added: readonly StoredUser[]
     }
   | {
       readonly type: 'swap-databases'
@@ -64,6 +71,14 @@ export function isCatalogSnapshot(value: CatalogSnapshot): boolean {
   )
 }
 
+function exchanged<T extends {readonly name: string}>(
+  all: readonly T[],
+  {removed, added}: {readonly removed: readonly string[]; readonly added: readonly T[]},
+): T[] {
+  const gone = new Set(removed)
+  return [...all.filter(({name}) => !gone.has(name)), ...added]
+}
+
 export class Catalog {
   /** By SHA-1, the oldest first. */
   readonly scripts = new Map<string, StoredScript>()
@@ -71,13 +86,15 @@ export class Catalog {
   flushes: number
   /** Another array after each change. */
   libraries: readonly StoredLibrary[]
+  /** The same. */
+  users: readonly StoredUser[]
   /** As in CatalogContent; another array after each change. */
   databaseTags: readonly number[]
   /** notify-keyspace-events of the standalone port, as bits of events.ts. */
   databaseEvents: number
   /** By bucket, the id of the node on which its database stays wherever its clients are. */
   readonly pins: Map<number, string>
-  /** Changes of the libraries and databases. */
+  /** Changes of the libraries, users and databases. */
   version: number
   tokens: readonly string[]
   /** Those of the scripts that came by EVAL. */
@@ -86,6 +103,7 @@ export class Catalog {
   constructor(snapshot: Partial<CatalogSnapshot> = {}) {
     const {scripts = [], libraries = [], flushes = 0, version = 0, tokens = []} = snapshot
     this.pins = new Map(snapshot.pins)
+    this.users = snapshot.users ?? []
     this.databaseTags = snapshot.databaseTags ?? []
     this.databaseEvents = snapshot.databaseEvents ?? 0
     for (const script of scripts) this.#add(script)
@@ -97,9 +115,10 @@ export class Catalog {
 
   /** Null: there is nothing in it. */
   get content(): CatalogContent | null {
-    const {scripts, libraries, databaseTags} = this
-    if (scripts.size + libraries.length + databaseTags.length === 0) return null
-    return {scripts: [...scripts.values()], libraries, ...(databaseTags.length > 0 && {databaseTags})}
+    const {scripts, libraries, databaseTags, users} = this
+    if (scripts.size + libraries.length + databaseTags.length + users.length === 0) return null
+    const some = {...(databaseTags.length > 0 && {databaseTags}), ...(users.length > 0 && {users})}
+    return {scripts: [...scripts.values()], libraries, ...some}
   }
 
   /** Undefined: it was never used. */
@@ -126,10 +145,8 @@ export class Catalog {
       if (entry.version !== this.version) return
       if (entry.type === 'swap-databases') this.#swap(entry.first, entry.second)
       else if (entry.type === 'database-events') this.databaseEvents = entry.bits
-      else {
-        const removed = new Set(entry.removed)
-        this.libraries = [...this.libraries.filter(({name}) => !removed.has(name)), ...entry.added]
-      }
+      else if (entry.type === 'users') this.users = exchanged(this.users, entry)
+      else this.libraries = exchanged(this.libraries, entry)
       this.tokens = [...this.tokens, entry.token].slice(-TOKENS_MAX)
       this.version++
     } else if (entry.flushes !== this.flushes) return

@@ -12,6 +12,7 @@ import type {Blocking} from '../blocking.ts'
 import type {Effects} from '../effects.ts'
 import type {Host} from '../host.ts'
 import type {Parking} from '../parking.ts'
+import type {Users} from '../acl/users.ts'
 import type {PubSub} from '../pubsub/pubsub.ts'
 import type {Gate, GateHost} from '../replication/gate.ts'
 import type {ReplicaSets} from '../replication/replica-sets.ts'
@@ -29,7 +30,7 @@ export interface ClusterEngine {
   readonly databases: Databases
   readonly tracking: Tracking
   readonly host: Host
-  readonly password: string
+  readonly users: Users
   readonly diskProblem: string
   openGate(sets: ReplicaSets, host: GateHost): Gate
 }

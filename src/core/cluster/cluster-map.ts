@@ -52,6 +52,8 @@ export interface MemberInfo {
   /** What fails together with it; see base/zone.ts. Absent: its host. */
   readonly zone?: string
   readonly standalonePort?: number
+  /** A second client port, which speaks only TLS. */
+  readonly tlsPort?: number
   readonly core?: CorePlace
 }
 

@@ -125,7 +125,7 @@ export class Cluster {
       leader: () => this.leader,
       disk: this.disk,
       isMute: () => engine.diskProblem !== '',
-      hasPassword: () => engine.password !== '',
+      hasPassword: () => engine.users.nodePassword !== '',
       isAdmitted: () => this.isAdmitted && !this.isGone,
       removed: () => this.#begone(),
       refused: (reason) => host.event('join-refused', {reason}),
@@ -353,7 +353,7 @@ export class Cluster {
       // The catalog has changed: a client may wait for that.
       else this.#engine.host.requestWork()
     }
-    this.membership.applied()
+    this.#applied()
   }
 
   #restore(snapshot: RaftSnapshot): void {
@@ -363,6 +363,11 @@ export class Cluster {
     this.map.plants = plants
     followCatalog(this.#engine, this.map.catalog)
     this.#changed(null, 'snapshot', true)
+    this.#applied()
+  }
+
+  #applied(): void {
+    if (this.isAdmitted) this.#engine.users.follow(this.map.catalog.users, this.map.clusterId)
     this.membership.applied()
   }
 

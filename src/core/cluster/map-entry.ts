@@ -10,7 +10,14 @@ import {FSYNC_MODES, type FsyncMode} from '../../base/fsync-mode.ts'
 import {MEMBERS_MAX, REPLICAS_MAX, DATABASES_MAX} from '../../constants.ts'
 import {parseBuckets} from './bucket-ranges.ts'
 import {isWeightList, type Weight} from './map-weights.ts'
-import {isCatalogContent, isLibraryList, isScriptList, isTextList, type CatalogContent} from '../../record/catalog.ts'
+import {
+  isCatalogContent,
+  isLibraryList,
+  isScriptList,
+  isTextList,
+  isUserList,
+  type CatalogContent,
+} from '../../record/catalog.ts'
 import type {CatalogEntry} from './catalog.ts'
 import type {MemberInfo} from './cluster-map.ts'
 
@@ -231,6 +238,7 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
   pin: NODE_BUCKETS,
   unpin: {},
   'database-events': {version: isCounter, token: isIncarnation, bits: isCounter},
+  users: {version: isCounter, token: isIncarnation, removed: isTextList, added: isUserList},
   libraries: {
     version: isCounter,
     token: isIncarnation,
@@ -256,6 +264,7 @@ const SINCE: Partial<Record<MapEntry['type'], number>> = {
   pin: 5,
   unpin: 5,
   'swap-databases': 5,
+  users: 6,
 }
 
 /** From this feature level on `recovered` says who has less. */
@@ -268,9 +277,7 @@ export function levelNeeded(type: MapEntry['type']): number {
 }
 
 export function isCatalogEntry(entry: MapEntry): entry is CatalogEntry {
-  return ['scripts', 'scripts-flushed', 'libraries', 'swap-databases', 'database-events', 'pin', 'unpin'].includes(
-    entry.type,
-  )
+  return /^(scripts|scripts-flushed|libraries|users|swap-databases|database-events|pin|unpin)$/.test(entry.type)
 }
 
 /** The entry that a text is; null if it is none that a process of this level knows. */

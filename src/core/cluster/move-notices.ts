@@ -18,9 +18,9 @@ export class MoveNotices {
   readonly #host: Pick<Host, 'sessions' | 'push'>
   /** Masters as clients know them. */
   readonly #told = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
-  /** Addresses by slot; those of members that are gone as well. */
+  /** By slot, `host:port host:tlsPort`; those of members that are gone as well. */
   readonly #addresses: string[] = []
-  /** `source target`: buckets. */
+  /** The addresses of source and target: buckets. */
   readonly #moves = new Map<string, number[]>()
   #revision = 0
 
@@ -32,7 +32,8 @@ export class MoveNotices {
   note(map: ClusterMap, buckets: readonly number[] | null): void {
     this.#revision = map.revision
     const before = [...this.#addresses]
-    for (const member of map.members) if (member) this.#addresses[member.slot] = `${member.host}:${member.port}`
+    for (const {slot, host, port, tlsPort = port} of map.members.filter((member) => member !== null))
+      this.#addresses[slot] = `${host}:${port} ${host}:${tlsPort}`
     if (buckets === null) for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.#noteBucket(map, bucket, before)
     else for (const bucket of buckets) this.#noteBucket(map, bucket, before)
   }
@@ -40,10 +41,11 @@ export class MoveNotices {
   /** Sends what has gathered. */
   flush(): void {
     if (this.#moves.size === 0) return
-    const moves = [...this.#moves].map(([ends, buckets]) => [
-      ...ends.split(' '),
-      formatBuckets([...new Set(buckets)].sort((a, b) => a - b)),
-    ])
+    const moves = [...this.#moves].map(([ends, buckets]) => {
+      const [source, tlsSource, target, tlsTarget] = ends.split(' ')
+      const ranges = formatBuckets([...new Set(buckets)].sort((a, b) => a - b))
+      return {plain: [source!, target!, ranges], tls: [tlsSource!, tlsTarget!, ranges]}
+    })
     this.#moves.clear()
     for (const session of this.#host.sessions()) {
       if (!session.wantsMaintenance || session.proto !== 3) continue
@@ -52,7 +54,8 @@ export class MoveNotices {
         out.bulkString('SMIGRATED')
         out.integer(this.#revision)
         out.array(moves.length)
-        for (const move of moves) {
+        for (const {plain, tls} of moves) {
+          const move = session.isOfTlsPort ? tls : plain
           out.array(move.length)
           for (const part of move) out.bulkString(part)
         }

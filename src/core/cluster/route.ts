@@ -7,6 +7,8 @@ import {ROLE_FOREIGN} from '../replication/roles.ts'
 import type {Command} from '../command/command.ts'
 import type {Context} from '../command/context.ts'
 import type {ClusterPort} from '../ports.ts'
+import type {Session} from '../session.ts'
+import type {MemberInfo} from './cluster-map.ts'
 
 /** True if the session said READONLY, the command only reads, and a whole copy of the bucket is here: it may be a little old. */
 export function readsReplica({cluster}: ClusterPort, {bucket, session}: Context, {bits}: Command): boolean {
@@ -16,11 +18,16 @@ export function readsReplica({cluster}: ClusterPort, {bucket, session}: Context,
 }
 
 /** `MOVED` to the bucket's master as the agreed map has it, or `CLUSTERDOWN`. */
-export function movedError({cluster, roles}: ClusterPort, bucket: number): string {
+export function movedError({cluster, roles}: ClusterPort, bucket: number, session: Session): string {
   if (!cluster?.isAdmitted && !cluster?.isGone) return 'CLUSTERDOWN The cluster is down'
   const master = cluster.map.members[cluster.map.master[bucket]!]
   if (!master || roles.role[bucket] !== ROLE_FOREIGN) return 'CLUSTERDOWN Hash slot not served'
-  return `MOVED ${bucket} ${master.host}:${master.port}`
+  return `MOVED ${bucket} ${master.host}:${portFor(session, master)}`
+}
+
+/** A client that came by --tls-port may reach no other. A node without one speaks TLS on its usual port, if it has a certificate. */
+export function portFor({isOfTlsPort}: Pick<Session, 'isOfTlsPort'>, {port, tlsPort = port}: MemberInfo): number {
+  return isOfTlsPort ? tlsPort : port
 }
 
 const ERR_NO_REPLICAS = 'NOREPLICAS Not enough good replicas to write.'

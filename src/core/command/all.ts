@@ -1,5 +1,6 @@
 /** Every command of the server; one file a family. */
 import {ABSENT_COMMANDS} from './server/absent.ts'
+import {ACL_COMMAND} from '../acl/acl-commands.ts'
 import {BIT_COMMANDS} from '../types/string/bit-commands.ts'
 import {CLUSTER_COMMANDS} from './cluster/cluster.ts'
 import {DATALOG_COMMANDS} from './cluster/datalog.ts'
@@ -41,6 +42,7 @@ export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...CONNECTION_COMMANDS,
   ...PUBSUB_COMMANDS,
   ...SERVER_COMMANDS,
+  ACL_COMMAND,
   ...ABSENT_COMMANDS,
   ...CLUSTER_COMMANDS,
   ...DATALOG_COMMANDS,

@@ -4,12 +4,12 @@ import {helpReply} from './help.ts'
 import {ERR_SYNTAX} from './context.ts'
 import {withSubcommands} from './handlers.ts'
 import {COMMAND_SPEC} from './server/server-container-specs.ts'
-import {Request} from '../../resp/request-decoder.ts'
-import type {ArgumentSpec, Command, CommandSpec, KeyFlag, KeySpec} from './command.ts'
+import {categoriesOf} from './categories.ts'
+import {DESTINATION_FLAGS, flagsOfKey} from './key-flags.ts'
+import {requestFrom} from '../../resp/request-decoder.ts'
+import type {ArgumentSpec, Command, CommandSpec, KeySpec} from './command.ts'
 import type {Context} from './context.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
-
-const DESTINATION_FLAGS: readonly KeyFlag[] = ['OW', 'update']
 
 function all(c: Context): void {
   const commands = [...c.engine.table.byName.values()]
@@ -46,9 +46,9 @@ function replyInfo(out: ReplyWriter, command: Command): void {
   out.integer(hasFixedKeys ? command.firstKey : 0)
   out.integer(hasFixedKeys ? (spec.keys?.last ?? 0) : 0)
   out.integer(hasFixedKeys ? command.keyStep : 0)
-  const categories = categoriesOf(spec)
+  const categories = categoriesOf(command)
   out.set(categories.length)
-  for (const category of categories) out.simple(category)
+  for (const category of categories) out.simple(`@${category}`)
   const tips = spec.tips ?? []
   out.array(tips.length)
   for (const tip of tips) out.bulkString(tip)
@@ -56,35 +56,6 @@ function replyInfo(out: ReplyWriter, command: Command): void {
   const subcommands = [...(command.subcommands?.values() ?? [])]
   out.array(subcommands.length)
   for (const sub of subcommands) replyInfo(out, sub)
-}
-
-/** The ACL categories follow from group and flags, as in Redis. */
-function categoriesOf(spec: CommandSpec): readonly string[] {
-  const categories: string[] = []
-  const groups: Partial<Record<CommandSpec['group'], string>> = {
-    string: '@string',
-    hash: '@hash',
-    list: '@list',
-    set: '@set',
-    'sorted-set': '@sortedset',
-    stream: '@stream',
-    bitmap: '@bitmap',
-    hyperloglog: '@hyperloglog',
-    geo: '@geo',
-    generic: '@keyspace',
-    transactions: '@transaction',
-    scripting: '@scripting',
-    connection: '@connection',
-    pubsub: '@pubsub',
-  }
-  if (spec.flags.includes('write')) categories.push('@write')
-  if (spec.flags.includes('readonly') && spec.group !== 'scripting') categories.push('@read')
-  const group = groups[spec.group]
-  if (group !== undefined) categories.push(group)
-  if (spec.flags.includes('admin')) categories.push('@admin', '@dangerous')
-  if (spec.flags.includes('blocking')) categories.push('@blocking')
-  categories.push(spec.flags.includes('fast') ? '@fast' : '@slow')
-  return categories
 }
 
 function replyKeySpecs(out: ReplyWriter, spec: CommandSpec): void {
@@ -247,8 +218,8 @@ function listFilter(c: Context): ((command: Command) => boolean) | null {
   if (c.argc !== 5 || !c.is(2, 'FILTERBY')) return null
   const wanted = c.copy(4)
   if (c.is(3, 'ACLCAT')) {
-    const category = `@${c.text(4).toLowerCase()}`
-    return ({spec}) => categoriesOf(spec).includes(category)
+    const category = c.text(4).toLowerCase()
+    return (command) => categoriesOf(command).includes(category)
   }
   if (c.is(3, 'PATTERN')) return ({fullName}) => matchesGlob(wanted, Buffer.from(fullName), true)
   return c.is(3, 'MODULE') ? () => false : null
@@ -256,14 +227,8 @@ function listFilter(c: Context): ((command: Command) => boolean) | null {
 
 /** Indices, in this request, of the keys of the command that begins at argument 2; null if the error is written. */
 function keyIndices(c: Context): {readonly indices: readonly number[]; readonly spec: KeySpec} | null {
-  const {request} = c
-  const inner = new Request()
-  inner.buf = request.buf
-  inner.argc = request.argc - 2
-  inner.off = request.off.slice(2, request.argc)
-  inner.len = request.len.slice(2, request.argc)
-  let command = c.engine.table.find(inner)
-  if (command?.subcommands && inner.argc > 1) command = command.subcommands.get(c.text(3).toLowerCase()) ?? null
+  const inner = requestFrom(c.request, 2)
+  const command = c.engine.table.resolve(inner)
   if (!command) {
     c.fail('ERR Invalid command specified')
     return null
@@ -296,17 +261,10 @@ function getkeys(c: Context, hasFlags: boolean): void {
     if (hasFlags) c.out.array(2)
     c.out.bulk(buf, off[i]!, len[i]!)
     if (!hasFlags) continue
-    const flags = flagsOfKey(c, keys.spec, n)
+    const flags = flagsOfKey(keys.spec, requestFrom(c.request, 2), n)
     c.out.set(flags.length)
     for (const flag of flags) c.out.simple(flag)
   }
-}
-
-function flagsOfKey(c: Context, spec: KeySpec, n: number): readonly KeyFlag[] {
-  if (spec.destination && n > 0) return DESTINATION_FLAGS
-  if (!spec.flagsFor) return spec.flagsOfEach?.[n] ?? spec.flags
-  const words = Array.from({length: c.argc - 3}, (_, i) => c.text(i + 3).toUpperCase())
-  return spec.flagsFor(words)
 }
 
 export const COMMAND_COMMAND: CommandSpec = {

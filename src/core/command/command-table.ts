@@ -28,6 +28,7 @@ export class CommandTable {
     this.#slots = new Array<Command | null>(size).fill(null)
     this.#names = new Array<Uint8Array | null>(size).fill(null)
     for (const [name, command] of this.byName) this.#add(name, command)
+    for (const [id, command] of this.all.entries()) command.id = id
   }
 
   /** Subcommands included. */
@@ -52,6 +53,15 @@ export class CommandTable {
       this.#lastLength = length
     }
     return this.#last
+  }
+
+  /** As `find`, but the subcommand if the request names one. */
+  resolve(request: Request): Command | null {
+    const found = this.find(request)
+    if (!found?.subcommands || request.argc === 1) return found
+    const from = request.off[1]!
+    const name = request.buf.toString('latin1', from, from + Math.min(request.len[1]!, NAME_BYTES_MAX))
+    return found.subcommands.get(name.toLowerCase()) ?? null
   }
 
   #search(bytes: Buffer, from: number, length: number): Command | null {

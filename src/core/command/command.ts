@@ -82,6 +82,8 @@ export interface KeySpec {
   readonly countAt?: number
   /** The keys stand behind this word, which is looked for from argument `first` on, and make up half of what follows it. */
   readonly after?: string
+  /** How many arguments follow the options before it: those may look like the word. */
+  readonly operands?: ReadonlyMap<string, number>
   readonly destination?: DestinationSpec
   readonly flags: readonly KeyFlag[]
   /** Where keys differ: the flags of each, or of the first ones. */
@@ -178,6 +180,8 @@ export class Command {
   readonly level: number
   readonly run: Run | null
   readonly subcommands: ReadonlyMap<string, Command> | null
+  /** Its place among all commands and subcommands of its table. */
+  id = -1
   /** For INFO commandstats. */
   calls = 0
   rejectedCalls = 0
@@ -211,9 +215,12 @@ export class Command {
   }
 
   #behindWord({argc, buf, off, len}: Request): number {
-    for (let i = this.firstKey; i < argc; i++) {
-      if (len[i] !== this.after.length) continue
-      if (buf.toString('latin1', off[i], off[i]! + len[i]!).toUpperCase() === this.after) return i + 1
+    const {operands} = this.spec.keys!
+    for (let i = 1; i < argc; i++) {
+      if (operands ? len[i]! > OPTION_BYTES_MAX : len[i] !== this.after.length) continue
+      const word = buf.toString('latin1', off[i], off[i]! + len[i]!).toUpperCase()
+      if (word === this.after) return i + 1
+      i += operands?.get(word) ?? 0
     }
     return 0
   }

@@ -8,7 +8,6 @@ const BY_REASON: readonly (readonly [lacks: string, names: string])[] = [
   ],
   ['idempotent producers of streams', 'xcfgset xidmprecord'],
   ['way to give a pending entry back beside XCLAIM', 'xnack'],
-  ['users beside the one with the password', 'acl'],
   ['wait for a sync beside appendfsync always, with which every write waits', 'waitaof'],
   ["replication in Redis' way", 'failover psync replconf replicaof slaveof sync'],
   ['moves of single keys between nodes', 'migrate restore-asking'],
@@ -28,6 +27,14 @@ export function lackFor(name: string): string | undefined {
 /** The same for subcommands: of these commands only a few are here. */
 export function lackOf(command: string): string | undefined {
   return command === 'module' ? 'modules' : undefined
+}
+
+const SUBCOMMANDS =
+  /^(module\|(load|loadex|unload)|cluster\|((add|del)slots(range)?|bumpepoch|flushslots|replicate|reset|saveconfig|set-config-epoch|setslot))$/
+
+/** True for `name` or `name|subcommand` that Redis has and kv lacks: rules for users that were written for Redis name them. */
+export function isMissing(fullName: string): boolean {
+  return LACKS.has(fullName) || SUBCOMMANDS.test(fullName)
 }
 
 export function missingNames(): readonly string[] {

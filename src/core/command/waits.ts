@@ -30,6 +30,10 @@ export class Waits {
     return this.#waits.find(test)
   }
 
+  has(session: Session): boolean {
+    return this.#waits.some((wait) => wait.session === session)
+  }
+
   /** Looked at for the first time with the next tick. */
   add(wait: Wait): void {
     this.#waits.push(wait)

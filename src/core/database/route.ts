@@ -110,7 +110,11 @@ function enterSeveral(c: Context): boolean {
 }
 
 /** Visits each queued command with the database that is selected when it runs. */
-function eachQueued(session: Session, count: number, visit: (queued: QueuedCommand, selected: number) => void): void {
+export function eachQueued(
+  session: Session,
+  count: number,
+  visit: (queued: QueuedCommand, selected: number) => void,
+): void {
   let selected = session.database
   for (const queued of session.queue) {
     visit(queued, selected)

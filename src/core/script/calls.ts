@@ -7,6 +7,7 @@ import {endSlice, spend, spendBytes} from '../../lua/runtime/budget.ts'
 import {ensureHeadroom} from '../../lua/runtime/stack.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {Request} from '../../resp/request-decoder.ts'
+import {denial, lackOf, userOf} from '../acl/guard.ts'
 import {bucketOfKeys} from '../admission.ts'
 import {levelRefusal, writeRefusal} from '../cluster/route.ts'
 import {
@@ -163,9 +164,14 @@ export class Calls {
 
   /** That of the last request. */
   get command(): Command | null {
-    const found = this.#engine.table.find(this.#request)
-    if (!found?.subcommands || this.#request.argc === 1) return found
-    return found.subcommands.get(this.#context.text(1).toLowerCase()) ?? null
+    return this.#engine.table.resolve(this.#request)
+  }
+
+  /** The caller's user may make the last request. */
+  isPermitted(command: Command): boolean {
+    const engine = this.#engine
+    const {session} = this.#context
+    return lackOf(userOf(engine, session), command, this.#request, session.database, engine.databases.count) === null
   }
 
   #refusal(command: Command): string | null {
@@ -174,6 +180,8 @@ export class Calls {
       return 'ERR Wrong number of args calling Redis command from script'
     if ((bits & IS_NO_SCRIPT) !== 0 && !this.#isAllowedAllTheSame(command))
       return 'ERR This Redis command is not allowed from script'
+    const denied = denial(this.#context, command, this.#request, 'lua')
+    if (denied !== null) return `ERR ACL failure in script: ${denied}`
     if (!this.#mayWrite && (bits & (IS_WRITE | MAY_REPLICATE)) !== 0)
       return 'ERR Write commands are not allowed from read-only scripts.'
     if (this.#callerDatabase !== NO_DATABASE) return this.#enterDatabase(command)

@@ -108,7 +108,9 @@ export function redisLibrary(calls: Calls, host: Host): Table {
     acl_check_cmd: (...args) => {
       const malformed = calls.makeRequest(args)
       if (malformed !== null) raise(wrapped('err', malformed))
-      return calls.command !== null || refuse('Invalid command passed to redis.acl_check_cmd()')
+      const command = calls.command ?? refuse('Invalid command passed to redis.acl_check_cmd()')
+      if (!command.acceptsArity(args.length)) refuse('Wrong number of args for redis.acl_check_cmd()')
+      return calls.isPermitted(command)
     },
     // As in Redis when no debugger is attached.
     breakpoint: () => false,

@@ -5,7 +5,8 @@ import {parkTransaction, transactionProblem} from '../admission.ts'
 import {isRefusal} from '../cluster/route.ts'
 import {ReplyTooLargeError} from '../../resp/reply-writer.ts'
 import {abortTransaction, endTransaction, endWatches} from './queue.ts'
-import {enterTransaction} from '../database/route.ts'
+import {denial, userOf} from '../acl/guard.ts'
+import {eachQueued, enterTransaction} from '../database/route.ts'
 import {MANY_BUCKETS, NO_DATABASE} from '../session.ts'
 import {isKeyTooLong} from '../command/access.ts'
 import {IS_DENY_OOM} from '../command/command.ts'
@@ -25,6 +26,8 @@ function multi(c: Context): void {
 function exec(c: Context): void {
   const {session, effects, out, engine} = c
   if (!session.inTransaction) return c.fail('ERR EXEC without MULTI')
+  const denied = deniedNow(c)
+  if (denied !== null) return abortTransaction(c, `NOPERM ${denied}`)
   if (session.database !== NO_DATABASE && !enterTransaction(c)) return
   if (parkTransaction(c)) return
   const problem = transactionProblem(c)
@@ -57,6 +60,17 @@ function exec(c: Context): void {
   c.hasFailed = false
   endTransaction(c)
   if (tooLarge !== null) throw tooLarge
+}
+
+/** Rules may have changed since the commands were queued. Redis then runs those that are still allowed; here a transaction is whole or nothing. */
+function deniedNow(c: Context): string | null {
+  const {session, engine} = c
+  if (userOf(engine, session).mayDoAll || session.entryNode !== '') return null
+  let why: string | null = null
+  eachQueued(session, engine.databases.count, ({command, request}, selected) => {
+    why ??= denial(c, command, request, 'multi', session.database === NO_DATABASE ? NO_DATABASE : selected)
+  })
+  return why
 }
 
 /** Executes the queue, all of it: replies too large to send cost the client its connection, not others half a transaction. */

@@ -6,9 +6,12 @@
  *   /cluster   JSON of CLUSTER STATE   /readyz    may clients be sent here? 503 if not; ?verbose has each check
  *
  * It is HTTP of its own, not commands on the client port: it must answer where the password is not known and while clients are held.
+ * Where clients must show a certificate, so must whoever reads figures; the probes of an orchestrator have none, and learn only yes or no.
  */
 import {createServer} from 'node:http'
 import type {IncomingMessage, Server, ServerResponse} from 'node:http'
+import type {Socket} from 'node:net'
+import {CERTIFICATE_WANTED, ONLY_TLS} from '../../base/tls-words.ts'
 import {
   ADMIN_CONNECTIONS_MAX,
   ADMIN_HEADER_BYTES_MAX,
@@ -16,6 +19,8 @@ import {
   ADMIN_RESPONSE_TIMEOUT_MS,
 } from '../../constants.ts'
 import {listenOn} from '../listen.ts'
+import {certificateOf, Door, isEncrypted} from '../tls/door.ts'
+import type {Certificates} from '../tls/certificates.ts'
 
 export interface Answer {
   readonly status: number
@@ -31,13 +36,17 @@ export function textAnswer(status: number, body: string): Answer {
 }
 
 const LISTEN = {name: 'admin port', flag: '--admin-port', hostFlag: '--admin-host'}
+const PROBES = ['/livez', '/readyz']
 
 export class AdminServer {
+  readonly #door: Door
+  readonly #wantsCertificate: boolean
   readonly #server: Server
   readonly #routes: Routes
 
-  constructor(routes: Routes) {
+  constructor(routes: Routes, certificates: Certificates | null = null) {
     this.#routes = routes
+    this.#wantsCertificate = certificates?.settings.authClients === 'yes'
     this.#server = createServer(
       {
         maxHeaderSize: ADMIN_HEADER_BYTES_MAX,
@@ -51,6 +60,17 @@ export class AdminServer {
     this.#server.maxConnections = ADMIN_CONNECTIONS_MAX
     // Nothing moved on the socket for so long, in either direction: also one that reads nothing of its answer.
     this.#server.setTimeout(ADMIN_RESPONSE_TIMEOUT_MS, (socket) => socket.destroy())
+    // The server keeps its limits only if it listens itself; so the door comes between that and what it does with a connection.
+    const [speakHttp] = this.#server.listeners('connection') as ((socket: Socket) => void)[]
+    this.#door = new Door(certificates, {
+      asksForCertificate: this.#wantsCertificate,
+      refusal: `HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n${ONLY_TLS}: write https://\n`,
+      waitingMax: () => ADMIN_CONNECTIONS_MAX,
+      enter: (socket) => speakHttp!.call(this.#server, socket),
+      // Who asks is told, and nothing is lost.
+      refused: () => undefined,
+    })
+    this.#server.removeAllListeners('connection').on('connection', (socket) => this.#door.take(socket))
   }
 
   /** Resolves with the port. Errors: E_PORT_IN_USE, E_ADDRESS. */
@@ -62,6 +82,7 @@ export class AdminServer {
   stop(): void {
     this.#server.close()
     this.#server.closeAllConnections()
+    this.#door.close()
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -81,11 +102,15 @@ export class AdminServer {
     })
   }
 
-  #answerTo({method, url = ''}: IncomingMessage): Answer | Promise<Answer> {
+  #answerTo({method, url = '', socket}: IncomingMessage): Answer | Promise<Answer> {
     const [path = '', query = ''] = url.split('?', 2)
     const route = Object.hasOwn(this.#routes, path) ? this.#routes[path] : undefined
     if (!route) return textAnswer(404, `nothing is here; there are ${Object.keys(this.#routes).join(', ')}\n`)
     if (method !== 'GET' && method !== 'HEAD') return textAnswer(405, `${path} can only be read: use GET\n`)
+    if (this.#wantsCertificate && !PROBES.includes(path) && isEncrypted(socket)) {
+      const shown = certificateOf(socket) ?? 'is missing'
+      if (typeof shown === 'string') return textAnswer(403, `${CERTIFICATE_WANTED}, and this one ${shown}\n`)
+    }
     return route(new URLSearchParams(query))
   }
 }

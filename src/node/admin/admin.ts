@@ -7,6 +7,7 @@ import {readMetrics} from './metrics.ts'
 import {METRICS_CONTENT_TYPE, metricsText} from './metrics-text.ts'
 import {ProcessMeter} from './process-meter.ts'
 import type {Address} from '../../base/address.ts'
+import type {Certificates} from '../tls/certificates.ts'
 import type {Engine} from '../../core/engine.ts'
 
 const READINESS_MS = 250
@@ -28,7 +29,7 @@ export class Admin {
   /** Where it listens. */
   address: Address = {host: '', port: 0}
 
-  constructor(parts: AdminParts) {
+  constructor(parts: AdminParts, certificates: Certificates | null = null) {
     const {engine} = parts
     this.#parts = parts
     this.#readiness = new Readiness(engine, parts.phase)
@@ -39,7 +40,7 @@ export class Admin {
       '/readyz': (query) => this.#readyz(query.has('verbose')),
       '/cluster': () => ({status: 200, type: 'application/json', body: `${JSON.stringify(describeCluster(engine))}\n`}),
     }
-    this.#server = new AdminServer(this.routes)
+    this.#server = new AdminServer(this.routes, certificates)
   }
 
   /** Port 0: any free one. Errors: E_PORT_IN_USE, E_ADDRESS. */

@@ -8,6 +8,7 @@ import {formatAddress} from '../../base/address.ts'
 import {KV_VERSION} from '../../constants.ts'
 import {CLUSTER_METRICS} from './metrics-cluster.ts'
 import {DISK_METRICS} from './metrics-disk.ts'
+import {REASONS} from '../../core/acl/denial-log.ts'
 import {LatencyHistogram} from '../../core/latency.ts'
 import {fileDescriptors} from './process-meter.ts'
 import {flag, sum, type Metric, type Sources} from './metric.ts'
@@ -61,6 +62,17 @@ const CLIENT_METRICS: readonly Metric[] = [
     'kv_connections_too_slow_total',
     'Clients that were cut off: too far behind with reading.',
     ({facts}) => facts.connectionsTooSlow,
+  ),
+  counter(
+    'kv_access_denied_total',
+    'Logins and requests that were denied; ACL LOG has the last ones.',
+    ({engine}) => REASONS.map((reason) => ({value: engine.users.denials.counts.get(reason) ?? 0, labels: {reason}})),
+    'reason',
+  ),
+  gauge(
+    'kv_tls_certificate_expiry_timestamp_seconds',
+    "When the node's certificate, or one that it depends on, ends; absent without TLS.",
+    ({facts}) => (facts.tls ? facts.tls.expiresAt / 1000 : null),
   ),
   counter('kv_network_received_bytes_total', 'Bytes that came from clients.', ({facts}) => facts.bytesIn),
   counter('kv_network_sent_bytes_total', 'Bytes that went to clients.', ({facts}) => facts.bytesOut),

@@ -6,7 +6,7 @@
  *   proof   HMAC-SHA256(secret, role | my hello | your hello), or nothing where no secret is set
  *
  * The secret never travels. Each side's nonce is in both proofs, so none can be replayed, and the role (who dialled) tells
- * the two proofs apart, so none can be sent back to its author. The proof says who is there, it does not hide what is said.
+ * the two proofs apart, so none can be sent back to its author. The proof says who is there, it does not hide what is said: TLS does.
  */
 import {createHmac, randomBytes, timingSafeEqual} from 'node:crypto'
 import {assert} from '../../base/assert.ts'

@@ -1,5 +1,5 @@
 /**
- * One TCP connection between two nodes, from the first byte to the last. Who dialled matters only for the proof; who has the
+ * One connection between two nodes, from the first byte to the last. Who dialled matters only for the proof; who has the
  * smaller node id decides whether the connection is opened, so that of two that come up at once both keep the same one:
  *
  *   connecting -> greeting -> proving -> deciding -> open -> ending -> closed
@@ -20,6 +20,7 @@ import {
   PEER_QUEUE_BYTES_MAX,
   PEER_REASON_BYTES_MAX,
 } from '../../constants.ts'
+import {isEncrypted} from '../tls/door.ts'
 import {encodeFrame, FRAME, FrameReader, type FrameType} from './peer-frame.ts'
 import {decodeHello, encodeHello, judgeHello, judgeProof, makeProof, type Hello, type Role} from './peer-hello.ts'
 import {Outbox} from './peer-outbox.ts'
@@ -67,6 +68,8 @@ export interface LinkHost {
   left(link: Link): void
   /** One side turned the other away. */
   refused(link: Link, reason: string): void
+  /** We had dialled, and there was no connection, or no handshake of TLS. */
+  failed(link: Link, error: Error): void
   /** The socket is gone. */
   gone(link: Link): void
 }
@@ -83,6 +86,7 @@ export class Link {
   openedAt = 0
   /** The node that was dialled; null if it was the other that dialled. */
   readonly expectedId: string | null
+  readonly isEncrypted: boolean
   readonly #host: LinkHost
   readonly #socket: Socket
   readonly #outbox: Outbox
@@ -97,6 +101,7 @@ export class Link {
     this.#host = host
     this.#socket = socket
     this.expectedId = expectedId
+    this.isEncrypted = isEncrypted(socket)
     this.state = 'connecting'
     this.#outbox = new Outbox(socket, (bytes) => {
       host.stats.bytesOut += bytes
@@ -105,12 +110,14 @@ export class Link {
     socket.setNoDelay(true)
     socket.setKeepAlive(true, PEER_KEEPALIVE_MS)
     socket.on('data', (bytes: Buffer) => this.#receive(bytes))
-    // What is said in 'error' is followed by 'close', which is all that matters.
-    socket.on('error', () => socket.destroy())
+    socket.on('error', (error) => {
+      if (this.state === 'connecting') host.failed(this, error)
+      socket.destroy()
+    })
     socket.on('end', () => this.#leave())
     socket.on('close', () => this.#onClose())
     if (expectedId === null) this.#greet()
-    else socket.on('connect', () => this.#greet())
+    else socket.on(this.isEncrypted ? 'secureConnect' : 'connect', () => this.#greet())
   }
 
   /** Bytes that wait to be sent. */
@@ -163,7 +170,7 @@ export class Link {
     this.#host.stats.bytesIn += bytes.length
     if (this.state === 'ending' || this.state === 'closed') return
     const fault = this.#reader.receive(bytes)
-    if (fault !== null) this.#turnAway(`it sent ${fault}`)
+    if (fault !== null) this.turnAway(`it sent ${fault}`)
   }
 
   /** True to go on reading. */
@@ -172,7 +179,7 @@ export class Link {
       this.#host.stats.packetsIn++
       this.#host.packet(this, payload)
     } else if (EXPECTED[this.state].includes(type)) this.#takeControl(type, payload)
-    else this.#turnAway(`it sent a frame of type ${type} out of turn`)
+    else this.turnAway(`it sent a frame of type ${type} out of turn`)
     return this.state !== 'ending' && this.state !== 'closed'
   }
 
@@ -188,10 +195,10 @@ export class Link {
 
   #onHello(bytes: Buffer): void {
     const hello = decodeHello(bytes)
-    if (typeof hello === 'string') return this.#turnAway(hello)
+    if (typeof hello === 'string') return this.turnAway(hello)
     this.isMisled = this.expectedId !== null && this.expectedId !== hello.nodeId
     const reason = judgeHello(this.#own!, hello, this.#host.level(), this.#host.past()) ?? this.#judgeAddress(hello)
-    if (reason !== null) return this.#turnAway(reason)
+    if (reason !== null) return this.turnAway(reason)
     this.peer = hello
     this.state = 'proving'
     const {secret} = this.#host
@@ -208,7 +215,7 @@ export class Link {
 
   #onProof(proof: Buffer): void {
     const reason = judgeProof(proof, this.#wantedProof)
-    if (reason !== null) return this.#turnAway(reason)
+    if (reason !== null) return this.turnAway(reason)
     this.state = 'deciding'
     if (!this.#decides) return
     if (this.#host.mayOpen(this)) {
@@ -226,7 +233,7 @@ export class Link {
   }
 
   #onOpen(): void {
-    if (this.#decides) this.#turnAway('it opened a connection that was not its to open')
+    if (this.#decides) this.turnAway('it opened a connection that was not its to open')
     else this.#becomeOpen()
   }
 
@@ -246,7 +253,7 @@ export class Link {
   }
 
   /** Tells the other why, and us; what was queued for it is dropped. */
-  #turnAway(reason: string): void {
+  turnAway(reason: string): void {
     this.#outbox.discard()
     this.#say(FRAME.refuse, Buffer.from(reason).subarray(0, PEER_REASON_BYTES_MAX))
     this.#leave()

@@ -1,5 +1,5 @@
 /**
- * The links of a node to its peers: one TCP connection per pair of nodes, which carries packets whose meaning is not known here.
+ * The links of a node to its peers: one connection per pair of nodes, with TLS if both have a certificate, which carries packets whose meaning is not known here.
  *
  * Within a connection packets arrive in order and once; when it breaks, what was under way may be lost, and the layer above
  * repairs that. A peer is its node id and incarnation: a process that was started anew takes the place of its old connection
@@ -10,16 +10,24 @@
  * - one comes while another has been there for longer: its dialler has lost that other one, or it would not dial, so the new
  *   one takes its place. (A node dials only whom it has no connection with.)
  *
+ * Who is dialled shows a certificate for its address. Who dials proves the secret, if there is one; else its certificate must be a node's.
+ *
  * Queues are bounded by what `send` refuses, memory for what comes in by what has arrived, strangers by the hello's timeout
  * and PEER_SOCKETS_MAX.
  */
 import {createServer, Socket, type Server} from 'node:net'
 import {assert} from '../../base/assert.ts'
 import {formatAddress, type Address} from '../../base/address.ts'
+import {ONLY_TLS} from '../../base/tls-words.ts'
+import {connectSecurely, tlsProblem} from '../../client/tls.ts'
 import {PEER_DUPLICATE_MS, PEER_SOCKETS_MAX} from '../../constants.ts'
 import {NO_PAST, type Past} from '../../core/cluster/lineage.ts'
 import {listenOn} from '../listen.ts'
 import type {NodeLog} from '../log.ts'
+import {isOfNode} from '../tls/certificate-checks.ts'
+import type {Certificates} from '../tls/certificates.ts'
+import {certificateOf, Door, isEncrypted} from '../tls/door.ts'
+import {encodeFrame, FRAME} from './peer-frame.ts'
 import {Dialer, type PeerAddress} from './peer-dialer.ts'
 import {isNodeId, type Hello} from './peer-hello.ts'
 import {Link, type LinkHost, type PeerStats} from './peer-link.ts'
@@ -43,6 +51,7 @@ export interface PeerNetOptions {
   past?(): Past
   /** All nodes of a cluster have the same one; it never travels. */
   readonly secret: string | null
+  readonly certificates?: Certificates | null
   /** Where to dial peers instead of their own address, host:port. */
   readonly via?: ReadonlyMap<string, Address>
   readonly log: NodeLog
@@ -74,7 +83,10 @@ export class PeerNet {
   readonly #options: PeerNetOptions
   readonly #events: PeerNetEvents
   readonly #server: Server
+  readonly #door: Door
   readonly #host: LinkHost
+  /** Peers that answered a handshake in plain text: the next call is made so. */
+  readonly #withoutTls = new Set<string>()
   readonly #dialers = new Map<string, Dialer>()
   readonly #open = new Map<string, Link>()
   /** Every link that has a socket. */
@@ -88,10 +100,14 @@ export class PeerNet {
     this.#options = options
     this.#events = events
     this.#host = this.#makeHost()
-    this.#server = createServer((socket) => {
-      if (this.#closing) socket.destroy()
-      else this.#links.add(new Link(this.#host, socket, null))
+    this.#door = new Door(options.certificates ?? null, {
+      asksForCertificate: true,
+      refusal: encodeFrame(FRAME.refuse, Buffer.from(ONLY_TLS)),
+      waitingMax: () => PEER_SOCKETS_MAX,
+      enter: (socket) => this.#accept(socket),
+      refused: (address, reason) => this.#say(null, address, reason),
     })
+    this.#server = createServer((socket) => this.#door.take(socket))
     this.#server.maxConnections = PEER_SOCKETS_MAX
     // A peer that gave up before it was accepted, no descriptor left: it dials again.
     this.#server.on('error', (error) => options.log.debug({error: error.message}, 'a peer was not accepted'))
@@ -153,6 +169,7 @@ export class PeerNet {
     // A caller that is told of a lost connection finds the net closing.
     await Promise.resolve()
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()))
+    this.#door.close()
     for (const dialer of this.#dialers.values()) dialer.stop()
     this.#dialers.clear()
     for (const link of [...this.#links]) {
@@ -179,6 +196,7 @@ export class PeerNet {
           : this.#events.packet(link.peer!.nodeId, link.peer!.incarnation, bytes),
       left: (link) => (link.isTunnel ? this.tunnels?.left(link) : this.#left(link)),
       refused: (link, reason) => this.#refused(link, reason),
+      failed: (link, error) => this.#failed(link, error),
       gone: (link) => this.#gone(link),
     }
   }
@@ -211,18 +229,39 @@ export class PeerNet {
     if (!this.#dialers.has(peer.id)) this.#addPeer(peer)
   }
 
-  #dial(address: PeerAddress): Link {
-    const socket = new Socket()
-    const link = new Link(this.#host, socket, address.id)
+  #accept(socket: Socket): void {
+    if (this.#closing) return void socket.destroy()
+    const link = new Link(this.#host, socket, null)
     this.#links.add(link)
+    if (!isEncrypted(socket) || this.#options.secret !== null) return
+    const shown = certificateOf(socket) ?? 'is missing'
+    const problem = typeof shown === 'string' ? shown : isOfNode(shown) ? null : "is a client's, not a node's"
+    if (problem !== null) link.turnAway(`the certificate of the node that called ${problem}`)
+  }
+
+  #dial(address: PeerAddress): Link {
+    const link = new Link(this.#host, this.#connect(address), address.id)
+    this.#links.add(link)
+    return link
+  }
+
+  #connect(address: PeerAddress): Socket {
+    const {certificates, via} = this.#options
+    const {host, port} = via?.get(formatAddress(address)) ?? address
+    const isPlain = this.#withoutTls.delete(address.id) || this.#open.get(address.id)?.isEncrypted === false
     try {
-      const {host, port} = this.#options.via?.get(formatAddress(address)) ?? address
-      socket.connect({host, port})
+      if (!certificates || isPlain) return new Socket().connect({host, port})
+      return connectSecurely({host, port}, address.host, certificates.current)
     } catch (error) {
       // A port that is none. The peer is dialled again, as one that does not answer.
-      socket.destroy(error as Error)
+      return new Socket().destroy(error as Error)
     }
-    return link
+  }
+
+  #failed(link: Link, error: Error): void {
+    const problem = tlsProblem(error)
+    if (problem?.isPlain && !this.#options.certificates!.settings.isOnly) this.#withoutTls.add(link.expectedId!)
+    else if (problem) this.#refused(link, problem.why)
   }
 
   #mayOpen(link: Link): boolean {
@@ -241,7 +280,10 @@ export class PeerNet {
     this.#open.set(nodeId, link)
     this.#dialers.get(nodeId)?.rest()
     this.stats.connects++
-    this.#options.log.info({peer: nodeId, incarnation, dialled: link.expectedId !== null}, 'peer connected')
+    this.#options.log.info(
+      {peer: nodeId, incarnation, dialled: link.expectedId !== null, tls: link.isEncrypted},
+      'peer connected',
+    )
     this.#events.connected(nodeId, incarnation)
   }
 
@@ -258,14 +300,17 @@ export class PeerNet {
     if (link.isTunnel) return this.#options.log.debug({reason}, 'tunnel refused')
     const dialer = this.#dialers.get(link.expectedId ?? link.peer?.nodeId ?? '')
     dialer?.slowDown()
+    this.#say(dialer ?? null, dialer ? formatAddress(dialer.address) : 'unknown', reason)
+    const isAboutUs = link.expectedId !== null && !link.isMisled
+    this.#events.refused(dialer?.address ?? null, reason, isAboutUs)
+  }
+
+  /** The same words every second help nobody. */
+  #say(dialer: Dialer | null, peer: string, reason: string): void {
     const isNews = reason !== (dialer ? dialer.lastReason : this.#lastStranger)
     if (dialer) dialer.lastReason = reason
     else this.#lastStranger = reason
-    const fields = {peer: dialer ? formatAddress(dialer.address) : 'unknown', reason}
-    // The same words every second help nobody.
-    this.#options.log[isNews ? 'warn' : 'debug'](fields, 'peer refused')
-    const isAboutUs = link.expectedId !== null && !link.isMisled
-    this.#events.refused(dialer?.address ?? null, reason, isAboutUs)
+    this.#options.log[isNews ? 'warn' : 'debug']({peer, reason}, 'peer refused')
   }
 
   #gone(link: Link): void {

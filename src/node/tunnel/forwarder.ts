@@ -2,6 +2,8 @@
  * The entry node's end of a session of the standalone port. Requests go to the engine; one that it calls ELSEWHERE goes to the courier, and so do those for the
  * same database behind it. Any other waits until these are answered, so that replies and effects keep their order. Hot path: `npm run bench:standalone`.
  */
+import {userOf} from '../../core/acl/guard.ts'
+import {ALLOWED} from '../../core/acl/selector.ts'
 import {CROSSES_DATABASES, IS_BLOCKING, IS_TRANSACTION_CONTROL, USES_DATABASE} from '../../core/command/command.ts'
 import {DONE, ELSEWHERE, PARKED} from '../../core/command/context.ts'
 import {isElsewhere, transactionDatabase} from '../../core/database/route.ts'
@@ -24,7 +26,7 @@ import type {Leg} from './leg.ts'
 
 const IS_SOLO = IS_BLOCKING | IS_TRANSACTION_CONTROL
 /** What these do in a transaction on another node is done to the session here, too. */
-const CHANGES_SESSION = /^(select|hello|[ps]?(un)?subscribe|client\|(setname|setinfo|tracking|no-touch|no-evict))$/
+const CHANGES_SESSION = /^(select|auth|hello|[ps]?(un)?subscribe|client\|(setname|setinfo|tracking|no-touch|no-evict))$/
 
 export class Forwarder implements Router, Addressee {
   readonly session: Session
@@ -116,6 +118,7 @@ export class Forwarder implements Router, Addressee {
     this.#isParked =
       command === null ||
       (command.bits & (USES_DATABASE | IS_SOLO)) !== USES_DATABASE ||
+      !this.#isPermitted(command, request) ||
       courier.solo !== null ||
       courier.unanswered.isFull ||
       this.session.replyMode !== (this.#isMuted ? REPLY_OFF : REPLY_ON) ||
@@ -125,6 +128,15 @@ export class Forwarder implements Router, Addressee {
     courier.unanswered.add(request)
     courier.plan()
     return DONE
+  }
+
+  /** False also for one that the engine has more to say of. */
+  #isPermitted(command: Command, request: Request): boolean {
+    const {session} = this
+    const user = userOf(this.#engine, session)
+    if (!session.isAuthenticated || user.mayDoAll) return session.isAuthenticated
+    const isWhole = command.subcommands === null && command.acceptsArity(request.argc)
+    return isWhole && user.check(command, request, session.database, this.#engine.databases.count) === ALLOWED
   }
 
   /** The request has waited for a key on this node, and goes on at the next master. */

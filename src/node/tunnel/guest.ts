@@ -1,4 +1,5 @@
 /** The master's end of a tunnelled session: an ordinary connection over a stream, which hands back what it cannot do instead of saying MOVED. */
+import {DEFAULT_USER} from '../../base/user-names.ts'
 import {DATABASES_MAX, TUNNEL_SESSION_BYTES} from '../../constants.ts'
 import {NO_NODE} from '../../core/cluster/map-layout.ts'
 import {DONE, ELSEWHERE, PARKED, WAITING} from '../../core/command/context.ts'
@@ -123,7 +124,9 @@ export class Guest implements Router, StreamReader {
 
   #adopt(state: SessionState): void {
     const session = this.#session
-    const {tracking, monitors} = this.#engine
+    const {tracking, monitors, users} = this.#engine
+    const {user = DEFAULT_USER} = state
+    session.user = user === users.root.name ? users.root : (users.named(user) ?? users.nobody)
     session.database = state.database
     session.proto = state.proto
     session.name = state.name

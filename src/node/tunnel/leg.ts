@@ -66,5 +66,5 @@ export function stateOf(session: Session, isExcepted = false, attempt: Attempt |
     prefixes: session.tracking.prefixes,
   }
   const state: SessionState = {database, proto, name, isNoTouch, isMonitor, tracking, isExcepted, attempt}
-  return JSON.stringify(state)
+  return JSON.stringify(session.user === null ? state : {...state, user: session.user.name})
 }

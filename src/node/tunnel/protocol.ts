@@ -36,6 +36,8 @@ export interface SessionState {
   readonly database: number
   readonly proto: 2 | 3
   readonly name: string
+  /** Absent: `default`. */
+  readonly user?: string
   readonly isNoTouch: boolean
   readonly isMonitor: boolean
   readonly tracking: TrackingOptions | null

@@ -127,8 +127,10 @@ export class Tunnels implements Forwarding, Dispatch {
 
   ask(database: number, args: readonly (string | Buffer)[], done: (reply: Buffer) => void): void {
     let reply: readonly Buffer[] = []
+    const session = this.#connections.newSession('node', '', database)
+    session.user = this.engine.users.root
     const courier: Courier = new Courier(this, {
-      session: this.#connections.newSession('node', '', database),
+      session,
       relay: (bytes, from, to) => (reply = [bytes.subarray(from, to)]),
       relayPieces: (pieces) => (reply = pieces),
       push: () => undefined,

@@ -8,17 +8,9 @@ import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
 import {printTable, type Cell, type PartOptions} from '../cluster/report.ts'
 import {kvBench} from '../load.ts'
-import {SERVER_CORE, cpuUs, freePort, median, redisBenchmark, startRedisLike, type BenchServer} from '../processes.ts'
+import {SERVER_CORE, freePort, startRedisLike, type BenchServer} from '../processes.ts'
+import {compare, cpuRows, KEYS, type Way} from '../ways.ts'
 import {withNodes} from './nodes.ts'
-
-const KEYS = 100_000
-const VALUE = 'v'.repeat(64)
-
-interface Way {
-  readonly name: string
-  readonly port: number
-  readonly pids: readonly number[]
-}
 
 /** Null: twemproxy is not installed. */
 async function startProxy(redis: BenchServer): Promise<BenchServer | null> {
@@ -32,34 +24,6 @@ async function startProxy(redis: BenchServer): Promise<BenchServer | null> {
   const child = startChild('nutcracker', ['-c', file, '-v', '0', '-a', '127.0.0.1', '-s', `${await freePort()}`])
   await waitFor('the proxy', () => withConnection(port, (client) => client.call('PING')).catch(() => false))
   return {name: 'twemproxy', port, pid: child.pid, stop: () => child.stop().then(() => folder.remove())}
-}
-
-/** The ways take turns; the first round warms them up. Each figure is followed by its ratio to the first way's. */
-function compare(ways: readonly Way[], rounds: number, measure: (way: Way) => number): Cell[] {
-  const samples = Array.from({length: rounds + 1}, () => ways.map(measure)).slice(1)
-  return ways.map((_, i) => {
-    const ratio = median(samples.map((round) => round[i]! / round[0]!))
-    return `${median(samples.map((round) => round[i]!)).toFixed(2)} (${ratio.toFixed(2)})`
-  })
-}
-
-function cpuRows(ways: readonly Way[], rounds: number): Cell[][] {
-  const usedUs = ({pids}: Way): number => pids.reduce((sum, pid) => sum + cpuUs(pid), 0)
-  return (
-    [
-      [16, 1_000_000],
-      [1, 100_000],
-    ] as const
-  ).flatMap(([pipeline, requests]) =>
-    [['SET', VALUE], ['GET']].map(([name, ...rest]) => [
-      `${name} -P ${pipeline}, CPU us`,
-      ...compare(ways, rounds, (way) => {
-        const began = usedUs(way)
-        redisBenchmark(way.port, requests, pipeline, KEYS, [name!, 'key:__rand_int__', ...rest])
-        return (usedUs(way) - began) / requests
-      }),
-    ]),
-  )
 }
 
 /** At half of what the slowest way takes. Tails vary more than CPU does, so there are more rounds. */

@@ -31,7 +31,7 @@ function run(server: ScriptedServer, changes: Partial<BenchPlan> = {}, signal?: 
 function planFor(server: ScriptedServer, changes: Partial<BenchPlan>): BenchPlan {
   return {
     nodes: [server.address],
-    password: undefined,
+    access: {},
     mix: parseMix('get:1,set:1'),
     clients: 4,
     pipeline: 2,
@@ -205,7 +205,7 @@ describe('trouble is counted and told', () => {
     const server = await serve((request, socket) =>
       request[0] === 'HELLO' ? '-WRONGPASS no\r\n' : plain(request, socket),
     )
-    await expect(run(server, {password: 'x'})).rejects.toMatchObject({code: 'E_AUTH'})
+    await expect(run(server, {access: {password: 'x'}})).rejects.toMatchObject({code: 'E_AUTH'})
   })
 })
 

@@ -50,6 +50,7 @@ const EXAMPLES: Readonly<Record<MapEntry['type'], object>> = {
   'database-events': {version: 0, token: 'abcdef0123', bits: 5},
   pin: {node: NODE, buckets: '1'},
   unpin: {},
+  users: {version: 0, token: '0badcafe', removed: ['a'], added: [{name: 'b', rules: ['on']}]},
   libraries: {version: 0, token: '0badcafe', removed: ['a'], added: [{name: 'b', source: '', functions: []}]},
 }
 

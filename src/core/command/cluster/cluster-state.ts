@@ -13,6 +13,7 @@ import {ClusterMap} from '../../cluster/cluster-map.ts'
 import {NO_NODE} from '../../cluster/map-layout.ts'
 import {isWaiting, needsOf} from '../../cluster/needs.ts'
 import {describeBalance, plan} from '../../cluster/planner.ts'
+import {portFor} from '../../cluster/route.ts'
 import {viewOf} from '../../cluster/view.ts'
 import {ERR_SYNTAX, WAITING} from '../context.ts'
 import type {MemberBalance} from '../../cluster/planner.ts'
@@ -56,14 +57,14 @@ export function memberJson(member: Member): object {
 }
 
 export function state(c: Context): void {
-  if (c.argc === 2) return c.out.bulkString(JSON.stringify(describeCluster(c.engine)))
+  if (c.argc === 2) return c.out.bulkString(JSON.stringify(describeCluster(c.engine, c.session)))
   if (c.argc !== 3 || !c.is(2, 'PLAN')) return c.fail(ERR_SYNTAX)
   c.engine.waits.add(new Rehearsal(c.session, c.engine))
   c.verdict = WAITING
 }
 
 /** What CLUSTER STATE says. */
-export function describeCluster(engine: ClusterPort): object {
+export function describeCluster(engine: ClusterPort, asker = {isOfTlsPort: false}): object {
   const view = viewOf(engine)
   const {cluster} = engine
   const {map} = view
@@ -83,7 +84,10 @@ export function describeCluster(engine: ClusterPort): object {
     lacks: lacksOf(engine),
     // Its map may be empty, and name nobody who could help.
     ...(isWaiting(engine) && {waitsFor: engine.host.facts().othersAt ?? []}),
-    members: describeBalance(map).map((balance) => membersLine(engine, map.members[balance.slot]!, balance)),
+    members: describeBalance(map).map((balance) => {
+      const member = map.members[balance.slot]!
+      return membersLine(engine, {...member, port: portFor(asker, member)}, balance)
+    }),
     ...{wantedCopies, lost: formatBuckets(lost), down: formatBuckets(down)},
     underReplicated: formatBuckets(underReplicated),
     ...activity(map, underReplicated.length > 0),
@@ -107,10 +111,10 @@ function heavyOf({weights}: ClusterMap): object {
 }
 
 /** What should keep others from a node that other machines reach, and does not. */
-function lacksOf({host, password}: ClusterPort): readonly string[] {
-  const {isReachable, hasSecret} = host.facts()
+function lacksOf({host, users}: ClusterPort): readonly string[] {
+  const {isReachable, hasSecret, tls} = host.facts()
   if (!isReachable) return []
-  return [...(password === '' ? ['password'] : []), ...(hasSecret ? [] : ['secret'])]
+  return [...(users.isOpen ? ['password'] : []), ...(hasSecret || tls?.isOnly ? [] : ['secret'])]
 }
 
 function membersLine(
@@ -118,7 +122,7 @@ function membersLine(
   member: Member,
   {masters, copies, syncing}: MemberBalance,
 ): object {
-  const {id, slot, incarnation, version, standalonePort, core} = member
+  const {id, slot, incarnation, version, standalonePort, tlsPort, core} = member
   const isVoter = (cluster?.raft.config.voters ?? [id]).includes(id)
   const link = cluster?.links.state(slot)
   return {
@@ -127,6 +131,7 @@ function membersLine(
     incarnation,
     ...(version !== undefined && {version}),
     ...(standalonePort !== undefined && {standalonePort}),
+    ...(tlsPort !== undefined && {tlsPort}),
     ...(core && {core}),
     level: levelOf(incarnation),
     role: cluster?.raft.leader === id ? 'leader' : isVoter ? 'voter' : 'learner',
@@ -219,7 +224,7 @@ class Rehearsal implements Wait {
       }
       return null
     }
-    const answer = JSON.stringify({...describeCluster(this.#engine), plan: difference(this.#before, map)})
+    const answer = JSON.stringify({...describeCluster(this.#engine, this.session), plan: difference(this.#before, map)})
     return (out) => out.bulkString(answer)
   }
 }

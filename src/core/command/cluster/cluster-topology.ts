@@ -6,9 +6,11 @@ import {namedZoneOf} from '../../../base/zone.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map-layout.ts'
 import {servedCount} from '../../cluster/needs.ts'
+import {portFor} from '../../cluster/route.ts'
 import {selfOf, viewOf} from '../../cluster/view.ts'
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {ClusterView, Shard} from '../../cluster/view.ts'
+import type {Session} from '../../session.ts'
 import type {Context} from '../context.ts'
 import type {Member, MemberInfo} from '../../cluster/cluster-map.ts'
 
@@ -16,7 +18,7 @@ type Field = readonly [name: string, value: string | number]
 
 /** Replies with what `write` wrote for this view and protocol, now or earlier. */
 function replyOnce(c: Context, view: ClusterView, name: string, write: (out: ReplyWriter) => void): void {
-  const key = `${name} ${c.out.proto}`
+  const key = `${name} ${c.out.proto} ${c.session.isOfTlsPort}`
   let reply = view.replies.get(key)
   if (!reply) {
     const out = new ReplyWriter()
@@ -39,18 +41,18 @@ function writeFields(out: ReplyWriter, fields: readonly Field[]): void {
 
 export function slots(c: Context): void {
   const view = viewOf(c.engine)
-  replyOnce(c, view, 'slots', (out) => writeSlots(out, view))
+  replyOnce(c, view, 'slots', (out) => writeSlots(out, view, c.session))
 }
 
 /** Only what a client can use: ranges whose master lives, and replicas that do. */
-function writeSlots(out: ReplyWriter, view: ClusterView): void {
+function writeSlots(out: ReplyWriter, view: ClusterView, session: Session): void {
   // The nodes of a group are the same bytes in each of its ranges.
   const parts = new ReplyWriter()
   parts.proto = out.proto
   const nodes = view.groups.map(({master, replicas}) => {
     const from = parts.pos
     const slots = [master, ...replicas].filter((slot) => view.isLive(slot))
-    for (const slot of slots) writeSlotsNode(parts, view.map.members[slot]!)
+    for (const slot of slots) writeSlotsNode(parts, view.map.members[slot]!, session)
     return {count: slots.length, from, length: parts.pos - from}
   })
   const ranges = view.ranges.filter(({group}) => view.isLive(group.master))
@@ -64,12 +66,12 @@ function writeSlots(out: ReplyWriter, view: ClusterView): void {
   }
 }
 
-function writeSlotsNode(out: ReplyWriter, member: Member): void {
-  const {id, host, port} = member
+function writeSlotsNode(out: ReplyWriter, member: Member, session: Session): void {
+  const {id, host} = member
   const zone = namedZoneOf(member)
   out.array(4)
   out.bulkString(host)
-  out.integer(port)
+  out.integer(portFor(session, member))
   out.bulkString(id)
   writeFields(out, zone === undefined ? [] : [['availability-zone', zone]])
 }
@@ -77,11 +79,11 @@ function writeSlotsNode(out: ReplyWriter, member: Member): void {
 export function shards(c: Context): void {
   const view = viewOf(c.engine)
   // A number that all nodes agree on; to a client it means "not less than anybody else".
-  if (c.engine.cluster) replyOnce(c, view, 'shards', (out) => writeShards(out, view, view.revision))
-  else writeShards(c.out, view, c.effects.changes)
+  if (c.engine.cluster) replyOnce(c, view, 'shards', (out) => writeShards(out, view, view.revision, c.session))
+  else writeShards(c.out, view, c.effects.changes, c.session)
 }
 
-function writeShards(out: ReplyWriter, view: ClusterView, offset: number): void {
+function writeShards(out: ReplyWriter, view: ClusterView, offset: number, session: Session): void {
   const {shards: all} = view
   out.array(all.length)
   for (const shard of all) {
@@ -95,13 +97,14 @@ function writeShards(out: ReplyWriter, view: ClusterView, offset: number): void 
     }
     out.bulkString('nodes')
     out.array(1 + shard.replicas.length)
-    for (const member of [shard.master, ...shard.replicas]) writeShardNode(out, shard, member, offset)
+    for (const member of [shard.master, ...shard.replicas])
+      writeShardNode(out, shard, member, offset, portFor(session, member))
   }
 }
 
 /** Without the zone, which Valkey 9.1 has here: clients that refuse a field they do not know would stop working. */
-function writeShardNode(out: ReplyWriter, shard: Shard, member: Member, offset: number): void {
-  const {id, host, port, isDown} = member
+function writeShardNode(out: ReplyWriter, shard: Shard, member: Member, offset: number, port: number): void {
+  const {id, host, isDown} = member
   const fields: readonly Field[] = [
     ['id', id],
     ['port', port],
@@ -134,7 +137,8 @@ function strangerLine({id, host, port, peerPort}: MemberInfo): string {
 }
 
 function nodeLine(c: Context, view: ClusterView, member: Member): string {
-  const {id, host, port, peerPort, slot, isDown} = member
+  const {id, host, peerPort, slot, isDown} = member
+  const port = portFor(c.session, member)
   const isSelf = id === c.engine.nodeId
   const main = view.mainMaster(slot)
   const flags = [...(isSelf ? ['myself'] : []), main === NO_NODE ? 'master' : 'slave', ...(isDown ? ['fail'] : [])]

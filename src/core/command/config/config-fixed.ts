@@ -64,14 +64,13 @@ const WITH_VALUES: readonly (readonly [why: string, values: Values])[] = [
     {'replica-serve-stale-data': 'yes', 'slave-serve-stale-data': 'yes'},
   ],
   [
-    'who may connect is decided by the address (kv node start --host) and the password (CONFIG SET requirepass)',
+    'who may connect is decided by the address (kv node start --host) and the users (ACL, CONFIG SET requirepass)',
     {'protected-mode': 'no'},
   ],
-  ['the password is all there is: users are not told apart', {aclfile: '', masteruser: ''}],
-  ['nodes know each other by their secret (kv node start --secret-file)', {masterauth: ''}],
+  ['a new user has no channels: give it allchannels', {'acl-pubsub-default': 'resetchannels'}],
+  ['nodes know each other by their secret (kv node start --secret-file)', {masterauth: '', masteruser: ''}],
   ['DEBUG has only what harms nobody', {'enable-debug-command': 'yes'}],
   ['there are no modules', {'enable-module-command': 'no'}],
-  ['it listens on TCP only, and does not encrypt: use a private network', {unixsocket: '', 'tls-port': 0}],
   ['sharded channels of a bucket are served while the bucket is', {'cluster-allow-pubsubshard-when-down': 'no'}],
   ['there are no settings that only some may change', {'enable-protected-configs': 'no'}],
   [
@@ -111,12 +110,11 @@ const WITHOUT: readonly (readonly [why: string, names: string])[] = [
       'propagation-error-behavior rdb-del-sync-files cluster-migration-barrier cluster-replica-validity-factor ' +
       'cluster-slave-validity-factor cluster-link-sendbuf-limit',
   ],
-  ['the password is all there is: users are not told apart', 'acl-pubsub-default acllog-max-len'],
   ['the time of an orderly stop is limited by what started the process', 'shutdown-timeout'],
   [
-    'connections are not encrypted: use a private network',
-    'tls-auth-clients tls-ca-cert-dir tls-ca-cert-file tls-cert-file tls-ciphers tls-ciphersuites tls-client-cert-file ' +
-      'tls-client-key-file tls-client-key-file-pass tls-cluster tls-dh-params-file tls-key-file tls-key-file-pass ' +
+    'one certificate serves all ports and is read again when it changes: kv node start --tls-cert',
+    'tls-ca-cert-dir tls-ciphers tls-ciphersuites tls-client-cert-file ' +
+      'tls-client-key-file tls-client-key-file-pass tls-cluster tls-dh-params-file tls-key-file-pass ' +
       'tls-prefer-server-ciphers tls-protocols tls-replication tls-session-cache-size tls-session-cache-timeout ' +
       'tls-session-caching cluster-announce-tls-port',
   ],

@@ -124,11 +124,21 @@ export const LIVE: ReadonlyMap<string, LiveSetting> = new Map<string, LiveSettin
   [
     'requirepass',
     {
-      get: (c) => c.engine.password,
+      get: (c) => c.engine.users.nodePassword,
       set: (c, value) => {
-        c.engine.password = value
+        const {users} = c.engine
+        if (users.storedDefault && !users.storedDefault.hasNodePassword)
+          return "the passwords of the user 'default' are set for the whole cluster: kv user set default resetpass --new-password-file FILE"
+        users.nodePassword = value
         return null
       },
+    },
+  ],
+  [
+    'acllog-max-len',
+    {
+      get: (c) => String(c.engine.users.denials.lengthMax),
+      set: (c, value) => setInteger(value, (length) => (c.engine.users.denials.lengthMax = length), 0),
     },
   ],
 ])

@@ -81,7 +81,7 @@ function set(c: Context): void {
     if (before !== null) done.push([name, before])
   }
   if (done.some(([name]) => name === 'requirepass'))
-    c.engine.cluster?.membership.password.note(c.engine.password !== '')
+    c.engine.cluster?.membership.password.note(c.engine.users.nodePassword !== '')
   // Only now: keys that went for a limit that is set back would be gone.
   if (c.engine.eviction.isOver) makeRoom(c)
   for (let i = 2; i < c.argc; i += 2) {

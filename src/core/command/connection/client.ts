@@ -1,6 +1,8 @@
 /** CLIENT: what is known of connections, and what one may say about oneself. */
 import {ERR_UNBLOCKED} from '../../blocking.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../context.ts'
+import {userOf} from '../../acl/guard.ts'
+import {describeClient} from './client-info.ts'
 import {isClientName} from './connection-name.ts'
 import {caching, redirectOf, tracking, trackinginfo} from './client-tracking.ts'
 import {CLIENT_SPEC} from './client-specs.ts'
@@ -49,45 +51,13 @@ function reply(c: Context): void {
   } else c.fail(ERR_SYNTAX)
 }
 
-function flagsOf(session: Session, isBlocked: boolean): string {
-  let flags = ''
-  if (session.isMonitor) flags += 'O'
-  if (session.subscriptions !== null) flags += 'P'
-  if (session.inTransaction) flags += 'x'
-  if (isBlocked) flags += 'b'
-  if (session.tracking !== null) flags += 't'
-  if (session.tracking?.isBroken) flags += 'R'
-  if (session.tracking?.options.isBroadcast) flags += 'B'
-  if (session.isDirty) flags += 'd'
-  if (session.closesAfterReply) flags += 'c'
-  if (session.isReadonly) flags += 'r'
-  if (session.isNoEvict) flags += 'e'
-  if (session.isNoTouch) flags += 'T'
-  return flags === '' ? 'N' : flags
-}
-
-/** The fields of Redis 7.2 in their order: go-redis refuses a line with any other. */
-function describe({engine, now}: Context, session: Session): string {
-  const isBlocked = engine.blocking.has(session) || engine.databases.forwarding?.isBlocked(session) === true
-  const seconds = (from: number): number => Math.max(0, Math.floor((now - from) / 1000))
-  const multi = session.inTransaction ? session.queue.length : -1
-  const [sub, psub, ssub] = session.subscriptions?.names.map((names) => names.size) ?? [0, 0, 0]
-  return (
-    `id=${session.id} addr=${session.address} laddr=${session.localAddress} fd=${session.id} name=${session.name} ` +
-    `age=${seconds(session.createdAt)} idle=${seconds(session.activeAt)} flags=${flagsOf(session, isBlocked)} db=${Math.max(0, session.database)} ` +
-    `sub=${sub} psub=${psub} ssub=${ssub} ` +
-    `multi=${multi} qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=${session.queuedBytes} rbs=0 rbp=0 obl=0 oll=0 omem=${session.owedBytes} tot-mem=${session.owedBytes + session.queuedBytes} ` +
-    `events=r cmd=${session.lastCommand} user=default redir=${redirectOf(session)} resp=${session.proto} lib-name=${session.libraryName} lib-ver=${session.libraryVersion}`
-  )
-}
-
 /** As CLIENT LIST and KILL sort clients; masters and replicas have connections of another kind here. */
 function typeOf(session: Session): string {
   return session.subscriptions === null ? 'normal' : 'pubsub'
 }
 
 function info(c: Context): void {
-  c.out.verbatim('txt', `${describe(c, c.session)}\n`)
+  c.out.verbatim('txt', `${describeClient(c, c.session)}\n`)
 }
 
 function list(c: Context): void {
@@ -108,7 +78,7 @@ function list(c: Context): void {
   } else if (c.argc !== 2) return c.fail(ERR_SYNTAX)
   let text = ''
   for (const session of c.engine.host.sessions()) {
-    if (wanted(session)) text += `${describe(c, session)}\n`
+    if (wanted(session)) text += `${describeClient(c, session)}\n`
   }
   c.out.verbatim('txt', text)
 }
@@ -151,7 +121,8 @@ function readFilter(c: Context, i: number, filter: KillFilter): string | null {
     if (!['normal', 'master', 'replica', 'slave', 'pubsub'].includes(filter.type))
       return `ERR Unknown client type '${value}'`
   } else if (c.is(i, 'USER')) {
-    if (value !== 'default') return `ERR No such user '${value}'`
+    if (!c.engine.users.named(value)) return `ERR No such user '${value}'`
+    filter.user = value
   } else if (c.is(i, 'SKIPME')) {
     if (!c.is(i + 1, 'YES') && !c.is(i + 1, 'NO')) return ERR_SYNTAX
     filter.skipsMe = c.is(i + 1, 'YES')
@@ -165,6 +136,7 @@ function killMatching(c: Context, filter: KillFilter): number {
     if (filter.id !== undefined && session.id !== filter.id) continue
     if (filter.address !== undefined && session.address !== filter.address) continue
     if (filter.localAddress !== undefined && session.localAddress !== filter.localAddress) continue
+    if (filter.user !== undefined && filter.user !== userOf(c.engine, session).name) continue
     if (filter.type !== undefined && filter.type !== typeOf(session)) continue
     if ((filter.skipsMe && session === c.session) || session.closesAfterReply) continue
     killed++

@@ -1,5 +1,8 @@
 /** What a connection says about itself: HELLO, AUTH, PING, QUIT, GOODBYE, RESET, SELECT ... CLIENT is in client.ts. */
 import {REDIS_COMPAT_VERSION, KV_VERSION} from '../../../constants.ts'
+import {DEFAULT_USER, NODE_USER} from '../../../base/user-names.ts'
+import {noteDenial} from '../../acl/guard.ts'
+import {authenticateNode} from '../../acl/node-talk.ts'
 import {ownZone} from '../../cluster/view.ts'
 import {endTransaction} from '../../transaction/queue.ts'
 import {NO_DATABASE, REPLY_ON} from '../../session.ts'
@@ -45,23 +48,28 @@ function quit(c: Context): void {
 
 function auth(c: Context): void {
   if (c.argc > 3) return c.fail(ERR_SYNTAX)
-  if (c.argc === 2 && c.engine.password === '') {
+  if (c.argc === 2 && c.engine.users.default.rules.passwords === null) {
     return c.fail(
       'ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?',
     )
   }
-  if (!authenticate(c, c.argc === 3 ? c.text(1) : 'default', c.copy(c.argc - 1))) return c.fail(WRONG_PASSWORD)
+  if (!authenticate(c, c.argc === 3 ? c.latin1(1) : DEFAULT_USER, c.copy(c.argc - 1))) return c.fail(WRONG_PASSWORD)
   c.out.ok()
 }
 
-/** True if the password is right; the session is then authenticated. Takes as long whatever is wrong with it. */
-function authenticate(c: Context, user: string, given: Buffer): boolean {
-  const wanted = Buffer.from(c.engine.password)
-  let difference = wanted.length ^ given.length
-  for (let i = 0; i < given.length; i++) difference |= given[i]! ^ (wanted[i % Math.max(wanted.length, 1)] ?? 0)
-  const isRight = user === 'default' && (c.engine.password === '' || difference === 0)
-  if (isRight) c.session.isAuthenticated = true
-  return isRight
+/** True if the password is right; the session is then that user's. */
+function authenticate(c: Context, name: string, given: Buffer): boolean {
+  const {session} = c
+  const {users} = c.engine
+  // Nodes try it before they know whether it is needed.
+  if (name === NODE_USER && (authenticateNode(c, given) || users.storedDefault === undefined)) return session.isNode
+  const user = users.authenticate(name, given)
+  if (user === null) noteDenial(c, {reason: 'auth', context: 'toplevel', object: 'AUTH', user: name})
+  else {
+    session.user = user
+    session.isAuthenticated = true
+  }
+  return user !== null
 }
 
 function hello(c: Context): void {
@@ -78,7 +86,7 @@ function hello(c: Context): void {
   let name: string | null = null
   for (let i = next; i < c.argc; i++) {
     if (c.is(i, 'AUTH') && i + 2 < c.argc) {
-      credentials = [c.text(i + 1), c.copy(i + 2)]
+      credentials = [c.latin1(i + 1), c.copy(i + 2)]
       i += 2
     } else if (c.is(i, 'SETNAME') && i + 1 < c.argc) {
       name = c.latin1(++i)
@@ -88,7 +96,7 @@ function hello(c: Context): void {
     } else return c.fail(`ERR Syntax error in HELLO option '${c.latin1(i)}'`)
   }
   if (credentials && !authenticate(c, ...credentials)) return c.fail(WRONG_PASSWORD)
-  if (!session.isAuthenticated && !isOpenSentinelTalk(c)) {
+  if (!session.isAuthenticated && !session.isNode && !isOpenSentinelTalk(c)) {
     return c.fail(
       'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time',
     )
@@ -151,7 +159,9 @@ function reset(c: Context): void {
   session.isNoEvict = false
   session.isNoTouch = false
   session.wantsMaintenance = false
-  session.isAuthenticated = c.engine.password === ''
+  session.user = null
+  session.isNode = false
+  session.isAuthenticated = c.engine.users.isOpen
   c.out.proto = 2
   c.out.simple('RESET')
 }

@@ -1,6 +1,9 @@
 /** INFO stats, commandstats, errorstats and latencystats: what was counted since the start, or since CONFIG RESETSTAT. */
+import {REASONS, type Reason} from '../../acl/denial-log.ts'
 import type {Context} from '../context.ts'
 import type {Field} from './info-field.ts'
+
+const DENIED: Partial<Record<Reason, string>> = {command: 'cmd', database: 'db'}
 
 function kilobytes(bytes: number): string {
   return (bytes / 1024).toFixed(2)
@@ -8,6 +11,7 @@ function kilobytes(bytes: number): string {
 
 export function stats(c: Context): readonly Field[] {
   const facts = c.engine.host.facts()
+  const denied = c.engine.users.denials.counts
   const {effects, pubsub, tracking, stats: counters} = c.engine
   return [
     ['total_connections_received', counters.since(facts, 'connectionsReceived')],
@@ -47,6 +51,7 @@ export function stats(c: Context): readonly Field[] {
     ['instantaneous_eventloop_cycles_per_sec', facts.loopCyclesPerSecond],
     ['instantaneous_eventloop_duration_usec', facts.loopBusyUsPerCycle],
     ['active_defrag_hits', c.engine.defrag.movedNodes],
+    ...REASONS.map((reason): Field => [`acl_access_denied_${DENIED[reason] ?? reason}`, denied.get(reason) ?? 0]),
   ]
 }
 
@@ -84,6 +89,7 @@ export function resetStats(c: Context): void {
   effects.evictedKeys = 0
   engine.defrag.movedNodes = 0
   engine.bucketStats.resetAll()
+  engine.users.denials.counts.clear()
   for (const command of c.engine.table.all) {
     command.calls = 0
     command.rejectedCalls = 0

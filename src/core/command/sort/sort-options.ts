@@ -1,4 +1,5 @@
 /** Reads the options of SORT and SORT_RO. */
+import {readsAllKeys} from '../../acl/guard.ts'
 import {refuse} from '../access.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../context.ts'
 import {Pattern} from './pattern.ts'
@@ -21,6 +22,10 @@ function denied(option: string): string {
   return `ERR ${option} option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.`
 }
 
+function notPermitted(option: string): string {
+  return `ERR ${option} option of SORT denied due to insufficient ACL permissions.`
+}
+
 /** Null if an error was written. */
 export function readSortOptions(c: Context, mayStore: boolean): SortOptions | null {
   const options = new SortOptions()
@@ -40,9 +45,11 @@ export function readSortOptions(c: Context, mayStore: boolean): SortOptions | nu
       options.by = new Pattern(c, ++i)
       if (!options.by.readsKeys) options.sorts = false
       else if (!options.by.staysInBucket) return refuse(c, denied('BY'))
+      else if (!readsAllKeys(c)) return refuse(c, notPermitted('BY'))
     } else if (c.is(i, 'GET') && left >= 1) {
       const pattern = new Pattern(c, ++i)
       if (!pattern.isElement && !pattern.staysInBucket) return refuse(c, denied('GET'))
+      if (!readsAllKeys(c)) return refuse(c, notPermitted('GET'))
       options.gets.push(pattern)
     } else return refuse(c, ERR_SYNTAX)
   }

@@ -61,9 +61,18 @@ const SINGLE_SPECS: readonly CommandSpec[] = [
     {complexity: EACH_MEMBER},
   ),
   spec('sismember', 3, READ, ONE_KEY(['RO']), '1.0.0', 'Says whether a set has a member.', [KEY, MEMBER]),
-  spec('smismember', -3, READ, ONE_KEY(['RO']), '6.2.0', 'Says which of these members a set has.', [KEY, MEMBERS], {
-    complexity: EACH_MEMBER,
-  }),
+  spec(
+    'smismember',
+    -3,
+    READ,
+    ONE_KEY(['RO', 'access']),
+    '6.2.0',
+    'Says which of these members a set has.',
+    [KEY, MEMBERS],
+    {
+      complexity: EACH_MEMBER,
+    },
+  ),
   spec('scard', 2, READ, ONE_KEY(['RO']), '1.0.0', 'Counts the members of a set.', [KEY]),
   spec('smembers', 2, READ_SLOW, ONE_KEY(['RO', 'access']), '1.0.0', 'Gives all members of a set.', [KEY], {
     complexity: WHOLE_SET,

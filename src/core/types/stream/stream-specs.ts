@@ -224,7 +224,7 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
     'xautoclaim',
     -6,
     WRITE_FAST,
-    ['RW', 'access', 'delete'],
+    ['RW', 'delete'],
     '6.2.0',
     'Gives a consumer what has been pending for long.',
     [KEY, GROUP, CONSUMER, MIN_IDLE, START, COUNT, JUSTID],
@@ -301,7 +301,7 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
     'xreadgroup',
     -7,
     ['write', 'blocking', 'movablekeys'],
-    {first: 4, last: -1, step: 1, after: 'STREAMS', flags: ACCESS},
+    {first: 4, last: -1, step: 1, after: 'STREAMS', operands: new Map([['GROUP', 2]]), flags: ACCESS},
     '5.0.0',
     'Gives a consumer entries that its group was not given yet, and waits for some if it should.',
     [

@@ -56,7 +56,7 @@ export function xread(c: Context): void {
 function waitOrNothing(c: Context, options: ReadOptions, positions: readonly StreamPosition[]): void {
   if (Number.isNaN(options.until) || c.session.inTransaction) return c.out.nullArray()
   // A copy is read with READONLY, but who waits for what is new waits at the master.
-  if (!c.engine.roles.isServing(c.bucket)) return c.fail(movedError(c.engine, c.bucket))
+  if (!c.engine.roles.isServing(c.bucket)) return c.fail(movedError(c.engine, c.bucket, c.session))
   const {request} = c
   if (!c.engine.blocking.isRetrying) c.request = withLastIds(c, options, positions)
   waitForKeys(c, TYPE_STREAM, options.until, options.group === 0 ? undefined : c.latin1(options.group))

@@ -51,7 +51,15 @@ function spec(
   args: readonly ArgumentSpec[],
   complexity = 'O(1)',
 ): CommandSpec {
-  const keys: KeySpec = {first: 1, last: 1, step: 1, flags: keyFlags}
+  const flagsFor: KeySpec['flagsFor'] = (words) =>
+    words.includes('SET', 1) || words.includes('INCRBY', 1) ? ['RW', 'access', 'update'] : ['RO', 'access']
+  const keys: KeySpec = {
+    first: 1,
+    last: 1,
+    step: 1,
+    flags: keyFlags,
+    ...(keyFlags.includes('variable_flags') && {flagsFor}),
+  }
   return {name, arity, flags, keys, group: 'bitmap', since, summary, args: [KEY, ...args], complexity}
 }
 
@@ -127,7 +135,7 @@ export const BIT_SPECS: readonly CommandSpec[] = [
     'bitfield',
     -2,
     ['write', 'denyoom'],
-    ['RW', 'access', 'update'],
+    ['RW', 'access', 'update', 'variable_flags'],
     '3.2.0',
     'Reads, sets and counts up numbers of some bits in a string.',
     [

@@ -50,7 +50,7 @@ export const STRING_SPECS: readonly CommandSpec[] = [
       last: 1,
       step: 1,
       flags: ['RW', 'access', 'update', 'variable_flags'],
-      flagsFor: (words) => (words.includes('GET') ? ['RW', 'access', 'update'] : ['OW', 'update']),
+      flagsFor: (words) => (words.includes('GET', 2) ? ['RW', 'access', 'update'] : ['OW', 'update']),
     },
     group: 'string',
     since: '1.0.0',

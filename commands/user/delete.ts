@@ -1,0 +1,31 @@
+import {Args, Flags} from '@oclif/core'
+import {BaseCommand} from '../../src/cli/base-command.ts'
+import {clusterFlags} from '../../src/cli/cluster-flags.ts'
+import {withCluster} from '../../src/cli/cluster-link.ts'
+import {confirm} from '../../src/cli/confirm.ts'
+import {prose} from '../../src/cli/prose.ts'
+import {deleteUser, requireUser} from '../../src/cli/users.ts'
+
+export default class UserDelete extends BaseCommand {
+  static override summary = 'Delete a user, and close its connections on all nodes.'
+  static override description = prose`
+    It needs a yes or --yes. To keep out new connections and leave those that are open, turn the user off: kv user set NAME off.
+  `
+  static override examples = ['<%= config.bin %> user delete shop']
+  static override args = {name: Args.string({required: true, ignoreStdin: true, description: 'The user.'})}
+  static override flags = {yes: Flags.boolean({char: 'y', description: 'Do not ask.'}), ...clusterFlags}
+
+  async run(): Promise<unknown> {
+    const {args, flags} = await this.parse(UserDelete)
+    await withCluster(flags, async (link) => {
+      await requireUser(link, args.name)
+      await confirm({
+        text: `All connections of ${args.name} will be closed, and its passwords are gone.`,
+        isGiven: flags.yes,
+      })
+      await deleteUser(link, args.name)
+    })
+    this.print(`${args.name} is deleted.`)
+    return {deleted: args.name}
+  }
+}

@@ -1,0 +1,21 @@
+import {BaseCommand} from '../../src/cli/base-command.ts'
+import {clusterFlags} from '../../src/cli/cluster-flags.ts'
+import {withCluster} from '../../src/cli/cluster-link.ts'
+import {prose} from '../../src/cli/prose.ts'
+import {listUsers, usersTable} from '../../src/cli/users.ts'
+
+export default class UserList extends BaseCommand {
+  static override summary = 'Show the users of a cluster, and what each may do.'
+  static override description = prose`
+    All nodes have the same users. Of passwords it shows only how many there are; ACL LIST has their hashes.
+  `
+  static override examples = ['<%= config.bin %> user list']
+  static override flags = clusterFlags
+
+  async run(): Promise<unknown> {
+    const {flags} = await this.parse(UserList)
+    const users = await withCluster(flags, listUsers)
+    this.print(usersTable(users, this.style.bold))
+    return {users}
+  }
+}

@@ -1,0 +1,47 @@
+import {Args, Flags} from '@oclif/core'
+import {BaseCommand} from '../../src/cli/base-command.ts'
+import {clusterFlags} from '../../src/cli/cluster-flags.ts'
+import {withCluster} from '../../src/cli/cluster-link.ts'
+import {prose} from '../../src/cli/prose.ts'
+import {personalHint} from '../../src/cli/shell.ts'
+import {setUser, userNote, usersTable} from '../../src/cli/users.ts'
+
+export default class UserSet extends BaseCommand {
+  static override summary = 'Make a user, or change it, on all nodes at once.'
+  static override description = prose`
+    The rules are those of Redis' ACL SETUSER, applied from left to right to what the user has; a new one is off and may do
+    nothing. on, off, reset; +get, -flushall, +config|get, +@read, -@dangerous, allcommands; ~shop:*, %R~stock:* (to read),
+    %W~log:* (to write), allkeys; &news.*, allchannels; db=1,2; and in brackets a second set of rights. Quote them for the shell.
+
+    A change is refused if nobody could change users after it.
+  `
+  static override examples = [
+    "<%= config.bin %> user set shop on '~shop:*' +@all -@dangerous --generate-password",
+    {description: 'Nobody gets in without a name:', command: '<%= config.bin %> user set default off'},
+    {
+      description: 'A second password, while applications change over:',
+      command: '<%= config.bin %> user set shop --new-password-file new.txt',
+    },
+  ]
+  static override strict = false
+  static override args = {
+    name: Args.string({required: true, ignoreStdin: true, description: 'The user; its rules follow.'}),
+  }
+  static override flags = {
+    'new-password-file': Flags.string({helpValue: 'file', description: 'Add the password in this file (first line).'}),
+    'generate-password': Flags.boolean({description: 'Add a random password, and print it this once.'}),
+    'old-password-file': Flags.string({helpValue: 'file', description: 'Take away the password in this file.'}),
+    ...clusterFlags,
+  }
+
+  async run(): Promise<unknown> {
+    const {args, argv, flags} = await this.parse(UserSet)
+    const rules = argv.slice(1) as string[]
+    const {user, password} = await withCluster(flags, (link) => setUser(link, args.name, rules, flags))
+    this.print(user ? usersTable([user], this.style.bold) : `${args.name} is changed.`)
+    if (password !== undefined) this.print(`\nIts password, which is shown this once: ${password}`)
+    const note = user && userNote(user)
+    if (note && !this.jsonEnabled()) this.note(personalHint(note))
+    return {name: args.name, ...user, password}
+  }
+}

@@ -1,0 +1,56 @@
+/** What this node has denied: ACL LOG, and counters. The same denial again within a minute is counted in its entry. */
+import {ACL_LOG_LENGTH_DEFAULT} from '../../constants.ts'
+
+export const REASONS = ['auth', 'command', 'key', 'channel', 'database'] as const
+export type Reason = (typeof REASONS)[number]
+
+export interface Denial {
+  readonly reason: Reason
+  readonly context: 'toplevel' | 'multi' | 'lua'
+  /** The command, key, channel or database. */
+  readonly object: string
+  readonly user: string
+  /** As CLIENT INFO says it. */
+  readonly client: string
+  /** Unix ms. */
+  readonly at: number
+}
+
+export interface LoggedDenial extends Denial {
+  readonly id: number
+  readonly count: number
+  readonly firstAt: number
+}
+
+const GROUP_MS = 60_000
+/** So many of the newest entries are looked at for one that is alike. */
+const GROUP_ENTRIES = 10
+
+export class DenialLog {
+  /** The newest first. */
+  entries: LoggedDenial[] = []
+  readonly counts = new Map<Reason, number>()
+  #lengthMax = ACL_LOG_LENGTH_DEFAULT
+  #nextId = 0
+
+  get lengthMax(): number {
+    return this.#lengthMax
+  }
+
+  set lengthMax(length: number) {
+    this.#lengthMax = length
+    this.entries.splice(length)
+  }
+
+  add(denial: Denial): void {
+    const {entries} = this
+    const {reason, context, object, user, at} = denial
+    this.counts.set(reason, (this.counts.get(reason) ?? 0) + 1)
+    const isAlike = (one: Denial): boolean =>
+      one.reason === reason && one.context === context && one.object === object && one.user === user
+    const index = entries.slice(0, GROUP_ENTRIES).findIndex((one) => isAlike(one) && Math.abs(at - one.at) <= GROUP_MS)
+    const {id, count, firstAt} = index < 0 ? {id: this.#nextId++, count: 0, firstAt: at} : entries.splice(index, 1)[0]!
+    entries.unshift({...denial, id, count: count + 1, firstAt})
+    entries.splice(this.#lengthMax)
+  }
+}

@@ -1,0 +1,54 @@
+/** Users as lines of text, as ACL LIST shows them and Redis' aclfile has them. Strings have one character for each byte. */
+import {DEFAULT_USER, NODE_USER, RESCUE_USER} from '../../base/user-names.ts'
+import {USERS_BYTES_MAX} from '../../constants.ts'
+import {BLANK, commandNamed} from './selector-rules.ts'
+import {User} from './user.ts'
+import {STORED_DEFAULT, UserRules} from './user-rules.ts'
+import type {StoredUser} from '../../record/catalog.ts'
+import type {CommandTable} from '../command/command-table.ts'
+
+const LOCKED_OUT =
+  'this would leave no user who can log in and change users. Make one first: kv user set admin on allcommands allkeys allchannels --generate-password'
+
+export function userLine({name, rules}: User): string {
+  return ['user', name, ...rules.words].join(' ')
+}
+
+/** Why no user can have this name, or null. */
+export function nameProblem(name: string): string | null {
+  if (BLANK.test(name)) return "Usernames can't contain spaces or null characters"
+  if (name === '') return "Usernames can't be empty"
+  return name === NODE_USER || name === RESCUE_USER ? `The name '${name}' is kv's own: choose another` : null
+}
+
+/** Why a cluster must not have just these, or null. Redis lets that be, and forgets it at its next start; here it would last. */
+export function usersProblem(users: readonly StoredUser[], table: CommandTable): string | null {
+  if (JSON.stringify(users).length > USERS_BYTES_MAX)
+    return `all users together may take ${USERS_BYTES_MAX} bytes: delete some, or use patterns`
+  const setuser = commandNamed(table, 'acl|setuser')!
+  const isAdmin = (stored: StoredUser): boolean => {
+    const {rules, selectors} = new User(stored.name, UserRules.of(stored, ''), table)
+    return rules.isOn && rules.passwords?.size !== 0 && selectors.some((selector) => selector.allowsCommand(setuser))
+  }
+  const all = users.some(({name}) => name === DEFAULT_USER) ? users : [STORED_DEFAULT]
+  return all.some(isAdmin) ? null : LOCKED_OUT
+}
+
+/** A string says what is wrong, and where. */
+export function parseUsers(text: string, table: CommandTable): readonly StoredUser[] | string {
+  const users = new Map<string, StoredUser>()
+  for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
+    const [keyword, name, ...words] = line.split(/[ \t]+/).filter(Boolean)
+    if (keyword === undefined || keyword.startsWith('#')) continue
+    if (keyword !== 'user' || name === undefined)
+      return `line ${index + 1} should start with user keyword followed by the username`
+    const rules = new UserRules()
+    const problem = users.has(name)
+      ? `Duplicate user '${name}' found`
+      : (nameProblem(name) ?? rules.applyAll(words, table))
+    if (problem !== null) return `line ${index + 1}: ${problem}`
+    users.set(name, rules.stored(name))
+  }
+  const all = [...users.values()]
+  return usersProblem(all, table) ?? all
+}

@@ -1,0 +1,42 @@
+/** Redis' categories of commands, by which users are given rights. Most follow from a command's group and flags. */
+import type {Command, CommandGroup} from './command.ts'
+
+/** In the order of ACL CAT and COMMAND. */
+export const CATEGORIES = [
+  ...['keyspace', 'read', 'write', 'set', 'sortedset', 'list', 'hash', 'string', 'bitmap', 'hyperloglog', 'geo'],
+  ...['stream', 'pubsub', 'admin', 'fast', 'slow', 'blocking', 'dangerous', 'connection', 'transaction', 'scripting'],
+]
+
+/** Other groups are named as their category, or have none. */
+const OF_GROUP: Partial<Record<CommandGroup, string>> = {
+  'sorted-set': 'sortedset',
+  generic: 'keyspace',
+  transactions: 'transaction',
+}
+
+/** Instead of that of their group; a name stands for its subcommands, too. */
+const OWN: ReadonlyMap<string, readonly string[]> = new Map(
+  Object.entries({
+    connection: 'asking readonly readwrite wait command',
+    keyspace: 'dbsize',
+    'keyspace dangerous': 'flushall flushdb swapdb keys restore',
+    'set sortedset list dangerous': 'sort sort_ro',
+    dangerous: 'info',
+    'admin dangerous': 'debug lastsave role',
+  }).flatMap(([categories, names]) => names.split(' ').map((name) => [name, categories.split(' ')] as const)),
+)
+
+export function categoriesOf({spec, fullName}: Command): readonly string[] {
+  const {flags, group, subcommands} = spec
+  // A name that only stands before subcommands takes all of them along into its categories.
+  const ofGroup = subcommands || fullName === 'pubsub|help' ? [] : [OF_GROUP[group] ?? group]
+  const all = [
+    ...(OWN.get(fullName.replace(/\|.*/, '')) ?? ofGroup),
+    flags.includes('fast') ? 'fast' : 'slow',
+    ...(flags.includes('write') ? ['write'] : []),
+    ...(flags.includes('readonly') && group !== 'scripting' ? ['read'] : []),
+    ...(flags.includes('admin') ? ['admin', 'dangerous'] : []),
+    ...(flags.includes('blocking') && fullName !== 'wait' ? ['blocking'] : []),
+  ]
+  return CATEGORIES.filter((category) => all.includes(category))
+}

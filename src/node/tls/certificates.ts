@@ -1,0 +1,120 @@
+/**
+ * A node's certificate, its key and the authorities that it trusts, as their files have them now. New ones count for new connections; those that are open
+ * go on. Files that do not fit together, as while they are replaced one by one, change nothing.
+ *
+ * The files are polled: a watch misses a link that is led elsewhere, which is how Kubernetes and certbot renew.
+ */
+import {stat} from 'node:fs/promises'
+import {secureContextOf} from '../../client/tls.ts'
+import {TLS_EXPIRY_WARNING_MS, TLS_LOOK_MS} from '../../constants.ts'
+import {readPem} from '../../disk/pem-file.ts'
+import {KvError} from '../../errors.ts'
+import {announced} from '../listen.ts'
+import {requireUsable, type Bearer} from './certificate-checks.ts'
+import type {NodeLog} from '../log.ts'
+import type {NodeOptions, TlsSettings} from '../options.ts'
+
+const DAY_MS = 24 * 3_600_000
+
+/** In PEM. */
+export interface Credentials {
+  readonly ca: string
+  readonly cert: string
+  readonly key: string
+}
+
+export class Certificates {
+  readonly settings: TlsSettings
+  /** Another object after each change. */
+  current!: Credentials
+  /** Unix ms. */
+  expiresAt = 0
+  readonly #bearer: Bearer
+  readonly #log: NodeLog
+  readonly #listeners: (() => void)[] = []
+  #timer: NodeJS.Timeout | null = null
+  /** What the files were when they were taken, and when they were refused last. */
+  #taken = ''
+  #refused = {stamp: '', count: 0}
+  #warnedAt = Number.NEGATIVE_INFINITY
+
+  /** Null: the node has none. Errors: E_TLS. */
+  static of({tls, announce, host, secret}: NodeOptions, log: NodeLog): Certificates | null {
+    const bearer = {host: announced(announce ?? host, 0).host, hasSecret: secret !== undefined}
+    return tls ? new Certificates(tls, bearer, log) : null
+  }
+
+  private constructor(settings: TlsSettings, bearer: Bearer, log: NodeLog) {
+    this.settings = settings
+    this.#bearer = bearer
+    this.#log = log
+    this.#read()
+  }
+
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener)
+  }
+
+  /** Until `stop`. */
+  watch(): void {
+    this.#timer = setTimeout(() => void this.#look().then(() => this.#timer?.refresh()), TLS_LOOK_MS).unref()
+  }
+
+  stop(): void {
+    if (this.#timer) clearTimeout(this.#timer)
+    this.#timer = null
+  }
+
+  /** True if there is something new in them. */
+  #read(): boolean {
+    const {settings} = this
+    const pems = {
+      cert: readPem('--tls-cert', settings.cert, 'certificate'),
+      key: readPem('--tls-key', settings.key, 'key')[0]!,
+      ca: readPem('--tls-ca', settings.ca, 'certificate'),
+    }
+    const next = {ca: pems.ca.join(''), cert: pems.cert.join(''), key: pems.key}
+    if (JSON.stringify(next) === JSON.stringify(this.current)) return false
+    const expiresAt = requireUsable(pems, settings, this.#bearer, Date.now())
+    secureContextOf(next)
+    this.current = next
+    this.expiresAt = expiresAt
+    return true
+  }
+
+  async #look(): Promise<void> {
+    const {ca, cert, key} = this.settings
+    const stamp = (await Promise.all([ca, cert, key].map(stampOf))).join()
+    if (stamp !== this.#taken) this.#renew(stamp)
+    const now = Date.now()
+    if (this.expiresAt - now > TLS_EXPIRY_WARNING_MS || now - this.#warnedAt < DAY_MS) return
+    this.#warnedAt = now
+    const fields = {file: cert, expires: new Date(this.expiresAt).toISOString()}
+    const what = now > this.expiresAt ? 'has expired, and nobody can connect' : 'expires soon'
+    this.#log.warn(fields, `the certificate ${what}: replace its files, which are read without a restart`)
+  }
+
+  /** Refused files are tried again each time, since one that is not valid yet will be. */
+  #renew(stamp: string): void {
+    try {
+      const isNew = this.#read()
+      this.#taken = stamp
+      if (!isNew) return
+      for (const listener of this.#listeners) listener()
+      this.#log.info({expires: new Date(this.expiresAt).toISOString()}, 'the new certificates are in use')
+    } catch (error) {
+      if (!(error instanceof KvError)) throw error
+      this.#refused = {stamp, count: stamp === this.#refused.stamp ? this.#refused.count + 1 : 1}
+      // At the first look the other file may be a moment away.
+      if (this.#refused.count === 2)
+        this.#log.error({hint: error.hint}, `the old certificate stays in use: ${error.message}`)
+    }
+  }
+}
+
+function stampOf(path: string): Promise<string> {
+  return stat(path).then(
+    ({ino, size, ctimeMs}) => `${ino} ${size} ${ctimeMs}`,
+    () => 'none',
+  )
+}
