@@ -20,7 +20,8 @@ export interface JoinOptions {
 
 export interface JoinResult {
   readonly id: string
-  readonly members: number
+  /** Null: the cluster's users hold now, and let this command see nothing. */
+  readonly members: number | null
   /** Buckets that have fewer copies than are wished for, right after the join. */
   readonly lacking: number
   /** It was in that cluster before: nothing was done. */
@@ -39,10 +40,11 @@ export async function joinCluster({address, to, access, timeoutMs}: JoinOptions)
     const wasMember = !isError(before) && parseState(replyText(before) ?? '', address).members.length > 1
     const reply = await connection.send(['CLUSTER', 'MEET', host, String(to.port)])
     if (isError(reply)) throw refusal(reply.text, address)
-    const {self, members, underReplicated} = parseState(
-      replyText(await connection.call(['CLUSTER', 'STATE'])) ?? '',
-      address,
-    )
+    const after = await connection.send(['CLUSTER', 'STATE'])
+    if (isError(after) && /^NO(AUTH|PERM) /.test(after.text))
+      return {id: parseState(replyText(before) ?? '', address).self, members: null, lacking: 0, wasMember}
+    if (isError(after)) throw refusal(after.text, address)
+    const {self, members, underReplicated} = parseState(replyText(after) ?? '', address)
     if (members.length === 1) throw new KvError('E_JOIN', `${formatAddress(to)} is that node itself.`)
     return {id: self, members: members.length, lacking: countOf(underReplicated), wasMember}
   } finally {
@@ -52,6 +54,7 @@ export async function joinCluster({address, to, access, timeoutMs}: JoinOptions)
 
 /** Said once it is in. */
 export function joinedText({members, lacking, wasMember}: JoinResult, {address}: Pick<JoinOptions, 'address'>): string {
+  if (members === null) return `${formatAddress(address)} has joined, and has the users of its cluster now.`
   if (wasMember) return `${formatAddress(address)} is in that cluster already, one of ${members} nodes.`
   const given = lacking > 0 ? `; ${formatCount(lacking)} buckets get a copy more` : ''
   return `${formatAddress(address)} is one of ${members} nodes now, and is given its share of the buckets${given}.`

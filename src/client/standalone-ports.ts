@@ -46,6 +46,8 @@ export async function findStandalonePorts(
 }
 
 function portsIn(reply: Reply, asked: Address, db: number): Address[] {
+  if (isError(reply) && reply.text.startsWith('NOPERM'))
+    throw new ReplyError(reply.text, 'This user may not look for standalone ports: name one of them.')
   if (isError(reply) && !/unknown/i.test(reply.text)) throw new ReplyError(reply.text)
   const ports = isError(reply) ? [] : standalonePorts(parse(reply, asked), asked, db)
   if (ports.length > 0) return ports

@@ -32,6 +32,8 @@ import type {Request} from '../resp/request-decoder.ts'
 import type {Command} from './command/command.ts'
 import type {Context} from './command/context.ts'
 
+const ASKS_FOR_CLUSTER = new Set(['cluster|slots', 'cluster|myid'])
+
 /** True if it is to be run: the context has its command, or subcommand, and its bucket then. */
 export function admit(c: Context, found: Command): boolean {
   const {session, request, engine} = c
@@ -71,6 +73,8 @@ function isPermitted(c: Context, command: Command): boolean {
   if (session.entryNode !== '' || isNodeTalk(c)) return true
   if (!session.isAuthenticated)
     return (command.bits & IS_NO_AUTH) !== 0 || isOpenSentinelTalk(c) || refuse(c, 'NOAUTH Authentication required.')
+  // By the error that follows, clients learn which kind of port this is.
+  if (session.database !== NO_DATABASE && ASKS_FOR_CLUSTER.has(command.fullName)) return true
   const why = denial(c, command, c.request)
   return why === null || refuseOrAbort(c, `NOPERM ${why}`)
 }

@@ -33,13 +33,12 @@ import type {Access} from '../client/access.ts'
 
 export type Outcome = 'done' | 'failed' | 'leave'
 
-export interface ConsoleOptions {
+export interface ConsoleOptions extends Pick<AdminRun, 'accessEnv'> {
   readonly session: ClusterSession
   readonly catalogue: Catalogue
   readonly style: ChalkInstance
   readonly errorStyle: ChalkInstance
   readonly access: Access
-  readonly accessEnv: AdminRun['accessEnv']
   /** A person is there, who can be asked. */
   readonly isInteractive: boolean
   readonly isJson: boolean

@@ -2,7 +2,9 @@
 import {afterEach, expect, test} from 'vitest'
 import {connect, type ClientError} from '../../src/client/index.ts'
 import {readServers} from '../../src/client/options.ts'
+import {callOnce} from '../support/database-nodes.ts'
 import {startKv} from '../support/kv.ts'
+import {freePort} from '../support/ports.ts'
 import {client, closeAll, closeLater, dataOf, failure, FOO, pair} from './library.ts'
 
 afterEach(closeAll)
@@ -28,8 +30,8 @@ test('several servers, in one text or in a list', () => {
 })
 
 test.each([
-  ['rediss://h:1', 'asks for TLS, which kv does not speak'],
-  ['redis://ada:secret@h:1', 'kv has one user, "default"'],
+  ['unix://kv.sock', 'named by its whole path'],
+  ['redis://h:1/?password=secret', 'ends with "/?password=..."'],
   ['redis://h:1/five', 'no number of a database'],
   ['redis://:50%@h:1', 'Write %25'],
   ['https://h:1', 'is no address of a kv node'],
@@ -47,12 +49,21 @@ test('the password of a URL opens the node', async () => {
   expect(await failure(connect(`redis://127.0.0.1:${server.port}`))).toMatchObject({code: 'E_AUTH'})
 })
 
+test('a user of one database needs no right beyond its keys', async () => {
+  const standalonePort = await freePort()
+  closeLater(await startKv({standalonePort}))
+  await callOnce(standalonePort, 'ACL', 'SETUSER', 'é', 'on', '>pw', '~*', 'db=2', '+get', '+set', '+select')
+  const kv = closeLater(await connect(`redis://%C3%A9:pw@127.0.0.1:${standalonePort}/2`))
+  expect(await kv.set('a', 1)).toBe(true)
+})
+
 test('what no method reads is refused before anything is sent', async () => {
   const {a} = await pair()
   const kv = await client(a.address)
   expect(said(await failure(kv.set(FOO, 1, {EX: 5} as never)))).toBe('There is no option "EX" of set. Write ex.')
   expect(said(await failure(kv.get(FOO, {timeout: 5} as never)))).toContain('There is no option "timeout".')
-  expect(said(await failure(connect(a.address, {tls: 1} as never)))).toContain('There is no option "tls" of connect.')
+  expect(said(await failure(connect(a.address, {ssl: 1} as never)))).toContain('There is no option "ssl" of connect.')
+  expect(said(await failure(connect(a.address, {tls: {ca: 'ca.pem'}})))).toContain('not the name of that')
   expect(said(await failure(kv.set(FOO, Number.NaN)))).toContain('Argument 2 of SET is NaN.')
   expect(said(await failure(kv.expire(FOO, Number.NaN)))).toContain('Argument 2 of PEXPIRE is NaN.')
   expect(said(await failure(kv.send('GET a' as never)))).toBe(

@@ -64,6 +64,17 @@ describe('logging in', () => {
 })
 
 describe('a change', () => {
+  test('waits for the cluster: a node that reads its log keeps the users that it remembers', () => {
+    const stage = new Stage()
+    const client = stage.connect()
+    client.session.database = 0
+    stage.engine.users.follow([{name: 'remembered', rules: ['on']}], null)
+    stage.engine.isLoading = true
+    expect(say(client, 'ACL SETUSER other')).toMatch(/^-CLUSTERDOWN/)
+    say(client, 'CONFIG SET notify-keyspace-events KEA')
+    expect(say(client, 'ACL USERS')).toEqual(['default', 'remembered'])
+  })
+
   test('is whole or nothing, and never leaves nobody in charge', () => {
     const {admin} = withUser('+get')
     const before = say(admin, 'ACL LIST')

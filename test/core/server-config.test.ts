@@ -151,7 +151,7 @@ describe('CONFIG', () => {
     const client = new Stage().connect()
     // As redis-server 7.0 names them, without those of the process (test/node/settings.test.ts).
     const names = (
-      'acl-pubsub-default aclfile acllog-max-len active-defrag-cycle-max active-defrag-cycle-min ' +
+      'acl-pubsub-default acllog-max-len active-defrag-cycle-max active-defrag-cycle-min ' +
       'active-defrag-ignore-bytes active-defrag-max-scan-fields active-defrag-threshold-lower ' +
       'active-defrag-threshold-upper active-expire-effort activedefrag activerehashing always-show-logo ' +
       'aof-disable-auto-gc aof-load-truncated aof-rewrite-incremental-fsync aof-timestamp-enabled ' +
@@ -183,11 +183,11 @@ describe('CONFIG', () => {
       'shutdown-on-sigint shutdown-on-sigterm shutdown-timeout slave-announce-ip slave-announce-port ' +
       'slave-ignore-maxmemory slave-lazy-flush slave-priority slave-read-only slave-serve-stale-data slaveof ' +
       'slowlog-log-slower-than slowlog-max-len socket-mark-id stop-writes-on-bgsave-error stream-node-max-bytes ' +
-      'stream-node-max-entries supervised syslog-enabled syslog-facility syslog-ident tls-auth-clients ' +
-      'tls-ca-cert-dir tls-ca-cert-file tls-cert-file tls-ciphers tls-ciphersuites tls-client-cert-file ' +
-      'tls-client-key-file tls-client-key-file-pass tls-cluster tls-dh-params-file tls-key-file ' +
-      'tls-key-file-pass tls-port tls-prefer-server-ciphers tls-protocols tls-replication ' +
-      'tls-session-cache-size tls-session-cache-timeout tls-session-caching tracking-table-max-keys unixsocket ' +
+      'stream-node-max-entries supervised syslog-enabled syslog-facility syslog-ident ' +
+      'tls-ca-cert-dir tls-ciphers tls-ciphersuites tls-client-cert-file ' +
+      'tls-client-key-file tls-client-key-file-pass tls-cluster tls-dh-params-file ' +
+      'tls-key-file-pass tls-prefer-server-ciphers tls-protocols tls-replication ' +
+      'tls-session-cache-size tls-session-cache-timeout tls-session-caching tracking-table-max-keys ' +
       'unixsocketperm zset-max-listpack-entries zset-max-listpack-value zset-max-ziplist-entries ' +
       'zset-max-ziplist-value'
     ).split(' ')

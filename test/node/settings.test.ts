@@ -9,7 +9,7 @@ function make(level?: string): {settings: Settings; log: typeof SILENT_LOG} {
   const log = {...SILENT_LOG, ...(level !== undefined && {level})}
   const options = {host: '127.0.0.1', dataDir: '/data/kv'} as NodeOptions
   const address = (): {host: string; port: number} => ({host: '127.0.0.1', port: 7379})
-  const server = {maxClients: 10, idleTimeoutS: 0} as ClientServer
+  const server = {maxClients: 10, idleTimeoutS: 0, ports: {}} as ClientServer
   return {settings: new Settings({options, log, server, saveFile: '/data/kv/all.save', address}), log}
 }
 
@@ -24,6 +24,13 @@ test('loglevel takes effect at once, in the words of Redis', () => {
     'argument(s) must be one of the following: debug, verbose, notice, warning, nothing',
   )
   expect(make('debug').settings.get('loglevel')).toBe('debug')
+})
+
+test('those of TLS, users and the Unix socket say what the node was started with', () => {
+  const {settings} = make()
+  for (const name of ['aclfile', 'tls-ca-cert-file', 'tls-cert-file', 'tls-key-file', 'unixsocket'])
+    expect([settings.get(name), settings.set(name, 'x')]).toEqual(['', expect.stringContaining('kv node start --')])
+  expect([settings.get('tls-port'), settings.get('tls-auth-clients')]).toEqual(['0', 'no'])
 })
 
 test('what is given at the start may be set to what it is, and names its flag otherwise', () => {

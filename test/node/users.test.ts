@@ -3,6 +3,7 @@ import {readdirSync, readFileSync, statSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, onTestFinished, test} from 'vitest'
 import {passwordHash} from '../../src/base/password-hash.ts'
+import {joinCluster} from '../../src/cli/join-cluster.ts'
 import {SILENT_LOG} from '../../src/node/log.ts'
 import {Authority} from '../support/certificates.ts'
 import {callOnce, DatabaseNodes} from '../support/database-nodes.ts'
@@ -104,11 +105,7 @@ test('a node that comes back without its cluster knows them all the same, and ha
     async () => (await callOnce(first.port, 'CLUSTER', 'STATE')).split('"isVoter":true').length === 4,
   )
   await say(await connectTo(first.port), 'ACL SETUSER admin on >a-password +@all', 'ACL SETUSER default off')
-  await waitFor('it is written down', () =>
-    readdirSync(options.dataDir, {recursive: true, encoding: 'utf8'}).some(
-      (name) => /facts|cluster/.test(name) && readFileSync(join(options.dataDir, name)).includes('"off"'),
-    ),
-  )
+  await waitFor('it is written down', () => readFileSync(join(options.dataDir, 'raft/facts')).includes('"off"'))
   for (const {process} of [first, ...others]) process.kill('SIGKILL')
   await first.exited
   const {address} = await liveNode({...options, rescuePassword: 'help'})
@@ -131,6 +128,17 @@ test.each<[string, () => Partial<NodeOptions>, Partial<NodeOptions>]>([
     hint: expect.stringContaining('--secret-file'),
   })
   await expectLocked((await liveNode({...options, join})).address.port)
+})
+
+test('a node that is told to join has the users of that cluster at once, also for who told it', async () => {
+  const to = (await liveNode({aclFile: aclFile(LOCKED)})).address
+  const node = await liveNode()
+  const early = await connectTo(node)
+  expect(await joinCluster({address: node.address, to, access: {}, timeoutMs: 30_000})).toMatchObject({
+    id: node.nodeId,
+    members: null,
+  })
+  expect(await early.call('PING')).toBe(NO_AUTH)
 })
 
 test('a file of users is read as people save it, or refused with its line', async () => {

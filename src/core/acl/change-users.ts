@@ -17,7 +17,7 @@ type Edit = (users: readonly StoredUser[]) => readonly StoredUser[] | string
 export function changeUsers(c: Context, edit: Edit, answer?: (out: ReplyWriter) => void): void {
   const {engine} = c
   const refusal = levelRefusal(engine, levelNeeded('users'))
-  if (engine.cluster?.isAdmitted === false) return c.fail('CLUSTERDOWN The cluster is down')
+  if (engine.isLoading || engine.cluster?.isAdmitted === false) return c.fail('CLUSTERDOWN The cluster is down')
   if (refusal !== null) return c.fail(refusal)
   const token = newToken(c)
   try {
@@ -34,6 +34,7 @@ export function changeUsers(c: Context, edit: Edit, answer?: (out: ReplyWriter) 
       },
       answer,
     )
+    if (engine.cluster === null) engine.users.follow(engine.scripting.catalog.users, null)
   } catch (error) {
     if (!(error instanceof Refusal)) throw error
     c.fail(error.message)

@@ -4,13 +4,15 @@
  */
 import {HEARTBEAT_MS} from '../../constants.ts'
 import {encodeCatalog} from '../../record/catalog.ts'
+import {followCatalog} from '../database/follow.ts'
 import {MESSAGE_APPLIED, MESSAGE_AWAITED} from '../peer/message.ts'
 import {NO_NODE} from './map-layout.ts'
 import type {Journal} from '../replication/journal.ts'
 import type {Recorder} from '../replication/recorder.ts'
 import type {CatalogContent} from '../../record/catalog.ts'
 import type {Link} from '../peer/link.ts'
-import type {ClusterMap} from './cluster-map.ts'
+import type {ClusterEngine} from './cluster-host.ts'
+import type {ClusterMap, MemberInfo} from './cluster-map.ts'
 
 const INDEX_BYTES = 8
 
@@ -23,6 +25,12 @@ interface CatalogOwner {
   requestWork(): void
   readonly recorder: Recorder | null
   readonly journal: Journal | null
+}
+
+/** What the catalog says takes effect. Its users only once the map has this process: before that it may be one of the past. */
+export function followMap(engine: ClusterEngine, map: ClusterMap, self: MemberInfo): void {
+  followCatalog(engine, map.catalog)
+  if (map.member(self.id)?.incarnation === self.incarnation) engine.users.follow(map.catalog.users, map.clusterId)
 }
 
 export class CatalogDuty {

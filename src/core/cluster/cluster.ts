@@ -24,7 +24,7 @@ import {Replica} from '../replication/replica.ts'
 import {ReplicaSets} from '../replication/replica-sets.ts'
 import {BucketRoles} from './bucket-roles.ts'
 import {genesisOf, type Founding} from './founding.ts'
-import {CatalogDuty} from './catalog-duty.ts'
+import {CatalogDuty, followMap} from './catalog-duty.ts'
 import {ClusterMap, NO_NODE} from './cluster-map.ts'
 import {Leader} from './leader.ts'
 import {OlderPeers} from './older-peers.ts'
@@ -36,7 +36,6 @@ import {OwnDisk} from './own-disk.ts'
 import {MoveNotices} from './move-notices.ts'
 import {parseEntry} from './map-entry.ts'
 import {fillLost, plantBugs, splitTransactions} from './plants.ts'
-import {followCatalog} from '../database/follow.ts'
 import type {ClusterEngine, ClusterHost, ClusterOptions} from './cluster-host.ts'
 import type {MapEntry} from './map-entry.ts'
 import type {MemberLag} from './log-duty.ts'
@@ -344,7 +343,7 @@ export class Cluster {
     if (entry.kind === 'data') {
       const change = parseEntry(entry.data, levelOf(this.self.incarnation))
       const result = change && this.map.apply(change)
-      followCatalog(this.#engine, this.map.catalog)
+      followMap(this.#engine, this.map, this.self)
       if (change && result?.changed) {
         this.#host.event('entry', {index: entry.index, change})
         this.#changed(result.buckets, change.type, result.membersChanged)
@@ -353,7 +352,7 @@ export class Cluster {
       // The catalog has changed: a client may wait for that.
       else this.#engine.host.requestWork()
     }
-    this.#applied()
+    this.membership.applied()
   }
 
   #restore(snapshot: RaftSnapshot): void {
@@ -361,13 +360,8 @@ export class Cluster {
     const {plants} = this.map
     this.map = snapshot.data === '' ? new ClusterMap() : ClusterMap.fromSnapshot(snapshot.data)
     this.map.plants = plants
-    followCatalog(this.#engine, this.map.catalog)
+    followMap(this.#engine, this.map, this.self)
     this.#changed(null, 'snapshot', true)
-    this.#applied()
-  }
-
-  #applied(): void {
-    if (this.isAdmitted) this.#engine.users.follow(this.map.catalog.users, this.map.clusterId)
     this.membership.applied()
   }
 

@@ -26,7 +26,6 @@ export function changeCatalog(c: Context, plan: Plan, answer: Answer = (out) => 
   if (entry !== null && cluster === null) {
     scripting.catalog.apply(entry)
     followCatalog(c.engine, scripting.catalog)
-    c.engine.users.follow(scripting.catalog.users, null)
   }
   if (entry === null || cluster === null) return answer(c.out)
   const session = c.session.inTransaction ? null : c.session

@@ -8,13 +8,15 @@ import {stat} from 'node:fs/promises'
 import {secureContextOf} from '../../client/tls.ts'
 import {TLS_EXPIRY_WARNING_MS, TLS_LOOK_MS} from '../../constants.ts'
 import {readPem} from '../../disk/pem-file.ts'
-import {KvError} from '../../errors.ts'
 import {announced} from '../listen.ts'
 import {requireUsable, type Bearer} from './certificate-checks.ts'
+import type {KvError} from '../../errors.ts'
 import type {NodeLog} from '../log.ts'
 import type {NodeOptions, TlsSettings} from '../options.ts'
 
 const DAY_MS = 24 * 3_600_000
+/** A pipe is read once: to read it again would wait for a writer. */
+const NO_FILE = 'pipe'
 
 /** In PEM. */
 export interface Credentials {
@@ -85,7 +87,7 @@ export class Certificates {
   async #look(): Promise<void> {
     const {ca, cert, key} = this.settings
     const stamp = (await Promise.all([ca, cert, key].map(stampOf))).join()
-    if (stamp !== this.#taken) this.#renew(stamp)
+    if (stamp !== this.#taken && !stamp.includes(NO_FILE)) this.#renew(stamp)
     const now = Date.now()
     if (this.expiresAt - now > TLS_EXPIRY_WARNING_MS || now - this.#warnedAt < DAY_MS) return
     this.#warnedAt = now
@@ -103,18 +105,18 @@ export class Certificates {
       for (const listener of this.#listeners) listener()
       this.#log.info({expires: new Date(this.expiresAt).toISOString()}, 'the new certificates are in use')
     } catch (error) {
-      if (!(error instanceof KvError)) throw error
+      // No file may end a node that runs, whatever OpenSSL makes of it.
+      const {message, hint} = error as KvError
       this.#refused = {stamp, count: stamp === this.#refused.stamp ? this.#refused.count + 1 : 1}
       // At the first look the other file may be a moment away.
-      if (this.#refused.count === 2)
-        this.#log.error({hint: error.hint}, `the old certificate stays in use: ${error.message}`)
+      if (this.#refused.count === 2) this.#log.error({hint}, `the old certificate stays in use: ${message}`)
     }
   }
 }
 
 function stampOf(path: string): Promise<string> {
   return stat(path).then(
-    ({ino, size, ctimeMs}) => `${ino} ${size} ${ctimeMs}`,
+    (found) => (found.isFile() ? `${found.ino} ${found.size} ${found.ctimeMs}` : NO_FILE),
     () => 'none',
   )
 }

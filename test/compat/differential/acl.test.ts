@@ -176,7 +176,9 @@ test(`${USERS * REQUESTS} requests of random users are allowed and refused alike
       const kind = /(command|key|channel|OK)$/.exec(String(reply))?.[1] ?? 'other'
       counts.set(kind, (counts.get(kind) ?? 0) + 1)
     }
-    const denied = requests.filter((_, i) => String(ours![i + 2]).startsWith('User u')).slice(0, 30)
+    const denied = requests
+      .filter((_, i) => /^User u(?!.*cluster\|(slots|myid))/.test(String(ours![i + 2])))
+      .slice(0, 30)
     const [said, saidThere] = await Promise.all(users.map((user) => send(user, [['AUTH', 'u', 'pw'], ...denied])))
     expect(said, rules.join(' ')).toEqual(saidThere)
   }
