@@ -109,7 +109,6 @@ export function redisLibrary(calls: Calls, host: Host): Table {
       const malformed = calls.makeRequest(args)
       if (malformed !== null) raise(wrapped('err', malformed))
       const command = calls.command ?? refuse('Invalid command passed to redis.acl_check_cmd()')
-      if (!command.acceptsArity(args.length)) refuse('Wrong number of args for redis.acl_check_cmd()')
       return calls.isPermitted(command)
     },
     // As in Redis when no debugger is attached.
