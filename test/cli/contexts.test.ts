@@ -68,7 +68,7 @@ test('list, use, remove; the file is the user own, and whole', async () => {
     ],
   })
   expect((await run(['context', 'list'])).stdout).toMatch(
-    /^ +NAME +NODE .*\n +a +10\.0\.0\.1 .*\n\* +b +10\.0\.0\.2:7379 +-\n$/,
+    /^ +NAME +NODE .*\n +a +10\.0\.0\.1 .*\n\* +b +10\.0\.0\.2:7379 +- +- +no\n$/,
   )
   expect((await run(['context', 'remove', 'b'])).stdout).toBe('b is forgotten; no context is the current one.\n')
   expect(JSON.parse(readFileSync(file, 'utf8'))).toMatchObject({version: 1, current: null, contexts: {a: {}}})
