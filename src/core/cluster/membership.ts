@@ -177,7 +177,9 @@ export class Membership {
     const leader = this.#c.leader()
     if (entry?.type !== 'joined' || !leader) return
     const clusterId = asked?.['clusterId']
-    const isForeign = typeof clusterId === 'string' && clusterId !== '' && clusterId !== this.#c.map().clusterId
+    // After a restart of all, a leader does not know its own before it has applied its log; it lets nobody in until then.
+    const own = this.#c.map().clusterId
+    const isForeign = typeof clusterId === 'string' && clusterId !== '' && own !== '' && clusterId !== own
     const foreign = {status: 'refused', reason: 'it belongs to another cluster'}
     sendJson(
       link,
