@@ -59,7 +59,7 @@ function isUnknownProtocol(reply: ErrorReply): boolean {
   return /^NOPROTO |^ERR unknown command/i.test(reply.text)
 }
 
-export function refusal(reply: Pick<ErrorReply, 'text'>, user?: string): KvError {
+function refusal(reply: Pick<ErrorReply, 'text'>, user?: string): KvError {
   const hint = 'Give the password with --password-file FILE or in KV_PASSWORD, and with --user NAME whose it is.'
   if (reply.text.startsWith('NOAUTH')) return new KvError('E_AUTH', 'The node wants a password.', hint)
   if (reply.text.startsWith('WRONGPASS')) {

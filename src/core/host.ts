@@ -98,7 +98,8 @@ export interface ShutdownOptions {
 export interface UsersFile {
   readonly path: string
   read(): string | Error
-  write(text: string): Error | null
+  /** `done` is called later, when the file is durable or has failed. Writes happen in order. */
+  write(text: string, done: (error: Error | null) => void): void
 }
 
 export interface Host {

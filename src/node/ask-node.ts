@@ -11,6 +11,8 @@ import type {Users} from '../core/acl/users.ts'
 import type {NodeOptions} from './options.ts'
 import type {Certificates} from './tls/certificates.ts'
 
+const SAME_SECRET = 'start it with the --password-file and the --secret-file of the other nodes'
+
 /** What a node has to show. */
 export interface NodeAccess {
   readonly users: Pick<Users, 'nodePassword' | 'nodeProof' | 'storedDefault'>
@@ -63,8 +65,6 @@ export async function askNode(
     return ask(second!).catch(() => Promise.reject(new KvError('E_AUTH', error.message, SAME_SECRET)))
   })
 }
-
-const SAME_SECRET = 'start it with the --password-file and the --secret-file of the other nodes'
 
 async function connect(
   address: Address,

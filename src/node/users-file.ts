@@ -1,9 +1,9 @@
-/** The file of --acl-file. It is small and seldom used, so the engine waits for it. */
-import {readFileSync, realpathSync, renameSync, rmSync, statSync, writeFileSync} from 'node:fs'
+/** The file of --acl-file. It is small and seldom read, so the engine waits for that; not for a write, which syncs. */
+import {readFileSync, statSync} from 'node:fs'
 import {savedText, strangeWords} from '../base/saved-text.ts'
 import {USERS_BYTES_MAX} from '../constants.ts'
-import {parseUsers} from '../core/acl/users-file.ts'
-import {describeErrno} from '../disk/durable-file.ts'
+import {readUsers} from '../core/acl/users-file.ts'
+import {describeErrno, replaceFile} from '../disk/durable-file.ts'
 import {KvError} from '../errors.ts'
 import type {CommandTable} from '../core/command/command-table.ts'
 import type {UsersFile} from '../core/host.ts'
@@ -13,7 +13,19 @@ import type {StoredUser} from '../record/catalog.ts'
 const FILE_BYTES_MAX = 4 * USERS_BYTES_MAX
 
 export function usersFileAt(path: string): UsersFile {
-  return {path, read: () => read(path), write: (text) => write(path, Buffer.from(text, 'latin1'))}
+  let writes = Promise.resolve()
+  return {
+    path,
+    read: () => read(path),
+    write(text, done) {
+      writes = writes
+        .then(() => replaceFile(path, Buffer.from(text, 'latin1')))
+        .then(
+          () => done(null),
+          (error: unknown) => done(new Error(`it cannot be written: ${describeErrno(error)}`)),
+        )
+    },
+  }
 }
 
 function read(path: string): string | Error {
@@ -28,24 +40,9 @@ function read(path: string): string | Error {
   }
 }
 
-function write(path: string, bytes: Buffer): Error | null {
-  let temporary = ''
-  try {
-    const target = statSync(path, {throwIfNoEntry: false}) ? realpathSync(path) : path
-    temporary = `${target}.tmp-${process.pid}`
-    writeFileSync(temporary, bytes, {mode: 0o600, flush: true})
-    renameSync(temporary, target)
-    return null
-  } catch (error) {
-    if (statSync(temporary, {throwIfNoEntry: false})) rmSync(temporary)
-    return new Error(`it cannot be written: ${describeErrno(error)}`)
-  }
-}
-
 /** Errors: E_USAGE. */
 export function requireUsers(file: UsersFile, table: CommandTable): readonly StoredUser[] {
-  const text = file.read()
-  const users = text instanceof Error ? text.message : parseUsers(text, table)
+  const users = readUsers(file, table)
   if (typeof users !== 'string') return users
   const hint = 'A line is: user NAME on >PASSWORD ~* &* +@all. An empty file will do.'
   throw new KvError('E_USAGE', `--acl-file ${file.path}: ${Buffer.from(users, 'latin1').toString()}.`, hint)

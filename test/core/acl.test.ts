@@ -182,14 +182,23 @@ test('SAVE and LOAD give the same users, and a file with a mistake changes none'
   const {stage, admin} = withUser('%R~* %W~* ~a &c db=3 +@read -get +select|1 (~x +set) >two')
   let text = ''
   expect(say(admin, 'ACL LOAD')).toMatch(/--acl-file/)
-  stage.usersFile = {path: 'users.acl', read: () => text, write: (written) => ((text = written), null)}
+  const writes: ((error: Error | null) => void)[] = []
+  stage.usersFile = {
+    path: 'users.acl',
+    read: () => text,
+    write: (written, done) => ((text = written), writes.push(done)),
+  }
   const before = say(admin, 'ACL LIST')
-  expect(['ACL SAVE', 'ACL DELUSER u', 'ACL SETUSER v', 'ACL LOAD'].map((line) => say(admin, line))).toEqual([
-    'OK',
-    1,
-    'OK',
-    'OK',
-  ])
+  for (const [error, reply] of [
+    [new Error('it is full'), 'ERR users.acl: it is full'],
+    [null, 'OK'],
+  ] as const) {
+    admin.send('ACL', 'SAVE')
+    expect(admin.replies()).toEqual([])
+    writes.pop()!(error)
+    expect(JSON.stringify(admin.replies())).toContain(reply)
+  }
+  expect(['ACL DELUSER u', 'ACL SETUSER v', 'ACL LOAD'].map((line) => say(admin, line))).toEqual([1, 'OK', 'OK'])
   expect(say(admin, 'ACL LIST')).toEqual(before)
   for (const [wrong, words] of [
     ['# note\n\nuser a on\nuser a off', "line 4: Duplicate user 'a'"],

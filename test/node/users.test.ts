@@ -1,5 +1,5 @@
 /** Users are the cluster's: on every node at once, through tunnels, and after every kind of restart. */
-import {readdirSync, readFileSync, statSync, writeFileSync} from 'node:fs'
+import {mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, onTestFinished, test} from 'vitest'
 import {passwordHash} from '../../src/base/password-hash.ts'
@@ -139,6 +139,17 @@ test('a node that is told to join has the users of that cluster at once, also fo
     members: null,
   })
   expect(await early.call('PING')).toBe(NO_AUTH)
+})
+
+test('ACL SAVE of several clients at once is answered to each, and one that fails says why', async () => {
+  const path = aclFile('')
+  const node = await liveNode({aclFile: path})
+  const clients = await Promise.all([1, 2, 3].map(() => connectTo(node)))
+  expect(await Promise.all(clients.map((client) => client.call('ACL', 'SAVE')))).toEqual([OK, OK, OK])
+  expect(readFileSync(path, 'utf8')).toMatch(/^user default on /)
+  rmSync(path)
+  mkdirSync(path)
+  expect(await clients[0]!.call('ACL', 'SAVE')).toMatch(/cannot be written: it is not a file/)
 })
 
 test('a file of users is read as people save it, or refused with its line', async () => {

@@ -3,14 +3,14 @@ import {DEFAULT_USER} from '../../base/user-names.ts'
 import {USERS_BYTES_MAX} from '../../constants.ts'
 import {requestFrom} from '../../resp/request-decoder.ts'
 import {CATEGORIES, categoriesOf} from '../command/categories.ts'
-import {ERR_NOT_INTEGER} from '../command/context.ts'
+import {ERR_NOT_INTEGER, WAITING} from '../command/context.ts'
 import {withSubcommands} from '../command/handlers.ts'
 import {helpReply} from '../command/help.ts'
 import {subcommandSyntax} from '../command/unknown.ts'
 import {ACL_SPEC} from './acl-specs.ts'
 import {changeUsers, editOf} from './change-users.ts'
 import {lackOf, lackText, userOf} from './guard.ts'
-import {nameProblem, parseUsers, userLine} from './users-file.ts'
+import {nameProblem, readUsers, userLine} from './users-file.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {CommandSpec} from '../command/command.ts'
 import type {Context} from '../command/context.ts'
@@ -159,18 +159,20 @@ function dryrun(c: Context): void {
 function load(c: Context): void {
   const file = c.engine.host.usersFile
   if (file === null) return c.fail(NO_FILE)
-  const text = file.read()
-  const users = text instanceof Error ? text.message : parseUsers(text, c.engine.table)
+  const users = readUsers(file, c.engine.table)
   if (typeof users === 'string') return c.fail(`ERR ${file.path}: ${users}; no user was changed`)
   changeUsers(c, () => users)
 }
 
 function save(c: Context): void {
-  const file = c.engine.host.usersFile
+  const {session} = c
+  const {host, users} = c.engine
+  const file = host.usersFile
   if (file === null) return c.fail(NO_FILE)
-  const error = file.write(c.engine.users.all.map((user) => `${userLine(user)}\n`).join(''))
-  if (error === null) c.out.ok()
-  else c.fail(`ERR ${file.path}: ${error.message}`)
+  file.write(users.all.map((user) => `${userLine(user)}\n`).join(''), (error) =>
+    host.complete(session, (out) => (error === null ? out.ok() : out.error(`ERR ${file.path}: ${error.message}`))),
+  )
+  c.verdict = WAITING
 }
 
 export const ACL_COMMAND: CommandSpec = withSubcommands(ACL_SPEC, {

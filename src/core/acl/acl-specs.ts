@@ -48,7 +48,7 @@ export const ACL_SPEC: CommandSpec = {
       {name: 'arg', type: 'string', optional: true, multiple: true},
     ]),
     sub('load', 2, ADMIN, "Replaces the cluster's users by those in this node's --acl-file."),
-    sub('save', 2, ADMIN, "Writes the cluster's users into this node's --acl-file."),
+    sub('save', 2, [...ADMIN, 'no_multi'], "Writes the cluster's users into this node's --acl-file."),
     sub('help', 2, ['loading', 'stale'], 'Gives this text.'),
   ],
 }

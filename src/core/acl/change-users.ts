@@ -26,8 +26,9 @@ export function changeUsers(c: Context, edit: Edit, answer?: (out: ReplyWriter) 
       ({users, version, tokens}) => {
         if (tokens.includes(token)) return null
         const wanted = edit(users)
-        const problem = typeof wanted === 'string' ? wanted : usersProblem(wanted, engine.table)
-        if (problem !== null || typeof wanted === 'string') throw new Refusal(`ERR ${problem}`)
+        if (typeof wanted === 'string') throw new Refusal(`ERR ${wanted}`)
+        const problem = usersProblem(wanted, engine.table)
+        if (problem !== null) throw new Refusal(`ERR ${problem}`)
         const [before, after] = [new Set(users), new Set(wanted)]
         const removed = users.filter((user) => !after.has(user)).map(({name}) => name)
         return {type: 'users', version, token, removed, added: wanted.filter((user) => !before.has(user))}

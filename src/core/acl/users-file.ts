@@ -6,6 +6,7 @@ import {User} from './user.ts'
 import {STORED_DEFAULT, UserRules} from './user-rules.ts'
 import type {StoredUser} from '../../record/catalog.ts'
 import type {CommandTable} from '../command/command-table.ts'
+import type {UsersFile} from '../host.ts'
 
 const LOCKED_OUT =
   'this would leave no user who can log in and change users. Make one first: kv user set admin on allcommands allkeys allchannels --generate-password'
@@ -35,7 +36,9 @@ export function usersProblem(users: readonly StoredUser[], table: CommandTable):
 }
 
 /** A string says what is wrong, and where. */
-export function parseUsers(text: string, table: CommandTable): readonly StoredUser[] | string {
+export function readUsers(file: UsersFile, table: CommandTable): readonly StoredUser[] | string {
+  const text = file.read()
+  if (text instanceof Error) return text.message
   const users = new Map<string, StoredUser>()
   for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
     const [keyword, name, ...words] = line.split(/[ \t]+/).filter(Boolean)

@@ -2,8 +2,7 @@
  * The entry node's end of a session of the standalone port. Requests go to the engine; one that it calls ELSEWHERE goes to the courier, and so do those for the
  * same database behind it. Any other waits until these are answered, so that replies and effects keep their order. Hot path: `npm run bench:standalone`.
  */
-import {userOf} from '../../core/acl/guard.ts'
-import {ALLOWED} from '../../core/acl/selector.ts'
+import {lackOf, userOf} from '../../core/acl/guard.ts'
 import {CROSSES_DATABASES, IS_BLOCKING, IS_TRANSACTION_CONTROL, USES_DATABASE} from '../../core/command/command.ts'
 import {DONE, ELSEWHERE, PARKED} from '../../core/command/context.ts'
 import {isElsewhere, transactionDatabase} from '../../core/database/route.ts'
@@ -136,7 +135,7 @@ export class Forwarder implements Router, Addressee {
     const user = userOf(this.#engine, session)
     if (!session.isAuthenticated || user.mayDoAll) return session.isAuthenticated
     const isWhole = command.subcommands === null && command.acceptsArity(request.argc)
-    return isWhole && user.check(command, request, session.database, this.#engine.databases.count) === ALLOWED
+    return isWhole && lackOf(user, command, request, session.database, this.#engine.databases.count) === null
   }
 
   /** The request has waited for a key on this node, and goes on at the next master. */
