@@ -75,7 +75,9 @@ function isPermitted(c: Context, command: Command): boolean {
     return (command.bits & IS_NO_AUTH) !== 0 || isOpenSentinelTalk(c) || refuse(c, 'NOAUTH Authentication required.')
   // By the error that follows, clients learn which kind of port this is.
   if (session.database !== NO_DATABASE && ASKS_FOR_CLUSTER.has(command.fullName)) return true
-  const why = denial(c, command, c.request)
+  session.lastCommand = command.fullName
+  const database = session.queuedDatabase === NO_DATABASE ? session.database : session.queuedDatabase
+  const why = denial(c, command, c.request, session.inTransaction ? 'multi' : 'toplevel', database)
   return why === null || refuseOrAbort(c, `NOPERM ${why}`)
 }
 

@@ -90,5 +90,5 @@ export class BlockedRequests implements BlockingPort {
 
 /** Its user may have lost the right while it waited. */
 function deniedNow(c: Context): string | null {
-  return denial(c, c.command, c.session.database === NO_DATABASE ? c.request : untagged(c))
+  return denial(c, c.command, c.session.database === NO_DATABASE ? c.request : untagged(c), 'toplevel')
 }

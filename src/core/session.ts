@@ -97,6 +97,8 @@ export class Session implements Watcher {
   queuedBytes = 0
   /** Bucket of the queued keys, NO_BUCKET or MANY_BUCKETS. */
   transactionBucket = NO_BUCKET
+  /** What the last SELECT in the queue will select, or NO_DATABASE. */
+  queuedDatabase = NO_DATABASE
 
   /** What it was sent and has not read, and what waits to be sent, bytes: as of the last second. */
   owedBytes = 0

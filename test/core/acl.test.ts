@@ -159,6 +159,14 @@ describe('databases', () => {
     expect(user.call('EVAL', "redis.call('select', 0) return redis.call('get', 'k')", 0)).toMatch(/access database/)
   })
 
+  test('in a transaction each command is judged by the database that it will run in', () => {
+    const {user} = withUser('+@transaction +select (db=0 +set ~*) (db=2 +get ~*)', 0)
+    const replies = (lines: string): Plain[] => lines.split(', ').map((line) => say(user, line))
+    expect(replies('MULTI, SELECT 2, SET k v').at(-1)).toMatch(/no permissions to run the 'set' command/)
+    expect(replies('DISCARD, MULTI, SET k v, EXEC').at(-1)).toEqual(['OK'])
+    expect(replies('MULTI, SELECT 2, GET k, EXEC')).toEqual(['OK', 'QUEUED', 'QUEUED', ['OK', null]])
+  })
+
   test('and nothing on the cluster port, where tags lead into all', () => {
     const {user} = withUser('+@all ~* db=0,1')
     for (const line of ['GET {3}k', 'KEYS *', 'CLUSTER GETKEYSINSLOT 1 1'])
@@ -174,8 +182,15 @@ test('ACL LOG counts what is alike in one entry, and INFO all', () => {
   const entries = (say(admin, 'ACL LOG') as Plain[][]).map((entry) => [1, 3, 7, 9].map((i) => entry[i]).join(' '))
   expect(entries).toEqual(['1 key a u', '1 auth AUTH u', '2 key a u', '1 command set u'])
   expect(say(admin, 'INFO stats')).toMatch(/denied_auth:1\r\n.*denied_cmd:1\r\n.*denied_key:3/)
-  expect([say(admin, 'CONFIG SET acllog-max-len 1'), say(admin, 'ACL LOG')]).toEqual(['OK', [expect.anything()]])
+  expect([say(admin, 'CONFIG SET acllog-max-len 1'), say(admin, 'ACL LOG')]).toMatchObject(['OK', {length: 4}])
+  say(user, 'DEL a')
+  expect(say(admin, 'ACL LOG')).toEqual([expect.arrayContaining([expect.stringContaining(' cmd=del ')])])
   expect([say(admin, 'ACL LOG RESET'), say(admin, 'ACL LOG')]).toEqual(['OK', []])
+})
+
+test("rules for Redis may name any of DEBUG's words", () => {
+  const {user} = withUser('+debug|digest +debug|reload')
+  expect(say(user, 'DEBUG SLEEP 0')).toMatch(/^-NOPERM/)
 })
 
 test('SAVE and LOAD give the same users, and a file with a mistake changes none', () => {

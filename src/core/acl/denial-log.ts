@@ -30,17 +30,9 @@ export class DenialLog {
   /** The newest first. */
   entries: LoggedDenial[] = []
   readonly counts = new Map<Reason, number>()
-  #lengthMax = ACL_LOG_LENGTH_DEFAULT
+  /** A smaller one holds from the next denial on. */
+  lengthMax = ACL_LOG_LENGTH_DEFAULT
   #nextId = 0
-
-  get lengthMax(): number {
-    return this.#lengthMax
-  }
-
-  set lengthMax(length: number) {
-    this.#lengthMax = length
-    this.entries.splice(length)
-  }
 
   add(denial: Denial): void {
     const {entries} = this
@@ -51,6 +43,6 @@ export class DenialLog {
     const index = entries.slice(0, GROUP_ENTRIES).findIndex((one) => isAlike(one) && Math.abs(at - one.at) <= GROUP_MS)
     const {id, count, firstAt} = index < 0 ? {id: this.#nextId++, count: 0, firstAt: at} : entries.splice(index, 1)[0]!
     entries.unshift({...denial, id, count: count + 1, firstAt})
-    entries.splice(this.#lengthMax)
+    entries.splice(this.lengthMax)
   }
 }

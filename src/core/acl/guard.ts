@@ -51,7 +51,7 @@ export function denial(
   c: Context,
   command: Command,
   request: Request,
-  context: Denial['context'] = c.session.inTransaction ? 'multi' : 'toplevel',
+  context: Denial['context'],
   database = c.session.database,
 ): string | null {
   const user = userOf(c.engine, c.session)

@@ -17,11 +17,11 @@ import type {CommandTable} from '../command/command-table.ts'
 
 /** A verdict is one of these plus the index of the argument that is the reason. Of several denials the greatest is told, as in Redis. */
 export const ALLOWED = 0
-export const NO_COMMAND = 1 << 26
-const NO_DATABASE_ACCESS = 2 << 26
+const NO_DATABASE_ACCESS = 1 << 26
+export const NO_COMMAND = 2 << 26
 export const NO_KEY = 3 << 26
 export const NO_CHANNEL = 4 << 26
-export const ARGUMENT_MASK = NO_COMMAND - 1
+export const ARGUMENT_MASK = NO_DATABASE_ACCESS - 1
 
 /** What is to be looked at in a request, beside READ and WRITE: the most that one of its keys can need. */
 const KEYS = 4

@@ -30,7 +30,7 @@ export function lackOf(command: string): string | undefined {
 }
 
 const SUBCOMMANDS =
-  /^(module\|(load|loadex|unload)|cluster\|((add|del)slots(range)?|bumpepoch|flushslots|replicate|reset|saveconfig|set-config-epoch|setslot))$/
+  /^(debug\|[^|]+|module\|(load|loadex|unload)|cluster\|((add|del)slots(range)?|bumpepoch|flushslots|replicate|reset|saveconfig|set-config-epoch|setslot))$/
 
 /** True for `name` or `name|subcommand` that Redis has and kv lacks: rules for users that were written for Redis name them. */
 export function isMissing(fullName: string): boolean {

@@ -4,6 +4,7 @@ import {copyRequest} from '../../resp/request-decoder.ts'
 import type {Request} from '../../resp/request-decoder.ts'
 import type {Command} from '../command/command.ts'
 import type {Context} from '../command/context.ts'
+import {indexAt} from '../database/reach.ts'
 import {MANY_BUCKETS, NO_BUCKET, NO_DATABASE} from '../session.ts'
 
 /** What a queued command takes beside its bytes, and each of its arguments, about. */
@@ -13,6 +14,10 @@ const ARGUMENT_BYTES = 16
 /** Queues the request of a session in MULTI; its checks were made. That all keys share a bucket is checked by EXEC, as in Redis. */
 export function queueCommand(context: Context, command: Command): void {
   const {session, request} = context
+  if (command.fullName === 'select' && session.database !== NO_DATABASE) {
+    const index = indexAt(request, 1, context.engine.databases.count)
+    if (index >= 0) session.queuedDatabase = index
+  }
   // It will not be executed: not worth the memory.
   if (session.isTransactionBad || session.isDirty) return context.out.queued()
   session.queuedBytes += requestBytes(request)
@@ -49,6 +54,7 @@ export function endTransaction(context: Pick<Context, 'session' | 'effects'>): v
   session.queue = []
   session.queuedBytes = 0
   session.transactionBucket = NO_BUCKET
+  session.queuedDatabase = NO_DATABASE
   endWatches(context)
 }
 
