@@ -1,8 +1,7 @@
 import {Flags} from '@oclif/core'
 import {formatAddress} from '../../src/base/address.ts'
 import {BaseCommand} from '../../src/cli/base-command.ts'
-import {problemsOf} from '../../src/cli/cluster-check.ts'
-import {askedOf, clusterFlags} from '../../src/cli/cluster-flags.ts'
+import {clusterFlags, problemsFor} from '../../src/cli/cluster-flags.ts'
 import {withCluster} from '../../src/cli/cluster-link.ts'
 import {problemLines} from '../../src/cli/cluster-report.ts'
 import {confirm} from '../../src/cli/confirm.ts'
@@ -67,7 +66,7 @@ export default class ClusterRecover extends BaseCommand {
       untilInterrupted((signal) => untilRecovered(link, plan, {timeoutMs, signal})),
     )
     this.print('\nThe cluster goes on. What it lacks:')
-    this.print(problemLines(problemsOf(state, askedOf({...flags, node}, plan.from.address)), this.style))
+    this.print(problemLines(problemsFor(state, {...flags, node}, plan.from.address), this.style))
     return {...document, recovered: true}
   }
 }

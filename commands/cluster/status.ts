@@ -1,5 +1,4 @@
-import {askedOf, clusterFlags} from '../../src/cli/cluster-flags.ts'
-import {problemsOf} from '../../src/cli/cluster-check.ts'
+import {clusterFlags, problemsFor} from '../../src/cli/cluster-flags.ts'
 import {healthOf, membersTable, problemLines, summaryLines} from '../../src/cli/cluster-report.ts'
 import {databasesTable, listDatabases} from '../../src/cli/databases.ts'
 import {prose} from '../../src/cli/prose.ts'
@@ -29,7 +28,7 @@ export default class ClusterStatus extends WatchCommand {
     const {flags} = await this.parse(ClusterStatus)
     return this.show(flags, async (link) => {
       const state = await link.state()
-      const problems = problemsOf(state, askedOf(flags, link.address))
+      const problems = problemsFor(state, flags, link.address)
       const health = healthOf(problems)
       const parts = [summaryLines(state, problems, this.style), membersTable(state, this.style, this.columns)]
       const databases = await listDatabases(state, link)

@@ -1,6 +1,6 @@
 import {Flags} from '@oclif/core'
-import {hiddenProblems, problemsOf} from '../../src/cli/cluster-check.ts'
-import {askedOf, clusterFlags} from '../../src/cli/cluster-flags.ts'
+import {hiddenProblems} from '../../src/cli/cluster-check.ts'
+import {clusterFlags, problemsFor} from '../../src/cli/cluster-flags.ts'
 import {prose} from '../../src/cli/prose.ts'
 import {listNodes} from '../../src/cli/node-figures.ts'
 import {shownCommand} from '../../src/cli/cluster-report.ts'
@@ -38,7 +38,7 @@ export default class NodeList extends WatchCommand {
       const state = await link.state()
       const rows = await listNodes(state, link.access, link.address)
       const silent = rows.flatMap(({error}) => (error ? [error.message] : []))
-      const problems = hiddenProblems(problemsOf(state, askedOf(flags, link.address)))
+      const problems = hiddenProblems(problemsFor(state, flags, link.address))
       const notes = [...silent, ...problems.map(({text, command}) => `${text} ${shownCommand(command)}`)]
       return {
         text: nodesTable(state, rows, this.style, flags.wide ? Infinity : this.columns),

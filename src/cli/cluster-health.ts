@@ -1,7 +1,7 @@
 /** All problems of a cluster, from one node's description and every node's own words: once, or until there are none. */
 import {setTimeout as sleep} from 'node:timers/promises'
-import {askMembers, disagreements, lacksNotes, problemsOf, type Problem} from './cluster-check.ts'
-import {askedOf} from './cluster-flags.ts'
+import {askMembers, disagreements, lacksNotes, type Problem} from './cluster-check.ts'
+import {problemsFor, withAccess} from './cluster-flags.ts'
 import {Progress} from './progress.ts'
 import {untilInterrupted, untilState} from './watch-cluster.ts'
 import {KvError} from '../errors.ts'
@@ -29,7 +29,8 @@ export async function checkCluster(link: ClusterLink, flags: ConnectFlags): Prom
 
 async function checkState(state: ClusterState, link: ClusterLink, flags: ConnectFlags): Promise<Checked> {
   const witnesses = await askMembers(state, link.access)
-  const problems = [...problemsOf(state, askedOf(flags, link.address)), ...disagreements(state, witnesses)]
+  const others = disagreements(state, witnesses).map((problem) => withAccess(problem, flags))
+  const problems = [...problemsFor(state, flags, link.address), ...others]
   return {state, problems, notes: lacksNotes(witnesses)}
 }
 

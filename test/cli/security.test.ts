@@ -5,7 +5,9 @@
  */
 import {readFileSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
-import {expect, onTestFinished, test} from 'vitest'
+import {expect, onTestFinished, test, vi} from 'vitest'
+import {withAccess} from '../../src/cli/cluster-flags.ts'
+import {addContext} from '../../src/cli/contexts.ts'
 import {isSecret} from '../../src/repl/history.ts'
 import {Authority, tlsFlags} from '../support/certificates.ts'
 import {tempDir} from '../support/temp.ts'
@@ -84,6 +86,21 @@ test('commands reach the cores of a node by TLS, with a certificate as their use
   expect(JSON.parse(await say('kv bench --seconds 1 --keys 100 --json'))).toMatchObject({errors: 0})
   await say(`kv log replay ${join(folder, 'data/log')} --to ${at} ${access} --mode overwrite`)
 }, 180_000)
+
+test('a command that is suggested gets in as the one that suggests it', () => {
+  onTestFinished(() => void vi.unstubAllEnvs())
+  vi.stubEnv('XDG_CONFIG_HOME', tempDir('suggested').path)
+  const flags = {node: 'a:1', context: 'prod', user: 'ada', ca: '/my ca.pem', 'password-file': '/pw', tls: true}
+  const shown = (command: string): string => withAccess({kind: '', severity: 'risk', text: '', command}, flags).command
+  const access = "--user ada --password-file /pw --ca '/my ca.pem'"
+  expect(shown('kv buckets rebalance')).toBe(`kv buckets rebalance ${access}`)
+  expect(shown('kv exec --node b:1 TIME')).toBe(`kv exec ${access} --node b:1 TIME`)
+  addContext('prod', flags)
+  for (const whole of ['kv buckets rebalance', 'kv node remove 1 --context prod', 'kv node start --join a:1'])
+    expect(shown(whole)).toBe(whole)
+  vi.stubEnv('KV_USER', 'ada')
+  expect(shown('kv cluster check --node b:1')).toBe("kv cluster check --node b:1 --password-file /pw --ca '/my ca.pem'")
+})
 
 test('a password among the arguments is not in the list of processes, nor in the history of the console', async () => {
   const {port} = await start()
