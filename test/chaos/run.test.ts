@@ -101,7 +101,8 @@ describe.concurrent('a run', () => {
 
   test('finds writes that were acknowledged and lost, and keeps what shows it', async () => {
     const meddle: Trial['meddle'] = ({cluster}) => (cluster.switches.loseEvery = LOSE_EVERY)
-    const {record, calls} = await runTrial({settings: {keys: FEW_KEYS}, meddle})
+    // The finding ends it. One that comes only after a run's time is over finds the cluster healed.
+    const {record, calls} = await runTrial({settings: {keys: FEW_KEYS, durationMs: 30_000}, meddle})
     expect(record.verdict).toBe('violation')
     expect(record.findings[0]!.operations.length).toBeGreaterThan(1)
     expect(calls).toEqual(['start', 'freeze'])
