@@ -13,6 +13,9 @@ import {tempDir} from '../support/temp.ts'
 import {waitFor, within} from '../support/wait.ts'
 import type {RunRecord} from '../../src/chaos/run-record.ts'
 
+/** For runs that are not about what load does: the default keeps two cores busy. */
+const LIGHT = ['--clients', '20', '--rate', '400', '--keys', '300']
+
 interface Run {
   readonly child: Child
   readonly folder: string
@@ -50,7 +53,7 @@ test('a right cluster passes, and all that is looked at is in order', async () =
 })
 
 test('clients that know no cluster pass while the masters of their databases are killed and cut off', async () => {
-  const load = ['--nodes', '3', '--clients', '20', '--rate', '400', '--keys', '300']
+  const load = ['--nodes', '3', ...LIGHT]
   const run = startChaos('--standalone', '--seconds', '10', '--every', '3s', '--faults', 'kill,move,partition', ...load)
   expect(await run.child.exited, run.child.stdout()).toBe(0)
   expect(recordOf(run).command).toContain('--standalone')
@@ -61,7 +64,7 @@ test('a machine whose wall clock is set forward again and again is no violation:
   // In every process of the run: 200 ms each 2 s.
   const source = 'const now = Date.now; Date.now = () => now() + 200 * Math.floor((now() % 1e7) / 2e3)'
   const env = {NODE_OPTIONS: `--import data:text/javascript,${encodeURIComponent(source)}`}
-  const run = startChaosIn(env, '--seconds', '20', '--every', '5s', '--nodes', '3', '--faults', 'pause')
+  const run = startChaosIn(env, '--seconds', '20', '--every', '5s', '--nodes', '3', '--faults', 'pause', ...LIGHT)
   expect(await run.child.exited, run.child.stdout()).toBe(0)
   // The machine's own clock may be slewed meanwhile: by 10 ms between two steps was seen.
   const steps = recordOf(run).events.map(({text}) =>
@@ -102,7 +105,7 @@ async function tokenOf({folder}: Run): Promise<string> {
 
 describe('nothing survives it', () => {
   test('when it is interrupted: it heals, reports and ends', async () => {
-    const run = startChaos('--minutes', '5', '--every', '2s', '--nodes', '3', '--faults', 'kill,stop')
+    const run = startChaos('--minutes', '5', '--every', '2s', '--nodes', '3', '--faults', 'kill,stop', ...LIGHT)
     const token = await tokenOf(run)
     await waitFor('faults begin', () => run.child.stderr().includes('running') || undefined, {timeoutMs: 90_000})
     run.child.process.kill('SIGINT')
@@ -126,7 +129,7 @@ describe('nothing survives it', () => {
   test('when its terminal is closed: it heals, reports and ends', async () => {
     const folder = join(tempDir('chaos').path, 'report')
     // `script` gives it a terminal of its own, of 0 columns; the process is the leader of its session.
-    const flags = `--minutes 5 --every 2s --nodes 3 --faults kill,stop --seed 7 --report ${folder}`
+    const flags = `--minutes 5 --every 2s --nodes 3 --faults kill,stop --seed 7 ${LIGHT.join(' ')} --report ${folder}`
     const line = `echo pid $$; exec ${join(REPO_ROOT, 'bin/kv')} chaos ${flags}`
     const child = startChild('script', ['-qec', line, '/dev/null'])
     const run = {child, folder}
@@ -143,7 +146,7 @@ describe('nothing survives it', () => {
   })
 
   test('when nobody reads what it says: it goes on to its end', async () => {
-    const run = startChaos('--seconds', '12', '--every', '2s', '--nodes', '3', '--faults', 'kill')
+    const run = startChaos('--seconds', '12', '--every', '2s', '--nodes', '3', '--faults', 'kill', ...LIGHT)
     run.child.process.stdout!.destroy()
     run.child.process.stderr!.destroy()
     expect(await run.child.exited).toBe(0)

@@ -113,7 +113,7 @@ describe.each([
   })
 
   test('runs the tester', async () => {
-    const {exit, stdout, stderr} = await kv('chaos', '--seconds', '20', '--seed', '1')
+    const {exit, stdout, stderr} = await kv('chaos', '--seconds', '20', '--seed', '1', '--nodes', '3', '--rate', '400')
     expect([exit, stdout + stderr]).toEqual([0, expect.stringContaining('PASS')])
   })
 })
