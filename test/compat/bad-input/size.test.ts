@@ -60,10 +60,12 @@ describe('very large requests', () => {
   })
 
   it('a map of half a million fields in one request', async () => {
+    // Made first: the bystander lives in this process, and would wait for it.
+    const fields = Array.from({length: 500_000}, (_, i) => `f${i}`).flatMap((field) => [field, 'v'])
+    const request = encodeCommand(['HSET', 'huge', ...fields])
     const service = await besideBystander(subject.port, () =>
       withConnection(subject.port, async (connection) => {
-        const fields = Array.from({length: 500_000}, (_, i) => `f${i}`).flatMap((field) => [field, 'v'])
-        connection.write(encodeCommand(['HSET', 'huge', ...fields]))
+        connection.write(request)
         expect((await connection.reply(30_000)).toString()).toBe(':500000\r\n')
         expect(await connection.call('HLEN', 'huge')).toBe(':500000\r\n')
         expect(await connection.call('DEL', 'huge')).toBe(':1\r\n')
