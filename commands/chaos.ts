@@ -1,8 +1,8 @@
 import {Flags} from '@oclif/core'
-import {accessFlags, wholeNumber} from '../src/cli/flags.ts'
-import {BaseCommand} from '../src/cli/base-command.ts'
-import {outliveReader} from '../src/cli/pipe.ts'
-import {prose} from '../src/cli/prose.ts'
+import {accessFlags, wholeNumber} from '../src/cli/framework/flags.ts'
+import {BaseCommand} from '../src/cli/framework/base-command.ts'
+import {outliveReader} from '../src/cli/output/closed-pipe.ts'
+import {prose} from '../src/cli/framework/help-text.ts'
 import type {EXIT} from '../src/errors.ts'
 
 const DRIVERS = ['kv', 'sim', 'redis'] as const
@@ -116,7 +116,7 @@ export default class Chaos extends BaseCommand {
     const {flags} = await this.parse(Chaos)
     outliveReader()
     // The tester brings the client, the checker and the simulator, which no other command should load.
-    const {planChaos, runChaos} = await import('../src/chaos/main.ts')
+    const {planChaos, runChaos} = await import('../src/verify/chaos/main.ts')
     const plan = planChaos({...flags, plants: flags.plant ?? []}, this.config.version)
     const {lines, json, exitCode} = await runChaos(plan, this.errorStyle)
     for (const line of lines) this.print(line)

@@ -1,10 +1,10 @@
 import {readFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {Args} from '@oclif/core'
-import {BaseCommand} from '../src/cli/base-command.ts'
+import {BaseCommand} from '../src/cli/framework/base-command.ts'
 import {SHELLS} from '../src/cli/completion/grammar.ts'
 import {FILE_NAMES, INSTALL_HINTS} from '../src/cli/completion/scripts.ts'
-import {prose} from '../src/cli/prose.ts'
+import {prose} from '../src/cli/framework/help-text.ts'
 
 export default class Completion extends BaseCommand {
   static override summary = 'Print what a shell needs to complete commands of kv with Tab.'

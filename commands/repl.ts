@@ -1,10 +1,10 @@
 import {Flags} from '@oclif/core'
-import {BaseCommand} from '../src/cli/base-command.ts'
-import {clusterFlags} from '../src/cli/cluster-flags.ts'
-import {dataTarget} from '../src/cli/data-target.ts'
-import {databaseFlags} from '../src/cli/flags.ts'
-import {outliveReader} from '../src/cli/pipe.ts'
-import {prose} from '../src/cli/prose.ts'
+import {BaseCommand} from '../src/cli/framework/base-command.ts'
+import {clusterFlags} from '../src/cli/connection/cluster-flags.ts'
+import {dataTarget} from '../src/cli/connection/data-target.ts'
+import {databaseFlags} from '../src/cli/framework/flags.ts'
+import {outliveReader} from '../src/cli/output/closed-pipe.ts'
+import {prose} from '../src/cli/framework/help-text.ts'
 import {EXIT} from '../src/errors.ts'
 
 export default class Repl extends BaseCommand {

@@ -8,18 +8,19 @@ const LINES_MAX = 400
 /** Longer files, each with the reason why it is one idea. */
 const LONG_FILES: Readonly<Record<string, string>> = {
   'src/constants.ts': 'every limit in one place, with the relations between them',
-  'src/node/cluster-driver.ts':
+  'src/node/cluster/cluster-driver.ts':
     'every way in which the cluster core begins, ends and begins anew, beside what it is given and asks for',
-  'src/core/cluster/cluster-map.ts':
+  'src/core/cluster/map/cluster-map.ts':
     'every entry of the agreed log and its condition, beside the lines that they change',
-  'src/node/connection.ts': 'one state machine on the hot path: a session is served, waits, is answered and ends',
+  'src/node/clients/connection.ts':
+    'one state machine on the hot path: a session is served, waits, is answered and ends',
   'src/core/engine.ts': 'joins all parts of the engine: the only file that knows all',
   'src/core/replication/master.ts': 'the life of a bucket at its master, one transition after the other',
   'src/core/keyspace/dict.ts': 'one table with linear hashing: find, grow, shrink and scan share its layout',
   'src/core/types/map/map-store.ts': 'both encodings of a map behind one set of operations',
   'src/core/keyspace/memory.ts': 'the allocator: pages, size classes and extents refer to each other',
-  'test/core/cluster/cluster-map.test.ts': 'every entry of the agreed log, when it holds and when it is void',
-  'test/node/node-clients.test.ts': 'everything that a client can do to a node, against one live node',
+  'test/core/cluster/map/cluster-map.test.ts': 'every entry of the agreed log, when it holds and when it is void',
+  'test/node/clients/clients.test.ts': 'everything that a client can do to a node, against one live node',
 }
 
 /** What the root may hold beside dotfiles. */

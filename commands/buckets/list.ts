@@ -1,9 +1,9 @@
 import {Args, Flags} from '@oclif/core'
-import {clusterFlags} from '../../src/cli/cluster-flags.ts'
-import {bucketsByNode, bucketsTable, rangesTable} from '../../src/cli/cluster-report.ts'
-import {databasesTable, listDatabases, requireDatabases} from '../../src/cli/databases.ts'
-import {prose} from '../../src/cli/prose.ts'
-import {WatchCommand, watchFlags} from '../../src/cli/watch-command.ts'
+import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
+import {bucketsByNode, bucketsTable, rangesTable} from '../../src/cli/cluster/cluster-report.ts'
+import {databasesTable, listDatabases, requireDatabases} from '../../src/cli/cluster/databases.ts'
+import {prose} from '../../src/cli/framework/help-text.ts'
+import {WatchCommand, watchFlags} from '../../src/cli/framework/watch-command.ts'
 
 export default class BucketsList extends WatchCommand {
   static override summary = 'Show which node has which buckets.'

@@ -1,11 +1,11 @@
 import {Args, Flags} from '@oclif/core'
 import {formatAddress} from '../../src/base/address.ts'
-import {BaseCommand} from '../../src/cli/base-command.ts'
-import {readAccess, requireAddress} from '../../src/cli/connect.ts'
-import {amountOf, accessFlags} from '../../src/cli/flags.ts'
-import {addressProblem, askText, requirePerson, sameCommand} from '../../src/cli/guide.ts'
-import {joinCluster, joinedText} from '../../src/cli/join-cluster.ts'
-import {prose} from '../../src/cli/prose.ts'
+import {BaseCommand} from '../../src/cli/framework/base-command.ts'
+import {readAccess, requireAddress} from '../../src/cli/connection/connect.ts'
+import {amountOf, accessFlags} from '../../src/cli/framework/flags.ts'
+import {addressProblem, askText, requirePerson, sameCommand} from '../../src/cli/input/prompts.ts'
+import {joinCluster, joinedText} from '../../src/cli/cluster/join.ts'
+import {prose} from '../../src/cli/framework/help-text.ts'
 
 export default class ClusterJoin extends BaseCommand {
   static override summary = 'Let a running node join a cluster.'

@@ -1,22 +1,22 @@
 import {Flags} from '@oclif/core'
 import {formatAddress} from '../../src/base/address.ts'
-import {BaseCommand} from '../../src/cli/base-command.ts'
-import {clusterFlags, problemsFor} from '../../src/cli/cluster-flags.ts'
-import {withCluster} from '../../src/cli/cluster-link.ts'
-import {problemLines} from '../../src/cli/cluster-report.ts'
-import {confirm} from '../../src/cli/confirm.ts'
-import {nodeAddresses, readAccess} from '../../src/cli/connect.ts'
-import {amountOf} from '../../src/cli/flags.ts'
-import {prose} from '../../src/cli/prose.ts'
+import {BaseCommand} from '../../src/cli/framework/base-command.ts'
+import {clusterFlags, problemsFor} from '../../src/cli/connection/cluster-flags.ts'
+import {withCluster} from '../../src/cli/connection/cluster-link.ts'
+import {problemLines} from '../../src/cli/cluster/cluster-report.ts'
+import {confirm} from '../../src/cli/input/confirm.ts'
+import {nodeAddresses, readAccess} from '../../src/cli/connection/connect.ts'
+import {amountOf} from '../../src/cli/framework/flags.ts'
+import {prose} from '../../src/cli/framework/help-text.ts'
 import {
   orderRecovery,
   planLines,
   planRecovery,
   untilRecovered,
   type RecoveryPlan,
-} from '../../src/cli/recover-cluster.ts'
-import {survey} from '../../src/cli/recover-survey.ts'
-import {untilInterrupted} from '../../src/cli/watch-cluster.ts'
+} from '../../src/cli/cluster/recover.ts'
+import {survey} from '../../src/cli/cluster/recover-survey.ts'
+import {untilInterrupted} from '../../src/cli/cluster/wait.ts'
 import {KvError} from '../../src/errors.ts'
 
 export default class ClusterRecover extends BaseCommand {

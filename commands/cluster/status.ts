@@ -1,8 +1,8 @@
-import {clusterFlags, problemsFor} from '../../src/cli/cluster-flags.ts'
-import {healthOf, membersTable, problemLines, summaryLines} from '../../src/cli/cluster-report.ts'
-import {databasesTable, listDatabases} from '../../src/cli/databases.ts'
-import {prose} from '../../src/cli/prose.ts'
-import {WatchCommand, watchFlags} from '../../src/cli/watch-command.ts'
+import {clusterFlags, problemsFor} from '../../src/cli/connection/cluster-flags.ts'
+import {healthOf, membersTable, problemLines, summaryLines} from '../../src/cli/cluster/cluster-report.ts'
+import {databasesTable, listDatabases} from '../../src/cli/cluster/databases.ts'
+import {prose} from '../../src/cli/framework/help-text.ts'
+import {WatchCommand, watchFlags} from '../../src/cli/framework/watch-command.ts'
 import {EXIT} from '../../src/errors.ts'
 
 export default class ClusterStatus extends WatchCommand {

@@ -1,8 +1,8 @@
 import {Flags} from '@oclif/core'
-import {BaseCommand} from '../../src/cli/base-command.ts'
-import {addContext, contextsPath} from '../../src/cli/contexts.ts'
-import {accessFlags, contextArg} from '../../src/cli/flags.ts'
-import {prose} from '../../src/cli/prose.ts'
+import {BaseCommand} from '../../src/cli/framework/base-command.ts'
+import {addContext, contextsPath} from '../../src/cli/connection/contexts.ts'
+import {accessFlags, contextArg} from '../../src/cli/framework/flags.ts'
+import {prose} from '../../src/cli/framework/help-text.ts'
 
 export default class ContextAdd extends BaseCommand {
   static override summary = 'Give a cluster a name, to be used instead of addresses.'

@@ -1,8 +1,8 @@
-import {BaseCommand} from '../../src/cli/base-command.ts'
-import {contextsPath, readContexts} from '../../src/cli/contexts.ts'
-import {prose} from '../../src/cli/prose.ts'
-import {personalHint} from '../../src/cli/shell.ts'
-import {renderTable} from '../../src/cli/table.ts'
+import {BaseCommand} from '../../src/cli/framework/base-command.ts'
+import {contextsPath, readContexts} from '../../src/cli/connection/contexts.ts'
+import {prose} from '../../src/cli/framework/help-text.ts'
+import {personalHint} from '../../src/cli/output/shell-quote.ts'
+import {renderTable} from '../../src/cli/output/table.ts'
 
 export default class ContextList extends BaseCommand {
   static override summary = 'Show the contexts, and which is the current one.'

@@ -1,7 +1,7 @@
-import {BaseCommand} from '../../src/cli/base-command.ts'
-import {removeContext} from '../../src/cli/contexts.ts'
-import {contextArg} from '../../src/cli/flags.ts'
-import {prose} from '../../src/cli/prose.ts'
+import {BaseCommand} from '../../src/cli/framework/base-command.ts'
+import {removeContext} from '../../src/cli/connection/contexts.ts'
+import {contextArg} from '../../src/cli/framework/flags.ts'
+import {prose} from '../../src/cli/framework/help-text.ts'
 
 export default class ContextRemove extends BaseCommand {
   static override summary = 'Forget a context.'

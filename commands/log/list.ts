@@ -1,8 +1,8 @@
 import {Args} from '@oclif/core'
-import {BaseCommand} from '../../src/cli/base-command.ts'
-import {segmentTable, totalsLine, totalsOf} from '../../src/cli/log-report.ts'
-import {prose} from '../../src/cli/prose.ts'
-import {listLog} from '../../src/datalog/log-list.ts'
+import {BaseCommand} from '../../src/cli/framework/base-command.ts'
+import {segmentTable, totalsLine, totalsOf} from '../../src/cli/log/log-report.ts'
+import {prose} from '../../src/cli/framework/help-text.ts'
+import {listLog} from '../../src/datalog/reader/log-list.ts'
 
 export default class LogList extends BaseCommand {
   static override summary = 'Show the segments of a data log.'

@@ -1,10 +1,10 @@
 import {Args} from '@oclif/core'
-import {BaseCommand} from '../../src/cli/base-command.ts'
-import {reportLines} from '../../src/cli/log-report.ts'
-import {Progress} from '../../src/cli/progress.ts'
-import {prose} from '../../src/cli/prose.ts'
-import {formatBytes} from '../../src/cli/units.ts'
-import {verifyLog} from '../../src/datalog/log-verify.ts'
+import {BaseCommand} from '../../src/cli/framework/base-command.ts'
+import {reportLines} from '../../src/cli/log/log-report.ts'
+import {Progress} from '../../src/cli/output/progress.ts'
+import {prose} from '../../src/cli/framework/help-text.ts'
+import {formatBytes} from '../../src/cli/input/units.ts'
+import {verifyLog} from '../../src/datalog/reader/log-verify.ts'
 import {EXIT} from '../../src/errors.ts'
 
 export default class LogVerify extends BaseCommand {

@@ -1,11 +1,11 @@
 import {Flags} from '@oclif/core'
-import {hiddenProblems} from '../../src/cli/cluster-check.ts'
-import {clusterFlags, problemsFor} from '../../src/cli/cluster-flags.ts'
-import {prose} from '../../src/cli/prose.ts'
-import {listNodes} from '../../src/cli/node-figures.ts'
-import {shownCommand} from '../../src/cli/cluster-report.ts'
-import {nodeJson, nodesTable} from '../../src/cli/node-report.ts'
-import {WatchCommand, watchFlags} from '../../src/cli/watch-command.ts'
+import {hiddenProblems} from '../../src/cli/check/cluster-check.ts'
+import {clusterFlags, problemsFor} from '../../src/cli/connection/cluster-flags.ts'
+import {prose} from '../../src/cli/framework/help-text.ts'
+import {listNodes} from '../../src/cli/node/info-fields.ts'
+import {shownCommand} from '../../src/cli/cluster/cluster-report.ts'
+import {nodeJson, nodesTable} from '../../src/cli/node/node-report.ts'
+import {WatchCommand, watchFlags} from '../../src/cli/framework/watch-command.ts'
 import {EXIT} from '../../src/errors.ts'
 
 export default class NodeList extends WatchCommand {

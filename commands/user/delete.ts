@@ -1,10 +1,10 @@
 import {Args, Flags} from '@oclif/core'
-import {BaseCommand} from '../../src/cli/base-command.ts'
-import {clusterFlags} from '../../src/cli/cluster-flags.ts'
-import {withCluster} from '../../src/cli/cluster-link.ts'
-import {confirm} from '../../src/cli/confirm.ts'
-import {prose} from '../../src/cli/prose.ts'
-import {deleteUser, requireUser} from '../../src/cli/users.ts'
+import {BaseCommand} from '../../src/cli/framework/base-command.ts'
+import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
+import {withCluster} from '../../src/cli/connection/cluster-link.ts'
+import {confirm} from '../../src/cli/input/confirm.ts'
+import {prose} from '../../src/cli/framework/help-text.ts'
+import {deleteUser, requireUser} from '../../src/cli/cluster/users.ts'
 
 export default class UserDelete extends BaseCommand {
   static override summary = 'Delete a user, and close its connections on all nodes.'

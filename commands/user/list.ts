@@ -1,8 +1,8 @@
-import {BaseCommand} from '../../src/cli/base-command.ts'
-import {clusterFlags} from '../../src/cli/cluster-flags.ts'
-import {withCluster} from '../../src/cli/cluster-link.ts'
-import {prose} from '../../src/cli/prose.ts'
-import {listUsers, usersTable} from '../../src/cli/users.ts'
+import {BaseCommand} from '../../src/cli/framework/base-command.ts'
+import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
+import {withCluster} from '../../src/cli/connection/cluster-link.ts'
+import {prose} from '../../src/cli/framework/help-text.ts'
+import {listUsers, usersTable} from '../../src/cli/cluster/users.ts'
 
 export default class UserList extends BaseCommand {
   static override summary = 'Show the users of a cluster, and what each may do.'

@@ -1,10 +1,10 @@
 import {Args, Flags} from '@oclif/core'
-import {BaseCommand} from '../../src/cli/base-command.ts'
-import {clusterFlags} from '../../src/cli/cluster-flags.ts'
-import {withCluster} from '../../src/cli/cluster-link.ts'
-import {prose} from '../../src/cli/prose.ts'
-import {personalHint} from '../../src/cli/shell.ts'
-import {setUser, userNote, usersTable} from '../../src/cli/users.ts'
+import {BaseCommand} from '../../src/cli/framework/base-command.ts'
+import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
+import {withCluster} from '../../src/cli/connection/cluster-link.ts'
+import {prose} from '../../src/cli/framework/help-text.ts'
+import {personalHint} from '../../src/cli/output/shell-quote.ts'
+import {setUser, userNote, usersTable} from '../../src/cli/cluster/users.ts'
 
 export default class UserSet extends BaseCommand {
   static override summary = 'Make a user, or change it, on all nodes at once.'

@@ -1,5 +1,5 @@
 /**
- * Feature levels: how nodes of two versions work side by side. A cluster has agreed on one level (core/cluster/cluster-map.ts). What a level brings
+ * Feature levels: how nodes of two versions work side by side. A cluster has agreed on one level (core/cluster/map/cluster-map.ts). What a level brings
  * (records, entries of the agreed log, messages, contents of files, new meanings of old entries) is used only when the cluster is at that level, and it gets there
  * only by `kv cluster upgrade`, when every member can: an older process could not come back after it.
  *

@@ -5,9 +5,9 @@
  */
 import {fileURLToPath} from 'node:url'
 import {KV_VERSION} from '../constants.ts'
-import {flagsBehind, helpAsFlag, shieldExecArguments, shieldRules} from './argv.ts'
-import {watchReader} from './pipe.ts'
-import {hideArguments} from './secret-words.ts'
+import {flagsBehind, helpAsFlag, shieldExecArguments, shieldRules} from './framework/argv.ts'
+import {watchReader} from './output/closed-pipe.ts'
+import {hideArguments} from './input/secret-words.ts'
 
 const NAMES_WORD = '__names'
 const VERSION_FLAGS = ['--version', '-v', '-V']
@@ -43,8 +43,8 @@ async function printNames([kind = '', ...typed]: readonly string[]): Promise<voi
 
 /** Errors from before a command took over: an unknown command, an unreadable manifest. */
 async function report(error: unknown, argv: readonly string[]): Promise<void> {
-  const {failureJson, failureLine, toFailure} = await import('./report.ts')
-  const {styleFor} = await import('./style.ts')
+  const {failureJson, failureLine, toFailure} = await import('./framework/error-report.ts')
+  const {styleFor} = await import('./output/style.ts')
   const failure = toFailure(error, {commandId: undefined})
   process.exitCode = failure.exitCode
   if (argv.includes('--json')) process.stdout.write(`${JSON.stringify(failureJson(failure))}\n`)

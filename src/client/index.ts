@@ -12,33 +12,33 @@
  * `ClientError` with a stable `code` and an `outcome`: `none` (it surely did not happen), `done` (it surely did), `maybe` (nobody can tell).
  */
 export {connect, KvClient, type PopOptions, type SendOptions, type SetAndGetOptions} from './kv-client.ts'
-export {KvList} from './kv-list.ts'
-export {KvMap} from './kv-map.ts'
-export {KvScript, type ScriptCallOptions, type ScriptOptions} from './kv-script.ts'
-export {KvSet} from './kv-set.ts'
-export {KvSortedSet} from './kv-sorted-set.ts'
-export {KvStream} from './kv-stream.ts'
-export {KvStreamGroup} from './kv-stream-group.ts'
-export {Pipeline, type PipelineResult} from './pipeline.ts'
+export {KvList} from './types/kv-list.ts'
+export {KvMap} from './types/kv-map.ts'
+export {KvScript, type ScriptCallOptions, type ScriptOptions} from './types/kv-script.ts'
+export {KvSet} from './types/kv-set.ts'
+export {KvSortedSet} from './types/kv-sorted-set.ts'
+export {KvStream} from './types/kv-stream.ts'
+export {KvStreamGroup} from './types/kv-stream-group.ts'
+export {Pipeline, type PipelineResult} from './batch/pipeline.ts'
 export {
   Subscription,
   type GapEvent,
   type MessageEvent,
   type SubscribeOptions,
   type SubscriptionEvent,
-} from './subscription.ts'
-export {Transaction} from './transaction.ts'
+} from './pubsub/subscription.ts'
+export {Transaction} from './batch/transaction.ts'
 export {ClientError, ReplyError, type Outcome} from './errors.ts'
 export type {Address} from '../base/address.ts'
-export type {TlsOptions} from './access.ts'
-export type {Entries, SetOptions, Value} from './commands.ts'
-export type {Argument} from './encoder.ts'
-export type {Key} from './key-bucket.ts'
-export type {IterateOptions} from './value-scan.ts'
-export type {FindOptions, ListEnd, MoveOptions, PoppedValues, PushOptions} from './list-commands.ts'
+export type {TlsOptions} from './connection/access.ts'
+export type {Entries, SetOptions, Value} from './commands/commands.ts'
+export type {Argument} from './protocol/encoder.ts'
+export type {Key} from './routing/key-bucket.ts'
+export type {IterateOptions} from './types/value-scan.ts'
+export type {FindOptions, ListEnd, MoveOptions, PoppedValues, PushOptions} from './commands/list-commands.ts'
 export type {BackoffOptions, CallOptions, ConnectOptions, WaitOptions} from './options.ts'
-export type {KvReply} from './plain-reply.ts'
-export type {TransactionOptions, TransactionResult} from './run-transaction.ts'
+export type {KvReply} from './protocol/plain-reply.ts'
+export type {TransactionOptions, TransactionResult} from './batch/run-transaction.ts'
 export type {ScanOptions} from './scan.ts'
 export type {
   BoundOptions,
@@ -49,7 +49,7 @@ export type {
   ScoreEnd,
   ScoreOptions,
   Scores,
-} from './sorted-set-commands.ts'
+} from './commands/sorted-set-commands.ts'
 export type {
   Claimed,
   ClaimIdleOptions,
@@ -64,4 +64,4 @@ export type {
   StreamRangeOptions,
   StreamReadOptions,
   TrimOptions,
-} from './stream-commands.ts'
+} from './commands/stream-commands.ts'

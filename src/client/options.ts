@@ -11,9 +11,9 @@ import {
 } from '../constants.ts'
 import {ClientError} from './errors.ts'
 import {refuseUnknownOptions} from './known-options.ts'
-import {secureContextOf} from './tls.ts'
-import type {Access, TlsOptions} from './access.ts'
-import {isUrl, parseServerUrl, serversOf, type Servers, type ServerUrl} from './server-url.ts'
+import {secureContextOf} from './connection/tls.ts'
+import type {Access, TlsOptions} from './connection/access.ts'
+import {isUrl, parseServerUrl, serversOf, type Servers, type ServerUrl} from './connection/server-url.ts'
 
 /** When a server that failed is tried again. */
 export interface BackoffOptions {

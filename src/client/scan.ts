@@ -15,14 +15,14 @@
  */
 import {BUCKET_COUNT, CLIENT_SCAN_COUNT, CLIENT_SCAN_WINDOW_BUCKETS} from '../constants.ts'
 import {keyBucket} from '../base/crc16.ts'
-import {ANY_BUCKET, typedCommand, usage, type Command} from './command.ts'
-import {toInteger, toList, unexpected} from './plain-reply.ts'
-import {replyText, type Reply} from './reply.ts'
-import {followCursor} from './value-scan.ts'
-import type {Connection} from './connection.ts'
-import type {Argument} from './encoder.ts'
+import {ANY_BUCKET, typedCommand, usage, type Command} from './commands/command.ts'
+import {toInteger, toList, unexpected} from './protocol/plain-reply.ts'
+import {replyText, type Reply} from './protocol/reply.ts'
+import {followCursor} from './types/value-scan.ts'
+import type {Connection} from './connection/connection.ts'
+import type {Argument} from './protocol/encoder.ts'
 import type {CallOptions} from './options.ts'
-import type {Router} from './router.ts'
+import type {Router} from './routing/router.ts'
 
 export interface ScanOptions extends CallOptions {
   /** Only keys that match: `*`, `?`, `[a-z]`, as in Redis. */

@@ -23,7 +23,7 @@ import {isFromBrowser, onlyForSubscribers, unknownCommand, unknownSubcommand} fr
 import {LEVEL_DATABASES, ERR_NO_CLUSTER} from './database/databases.ts'
 import {admitAttempt} from './database/receipts.ts'
 import {enterDatabase} from './database/route.ts'
-import {REFUSE, RUN} from './pause.ts'
+import {REFUSE, RUN} from './waiting/pause.ts'
 import {ROLE_SERVING} from './replication/roles.ts'
 import {MANY_BUCKETS, NO_BUCKET, NO_DATABASE} from './session.ts'
 import {abortTransaction, queueCommand} from './transaction/queue.ts'

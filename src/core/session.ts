@@ -2,13 +2,13 @@
  * What the engine knows of one client connection. The driver (src/node) makes it, hands it in with each request and
  * tells the engine when it is gone.
  */
-import {NO_NODE} from './cluster/map-layout.ts'
+import {NO_NODE} from './cluster/map/layout.ts'
 import type {Request} from '../resp/request-decoder.ts'
 import type {User} from './acl/user.ts'
 import type {Command} from './command/command.ts'
 import type {Subscriptions} from './pubsub/subscriptions.ts'
 import type {TrackingState} from './tracking/tracking-state.ts'
-import type {Watcher} from './watches.ts'
+import type {Watcher} from './changes/watches.ts'
 
 /** A command that waits for EXEC, with a copy of its arguments. */
 export interface QueuedCommand {

@@ -1,8 +1,8 @@
 /** What CONFIG GET and SET know of a running node, by the names of Redis. Settings of the data are in src/core/command/config/config-live.ts. */
 import {basename} from 'node:path'
 import {setInteger} from '../core/command/config/setting-value.ts'
-import {BACKLOG} from './client-ports.ts'
-import type {ClientServer} from './server.ts'
+import {BACKLOG} from './clients/client-ports.ts'
+import type {ClientServer} from './clients/server.ts'
 import type {NodeAddress, NodeOptions} from './options.ts'
 import type {NodeLog} from './log.ts'
 

@@ -6,10 +6,8 @@
  * console reads nothing. Questions of the console's own are read by a child as well, because node:repl would take the answer as a line.
  */
 import {spawn} from 'node:child_process'
-import {fileURLToPath} from 'node:url'
+import {launcher} from '../cli/framework/launcher.ts'
 import type {Output} from './output.ts'
-
-const LAUNCHER = fileURLToPath(new URL('../../../bin/run.js', import.meta.url))
 
 export interface AdminRun {
   readonly words: readonly string[]
@@ -29,7 +27,7 @@ export async function runAdmin({words, out, nodes, accessEnv, hasPerson}: AdminR
     KV_NODE: nodes,
     ...accessEnv,
   }
-  const child = spawn(process.execPath, [LAUNCHER, ...words], {
+  const child = spawn(process.execPath, [launcher(), ...words], {
     env,
     stdio: [hasPerson ? 'inherit' : 'ignore', out.stdio, 'inherit'],
   })

@@ -5,7 +5,7 @@
  *
  * `watch` is two things: `watch 1 node list` repeats a command, `watch balance` is Redis'. Seconds and a known command make the first.
  */
-import {parseDurationMs} from '../cli/units.ts'
+import {parseDurationMs} from '../cli/input/units.ts'
 import type {CommandDocs, Docs} from './command-docs.ts'
 
 export interface AdminFlag {

@@ -3,7 +3,7 @@
  * argument is the key. So hints and completion are right for whatever server is at the other end. Pure: replies in,
  * catalogue out.
  */
-import {isList, replyEntries, replyText, type Reply} from '../client/reply.ts'
+import {isList, replyEntries, replyText, type Reply} from '../client/protocol/reply.ts'
 
 export interface ArgumentDocs {
   readonly name: string

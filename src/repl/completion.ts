@@ -4,7 +4,7 @@
  */
 import {isNamed} from './hints.ts'
 import {nextArgument, openTokens} from './syntax.ts'
-import {piecesOf, quoteWord, type Piece} from './words.ts'
+import {piecesOf, quoteWord, type Piece} from '../cli/input/command-line.ts'
 import type {AdminCommand, Catalogue, Found} from './catalogue.ts'
 import type {CommandDocs} from './command-docs.ts'
 

@@ -2,21 +2,21 @@
  * Carries out one line of the console, typed by a person or read from a script: its own words, commands of kv (each a
  * child process of this very program, so that it behaves as in the shell and Ctrl-C ends it alone), and data commands.
  *
- *   line -> words.ts -> catalogue.ts -> own word | admin-child.ts | cluster-session.ts -> show.ts -> output.ts
+ *   line -> command-line.ts -> catalogue.ts -> own word | admin-child.ts | cluster-session.ts -> show.ts -> output.ts
  */
 import {setTimeout as sleep} from 'node:timers/promises'
-import {evalRequest} from '../cli/script-file.ts'
+import {evalRequest} from '../cli/exec/script-file.ts'
 import type {ChalkInstance} from 'chalk'
 import {formatAddress, type Address} from '../base/address.ts'
 import {utf8Text} from '../base/saved-text.ts'
-import {requireAddress} from '../cli/addresses.ts'
-import {askAllMasters, isAboutAllKeys} from '../cli/all-keys.ts'
-import {jsonReply, pairedScores, rawReply} from '../cli/format-reply.ts'
-import {failureJson, failureLine, toFailure} from '../cli/report.ts'
-import {parseDurationMs} from '../cli/units.ts'
-import {nearest} from '../cli/suggest.ts'
-import {movableKey, waitingCommand} from '../client/command.ts'
-import {isError, isList, type Reply} from '../client/reply.ts'
+import {requireAddress} from '../cli/input/addresses.ts'
+import {askAllMasters, isAboutAllKeys} from '../cli/exec/all-keys.ts'
+import {jsonReply, pairedScores, rawReply} from '../cli/output/format-reply.ts'
+import {failureJson, failureLine, toFailure} from '../cli/framework/error-report.ts'
+import {parseDurationMs} from '../cli/input/units.ts'
+import {nearest} from '../cli/framework/suggest.ts'
+import {movableKey, waitingCommand} from '../client/commands/command.ts'
+import {isError, isList, type Reply} from '../client/protocol/reply.ts'
 import {KvError} from '../errors.ts'
 import {runAdmin, type AdminRun} from './admin-child.ts'
 import {whyDangerous} from './dangerous.ts'
@@ -25,11 +25,11 @@ import {interruptible} from './interruptible.ts'
 import {openOutput, type Output} from './output.ts'
 import {nodesNote, showReply} from './show.ts'
 import {isStream, streamReplies} from './stream.ts'
-import {parseLine, type Statement, type Word} from './words.ts'
-import type {Argument} from '../client/encoder.ts'
+import {parseLine, type Statement, type Word} from '../cli/input/command-line.ts'
+import type {Argument} from '../client/protocol/encoder.ts'
 import type {Catalogue, Found} from './catalogue.ts'
 import type {ClusterSession, Request} from './cluster-session.ts'
-import type {Access} from '../client/access.ts'
+import type {Access} from '../client/connection/access.ts'
 
 export type Outcome = 'done' | 'failed' | 'leave'
 

@@ -1,5 +1,5 @@
 /** What is shown, dim, behind the cursor while a command is typed: the arguments that are still to come. Pure. */
-import {piecesOf} from './words.ts'
+import {piecesOf} from '../cli/input/command-line.ts'
 import {remainingSyntax} from './syntax.ts'
 import type {AdminCommand, Catalogue} from './catalogue.ts'
 

@@ -4,8 +4,8 @@
  */
 import {accessSync, chmodSync, closeSync, constants, mkdirSync, openSync} from 'node:fs'
 import {dirname, join} from 'node:path'
-import {mayHavePassword} from '../cli/secret-words.ts'
-import {xdgFolder} from '../cli/xdg.ts'
+import {mayHavePassword} from '../cli/input/secret-words.ts'
+import {xdgFolder} from '../cli/connection/xdg.ts'
 import {describeErrno} from '../disk/durable-file.ts'
 
 /** `KV_HISTORY` names another one; empty: none is kept. */

@@ -1,9 +1,9 @@
 /** The console, from the first connection to the last line: who it talks to, what can be typed, and whether a person or a script types it. */
 import type {ChalkInstance} from 'chalk'
 import {formatAddress, type Address} from '../base/address.ts'
-import {accessEnv, type AccessFlags} from '../cli/connect.ts'
-import {counted} from '../cli/units.ts'
-import {isRichTerminal} from '../cli/style.ts'
+import {accessEnv, type AccessFlags} from '../cli/connection/connect.ts'
+import {counted} from '../cli/input/units.ts'
+import {isRichTerminal} from '../cli/output/style.ts'
 import {KV_VERSION} from '../constants.ts'
 import {askPerson} from './ask-person.ts'
 import {adminCommands, Catalogue} from './catalogue.ts'
@@ -17,7 +17,7 @@ import {Nodes} from './nodes.ts'
 import {runScript} from './script.ts'
 import {sourcesOf} from './sources.ts'
 import {runTerminal} from './terminal.ts'
-import type {Access} from '../client/access.ts'
+import type {Access} from '../client/connection/access.ts'
 
 export interface RunConsole {
   readonly seeds: readonly Address[]

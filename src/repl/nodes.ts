@@ -1,7 +1,7 @@
 /** The members of the cluster, as the console's home sees them; asked for again now and then. */
 import {parseAddress, type Address} from '../base/address.ts'
-import {addressOf, parseState, shortId, type MemberState} from '../cli/cluster-state.ts'
-import {replyText} from '../client/reply.ts'
+import {addressOf, parseState, shortId, type MemberState} from '../cli/cluster/cluster-state.ts'
+import {replyText} from '../client/protocol/reply.ts'
 import type {ClusterSession} from './cluster-session.ts'
 
 const FRESH_MS = 2_000

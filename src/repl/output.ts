@@ -4,7 +4,7 @@ import {once} from 'node:events'
 import {closeSync, openSync, writeSync} from 'node:fs'
 import {describeErrno} from '../disk/durable-file.ts'
 import {KvError} from '../errors.ts'
-import type {Destination} from './words.ts'
+import type {Destination} from '../cli/input/command-line.ts'
 
 export interface Output {
   /** A person looks at it. */

@@ -1,7 +1,7 @@
 /** The console without a person: lines from standard input, one after the other, until the first that fails. */
 import {SavedBytes, strangeByte, strangeWords, utf8Text, type StrangeLine} from '../base/saved-text.ts'
 import {KvError} from '../errors.ts'
-import {parseLine} from './words.ts'
+import {parseLine} from '../cli/input/command-line.ts'
 import type {Outcome} from './console.ts'
 
 const LINE_FEED = 0x0a

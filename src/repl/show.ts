@@ -3,12 +3,12 @@
  * never more than a screen can stand. What is cut off is said, with what shows it whole. Pure.
  */
 import type {ChalkInstance} from 'chalk'
-import {doubleText, formatReply, isScored} from '../cli/format-reply.ts'
-import {renderTable, type Column} from '../cli/table.ts'
-import {counted, formatCount} from '../cli/units.ts'
+import {doubleText, formatReply, isScored} from '../cli/output/format-reply.ts'
+import {renderTable, type Column} from '../cli/output/table.ts'
+import {counted, formatCount} from '../cli/input/units.ts'
 import {streamTables, type StreamTable} from './stream-tables.ts'
-import {quoteBytes} from './words.ts'
-import {isError, isList, isTagged, replyPairs, type Reply} from '../client/reply.ts'
+import {quoteBytes} from '../cli/input/command-line.ts'
+import {isError, isList, isTagged, replyPairs, type Reply} from '../client/protocol/reply.ts'
 import {REPL_SHOWN_BYTES_MAX, REPL_SHOWN_ITEMS_MAX} from '../constants.ts'
 
 export interface Screen {

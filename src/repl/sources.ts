@@ -1,5 +1,5 @@
 /** What Tab offers of what is in the cluster right now: nodes, keys, fields. */
-import {isList, type Reply} from '../client/reply.ts'
+import {isList, type Reply} from '../client/protocol/reply.ts'
 import {REPL_COMPLETIONS_MAX, REPL_SCAN_CALLS_MAX} from '../constants.ts'
 import type {Address} from '../base/address.ts'
 import type {ClusterSession} from './cluster-session.ts'

@@ -1,12 +1,12 @@
 /** Commands without one reply (MONITOR, SUBSCRIBE and its kin): a connection of their own, read until somebody has seen enough. */
 import {formatAddress, type Address} from '../base/address.ts'
-import {ReplyDecoder} from '../client/decoder.ts'
-import {encodeRequest, type Argument} from '../client/encoder.ts'
-import {shakeHands} from '../client/handshake.ts'
-import {openSocket} from '../client/socket.ts'
+import {ReplyDecoder} from '../client/protocol/decoder.ts'
+import {encodeRequest, type Argument} from '../client/protocol/encoder.ts'
+import {shakeHands} from '../client/connection/handshake.ts'
+import {openSocket} from '../client/connection/socket.ts'
 import {KvError} from '../errors.ts'
-import type {Reply} from '../client/reply.ts'
-import type {Access} from '../client/access.ts'
+import type {Reply} from '../client/protocol/reply.ts'
+import type {Access} from '../client/connection/access.ts'
 
 const STREAMS: ReadonlySet<string> = new Set(['MONITOR', 'SUBSCRIBE', 'PSUBSCRIBE', 'SSUBSCRIBE'])
 

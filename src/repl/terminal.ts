@@ -10,7 +10,7 @@ import {emitKeypressEvents, type Key} from 'node:readline'
 import type {ChalkInstance} from 'chalk'
 import {isSecret, prepareHistory} from './history.ts'
 import {Paste} from './paste.ts'
-import {statementsOf} from './words.ts'
+import {statementsOf} from '../cli/input/command-line.ts'
 import type {Completion} from './completion.ts'
 
 export interface TerminalOptions {

@@ -5,8 +5,8 @@
 import {execFile} from 'node:child_process'
 import {availableParallelism} from 'node:os'
 import {promisify} from 'node:util'
-import {killMachines, settled, startMachine, type Machine} from '../e2e/machine.ts'
-import freshBuild from '../support/fresh-build.ts'
+import {killMachines, settled, startMachine, type Machine} from '../e2e/support/machine.ts'
+import freshBuild from '../support/runner/fresh-build.ts'
 import {cpuUs, median} from './processes.ts'
 
 const REQUESTS = 2_000_000

@@ -4,7 +4,7 @@
  */
 import {spawnSync} from 'node:child_process'
 import {join} from 'node:path'
-import {BucketStats} from '../../src/core/bucket-stats.ts'
+import {BucketStats} from '../../src/core/stats/bucket-stats.ts'
 import {Change} from '../../src/record/codec.ts'
 import {OP_SET} from '../../src/record/op.ts'
 import {median} from './processes.ts'

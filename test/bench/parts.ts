@@ -3,7 +3,7 @@
  * ends with this process, also when it is interrupted: the exit hooks of the helpers kill their children by pid and remove their folders.
  */
 import {parseArgs} from 'node:util'
-import {parseBytes} from '../../src/cli/units.ts'
+import {parseBytes} from '../../src/cli/input/units.ts'
 import {machineLine, type PartOptions} from './cluster/report.ts'
 
 type Part = (options: PartOptions) => Promise<void>

@@ -5,7 +5,7 @@ import {createServer, connect} from 'node:net'
 import {tmpdir} from 'node:os'
 import {join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
-import freshBuild from '../support/fresh-build.ts'
+import freshBuild from '../support/runner/fresh-build.ts'
 import type {ChildProcess} from 'node:child_process'
 
 export const SERVER_CORE = '0'

@@ -3,8 +3,8 @@ import {once} from 'node:events'
 import {connect, createServer, type AddressInfo, type Server, type Socket} from 'node:net'
 import {Worker} from 'node:worker_threads'
 import type {Address} from '../../src/base/address.ts'
-import {ReplyDecoder} from '../../src/client/decoder.ts'
-import type {Reply} from '../../src/client/reply.ts'
+import {ReplyDecoder} from '../../src/client/protocol/decoder.ts'
+import type {Reply} from '../../src/client/protocol/reply.ts'
 
 export type Request = readonly string[]
 

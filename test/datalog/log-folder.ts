@@ -1,5 +1,5 @@
 /** A log in memory, put into real files. */
-import {openLogWriter} from '../../src/datalog/log-writer.ts'
+import {openLogWriter} from '../../src/datalog/writer/log-writer.ts'
 import {makeFolder} from '../node/folder.ts'
 import type {MemoryLog} from './memory-log.ts'
 

@@ -10,9 +10,9 @@ import {
   LOG_NOTE,
   LOG_RECORDS,
 } from '../../src/record/log-entry.ts'
-import {openLogReader} from '../../src/datalog/log-reader.ts'
-import {openLogWriter, type FolderWriter} from '../../src/datalog/log-writer.ts'
-import type {LogWriterOptions} from '../../src/datalog/log-writer-options.ts'
+import {openLogReader} from '../../src/datalog/reader/log-reader.ts'
+import {openLogWriter, type FolderWriter} from '../../src/datalog/writer/log-writer.ts'
+import type {LogWriterOptions} from '../../src/datalog/writer/log-writer-options.ts'
 import type {LogFileSystem} from '../../src/datalog/log-fs.ts'
 import type {LogIdentity, LoggedEntry, ReadOptions} from '../../src/datalog/types.ts'
 import type {Prng} from '../../src/base/prng.ts'

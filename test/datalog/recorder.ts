@@ -18,7 +18,7 @@ import {
 } from '../../src/record/log-entry.ts'
 import {bucketOf, TestEngine} from '../core/support.ts'
 import {MemoryLog} from './memory-log.ts'
-import type {BucketStore} from '../../src/datalog/bucket-store.ts'
+import type {BucketStore} from '../../src/datalog/rebuild/bucket-store.ts'
 
 interface Followed {
   readonly bucket: number

@@ -7,7 +7,7 @@ import {mkdirSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync}
 import {join} from 'node:path'
 import {describe, expect, onTestFinished, test} from 'vitest'
 import {FolderInUse, lockFolder, type FolderLost} from '../../src/disk/folder-lock.ts'
-import {verifySavefile} from '../../src/node/savefile.ts'
+import {verifySavefile} from '../../src/savefile/savefile.ts'
 import {makeFolder} from '../node/folder.ts'
 import {connectTo, fill, liveNode} from '../node/live-node.ts'
 import {waitFor} from '../support/wait.ts'

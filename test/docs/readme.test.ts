@@ -14,7 +14,7 @@ const IS_COMMAND = /^(kv|npm) /
 
 /** Not run here, and why. */
 const ELSEWHERE: readonly (readonly [RegExp, string])[] = [
-  [/^npm ci && /, 'it is what CI does, and test/cli/demo.test.ts starts the demo'],
+  [/^npm ci && /, 'it is what CI does, and test/cli/demo/demo.test.ts starts the demo'],
   [/^npm install -g /, 'test/e2e/install.test.ts installs it'],
 ]
 

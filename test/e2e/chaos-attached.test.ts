@@ -11,7 +11,7 @@ import {REPO_ROOT} from '../support/kv.ts'
 import {freePort} from '../support/ports.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
-import type {RunRecord} from '../../src/chaos/run-record.ts'
+import type {RunRecord} from '../../src/verify/chaos/run-record.ts'
 
 const KV = join(REPO_ROOT, 'bin/kv')
 

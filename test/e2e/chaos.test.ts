@@ -6,12 +6,12 @@
 import {existsSync, mkdirSync, readFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {describe, expect, test} from 'vitest'
-import {processesOf} from '../../src/chaos/drivers/leftovers.ts'
+import {processesOf} from '../../src/verify/chaos/drivers/leftovers.ts'
 import {startChild, type Child} from '../support/child.ts'
 import {REPO_ROOT} from '../support/kv.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor, within} from '../support/wait.ts'
-import type {RunRecord} from '../../src/chaos/run-record.ts'
+import type {RunRecord} from '../../src/verify/chaos/run-record.ts'
 
 /** For runs that are not about what load does: the default keeps two cores busy. */
 const LIGHT = ['--clients', '20', '--rate', '400', '--keys', '300']

@@ -9,7 +9,7 @@ import {keyBucket} from '../../src/base/crc16.ts'
 import {run} from '../support/child.ts'
 import {REPO_ROOT} from '../support/kv.ts'
 import {waitFor} from '../support/wait.ts'
-import {ProcessCluster} from './processes.ts'
+import {ProcessCluster} from './support/processes.ts'
 
 const CHANNEL = 'news'
 const BUCKET = keyBucket(Buffer.from(CHANNEL), 0, CHANNEL.length)

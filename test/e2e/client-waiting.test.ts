@@ -6,7 +6,7 @@
 import {afterAll, afterEach, beforeAll, expect, test} from 'vitest'
 import {connect, type KvClient} from '../../src/client/index.ts'
 import {sleep, within} from '../support/wait.ts'
-import {ProcessCluster, type NodeProcess} from './processes.ts'
+import {ProcessCluster, type NodeProcess} from './support/processes.ts'
 
 const CALLS = 200
 

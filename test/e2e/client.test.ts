@@ -8,7 +8,7 @@ import {formatAddress} from '../../src/base/address.ts'
 import {connect, type ClientError, type KvClient} from '../../src/client/index.ts'
 import {sleep, waitFor, within} from '../support/wait.ts'
 import {failure} from '../client/library.ts'
-import {ProcessCluster, type NodeProcess} from './processes.ts'
+import {ProcessCluster, type NodeProcess} from './support/processes.ts'
 
 let cluster: ProcessCluster
 let kv: KvClient

@@ -9,7 +9,7 @@ import {beforeAllWith} from '../support/programs.ts'
 import {run, startChild} from '../support/child.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor, within} from '../support/wait.ts'
-import {ProcessCluster} from './processes.ts'
+import {ProcessCluster} from './support/processes.ts'
 
 const dir = tempDir('cluster-maps')
 const program = `${dir.path}/cluster_maps`

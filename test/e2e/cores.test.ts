@@ -9,7 +9,7 @@ import {afterEach, expect, it} from 'vitest'
 import {withConnection} from '../support/raw-connection.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
-import {freePorts, killMachines, kv, PATIENT, settled, startMachine, type Machine} from './machine.ts'
+import {freePorts, killMachines, kv, PATIENT, settled, startMachine, type Machine} from './support/machine.ts'
 
 const KEYS = Array.from({length: 300}, (_, i) => `key:${i}`)
 

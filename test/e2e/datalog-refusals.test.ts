@@ -6,14 +6,14 @@
 import {rmSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {afterAll, beforeAll, expect, it} from 'vitest'
-import {Connection} from '../../src/client/connection.ts'
+import {Connection} from '../../src/client/connection/connection.ts'
 import {REPO_ROOT} from '../support/kv.ts'
 import {run, type Finished} from '../support/child.ts'
 import {freePort} from '../support/ports.ts'
 import {tempDir} from '../support/temp.ts'
 import {kv} from '../cli/kv-command.ts'
-import {addLogNode, addressOf, kvLog, type LogNode} from './log-node.ts'
-import {ProcessCluster} from './processes.ts'
+import {addLogNode, addressOf, kvLog, type LogNode} from './support/log-node.ts'
+import {ProcessCluster} from './support/processes.ts'
 
 const folder = tempDir('refused').path
 const dir = join(folder, 'log')

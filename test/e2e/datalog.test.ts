@@ -7,16 +7,16 @@
 import {cpSync, readdirSync, statSync, truncateSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, it, onTestFinished} from 'vitest'
-import {ClusterClient} from '../../src/client/cluster-client.ts'
+import {ClusterClient} from '../../src/client/routing/cluster-client.ts'
 import {RedisCluster} from '../bench/cluster/redis-cluster.ts'
 import {tempDir} from '../support/temp.ts'
 import {sleep} from '../support/wait.ts'
-import {census, contentsOf, differences, withoutFieldTimes, type Contents} from './contents.ts'
-import {addLogNode, addressOf, caughtUp, countedOn, kvLog, LagWatch, type LogNode} from './log-node.ts'
-import {MixedLoad} from './mixed-load.ts'
-import {moveSome, spreadAgain} from './moves.ts'
-import {ProcessCluster, type NodeProcess} from './processes.ts'
-import {VersionLoad} from './version-load.ts'
+import {census, contentsOf, differences, withoutFieldTimes, type Contents} from './support/contents.ts'
+import {addLogNode, addressOf, caughtUp, countedOn, kvLog, LagWatch, type LogNode} from './support/log-node.ts'
+import {MixedLoad} from './support/mixed-load.ts'
+import {moveSome, spreadAgain} from './support/moves.ts'
+import {ProcessCluster, type NodeProcess} from './support/processes.ts'
+import {VersionLoad} from './support/version-load.ts'
 
 const COPIES = 2
 /** What clients must have done between one fault and the next. */

@@ -7,9 +7,9 @@
 import {afterEach, expect, it} from 'vitest'
 import {LEASE_MS} from '../../src/constants.ts'
 import {sleep} from '../support/wait.ts'
-import {Load} from './load.ts'
-import {ProcessCluster} from './processes.ts'
-import {StockLoad} from './stock-load.ts'
+import {Load} from './support/load.ts'
+import {ProcessCluster} from './support/processes.ts'
+import {StockLoad} from './support/stock-load.ts'
 
 const NODES = 5
 const COPIES = 2

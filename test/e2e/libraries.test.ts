@@ -12,8 +12,8 @@ import {send} from '../released/content.ts'
 import {startChild, type Child} from '../support/child.ts'
 import {nodeBinary} from '../support/kv.ts'
 import {waitFor} from '../support/wait.ts'
-import {patientClient, QUEUE} from './bullmq-worker.ts'
-import {ProcessCluster} from './processes.ts'
+import {patientClient, QUEUE} from './support/bullmq-worker.ts'
+import {ProcessCluster} from './support/processes.ts'
 
 interface Lock {
   extend(ms: number): Promise<Lock>
@@ -81,7 +81,7 @@ describe.each([1, 3])('with %i nodes', (count) => {
     const {ports} = cluster
     const queue = new Queue(QUEUE, {connection: client}).on('error', () => undefined)
     const startWorker = (): Child =>
-      startChild(nodeBinary(), [`${import.meta.dirname}/bullmq-worker.ts`, ...ports.map(String)])
+      startChild(nodeBinary(), [`${import.meta.dirname}/support/bullmq-worker.ts`, ...ports.map(String)])
     const workers = times(2, startWorker)
     onTestFinished(async () => void (await Promise.all([queue.close(), ...workers.map((worker) => worker.stop())])))
     const begun = (some = workers): string[] => some.flatMap((worker) => worker.stdout().match(/.+/g) ?? [])

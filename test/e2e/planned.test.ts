@@ -4,10 +4,10 @@
  */
 import {afterEach, expect, it} from 'vitest'
 import {run} from '../support/child.ts'
-import {Load} from './load.ts'
-import {moveSome, spreadAgain} from './moves.ts'
-import {StockLoad} from './stock-load.ts'
-import {ProcessCluster} from './processes.ts'
+import {Load} from './support/load.ts'
+import {moveSome, spreadAgain} from './support/moves.ts'
+import {StockLoad} from './support/stock-load.ts'
+import {ProcessCluster} from './support/processes.ts'
 
 const NODES = 3
 const COPIES = 2

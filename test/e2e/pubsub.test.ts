@@ -6,7 +6,7 @@
 import {Cluster as RedisCluster, Redis} from 'ioredis'
 import {createCluster} from 'redis'
 import {afterAll, beforeAll, describe, expect, test} from 'vitest'
-import {ProcessCluster} from './processes.ts'
+import {ProcessCluster} from './support/processes.ts'
 import {encodeCommand, rawConnection, type Arg, type RawConnection} from '../support/raw-connection.ts'
 import {parseReply} from '../support/resp-split.ts'
 import {waitFor} from '../support/wait.ts'

@@ -12,9 +12,9 @@ import {REPO_ROOT} from '../support/kv.ts'
 import {freePort} from '../support/ports.ts'
 import {tempDir} from '../support/temp.ts'
 import {unpackProgram, VersionedNode} from '../released/program.ts'
-import {ProcessCluster} from './processes.ts'
-import {StockLoad} from './stock-load.ts'
-import type {RunRecord} from '../../src/chaos/run-record.ts'
+import {ProcessCluster} from './support/processes.ts'
+import {StockLoad} from './support/stock-load.ts'
+import type {RunRecord} from '../../src/verify/chaos/run-record.ts'
 
 const RELEASES = new URL('../released/', import.meta.url)
 const NOW = join(REPO_ROOT, 'bin/kv')

@@ -17,8 +17,8 @@ import {freePort} from '../support/ports.ts'
 import {needsPrograms} from '../support/programs.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
-import {ProcessCluster} from './processes.ts'
-import {StockLoad} from './stock-load.ts'
+import {ProcessCluster} from './support/processes.ts'
+import {StockLoad} from './support/stock-load.ts'
 
 const NOW = join(REPO_ROOT, 'bin/kv')
 const COPIES = 2

@@ -9,7 +9,7 @@ import {expect, it, onTestFinished, vi} from 'vitest'
 import {startChild} from '../support/child.ts'
 import {needsPrograms} from '../support/programs.ts'
 import {withConnection} from '../support/raw-connection.ts'
-import {killMachines, settled, startMachine, type Machine} from './machine.ts'
+import {killMachines, settled, startMachine, type Machine} from './support/machine.ts'
 
 const name = 'jobs'
 const password = 'sesame'
@@ -40,7 +40,7 @@ it('ioredis, node-redis and redis-py go on when their sentinel and master is kil
   onTestFinished(() => nodeRedis.destroy())
   await nodeRedis.connect()
   const python = startChild('/usr/bin/python3', [
-    `${import.meta.dirname}/sentinel_client.py`,
+    `${import.meta.dirname}/support/sentinel_client.py`,
     name,
     password,
     ...ports.map(String),

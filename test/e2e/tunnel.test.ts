@@ -6,8 +6,8 @@
 import {afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test} from 'vitest'
 import {encodeCommand, rawConnection, withConnection, type Arg, type RawConnection} from '../support/raw-connection.ts'
 import {waitFor} from '../support/wait.ts'
-import {moveDatabase} from './moves.ts'
-import {ProcessCluster, type NodeProcess} from './processes.ts'
+import {moveDatabase} from './support/moves.ts'
+import {ProcessCluster, type NodeProcess} from './support/processes.ts'
 
 const PATIENCE_MS = 30_000
 const OK = '+OK\r\n'

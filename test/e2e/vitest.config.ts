@@ -1,8 +1,8 @@
 import {defineConfig} from 'vitest/config'
-import {LeftOut} from '../support/left-out.ts'
-import {NATIVE_SOURCE} from '../support/native-source.ts'
-import {FirstTries, RETRY} from '../support/retry.ts'
-import {leftOutByTag, TAGS} from '../support/tags.ts'
+import {LeftOut} from '../support/runner/left-out.ts'
+import {NATIVE_SOURCE} from '../support/runner/native-source.ts'
+import {FirstTries, RETRY} from '../support/runner/retry.ts'
+import {leftOutByTag, TAGS} from '../support/runner/tags.ts'
 
 /**
  * Clusters of real processes, whose timeouts are real. They wait most of the time: two files at once leave each enough of a machine with two cores, and none is
@@ -13,7 +13,11 @@ export default defineConfig({
     include: ['test/e2e/**/*.test.ts'],
     exclude: leftOutByTag(),
     maxWorkers: 2,
-    globalSetup: ['test/support/fresh-build.ts', 'test/support/compile-cache.ts', 'test/support/temp-folder.ts'],
+    globalSetup: [
+      'test/support/runner/fresh-build.ts',
+      'test/support/runner/compile-cache.ts',
+      'test/support/runner/temp-folder.ts',
+    ],
     server: NATIVE_SOURCE,
     tags: TAGS,
     retry: RETRY,

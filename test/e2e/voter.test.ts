@@ -5,8 +5,8 @@
  * @module-tag slow
  */
 import {afterEach, expect, it} from 'vitest'
-import {Load} from './load.ts'
-import {ProcessCluster, type NodeProcess} from './processes.ts'
+import {Load} from './support/load.ts'
+import {ProcessCluster, type NodeProcess} from './support/processes.ts'
 
 const COPIES = 2
 /** Writes that must be acknowledged while a node is gone, before it is taken to be the truth that writes go on. */

@@ -2,7 +2,7 @@
 import {expect, test} from 'vitest'
 import {SILENT_LOG} from '../../src/node/log.ts'
 import {Settings} from '../../src/node/settings.ts'
-import type {ClientServer} from '../../src/node/server.ts'
+import type {ClientServer} from '../../src/node/clients/server.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
 
 function make(level?: string): {settings: Settings; log: typeof SILENT_LOG} {

@@ -1,7 +1,7 @@
 /** The program of a release, started as its users did. */
 import {chmodSync, symlinkSync} from 'node:fs'
 import {join} from 'node:path'
-import {NodeProcess} from '../e2e/processes.ts'
+import {NodeProcess} from '../e2e/support/processes.ts'
 import {startChild, type Child} from '../support/child.ts'
 import {REPO_ROOT} from '../support/kv.ts'
 import {tempDir} from '../support/temp.ts'

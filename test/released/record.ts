@@ -11,15 +11,15 @@ import {execFileSync} from 'node:child_process'
 import {cpSync, mkdirSync, rmSync, writeFileSync} from 'node:fs'
 import {tmpdir} from 'node:os'
 import {join} from 'node:path'
-import {ClusterMap} from '../../src/core/cluster/cluster-map.ts'
-import {runSeed} from '../../src/sim/seed.ts'
+import {ClusterMap} from '../../src/core/cluster/map/cluster-map.ts'
+import {runSeed} from '../../src/verify/sim/seed.ts'
 import {run, startChild, type Child} from '../support/child.ts'
 import {nodeBinary, REPO_ROOT} from '../support/kv.ts'
 import {freePort} from '../support/ports.ts'
 import {sleep, waitFor} from '../support/wait.ts'
 import {pack, packJson} from './bundle.ts'
 import {readContent, send, WRITES} from './content.ts'
-import type {MapEntry} from '../../src/core/cluster/map-entry.ts'
+import type {MapEntry} from '../../src/core/cluster/map/entry.ts'
 
 const target = process.argv[2]
 if (target === undefined) throw new Error('name the folder to write to')

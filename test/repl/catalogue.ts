@@ -1,6 +1,6 @@
 /** The catalogue of a real node and of the built CLI, for tests of what stands on it. */
 import {readFileSync} from 'node:fs'
-import {Connection} from '../../src/client/connection.ts'
+import {Connection} from '../../src/client/connection/connection.ts'
 import {adminCommands, Catalogue} from '../../src/repl/catalogue.ts'
 import {parseDocs} from '../../src/repl/command-docs.ts'
 import {REPO_ROOT, startKv} from '../support/kv.ts'

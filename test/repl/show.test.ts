@@ -1,10 +1,10 @@
 /** How replies are shown, and what is too much for a screen. */
 import {Chalk} from 'chalk'
 import {expect, test} from 'vitest'
-import {pairedScores} from '../../src/cli/format-reply.ts'
+import {pairedScores} from '../../src/cli/output/format-reply.ts'
 import {isSecret} from '../../src/repl/history.ts'
 import {showReply} from '../../src/repl/show.ts'
-import type {Reply} from '../../src/client/reply.ts'
+import type {Reply} from '../../src/client/protocol/reply.ts'
 
 function shown(reply: Reply, columns = 40): string[] {
   return showReply(reply, {style: new Chalk({level: 0}), columns}).split('\n')

@@ -1,6 +1,6 @@
 /** What becomes of tests whose programs are missing. */
 import {afterEach, expect, test, vi} from 'vitest'
-import {LeftOut, NEEDS} from './left-out.ts'
+import {LeftOut, NEEDS} from './runner/left-out.ts'
 import {hasProgram} from './programs.ts'
 import type {TestModule} from 'vitest/node'
 

@@ -9,7 +9,7 @@ import {execFileSync} from 'node:child_process'
 import {accessSync, constants, existsSync} from 'node:fs'
 import {delimiter, join} from 'node:path'
 import {beforeAll, beforeEach, TestRunner} from 'vitest'
-import {NEEDS} from './left-out.ts'
+import {NEEDS} from './runner/left-out.ts'
 
 /** What is no program on the path, and how one sees whether it is there. */
 const LIBRARIES: Readonly<Record<string, () => boolean>> = {

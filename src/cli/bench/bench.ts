@@ -4,7 +4,7 @@
  * came to the wrong node are followed by a client of the whole cluster, whose map then tells the lanes where to go.
  */
 import type {Address} from '../../base/address.ts'
-import {ClusterClient} from '../../client/cluster-client.ts'
+import {ClusterClient} from '../../client/routing/cluster-client.ts'
 import {KvError} from '../../errors.ts'
 import {drive, type DriveOptions, type DriveOutcome} from './drive.ts'
 import {Lane, type Follow} from './lane.ts'
@@ -12,7 +12,7 @@ import {loadsFor, type OperationName, type Share} from './mix.ts'
 import {Placement} from './placement.ts'
 import {LoadSource, makeValue, MixSource, requestArgs, type KeySpace, type RequestSource} from './requests.ts'
 import {Stats} from './stats.ts'
-import type {Access} from '../../client/access.ts'
+import type {Access} from '../../client/connection/access.ts'
 
 /** Requests in flight on one lane: loading; and at a fixed rate, when the server falls behind. */
 const LOAD_PIPELINE = 64

@@ -11,15 +11,15 @@
  */
 import type {Socket} from 'node:net'
 import type {Address} from '../../base/address.ts'
-import {encodeRequest} from '../../client/encoder.ts'
-import type {Reply} from '../../client/reply.ts'
-import {ReplyCounter} from '../../client/reply-counter.ts'
-import {loginOf} from '../../client/handshake.ts'
-import {openSocket} from '../../client/socket.ts'
+import {encodeRequest} from '../../client/protocol/encoder.ts'
+import type {Reply} from '../../client/protocol/reply.ts'
+import {ReplyCounter} from '../../client/protocol/reply-counter.ts'
+import {loginOf} from '../../client/connection/handshake.ts'
+import {openSocket} from '../../client/connection/socket.ts'
 import {KvError} from '../../errors.ts'
 import type {RequestSource} from './requests.ts'
 import type {Stats} from './stats.ts'
-import type {Access} from '../../client/access.ts'
+import type {Access} from '../../client/connection/access.ts'
 
 const READ_BUFFER_BYTES = 64 * 1024
 /** In place of an operation in the ring: its reply will come from another node. */

@@ -4,7 +4,7 @@
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {keyBucket} from '../../base/crc16.ts'
-import type {SlotMap} from '../../client/slot-map.ts'
+import type {SlotMap} from '../../client/routing/slot-map.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {OPERATIONS, type OperationName} from './mix.ts'

@@ -1,8 +1,8 @@
 /** What a run is told as: a table for a person, an object with stable names for a program. */
 import type {ChalkInstance} from 'chalk'
 import {formatAddress} from '../../base/address.ts'
-import {renderTable, type Column} from '../table.ts'
-import {formatCount} from '../units.ts'
+import {renderTable, type Column} from '../output/table.ts'
+import {formatCount} from '../input/units.ts'
 import type {BenchOutcome, BenchPlan, BenchProgress} from './bench.ts'
 import type {Latency} from './stats.ts'
 

@@ -2,7 +2,7 @@
  * Requests made ahead: each operation is encoded once, and a request is that template copied with the digits of its key
  * written over. Per request that costs a copy of some hundred bytes and no object.
  */
-import {encodeRequest, type Argument} from '../../client/encoder.ts'
+import {encodeRequest, type Argument} from '../../client/protocol/encoder.ts'
 import {OPERATIONS, type BenchScript, type OperationName, type Share} from './mix.ts'
 
 /** Digits of a key's number; every key is equally long. */

@@ -1,6 +1,6 @@
 /** What a run measures: how many, how long, and what went wrong. One histogram for each operation of the mix. */
 import {createHistogram, type RecordableHistogram} from 'node:perf_hooks'
-import {isError, type Reply} from '../../client/reply.ts'
+import {isError, type Reply} from '../../client/protocol/reply.ts'
 
 /** Histograms hold nanoseconds, from one to an hour, to three digits. */
 const RANGE = {lowest: 1, highest: 3_600_000_000_000, figures: 3} as const

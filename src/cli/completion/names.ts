@@ -3,11 +3,11 @@
  * when Tab is pressed where one may stand, so it is quick, and silent about everything that goes wrong.
  */
 import {formatAddress} from '../../base/address.ts'
-import {nodeAddresses} from '../addresses.ts'
-import {ClusterLink} from '../cluster-link.ts'
-import {addressOf} from '../cluster-state.ts'
-import type {AccessFlags} from '../connect.ts'
-import {accessFlagsOf, chosenContext, readContexts} from '../contexts.ts'
+import {nodeAddresses} from '../input/addresses.ts'
+import {ClusterLink} from '../connection/cluster-link.ts'
+import {addressOf} from '../cluster/cluster-state.ts'
+import type {AccessFlags} from '../connection/connect.ts'
+import {accessFlagsOf, chosenContext, readContexts} from '../connection/contexts.ts'
 import {DEFAULT_PORT} from '../../constants.ts'
 
 const ANSWER_MS_MAX = 500

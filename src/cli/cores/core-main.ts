@@ -2,8 +2,8 @@
 import {rmSync} from 'node:fs'
 import {KvError} from '../../errors.ts'
 import {startNode} from '../../node/node.ts'
-import {makeLogger} from '../log.ts'
-import type {CoreControl, Supervisor} from '../../node/core-control.ts'
+import {makeLogger} from '../output/logger.ts'
+import type {CoreControl, Supervisor} from '../../node/lifecycle/core-control.ts'
 import type {RunningNode} from '../../node/options.ts'
 import type {CoreStart, FromCore, ToCore} from './messages.ts'
 

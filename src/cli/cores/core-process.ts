@@ -4,9 +4,9 @@ import {extname} from 'node:path'
 import {fileURLToPath} from 'node:url'
 import {KvError} from '../../errors.ts'
 import type {Answer} from '../../node/admin/admin-server.ts'
-import type {CoreStatus} from '../../node/core-control.ts'
+import type {CoreStatus} from '../../node/lifecycle/core-control.ts'
 import type {NodeExit} from '../../node/options.ts'
-import type {StopOrder} from '../../node/shutdown.ts'
+import type {StopOrder} from '../../node/lifecycle/shutdown.ts'
 import type {CoreStart, CoreStarted, FromCore, Question, ToCore} from './messages.ts'
 
 const MAIN = fileURLToPath(new URL(`core-main${extname(import.meta.url)}`, import.meta.url))

@@ -1,10 +1,10 @@
 /** What the supervisor and its cores say over their IPC channels. */
 import type {ErrorCode} from '../../errors.ts'
 import type {Answer} from '../../node/admin/admin-server.ts'
-import type {CoreStatus} from '../../node/core-control.ts'
+import type {CoreStatus} from '../../node/lifecycle/core-control.ts'
 import type {NodeExit, NodeOptions} from '../../node/options.ts'
-import type {StopOrder} from '../../node/shutdown.ts'
-import type {LogLevel} from '../log.ts'
+import type {StopOrder} from '../../node/lifecycle/shutdown.ts'
+import type {LogLevel} from '../output/logger.ts'
 
 export interface CoreStart {
   readonly options: NodeOptions

@@ -1,7 +1,7 @@
 /** Whether `kv node start` runs a plain node or a supervisor of cores. */
 import {KvError} from '../../errors.ts'
-import type {LogLevel} from '../log.ts'
-import type {StartNode} from '../run-node.ts'
+import type {LogLevel} from '../output/logger.ts'
+import type {StartNode} from '../node/run.ts'
 import {coresIn} from './folder-names.ts'
 
 /** Undefined: a plain node. `count`: what --cores says. Errors: E_USAGE. */

@@ -2,11 +2,11 @@
  * What `kv top` knows, from one look to the next. Pure: a snapshot goes in, what can be shown comes out. Rates are what grew between two
  * looks; a counter that fell (CONFIG RESETSTAT, a node that was started anew) begins at zero. Events are what differs.
  */
-import {addressOf, countOf, memberById, type ClusterState, type MemberState} from '../cluster-state.ts'
-import {movesText, roleText} from '../cluster-report.ts'
-import {keysOf} from '../node-figures.ts'
-import {logLag} from '../node-report.ts'
-import {formatCount} from '../units.ts'
+import {addressOf, countOf, memberById, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
+import {movesText, roleText} from '../cluster/cluster-report.ts'
+import {keysOf} from '../node/info-fields.ts'
+import {logLag} from '../node/node-report.ts'
+import {formatCount} from '../input/units.ts'
 import type {Durations, NodeWords, Snapshot} from './snapshot.ts'
 
 const EVENTS_MAX = 100

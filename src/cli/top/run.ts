@@ -1,15 +1,15 @@
 /** `kv top`: looks at the cluster again and again, and shows what it saw: live on a terminal, as blocks of lines or as objects elsewhere. */
 import {setTimeout as sleep} from 'node:timers/promises'
 import type {ChalkInstance} from 'chalk'
-import {BucketSampler, busiest, type BucketSample} from '../buckets-top.ts'
-import {addressOf, isAlone} from '../cluster-state.ts'
+import {BucketSampler, busiest, type BucketSample} from '../buckets/top.ts'
+import {addressOf, isAlone} from '../cluster/cluster-state.ts'
 import {KvError} from '../../errors.ts'
 import {nextModel, type TopModel, type TopNode} from './model.ts'
 import {ClusterPoller} from './snapshot.ts'
 import {Terminal} from './terminal.ts'
 import {FIRST_UI, press, shownNodes, type Ui} from './ui.ts'
 import {clock, frameLines, nodeTable, type BucketRow} from './view.ts'
-import type {ClusterLink} from '../cluster-link.ts'
+import type {ClusterLink} from '../connection/cluster-link.ts'
 
 const BUCKETS_SHOWN = 100
 /** Lines are not cut where no terminal says how long they may be. */

@@ -1,10 +1,10 @@
 /** What `kv top` sees at one moment: the cluster as one node describes it, and what each node says of itself. */
-import {Connection} from '../../client/connection.ts'
-import {isError, replyEntries, replyText, type Reply} from '../../client/reply.ts'
+import {Connection} from '../../client/connection/connection.ts'
+import {isError, replyEntries, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
-import {isAlone, type ClusterState, type MemberState} from '../cluster-state.ts'
-import {parseFigures, type Figures} from '../node-figures.ts'
-import type {ClusterLink} from '../cluster-link.ts'
+import {isAlone, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
+import {parseFigures, type Figures} from '../node/info-fields.ts'
+import type {ClusterLink} from '../connection/cluster-link.ts'
 
 const ASK_TIMEOUT_MS = 1_000
 

@@ -2,11 +2,11 @@
  * `kv top` as lines of text, for a terminal of any size. Pure. Every line fits the width, there are never more than the height, and nothing in
  * them moves the cursor, whatever a node or a client calls itself. Colour is a word beside the line, put on when it is written.
  */
-import {addressOf, memberById} from '../cluster-state.ts'
-import {keptColumns} from '../table.ts'
-import {formatBytes, formatCount, formatUptime} from '../units.ts'
+import {addressOf, memberById} from '../cluster/cluster-state.ts'
+import {keptColumns} from '../output/table.ts'
+import {formatBytes, formatCount, formatUptime} from '../input/units.ts'
 import {selectedNode, shownNodes, type Ui} from './ui.ts'
-import type {BusyBucket} from '../buckets-top.ts'
+import type {BusyBucket} from '../buckets/top.ts'
 import type {TopModel, TopNode} from './model.ts'
 
 export type Look = 'plain' | 'bold' | 'dim' | 'bad' | 'warn' | 'cursor'

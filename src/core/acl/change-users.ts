@@ -1,6 +1,6 @@
 /** Changes of users, as entries of the cluster's catalog: a command is answered when its change holds on every living node. */
 import {DEFAULT_USER} from '../../base/user-names.ts'
-import {levelNeeded} from '../cluster/map-entry.ts'
+import {levelNeeded} from '../cluster/map/entry.ts'
 import {levelRefusal} from '../cluster/route.ts'
 import {changeCatalog, newToken} from '../script/catalog-change.ts'
 import {Refusal} from '../script/shebang.ts'

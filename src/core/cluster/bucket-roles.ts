@@ -2,7 +2,7 @@
  * What the agreed map's line of each bucket means on this node: who answers for it (roles.ts), when its master half begins or ends to reign, when its copy
  * is dropped.
  *
- *   line: master = us, recovering -> DOWN: it is not decided who goes on with the bucket (map-recovery.ts)
+ *   line: master = us, recovering -> DOWN: it is not decided who goes on with the bucket (returning-members.ts)
  *         master = us -> Master.reignOver        another, alive -> FOREIGN        another, down, or nobody -> DOWN
  *         handed over by us -> HANDING until the new master serves
  *         neither in sync nor being synced here -> the copy is dropped
@@ -10,9 +10,9 @@
  */
 import {BUCKET_COUNT, PARK_MS} from '../../constants.ts'
 import {ROLE_DOWN, ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING, ROLE_WAITING} from '../replication/roles.ts'
-import {NO_NODE} from './cluster-map.ts'
-import type {ClusterMap} from './cluster-map.ts'
-import type {MapEntry} from './map-entry.ts'
+import {NO_NODE} from './map/cluster-map.ts'
+import type {ClusterMap} from './map/cluster-map.ts'
+import type {MapEntry} from './map/entry.ts'
 import type {Master} from '../replication/master.ts'
 import type {Replica} from '../replication/replica.ts'
 import type {Roles} from '../replication/roles.ts'

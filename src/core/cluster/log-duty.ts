@@ -8,9 +8,9 @@
  */
 import {BUCKET_COUNT, LOG_STEADY_MS, PROPOSAL_RETRY_MS} from '../../constants.ts'
 import {MESSAGE_LOG_RENEW, encodeEpochs} from '../peer/message.ts'
-import {NO_NODE} from './map-layout.ts'
-import type {ClusterMap, LogMode, MemberInfo} from './cluster-map.ts'
-import type {MapEntry} from './map-entry.ts'
+import {NO_NODE} from './map/layout.ts'
+import type {ClusterMap, LogMode, MemberInfo} from './map/cluster-map.ts'
+import type {MapEntry} from './map/entry.ts'
 import type {Link} from '../peer/link.ts'
 import type {BucketEpoch} from '../peer/message.ts'
 import type {LogLag} from '../replication/log-feeds.ts'

@@ -9,10 +9,10 @@
  * changes up to it, so what is passed over is known.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
-import {formatBuckets} from './bucket-ranges.ts'
-import {NO_NODE} from './map-layout.ts'
+import {NO_NODE} from './map/layout.ts'
+import {formatBuckets} from '../../base/bucket-ranges.ts'
 import type {Host} from '../host.ts'
-import type {ClusterMap} from './cluster-map.ts'
+import type {ClusterMap} from './map/cluster-map.ts'
 
 export class MoveNotices {
   readonly #host: Pick<Host, 'sessions' | 'push'>

@@ -7,12 +7,12 @@ import {OP_PART_DELETE, OP_PART_SET, OP_PERSIST, OP_SET} from '../../record/op.t
 import {PART_OF_LIST} from '../types/list/list-labels.ts'
 import {ENTRY, GROUPS, KIND_AT, OF_GROUP, OF_PENDING} from '../types/stream/part-name.ts'
 import {PART_OF_STREAM} from '../types/stream/part-value.ts'
-import {formatBuckets} from './bucket-ranges.ts'
-import {NO_NODE} from './cluster-map.ts'
+import {NO_NODE} from './map/cluster-map.ts'
+import {formatBuckets} from '../../base/bucket-ranges.ts'
 import type {Change} from '../../record/codec.ts'
 import type {Cluster} from './cluster.ts'
 import type {ClusterEngine} from './cluster-host.ts'
-import type {Effects} from '../effects.ts'
+import type {Effects} from '../changes/effects.ts'
 
 /** Every name, with what it breaks. */
 export const PLANTS: Readonly<Record<string, string>> = {

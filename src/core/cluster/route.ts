@@ -8,7 +8,7 @@ import type {Command} from '../command/command.ts'
 import type {Context} from '../command/context.ts'
 import type {ClusterPort} from '../ports.ts'
 import type {Session} from '../session.ts'
-import type {MemberInfo} from './cluster-map.ts'
+import type {MemberInfo} from './map/cluster-map.ts'
 
 /** True if the session said READONLY, the command only reads, and a whole copy of the bucket is here: it may be a little old. */
 export function readsReplica({cluster}: ClusterPort, {bucket, session}: Context, {bits}: Command): boolean {

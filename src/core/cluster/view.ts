@@ -10,10 +10,10 @@
 import {namedZoneOf} from '../../base/zone.ts'
 import {assert} from '../../base/assert.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
-import {ClusterMap} from './cluster-map.ts'
-import {COPIES_MAX, NO_NODE} from './map-layout.ts'
+import {ClusterMap} from './map/cluster-map.ts'
+import {COPIES_MAX, NO_NODE} from './map/layout.ts'
 import type {ClusterPort} from '../ports.ts'
-import type {Member, MemberInfo} from './cluster-map.ts'
+import type {Member, MemberInfo} from './map/cluster-map.ts'
 
 /** All buckets with the same master and the same replicas, wherever they are. */
 export interface CopyGroup {

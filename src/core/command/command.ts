@@ -5,7 +5,7 @@
  */
 import {LEVEL_FIRST} from '../../base/feature-level.ts'
 import {parseSafeInteger} from '../../base/numbers.ts'
-import type {LatencyHistogram} from '../latency.ts'
+import type {LatencyHistogram} from '../stats/latency.ts'
 import type {Request} from '../../resp/request-decoder.ts'
 
 /** Flags as Redis names them in `COMMAND`. */

@@ -10,8 +10,8 @@ import type {Database} from '../database/databases.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import {KEY_BYTES_MAX} from '../../constants.ts'
 import {expireAt, setUsed} from '../keyspace/node.ts'
-import {EVENT_MISS} from '../events.ts'
-import type {Effects} from '../effects.ts'
+import {EVENT_MISS} from '../changes/events.ts'
+import type {Effects} from '../changes/effects.ts'
 import type {CommandPort} from '../ports.ts'
 import type {Keyspace} from '../keyspace/keyspace.ts'
 import type {Types} from '../types/registry.ts'
@@ -142,7 +142,7 @@ export class Context {
     if (this.engine.roles.isServing(this.bucket)) this.notify(EVENT_MISS, 'keymiss', i)
   }
 
-  /** Tells who wants to know (events.ts) that this happened to the key that is argument `i`. */
+  /** Tells who wants to know (changes/events.ts) that this happened to the key that is argument `i`. */
   notify(kind: number, event: string, i = 1): void {
     const {events} = this.effects
     if ((events.mask & kind) === 0) return

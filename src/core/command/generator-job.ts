@@ -4,7 +4,7 @@
  */
 import {LongReply} from './long-reply.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
-import type {Job} from '../parking.ts'
+import type {Job} from '../waiting/parking.ts'
 import type {Context} from './context.ts'
 
 /** Work in steps, with this result. */

@@ -1,6 +1,6 @@
 /** A key of a job. No other command changes it while the job runs, but its node may move, so the job finds it again at each step. */
 import {Change} from '../../record/codec.ts'
-import type {Effects} from '../effects.ts'
+import type {Effects} from '../changes/effects.ts'
 import type {Context} from './context.ts'
 
 export class HeldKey {

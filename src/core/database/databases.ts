@@ -1,7 +1,7 @@
 /** The databases that clients of the standalone port select: which tag each has, and so which bucket. */
 import {tagBucket, tagPrefix} from '../../base/database-tag.ts'
 import {DATABASES_DEFAULT, DATABASES_MAX} from '../../constants.ts'
-import {NO_NODE} from '../cluster/map-layout.ts'
+import {NO_NODE} from '../cluster/map/layout.ts'
 import type {Forwarding} from './forwarding.ts'
 
 /** From this feature level on all nodes take tunnelled sessions. */

@@ -1,7 +1,7 @@
 /** What the catalog says of databases takes effect on this node. */
 import {tagOf} from '../../base/database-tag.ts'
 import {MANY_DATABASES} from '../session.ts'
-import type {Catalog} from '../cluster/catalog.ts'
+import type {Catalog} from '../cluster/catalog/catalog.ts'
 import type {CommandPort} from '../ports.ts'
 
 type Follower = Pick<CommandPort, 'databases' | 'effects' | 'blocking' | 'host'>

@@ -1,6 +1,6 @@
 /** What the engine asks of whoever passes requests on to the masters of databases (node/tunnel/). */
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
-import type {BlockedRequest} from '../blocking.ts'
+import type {BlockedRequest} from '../waiting/blocking.ts'
 import type {Session} from '../session.ts'
 
 /** The reply to a write that was under way to a master when that was lost. */

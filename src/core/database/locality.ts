@@ -3,8 +3,8 @@
  * One that an operator has put here stays. A heavy one goes only where it has a copy already, since nobody knows that another node has the room.
  */
 import {LOCALITY_REQUESTS_MIN, LOCALITY_ROUNDS, LOCALITY_ROUND_MS, LOCALITY_SHARE} from '../../constants.ts'
-import {NO_NODE} from '../cluster/map-layout.ts'
-import {planMove} from '../cluster/planner.ts'
+import {NO_NODE} from '../cluster/map/layout.ts'
+import {planMove} from '../cluster/planner/planner.ts'
 import type {Cluster} from '../cluster/cluster.ts'
 import type {Database, Databases} from './databases.ts'
 

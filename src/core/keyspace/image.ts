@@ -12,7 +12,7 @@ import {Change, NO_EXPIRY} from '../../record/codec.ts'
 import {OP_EXPIRE_AT} from '../../record/op.ts'
 import {expireAt, isLarge, tableOf} from './node.ts'
 import {LongValue} from './long-value.ts'
-import type {Effects} from '../effects.ts'
+import type {Effects} from '../changes/effects.ts'
 import type {RecordWriter} from '../../record/codec.ts'
 
 /** A record counts as one, and once more for each so many bytes of its value: copying those takes as long. */

@@ -6,8 +6,8 @@
  */
 import {Change, LongFrame, RecordWriter} from '../../record/codec.ts'
 import {typeOf} from './node.ts'
-import type {Effects} from '../effects.ts'
-import type {Watcher} from '../watches.ts'
+import type {Effects} from '../changes/effects.ts'
+import type {Watcher} from '../changes/watches.ts'
 
 /** Copies that were begun in vain before the bucket should stand still for one. */
 const TRIES = 2

@@ -17,8 +17,8 @@ import {Roster, hasSubscribers} from './roster.ts'
 import {TO_ALL} from './pubsub.ts'
 import {LEVEL_DATABASES} from '../database/databases.ts'
 import type {ClusterHost} from '../cluster/cluster-host.ts'
-import type {ClusterMap} from '../cluster/cluster-map.ts'
-import type {Links} from '../cluster/links.ts'
+import type {ClusterMap} from '../cluster/map/cluster-map.ts'
+import type {Links} from '../cluster/membership/links.ts'
 import type {PubSub, Relay} from './pubsub.ts'
 
 const HEAD_BYTES = 8

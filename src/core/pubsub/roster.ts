@@ -12,7 +12,7 @@ import {RELAY_GATHER_BYTES, RELAY_QUEUE_BYTES_MAX, ROSTER_BEAT_MS} from '../../c
 import {LEVEL_DATABASES} from '../database/databases.ts'
 import {MESSAGE_SUBSCRIBERS} from '../peer/message.ts'
 import {PATTERN} from './subscriptions.ts'
-import type {MemberInfo} from '../cluster/cluster-map.ts'
+import type {MemberInfo} from '../cluster/map/cluster-map.ts'
 import type {Link} from '../peer/link.ts'
 import type {PubSub} from './pubsub.ts'
 import type {PeerRelayContext} from './relay.ts'

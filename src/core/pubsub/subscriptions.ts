@@ -2,7 +2,7 @@
  * Who is subscribed to what, here. Channels, patterns and sharded channels are kept by their bytes (as Latin-1), in both directions: a session knows its
  * names, a name knows its sessions. A session that is subscribed to nothing has no `Subscriptions` at all, so that others ask with one load.
  */
-import {NamesByBucket} from '../names-by-bucket.ts'
+import {NamesByBucket} from '../changes/names-by-bucket.ts'
 import type {Session} from '../session.ts'
 
 export const CHANNEL = 0

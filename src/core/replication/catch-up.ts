@@ -17,8 +17,8 @@ import {
   encodeEpochs,
   encodeResume,
 } from '../peer/message.ts'
-import type {ClusterMap} from '../cluster/cluster-map.ts'
-import type {Effects} from '../effects.ts'
+import type {ClusterMap} from '../cluster/map/cluster-map.ts'
+import type {Effects} from '../changes/effects.ts'
 import type {Link} from '../peer/link.ts'
 import type {Position} from '../peer/message.ts'
 import type {History} from './history.ts'

@@ -29,7 +29,7 @@ import {
 } from '../peer/message.ts'
 import type {Link} from '../peer/link.ts'
 import type {Position} from '../peer/message.ts'
-import type {Effects} from '../effects.ts'
+import type {Effects} from '../changes/effects.ts'
 import type {ReplicaSets} from './replica-sets.ts'
 
 /** Records of an image between two looks at the window. */

@@ -7,7 +7,7 @@
  * What is older than the ends that are kept counts as another past.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
-import type {Effects} from '../effects.ts'
+import type {Effects} from '../changes/effects.ts'
 import type {Position} from '../peer/message.ts'
 
 /** Epochs of each bucket beside the present one. */

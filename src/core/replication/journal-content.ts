@@ -15,9 +15,9 @@ import {
   LOG_RECORDS,
   decodeLogLines,
 } from '../../record/log-entry.ts'
-import {Replay} from '../replay.ts'
+import {Replay} from '../changes/replay.ts'
 import type {LogLine} from '../../record/log-entry.ts'
-import type {Effects} from '../effects.ts'
+import type {Effects} from '../changes/effects.ts'
 
 const NONE = 0
 const BEGUN = 1

@@ -38,7 +38,7 @@ import {ImageWindow} from './image-window.ts'
 import {COPY_KEPT, COPY_SYNCING, COPY_WHOLE} from './replica.ts'
 import type {LogLine} from '../../record/log-entry.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
-import type {Effects} from '../effects.ts'
+import type {Effects} from '../changes/effects.ts'
 import type {LogSink} from './recorder.ts'
 
 /** The bucket's changes are not written: it is not here, or its image comes first. */

@@ -27,20 +27,20 @@ import {
   LEASE_MS,
   PROPOSAL_RETRY_MS,
 } from '../../constants.ts'
-import {COPIES_MAX, NO_NODE} from '../cluster/cluster-map.ts'
-import {Weigher} from '../cluster/weigher.ts'
+import {COPIES_MAX, NO_NODE} from '../cluster/map/cluster-map.ts'
+import {Weigher} from '../cluster/planner/weigher.ts'
 import {MESSAGE_SERVING, REFUSED_GAP, encodeEpochs} from '../peer/message.ts'
 import {CatchUp} from './catch-up.ts'
 import {Copier} from './copier.ts'
 import {LogFeeds} from './log-feeds.ts'
 import {Proposals} from './proposals.ts'
-import {askIfSame} from './question.ts'
+import {askIfSame} from './position-check.ts'
 import {ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING, ROLE_WAITING} from './roles.ts'
-import type {ClusterMap, Member} from '../cluster/cluster-map.ts'
-import type {Effects} from '../effects.ts'
+import type {ClusterMap, Member} from '../cluster/map/cluster-map.ts'
+import type {Effects} from '../changes/effects.ts'
 import type {Link} from '../peer/link.ts'
-import type {MapEntry} from '../cluster/map-entry.ts'
-import type {Parking} from '../parking.ts'
+import type {MapEntry} from '../cluster/map/entry.ts'
+import type {Parking} from '../waiting/parking.ts'
 import type {BucketEpoch, Position, Verdict} from '../peer/message.ts'
 import type {Gate} from './gate.ts'
 import type {Replica} from './replica.ts'
@@ -373,7 +373,7 @@ export class Master {
     this.#tryReady(bucket)
   }
 
-  /** The peer that is to be given a copy was in sync until this very entry (map-strike.ts), so all records of the bucket are in its stream. */
+  /** The peer that is to be given a copy was in sync until this very entry (member-loss.ts), so all records of the bucket are in its stream. */
   #wasReplica(bucket: number, kind: MapEntry['type'] | 'snapshot'): boolean {
     const {assignment, revision} = this.#c.map()
     return (kind === 'down' || kind === 'out-of-sync') && assignment[bucket] === revision

@@ -5,8 +5,8 @@
  * A proposal may be lost or come late; its conditions (epoch, master, incarnation) make a late one harmless.
  */
 import {PROPOSAL_RETRY_MS} from '../../constants.ts'
-import {formatBuckets} from '../cluster/bucket-ranges.ts'
-import type {AssignedBuckets, EpochBuckets, MapEntry} from '../cluster/map-entry.ts'
+import {formatBuckets} from '../../base/bucket-ranges.ts'
+import type {AssignedBuckets, EpochBuckets, MapEntry} from '../cluster/map/entry.ts'
 
 export type Wish = 'in-sync' | 'out-of-sync' | 'move' | 'untarget'
 

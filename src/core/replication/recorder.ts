@@ -34,7 +34,7 @@ import {Replica} from './replica.ts'
 import type {RecordCursor} from '../../record/codec.ts'
 import type {LogLine} from '../../record/log-entry.ts'
 import type {BucketEpoch, Position, SyncBegin, Verdict} from '../peer/message.ts'
-import type {Effects} from '../effects.ts'
+import type {Effects} from '../changes/effects.ts'
 import type {ReplicaHost} from './replica.ts'
 
 /** From this feature level on a data log may have a new image that is not finished. */

@@ -12,7 +12,7 @@ import {RecordWriter} from '../../record/codec.ts'
 import {MESSAGE_RECORDS} from '../peer/message.ts'
 import type {Backlog} from './backlog.ts'
 import type {Link} from '../peer/link.ts'
-import type {Effects} from '../effects.ts'
+import type {Effects} from '../changes/effects.ts'
 import type {Journal} from './journal.ts'
 
 /** A peer of the bucket acknowledges records that it refuses. */

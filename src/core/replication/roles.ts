@@ -8,7 +8,7 @@
  *   DOWN      nobody can serve it, or it took too long: CLUSTERDOWN
  */
 import {BUCKET_COUNT} from '../../constants.ts'
-import type {Parking} from '../parking.ts'
+import type {Parking} from '../waiting/parking.ts'
 
 export const ROLE_SERVING = 0
 export const ROLE_FOREIGN = 1

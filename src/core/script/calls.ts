@@ -1,6 +1,6 @@
 /**
  * `redis.call`: the commands of the script that runs. They are executed as those of a transaction are, in the caller's session, and all in one bucket.
- * From the first write on, the bucket's changes can be taken back (core/undo-log.ts). Hot path: `npm run bench:scripts`.
+ * From the first write on, the bucket's changes can be taken back (core/changes/undo-log.ts). Hot path: `npm run bench:scripts`.
  */
 import {writeLatin1} from '../../base/latin1.ts'
 import {endSlice, spend, spendBytes} from '../../lua/runtime/budget.ts'
@@ -21,7 +21,7 @@ import {
 import {Context, ERR_OUT_OF_MEMORY} from '../command/context.ts'
 import {MANY_BUCKETS, NO_BUCKET, NO_DATABASE} from '../session.ts'
 import {scoreText} from '../types/sorted-set/score.ts'
-import {UndoLog} from '../undo-log.ts'
+import {UndoLog} from '../changes/undo-log.ts'
 import {ReplyParser, countedError, wrapped} from './from-reply.ts'
 import {tagPrefix} from '../../base/database-tag.ts'
 import {DATABASES_MAX} from '../../constants.ts'

@@ -3,8 +3,8 @@
  * that a client which never repeats a script cannot flood the agreed log.
  */
 import {SCRIPT_SHARE_BYTES_MAX, SCRIPT_SHARE_MS, SCRIPT_SHARE_QUEUE_MAX} from '../../constants.ts'
-import {Catalog} from '../cluster/catalog.ts'
-import {levelNeeded} from '../cluster/map-entry.ts'
+import {Catalog} from '../cluster/catalog/catalog.ts'
+import {levelNeeded} from '../cluster/map/entry.ts'
 import {Waits} from '../command/waits.ts'
 import {Libraries} from './libraries.ts'
 import {Runner} from './runner.ts'

@@ -8,7 +8,7 @@
  *
  * A session that broadcasts (BCAST) has no keys here: it is told of each change of its prefixes, and to forget everything when a bucket leaves.
  * To forget too much costs a read; to keep what changed is the bug that must not be. So an invalidation is sent when the change is
- * made, not when it is acknowledged, and it never overtakes the reply with the value (node/output.ts).
+ * made, not when it is acknowledged, and it never overtakes the reply with the value (node/clients/output.ts).
  */
 import {BUCKET_COUNT, TRACKED_KEYS_MAX} from '../../constants.ts'
 import {keyBucket} from '../../base/crc16.ts'
@@ -21,7 +21,7 @@ import type {Host} from '../host.ts'
 import type {Request} from '../../resp/request-decoder.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Session} from '../session.ts'
-import type {KeyListener, Watches} from '../watches.ts'
+import type {KeyListener, Watches} from '../changes/watches.ts'
 import type {Command} from '../command/command.ts'
 import type {TrackingOptions} from './tracking-state.ts'
 

@@ -8,7 +8,7 @@ import {OP_PART_DELETE} from '../../record/op.ts'
 import {LongReply} from '../command/long-reply.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Context} from '../command/context.ts'
-import type {Job} from '../parking.ts'
+import type {Job} from '../waiting/parking.ts'
 import type {DataPort} from '../ports.ts'
 
 const PART_COST = 3

@@ -8,7 +8,7 @@
  */
 import type {Change} from '../../record/codec.ts'
 import type {ForeignType} from './foreign.ts'
-import type {Effects} from '../effects.ts'
+import type {Effects} from '../changes/effects.ts'
 
 /** Parts of a large value that are looked at to estimate its size. */
 export const SAMPLES_DEFAULT = 5

@@ -5,7 +5,7 @@
  * ready before the cluster has all its copies again, or the next stop could take the last copy of a bucket. And it sends no clients to who is not ready: so a node that
  * was ready once stays so while it serves, whatever became of others. If the death of one node made all of them unready, it would be an outage.
  */
-import {isWhole, needsOf} from '../../core/cluster/needs.ts'
+import {isWhole, needsOf} from '../../core/cluster/bucket-health.ts'
 import {viewOf} from '../../core/cluster/view.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 import type {Engine} from '../../core/engine.ts'

@@ -1,8 +1,8 @@
 /** Metrics of a node's part in its cluster: the agreed map, Raft, copies, data logs. A node without a cluster is master of everything. */
 import {formatAddress} from '../../base/address.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
-import {NO_NODE} from '../../core/cluster/map-layout.ts'
-import {servedCount} from '../../core/cluster/needs.ts'
+import {NO_NODE} from '../../core/cluster/map/layout.ts'
+import {servedCount} from '../../core/cluster/bucket-health.ts'
 import {flag, sum, type Metric, type Sources} from './metric.ts'
 import type {Point} from './metrics-text.ts'
 

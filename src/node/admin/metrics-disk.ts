@@ -1,6 +1,6 @@
 /** Metrics of the disk on which a node keeps what it holds; absent where it keeps nothing. */
 import {flag, type Metric, type Sources} from './metric.ts'
-import type {OwnDisk} from '../../core/cluster/own-disk.ts'
+import type {OwnDisk} from '../../core/cluster/recovery/own-disk.ts'
 
 const gauge = (name: string, help: string, read: Metric['read']): Metric => ({name, type: 'gauge', help, read})
 

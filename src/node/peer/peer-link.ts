@@ -24,7 +24,7 @@ import {isEncrypted} from '../tls/door.ts'
 import {encodeFrame, FRAME, FrameReader, type FrameType} from './peer-frame.ts'
 import {decodeHello, encodeHello, judgeHello, judgeProof, makeProof, type Hello, type Role} from './peer-hello.ts'
 import {Outbox} from './peer-outbox.ts'
-import type {Past} from '../../core/cluster/lineage.ts'
+import type {Past} from '../../core/cluster/map/lineage.ts'
 
 /** Before the words of the one that did so. */
 export const TURNED_AWAY = 'it turned us away: '

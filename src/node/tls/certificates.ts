@@ -5,7 +5,7 @@
  * The files are polled: a watch misses a link that is led elsewhere, which is how Kubernetes and certbot renew.
  */
 import {stat} from 'node:fs/promises'
-import {secureContextOf} from '../../client/tls.ts'
+import {secureContextOf} from '../../client/connection/tls.ts'
 import {TLS_EXPIRY_WARNING_MS, TLS_LOOK_MS} from '../../constants.ts'
 import {readPem} from '../../disk/pem-file.ts'
 import {announced} from '../listen.ts'

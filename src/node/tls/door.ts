@@ -5,9 +5,9 @@
  */
 import {createServer, type Server, type TLSSocket} from 'node:tls'
 import {TLS_HANDSHAKE_BYTE} from '../../base/tls-words.ts'
-import {untrustedBecause} from '../../client/tls.ts'
+import {untrustedBecause} from '../../client/connection/tls.ts'
 import {TLS_FIRST_BYTE_MS, TLS_HANDSHAKE_MS} from '../../constants.ts'
-import {turnAway} from '../linger.ts'
+import {turnAway} from '../clients/linger.ts'
 import type {X509Certificate} from 'node:crypto'
 import type {Socket} from 'node:net'
 import type {Certificates} from './certificates.ts'

@@ -25,7 +25,7 @@ import {UNKNOWN, Unanswered} from './unanswered.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {Database} from '../../core/database/databases.ts'
 import type {Attempt, Session} from '../../core/session.ts'
-import type {Connection} from '../connection.ts'
+import type {Connection} from '../clients/connection.ts'
 import type {LegOwner} from './leg.ts'
 import type {Tunnel} from './tunnel.ts'
 

@@ -1,7 +1,7 @@
 /** The master's end of a tunnelled session: an ordinary connection over a stream, which hands back what it cannot do instead of saying MOVED. */
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {DATABASES_MAX, TUNNEL_SESSION_BYTES} from '../../constants.ts'
-import {NO_NODE} from '../../core/cluster/map-layout.ts'
+import {NO_NODE} from '../../core/cluster/map/layout.ts'
 import {DONE, ELSEWHERE, PARKED, WAITING} from '../../core/command/context.ts'
 import {ERR_OUTCOME_UNKNOWN} from '../../core/database/forwarding.ts'
 import {dropReceipt} from '../../core/database/receipts.ts'
@@ -9,7 +9,7 @@ import {isElsewhere} from '../../core/database/route.ts'
 import {untagged} from '../../core/database/tagging.ts'
 import {REPLY_ON} from '../../core/session.ts'
 import {endWatches} from '../../core/transaction/queue.ts'
-import {Connection} from '../connection.ts'
+import {Connection} from '../clients/connection.ts'
 import {
   CONTROL_STATE,
   CONTROL_UNKNOWN,
@@ -25,7 +25,7 @@ import type {Engine} from '../../core/engine.ts'
 import type {Session} from '../../core/session.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Request} from '../../resp/request-decoder.ts'
-import type {ConnectionPool, Router} from '../connection-pool.ts'
+import type {ConnectionPool, Router} from '../clients/connection-pool.ts'
 import type {SessionState} from './protocol.ts'
 import type {Stream, StreamReader} from './stream.ts'
 

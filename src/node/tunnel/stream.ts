@@ -1,6 +1,6 @@
 /** One session's bytes in a tunnel, both ways. Either end may close it. */
-import {Outbox} from '../sender.ts'
-import type {Transport} from '../transport.ts'
+import {Outbox} from '../clients/sender.ts'
+import type {Transport} from '../clients/transport.ts'
 import type {Tunnel} from './tunnel.ts'
 
 /** Is called while no client is served. */

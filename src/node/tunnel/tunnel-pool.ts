@@ -5,7 +5,7 @@
  */
 import {PEER_BACKOFF_MS_MIN, TUNNEL_HEARTBEAT_MS} from '../../constants.ts'
 import {Tunnel} from './tunnel.ts'
-import type {ClusterMap, Member} from '../../core/cluster/cluster-map.ts'
+import type {ClusterMap, Member} from '../../core/cluster/map/cluster-map.ts'
 import type {NodeLog} from '../log.ts'
 import type {Link} from '../peer/peer-link.ts'
 import type {PeerNet, TunnelEvents} from '../peer/peer-net.ts'

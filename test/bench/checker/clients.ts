@@ -1,6 +1,6 @@
 /** Clients of a made-up store that is always right, in one thread and without waiting: the checker's input, as fast as it can be made. */
 import {Prng} from '../../../src/base/prng.ts'
-import type {Operation, Rule} from '../../../src/checker/history.ts'
+import type {Operation, Rule} from '../../../src/verify/checker/history.ts'
 
 /** Of 10: registers, cells and so on, roughly as in a run. */
 const SHARES: readonly Rule[] = [

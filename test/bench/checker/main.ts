@@ -4,10 +4,10 @@
  * the checker's, as a run does.
  */
 import {parseArgs} from 'node:util'
-import {CheckerClient} from '../../../src/chaos/checker-client.ts'
-import {OnlineChecker} from '../../../src/checker/online-checker.ts'
+import {CheckerClient} from '../../../src/verify/chaos/clients/checker-client.ts'
+import {OnlineChecker} from '../../../src/verify/checker/online-checker.ts'
 import {MadeUpClients} from './clients.ts'
-import type {HistorySink, Operation} from '../../../src/checker/history.ts'
+import type {HistorySink, Operation} from '../../../src/verify/checker/history.ts'
 
 const {values} = parseArgs({
   options: {

@@ -6,8 +6,8 @@
  *   npm run bench:cluster -- failover [--rounds 10]
  */
 import {setTimeout as sleep} from 'node:timers/promises'
-import {ClusterClient} from '../../../src/client/cluster-client.ts'
-import {isError} from '../../../src/client/reply.ts'
+import {ClusterClient} from '../../../src/client/routing/cluster-client.ts'
+import {isError} from '../../../src/client/protocol/reply.ts'
 import {median} from '../processes.ts'
 import {keyIn} from './keys.ts'
 import {startOurCluster, stateOf, untilCalm} from './our-cluster.ts'

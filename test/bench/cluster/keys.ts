@@ -1,9 +1,9 @@
 /** Keys whose bucket is chosen, and how a cluster is filled with them. */
 import type {Socket} from 'node:net'
 import {keyBucket} from '../../../src/base/crc16.ts'
-import {ReplyCounter} from '../../../src/client/reply-counter.ts'
-import {encodeRequest} from '../../../src/client/encoder.ts'
-import {openSocket} from '../../../src/client/socket.ts'
+import {ReplyCounter} from '../../../src/client/protocol/reply-counter.ts'
+import {encodeRequest} from '../../../src/client/protocol/encoder.ts'
+import {openSocket} from '../../../src/client/connection/socket.ts'
 import {BUCKET_COUNT} from '../../../src/constants.ts'
 
 const FILL_CONNECTIONS = 4

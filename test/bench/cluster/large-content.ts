@@ -1,7 +1,7 @@
 /** The content of one large bucket: numbered values, of which the oldest are taken as new ones are added, so that what it must hold is always known. */
 import {keyBucket} from '../../../src/base/crc16.ts'
-import {ClusterClient} from '../../../src/client/cluster-client.ts'
-import {isError, isList, type Reply} from '../../../src/client/reply.ts'
+import {ClusterClient} from '../../../src/client/routing/cluster-client.ts'
+import {isError, isList, type Reply} from '../../../src/client/protocol/reply.ts'
 
 const TAG = '{large}'
 export const BUCKET = keyBucket(Buffer.from(TAG), 0, TAG.length)

@@ -10,8 +10,8 @@
 import {createHistogram, type RecordableHistogram} from 'node:perf_hooks'
 import {setTimeout as sleep} from 'node:timers/promises'
 import {parseAddress} from '../../../src/base/address.ts'
-import {ClusterClient} from '../../../src/client/cluster-client.ts'
-import {isError, type Reply} from '../../../src/client/reply.ts'
+import {ClusterClient} from '../../../src/client/routing/cluster-client.ts'
+import {isError, type Reply} from '../../../src/client/protocol/reply.ts'
 import {startWorker, serve} from './worker.ts'
 
 const HOST = '127.0.0.1'

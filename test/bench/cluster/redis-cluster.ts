@@ -4,8 +4,8 @@
  */
 import {mkdirSync} from 'node:fs'
 import {join} from 'node:path'
-import {ClusterClient} from '../../../src/client/cluster-client.ts'
-import {isError, isList, replyText, type Reply} from '../../../src/client/reply.ts'
+import {ClusterClient} from '../../../src/client/routing/cluster-client.ts'
+import {isError, isList, replyText, type Reply} from '../../../src/client/protocol/reply.ts'
 import {run, startChild, type Child} from '../../support/child.ts'
 import {freePort} from '../../support/ports.ts'
 import {tempDir} from '../../support/temp.ts'

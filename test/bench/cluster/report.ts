@@ -1,7 +1,7 @@
 /** What the parts of `bench:cluster` print: the machine's state, aligned tables, and whether a bar was met. */
 import {execFileSync} from 'node:child_process'
 import {cpus, loadavg} from 'node:os'
-import {renderTable} from '../../../src/cli/table.ts'
+import {renderTable} from '../../../src/cli/output/table.ts'
 import {KV_VERSION} from '../../../src/constants.ts'
 import {nodeBinary} from '../../support/kv.ts'
 

@@ -4,9 +4,9 @@
  */
 import {spawnSync} from 'node:child_process'
 import {join} from 'node:path'
-import {replyText} from '../../../src/client/reply.ts'
+import {replyText} from '../../../src/client/protocol/reply.ts'
 import {BUCKET_COUNT, LOG_SEGMENT_BYTES} from '../../../src/constants.ts'
-import {ProcessCluster, type NodeProcess} from '../../e2e/processes.ts'
+import {ProcessCluster, type NodeProcess} from '../../e2e/support/processes.ts'
 import {tempDir, type TempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
 import {keyIn} from '../cluster/keys.ts'

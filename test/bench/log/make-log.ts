@@ -3,7 +3,7 @@ import {setTimeout as sleep} from 'node:timers/promises'
 import {keyBucket} from '../../../src/base/crc16.ts'
 import {Prng} from '../../../src/base/prng.ts'
 import {BUCKET_COUNT, LOG_SEGMENT_BYTES} from '../../../src/constants.ts'
-import {openLogWriter} from '../../../src/datalog/log-writer.ts'
+import {openLogWriter} from '../../../src/datalog/writer/log-writer.ts'
 import {RecordWriter} from '../../../src/record/codec.ts'
 import {setOf} from '../../record/make.ts'
 import {

@@ -1,13 +1,13 @@
 /** What clients see of a move and of a kill: a few on a large database, and 10,000 through one node. */
-import {formatBytes} from '../../../src/cli/units.ts'
+import {formatBytes} from '../../../src/cli/input/units.ts'
 import {ERR_OUTCOME_UNKNOWN} from '../../../src/core/database/forwarding.ts'
-import {moveDatabase} from '../../e2e/moves.ts'
+import {moveDatabase} from '../../e2e/support/moves.ts'
 import {encodeCommand, rawConnection, withConnection, type RawConnection} from '../../support/raw-connection.ts'
 import {sleep} from '../../support/wait.ts'
 import {printTable, type Cell, type PartOptions} from '../cluster/report.ts'
 import {residentBytes} from '../processes.ts'
 import {withNodes} from './nodes.ts'
-import type {NodeProcess} from '../../e2e/processes.ts'
+import type {NodeProcess} from '../../e2e/support/processes.ts'
 
 const VALUE_BYTES = 4_000
 const BATCH = 250

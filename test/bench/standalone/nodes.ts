@@ -1,8 +1,8 @@
 /** Clusters of built nodes with standalone ports; database 0 is pinned to the first. Without replicas that one has all buckets. */
-import {moveDatabase} from '../../e2e/moves.ts'
-import {NodeProcess, ProcessCluster} from '../../e2e/processes.ts'
+import {moveDatabase} from '../../e2e/support/moves.ts'
+import {NodeProcess, ProcessCluster} from '../../e2e/support/processes.ts'
 import {startChild, type Child} from '../../support/child.ts'
-import freshBuild from '../../support/fresh-build.ts'
+import freshBuild from '../../support/runner/fresh-build.ts'
 import {REPO_ROOT} from '../../support/paths.ts'
 import {freePort} from '../../support/ports.ts'
 import type {NodeAddress} from '../../../src/node/options.ts'

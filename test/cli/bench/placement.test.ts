@@ -2,7 +2,7 @@ import {describe, expect, test} from 'vitest'
 import {keyBucket} from '../../../src/base/crc16.ts'
 import {Placement} from '../../../src/cli/bench/placement.ts'
 import {keyName} from '../../../src/cli/bench/requests.ts'
-import {SlotMap} from '../../../src/client/slot-map.ts'
+import {SlotMap} from '../../../src/client/routing/slot-map.ts'
 import {BUCKET_COUNT} from '../../../src/constants.ts'
 
 const space = {prefix: 'p:', size: 2_000}

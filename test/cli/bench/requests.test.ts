@@ -1,8 +1,8 @@
 import {describe, expect, test} from 'vitest'
 import {loadsFor, OPERATIONS, parseMix, type OperationName} from '../../../src/cli/bench/mix.ts'
 import {keyName, LoadSource, makeValue, MixSource, type RequestSource} from '../../../src/cli/bench/requests.ts'
-import {ReplyDecoder} from '../../../src/client/decoder.ts'
-import type {Reply} from '../../../src/client/reply.ts'
+import {ReplyDecoder} from '../../../src/client/protocol/decoder.ts'
+import type {Reply} from '../../../src/client/protocol/reply.ts'
 
 const space = {prefix: 't:', size: 100}
 const value = Buffer.from('VALUE')

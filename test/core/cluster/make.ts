@@ -1,9 +1,9 @@
 /** Cluster maps for tests, and masters that carry out what the map asks of them. */
-import {formatBuckets} from '../../../src/core/cluster/bucket-ranges.ts'
-import {ClusterMap, NO_NODE} from '../../../src/core/cluster/cluster-map.ts'
+import {ClusterMap, NO_NODE} from '../../../src/core/cluster/map/cluster-map.ts'
 import {BUCKET_COUNT} from '../../../src/constants.ts'
-import type {ApplyResult, Member, MemberInfo} from '../../../src/core/cluster/cluster-map.ts'
-import type {AssignedBuckets, MapEntry} from '../../../src/core/cluster/map-entry.ts'
+import {formatBuckets} from '../../../src/base/bucket-ranges.ts'
+import type {ApplyResult, Member, MemberInfo} from '../../../src/core/cluster/map/cluster-map.ts'
+import type {AssignedBuckets, MapEntry} from '../../../src/core/cluster/map/entry.ts'
 import type {Random} from '../../support/random.ts'
 
 export const ALL = `0-${BUCKET_COUNT - 1}`

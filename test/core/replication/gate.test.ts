@@ -1,9 +1,9 @@
 /** What may be told to clients, and when: leases, acknowledgements, and masters that fall. */
 import {expect, test} from 'vitest'
-import {RecordFeed} from '../../../src/core/record-feed.ts'
+import {RecordFeed} from '../../../src/core/changes/record-feed.ts'
 import {Gate} from '../../../src/core/replication/gate.ts'
 import {Session} from '../../../src/core/session.ts'
-import type {Effects} from '../../../src/core/effects.ts'
+import type {Effects} from '../../../src/core/changes/effects.ts'
 import type {ReplicaSets} from '../../../src/core/replication/replica-sets.ts'
 
 const BUCKET = 7

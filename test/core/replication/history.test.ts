@@ -2,7 +2,7 @@
 import {expect, test} from 'vitest'
 import {History} from '../../../src/core/replication/history.ts'
 import {BUCKET_COUNT} from '../../../src/constants.ts'
-import type {Effects} from '../../../src/core/effects.ts'
+import type {Effects} from '../../../src/core/changes/effects.ts'
 
 const BUCKET = 7
 

@@ -2,7 +2,7 @@
 import {expect, test} from 'vitest'
 import {BUCKET_COUNT, PROPOSAL_RETRY_MS} from '../../../src/constants.ts'
 import {Proposals} from '../../../src/core/replication/proposals.ts'
-import type {MapEntry} from '../../../src/core/cluster/map-entry.ts'
+import type {MapEntry} from '../../../src/core/cluster/map/entry.ts'
 
 function makeProposals(): {proposals: Proposals; entries: MapEntry[]} {
   const entries: MapEntry[] = []

@@ -3,7 +3,7 @@ import {beforeEach, describe, expect, test} from 'vitest'
 import {Engine} from '../../../src/core/engine.ts'
 import {REFUSED_GAP, REFUSED_STALE} from '../../../src/core/peer/message.ts'
 import {Recorder} from '../../../src/core/replication/recorder.ts'
-import {BUCKET_WHOLE, LogOutline} from '../../../src/datalog/outline.ts'
+import {BUCKET_WHOLE, LogOutline} from '../../../src/datalog/rebuild/outline.ts'
 import {RecordCursor, RecordWriter, checkFrame, readFrame} from '../../../src/record/codec.ts'
 import {
   IMAGE_FIRST,

@@ -6,10 +6,10 @@
  */
 import {afterAll, beforeAll, expect, test} from 'vitest'
 import {tagBucket} from '../../../src/base/database-tag.ts'
-import {moveBuckets} from '../../../src/cli/move-buckets.ts'
+import {moveBuckets} from '../../../src/cli/buckets/move.ts'
 import {nodeBinary} from '../../support/paths.ts'
 import {hasProgram, needsPrograms} from '../../support/programs.ts'
-import {ProcessCluster, type NodeProcess} from '../processes.ts'
+import {ProcessCluster, type NodeProcess} from '../support/processes.ts'
 import {Application, type Recipe} from './application.ts'
 
 const PYTHON = '/usr/bin/python3'

@@ -2,7 +2,7 @@
 import {once} from 'node:events'
 import {connect, createServer, type AddressInfo} from 'node:net'
 import {expect, onTestFinished, test} from 'vitest'
-import {peerViaOf} from '../../../src/cli/node-flags.ts'
+import {peerViaOf} from '../../../src/cli/node/node-flags.ts'
 import {SILENT_LOG} from '../../../src/node/log.ts'
 import {PeerNet} from '../../../src/node/peer/peer-net.ts'
 import {waitFor} from '../../support/wait.ts'

@@ -4,13 +4,13 @@
  * when the map shows the new master.
  */
 import {BUCKET_COUNT, BUCKET_MOVE_TIMEOUT_MS, PROPOSAL_RETRY_MS} from '../../../constants.ts'
-import {NO_NODE} from '../../cluster/map-layout.ts'
-import {planMove} from '../../cluster/planner.ts'
+import {NO_NODE} from '../../cluster/map/layout.ts'
+import {planMove} from '../../cluster/planner/planner.ts'
 import {viewOf} from '../../cluster/view.ts'
 import {proposalProblem} from './cluster-change.ts'
 import {ERR_NOT_INTEGER, WAITING} from '../context.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
-import type {ClusterMap, Member} from '../../cluster/cluster-map.ts'
+import type {ClusterMap, Member} from '../../cluster/map/cluster-map.ts'
 import type {ClusterPort} from '../../ports.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Session} from '../../session.ts'

@@ -1,11 +1,11 @@
 /**
  * CLUSTER RECOVER: what a node has of a cluster that has lost its majority, for `kv cluster recover` to choose from, and the order to go on without the others
- * (cluster/survivor.ts). Internal.
+ * (cluster/recovery/survivor.ts). Internal.
  */
 import {CLUSTER_CHANGE_BYTES_MAX} from '../../../constants.ts'
-import {levelNeeded, parseEntry} from '../../cluster/map-entry.ts'
-import {NO_NODE} from '../../cluster/map-layout.ts'
-import {furthestMap, goOnWithout} from '../../cluster/survivor.ts'
+import {levelNeeded, parseEntry} from '../../cluster/map/entry.ts'
+import {NO_NODE} from '../../cluster/map/layout.ts'
+import {furthestMap, goOnWithout} from '../../cluster/recovery/survivor.ts'
 import {ClusterView} from '../../cluster/view.ts'
 import {memberJson} from './cluster-state.ts'
 import {ERR_SYNTAX} from '../context.ts'

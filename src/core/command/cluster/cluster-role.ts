@@ -3,9 +3,9 @@
  * master, and its replicas are all who have copies of its buckets; one that only has copies is called the replica of whom it has most from.
  * Offsets count this node's changes: a reply leaves only when every in-sync copy has what it speaks of, so no copy is behind it.
  */
-import {NO_NODE} from '../../cluster/map-layout.ts'
+import {NO_NODE} from '../../cluster/map/layout.ts'
 import {viewOf} from '../../cluster/view.ts'
-import type {Member} from '../../cluster/cluster-map.ts'
+import type {Member} from '../../cluster/map/cluster-map.ts'
 import type {Context} from '../context.ts'
 
 interface Position {

@@ -4,15 +4,15 @@
  */
 import {namedZoneOf} from '../../../base/zone.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
-import {NO_NODE} from '../../cluster/map-layout.ts'
-import {servedCount} from '../../cluster/needs.ts'
+import {NO_NODE} from '../../cluster/map/layout.ts'
+import {servedCount} from '../../cluster/bucket-health.ts'
 import {portFor} from '../../cluster/route.ts'
 import {selfOf, viewOf} from '../../cluster/view.ts'
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {ClusterView, Shard} from '../../cluster/view.ts'
 import type {Session} from '../../session.ts'
 import type {Context} from '../context.ts'
-import type {Member, MemberInfo} from '../../cluster/cluster-map.ts'
+import type {Member, MemberInfo} from '../../cluster/map/cluster-map.ts'
 
 type Field = readonly [name: string, value: string | number]
 

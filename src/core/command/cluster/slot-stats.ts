@@ -3,7 +3,7 @@
  * clock for each command. `operations` is ours, and comes last. Bytes are those of clients; what goes to replicas is not counted.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
-import {BYTES_IN, BYTES_OUT, OPERATIONS} from '../../bucket-stats.ts'
+import {BYTES_IN, BYTES_OUT, OPERATIONS} from '../../stats/bucket-stats.ts'
 import {viewOf} from '../../cluster/view.ts'
 import {ERR_SLOT} from './cluster-move.ts'
 import {ERR_SYNTAX} from '../context.ts'

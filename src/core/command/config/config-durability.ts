@@ -1,5 +1,5 @@
 /** What Redis calls its append-only file: the logs in the data dirs of a cluster. Their mode is agreed on, so it is every node's. */
-import {levelNeeded} from '../../cluster/map-entry.ts'
+import {levelNeeded} from '../../cluster/map/entry.ts'
 import {FSYNC_MODES, type FsyncMode} from '../../../base/fsync-mode.ts'
 import {proposalProblem} from '../cluster/cluster-change.ts'
 import type {Context} from '../context.ts'

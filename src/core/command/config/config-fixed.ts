@@ -3,7 +3,7 @@
  * scripts do. Those without are about what kv does not have. Each says why, because whoever sets one expects an effect.
  */
 import {BULK_BYTES_MAX, LEASE_MS, REQUEST_BYTES_MAX} from '../../../constants.ts'
-import {SAMPLES} from '../../eviction.ts'
+import {SAMPLES} from '../../reclaim/eviction.ts'
 import {parseBytes} from './setting-value.ts'
 
 export interface FixedSetting {

@@ -1,8 +1,8 @@
 /** Parameters of Redis that take effect in the engine at once. Those of the process are in src/node/settings.ts. */
-import {MAX_MEMORY_POLICIES} from '../../eviction.ts'
+import {MAX_MEMORY_POLICIES} from '../../reclaim/eviction.ts'
 import {APPEND_FSYNC, APPEND_ONLY} from './config-durability.ts'
 import {IDLE} from './config-idle.ts'
-import {formatEvents, parseEvents} from '../../events.ts'
+import {formatEvents, parseEvents} from '../../changes/events.ts'
 import {setBytes, setBoolean, setInteger, setPercentiles} from './setting-value.ts'
 import {HYPERLOGLOG_SETTINGS} from '../../types/hyperloglog/hyperloglog-settings.ts'
 import {LIST_SETTINGS} from '../../types/list/list-settings.ts'
@@ -15,7 +15,7 @@ import {levelRefusal} from '../../cluster/route.ts'
 import {ownZone} from '../../cluster/view.ts'
 import {LEVEL_DATABASES} from '../../database/databases.ts'
 import type {LiveSetting} from './setting-value.ts'
-import type {MaxMemoryPolicy} from '../../eviction.ts'
+import type {MaxMemoryPolicy} from '../../reclaim/eviction.ts'
 
 const INT32_MAX = 2_147_483_647
 

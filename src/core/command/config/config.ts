@@ -15,7 +15,7 @@ import {FIXED, setFixed} from './config-fixed.ts'
 import {LIVE} from './config-live.ts'
 import {CONFIG_SPEC} from '../server/server-container-specs.ts'
 import {changeCatalog, newToken} from '../../script/catalog-change.ts'
-import {parseEvents} from '../../events.ts'
+import {parseEvents} from '../../changes/events.ts'
 import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
 

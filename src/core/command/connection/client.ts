@@ -1,5 +1,5 @@
 /** CLIENT: what is known of connections, and what one may say about oneself. */
-import {ERR_UNBLOCKED} from '../../blocking.ts'
+import {ERR_UNBLOCKED} from '../../waiting/blocking.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../context.ts'
 import {userOf} from '../../acl/guard.ts'
 import {describeClient} from './client-info.ts'

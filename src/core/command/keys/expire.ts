@@ -1,6 +1,6 @@
 /** When keys expire: EXPIRE, TTL, PERSIST and their kin. */
 import {NO_EXPIRY, expireAt} from '../../keyspace/node.ts'
-import {EVENT_GENERIC} from '../../events.ts'
+import {EVENT_GENERIC} from '../../changes/events.ts'
 import {expireTime} from './expire-time.ts'
 import type {Context} from '../context.ts'
 

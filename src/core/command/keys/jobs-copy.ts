@@ -2,13 +2,13 @@
  * Jobs that write a large value under another key: COPY and RENAME. Their records are written while they walk its parts; the
  * change itself comes at once, in the last step. So whoever looks in between (SCAN, an image) sees what was before.
  */
-import {EVENT_GENERIC} from '../../events.ts'
+import {EVENT_GENERIC} from '../../changes/events.ts'
 import {Change, NO_EXPIRY} from '../../../record/codec.ts'
 import {OP_DELETE, OP_EXPIRE_AT} from '../../../record/op.ts'
 import {expireAt} from '../../keyspace/node.ts'
 import type {Context} from '../context.ts'
 import type {DataPort} from '../../ports.ts'
-import type {Job} from '../../parking.ts'
+import type {Job} from '../../waiting/parking.ts'
 import type {PartVisitor, PartsOfType} from '../../types/type.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 

@@ -5,7 +5,7 @@ import {payloadCrc, payloadFoot} from '../../../record/payload.ts'
 import {LongReply} from '../long-reply.ts'
 import type {Context} from '../context.ts'
 import type {DataPort} from '../../ports.ts'
-import type {Job} from '../../parking.ts'
+import type {Job} from '../../waiting/parking.ts'
 import type {PartVisitor} from '../../types/type.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 

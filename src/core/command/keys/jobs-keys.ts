@@ -11,7 +11,7 @@ import {isMatch} from './scan-options.ts'
 import type {Database} from '../../database/databases.ts'
 import type {Context} from '../context.ts'
 import type {DataPort} from '../../ports.ts'
-import type {Job} from '../../parking.ts'
+import type {Job} from '../../waiting/parking.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 
 const WHOLE_BUCKET_MAX = 1000

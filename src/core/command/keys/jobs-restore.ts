@@ -3,7 +3,7 @@
  * nothing, and nothing is seen before the end.
  */
 import {SHARED_READ_BYTES} from '../../../constants.ts'
-import {EVENT_GENERIC} from '../../events.ts'
+import {EVENT_GENERIC} from '../../changes/events.ts'
 import {IDLE_SECONDS_MAX, setUsed} from '../../keyspace/node.ts'
 import {PARTS_AT_ONCE_MAX} from '../../types/registry.ts'
 import {Change, NO_EXPIRY, RecordCursor, readFrame} from '../../../record/codec.ts'
@@ -12,7 +12,7 @@ import {isPayloadFoot, payloadCrc, payloadFramesEnd} from '../../../record/paylo
 import type {Context} from '../context.ts'
 import type {DataPort} from '../../ports.ts'
 import type {KeyType} from '../../types/type.ts'
-import type {Job} from '../../parking.ts'
+import type {Job} from '../../waiting/parking.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 
 const ERR_PAYLOAD = 'ERR DUMP payload version or checksum are wrong'

@@ -6,7 +6,7 @@
  */
 import {selfOf, viewOf} from '../../cluster/view.ts'
 import {Command} from '../command.ts'
-import type {MemberInfo} from '../../cluster/cluster-map.ts'
+import type {MemberInfo} from '../../cluster/map/cluster-map.ts'
 import type {ClusterPort} from '../../ports.ts'
 import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'

@@ -1,7 +1,7 @@
 /** DEBUG: what tests of clients and servers need, as far as it harms nobody. */
 import {NO_EXPIRY, expireAt, idleSeconds, isLarge, valueLength} from '../../keyspace/node.ts'
-import {withoutSecrets} from '../../monitor.ts'
-import {shownArguments} from '../../slowlog.ts'
+import {withoutSecrets} from '../../stats/monitor.ts'
+import {shownArguments} from '../../stats/slowlog.ts'
 import {ERR_NOT_INTEGER, ERR_NO_SUCH_KEY, WAITING} from '../context.ts'
 import {withSubcommands} from '../handlers.ts'
 import {DEBUG_SPEC} from './debug-specs.ts'

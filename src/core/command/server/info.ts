@@ -1,6 +1,6 @@
 /** INFO: the node's figures as text, section by section. redis_exporter and every dashboard parse these names. A figure that is not known is absent. */
 import {KV_VERSION, REDIS_COMPAT_VERSION} from '../../../constants.ts'
-import {isWaiting} from '../../cluster/needs.ts'
+import {isWaiting} from '../../cluster/bucket-health.ts'
 import {ownZone} from '../../cluster/view.ts'
 import {replicationFields} from '../cluster/cluster-role.ts'
 import {datalogFields} from '../cluster/datalog-fields.ts'

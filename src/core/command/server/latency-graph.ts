@@ -1,5 +1,5 @@
 /** LATENCY GRAPH: the samples of an event as columns, the oldest first; below each, how long ago it was. */
-import type {LatencyEvent} from '../../latency.ts'
+import type {LatencyEvent} from '../../stats/latency.ts'
 
 const WIDTH = 80
 const ROWS = 4

@@ -1,12 +1,12 @@
 /** LATENCY: what took long, by event and by command. How it comes to be known is in ../latency.ts. */
-import {ADVICE} from '../../latency.ts'
+import {ADVICE} from '../../stats/latency.ts'
 import {helpReply} from '../help.ts'
 import {latencyGraph} from './latency-graph.ts'
 import {withSubcommands} from '../handlers.ts'
 import {LATENCY_SPEC} from './server-container-specs.ts'
 import type {Command, CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
-import type {LatencyEvent} from '../../latency.ts'
+import type {LatencyEvent} from '../../stats/latency.ts'
 
 function latest(c: Context): void {
   const {events} = c.engine.latency

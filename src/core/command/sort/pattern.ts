@@ -1,7 +1,7 @@
 /** A pattern of BY or GET: its first `*` stands for the element, `->field` behind that names a field of a map, and `#` alone is the element itself. */
 import {keyBucket} from '../../../base/crc16.ts'
 import {KEY_BYTES_MAX} from '../../../constants.ts'
-import {EVENT_MISS} from '../../events.ts'
+import {EVENT_MISS} from '../../changes/events.ts'
 import {TYPE_MAP, TYPE_STRING, setUsed, typeOf} from '../../keyspace/node.ts'
 import {stringBytes} from '../../types/string/string-access.ts'
 import type {CommandPort} from '../../ports.ts'

@@ -1,7 +1,7 @@
 /** The result of SORT takes the place of a key's value, as a list. Other clients see nothing of it before the last step. */
 import {NO_EXPIRY} from '../../../record/codec.ts'
 import {OP_DELETE, OP_PART_SET} from '../../../record/op.ts'
-import {EVENT_GENERIC, EVENT_LIST} from '../../events.ts'
+import {EVENT_GENERIC, EVENT_LIST} from '../../changes/events.ts'
 import {STEP} from '../../types/list/list-block.ts'
 import {LABEL_BYTES, LABEL_MIDDLE, PART_OF_LIST, writeLabel} from '../../types/list/list-labels.ts'
 import {PACKED_BYTES_MAX} from '../../types/list/list-store.ts'

@@ -1,8 +1,8 @@
 /** Positions on the earth as members of sorted sets: GEOADD GEOPOS GEOHASH GEODIST. Searches are in search.ts. */
 import {ERR_SYNTAX} from '../../command/context.ts'
 import {withHandlers} from '../../command/handlers.ts'
-import {EVENT_SORTED_SET} from '../../events.ts'
-import {areNamesTooLong, findMember, openSet, openSetToRead, setMemberScore} from '../sorted-set/access.ts'
+import {EVENT_SORTED_SET} from '../../changes/events.ts'
+import {areNamesTooLong, findMember, openSet, openSetToRead, setMemberScore} from '../sorted-set/commands/access.ts'
 import {GEO_SPECS} from './geo-specs.ts'
 import {readPosition, readUnit, replyDistance, replyPosition} from './geo-text.ts'
 import {geohashText, positionOf, scoreOf} from './geohash.ts'

@@ -1,5 +1,5 @@
 /** How the geo commands are called and documented. */
-import {KEY, MEMBER, spec} from '../sorted-set/spec.ts'
+import {KEY, MEMBER, spec} from '../sorted-set/commands/spec.ts'
 import type {ArgumentSpec, CommandSpec} from '../../command/command.ts'
 
 const word = (token: string): ArgumentSpec => ({name: token.toLowerCase(), type: 'pure-token', token})

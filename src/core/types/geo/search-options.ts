@@ -1,7 +1,7 @@
 /** Reads GEOSEARCH, GEORADIUS and their kin. The sorted set is open (`c.node`); a reader that returns null has written the error. */
 import {refuse} from '../../command/access.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../command/context.ts'
-import {findMember} from '../sorted-set/access.ts'
+import {findMember} from '../sorted-set/commands/access.ts'
 import {scoreArgument} from '../sorted-set/score.ts'
 import {readPosition, readUnit} from './geo-text.ts'
 import {positionOf} from './geohash.ts'

@@ -1,6 +1,6 @@
 /** LINSERT: finds an element with a value, and puts another one beside it. */
 import {viewOf} from '../../../base/bytes.ts'
-import {EVENT_LIST} from '../../events.ts'
+import {EVENT_LIST} from '../../changes/events.ts'
 import {NO_EXPIRY} from '../../../record/codec.ts'
 import {OP_PART_SET} from '../../../record/op.ts'
 import {LABEL_BYTES, PART_OF_LIST, writeLabel} from './list-labels.ts'

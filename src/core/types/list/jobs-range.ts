@@ -1,5 +1,5 @@
 /** Gives many elements of a list, and takes them away in the last step if they were popped: LRANGE, and pops with a count. */
-import {EVENT_GENERIC, EVENT_LIST} from '../../events.ts'
+import {EVENT_GENERIC, EVENT_LIST} from '../../changes/events.ts'
 import {OP_PART_CUT} from '../../../record/op.ts'
 import {LongReply} from '../../command/long-reply.ts'
 import {LABEL_BYTES, PART_OF_LIST, writeLabel} from './list-labels.ts'

@@ -4,7 +4,7 @@
  */
 import {viewOf} from '../../../base/bytes.ts'
 import {Change, NO_EXPIRY} from '../../../record/codec.ts'
-import {EVENT_GENERIC, EVENT_LIST} from '../../events.ts'
+import {EVENT_GENERIC, EVENT_LIST} from '../../changes/events.ts'
 import {expireAt} from '../../keyspace/node.ts'
 import {OP_PART_DELETE, OP_PART_SET} from '../../../record/op.ts'
 import {LABEL_BYTES, PART_OF_LIST, writeLabel} from './list-labels.ts'

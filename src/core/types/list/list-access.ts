@@ -3,7 +3,7 @@
  * changed by its label: `c.types.lists.cursor` finds it.
  */
 import {ERR_WRONG_TYPE} from '../../command/context.ts'
-import {EVENT_GENERIC, EVENT_LIST} from '../../events.ts'
+import {EVENT_GENERIC, EVENT_LIST} from '../../changes/events.ts'
 import {Change} from '../../../record/codec.ts'
 import {OP_PART_CUT, OP_PART_DELETE, OP_PART_SET} from '../../../record/op.ts'
 import {NO_EXPIRY, TYPE_LIST, typeOf} from '../../keyspace/node.ts'

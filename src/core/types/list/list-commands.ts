@@ -4,7 +4,7 @@
  *
  * Hot path: LPUSH RPUSH LPOP RPOP, which allocate nothing.
  */
-import {EVENT_GENERIC, EVENT_LIST} from '../../events.ts'
+import {EVENT_GENERIC, EVENT_LIST} from '../../changes/events.ts'
 import {ERR_INDEX, ERR_NOT_INTEGER, ERR_NO_SUCH_KEY} from '../../command/context.ts'
 import {isKeyTooLong} from '../../command/access.ts'
 import {withHandlers} from '../../command/handlers.ts'

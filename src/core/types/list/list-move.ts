@@ -1,5 +1,5 @@
 /** Lists: elements that go from one to another, or to the first who waits. LMOVE RPOPLPUSH LMPOP BLPOP BRPOP BLMOVE BRPOPLPUSH BLMPOP. */
-import {EVENT_LIST} from '../../events.ts'
+import {EVENT_LIST} from '../../changes/events.ts'
 import {ERR_SYNTAX} from '../../command/context.ts'
 import {TYPE_LIST} from '../../keyspace/node.ts'
 import {isKeyTooLong} from '../../command/access.ts'

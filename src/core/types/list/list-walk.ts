@@ -8,7 +8,7 @@ import {ListCursor} from './list-cursor.ts'
 import type {Context} from '../../command/context.ts'
 import type {DataPort} from '../../ports.ts'
 import type {Block} from './list-block.ts'
-import type {Job} from '../../parking.ts'
+import type {Job} from '../../waiting/parking.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 
 const BYTES_PER_COST = 4096

@@ -8,7 +8,7 @@ import {OP_PART_DELETE, OP_PART_SET} from '../../../record/op.ts'
 import {STEP} from './list-block.ts'
 import {LABEL_BYTES, LABEL_MIDDLE, PART_OF_LIST, isLabel, writeLabel} from './list-labels.ts'
 import type {Change} from '../../../record/codec.ts'
-import type {Effects} from '../../effects.ts'
+import type {Effects} from '../../changes/effects.ts'
 import type {ListStore} from './list-store.ts'
 
 /** Neighbours on either side that are looked at first. */

@@ -1,7 +1,7 @@
 /** What becomes of a map when a field goes, by a command or because its time has come. */
-import {EVENT_GENERIC, EVENT_MAP} from '../../events.ts'
+import {EVENT_GENERIC, EVENT_MAP} from '../../changes/events.ts'
 import {OP_MAP_DELETE} from '../../../record/op.ts'
-import type {Effects} from '../../effects.ts'
+import type {Effects} from '../../changes/effects.ts'
 
 /**
  * Field of the map, which must be there, is gone, and the map with its last field. Returns the map's node, or 0 if it went: then the

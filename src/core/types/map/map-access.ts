@@ -3,7 +3,7 @@
  * move or take away. Fields whose time has come are treated as missing, and deleted where a command comes across them.
  */
 import {KEY_BYTES_MAX} from '../../../constants.ts'
-import {EVENT_GENERIC, EVENT_MAP} from '../../events.ts'
+import {EVENT_GENERIC, EVENT_MAP} from '../../changes/events.ts'
 import {ERR_TOO_LONG, ERR_WRONG_TYPE} from '../../command/context.ts'
 import {OP_MAP_SET} from '../../../record/op.ts'
 import {TYPE_MAP, typeOf} from '../../keyspace/node.ts'

@@ -5,7 +5,7 @@
  * Hot path: HGET and HSET, measured by `npm run bench`; they allocate nothing.
  */
 import {NO_EXPIRY} from '../../keyspace/node.ts'
-import {EVENT_MAP} from '../../events.ts'
+import {EVENT_MAP} from '../../changes/events.ts'
 import {
   areNamesTooLong,
   deleteField,

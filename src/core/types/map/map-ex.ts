@@ -2,7 +2,7 @@
 import {NO_EXPIRY} from '../../keyspace/node.ts'
 import {ERR_SYNTAX} from '../../command/context.ts'
 import {expiryUnit} from '../../command/keys/expire-time.ts'
-import {EVENT_MAP} from '../../events.ts'
+import {EVENT_MAP} from '../../changes/events.ts'
 import {areNamesTooLong, deleteField, findField, notifyDeleted, openMap, replyField, setField} from './map-access.ts'
 import {ERR_FIELD_COUNT, countedFields, fieldExpireTime, notifyExpiry, setFieldExpiry} from './map-expire.ts'
 import type {Context} from '../../command/context.ts'

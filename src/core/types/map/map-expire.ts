@@ -4,7 +4,7 @@
  */
 import {NO_EXPIRY} from '../../keyspace/node.ts'
 import {ERR_NOT_INTEGER} from '../../command/context.ts'
-import {EVENT_MAP} from '../../events.ts'
+import {EVENT_MAP} from '../../changes/events.ts'
 import {deleteField, findField, notifyDeleted, openMap, openMapToRead} from './map-access.ts'
 import {OP_FIELD_EXPIRE_AT, OP_FIELD_PERSIST} from '../../../record/op.ts'
 import type {Context} from '../../command/context.ts'

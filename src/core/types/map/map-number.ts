@@ -1,7 +1,7 @@
 /** Fields of maps that are numbers. */
 import {NO_EXPIRY} from '../../keyspace/node.ts'
 import {ERR_NOT_FLOAT, ERR_NOT_INTEGER} from '../../command/context.ts'
-import {EVENT_MAP} from '../../events.ts'
+import {EVENT_MAP} from '../../changes/events.ts'
 import {areNamesTooLong, findField, openMap} from './map-access.ts'
 import {addLongDoubles} from '../../../base/long-double.ts'
 import {INT64_MAX, INT64_MIN, parseInt64, parseSafeInteger} from '../../../base/numbers.ts'

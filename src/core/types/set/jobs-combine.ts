@@ -1,13 +1,13 @@
 /** Jobs over several sets: giving what they have together, counting it, storing it. */
 import {Change} from '../../../record/codec.ts'
-import {EVENT_GENERIC, EVENT_SET} from '../../events.ts'
+import {EVENT_GENERIC, EVENT_SET} from '../../changes/events.ts'
 import {LongReply} from '../../command/long-reply.ts'
 import {OP_DELETE} from '../../../record/op.ts'
 import {CombinedSets} from './combined-sets.ts'
 import type {Source} from './combined-sets.ts'
 import type {Context} from '../../command/context.ts'
 import type {DataPort} from '../../ports.ts'
-import type {Job} from '../../parking.ts'
+import type {Job} from '../../waiting/parking.ts'
 import type {PartVisitor} from '../type.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 

@@ -1,11 +1,11 @@
 /** Jobs that give many members of a large set: all, random ones that differ, or random ones again and again. */
 import {Change} from '../../../record/codec.ts'
-import {EVENT_GENERIC, EVENT_SET} from '../../events.ts'
+import {EVENT_GENERIC, EVENT_SET} from '../../changes/events.ts'
 import {tableOf} from '../../keyspace/node.ts'
 import {LongReply} from '../../command/long-reply.ts'
 import type {Context} from '../../command/context.ts'
 import type {DataPort} from '../../ports.ts'
-import type {Job} from '../../parking.ts'
+import type {Job} from '../../waiting/parking.ts'
 import type {PartVisitor} from '../type.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 

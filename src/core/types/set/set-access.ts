@@ -1,6 +1,6 @@
 /** What the commands on sets share. A command opens its set once; then `c.node` is the set's node, which each change may move or take away. */
 import {KEY_BYTES_MAX} from '../../../constants.ts'
-import {EVENT_GENERIC} from '../../events.ts'
+import {EVENT_GENERIC} from '../../changes/events.ts'
 import {ERR_TOO_LONG, ERR_WRONG_TYPE} from '../../command/context.ts'
 import {NO_EXPIRY, TYPE_SET, typeOf} from '../../keyspace/node.ts'
 import {OP_PART_DELETE, OP_PART_SET} from '../../../record/op.ts'

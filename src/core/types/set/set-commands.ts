@@ -3,7 +3,7 @@
  *
  * Hot path: SADD, SREM and SISMEMBER, measured by `npm run bench`.
  */
-import {EVENT_SET} from '../../events.ts'
+import {EVENT_SET} from '../../changes/events.ts'
 import {isMatch, scanCursor, scanOptions} from '../../command/keys/scan-options.ts'
 import {withHandlers} from '../../command/handlers.ts'
 import {

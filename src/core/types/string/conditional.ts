@@ -2,7 +2,7 @@
 import {isKeyTooLong} from '../../command/access.ts'
 import {ERR_SYNTAX, ERR_WRONG_TYPE} from '../../command/context.ts'
 import {expireTime, nextExpiryUnit, type ExpiryUnit} from '../../command/keys/expire-time.ts'
-import {EVENT_GENERIC, EVENT_STRING} from '../../events.ts'
+import {EVENT_GENERIC, EVENT_STRING} from '../../changes/events.ts'
 import {NO_EXPIRY, expireAt} from '../../keyspace/node.ts'
 import {isString, setFromArgs, stringEquals} from './string-access.ts'
 import type {Context} from '../../command/context.ts'

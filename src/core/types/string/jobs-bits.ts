@@ -1,12 +1,12 @@
 /** Jobs that go over all bits of strings: a string may have 512 MB. */
 import {Change, NO_EXPIRY} from '../../../record/codec.ts'
-import {EVENT_GENERIC, EVENT_STRING} from '../../events.ts'
+import {EVENT_GENERIC, EVENT_STRING} from '../../changes/events.ts'
 import {OP_SET} from '../../../record/op.ts'
 import {FLAG_RAW, pageBytes, pageView, valueLength, valueOffset, writeBytes} from '../../keyspace/node.ts'
 import {AND, NOT, bitsOfByte, countBits, findByte, firstBit, invertBits, joinBits} from './bits.ts'
 import type {Context} from '../../command/context.ts'
 import type {DataPort} from '../../ports.ts'
-import type {Job} from '../../parking.ts'
+import type {Job} from '../../waiting/parking.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 
 /** So many bytes cost as much to look at as a node to find. */

@@ -8,7 +8,7 @@ import {isString, replyString, setFromArgs, stringEquals} from './string-access.
 import {delex, delifeq, msetex} from './conditional.ts'
 import {increx} from './increx.ts'
 import {withHandlers} from '../../command/handlers.ts'
-import {EVENT_GENERIC, EVENT_STRING} from '../../events.ts'
+import {EVENT_GENERIC, EVENT_STRING} from '../../changes/events.ts'
 import {CONDITIONAL_SPECS} from './conditional-specs.ts'
 import {STRING_SPECS} from './string-specs.ts'
 import {append, decr, decrby, getrange, incr, incrby, incrbyfloat, lcs, setrange, strlen} from './string-edit.ts'

@@ -4,7 +4,7 @@ import {NO_EXPIRY, expireAt, pageBytes, valueLength, valueOffset} from '../../ke
 import {ERR_NOT_FLOAT, ERR_NOT_INTEGER, ERR_SYNTAX, ERR_TOO_LONG, ERR_WRONG_TYPE} from '../../command/context.ts'
 import {INT64_MAX, INT64_MIN, parseInt64, parseSafeInteger} from '../../../base/numbers.ts'
 import {addLongDoubles} from '../../../base/long-double.ts'
-import {EVENT_STRING} from '../../events.ts'
+import {EVENT_STRING} from '../../changes/events.ts'
 import {longestCommonSubsequence} from './lcs.ts'
 import {isKeyTooLong} from '../../command/access.ts'
 import {isString, setBytes, setFromArgs, stringBytes} from './string-access.ts'

@@ -1,6 +1,6 @@
 /** Many consumers wait for one stream: what that costs, and how it is counted. */
 import {expect, test, vi} from 'vitest'
-import {BlockedRequests} from '../../../../src/core/blocked-requests.ts'
+import {BlockedRequests} from '../../../../src/core/waiting/blocked-requests.ts'
 import {TestEngine} from '../../support.ts'
 import {answer, waiting} from '../waiting.ts'
 import type {Client} from '../../support.ts'

@@ -2,7 +2,7 @@
 import {expect, test} from 'vitest'
 import {Context, DONE, WAITING} from '../../../../src/core/command/context.ts'
 import {ROLE_FOREIGN} from '../../../../src/core/replication/roles.ts'
-import {xread} from '../../../../src/core/types/stream/xread.ts'
+import {xread} from '../../../../src/core/types/stream/commands/xread.ts'
 import {ReplyWriter} from '../../../../src/resp/reply-writer.ts'
 import {parseReply} from '../../../support/resp-split.ts'
 import {TestEngine, bucketOf, error, plain, request} from '../../support.ts'

@@ -3,7 +3,7 @@ import {expect, test} from 'vitest'
 import {COPY_WHOLE} from '../../../../src/core/replication/replica.ts'
 import {RecordCursor, RecordWriter, walkFrames} from '../../../../src/record/codec.ts'
 import {OP_SET} from '../../../../src/record/op.ts'
-import {ClusterStage} from '../../server-cluster-support.ts'
+import {ClusterStage} from '../../command/cluster-support.ts'
 
 test('older nodes get only records that they know', () => {
   const node = new ClusterStage()

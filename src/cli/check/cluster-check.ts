@@ -1,0 +1,262 @@
+/**
+ * What is wrong with a cluster, from its own description and from what each of its nodes says of itself; each problem with the command that
+ * mends it. An `outage` keeps clients from some of their data now; a `risk` does not yet.
+ */
+import type {Address} from '../../base/address.ts'
+import {Connection} from '../../client/connection/connection.ts'
+import {isError, replyText} from '../../client/protocol/reply.ts'
+import {KvError} from '../../errors.ts'
+import {clockProblems, readClock, type Clocked} from './clock-check.ts'
+import {countOf, isAlone, memberById, memberName, parseState, shortId} from '../cluster/cluster-state.ts'
+import {contactProblems} from './contact-check.ts'
+import {shellAddress} from '../output/shell-quote.ts'
+import {formatCount} from '../input/units.ts'
+import {zoneProblems} from './zone-check.ts'
+import type {ClusterState, MemberState} from '../cluster/cluster-state.ts'
+import type {Access} from '../../client/connection/access.ts'
+
+const ASK_TIMEOUT_MS = 2_000
+/** Longer lists of ranges are for `--json`. */
+const RANGES_CHARS_MAX = 60
+/** `,+999 more`. */
+const MORE_CHARS = 10
+
+export interface Problem {
+  /** A stable word for scripts. */
+  readonly kind: string
+  readonly severity: 'outage' | 'risk'
+  readonly text: string
+  /** Whole, as ranges; absent if it is not about buckets. */
+  readonly buckets?: string
+  /** Mends it, or is the first step. Begins with `kv`. */
+  readonly command: string
+}
+
+/** How a command names the node that was asked, if it must. */
+export interface Asked {
+  readonly address: Address
+  /** ` --node host:port`, or nothing if the next command finds it without. */
+  readonly nodeFlag: string
+}
+
+/** Problems that one node's description shows, the worst first. */
+export function problemsOf(state: ClusterState, asked: Asked): Problem[] {
+  if (isAlone(state)) return []
+  const contact = contactProblems(state, asked)
+  if (state.revision === 0) return contact
+  const problems = [
+    ...contact,
+    ...bucketProblems(state, asked),
+    ...memberProblems(state, asked),
+    ...redundancyProblems(state, asked),
+    ...zoneProblems(state, asked),
+  ]
+  return problems.sort((a, b) => Number(a.severity === 'risk') - Number(b.severity === 'risk'))
+}
+
+/** What is not in any process's memory any more may still be in a data log. */
+function lostProblem({lost, members}: ClusterState, nodeFlag: string): Problem {
+  const what = `The last copy of ${bucketText(lost)} is gone: they are not served.`
+  const problem = {kind: 'lost', severity: 'outage', buckets: lost} as const
+  const log = members.find((member) => member.log !== undefined)
+  // The log node may be down itself.
+  const alive = members.find(({isDown}) => !isDown) ?? members[0]!
+  const load = (file: string): string =>
+    `kv node start --port 0 --join ${shellAddress(alive)} --load ${file} --accept-loss`
+  if (!log) {
+    const text = `${what} A savefile that has them brings them back, with \`${load('FILE')}\`. Otherwise they can only begin empty.`
+    return {...problem, text, command: `kv buckets accept-loss ${lost}${nodeFlag}`}
+  }
+  const text = `${what} The data log of ${memberName(log)} has them: start one more node with its folder (here ./log) or a copy of it.`
+  return {...problem, text, command: load('./log')}
+}
+
+/** Also while they are being made: an operator who stops the next node now may lose what only that one has. */
+function copiesProblem({underReplicated, wantedCopies, isBalancing, moves}: ClusterState, nodeFlag: string): Problem {
+  const isOne = countOf(underReplicated) === 1
+  const few = wantedCopies === 2 ? 'one copy' : `fewer than ${wantedCopies} copies`
+  const what = `${bucketText(underReplicated)} ${isOne ? 'has' : 'have'} ${few}`
+  const problem = {kind: 'under-replicated', severity: 'risk', buckets: underReplicated} as const
+  if (!isBalancing && moves.length === 0) {
+    return {...problem, text: `${capital(what)}, and none is being made.`, command: `kv buckets rebalance${nodeFlag}`}
+  }
+  const text = `Copies are being made: ${what}. Do not stop a node now, wait for them.`
+  return {...problem, text, command: `kv cluster check --wait${nodeFlag}`}
+}
+
+function capital(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1)
+}
+
+function bucketProblems(state: ClusterState, {nodeFlag}: Asked): Problem[] {
+  const {lost, down, underReplicated} = state
+  const problems: Problem[] = []
+  if (lost !== '') problems.push(lostProblem(state, nodeFlag))
+  if (down !== '') {
+    const owners = state.members.filter(({isDown, masters}) => isDown && masters > 0)
+    const names = owners.map(memberName).join(', ')
+    problems.push({
+      kind: 'down',
+      severity: 'outage',
+      text: `The only copy of ${bucketText(down)} is on nodes that are down: ${names}. They wait for its return; if that will not be, their data is lost.`,
+      buckets: down,
+      command: `kv node remove ${shortId(owners[0]?.id ?? '')}${nodeFlag}`,
+    })
+  }
+  if (underReplicated !== '') problems.push(copiesProblem(state, nodeFlag))
+  return problems
+}
+
+function memberProblems(state: ClusterState, {nodeFlag}: Asked): Problem[] {
+  const problems: Problem[] = []
+  for (const member of state.members) {
+    if (member.isDown && member.masters === 0) {
+      problems.push({
+        kind: 'node-down',
+        severity: 'risk',
+        text: `${memberName(member)} is down. Start it again, or forget it.`,
+        command: `kv node remove ${shortId(member.id)}${nodeFlag}`,
+      })
+    } else if (member.log === 'sync' && !member.isLogOn) {
+      problems.push({
+        kind: 'log-not-in-step',
+        severity: 'risk',
+        text: `The data log of ${memberName(member)} is not in step: writes are acknowledged without it.`,
+        command: `kv node info ${shellAddress(member)}${nodeFlag}`,
+      })
+    } else if (!member.isDown && !member.isConnected) {
+      problems.push({
+        kind: 'no-link',
+        severity: 'risk',
+        text: `The node that was asked has no connection with ${memberName(member)}.`,
+        command: `kv node info ${shellAddress(member)}${nodeFlag}`,
+      })
+    }
+  }
+  return problems
+}
+
+function redundancyProblems(state: ClusterState, {address}: Asked): Problem[] {
+  const usable = state.members.filter(({isDown, isLeaving, isVoterOnly}) => !isDown && !isLeaving && !isVoterOnly)
+  const wanted = state.replicas + 1
+  if (usable.length >= wanted) return []
+  const nodes = usable.length === 1 ? 'is 1 node' : `are ${usable.length} nodes`
+  const text = `${wanted} copies of each bucket are wished for, but there ${nodes} to keep them.`
+  return [
+    {kind: 'too-few-nodes', severity: 'risk', text, command: `kv node start --port 0 --join ${shellAddress(address)}`},
+  ]
+}
+
+/** Of these problems those that a table of nodes does not show: of buckets, and whatever keeps clients from their data. */
+export function hiddenProblems(problems: readonly Problem[]): Problem[] {
+  return problems.filter(({severity, buckets}) => severity === 'outage' || buckets !== undefined)
+}
+
+/** `12 buckets (0-9,20-21)`. */
+function bucketText(ranges: string): string {
+  const count = countOf(ranges)
+  return `${count === 1 ? 'bucket' : `${formatCount(count)} buckets`} (${shortRanges(ranges)})`
+}
+
+/** The first ranges, if there are many. */
+export function shortRanges(ranges: string, charsMax = RANGES_CHARS_MAX): string {
+  if (ranges.length <= charsMax) return ranges
+  const kept = ranges
+    .slice(0, charsMax + 1)
+    .split(',')
+    .slice(0, -1)
+  const count = ranges.split(',').length
+  return kept.length === 0
+    ? `${formatCount(count)} ranges`
+    : `${kept.join(',')},+${formatCount(count - kept.length)} more`
+}
+
+/** The same for a column that is so wide. */
+export function rangesWithin(ranges: string, chars: number): string {
+  const isWhole = ranges.length <= Math.min(chars, RANGES_CHARS_MAX)
+  return isWhole ? ranges : shortRanges(ranges, Math.max(0, Math.min(chars - MORE_CHARS, RANGES_CHARS_MAX)))
+}
+
+/** What a member says of itself, or why it says nothing. */
+export interface Witness extends Clocked {
+  readonly state?: ClusterState
+  readonly error?: KvError
+}
+
+/** Asks every member that is not down, all at once. Errors: none, they are part of the answer. */
+export function askMembers(state: ClusterState, access: Access): Promise<Witness[]> {
+  const living = state.members.filter(({isDown}) => !isDown)
+  return Promise.all(living.map((member) => askMember(member, access)))
+}
+
+async function askMember(member: MemberState, access: Access): Promise<Witness> {
+  let connection: Connection | undefined
+  try {
+    const options = {...access, connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS}
+    connection = await Connection.connect({host: member.host, port: member.port}, options)
+    const clock = await readClock(connection)
+    const reply = await connection.send(['CLUSTER', 'STATE'])
+    if (isError(reply)) return {member, error: new KvError('E_REPLY', reply.text)}
+    return {member, state: parseState(replyText(reply) ?? '', member), ...(clock && {clock})}
+  } catch (error) {
+    if (error instanceof KvError) return {member, error}
+    throw error
+  } finally {
+    connection?.close()
+  }
+}
+
+const LACKS: readonly (readonly [what: string, danger: string, flag: string])[] = [
+  ['password', 'Whoever reaches them can read and change all data', '--password-file FILE'],
+  ['secret', 'Whoever reaches their ports for peers can join, and gets copies of the data', '--secret-file FILE'],
+]
+
+/** Nodes that other machines reach, and that let in everybody: the cluster is well, and its data is not safe. */
+export function lacksNotes(witnesses: readonly Witness[]): string[] {
+  return LACKS.flatMap(([what, danger, flag]) => {
+    const open = witnesses.filter(({state}) => state?.lacks?.includes(what))
+    if (open.length === 0) return []
+    const names = open.map(({member}) => memberName(member)).join(', ')
+    return [`No ${what} on ${names}. ${danger}: start every node with \`${flag}\`.`]
+  })
+}
+
+/** What the members' own words add: who cannot be reached from here, who belongs elsewhere, who sees another leader, whose clock is wrong. */
+export function disagreements(state: ClusterState, witnesses: readonly Witness[]): Problem[] {
+  if (isAlone(state)) return []
+  const own = witnesses.flatMap((witness) => ownProblems(state, witness))
+  return [...own, ...clockProblems(witnesses)]
+}
+
+/** It serves its buckets, and nobody else notices. */
+function diskProblem(member: MemberState, why: string): Problem {
+  const text = `${memberName(member)} cannot write what the cluster agrees on, so it has no vote, and the next crash may stop everything: ${why}.`
+  return {kind: 'disk', severity: 'risk', text, command: `kv node info ${shellAddress(member)}`}
+}
+
+/** It reads on, and others take over what they can. */
+function ownDiskProblem(member: MemberState, why: string): Problem {
+  const name = memberName(member)
+  const text = `${name} cannot write what it holds to its disk: ${why}. Other nodes take its buckets; where there are none it refuses writes. It goes on by itself when the disk works.`
+  return {kind: 'own-disk', severity: 'risk', text, command: `kv node info ${shellAddress(member)}`}
+}
+
+function ownProblems(state: ClusterState, {member, state: own, error}: Witness): Problem[] {
+  const name = memberName(member)
+  const command = `kv cluster check --node ${shellAddress(member)}`
+  const risk = (kind: string, text: string): Problem => ({kind, severity: 'risk', text, command})
+  if (error)
+    return [risk('no-answer', `${name} does not answer here, though the cluster takes it to be up: ${error.message}`)]
+  if (!own || own.self !== member.id) {
+    return [risk('wrong-node', `At the address of ${name} another node answers.`)]
+  }
+  if (own.clusterId !== state.clusterId) return [risk('other-cluster', `${name} belongs to another cluster.`)]
+  if (own.diskProblem) return [diskProblem(member, own.diskProblem)]
+  if (own.ownDiskProblem) return [ownDiskProblem(member, own.ownDiskProblem)]
+  if (!own.isAdmitted) return [risk('not-admitted', `${name} serves nothing: it is not let in at the moment.`)]
+  if (own.leader !== null && own.leader !== state.leader && own.term >= state.term) {
+    const leader = memberById(own, own.leader)
+    return [risk('other-leader', `${name} follows another leader, ${leader ? memberName(leader) : own.leader}.`)]
+  }
+  return own.hasLease ? [] : [risk('no-lease', `${name} has no lease from the leader: it answers no requests.`)]
+}

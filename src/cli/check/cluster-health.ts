@@ -1,0 +1,93 @@
+/** All problems of a cluster, from one node's description and every node's own words: once, or until there are none. */
+import {setTimeout as sleep} from 'node:timers/promises'
+import {askMembers, disagreements, lacksNotes, type Problem} from './cluster-check.ts'
+import {problemsFor, withAccess} from '../connection/cluster-flags.ts'
+import {Progress} from '../output/progress.ts'
+import {untilInterrupted, untilState} from '../cluster/wait.ts'
+import {KvError} from '../../errors.ts'
+import {StillReading, type ClusterLink} from '../connection/cluster-link.ts'
+import type {ClusterState} from '../cluster/cluster-state.ts'
+import type {ConnectFlags} from '../connection/connect.ts'
+
+/** A node answers in less, if only that it reads its data ... */
+const START_MS = 3_000
+/** ... and has read most that fits into its memory. */
+const READING_MS = 60_000
+const START_POLL_MS = 200
+
+export interface Checked {
+  readonly state: ClusterState
+  readonly problems: readonly Problem[]
+  /** What is no problem of the cluster, and should be known. */
+  readonly notes: readonly string[]
+}
+
+/** Errors: those of `link.state`. */
+export async function checkCluster(link: ClusterLink, flags: ConnectFlags): Promise<Checked> {
+  return checkState(await link.state(), link, flags)
+}
+
+async function checkState(state: ClusterState, link: ClusterLink, flags: ConnectFlags): Promise<Checked> {
+  const witnesses = await askMembers(state, link.access)
+  const others = disagreements(state, witnesses).map((problem) => withAccess(problem, flags))
+  const problems = [...problemsFor(state, flags, link.address), ...others]
+  return {state, problems, notes: lacksNotes(witnesses)}
+}
+
+/** What was seen last, and E_TIMEOUT as `late` if it was not well in time. Errors: those of the first look, E_INTERRUPTED. */
+export async function whenWell(
+  link: ClusterLink,
+  flags: ConnectFlags,
+  timeoutMs: number,
+): Promise<{readonly checked: Checked; readonly late: KvError | null}> {
+  const seen: Checked[] = []
+  const progress = new Progress()
+  const standing = (): {text: string; hint: string} => ({
+    text: countText(seen[0]?.problems ?? []),
+    hint: 'Look again with `kv cluster check`.',
+  })
+  try {
+    const checked = await untilInterrupted((signal) =>
+      untilState(link, {timeoutMs, signal, standing}, async (state) => {
+        const now = await checkState(state, link, flags)
+        seen[0] = now
+        if (now.problems.length === 0) return now
+        progress.update(() => `Waiting: ${countText(now.problems)}`)
+        return undefined
+      }),
+    )
+    return {checked, late: null}
+  } catch (error) {
+    const isLate = error instanceof KvError && error.code === 'E_TIMEOUT'
+    if (!isLate || !seen[0]) throw error
+    return {checked: seen[0], late: error}
+  } finally {
+    progress.done()
+  }
+}
+
+function countText(problems: readonly Problem[]): string {
+  const count = problems.length === 1 ? '1 problem' : `${problems.length} problems`
+  return `there ${problems.length === 1 ? 'is' : 'are'} still ${count}`
+}
+
+/** A node that was just started does not know its cluster before its data is read: who asks for its health then is not told that nobody is there. */
+export async function onceUp<T>(ask: () => Promise<T>): Promise<T> {
+  const beganMs = performance.now()
+  const progress = new Progress()
+  try {
+    for (;;) {
+      try {
+        return await ask()
+      } catch (error) {
+        if (!(error instanceof KvError) || error.code !== 'E_CONNECT') throw error
+        const isReading = error instanceof StillReading
+        if (performance.now() - beganMs > (isReading ? READING_MS : START_MS)) throw error
+        if (isReading) progress.update(() => error.message)
+      }
+      await sleep(START_POLL_MS)
+    }
+  } finally {
+    progress.done()
+  }
+}

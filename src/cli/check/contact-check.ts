@@ -1,0 +1,77 @@
+/** Is the node that was asked in touch with its cluster? If not: what it waits for, and which node to start. Of the rest of the cluster it knows nothing then. */
+import {formatAddress, type Address} from '../../base/address.ts'
+import {addressOf, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
+import {shellAddress} from '../output/shell-quote.ts'
+import type {Asked, Problem} from './cluster-check.ts'
+
+/** Longer lists of nodes are of no use: one or two are missing for a majority. */
+const NAMES_MAX = 4
+
+export function contactProblems(state: ClusterState, asked: Asked): Problem[] {
+  const name = formatAddress(asked.address)
+  if (state.revision === 0 || !state.isAdmitted) return [outsideProblem(state, asked)]
+  if (state.leader === null) return [leaderProblem(state, asked)]
+  if (state.hasLease) return []
+  const text = `${name} has no lease from the leader, so it answers no requests: it may be cut off.`
+  return [{kind: 'no-lease', severity: 'outage', text, command: elsewhere(state, asked.address)}]
+}
+
+/** It is let in by a leader; without one it waits for the others. */
+function outsideProblem(state: ClusterState, asked: Asked): Problem {
+  const name = formatAddress(asked.address)
+  const {joinProblem, leader, revision, waitsFor = []} = state
+  const kind = revision === 0 ? 'not-a-member' : 'not-admitted'
+  if (leader === null && joinProblem === '' && waitsFor.length > 0) {
+    const others = waitsFor.map(formatAddress)
+    const text = `${name} waits for its cluster: start ${listed(others)}. It serves nothing before more than half of the voters run. ${goneText(asked.address)}`
+    return {kind, severity: 'outage', text, command: startCommand(waitsFor[0]!, asked.address)}
+  }
+  if (revision === 0) {
+    const why = joinProblem === '' ? '' : `: ${joinProblem}`
+    const text = `${name} is not a member of a cluster yet${why}.`
+    return {kind, severity: 'outage', text, command: `kv cluster status --node ${shellAddress(asked.address)}`}
+  }
+  const why = joinProblem === '' ? 'it was removed, or is being let in again' : joinProblem
+  return {kind, severity: 'outage', text: `${name} serves nothing: ${why}.`, command: elsewhere(state, asked.address)}
+}
+
+function leaderProblem(state: ClusterState, {address, nodeFlag}: Asked): Problem {
+  const name = formatAddress(address)
+  const voters = state.members.filter(({isVoter}) => isVoter)
+  const isReached = ({id, isConnected}: MemberState): boolean => isConnected || id === state.self
+  const away = voters.filter((voter) => !isReached(voter))
+  const reached = voters.length - away.length
+  const problem = {kind: 'no-leader', severity: 'outage'} as const
+  const count = `No leader, ${reached} of ${voters.length} voters`
+  if (reached * 2 > voters.length || away.length === 0) {
+    const text = `${count}: they are choosing one, which takes about a second.`
+    return {...problem, text, command: `kv cluster check --wait${nodeFlag}`}
+  }
+  const text = `${count}: start ${listed(away.map(addressOf))}. ${name} reaches no more, and nothing is served before more than half of them run. ${goneText(address)}`
+  return {...problem, text, command: startCommand(away[0]!, address)}
+}
+
+/** There is a way out without them. */
+function goneText(address: Address): string {
+  return `If their disks are gone for good: \`kv cluster recover --node ${shellAddress(address)}\`.`
+}
+
+/** As it was started before, which only its machine knows: with its data dir it is the same voter. */
+function startCommand(
+  node: {readonly host: string; readonly port: number; readonly log?: string},
+  address: Address,
+): string {
+  const name = shellAddress(address)
+  if (node.log !== undefined) return `kv log start --port ${node.port} --dir DIR --join ${name}`
+  return `kv node start --port ${node.port} --data-dir DIR --join ${name}`
+}
+
+/** Another node may see more; not one that this one does not reach. */
+function elsewhere(state: ClusterState, asked: Address): string {
+  const other = state.members.find(({id, isDown, isConnected}) => id !== state.self && !isDown && isConnected)
+  return `kv cluster check --node ${shellAddress(other ?? asked)}`
+}
+
+function listed(names: readonly string[]): string {
+  return names.length <= NAMES_MAX ? names.join(' or ') : `${names.slice(0, NAMES_MAX).join(' or ')} or others`
+}

@@ -1,0 +1,54 @@
+/** Buckets whose copies fail together, though the cluster has nodes in several zones: how many, why, and what helps. */
+import {formatBuckets} from '../../base/bucket-ranges.ts'
+import {isAlone} from '../cluster/cluster-state.ts'
+import {shellAddress, shellQuote} from '../output/shell-quote.ts'
+import {formatCount} from '../input/units.ts'
+import type {Asked, Problem} from './cluster-check.ts'
+import type {ClusterState, MemberState} from '../cluster/cluster-state.ts'
+
+/** What fails together with a node; older ones do not say it. */
+export function zoneOfMember({zone, host}: MemberState): string {
+  return zone ?? host
+}
+
+/** True if somebody has given zones names: the hosts alone are told by the addresses. */
+export function hasNamedZones({members}: ClusterState): boolean {
+  const zones = new Set(members.map(zoneOfMember))
+  return zones.size > 1 && members.some((member) => zoneOfMember(member) !== member.host)
+}
+
+/** Of a cluster that is in one zone there is nothing to say: it may be all that there is. */
+export function zoneProblems(state: ClusterState, {address, nodeFlag}: Asked): Problem[] {
+  const holders = state.members.filter(({isVoterOnly}) => !isVoterOnly)
+  const zones = new Set(holders.map(zoneOfMember))
+  if (isAlone(state) || state.replicas === 0 || zones.size < 2) return []
+  const close = tooClose(state)
+  if (close.length === 0) return []
+  const usable = new Set(holders.filter(({isDown, isLeaving}) => !isDown && !isLeaving).map(zoneOfMember))
+  const isOne = close.length === 1
+  const buckets = formatBuckets(close)
+  const what = `${isOne ? '1 bucket has' : `${formatCount(close.length)} buckets have`} all copies in one zone`
+  const problem = {kind: 'one-zone', severity: 'risk', buckets} as const
+  if (usable.size < 2) {
+    const missing = holders.find((member) => !usable.has(zoneOfMember(member)))!
+    const text = `${what}, and are lost if it fails as a whole: no node is up in any other. Start one there.`
+    const named =
+      missing.zone === undefined || missing.zone === missing.host ? '' : ` --zone ${shellQuote(missing.zone)}`
+    return [{...problem, text, command: `kv node start --port 0 --join ${shellAddress(address)}${named}`}]
+  }
+  if (state.isBalancing || state.moves.length > 0) {
+    const text = `${what}: copies in others are being made. Wait for them.`
+    return [{...problem, text, command: `kv cluster check --wait${nodeFlag}`}]
+  }
+  return [{...problem, text: `${what}, and nothing is on its way.`, command: `kv buckets rebalance${nodeFlag}`}]
+}
+
+/** Buckets with several copies, all of them in one zone. */
+function tooClose({members, ranges}: ClusterState): number[] {
+  const zoneOf = new Map(members.map((member) => [member.slot, zoneOfMember(member)]))
+  return ranges.flatMap(([first, last, master, replicas]) => {
+    const isApart = replicas.some((slot) => zoneOf.get(slot) !== zoneOf.get(master))
+    if (replicas.length === 0 || isApart) return []
+    return Array.from({length: last - first + 1}, (_, i) => first + i)
+  })
+}

@@ -1,0 +1,153 @@
+/**
+ * `kv cluster recover`: which members go on, which are given up, and what that costs. Decided here from what the survivors say, and carried out by the one whose log
+ * is furthest (core/cluster/recovery/survivor.ts).
+ */
+import {randomBytes} from 'node:crypto'
+import {formatAddress} from '../../base/address.ts'
+import {formatBuckets, parseBuckets} from '../../base/bucket-ranges.ts'
+import {BUCKET_COUNT} from '../../constants.ts'
+import {Connection} from '../../client/connection/connection.ts'
+import {isError} from '../../client/protocol/reply.ts'
+import {KvError} from '../../errors.ts'
+import {shortRanges} from '../check/cluster-check.ts'
+import {BucketTable, shortId, type ClusterState} from './cluster-state.ts'
+import {formatCount} from '../input/units.ts'
+import {untilState, type WatchOptions} from './wait.ts'
+import type {ClusterLink} from '../connection/cluster-link.ts'
+import type {Survivor} from './recover-survey.ts'
+import type {Access} from '../../client/connection/access.ts'
+
+type Left = Survivor['members'][number]
+
+export interface RecoveryPlan {
+  /** Of those that are left the one whose log is furthest: the others follow it. */
+  readonly from: Survivor
+  readonly survivors: readonly Left[]
+  readonly givenUp: readonly Left[]
+  /** Buckets of which survivors have a copy that was in sync when they last heard of the others. */
+  readonly kept: string
+  /** ... that only has what was there before others went on without it. */
+  readonly older: string
+  /** ... that nobody has. */
+  readonly lost: string
+  /** Who has the older ones. */
+  readonly holders: readonly {readonly node: string; readonly buckets: string}[]
+}
+
+/** Errors: E_REPLY if there is nothing to recover, or it cannot be done; E_LEVEL. */
+export function planRecovery(survivors: readonly Survivor[]): RecoveryPlan {
+  const from = survivors.reduce((best, one) => (isFurther(one, best) ? one : best))
+  const isThere = (id: string): boolean => survivors.some(({self}) => self === id)
+  const left = from.members.filter(({id}) => isThere(id))
+  const givenUp = from.members.filter(({id}) => !isThere(id))
+  requireNeed(survivors, from, givenUp)
+  const holders = survivors
+    .filter(({self}) => left.some(({id, isVoterOnly}) => id === self && !isVoterOnly))
+    .map(({self, whole}) => ({node: self, buckets: new Set(parseBuckets(whole) ?? [])}))
+  const table = new BucketTable({ranges: from.ranges, moves: [], members: []})
+  const lists: Record<'kept' | 'older' | 'lost', number[]> = {kept: [], older: [], lost: []}
+  for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
+    const isKept = left.some(({slot}) => table.isInSync(bucket, slot))
+    const isOlder = holders.some(({buckets}) => buckets.has(bucket))
+    lists[isKept ? 'kept' : isOlder ? 'older' : 'lost'].push(bucket)
+  }
+  const isSeated = new Set(lists.older)
+  return {
+    ...{from, survivors: left, givenUp},
+    ...{kept: formatBuckets(lists.kept), older: formatBuckets(lists.older), lost: formatBuckets(lists.lost)},
+    holders: holders
+      .map(({node, buckets}) => ({node, buckets: formatBuckets([...buckets].filter((bucket) => isSeated.has(bucket)))}))
+      .filter(({buckets}) => buckets !== ''),
+  }
+}
+
+/** As Raft compares logs; of equals the smaller id, so that two people choose the same. */
+function isFurther(a: Survivor, b: Survivor): boolean {
+  if (a.log.term !== b.log.term) return a.log.term > b.log.term
+  return a.log.index === b.log.index ? a.self < b.self : a.log.index > b.log.index
+}
+
+function requireNeed(survivors: readonly Survivor[], from: Survivor, givenUp: readonly Left[]): void {
+  const refuse = (text: string, hint: string): never => {
+    throw new KvError('E_REPLY', `${text}; nothing was done.`, hint)
+  }
+  const check = 'What is wrong then, says `kv cluster check`.'
+  if (survivors.some(({leader}) => leader !== null)) refuse('The cluster has a leader and needs no recovery', check)
+  if (from.members.length === 0) refuse('This node has nothing of a cluster', 'Ask one that has its old data dir.')
+  const voters = from.members.filter(({isVoter}) => isVoter)
+  const away = voters.filter(({id}) => givenUp.some((member) => member.id === id))
+  const reached = voters.length - away.length
+  if (reached * 2 > voters.length)
+    refuse(`${reached} of ${voters.length} voters are there, more than half: they will agree by themselves`, check)
+  const connected = givenUp.find(({id}) =>
+    survivors.some(({members}) => members.some((member) => member.id === id && member.isConnected)),
+  )
+  if (connected)
+    refuse(
+      `${nameOf(connected)} does not answer here, but other nodes reach it`,
+      'Run this where all of them can be reached, or end that process first.',
+    )
+  if (!from.canRecover)
+    throw new KvError(
+      'E_LEVEL',
+      'The cluster is at a feature level that knows of no recovery; nothing was done.',
+      'Its data comes back with `kv node start --load FILE`, from a savefile or a data log, in a new cluster.',
+    )
+}
+
+export function nameOf(member: Left): string {
+  return `${formatAddress(member)} (${shortId(member.id)})`
+}
+
+/** What will happen, for a person to say yes to. */
+export function planLines({from, survivors, givenUp, kept, older, lost}: RecoveryPlan): string[] {
+  const names = (members: readonly Left[]): string => members.map(nameOf).join(', ')
+  const lines = [
+    `Goes on:   ${names(survivors)}${survivors.length > 1 ? `, by what ${formatAddress(from.address)} knows` : ''}`,
+    `Given up:  ${names(givenUp)}. With an old disk none of them can come back, only as a new node`,
+  ]
+  if (kept !== '')
+    lines.push(`Kept:      ${bucketsText(kept)}. What changed after the survivors last heard of the others is gone`)
+  if (older !== '')
+    lines.push(
+      `Old:       ${bucketsText(older)}. Others went on with them, and are gone: they are as they were before that`,
+    )
+  if (lost !== '') lines.push(`Lost:      ${bucketsText(lost)}. No survivor has them`)
+  return lines
+}
+
+function bucketsText(ranges: string): string {
+  const count = parseBuckets(ranges)!.length
+  return `${count === 1 ? '1 bucket' : `${formatCount(count)} buckets`} (${shortRanges(ranges)})`
+}
+
+/** Tells the survivor. Errors: E_REPLY if it sees more than we do. */
+export async function orderRecovery({from, givenUp, holders}: RecoveryPlan, access: Access): Promise<void> {
+  const mark = randomBytes(4).toString('hex')
+  const entry = {type: 'given-up', nodes: givenUp.map(({id}) => id), older: holders, mark}
+  const connection = await Connection.connect(from.address, access)
+  try {
+    const reply = await connection.send(['CLUSTER', 'RECOVER', JSON.stringify(entry)])
+    if (isError(reply)) throw new KvError('E_REPLY', `Nothing was done: ${reply.text.replace(/^ERR /, '')}.`)
+  } finally {
+    connection.close()
+  }
+}
+
+/** Resolves when all survivors are back in their cluster and serve what they have. Errors: E_TIMEOUT, E_INTERRUPTED. */
+export function untilRecovered(
+  link: ClusterLink,
+  {survivors, givenUp}: RecoveryPlan,
+  options: Omit<WatchOptions, 'standing'>,
+): Promise<ClusterState> {
+  const standing = (): {text: string; hint: string} => ({
+    text: 'the cluster goes on, but not all that is left of it serves yet.',
+    hint: 'Look with `kv cluster check --wait`.',
+  })
+  return untilState(link, {...options, standing}, async (state) => {
+    const isUp = ({id}: Left): boolean => state.members.some((member) => member.id === id && !member.isDown)
+    const isOut = ({id}: Left): boolean => state.members.every((member) => member.id !== id)
+    const isServing = state.leader !== null && state.isAdmitted && state.hasLease && state.down === ''
+    return isServing && survivors.every(isUp) && givenUp.every(isOut) ? state : undefined
+  })
+}

@@ -1,0 +1,74 @@
+/**
+ * The feature level of a cluster, as operators see it: who reaches which, and how it is raised. It never rises by itself, because that ends the way back to an older
+ * version (base/feature-level.ts).
+ */
+import {LEVEL_FIRST, levelOf} from '../../base/feature-level.ts'
+import {KvError} from '../../errors.ts'
+import {memberName, type ClusterState, type MemberState} from './cluster-state.ts'
+import {untilState} from './wait.ts'
+import type {ClusterLink} from '../connection/cluster-link.ts'
+
+export interface Levels {
+  /** Agreed on. */
+  readonly now: number
+  /** The highest that any member reaches. */
+  readonly newest: number
+  /** Who does not reach that. */
+  readonly late: readonly MemberState[]
+}
+
+export function levelsOf({level = LEVEL_FIRST, members}: ClusterState): Levels {
+  const reach = (member: MemberState): number => levelOf(member.incarnation)
+  const newest = Math.max(level, ...members.map(reach))
+  return {now: level, newest, late: members.filter((member) => reach(member) < newest)}
+}
+
+/** A version as people read it; nodes of the first level do not say theirs. */
+export function versionOf({version}: MemberState): string {
+  return version === undefined ? 'before 0.2' : version.replace(/[^\x21-\x7e]/g, '?').slice(0, 20)
+}
+
+/** Errors: E_LEVEL, with those who hold it back. */
+export function requireLevel({newest, late}: Levels): void {
+  if (late.length === 0) return
+  const names = late.map(lateName)
+  const hint = late.every(({isDown}) => isDown)
+    ? 'Start them with the new version; `kv node remove` forgets one that is gone for good.'
+    : 'Stop each with `kv node stop`, install the new version there, start it, and wait for `kv cluster check --wait` before the next.'
+  throw new KvError('E_LEVEL', `Feature level ${newest} needs a newer kv on: ${names.join('; ')}.`, hint)
+}
+
+/** Where an upgrade stands, and the next step of it; null: nowhere. It is no problem: a cluster of two versions is well. */
+export function levelNote(state: ClusterState): string | null {
+  const {now, newest, late} = levelsOf(state)
+  if (newest === now) return null
+  if (late.length === 0)
+    return `Every node reaches feature level ${newest}, the cluster is at ${now}: \`kv cluster upgrade\` lets it use what is new.`
+  return `Feature level ${newest} waits for a newer kv on ${late.map(lateName).join('; ')}.`
+}
+
+function lateName(member: MemberState): string {
+  return `${memberName(member)}, kv ${versionOf(member)}${member.isDown ? ', down' : ''}`
+}
+
+export interface RaiseOptions {
+  readonly link: ClusterLink
+  readonly level: number
+  readonly timeoutMs: number
+  readonly signal: AbortSignal
+}
+
+/** Resolves when the cluster has agreed. Errors: E_LEVEL if a node that does not reach it came meanwhile, E_TIMEOUT, E_INTERRUPTED, E_REPLY. */
+export function raiseLevel({link, level, timeoutMs, signal}: RaiseOptions): Promise<ClusterState> {
+  const standing = (): {text: string; hint: string} => ({
+    text: `The cluster has not agreed on feature level ${level}.`,
+    hint: 'Look with `kv cluster check`, then run this again.',
+  })
+  return untilState(link, {timeoutMs, signal, standing}, async (state) => {
+    const levels = levelsOf(state)
+    if (levels.now >= level) return state
+    requireLevel(levels)
+    await link.change({type: 'level', level})
+    return undefined
+  })
+}

@@ -1,0 +1,68 @@
+/** Flags of the commands that look after a cluster, and how the next command would be typed. */
+import {Flags} from '@oclif/core'
+import type {Address} from '../../base/address.ts'
+import {DEFAULT_PORT} from '../../constants.ts'
+import {KvError} from '../../errors.ts'
+import {accessFlagsOf, chosenContext, type Context} from './contexts.ts'
+import {shellAddress, shellQuote} from '../output/shell-quote.ts'
+import {problemsOf, type Asked, type Problem} from '../check/cluster-check.ts'
+import type {ClusterState} from '../cluster/cluster-state.ts'
+import type {ConnectFlags} from './connect.ts'
+import {accessFlags, connectFlags} from '../framework/flags.ts'
+
+const DEFAULT_NODE = `127.0.0.1:${DEFAULT_PORT}`
+const ACCESS_VALUES = ['user', 'password-file', 'ca', 'cert', 'cert-key'] as const
+
+/** As `connectFlags`, but any number of nodes may be named. */
+export const clusterFlags = {
+  ...connectFlags,
+  node: Flags.string({
+    char: 'n',
+    env: 'KV_NODE',
+    default: DEFAULT_NODE,
+    helpValue: 'host:port,...',
+    description: 'Any node of the cluster; of several, with commas, the first that answers.',
+  }),
+}
+
+/** `address`: of the node that answered. */
+function askedOf({node, context}: ConnectFlags, address: Address): Asked {
+  const current = process.env['KV_NODE'] || (contextNamed(process.env['KV_CONTEXT'])?.node ?? DEFAULT_NODE)
+  if (node === current) return {address, nodeFlag: ''}
+  const isOfContext = context !== undefined && contextNamed(context)?.node === node
+  return {address, nodeFlag: isOfContext ? ` --context ${shellQuote(context)}` : ` --node ${shellAddress(address)}`}
+}
+
+/** The problems that a node's description shows, with commands that get in as this one did. */
+export function problemsFor(state: ClusterState, flags: ConnectFlags, address: Address): Problem[] {
+  return problemsOf(state, askedOf(flags, address)).map((problem) => withAccess(problem, flags))
+}
+
+/** Its command is given the user, password file and certificates that it would not find in the environment or in a context. */
+export function withAccess(problem: Problem, flags: ConnectFlags): Problem {
+  const {command} = problem
+  if (/^kv \w+ start /.test(command)) return problem
+  const {env} = process
+  const namesContext = command.includes(' --context ')
+  const namesNode = command.includes(' --node ') || (!namesContext && !!env['KV_NODE'])
+  const context = namesNode ? null : contextNamed(namesContext ? flags.context : env['KV_CONTEXT'])
+  const known = context ? accessFlagsOf(context) : {}
+  const words = ACCESS_VALUES.flatMap((name) => {
+    const [value, variable] = [flags[name], accessFlags[name].env]
+    const isFound = value === ((variable && env[variable]) || known[name])
+    return !value || isFound ? [] : [` --${name} ${shellQuote(value)}`]
+  })
+  if (flags.tls && !flags.ca && !known.tls && !env['KV_TLS']) words.push(' --tls')
+  // What stands behind the name of a data command is that one's.
+  return {...problem, command: command.replace(/(?<=^kv exec)|$/, () => words.join(''))}
+}
+
+/** Null if there is none, or none can be read: whoever named a node does not need it. */
+function contextNamed(name: string | undefined): Context | null {
+  try {
+    return chosenContext(name)
+  } catch (error) {
+    if (error instanceof KvError) return null
+    throw error
+  }
+}

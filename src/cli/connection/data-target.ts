@@ -1,0 +1,35 @@
+/** Where the commands that work with keys go: to a cluster, or with `--db` or an URL to one database. */
+import {chosenDatabase, isUrl, parseServerUrl, serversOf, type Servers} from '../../client/connection/server-url.ts'
+import {findStandalonePorts} from '../../client/routing/standalone-ports.ts'
+import {nodeAddresses, readAccess, requireAddress, type ConnectFlags} from './connect.ts'
+import {cleanTyped, typedList} from '../input/pasted-text.ts'
+import type {Address} from '../../base/address.ts'
+import type {Access} from '../../client/connection/access.ts'
+
+export interface DataTarget {
+  readonly seeds: readonly Address[]
+  readonly access: Access
+  /** Undefined: the keys that the seeds have without SELECT. */
+  readonly db: number | undefined
+  /** As they were typed, which may be cluster ports. */
+  readonly named: readonly Address[]
+}
+
+/** Errors: E_USAGE. */
+export function typedServers(text: string): Servers {
+  const parts = typedList(text).map((part) => cleanTyped(part).replace(/\/+$/, ''))
+  if (!parts.some(isUrl)) return {addresses: nodeAddresses(text), password: undefined}
+  return serversOf(
+    parts.map((part) => (isUrl(part) ? parseServerUrl(part) : {address: requireAddress(part), password: undefined})),
+  )
+}
+
+/** Connects only if a database is named. Errors: E_USAGE, and those of `findStandalonePorts`. */
+export async function dataTarget(flags: ConnectFlags & {readonly db?: number | undefined}): Promise<DataTarget> {
+  const servers = typedServers(flags.node)
+  const named = servers.addresses
+  const given = readAccess(flags)
+  const access = {...given, password: servers.password ?? given.password}
+  const db = chosenDatabase(flags.db, servers)
+  return {seeds: db === undefined ? named : await findStandalonePorts(named, db, access), access, db, named}
+}

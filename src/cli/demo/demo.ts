@@ -1,0 +1,367 @@
+/**
+ * A throw-away cluster for a first look: starts nodes as child processes of this very program, waits until clients can
+ * use them, and takes them away again.
+ *
+ * Each child is the leader of a process group of its own, because Ctrl-C in a terminal reaches every process of the
+ * group: the child would get one signal from the terminal and one from us, and two mean haste. Instead it is bound to
+ * us by an IPC channel, so that it also stops when we die without a word. A detached demo has no such channel and logs
+ * to a file.
+ */
+import {spawn, type ChildProcess} from 'node:child_process'
+import {openSync, rmSync} from 'node:fs'
+import {tmpdir} from 'node:os'
+import {join} from 'node:path'
+import {setTimeout as sleep} from 'node:timers/promises'
+import {createInterface} from 'node:readline'
+import {formatAddress, type Address} from '../../base/address.ts'
+import {ClusterClient} from '../../client/routing/cluster-client.ts'
+import {Connection} from '../../client/connection/connection.ts'
+import {replyText} from '../../client/protocol/reply.ts'
+import {BUCKET_COUNT} from '../../constants.ts'
+import {ERROR_KINDS, KvError, type ErrorCode} from '../../errors.ts'
+import {parseState} from '../cluster/cluster-state.ts'
+import {isRunning, watchNodes, type Ending} from './demo-nodes.ts'
+import {isPortFree} from './free-port.ts'
+import {shellAddress} from '../output/shell-quote.ts'
+import {counted, formatCount} from '../input/units.ts'
+import {launcher} from '../framework/launcher.ts'
+import type {NodeEvent} from '../node/run.ts'
+
+export interface DemoOptions {
+  /** Of the first node; the others take free ones. */
+  readonly port: number
+  /** Of the first node, and the others count on from it; 0, and one that is taken: a free one. */
+  readonly standalonePort: number
+  readonly nodes: number
+  readonly replicas: number
+  readonly isDetached: boolean
+  /** A data-log node as well, which writes to this folder. */
+  readonly logDir?: string
+  /** Where nodes keep what they hold, each in a folder of its own; without it nowhere. */
+  readonly dataDir?: string
+  /** Ends what has been started while it is not ready yet. */
+  readonly signal: AbortSignal
+  /** What it is about while nobody can use it yet. */
+  readonly onProgress?: (text: string) => void
+  /** A node has ended that nobody here has stopped; `how`: its exit code, or the signal that killed it. */
+  readonly onLost?: (node: DemoNode, how: Ending) => void
+  /** All were killed, and are being started again. */
+  readonly onDark?: () => void
+  /** They serve what they had; `nodes`: with their new processes. */
+  readonly onLight?: (nodes: readonly DemoNode[], tookMs: number) => void
+}
+
+export interface DemoNode {
+  readonly name: string
+  readonly address: Address
+  /** A data-log node has none. */
+  readonly standalonePort: number | undefined
+  readonly nodeId: string
+  readonly pid: number
+  /** Buckets of which it is the master. */
+  readonly bucketCount: number
+}
+
+export interface Demo {
+  readonly nodes: readonly DemoNode[]
+  readonly readyMs: number
+  /** Where a detached demo logs. */
+  readonly logFile: string | undefined
+  /** Settles when the last node with data has ended, and all others; resolves to the worst exit code of those that were stopped from here. */
+  readonly ended: Promise<number>
+  /** Asks the nodes to stop; a second call asks for haste. */
+  stop(): void
+}
+
+/** How long the nodes may take to move another bucket, and the data log to follow them all. */
+const SHARE_MS = 10_000
+const POLL_MS = 25
+/**
+ * Nothing of a throw-away cluster is worth handing over, and two signals mean haste; but a node takes a second one that comes at once for an echo, and one that is busy
+ * sees several as one. So they are repeated, and at last it is killed.
+ */
+const HASTE_MS = 300
+const KILL_MS = 10_000
+
+interface Started {
+  readonly child: ChildProcess
+  readonly event: StartedEvent
+}
+
+/** Resolves when every bucket is served, by as many nodes as were asked for, and its changes go to the data log, if there is one. Errors: what a node printed (E_PORT_IN_USE...), or E_INTERNAL. */
+export async function startDemo(options: DemoOptions): Promise<Demo> {
+  const startedMs = performance.now()
+  const {onProgress = () => undefined} = options
+  const logFile = options.isDetached ? join(tmpdir(), `kv-demo-${options.port}.log`) : undefined
+  const started: Started[] = []
+  let isStopping = false
+  const stop = (): void => {
+    isStopping = true
+    for (const {child} of started) end(child)
+  }
+  try {
+    onProgress('Starting the first node...')
+    started.push(await startOne(options, 0, options.port, undefined, logFile))
+    const {host, port} = started[0]!.event
+    if (options.nodes > 1) onProgress(`It is up. ${counted(options.nodes - 1, 'more node')} on the way...`)
+    const others = Array.from({length: options.nodes - 1}, (_, i) => startOne(options, i + 1, 0, {host, port}, logFile))
+    // All of them, so that none is forgotten if one fails.
+    const outcomes = await Promise.allSettled(others)
+    for (const outcome of outcomes) if (outcome.status === 'fulfilled') started.push(outcome.value)
+    for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason
+    if (options.logDir !== undefined) {
+      const args = ['log', 'start', '--dir', options.logDir, '--port', '0', '--join', formatAddress({host, port})]
+      started.push(await startChild(args, options, logFile))
+    }
+    onProgress(`They share ${formatCount(BUCKET_COUNT)} buckets...`)
+    const counts = await sharedOut({host, port}, options.nodes)
+    if (options.logDir !== undefined) {
+      const log = started.at(-1)!.event.nodeId
+      await Promise.all(started.slice(0, options.nodes).map(({event}) => followed(event, log)))
+    }
+    options.signal.throwIfAborted()
+    const readyMs = Math.round(performance.now() - startedMs)
+    const nodes = started.map(({event}, i) => describe(event, i < options.nodes ? nodeName(i) : 'log', counts))
+    const children = started.map(({child}) => child)
+    const ended = watchNodes({
+      ...{children, count: options.nodes, stop, isStopping: () => isStopping},
+      onLost: (i, how) => options.onLost?.(nodes[i]!, how),
+      revive: async () => {
+        const again = await startAgain(options, nodes)
+        again?.forEach((one, i) => {
+          started[i] = one
+          children[i] = one.child
+        })
+        // Ctrl-C came while they started.
+        if (again && isStopping) stop()
+        return again !== null
+      },
+    })
+    if (options.isDetached) for (const {child} of started) letGo(child)
+    return {nodes, readyMs, logFile, ended, stop}
+  } catch (error) {
+    stop()
+    if (!options.signal.aborted) throw error
+    if (logFile !== undefined) rmSync(logFile, {force: true})
+    throw new KvError('E_INTERRUPTED', 'Nothing is left behind.')
+  }
+}
+
+function end(child: ChildProcess): void {
+  const sinceMs = performance.now()
+  child.kill('SIGTERM')
+  const timer = setInterval(() => child.kill(performance.now() - sinceMs < KILL_MS ? 'SIGTERM' : 'SIGKILL'), HASTE_MS)
+  if (isRunning(child)) child.once('exit', () => clearInterval(timer))
+  else clearInterval(timer)
+}
+
+function nodeName(index: number): string {
+  return `n${index + 1}`
+}
+
+function describe(event: StartedEvent, name: string, counts: ReadonlyMap<string, number>): DemoNode {
+  const address = {host: event.host, port: event.port}
+  const bucketCount = counts.get(formatAddress(address)) ?? 0
+  return {
+    name,
+    address,
+    standalonePort: event.standalonePort ?? undefined,
+    nodeId: event.nodeId,
+    pid: event.pid,
+    bucketCount,
+  }
+}
+
+/** With the ports and folders that they had. Null: they keep nothing, or one does not start. */
+async function startAgain(options: DemoOptions, nodes: readonly DemoNode[]): Promise<readonly Started[] | null> {
+  const {dataDir, onDark, onLight} = options
+  if (dataDir === undefined) return null
+  const sinceMs = performance.now()
+  onDark?.()
+  const wanted = nodes.slice(0, options.nodes)
+  const starts = wanted.map(({name, address, standalonePort = 0}) =>
+    startWithStandalone(
+      standalonePort,
+      ['node', 'start', '--port', String(address.port), '--data-dir', join(dataDir, name)],
+      {isDetached: false, signal: new AbortController().signal},
+      undefined,
+    ),
+  )
+  const outcomes = await Promise.allSettled(starts)
+  const started = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))
+  if (started.length < wanted.length) {
+    for (const {child} of started) end(child)
+    return null
+  }
+  await served(wanted[0]!.address)
+  const now = nodes.map((node, i) => ({...node, pid: started[i]?.event.pid ?? node.pid}))
+  onLight?.(now, performance.now() - sinceMs)
+  return started
+}
+
+/** Until every bucket has a master that lives. */
+async function served(address: Address): Promise<void> {
+  const connection = await Connection.connect(address)
+  const until = performance.now() + SHARE_MS
+  try {
+    for (;;) {
+      const state = parseState(replyText(await connection.send(['CLUSTER', 'STATE'])) ?? '', address)
+      const isWhole = state.revision > 0 && state.lost === '' && state.down === ''
+      if ((isWhole && state.hasLease) || performance.now() > until) return
+      await sleep(POLL_MS)
+    }
+  } finally {
+    connection.close()
+  }
+}
+
+function startOne(
+  options: DemoOptions,
+  index: number,
+  port: number,
+  others: Address | undefined,
+  logFile: string | undefined,
+): Promise<Started> {
+  const args = ['node', 'start', '--port', String(port)]
+  if (options.dataDir !== undefined) args.push('--data-dir', join(options.dataDir, nodeName(index)))
+  if (others) args.push('--join', formatAddress(others))
+  else args.push('--replicas', String(options.replicas))
+  return startWithStandalone(options.standalonePort && options.standalonePort + index, args, options, logFile)
+}
+
+/** 6379 is often that of a Redis: then the node takes a free port, and only what it says of itself is shown. */
+async function startWithStandalone(
+  wanted: number,
+  ...[command, ...rest]: Parameters<typeof startChild>
+): Promise<Started> {
+  const start = (port: number): Promise<Started> => startChild([...command, '--standalone-port', String(port)], ...rest)
+  if (wanted === 0 || !(await isPortFree(wanted))) return start(0)
+  return start(wanted).catch((error: unknown) => {
+    // Another process was quicker.
+    if (error instanceof KvError && error.code === 'E_PORT_IN_USE') return start(0)
+    throw error
+  })
+}
+
+async function startChild(
+  command: readonly string[],
+  {isDetached, signal}: Pick<DemoOptions, 'isDetached' | 'signal'>,
+  logFile: string | undefined,
+): Promise<Started> {
+  const args = [launcher(), ...command, '--log-level', 'error', '--json']
+  if (!isDetached) args.push('--stop-with-parent')
+  const log = logFile === undefined ? 'inherit' : openSync(logFile, 'a')
+  const stdio = isDetached ? (['ignore', 'pipe', log] as const) : (['ignore', 'pipe', log, 'ipc'] as const)
+  // A password for another cluster is not meant for this one.
+  const env = {...process.env, KV_PASSWORD: ''}
+  const child = spawn(process.execPath, args, {detached: true, stdio: [...stdio], env})
+  const giveUp = (): void => end(child)
+  signal.addEventListener('abort', giveUp)
+  try {
+    return {child, event: await firstEvent(child)}
+  } catch (error) {
+    end(child)
+    throw error
+  } finally {
+    signal.removeEventListener('abort', giveUp)
+  }
+}
+
+/** Buckets of each address, once they are dealt out evenly. On a busy machine that takes longer: it waits for as long as they move. */
+async function sharedOut(address: Address, nodes: number): Promise<ReadonlyMap<string, number>> {
+  const client = await ClusterClient.connect([address])
+  let until = performance.now() + SHARE_MS
+  let mostBefore = BUCKET_COUNT
+  try {
+    for (;;) {
+      const counts = countBuckets(client)
+      const all = [...counts.values()]
+      const most = Math.max(...all)
+      if (most < mostBefore) until = performance.now() + SHARE_MS
+      mostBefore = most
+      const isDone = counts.size === nodes && most - Math.min(...all) <= 1
+      if (isDone || performance.now() > until) return counts
+      await sleep(POLL_MS)
+      await client.refresh()
+    }
+  } finally {
+    await client.close()
+  }
+}
+
+/**
+ * Until the data log follows all buckets of this node. What is written before is in a bucket's image there, and `kv log tail` shows changes:
+ * the first ones that somebody makes would be missing from it.
+ */
+async function followed({host, port}: Address, logId: string): Promise<void> {
+  const address = {host, port}
+  const connection = await Connection.connect(address)
+  const until = performance.now() + SHARE_MS
+  try {
+    for (;;) {
+      const {logLags} = parseState(replyText(await connection.send(['CLUSTER', 'STATE'])) ?? '', address)
+      if (logLags?.find(({id}) => id === logId)?.buckets === 0 || performance.now() > until) return
+      await sleep(POLL_MS)
+    }
+  } finally {
+    connection.close()
+  }
+}
+
+function countBuckets(client: ClusterClient): Map<string, number> {
+  const counts = new Map<string, number>()
+  for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
+    const owner = client.map.ownerOf(bucket)
+    if (owner) counts.set(formatAddress(owner), (counts.get(formatAddress(owner)) ?? 0) + 1)
+  }
+  return counts
+}
+
+/** Lets this process end while the child goes on. */
+function letGo(child: ChildProcess): void {
+  child.stdout?.destroy()
+  child.unref()
+}
+
+type StartedEvent = NodeEvent & {readonly event: 'started'}
+
+/** The child's first line on stdout says where it listens, or why it cannot. */
+async function firstEvent(child: ChildProcess): Promise<StartedEvent> {
+  const line = await new Promise<string | undefined>((resolve) => {
+    // Later lines are read and dropped, so that the pipe never fills.
+    createInterface({input: child.stdout!})
+      .on('line', (text) => resolve(text))
+      .on('close', () => resolve(undefined))
+  })
+  if (line === undefined)
+    throw new KvError('E_INTERNAL', 'The node ended before it was ready.', 'Try `kv node start` to see why.')
+  const message = JSON.parse(line) as StartedEvent | {readonly error: {readonly code: string; readonly message: string}}
+  if ('error' in message) throw childError(message.error)
+  return message
+}
+
+function childError(error: {readonly code: string; readonly message: string; readonly hint?: string}): KvError {
+  const code = Object.hasOwn(ERROR_KINDS, error.code) ? (error.code as ErrorCode) : 'E_INTERNAL'
+  return new KvError(code, error.message, error.hint)
+}
+
+/** For clients that know no cluster. */
+export function demoUrl({address, standalonePort: port}: DemoNode): string | undefined {
+  return port === undefined ? undefined : `redis://${formatAddress({...address, port})}/0`
+}
+
+/** The line that shows every change as the data-log node writes it. */
+export function logLine(address: Address, self: string): string {
+  return `${self} log tail ${shellAddress(address)} -f`
+}
+
+/** Three lines that show three ways in. `self` is how this reader starts kv. */
+export function demoLines(address: Address, self: string): readonly string[] {
+  const {port} = address
+  return [
+    `${self} exec -n ${shellAddress(address)} SET greeting "hello, world"`,
+    `redis-cli -c -p ${port} GET greeting`,
+    `node -e 'r = new (require("ioredis").Cluster)([${port}])
+         r.incr("visits").then(n => { console.log(n); r.quit() })'`,
+  ]
+}

@@ -1,0 +1,93 @@
+/**
+ * Data commands about all keys. Each master knows its own share only, so they are asked one after the other and what they
+ * say is made one answer: numbers are added, lists joined.
+ *
+ * SCAN goes through the masters in the order of their addresses. Its cursor is the one of the node * 1,000 + the number
+ * of that node, so that it stays one number, with 0 for the beginning and the end.
+ */
+import {formatAddress, type Address} from '../../base/address.ts'
+import {isError, isList, replyText, type Reply} from '../../client/protocol/reply.ts'
+import {KvError} from '../../errors.ts'
+import type {Argument} from '../../client/protocol/encoder.ts'
+
+const ABOUT_ALL_KEYS: ReadonlySet<string> = new Set(['DBSIZE', 'FLUSHALL', 'FLUSHDB', 'KEYS', 'RANDOMKEY', 'SCAN'])
+const SCAN_NODES_MAX = 1_000n
+
+export function isAboutAllKeys(name: string): boolean {
+  return ABOUT_ALL_KEYS.has(name.toUpperCase())
+}
+
+export interface Masters {
+  /** More than one; a single node answers for itself. */
+  readonly addresses: readonly Address[]
+  readonly ask: (address: Address, words: readonly Argument[]) => Promise<Reply>
+}
+
+/** The cluster's answer; an error reply of one node is that of all. Errors: those of `ask`, E_PARTIAL if only some nodes are emptied. */
+export function askAllMasters(words: readonly Argument[], masters: Masters): Promise<Reply> {
+  const name = String(words[0]).toUpperCase()
+  if (name === 'SCAN') return scan(words, masters)
+  if (name === 'RANDOMKEY') return randomKey(words, masters)
+  return name.startsWith('FLUSH') ? flush(name, words, masters) : gather(words, masters)
+}
+
+async function gather(words: readonly Argument[], {addresses, ask}: Masters): Promise<Reply> {
+  const replies: Reply[] = []
+  for (const address of addresses) {
+    const reply = await ask(address, words)
+    if (isError(reply)) return reply
+    replies.push(reply)
+  }
+  if (replies.every(isList)) return replies.flat()
+  return replies.reduce((sum: number, reply) => sum + Number(reply), 0)
+}
+
+async function flush(name: string, words: readonly Argument[], {addresses, ask}: Masters): Promise<Reply> {
+  for (const [done, address] of addresses.entries()) {
+    const reply = await ask(address, words).catch((error: unknown) => {
+      if (done === 0 || !(error instanceof KvError)) throw error
+      throw partial(name, done, addresses, error.message)
+    })
+    if (isError(reply) && done > 0) throw partial(name, done, addresses, reply.text)
+    if (isError(reply)) return reply
+  }
+  return 'OK'
+}
+
+function partial(name: string, done: number, addresses: readonly Address[], why: string): KvError {
+  const text = `${name} emptied ${done} of ${addresses.length} nodes, then ${formatAddress(addresses[done]!)} failed: ${why}`
+  return new KvError('E_PARTIAL', text, 'See `kv cluster check`, then type it again.')
+}
+
+async function scan(words: readonly Argument[], {addresses, ask}: Masters): Promise<Reply> {
+  const [name, given, ...options] = words
+  const nodes = addresses.toSorted((a, b) => (formatAddress(a) < formatAddress(b) ? -1 : 1))
+  // The node says what is wrong with it.
+  if (given === undefined || !/^\d+$/.test(String(given))) return ask(nodes[0]!, words)
+  const cursor = BigInt(String(given))
+  const at = Number(cursor % SCAN_NODES_MAX)
+  const node = nodes[at]
+  // A node has gone since.
+  if (!node) return [Buffer.from('0'), []]
+  const reply = await ask(node, [name!, cursor / SCAN_NODES_MAX, ...options])
+  if (isError(reply) || !isList(reply)) return reply
+  const [next, keys = []] = reply
+  const own = BigInt(replyText(next) ?? '0')
+  const following = at + 1 < nodes.length ? BigInt(at + 1) : 0n
+  return [Buffer.from(String(own === 0n ? following : own * SCAN_NODES_MAX + BigInt(at))), keys]
+}
+
+/** Each key is as likely as any other: a node with more of them is asked more often. */
+async function randomKey(words: readonly Argument[], {addresses, ask}: Masters): Promise<Reply> {
+  const shares: {address: Address; weight: number}[] = []
+  for (const address of addresses) {
+    const size = Number(await ask(address, ['DBSIZE']))
+    // Among shares drawn like this the largest is that of a node with the chance of its size.
+    if (size > 0) shares.push({address, weight: Math.random() ** (1 / size)})
+  }
+  for (const {address} of shares.sort((a, b) => b.weight - a.weight)) {
+    const reply = await ask(address, words)
+    if (reply !== null) return reply
+  }
+  return null
+}

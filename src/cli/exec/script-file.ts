@@ -1,0 +1,36 @@
+/** A Lua script in a file, and the request that runs it. */
+import {createReadStream} from 'node:fs'
+import {buffer} from 'node:stream/consumers'
+import {savedText, strangeWords} from '../../base/saved-text.ts'
+import {SCRIPT_BYTES_MAX} from '../../constants.ts'
+import {describeErrno} from '../../disk/durable-file.ts'
+import {KvError} from '../../errors.ts'
+
+/** In UTF-16, with its mark. */
+const FILE_BYTES_MAX = 2 * SCRIPT_BYTES_MAX + 2
+
+/** In UTF-8, however it was saved. Errors: E_USAGE. */
+export async function readScript(path: string): Promise<Buffer> {
+  const saved = await buffer(createReadStream(path, {end: FILE_BYTES_MAX})).catch((error: unknown) => {
+    throw new KvError('E_USAGE', `The script ${path} cannot be read: ${describeErrno(error)}.`)
+  })
+  if (saved.length > FILE_BYTES_MAX) {
+    throw new KvError(
+      'E_USAGE',
+      `${path} is longer than the ${SCRIPT_BYTES_MAX} bytes that a script may have.`,
+      'Pass data as arguments.',
+    )
+  }
+  const text = savedText(saved)
+  // A node looks for a line feed behind a shebang.
+  if (typeof text === 'string') return Buffer.from(text.includes('\n') ? text : text.replaceAll('\r', '\n'))
+  const {message, hint} = strangeWords(text)
+  throw new KvError('E_USAGE', `The script ${path} cannot be read: ${message}.`, hint)
+}
+
+/** `words`: keys, a lone comma, arguments. Errors: E_USAGE. */
+export async function evalRequest(path: string, words: readonly Buffer[]): Promise<Buffer[]> {
+  const comma = words.findIndex((word) => word.toString() === ',')
+  const keyCount = comma < 0 ? words.length : comma
+  return [Buffer.from('EVAL'), await readScript(path), Buffer.from(`${keyCount}`), ...words.toSpliced(keyCount, 1)]
+}

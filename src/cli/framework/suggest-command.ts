@@ -1,0 +1,51 @@
+/** Which command somebody meant who typed one that does not exist: a slip, two words in the wrong order, a topic left out, another program's word. */
+import {shellQuote} from '../output/shell-quote.ts'
+import {nearest} from './suggest.ts'
+
+/** Words of other programs, and what is called so here. */
+const ELSEWHERE: Readonly<Record<string, string>> = {
+  'cluster create': 'node start',
+  'cluster info': 'cluster status',
+  'cluster nodes': 'node list',
+  'context current': 'context list',
+  'context show': 'context list',
+  'log show': 'log tail',
+  'node status': 'node info',
+}
+const SYNONYMS: Readonly<Record<string, string>> = {
+  ls: 'list',
+  rm: 'remove',
+  delete: 'remove',
+  kill: 'stop',
+  run: 'start',
+}
+
+/** Whole lines to type, without `kv`; none if nothing is near. `commands` and `topics` have blanks between their words. */
+export function meantCommands(
+  words: readonly string[],
+  commands: readonly string[],
+  topics: readonly string[],
+): string[] {
+  const [first = '', second = '', ...rest] = words
+  const known = (line: string): boolean => commands.includes(line)
+  const lineOf = (command: string, args: readonly string[]): string => [command, ...args.map(shellQuote)].join(' ')
+  const action = (word: string): string => SYNONYMS[word.toLowerCase()] ?? word.toLowerCase()
+
+  const elsewhere = ELSEWHERE[`${first} ${second}`.toLowerCase()]
+  if (elsewhere !== undefined && known(elsewhere)) return [elsewhere]
+  if (known(`${second.toLowerCase()} ${action(first)}`))
+    return [lineOf(`${second.toLowerCase()} ${action(first)}`, rest)]
+  if (topics.includes(first.toLowerCase())) {
+    const topic = `${first.toLowerCase()} `
+    const actions = commands.filter((name) => name.startsWith(topic)).map((name) => name.slice(topic.length))
+    const near = actions.includes(action(second)) ? action(second) : nearest(second, actions)
+    return near === undefined ? [] : [lineOf(topic + near, rest)]
+  }
+  // Nodes are what most commands are about.
+  const withoutTopic = commands
+    .filter((name) => name.endsWith(` ${action(first)}`))
+    .sort((a, b) => Number(b.startsWith('node ')) - Number(a.startsWith('node ')))
+  if (withoutTopic.length > 0) return withoutTopic.map((name) => lineOf(name, words.slice(1)))
+  const near = nearest(words.join(' '), [...commands, ...topics])
+  return near === undefined ? [] : [near]
+}

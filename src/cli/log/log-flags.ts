@@ -1,0 +1,70 @@
+/** Flags of the commands that read data logs: times, buckets, keys. */
+import {matchesGlob} from '../../base/glob.ts'
+import {KvError} from '../../errors.ts'
+import {requireBuckets} from '../cluster/cluster-state.ts'
+import {cleanTyped} from '../input/pasted-text.ts'
+import {parseDurationMs} from '../input/units.ts'
+
+const ISO = /^(\d{4})-(\d{2})-(\d{2})(?:[T ](\d{2}:\d{2}(?::\d{2}(?:\.\d{1,3})?)?))?\s*(Z|UTC|GMT|[+-]\d{2}:?\d{2})?$/i
+/** Of our time: fewer digits are no date, more or others are a date without its dashes. */
+const UNIX_MS = /^\d{13}$/
+const UNIX_S = /^\d{10}$/
+
+/**
+ * Unix ms of `2026-11-22T10:00:00Z`, `2026-11-22 10:00` (UTC unless it says otherwise), of Unix time in milliseconds or
+ * seconds, or of `5 min`, `1h30m`: so long ago. Errors: E_USAGE.
+ */
+export function requireTime(flag: string, text: string): number {
+  const time = fixedTime(flag, text) ?? agoOf(text)
+  if (time !== undefined) return time
+  throw new KvError(
+    'E_USAGE',
+    `--${flag} wants a time such as 2026-11-22T10:00:00Z, 2h (so long ago) or Unix milliseconds, not "${text}".`,
+  )
+}
+
+/** As `requireTime`, for a command that must mean the same when it is typed once more. Errors: E_USAGE. */
+export function requireFixedTime(flag: string, text: string): number {
+  const time = requireTime(flag, text)
+  if (fixedTime(flag, text) !== undefined) return time
+  const hint = `Write --${flag} ${new Date(time).toISOString()}, so that the same command can go on after an interruption.`
+  throw new KvError('E_USAGE', `"${text}" ago is another time whenever it is typed.`, hint)
+}
+
+function agoOf(text: string): number | undefined {
+  const typed = cleanTyped(text).replace(/\s+ago$/i, '')
+  // A number alone is Unix time, or a slip.
+  const ms = /^[\d.]*$/.test(typed) ? undefined : parseDurationMs(typed)
+  return ms === undefined ? undefined : Date.now() - ms
+}
+
+/** Undefined if it is none. Errors: E_USAGE for a day that is not in the calendar. */
+function fixedTime(flag: string, text: string): number | undefined {
+  const typed = cleanTyped(text)
+  if (UNIX_MS.test(typed)) return Number(typed)
+  if (UNIX_S.test(typed)) return Number(typed) * 1_000
+  const [, year, month, day, clock = '00:00', zone = 'Z'] = ISO.exec(typed) ?? []
+  const time = Date.parse(`${year}-${month}-${day}T${clock}${/^[zug]/i.test(zone) ? 'Z' : zone}`)
+  if (Number.isNaN(time)) return undefined
+  // Date.parse carries on what is too much: 31 November would be 1 December.
+  const days = new Date(Date.UTC(Number(year), Number(month), 0)).getUTCDate()
+  if (Number(day) <= days) return time
+  throw new KvError('E_USAGE', `--${flag} ${text}: there is no such day, ${year}-${month} has ${days}.`)
+}
+
+/** Errors: E_USAGE. */
+export function timeOf(flag: string, text: string | undefined): number | undefined {
+  return text === undefined ? undefined : requireTime(flag, text)
+}
+
+/** Errors: E_USAGE. */
+export function bucketsOf(text: string | undefined): ReadonlySet<number> | undefined {
+  return text === undefined ? undefined : new Set(requireBuckets(text))
+}
+
+/** Tells whether a key fits the glob; undefined: any does. */
+export function keyMatcher(glob: string | undefined): ((key: Buffer) => boolean) | undefined {
+  if (glob === undefined) return undefined
+  const pattern = Buffer.from(glob)
+  return (key) => matchesGlob(pattern, key)
+}

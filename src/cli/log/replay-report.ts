@@ -1,0 +1,101 @@
+/** What `kv log replay` says of a replay that ran through, for a person and for a machine, and with which exit code it ends. */
+import {formatBuckets} from '../../base/bucket-ranges.ts'
+import {EXIT} from '../../errors.ts'
+import type {Named, ReplayReport} from '../../datalog/replay/result.ts'
+import {counted, formatBytes, formatCount} from '../input/units.ts'
+
+/** 0: all is there. 7: something could not be brought over. 8: what is there is not what was sent. */
+export function replayExit(report: ReplayReport): 0 | 7 | 8 {
+  if (report.verified.differing.count > 0) return EXIT.violation
+  const {unknown, unfinished, gaps, damages} = report.summary
+  const ofLog = unknown.length + unfinished.length + gaps.length + damages
+  const isPartial = report.refused.count + report.leftOut.count + ofLog > 0
+  return isPartial ? EXIT.partial : EXIT.ok
+}
+
+/** Lines about what is good. */
+export function replayLines(report: ReplayReport): string[] {
+  const {written, expired, verified, summary, target, isDryRun} = report
+  const {strings, maps, lists, sets, sortedSets, streams, fields} = written
+  const more: readonly (readonly [count: number, noun: string])[] = [
+    [lists, 'list'],
+    [sets, 'set'],
+    [sortedSets, 'sorted set'],
+    [streams, 'stream'],
+  ]
+  const others = more.map(([count, noun]) => (count > 0 ? `, ${counted(count, noun)}` : '')).join('')
+  const kinds = `${counted(strings, 'string')}, ${counted(maps, 'map')} with ${counted(fields, 'field')}${others}`
+  const verb = isDryRun ? 'would be written' : 'written'
+  const lines = [
+    `${counted(written.keys, 'key')} ${verb}: ${kinds}, ${formatBytes(written.bytes)}, ${formatCount(written.expiring)} with an expiry.`,
+  ]
+  if (report.libraries.length > 0) lines.push(`Libraries of functions ${verb}: ${report.libraries.join(', ')}.`)
+  if (expired.keys + expired.fields > 0) {
+    lines.push(
+      `${counted(expired.keys, 'key')} and ${counted(expired.fields, 'field')} ${isDryRun ? 'have' : 'had'} expired.`,
+    )
+  }
+  lines.push(
+    `${formatCount(summary.applied)} of ${formatCount(summary.records)} records of the log make up these buckets.`,
+  )
+  if (isDryRun) lines.push(`The target, ${target.product}, has ${counted(target.keys, 'key')}.`)
+  else if (verified.differing.count === 0) {
+    lines.push(
+      `Read back: ${counted(verified.keys, 'key')} of ${counted(verified.buckets, 'bucket')}, the same as in the log.`,
+    )
+  }
+  return lines
+}
+
+/** Lines about what is not. */
+export function replayRemarks({summary, refused, leftOut, verified, swapped}: ReplayReport): string[] {
+  const remarks = swapped.map(
+    ({db, tag}) =>
+      `After SWAPDB database ${db} has the tag {${tag}}, so the target has it as database ${tag}: swap it there, or replay with --db ${db}.`,
+  )
+  const {unknown, unfinished, gaps, damages} = summary
+  if (damages > 0) remarks.push(`The log is damaged in ${formatCount(damages)} places; what stood there is missing.`)
+  const ofBuckets = (list: readonly number[], words: string): void => {
+    if (list.length > 0) remarks.push(`${formatCount(list.length)} buckets ${words}: ${formatBuckets(list)}`)
+  }
+  ofBuckets(unknown, 'have no whole image at that point of the log, so nothing is known of them')
+  ofBuckets(unfinished, 'are older than that point: a newer image of them was begun and not finished')
+  ofBuckets(gaps, 'lack records that are damaged or missing')
+  const named = ({count, names}: Named, words: string): void => {
+    if (count === 0) return
+    remarks.push(`${formatCount(count)} ${words}:`, ...names.map((line) => `  ${line}`))
+    if (count > names.length) remarks.push(`  and ${formatCount(count - names.length)} more`)
+  }
+  named(leftOut, 'fields have an expiry, which the target has no words for; they were left out')
+  named(refused, 'keys were refused by the target')
+  named(verified.differing, 'differences between the log and the target')
+  if (verified.differing.count > 0) remarks.push('With --mode overwrite all keys of the log are written again.')
+  return remarks
+}
+
+/** For --json. */
+export function replayJson(report: ReplayReport): unknown {
+  const {summary, target, isResumed, isDryRun, written, expired, leftOut, refused, verified} = report
+  const {records, applied, lastTime, end} = summary
+  return {
+    dryRun: isDryRun,
+    resumed: isResumed,
+    target,
+    log: {
+      records,
+      applied,
+      lastTime,
+      end,
+      unknown: formatBuckets(summary.unknown),
+      unfinished: formatBuckets(summary.unfinished),
+      gaps: formatBuckets(summary.gaps),
+      damages: summary.damages,
+    },
+    written,
+    libraries: report.libraries,
+    expired,
+    leftOut,
+    refused,
+    verified: {...verified, differingBuckets: formatBuckets(verified.differingBuckets)},
+  }
+}

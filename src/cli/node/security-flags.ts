@@ -1,0 +1,98 @@
+/** The flags with which a node is told whom to trust, and what they mean to it. */
+import {resolve} from 'node:path'
+import {Flags} from '@oclif/core'
+import {KvError} from '../../errors.ts'
+import {readPassword} from '../connection/connect.ts'
+import {wholeNumber} from '../framework/flags.ts'
+import {readPasswordLine, readSecretLine} from '../input/secret-file.ts'
+import type {NodeOptions, TlsSettings} from '../../node/options.ts'
+
+const helpGroup = 'SECURITY'
+const AUTH_CLIENTS = ['no', 'optional', 'yes'] as const
+
+function file(description: string) {
+  return Flags.string({helpValue: 'file', helpGroup, description})
+}
+
+export const securityFlags = {
+  'secret-file': file('What nodes must share to talk to each other; one line.'),
+  'password-file': file('The password of the user default (first line). KV_PASSWORD does the same.'),
+  'tls-cert': file('Its certificate, in PEM: every port speaks TLS then, too. Read again when it changes.'),
+  'tls-key': file('The key of that certificate.'),
+  'tls-ca': file('Who has signed the certificates of nodes, and those of clients.'),
+  'tls-only': Flags.boolean({helpGroup, description: 'Refuse plain text on every port.'}),
+  'tls-port': wholeNumber({
+    min: 0,
+    max: 65_535,
+    helpValue: 'port',
+    helpGroup,
+    description: 'A second client port, for TLS alone; 0 picks a free one.',
+  }),
+  'tls-auth-clients': Flags.option({
+    options: AUTH_CLIENTS,
+    helpGroup,
+    description: 'Whether clients of TLS must show a certificate; default no.',
+  })(),
+  'tls-cert-user': Flags.boolean({
+    helpGroup,
+    description: 'A client is the user that the common name of its certificate names, without a password.',
+  }),
+  'acl-file': file('For ACL LOAD and SAVE. A cluster that this node founds begins with its users.'),
+  'rescue-password-file': file(
+    'When nobody can log in: with this password the user kv-rescue may do all on this node.',
+  ),
+}
+
+type FileFlag =
+  'secret-file' | 'password-file' | 'tls-cert' | 'tls-key' | 'tls-ca' | 'acl-file' | 'rescue-password-file'
+
+export interface SecurityFlags extends Readonly<Record<FileFlag, string | undefined>> {
+  readonly 'tls-only': boolean
+  readonly 'tls-port': number | undefined
+  readonly 'tls-auth-clients': (typeof AUTH_CLIENTS)[number] | undefined
+  readonly 'tls-cert-user': boolean
+}
+
+export type SecurityOptions = Pick<
+  NodeOptions,
+  'password' | 'secret' | 'tls' | 'tlsPort' | 'aclFile' | 'rescuePassword'
+>
+
+/** Errors: E_USAGE. */
+export function securityOptions(flags: SecurityFlags): SecurityOptions {
+  const {
+    'secret-file': secretFile,
+    'acl-file': aclFile,
+    'rescue-password-file': rescueFile,
+    'tls-port': tlsPort,
+  } = flags
+  const password = readPassword(flags['password-file'])
+  const tls = tlsSettings(flags)
+  return {
+    ...(password !== undefined && {password}),
+    ...(secretFile !== undefined && {secret: readSecretLine(secretFile)}),
+    ...(tls && {tls}),
+    ...(tlsPort !== undefined && {tlsPort}),
+    ...(aclFile !== undefined && {aclFile: resolve(aclFile)}),
+    ...(rescueFile !== undefined && {rescuePassword: readPasswordLine(rescueFile)}),
+  }
+}
+
+function tlsSettings(flags: SecurityFlags): TlsSettings | null {
+  const {'tls-cert': cert, 'tls-key': key, 'tls-ca': ca, 'tls-auth-clients': authClients = 'no'} = flags
+  if (cert !== undefined && key !== undefined && ca !== undefined) {
+    const [isOnly, isNameUser] = [flags['tls-only'] === true, flags['tls-cert-user'] === true]
+    return {cert: resolve(cert), key: resolve(key), ca: resolve(ca), isOnly, authClients, isNameUser}
+  }
+  const given = Object.entries(flags).find(
+    ([name, value]) => name.startsWith('tls-') && value !== undefined && value !== false,
+  )
+  if (given === undefined) return null
+  const missing = Object.entries({cert, key, ca}).flatMap(([name, path]) => (path ? [] : [`--tls-${name} FILE`]))
+  const self = ca === undefined ? ' A certificate that has signed itself is its own --tls-ca.' : ''
+  throw new KvError(
+    'E_USAGE',
+    `--${given[0]} needs a certificate, its key and its authority.`,
+    `Add ${missing.join(' ')}.${self}`,
+  )
+}

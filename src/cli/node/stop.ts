@@ -1,0 +1,133 @@
+/**
+ * Stopping a node from afar: look at what would be lost, ask for it with SHUTDOWN, then wait until it is really gone.
+ * Gone means that both ended: the connection we asked on and the port. A node keeps the first until its savefile is
+ * written. A node with others to give its buckets to leaves them its data and writes no savefile.
+ */
+import {formatAddress, type Address} from '../../base/address.ts'
+import {Connection} from '../../client/connection/connection.ts'
+import {ReplyError} from '../../client/errors.ts'
+import {isError, replyEntries, replyText, type Reply} from '../../client/protocol/reply.ts'
+import {openSocket} from '../../client/connection/socket.ts'
+import {EXIT, KvError} from '../../errors.ts'
+import {parseState, type MemberState} from '../cluster/cluster-state.ts'
+import {keysOf, nodeFigures, parseFigures} from './info-fields.ts'
+import {shellAddress} from '../output/shell-quote.ts'
+import {formatCount} from '../input/units.ts'
+import {fromClusterPort} from '../connection/cluster-port.ts'
+import type {Access} from '../../client/connection/access.ts'
+
+const POLL_INTERVAL_MS = 100
+
+export interface StopOptions {
+  readonly address: Address
+  readonly access: Access
+  /** Stop it even if its data is lost with it. */
+  readonly isForced: boolean
+  readonly timeoutMs: number
+  /** Called now and then while it is stopping, with the milliseconds since SHUTDOWN. */
+  readonly onWait: (elapsedMs: number) => void
+}
+
+export interface StopResult {
+  readonly keys: number
+  /** Nodes that have its buckets now; 0: it was the last one with data, or never had any. */
+  readonly heirs: number
+  /** Where its keys are, if it wrote one. */
+  readonly saveFile: string | undefined
+  readonly elapsedMs: number
+}
+
+/**
+ * Resolves when the node has stopped. Errors: E_REFUSED (it holds keys that nobody would have), E_TIMEOUT, E_REPLY (it
+ * refused), and those of `Connection.connect`.
+ */
+export async function stopNode(options: StopOptions): Promise<StopResult> {
+  const {address, access, timeoutMs} = options
+  const connection = await Connection.connect(address, {...access, replyTimeoutMs: timeoutMs}).catch(explainAbsence)
+  try {
+    // Not DBSIZE: without a majority that waits for a leader, and such nodes must stop, too.
+    const figures = parseFigures(replyText(await connection.call(['INFO'])) ?? '')
+    const {heirs, siblings} = othersOf(fromClusterPort(await connection.send(['CLUSTER', 'STATE']), address), address)
+    const shares = await Promise.all(siblings.map((core) => nodeFigures(core, access).then(keysOf, () => 0)))
+    const keys = shares.reduce((sum, share) => sum + share, keysOf(figures))
+    // Its next start goes on with what is there. Cores finish the images of buckets that they have just passed each other.
+    const isLogging = figures.get('aof_enabled') === '1' && figures.get('aof_last_write_status') === 'ok'
+    const isLogged = siblings.length > 0 ? isLogging : figures.get('kv_aof_complete') === '1'
+    const saveFile = heirs > 0 ? undefined : readSetting(await connection.call(['CONFIG', 'GET', 'save-file']))
+    const isKept = heirs > 0 || keys === 0 || saveFile !== undefined || isLogged
+    if (!isKept && !options.isForced) throw lossRefusal(address, keys)
+    const startedMs = performance.now()
+    const timer = setInterval(() => options.onWait(performance.now() - startedMs), POLL_INTERVAL_MS)
+    try {
+      await shutDown(connection, address)
+      for (const one of [address, ...siblings]) await portClosed(one, startedMs + timeoutMs)
+    } finally {
+      clearInterval(timer)
+    }
+    return {keys, heirs, saveFile, elapsedMs: Math.round(performance.now() - startedMs)}
+  } finally {
+    connection.close()
+  }
+}
+
+/** What usually is the matter: it has stopped already. */
+function explainAbsence(error: unknown): never {
+  if (!(error instanceof KvError) || error.code !== 'E_CONNECT') throw error
+  throw new KvError('E_CONNECT', error.message, 'Has it stopped already? `kv node list` shows who is in the cluster.')
+}
+
+/** A node that obeys does not answer: it closes the connection when it is done. */
+async function shutDown(connection: Connection, address: Address): Promise<void> {
+  let reply: Reply
+  try {
+    reply = await connection.send(['SHUTDOWN'])
+  } catch (error) {
+    if (error instanceof KvError && error.code === 'E_CLOSED_MAYBE') return
+    throw error instanceof KvError && error.exitCode === EXIT.timeout ? stillThere(address) : error
+  }
+  if (isError(reply)) throw new ReplyError(reply.text)
+}
+
+async function portClosed(address: Address, deadlineMs: number): Promise<void> {
+  while (performance.now() < deadlineMs) {
+    try {
+      const socket = await openSocket(address, {connectTimeoutMs: 1_000})
+      socket.destroy()
+    } catch {
+      return
+    }
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS))
+  }
+  throw stillThere(address)
+}
+
+/** It gives its buckets away, or waits for a leader who can. */
+function stillThere(address: Address): KvError {
+  const text = `${formatAddress(address)} was asked to stop, and has not yet.`
+  const look = `It goes on by itself. See what keeps it: \`kv cluster check -n ${shellAddress(address)}\`.`
+  return new KvError('E_TIMEOUT', text, look)
+}
+
+function lossRefusal(address: Address, keys: number): KvError {
+  const what = keys === 1 ? '1 key' : `${formatCount(keys)} keys`
+  const text = `${formatAddress(address)} holds ${what} and has no data dir or savefile: stopping it loses them.`
+  return new KvError('E_REFUSED', text, 'Add --yes to stop it all the same.')
+}
+
+/** `heirs`: nodes that can take its buckets; none if it has none (a voter, a data log), or knows of no cluster. `siblings`: cores that stop with it. */
+function othersOf(reply: Reply, address: Address): {heirs: number; siblings: readonly Address[]} {
+  if (isError(reply)) return {heirs: 0, siblings: []}
+  const {members, self} = parseState(replyText(reply) ?? '', address)
+  const own = members.find(({id}) => id === self)
+  const others = members.filter((member) => member !== own && !member.isDown)
+  const siblings = others.filter(({core}) => core && core.of === own?.core?.of)
+  const isHeir = (member: MemberState): boolean =>
+    !siblings.includes(member) && !member.isLeaving && !member.isVoterOnly
+  return {heirs: own?.isVoterOnly ? 0 : others.filter(isHeir).length, siblings}
+}
+
+/** The value in a reply to CONFIG GET; undefined if the node does not know the setting or it is empty. */
+function readSetting(reply: Reply): string | undefined {
+  const value = replyText(replyEntries(reply)?.[0]?.[1])
+  return value === '' ? undefined : value
+}

@@ -1,0 +1,257 @@
+/**
+ * Runs a transaction: on a connection of its own, because WATCH belongs to a connection.
+ *
+ *   WATCH keys -> body (reads at once, writes gathered) -> MULTI, writes, EXEC in one write -> replies: done
+ *     ^                                                                               |-> null: somebody was faster
+ *     |                                                                               |-> MOVED, CLUSTERDOWN ...: nothing was applied
+ *     |                                                                               |-> another error: fail (none)
+ *     |                                                                               '-> no answer: fail (maybe), never again
+ *     '---- pause, and the body once more <--- connection lost before EXEC: nothing was applied
+ *
+ * A connection that answered goes back to its pool, with UNWATCH ahead of whatever comes next if EXEC did not end the watch.
+ */
+import {setTimeout as sleep} from 'node:timers/promises'
+import {CLIENT_REDIRECTS_MAX, CLIENT_RETRY_MAX_MS, CLIENT_TRANSACTION_TRIES_MAX} from '../../constants.ts'
+import {KvError} from '../../errors.ts'
+import {commonBucket, crossSlot, MANY_BUCKETS, usage, type Command} from '../commands/command.ts'
+import {Deadline} from '../routing/deadline.ts'
+import {ClientError, ReplyError} from '../errors.ts'
+import {callLimitMs, type CallOptions} from '../options.ts'
+import {isHopeless, isPassing} from '../routing/operation.ts'
+import {plainReply, toList, type KvReply} from '../protocol/plain-reply.ts'
+import {isError, type Reply} from '../protocol/reply.ts'
+import {parseMoved} from '../routing/slot-map.ts'
+import {Transaction} from './transaction.ts'
+import type {Connection} from '../connection/connection.ts'
+import type {Key} from '../routing/key-bucket.ts'
+import type {Router} from '../routing/router.ts'
+import type {ServerLink} from '../connection/server-link.ts'
+
+export interface TransactionOptions extends Omit<CallOptions, 'idempotent'> {
+  /** How often the body may run. Default 32. */
+  readonly tries?: number
+}
+
+export interface TransactionResult<T> {
+  /** What the body returned when it ran last. */
+  readonly value: T
+  /** The answers to the writes, in their order. */
+  readonly replies: readonly KvReply[]
+}
+
+/** A try that applied nothing, so that there may be another one. */
+class Void extends Error {
+  readonly reason: KvError | 'conflict'
+  constructor(reason: KvError | 'conflict') {
+    super('try again')
+    this.reason = reason
+  }
+}
+
+export async function runTransaction<T>(
+  router: Router,
+  keys: readonly Key[],
+  body: (tx: Transaction) => Promise<T> | T,
+  options: TransactionOptions,
+): Promise<TransactionResult<T>> {
+  if (keys.length === 0) throw usage('A transaction needs a key.', 'Name the keys that it watches.')
+  const {isStandalone} = router.topology
+  const common = commonBucket(keys)
+  if (common === MANY_BUCKETS && !isStandalone) throw crossSlot('the transaction')
+  const bucket = isStandalone ? MANY_BUCKETS : common
+  const deadline = new Deadline('The transaction', callLimitMs(options, router.settings), options.signal)
+  const pauses = new Pauses(router, deadline, options.tries ?? CLIENT_TRANSACTION_TRIES_MAX)
+  let run: Run | undefined
+  // When the client is closed, what was sent is still answered.
+  const part = {close: (): void => void (run?.isExecuting || deadline.end(router.closed!))}
+  try {
+    router.attach(part)
+    for (;;) {
+      run = new Run(router, keys, bucket, deadline)
+      try {
+        return await run.once(body)
+      } catch (error) {
+        if (!(error instanceof Void)) throw error
+        await pauses.after(error.reason)
+      }
+    }
+  } finally {
+    router.detach(part)
+    deadline.release()
+  }
+}
+
+/** What comes between two tries: a pause that grows, none at all, or the end. */
+class Pauses {
+  readonly #router: Router
+  readonly #deadline: Deadline
+  readonly #tries: number
+  #conflicts = 0
+  #failures = 0
+
+  constructor(router: Router, deadline: Deadline, tries: number) {
+    this.#router = router
+    this.#deadline = deadline
+    this.#tries = tries
+  }
+
+  /** Errors: E_CONFLICT after too many tries; what ends the transaction early. */
+  async after(reason: KvError | 'conflict'): Promise<void> {
+    if (this.#router.closed) throw this.#router.closed
+    const isConflict = reason === 'conflict'
+    const count = isConflict ? ++this.#conflicts : ++this.#failures
+    const error = isConflict ? conflict(count) : reason
+    if (isConflict && count >= this.#tries) throw error
+    this.#deadline.lastError = error
+    if (error instanceof ReplyError && error.word === 'MOVED' && count <= CLIENT_REDIRECTS_MAX) return
+    if (!isConflict) this.#router.refreshSoon()
+    const {baseMs, jitter} = this.#router.settings.backoff
+    const delayMs = Math.min(CLIENT_RETRY_MAX_MS, baseMs * 2 ** Math.min(count, 10)) * (1 - jitter * Math.random())
+    const {signal} = this.#deadline
+    await sleep(delayMs, undefined, {signal}).catch(() => signal.throwIfAborted())
+  }
+}
+
+/** One try. */
+class Run {
+  readonly #router: Router
+  readonly #keys: readonly Key[]
+  readonly #bucket: number
+  readonly #deadline: Deadline
+  #connection: Connection | undefined
+  #isWatching = false
+  /** Some request was not answered. */
+  #isLate = false
+  #isExecuting = false
+
+  constructor(router: Router, keys: readonly Key[], bucket: number, deadline: Deadline) {
+    this.#router = router
+    this.#keys = keys
+    this.#bucket = bucket
+    this.#deadline = deadline
+  }
+
+  /** EXEC is on its way with writes: from now on a loss is one of which nobody knows. */
+  get isExecuting(): boolean {
+    return this.#isExecuting
+  }
+
+  async once<T>(body: (tx: Transaction) => Promise<T> | T): Promise<TransactionResult<T>> {
+    const {signal} = this.#deadline
+    signal.throwIfAborted()
+    const link = this.#router.linkFor(this.#bucket)
+    if (!link) throw new Void(new ClientError('E_CONNECT', 'none', `No node serves bucket ${this.#bucket}.`))
+    const connection = await this.#lease(link)
+    this.#connection = connection
+    const tx = new Transaction(this.#bucket, async (command) => command.convert(await this.#ask(command), connection))
+    const cut = (): void => connection.close()
+    signal.addEventListener('abort', cut, {once: true})
+    try {
+      signal.throwIfAborted()
+      await this.#ask({args: ['WATCH', ...this.#keys], isText: true})
+      this.#isWatching = true
+      const value = await this.#runBody(body, tx)
+      const replies = await this.#execute(tx.finish())
+      return {value, replies}
+    } catch (error) {
+      throw signal.aborted ? this.#ended(signal.reason as ClientError) : error
+    } finally {
+      tx.finish()
+      signal.removeEventListener('abort', cut)
+      this.#giveBack(link, connection)
+    }
+  }
+
+  /** What the body throws counts only if what it had read belongs together; else it may come of that, and the body runs again. */
+  async #runBody<T>(body: (tx: Transaction) => Promise<T> | T, tx: Transaction): Promise<T> {
+    try {
+      return await this.#deadline.race((async () => body(tx))())
+    } catch (error) {
+      tx.finish()
+      if (error instanceof Void || this.#deadline.signal.aborted) throw error
+      await this.#execute([]).catch((cause: unknown) => {
+        throw cause instanceof KvError ? new Void(cause) : cause
+      })
+      throw error
+    }
+  }
+
+  async #lease(link: ServerLink): Promise<Connection> {
+    const leased = link.lease()
+    try {
+      return await this.#deadline.race(leased)
+    } catch (error) {
+      leased.then((connection) => link.giveBack(connection)).catch(() => undefined)
+      if (this.#deadline.signal.aborted || isHopeless(error as KvError)) throw error
+      throw new Void(error as KvError)
+    }
+  }
+
+  #ended({code, message, hint}: ClientError): ClientError {
+    return new ClientError(code, this.#isExecuting ? 'maybe' : 'none', message, hint)
+  }
+
+  #giveBack(link: ServerLink, connection: Connection): void {
+    if (this.#isLate) return link.discard(connection)
+    if (this.#isWatching && connection.isOpen) void connection.send(['UNWATCH']).catch(() => undefined)
+    link.giveBack(connection)
+  }
+
+  /** Answers of the queued commands. */
+  async #execute(queue: readonly Command<unknown>[]): Promise<readonly KvReply[]> {
+    const requests = [['MULTI'], ...queue.map(({args}) => args), ['EXEC']]
+    this.#isExecuting = queue.length > 0
+    let replies: Reply[]
+    try {
+      replies = await Promise.all(requests.map((args) => this.#request({args, isText: true})))
+    } catch (error) {
+      // Nothing of it had left, or there was nothing to apply; else nobody knows.
+      const isSure = error instanceof ClientError && (error.outcome === 'none' || queue.length === 0)
+      throw isSure ? new Void(error) : error
+    }
+    this.#isWatching = false
+    const last = replies.at(-1)!
+    if (isError(last)) throw this.#refused(replies.find(isError)!.text)
+    if (last === null) throw new Void('conflict')
+    const answers = toList(last).map(plainReply)
+    const failed = answers.find((answer) => answer instanceof ReplyError)
+    if (failed === undefined) return answers
+    const text = `The transaction was applied, but one command of it failed: ${failed.message}`
+    throw new ClientError('E_PARTIAL', 'done', text, 'There is no way back: read what is there now.')
+  }
+
+  /** A request that changes nothing that is stored. */
+  async #ask(request: Pick<Command<unknown>, 'args' | 'isText'>): Promise<Reply> {
+    const reply = await this.#request(request).catch((error: unknown) => {
+      if (!(error instanceof ClientError) || error.code === 'E_USAGE') throw error
+      throw new Void(new ClientError(error.code, 'none', error.message, error.hint))
+    })
+    if (isError(reply)) throw this.#refused(reply.text)
+    return reply
+  }
+
+  #request({args, isText}: Pick<Command<unknown>, 'args' | 'isText'>): Promise<Reply> {
+    return new Promise((resolve, reject) => {
+      const onLoss = (error: ClientError): void => {
+        this.#isLate = true
+        reject(error)
+      }
+      this.#connection!.request(args, {onReply: resolve, onLoss}, isText)
+    })
+  }
+
+  /** If nothing was applied and it can be otherwise in a moment, or elsewhere, there is another try. */
+  #refused(text: string): Error {
+    const error = new ReplyError(text)
+    const moved = parseMoved(text, this.#connection!.address)
+    if (moved) this.#router.moved(moved.bucket, moved.to)
+    if (error.outcome === 'maybe' && !this.#isExecuting) return new Void(error)
+    if (isPassing(error)) this.#router.topology.shun(this.#connection!)
+    return moved || isPassing(error) ? new Void(error) : error
+  }
+}
+
+function conflict(tries: number): ClientError {
+  const text = `Other clients changed the keys of the transaction in each of ${tries} tries.`
+  return new ClientError('E_CONFLICT', 'none', text, 'Give it more tries or time, or watch fewer keys.')
+}

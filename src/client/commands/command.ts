@@ -1,0 +1,175 @@
+/** A command as the client sends it: where it belongs, whether it only reads, and what its reply means. */
+import {ClientError} from '../errors.ts'
+import {bucketOf, type Key} from '../routing/key-bucket.ts'
+import {keyPlaces, keysAt} from './key-positions.ts'
+import {plainReply, type KvReply} from '../protocol/plain-reply.ts'
+import {streamLastId, streamPlaces} from './stream-request.ts'
+import type {Connection} from '../connection/connection.ts'
+import type {Argument} from '../protocol/encoder.ts'
+import type {Reply} from '../protocol/reply.ts'
+
+export interface Command<T> {
+  readonly args: readonly Argument[]
+  /** Requests that are sent right before it, as MULTI is before EXEC; the first error among their replies counts instead of its own. */
+  readonly ahead?: readonly (readonly Argument[])[]
+  /** Or ANY_BUCKET: any node will do; or MANY_BUCKETS. */
+  readonly bucket: number
+  /** It changes nothing, so it may be sent again. */
+  readonly isRead: boolean
+  /** Bulk strings of the reply are text, else buffers. */
+  readonly isText: boolean
+  /** What the caller gets. Errors: ClientError with outcome done, if the reply is not what the command promises. */
+  readonly convert: (reply: Reply, connection: Connection) => T
+  /** The node may answer later, when there is something for it: see blocking-call.ts. */
+  readonly wait?: Wait<T>
+}
+
+/** How long a command waits for a key to have something. Its answer is null if nothing came. */
+export interface Wait<T> {
+  /** From the call on; Infinity: for ever. */
+  readonly ms: number
+  /** The argument that says it to the node, in seconds unless `isInMs`. */
+  readonly timeAt: number
+  readonly isInMs?: boolean
+  /** Arguments that must mean the same in every try, each with the read that gives its value: see stream-request.ts. */
+  readonly pins?: readonly {readonly at: number; readonly read: Command<string>}[]
+  /** The same for who does not wait; it is tried first, because it keeps no connection. */
+  readonly now?: Command<T>
+}
+
+export const ANY_BUCKET = -1
+/** Only a standalone server takes these keys together. */
+export const MANY_BUCKETS = -2
+
+/** They change what a connection is, and the client's are shared; with the way to do it instead. */
+const REFUSED: Readonly<Record<string, string>> = {
+  ...Object.fromEntries(['multi', 'exec', 'discard', 'watch', 'unwatch'].map((name) => [name, 'client.transaction()'])),
+  ...Object.fromEntries(
+    ['', 'p', 's'].flatMap((kind) =>
+      ['subscribe', 'unsubscribe'].map((name) => [`${kind}${name}`, 'client.subscribe()']),
+    ),
+  ),
+  ...Object.fromEntries(['quit', 'goodbye'].map((name) => [name, 'client.close()'])),
+  ...Object.fromEntries(['auth', 'hello'].map((name) => [name, 'the options of connect()'])),
+  ...Object.fromEntries(
+    ['asking', 'monitor', 'readonly', 'readwrite', 'reset'].map((name) => [name, 'a connection of its own']),
+  ),
+  select: 'the option db of connect()',
+}
+
+/**
+ * A command as typed by a caller. Errors: E_USAGE, before anything is sent, if there is none, or if it would change a shared connection.
+ */
+export function typedCommand(args: readonly Argument[], isText: boolean): Command<KvReply> {
+  const isList: boolean = Array.isArray(args)
+  if (!isList) throw notAList(args)
+  const [first] = args
+  if (first === undefined) throw usage('There is no command.', 'Give its name and its arguments: ["GET", "key"].')
+  const name = textOf(first).toLowerCase()
+  const instead =
+    name === 'client' && textOf(args[1] ?? '').toLowerCase() === 'reply' ? 'a connection of its own' : REFUSED[name]
+  if (instead !== undefined) {
+    throw usage(`${name.toUpperCase()} would change a connection that all calls share.`, `Use ${instead}.`)
+  }
+  const places = keyPlaces(name)
+  const keys = keysAt(places, args.length, (place) => textOf(args[place]!)).map((place) => keyOf(args[place]!))
+  const bucket = commonBucket(keys)
+  const command: Command<KvReply> = {args, bucket, isRead: places.isRead, isText, convert: plainReply}
+  const wait = places.hasStreams
+    ? streamWait(args, places.isRead)
+    : places.secondsAt === 0
+      ? undefined
+      : typedWait(args, places.secondsAt)
+  return wait ? {...command, wait} : command
+}
+
+/** Errors of a script that has not begun, or was taken back. Those that a script raises end with its line. */
+const BEFORE_SCRIPT =
+  /^(MOVED|ASK|CLUSTERDOWN|TRYAGAIN|LOADING|NOAUTH|NOREPLICAS|MISCONF|OOM|NOSCRIPT|BUSY Redis|ERR (Error compiling|Function not))(?!.*, on @)/
+
+/** A script keeps what it wrote before its error. */
+export function mayHaveWritten({args}: Command<unknown>, error: string): boolean {
+  return /^(eval|evalsha|fcall)$/i.test(textOf(args[0]!)) && !BEFORE_SCRIPT.test(error)
+}
+
+/** A command as typed that may wait for a key to have something; undefined for any other. Errors: as `typedCommand`. */
+export function waitingCommand(args: readonly Argument[]): Command<KvReply> | undefined {
+  const {secondsAt, hasStreams} = keyPlaces(textOf(args[0] ?? '').toLowerCase())
+  if (secondsAt === 0 && !hasStreams) return undefined
+  const command = typedCommand(args, false)
+  return command.wait && command
+}
+
+/** Undefined if the node would not understand it, and has to say so. */
+function typedWait(args: readonly Argument[], place: number): Wait<KvReply> | undefined {
+  const secondsAt = place < 0 ? args.length + place : place
+  const text = textOf(args[secondsAt] ?? '')
+  const ms = text === '' ? Number.NaN : Number(text) * 1_000
+  return ms >= 0 && ms < Infinity ? {ms: ms === 0 ? Infinity : ms, timeAt: secondsAt} : undefined
+}
+
+/** As `typedWait`, of XREAD (`isRead`) and XREADGROUP. */
+function streamWait(args: readonly Argument[], isRead: boolean): Wait<KvReply> | undefined {
+  const at = (place: number): string => textOf(args[place]!)
+  const {keys, blockAt} = streamPlaces(args.length, at)
+  if (blockAt === 0 || !/^(0|[1-9]\d*)$/.test(at(blockAt))) return undefined
+  const pins = keys
+    .filter((place) => isRead && at(place + keys.length) === '$')
+    .map((place) => ({at: place + keys.length, read: streamLastId(keyOf(args[place]!))}))
+  return {ms: Number(at(blockAt)) || Infinity, timeAt: blockAt, isInMs: true, pins}
+}
+
+/** The arguments of a command that waits, with the values of its pins. Errors: those of `run`. */
+export async function pinnedArgs(
+  {args, wait}: Command<unknown>,
+  run: (read: Command<string>) => Promise<string>,
+): Promise<Argument[]> {
+  const pinned = [...args]
+  await Promise.all((wait?.pins ?? []).map(async ({at, read}) => (pinned[at] = await run(read))))
+  return pinned
+}
+
+/** The first key of a command whose other arguments say where its keys stand: XREAD, LMPOP and their kin. */
+export function movableKey(args: readonly Buffer[]): Buffer | undefined {
+  const places = keyPlaces(textOf(args[0]!).toLowerCase())
+  const [first] = places.first === 0 ? keysAt(places, args.length, (place) => textOf(args[place]!)) : []
+  return first === undefined ? undefined : args[first]
+}
+
+function notAList(args: unknown): ClientError {
+  const words = typeof args === 'string' ? args.trim().split(/\s+/) : ['GET', 'key']
+  const text = `A command is a list of its name and its arguments, not ${typeof args === 'string' ? 'one text' : typeof args}.`
+  return usage(text, `Write ${JSON.stringify(words)}.`)
+}
+
+/** The bucket of all these keys; ANY_BUCKET if there are none, MANY_BUCKETS if they have no common one. */
+export function commonBucket(keys: readonly Key[]): number {
+  if (keys.length === 0) return ANY_BUCKET
+  let bucket = bucketOf(keys[0]!)
+  for (let i = 1; i < keys.length; i++) if (bucketOf(keys[i]!) !== bucket) bucket = MANY_BUCKETS
+  return bucket
+}
+
+export function crossSlot(name: string): ClientError {
+  return usage(
+    `CROSSSLOT The keys of ${name} are in different buckets.`,
+    'Give them a common hash tag, as in {user:1}:name and {user:1}:mail, or use one call for each.',
+  )
+}
+
+/** Name of a command, for messages. */
+export function nameOf({args}: Pick<Command<unknown>, 'args'>): string {
+  return textOf(args[0]!)
+}
+
+function textOf(arg: Argument): string {
+  return arg instanceof Uint8Array ? Buffer.from(arg).toString() : String(arg)
+}
+
+function keyOf(arg: Argument): Key {
+  return typeof arg === 'object' ? arg : String(arg)
+}
+
+export function usage(message: string, hint: string): ClientError {
+  return new ClientError('E_USAGE', 'none', message, hint)
+}

@@ -1,0 +1,42 @@
+/**
+ * XREAD and XREADGROUP: where their keys and their time stand, and what `$` means.
+ *
+ * `$` is the last id at the moment when a node gets the request. Sent again after a move or a failover, it would skip what was added in between. So the client asks
+ * for the last id once, and waits behind that.
+ */
+import {bucketOf, type Key} from '../routing/key-bucket.ts'
+import {toList, toText} from '../protocol/plain-reply.ts'
+import type {Command} from './command.ts'
+import type {Reply} from '../protocol/reply.ts'
+
+export interface StreamPlaces {
+  /** As many ids follow the keys. */
+  readonly keys: readonly number[]
+  /** Of the milliseconds behind BLOCK; 0: it does not wait. */
+  readonly blockAt: number
+}
+
+/** How many arguments follow each option. */
+const OPTION_ARGUMENTS: Readonly<Record<string, number>> = {GROUP: 2, COUNT: 1, BLOCK: 1}
+
+/** `at`: what stands at a place. A request that the node will refuse has neither keys nor a time. */
+export function streamPlaces(argc: number, at: (place: number) => string): StreamPlaces {
+  let blockAt = 0
+  for (let i = 1; i < argc; i++) {
+    const word = at(i).toUpperCase()
+    if (word === 'STREAMS') {
+      const length = (argc - i - 1) / 2
+      if (!Number.isInteger(length) || length === 0) break
+      return {keys: Array.from({length}, (_, k) => i + 1 + k), blockAt}
+    }
+    if (word === 'BLOCK') blockAt = i + 1
+    i += OPTION_ARGUMENTS[word] ?? 0
+  }
+  return {keys: [], blockAt: 0}
+}
+
+/** The id of the newest entry, `0-0` if there is none: every entry that is added later lies behind it. */
+export function streamLastId(key: Key): Command<string> {
+  const convert = (reply: Reply): string => toText(toList(toList(reply)[0] ?? [])[0] ?? null) ?? '0-0'
+  return {args: ['XREVRANGE', key, '+', '-', 'COUNT', 1], bucket: bucketOf(key), isRead: true, isText: true, convert}
+}

@@ -1,0 +1,88 @@
+/** What is said first on a connection: `HELLO 3`, with the user and the password if there are any, the way back to RESP2, and SELECT. */
+import {CERTIFICATE_WANTED, ONLY_TLS} from '../../base/tls-words.ts'
+import {DEFAULT_USER} from '../../base/user-names.ts'
+import {KvError} from '../../errors.ts'
+import type {Access} from './access.ts'
+import type {Argument} from '../protocol/encoder.ts'
+import {ReplyError} from '../errors.ts'
+import {isError, type ErrorReply, type Reply} from '../protocol/reply.ts'
+
+export interface HandshakeOptions extends Access {
+  /** Protocol to ask for; with 3 (the default) a server that knows only 2 is spoken to in 2. */
+  readonly resp?: 2 | 3
+  /** The server must be a standalone one, and this database is selected. */
+  readonly db?: number | undefined
+}
+
+type Send = (args: readonly Argument[]) => Promise<Reply>
+
+/** Resolves to the protocol version agreed on. Errors: E_AUTH, E_TLS, E_REPLY, E_USAGE (no such database), and whatever `send` throws. */
+export async function shakeHands(send: Send, options: HandshakeOptions): Promise<2 | 3> {
+  const resp = await greet(send, options)
+  if (options.db !== undefined) await select(send, options.db)
+  return resp
+}
+
+async function select(send: Send, db: number): Promise<void> {
+  // A cluster port takes SELECT 0, too, and has other keys.
+  if (db === 0 && !isError(await send(['CLUSTER', 'MYID'])))
+    throw new KvError('E_USAGE', 'Database 0 cannot be selected on a cluster port.', 'Name standalone ports only.')
+  const reply = await send(['SELECT', db])
+  if (!isError(reply)) return
+  if (!reply.text.startsWith('ERR')) throw refusal(reply)
+  const hint = 'A standalone port has the databases 0 to 15, unless its node was started with --databases.'
+  throw new KvError('E_USAGE', `Database ${db} cannot be selected: ${reply.text}.`, hint)
+}
+
+async function greet(send: Send, options: HandshakeOptions): Promise<2 | 3> {
+  const login = loginOf(options)
+  if ((options.resp ?? 3) === 3) {
+    const reply = await send(['HELLO', 3, ...(login ? ['AUTH', options.user ?? DEFAULT_USER, login.at(-1)!] : [])])
+    if (!isError(reply)) return 3
+    if (!isUnknownProtocol(reply)) throw refusal(reply, options.user)
+  }
+  if (login) {
+    const reply = await send(['AUTH', ...login])
+    if (isError(reply)) throw refusal(reply, options.user)
+  }
+  return 2
+}
+
+/** The arguments of AUTH; null: it is not needed. A user may have `nopass`. */
+export function loginOf({user, password}: Access): readonly string[] | null {
+  if (user !== undefined) return [user, password ?? '']
+  return password === undefined ? null : [password]
+}
+
+/** Servers before Redis 6 do not know HELLO; later ones may know it and not version 3. */
+function isUnknownProtocol(reply: ErrorReply): boolean {
+  return /^NOPROTO |^ERR unknown command/i.test(reply.text)
+}
+
+function refusal(reply: Pick<ErrorReply, 'text'>, user?: string): KvError {
+  const hint = 'Give the password with --password-file FILE or in KV_PASSWORD, and with --user NAME whose it is.'
+  if (reply.text.startsWith('NOAUTH')) return new KvError('E_AUTH', 'The node wants a password.', hint)
+  if (reply.text.startsWith('WRONGPASS')) {
+    const whose = user === undefined ? '' : ` for the user ${user}, or that is off or not there`
+    const rescue = 'If nobody can log in any more, start one node with --rescue-password-file FILE.'
+    return new KvError('E_AUTH', `The node does not accept this password${whose}.`, `${hint} ${rescue}`)
+  }
+  if (reply.text.startsWith(`ERR ${ONLY_TLS}`))
+    return new KvError('E_TLS', 'The node speaks only TLS on this port.', 'Add --tls --ca FILE, or write rediss://.')
+  if (reply.text.startsWith(`ERR ${CERTIFICATE_WANTED}`)) {
+    const why = `The node says that ${reply.text.slice('ERR '.length)}.`
+    return new KvError(
+      'E_TLS',
+      why,
+      'Give a good one: --cert FILE --cert-key FILE, or the options tls.cert and tls.key.',
+    )
+  }
+  if (/^ERR (Client sent AUTH|AUTH <password> called) /.test(reply.text)) {
+    return new KvError(
+      'E_AUTH',
+      'A password was given, but the node has none.',
+      'Leave out --password-file and KV_PASSWORD.',
+    )
+  }
+  return new ReplyError(reply.text)
+}

@@ -1,0 +1,77 @@
+/** Opens the connection, by TCP, TLS or a Unix socket, in bounded time, and says in words why it could not. */
+import {createConnection, type OnReadOpts, type Socket} from 'node:net'
+import {formatAddress, isSocketPath, type Address} from '../../base/address.ts'
+import {CLIENT_CONNECT_TIMEOUT_MS, CLIENT_PING_INTERVAL_MS} from '../../constants.ts'
+import {ClientError} from '../errors.ts'
+import {connectSecurely, tlsProblem} from './tls.ts'
+import type {Access} from './access.ts'
+
+export interface SocketOptions extends Pick<Access, 'tls'> {
+  readonly connectTimeoutMs?: number
+  readonly signal?: AbortSignal | undefined
+  /** Reads into one buffer and skips the stream; for who counts bytes by the million. */
+  readonly onread?: OnReadOpts
+}
+
+/** The other side speaks plain text. */
+export class NotTls extends ClientError {}
+
+/** A connected socket without listeners. Errors: ClientError E_CONNECT, E_TLS, E_INTERRUPTED. */
+export function openSocket(address: Address, options: SocketOptions = {}): Promise<Socket> {
+  const timeoutMs = options.connectTimeoutMs ?? CLIENT_CONNECT_TIMEOUT_MS
+  return new Promise((resolve, reject) => {
+    const socket = begin(address, options)
+    let isSettled = false
+    // If this process was held up, the answer may be there already: the loop looks at its sockets before it is called late.
+    const late = (): void => void (isSettled || fail(connectError(address, `no answer within ${timeoutMs} ms`)))
+    const timer = setTimeout(() => setImmediate(late), timeoutMs)
+    const settle = (): void => {
+      isSettled = true
+      clearTimeout(timer)
+      options.signal?.removeEventListener('abort', abort)
+      socket.off('error', onError).off(ready, onReady)
+    }
+    const fail = (error: ClientError): void => {
+      settle()
+      // A late error of a socket that we gave up on has no one to go to.
+      socket.on('error', () => {}).destroy()
+      reject(error)
+    }
+    const abort = (): void => fail(new ClientError('E_INTERRUPTED', 'none', 'Interrupted while connecting.'))
+    const onError = (error: Error): void => fail(failureOf(address, error))
+    const ready = 'encrypted' in socket ? 'secureConnect' : 'connect'
+    const onReady = (): void => {
+      settle()
+      // A host that is gone without a word is missed also by who waits for a key, and asks nothing meanwhile.
+      resolve(socket.setNoDelay(true).setKeepAlive(true, CLIENT_PING_INTERVAL_MS))
+    }
+    options.signal?.addEventListener('abort', abort, {once: true})
+    socket.once('error', onError).once(ready, onReady)
+    if (options.signal?.aborted) abort()
+  })
+}
+
+function begin(address: Address, {tls, onread}: SocketOptions): Socket {
+  const reading = onread && {onread}
+  if (isSocketPath(address)) return createConnection({path: address.host, ...reading})
+  const to = {host: address.host, port: address.port, ...reading}
+  return tls ? connectSecurely(to, address.host, tls) : createConnection(to)
+}
+
+function failureOf(address: Address, error: Error): ClientError {
+  const problem = tlsProblem(error)
+  if (problem === null) return connectError(address, connectCause(error))
+  const Kind = problem.isPlain ? NotTls : ClientError
+  return new Kind('E_TLS', 'none', `Cannot connect to ${formatAddress(address)}: ${problem.why}.`, problem.hint)
+}
+
+function connectCause(error: NodeJS.ErrnoException): string {
+  if (error.code === 'ECONNREFUSED' || error.code === 'ENOENT') return 'nothing listens there'
+  if (error.code === 'ENOTFOUND' || error.code === 'EAI_AGAIN') return 'the host name is not known'
+  return error.message === '' ? (error.code ?? 'unknown cause') : error.message
+}
+
+export function connectError(address: Address, why: string): ClientError {
+  const hint = 'Start a node with `kv node start`, or name another one with --node host:port or KV_NODE.'
+  return new ClientError('E_CONNECT', 'none', `Cannot connect to ${formatAddress(address)}: ${why}.`, hint)
+}

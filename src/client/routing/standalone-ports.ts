@@ -1,0 +1,85 @@
+/** From any address to those at which a database can be selected: a standalone server stands for itself, a cluster port of kv names its cluster's. */
+import {formatAddress, type Address} from '../../base/address.ts'
+import {tagBucket} from '../../base/database-tag.ts'
+import {Connection, type ConnectionOptions} from '../connection/connection.ts'
+import {ClientError, ReplyError} from '../errors.ts'
+import {isError, replyText, type Reply} from '../protocol/reply.ts'
+import {saysStandalone} from './slot-map.ts'
+
+/** What is needed of CLUSTER STATE. */
+interface State {
+  readonly self: string
+  readonly members: readonly {
+    readonly id: string
+    readonly slot: number
+    readonly host: string
+    readonly isDown: boolean
+    readonly standalonePort?: number
+  }[]
+  readonly ranges: readonly (readonly [first: number, last: number, master: number, ...unknown[]])[]
+  readonly databaseTags?: Readonly<Record<number, number>>
+}
+
+/** Asks the first seed that answers. Errors: E_USAGE if its cluster has no standalone port; else those of the first seed. */
+export async function findStandalonePorts(
+  seeds: readonly Address[],
+  db: number,
+  options: Omit<ConnectionOptions, 'db'>,
+): Promise<readonly Address[]> {
+  let firstError: unknown
+  for (const seed of seeds) {
+    let connection: Connection | undefined
+    try {
+      connection = await Connection.connect(seed, {...options, db: undefined})
+      // Redis refuses a subcommand that it does not know before it says that it is no cluster.
+      if (saysStandalone(await connection.send(['CLUSTER', 'MYID'])))
+        return [seed, ...seeds.filter((other) => other !== seed)]
+      return portsIn(await connection.send(['CLUSTER', 'STATE']), seed, db)
+    } catch (error) {
+      if (error instanceof ClientError && error.code === 'E_USAGE') throw error
+      firstError ??= error
+    } finally {
+      connection?.close()
+    }
+  }
+  throw firstError
+}
+
+function portsIn(reply: Reply, asked: Address, db: number): Address[] {
+  if (isError(reply) && reply.text.startsWith('NOPERM'))
+    throw new ReplyError(reply.text, 'This user may not look for standalone ports: name one of them.')
+  if (isError(reply) && !/unknown/i.test(reply.text)) throw new ReplyError(reply.text)
+  const ports = isError(reply) ? [] : standalonePorts(parse(reply, asked), asked, db)
+  if (ports.length > 0) return ports
+  throw new ClientError(
+    'E_USAGE',
+    'none',
+    `Database ${db} needs a standalone port, and the cluster of ${formatAddress(asked)} has none.`,
+    'Start its nodes with `kv node start --standalone-port 6379`, or name no database.',
+  )
+}
+
+function parse(reply: Reply, asked: Address): State {
+  try {
+    const state = JSON.parse(replyText(reply) ?? '') as State
+    if (Array.isArray(state.members) && Array.isArray(state.ranges)) return state
+  } catch {
+    // The same as any other shape.
+  }
+  throw new ClientError('E_PROTOCOL', 'none', `${formatAddress(asked)} describes its cluster in an unknown way.`)
+}
+
+/** That of the database's master first, which saves a hop; those of nodes that are down last. `asked`: where the state is from. */
+export function standalonePorts(state: State, asked: Address, db: number): Address[] {
+  const bucket = databaseBucket(state, db)
+  const master = state.ranges.find(([first, last]) => bucket >= first && bucket <= last)?.[2]
+  const rank = ({slot, isDown}: State['members'][number]): number => (isDown ? 2 : slot === master ? 0 : 1)
+  return state.members
+    .toSorted((a, b) => rank(a) - rank(b))
+    .flatMap(({id, host, standalonePort: port}) => (port ? [{host: id === state.self ? asked.host : host, port}] : []))
+}
+
+/** After SWAPDB a database has the tag, and so the bucket, of another one. */
+export function databaseBucket({databaseTags}: Pick<State, 'databaseTags'>, db: number): number {
+  return tagBucket(databaseTags?.[db] ?? db)
+}

@@ -1,0 +1,222 @@
+/**
+ * Which server has which bucket, as the client knows it at the moment, and the links to them.
+ *
+ * It learns from three sides: `CLUSTER SLOTS` of any node that answers (at the start, and whenever something went wrong), `MOVED`, which corrects one
+ * bucket, and `SMIGRATED` pushes, which surviving nodes send after a move or a failover. Whoever waits for the cluster is told of every change. What is
+ * known may be old; nothing depends on it but speed, because a node that is asked in vain says `MOVED`.
+ *
+ * A node that hangs takes the question for the map and does not answer: after a moment the next one is asked as well, and the first answer counts.
+ *
+ * Of several standalone ports each says that it has everything. One is used until it fails or says CLUSTERDOWN, so that calls keep their order.
+ */
+import {formatAddress, type Address} from '../../base/address.ts'
+import {CLIENT_REFRESH_HEDGE_MS, CLIENT_REFRESH_INTERVAL_MS} from '../../constants.ts'
+import {ConnectionSet} from '../connection/connection-set.ts'
+import {ClientError} from '../errors.ts'
+import {ServerLink} from '../connection/server-link.ts'
+import {emptyMap, parseMigrated, parseSlots, type SlotMap} from './slot-map.ts'
+import type {Connection} from '../connection/connection.ts'
+import type {Settings} from '../options.ts'
+import type {Push} from '../protocol/reply.ts'
+
+export class Topology {
+  /** Called after every change of the map. */
+  onChange: () => void = () => undefined
+  readonly #settings: Settings
+  readonly #seeds: readonly ServerLink[]
+  readonly #connections: ConnectionSet
+  readonly #links = new Map<string, ServerLink>()
+  #map: SlotMap = emptyMap()
+  /** The links of the map's masters, by their index there. */
+  #masters: readonly ServerLink[] = []
+  /** Those of them that have a bucket; undefined until somebody asks. */
+  #serving: ReadonlySet<ServerLink> | undefined
+  #refreshing: Promise<void> | undefined
+  #refreshedMs = -Infinity
+  #timer: NodeJS.Timeout | undefined
+  /** Standalone ports that could not reach the database. */
+  readonly #shunned = new Set<ServerLink>()
+  #turn = 0
+  #isClosed = false
+
+  constructor(seeds: readonly Address[], settings: Settings) {
+    this.#settings = settings
+    this.#connections = new ConnectionSet(settings)
+    this.#seeds = seeds.map((seed) => this.linkTo(seed))
+  }
+
+  get masters(): readonly ServerLink[] {
+    return this.#masters
+  }
+
+  get isStandalone(): boolean {
+    return this.#map.isStandalone
+  }
+
+  /** The link to the master of the bucket; undefined if nobody is known to serve it. */
+  ownerOf(bucket: number): ServerLink | undefined {
+    return this.#masters[this.#map.ownerIndexOf(bucket)]
+  }
+
+  /** A link to any node, the next one each time; one that is connected and has buckets if there is any. */
+  anyone(): ServerLink {
+    if (this.isStandalone) return this.#masters[0]!
+    const links = this.#known()
+    const open = links.filter(({connection}) => connection)
+    this.#serving ??= new Set([...this.#map.servingIndexes()].map((index) => this.#masters[index]!))
+    const serving = open.filter((link) => this.#serving!.has(link))
+    const healthy = links.filter(({isFailed}) => !isFailed)
+    const candidates = [serving, open, healthy, links].find(({length}) => length > 0)!
+    return candidates[this.#turn++ % candidates.length]!
+  }
+
+  linkTo(address: Address): ServerLink {
+    const name = formatAddress(address)
+    const known = this.#links.get(name)
+    if (known) return known
+    const link = new ServerLink(address, this.#settings, this.#connections, {
+      onPush: (push) => this.#takePush(push),
+      onLost: () => this.refreshSoon(),
+    })
+    this.#links.set(name, link)
+    return link
+  }
+
+  /** A request on this connection was not answered in time. */
+  suspect(connection: Connection): void {
+    this.#links.get(formatAddress(connection.address))?.suspect(connection)
+  }
+
+  /** The server of this connection cannot serve now; a standalone port may be cut off from its cluster, so the next refresh prefers another one. */
+  shun({address}: Connection): void {
+    if (!this.isStandalone) return
+    const link = this.linkTo(address)
+    if (this.#seeds.every((seed) => seed === link || seed.isFailed || this.#shunned.has(seed))) this.#shunned.clear()
+    this.#shunned.add(link)
+  }
+
+  /** A `MOVED` said so. */
+  moved(bucket: number, to: Address): void {
+    // Of many requests that are turned away at once the first one has told.
+    if (this.ownerOf(bucket) !== this.linkTo(to)) this.#use(this.#map.withOwner(bucket, to))
+    this.refreshSoon()
+  }
+
+  /** Asks for the map. Errors: those of the last node that was asked, if none answers. */
+  refresh(): Promise<void> {
+    return (this.#refreshing ??= this.#ask().finally(() => {
+      this.#refreshing = undefined
+      this.#refreshedMs = performance.now()
+    }))
+  }
+
+  /** Asks for the map in the background, now or as soon as it was not asked for too recently. A failure leaves the map as it is. */
+  refreshSoon(): void {
+    if (this.#isClosed || this.#timer) return
+    const waitMs = this.#refreshedMs + CLIENT_REFRESH_INTERVAL_MS - performance.now()
+    const refresh = (): void => {
+      this.#timer = undefined
+      if (!this.#isClosed) this.refresh().catch(() => undefined)
+    }
+    if (waitMs <= 0 && !this.#refreshing) refresh()
+    else this.#timer = setTimeout(refresh, Math.max(waitMs, 1)).unref()
+  }
+
+  /** Ends every connection, each when it has answered what was sent on it. Never throws, and takes a bounded time. */
+  async close(): Promise<void> {
+    this.#stop()
+    await this.#connections.close()
+  }
+
+  /** Ends every connection at once. */
+  cut(): void {
+    this.#stop()
+    this.#connections.cut()
+  }
+
+  #stop(): void {
+    this.#isClosed = true
+    clearTimeout(this.#timer)
+  }
+
+  /** The first answer of the nodes, who are asked one after the other. */
+  #ask(): Promise<void> {
+    // Those that are connected first; those that failed last.
+    const rank = (link: ServerLink): number =>
+      this.#shunned.has(link) ? 3 : link.connection ? 0 : link.isFailed ? 2 : 1
+    const candidates = this.#known().sort((a, b) => rank(a) - rank(b))
+    const shift = this.#turn++ % Math.max(1, candidates.filter((link) => rank(link) === 0).length)
+    candidates.push(...candidates.splice(0, shift))
+    return new Promise((resolve, reject) => {
+      let next = 0
+      let running = 0
+      let isDone = false
+      const askNext = (): void => {
+        const link = candidates[next++]
+        if (isDone || !link) return
+        running++
+        const hedge = setTimeout(askNext, CLIENT_REFRESH_HEDGE_MS)
+        this.#askOne(link)
+          .then(
+            () => {
+              isDone = true
+              resolve()
+            },
+            (error: Error) => {
+              running--
+              askNext()
+              if (running === 0) reject(error)
+            },
+          )
+          .finally(() => clearTimeout(hedge))
+      }
+      askNext()
+    })
+  }
+
+  async #askOne(link: ServerLink): Promise<void> {
+    const connection = await link.connect()
+    let map: SlotMap
+    try {
+      map = parseSlots(await connection.send(['CLUSTER', 'SLOTS']), link.address)
+    } catch (error) {
+      if (error instanceof ClientError && error.code === 'E_TIMEOUT') link.suspect(connection)
+      throw error
+    }
+    if (map.masters.length === 0 && this.#map.masters.length > 0) return
+    const [current] = this.#masters
+    // The two ports of a node have different keys under one name.
+    if (current && map.isStandalone !== this.isStandalone)
+      throw new ClientError('E_USAGE', 'none', `${link.name} and ${current.name} are ports of different kinds.`)
+    if (map.isStandalone && current?.connection && !this.#shunned.has(current)) return
+    this.#use(map)
+    this.#prune()
+  }
+
+  #takePush(push: Push): void {
+    const moves = parseMigrated(push)
+    if (!moves || moves.length === 0) return
+    this.#use(moves.reduce((map, {to, buckets}) => map.withOwnerOf(buckets, to), this.#map))
+  }
+
+  #use(map: SlotMap): void {
+    if (this.#isClosed) return
+    this.#map = map
+    this.#masters = map.masters.map((address) => this.linkTo(address))
+    this.#serving = undefined
+    this.onChange()
+  }
+
+  /** Lets go of those that have no bucket any more; of some only the next time. */
+  #prune(): void {
+    for (const [name, link] of this.#links) {
+      if (this.#masters.includes(link) || this.#seeds.includes(link) || link.isUnsettled) continue
+      this.#links.delete(name)
+      link.retire()
+    }
+  }
+
+  #known(): ServerLink[] {
+    return [...this.#links.values()]
+  }
+}

@@ -1,0 +1,268 @@
+/**
+ * The only way to change the keyspace of a serving node. A command says by name what shall be (src/record/change.ts); `apply` brings it about,
+ * advances the bucket's seq, and, if someone listens to the bucket, writes the record.
+ *
+ *   command -> Effects -> Types -> Keyspace        the state
+ *                      -> RecordWriter             replicas, images, the data log (only where one is set)
+ *                      -> Watches                  WATCHed keys, and keys that clients have kept
+ *                      -> KeyEvents                what expired, went or is new
+ *
+ * Replaying the records through `Replay` gives the same state (test/core/replay.test.ts).
+ * With no listener nothing is encoded: the hot path pays one addition and one load.
+ *
+ * The end of a map is recorded as DELETE, not as MAP_DELETE of its last field: a map that is made anew then begins without an expiry, also where records are
+ * applied a second time.
+ */
+import {SHARED_READ_BYTES} from '../../constants.ts'
+import {keyBucket} from '../../base/crc16.ts'
+import {Change, NO_EXPIRY} from '../../record/codec.ts'
+import {OP_DELETE, OP_EXPIRE_AT, OP_PERSIST} from '../../record/op.ts'
+import {expireAt, keyLength, keyOffset, pageBytes} from '../keyspace/node.ts'
+import {EVENT_EVICTED, EVENT_EXPIRED, EVENT_NEW, KeyEvents} from './events.ts'
+import {RecordFeed} from './record-feed.ts'
+import {Watches} from './watches.ts'
+import type {Keyspace} from '../keyspace/keyspace.ts'
+import type {UndoLog} from './undo-log.ts'
+import type {Types} from '../types/registry.ts'
+
+export class Effects extends RecordFeed {
+  readonly keyspace: Keyspace
+  readonly #types: Types
+  readonly watches = new Watches()
+  readonly events = new KeyEvents()
+  /** For the command that runs: it fills it when it has looked everything up, and applies it at once. */
+  readonly change = new Change()
+  /** For what happens to a key that is there, by a look at it too: it is deleted, or it expires, or a part of it does. */
+  readonly own = new Change()
+  expiredKeys = 0
+  expiredFields = 0
+  evictedKeys = 0
+  /** False: the bucket stays as it is, since another node is its master or writes are paused; what has expired is only hidden. */
+  mayExpire: (bucket: number) => boolean = () => true
+  /** The bucket whose changes can still be taken back, or -1. */
+  #tentative = -1
+  #undo: UndoLog | null = null
+
+  constructor(keyspace: Keyspace) {
+    super()
+    this.keyspace = keyspace
+    this.#types = keyspace.types
+  }
+
+  /** Brings the change about. `change.node`: the key's node now, or 0. Returns its new node, 0 = the key is gone. */
+  apply(change: Change): number {
+    const writer = this.nextOfKey(change.bucket, change.hash)
+    if (writer !== null) this.write(writer, change)
+    if (this.watches.isActive) this.watches.touch(change.key, change.keyOff, change.keyLen)
+    if (change.node === 0) this.noteNew(change)
+    const node = this.#undo === null ? this.#types.apply(change) : this.#undo.apply(change)
+    // The buffer of a large request ends with it.
+    if (change.valueOff + change.valueLen > SHARED_READ_BYTES && change === this.change) change.letGo()
+    return node
+  }
+
+  /** The bucket's changes from now until `endTentative` are one group, and can be taken back. */
+  beginTentative(bucket: number, undo: UndoLog): void {
+    this.hold(bucket)
+    this.#tentative = bucket
+    this.#undo = undo
+  }
+
+  endTentative(isKept: boolean): void {
+    if (isKept) this.#undo!.commit()
+    else this.#undo!.rollBack()
+    this.release(this.#tentative, isKept)
+    this.#tentative = -1
+    this.#undo = null
+  }
+
+  get isTentative(): boolean {
+    return this.#undo !== null
+  }
+
+  /** False while a long change of the bucket is under way, or tentative ones of another. */
+  takesChanges(bucket: number): boolean {
+    return this.#tentative < 0 ? !this.isBusy(bucket) : this.#tentative === bucket || this.alsoHeld.has(bucket)
+  }
+
+  /** The string that the change names is about to be made, or written where it lies; `written` follows. */
+  willWrite(change: Change): void {
+    if (change.node === 0) this.noteNew(change)
+    this.#undo?.copy(change)
+  }
+
+  /** The value of this key was written where it lies. */
+  written(bucket: number, node: number): void {
+    const {own, keyspace} = this
+    keyspace.aim(own, bucket, node)
+    keyspace.types.of(node).read(node, own)
+    const writer = this.nextOfKey(bucket, own.hash)
+    if (writer !== null) this.write(writer, own)
+    if (this.watches.isActive) this.watches.touch(own.key, own.keyOff, own.keyLen)
+    own.letGo()
+  }
+
+  delete(bucket: number, node: number): void {
+    this.#applyOwn(OP_DELETE, bucket, node)
+  }
+
+  /** Sets the key's expiry, or takes it away (NO_EXPIRY). Returns the key's node. */
+  setExpiry(bucket: number, node: number, at: number): number {
+    this.own.at = at
+    return this.#applyOwn(at === NO_EXPIRY ? OP_PERSIST : OP_EXPIRE_AT, bucket, node)
+  }
+
+  #applyOwn(op: number, bucket: number, node: number): number {
+    const {own} = this
+    this.keyspace.aim(own, bucket, node)
+    own.op = op
+    const fresh = this.apply(own)
+    own.letGo()
+    return fresh
+  }
+
+  /** Empties the bucket; nothing happens if it is empty. */
+  clear(bucket: number): void {
+    if (this.watches.isActive) this.watches.touchBucket(bucket, (key) => this.has(key))
+    this.#clear(bucket)
+  }
+
+  #clear(bucket: number): void {
+    if (this.keyspace.bucketCount(bucket) === 0) return
+    const writer = this.next(bucket)
+    if (writer !== null) writer.clear(bucket, this.epoch[bucket]!, this.seq[bucket]!, this.time)
+    this.keyspace.clearBucket(bucket)
+  }
+
+  /** Empties the bucket but for these keys, which its records build anew. The caller tells the watches. */
+  clearExcept(bucket: number, kept: readonly number[]): void {
+    this.beginGroup()
+    for (const node of kept) this.keyspace.detach(bucket, node)
+    this.#clear(bucket)
+    for (const node of kept) {
+      this.keyspace.enterNode(bucket, 0, node)
+      this.#recordWhole(bucket, node)
+    }
+    this.endGroup()
+  }
+
+  /** Empties every bucket: FLUSHALL. */
+  clearAll(isOurs: (bucket: number) => boolean): void {
+    const {keyspace} = this
+    if (this.watches.isActive) this.watches.touchAll((key) => this.has(key))
+    for (let bucket = keyspace.nextBucket(0); bucket >= 0; bucket = keyspace.nextBucket(bucket + 1)) {
+      if (isOurs(bucket)) this.#clear(bucket)
+    }
+  }
+
+  /** True if the key is there, expired or not. */
+  has(key: Buffer): boolean {
+    const {keyspace} = this
+    const bucket = keyBucket(key, 0, key.length)
+    return keyspace.find(bucket, keyspace.hash(key, 0, key.length), key, 0, key.length) !== 0
+  }
+
+  /** The key's time has come. */
+  expire(bucket: number, node: number): void {
+    if (!this.mayExpire(bucket)) return
+    this.expiredKeys++
+    this.#deleteAs(EVENT_EXPIRED, 'expired', bucket, node)
+  }
+
+  #deleteAs(kind: number, event: string, bucket: number, node: number): void {
+    const key = this.keyFor(kind, node)
+    this.deleteOfNode(bucket, node)
+    if (key !== null) this.events.emit(kind, event, key, 0, key.length)
+  }
+
+  /** Deletes a key because this node says so, not a client. */
+  deleteOfNode(bucket: number, node: number): void {
+    this.watches.isOfNode = true
+    this.delete(bucket, node)
+    this.watches.isOfNode = false
+  }
+
+  /** A copy of the key if someone wants events of these kinds, else null: the node is about to go. */
+  keyFor(kinds: number, node: number): Buffer | null {
+    if ((this.events.mask & kinds) === 0) return null
+    const {memory} = this.keyspace
+    const from = keyOffset(memory, node)
+    return Buffer.from(pageBytes(memory, node).subarray(from, from + keyLength(memory, node)))
+  }
+
+  /** The change makes a key that was not there. */
+  noteNew({key, keyOff, keyLen}: Change): void {
+    if ((this.events.mask & EVENT_NEW) !== 0) this.events.emit(EVENT_NEW, 'new', key, keyOff, keyLen)
+  }
+
+  /** Room is needed. */
+  evict(bucket: number, node: number): void {
+    this.evictedKeys++
+    this.#deleteAs(EVENT_EVICTED, 'evicted', bucket, node)
+  }
+
+  /** The value of `node` moves to another key: the change is the DELETE of that, which has `change.node` now, or 0. Returns the new node. */
+  rename(change: Change, node: number): number {
+    this.beginGroup()
+    if (change.node !== 0) this.record(change)
+    this.recordGone(change.bucket, node)
+    const fresh = this.moveKey(change, node)
+    this.#recordWhole(change.bucket, fresh)
+    this.endGroup()
+    return fresh
+  }
+
+  /** The record that a key is gone, which the caller takes away. */
+  recordGone(bucket: number, node: number): void {
+    this.keyspace.aim(this.own, bucket, node)
+    this.own.op = OP_DELETE
+    this.record(this.own)
+  }
+
+  /** The change of `rename` without its records: a job has written them. */
+  moveKey(change: Change, node: number): number {
+    const {keyspace, watches} = this
+    const {memory} = keyspace
+    if (watches.isActive) {
+      watches.touch(pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node))
+      watches.touch(change.key, change.keyOff, change.keyLen)
+    }
+    this.#makeWay(change)
+    this.#undo?.rename(change, node)
+    return keyspace.rename(change, node)
+  }
+
+  /** Puts a value that a job has built in the place of its key's node `target`, or of none (0). */
+  put(bucket: number, target: number, value: number): void {
+    const {keyspace, own} = this
+    keyspace.aim(own, bucket, value)
+    if (this.watches.isActive) this.watches.touch(own.key, own.keyOff, own.keyLen)
+    own.node = target
+    this.#makeWay(own)
+    keyspace.enterNode(bucket, 0, value)
+    own.letGo()
+  }
+
+  /** The change's key is about to get a value that was made elsewhere. */
+  #makeWay(change: Change): void {
+    if (this.#undo !== null) this.#undo.clearKey(change)
+    else if (change.node !== 0) this.keyspace.remove(change.bucket, change.node)
+    this.noteNew(change)
+  }
+
+  /** Advances seq by what it takes to build the key's value anew, and writes those records if someone listens. */
+  #recordWhole(bucket: number, node: number): void {
+    const {keyspace, own} = this
+    const type = keyspace.types.of(node)
+    const at = expireAt(keyspace.memory, node)
+    keyspace.aim(own, bucket, node)
+    if (type.parts !== null && this.listener(bucket) === null) {
+      return this.skip(bucket, type.parts.count(node) + (at === NO_EXPIRY ? 0 : 1))
+    }
+    type.each(node, own, (part) => this.record(part))
+    if (type.parts === null || at === NO_EXPIRY) return
+    own.op = OP_EXPIRE_AT
+    own.at = at
+    this.record(own)
+  }
+}

@@ -1,0 +1,102 @@
+/**
+ * What a node does for the catalog beside agreeing on it: it writes the libraries and the databases' tags into its log, and finds out when the other nodes have applied an entry.
+ * A client that has loaded a script may call it on any node in the next moment, and Raft tells a proposer only of a majority.
+ */
+import {HEARTBEAT_MS} from '../../../constants.ts'
+import {encodeCatalog} from '../../../record/catalog.ts'
+import {followCatalog} from '../../database/follow.ts'
+import {MESSAGE_APPLIED, MESSAGE_AWAITED} from '../../peer/message.ts'
+import {NO_NODE} from '../map/layout.ts'
+import type {Journal} from '../../replication/journal.ts'
+import type {Recorder} from '../../replication/recorder.ts'
+import type {CatalogContent} from '../../../record/catalog.ts'
+import type {Link} from '../../peer/link.ts'
+import type {ClusterEngine} from '../cluster-host.ts'
+import type {ClusterMap, MemberInfo} from '../map/cluster-map.ts'
+
+const INDEX_BYTES = 8
+
+interface CatalogOwner {
+  map(): ClusterMap
+  selfSlot(): number
+  appliedIndex(): number
+  now(): number
+  linkOf(slot: number): Link | null
+  requestWork(): void
+  readonly recorder: Recorder | null
+  readonly journal: Journal | null
+}
+
+/** What the catalog says takes effect. Its users only once the map has this process: before that it may be one of the past. */
+export function followMap(engine: ClusterEngine, map: ClusterMap, self: MemberInfo): void {
+  followCatalog(engine, map.catalog)
+  if (map.member(self.id)?.incarnation === self.incarnation) engine.users.follow(map.catalog.users, map.clusterId)
+}
+
+export class CatalogDuty {
+  readonly #c: CatalogOwner
+  /** Of each peer the last index that it is known to have applied. */
+  readonly #applied = new WeakMap<Link, number>()
+  /** Of each peer that waits for this node, the index that it waits for. */
+  readonly #awaited = new Map<Link, number>()
+  #asked = {index: 0, at: 0}
+  #logged: CatalogContent | null = null
+
+  constructor(owner: CatalogOwner) {
+    this.#c = owner
+  }
+
+  /** True if all members that are not down have applied the entries up to this index; asks those of which that is not known. */
+  isEverywhere(index: number): boolean {
+    const c = this.#c
+    const late = c
+      .map()
+      .members.flatMap((member) =>
+        member && !member.isDown && member.slot !== c.selfSlot() ? (c.linkOf(member.slot) ?? []) : [],
+      )
+      .filter((link) => (this.#applied.get(link) ?? 0) < index)
+    if (index > this.#asked.index || c.now() - this.#asked.at >= HEARTBEAT_MS) {
+      this.#asked = {index: c.appliedIndex(), at: c.now()}
+      for (const link of late) this.#say(link, MESSAGE_AWAITED)
+    }
+    return late.length === 0
+  }
+
+  receive(link: Link, type: number, body: Buffer): void {
+    if (body.length !== INDEX_BYTES) return
+    if (type === MESSAGE_AWAITED) this.#awaited.set(link, body.readDoubleLE())
+    else {
+      this.#applied.set(link, body.readDoubleLE())
+      this.#c.requestWork()
+    }
+  }
+
+  /** At the end of each turn. */
+  flush(): void {
+    this.#writeToLog()
+    if (this.#awaited.size === 0) return
+    for (const [link, index] of this.#awaited) {
+      if (index > this.#c.appliedIndex()) continue
+      this.#awaited.delete(link)
+      this.#say(link, MESSAGE_APPLIED)
+    }
+  }
+
+  #writeToLog(): void {
+    const {libraries, databaseTags, version} = this.#c.map().catalog
+    if (version + libraries.length + databaseTags.length === 0 || this.#c.selfSlot() === NO_NODE) return
+    const {recorder, journal} = this.#c
+    const log = journal?.isOn && !journal.isBroken ? journal : recorder
+    if (!log) this.#logged = null
+    else if (libraries !== this.#logged?.libraries || databaseTags !== this.#logged.databaseTags) {
+      this.#logged = {libraries, databaseTags, scripts: []}
+      log.note(encodeCatalog(this.#logged))
+    }
+  }
+
+  #say(link: Link, type: number): void {
+    const body = Buffer.allocUnsafe(INDEX_BYTES)
+    body.writeDoubleLE(this.#c.appliedIndex())
+    link.sendLoose(type, body)
+  }
+}

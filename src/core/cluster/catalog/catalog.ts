@@ -1,0 +1,193 @@
+/**
+ * The scripts, functions and users of a cluster, and what holds for its databases: a part of the agreed map, so that every node has them, a new or restarted one too. Its entries name the state that
+ * they follow, since a proposal may come late or twice. They leave the map's revision alone: no client has to learn of them.
+ */
+import {sha1} from '../../../base/sha1.ts'
+import {
+  CATALOG_EVAL_SCRIPTS_MAX,
+  CATALOG_SCRIPTS_MAX,
+  CATALOG_SCRIPT_BYTES_MAX,
+  DATABASES_MAX,
+} from '../../../constants.ts'
+import {isCatalogContent, isTextList} from '../../../record/catalog.ts'
+import {parseBuckets} from '../../../base/bucket-ranges.ts'
+import type {CatalogContent, StoredLibrary, StoredScript, StoredUser} from '../../../record/catalog.ts'
+
+/** By these a proposer knows that a change was its own, also when a snapshot has brought it. */
+const TOKENS_MAX = 256
+
+export type CatalogEntry =
+  | {readonly type: 'scripts'; readonly flushes: number; readonly scripts: readonly StoredScript[]}
+  | {readonly type: 'scripts-flushed'; readonly flushes: number}
+  | {
+      readonly type: 'libraries'
+      readonly version: number
+      readonly token: string
+      readonly removed: readonly string[]
+      readonly added: readonly StoredLibrary[]
+    }
+  | {
+      readonly type: 'users'
+      readonly version: number
+      readonly token: string
+      readonly removed: readonly string[]
+      readonly added: readonly StoredUser[]
+    }
+  | {
+      readonly type: 'swap-databases'
+      readonly version: number
+      readonly token: string
+      readonly first: number
+      readonly second: number
+    }
+  | {readonly type: 'database-events'; readonly version: number; readonly token: string; readonly bits: number}
+  /** An operator wants the databases in these buckets on this node; or leaves all to the cluster again. */
+  | {readonly type: 'pin'; readonly node: string; readonly buckets: string}
+  | {readonly type: 'unpin'}
+
+export interface CatalogSnapshot extends CatalogContent {
+  readonly pins?: readonly (readonly [bucket: number, node: string])[]
+  readonly databaseEvents?: number
+  readonly flushes: number
+  readonly version: number
+  readonly tokens: readonly string[]
+}
+
+/** What it takes in a snapshot. */
+export function storedBytes(value: StoredScript | readonly StoredLibrary[]): number {
+  return Buffer.byteLength(JSON.stringify(value))
+}
+
+function isPin(value: unknown): boolean {
+  return Array.isArray(value) && Number.isInteger(value[0]) && typeof value[1] === 'string'
+}
+
+export function isCatalogSnapshot(value: CatalogSnapshot): boolean {
+  return (
+    isCatalogContent(value) &&
+    [value.flushes, value.version, value.databaseEvents ?? 0].every(Number.isSafeInteger) &&
+    isTextList(value.tokens) &&
+    (value.pins === undefined || (Array.isArray(value.pins) && value.pins.every(isPin)))
+  )
+}
+
+function exchanged<T extends {readonly name: string}>(
+  all: readonly T[],
+  {removed, added}: {readonly removed: readonly string[]; readonly added: readonly T[]},
+): T[] {
+  const gone = new Set(removed)
+  return [...all.filter(({name}) => !gone.has(name)), ...added]
+}
+
+export class Catalog {
+  /** By SHA-1, the oldest first. */
+  readonly scripts = new Map<string, StoredScript>()
+  scriptBytes = 0
+  flushes: number
+  /** Another array after each change. */
+  libraries: readonly StoredLibrary[]
+  /** The same. */
+  users: readonly StoredUser[]
+  /** As in CatalogContent; another array after each change. */
+  databaseTags: readonly number[]
+  /** notify-keyspace-events of the standalone port, as bits of changes/events.ts. */
+  databaseEvents: number
+  /** By bucket, the id of the node on which its database stays wherever its clients are. */
+  readonly pins: Map<number, string>
+  /** Changes of the libraries, users and databases. */
+  version: number
+  tokens: readonly string[]
+  /** Those of the scripts that came by EVAL. */
+  readonly #evaluated = new Set<string>()
+
+  constructor(snapshot: Partial<CatalogSnapshot> = {}) {
+    const {scripts = [], libraries = [], flushes = 0, version = 0, tokens = []} = snapshot
+    this.pins = new Map(snapshot.pins)
+    this.users = snapshot.users ?? []
+    this.databaseTags = snapshot.databaseTags ?? []
+    this.databaseEvents = snapshot.databaseEvents ?? 0
+    for (const script of scripts) this.#add(script)
+    this.flushes = flushes
+    this.libraries = libraries
+    this.version = version
+    this.tokens = tokens
+  }
+
+  /** Null: there is nothing in it. */
+  get content(): CatalogContent | null {
+    const {scripts, libraries, databaseTags, users} = this
+    if (scripts.size + libraries.length + databaseTags.length + users.length === 0) return null
+    const some = {...(databaseTags.length > 0 && {databaseTags}), ...(users.length > 0 && {users})}
+    return {scripts: [...scripts.values()], libraries, ...some}
+  }
+
+  /** Undefined: it was never used. */
+  toSnapshot(): CatalogSnapshot | undefined {
+    const {content, flushes, version, tokens, databaseEvents, pins} = this
+    return content || flushes + version + pins.size > 0
+      ? {
+          scripts: [],
+          libraries: [],
+          ...content,
+          flushes,
+          version,
+          tokens,
+          ...(pins.size > 0 && {pins: [...pins]}),
+          ...(databaseEvents !== 0 && {databaseEvents}),
+        }
+      : undefined
+  }
+
+  apply(entry: CatalogEntry): void {
+    if (entry.type === 'pin') for (const bucket of parseBuckets(entry.buckets) ?? []) this.pins.set(bucket, entry.node)
+    else if (entry.type === 'unpin') this.pins.clear()
+    else if (entry.type !== 'scripts' && entry.type !== 'scripts-flushed') {
+      if (entry.version !== this.version) return
+      if (entry.type === 'swap-databases') this.#swap(entry.first, entry.second)
+      else if (entry.type === 'database-events') this.databaseEvents = entry.bits
+      else if (entry.type === 'users') this.users = exchanged(this.users, entry)
+      else this.libraries = exchanged(this.libraries, entry)
+      this.tokens = [...this.tokens, entry.token].slice(-TOKENS_MAX)
+      this.version++
+    } else if (entry.flushes !== this.flushes) return
+    else if (entry.type === 'scripts') for (const script of entry.scripts) this.#add(script)
+    else {
+      this.scripts.clear()
+      this.#evaluated.clear()
+      this.scriptBytes = 0
+      this.flushes++
+    }
+  }
+
+  #swap(first: number, second: number): void {
+    const before = (index: number): number => this.databaseTags[index] ?? index
+    const tags = Array.from({length: DATABASES_MAX}, (_, index) => before(index))
+    tags[first] = before(second)
+    tags[second] = before(first)
+    this.databaseTags = tags.slice(0, tags.findLastIndex((tag, index) => tag !== index) + 1)
+  }
+
+  #add(script: StoredScript): void {
+    const {scripts} = this
+    const evaluated = this.#evaluated
+    const sha = sha1(script.source)
+    if (scripts.get(sha)?.isLoaded) return
+    if (scripts.has(sha)) this.#remove(sha)
+    scripts.set(sha, script)
+    this.scriptBytes += storedBytes(script)
+    if (!script.isLoaded) evaluated.add(sha)
+    while (
+      evaluated.size > CATALOG_EVAL_SCRIPTS_MAX ||
+      scripts.size > CATALOG_SCRIPTS_MAX ||
+      this.scriptBytes > CATALOG_SCRIPT_BYTES_MAX
+    ) {
+      this.#remove((evaluated.size > 0 ? evaluated : scripts).keys().next().value!)
+    }
+  }
+
+  #remove(sha: string): void {
+    this.scriptBytes -= storedBytes(this.scripts.get(sha)!)
+    this.scripts.delete(sha)
+    this.#evaluated.delete(sha)
+  }
+}

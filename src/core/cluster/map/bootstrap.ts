@@ -1,0 +1,22 @@
+/** The first entry of a cluster's agreed log. */
+import {levelOf} from '../../../base/feature-level.ts'
+import {formatBuckets} from '../../../base/bucket-ranges.ts'
+import type {FsyncMode} from '../../../base/fsync-mode.ts'
+import type {CatalogContent} from '../../../record/catalog.ts'
+import type {MemberInfo} from './cluster-map.ts'
+import type {MapEntry} from './entry.ts'
+
+/** What a node that founds a cluster decides. */
+export interface Founding {
+  readonly buckets?: readonly number[] | undefined
+  /** The feature level to begin at, if it is not the newest. */
+  readonly level?: number | undefined
+  readonly fsync?: FsyncMode | undefined
+  readonly catalog?: CatalogContent | undefined
+}
+
+export function genesisOf(clusterId: string, replicas: number, member: MemberInfo, founding: Founding): MapEntry {
+  const {buckets, level = levelOf(member.incarnation), fsync, catalog} = founding
+  const some = {...(buckets && {buckets: formatBuckets(buckets)}), ...(fsync && {fsync}), ...(catalog && {catalog})}
+  return {type: 'genesis', clusterId, replicas, member, ...some, level}
+}

@@ -1,0 +1,299 @@
+/**
+ * Entries of the agreed log, as JSON: one change of the cluster map each, with the conditions under which it holds. What each does is in
+ * cluster-map.ts. They come from disk and from peers, so every field is checked before one is believed.
+ *
+ * All nodes must take the same entries for whole, those of older versions too: a check of a type that they know may never become stricter, and what they do
+ * not know is listed in `SINCE`.
+ */
+import {LEVEL_FIRST, LEVEL_MAX} from '../../../base/feature-level.ts'
+import {FSYNC_MODES, type FsyncMode} from '../../../base/fsync-mode.ts'
+import {MEMBERS_MAX, REPLICAS_MAX, DATABASES_MAX} from '../../../constants.ts'
+import {isWeightList, type Weight} from './weights.ts'
+import {
+  isCatalogContent,
+  isLibraryList,
+  isScriptList,
+  isTextList,
+  isUserList,
+  type CatalogContent,
+} from '../../../record/catalog.ts'
+import {parseBuckets} from '../../../base/bucket-ranges.ts'
+import type {CatalogEntry} from '../catalog/catalog.ts'
+import type {MemberInfo} from './cluster-map.ts'
+
+/** Buckets and the epoch that the proposer knows of them: if it is another by now, the proposal is void for them. */
+export interface EpochBuckets {
+  readonly epoch: number
+  readonly buckets: string
+}
+
+/** ... and the number of the order by which their copies were made (`ClusterMap.assignment`). */
+export interface AssignedBuckets extends EpochBuckets {
+  readonly assignment: number
+}
+
+interface FromMaster {
+  readonly from: string
+  readonly incarnation: string
+  readonly groups: readonly EpochBuckets[]
+}
+
+export type MapEntry =
+  | {
+      readonly type: 'genesis'
+      readonly clusterId: string
+      readonly replicas: number
+      readonly member: MemberInfo
+      /** Only these have a master; the others are lost from the start. The simulator's: a cluster with few buckets costs little. */
+      readonly buckets?: string
+      /** The feature level that it begins at; absent: the first. */
+      readonly level?: number
+      readonly fsync?: FsyncMode
+      /** What came with the content that it is founded with. */
+      readonly catalog?: CatalogContent
+    }
+  | CatalogEntry
+  | {readonly type: 'joined'; readonly member: MemberInfo}
+  /** As `joined`, of a process that has on its disk what the life before it (`previous`) held: `whole` are the buckets of which that is so. See returning-members.ts. */
+  | {readonly type: 'returned'; readonly member: MemberInfo; readonly previous: string; readonly whole: string}
+  /** Who goes on with the buckets that only these have, at this revision of the map. */
+  | {
+      readonly type: 'recovered'
+      readonly revision: number
+      readonly nodes: readonly {readonly node: string; readonly incarnation: string}[]
+      readonly masters: readonly {readonly node: string; readonly buckets: string}[]
+      /** Copies that have less than the master, and are out of sync therefore; from LEVEL_BEHIND on. */
+      readonly behind?: readonly {readonly node: string; readonly buckets: string}[]
+    }
+  /** A person lets the others go on without these, and where they have no copy in sync, with older ones; see forced-recovery.ts. `mark`: of this recovery alone. */
+  | {
+      readonly type: 'given-up'
+      readonly nodes: readonly string[]
+      readonly older: readonly {readonly node: string; readonly buckets: string}[]
+      readonly mark: string
+    }
+  | {readonly type: 'fsync'; readonly mode: FsyncMode}
+  /** A process cannot write what it holds to its disk, or can again; see disk-wish.ts. */
+  | {readonly type: 'disk'; readonly node: string; readonly incarnation: string; readonly isBad: boolean}
+  | {
+      readonly type: 'down'
+      readonly node: string
+      readonly incarnation: string
+      /** Who is silent as well: down in the same step, so that none of them inherits from another. */
+      readonly also?: readonly {readonly node: string; readonly incarnation: string}[]
+    }
+  | {readonly type: 'up'; readonly node: string; readonly incarnation: string}
+  | {readonly type: 'leaving'; readonly node: string; readonly incarnation: string; readonly isLeaving: boolean}
+  /** With an incarnation: only if that process is still leaving. One that was killed meanwhile and has come back, or stays after all, is not removed. */
+  | {readonly type: 'removed'; readonly node: string; readonly incarnation?: string}
+  | {readonly type: 'log-sync'; readonly node: string; readonly incarnation: string; readonly isOn: boolean}
+  | {
+      readonly type: 'assign' | 'unassign' | 'target' | 'drop' | 'accept-loss'
+      readonly node: string
+      readonly buckets: string
+    }
+  | {readonly type: 'untarget'; readonly buckets: string}
+  | {readonly type: 'restore'; readonly node: string; readonly incarnation: string; readonly buckets: string}
+  | ({readonly type: 'in-sync'; readonly add: string; readonly groups: readonly AssignedBuckets[]} & FromMaster)
+  | ({readonly type: 'out-of-sync'; readonly remove: string} & FromMaster)
+  | ({readonly type: 'move'; readonly to: string} & FromMaster)
+  | {readonly type: 'replicas'; readonly count: number}
+  | {readonly type: 'rebalance'}
+  | {readonly type: 'balanced'; readonly revision: number}
+  /** All members can work at this feature level: from now on what it brings may be used. */
+  | {readonly type: 'level'; readonly level: number}
+  /** Whether clients need a password; see password.ts. */
+  | {readonly type: 'password'; readonly isWanted: boolean}
+  /** A master says which of its buckets are heavy, or not any more; see weights.ts. */
+  | {readonly type: 'weights'; readonly node: string; readonly weights: readonly Weight[]}
+
+const PORT_MAX = 65_535
+const HOST_CHARS_MAX = 255
+
+type Fields = Readonly<Record<string, unknown>>
+
+const isId = (value: unknown): boolean => typeof value === 'string' && /^[0-9a-f]{40}$/.test(value)
+const isIncarnation = (value: unknown): boolean => typeof value === 'string' && /^[0-9a-f]{8,40}$/.test(value)
+const isMark = (value: unknown): boolean => typeof value === 'string' && /^[0-9a-f]{8}$/.test(value)
+const isBuckets = (value: unknown): boolean => typeof value === 'string' && parseBuckets(value) !== null
+const isCount = (value: unknown): boolean =>
+  Number.isInteger(value) && Number(value) >= 0 && Number(value) <= REPLICAS_MAX
+const isRevision = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) > 0
+const isCounter = (value: unknown): boolean => value === 0 || isRevision(value)
+const isLevel = (value: unknown): boolean =>
+  Number.isInteger(value) && Number(value) >= LEVEL_FIRST && Number(value) <= LEVEL_MAX
+const isFsync = (value: unknown): boolean => FSYNC_MODES.includes(value as FsyncMode)
+const isBoolean = (value: unknown): boolean => typeof value === 'boolean'
+const isPort = (value: unknown): boolean => Number.isInteger(value) && Number(value) > 0 && Number(value) <= PORT_MAX
+const isHost = (value: unknown): boolean => typeof value === 'string' && value !== '' && value.length <= HOST_CHARS_MAX
+
+/** A data-log node holds no buckets. */
+function isLog(log: unknown, isVoterOnly: unknown): boolean {
+  return log === undefined || ((log === 'async' || log === 'sync') && isVoterOnly === true)
+}
+
+function isMember(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false
+  const member = value as Fields
+  return (
+    isId(member['id']) &&
+    isIncarnation(member['incarnation']) &&
+    isHost(member['host']) &&
+    isPort(member['port']) &&
+    isHost(member['peerHost']) &&
+    isPort(member['peerPort']) &&
+    isBoolean(member['isVoterOnly']) &&
+    isLog(member['log'], member['isVoterOnly'])
+  )
+}
+
+function isProcesses(value: unknown): boolean {
+  if (!Array.isArray(value)) return false
+  return value.every((process: unknown) => {
+    if (typeof process !== 'object' || process === null) return false
+    const {node, incarnation} = process as Fields
+    return isId(node) && isIncarnation(incarnation)
+  })
+}
+
+function isMasters(value: unknown): boolean {
+  if (!Array.isArray(value)) return false
+  return value.every((line: unknown) => {
+    if (typeof line !== 'object' || line === null) return false
+    return isId((line as Fields)['node']) && isBuckets((line as Fields)['buckets'])
+  })
+}
+
+function isGroups(value: unknown): boolean {
+  if (!Array.isArray(value)) return false
+  return value.every((group: unknown) => {
+    if (typeof group !== 'object' || group === null) return false
+    const {epoch, buckets} = group as Fields
+    return Number.isInteger(epoch) && Number(epoch) > 0 && isBuckets(buckets)
+  })
+}
+
+function isAssignedGroups(value: unknown): boolean {
+  return isGroups(value) && (value as Fields[]).every(({assignment}) => isRevision(assignment))
+}
+
+function isDatabase(value: unknown): boolean {
+  return isCounter(value) && Number(value) < DATABASES_MAX
+}
+
+const NODE_BUCKETS = {node: isId, buckets: isBuckets}
+const NODE_INCARNATION = {node: isId, incarnation: isIncarnation}
+const FROM = {from: isId, incarnation: isIncarnation, groups: isGroups}
+
+/** What each type must have. Total: a new type does not compile until it is here. */
+const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: unknown) => boolean>>>> = {
+  genesis: {
+    clusterId: isId,
+    replicas: isCount,
+    member: isMember,
+    buckets: (value) => value === undefined || isBuckets(value),
+    level: (value) => value === undefined || isLevel(value),
+    fsync: (value) => value === undefined || isFsync(value),
+    catalog: (value) => value === undefined || isCatalogContent(value),
+  },
+  joined: {member: isMember},
+  returned: {member: isMember, previous: isIncarnation, whole: isBuckets},
+  recovered: {
+    revision: isRevision,
+    nodes: isProcesses,
+    masters: isMasters,
+    behind: (value) => value === undefined || isMasters(value),
+  },
+  'given-up': {
+    nodes: (value) => Array.isArray(value) && value.length <= MEMBERS_MAX && value.every(isId),
+    older: isMasters,
+    mark: isMark,
+  },
+  fsync: {mode: isFsync},
+  disk: {...NODE_INCARNATION, isBad: isBoolean},
+  down: {...NODE_INCARNATION, also: (value) => value === undefined || isProcesses(value)},
+  up: NODE_INCARNATION,
+  leaving: {...NODE_INCARNATION, isLeaving: isBoolean},
+  removed: {node: isId, incarnation: (value) => value === undefined || isIncarnation(value)},
+  'log-sync': {...NODE_INCARNATION, isOn: isBoolean},
+  assign: NODE_BUCKETS,
+  unassign: NODE_BUCKETS,
+  target: NODE_BUCKETS,
+  drop: NODE_BUCKETS,
+  'accept-loss': NODE_BUCKETS,
+  untarget: {buckets: isBuckets},
+  restore: {...NODE_INCARNATION, buckets: isBuckets},
+  'in-sync': {...FROM, groups: isAssignedGroups, add: isId},
+  'out-of-sync': {...FROM, remove: isId},
+  move: {...FROM, to: isId},
+  replicas: {count: isCount},
+  rebalance: {},
+  balanced: {revision: isRevision},
+  level: {level: isLevel},
+  password: {isWanted: isBoolean},
+  weights: {node: isId, weights: isWeightList},
+  scripts: {flushes: isCounter, scripts: isScriptList},
+  'scripts-flushed': {flushes: isCounter},
+  'swap-databases': {version: isCounter, token: isIncarnation, first: isDatabase, second: isDatabase},
+  pin: NODE_BUCKETS,
+  unpin: {},
+  'database-events': {version: isCounter, token: isIncarnation, bits: isCounter},
+  users: {version: isCounter, token: isIncarnation, removed: isTextList, added: isUserList},
+  libraries: {
+    version: isCounter,
+    token: isIncarnation,
+    removed: isTextList,
+    added: isLibraryList,
+  },
+}
+
+/** The feature level that brought a type; older nodes pass over its entries as if they were not there. Those of the first are not listed. */
+const SINCE: Partial<Record<MapEntry['type'], number>> = {
+  level: 2,
+  password: 2,
+  returned: 3,
+  recovered: 3,
+  'given-up': 3,
+  fsync: 3,
+  disk: 3,
+  weights: 5,
+  scripts: 5,
+  'scripts-flushed': 5,
+  libraries: 5,
+  'database-events': 5,
+  pin: 5,
+  unpin: 5,
+  'swap-databases': 5,
+  users: 6,
+}
+
+/** From this feature level on `recovered` says who has less. */
+export const LEVEL_BEHIND = 4
+
+/** The feature level that a cluster must have for such an entry to count. */
+export function levelNeeded(type: MapEntry['type']): number {
+  // It is what leads there: refused by those who know it as long as one is a member who does not.
+  return type === 'level' ? LEVEL_FIRST : (SINCE[type] ?? LEVEL_FIRST)
+}
+
+export function isCatalogEntry(entry: MapEntry): entry is CatalogEntry {
+  return /^(scripts|scripts-flushed|libraries|users|swap-databases|database-events|pin|unpin)$/.test(entry.type)
+}
+
+/** The entry that a text is; null if it is none that a process of this level knows. */
+export function parseEntry(text: string, level = LEVEL_MAX): MapEntry | null {
+  let value: unknown
+  try {
+    value = JSON.parse(text)
+  } catch {
+    return null
+  }
+  if (typeof value !== 'object' || value === null) return null
+  const entry = value as Fields
+  const {type} = entry
+  if (typeof type !== 'string' || !Object.hasOwn(SHAPES, type)) return null
+  if ((SINCE[type as MapEntry['type']] ?? LEVEL_FIRST) > level) return null
+  const shape = SHAPES[type as MapEntry['type']]
+  const isWhole = Object.entries(shape).every(([name, isValid]) => isValid(entry[name]))
+  return isWhole ? (value as MapEntry) : null
+}

@@ -1,0 +1,54 @@
+/**
+ * What the map becomes when members are given up for good, and with them the majority (survivor.ts).
+ *
+ *   a survivor has a copy in sync   it goes on with that
+ *   none has, but some disk has one that was struck from the set before   it goes on with that, older as it is: a person has decided so
+ *   nobody has any   the bucket is lost (rule R8)
+ *
+ * Every epoch leaps further than the lost members can have come without the survivors' knowledge: nothing that was said or written in their name counts any more.
+ */
+import {BUCKET_COUNT, EPOCH_LEAP, EPOCH_MAX} from '../../../constants.ts'
+import {COPIES_MAX, NO_NODE} from './layout.ts'
+import {strike} from './member-loss.ts'
+import {parseBuckets} from '../../../base/bucket-ranges.ts'
+import type {ClusterMap} from './cluster-map.ts'
+import type {MapEntry} from './entry.ts'
+
+type GivenUp = Extract<MapEntry, {type: 'given-up'}>
+
+/** Returns why it is refused, or null. */
+export function giveUp(map: ClusterMap, {nodes, older, mark}: GivenUp): string | null {
+  const gone = nodes.map((id) => map.member(id))
+  if (gone.includes(null)) return 'no such member'
+  if (gone.length === map.members.filter((member) => member !== null).length) return 'nobody would be left'
+  if (map.epoch.some((epoch) => epoch > EPOCH_MAX - 2 * EPOCH_LEAP)) return 'it was done too often'
+  for (const member of gone) {
+    strike(map, member!.slot, true)
+    map.members[member!.slot] = null
+  }
+  while (map.members.at(-1) === null) map.members.pop()
+  seatOlder(map, older)
+  for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
+    map.epoch[bucket]! += EPOCH_LEAP
+    map.touch(bucket)
+  }
+  map.marks = [...map.marks, mark]
+  map.givenUp = [...map.givenUp, ...nodes]
+  map.isBalancing = true
+  return null
+}
+
+function seatOlder(map: ClusterMap, older: GivenUp['older']): void {
+  for (const {node, buckets} of older) {
+    const member = map.member(node)
+    if (!member || member.isVoterOnly) continue
+    for (const bucket of parseBuckets(buckets) ?? []) {
+      const copies = map.copies(bucket)
+      // Who of them is furthest is found out when all are back (recovery.ts).
+      if (copies.length < COPIES_MAX && !copies.includes(member.slot))
+        map.setCopies(bucket, copies[0] ?? member.slot, [...copies, member.slot])
+      if (map.syncing[bucket] === member.slot) map.endSyncing(bucket)
+      map.target[bucket] = NO_NODE
+    }
+  }
+}

@@ -1,0 +1,105 @@
+/**
+ * Processes that come back with what their last life held, on disk.
+ *
+ *   `returned`    a copy in memory is newer than one on a disk: where one lives, the returned process is no copy any more. Where none does it keeps its
+ *                 seat, but stays *recovering*: down, until those that may have more had their time to come back
+ *   `recovered`   the leader has heard from all that are back how far they are (recovery.ts), and says who goes on with each of their buckets
+ *
+ * A process of which the map knows another life than the disk is of comes back with something older, and joins as if it had nothing.
+ *
+ * An epoch belongs to one life of one process: each bucket goes on in a new one. Else the second life of a master could give the numbers of
+ * changes that nobody has acknowledged to others, while a data log keeps the first.
+ */
+import {levelOf, tooOld} from '../../../base/feature-level.ts'
+import {BUCKET_COUNT} from '../../../constants.ts'
+import {COPIES_MAX, newcomer, NO_NODE} from './layout.ts'
+import {strike} from './member-loss.ts'
+import type {ClusterMap, Member} from './cluster-map.ts'
+import {LEVEL_BEHIND} from './entry.ts'
+import {parseBuckets} from '../../../base/bucket-ranges.ts'
+import type {MapEntry} from './entry.ts'
+
+type Returned = Extract<MapEntry, {type: 'returned'}>
+type Recovered = Extract<MapEntry, {type: 'recovered'}>
+
+/** Returns why it is refused, or null. */
+export function takeBack(map: ClusterMap, {member, previous, whole}: Returned): string | null {
+  const its = levelOf(member.incarnation)
+  if (its < map.level) return tooOld(its, map.level)
+  const known = map.member(member.id)
+  if (known?.incarnation !== previous || known.isVoterOnly !== member.isVoterOnly) return 'its last life was another'
+  const {slot} = known
+  const isWhole = new Set(parseBuckets(whole))
+  if (map.plants.has('outsider-serves')) takeOutsider(map, slot, isWhole)
+  // Down, so that it is nobody's heir, nor its own.
+  map.members[slot] = {...newcomer(member, slot), isDown: true, isRecovering: true}
+  strike(map, slot, (bucket) => !isWhole.has(bucket))
+  if (!map.inSync.includes(slot)) map.members[slot] = newcomer(member, slot)
+  map.isBalancing = true
+  return null
+}
+
+/** Planted bug: what it has on its disk counts, in sync or not. */
+function takeOutsider(map: ClusterMap, slot: number, buckets: ReadonlySet<number>): void {
+  for (const bucket of buckets) {
+    const copies = map.copies(bucket)
+    const isOut = copies.length > 0 && copies.length < COPIES_MAX && !copies.includes(slot)
+    if (isOut && map.syncing[bucket] !== slot) map.setCopies(bucket, copies[0]!, [...copies, slot])
+  }
+}
+
+/** Returns why it is refused, or null. */
+export function recover(map: ClusterMap, {revision, nodes, masters, behind = []}: Recovered): string | null {
+  if (revision !== map.revision) return 'the map has changed since'
+  const back = nodes.map(({node, incarnation}) => memberIn(map, node, incarnation))
+  if (!back.every((member) => member?.isRecovering)) return 'no such process is recovering any more'
+  const heirs = heirsOf(map, masters)
+  const isBack = new Set(back.map((member) => member!.slot))
+  for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
+    const heir = heirs[bucket]!
+    const isTheirs = map.copies(bucket).some((slot) => isBack.has(slot))
+    const isRight = isTheirs ? isBack.has(heir) && map.isInSync(bucket, heir) : heir === NO_NODE
+    if (!isRight) return `bucket ${bucket} has no heir among them, or needs none`
+  }
+  for (const member of back) map.members[member!.slot] = {...member!, isDown: false, isRecovering: false}
+  heirs.forEach((heir, bucket) => {
+    if (heir === NO_NODE) return
+    map.epoch[bucket]!++
+    map.target[bucket] = NO_NODE
+    map.endSyncing(bucket)
+    map.setCopies(bucket, heir, map.copies(bucket))
+    map.touch(bucket)
+  })
+  if (map.level >= LEVEL_BEHIND) takeOutBehind(map, behind)
+  // Who is not back by now has less, or the same.
+  for (const other of map.members) if (other?.isDown) strike(map, other.slot, false)
+  map.isBalancing = true
+  return null
+}
+
+/** Else one of them could be the next heir. */
+function takeOutBehind(map: ClusterMap, behind: Recovered['masters']): void {
+  for (const {node, buckets} of behind) {
+    const slot = map.member(node)?.slot ?? NO_NODE
+    for (const bucket of parseBuckets(buckets) ?? []) {
+      if (map.master[bucket] === slot || !map.isInSync(bucket, slot)) continue
+      map.removeCopy(bucket, slot)
+      map.isRestoring = true
+    }
+  }
+}
+
+function memberIn(map: ClusterMap, id: string, incarnation: string): Member | null {
+  const member = map.member(id)
+  return member?.incarnation === incarnation ? member : null
+}
+
+/** By bucket. */
+function heirsOf(map: ClusterMap, masters: Recovered['masters']): Uint8Array {
+  const heirs = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
+  for (const {node, buckets} of masters) {
+    const slot = map.member(node)?.slot ?? NO_NODE
+    for (const bucket of parseBuckets(buckets) ?? []) heirs[bucket] = slot
+  }
+  return heirs
+}

@@ -1,0 +1,41 @@
+/**
+ * Heavy buckets in the cluster map: those that hold far more than the others, as their masters have found (weigher.ts). The weights are agreed like the rest
+ * of the map, so that every leader plans with the same ones (heavy-buckets.ts) and every node knows which copies are worth waiting for (member-loss.ts).
+ *
+ * A new weight moves nothing by itself. It counts when buckets are given out the next time.
+ */
+import {BUCKET_COUNT} from '../../../constants.ts'
+
+export interface Weight {
+  readonly bucket: number
+  /** In memory, estimated. In an entry 0: the bucket is not heavy any more. */
+  readonly bytes: number
+  /** What one of its master's other buckets counts for, on average; more than 0. */
+  readonly usualBytes: number
+}
+
+/** By bucket, ascending. Replaced as a whole, never changed. */
+export type Weights = ReadonlyMap<number, Weight>
+
+export const NO_WEIGHTS: Weights = new Map()
+
+export function withWeights(before: Weights, changes: readonly Weight[]): Weights {
+  const after = new Map(before)
+  for (const {bucket, bytes, usualBytes} of changes) {
+    if (bytes === 0) after.delete(bucket)
+    else after.set(bucket, {bucket, bytes, usualBytes})
+  }
+  return new Map([...after].sort(([a], [b]) => a - b))
+}
+
+/** Checks what came from a disk or a peer. */
+export function isWeightList(value: unknown): boolean {
+  return Array.isArray(value) && value.length <= BUCKET_COUNT && value.every(isWeight)
+}
+
+function isWeight(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false
+  const {bucket, bytes, usualBytes} = value as Weight
+  if (![bucket, bytes, usualBytes].every(Number.isSafeInteger)) return false
+  return bucket >= 0 && bucket < BUCKET_COUNT && bytes >= 0 && usualBytes > 0
+}

@@ -1,0 +1,333 @@
+/**
+ * What the leader of the Raft group does besides leading it: grants leases, notices who is gone and who is back, admits those who join, chooses
+ * voters, and carries the planner's orders into the log. All of it can be done by any leader at any time from the map alone; what it remembers
+ * (who was heard of when, which leases run) begins anew with each leader, who therefore waits one full lease before it takes
+ * anything away (rule R7).
+ *
+ * It grants no lease to a member that is down, nor from the moment in which it proposes that: the heir of its buckets does not wait for the lease of one who
+ * is down.
+ */
+import {levelOf, tooOld} from '../../../base/feature-level.ts'
+import {CLOCK_DRIFT, HEARTBEAT_MS, LEASE_MS, PLAN_BUCKETS_MAX} from '../../../constants.ts'
+import {AwaitedCopies} from '../planner/awaited-copies.ts'
+import {FormerCopies} from '../planner/former-copies.ts'
+import {FreshMasters} from '../planner/fresh-masters.ts'
+import {GIVEN_UP} from '../map/lineage.ts'
+import {OperatorOrders} from '../planner/operator-orders.ts'
+import {plan} from '../planner/planner.ts'
+import {NEEDS_PASSWORD} from '../map/password.ts'
+import {entryOf, Recovery, type Kept} from '../recovery/recovery.ts'
+import {wantedVoters} from './voters.ts'
+import type {ClusterMap, Member, MemberInfo} from '../map/cluster-map.ts'
+import type {MapEntry} from '../map/entry.ts'
+import type {Raft} from '../../consensus/raft.ts'
+import type {RaftConfig} from '../../consensus/types.ts'
+
+/** How long the planner's last orders may stay unapplied before they are given again. */
+const PLAN_RETRY_MS = 1_000
+/** A node id that answers under its old incarnation for so long after another asked to be let in is running twice. */
+const TWICE_MS = LEASE_MS * 2
+
+/** Who was not heard of for so long is declared down. */
+const DOWN_MS = LEASE_MS * (1 + CLOCK_DRIFT)
+/** Who was heard of within this certainly lived a moment ago. */
+const HEARD_MS = HEARTBEAT_MS * 2
+/** Who was not heard of for so long may be dead, too. */
+const SUSPECT_MS = HEARTBEAT_MS * 3
+
+export interface Grant {
+  /** 0 = none. */
+  readonly durationMs: number
+  /** The holder must have applied the log up to here. */
+  readonly index: number
+  readonly problem: 'none' | 'unknown' | 'removed' | 'down' | 'no-quorum'
+}
+
+export interface JoinVerdict {
+  readonly status: 'admitted' | 'wait' | 'refused'
+  readonly reason: string
+}
+
+export interface LeaderContext {
+  readonly raft: Raft
+  readonly selfId: string
+  readonly incarnation: string
+  map(): ClusterMap
+  /** Index of the last entry of the log that the map has. */
+  appliedIndex(): number
+  propose(entry: MapEntry): void
+}
+
+export class Leader {
+  readonly #c: LeaderContext
+  readonly #since: number
+  /** What a majority answered up to here may be long ago. */
+  #sleptAt = Number.NEGATIVE_INFINITY
+  readonly #heardAt = new Map<string, number>()
+  /** Until when each node may hold a lease. */
+  readonly #grantedUntil = new Map<string, number>()
+  /** Whom a proposal of ours takes its buckets from, and the index of that: no lease until it is applied or known to be void. */
+  readonly #endingAt = new Map<string, number>()
+  /** When another incarnation of this id first asked to be let in. */
+  readonly #knockedAt = new Map<string, number>()
+  readonly #fresh = new FreshMasters()
+  readonly #orders = new OperatorOrders()
+  readonly #formers = new FormerCopies()
+  readonly #awaited = new AwaitedCopies()
+  readonly recovery = new Recovery()
+  #plannedAt = Number.NEGATIVE_INFINITY
+  #plannedIndex = 0
+  /** The planner had nothing to do at this revision of the map. */
+  #settledRevision = -1
+
+  /** `now`: when the node became leader, monotonic ms. */
+  constructor(context: LeaderContext, now: number) {
+    this.#c = context
+    this.#since = now
+  }
+
+  /** True when it knows everything that was ever agreed, and old leases have run out. */
+  isReady(now: number): boolean {
+    return this.#hasCaughtUp && now - this.#since >= LEASE_MS * (1 + CLOCK_DRIFT)
+  }
+
+  /** The machine slept at `now`, for longer than that shows: others may have elected a new leader meanwhile. */
+  slept(now: number): void {
+    this.#sleptAt = now
+  }
+
+  get #hasCaughtUp(): boolean {
+    const {raft} = this.#c
+    return raft.role === 'leader' && raft.hasCommittedInTerm
+  }
+
+  /**
+   * The lease that may be given now, to anybody or to itself. Not to one who is down, or about to be: its buckets go to others without waiting for a
+   * lease of it (the simulator's seed 2504: a master that was cut off came back, and read on while its heir wrote).
+   */
+  grant(id: string, incarnation: string, now: number): Grant {
+    const {raft} = this.#c
+    const index = raft.commitIndex
+    const member = this.#c.map().member(id)
+    if (!member) return {durationMs: 0, index, problem: 'removed'}
+    if (member.incarnation !== incarnation) return {durationMs: 0, index, problem: 'unknown'}
+    this.#heardAt.set(id, now)
+    if (member.isDown || (this.#endingAt.get(id) ?? 0) > this.#c.appliedIndex())
+      return {durationMs: 0, index, problem: 'down'}
+    const durationMs = Math.min(LEASE_MS, raft.quorumAt + LEASE_MS - now)
+    const isProven = raft.quorumAt > this.#sleptAt && durationMs > 0
+    if (!this.#hasCaughtUp || !isProven) return {durationMs: 0, index, problem: 'no-quorum'}
+    this.#grantedUntil.set(id, Math.max(this.#grantedUntil.get(id) ?? 0, now + durationMs))
+    return {durationMs, index, problem: 'none'}
+  }
+
+  /** A process asks to be a member; `hasPassword`: its clients need one; `kept`: what it has on its disk. */
+  join(info: MemberInfo, now: number, hasPassword = false, kept: Kept | null = null): JoinVerdict {
+    if (!this.#hasCaughtUp) return {status: 'wait', reason: 'the leader is new'}
+    const {level, wantsPassword} = this.#c.map()
+    const its = levelOf(info.incarnation)
+    if (its < level) return {status: 'refused', reason: tooOld(its, level)}
+    const known = this.#c.map().member(info.id)
+    if (known?.incarnation === info.incarnation) {
+      // It does not know yet that it is in, so it asks for no lease: one that lives is not to be declared down with a dead one for that.
+      if (!known.isDown) this.#heardAt.set(info.id, now)
+      if (!sameAddress(known, info)) this.#c.propose({type: 'joined', member: info})
+      return {status: 'admitted', reason: ''}
+    }
+    if (this.#c.map().givenUp.includes(info.id)) return {status: 'refused', reason: GIVEN_UP}
+    if (wantsPassword && !hasPassword) return {status: 'refused', reason: NEEDS_PASSWORD}
+    if (known && info.id !== this.#c.selfId) {
+      const heard = now - (this.#heardAt.get(info.id) ?? Number.NEGATIVE_INFINITY)
+      if (heard > LEASE_MS) this.#knockedAt.delete(info.id)
+      const knocked = this.#knockedAt.get(info.id) ?? now
+      this.#knockedAt.set(info.id, knocked)
+      if (now - knocked > TWICE_MS && heard < LEASE_MS) {
+        const where = `${known.host}:${known.port}`
+        return {status: 'refused', reason: `node ${info.id} runs already, at ${where}: was its data dir copied?`}
+      }
+      // Its old process may still answer reads.
+      if (!this.isReady(now) || this.#mayHoldLease(info.id, now)) return {status: 'wait', reason: 'its old lease runs'}
+    }
+    const entry = entryOf(this.#c.map(), info, kept)
+    // A dead one that the map takes for alive would be the heir.
+    if (entry.type === 'returned' && this.#isAnyUnclear(info.id, now))
+      return {status: 'wait', reason: 'others may be dead'}
+    this.#heardAt.set(info.id, now)
+    // What it is heard of from now on may be the new process; and killed once more it knocks anew.
+    this.#knockedAt.delete(info.id)
+    this.#c.propose(entry)
+    this.#formers.note(entry)
+    this.#noteEnding(info.id)
+    return {status: 'wait', reason: 'being agreed on'}
+  }
+
+  /** Of some member that counts as alive it is not known that it is. This node itself is one of them until its present life is in the map. */
+  #isAnyUnclear(asker: string, now: number): boolean {
+    const {selfId, incarnation} = this.#c
+    const isClear = ({id, isDown, incarnation: its}: Member): boolean => {
+      if (id === asker || isDown) return true
+      if (id === selfId) return its === incarnation
+      return now - (this.#heardAt.get(id) ?? Number.NEGATIVE_INFINITY) <= SUSPECT_MS
+    }
+    return this.#c.map().members.some((member) => member !== null && !isClear(member))
+  }
+
+  tick(now: number): void {
+    if (!this.#hasCaughtUp) return
+    for (const member of this.#c.map().members) if (member) this.#watch(member, now)
+    this.#declareDown(now)
+    if (this.#recover(now)) return
+    this.#chooseVoters(now)
+    this.#orders.tick(this.#c.map(), now)
+    if (this.#awaited.tick(this.#c.map(), now)) this.#settledRevision = -1
+    this.#plan(now)
+  }
+
+  /** True while it is open who goes on with what came back on disks: nothing else is to be decided then. */
+  #recover(now: number): boolean {
+    const {raft, selfId} = this.#c
+    const isHeard = ({id}: Member): boolean => id === selfId || this.#silence({id}, now) <= SUSPECT_MS
+    const map = this.#c.map()
+    if (!this.recovery.isOpen(map, isHeard)) return false
+    // What is on its way would make it void.
+    const entry = raft.lastIndex > this.#c.appliedIndex() ? null : this.recovery.decide(map, isHeard, now)
+    if (entry) this.#c.propose(entry)
+    return true
+  }
+
+  /** Somebody else proposes this here: the planner makes room for what operators want. */
+  noteProposal(entry: MapEntry): void {
+    this.#orders.note(entry, this.#c.map())
+  }
+
+  /** Voters as they should be: a config that is one step from the present one, or null. */
+  nextConfig(now: number): RaftConfig | null {
+    const {voters, learners} = this.#c.raft.config
+    const wanted = wantedVoters(this.#c.map(), voters)
+    const added = wanted.find((id) => !voters.includes(id))
+    const next = added !== undefined ? [...voters, added] : this.#withoutOne(voters, wanted)
+    const members = this.#c.map().members.filter((member) => member !== null)
+    const rest = members.map(({id}) => id).filter((id) => !next.includes(id))
+    if (sameIds(next, voters) && sameIds(rest, learners)) return null
+    return this.#canAgree(next, now) ? {voters: next, learners: rest} : null
+  }
+
+  /**
+   * Those who are down go first: without them the others can agree on the rest. Then data logs, which end without waiting to be relieved of their vote: if all
+   * stop at once, one that was left as one of two voters would take the last node's with it.
+   */
+  #withoutOne(voters: readonly string[], wanted: readonly string[]): string[] {
+    const surplus = voters.filter((id) => !wanted.includes(id))
+    const member = (id: string): Member | null => this.#c.map().member(id)
+    const isUp = (id: string): boolean => member(id)?.isDown === false
+    const removed = surplus.find((id) => !isUp(id)) ?? surplus.find((id) => member(id)?.log) ?? surplus[0]
+    return voters.filter((id) => id !== removed)
+  }
+
+  /** True if a majority of these voters was just heard of. A config counts once it is in the log: one that cannot agree is the end. */
+  #canAgree(voters: readonly string[], now: number): boolean {
+    const {selfId} = this.#c
+    const isHeard = (id: string): boolean => now - (this.#heardAt.get(id) ?? Number.NEGATIVE_INFINITY) <= HEARD_MS
+    const heard = voters.filter((id) => id === selfId || isHeard(id))
+    return heard.length * 2 > voters.length
+  }
+
+  #watch(member: Member, now: number): void {
+    const {id, incarnation} = member
+    if (id === this.#c.selfId) {
+      const isOurs = incarnation === this.#c.incarnation
+      if (isOurs && member.isDown && !member.isRecovering) this.#c.propose({type: 'up', node: id, incarnation})
+      return
+    }
+    if (member.isRecovering) return
+    if (member.isDown && this.#silence(member, now) <= DOWN_MS && this.#heardAt.has(id))
+      this.#c.propose({type: 'up', node: id, incarnation})
+  }
+
+  /**
+   * Who is silent is down when its last lease has run out. All of them in one entry, and not while it is unclear of others: with one after the
+   * other, the first's buckets would be left to the second alone, which may be dead, while the first comes back with all it had. The last life of this
+   * node is one of the dead: what its disk has may be less than what theirs have.
+   */
+  #declareDown(now: number): void {
+    if (!this.isReady(now)) return
+    const members = this.#c.map().members.filter((member) => member !== null)
+    const {selfId, incarnation: ours} = this.#c
+    const up = members.filter(({id, isDown, incarnation}) => !isDown && (id !== selfId || incarnation !== ours))
+    const silent = up.filter((member) => this.#silence(member, now) > DOWN_MS)
+    const [first, ...rest] = silent.filter(({id}) => !this.#mayHoldLease(id, now))
+    if (!first) return
+    const isOverdue = this.#silence(first, now) > DOWN_MS + LEASE_MS
+    const isUnclear = up.some((member) => !silent.includes(member) && this.#silence(member, now) > SUSPECT_MS)
+    if (isUnclear && !isOverdue) return
+    const also = rest.map(({id: node, incarnation}) => ({node, incarnation}))
+    const {id: node, incarnation} = first
+    this.#c.propose({type: 'down', node, incarnation, ...(also.length > 0 ? {also} : {})})
+    for (const {node: id} of [{node}, ...also]) this.#noteEnding(id)
+    // Its masters went to whoever had the copies, and copies are made anew: load is spread without anybody's help. If it comes back, once more.
+    this.#c.propose({type: 'rebalance'})
+  }
+
+  #noteEnding(id: string): void {
+    this.#endingAt.set(id, this.#c.raft.lastIndex)
+  }
+
+  #silence({id}: {readonly id: string}, now: number): number {
+    return now - (this.#heardAt.get(id) ?? this.#since)
+  }
+
+  #mayHoldLease(id: string, now: number): boolean {
+    return now < (this.#grantedUntil.get(id) ?? 0) + LEASE_MS * CLOCK_DRIFT
+  }
+
+  #chooseVoters(now: number): void {
+    const {raft, selfId} = this.#c
+    const next = this.nextConfig(now)
+    if (next === null) return
+    if (next.voters.includes(selfId)) raft.changeConfig(next, now)
+    else this.#handOn(next.voters, now)
+  }
+
+  /** This node is not to vote any more: another leads first. */
+  #handOn(voters: readonly string[], now: number): void {
+    const {raft, selfId} = this.#c
+    const heir = voters.find((id) => id !== selfId && !this.#c.map().member(id)?.isDown)
+    if (heir !== undefined) raft.transfer(heir, now)
+  }
+
+  #plan(now: number): void {
+    const {raft} = this.#c
+    const isOpen = this.#plannedIndex > this.#c.appliedIndex() && now - this.#plannedAt < PLAN_RETRY_MS
+    if (isOpen) return
+    const {revision} = this.#c.map()
+    if (!this.isReady(now) || revision === this.#settledRevision) return
+    this.#fresh.note(this.#c.map(), now)
+    const map = this.#c.map()
+    const [homes, formers] = [this.#orders.standing(map), this.#formers.standing(map)]
+    const entries = plan(map, {moving: PLAN_BUCKETS_MAX, homes, formers, awaited: this.#awaited.buckets})
+    if (entries.length === 0) {
+      this.#settledRevision = revision
+      return
+    }
+    for (const wanted of entries) {
+      const entry = this.#fresh.without(wanted, now)
+      if (entry === null) continue
+      if (entry.type === 'removed' && raft.config.voters.includes(entry.node)) {
+        // It votes until another does: its vote may be needed for that.
+        if (entry.node === this.#c.selfId) this.#handOn(raft.config.voters, now)
+        continue
+      }
+      this.#c.propose(entry)
+    }
+    this.#plannedAt = now
+    this.#plannedIndex = raft.lastIndex
+  }
+}
+
+function sameAddress(a: MemberInfo, b: MemberInfo): boolean {
+  return a.host === b.host && a.port === b.port && a.peerHost === b.peerHost && a.peerPort === b.peerPort
+}
+
+function sameIds(a: readonly string[], b: readonly string[]): boolean {
+  return a.length === b.length && a.every((id) => b.includes(id))
+}

@@ -1,0 +1,63 @@
+/** What a link to a peer asks of this node's part in the cluster, and who is told of what comes through it. */
+import {levelOf} from '../../../base/feature-level.ts'
+import {decodeMessage} from '../../consensus/message-codec.ts'
+import {Link} from '../../peer/link.ts'
+import {
+  MESSAGE_APPLIED,
+  MESSAGE_AWAITED,
+  MESSAGE_PROPOSE,
+  MESSAGE_PUBLISH,
+  MESSAGE_RAFT,
+  MESSAGE_SUBSCRIBERS,
+} from '../../peer/message.ts'
+import {parseEntry} from '../map/entry.ts'
+import type {Cluster} from '../cluster.ts'
+import type {ClusterHost} from '../cluster-host.ts'
+
+export interface LinkOwner {
+  readonly host: ClusterHost
+  /** A message of the stream, from the member at `slot`. */
+  ordered(link: Link, slot: number, type: number, body: Buffer): void
+}
+
+/** The link to this incarnation of a peer. */
+export function makeLink(cluster: Cluster, owner: LinkOwner, id: string, incarnation: string): Link {
+  const {host} = owner
+  const link: Link = new Link(id, incarnation, cluster.self.incarnation, {
+    sendPacket: (packet) => host.sendPacket(id, packet),
+    keepsPackets: host.keepsPackets,
+    // Not before both are in the map: what is executed is acknowledged.
+    canExecute: () => cluster.isAdmitted && cluster.map.member(id)?.incarnation === incarnation,
+    message: (type, body) => {
+      owner.ordered(link, cluster.map.member(id)!.slot, type, body)
+      const reason = cluster.replica.takeUnreadable()
+      if (reason === null) return
+      // Nothing that it sends is acknowledged any more, so its master goes on without this copy.
+      link.isDeaf = true
+      host.event('peer-too-new', {peer: id, reason})
+    },
+    loose: (type, body) => loose(cluster, link, type, body),
+    mark: () => (cluster.logsLate ? 0 : (cluster.recorder?.mark ?? cluster.journal?.ackMark ?? 0)),
+    broken: () => {
+      host.event('link-broken', {peer: id})
+      const slot = cluster.map.member(id)?.slot
+      if (slot !== undefined) cluster.master.linkBroken(slot)
+    },
+  })
+  return link
+}
+
+/** A message that came outside of the stream, and may have been lost. */
+function loose(cluster: Cluster, link: Link, type: number, body: Buffer): void {
+  const {raft, relay, now} = cluster
+  if (type === MESSAGE_RAFT) {
+    const message = levelOf(link.incarnation) < cluster.map.level ? null : decodeMessage(body)
+    if (message) raft.step(link.peerId, message, now)
+  } else if (type === MESSAGE_PROPOSE) {
+    const entry = parseEntry(body.toString(), levelOf(cluster.self.incarnation))
+    if (entry && raft.role === 'leader') cluster.propose(entry)
+  } else if (type === MESSAGE_PUBLISH) relay.receive(body)
+  else if (type === MESSAGE_SUBSCRIBERS) relay.roster.receive(link, body)
+  else if (type === MESSAGE_AWAITED || type === MESSAGE_APPLIED) cluster.catalogDuty.receive(link, type, body)
+  else cluster.membership.receive(link, type, body)
+}

@@ -1,0 +1,28 @@
+/**
+ * What Raft may tell processes that do not reach the feature level. One that was a member until a moment ago, or whose node has just gone back to an older version, may
+ * still be connected when the level rises. It would pass over the entry as if it were not there, and might leave a snapshot of that on its disk, for a newer process
+ * to go on from (the simulator's seed 1028). So it never learns that the entry is committed; and after that it hears nothing more.
+ */
+import {levelOf} from '../../../base/feature-level.ts'
+import type {RaftMessage} from '../../consensus/types.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+import type {MapEntry} from '../map/entry.ts'
+
+export class OlderPeers {
+  /** Where the last entry `level` stands that was proposed here. */
+  #raisedAt = Infinity
+
+  /** Proposed here, at this index. */
+  note({type}: MapEntry, index: number): void {
+    if (type === 'level') this.#raisedAt = index
+  }
+
+  /** What this process may be sent of the message; null: nothing. `applied`: the last entry that `map` has. */
+  mayHear(incarnation: string, message: RaftMessage, map: ClusterMap, applied: number): RaftMessage | null {
+    if (levelOf(incarnation) < map.level) return null
+    const isOpen = applied < this.#raisedAt
+    if (message.type !== 'append' || !isOpen || message.commit < this.#raisedAt) return message
+    // Whoever reaches the next level, too, hears of it with the next message.
+    return {...message, commit: this.#raisedAt - 1}
+  }
+}

@@ -1,0 +1,53 @@
+/**
+ * Who of the members should vote, in a pure function that any leader can call: an odd number of those that live and stay, in different zones as far as there are
+ * any, present voters before new ones.
+ */
+import {zoneOf} from '../../../base/zone.ts'
+import {VOTERS_MAX} from '../../../constants.ts'
+import type {ClusterMap, Member} from '../map/cluster-map.ts'
+
+/** Fewer would survive no crash. */
+const VOTERS_MIN = 3
+
+/**
+ * If they are even, a present voter that is down makes them odd: it may come back. Who is down never becomes a voter: with it the others might not have a
+ * majority any more. Of two the one with the data votes: it could do nothing without the other, and the other is of no use without it.
+ */
+export function wantedVoters(map: ClusterMap, voters: readonly string[]): string[] {
+  const members = map.members.filter((member) => member !== null)
+  const live = members.filter(({isDown}) => !isDown)
+  // If all are leaving, one of them keeps the buckets to the end, and decides alone when the others are gone.
+  const staying = live.filter(({isLeaving, slot}) => !isLeaving || map.isUsable(slot))
+  const pool = staying.length > 0 ? staying : live
+  const rank = ({id, isVoterOnly}: Member): number =>
+    (pool.length === 2 && isVoterOnly ? 2 : 0) + (voters.includes(id) ? 0 : 1)
+  const ranked = zoneByZone([...pool].sort((a, b) => rank(a) - rank(b) || a.slot - b.slot))
+  const spare = members.find(({id, isDown, isLeaving}) => isDown && !isLeaving && voters.includes(id))
+  if (ranked.length % 2 === 0) {
+    // Two voters would survive no crash at all, one survives that of the other.
+    if (spare) ranked.push(spare)
+    else ranked.pop()
+  }
+  return withoutMajority(ranked.slice(0, VOTERS_MAX)).map(({id}) => id)
+}
+
+/** The first of each zone, then the second of each, and so on; otherwise in the order in which they came. */
+function zoneByZone(members: readonly Member[]): Member[] {
+  const counts = new Map<string, number>()
+  const placed = members.map((member) => {
+    const place = counts.get(zoneOf(member)) ?? 0
+    counts.set(zoneOf(member), place + 1)
+    return {member, place}
+  })
+  return placed.sort((a, b) => a.place - b.place).map(({member}) => member)
+}
+
+/** As many of the first as leave no zone with a majority, without which nothing could be agreed on; all of them if that cannot be. */
+function withoutMajority(ranked: readonly Member[]): readonly Member[] {
+  for (let count = ranked.length; count >= VOTERS_MIN; count -= 2) {
+    const zones = ranked.slice(0, count).map(zoneOf)
+    const isSafe = zones.every((zone) => zones.filter((other) => other === zone).length * 2 < count)
+    if (isSafe) return ranked.slice(0, count)
+  }
+  return ranked
+}

@@ -1,0 +1,33 @@
+/**
+ * How long the leader waits for a node that is down and has a copy of a heavy bucket, or a part of one (member-loss.ts). If only its link broke, the copy goes
+ * on from where it was. If it is dead, the wait delays a new copy; so the leader waits about as long as that one would take, and loses at most half the time.
+ *
+ * The times are the leader's own memory: a new leader waits anew.
+ */
+import {COPY_WAIT_BYTES_PER_MS, COPY_WAIT_MS_MAX, COPY_WAIT_MS_MIN} from '../../../constants.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+
+export class AwaitedCopies {
+  /** Those whose copy the planner shall not take back yet. */
+  buckets: ReadonlySet<number> = new Set()
+  /** By bucket: since when the node that is to get it has been down. */
+  #since = new Map<number, number>()
+
+  /** True if a wait has ended. `now`: monotonic ms. */
+  tick({weights, members, syncing, master}: ClusterMap, now: number): boolean {
+    if (weights.size === 0 && this.#since.size === 0) return false
+    const [before, sinceBefore] = [this.buckets, this.#since]
+    const buckets = new Set<number>()
+    this.#since = new Map()
+    for (const {bucket, bytes} of weights.values()) {
+      const receiver = members[syncing[bucket]!]
+      if (!receiver?.isDown || receiver.isLeaving || members[master[bucket]!]!.isLeaving) continue
+      const since = sinceBefore.get(bucket) ?? now
+      this.#since.set(bucket, since)
+      const waitMs = Math.min(COPY_WAIT_MS_MAX, Math.max(COPY_WAIT_MS_MIN, bytes / COPY_WAIT_BYTES_PER_MS))
+      if (now - since < waitMs) buckets.add(bucket)
+    }
+    this.buckets = buckets
+    return [...before].some((bucket) => !buckets.has(bucket))
+  }
+}

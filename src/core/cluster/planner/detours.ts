@@ -1,0 +1,86 @@
+/**
+ * Copies that can only be evened out over a third node. Where zones differ in size it may be that whoever has too many shares each of its buckets with the zone of
+ * the one that has too few. Then A gives one bucket to B, and B another one to C: there is always such a B, for a bucket without a copy in C's zone lies in zones of
+ * which A's buckets cannot have all.
+ */
+import {BUCKET_COUNT} from '../../../constants.ts'
+import {NO_NODE} from '../map/layout.ts'
+import {Survey} from './survey.ts'
+import type {Orders} from './orders.ts'
+
+/** What one node could give to another that has too few. */
+interface Gift {
+  readonly bucket: number
+  readonly to: number
+}
+
+/** With less than that too many or too few nothing is gained for sure, and it would never rest. */
+const WORTH = 2
+
+/** For when no copy can go directly any more. */
+export function balanceOverOthers(survey: Survey, orders: Orders): void {
+  const {surplus, room} = survey
+  if (!survey.zones || survey.copiesUnderWay > 0 || orders.hasAny('assign')) return
+  const takers = survey.nodes.filter((slot) => surplus[slot]! < 0 && survey.over(slot) <= -WORTH)
+  if (takers.length === 0) return
+  const gifts = giftsOf(survey, orders, takers)
+  eachCopy(survey, orders, (bucket, from) => {
+    if (surplus[from]! <= 0 || survey.over(from) < WORTH) return
+    for (const [between, list] of gifts) {
+      if (room[between]! <= 0 || !mayTake(survey, bucket, between)) continue
+      const gift = nextGift(survey, orders, list)
+      if (!gift) continue
+      for (const [to, what] of [
+        [between, bucket],
+        [gift.to, gift.bucket],
+      ] as const) {
+        orders.add('assign', to, what)
+        survey.addCopy(to)
+      }
+      surplus[from]!--
+      surplus[between]!--
+      return
+    }
+  })
+}
+
+/** By the node that could give them, which has as many as it shall have. */
+function giftsOf(survey: Survey, orders: Orders, takers: readonly number[]): Map<number, Gift[]> {
+  const gifts = new Map<number, Gift[]>()
+  eachCopy(survey, orders, (bucket, from) => {
+    if (survey.surplus[from] !== 0) return
+    const to = takers.find((slot) => mayTake(survey, bucket, slot))
+    if (to === undefined) return
+    const list = gifts.get(from)
+    if (list) list.push({bucket, to})
+    else gifts.set(from, [{bucket, to}])
+  })
+  return gifts
+}
+
+/** The next one that still can be given. */
+function nextGift({surplus, room}: Survey, orders: Orders, list: Gift[]): Gift | undefined {
+  for (let gift = list.pop(); gift; gift = list.pop()) {
+    if (!orders.has(gift.bucket) && surplus[gift.to]! < 0 && room[gift.to]! > 0) return gift
+  }
+  return undefined
+}
+
+/** Calls for each copy that may move, until its bucket has an order; the zones are those of the others then. A master, which costs a handoff, comes last. */
+function eachCopy(survey: Survey, orders: Orders, visit: (bucket: number, from: number) => void): void {
+  const {map} = survey
+  for (let i = 0; i < BUCKET_COUNT; i++) {
+    const bucket = Survey.bucketAt(i)
+    if (!survey.mayMoveCopy(bucket)) continue
+    for (const from of map.copies(bucket).reverse()) {
+      if (orders.has(bucket)) break
+      if (from === map.master[bucket] && survey.homeOf(bucket) !== NO_NODE) continue
+      survey.zones!.look(bucket, from)
+      visit(bucket, from)
+    }
+  }
+}
+
+function mayTake({map, zones}: Survey, bucket: number, slot: number): boolean {
+  return !map.isInSync(bucket, slot) && zones!.mayTake(slot)
+}

@@ -1,0 +1,43 @@
+/**
+ * What members that came back with their disks had there (the entry `returned`), as a hint for the planner: a copy that a node had is made again with what has changed since,
+ * any other with all that it holds. The leader's own memory, no part of the map: a new leader has none of it, and copies that are made anew cost time, nothing else.
+ */
+import {BUCKET_COUNT} from '../../../constants.ts'
+import {parseBuckets} from '../../../base/bucket-ranges.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+import type {MapEntry} from '../map/entry.ts'
+
+interface Former {
+  readonly incarnation: string
+  /** 1: the process had the bucket. */
+  readonly buckets: Uint8Array
+}
+
+/** By slot. */
+export type Formers = ReadonlyMap<number, Uint8Array>
+
+export class FormerCopies {
+  readonly #byId = new Map<string, Former>()
+
+  /** This lets a process in. */
+  note(entry: MapEntry): void {
+    if (entry.type !== 'returned') return
+    const {id, incarnation} = entry.member
+    const buckets = new Uint8Array(BUCKET_COUNT)
+    for (const bucket of parseBuckets(entry.whole) ?? []) buckets[bucket] = 1
+    this.#byId.set(id, {incarnation, buckets})
+  }
+
+  /** What may still be there, for the planner; null: nothing. Processes forget it when all is in balance. */
+  standing(map: ClusterMap): Formers | null {
+    if (this.#byId.size === 0) return null
+    const formers = new Map<number, Uint8Array>()
+    for (const [id, {incarnation, buckets}] of this.#byId) {
+      const member = map.member(id)
+      if (member?.incarnation !== incarnation) continue
+      if (map.isBalancing) formers.set(member.slot, buckets)
+      else this.#byId.delete(id)
+    }
+    return formers.size === 0 ? null : formers
+  }
+}

@@ -1,0 +1,102 @@
+/**
+ * The planner's orders about heavy buckets. They are placed by weight, and the other buckets level out what is left (node-weights.ts).
+ *
+ *   a missing copy   goes to the node with the smallest burden
+ *   a copy moves     only if the other buckets cannot level two nodes out, and one at a time
+ *   a master moves   to a replica with a smaller burden of masters: that copies nothing
+ *
+ * Why it ends: a bucket goes from one node to another only if their burdens differ by more than its weight, so the sum of the squares of all burdens falls.
+ */
+import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
+import type {Orders} from './orders.ts'
+import type {Survey} from './survey.ts'
+import type {HeavyBucket} from './node-weights.ts'
+
+/** Weights are estimates: burdens must differ by so many times the weight of what moves. */
+const MARGIN = 1.25
+/** Two nodes are level while one has no more than so many times the bytes of the other. */
+const LEVEL_RATIO = 1.1
+
+interface HeavyMove {
+  readonly heavy: HeavyBucket
+  readonly to: number
+  /** Half of what it takes off the sum of squares. */
+  readonly gain: number
+}
+
+/** Makes the copies that are missing, and one in another zone where two share theirs. */
+export function placeHeavy(survey: Survey, orders: Orders): void {
+  const {map, zones, burdens} = survey
+  for (const heavy of burdens.buckets) {
+    const {bucket} = heavy
+    if (map.syncing[bucket] !== NO_NODE || orders.has(bucket) || map.copyCount(bucket) >= COPIES_MAX) continue
+    zones?.look(bucket, NO_NODE)
+    const isTooClose = zones?.isTooClose === true && survey.isFree(bucket)
+    if (survey.usableCopies[bucket]! >= survey.wanted && !isTooClose) continue
+    const takers = takersOf(survey, bucket, NO_NODE)
+    assign(survey, orders, heavy, takers.find((slot) => survey.formers?.get(slot)?.[bucket] === 1) ?? takers[0])
+  }
+}
+
+/** True if no heavy bucket is left to be ordered elsewhere: only then it is known how many other buckets each node shall have. */
+export function balanceHeavy(survey: Survey, orders: Orders): boolean {
+  const {map, burdens, usable} = survey
+  const move = bestMove(survey, orders)
+  const isOrdered = ({bucket}: HeavyBucket): boolean => orders.has(bucket)
+  const isMoving = ({bucket}: HeavyBucket): boolean =>
+    usable[map.syncing[bucket]!] === 1 || burdens.victims.get(bucket)!.length > 0
+  if (!burdens.buckets.some((heavy) => isOrdered(heavy) || isMoving(heavy))) {
+    if (move) assign(survey, orders, move.heavy, move.to)
+    else spreadMasters(survey, orders)
+  }
+  return move === null && !burdens.buckets.some(isOrdered)
+}
+
+/** The move of a copy that lowers the sum of squares most; null: none is worth it. */
+function bestMove(survey: Survey, orders: Orders): HeavyMove | null {
+  const {buckets, copies} = survey.burdens
+  const total = (slot: number): number => copies[slot]! + survey.floor[slot]!
+  let best: HeavyMove | null = null
+  for (const heavy of buckets) {
+    const {bucket, weight} = heavy
+    if (orders.has(bucket) || !survey.isFree(bucket)) continue
+    for (const from of survey.map.copies(bucket)) {
+      const [to] = takersOf(survey, bucket, from)
+      if (to === undefined || from === survey.homeOf(bucket) || total(from) <= LEVEL_RATIO * total(to)) continue
+      const gap = copies[from]! - copies[to]!
+      const gain = weight * (gap - weight)
+      if (gap >= MARGIN * weight && gain > (best?.gain ?? 0)) best = {heavy, to, gain}
+    }
+  }
+  return best
+}
+
+function spreadMasters(survey: Survey, orders: Orders): void {
+  const {buckets, masters} = survey.burdens
+  for (const {bucket, weight} of buckets) {
+    if (!survey.isSettled(bucket) || survey.homeOf(bucket) !== NO_NODE) continue
+    const from = survey.map.master[bucket]!
+    const to = survey.map.copies(bucket).reduce((best, slot) => (masters[slot]! < masters[best]! ? slot : best))
+    if (masters[from]! - masters[to]! < MARGIN * weight || survey.room[to]! <= 0) continue
+    orders.add('target', to, bucket)
+    survey.moveMaster(from, to)
+    masters[from]! -= weight
+    masters[to]! += weight
+  }
+}
+
+/** The nodes that may get a copy instead of the one that `from` has, the smallest burden first. */
+function takersOf({map, nodes, zones, burdens}: Survey, bucket: number, from: number): number[] {
+  zones?.look(bucket, from)
+  return nodes
+    .filter((slot) => !map.isInSync(bucket, slot) && (!zones || zones.mayTake(slot)))
+    .sort((a, b) => burdens.copies[a]! - burdens.copies[b]!)
+}
+
+/** A node that is busy is waited for: to correct a worse choice would cost a second copy. */
+function assign(survey: Survey, orders: Orders, {bucket, weight}: HeavyBucket, to: number | undefined): void {
+  if (to === undefined || survey.room[to]! <= 0) return
+  orders.add('assign', to, bucket)
+  survey.addCopy(to)
+  survey.burdens.copies[to]! += weight
+}

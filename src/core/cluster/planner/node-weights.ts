@@ -1,0 +1,102 @@
+/**
+ * What heavy buckets (weights.ts) weigh on each node, for the planner's survey, and how many other buckets a node shall have fewer for that. The unit is
+ * one usual bucket. As all counts of the survey these look ahead.
+ */
+import {PLAN_SHARE_MIN} from '../../../constants.ts'
+import {NO_NODE} from '../map/layout.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+import type {Zones} from './zones.ts'
+
+/** Halvings that find a level to less than one bucket. */
+const BISECTIONS = 60
+
+/** What is needed of the survey. */
+interface Surveyed {
+  readonly map: ClusterMap
+  readonly usable: Uint8Array
+  readonly isServed: Uint8Array
+  readonly wanted: number
+  readonly zones: Zones | null
+  futureMaster(bucket: number): number
+  homeOf(bucket: number): number
+}
+
+export interface HeavyBucket {
+  readonly bucket: number
+  readonly weight: number
+}
+
+export class Burdens {
+  /** Those that are served, the heaviest first. */
+  readonly buckets: readonly HeavyBucket[]
+  /** By slot: the weight of its heavy copies, and of those of which it is master. */
+  readonly copies = new Float64Array(NO_NODE + 1)
+  readonly masters = new Float64Array(NO_NODE + 1)
+  /** By bucket: the places of its copies that are too many, in the order in which they go. */
+  readonly victims = new Map<number, number[]>()
+
+  constructor(survey: Surveyed) {
+    const {map} = survey
+    const served = [...map.weights.values()].filter(({bucket}) => survey.isServed[bucket] === 1)
+    const unit = served.reduce((sum, {usualBytes}) => sum + usualBytes, 0) / served.length
+    this.buckets = served
+      .map(({bucket, bytes}) => ({bucket, weight: Math.ceil(bytes / unit)}))
+      .sort((a, b) => b.weight - a.weight)
+    for (const {bucket, weight} of this.buckets) {
+      for (const slot of [...map.copies(bucket), map.syncing[bucket]!]) this.copies[slot]! += weight
+      this.masters[survey.futureMaster(bucket)]! += weight
+    }
+    for (const heavy of this.buckets) this.victims.set(heavy.bucket, this.#shed(survey, heavy))
+  }
+
+  /** The node with the largest burden gives its copy up; of equal ones a replica, which costs no handoff. Zones and operators count as for any bucket. */
+  #shed(survey: Surveyed, {bucket, weight}: HeavyBucket): number[] {
+    const {map, usable, zones} = survey
+    const holders = map.copies(bucket)
+    const master = survey.futureMaster(bucket)
+    const count = [...holders, map.syncing[bucket]!].filter((slot) => usable[slot] === 1).length
+    const places: number[] = []
+    for (let taken = 0; count - places.length > survey.wanted;) {
+      zones?.look(bucket, NO_NODE, taken)
+      const [victim] = holders
+        .filter((slot, at) => usable[slot] === 1 && !places.includes(at) && slot !== survey.homeOf(bucket))
+        .filter((slot) => (slot !== master || map.isBalancing) && (!zones?.isAnyShared || zones.isShared(slot)))
+        .sort((a, b) => this.copies[b]! - this.copies[a]! || Number(a === master) - Number(b === master))
+      if (victim === undefined) break
+      places.push(holders.indexOf(victim))
+      taken |= 1 << holders.indexOf(victim)
+      this.copies[victim]! -= weight
+    }
+    return places
+  }
+}
+
+/**
+ * Shares `total` buckets among nodes so that burden and buckets together are level (water-filling), but no node has less than a part of the even share or
+ * more than `most` says. Returns for each node how many it gets fewer than the node that gets most.
+ */
+export function handicaps(
+  nodes: readonly number[],
+  burden: Float64Array,
+  total: number,
+  most: (slot: number) => number,
+): number[] {
+  const heaviest = Math.max(...nodes.map((slot) => burden[slot]!))
+  if (heaviest === 0) return nodes.map(() => 0)
+  const least = (PLAN_SHARE_MIN * total) / nodes.length
+  const sharesAt = (level: number): number[] =>
+    nodes.map((slot) => Math.min(most(slot), Math.max(least, level - burden[slot]!)))
+  let [low, high] = [0, heaviest + total]
+  for (let i = 0; i < BISECTIONS; i++) {
+    const level = (low + high) / 2
+    if (sum(sharesAt(level)) < total) low = level
+    else high = level
+  }
+  const shares = sharesAt(high)
+  const largest = Math.max(...shares)
+  return shares.map((share) => Math.floor(largest - share))
+}
+
+export function sum(numbers: readonly number[]): number {
+  return numbers.reduce((all, number) => all + number, 0)
+}

@@ -1,0 +1,54 @@
+/**
+ * Where operators want buckets while the leader balances. The planner sees in the map that a node has more than its share, not that somebody has just asked for that:
+ * it would take buckets away as fast as `kv buckets move` brings them, and neither would end. So the leader remembers who shall be master of a bucket, and
+ * evens out the load with the others.
+ *
+ * That is the leader's own memory, no part of the map. A new leader has none of it: whoever waits for an order gives it again (cli/buckets/move.ts,
+ * command/cluster/cluster-move.ts). It ends a moment after the balancing, or with a newer order.
+ */
+import {BUCKET_COUNT} from '../../../constants.ts'
+import {NO_NODE} from '../map/layout.ts'
+import {parseBuckets} from '../../../base/bucket-ranges.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+import type {MapEntry} from '../map/entry.ts'
+
+/** So long they stand while nothing is balanced: a node may be just about to join. */
+export const ORDERS_KEPT_MS = 5_000
+
+export class OperatorOrders {
+  /** By bucket: the slot of the node that shall be its master; NO_NODE: the planner may decide. */
+  readonly #homes = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
+  #hasAny = false
+  /** Monotonic ms; null: not counted yet. */
+  #keptUntil: number | null = null
+
+  /** Somebody else than the planner proposes this; whether it holds does not matter: a bucket that is there already shall stay there. */
+  note(entry: MapEntry, map: ClusterMap): void {
+    if (entry.type === 'rebalance') this.#forget()
+    if (entry.type !== 'target') return
+    const slot = map.member(entry.node)?.slot ?? NO_NODE
+    for (const bucket of parseBuckets(entry.buckets) ?? []) this.#homes[bucket] = slot
+    this.#hasAny = true
+    this.#keptUntil = null
+  }
+
+  /** Time passes. `now`: monotonic ms. */
+  tick({isBalancing}: ClusterMap, now: number): void {
+    if (isBalancing || this.#keptUntil === null) this.#keptUntil = now + ORDERS_KEPT_MS
+    else if (now >= this.#keptUntil) this.#forget()
+  }
+
+  /** What still counts, for the planner; null: nothing. */
+  standing(map: ClusterMap): Uint8Array | null {
+    if (!this.#hasAny) return null
+    const isVoid = Uint8Array.from({length: NO_NODE + 1}, (_, slot) => Number(!map.isUsable(slot)))
+    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++)
+      if (isVoid[this.#homes[bucket]!] === 1) this.#homes[bucket] = NO_NODE
+    return this.#homes
+  }
+
+  #forget(): void {
+    if (this.#hasAny) this.#homes.fill(NO_NODE)
+    this.#hasAny = false
+  }
+}

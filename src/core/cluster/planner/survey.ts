@@ -1,0 +1,262 @@
+/**
+ * What the planner knows of a map: counts of each node and each bucket, in typed arrays, taken in one pass. They look ahead: a
+ * copy under way counts as a copy, a target as the master. While orders are given the counts are kept up to date, so that nothing is
+ * ordered twice.
+ *
+ * One pass counts, and says which of the planner's other passes are needed: it runs up to forty times a second while buckets move, and most of them look for
+ * what is rare.
+ */
+import {BUCKET_COUNT} from '../../../constants.ts'
+import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
+import {Burdens, handicaps, sum} from './node-weights.ts'
+import {Zones, type Pool} from './zones.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+import type {Formers} from './former-copies.ts'
+
+/** Slots are bytes, and NO_NODE is one of them: it may be used as an index, and is nobody. */
+const SLOTS = 256
+/** Buckets are visited in runs: long enough to keep ranges whole, short enough to have many masters send at once. */
+const RUN_BUCKETS = 64
+const RUNS = BUCKET_COUNT / RUN_BUCKETS
+/** Odd, so that runs far apart follow each other and each has its turn. */
+const RUN_STRIDE = 89
+/** Buckets in the order in which they are visited. */
+const VISITS = Uint16Array.from({length: BUCKET_COUNT}, (_, i) => {
+  const run = (Math.floor(i / RUN_BUCKETS) * RUN_STRIDE) % RUNS
+  return run * RUN_BUCKETS + (i % RUN_BUCKETS)
+})
+
+export class Survey {
+  readonly map: ClusterMap
+  readonly usable = new Uint8Array(SLOTS)
+  /** Those that live and are to hold nothing: they are leaving, or only vote. */
+  readonly isLeaving = new Uint8Array(SLOTS)
+  /** The usable ones, ascending. */
+  readonly nodes: number[] = []
+  /** Copies that a bucket should have. */
+  readonly wanted: number
+  /** Null: the copies of a bucket lie in different zones whatever is done, or cannot. */
+  readonly zones: Zones | null
+  readonly burdens: Burdens
+  /** 1: heavy-buckets.ts places the bucket. */
+  readonly isHeavy = new Uint8Array(BUCKET_COUNT)
+  /** Copies that each node shall have, or one more. */
+  readonly floor = new Int32Array(SLOTS)
+  /** 1: its pool's copies cannot be shared evenly, so one more is right, too. */
+  readonly isOneMoreRight = new Uint8Array(SLOTS)
+  /** Copies of each node when all that is ordered has happened. */
+  readonly load = new Int32Array(SLOTS)
+  /** Buckets of which each node will be master, and as many more as it shall have fewer for its heavy ones. */
+  readonly masters = new Int32Array(SLOTS)
+  /** Copies of each node now, under way included, whatever its state. */
+  readonly held = new Int32Array(SLOTS)
+  /** Buckets that may still be ordered to each node. */
+  readonly room = new Int32Array(SLOTS)
+  /** Copies above (or, negative, below) what each node shall have; valid after `setGoals`. */
+  readonly surplus = new Int32Array(SLOTS)
+  /** In-sync copies of each bucket on usable nodes, and on leaving ones. */
+  readonly usableCopies = new Uint8Array(BUCKET_COUNT)
+  readonly leavingCopies = new Uint8Array(BUCKET_COUNT)
+  /** 1: its master lives. The others wait for theirs, or are lost; nothing can be done for them here. */
+  readonly isServed = new Uint8Array(BUCKET_COUNT)
+  /** The last bucket whose master was told to give it away, and to whom. */
+  givenBucket = -1
+  givenTo = NO_NODE
+  /** Buckets with a copy or a master under way. */
+  underWay = 0
+  copiesUnderWay = 0
+  /** What occurs in the map at all: most of the time nothing, and then nobody has to look for it. */
+  hasUseless = false
+  hasExtra = false
+  hasLack = false
+  hasLeavingMaster = false
+  #copiesGoal = 0
+  #served = 0
+  /** What `masters` has beside buckets, of all nodes. */
+  #mastersHandicap = 0
+  #pools: readonly Pool[] = []
+
+  readonly #homes: Uint8Array | null
+  readonly formers: Formers | null
+
+  /** `moving`: buckets that may be under way to one node at once; `homes`, `formers`: see `PlanOptions`. */
+  constructor(map: ClusterMap, moving: number, homes: Uint8Array | null = null, formers: Formers | null = null) {
+    this.map = map
+    this.#homes = homes
+    this.formers = formers
+    for (const member of map.members) {
+      if (member === null) continue
+      if (map.isUsable(member.slot)) this.nodes.push(member.slot)
+      else if (!member.isDown) this.isLeaving[member.slot] = 1
+    }
+    for (const slot of this.nodes) this.usable[slot] = 1
+    this.wanted = map.wantedCopies()
+    this.room.fill(moving)
+    this.zones = Zones.of(map, this.nodes, this.usable, this.wanted)
+    this.#countBuckets()
+    this.burdens = new Burdens(this)
+    for (const {bucket} of this.burdens.buckets) this.isHeavy[bucket] = 1
+    this.#share()
+  }
+
+  /** The i-th bucket to visit. */
+  static bucketAt(i: number): number {
+    return VISITS[i]!
+  }
+
+  static isSameRun(a: number, b: number): boolean {
+    return Math.floor(a / RUN_BUCKETS) === Math.floor(b / RUN_BUCKETS)
+  }
+
+  /** True for the first bucket of a run: a choice that was kept for the sake of whole ranges is made anew. */
+  static isRunStart(i: number): boolean {
+    return i % RUN_BUCKETS === 0
+  }
+
+  /** Above what it shall have for sure. */
+  hasTooMany(slot: number): boolean {
+    return this.over(slot) > this.isOneMoreRight[slot]!
+  }
+
+  /** Copies above the smaller of the numbers that it may have. */
+  over(slot: number): number {
+    return this.load[slot]! - this.floor[slot]!
+  }
+
+  get mastersFloor(): number {
+    return Math.floor((this.#served + this.#mastersHandicap) / this.nodes.length)
+  }
+
+  get mastersCeil(): number {
+    return Math.ceil((this.#served + this.#mastersHandicap) / this.nodes.length)
+  }
+
+  /** Who will be master when all that is ordered has happened. */
+  futureMaster(bucket: number): number {
+    const target = this.map.target[bucket]!
+    return this.usable[target] === 1 ? target : this.map.master[bucket]!
+  }
+
+  /** True if the bucket is just as it should be and nothing is under way: only such buckets are moved for balance. */
+  isSettled(bucket: number): boolean {
+    const {map} = this
+    if (this.isServed[bucket] === 0 || map.syncing[bucket] !== NO_NODE || map.target[bucket] !== NO_NODE) return false
+    return this.usableCopies[bucket] === this.wanted && map.copyCount(bucket) === this.wanted
+  }
+
+  /** Who shall be its master because an operator wants it; NO_NODE: nobody asked. */
+  homeOf(bucket: number): number {
+    return this.#homes?.[bucket] ?? NO_NODE
+  }
+
+  /** True if a copy of it may move for balance. One that an operator's order is still to bring home is left to that. */
+  isFree(bucket: number): boolean {
+    const home = this.homeOf(bucket)
+    return this.isSettled(bucket) && (home === NO_NODE || home === this.map.master[bucket])
+  }
+
+  /** True if a copy of it may move to even out numbers of buckets. */
+  mayMoveCopy(bucket: number): boolean {
+    return this.isHeavy[bucket] === 0 && this.isFree(bucket)
+  }
+
+  /** True if it may get another master for that. */
+  mayMoveMaster(bucket: number): boolean {
+    return this.isHeavy[bucket] === 0 && this.homeOf(bucket) === NO_NODE && this.isSettled(bucket)
+  }
+
+  #share(): void {
+    if (this.nodes.length === 0) return
+    const goal = this.#copiesGoal
+    const pools = this.zones?.pools(goal, this.#served, this.wanted) ?? [{nodes: this.nodes, copies: goal}]
+    this.#pools = pools.map((pool) => this.#shareCopies(pool))
+    const fewer = handicaps(this.nodes, this.burdens.masters, this.#served, (slot) => this.floor[slot]!)
+    for (const [i, slot] of this.nodes.entries()) this.masters[slot]! += fewer[i]!
+    this.#mastersHandicap = sum(fewer)
+  }
+
+  /** Returns the pool with the handicaps of its nodes counted as copies. */
+  #shareCopies({nodes, copies: real}: Pool): Pool {
+    const fewer = handicaps(nodes, this.burdens.copies, real, () => this.#served)
+    const copies = real + sum(fewer)
+    for (const [i, slot] of nodes.entries()) {
+      this.floor[slot] = Math.floor(copies / nodes.length) - fewer[i]!
+      this.isOneMoreRight[slot] = Number(copies % nodes.length > 0)
+    }
+    return {nodes, copies}
+  }
+
+  /**
+   * Decides how many copies each node shall have: floor or ceil of the mean, and ceil for those that have the most, so that as
+   * few as possible move. The one choice that is left when loads are within one of each other is the one that moves nothing.
+   */
+  setGoals(): void {
+    for (const {nodes, copies} of this.#pools) {
+      let larger = copies % nodes.length
+      const byLoad = [...nodes].sort((a, b) => this.over(b) - this.over(a) || a - b)
+      for (const slot of byLoad) this.surplus[slot] = this.over(slot) - (larger-- > 0 ? 1 : 0)
+    }
+  }
+
+  /** Counts a copy that is being ordered. */
+  addCopy(slot: number): void {
+    this.load[slot]!++
+    this.surplus[slot]!++
+    this.room[slot]!--
+  }
+
+  /** Counts a mastership that is being ordered. */
+  moveMaster(from: number, to: number): void {
+    this.masters[from]!--
+    this.masters[to]!++
+    this.room[to]!--
+  }
+
+  /** One pass over the whole map, for each look at it: plain loops over local arrays. */
+  #countBuckets(): void {
+    const {map, usable, isLeaving, held, load, usableCopies, leavingCopies, masters, wanted} = this
+    const {master, inSync, syncing, target} = map
+    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
+      const owner = master[bucket]!
+      if (owner === NO_NODE) continue
+      let copies = 0
+      let leaving = 0
+      for (let i = bucket * COPIES_MAX, end = i + COPIES_MAX; i < end; i++) {
+        const slot = inSync[i]!
+        if (slot === NO_NODE) break
+        held[slot]!++
+        load[slot]!++
+        copies += usable[slot]!
+        leaving += isLeaving[slot]!
+      }
+      usableCopies[bucket] = copies
+      leavingCopies[bucket] = leaving
+      const coming = syncing[bucket]!
+      const next = target[bucket]!
+      if (coming !== NO_NODE) held[coming]!++
+      if ((coming !== NO_NODE && usable[coming] === 0) || (next !== NO_NODE && usable[next] === 0))
+        this.hasUseless = true
+      load[coming]!++
+      masters[usable[next] === 1 ? next : owner]!++
+      copies += usable[coming]!
+      if (usable[owner] === 0 && isLeaving[owner] === 0) {
+        this.#copiesGoal += copies
+        continue
+      }
+      this.isServed[bucket] = 1
+      this.#served++
+      if (coming !== NO_NODE || next !== NO_NODE) this.#countOrdered(coming, next)
+      if (leaving > 0 || copies > wanted) this.hasExtra = true
+      if (copies < wanted) this.hasLack = true
+      if (isLeaving[owner] === 1) this.hasLeavingMaster = true
+    }
+    this.#copiesGoal += this.#served * wanted
+  }
+
+  #countOrdered(coming: number, target: number): void {
+    this.underWay++
+    if (coming !== NO_NODE) this.copiesUnderWay++
+    this.room[coming]!--
+    if (target !== coming) this.room[target]!--
+  }
+}

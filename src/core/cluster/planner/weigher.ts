@@ -1,0 +1,111 @@
+/**
+ * A master weighs its buckets, round after round (bucket-sizes.ts), and proposes the entry `weights` when the map is wrong about a heavy one.
+ *
+ * The map follows slowly, so that a queue that fills and drains keeps the weight of its peaks: a weight rises when the bucket has grown by a quarter, and
+ * falls when it has stayed below half for a while. While the leader balances only new heavy buckets are reported: its goal must stand still.
+ */
+import {
+  BUCKET_COUNT,
+  HEAVY_BUCKET_BYTES_MIN,
+  HEAVY_BUCKET_FACTOR,
+  WEIGH_KEYS_PER_TICK,
+  WEIGH_PAUSE_MS,
+  WEIGH_PAUSE_MS_MAX,
+  WEIGH_PAUSE_MS_PER_KEY,
+  WEIGHT_FALL_MS,
+} from '../../../constants.ts'
+import {BucketSizes} from './bucket-sizes.ts'
+import {levelNeeded, type MapEntry} from '../map/entry.ts'
+import type {Effects} from '../../changes/effects.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+import type {Weight} from '../map/weights.ts'
+
+const RISE = 1.25
+const FALL = 0.5
+/** An empty bucket has its share of the requests and of the data to come: it counts for this part of the lightest heavy one. */
+const USUAL_SHARE_MIN = 1 / 1024
+
+export interface WeigherContext {
+  readonly effects: Effects
+  readonly selfId: string
+  /** The epoch in which this node is master of each bucket; 0 = it is not. */
+  readonly reign: Uint32Array
+  map(): ClusterMap
+  propose(entry: MapEntry): void
+}
+
+export class Weigher {
+  /** No smaller bucket is heavy. Simulated clusters, which hold little, lower it. */
+  heavyBytesMin = HEAVY_BUCKET_BYTES_MIN
+  readonly #c: WeigherContext
+  #sizes: BucketSizes | null = null
+  /** The bucket whose turn it is, and those that this round has weighed. */
+  #next = 0
+  #weighed: number[] = []
+  #pausedUntil = Number.NEGATIVE_INFINITY
+  /** Since when each bucket has weighed much less than the map says. */
+  #lowSince = new Map<number, number>()
+
+  constructor(context: WeigherContext) {
+    this.#c = context
+  }
+
+  /** `now`: monotonic ms. */
+  tick(now: number): void {
+    if (now < this.#pausedUntil || !this.#isNeeded()) return
+    const sizes = (this.#sizes ??= new BucketSizes(this.#c.effects))
+    const until = sizes.looks + WEIGH_KEYS_PER_TICK
+    while (this.#next < BUCKET_COUNT) {
+      if (sizes.looks >= until) return
+      if (this.#c.reign[this.#next] === 0) this.#next++
+      else if (sizes.step(this.#next)) this.#weighed.push(this.#next++)
+    }
+    const weights = this.#changes(sizes.bytes, now)
+    this.#next = 0
+    this.#weighed = []
+    const keys = Math.min(sizes.looks, this.#c.effects.keyspace.keyCount)
+    sizes.looks = 0
+    this.#pausedUntil = now + Math.min(WEIGH_PAUSE_MS_MAX, Math.max(WEIGH_PAUSE_MS, keys * WEIGH_PAUSE_MS_PER_KEY))
+    if (weights.length > 0) this.#c.propose({type: 'weights', node: this.#c.selfId, weights})
+  }
+
+  #isNeeded(): boolean {
+    const {level, weights} = this.#c.map()
+    if (level < levelNeeded('weights')) return false
+    return weights.size > 0 || this.#c.effects.keyspace.memory.usedBytes >= this.heavyBytesMin
+  }
+
+  /** What the map should be told after this round. A proposal that is lost is made again after the next one. */
+  #changes(sizes: Float64Array, now: number): Weight[] {
+    const {weights, isBalancing} = this.#c.map()
+    const lowBefore = this.#lowSince
+    this.#lowSince = new Map()
+    const candidates = this.#weighed.filter((bucket) => sizes[bucket]! >= this.heavyBytesMin || weights.has(bucket))
+    if (candidates.length === 0) return []
+    const {heavyBytes, usualBytes} = this.#scale(sizes)
+    return candidates.flatMap((bucket) => {
+      const bytes = sizes[bucket]!
+      const found = {bucket, bytes: bytes >= heavyBytes ? bytes : 0, usualBytes}
+      const agreed = weights.get(bucket)
+      if (!agreed) return found.bytes > 0 ? [found] : []
+      if (bytes < FALL * Math.max(agreed.bytes, heavyBytes)) this.#lowSince.set(bucket, lowBefore.get(bucket) ?? now)
+      if (isBalancing) return []
+      const hasFallen = now - (this.#lowSince.get(bucket) ?? now) >= WEIGHT_FALL_MS
+      if (hasFallen || found.bytes > RISE * agreed.bytes) return [found]
+      const drift = usualBytes / agreed.usualBytes
+      return drift > RISE || drift < FALL ? [{...agreed, usualBytes}] : []
+    })
+  }
+
+  /** From which size on a bucket is heavy among these, and the mean of the others. */
+  #scale(sizes: Float64Array): {heavyBytes: number; usualBytes: number} {
+    const weighed = this.#weighed
+    // A median below these would change nothing, and they are few: not all buckets are sorted.
+    const larger = weighed.filter((bucket) => HEAVY_BUCKET_FACTOR * sizes[bucket]! > this.heavyBytesMin)
+    const median = larger.map((bucket) => sizes[bucket]!).sort((a, b) => b - a)[weighed.length >> 1] ?? 0
+    const heavyBytes = Math.max(this.heavyBytesMin, HEAVY_BUCKET_FACTOR * median)
+    const light = weighed.filter((bucket) => sizes[bucket]! < heavyBytes)
+    const mean = light.reduce((sum, bucket) => sum + sizes[bucket]!, 0) / light.length
+    return {heavyBytes, usualBytes: Math.ceil(Math.max(mean, this.heavyBytesMin * USUAL_SHARE_MIN))}
+  }
+}

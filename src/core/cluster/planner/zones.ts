@@ -1,0 +1,119 @@
+/**
+ * Zones for the planner: what a copy may do to keep the copies of each bucket apart (base/zone.ts), and how many copies each node shall have then.
+ *
+ *   rule     the copies of a bucket lie in as many zones as there are copies, or zones with usable nodes
+ *   to come  a copy goes where the bucket has none yet, as long as there is such a zone
+ *   to go    of copies that share a zone one goes first
+ *
+ * So what is apart stays so, each step that is made for the rule brings a bucket nearer to it, and none is ever taken back. Where the rule leaves no choice an
+ * even load gives way: of two zones with one node and three, the one node has a copy of every bucket.
+ */
+import {zoneOf} from '../../../base/zone.ts'
+import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+
+const SLOTS = 256
+
+/** Nodes that shall have as many copies as each other, or one more. */
+export interface Pool {
+  readonly nodes: readonly number[]
+  /** Of all of them. */
+  readonly copies: number
+}
+
+export class Zones {
+  readonly #map: ClusterMap
+  readonly #usable: Uint8Array
+  /** Usable nodes of each zone. */
+  readonly #nodes: readonly (readonly number[])[]
+  /** By slot: the number of its zone. */
+  readonly #zoneOf = new Uint8Array(SLOTS)
+  /** By zone: copies of the bucket that was looked at last. */
+  readonly #copies = new Uint8Array(SLOTS)
+  /** Zones that have any. */
+  #used = 0
+  #counted = 0
+
+  private constructor(map: ClusterMap, usable: Uint8Array, zones: readonly (readonly number[])[]) {
+    this.#map = map
+    this.#usable = usable
+    this.#nodes = zones
+    zones.forEach((nodes, zone) => {
+      for (const slot of nodes) this.#zoneOf[slot] = zone
+    })
+  }
+
+  /** Null if copies cannot but lie as they should: there is one of each bucket, one zone, or one node in each zone. */
+  static of(map: ClusterMap, nodes: readonly number[], usable: Uint8Array, wanted: number): Zones | null {
+    const byName = new Map<string, number[]>()
+    for (const slot of nodes) {
+      const name = zoneOf(map.members[slot]!)
+      const others = byName.get(name)
+      if (others) others.push(slot)
+      else byName.set(name, [slot])
+    }
+    if (wanted < 2 || byName.size < 2 || byName.size === nodes.length) return null
+    return new Zones(map, usable, [...byName.values()])
+  }
+
+  /** Looks at the copies of a bucket, those under way included. `but`: the slot of one that does not count; `gone`: bits of places that do not. */
+  look(bucket: number, but: number, gone = 0): void {
+    const {inSync, syncing} = this.#map
+    this.#copies.fill(0, 0, this.#nodes.length)
+    this.#used = 0
+    this.#counted = 0
+    const start = bucket * COPIES_MAX
+    for (let at = 0; at < COPIES_MAX && inSync[start + at] !== NO_NODE; at++) {
+      if (inSync[start + at] !== but && !(gone & (1 << at))) this.#count(inSync[start + at]!)
+    }
+    this.#count(syncing[bucket]!)
+  }
+
+  #count(slot: number): void {
+    if (this.#usable[slot] === 0) return
+    this.#counted++
+    if (this.#copies[this.#zoneOf[slot]!]!++ === 0) this.#used++
+  }
+
+  /** Of the bucket that was looked at: some copies share a zone. */
+  get isAnyShared(): boolean {
+    return this.#used < this.#counted
+  }
+
+  /** ... and need not: there is a zone without one. */
+  get isTooClose(): boolean {
+    return this.isAnyShared && this.#used < this.#nodes.length
+  }
+
+  /** ... and one that this node has is among them. */
+  isShared(slot: number): boolean {
+    return this.#copies[this.#zoneOf[slot]!]! > 1
+  }
+
+  /** ... and one more may go to this node. */
+  mayTake(slot: number): boolean {
+    return this.#copies[this.#zoneOf[slot]!] === 0 || this.#used === this.#nodes.length
+  }
+
+  /**
+   * Who shares how many copies. Evenly over all nodes, but a zone has no more than one of each bucket (`served`) while there are zones enough for all copies, and
+   * no fewer if there are not: those that would be beyond that have just so many, and the others share the rest.
+   */
+  pools(copies: number, served: number, wanted: number): Pool[] {
+    const isCapped = this.#nodes.length >= wanted
+    const pools: Pool[] = []
+    let free = this.#nodes
+    let rest = copies
+    for (;;) {
+      const count = free.reduce((sum, {length}) => sum + length, 0)
+      const beyond = free.map(({length}) => (isCapped ? 1 : -1) * (length * rest - served * count) >= 0)
+      if (!beyond.includes(true)) break
+      for (const nodes of free.filter((_, zone) => beyond[zone])) {
+        pools.push({nodes, copies: served})
+        rest -= served
+      }
+      free = free.filter((_, zone) => !beyond[zone])
+    }
+    return free.length === 0 ? pools : [...pools, {nodes: free.flat(), copies: rest}]
+  }
+}

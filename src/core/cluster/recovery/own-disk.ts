@@ -1,0 +1,108 @@
+/**
+ * The disk on which this node keeps what it holds (replication/journal.ts), as a part of its cluster: when it is written, what came back with it, and what becomes of
+ * the node's buckets while it fails.
+ *
+ *   fails   the journal writes nothing --> after a moment the map is to say so (`disk`): the planner gives the buckets to others, as those of a node that leaves
+ *           meanwhile, and where there are no others: writes that would be on no disk in time are refused, reads go on
+ *   works   the journal catches up --> all is on the disk: the map is to say so, and buckets come back
+ */
+import {DISK_GRACE_MS, PROPOSAL_RETRY_MS} from '../../../constants.ts'
+import {Journal} from '../../replication/journal.ts'
+import {levelNeeded} from '../map/entry.ts'
+import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
+import type {LogPositions} from '../../../record/log-position.ts'
+import type {Effects} from '../../changes/effects.ts'
+import type {Position} from '../../peer/message.ts'
+import type {Master} from '../../replication/master.ts'
+import type {Replica} from '../../replication/replica.ts'
+import type {ReplicaSets} from '../../replication/replica-sets.ts'
+import type {JournalOptions} from '../cluster-host.ts'
+import type {ClusterMap, MemberInfo} from '../map/cluster-map.ts'
+import type {MapEntry} from '../map/entry.ts'
+import type {Kept} from './recovery.ts'
+
+export class OwnDisk {
+  readonly journal: Journal
+  readonly kept: Kept
+  /** Why it takes nothing, in the system's words; '' while it works. */
+  problem = ''
+  readonly #replica: Replica
+  readonly #sets: ReplicaSets
+  /** Monotonic ms. */
+  #failedAt = 0
+  #proposedAt = Number.NEGATIVE_INFINITY
+
+  constructor(effects: Effects, {sink, whole, lives}: JournalOptions, replica: Replica, sets: ReplicaSets) {
+    this.journal = new Journal(effects, sink, whole)
+    this.journal.flushChanges = () => sets.flush()
+    this.kept = {lives, whole: formatBuckets(whole)}
+    this.#replica = replica
+    this.#sets = sets
+    replica.journal = sets.journal = this.journal
+    replica.keep(whole)
+  }
+
+  /** The map changed, and this process is in it: before that it writes nothing, since what it hears is old. */
+  follow({syncMode}: ClusterMap, master: Master): void {
+    if (this.journal.mode === syncMode) return
+    this.journal.follow(syncMode, this.#replica.copy)
+    master.peersChanged()
+  }
+
+  /** How far the copies are that came with the disk, of buckets that the map says are here. */
+  held(map: ClusterMap, slot: number): Position[] {
+    const held = bucketsWhere((bucket) => map.isInSync(bucket, slot) && this.#replica.isComplete(bucket))
+    return held.map((bucket) => this.#replica.position(bucket, map.epoch[bucket]!))
+  }
+
+  /** A write failed. `problem`: the system's words; `now`: monotonic ms. */
+  fail(problem: string, now: number): void {
+    if (this.problem === '') this.#failedAt = now
+    this.problem = problem
+    this.journal.fail()
+  }
+
+  /** It takes writes again, and has the log up to `positions`. */
+  resume(positions: LogPositions): void {
+    // What was changed until now belongs to what is compared.
+    this.#sets.flush()
+    this.problem = ''
+    this.journal.resume(positions, this.#replica.copy)
+  }
+
+  /**
+   * Proposes what the map is to say of this disk until it does. Not of a node that nobody could relieve: it would have to be written to the same disk. `isMute`: the
+   * agreed log is not written either, and each step of a move reaches this node late. With `everysec` it stays then, since others have its changes on their disks.
+   */
+  tick(
+    map: ClusterMap,
+    {id: node, incarnation}: MemberInfo,
+    now: number,
+    isMute: boolean,
+    propose: (entry: MapEntry) => void,
+  ): void {
+    const wasBad = map.member(node)?.hasBadDisk ?? false
+    const isFailing = this.problem === '' ? wasBad && !this.journal.isComplete : this.#isOverdue(now)
+    const mayStay = isMute && this.journal.mode === 'everysec'
+    const isBad = isFailing && this.journal.isOn && !mayStay
+    if (isBad === wasBad || map.level < levelNeeded('disk') || now - this.#proposedAt < PROPOSAL_RETRY_MS) return
+    if (isBad && !map.members.some((other) => other !== null && other.id !== node && !other.isVoterOnly)) return
+    this.#proposedAt = now
+    propose({type: 'disk', node, incarnation, isBad})
+  }
+
+  /** True if a change of this bucket would be on no disk in the time that the mode of the cluster promises. */
+  refuses(bucket: number, map: ClusterMap, selfSlot: number, now: number): boolean {
+    if (this.problem === '' || !this.journal.isOn) return false
+    if (this.journal.mode === 'always') return true
+    if (!this.#isOverdue(now)) return false
+    return !map.copies(bucket).some((slot) => {
+      const member = map.members[slot]
+      return slot !== selfSlot && member !== null && !member!.isDown && !member!.hasBadDisk
+    })
+  }
+
+  #isOverdue(now: number): boolean {
+    return now - this.#failedAt > DISK_GRACE_MS
+  }
+}

@@ -1,0 +1,119 @@
+/**
+ * After processes came back with what they have on their disks (returning-members.ts): the leader's choice of who goes on with each bucket.
+ *
+ *   each that is recovering says how far its copies are (HELD) ... all copies of all buckets are back, or had their time --> `recovered`
+ *
+ * It is the copy that is furthest. With `always` any in-sync copy has all that was ever acknowledged, and the others are waited for only to be spared a new
+ * copy. With `everysec` the one that is missing may have up to a second more, so it is given longer; and as long as it reads its log, and comes further with it, it
+ * is waited for. Who is back and has less than the furthest is in sync no more: it could be the next heir (the simulator's seed 30072).
+ */
+import {BUCKET_COUNT, RETURN_ALWAYS_MS, RETURN_EVERYSEC_MS, RETURN_READING_MS} from '../../../constants.ts'
+import {LEVEL_BEHIND, levelNeeded} from '../map/entry.ts'
+import {formatBuckets} from '../../../base/bucket-ranges.ts'
+import type {ClusterMap, Member, MemberInfo} from '../map/cluster-map.ts'
+import type {MapEntry} from '../map/entry.ts'
+import type {Position} from '../../peer/message.ts'
+
+/** What a process that asks to be let in has on its disk. */
+export interface Kept {
+  /** Lives of this node that have written there. */
+  readonly lives: readonly string[]
+  /** Buckets of which everything is there. */
+  readonly whole: string
+}
+
+/** The entry that lets a process in. */
+export function entryOf(map: ClusterMap, member: MemberInfo, kept: Kept | null): MapEntry {
+  const previous = map.member(member.id)?.incarnation
+  const isOurs = previous !== undefined && kept !== null && kept.lives.includes(previous)
+  const mayReturn = map.level >= levelNeeded('returned') && map.syncMode !== 'no' && !member.isVoterOnly
+  return isOurs && mayReturn ? {type: 'returned', member, previous, whole: kept.whole} : {type: 'joined', member}
+}
+
+export class Recovery {
+  /** By incarnation, then bucket. */
+  readonly #held = new Map<string, ReadonlyMap<number, Position>>()
+  /** Monotonic ms; null: nobody is recovering. */
+  #since: number | null = null
+  /** Who may have more and is not back. */
+  awaited: readonly Member[] = []
+  /** When each of them was last known to have read more of its log, monotonic ms. */
+  readonly #readingAt = new Map<string, number>()
+
+  /** A process says how far its copies are. */
+  note(incarnation: string, positions: readonly Position[]): void {
+    if (this.#held.has(incarnation)) return
+    this.#held.set(incarnation, new Map(positions.map((position) => [position.bucket, position])))
+  }
+
+  /** A member that is not back has come further with its log. */
+  noteReading(id: string, now: number): void {
+    this.#readingAt.set(id, now)
+  }
+
+  /** Somebody is back, and it is not decided yet. One that died meanwhile is not waited for. */
+  isOpen(map: ClusterMap, isHeard: (member: Member) => boolean): boolean {
+    const isOpen = map.members.some((member) => member?.isRecovering && isHeard(member))
+    if (!isOpen) {
+      this.#since = null
+      this.awaited = []
+      this.#held.clear()
+    }
+    return isOpen
+  }
+
+  /** Null: some may still come. */
+  decide(map: ClusterMap, isHeard: (member: Member) => boolean, now: number): MapEntry | null {
+    this.#since ??= now
+    const isBack = (member: Member | null): member is Member =>
+      member?.isRecovering === true && isHeard(member) && this.#held.has(member.incarnation)
+    const back = map.members.filter(isBack)
+    const heirs = new Map<number, number[]>(back.map(({slot}) => [slot, []]))
+    const behind = new Map<number, number[]>(back.map(({slot}) => [slot, []]))
+    const missing = new Set<number>()
+    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
+      const copies = map.copies(bucket)
+      const candidates = copies.filter((slot) => heirs.has(slot))
+      if (candidates.length === 0) continue
+      for (const slot of copies) if (!heirs.has(slot)) missing.add(slot)
+      const heir = this.#furthest(map, bucket, candidates)
+      heirs.get(heir)!.push(bucket)
+      for (const slot of candidates) if (this.#isBehind(map, bucket, slot, heir)) behind.get(slot)!.push(bucket)
+    }
+    this.awaited = [...missing].map((slot) => map.members[slot]!)
+    if (back.length === 0 || (missing.size > 0 && this.#isWorthWaiting(map, now - this.#since, now))) return null
+    const nodes = back.map(({id: node, incarnation}) => ({node, incarnation}))
+    const linesOf = (buckets: ReadonlyMap<number, readonly number[]>): {node: string; buckets: string}[] =>
+      back.map(({id: node, slot}) => ({node, buckets: formatBuckets(buckets.get(slot)!)}))
+    const less = map.level >= LEVEL_BEHIND && map.syncMode !== 'always' ? {behind: linesOf(behind)} : {}
+    return {type: 'recovered', revision: map.revision, nodes, masters: linesOf(heirs), ...less}
+  }
+
+  #isWorthWaiting({syncMode}: ClusterMap, waitedMs: number, now: number): boolean {
+    if (syncMode === 'always') return waitedMs < RETURN_ALWAYS_MS
+    const isReading = ({id}: Member): boolean =>
+      now - (this.#readingAt.get(id) ?? Number.NEGATIVE_INFINITY) < RETURN_READING_MS
+    return waitedMs < RETURN_EVERYSEC_MS || this.awaited.some(isReading)
+  }
+
+  #placeOf(map: ClusterMap, bucket: number, slot: number): Position | undefined {
+    return this.#held.get(map.members[slot]!.incarnation)?.get(bucket)
+  }
+
+  #isBehind(map: ClusterMap, bucket: number, slot: number, heir: number): boolean {
+    return isFurther(this.#placeOf(map, bucket, heir), this.#placeOf(map, bucket, slot))
+  }
+
+  /** Of equals the first: the master that was. */
+  #furthest(map: ClusterMap, bucket: number, slots: readonly number[]): number {
+    const place = (slot: number): Position | undefined => this.#placeOf(map, bucket, slot)
+    const isBetter = (a: number, b: number): boolean =>
+      map.plants.has('older-copy-serves') ? isFurther(place(b), place(a)) : isFurther(place(a), place(b))
+    return slots.reduce((best, slot) => (isBetter(slot, best) ? slot : best))
+  }
+}
+
+function isFurther(a: Position | undefined, b: Position | undefined): boolean {
+  if (!a || !b) return a !== undefined
+  return a.positionEpoch === b.positionEpoch ? a.seq > b.seq : a.positionEpoch > b.positionEpoch
+}

@@ -1,0 +1,51 @@
+/**
+ * The way out when the disks of most voters are gone for good (`kv cluster recover`): a person decides that the members that are left go on without the others.
+ * Nobody can agree on that. So one survivor is told it, the one whose log is furthest, and all that its log has counts as agreed on:
+ *
+ *   its log ........ | config: it votes alone, the other survivors learn | `given-up` |     --> it elects itself; the others follow, ask to be let in, get a vote
+ *
+ * The two entries come to it as if from a leader of a much later term, in one message: so Raft's own rules hold, they are written down in one step, and no lost
+ * voter can have voted or led in that term. Every other survivor's log is a part of this one, or ends with what was never agreed on (Ongaro, 3.6.3), and is replaced.
+ */
+import {levelOf} from '../../../base/feature-level.ts'
+import {RAFT_TERM_LEAP} from '../../../constants.ts'
+import {ClusterMap} from '../map/cluster-map.ts'
+import {parseEntry} from '../map/entry.ts'
+import type {Cluster} from '../cluster.ts'
+import type {MapEntry} from '../map/entry.ts'
+
+/** The leader of that message; no node id. */
+const OPERATOR = 'operator'
+
+/** The map with all that the log of this node has, agreed on or not. */
+export function furthestMap({map, raft, self}: Cluster): ClusterMap {
+  const copy = ClusterMap.fromSnapshot(map.toSnapshot())
+  for (const {kind, data} of raft.tail.open) {
+    const change = kind === 'data' ? parseEntry(data, levelOf(self.incarnation)) : null
+    if (change) copy.apply(change)
+  }
+  return copy
+}
+
+/** This node and the others that are left go on without the given-up ones. Returns why not, or null: it is under way. */
+export function goOnWithout(cluster: Cluster, entry: Extract<MapEntry, {type: 'given-up'}>): string | null {
+  const {raft, links, self, now} = cluster
+  const isThere = (id: string): boolean => id === self.id || links.connectedTo(id) !== null
+  if (raft.leader !== null) return 'the cluster has a leader, and needs no recovery'
+  const {voters} = raft.config
+  if (voters.filter(isThere).length * 2 > voters.length) return 'more than half of the voters are there, and will agree'
+  const answering = entry.nodes.find(isThere)
+  if (answering !== undefined) return `node ${answering} is there, and cannot be given up`
+  const map = furthestMap(cluster)
+  if (map.member(self.id) === null) return 'this node is not a member of the cluster'
+  const {error} = map.apply(entry)
+  if (error !== null) return error
+  const learners = map.members.flatMap((member) => (member && member.id !== self.id ? [member.id] : []))
+  const term = raft.term + RAFT_TERM_LEAP
+  const index = raft.lastIndex + 1
+  const config = {index, term, kind: 'config', data: JSON.stringify({voters: [self.id], learners})} as const
+  const entries = [config, {index: index + 1, term, kind: 'data', data: JSON.stringify(entry)} as const]
+  const place = {round: 0, prevIndex: raft.lastIndex, prevTerm: raft.tail.term, commit: index + 1}
+  raft.step(OPERATOR, {type: 'append', term, ...place, entries}, now)
+  return null
+}

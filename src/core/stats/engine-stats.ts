@@ -1,0 +1,58 @@
+/** Counters for INFO and metrics. They only grow, until CONFIG RESETSTAT sets them to zero as it does in Redis. */
+import type {HostFacts} from '../host.ts'
+
+/** Of what the process counts, the part that CONFIG RESETSTAT resets: it goes on counting, so what there was is subtracted. */
+type HostCounter =
+  | 'connectionsReceived'
+  | 'connectionsRejected'
+  | 'connectionsTooSlow'
+  | 'bytesIn'
+  | 'bytesOut'
+  | 'loopCycles'
+  | 'loopBusyUs'
+
+const ERR = 'ERR'
+/** Scripts can make up codes. */
+const CODES_MAX = 128
+const CODE_CHARS_MAX = 32
+
+export class EngineStats {
+  /** Since the start, whatever was reset. */
+  commandsEver = 0
+  #commandsBefore = 0
+  keyspaceHits = 0
+  keyspaceMisses = 0
+  errorReplies = 0
+  /** Errors by their first word. All are the engine's own, so there are few. */
+  readonly errors = new Map<string, number>()
+  /** The most memory that keys and values took at a tick, bytes: not reset. */
+  usedBytesPeak = 0
+  #before: HostFacts | null = null
+
+  get commandsProcessed(): number {
+    return this.commandsEver - this.#commandsBefore
+  }
+
+  /** `text`: the error as the client gets it, without the `-`. */
+  countError(text: string): void {
+    const end = text.indexOf(' ')
+    const word = end < 0 || end > CODE_CHARS_MAX ? ERR : text.slice(0, end)
+    const code = this.errors.has(word) || (this.errors.size < CODES_MAX && /^\w+$/.test(word)) ? word : ERR
+    this.errors.set(code, (this.errors.get(code) ?? 0) + 1)
+    this.errorReplies++
+  }
+
+  /** What the process has counted since the last reset. */
+  since(facts: HostFacts, name: HostCounter): number {
+    return facts[name] - (this.#before?.[name] ?? 0)
+  }
+
+  reset(facts: HostFacts): void {
+    this.#commandsBefore = this.commandsEver
+    this.keyspaceHits = 0
+    this.keyspaceMisses = 0
+    this.errorReplies = 0
+    this.errors.clear()
+    this.#before = facts
+  }
+}

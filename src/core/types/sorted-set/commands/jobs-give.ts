@@ -1,0 +1,85 @@
+/** What several sorted sets have together is made as a set of its own, in steps, and given to the client. */
+import {NO_EXPIRY} from '../../../../record/codec.ts'
+import {LongReply} from '../../../command/long-reply.ts'
+import {beginMembers, replyMember} from './access.ts'
+import {Result} from './result.ts'
+import type {Context} from '../../../command/context.ts'
+import type {Job} from '../../../waiting/parking.ts'
+import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
+import type {Source} from './sources.ts'
+
+/** Members that are given between two looks at the budget. */
+const PORTION = 100
+
+abstract class ResultJob implements Job {
+  readonly bucket: number
+  readonly isReadOnly = true
+  isDone = false
+  protected readonly result: Result
+  protected readonly long: LongReply
+
+  constructor(c: Context, source: Source) {
+    this.bucket = c.bucket
+    this.result = new Result(c, 1, source, NO_EXPIRY)
+    this.long = new LongReply(c.session.proto)
+  }
+
+  /** Forms the reply; returns what is left of the budget, and sets `isDone`. */
+  protected abstract give(budget: number): number
+
+  step(budget: number): number {
+    let left = this.result.fill(budget)
+    if (this.result.isFilled) left = this.give(left)
+    if (this.isDone) this.result.drop()
+    return left
+  }
+
+  reply(out: ReplyWriter): void {
+    this.long.give(out)
+  }
+
+  pieces(): readonly Buffer[] | null {
+    return this.long.pieces
+  }
+
+  cancel(): void {
+    this.result.drop()
+  }
+}
+
+export class CardinalityJob extends ResultJob {
+  protected give(budget: number): number {
+    this.isDone = true
+    const {count} = this.result
+    this.long.begin((out) => out.integer(count))
+    return budget
+  }
+}
+
+export class GiveJob extends ResultJob {
+  readonly #hasScores: boolean
+  #given = 0
+
+  constructor(c: Context, source: Source, hasScores: boolean) {
+    super(c, source)
+    this.#hasScores = hasScores
+  }
+
+  protected give(budget: number): number {
+    const {count, keyspace, node} = this.result
+    let left = budget
+    do {
+      const portion = Math.min(PORTION, count - this.#given)
+      keyspace.types.sortedSets.walk(node, this.#given, portion, 1, (bytes, off, len, score) => {
+        replyMember(this.long.out, bytes, off, len, score, this.#hasScores)
+      })
+      this.long.flush()
+      this.#given += portion
+      left -= portion
+    } while (this.#given < count && left > 0)
+    if (this.#given < count) return left
+    this.isDone = true
+    this.long.begin((out) => beginMembers(out, count, this.#hasScores))
+    return left
+  }
+}

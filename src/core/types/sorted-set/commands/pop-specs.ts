@@ -1,0 +1,76 @@
+/** How the commands that take members out of the first of several sorted sets are called and documented, those that wait among them. */
+import {KEY, spec} from './spec.ts'
+import type {ArgumentSpec, CommandFlag, CommandSpec, KeyFlag, KeySpec} from '../../../command/command.ts'
+
+const KEYS: ArgumentSpec = {...KEY, multiple: true}
+const COUNT_OF_KEYS: ArgumentSpec = {name: 'numkeys', type: 'integer'}
+const TIMEOUT: ArgumentSpec = {name: 'timeout', type: 'double'}
+const WHERE: ArgumentSpec = {
+  name: 'where',
+  type: 'oneof',
+  args: [
+    {name: 'min', type: 'pure-token', token: 'MIN'},
+    {name: 'max', type: 'pure-token', token: 'MAX'},
+  ],
+}
+const COUNT: ArgumentSpec = {name: 'count', type: 'integer', token: 'COUNT', optional: true}
+const TAKE: readonly KeyFlag[] = ['RW', 'access', 'delete']
+const WAIT: readonly CommandFlag[] = ['write', 'noscript', 'blocking', 'fast']
+const COST = 'O(K)+O(M*log(N)) for K keys, and M members taken of N.'
+
+function popSpec(
+  name: string,
+  arity: number,
+  flags: readonly CommandFlag[],
+  keys: Omit<KeySpec, 'flags' | 'step'>,
+  since: string,
+  summary: string,
+  args: readonly ArgumentSpec[],
+): CommandSpec {
+  return {
+    ...spec(name, arity, flags, [], since, summary, [], {complexity: COST}),
+    keys: {...keys, step: 1, flags: TAKE},
+    args,
+  }
+}
+
+const ALL_BUT_LAST = {first: 1, last: -2}
+
+export const POP_SPECS: readonly CommandSpec[] = [
+  popSpec(
+    'zmpop',
+    -4,
+    ['write', 'movablekeys'],
+    {first: 2, last: 2, countAt: 1},
+    '7.0.0',
+    'Takes members out of the first key that has some.',
+    [COUNT_OF_KEYS, KEYS, WHERE, COUNT],
+  ),
+  popSpec(
+    'bzpopmin',
+    -3,
+    WAIT,
+    ALL_BUT_LAST,
+    '5.0.0',
+    'Takes the member with the lowest score out of the first key that has some, and waits for it if need be.',
+    [KEYS, TIMEOUT],
+  ),
+  popSpec(
+    'bzpopmax',
+    -3,
+    WAIT,
+    ALL_BUT_LAST,
+    '5.0.0',
+    'Takes the member with the highest score out of the first key that has some, and waits for it if need be.',
+    [KEYS, TIMEOUT],
+  ),
+  popSpec(
+    'bzmpop',
+    -5,
+    ['write', 'blocking', 'movablekeys'],
+    {first: 3, last: 3, countAt: 2},
+    '7.0.0',
+    'As ZMPOP, and waits for members if need be.',
+    [TIMEOUT, COUNT_OF_KEYS, KEYS, WHERE, COUNT],
+  ),
+]

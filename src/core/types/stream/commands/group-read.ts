@@ -1,0 +1,115 @@
+/**
+ * What XREADGROUP gives one consumer of one stream: entries that its group was not given yet, or once more those that are pending of it.
+ *
+ * Each entry that is given is a change, and all of them come true at once: so no more than GIVEN_MAX are given, whatever COUNT says. The next call has the rest.
+ */
+import {consumerArgument, openStream, setConsumer, setGroup, setPending} from './access.ts'
+import {EntryWalk, beginScratch, giveScratch, replyEntryAt, scratch} from './entries.ts'
+import {ID_MAX, readId, replyId} from '../id.ts'
+import {NOT_KNOWN} from '../part-value.ts'
+import {readUpTo} from './stream-facts.ts'
+import {CONSUMER_PENDING_ID_AT, PartName} from '../part-name.ts'
+import type {Context} from '../../../command/context.ts'
+import type {Id} from '../id.ts'
+import type {Consumer, Group, Pending} from '../part-value.ts'
+import type {ReadOptions, StreamPosition} from './read-options.ts'
+
+export const GIVEN_MAX = 1000
+
+/** Null if the error is written; false: there is nothing for the consumer now. `begin` is told how many entries follow. */
+export function giveToConsumer(
+  c: Context,
+  options: ReadOptions,
+  {key, after}: StreamPosition,
+  begin: (entries: number) => void,
+): boolean | null {
+  if (!openStream(c, key)) return null
+  const {streams} = c.types
+  const group = streams.groups.group(c.node, c.copy(options.group))!
+  const isNew = after === null || after === ID_MAX
+  const hasSome = !isNew || streams.topId(c.node) > group.lastId
+  // Who waits is looked at again after each change: that must not be one.
+  if (!hasSome && c.engine.blocking.isRetrying) return false
+  const consumer = consumerArgument(c, key, group.number, options.group + 1)
+  if (consumer === null) return null
+  consumer.seen = c.now
+  beginScratch(c.out)
+  const count = Math.min(options.count, GIVEN_MAX)
+  const given = !hasSome
+    ? 0
+    : isNew
+      ? giveNew(c, key, group, consumer, {...options, count})
+      : giveAgain(c, key, group, consumer, after, count)
+  setConsumer(c, key, group.number, consumer)
+  if (!hasSome) return false
+  begin(given)
+  giveScratch(c.out)
+  return true
+}
+
+function giveNew(
+  c: Context,
+  key: number,
+  group: Group,
+  consumer: Consumer,
+  {count, isWithoutAck}: Pick<ReadOptions, 'count' | 'isWithoutAck'>,
+): number {
+  const ids: Id[] = []
+  const walk = new EntryWalk(c.types.streams, {first: group.lastId + 1n, last: ID_MAX, count, isReverse: false}, ids)
+  walk.step(c.node, scratch, 2 * GIVEN_MAX)
+  countRead(c, group, ids)
+  setGroup(c, key, group)
+  if (isWithoutAck) return ids.length
+  consumer.active = c.now
+  for (const id of ids) {
+    setPending(c, key, group.number, {id, consumer: consumer.number, time: c.now, deliveries: 1n})
+  }
+  return ids.length
+}
+
+/** The group is given these entries: that moves its position and its count. */
+function countRead(c: Context, group: Group, ids: readonly Id[]): void {
+  const {streams} = c.types
+  const firstId = streams.firstId(c.node)
+  const deletedId = streams.parts.head.deletedId(c.node)
+  for (const id of ids) {
+    const isCounted = group.entriesRead !== NOT_KNOWN && group.lastId >= firstId
+    const hasGap = deletedId !== 0n && group.lastId <= deletedId
+    if (isCounted && !hasGap) group.entriesRead++
+    else group.entriesRead = readUpTo(streams, c.node, id)
+    group.lastId = id
+  }
+}
+
+function giveAgain(c: Context, key: number, group: Group, consumer: Consumer, after: Id, count: number): number {
+  const pending = pendingBehind(c, group.number, consumer.number, after, count)
+  const {cursor} = c.types.streams
+  const name = new PartName()
+  const changed: Pending[] = []
+  for (const one of pending) {
+    if (cursor.seek(c.node, name.entry(one.id)) && cursor.at.isAt(name)) {
+      replyEntryAt(scratch, cursor, name)
+      changed.push({...one, time: c.now, deliveries: one.deliveries + 1n})
+      continue
+    }
+    scratch.array(2)
+    replyId(scratch, one.id)
+    scratch.nullArray()
+  }
+  for (const one of changed) setPending(c, key, group.number, one)
+  return pending.length
+}
+
+/** What is pending of a consumer behind an id. */
+function pendingBehind(c: Context, group: number, consumer: number, after: Id, count: number): Pending[] {
+  const {cursor} = c.types.streams
+  const name = new PartName()
+  const end = new PartName().allOfConsumer(group, consumer + 1)
+  const ids: Id[] = []
+  let isThere = cursor.seek(c.node, name.pendingOf(group, consumer, after + 1n))
+  for (; isThere && ids.length < count && cursor.at.compare(end) < 0; isThere = cursor.forward()) {
+    cursor.at.readName(name)
+    ids.push(readId(name.bytes, CONSUMER_PENDING_ID_AT))
+  }
+  return ids.map((id) => c.types.streams.pending(c.node, group, id)!)
+}

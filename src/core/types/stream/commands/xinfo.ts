@@ -1,0 +1,99 @@
+/** XINFO: what there is of a stream, its groups and their consumers. */
+import {ERR_NOT_INTEGER, ERR_NO_SUCH_KEY} from '../../../command/context.ts'
+import {noGroup, openStreamToRead, wrongSubcommand} from './access.ts'
+import {replyEntryAt} from './entries.ts'
+import {replyId} from '../id.ts'
+import {StreamInfoJob} from './jobs-info.ts'
+import {PartName} from '../part-name.ts'
+import {replyCount, replyLag, replyStream} from './stream-facts.ts'
+import type {Context} from '../../../command/context.ts'
+
+const KEY = 2
+/** Entries of each kind that FULL shows, if nothing is said. */
+const COUNT_DEFAULT = 10
+
+/** Opens the stream; false if the error is written. */
+function open(c: Context): boolean {
+  if (!openStreamToRead(c, KEY)) return false
+  if (c.node === 0) c.fail(ERR_NO_SUCH_KEY)
+  return c.node !== 0
+}
+
+export function stream(c: Context): void {
+  if (!open(c)) return
+  if (c.argc === 3) return brief(c)
+  if ((c.argc !== 4 && c.argc !== 6) || !c.is(3, 'FULL') || (c.argc === 6 && !c.is(4, 'COUNT'))) {
+    return wrongSubcommand(c)
+  }
+  const wanted = c.argc === 6 ? c.int64(5) : BigInt(COUNT_DEFAULT)
+  if (wanted === null) return c.fail(ERR_NOT_INTEGER)
+  const count = wanted < 0n ? COUNT_DEFAULT : wanted === 0n ? Infinity : Number(wanted)
+  c.engine.startJob(c, new StreamInfoJob(c, count))
+}
+
+function brief(c: Context): void {
+  const {out} = c
+  const {streams} = c.types
+  const {cursor} = streams
+  const name = new PartName()
+  const hasEntries = streams.parts.head.entries(c.node) > 0
+  out.map(10)
+  replyStream(out, streams, c.node)
+  out.bulkString('groups')
+  out.integer(streams.groups.groups(c.node).length)
+  for (const which of ['first-entry', 'last-entry']) {
+    out.bulkString(which)
+    if (!hasEntries) {
+      out.null()
+      continue
+    }
+    if (which === 'first-entry') cursor.seek(c.node, name.entry(0n))
+    else cursor.seekBefore(c.node, name.groups())
+    cursor.at.readName(name)
+    replyEntryAt(out, cursor, name)
+  }
+}
+
+export function groups(c: Context): void {
+  if (!open(c)) return
+  const {out} = c
+  const {streams} = c.types
+  const all = streams.groups.groups(c.node)
+  out.array(all.length)
+  for (const group of all) {
+    out.map(6)
+    out.bulkString('name')
+    out.bulkBuffer(group.name)
+    out.bulkString('consumers')
+    out.integer(streams.groups.consumers(c.node, group.number).length)
+    out.bulkString('pending')
+    out.integer(streams.groups.countPending(c.node, group.number))
+    out.bulkString('last-delivered-id')
+    replyId(out, group.lastId)
+    out.bulkString('entries-read')
+    replyCount(out, group.entriesRead)
+    out.bulkString('lag')
+    replyLag(out, streams, c.node, group)
+  }
+}
+
+export function consumers(c: Context): void {
+  if (!open(c)) return
+  const {out} = c
+  const found = c.types.streams.groups
+  const group = found.group(c.node, c.copy(3))
+  if (group === null) return noGroup(c, "No such consumer group '$group' for key name '$key'", KEY, 3)
+  const all = found.consumers(c.node, group.number)
+  out.array(all.length)
+  for (const {number, name, seen, active} of all) {
+    out.map(4)
+    out.bulkString('name')
+    out.bulkBuffer(name)
+    out.bulkString('pending')
+    out.integer(found.countPending(c.node, group.number, number))
+    out.bulkString('idle')
+    out.integer(Math.max(0, c.now - seen))
+    out.bulkString('inactive')
+    out.integer(active < 0 ? -1 : c.now - active)
+  }
+}

@@ -1,0 +1,308 @@
+/**
+ * Requests that wait, in the order they came, and the jobs they wait for.
+ *
+ * A job is a command too long for one turn of the loop (copying a map of a million fields): it runs in steps, and meanwhile the keys of its command are
+ * parked, so that no client sees a half-done change. A request for a parked key is not executed; its session waits and is woken when the job ends. Expiry and
+ * eviction leave a parked key alone. A whole bucket is parked while it changes its master.
+ *
+ * The records of a job are one group with consecutive seqs (record-feed.ts). While a job writes them, other changes of its bucket wait too; reads do not.
+ *
+ * A job ends with the mastership under which it began. A node that loses the bucket gives the job up: nothing of it was applied, so its client can be sent
+ * on.
+ */
+import {BUCKET_COUNT} from '../../constants.ts'
+import {IS_READ_ONLY, IS_WRITE} from '../command/command.ts'
+import type {ReplyWriter} from '../../resp/reply-writer.ts'
+import type {Request} from '../../resp/request-decoder.ts'
+import type {Command} from '../command/command.ts'
+import type {Effects} from '../changes/effects.ts'
+import type {Host} from '../host.ts'
+import type {Session} from '../session.ts'
+
+/** So many of the oldest jobs take turns: a short one need not wait for a long one, and few replies are built at once. */
+const JOBS_AT_ONCE = 4
+/** A job of a script does so many nodes of work between two looks at that one's budget, each for so many steps. */
+const SCRIPT_JOB_BUDGET = 1000
+const STEPS_PER_NODE = 20
+
+export interface Job {
+  /** The bucket of its keys, or -1. */
+  readonly bucket: number
+  /** It only reads: if the client leaves, nobody needs it. */
+  readonly isReadOnly: boolean
+  /** It reads keys that its command does not name: all keys of the bucket are parked. */
+  readonly holdsBucket?: boolean
+  readonly isDone: boolean
+  /** It waits for other nodes: it keeps its keys, and is not stepped. */
+  readonly isIdle?: boolean
+  /** Does about `budget` nodes of work, at least something; returns what is left of the budget. Not called when it is done. */
+  step(budget: number): number
+  /** Writes the reply, when it is done. */
+  reply(out: ReplyWriter): void
+  /** A reply too large for `reply`, in pieces; empty if it is not. Null: too large for any client, who loses the connection. */
+  pieces(): readonly Buffer[] | null
+  /** It is given up, and has done nothing: lets go of what it has built. It is not stepped again. Absent: there is nothing. */
+  cancel?(): void
+  /** Called when it is done or given up. True: it sees to its reply, now or later. */
+  answersItself?(): boolean
+}
+
+/** Runs a job of a script to its end, or gives it up when `spend` throws. */
+export function finishJob(job: Job, spend: (steps: number) => void): void {
+  try {
+    while (!job.isDone) spend(Math.ceil((SCRIPT_JOB_BUDGET - job.step(SCRIPT_JOB_BUDGET)) * STEPS_PER_NODE))
+  } finally {
+    if (!job.isDone) job.cancel?.()
+  }
+}
+
+interface Running {
+  /** Null if the client left. */
+  session: Session | null
+  readonly job: Job
+  /** Hashes of its keys: two keys with one hash wait for each other, which does no harm. */
+  readonly keys: ReadonlySet<number>
+  /** The long change of its bucket is its own. */
+  isRecording: boolean
+  /** It was given up. */
+  isVoid: boolean
+}
+
+export class Parking {
+  readonly #host: Host
+  readonly #effects: Effects
+  /** Reasons to wait in each bucket: those of `#parked`, and jobs. */
+  readonly #holds = new Int32Array(BUCKET_COUNT)
+  #holdCount = 0
+  readonly #parked = new Uint8Array(BUCKET_COUNT)
+  readonly #waiting = new Map<number, Session[]>()
+  readonly #paused: Session[] = []
+  #jobs: Running[] = []
+  #turn = 0
+  /** Called before a job's reply is written. */
+  onAnswer: (job: Job) => void = () => undefined
+  /** Called when the reply of a job with a bucket was given to the host. */
+  onReply: (bucket: number, bytes: number) => void = () => undefined
+  /** Called when a job has let go of its keys. */
+  onEnd: () => void = () => undefined
+  /** Answers the client of a job that was given up; nothing of it was done. */
+  sendOn: (session: Session, bucket: number) => void = () => undefined
+
+  constructor(host: Host, effects: Effects) {
+    this.#host = host
+    this.#effects = effects
+  }
+
+  /** The whole bucket is parked. */
+  isParked(bucket: number): boolean {
+    return this.#parked[bucket] !== 0
+  }
+
+  /** Neither the bucket nor any of its keys is parked. */
+  isFree(bucket: number): boolean {
+    return this.#holds[bucket] === 0
+  }
+
+  /** Some bucket that is not free, or -1. */
+  get heldBucket(): number {
+    return this.#holdCount === 0 ? -1 : this.#holds.findIndex((count) => count > 0)
+  }
+
+  /** True if the request, whose keys lie in this bucket, cannot be executed now. */
+  mustWait(bucket: number, command: Command, request: Request): boolean {
+    if (this.isFree(bucket)) return false
+    if (this.isParked(bucket) || command.spec.formsKeys) return true
+    // FLUSHDB changes all keys.
+    if (command.firstKey === 0) return (command.bits & IS_WRITE) !== 0
+    if ((command.bits & IS_READ_ONLY) === 0 && this.#effects.isBusy(bucket)) return true
+    return this.keysOf(command, request).some((hash) => this.#isKeyParked(bucket, hash))
+  }
+
+  /** True if this key of the bucket must stay as it is for now. */
+  protects(bucket: number, node: number): boolean {
+    if (this.isFree(bucket)) return false
+    const effects = this.#effects
+    return this.isParked(bucket) || effects.isBusy(bucket) || this.#isKeyParked(bucket, effects.keyspace.hashOf(node))
+  }
+
+  #isKeyParked(bucket: number, hash: number): boolean {
+    return this.#jobs.some(({job, keys}) => job.bucket === bucket && (job.holdsBucket || keys.has(hash)))
+  }
+
+  /** Hashes of the request's keys. */
+  keysOf(command: Command, request: Request): number[] {
+    const hashes: number[] = []
+    const last = command.lastKeyOf(request)
+    for (let i = command.firstKeyOf(request); i > 0 && i <= last; i = command.nextKey(i, last)) {
+      hashes.push(this.#effects.keyspace.hash(request.buf, request.off[i]!, request.len[i]!))
+    }
+    return hashes
+  }
+
+  get hasJobs(): boolean {
+    return this.#jobs.length > 0
+  }
+
+  /** A job can take a step now. */
+  get hasWork(): boolean {
+    return this.#jobs.some(canStep)
+  }
+
+  /** A job of this bucket is under way. */
+  hasJob(bucket: number): boolean {
+    return this.#holds[bucket]! > this.#parked[bucket]!
+  }
+
+  /** Sessions whose request waits. */
+  get waitingCount(): number {
+    let count = this.#paused.length + this.#jobs.length
+    for (const sessions of this.#waiting.values()) count += sessions.length
+    return count
+  }
+
+  park(bucket: number): void {
+    this.#parked[bucket]!++
+    this.#hold(bucket)
+  }
+
+  unpark(bucket: number): void {
+    this.#parked[bucket]!--
+    this.#release(bucket)
+  }
+
+  #hold(bucket: number): void {
+    this.#holds[bucket]!++
+    this.#holdCount++
+  }
+
+  #release(bucket: number): void {
+    this.#holds[bucket]!--
+    this.#holdCount--
+    if (!this.isParked(bucket)) this.wake(bucket)
+  }
+
+  /** Those who wait for the bucket try again, though it is still parked. */
+  wake(bucket: number): void {
+    const sessions = this.#waiting.get(bucket)
+    if (!sessions) return
+    this.#waiting.delete(bucket)
+    for (const session of sessions) this.#host.wake(session)
+  }
+
+  wait(session: Session, bucket: number): void {
+    const sessions = this.#waiting.get(bucket)
+    if (sessions) sessions.push(session)
+    else this.#waiting.set(bucket, [session])
+  }
+
+  waitForUnpause(session: Session): void {
+    this.#paused.push(session)
+  }
+
+  wakePaused(): void {
+    for (const session of this.#paused.splice(0)) this.#host.wake(session)
+  }
+
+  /** The session waits for the job's reply. `keys`: as `keysOf` gives them. */
+  start(session: Session, job: Job, keys: readonly number[]): void {
+    if (job.bucket >= 0) this.#hold(job.bucket)
+    const isRecording = this.#meetsLongChange(job) && !this.#recorderOf(job.bucket)
+    this.#jobs.push({session, job, keys: new Set(keys), isRecording, isVoid: false})
+  }
+
+  #recorderOf(bucket: number): Running | undefined {
+    return this.#jobs.find(({job, isRecording, isVoid}) => isRecording && !isVoid && job.bucket === bucket)
+  }
+
+  #meetsLongChange(job: Job): boolean {
+    return !job.isReadOnly && this.#effects.isBusy(job.bucket)
+  }
+
+  /**
+   * Others change the bucket from now on, whether it is parked or not: its jobs, which count on it, are given up. Their clients are answered later, since the
+   * caller may be in the middle of something.
+   */
+  abandon(bucket: number): void {
+    for (const running of this.#jobs) {
+      if (running.job.bucket !== bucket || running.isVoid) continue
+      running.isVoid = true
+      running.job.cancel?.()
+      this.#host.requestWork()
+    }
+  }
+
+  /** Steps jobs; returns what is left of the budget. */
+  work(budget: number): number {
+    let left = budget
+    while (left > 0) {
+      if (!this.hasWork) return left
+      const running = this.#next()
+      if (!running.isVoid) {
+        left = running.job.step(left)
+        running.isRecording = this.#meetsLongChange(running.job)
+      }
+      if (running.isVoid || running.job.isDone) this.#end(running)
+    }
+    return 0
+  }
+
+  /** A job that would change a bucket while another one writes its records gives its turn to that one. */
+  #next(): Running {
+    const oldest: Running[] = []
+    for (const one of this.#jobs) if (canStep(one) && oldest.push(one) === JOBS_AT_ONCE) break
+    const running = oldest[this.#turn++ % oldest.length]!
+    if (running.isVoid || !this.#meetsLongChange(running.job)) return running
+    return this.#recorderOf(running.job.bucket)!
+  }
+
+  /** The session is gone. */
+  forget(session: Session): void {
+    for (const running of this.#jobs.filter((candidate) => candidate.session === session)) {
+      running.session = null
+      if (!running.job.isReadOnly) continue
+      if (!running.isVoid) running.job.cancel?.()
+      this.#end(running)
+    }
+    for (const sessions of this.#waiting.values()) removeFrom(sessions, session)
+    removeFrom(this.#paused, session)
+  }
+
+  #end(running: Running): void {
+    this.#jobs = this.#jobs.filter((other) => other !== running)
+    const {session, job, isVoid} = running
+    if (session && !job.answersItself?.()) {
+      if (isVoid) this.sendOn(session, job.bucket)
+      else this.#answer(session, job)
+    }
+    if (job.bucket < 0) return
+    this.onEnd()
+    this.#release(job.bucket)
+  }
+
+  #answer(session: Session, job: Job): void {
+    const pieces = job.pieces()
+    this.onAnswer(job)
+    if (pieces === null) this.#host.close(session)
+    else if (pieces.length === 0) this.#host.complete(session, (out) => this.#reply(job, out))
+    else {
+      const bytes = session.isAnswerMuted ? 0 : pieces.reduce((sum, {length}) => sum + length, 0)
+      this.#host.completeWith(session, pieces)
+      if (job.bucket >= 0) this.onReply(job.bucket, bytes)
+    }
+  }
+
+  #reply(job: Job, out: ReplyWriter): void {
+    const start = out.pos
+    job.reply(out)
+    if (job.bucket >= 0) this.onReply(job.bucket, out.pos - start)
+  }
+}
+
+function canStep({job, isVoid}: Running): boolean {
+  return isVoid || !job.isIdle
+}
+
+function removeFrom(sessions: Session[], session: Session): void {
+  const index = sessions.indexOf(session)
+  if (index >= 0) sessions.splice(index, 1)
+}

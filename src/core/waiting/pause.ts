@@ -1,0 +1,99 @@
+/**
+ * Which commands must wait, and why. Two reasons that do not know of each other:
+ *
+ *   CLIENT PAUSE    data commands, or only writes and messages, until a time; a second pause can only make it longer and stricter
+ *   hold            writes, while a node that stops saves its data; no client can end it
+ *
+ * Meanwhile the data stands still: nothing expires (it is hidden) and nothing is evicted.
+ * When the save is done, what still waits is refused: by then a write would be lost, and the client is better told.
+ */
+import {IS_ADMIN, IS_READ_ONLY, IS_WRITE, MAY_REPLICATE, RUNS_SCRIPT} from '../command/command.ts'
+import type {Command} from '../command/command.ts'
+import type {Session} from '../session.ts'
+
+export const RUN = 0
+export const WAIT = 1
+export const REFUSE = 2
+
+export class Pause {
+  /** False: nothing waits. The only thing that the hot path asks. */
+  isOn = false
+  /** Unix ms until which clients asked for a pause; 0 = they did not. */
+  #until = 0
+  #isForWritesOnly = false
+  #isHeld = false
+  #isRefusing = false
+
+  /** CLIENT PAUSE until this time, Unix ms. */
+  begin(until: number, isForWritesOnly: boolean): void {
+    this.#isForWritesOnly = isForWritesOnly && (this.#until === 0 || this.#isForWritesOnly)
+    this.#until = Math.max(this.#until, until)
+    this.#update()
+  }
+
+  /** CLIENT UNPAUSE. */
+  end(): void {
+    this.#until = 0
+    this.#update()
+  }
+
+  /** Ends the pause if its time has come; true if it did. */
+  tick(now: number): boolean {
+    if (this.#until === 0 || now < this.#until) return false
+    this.end()
+    return true
+  }
+
+  /** Unix time was set forward by so many ms: a pause lasts as long as was asked for. */
+  clockSet(stepMs: number): void {
+    if (this.#until !== 0) this.#until += stepMs
+  }
+
+  hold(): void {
+    this.#isHeld = true
+    this.#update()
+  }
+
+  release(): void {
+    this.#isHeld = false
+    this.#update()
+  }
+
+  /** The node is about to be gone: no command waits any more. */
+  refuse(): void {
+    this.#isRefusing = true
+    this.#until = 0
+    this.#update()
+  }
+
+  /** What is to be done with this command of this session. */
+  verdict(command: Command, session: Session): typeof RUN | typeof WAIT | typeof REFUSE {
+    if (session.inTransaction && command.spec.name !== 'exec') return RUN
+    const isExec = command.spec.name === 'exec'
+    const bits = isExec ? queuedBits(session) : bitsOf(command)
+    if ((bits & IS_ADMIN) !== 0 && command.firstKey === 0) return RUN
+    if ((bits & IS_WRITE) !== 0) {
+      if (this.#isRefusing) return REFUSE
+      return WAIT
+    }
+    if ((bits & MAY_REPLICATE) !== 0 && this.#until !== 0) return WAIT
+    const isData = command.firstKey !== 0 || (bits & IS_READ_ONLY) !== 0
+    return isData && this.#until !== 0 && !this.#isForWritesOnly ? WAIT : RUN
+  }
+
+  #update(): void {
+    this.isOn = this.#until !== 0 || this.#isHeld || this.#isRefusing
+  }
+}
+
+/** A script counts as a write, unless its command only reads. */
+function bitsOf({bits}: Command): number {
+  return (bits & (RUNS_SCRIPT | IS_READ_ONLY)) === RUNS_SCRIPT ? bits | IS_WRITE : bits
+}
+
+/** All that the commands of the session's transaction do. */
+function queuedBits(session: Session): number {
+  let bits = 0
+  for (const {command} of session.queue) bits |= bitsOf(command) & (IS_WRITE | IS_READ_ONLY | MAY_REPLICATE)
+  return bits
+}

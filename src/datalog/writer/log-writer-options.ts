@@ -1,0 +1,29 @@
+/** What the writer of a log (log-writer.ts) is given, and what it tells its owner. */
+import type {KvError} from '../../errors.ts'
+import type {LogFileSystem} from '../log-fs.ts'
+import type {LogCut} from './log-recovery.ts'
+import type {UpkeepOptions} from './log-upkeep.ts'
+import type {LogIdentity} from '../types.ts'
+
+export interface LogWriterOptions extends UpkeepOptions {
+  readonly identity: LogIdentity
+  /** Unix ms; default: the clock. */
+  readonly now?: number
+  /** A segment is sealed before it grows beyond this. Default LOG_SEGMENT_BYTES. */
+  readonly segmentBytes?: number
+  /** A segment is sealed when a day (UTC) has ended. Default true. */
+  readonly isDaily?: boolean
+  /** The number of the first segment, if the folder has none yet. Default 1. */
+  readonly firstSegment?: number
+  /** True while appends need not be synced at once. Default: they must. */
+  readonly isLazy?: () => boolean
+  /** All appends up to this one are on the disk. */
+  readonly onDurable?: (number: number) => void
+  /** Told once: nothing more will be durable. */
+  readonly onFailed?: (error: KvError) => void
+  /** What is to be known of the lock of a process that cannot be seen from here. */
+  readonly onLock?: (words: string) => void
+  /** A torn tail was cut off, before the writer is returned. */
+  readonly onCut?: (cut: LogCut) => void
+  readonly fs?: LogFileSystem
+}

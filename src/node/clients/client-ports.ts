@@ -1,0 +1,120 @@
+/** Where clients come in: the cluster port, the standalone port, the port for TLS alone, and a Unix socket. */
+import {createServer, type Server, type Socket} from 'node:net'
+import {ONLY_TLS} from '../../base/tls-words.ts'
+import {NO_DATABASE} from '../../core/session.ts'
+import {CLIENT_PORT, listenOn, listenOnPath, STANDALONE_PORT, TLS_PORT} from '../listen.ts'
+import {Door} from '../tls/door.ts'
+import type {ClientTrouble} from './client-trouble.ts'
+import type {NodeOptions} from '../options.ts'
+import type {Certificates} from '../tls/certificates.ts'
+
+export const BACKLOG = 511
+
+export interface Entrance {
+  /** The one that its clients begin in. */
+  readonly database: number
+  readonly isOnlyTls?: boolean
+  /** The path of a Unix socket. */
+  readonly path?: string
+}
+
+export interface Reception {
+  readonly maxClients: number
+  accept(socket: Socket, entrance: Entrance): void
+}
+
+type Wanted = Pick<NodeOptions, 'host' | 'port' | 'standalonePort' | 'tlsPort' | 'unixSocket'>
+
+export class ClientPorts {
+  /** Where it listens, or did last; 0 and undefined: not yet, or not at all. */
+  port = 0
+  standalonePort: number | undefined
+  tlsPort: number | undefined
+  readonly #wanted: Wanted
+  readonly #reception: Reception
+  readonly #trouble: ClientTrouble
+  readonly #doors: Door[] = []
+  readonly #cluster: Server
+  readonly #tls: Server
+  readonly #standalone: Server
+  readonly #local: Server
+  /** Clients that connected before `open`; null = it is open. */
+  #early: Map<Socket, Door> | null = new Map()
+
+  constructor(wanted: Wanted, certificates: Certificates | null, reception: Reception, trouble: ClientTrouble) {
+    this.#wanted = wanted
+    this.#reception = reception
+    this.#trouble = trouble
+    this.standalonePort = wanted.standalonePort
+    this.#cluster = this.#makeServer(certificates, {database: NO_DATABASE})
+    this.#tls = this.#makeServer(wanted.tlsPort === undefined ? null : certificates, {
+      database: NO_DATABASE,
+      isOnlyTls: true,
+    })
+    this.#standalone = this.#makeServer(wanted.standalonePort === undefined ? null : certificates, {database: 0})
+    this.#local = this.#makeServer(null, {database: 0, path: wanted.unixSocket ?? ''})
+  }
+
+  #makeServer(certificates: Certificates | null, entrance: Entrance): Server {
+    const door = new Door(certificates, {
+      ...entrance,
+      // Other nodes show theirs.
+      asksForCertificate: true,
+      refusal: `-ERR ${ONLY_TLS}: connect with rediss:// or --tls\r\n`,
+      waitingMax: () => Math.max(BACKLOG, this.#reception.maxClients),
+      enter: (socket) => this.#reception.accept(socket, entrance),
+      refused: (address, why) => this.#trouble.refused(address, why),
+    })
+    this.#doors.push(door)
+    const server = createServer({pauseOnConnect: true, noDelay: true}, (socket) => {
+      if (this.#early === null) return door.take(socket)
+      socket.on('error', () => socket.destroy())
+      this.#early.set(socket, door)
+    })
+    // A client that gave up before it was accepted, no descriptor left: that one is lost, not the node.
+    return server.on('error', (error) => {
+      if (this.port !== 0) this.#trouble.notAccepted(error)
+    })
+  }
+
+  /** Takes the ports of cluster clients, again the same ones; they may connect but are not served before `open`. Errors: E_PORT_IN_USE, E_ADDRESS. */
+  async listen(): Promise<void> {
+    const {host, port, tlsPort} = this.#wanted
+    this.port = await listenOn(this.#cluster, {host, port: this.port || port, backlog: BACKLOG}, CLIENT_PORT)
+    if (tlsPort !== undefined)
+      this.tlsPort = await listenOn(this.#tls, {host, port: this.tlsPort ?? tlsPort, backlog: BACKLOG}, TLS_PORT)
+  }
+
+  /** The same for clients that know no cluster. */
+  async listenStandalone(isShared: boolean): Promise<void> {
+    const {host, unixSocket} = this.#wanted
+    const port = this.standalonePort
+    if (port !== undefined)
+      this.standalonePort = await listenOn(this.#standalone, {host, port, backlog: BACKLOG}, STANDALONE_PORT)
+    if (unixSocket !== undefined) await listenOnPath(this.#local, unixSocket, isShared)
+  }
+
+  get isOpen(): boolean {
+    return this.#early === null
+  }
+
+  open(): void {
+    const early = this.#early ?? []
+    this.#early = null
+    for (const [socket, door] of early) door.take(socket)
+  }
+
+  closeStandalone(): void {
+    this.#standalone.close()
+    this.#local.close()
+  }
+
+  /** New connections are refused from now on. */
+  close(): void {
+    this.#cluster.close()
+    this.#tls.close()
+    this.closeStandalone()
+    for (const door of this.#doors) door.close()
+    for (const socket of this.#early?.keys() ?? []) socket.destroy()
+  }
+}

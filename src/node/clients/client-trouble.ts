@@ -1,0 +1,64 @@
+/**
+ * Says in the log what keeps clients out or costs them their connection, and what to do. The first time at once; one trouble may meet
+ * thousands, so then at most once in a while, with how many it met since.
+ */
+import type {Session} from '../../core/session.ts'
+import type {NodeLog} from '../log.ts'
+
+const QUIET_MS = 10_000
+
+interface Told {
+  /** Monotonic ms. */
+  at: number
+  /** Since then. */
+  count: number
+}
+
+export class ClientTrouble {
+  readonly #log: NodeLog
+  readonly #told = new Map<string, Told>()
+
+  constructor(log: NodeLog) {
+    this.#log = log
+  }
+
+  /** The client did not read `bytes` that it was sent. */
+  tooSlow({address, name, subscriptions}: Session, bytes: number): void {
+    const kind = subscriptions === null ? 'normal' : 'pubsub'
+    const cure = `let it read faster, or raise its limit: CONFIG SET client-output-buffer-limit "${kind} <bytes> 0 0"`
+    this.#say(
+      'slow',
+      {client: address, name, unreadBytes: bytes},
+      `a client does not read what it is sent, and was cut off: ${cure}`,
+    )
+  }
+
+  tooMany(maxClients: number): void {
+    const cure = 'close some, or allow more: --max-clients, CONFIG SET maxclients'
+    this.#say('many', {maxClients}, `a client was turned away, since there are as many as may be: ${cure}`)
+  }
+
+  /** It did not come as the port wants it. */
+  refused(address: string, why: string): void {
+    this.#say(why, {client: address}, `a client was turned away: ${why}`)
+  }
+
+  /** A connection could not be accepted. */
+  notAccepted({code, message}: NodeJS.ErrnoException): void {
+    if (code === 'EMFILE' || code === 'ENFILE') {
+      const cure = 'raise the limit before the node starts: ulimit -n 65536, or LimitNOFILE=65536 in its systemd unit'
+      this.#say(code, {code}, `a client was turned away, since this process may open no more files: ${cure}`)
+    } else this.#say(String(code), {code}, `a client could not be accepted: ${message}`)
+  }
+
+  #say(kind: string, fields: object, message: string): void {
+    const now = performance.now()
+    const told = this.#told.get(kind)
+    if (told && now - told.at < QUIET_MS) {
+      told.count++
+      return
+    }
+    this.#log.warn(told && told.count > 0 ? {...fields, alsoMet: told.count} : fields, message)
+    this.#told.set(kind, {at: now, count: 0})
+  }
+}

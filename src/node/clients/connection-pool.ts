@@ -1,0 +1,50 @@
+/** What all client connections of a node share. */
+import type {Engine} from '../../core/engine.ts'
+import type {Session} from '../../core/session.ts'
+import type {ReplyWriter} from '../../resp/reply-writer.ts'
+import type {Request} from '../../resp/request-decoder.ts'
+import type {Connection} from './connection.ts'
+import type {NodeClock} from '../cluster/node-clock.ts'
+import type {OutputLimits} from './output-limits.ts'
+import type {Turn} from './turn.ts'
+
+/** Stands between a connection and the engine, where its requests may be for another node, or come from one (tunnel/). */
+export interface Router {
+  /** As `Engine.execute`, but never ELSEWHERE. */
+  execute(request: Request, out: ReplyWriter): number
+  /** Another node owes the session replies. */
+  readonly isWaiting: boolean
+  /** ... to a request that may wait for a key. */
+  readonly isBlocked: boolean
+  /** Calls `then` when none is owed any more. A request that waits for a key is called back, and gets none. */
+  drain(then: () => void): void
+  close(): void
+}
+
+export interface ConnectionPool {
+  readonly engine: Engine
+  readonly clock: NodeClock
+  readonly turn: Turn
+  /** Room for the requests that are read ahead, and where each ends in the chunk. */
+  readonly requests: Request[]
+  readonly ends: number[]
+  /** Something was executed that peers wait for: to be sent at the end of the turn. */
+  flushSoon(): void
+  bytesIn: number
+  bytesOut: number
+  /** How far behind a client may be with reading. */
+  readonly outputLimits: OutputLimits
+  /** The connection is cut off because its client is further behind. */
+  cutOff(connection: Connection, unreadBytes: number): void
+  /** Bytes of large buffers that were let go: see garbage-collection.ts. */
+  droppedBytes: number
+  /** All input is read into it. */
+  readonly readBuffer: Buffer
+  /** Tunnelled sessions, by id: their clients are connected to other nodes. */
+  readonly guests: Map<number, Connection>
+  newSession(address: string, localAddress: string, database: number): Session
+  find(session: Session): Connection | undefined
+  closed(connection: Connection): void
+  /** Its first bytes were a handshake, which a node without a certificate cannot answer. */
+  spokeTls(session: Session): void
+}

@@ -1,0 +1,442 @@
+/**
+ * One client connection: bytes in, requests to the engine, reply bytes out.
+ *
+ *   chunk -> decoder -> engine.execute -> the turn's replies -> one write a turn
+ *
+ * All connections read into one buffer and reply into one (turn.ts): both are used up within the turn of the loop. Only what must outlive the turn is kept by
+ * the connection: an incomplete request (in the decoder), input that came while a request waits (`#backlog`), and what may not be sent yet or was not taken
+ * by the socket at once (in `#output`, bounded).
+ *
+ * A connection ends in one of two ways: `destroy` cuts it, `end` sends what is owed first. A client that has all of that and does not close its side is cut
+ * a little later, and so is one that reads no more.
+ *
+ * Hot path: measured by `npm run bench`.
+ */
+import {NO_TLS} from '../../base/tls-words.ts'
+import {DONE, PARKED, WAITING} from '../../core/command/context.ts'
+import {LOOK_AHEAD_REQUESTS} from '../../core/look-ahead.ts'
+import {meterChunk} from './chunk-meter.ts'
+import {BAD, COMPLETE, NEED_MORE, RequestDecoder, copyRequest, releaseRequest} from '../../resp/request-decoder.ts'
+import {ReplyTooLargeError, type ReplyWriter} from '../../resp/reply-writer.ts'
+import {Arrears} from './output-limits.ts'
+import {Output} from './output.ts'
+import type {Barrier} from '../../core/replication/gate.ts'
+import type {Request} from '../../resp/request-decoder.ts'
+import type {ConnectionPool, Router} from './connection-pool.ts'
+import type {Transport} from './transport.ts'
+import type {Recipient} from './turn.ts'
+import type {Session} from '../../core/session.ts'
+
+/** Replies of one chunk are handed over in pieces of about this size. */
+const REPLY_PIECE_BYTES = 256 * 1024
+/** A request's buffer that is worth a collection when it is let go. */
+const LARGE_BYTES = 1024 * 1024
+/** Pieces of input that are kept of a client that waits for a key, and looked at for its end. */
+const BACKLOG_MAX = 16
+
+export class Connection implements Recipient {
+  readonly session: Session
+  readonly transport: Transport
+  /** Null on the cluster port. */
+  router: Router | null = null
+  readonly #pool: ConnectionPool
+  readonly #output: Output
+  readonly #arrears: Arrears
+  readonly #decoder = new RequestDecoder()
+  /** The session's request waits (parked or being answered later); no other may start, and the client is not idle. */
+  isWaiting = false
+  #parkedRequest: Request | null = null
+  #backlog: Buffer[] = []
+  /** Where this connection's replies begin in the turn's writer, while it is being served. */
+  #replyStart = 0
+  #isClosed = false
+  #isEnding = false
+  /** It will end in a moment, and executes nothing more. */
+  #isKilled = false
+  /** The request that was executed last in this turn. */
+  #lastRequest: Request | null = null
+  #commandsBefore = 0
+  /** Replies of this turn wait for a barrier that may open before they leave. */
+  #isPassing = false
+  /** Its requests are being executed, and their replies written. */
+  #isServing = false
+  /** The request that waits is SHUTDOWN. */
+  awaitsStop = false
+
+  constructor(pool: ConnectionPool, session: Session, transport: Transport) {
+    this.#pool = pool
+    this.session = session
+    this.transport = transport
+    this.#arrears = new Arrears(pool.outputLimits, session)
+    this.#output = new Output(pool.turn, this, transport)
+    this.#decoder.isRestricted = !session.isAuthenticated
+  }
+
+  /** True while a request that was taken is not answered; SHUTDOWN is not waited for by the stop that it asked for. */
+  get isBusy(): boolean {
+    if (this.awaitsStop || this.#isEnding) return false
+    if (this.router?.isWaiting) return !this.router.isBlocked
+    return this.#owesAnswer || this.#output.isHolding || this.#isPassing
+  }
+
+  /** A request was taken, and is answered later. One that waits for a key has done nothing yet, and may do so for ever. */
+  get #owesAnswer(): boolean {
+    return this.isWaiting && this.#parkedRequest === null && !this.#pool.engine.blocking.has(this.session)
+  }
+
+  /** Bytes came. `bytes` is shared: what is kept is copied. Returns false to stop reading for now. */
+  receive(bytes: Buffer, length: number): boolean {
+    if (this.#isEnding || this.#isKilled) return true
+    this.#pool.bytesIn += length
+    if (this.isWaiting) {
+      this.#backlog.push(Buffer.from(bytes.subarray(0, length)))
+      return this.#looksForEnd
+    }
+    const began = this.#begin()
+    try {
+      this.#serve(bytes, 0, length)
+      this.#finish(began)
+    } catch (error) {
+      this.#giveUp(error)
+    }
+    return !this.isWaiting || this.#looksForEnd
+  }
+
+  /** It waits for a key, perhaps for hours: if the client leaves, it must not be given what others could have. */
+  get #looksForEnd(): boolean {
+    return (
+      this.#backlog.length < BACKLOG_MAX && (this.router?.isBlocked || this.#pool.engine.blocking.has(this.session))
+    )
+  }
+
+  /** A parked request may be tried again. */
+  wake(): void {
+    if (!this.#parkedRequest || this.#isClosed || this.#isEnding) return
+    const request = this.#parkedRequest
+    this.#parkedRequest = null
+    this.isWaiting = false
+    const began = this.#begin()
+    try {
+      this.#lastRequest = request
+      this.#after(this.#run(request), request)
+      this.#resume()
+      this.#finish(began)
+    } catch (error) {
+      this.#giveUp(error)
+    }
+  }
+
+  /** Answers the request that was WAITING. */
+  complete(write: (out: ReplyWriter) => void): void {
+    if (this.#isClosed || this.#isEnding) return
+    const {writer} = this.#pool.turn
+    const began = this.#begin()
+    this.isWaiting = false
+    try {
+      writer.proto = this.session.proto
+      if (!this.session.isAnswerMuted) write(writer)
+      this.session.isAnswerMuted = false
+      this.#output.writeMessages()
+      this.#resume()
+      this.#finish(began)
+    } catch (error) {
+      this.#giveUp(error)
+    }
+  }
+
+  /** Answers the request that was WAITING with these bytes, which are not copied. */
+  completeWith(pieces: readonly Buffer[]): void {
+    if (this.#isClosed || this.#isEnding) return
+    if (!this.session.isAnswerMuted) this.relayPieces(pieces)
+    this.complete(() => undefined)
+  }
+
+  /** Sends whole replies that were made elsewhere. Not while any connection is served. */
+  relay(bytes: Buffer, from: number, to: number): void {
+    if (this.#isClosed || this.#isEnding) return
+    const {writer} = this.#pool.turn
+    if (this.#output.hasMessages) this.#output.addMessages()
+    this.#replyStart = writer.pos
+    writer.rawRange(bytes, from, to - from)
+    this.#queue(null)
+  }
+
+  /** The same for one that is too large to be copied. */
+  relayPieces(pieces: readonly Buffer[]): void {
+    if (this.#isClosed || this.#isEnding || this.#isTooSlow(this.#output.owedBytes)) return
+    // What was answered before comes first, be it held.
+    this.#pool.turn.flush()
+    const barrier = this.#pool.engine.gate?.seal(this.session, this.#pool.clock.now()) ?? null
+    if (barrier !== null || this.#output.isHolding) this.#output.holdAll(pieces, barrier)
+    else {
+      for (const piece of pieces) this.#pool.bytesOut += piece.length
+      this.#output.give(pieces)
+    }
+  }
+
+  /** Barriers were opened. Not while another connection writes its replies. */
+  releaseHeld(): void {
+    this.#output.release()
+  }
+
+  /** Sends an out-of-band message, behind all that this session was answered so far. */
+  push(write: (out: ReplyWriter) => void): void {
+    if (this.#isClosed || this.#isEnding || this.transport.isDestroyed) return
+    if (this.#isTooSlow(this.#output.owedBytes)) return
+    this.#output.push(this.session.proto, write, this.#isServing || this.#owesAnswer)
+  }
+
+  /** Before it is sent more: true, and cut off, if it is too far behind with reading. */
+  #isTooSlow(bytes: number): boolean {
+    return this.#arrears.areTooMuch(bytes) && this.#cutOff()
+  }
+
+  /** Called once a second: notes how far behind the client is, and cuts it off if that has been so for too long. */
+  lookAtArrears(): void {
+    this.session.owedBytes = this.#output.owedBytes
+    if (this.#arrears.areTooOld(this.session.owedBytes)) this.#cutOff()
+  }
+
+  #cutOff(): true {
+    if (!this.transport.isDestroyed) this.#pool.cutOff(this, this.#output.owedBytes)
+    this.destroy()
+    return true
+  }
+
+  /** Called by the turn when all replies were sent: messages follow. */
+  sendPosted(): void {
+    if (this.#output.hasMessages && !this.#isServing && !this.#owesAnswer) this.#output.sendMessages()
+  }
+
+  /** The client says no more, but reads: what waits for copies is sent before the end. */
+  endWhenAnswered(): void {
+    if (this.router?.isWaiting) return this.router.drain(() => this.endWhenAnswered())
+    this.#pool.turn.flush()
+    if (!this.#output.isHolding) return this.end()
+    this.session.closesAfterReply = true
+    this.#dropWaiting()
+  }
+
+  /** What was not begun never will be: a client that may be gone must not be given an element of a queue. */
+  #dropWaiting(): void {
+    this.#pool.engine.blocking.forget(this.session)
+    this.#parkedRequest = null
+    this.#backlog = []
+  }
+
+  /** Sends what may leave now, then closes. A request that waits is dropped. */
+  end(): void {
+    if (this.#isEnding || this.#isClosed) return
+    if (this.router?.isWaiting) return this.#endAfter(this.router, () => undefined)
+    this.#pool.turn.flush()
+    this.#isEnding = true
+    this.#dropWaiting()
+    this.#output.end()
+  }
+
+  /** Executes nothing more, and ends with these words when the other node has answered. */
+  #endAfter(router: Router, write: (out: ReplyWriter) => void): void {
+    this.#isKilled = true
+    this.#dropWaiting()
+    router.drain(() => {
+      this.complete(write)
+      this.end()
+    })
+  }
+
+  /** CLIENT KILL: ends it soon, whatever it asks until then. Not at once: another's replies may be half written in the turn's buffer. */
+  kill(): void {
+    this.#isKilled = true
+    this.#dropWaiting()
+    setImmediate(() => this.end())
+  }
+
+  destroy(): void {
+    this.transport.destroy()
+  }
+
+  onClose(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.#backlog = []
+    this.#output.closed()
+    this.#pool.droppedBytes += this.#decoder.heldBytes
+    this.#decoder.dropHeld()
+    this.router?.close()
+    this.#pool.engine.disconnect(this.session)
+    this.#pool.closed(this)
+  }
+
+  /** Its part of a turn begins: returns the time. */
+  #begin(): number {
+    this.#lastRequest = null
+    if (this.#output.hasMessages && !this.#owesAnswer) this.#output.addMessages()
+    this.#isServing = true
+    this.#commandsBefore = this.#pool.engine.stats.commandsEver
+    this.#replyStart = this.#pool.turn.writer.pos
+    this.#pool.engine.setTime(Date.now())
+    return performance.now()
+  }
+
+  /** Its part of a turn ends: hands over its replies, tells the meter, lets go of what one huge request took. */
+  #finish(began: number): void {
+    const {engine} = this.#pool
+    const now = this.#pool.clock.now()
+    this.#handOver(now)
+    this.#isServing = false
+    const count = engine.stats.commandsEver - this.#commandsBefore
+    if (count > 0) meterChunk(engine, this.session, this.#lastRequest, count, (now - began) * 1000)
+    if (this.#lastRequest) {
+      if (this.#lastRequest.buf.length > LARGE_BYTES) this.#pool.droppedBytes += this.#lastRequest.buf.length
+      releaseRequest(this.#lastRequest)
+    }
+  }
+
+  /** A reply that is larger than any may be costs the client its connection; other errors are our bugs. */
+  #giveUp(error: unknown): void {
+    if (!(error instanceof ReplyTooLargeError)) throw error
+    this.#pool.turn.writer.rewind(this.#replyStart)
+    this.destroy()
+  }
+
+  /** Serves the requests in `bytes[from, end)`, some at a time. */
+  #serve(bytes: Buffer, from: number, end: number): void {
+    const decoder = this.#decoder
+    const {engine, requests, ends, turn} = this.#pool
+    let at = from
+    while (at < end) {
+      // Read a few, warm the cache for them, then execute them one by one.
+      let count = 0
+      let result = NEED_MORE
+      const limit = decoder.isRestricted ? 1 : LOOK_AHEAD_REQUESTS
+      while (count < limit && at < end) {
+        result = decoder.next(bytes, at, end)
+        at = decoder.used
+        if (result !== COMPLETE) break
+        requests[count] = decoder.swap(requests[count]!)
+        ends[count++] = at
+      }
+      if (count > 1) this.#warm(count)
+      const done = this.#execute(requests, count)
+      if (done < count) {
+        // This one waits, or was the last: those behind it are kept as bytes and read again.
+        decoder.dropHeld()
+        if (this.isWaiting && ends[done]! < end) this.#backlog.unshift(Buffer.from(bytes.subarray(ends[done], end)))
+        return
+      }
+      if (result === NEED_MORE) this.session.activeAt = engine.now
+      if (result === BAD) {
+        if (decoder.error === NO_TLS) this.#pool.spokeTls(this.session)
+        if (this.router?.isWaiting) return this.#endAfter(this.router, (out) => out.error(`ERR ${decoder.error}`))
+        turn.writer.proto = this.session.proto
+        turn.writer.error(`ERR ${decoder.error}`)
+        this.session.closesAfterReply = true
+        return
+      }
+    }
+  }
+
+  #warm(count: number): void {
+    const {engine, requests} = this.#pool
+    if (this.router === null) return engine.lookAhead.warm(requests, count)
+    const database = engine.databases.of(this.session.database)
+    if (engine.roles.isServing(database.bucket)) engine.lookAhead.warm(requests, count, database)
+  }
+
+  /** Executes requests until one waits or is the last of the session; returns that one's index, or `count`. */
+  #execute(requests: readonly Request[], count: number): number {
+    const {turn} = this.#pool
+    const {session} = this
+    for (let i = 0; i < count; i++) {
+      const request = requests[i]!
+      if (i > 0) releaseRequest(requests[i - 1]!)
+      const verdict = this.#run(request)
+      this.#lastRequest = request
+      if (verdict !== DONE) {
+        this.#after(verdict, request)
+        return i
+      }
+      if (turn.writer.pos - this.#replyStart > REPLY_PIECE_BYTES) this.#handOver(this.#pool.clock.now())
+      // Cut off because it reads nothing: the rest is not worth the work.
+      if (session.closesAfterReply || this.transport.isDestroyed) return i
+    }
+    if (this.#decoder.isRestricted) this.#decoder.isRestricted = !session.isAuthenticated
+    return count
+  }
+
+  /** Executes a request; messages that it brought about for its own session follow the reply. */
+  #run(request: Request): number {
+    const {engine, turn} = this.#pool
+    const {router, session} = this
+    const verdict =
+      router === null ? engine.execute(session, request, turn.writer) : router.execute(request, turn.writer)
+    if (this.#output.hasMessages && verdict !== WAITING) this.#output.writeMessages()
+    return verdict
+  }
+
+  #after(verdict: number, request: Request): void {
+    if (verdict === WAITING || verdict === PARKED) this.isWaiting = true
+    if (verdict === PARKED) this.#parkedRequest = copyRequest(request)
+  }
+
+  /** Goes on with the input that gathered while the session waited. */
+  #resume(): void {
+    while (
+      !this.isWaiting &&
+      this.#backlog.length > 0 &&
+      !this.session.closesAfterReply &&
+      !this.transport.isDestroyed
+    ) {
+      const bytes = this.#backlog.shift()!
+      this.#serve(bytes, 0, bytes.length)
+    }
+    if (!this.isWaiting) this.transport.resume()
+  }
+
+  /** Hands over the replies written since the last time. `now`: monotonic ms, read after their commands were executed. */
+  #handOver(now: number): void {
+    const {gate} = this.#pool.engine
+    this.#queue(gate === null ? null : gate.seal(this.session, now))
+  }
+
+  #queue(barrier: Barrier | null): void {
+    const {turn} = this.#pool
+    const start = this.#replyStart
+    const isEmpty = turn.writer.pos === start
+    // Nothing needs no place behind what waits already.
+    if (isEmpty && this.#output.isHolding) return this.#pool.flushSoon()
+    if (this.#output.isHolding) {
+      this.#isTooSlow(this.#output.owedBytes)
+      this.#output.hold(start, barrier)
+    } else if (!isEmpty || barrier !== null || this.session.closesAfterReply) {
+      if (barrier !== null) {
+        barrier.isHeld = false
+        this.#isPassing = true
+      }
+      turn.add(this, start, barrier)
+    }
+    // Behind the turn's replies: most of them need not be held then.
+    if (barrier !== null) this.#pool.flushSoon()
+    this.#replyStart = turn.writer.pos
+  }
+
+  /** Called by the turn. True if the socket goes on reading from `bytes`. */
+  send(bytes: Buffer, barrier: Barrier | null): boolean {
+    if (this.#isClosed || this.#isEnding) return false
+    if (this.#output.mustKeep(barrier)) {
+      // What counts is what it owes without this reply, however large that is.
+      this.#isTooSlow(this.#output.owedBytes)
+      this.#output.keep(bytes, barrier)
+      return false
+    }
+    this.#pool.bytesOut += bytes.length
+    return !this.#isTooSlow(this.#output.unreadBytes) && this.#output.send(bytes)
+  }
+
+  /** Called by the turn when all of its replies were sent. */
+  sent(): void {
+    this.#isPassing = false
+    this.#output.endTurn()
+    if (this.session.closesAfterReply && !this.#output.isHolding) this.end()
+  }
+}

@@ -1,0 +1,22 @@
+/** Client connections whose replies the cluster core lets go, or never will: dealt with at the end of a turn, never in the middle of another connection's replies. */
+import type {Session} from '../../core/session.ts'
+import type {ClientServer} from './server.ts'
+
+export class HeldSessions {
+  readonly #toRelease: Session[] = []
+  readonly #toAbort: Session[] = []
+  server: ClientServer | null = null
+
+  release(session: Session): void {
+    this.#toRelease.push(session)
+  }
+
+  abort(session: Session): void {
+    this.#toAbort.push(session)
+  }
+
+  flush(): void {
+    for (const session of this.#toAbort.splice(0)) this.server?.find(session)?.destroy()
+    for (const session of this.#toRelease.splice(0)) this.server?.find(session)?.releaseHeld()
+  }
+}

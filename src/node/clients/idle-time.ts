@@ -1,0 +1,23 @@
+/** For how long clients have asked for nothing (CONFIG SET timeout). By the monotonic clock: somebody may set the other one, and nobody is idle because of that. */
+import type {Session} from '../../core/session.ts'
+
+export class IdleTime {
+  /** Ms between two looks at a session. */
+  readonly #everyMs: number
+  /** The last request that was seen of each: Unix ms, and when that was by the monotonic clock. */
+  readonly #seen = new WeakMap<Session, {readonly activeAt: number; readonly since: number}>()
+
+  constructor(everyMs: number) {
+    this.#everyMs = everyMs
+  }
+
+  /** Ms since the last request of the session, `now` being monotonic ms. What was asked before the first look does not count. */
+  of(session: Session, now: number): number {
+    const {activeAt} = session
+    const seen = this.#seen.get(session)
+    if (seen?.activeAt === activeAt) return now - seen.since
+    const agoMs = Math.min(Math.max(Date.now() - activeAt, 0), this.#everyMs)
+    this.#seen.set(session, {activeAt, since: now - agoMs})
+    return agoMs
+  }
+}

@@ -1,0 +1,243 @@
+/** The clients of a node: takes their connections from the ports, reads them all into one buffer, and knows who is connected. */
+import {SHARED_READ_BYTES, TCP_KEEPALIVE_S} from '../../constants.ts'
+import type {Socket} from 'node:net'
+import type {TLSSocket} from 'node:tls'
+import {LOOK_AHEAD_REQUESTS} from '../../core/look-ahead.ts'
+import {Request} from '../../resp/request-decoder.ts'
+import {NO_DATABASE, Session} from '../../core/session.ts'
+import {IdleTime} from './idle-time.ts'
+import {Rate} from '../runtime/rate.ts'
+import {SocketTransport, transportOf} from './transport.ts'
+import {addressOf, certificateOf, isEncrypted} from '../tls/door.ts'
+import {certificateRefusal, identify} from '../security/client-certificate.ts'
+import {ClientPorts, type Entrance} from './client-ports.ts'
+import {turnAway} from './linger.ts'
+import {Tunnels} from '../tunnel/tunnels.ts'
+import {Turn} from './turn.ts'
+import {ClientTrouble} from './client-trouble.ts'
+import {clientsThatFit} from './descriptors.ts'
+import {Connection} from './connection.ts'
+import {OutputLimits} from './output-limits.ts'
+import type {ConnectionPool} from './connection-pool.ts'
+import type {Engine} from '../../core/engine.ts'
+import type {NodeClock} from '../cluster/node-clock.ts'
+import type {NodeLog} from '../log.ts'
+import type {NodeOptions} from '../options.ts'
+import type {Certificates} from '../tls/certificates.ts'
+
+const IDLE_CHECK_MS = 1000
+
+export class ClientServer implements ConnectionPool {
+  readonly engine: Engine
+  readonly clock: NodeClock
+  readonly turn = new Turn()
+  readonly requests = Array.from({length: LOOK_AHEAD_REQUESTS}, () => new Request())
+  readonly ends = new Array<number>(LOOK_AHEAD_REQUESTS).fill(0)
+  readonly connections = new Map<number, Connection>()
+  readonly guests = new Map<number, Connection>()
+  readonly tunnels: Tunnels
+  /** Set once there is a cluster. */
+  flushSoon: () => void = () => undefined
+  bytesIn = 0
+  bytesOut = 0
+  droppedBytes = 0
+  received = 0
+  rejected = 0
+  maxClients: number
+  /** There are descriptors for no more. */
+  clientsThatFit = Infinity
+  tooSlow = 0
+  readonly ports: ClientPorts
+  readonly certificates: Certificates | null
+  readonly outputLimits = new OutputLimits()
+  readonly rateIn = new Rate()
+  readonly rateOut = new Rate()
+  /** Clients that were silent for so long are closed; 0 = never. */
+  idleTimeoutS: number
+
+  /** A silent connection is probed after so long, seconds, and closed if nobody is there any more; 0 = never. */
+  #keepAliveS: number
+
+  readonly #isCore: boolean
+  readonly #trouble: ClientTrouble
+  readonly #log: NodeLog
+  readonly readBuffer = Buffer.allocUnsafeSlow(SHARED_READ_BYTES)
+  #nextId = 1
+  #idleTimer: NodeJS.Timeout | null = null
+  readonly #idleTime = new IdleTime(IDLE_CHECK_MS)
+
+  constructor(engine: Engine, clock: NodeClock, options: NodeOptions, certificates: Certificates | null, log: NodeLog) {
+    this.engine = engine
+    this.clock = clock
+    this.maxClients = options.maxClients
+    this.idleTimeoutS = options.clientIdleTimeoutS
+    this.#keepAliveS = options.tcpKeepAliveS ?? TCP_KEEPALIVE_S
+    this.#log = log
+    this.tunnels = new Tunnels(this, log)
+    this.#trouble = new ClientTrouble(log)
+    this.#isCore = options.core !== undefined
+    this.certificates = certificates
+    this.ports = new ClientPorts(options, certificates, this, this.#trouble)
+  }
+
+  /** Takes the ports; clients may connect but are not served before `open`. `isLate`: not yet those of standalone clients. Errors: E_PORT_IN_USE, E_ADDRESS. */
+  async listen(isLate = false): Promise<void> {
+    await this.ports.listen()
+    if (!isLate) await this.listenStandalone()
+    this.#fit()
+  }
+
+  /** Errors: as `listen`. */
+  listenStandalone(): Promise<void> {
+    return this.ports.listenStandalone(this.#isCore)
+  }
+
+  /** Clients for whom there is no descriptor would be cut off without a word: the limit goes down, so that they are told. */
+  #fit(): void {
+    this.clientsThatFit = clientsThatFit()
+    if (this.clientsThatFit >= this.maxClients) return
+    const wanted = this.maxClients
+    this.maxClients = this.clientsThatFit
+    const cure = `raise it before the node starts: ulimit -n ${wanted + 1024}, or LimitNOFILE in its systemd unit`
+    const why = 'this process may not open enough files for as many clients as were wanted'
+    this.#log.warn({wanted, maxClients: this.maxClients}, `${why}: ${cure}`)
+  }
+
+  /** Serves clients from now on. Again: it does so already. */
+  open(): void {
+    if (this.ports.isOpen) return
+    this.ports.open()
+    this.#idleTimer = setInterval(() => {
+      for (const connection of this.connections.values()) connection.lookAtArrears()
+      this.#closeIdle()
+      const now = performance.now()
+      this.rateIn.look(this.bytesIn, now)
+      this.rateOut.look(this.bytesOut, now)
+    }, IDLE_CHECK_MS)
+  }
+
+  /** A node that has left its cluster hears of no new master: its standalone clients go elsewhere, once they are answered. */
+  dismissStandalone(): void {
+    this.ports.closeStandalone()
+    for (const connection of this.connections.values())
+      if (connection.router !== null && !connection.awaitsStop) connection.end()
+  }
+
+  /** The node does not start after all. */
+  abandon(): void {
+    this.ports.close()
+    this.stopIdleTimer()
+    this.closeAll(true)
+  }
+
+  get #all(): Connection[] {
+    return [...this.connections.values(), ...this.guests.values()]
+  }
+
+  /** Connections that owe their client a reply. Requests that wait for the end of a pause are not counted: they were not begun. */
+  busyCount(): number {
+    let busy = 0
+    for (const connection of this.#all) if (connection.isBusy) busy++
+    return busy
+  }
+
+  /** Ends every connection once its replies are sent; `isNow`: at once. */
+  closeAll(isNow: boolean): void {
+    for (const connection of this.#all) {
+      if (isNow) connection.destroy()
+      else connection.end()
+    }
+  }
+
+  get keepAliveS(): number {
+    return this.#keepAliveS
+  }
+
+  /** Of those who are connected, too. */
+  set keepAliveS(seconds: number) {
+    this.#keepAliveS = seconds
+    for (const {transport} of this.connections.values()) {
+      if (transport instanceof SocketTransport) transport.socket.setKeepAlive(seconds > 0, seconds * 1000)
+    }
+  }
+
+  stopIdleTimer(): void {
+    if (this.#idleTimer) clearInterval(this.#idleTimer)
+  }
+
+  /** Those that wait for us, watch others (MONITOR) or listen are not idle. */
+  #closeIdle(): void {
+    if (this.idleTimeoutS === 0) return
+    const now = performance.now()
+    for (const connection of this.connections.values()) {
+      const {session} = connection
+      const isListening = session.isMonitor || session.subscriptions !== null
+      const isIdle = this.#idleTime.of(session, now) > this.idleTimeoutS * 1000
+      if (isIdle && !connection.isWaiting && !connection.router?.isWaiting && !isListening) connection.end()
+    }
+  }
+
+  cutOff({session}: Connection, unreadBytes: number): void {
+    this.tooSlow++
+    this.#trouble.tooSlow(session, unreadBytes)
+  }
+
+  takeDroppedBytes(): number {
+    const bytes = this.droppedBytes
+    this.droppedBytes = 0
+    return bytes
+  }
+
+  newSession(address: string, localAddress: string, database: number): Session {
+    const session = new Session(this.#nextId++, address, localAddress, Date.now(), this.engine.users.isOpen)
+    session.database = database
+    return session
+  }
+
+  find(session: Session): Connection | undefined {
+    return this.connections.get(session.id) ?? this.guests.get(session.id)
+  }
+
+  closed(connection: Connection): void {
+    this.connections.delete(connection.session.id)
+    this.guests.delete(connection.session.id)
+  }
+
+  accept(socket: Socket, {database, isOnlyTls = false, path}: Entrance): void {
+    if (socket.destroyed) return
+    this.received++
+    if (this.connections.size >= this.maxClients) {
+      this.rejected++
+      this.#trouble.tooMany(this.maxClients)
+      return turnAway(socket, '-ERR max number of clients reached\r\n')
+    }
+    const local = path === undefined ? `${socket.localAddress ?? '?'}:${socket.localPort ?? 0}` : `${path}:0`
+    const session = this.newSession(path === undefined ? addressOf(socket) : local, local, database)
+    session.isOfTlsPort = isOnlyTls
+    session.isLocal = path !== undefined
+    if (isEncrypted(socket) && !this.#admitsCertificate(socket, session)) return
+    const transport = transportOf(socket, this)
+    const connection = new Connection(this, session, transport)
+    if (database !== NO_DATABASE) connection.router = this.tunnels.forwarderOf(connection)
+    if (this.#keepAliveS > 0) transport.socket.setKeepAlive(true, this.#keepAliveS * 1000)
+    this.connections.set(session.id, connection)
+    transport.start(connection)
+  }
+
+  /** False: it was turned away. */
+  #admitsCertificate(socket: TLSSocket, session: Session): boolean {
+    const {settings} = this.certificates!
+    const shown = certificateOf(socket)
+    const refusal = certificateRefusal(shown, settings)
+    if (refusal === null) identify(session, shown, settings, this.engine.users)
+    else {
+      this.#trouble.refused(session.address, refusal)
+      turnAway(socket, `-ERR ${refusal}\r\n`)
+    }
+    return refusal === null
+  }
+
+  spokeTls({address}: Session): void {
+    this.#trouble.refused(address, 'it speaks TLS, and this node has no certificate (--tls-cert)')
+  }
+}

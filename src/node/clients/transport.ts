@@ -1,0 +1,167 @@
+/**
+ * What carries the bytes of one session: TCP or a Unix socket, TLS, or a stream of a tunnel (tunnel/stream.ts). A connection knows no more of them than
+ * `Transport`. `transportOf` is the only way to one with a socket, and gives the descriptor beneath only to what is not encrypted.
+ *
+ * Hot path: measured by `npm run bench` and `npm run bench:security`.
+ */
+import {writeSync} from 'node:fs'
+import {Socket} from 'node:net'
+import {linger} from './linger.ts'
+import {Sender} from './sender.ts'
+import {isEncrypted} from '../tls/door.ts'
+
+/** Its way out; sender.ts says what each does. */
+export type Outlet = Pick<Sender, 'unreadBytes' | 'send' | 'give' | 'end' | 'closed'>
+
+export interface Transport extends Outlet {
+  readonly isDestroyed: boolean
+  /** Reads on, after `Connection.receive` has said false. */
+  resume(): void
+  destroy(): void
+}
+
+/** Who is told of what comes. */
+export interface Receiver {
+  /** `bytes` may be shared. False: no more for now. */
+  receive(bytes: Buffer, length: number): boolean
+  endWhenAnswered(): void
+  onClose(): void
+}
+
+/** What all transports of a node share. */
+export interface TransportPool {
+  readonly readBuffer: Buffer
+  droppedBytes: number
+}
+
+/** It reads nothing before `start`. */
+export function transportOf(socket: Socket, pool: TransportPool): SocketTransport {
+  return isEncrypted(socket) ? new TlsTransport(socket, pool) : new PlainTransport(socket, pool)
+}
+
+export abstract class SocketTransport extends Sender implements Transport {
+  readonly socket: Socket
+
+  protected constructor(socket: Socket, pool: TransportPool) {
+    super(socket, (bytes) => (pool.droppedBytes += bytes))
+    this.socket = socket
+    socket.allowHalfOpen = true
+  }
+
+  start(receiver: Receiver): void {
+    const {socket} = this
+    socket.on('data', (bytes: Buffer) => void (receiver.receive(bytes, bytes.length) || socket.pause()))
+    socket.on('error', () => socket.destroy())
+    socket.on('close', () => receiver.onClose())
+    socket.on('end', () => receiver.endWhenAnswered())
+    socket.resume()
+  }
+
+  get isDestroyed(): boolean {
+    return this.socket.destroyed
+  }
+
+  resume(): void {
+    this.socket.resume()
+  }
+
+  override end(): void {
+    super.end()
+    // Read on, to see the client's end; what it still says is for nobody.
+    this.socket.resume()
+    linger(this.socket)
+  }
+
+  destroy(): void {
+    this.socket.destroy()
+  }
+}
+
+/** Node takes `onread` only for a TLS socket that connects; one that was accepted is given the same two fields by hand, where they are found. */
+class TlsTransport extends SocketTransport {
+  readonly #readBuffer: Buffer
+
+  public constructor(socket: Socket, pool: TransportPool) {
+    super(socket, pool)
+    this.#readBuffer = pool.readBuffer
+  }
+
+  override start(receiver: Receiver): void {
+    const {socket} = this
+    const handle = handleOf(socket)
+    const fields = Object.getOwnPropertySymbols(socket)
+    const [buffer, callback] = ['kBuffer', 'kBufferCb'].map((name) =>
+      fields.find(({description}) => description === name),
+    )
+    if (buffer && callback && handle?.useUserBuffer && socket.readableLength === 0) {
+      const take = (length: number, bytes: Buffer): boolean => receiver.receive(bytes, length)
+      Object.assign(socket, {[buffer]: this.#readBuffer, [callback]: take})
+      handle.useUserBuffer(this.#readBuffer)
+    }
+    super.start(receiver)
+  }
+
+  protected writeNow(): number {
+    return 0
+  }
+}
+
+/** Not public in Node: should a later one hide it, the stream serves. */
+interface Handle {
+  readonly fd?: number
+  reading: boolean
+  readStop(): void
+  useUserBuffer?(buffer: Buffer): void
+}
+
+function handleOf(socket: Socket): Handle | null {
+  return (socket as unknown as {_handle?: Handle | null})._handle ?? null
+}
+
+/**
+ * Node gives each accepted socket a fresh 64 KB buffer per read. `onread` avoids that, but only for sockets that one makes; so the accepted handle is put into
+ * a socket of our own. And most replies fit the kernel's buffer: a plain write(2) on the descriptor then costs half of what the stream does.
+ */
+class PlainTransport extends SocketTransport {
+  readonly #reader: {receiver: Receiver | null}
+  /** What the door has looked at. */
+  #first: Buffer | null
+
+  public constructor(accepted: Socket, pool: TransportPool) {
+    const reader = {receiver: null as Receiver | null}
+    const first = accepted.readableLength > 0 ? (accepted.read() as Buffer) : null
+    const callback = (length: number, buffer: Uint8Array): boolean => reader.receiver!.receive(buffer as Buffer, length)
+    super(adopt(accepted, {buffer: pool.readBuffer, callback}), pool)
+    this.#reader = reader
+    this.#first = first
+  }
+
+  override start(receiver: Receiver): void {
+    const first = this.#first
+    this.#first = null
+    this.#reader.receiver = receiver
+    super.start(receiver)
+    if (first !== null && !receiver.receive(first, first.length)) this.socket.pause()
+  }
+
+  /** 0 where a full buffer or a broken connection forbids it: the stream will find out which it is. */
+  protected writeNow(bytes: Buffer): number {
+    const fd = handleOf(this.socket)?.fd ?? -1
+    if (fd < 0) return 0
+    try {
+      return writeSync(fd, bytes, 0, bytes.length)
+    } catch {
+      return 0
+    }
+  }
+}
+
+function adopt(accepted: Socket, onread: object): Socket {
+  const handle = handleOf(accepted)
+  if (handle === null) return accepted
+  ;(accepted as unknown as {_handle: null})._handle = null
+  if (handle.reading) handle.readStop()
+  handle.reading = false
+  const socket = new Socket({handle, onread} as unknown as ConstructorParameters<typeof Socket>[0])
+  return socket.setNoDelay(true)
+}

@@ -1,0 +1,88 @@
+/**
+ * Replies of one turn of the loop. All connections that were read in the turn write into one buffer, one piece behind the other; when
+ * the loop has read them all, each piece is sent. Reading first and writing then costs less than doing both in turn (as
+ * Redis does before it sleeps), and one buffer serves everybody.
+ *
+ * Hot path: measured by `npm run bench`.
+ */
+import {ReplyWriter} from '../../resp/reply-writer.ts'
+import type {Barrier} from '../../core/replication/gate.ts'
+
+/** When so much has gathered it is sent at once. */
+const FLUSH_BYTES = 256 * 1024
+
+export interface Recipient {
+  /** Sends bytes, or keeps a copy until the barrier opens; true if they are still being read from when it returns. */
+  send(bytes: Buffer, barrier: Barrier | null): boolean
+  /** All of the turn's bytes were given to `send`. */
+  sent(): void
+  /** Sends the messages for which it was posted, if they were not sent with a reply since. */
+  sendPosted(): void
+}
+
+export class Turn {
+  readonly writer = new ReplyWriter()
+  readonly #recipients: Recipient[] = []
+  readonly #starts: number[] = []
+  readonly #barriers: (Barrier | null)[] = []
+  #posted: Recipient[] = []
+  #count = 0
+  #isScheduled = false
+  /** Called before replies leave: barriers may open then. */
+  beforeSend: () => void = () => undefined
+
+  /** What was written from `start` on belongs to the recipient, and waits for the barrier. Pieces are given in the order they were written. */
+  add(recipient: Recipient, start: number, barrier: Barrier | null = null): void {
+    this.#recipients[this.#count] = recipient
+    this.#barriers[this.#count] = barrier
+    this.#starts[this.#count++] = start
+    if (this.isFull) this.flush()
+    else this.#schedule()
+  }
+
+  /** True if what has gathered should be sent before more is written. */
+  get isFull(): boolean {
+    return this.writer.pos > FLUSH_BYTES
+  }
+
+  /** The recipient has messages; they are sent behind the replies of the turn. */
+  post(recipient: Recipient): void {
+    this.#posted.push(recipient)
+    this.#schedule()
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return
+    this.#isScheduled = true
+    setImmediate(this.#onTurn)
+  }
+
+  readonly #onTurn = (): void => {
+    this.#isScheduled = false
+    this.flush()
+  }
+
+  /** Sends all pieces now. Not while a piece is being written. */
+  flush(): void {
+    const {writer} = this
+    const count = this.#count
+    this.#count = 0
+    if (count > 0) this.beforeSend()
+    const {buf, pos} = writer
+    let isPinned = false
+    for (let i = 0; i < count; i++) {
+      const end = i + 1 < count ? this.#starts[i + 1]! : pos
+      if (this.#recipients[i]!.send(buf.subarray(this.#starts[i], end), this.#barriers[i]!)) isPinned = true
+    }
+    if (isPinned) writer.abandon()
+    else writer.clear()
+    for (let i = 0; i < count; i++) this.#recipients[i]!.sent()
+    if (this.#posted.length > 0) this.#sendPosted()
+  }
+
+  #sendPosted(): void {
+    const posted = this.#posted
+    this.#posted = []
+    for (const recipient of posted) recipient.sendPosted()
+  }
+}

@@ -1,0 +1,83 @@
+/** One question to another node, on its client port. core/acl/node-talk.ts says as whom. */
+import {createHmac} from 'node:crypto'
+import {NODE_USER} from '../../base/user-names.ts'
+import {Connection} from '../../client/connection/connection.ts'
+import {isError, type Reply} from '../../client/protocol/reply.ts'
+import {NotTls} from '../../client/connection/socket.ts'
+import {KvError} from '../../errors.ts'
+import type {Address} from '../../base/address.ts'
+import type {Access} from '../../client/connection/access.ts'
+import type {Users} from '../../core/acl/users.ts'
+import type {NodeOptions} from '../options.ts'
+import type {Certificates} from '../tls/certificates.ts'
+
+const SAME_SECRET = 'start it with the --password-file and the --secret-file of the other nodes'
+
+/** What a node has to show. */
+export interface NodeAccess {
+  readonly users: Pick<Users, 'nodePassword' | 'nodeProof' | 'storedDefault'>
+  readonly certificates: Certificates | null
+}
+
+export interface NodeAnswer {
+  readonly reply: Reply
+  readonly ends: Connection['ends']
+}
+
+/** What only nodes of this cluster know, in a form that does not give it away. Null: they know nothing, and have certificates. */
+export function nodeProofOf({secret, password, tls}: NodeOptions): string | null {
+  const shared = secret ?? password
+  return shared === undefined && tls
+    ? null
+    : createHmac('sha256', shared ?? '')
+        .update(NODE_USER)
+        .digest('hex')
+}
+
+/** Errors: those of `Connection.connect` and `send`. */
+export async function askNode(
+  address: Address,
+  args: readonly string[],
+  {users, certificates}: NodeAccess,
+  timeoutMs: number,
+): Promise<NodeAnswer> {
+  const logins: Access[] = [
+    {password: users.nodePassword || undefined},
+    {user: NODE_USER, password: users.nodeProof ?? ''},
+  ]
+  const [first, second] = users.storedDefault ? logins.reverse() : logins
+  const ask = async (login: Access): Promise<NodeAnswer> => {
+    const connection = await connect(
+      address,
+      {...login, connectTimeoutMs: timeoutMs, replyTimeoutMs: timeoutMs},
+      certificates,
+    )
+    try {
+      const reply = await connection.send(args)
+      if (isError(reply) && /^NO(PERM|AUTH) /.test(reply.text)) throw new KvError('E_AUTH', reply.text, SAME_SECRET)
+      return {reply, ends: connection.ends}
+    } finally {
+      connection.close()
+    }
+  }
+  return ask(first!).catch((error: unknown) => {
+    if (!(error instanceof KvError) || error.code !== 'E_AUTH') throw error
+    return ask(second!).catch(() => Promise.reject(new KvError('E_AUTH', error.message, SAME_SECRET)))
+  })
+}
+
+async function connect(
+  address: Address,
+  options: Parameters<typeof Connection.connect>[1],
+  certificates: Certificates | null,
+): Promise<Connection> {
+  try {
+    return await Connection.connect(address, {...options, tls: certificates?.current})
+  } catch (error) {
+    if (error instanceof NotTls && !certificates!.settings.isOnly) return Connection.connect(address, options)
+    if (!(error instanceof KvError) || error.code !== 'E_TLS') throw error
+    const hint =
+      'all nodes need --tls-cert, --tls-key and --tls-ca of one authority, before one of them gets --tls-only'
+    throw new KvError('E_TLS', error.message, hint)
+  }
+}

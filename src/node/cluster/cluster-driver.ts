@@ -1,0 +1,492 @@
+/**
+ * Gives the cluster core the real world: peers over TCP, the disk of Raft, the clock, and the client connections whose replies it holds back.
+ *
+ *   packets, ticks, durable writes --> Cluster --> packets, writes, sessions to release
+ *
+ * What the core wants done to client connections is done at the end of a turn, never in the middle of another connection's replies.
+ *
+ * How a node begins: with nothing stored and nobody to join it founds a cluster of one; with `join` it asks the named nodes who their
+ * peers are and asks those to be let in; with something stored it comes back to the cluster it was in. A lone, empty one can be told
+ * to join another cluster while it runs (`meet`): it begins anew then, without a new process.
+ */
+import {randomBytes} from 'node:crypto'
+import {LEVEL_FIRST, makeIncarnation} from '../../base/feature-level.ts'
+import {KV_VERSION} from '../../constants.ts'
+import type {Address} from '../../base/address.ts'
+import {Cluster} from '../../core/cluster/cluster.ts'
+import {GIVEN_UP, nameBetweenNodes, type Past} from '../../core/cluster/map/lineage.ts'
+import {KvError} from '../../errors.ts'
+import {foundingWith, type Brought} from '../lifecycle/loaded-data.ts'
+import {endDuty} from '../journal/data-log.ts'
+import {TURNED_AWAY} from '../peer/peer-link.ts'
+import {PeerNet} from '../peer/peer-net.ts'
+import {
+  factsOf,
+  FactsKeeper,
+  hasLeft,
+  keepWishes,
+  keptClusterId,
+  keptLevel,
+  keptPast,
+  keptPlace,
+  keptReplicas,
+  whomToAsk,
+  writeBootstrap,
+  type Stored,
+} from './cluster-facts.ts'
+import {beginDisks} from '../journal/disk-hosts.ts'
+import {DiskWatch} from './disk-watch.ts'
+import {requireData, type ClusterDriverOptions} from './driver-options.ts'
+import {findPeers, findWaiting, isGivenUp, noneToJoin, notLetIn, type Asker, type NoneFound} from './find-peers.ts'
+import {HeldSessions} from '../clients/held-sessions.ts'
+import {LateReaders} from './loading-peers.ts'
+import {logEvent} from './log-events.ts'
+import {requireOnly} from './duplicate-id-check.ts'
+import {leaveCluster, outlives, type Leaving} from './leave-cluster.ts'
+import {refillLost} from './refill-lost.ts'
+import {isAlone, untilAdmitted, untilServing} from '../lifecycle/until-serving.ts'
+import type {ClusterEvent, ClusterHost, PeerAddress} from '../../core/cluster/cluster-host.ts'
+import type {MemberInfo} from '../../core/cluster/map/cluster-map.ts'
+import type {MapEntry} from '../../core/cluster/map/entry.ts'
+import type {RaftState, RaftWrite} from '../../core/consensus/types.ts'
+import type {Engine} from '../../core/engine.ts'
+import type {Session} from '../../core/session.ts'
+import type {StoredUser} from '../../record/catalog.ts'
+import type {NodeAccess} from './ask-node.ts'
+import type {JournalPast} from '../journal/journal-folder.ts'
+import type {NodeLog} from '../log.ts'
+import type {ClientServer} from '../clients/server.ts'
+
+const TICK_MS = 25
+/** How long a node that joins waits to be let in. */
+const JOIN_TIMEOUT_MS = 15_000
+/** How long a node that comes back holds up its start for its cluster; after that clients are told that the cluster is down. */
+const RETURN_TIMEOUT_MS = 3_000
+/** How often who is not admitted asks where the others are. */
+const SEEK_MS = 1_000
+const INCARNATION_BYTES = 8
+
+export class ClusterDriver implements ClusterHost {
+  readonly #engine: Engine
+  readonly #options: ClusterDriverOptions
+  readonly #log: NodeLog
+  #stored: Stored
+  readonly #net: PeerNet
+  readonly #incarnation = makeIncarnation(randomBytes(INCARNATION_BYTES).toString('hex'))
+  #cluster: Cluster | null = null
+  #self: MemberInfo | null = null
+  #timer: NodeJS.Timeout | null = null
+  #isFlushPlanned = false
+  readonly #held = new HeldSessions()
+  readonly #lateReaders = new LateReaders()
+  #peers: readonly PeerAddress[] = []
+  #soughtAt = 0
+  readonly #factsKeeper: FactsKeeper
+  #savedUsers: readonly StoredUser[]
+  #isOut = false
+  readonly #disk: DiskWatch
+  /** Why a peer turned this node away, or ''. */
+  #refusal = ''
+  /** Its cluster was recovered without it. */
+  #outcast: KvError | null = null
+  #hasBegun = false
+  /** Where others of its cluster are or were, as far as it knows; none: it is alone. */
+  readonly rejoin: readonly Address[]
+
+  constructor(engine: Engine, options: ClusterDriverOptions, stored: Stored, log: NodeLog) {
+    this.#engine = engine
+    this.#options = options
+    this.#stored = stored
+    this.rejoin = whomToAsk(options.join, stored.facts)
+    this.#log = log
+    this.#factsKeeper = new FactsKeeper(log)
+    this.#savedUsers = engine.users.stored
+    this.#disk = new DiskWatch(engine, log)
+    this.#net = new PeerNet(
+      {
+        nodeId: options.nodeId,
+        incarnation: this.#incarnation,
+        host: options.host,
+        clusterId: () => nameBetweenNodes(this.#clusterId, this.#past),
+        past: () => this.#past,
+        level: () => Math.max(this.#cluster?.map.level ?? LEVEL_FIRST, keptLevel(this.#stored.facts)),
+        secret: options.secret,
+        certificates: options.certificates,
+        via: options.peerVia,
+        log,
+      },
+      {
+        packet: (from, incarnation, bytes) => this.#input((c, now) => c.receive(from, incarnation, bytes, now)),
+        connected: (id, incarnation) => this.#input((c, now) => c.connected(id, incarnation, now)),
+        disconnected: (id) => this.#input((c) => c.disconnected(id)),
+        refused: (_, reason, isAboutUs) => {
+          if (isAboutUs) this.#refusal = reason
+          if (reason === `${TURNED_AWAY}${GIVEN_UP}`) void this.#lookWhetherGivenUp()
+        },
+      },
+    )
+  }
+
+  get cluster(): Cluster {
+    if (!this.#cluster) throw new Error('the cluster core has not begun')
+    return this.#cluster
+  }
+
+  /**
+   * Makes sure that no other process has its id, and opens the data log, if the node keeps one. Before it listens for peers: this takes a while, and a peer that
+   * connects while there is no cluster yet is not heard of again. `address`: where clients find it. Errors: E_DATA_DIR_IN_USE, E_JOIN, E_LOG and its kin.
+   */
+  async prepare(address: Address): Promise<void> {
+    const {nodeId: id, host: listensOn} = this.#options
+    const self = {id, ...address, listensOn, access: this.#access}
+    if (this.past.isMember) await requireOnly(this.rejoin, keptPlace(this.#stored.facts), self)
+    if (this.isFounder) requireData(this.#options)
+    await beginDisks(this.#options, {
+      engine: this.#engine,
+      incarnation: this.#incarnation,
+      clusterId: keptClusterId(this.#stored.facts),
+      cluster: () => this.#cluster,
+      input: (run) => this.#input(run),
+    })
+  }
+
+  /** Takes the peer port, 0 = any free one; resolves with it. Errors: E_PORT_IN_USE, E_ADDRESS. */
+  listen(port: number): Promise<number> {
+    return this.#net.listen(port)
+  }
+
+  /** True if a cluster is founded: what the savefile brings is its content. */
+  get isFounder(): boolean {
+    return this.#stored.state === null && this.rejoin.length === 0
+  }
+
+  /** What the node's own log is of, if there is one. `clusterId`: '' if the node was killed before it was written down. */
+  get past(): JournalPast {
+    const {state, facts} = this.#stored
+    return {isMember: state !== null && !hasLeft(facts), hasLeft: hasLeft(facts), clusterId: keptClusterId(facts)}
+  }
+
+  /** It joins a cluster that it is no member of; one that is comes back to its own, also if it is told whom to join. */
+  get isNewcomer(): boolean {
+    const isMember = this.#stored.state !== null && !hasLeft(this.#stored.facts)
+    return this.#options.join.length > 0 && !isMember
+  }
+
+  /** Empty while it is not known. */
+  get #clusterId(): string {
+    return this.#cluster?.map.clusterId || keptClusterId(this.#stored.facts) || (this.#options.dataLog?.clusterId ?? '')
+  }
+
+  /** Of the map, or as it was written down while the map is not known again. */
+  get #past(): Past {
+    const kept = keptPast(this.#stored.facts)
+    const map = this.#cluster?.map
+    return map && map.marks.length >= kept.marks.length ? map : kept
+  }
+
+  get #access(): NodeAccess {
+    return {users: this.#engine.users, certificates: this.#options.certificates}
+  }
+
+  get #asker(): Asker {
+    return {...this.#self!, access: this.#access, listensOn: this.#options.host}
+  }
+
+  /** Resolves when the node serves, or is at least a part of its cluster. `address`, `peerPort`: where it is found. Errors: E_JOIN, those of `brought`. */
+  async begin(server: ClientServer, address: Address, peerPort: number, brought: Brought | null): Promise<void> {
+    const {nodeId: id, isVoterOnly, zone, core, join, dataLog, acceptsLoss} = this.#options
+    const {standalonePort, tlsPort} = server.ports
+    this.#held.server = server
+    server.tunnels.attach(this.#net)
+    server.flushSoon = () => this.flushSoon()
+    server.turn.beforeSend = () => this.#beforeReplies()
+    this.#soughtAt = performance.now()
+    const place = {...address, peerHost: address.host, peerPort, ...(dataLog && {log: dataLog.mode})}
+    const own = {isVoterOnly, version: KV_VERSION, ...(zone !== undefined && {zone}), ...(core && {core})}
+    this.#self = {
+      id,
+      incarnation: this.#incarnation,
+      ...place,
+      ...own,
+      ...(standalonePort && {standalonePort}),
+      ...(tlsPort && {tlsPort}),
+    }
+    const {isFounder, isNewcomer} = this
+    this.#timer = setInterval(() => this.#tick(), TICK_MS)
+    if (isFounder) await this.#found(brought)
+    else {
+      this.#makeCluster(this.#stored.state).join()
+      void this.#lookWhetherGivenUp()
+      await this.#findPeers()
+    }
+    await this.#untilAdmitted(join.length > 0 || isFounder ? JOIN_TIMEOUT_MS : RETURN_TIMEOUT_MS)
+    const why = this.cluster.joinProblem || this.#refusal
+    this.#options.guard.check(this.cluster, why, this.#stored.facts)
+    if (join.length > 0 && !this.cluster.isAdmitted && (why !== '' || isNewcomer)) throw notLetIn(why)
+    if (!isVoterOnly) await refillLost(this.cluster, {brought, acceptsLoss, isOver: () => this.#isOut}, this.#log)
+    await untilServing(this.cluster, RETURN_TIMEOUT_MS)
+    if (this.#outcast) throw this.#outcast
+    this.#hasBegun = true
+    await this.#options.journal?.opened()
+  }
+
+  /**
+   * This node, alone and empty, joins the cluster of the node at this address. Errors: E_JOIN; it is then a cluster of its own as before,
+   * but a new one.
+   */
+  async meet(address: Address): Promise<void> {
+    const found = await findPeers([address], this.#asker)
+    if ('problems' in found) throw new KvError('E_JOIN', `cannot join: ${found.problems.join('; ')}`)
+    // Again, and of another MEET too: it took a while to ask.
+    if (!this.#cluster?.isAdmitted || !isAlone(this.#cluster))
+      throw new KvError('E_JOIN', 'it is joining, or a member of a cluster, already')
+    if (this.#engine.keyspace.keyCount > 0) throw new KvError('E_JOIN', 'it is not empty any more')
+    await this.#forgetCluster()
+    this.#makeCluster(null).join()
+    this.#net.setPeers(found.peers)
+    await this.#untilAdmitted(JOIN_TIMEOUT_MS)
+    if (this.cluster.isAdmitted) return
+    const error = notLetIn(this.cluster.joinProblem || this.#refusal)
+    await this.#forgetCluster()
+    await this.#found(null)
+    await this.#untilAdmitted(JOIN_TIMEOUT_MS)
+    await untilServing(this.cluster, RETURN_TIMEOUT_MS)
+    throw error
+  }
+
+  async #found(brought: Brought | null): Promise<void> {
+    this.#makeCluster(await writeBootstrap(this.#options.nodeId, this.#stored.storage)).found(
+      randomBytes(20).toString('hex'),
+      this.#options.replicas ?? keptReplicas(this.#stored.facts),
+      {...foundingWith(brought, this.#engine.users.stored), fsync: this.#options.fsync},
+    )
+  }
+
+  #makeCluster(state: RaftState | null): Cluster {
+    const seed = randomBytes(4).readUInt32LE()
+    const {plants, dataLog, journal} = this.#options
+    const options = {self: this.#self!, seed, now: performance.now(), state, plants}
+    const log = dataLog ? {log: {sink: dataLog, positions: dataLog.positions}} : {}
+    const disk = journal ? {journal: {sink: journal, whole: journal.whole, lives: journal.lives}} : {}
+    const cluster = new Cluster(this.#engine, {...options, ...log, ...disk}, this)
+    this.#cluster = cluster
+    this.#engine.cluster = cluster
+    return cluster
+  }
+
+  /** Nothing is agreed on here any more, in memory or on disk. Peers are dialled anew: the next cluster core is told only of connections that begin. */
+  async #forgetCluster(): Promise<void> {
+    this.#cluster?.abandon()
+    this.#cluster = null
+    this.#net.setPeers([])
+    this.#refusal = ''
+    this.#factsKeeper.forget()
+    await this.#options.journal?.reset()
+    await this.#stored.storage.wipe()
+    this.#stored = await this.#options.openStore()
+  }
+
+  /** Gives all buckets to others and leaves; resolves to false if there is nobody to give them to. */
+  async leave(leaving: Leaving): Promise<boolean> {
+    const cluster = this.#cluster
+    if (!cluster) return false
+    if (cluster.logDuty) return endDuty(cluster.logDuty, leaving.isHasty)
+    const isOut = await leaveCluster(cluster, leaving)
+    if (!isOut) return false
+    this.#held.server?.dismissStandalone()
+    await this.#saveFacts(true)
+    // The others keep the line until this node knows that it is out.
+    this.#net.setPeers([])
+    return true
+  }
+
+  stay(): void {
+    this.#cluster?.stay()
+  }
+
+  /**
+   * Says goodbye to the peers. `isOver`: this node was the last one with data, and its cluster ends with it if nobody waits for it to come back.
+   */
+  async end(isOver: boolean): Promise<void> {
+    const isEnded = isOver && this.#cluster !== null && this.#cluster.isAdmitted && !outlives(this.#cluster)
+    this.#isOut = true
+    if (this.#timer) clearInterval(this.#timer)
+    await this.#net.close()
+    await this.#options.dataLog?.close()
+    await this.#options.journal?.close()
+    if (!isEnded || this.#cluster?.journal?.isOn) return this.#stored.storage.close()
+    await this.#stored.storage.wipe()
+    await keepWishes(() => this.#options.openStore(), this.cluster.map)
+  }
+
+  /** Before replies leave: what they say is on its way to the disk, so that the death of this process does not lose it. */
+  #beforeReplies(): void {
+    const cluster = this.#cluster
+    if (!cluster?.journal?.isOn) return
+    if (cluster.journal.mode === 'always') return this.#flushSynced(cluster)
+    cluster.record()
+    this.#options.journal?.writeNow()
+  }
+
+  /** Peers write while this node's disk does; what is durable then, they and the clients hear at once. */
+  #flushSynced(cluster: Cluster): void {
+    cluster.flush(this.#options.clock.now())
+    if (this.#options.journal?.writeNow()) cluster.flush(this.#options.clock.now())
+  }
+
+  /** The turn of the loop brought something that peers or clients wait for. */
+  flushSoon(): void {
+    if (this.#isFlushPlanned) return
+    this.#isFlushPlanned = true
+    setImmediate(this.#flush)
+  }
+
+  readonly #flush = (): void => {
+    this.#isFlushPlanned = false
+    const cluster = this.#cluster
+    if (cluster?.journal?.mode === 'always') this.#flushSynced(cluster)
+    else cluster?.flush(this.#options.clock.now())
+    this.#held.flush()
+  }
+
+  // ---- what the core asks for
+
+  /** What the peer has acknowledged was written to its connection, whole, or that connection is gone. */
+  readonly keepsPackets = false
+
+  sendPacket(id: string, packet: Buffer): boolean {
+    return this.#net.send(id, packet)
+  }
+
+  queuedBytes = (id: string): number => this.#net.queuedBytes(id)
+
+  persist(write: RaftWrite): void {
+    const done = (id: number): void => this.#input((c, now) => c.persisted(id, now))
+    this.#stored.storage.write(write, done, (error) => this.#disk.fail(error))
+  }
+
+  setPeers(peers: readonly PeerAddress[]): void {
+    this.#peers = peers
+    this.#net.setPeers(peers)
+    void this.#saveFacts(false)
+  }
+
+  release(session: Session): void {
+    this.#held.release(session)
+    this.flushSoon()
+  }
+
+  abort(session: Session): void {
+    this.#held.abort(session)
+    this.flushSoon()
+  }
+
+  event(name: ClusterEvent, detail: Readonly<Record<string, unknown>>): void {
+    if (name === 'admitted') void this.#options.journal?.admitted(this.#incarnation)
+    if (name === 'entry' && (detail['change'] as MapEntry).type === 'accept-loss' && this.#cluster?.isAdmitted)
+      this.#options.saver?.beganAnew()
+    logEvent(this.#log, name, detail)
+    this.#options.guard.heard(name, detail)
+  }
+
+  // ---- inside
+
+  #input(run: (cluster: Cluster, now: number) => void): void {
+    const cluster = this.#cluster
+    if (!cluster) return
+    this.#engine.setTime(Date.now())
+    run(cluster, this.#options.clock.now())
+    this.flushSoon()
+  }
+
+  #tick(): void {
+    this.#input((cluster, now) => cluster.tick(now))
+    this.#held.server?.tunnels.tick()
+    // What was to be written down meanwhile is not there.
+    if (this.#disk.look(this.#stored.storage.trouble) || this.#savedUsers !== this.#engine.users.stored)
+      void this.#saveFacts(false)
+    if (this.#cluster) this.#lateReaders.look(this.#cluster, this.#access)
+    void this.#seekPeers(performance.now())
+  }
+
+  /**
+   * Others may have been started anew at another address as well. If the one who leads now is among them, neither knows where the other is; but those that
+   * stayed where they were know both. If none has stayed, each is asked where it is itself.
+   */
+  async #seekPeers(now: number): Promise<void> {
+    const cluster = this.#cluster
+    if (!cluster || cluster.isAdmitted || cluster.isGone || this.#isOut || now - this.#soughtAt < SEEK_MS) return
+    this.#soughtAt = Number.POSITIVE_INFINITY
+    const waiting = await findWaiting(this.rejoin, this.#asker)
+    await this.#askForPeers(waiting).catch((error: Error) => this.#disk.fail(error))
+  }
+
+  /** Asks those that it knows or was told of where its cluster is; null: they have said it. */
+  async #askForPeers(waiting: readonly PeerAddress[] = []): Promise<NoneFound | null> {
+    const cluster = this.#cluster
+    const isFree = hasLeft(this.#stored.facts)
+    this.#soughtAt = Number.POSITIVE_INFINITY
+    const found = await findPeers(this.rejoin, {...this.#asker, isFree, clusterId: isFree ? '' : this.#clusterId})
+    this.#soughtAt = performance.now()
+    if (cluster !== this.#cluster || cluster?.isAdmitted || this.#isOut) return 'problems' in found ? found : null
+    const located = (peer: PeerAddress): PeerAddress => waiting.find(({id}) => id === peer.id) ?? peer
+    if ('problems' in found) {
+      if (waiting.length > 0) this.#net.setPeers(this.#knownPeers.map(located))
+      return found
+    }
+    // The cluster that it left has ended, and began anew from its savefile.
+    if (isFree && found.clusterId !== '' && found.clusterId !== this.#clusterId) {
+      await this.#forgetCluster()
+      this.#makeCluster(null).join()
+    }
+    this.#net.setPeers(found.peers.map(located))
+    return null
+  }
+
+  /** Others may have gone on without this node while it was away: it must not go on with its old data then, alone or with others of its kind. */
+  async #lookWhetherGivenUp(): Promise<void> {
+    if (this.#outcast || this.#isOut || !(await isGivenUp(this.rejoin, this.#asker))) return
+    this.#outcast = notLetIn(GIVEN_UP)
+    if (this.#hasBegun) this.#options.failed(this.#outcast)
+  }
+
+  /** Of the map, or as they were written down while the map is not known again. */
+  get #knownPeers(): readonly PeerAddress[] {
+    const kept = this.#stored.facts?.['peers']
+    return Array.isArray(kept) && this.#peers.length === 0 ? (kept as PeerAddress[]) : this.#peers
+  }
+
+  async #findPeers(): Promise<void> {
+    this.#net.setPeers(this.#knownPeers)
+    if (this.rejoin.length === 0) return
+    const none = await this.#askForPeers()
+    if (!none) return
+    // A member waits for its cluster, or was its last node: those that it was told to join may come after it.
+    const isBound = !hasLeft(this.#stored.facts) && !none.isElsewhere
+    if (this.#stored.state && (this.#options.join.length === 0 || isBound)) return
+    this.#log.error({host: this.#options.host, problems: none.problems}, 'no node to join')
+    throw noneToJoin(none)
+  }
+
+  #untilAdmitted(timeoutMs: number): Promise<void> {
+    // Who returns may be turned away by one who has not heard of it yet; of who is new the first word counts.
+    const isRefused = ({joinProblem}: Cluster): boolean =>
+      joinProblem !== '' || (this.#stored.state === null && this.#refusal !== '')
+    return untilAdmitted(timeoutMs, {
+      cluster: () => this.#cluster,
+      isRefused,
+      trouble: () => this.#outcast ?? this.#disk.failure ?? this.#stored.storage.trouble,
+      tick: () => this.#tick(),
+    })
+  }
+
+  /** `isLast`: the node has left; what it hears after that is not written down any more. */
+  async #saveFacts(isLast: boolean): Promise<void> {
+    // Still being made, from what is on the disk already.
+    if (!this.#cluster || this.#isOut) return
+    this.#isOut = isLast
+    this.#savedUsers = this.#engine.users.stored
+    const facts = factsOf(this.#cluster.map, this.#self!, this.#clusterId, isLast ? [] : this.#peers, this.#savedUsers)
+    await this.#factsKeeper.save(this.#stored.storage, facts)
+  }
+}

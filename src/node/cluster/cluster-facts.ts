@@ -1,0 +1,183 @@
+/**
+ * What a node writes down beside its agreed log, to find its cluster again: whose member it is and where the others are. It is known before the log can
+ * say so, since of its own log a node does not know at first what is agreed on.
+ */
+import {LEVEL_FIRST} from '../../base/feature-level.ts'
+import {NO_PAST, type Past} from '../../core/cluster/map/lineage.ts'
+import {Raft} from '../../core/consensus/raft.ts'
+import {isUserList, type StoredUser} from '../../record/catalog.ts'
+import type {ClusterMap, MemberInfo} from '../../core/cluster/map/cluster-map.ts'
+import type {RaftState} from '../../core/consensus/types.ts'
+import type {NodeAddress} from '../options.ts'
+import type {PeerAddress} from '../peer/peer-net.ts'
+import type {NodeLog} from '../log.ts'
+import type {RaftStorage, RaftStoreFacts} from '../raft-store/raft-store.ts'
+
+const REPLICAS_DEFAULT = 1
+const DISK_POLL_MS = 20
+
+/** As they were kept; null: there are none. */
+export type Facts = Readonly<Record<string, unknown>> | null
+
+/** What was kept of the last life. */
+export interface Stored {
+  readonly storage: RaftStorage
+  readonly state: RaftState | null
+  readonly facts: Readonly<Record<string, unknown>> | null
+}
+
+/** Empty: none is kept. */
+export function keptClusterId(facts: Facts): string {
+  const kept = facts?.['clusterId']
+  return typeof kept === 'string' ? kept : ''
+}
+
+/** The feature level that its cluster had agreed on when this was written. */
+export function keptLevel(facts: Facts): number {
+  const kept = facts?.['level']
+  return typeof kept === 'number' ? kept : LEVEL_FIRST
+}
+
+/** Clients of its cluster needed a password when this was written. */
+export function keptPassword(facts: Facts): boolean {
+  return facts?.['wantsPassword'] === true
+}
+
+/** The users of its cluster when this was written. */
+export function keptUsers(facts: Facts): readonly StoredUser[] {
+  const kept = facts?.['users']
+  return isUserList(kept) ? kept : []
+}
+
+/** Who was given up before this was written. */
+export function keptPast(facts: Facts): Past {
+  const {marks, givenUp} = facts ?? {}
+  return Array.isArray(marks) && Array.isArray(givenUp) ? {marks, givenUp} : NO_PAST
+}
+
+/** The cluster has ended with this node: one that begins anew here makes as many copies, has the same users, and needs a password if this one did. Errors: none; these are wishes, not data. */
+export async function keepWishes(
+  openStore: () => Promise<Stored>,
+  {replicas, wantsPassword, catalog: {users}}: Pick<ClusterMap, 'replicas' | 'wantsPassword' | 'catalog'>,
+): Promise<void> {
+  if (replicas === REPLICAS_DEFAULT && !wantsPassword && users.length === 0) return
+  try {
+    const {storage} = await openStore()
+    await storage
+      .saveFacts({clusterId: '', replicas, ...(wantsPassword && {wantsPassword}), ...(users.length > 0 && {users})})
+      .finally(() => storage.close())
+  } catch {
+    // The disk is full, or gone: the node ends in good order all the same.
+  }
+}
+
+/** Copies besides the master that the node's last cluster had, if it ended with this node; else the default. */
+export function keptReplicas(facts: Facts): number {
+  const kept = facts?.['replicas']
+  return typeof kept === 'number' ? kept : REPLICAS_DEFAULT
+}
+
+/** Where this node served clients; null: it was not written down. */
+export function keptPlace(facts: Facts): NodeAddress | null {
+  return (facts?.['at'] ?? null) as NodeAddress | null
+}
+
+/** Where the other members serve clients. */
+export function keptAddresses(facts: Facts): readonly NodeAddress[] {
+  const kept = facts?.['rejoin']
+  return Array.isArray(kept) ? (kept as NodeAddress[]) : []
+}
+
+/**
+ * Where the others are or were, as far as this node knows. Who is told to join some of those that it remembers is told of that cluster: it asks all of them then,
+ * since the one that kept the data may not be among those that were named.
+ */
+export function whomToAsk(join: readonly NodeAddress[], facts: Facts): readonly NodeAddress[] {
+  const kept = keptAddresses(facts)
+  const isNamed = (address: NodeAddress): boolean => join.some((other) => isSame(address, other))
+  if (join.length > 0 && !kept.some(isNamed)) return join
+  return [...join, ...kept.filter((address) => !isNamed(address))]
+}
+
+function isSame(a: NodeAddress, b: NodeAddress): boolean {
+  return a.host === b.host && a.port === b.port
+}
+
+/** It gave all it had to others and left: nothing binds it to that cluster any more. */
+export function hasLeft(facts: Facts): boolean {
+  return facts?.['peers'] instanceof Array && facts['peers'].length === 0 && keptAddresses(facts).length > 0
+}
+
+/** `peers`: those to dial at once at the next start; none if the node has left. `users`: those that hold, since the map may be of the past. */
+export function factsOf(
+  map: ClusterMap,
+  self: MemberInfo,
+  clusterId: string,
+  peers: readonly PeerAddress[],
+  users: readonly StoredUser[],
+) {
+  const others = map.members.filter((member) => member !== null && member.id !== self.id)
+  const rejoin = others.map((member) => ({host: member!.host, port: member!.port}))
+  const {level, wantsPassword, marks, givenUp} = map
+  const past = marks.length > 0 && {marks, givenUp}
+  const at = {host: self.host, port: self.port}
+  return {
+    clusterId,
+    at,
+    peers,
+    rejoin,
+    level,
+    ...(wantsPassword && {wantsPassword}),
+    ...past,
+    ...(users.length > 0 && {users}),
+  }
+}
+
+/** Writes facts down when they have changed. */
+export class FactsKeeper {
+  readonly #log: NodeLog
+  #saved = ''
+
+  constructor(log: NodeLog) {
+    this.#log = log
+  }
+
+  /** Errors: none; the next change is written again, and without it a node only finds its cluster later. */
+  async save(storage: RaftStorage, facts: RaftStoreFacts): Promise<void> {
+    const text = JSON.stringify(facts)
+    if (text === this.#saved) return
+    this.#saved = text
+    try {
+      await storage.saveFacts(facts)
+    } catch (error) {
+      if (this.#saved === text) this.#saved = ''
+      this.#log.warn({error: String(error)}, 'where the peers are was not written down')
+    }
+  }
+
+  /** They were wiped. */
+  forget(): void {
+    this.#saved = ''
+  }
+}
+
+/** The state that a node which founds a cluster begins with, once it is on the disk. Errors: the disk's. */
+export async function writeBootstrap(nodeId: string, storage: RaftStorage): Promise<RaftState> {
+  const state = Raft.bootstrap(nodeId)
+  const {term, vote, entries, snapshot} = state
+  await new Promise<void>((resolve, reject) => {
+    const write = {id: 0, term, vote, entries, snapshot, truncateFrom: null}
+    // A node that starts does not wait for a disk.
+    const timer = setInterval(() => void (storage.trouble && end(() => reject(storage.trouble!))), DISK_POLL_MS)
+    const end = (settle: () => void): void => {
+      clearInterval(timer)
+      settle()
+    }
+    storage.write(
+      write,
+      () => end(resolve),
+      (error) => end(() => reject(error)),
+    )
+  })
+  return state
+}

@@ -1,0 +1,38 @@
+/** Says whether this node can write what its cluster agrees on: in its log, and to whoever asks the engine (CLUSTER STATE, /readyz). */
+import type {Engine} from '../../core/engine.ts'
+import type {KvError} from '../../errors.ts'
+import type {NodeLog} from '../log.ts'
+
+export class DiskWatch {
+  /** It never will again. */
+  failure: Error | null = null
+  readonly #engine: Engine
+  readonly #log: NodeLog
+
+  constructor(engine: Engine, log: NodeLog) {
+    this.#engine = engine
+    this.#log = log
+  }
+
+  /** `trouble`: the storage's. Returns true if that is over just now. */
+  look(trouble: KvError | null): boolean {
+    const wasWell = this.#engine.diskProblem === ''
+    if (wasWell === (trouble === null)) return false
+    this.#engine.diskProblem = trouble === null ? '' : `${trouble.message}; ${trouble.hint}`
+    if (trouble === null) this.#log.info({}, 'the agreed log can be written again: this node votes')
+    else
+      this.#log.error(
+        {error: trouble.message, hint: trouble.hint},
+        'the agreed log cannot be written: no vote until it can',
+      )
+    return !wasWell
+  }
+
+  /** A node that cannot keep what it promised must not go on promising. */
+  fail(error: Error): void {
+    if (this.failure) return
+    this.failure = error
+    const words = 'the agreed log cannot be written: this node takes no part in agreement any more'
+    this.#log.error({error: error.message}, words)
+  }
+}

@@ -1,0 +1,29 @@
+/**
+ * Before a node goes on with what it agreed to, it makes sure that it is the only one with its id. A copy of a data dir is locked, if at all, for the process that
+ * has the original; started elsewhere, it would vote and acknowledge in the name of a node that lives.
+ */
+import {formatAddress, type Address} from '../../base/address.ts'
+import {KvError} from '../../errors.ts'
+import {ask, type Asker} from './find-peers.ts'
+
+/** Nodes that start together all look around, and answer nobody yet. */
+const TIMEOUT_MS = 400
+
+/** `others`: of its cluster, as it remembers them; `lastAt`: where it was itself, null: not known. Errors: E_DATA_DIR_IN_USE. */
+export async function requireOnly(others: readonly Address[], lastAt: Address | null, self: Asker): Promise<void> {
+  const told = await Promise.all(others.map((address) => ask(address, self, TIMEOUT_MS)))
+  const places = [lastAt, ...told.map((answer) => (answer instanceof Error ? null : answer.askerAt))]
+  const elsewhere = new Map(
+    places.filter((place) => place !== null).map((place) => [formatAddress(place), place] as const),
+  )
+  elsewhere.delete(formatAddress(self))
+  for (const [name, address] of elsewhere) {
+    const answer = await ask(address, self, TIMEOUT_MS)
+    if (answer instanceof Error || answer.self !== self.id) continue
+    throw new KvError(
+      'E_DATA_DIR_IN_USE',
+      `node ${self.id} runs already, at ${name}: this data dir is a copy of its own`,
+      'for one more node name an empty --data-dir; to begin a new cluster with what the copy has, add --load COPY/log to that',
+    )
+  }
+}

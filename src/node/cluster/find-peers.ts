@@ -1,0 +1,204 @@
+/** What a node that joins asks first, on the client port of the nodes that it was told of: are you a kv node, and who is with you? */
+import {formatAddress, type Address} from '../../base/address.ts'
+import type {Connection} from '../../client/connection/connection.ts'
+import {isError, replyText} from '../../client/protocol/reply.ts'
+import {GIVEN_UP} from '../../core/cluster/map/lineage.ts'
+import {NEEDS_PASSWORD} from '../../core/cluster/map/password.ts'
+import {KvError} from '../../errors.ts'
+import {askNode, type NodeAccess} from './ask-node.ts'
+import type {PeerAddress} from '../peer/peer-net.ts'
+
+const TIMEOUT_MS = 2_000
+
+/** The members of a cluster, and its id. */
+interface Found {
+  readonly clusterId: string
+  readonly peers: readonly PeerAddress[]
+}
+
+export interface Answer extends Found {
+  /** Id of the node that answers. */
+  readonly self: string
+  /** Where it takes who asks to be; null: it knows no such node. */
+  readonly askerAt: Address | null
+  readonly isAdmitted: boolean
+  /** Where it listens for peers, while it waits to be let in. */
+  readonly waitsAt: PeerAddress | undefined
+  /** Who asks was given up. */
+  readonly knowsUsGone: boolean
+}
+
+export interface NoneFound {
+  readonly problems: readonly string[]
+  /** A node answered, but it is of another cluster than who asks. */
+  readonly isElsewhere: boolean
+  /** What to type next, if one that answered said so. */
+  readonly hint: string
+}
+
+export type PeersFound = Found | NoneFound
+
+/** Who asks: its id, and where it listens itself. */
+export interface Asker {
+  readonly id: string
+  readonly host: string
+  readonly port: number
+  /** Its `--host`; `host` is what others are told. */
+  readonly listensOn: string
+  readonly access: NodeAccess
+  /** It belongs to nobody: only who is in a cluster itself can tell of one, and not who remembers the one that has ended. */
+  readonly isFree?: boolean
+  /** The cluster that it is of and returns to; absent or empty: none. */
+  readonly clusterId?: string
+}
+
+/** Asks the named nodes, one after the other; the first that knows others than ourselves decides. Never rejects: a problem is an answer. */
+export async function findPeers(addresses: readonly Address[], self: Asker): Promise<PeersFound> {
+  const problems: string[] = []
+  let isElsewhere = false
+  let hint = ''
+  for (const address of addresses) {
+    // We may not serve yet: asking ourselves would wait in vain.
+    const isSelf = address.host === self.host && address.port === self.port
+    const answer = isSelf ? null : await ask(address, self)
+    if (answer instanceof Error) {
+      if (answer instanceof KvError && answer.code !== 'E_CONNECT') hint ||= answer.hint ?? ''
+      problems.push(`${formatAddress(address)}: ${answer.message}`)
+    } else if (answer && isForeign(answer, self)) {
+      isElsewhere = true
+      problems.push(
+        `${formatAddress(address)}: it is of cluster ${answer.clusterId}, and this folder of ${self.clusterId}`,
+      )
+    } else {
+      const peers = answer?.peers.filter(({id}) => id !== self.id) ?? []
+      if (answer && peers.length > 0) return {clusterId: answer.clusterId, peers}
+      const isWaiting = answer?.peers.length === 0
+      problems.push(`${formatAddress(address)} ${isWaiting ? 'waits for its own cluster' : 'is this node itself'}`)
+    }
+  }
+  return {problems, isElsewhere, hint}
+}
+
+/** Where the others listen that wait to be let in: after all have come back on other ports, no map has those. Never rejects. */
+export async function findWaiting(addresses: readonly Address[], self: Asker): Promise<PeerAddress[]> {
+  return (await askOthers(addresses, self)).flatMap(({waitsAt}) => waitsAt ?? [])
+}
+
+/** All at once. */
+async function askOthers(addresses: readonly Address[], self: Asker): Promise<Answer[]> {
+  const others = addresses.filter(({host, port}) => host !== self.host || port !== self.port)
+  const answers = await Promise.all(others.map((address) => ask(address, self)))
+  return answers.filter((answer): answer is Answer => !(answer instanceof Error))
+}
+
+function isForeign({clusterId: its}: Found, {clusterId: own = ''}: Asker): boolean {
+  return own !== '' && its !== '' && its !== own
+}
+
+/** None of the named nodes helps. */
+export function noneToJoin({problems, isElsewhere, hint}: NoneFound): KvError {
+  const usual = isElsewhere
+    ? 'name a node of its own cluster with --join host:port, or give it another folder'
+    : 'name a running kv node with --join host:port, or leave --join out to start a cluster of its own'
+  return new KvError('E_JOIN', `cannot join: ${problems.join('; ')}`, hint || usual)
+}
+
+const GIVEN_UP_HINT =
+  'what its data dir has is of before that. Start it with another --data-dir and --join host:port: it gets its data from the others'
+
+/**
+ * Has its cluster gone on without this node, as a person decided (core/cluster/recovery/survivor.ts)? Not if others that it knows are in a cluster with it: then that one is
+ * alive after all. Asks all at once; never rejects.
+ */
+export async function isGivenUp(addresses: readonly Address[], self: Asker): Promise<boolean> {
+  const found = await askOthers(addresses, self)
+  return found.some(({knowsUsGone}) => knowsUsGone) && !found.some((one) => one.isAdmitted && !one.knowsUsGone)
+}
+
+/** The cluster turned this node away; `why`: '' if it said nothing. */
+export function notLetIn(why: string): KvError {
+  const reason = why || 'the cluster did not answer in time'
+  if (reason === GIVEN_UP) return new KvError('E_JOIN', `not let in: ${reason}`, GIVEN_UP_HINT)
+  const hint = reason.includes('secret')
+    ? 'nodes of one cluster need the same --secret-file'
+    : /certificate|TLS/.test(reason)
+      ? 'nodes of one cluster need certificates of one authority: --tls-cert, --tls-key, --tls-ca'
+      : reason === NEEDS_PASSWORD
+        ? 'start it with --password-file; a cluster forgets its password with CONFIG SET requirepass "" on a node that runs'
+        : 'see `kv cluster status` on a node of that cluster'
+  return new KvError('E_JOIN', `not let in: ${reason}`, hint)
+}
+
+/** The members of the cluster that the node there is in, or why there is no answer, or none that helps. */
+export async function ask(address: Address, self: Asker, timeoutMs = TIMEOUT_MS): Promise<Answer | Error> {
+  const {access, isFree = false} = self
+  try {
+    const {reply, ends} = await askNode(address, ['CLUSTER', 'PEERS'], access, timeoutMs)
+    if (isError(reply) && reply.text.startsWith('LOADING')) return new Error('still reads its data from disk')
+    const said = isError(reply) ? null : parsePeers(replyText(reply) ?? '', self.id)
+    if (!said) return new Error('answers, but is no kv node')
+    requireReach(ends, self, address, said.ownHost)
+    return isFree && !said.isAdmitted ? {...said, peers: []} : said
+  } catch (error) {
+    return error as Error
+  }
+}
+
+/**
+ * Nodes on different machines must not be known as 127.0.0.1 or the like, as one is that listens there, or on every address and was told no other: each would look
+ * for the others on its own machine. `itsHost`: how the one that was asked is known. Errors: E_ADDRESS, with the flag that is missing.
+ */
+export function requireReach(
+  {local, remote}: Connection['ends'],
+  self: Pick<Asker, 'host' | 'listensOn'>,
+  asked: Address,
+  itsHost: string,
+): void {
+  if (local === remote || isLoopback(remote)) return
+  const problem = (whose: string, host: string, fix: string): KvError =>
+    new KvError('E_ADDRESS', `${whose} is known to others as ${host}, which is no way to another machine.`, fix)
+  const flag = isLoopback(self.listensOn) ? '--host' : '--announce'
+  if (isLoopback(self.host)) throw problem('this node', self.host, `start it with ${flag} ${unmapped(local)}`)
+  if (isLoopback(itsHost)) throw problem('it', itsHost, `start ${formatAddress(asked)} with --announce ${asked.host}`)
+}
+
+export function isLoopback(host: string): boolean {
+  return host === 'localhost' || host === '::1' || unmapped(host).startsWith('127.')
+}
+
+/** An IPv4 address as it is, not in its IPv6 form. */
+function unmapped(address: string): string {
+  return address.replace(/^::ffff:/, '')
+}
+
+/** What CLUSTER PEERS says (core/command/cluster/cluster-state.ts); null for what is nothing of the kind. */
+function parsePeers(text: string, asker: string): (Answer & {readonly ownHost: string}) | null {
+  let said: Partial<Record<'members' | 'clusterId' | 'isAdmitted' | 'self' | 'givenUp' | 'waitsAt', unknown>> | null
+  try {
+    said = JSON.parse(text) as typeof said
+  } catch {
+    return null
+  }
+  if (!Array.isArray(said?.members)) return null
+  const peers = said.members.flatMap(peerIn)
+  const clusterId = typeof said.clusterId === 'string' ? said.clusterId : ''
+  const ownHost = peers.find(({id}) => id === said.self)?.host ?? ''
+  const line = said.members.find((member: {id?: unknown} | null) => member?.id === asker) as Address | undefined
+  const known = {self: String(said.self), askerAt: line ? {host: line.host, port: line.port} : null}
+  const knowsUsGone = Array.isArray(said.givenUp) && said.givenUp.includes(asker)
+  return {
+    clusterId,
+    peers,
+    isAdmitted: said.isAdmitted === true,
+    ownHost,
+    knowsUsGone,
+    waitsAt: peerIn(said.waitsAt)[0],
+    ...known,
+  }
+}
+
+/** One, or none. */
+function peerIn(member: unknown): PeerAddress[] {
+  const {id, peerHost: host, peerPort: port} = (member ?? {}) as Record<string, unknown>
+  return typeof id === 'string' && typeof host === 'string' && typeof port === 'number' ? [{id, host, port}] : []
+}

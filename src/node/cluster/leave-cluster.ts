@@ -1,0 +1,84 @@
+/**
+ * How a node that stops leaves its cluster: it asks to be relieved, and waits until others have all of its buckets and the map does not have it any more.
+ *
+ *   others stay            -> it is struck from the map, and hangs up
+ *   all leave at once      -> all but one are struck; that one keeps everything and ends as the last node does (shutdown.ts)
+ *   only voters, data logs -> nobody could take its buckets: it is the last one as well
+ *
+ * Of nodes that all leave, the one with the most copies stays to the end: they rarely ask in the same moment, and what the first has given away by then would
+ * have to be copied back. It keeps its line to those who are out until they hang up: nobody else could tell them.
+ *
+ * The last node ends its cluster. Its next start founds a new one, with the savefile as its content; but if data logs or voters are left whose votes it does
+ * not need, it keeps the agreed log beside its savefile, and the same cluster goes on: a data log is of one cluster, and its epochs go on.
+ */
+import {setTimeout as sleep} from 'node:timers/promises'
+import {holdsNothing} from '../../core/cluster/bucket-health.ts'
+import type {Cluster} from '../../core/cluster/cluster.ts'
+
+const POLL_MS = 10
+/** A node that leaves, holds nothing and has not heard of a leader for so long need not wait to be struck from the map. */
+const LEADERLESS_MS = 2_000
+/** How long the last node waits for those who are out and do not know it yet. */
+const LAST_LINGER_MS = 5_000
+
+export interface Leaving {
+  /** Ends the waiting. */
+  readonly isHasty: () => boolean
+  /** There has been no leader for a while who could give this node's buckets away. Called again after one was there. */
+  stranded(): void
+}
+
+/** Resolves to false if this node is the last one, or was not relieved in time. */
+export async function leaveCluster(cluster: Cluster, leaving: Leaving): Promise<boolean> {
+  const {isHasty} = leaving
+  if (!cluster.isAdmitted) return cluster.isGone
+  const wasLast = isLast(cluster)
+  if (!wasLast) {
+    cluster.leave()
+    await untilRelieved(cluster, leaving)
+  }
+  const hasLeft = cluster.isGone || (!wasLast && holdsNothing(cluster.map, cluster.selfSlot) && !isHasty())
+  if (!hasLeft) await untilAllHungUp(cluster, isHasty)
+  return hasLeft
+}
+
+/**
+ * Does the cluster outlive its last node with data? It waits for that one if other members live. It waits for one that is down and may come back with buckets
+ * that nobody else has. And if there is a data log, stopped or not: a log is of one cluster, and could not go on with the one that a savefile begins. But only
+ * if this node can agree with itself; it must not need the log node to start again.
+ */
+export function outlives({map, self, raft}: Cluster): boolean {
+  const others = map.members.flatMap((other) => (other && other.id !== self.id ? [other] : []))
+  if (others.some(({isDown, slot}) => !isDown || map.master.includes(slot))) return true
+  return others.some(({log}) => log !== undefined) && raft.committedConfig.voters.every((id) => id === self.id)
+}
+
+/** True if no other node that lives could take what this one has. */
+function isLast({map, self}: Cluster): boolean {
+  const canTake = map.members.filter((other) => other && !other.isDown && (self.isVoterOnly || !other.isVoterOnly))
+  return canTake.every((other) => other!.id === self.id)
+}
+
+async function untilRelieved(cluster: Cluster, leaving: Leaving): Promise<void> {
+  let leaderSeenAt = performance.now()
+  let isTold = false
+  while (!cluster.isGone && !isLast(cluster) && !leaving.isHasty()) {
+    const now = performance.now()
+    if (cluster.raft.leader !== null) leaderSeenAt = now
+    if (now - leaderSeenAt > LEADERLESS_MS) {
+      // Those who would strike it from the map may have left, too.
+      if (holdsNothing(cluster.map, cluster.selfSlot)) return
+      if (!isTold) leaving.stranded()
+      isTold = true
+    } else isTold = false
+    await sleep(POLL_MS)
+  }
+}
+
+/** Those who are out hang up when they know it. Without the last node they would never learn of it. */
+async function untilAllHungUp(cluster: Cluster, isHasty: () => boolean): Promise<void> {
+  const until = performance.now() + LAST_LINGER_MS
+  const isOut = (id: string): boolean => cluster.map.member(id) === null
+  const isAwaited = (): boolean => cluster.links.all.some(({isConnected, peerId}) => isConnected && isOut(peerId))
+  while (isAwaited() && !isHasty() && performance.now() < until) await sleep(POLL_MS)
+}

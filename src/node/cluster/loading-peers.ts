@@ -1,0 +1,42 @@
+/**
+ * After all copies of a bucket died, the leader waits for those that may have newer data (core/cluster/recovery/recovery.ts). A node that reads a large log is no part of its
+ * cluster yet and cannot ask to be waited for. But its client port answers, and says how far it is: so the leader asks there, and as long as a node comes further it
+ * is not given up.
+ */
+import {isError, replyText} from '../../client/protocol/reply.ts'
+import {askNode, type NodeAccess} from './ask-node.ts'
+import type {Address} from '../../base/address.ts'
+import type {Cluster} from '../../core/cluster/cluster.ts'
+
+const ASK_MS = 1_000
+
+export class LateReaders {
+  #askedAt = Number.NEGATIVE_INFINITY
+  /** Bytes that each node had read when it was asked last. */
+  readonly #read = new Map<string, number>()
+
+  /** To be called often. */
+  look(cluster: Cluster, access: NodeAccess): void {
+    const awaited = cluster.leader?.recovery.awaited ?? []
+    if (awaited.length === 0 || cluster.now - this.#askedAt < ASK_MS) return
+    this.#askedAt = cluster.now
+    for (const {id, host, port} of awaited) {
+      void bytesRead({host, port}, access).then((bytes) => {
+        if (bytes === null || bytes <= (this.#read.get(id) ?? -1)) return
+        this.#read.set(id, bytes)
+        cluster.leader?.recovery.noteReading(id, cluster.now)
+      })
+    }
+  }
+}
+
+/** Null: nobody is there who reads. */
+async function bytesRead(address: Address, access: NodeAccess): Promise<number | null> {
+  try {
+    const {reply} = await askNode(address, ['INFO', 'persistence'], access, ASK_MS)
+    const digits = isError(reply) ? undefined : /^loading_loaded_bytes:(\d+)/m.exec(replyText(reply) ?? '')?.[1]
+    return digits === undefined ? null : Number(digits)
+  } catch {
+    return null
+  }
+}

@@ -1,0 +1,17 @@
+/** What the cluster core tells an operator, in the node's log. */
+import type {ClusterEvent} from '../../core/cluster/cluster-host.ts'
+import type {NodeLog} from '../log.ts'
+
+const TOO_NEW = 'another node uses what this kv does not know; install its version here'
+
+/** That of a first entry may have users, with the hashes of their passwords. */
+function withoutCatalog(detail: Readonly<Record<string, unknown>>): object {
+  const {change} = detail
+  return change ? {...detail, change: {...change, catalog: undefined}} : detail
+}
+
+export function logEvent(log: NodeLog, name: ClusterEvent, detail: Readonly<Record<string, unknown>>): void {
+  if (name === 'entry' || name === 'entry-refused') log.debug(withoutCatalog(detail), name)
+  else if (name === 'entry-unknown' || name === 'peer-too-new') log.error(detail, `cluster: ${name}: ${TOO_NEW}`)
+  else log.info(detail, `cluster: ${name}`)
+}

@@ -1,0 +1,100 @@
+/**
+ * The clock that the cluster core is given: monotonic, with a watch for time that it did not count.
+ *
+ * Linux does not count the sleep of a machine in its monotonic clock, and Node.js reads no clock that does. A node that woke would go on with a lease
+ * that ended long ago, and answer what has been overwritten since. The wall clock goes on in a sleep, so one that is ahead all at once tells of it.
+ *
+ *   wall clock ahead     the machine slept, or somebody set the clock: nobody can tell. The time counts as passed; for a clock that was set that costs
+ *                        one request for a new lease
+ *   wall clock back      it may have been set in the moment of waking, and hide a sleep: the time since the machine was started is asked, too
+ *   neither              with each tick that time is asked all the same: it is too dear for every reply
+ *
+ * Only what this node was granted ends sooner (`Membership.slept`). What it owes to others it waits for by the monotonic clock, which is never ahead of real
+ * time: a leader whose wall clock was set forward must not take a running lease for one that is over.
+ */
+import {uptime} from 'node:os'
+import {assert} from '../../base/assert.ts'
+import {CLOCK_DRIFT, LEASE_MS} from '../../constants.ts'
+import type {Engine} from '../../core/engine.ts'
+
+/** The wall clock counts whole ms. What stays below this is within what leases leave for drift, and is noticed when it adds up. */
+const WALL_STEP_MS = 5
+/** The time since the start of the machine comes in steps of 10 ms. */
+const UPTIME_STEP_MS = 30
+/** Clocks that are read within this were read together. */
+const TOGETHER_MS = 0.5
+const READINGS_MAX = 5
+
+assert(WALL_STEP_MS < LEASE_MS * CLOCK_DRIFT, 'what is not noticed must not outlast a lease')
+
+export interface Clocks {
+  /** Ms, never back; may stand still while the machine sleeps. */
+  monotonic(): number
+  /** Unix ms. */
+  wall(): number
+  /** Ms since the machine was started, its sleep included; null: not known exactly here. */
+  uptime(): number | null
+}
+
+const SYSTEM_CLOCKS: Clocks = {
+  monotonic: () => performance.now(),
+  wall: () => Date.now(),
+  uptime: () => (process.platform === 'linux' ? uptime() * 1000 : null),
+}
+
+/** How far clocks are ahead of the monotonic one. */
+interface Reading {
+  readonly wallMs: number
+  readonly uptimeMs: number
+}
+
+export class NodeClock {
+  readonly #clocks: Clocks
+  readonly #onSlept: (ms: number) => void
+  #known: Reading
+
+  /** `onSlept`: so much time has passed that `now` does not count. It is called before `now` returns. */
+  constructor(onSlept: (ms: number) => void, clocks: Clocks = SYSTEM_CLOCKS) {
+    this.#clocks = clocks
+    this.#onSlept = onSlept
+    this.#known = this.#read()
+  }
+
+  /** Monotonic ms. Hot path: once for each chunk of replies, after what they say was read (rule R7). */
+  now(): number {
+    const now = this.#clocks.monotonic()
+    const stepMs = this.#clocks.wall() - now - this.#known.wallMs
+    if (stepMs >= WALL_STEP_MS || stepMs <= -WALL_STEP_MS) this.look()
+    return now
+  }
+
+  /** Looks at all clocks. To be called with every tick. */
+  look(): void {
+    const {wallMs, uptimeMs} = this.#read()
+    const wallStepMs = wallMs - this.#known.wallMs
+    const uptimeStepMs = uptimeMs - this.#known.uptimeMs
+    const isWallSet = Math.abs(wallStepMs) >= WALL_STEP_MS
+    const hasSlept = uptimeStepMs >= UPTIME_STEP_MS
+    if (!isWallSet && !hasSlept) return
+    this.#known = {wallMs, uptimeMs}
+    const sleptMs = Math.max(isWallSet ? wallStepMs : 0, hasSlept ? uptimeStepMs : 0)
+    if (sleptMs > 0) this.#onSlept(sleptMs)
+  }
+
+  /** If the process is held up at each try, the last one counts: it shows too much time as passed, never too little. */
+  #read(): Reading {
+    const clocks = this.#clocks
+    for (let i = 1; ; i++) {
+      const now = clocks.monotonic()
+      const wallMs = clocks.wall() - now
+      const uptimeMs = (clocks.uptime() ?? now) - now
+      if (i === READINGS_MAX || clocks.monotonic() - now < TOGETHER_MS) return {wallMs, uptimeMs}
+    }
+  }
+}
+
+/** The clock of this node, whose cluster core hears of each sleep, unless the bug `sleep-unnoticed` is planted. */
+export function clockOf(engine: Engine, plants: ReadonlySet<string> = new Set()): NodeClock {
+  const isUnnoticed = plants.has('sleep-unnoticed')
+  return new NodeClock((ms) => void (isUnnoticed || engine.cluster?.membership.slept(ms)))
+}

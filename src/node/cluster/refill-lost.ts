@@ -1,0 +1,98 @@
+/** A node that starts with the content of lost buckets, or whose operator accepts that they are empty, asks for them until it has them. */
+import {setTimeout as sleep} from 'node:timers/promises'
+import {BUCKET_COUNT} from '../../constants.ts'
+import {NO_NODE} from '../../core/cluster/map/layout.ts'
+import {bucketsWhere, formatBuckets} from '../../base/bucket-ranges.ts'
+import type {Cluster} from '../../core/cluster/cluster.ts'
+import type {Brought} from '../lifecycle/loaded-data.ts'
+import type {NodeLog} from '../log.ts'
+
+const RETRY_MS = 20
+/** How long the node's start waits for it. */
+const TIMEOUT_MS = 15_000
+
+export interface Refill {
+  /** Null: this process came with nothing. */
+  readonly brought: Brought | null
+  /** What is still lost then begins empty. */
+  readonly acceptsLoss: boolean
+  /** The node stops. */
+  readonly isOver: () => boolean
+}
+
+/**
+ * Gives the cluster what it has lost and this node has. Resolves when that is done, or after a while; at once as long as the cluster has no majority to agree
+ * on it. Either way it goes on until it is done or the node stops. Errors: those of `placed`.
+ */
+export async function refillLost(cluster: Cluster, wanted: Refill, log: NodeLog): Promise<void> {
+  if (!wanted.brought && !wanted.acceptsLoss) return
+  const refilled = refill(cluster, wanted, log)
+  refilled.catch((error: unknown) => log.error({error: String(error)}, 'what was loaded could not be marked as used'))
+  await Promise.race([refilled, sleep(cluster.isAdmitted ? TIMEOUT_MS : 0, undefined, {ref: false})])
+}
+
+async function refill(cluster: Cluster, wanted: Refill, log: NodeLog): Promise<void> {
+  const {brought, acceptsLoss, isOver} = wanted
+  // What is lost is not known before it is a member.
+  while (!cluster.isAdmitted && !isOver()) await sleep(RETRY_MS)
+  if (brought) await restore(cluster, brought, log, isOver)
+  if (acceptsLoss && (!brought?.isNamed || cluster.bucketRoles.isFounder)) await giveUp(cluster, log, isOver)
+  if (isOver() || !brought) return
+  noteStillLost(cluster, log)
+  const {map, selfSlot, replica} = cluster
+  for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (map.master[bucket] !== selfSlot) replica.dropLoaded(bucket)
+  await brought.placed()
+}
+
+async function restore(cluster: Cluster, brought: Brought, log: NodeLog, isOver: () => boolean): Promise<void> {
+  const {id: node, incarnation} = cluster.self
+  const isOurs = (bucket: number): boolean => brought.mayRestore(bucket, cluster.map)
+  const restored = await untilNone(cluster, isOurs, isOver, (buckets) =>
+    cluster.propose({type: 'restore', node, incarnation, buckets}),
+  )
+  if (restored.length > 0) log.info({buckets: restored.length}, 'lost buckets are served again')
+  else if (!cluster.bucketRoles.isFounder) log.warn({}, 'this cluster has lost nothing that was loaded: it is not used')
+}
+
+async function giveUp(cluster: Cluster, log: NodeLog, isOver: () => boolean): Promise<void> {
+  const {id: node} = cluster.self
+  const given = await untilNone(
+    cluster,
+    () => true,
+    isOver,
+    (buckets) => cluster.propose({type: 'accept-loss', node, buckets}),
+  )
+  if (given.length === 0 || isOver()) return
+  const words = 'these buckets were lost and begin empty, as --accept-loss says'
+  log.warn({count: given.length, buckets: formatBuckets(given)}, words)
+}
+
+function noteStillLost(cluster: Cluster, log: NodeLog): void {
+  const lost = lostBuckets(cluster)
+  if (lost.length === 0) return
+  const why = 'what was loaded does not have them, or only an older state'
+  const cure = 'bring them back from another file with --load, or begin them empty with kv buckets accept-loss'
+  const words = `these buckets stay lost: ${why}; ${cure}`
+  log.warn({count: lost.length, buckets: formatBuckets(lost)}, words)
+}
+
+/** Proposes something for the lost buckets that are wanted until there are none; returns which there were. */
+async function untilNone(
+  cluster: Cluster,
+  isWanted: (bucket: number) => boolean,
+  isOver: () => boolean,
+  propose: (buckets: string) => void,
+): Promise<readonly number[]> {
+  const all = new Set<number>()
+  const lostOnes = (): number[] => lostBuckets(cluster).filter(isWanted)
+  for (let lost = lostOnes(); lost.length > 0 && !isOver(); lost = lostOnes()) {
+    for (const bucket of lost) all.add(bucket)
+    propose(formatBuckets(lost))
+    await sleep(RETRY_MS)
+  }
+  return [...all].sort((a, b) => a - b)
+}
+
+function lostBuckets({map}: Cluster): number[] {
+  return bucketsWhere((bucket) => map.master[bucket] === NO_NODE)
+}

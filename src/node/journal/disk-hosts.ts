@@ -1,0 +1,51 @@
+/** What the logs of a node (data-log.ts, journal-folder.ts) ask of its cluster core, and tell it. */
+import type {Cluster} from '../../core/cluster/cluster.ts'
+import type {Engine} from '../../core/engine.ts'
+import type {ClusterDriverOptions} from '../cluster/driver-options.ts'
+
+/** A node's own log is not kept smaller than twice this. */
+const JOURNAL_BYTES_MIN = 64 * 1024 * 1024
+
+export interface DiskOwner {
+  readonly engine: Engine
+  /** This life of the node. */
+  readonly incarnation: string
+  /** Id of the cluster that it remembers to be of, or ''. */
+  readonly clusterId: string
+  /** Null: it has not begun. */
+  cluster(): Cluster | null
+  /** Runs something as an input of the cluster core. */
+  input(run: (cluster: Cluster, now: number) => void): void
+}
+
+/** Opens them. Errors: E_LOG and its kin, those of the data dir. */
+export async function beginDisks(options: ClusterDriverOptions, owner: DiskOwner): Promise<void> {
+  const {dataLog, journal} = options
+  const {engine, incarnation} = owner
+  const common = {
+    clusterId: () => owner.cluster()?.map.clusterId ?? '',
+    durable: (mark: number) => owner.input((core, now) => core.logged(mark, now)),
+  }
+  await dataLog?.begin(owner.clusterId, {
+    ...common,
+    renew: (buckets) => owner.input((core) => core.logDuty?.renew(buckets)),
+    failed: (error) => options.failed(error),
+  })
+  await journal?.begin(incarnation, {
+    ...common,
+    failed: (problem) =>
+      owner.input((core, now) => {
+        core.disk?.fail(problem, now)
+        core.tick(now)
+      }),
+    works: (positions) =>
+      owner.input((core, now) => {
+        core.disk?.resume(positions)
+        core.tick(now)
+      }),
+    mode: () => owner.cluster()?.map.syncMode ?? 'everysec',
+    keepBytes: () => 2 * Math.max(engine.keyspace.memory.usedBytes, JOURNAL_BYTES_MIN),
+    renew: (buckets) => owner.input((core) => core.journal?.renew(buckets)),
+    note: (body) => owner.input((core) => core.journal?.note(body)),
+  })
+}

@@ -1,0 +1,389 @@
+/**
+ * What a node with a data dir holds, in the folder `log` there: the same files as a data log's, written by the same code (src/datalog), and good for all that can
+ * be done with one.
+ *
+ *   start   log/lives.json gets this life -> the log is read into the empty engine -> the cluster is asked whether that counts (core/cluster/map/returning-members.ts)
+ *   then    core -> append -> writeNow before the turn's replies leave -> synced, at once or within a second -> the core is told
+ *
+ *   fails   nothing more is appended, nothing gathers -> the folder is opened again, once a second, until something is durable there -> the core is told how far the
+ *           log is, and goes on from there (core/replication/journal.ts). What is found damaged then is put aside: all of it is in memory
+ *
+ * The log of a cluster that this node is no member of any more is put aside, not removed: nobody knows whether that cluster still has the data.
+ */
+import {mkdir, readFile, rename, rm, stat, statfs} from 'node:fs/promises'
+import {dirname, join} from 'node:path'
+import {setTimeout as sleep} from 'node:timers/promises'
+import {DISK_RETRY_MS, DISK_ROOM_BYTES, KV_VERSION} from '../../constants.ts'
+import {JournalContent} from '../../core/replication/journal-content.ts'
+import {clusterOfLog, openLogReader} from '../../datalog/reader/log-reader.ts'
+import {openLogWriter, type FolderWriter} from '../../datalog/writer/log-writer.ts'
+import {nodeLogFileSystem} from '../../datalog/log-fs.ts'
+import {listSegments} from '../../datalog/segment/segment-files.ts'
+import {errnoCode, replaceFile} from '../../disk/durable-file.ts'
+import {LOG_NOTE} from '../../record/log-entry.ts'
+import {damaged, logError} from '../../datalog/log-errors.ts'
+import {FolderMeter} from './folder-meter.ts'
+import {isDamage, notLoaded, systemWords} from './journal-errors.ts'
+import {rewriteJournal} from './journal-rewrite.ts'
+import {ReadingMeter} from './load-progress.ts'
+import {SaveTimes} from '../savefile/save-times.ts'
+import type {FsyncMode} from '../../base/fsync-mode.ts'
+import type {JournalSink} from '../../core/replication/journal.ts'
+import type {Engine} from '../../core/engine.ts'
+import type {LoadingFacts, OwnLogFacts} from '../../core/host.ts'
+import {KvError} from '../../errors.ts'
+import type {LogPositions} from '../../record/log-position.ts'
+import type {NodeLog} from '../log.ts'
+
+const FOLDER = 'log'
+const LIVES = 'lives.json'
+const OF_ANOTHER = 'what this node held is of a cluster that it is no member of; to begin a new one with it, use --load'
+
+/** What the node's last life knew of its cluster. */
+export interface JournalPast {
+  readonly isMember: boolean
+  /** It gave all that it had to others. */
+  readonly hasLeft: boolean
+  /** '' if it is not known. */
+  readonly clusterId: string
+}
+
+export interface JournalHost {
+  /** 40 hex digits; empty while it is not known. */
+  clusterId(): string
+  mode(): FsyncMode
+  /** Entries up to this one are on the disk. */
+  durable(mark: number): void
+  /** Nothing can be written any more; `problem`: the system's words. */
+  failed(problem: string): void
+  /** It can again, and the log is here. */
+  works(positions: LogPositions): void
+  /** How large the folder may be. */
+  keepBytes(): number
+  /** Old segments can go when these buckets have new images. */
+  renew(buckets: readonly number[]): void
+  note(body: Buffer): void
+}
+
+interface Waiting {
+  readonly kind: number
+  readonly body: Buffer
+}
+
+export class JournalFolder implements JournalSink {
+  readonly dir: string
+  /** Buckets that were loaded. */
+  whole: readonly number[] = []
+  /** Of this node: those that have written here. */
+  lives: readonly string[] = []
+  /** How far the reading at the start is; null: it is over. */
+  loading: LoadingFacts | null = null
+  readonly #nodeId: string
+  readonly #log: NodeLog
+  #host: JournalHost | null = null
+  #writer: FolderWriter | null = null
+  #opening: Promise<void> | null = null
+  #waiting: Waiting[] = []
+  /** Entries since the last reset. */
+  #count = 0
+  /** Why nothing can be written, in the system's words; '' while it can. */
+  #problem = ''
+  #mending: Promise<void> = Promise.resolve()
+  #stopped = new AbortController()
+  /** Old segments could not be removed. */
+  #isUpkeepOk = true
+  readonly #meter: FolderMeter
+  readonly #rewrites = new SaveTimes()
+  /** Of the present writer: what a rewrite has replaced. */
+  #discardUpTo = 0
+
+  constructor(dataDir: string, nodeId: string, log: NodeLog) {
+    this.dir = join(dataDir, FOLDER)
+    this.#nodeId = nodeId
+    this.#log = log
+    this.#meter = new FolderMeter(this.dir)
+  }
+
+  /**
+   * Reads what is there into the empty engine. Errors: E_LOG and its kin: nothing is half loaded and served.
+   */
+  async load(engine: Engine, {isMember, hasLeft, clusterId}: JournalPast): Promise<void> {
+    if (!(await this.#isThere())) return
+    // Others have all that it held, and have changed it since.
+    if (hasLeft) return rm(this.dir, {recursive: true, force: true})
+    if (!isMember) return this.#putAside('old', OF_ANOTHER)
+    try {
+      const known = clusterId || (await clusterOfLog(this.dir))
+      if (known !== null) await this.#read(engine, known)
+    } catch (error) {
+      throw notLoaded(this.dir, logError(this.dir, error))
+    }
+  }
+
+  async #read(engine: Engine, clusterId: string): Promise<void> {
+    await this.#requireOwn()
+    await this.#openFirst(clusterId)
+    const content = new JournalContent(engine.effects)
+    const reader = await openLogReader(this.dir)
+    const meter = await ReadingMeter.of(this.dir)
+    this.loading = meter
+    for await (const {kind, body, segment, offset} of reader.entries()) {
+      meter.at(segment, offset)
+      const words = content.take(kind, body)
+      if (words !== null) throw damaged({segment, file: this.dir, offset, words})
+    }
+    this.whole = content.end()
+    this.loading = null
+    this.#log.info({dir: this.dir, keys: engine.keyspace.keyCount, buckets: this.whole.length}, 'data read from disk')
+  }
+
+  /** Before anything is written there: what another node of the cluster held is not what this one held. */
+  async #requireOwn(): Promise<void> {
+    if ((await listSegments(this.dir, nodeLogFileSystem)).length === 0) return
+    const {identity} = await openLogReader(this.dir)
+    if (identity.nodeId === this.#nodeId) return
+    throw new KvError(
+      'E_LOG_FOREIGN',
+      `${this.dir} has what node ${identity.nodeId} held, and this is node ${this.#nodeId}`,
+      'put the folder back that was there; without it move this one away, and the node gets its data from the others',
+    )
+  }
+
+  get facts(): OwnLogFacts {
+    const {bytes, baseBytes} = this.#meter
+    const {count, lastS, currentS} = this.#rewrites
+    const pendingBytes = this.#writer?.pendingBytes ?? 0
+    return {bytes, baseBytes, pendingBytes, isUpkeepOk: this.#isUpkeepOk, rewrites: {count, lastS, currentS}}
+  }
+
+  /** Begins to replace all files by new images. Returns an error text if it cannot. */
+  rewrite(): string | null {
+    const [writer, host] = [this.#writer, this.#host]
+    if (this.#rewrites.currentS >= 0) return 'ERR Background append only file rewriting already in progress'
+    if (!writer || !host) return `ERR the log of this node cannot be written: ${this.#problem || 'it is not open yet'}`
+    this.#isUpkeepOk = true
+    const problem = (): string => {
+      if (writer !== this.#writer) return this.#problem || 'the disk has failed meanwhile'
+      if (host.mode() === 'no') return 'the cluster writes nothing to its disks any more'
+      return this.#isUpkeepOk ? '' : 'old segments could not be removed'
+    }
+    const discardUpTo = (segment: number): void => void (this.#discardUpTo = segment)
+    const rewritten = rewriteJournal(this.dir, writer, {...host, discardUpTo, problem}).then(() => this.#meter.look())
+    this.#rewrites.of(rewritten).then(
+      () => this.#log.info({dir: this.dir, bytes: this.#meter.bytes}, 'the log was rewritten'),
+      (error: unknown) => {
+        this.#isUpkeepOk = false
+        this.#log.warn({dir: this.dir, error: String(error)}, 'the log was not rewritten; nothing is lost')
+      },
+    )
+    return null
+  }
+
+  /** This life is noted before the cluster hears of it. Errors: the disk's. */
+  async begin(incarnation: string, host: JournalHost): Promise<void> {
+    this.#host = host
+    this.lives = [...(await this.#readLives()), incarnation]
+    if (await this.#isThere()) await this.#writeLives()
+  }
+
+  /** The cluster knows this life: no other one can come back. */
+  async admitted(incarnation: string): Promise<void> {
+    const isKnown = this.lives.length === 1 || !(await this.#isThere())
+    this.lives = [incarnation]
+    if (isKnown) return
+    await this.#writeLives().catch((error: unknown) =>
+      this.#log.warn({error: String(error)}, 'lives.json was not written'),
+    )
+  }
+
+  append(kind: number, body: Buffer): number {
+    if (this.#writer) this.#writer.append(kind, body, Date.now())
+    else if (this.#problem === '') {
+      this.#waiting.push({kind, body})
+      this.#opening ??= this.#openFirst(this.#host!.clusterId()).catch((error: unknown) => this.#failed(error, null))
+    }
+    return ++this.#count
+  }
+
+  /** Resolves when what is appended goes to the disk, if anything was: before that the first clients wait. */
+  async opened(): Promise<void> {
+    await this.#opening
+  }
+
+  hurry(): void {
+    this.#writer?.hurry()
+  }
+
+  /** Writes what was appended, so that the death of this process loses nothing that clients are told next. True if more is durable now. */
+  writeNow(): boolean {
+    return this.#writer?.writeNow() ?? false
+  }
+
+  /** The node, empty, joins another cluster. */
+  async reset(): Promise<void> {
+    await this.close()
+    this.whole = []
+    await rm(this.dir, {recursive: true, force: true})
+  }
+
+  /** What was appended becomes durable first. */
+  async close(): Promise<void> {
+    await this.#opening
+    this.#stopped.abort()
+    await this.#mending
+    this.#stopped = new AbortController()
+    this.#meter.stop()
+    // What comes from now on has no place.
+    this.#problem = 'it is closed'
+    const writer = this.#writer
+    this.#writer = null
+    await writer?.close()
+    this.#opening = null
+    this.#waiting = []
+    this.#problem = ''
+    this.#count = 0
+  }
+
+  async #openFirst(clusterId: string): Promise<void> {
+    const writer = await this.#open(clusterId)
+    try {
+      for (const {kind, body} of this.#waiting.splice(0)) writer.append(kind, body, Date.now())
+    } catch (error) {
+      // It has the folder's lock, which the next try needs.
+      await writer.close()
+      throw error
+    }
+    writer.hurry()
+    this.#writer = writer
+  }
+
+  /** Resolves when something of this writer is durable: only that proves that the disk works. */
+  async #open(clusterId: string): Promise<FolderWriter> {
+    const made = await mkdir(this.dir, {recursive: true})
+    if (made !== undefined) await this.#writeLives()
+    const host = (): JournalHost | null => this.#host
+    const discardUpTo = (): number => this.#discardUpTo
+    this.#discardUpTo = 0
+    const proof = Promise.withResolvers<void>()
+    // The core's number of an entry less the writer's.
+    let offset = 0
+    const writer: FolderWriter = await openLogWriter(this.dir, {
+      identity: {clusterId, nodeId: this.#nodeId},
+      isDaily: false,
+      get keepBytes() {
+        return host()?.keepBytes() ?? Infinity
+      },
+      get discardUpTo() {
+        return discardUpTo()
+      },
+      onNeeded: (segment) => this.#host?.renew(this.#writer?.neededBy(segment) ?? []),
+      isLazy: () => this.#host?.mode() !== 'always',
+      onDurable: (number) => {
+        proof.resolve()
+        if (writer === this.#writer) this.#host?.durable(Math.max(0, number + offset))
+      },
+      onFailed: (error) => {
+        proof.reject(error)
+        if (writer === this.#writer) this.#failed(error, writer)
+      },
+      onLock: (words) => this.#log.warn({dir: this.dir}, words),
+      onCut: (cut) => this.#log.warn(cut, 'the end of the log was torn, and is cut off'),
+      onTrouble: (error) => {
+        this.#isUpkeepOk = false
+        this.#log.error({dir: this.dir, error: error.message}, 'old segments stay as they are')
+      },
+    })
+    const note = {began: new Date().toISOString(), version: KV_VERSION}
+    writer.append(LOG_NOTE, Buffer.from(JSON.stringify(note)), Date.now())
+    writer.hurry()
+    try {
+      await proof.promise
+    } catch (error) {
+      await writer.close()
+      throw error
+    }
+    offset = this.#count - this.#waiting.length - 1
+    this.#isUpkeepOk = true
+    this.#meter.begin()
+    return writer
+  }
+
+  #failed(error: unknown, writer: FolderWriter | null): void {
+    this.#writer = null
+    this.#waiting = []
+    this.#problem = systemWords(error)
+    const {message, hint} = logError(this.dir, error)
+    this.#log.error({dir: this.dir, error: message, hint}, 'what this node holds cannot be written to its disk')
+    this.#host?.failed(this.#problem)
+    this.#mending = this.#mend(writer)
+  }
+
+  /** Opens the folder again and again, until it can be written. */
+  async #mend(broken: FolderWriter | null): Promise<void> {
+    const {signal} = this.#stopped
+    await broken?.close()
+    while (!signal.aborted) {
+      await sleep(DISK_RETRY_MS, null, {signal}).catch(() => null)
+      const writer = signal.aborted ? null : await this.#tryAgain()
+      if (!writer) continue
+      this.#writer = writer
+      this.#problem = ''
+      this.#log.info({dir: this.dir}, 'the disk works again: what changed meanwhile is being written')
+      return this.#host?.works(writer.positions)
+    }
+  }
+
+  async #tryAgain(): Promise<FolderWriter | null> {
+    try {
+      if (!(await this.#hasRoom())) return null
+      return await this.#open(this.#host!.clusterId())
+    } catch (error) {
+      if (error instanceof KvError && isDamage(error))
+        await this.#putAside('damaged', error.message).catch(() => undefined)
+      else if (systemWords(error) !== this.#problem) {
+        this.#problem = systemWords(error)
+        this.#host?.failed(this.#problem)
+      }
+      return null
+    }
+  }
+
+  /** Of a disk that is full to the last block the next entry would be refused again. */
+  async #hasRoom(): Promise<boolean> {
+    const {bavail, bsize} = await statfs(dirname(this.dir))
+    return bavail * bsize >= DISK_ROOM_BYTES
+  }
+
+  async #isThere(): Promise<boolean> {
+    return stat(this.dir).then(
+      () => true,
+      (error: unknown) => {
+        if (errnoCode(error) === 'ENOENT') return false
+        throw error
+      },
+    )
+  }
+
+  async #putAside(why: 'old' | 'damaged', words: string): Promise<void> {
+    for (let i = 1; ; i++) {
+      const to = `${this.dir}.${why}${i === 1 ? '' : `-${i}`}`
+      if (await stat(to).catch(() => null)) continue
+      await rename(this.dir, to)
+      return this.#log.warn({dir: to}, words)
+    }
+  }
+
+  async #readLives(): Promise<string[]> {
+    try {
+      const value: unknown = JSON.parse(await readFile(join(this.dir, LIVES), 'utf8'))
+      return Array.isArray(value) ? value.map(String) : []
+    } catch {
+      // Without it this process is taken for one that has nothing.
+      return []
+    }
+  }
+
+  #writeLives(): Promise<void> {
+    return replaceFile(join(this.dir, LIVES), Buffer.from(`${JSON.stringify(this.lives)}\n`))
+  }
+}

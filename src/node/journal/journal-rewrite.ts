@@ -1,0 +1,52 @@
+/**
+ * BGREWRITEAOF: the upkeep of a node's log, on an operator's word instead of by its size.
+ *
+ *   a new segment begins -> every bucket gets a new image -> that segment is sealed, which makes them durable -> upkeep removes the older ones
+ *
+ * Until the last step the old files hold, so a crash or a failure at any point loses nothing.
+ */
+import {setTimeout as sleep} from 'node:timers/promises'
+import {nodeLogFileSystem} from '../../datalog/log-fs.ts'
+import {listSegments} from '../../datalog/segment/segment-files.ts'
+import type {FolderWriter} from '../../datalog/writer/log-writer.ts'
+
+const LOOK_MS = 100
+/** Buckets that are asked for in one turn. */
+const RENEWALS_MAX = 4_096
+
+export interface RewriteHost {
+  /** Appends a note; as all entries, by way of the core, which counts them. */
+  note(body: Buffer): void
+  renew(buckets: readonly number[]): void
+  /** Upkeep may remove the segments up to this one. */
+  discardUpTo(segment: number): void
+  /** Why it cannot go on, or ''. */
+  problem(): string
+}
+
+/** Resolves when the old segments are gone; rejects with the host's problem. */
+export async function rewriteJournal(dir: string, writer: FolderWriter, host: RewriteHost): Promise<void> {
+  const pause = async (ms: number): Promise<void> => {
+    await sleep(ms)
+    const problem = host.problem()
+    if (problem !== '') throw new Error(problem)
+  }
+  const rotate = (rewrite: string): number => {
+    const last = writer.rotate()
+    host.note(Buffer.from(JSON.stringify({rewrite})))
+    return last
+  }
+  // The engine is in the middle of the command.
+  await pause(0)
+  const last = rotate('begins')
+  // A seal is enough for one turn.
+  await pause(0)
+  // Again and again: a copy that was coming in has its beginning in an old segment, and can be renewed only when it is whole.
+  for (let needed = writer.neededBy(last); needed.length > 0; needed = writer.neededBy(last)) {
+    host.renew(needed.slice(0, RENEWALS_MAX))
+    await pause(LOOK_MS)
+  }
+  host.discardUpTo(last)
+  rotate('ends')
+  while ((await listSegments(dir, nodeLogFileSystem)).some(({number}) => number <= last)) await pause(LOOK_MS)
+}

@@ -1,0 +1,40 @@
+/** How far a node has read its own log at its start: for its clients, and for the nodes that wait for it (loading-peers.ts). */
+import {stat} from 'node:fs/promises'
+import {nodeLogFileSystem} from '../../datalog/log-fs.ts'
+import {listSegments} from '../../datalog/segment/segment-files.ts'
+import type {LoadingFacts} from '../../core/host.ts'
+
+export class ReadingMeter implements LoadingFacts {
+  readonly startedAt = Date.now()
+  readonly totalBytes: number
+  /** By segment, in order. */
+  readonly #sizes: ReadonlyMap<number, number>
+  /** Of the segments before the present one. */
+  #passedBytes = 0
+  #segment = 0
+  #offset = 0
+
+  private constructor(sizes: ReadonlyMap<number, number>) {
+    this.#sizes = sizes
+    this.totalBytes = [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0)
+  }
+
+  /** Errors: the disk's. */
+  static async of(dir: string): Promise<ReadingMeter> {
+    const names = await listSegments(dir, nodeLogFileSystem)
+    const sizes = names.map(async ({number, file}) => [number, (await stat(file)).size] as const)
+    return new ReadingMeter(new Map(await Promise.all(sizes)))
+  }
+
+  /** An entry at this place was read. */
+  at(segment: number, offset: number): void {
+    if (segment !== this.#segment) this.#passedBytes += this.#sizes.get(this.#segment) ?? 0
+    this.#segment = segment
+    this.#offset = offset
+  }
+
+  get loadedBytes(): number {
+    // The place in a compressed segment is that of its plain bytes.
+    return this.#passedBytes + Math.min(this.#offset, this.#sizes.get(this.#segment) ?? 0)
+  }
+}

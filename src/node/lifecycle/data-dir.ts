@@ -1,0 +1,158 @@
+/**
+ * The data dir: the node's id, kept for as long as the folder lives, and a lock that keeps a second node out.
+ *
+ *   node.json                     {"nodeId": "<40 hex>", "isMember": true}
+ *   lock/                         see disk/folder-lock.ts
+ *   raft/                         see raft-store.ts
+ *
+ * Raft counts on a voter that forgets nothing. One whose Raft folder is gone though it was a member would vote with an empty log, and could make a leader of a
+ * node that missed what others had agreed on without it. So it is another node from then on: it takes a new id. A node that was the last of its cluster has no Raft
+ * folder either, and forgets it knowingly (`isMember` is false). Where an older version has left no word of that, a folder that was moved aside says it.
+ */
+import {randomBytes} from 'node:crypto'
+import {access, mkdir, readdir, readFile} from 'node:fs/promises'
+import {join} from 'node:path'
+import {KvError} from '../../errors.ts'
+import {describeErrno, errnoCode, replaceFile} from '../../disk/durable-file.ts'
+import {FolderInUse, lockFolder, type FolderLock, type FolderLost} from '../../disk/folder-lock.ts'
+import {SILENT_LOG, type NodeLog} from '../log.ts'
+import type {NodeId} from '../../base/brand.ts'
+
+const NODE_FILE = 'node.json'
+const LOCK = 'lock'
+const RAFT = 'raft'
+
+export class DataDir {
+  readonly path: string
+  readonly nodeId: NodeId
+  /** Resolves if another process has taken the folder over: this one must end, and write nothing there. */
+  readonly lost: Promise<FolderLost>
+  readonly #lock: FolderLock
+  #isMember: boolean | null
+
+  private constructor(path: string, {nodeId, isMember}: NodeFile, lock: FolderLock, lost: Promise<FolderLost>) {
+    this.path = path
+    this.nodeId = nodeId
+    this.lost = lost
+    this.#isMember = isMember
+    this.#lock = lock
+  }
+
+  /** Makes the folder if need be and locks it. `flag`: by which another is named. Errors: E_DATA_DIR, E_DATA_DIR_IN_USE. */
+  static async open(path: string, flag = '--data-dir', log: NodeLog = SILENT_LOG): Promise<DataDir> {
+    let lock: FolderLock
+    let lose: (error: FolderLost) => void
+    const lost = new Promise<FolderLost>((resolve) => (lose = resolve))
+    try {
+      await mkdir(path, {recursive: true})
+      lock = await lockFolder(path, LOCK, {lost: (error) => lose(error), note: (words) => log.warn({path}, words)})
+    } catch (error) {
+      throw error instanceof FolderInUse ? inUse(path, flag, error) : unusable(path, flag, error)
+    }
+    try {
+      return new DataDir(path, await identify(path, log), lock, lost)
+    } catch (error) {
+      await lock.release()
+      throw error instanceof KvError ? error : unusable(path, flag, error)
+    }
+  }
+
+  /** To be told before Raft's folder has anything that counts, and before it is removed for good. Errors: the disk's. */
+  async noteMember(isMember: boolean): Promise<void> {
+    if (this.#isMember === isMember) return
+    await this.confirm()
+    await writeNodeFile(this.path, {nodeId: this.nodeId, isMember})
+    this.#isMember = isMember
+  }
+
+  /** Lets others have the folder. */
+  release(): Promise<void> {
+    return this.#lock.release()
+  }
+
+  /** To be awaited before a write that must not meet another process's. Errors: FolderLost. */
+  confirm(): Promise<void> {
+    return this.#lock.confirm()
+  }
+}
+
+/** An id for a node that keeps nothing on disk. */
+export function newNodeId(): NodeId {
+  return randomBytes(20).toString('hex') as NodeId
+}
+
+interface NodeFile {
+  readonly nodeId: NodeId
+  /** Null: an older version wrote it. */
+  readonly isMember: boolean | null
+}
+
+/** Who the node is: as before, unless it has forgotten what it agreed to. */
+async function identify(path: string, log: NodeLog): Promise<NodeFile> {
+  const found = await readNodeFile(path)
+  if (found && !(await hasForgotten(path, found))) return found
+  const fresh = {nodeId: newNodeId(), isMember: false}
+  await writeNodeFile(path, fresh)
+  if (found) {
+    const words = `the folder ${RAFT} is gone, and with it what this node agreed to as a member of its cluster: it is a new node from now on`
+    const cure = `if it does not find its cluster, name one of its nodes with --join; then: kv node remove ${found.nodeId}`
+    log.warn({path, was: found.nodeId, nodeId: fresh.nodeId}, `${words}; ${cure}`)
+  }
+  return fresh
+}
+
+async function hasForgotten(path: string, {isMember}: NodeFile): Promise<boolean> {
+  const isThere = await access(join(path, RAFT, 'log')).then(
+    () => true,
+    () => false,
+  )
+  if (isThere || isMember === false) return false
+  const names = await readdir(path)
+  // Half of a folder is damage, and told by who reads it.
+  if (names.includes(RAFT) && (await readdir(join(path, RAFT))).length > 0) return false
+  return isMember === true || names.some((name) => name.startsWith(`${RAFT}.`) && name !== `${RAFT}.wiped`)
+}
+
+function writeNodeFile(path: string, file: NodeFile): Promise<void> {
+  return replaceFile(join(path, NODE_FILE), Buffer.from(`${JSON.stringify(file)}\n`))
+}
+
+/** Null: there is none. */
+async function readNodeFile(path: string): Promise<NodeFile | null> {
+  const file = join(path, NODE_FILE)
+  let text: string
+  try {
+    text = await readFile(file, 'utf8')
+  } catch (error) {
+    if (errnoCode(error) === 'ENOENT') return null
+    throw error
+  }
+  const id = /"nodeId":\s*"([0-9a-f]{40})"/.exec(text)?.[1]
+  const isMember = /"isMember":\s*(true|false)/.exec(text)?.[1]
+  if (id) return {nodeId: id as NodeId, isMember: isMember === undefined ? null : isMember === 'true'}
+  throw new KvError('E_DATA_DIR', `${file} does not hold a node id`, `restore it, or start as a new node: rm ${file}`)
+}
+
+function inUse(path: string, flag: string, {pid, owner}: FolderInUse): KvError {
+  const words =
+    pid === null ? 'is taken by one starting node after the other' : `is in use by a running node (${owner})`
+  return new KvError(
+    'E_DATA_DIR_IN_USE',
+    `the data dir ${path} ${words}`,
+    `stop that node, or start this one with another ${flag}; a copy of its folder is a backup, for --load ${path}/log`,
+  )
+}
+
+const CURES: Readonly<Record<string, string>> = {
+  EROFS: 'its disk is mounted for reading only: mount it for writing (mount -o remount,rw)',
+  ENOSPC: 'make room on its disk',
+}
+
+function unusable(path: string, flag: string, error: unknown): KvError {
+  const cure = CURES[errnoCode(error)] ?? 'the user that runs kv needs to read and write it'
+  return new KvError(
+    'E_DATA_DIR',
+    `the data dir ${path} cannot be used: ${describeErrno(error)}`,
+    `${cure}; or name another with ${flag}`,
+  )
+}

@@ -1,0 +1,236 @@
+/**
+ * The one shutdown event. Whatever asks for the end (a signal, SHUTDOWN, `stop()`), it fires once; the parts then end in order,
+ * each in its own time:
+ *
+ *   give buckets to other nodes -> tell clients for a while where they are -> close clients -> statistics -> lock
+ *
+ * or, if this is the last node:
+ *
+ *   serve what has arrived -> refuse new clients, hold writes -> finish jobs -> save -> refuse the held -> close clients
+ *   -> statistics -> lock
+ *
+ * Reads are served to the last. A save that fails calls the stop off: the node opens up again and loses nothing. A second
+ * signal means haste: nothing more is waited for or saved, and the reason says what was lost.
+ *
+ * A cluster without a majority serves nothing, and has all data in memory. So a node that finds nobody to take its buckets for 2 s saves all its copies,
+ * those of others' buckets too, as a snapshot that no start takes by itself: only the cluster knows whether somebody has newer data.
+ */
+import {setTimeout as sleep} from 'node:timers/promises'
+import {KvError} from '../../errors.ts'
+import type {ShutdownOptions} from '../../core/host.ts'
+import type {NodeLog} from '../log.ts'
+import type {NodeExit} from '../options.ts'
+
+/** How long jobs under way, and then clients that have not read their replies, are waited for. */
+const DRAIN_MS = 10_000
+const CLOSE_MS = 5_000
+const POLL_MS = 5
+/** How long a node that has left tells clients where their buckets are. */
+const LINGER_MS = 2_000
+/** Clients that connected and requests that were sent before one could know of the stop lie in the kernel: time to serve them. */
+const QUIET_MS = 20
+const ARRIVED_MS = 250
+
+const DEFAULT_OPTIONS: ShutdownOptions = {mode: 'default', isNow: false, isForced: false}
+
+export interface StopOrder extends ShutdownOptions {
+  /** It stays a member and keeps its buckets: all nodes that could take them are cores that stop with it. */
+  readonly isInPlace?: boolean
+}
+
+export interface ShutdownParts {
+  readonly log: NodeLog
+  stopListening(): void
+  listenAgain(): Promise<void>
+  /**
+   * Gives all buckets to other nodes and leaves the cluster; false if this is the last node. Absent outside of a cluster. `maySave`: its data, if nobody can take
+   * them.
+   */
+  readonly leave?: (isHasty: () => boolean, maySave: boolean) => Promise<boolean>
+  /** The stop was called off. */
+  readonly stay?: () => void
+  /** For a stop in place: says that this node owes no reply, and resolves when none of the others does. */
+  readonly drained?: () => Promise<void>
+  /** Ends the connections of this node's own clients, but for one that sent SHUTDOWN; true if none is left. */
+  readonly dismissClients?: () => boolean
+  /** Images are on their way into the node's own log. */
+  readonly isLogBusy?: () => boolean
+  /** Writes wait from now on. */
+  hold(): void
+  /** Those that wait are executed after all, or, if the node stops, refused. */
+  release(isStopping: boolean): void
+  /** Grows with each client and each byte that comes. */
+  arrivalCount(): number
+  /** Requests that were taken and are not answered yet. */
+  busyCount(): number
+  /** Writes the savefile; absent if none was asked for. */
+  readonly save: (() => Promise<void>) | null
+  /** The node's own log has everything: the next start goes on with it. */
+  isLogged(): boolean
+  /** All that the node has was saved while it waited to leave. */
+  hasSaved(): boolean
+  cancelSave(): void
+  keyCount(): number
+  /** Ends each connection when its replies are sent; `isNow` cuts them. */
+  closeClients(isNow: boolean): void
+  clientCount(): number
+  /** Statistics stop, locks are given back: the last things. `isOver`: in good order; a cluster whose last node this was has ended. */
+  finish(isOver: boolean): Promise<void>
+}
+
+export class Shutdown {
+  readonly #parts: ShutdownParts
+  readonly stopped: Promise<NodeExit>
+  #settle!: (exit: NodeExit) => void
+  #running: Promise<NodeExit> | null = null
+  #isHasty = false
+  #isOver = false
+  /** Why the node could not go on. */
+  #failure: string | null = null
+
+  constructor(parts: ShutdownParts) {
+    this.#parts = parts
+    this.stopped = new Promise((resolve) => {
+      this.#settle = resolve
+    })
+  }
+
+  get isStopping(): boolean {
+    return this.#running !== null
+  }
+
+  /** Fires the event, or, if it was fired already, asks for haste. Rejects if the save fails and the node goes on. */
+  stop(cause: string): Promise<NodeExit> {
+    if (this.#running && !this.#isOver) this.#makeHaste(cause)
+    return this.join(cause)
+  }
+
+  /** Fires the event, or waits for its end if it was fired already: nothing is lost because two clients send SHUTDOWN. */
+  async join(cause: string, options: StopOrder = DEFAULT_OPTIONS): Promise<NodeExit> {
+    if (this.#running) return this.#running
+    this.#parts.log.info({cause}, 'shutting down')
+    this.#running = this.#run(cause, options)
+    try {
+      return await this.#running
+    } catch (error) {
+      this.#running = null
+      throw error
+    }
+  }
+
+  /** The node cannot go on: it stops at once, with exit code 1. */
+  async fail(reason: string): Promise<void> {
+    this.#failure ??= reason
+    if (!this.#running) await this.join(reason, {mode: 'default', isNow: true, isForced: true}).catch(() => undefined)
+  }
+
+  #makeHaste(cause: string): void {
+    if (this.#isHasty) return
+    this.#isHasty = true
+    this.#parts.log.warn({cause}, 'asked twice: stopping at once')
+    this.#parts.cancelSave()
+    this.#parts.closeClients(true)
+  }
+
+  async #run(cause: string, options: StopOrder): Promise<NodeExit> {
+    const parts = this.#parts
+    const maySave = options.mode !== 'nosave'
+    const mayLeave = !options.isNow && !options.isInPlace
+    const hasLeft = mayLeave && parts.leave !== undefined && (await parts.leave(() => this.#isHasty, maySave))
+    if (hasLeft) return this.#goodbye(cause)
+    if (!options.isNow) await this.#untilQuiet()
+    parts.stopListening()
+    parts.hold()
+    if (options.isInPlace && !options.isNow) await this.#drainTogether()
+    else if (!options.isNow) await this.#until(() => parts.busyCount() === 0, DRAIN_MS)
+    const keys = parts.keyCount()
+    const isLogged = parts.isLogged()
+    const wantsSave = maySave && parts.save !== null
+    const isSaved = wantsSave && (this.#isHasty ? parts.hasSaved() : await this.#save(options.isForced))
+    parts.release(true)
+    // Those that were refused still need a turn to be told.
+    await sleep(POLL_MS)
+    parts.closeClients(this.#isHasty)
+    await this.#until(() => parts.clientCount() === 0, CLOSE_MS)
+    parts.closeClients(true)
+    await this.#until(() => parts.clientCount() === 0, CLOSE_MS)
+    await parts.finish(!options.isNow && !this.#isHasty)
+    const isKept = isSaved || isLogged || keys === 0
+    const lost = isKept ? '' : `; ${keys} keys were not saved and are gone`
+    const hasFailed = this.#failure !== null || (wantsSave && !isKept)
+    const exit = {exitCode: hasFailed ? 1 : 0, reason: `${cause}${lost}`}
+    this.#isOver = true
+    parts.log.info({cause, keys, saved: isSaved}, 'stopped')
+    this.#settle(exit)
+    return exit
+  }
+
+  /** The replies of the other cores need this one: its copies, its vote, and its answer to the writes that they have passed on. */
+  async #drainTogether(): Promise<void> {
+    const parts = this.#parts
+    parts.release(true)
+    await this.#until(() => parts.busyCount() === 0 && !parts.isLogBusy?.(), DRAIN_MS)
+    // One that waits for a key on another core must be called back while that core can say that nothing was taken.
+    await this.#until(() => parts.dismissClients?.() ?? true, CLOSE_MS)
+    let areAllDrained = false
+    void parts.drained?.().then(() => (areAllDrained = true))
+    await this.#until(() => areAllDrained, DRAIN_MS + CLOSE_MS)
+  }
+
+  /** The buckets are with others. Clients are told so for a while, then sent away; there is nothing to save. */
+  async #goodbye(cause: string): Promise<NodeExit> {
+    const parts = this.#parts
+    await this.#until(() => parts.clientCount() === 0, LINGER_MS)
+    parts.stopListening()
+    parts.closeClients(this.#isHasty)
+    await this.#until(() => parts.clientCount() === 0, CLOSE_MS)
+    parts.closeClients(true)
+    await this.#until(() => parts.clientCount() === 0, CLOSE_MS)
+    await parts.finish(false)
+    const exit = {exitCode: 0, reason: `${cause}; all buckets are with other nodes`}
+    this.#isOver = true
+    parts.log.info({cause}, 'left the cluster and stopped')
+    this.#settle(exit)
+    return exit
+  }
+
+  /** True if the file was written. A failure calls the stop off, unless it is forced or in haste. */
+  async #save(isForced: boolean): Promise<boolean> {
+    const parts = this.#parts
+    try {
+      await parts.save!()
+      return true
+    } catch (error) {
+      const message = error instanceof Error ? error.message : String(error)
+      parts.log.error({error: message}, 'the savefile was not written')
+      if (this.#isHasty || isForced) return false
+      parts.release(false)
+      parts.stay?.()
+      await parts.listenAgain().catch((again: unknown) => {
+        parts.log.error({error: String(again)}, 'new clients cannot connect any more')
+      })
+      throw new KvError(
+        'E_SAVEFILE',
+        `not stopped, because the savefile was not written: ${message}`,
+        'mend that and stop again; a second signal while it stops gives the data up',
+      )
+    }
+  }
+
+  /** Until nothing new has come for a moment, or it never ends. */
+  async #untilQuiet(): Promise<void> {
+    let seen = -1
+    for (let waited = 0; waited < ARRIVED_MS && seen !== this.#parts.arrivalCount(); waited += QUIET_MS) {
+      seen = this.#parts.arrivalCount()
+      await this.#until(() => false, QUIET_MS)
+    }
+  }
+
+  async #until(isDone: () => boolean, limitMs: number): Promise<void> {
+    // By the clock: where the loop is busy each short sleep takes longer than it should.
+    const deadline = performance.now() + limitMs
+    while (performance.now() < deadline && !isDone() && !this.#isHasty) await sleep(POLL_MS)
+    // In haste sockets that were cut still need a turn to say so.
+    if (this.#isHasty) await sleep(POLL_MS)
+  }
+}

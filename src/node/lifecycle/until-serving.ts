@@ -1,0 +1,99 @@
+/**
+ * The end of a node's start: a founder, and a lone node that comes back, serves at once; one that joins is given its buckets later.
+ *
+ * Clients that connect meanwhile are kept waiting, because it takes a moment, and then none of them sees an error. But a node whose cluster has no majority waits
+ * for a person: who connects to it must hear that, and its `CLUSTER STATE` says what it waits for.
+ */
+import {setTimeout as sleep} from 'node:timers/promises'
+import {NO_NODE} from '../../core/cluster/map/layout.ts'
+import type {Cluster} from '../../core/cluster/cluster.ts'
+import type {Engine} from '../../core/engine.ts'
+import type {ClientServer} from '../clients/server.ts'
+
+const POLL_MS = 2
+/** Longer than it takes to be let in by a cluster that runs. */
+const SILENT_MS = 1_000
+const LATE_POLL_MS = 50
+
+export interface Admission {
+  /** None for a moment while it begins anew. */
+  cluster(): Cluster | null
+  isRefused(cluster: Cluster): boolean
+  /** What keeps it from agreeing to anything. */
+  trouble(): Error | null
+  tick(): void
+}
+
+/** Resolves when the node is let in, refused, or after `timeoutMs`. Errors: `trouble`. */
+export async function untilAdmitted(timeoutMs: number, admission: Admission): Promise<void> {
+  const until = performance.now() + timeoutMs
+  for (;;) {
+    const cluster = admission.cluster()
+    if (cluster && (cluster.isAdmitted || admission.isRefused(cluster) || performance.now() >= until)) return
+    const trouble = admission.trouble()
+    if (trouble) throw trouble
+    await sleep(POLL_MS)
+    admission.tick()
+  }
+}
+
+/** Resolves when a node that is alone, or came back with what only it may have, serves all that is not lost, or after `timeoutMs`. */
+export async function untilServing(cluster: Cluster, timeoutMs: number): Promise<void> {
+  const until = performance.now() + timeoutMs
+  const isAwaited = (): boolean =>
+    (isAlone(cluster) && !servesAll(cluster)) || cluster.map.member(cluster.self.id)?.isRecovering === true
+  while (cluster.isAdmitted && isAwaited() && performance.now() < until) await sleep(POLL_MS)
+}
+
+/** Nobody else is in the map. */
+export function isAlone({map, self}: Cluster): boolean {
+  return map.members.every((member) => member === null || member.id === self.id)
+}
+
+function servesAll({map, roles, hasLease}: Cluster): boolean {
+  return hasLease && roles.servingCount === map.master.reduce((count, slot) => count + Number(slot !== NO_NODE), 0)
+}
+
+/** Clients are served from now on. */
+export function serve(server: ClientServer, engine: Engine): void {
+  engine.isLoading = false
+  server.open()
+}
+
+/**
+ * To read a large log takes minutes. Clients that connect meanwhile are kept waiting for a moment, as ever, and then told in Redis' words, until `serve`. `isShut`: it
+ * must not listen to any. Resolves and rejects as `loading` does.
+ */
+export function openWhileLoading<T>(
+  server: ClientServer,
+  engine: Engine,
+  loading: Promise<T>,
+  isShut: boolean,
+): Promise<T> {
+  if (isShut) return loading
+  const timer = setTimeout(() => {
+    engine.isLoading = true
+    server.open()
+  }, SILENT_MS)
+  return loading.finally(() => clearTimeout(timer))
+}
+
+/**
+ * Serves clients before the start is over if the cluster does not let this node in soon: with CLUSTERDOWN for their data, and PING, INFO and CLUSTER as ever.
+ * `isShut`: it must not, whatever happens. Resolves and rejects as the start does.
+ */
+export function openWhenLate(
+  server: ClientServer,
+  engine: Engine,
+  started: Promise<void>,
+  isShut: boolean,
+): Promise<void> {
+  if (isShut) return started
+  const since = performance.now()
+  const timer = setInterval(() => {
+    // Without a cluster core the engine would take all buckets for its own.
+    const isWaiting = engine.cluster !== null && !engine.cluster.isAdmitted
+    if (isWaiting && performance.now() - since >= SILENT_MS) serve(server, engine)
+  }, LATE_POLL_MS)
+  return started.finally(() => clearInterval(timer))
+}

@@ -1,0 +1,34 @@
+/** What can be wrong with what Raft keeps, as errors for a person. */
+import {dirname} from 'node:path'
+import {describeErrno} from '../../disk/durable-file.ts'
+import {KvError} from '../../errors.ts'
+import type {Damage} from './format.ts'
+
+export function damaged(path: string, {offset, words, isNewer}: Damage): KvError {
+  const folder = dirname(path)
+  if (isNewer)
+    return new KvError(
+      'E_RAFT_STORE',
+      `${path} was written by a newer kv: ${words}`,
+      'start this node with that version or a newer one; nothing was changed here',
+    )
+  return new KvError(
+    'E_RAFT_STORE',
+    `${path} is damaged at byte ${offset}: ${words}`,
+    `move the folder away (mv ${folder} ${folder}.damaged) and start with --join: it comes back as a new node. Then kv cluster check names the old one, to be removed`,
+  )
+}
+
+/** `cure`: what is to be done when that is mended. */
+export function unusable(folder: string, error: unknown, cure = 'then start the node again'): KvError {
+  if (error instanceof KvError) return error
+  return new KvError(
+    'E_RAFT_STORE',
+    `what Raft keeps in ${folder} cannot be read or written: ${describeErrno(error)}`,
+    `check the room on its disk and the rights of the user that runs kv; ${cure}`,
+  )
+}
+
+export function closedError(): KvError {
+  return new KvError('E_RAFT_STORE', 'what Raft keeps was closed: the node is stopping')
+}

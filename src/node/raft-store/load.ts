@@ -1,0 +1,60 @@
+/** What a node finds of Raft's files at its start. */
+import {readFile} from 'node:fs/promises'
+import {join} from 'node:path'
+import {errnoCode, replaceFile, type FileSystem} from '../../disk/durable-file.ts'
+import {readLog, readOnlyFrame, replay, type Replayed, type StoredSnapshot} from './format.ts'
+import {damaged} from './errors.ts'
+import type {RaftSnapshot} from '../../core/consensus/types.ts'
+
+export interface Loaded extends Replayed {
+  readonly snapshot: RaftSnapshot | null
+  readonly snapshotSeq: number
+  readonly facts: Record<string, unknown> | null
+  readonly logBytes: number
+}
+
+/** Reads the folder, cuts off what was not yet written at the time of death, and makes the rest durable. Errors: E_RAFT_STORE if it is damaged; the disk's. */
+export async function load(folder: string, fs: FileSystem): Promise<Loaded> {
+  const path = join(folder, 'log')
+  const [log, snapshotFile, facts] = await Promise.all([
+    readIfThere(path),
+    readFrameFile(join(folder, 'snapshot')),
+    readFrameFile(join(folder, 'facts')),
+  ])
+  if (log === null) {
+    if (snapshotFile ?? facts) throw damaged(path, {offset: 0, words: 'it is missing, though it was there'})
+    await replaceFile(path, Buffer.alloc(0), fs)
+  }
+  const content = log === null ? {groups: [], end: 0} : readLog(log)
+  if ('words' in content) throw damaged(path, content)
+  const stored = snapshotFile as StoredSnapshot | null
+  const replayed = replay(content, stored)
+  if ('words' in replayed) throw damaged(path, replayed)
+  // The last life may have ended before its last sync, or because that failed: only what is written once more is surely on the disk. What is cut stays away.
+  if (log !== null) await replaceFile(path, log.subarray(0, content.end), fs)
+  return {
+    ...replayed,
+    snapshot: stored?.snapshot ?? null,
+    snapshotSeq: stored?.seq ?? 0,
+    facts: facts as Record<string, unknown> | null,
+    logBytes: content.end,
+  }
+}
+
+async function readIfThere(path: string): Promise<Buffer | null> {
+  try {
+    return await readFile(path)
+  } catch (error) {
+    if (errnoCode(error) === 'ENOENT') return null
+    throw error
+  }
+}
+
+/** What the file holds; null if it is not there. It was put in place in one step, so no part of it may be missing. */
+async function readFrameFile(path: string): Promise<unknown> {
+  const bytes = await readIfThere(path)
+  if (bytes === null) return null
+  const read = readOnlyFrame(bytes)
+  if ('words' in read) throw damaged(path, read)
+  return read.value
+}

@@ -1,0 +1,89 @@
+/**
+ * The engine's heartbeat: a tick ten times a second, and background work in slices of well under a ms between turns of the
+ * loop while there is any.
+ */
+import {ClockWatch} from '../../base/clock-watch.ts'
+import {LoopMeter} from './loop-meter.ts'
+import {Rate} from './rate.ts'
+import type {Engine} from '../../core/engine.ts'
+import type {Collector} from './garbage-collection.ts'
+import type {NodeClock} from '../cluster/node-clock.ts'
+
+const TICK_MS = 100
+/** A wall clock that was set by so much, at once or little by little, is worth a word: keys expire by it. */
+const CLOCK_STEP_MS = 1_000
+/** Nodes per slice of background work. */
+const WORK_BUDGET = 1000
+
+export class Ticker {
+  readonly #engine: Engine
+  readonly #collector: Collector
+  readonly #nodeClock: NodeClock
+  readonly #clock = new ClockWatch(
+    () => performance.now(),
+    () => Date.now(),
+    CLOCK_STEP_MS,
+  )
+  readonly #onClockSet: (stepMs: number) => void
+  #timer: NodeJS.Timeout | null = null
+  #isScheduled = false
+  #isStopped = false
+  readonly operations = new Rate()
+  readonly loop = new LoopMeter()
+  /** When the last tick came, monotonic ms. */
+  #tickedAt = 0
+
+  /** `onClockSet`: somebody set the wall clock forward by so many ms, or back if below 0. */
+  constructor(engine: Engine, collector: Collector, clock: NodeClock, onClockSet: (stepMs: number) => void) {
+    this.#engine = engine
+    this.#collector = collector
+    this.#nodeClock = clock
+    this.#onClockSet = onClockSet
+  }
+
+  start(): void {
+    this.#tickedAt = performance.now()
+    this.#timer = setInterval(() => this.#tick(), TICK_MS)
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    if (this.#timer) clearInterval(this.#timer)
+  }
+
+  requestWork(): void {
+    if (this.#isScheduled || this.#isStopped) return
+    this.#isScheduled = true
+    setImmediate(this.#work)
+  }
+
+  readonly #work = (): void => {
+    this.#isScheduled = false
+    if (this.#isStopped) return
+    const engine = this.#engine
+    engine.setTime(Date.now())
+    const began = performance.now()
+    if (engine.work(WORK_BUDGET)) this.requestWork()
+    const ended = this.#nodeClock.now()
+    engine.latency.note('background-work', engine.now, ended - began)
+    engine.cluster?.flush(ended)
+  }
+
+  #tick(): void {
+    this.#nodeClock.look()
+    const stepMs = this.#clock.look()
+    if (stepMs !== 0) {
+      this.#engine.pause.clockSet(stepMs)
+      this.#onClockSet(stepMs)
+    }
+    const now = Date.now()
+    const monotonic = performance.now()
+    // A tick that is late waited for something that held the loop up.
+    this.#engine.latency.note('loop-stall', now, monotonic - this.#tickedAt - TICK_MS)
+    this.#tickedAt = monotonic
+    this.#engine.tick(now)
+    this.#collector.tick(now)
+    this.operations.look(this.#engine.stats.commandsEver, monotonic)
+    this.loop.look(monotonic)
+  }
+}

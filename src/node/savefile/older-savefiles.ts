@@ -1,0 +1,209 @@
+/**
+ * No savefile takes the place of one that has keys which it lacks. A node whose memory went with its last process saves little or nothing when it stops in good
+ * order, and the file that lies there may have all that is left.
+ *
+ *   a save    kv.save, kv.save.used --> does the new content go on with all buckets of the old?   yes: the old one may go
+ *   a start   kv.save.used          -'                                                            no:  it becomes kv.save.kept-<its time>
+ *
+ * "Goes on": the bucket is there and has as many changes or more. Where this node knows that buckets began anew, empty, that number says nothing, and whatever it
+ * has not written since is kept. Each savefile names the `.used` whose content it goes on with, so that an ordinary start need not read that one.
+ */
+import * as fsp from 'node:fs/promises'
+import {basename, dirname, join} from 'node:path'
+import {BUCKET_COUNT, SAVEFILES_KEPT_MAX} from '../../constants.ts'
+import {describeErrno, errnoCode, linkTarget, nodeFileSystem} from '../../disk/durable-file.ts'
+import {KvError} from '../../errors.ts'
+import {RecordCursor} from '../../record/codec.ts'
+import {OP_CLEAR, OP_MAP_SET, OP_PART_SET, OP_SET, OP_SET_RANGE} from '../../record/op.ts'
+import {readSavefile, savefileHeader} from '../../savefile/savefile.ts'
+import type {NodeLog} from '../log.ts'
+
+/** What a savefile has, as far as that says whether another may take its place. */
+export class SavedBuckets {
+  readonly #seq = new Float64Array(BUCKET_COUNT).fill(-1)
+  readonly #hasKeys = new Uint8Array(BUCKET_COUNT)
+
+  note(bucket: number, seq: number, hasKeys: boolean): void {
+    this.#seq[bucket] = seq
+    this.#hasKeys[bucket] = Number(hasKeys)
+  }
+
+  /** The record is one of its own. */
+  noteRecord({bucket, seq, op}: RecordCursor): void {
+    const hasKeys = op !== OP_CLEAR && this.#hasKeys[bucket] === 1
+    this.note(bucket, seq, op === OP_SET || op === OP_SET_RANGE || op === OP_MAP_SET || op === OP_PART_SET || hasKeys)
+  }
+
+  /** Buckets with keys that this has, and `newer` does not go on with. */
+  missingIn(newer: SavedBuckets): number {
+    return this.#count((bucket) => newer.#seq[bucket]! < this.#seq[bucket]!)
+  }
+
+  /** Buckets with keys of which none of the others has any. */
+  onlyHere(others: readonly SavedBuckets[]): number {
+    return this.#count((bucket) => others.every((other) => other.#hasKeys[bucket] === 0))
+  }
+
+  #count(isWanted: (bucket: number) => boolean): number {
+    let count = 0
+    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (this.#hasKeys[bucket] === 1 && isWanted(bucket)) count++
+    return count
+  }
+}
+
+export class OlderSavefiles {
+  readonly #log: NodeLog
+  readonly #address: () => string
+  /** The files whose content this process has loaded, and written last. */
+  readonly #known = new Map<'loaded' | 'written', {readonly crc: number; readonly buckets: SavedBuckets}>()
+  #hasBegunAnew = false
+
+  /** `address`: where this node serves clients, for what is to be typed. */
+  constructor(log: NodeLog, address: () => string) {
+    this.#log = log
+    this.#address = address
+  }
+
+  /** `crc`: of the header, by which the file is known again. */
+  remember(what: 'loaded' | 'written', crc: number, buckets: SavedBuckets): void {
+    this.#known.set(what, {crc, buckets})
+  }
+
+  /** Buckets that were lost begin empty: what was saved before is not the past of what will be. */
+  beganAnew(): void {
+    this.#known.clear()
+    this.#hasBegunAnew = true
+  }
+
+  /**
+   * Before `newer` takes the place of the savefile at `path`, and some day that of the used one. Returns what the new file shall say of the latter: the CRC of its header, 0: there is
+   * none. Errors: E_SAVEFILE; then nothing may be replaced.
+   */
+  async beforeSave(path: string, newer: SavedBuckets): Promise<number> {
+    const file = await linkTarget(path)
+    await this.#keepIfNeeded(file, file, newer)
+    return (await this.#keepIfNeeded(`${file}.used`, file, newer)) ?? 0
+  }
+
+  /** Before the savefile at `path`, which has `loaded`, takes the place of the used one. `succeeds`: what it says of that. Errors: E_SAVEFILE. */
+  async beforeMarked(path: string, loaded: SavedBuckets, succeeds: number): Promise<void> {
+    const file = await linkTarget(path)
+    const used = await savefileHeader(`${file}.used`).catch(() => null)
+    if (used === null || used.crc !== succeeds) await this.#keepIfNeeded(`${file}.used`, file, loaded)
+  }
+
+  /** Null: there is no such file, or it was kept; else the CRC of its header. */
+  async #keepIfNeeded(file: string, base: string, newer: SavedBuckets): Promise<number | null> {
+    const stat = await fsp.stat(file).catch(() => null)
+    if (!stat?.isFile() || stat.size === 0) return null
+    const header = await savefileHeader(file).catch(() => null)
+    const known = [...this.#known.values()].find(({crc}) => crc === header?.crc)?.buckets
+    const buckets = known ?? (header && (await contentOf(file)))
+    const isFollowed = known !== undefined || !this.#hasBegunAnew
+    const missing = buckets?.missingIn(isFollowed ? newer : new SavedBuckets()) ?? null
+    if (missing === 0) return header!.crc
+    const kept = await keepAs(file, nameOfKept(base, header?.createdUnixMs ?? stat.mtimeMs))
+    this.#tell(kept, missing, stat.size)
+    await this.#limit(base, newer)
+    return null
+  }
+
+  #tell(kept: string, buckets: number | null, bytes: number): void {
+    const to = this.#address()
+    if (buckets === null)
+      return this.#log.warn(
+        {kept, bytes},
+        'a file that lay in the place of the savefile is damaged or none of kv: it is kept under this name; delete it if nobody needs it',
+      )
+    const lost = `if they are lost, bring them back with one more node: kv node start --port 0 --join ${to} --load ${kept} --accept-loss`
+    const served = `if they are served without its keys: kv log replay ${kept} --to ${to} --mode overwrite`
+    const words = `an older savefile has keys in ${buckets} buckets that the new one lacks: it is kept under this name`
+    this.#log.warn({kept, buckets, bytes}, `${words}; ${lost}; ${served}; delete it if nobody needs it`)
+  }
+
+  /** Of too many the oldest goes whose buckets are all in newer ones. One that has the only keys of a bucket stays, and is named. */
+  async #limit(base: string, newest: SavedBuckets): Promise<void> {
+    const names = (await fsp.readdir(dirname(base))).filter((name) => name.startsWith(`${basename(base)}.kept-`)).sort()
+    if (names.length <= SAVEFILES_KEPT_MAX) return
+    const files = names.map((name) => join(dirname(base), name))
+    const newer = [newest]
+    const spare: string[] = []
+    for (const file of files.reverse()) {
+      const buckets = await contentOf(file)
+      if (buckets?.onlyHere(newer) === 0) spare.push(file)
+      if (buckets) newer.push(buckets)
+    }
+    const oldest = spare.at(-1)
+    if (oldest === undefined) {
+      const words =
+        'so many older savefiles are kept, and each has keys of buckets that no newer one has: look through them, and delete what nobody needs'
+      return this.#log.warn({count: names.length, folder: dirname(base)}, words)
+    }
+    await fsp.unlink(oldest)
+    this.#log.warn(
+      {removed: oldest},
+      `more than ${SAVEFILES_KEPT_MAX} older savefiles were kept: the oldest whose buckets newer ones have, too, is removed`,
+    )
+  }
+}
+
+/** Null: it is damaged. */
+async function contentOf(file: string): Promise<SavedBuckets | null> {
+  const buckets = new SavedBuckets()
+  const cursor = new RecordCursor()
+  try {
+    await readSavefile(file, (buf, frame) => {
+      cursor.openFrame(buf, frame)
+      while (cursor.next()) buckets.noteRecord(cursor)
+    })
+    return buckets
+  } catch (error) {
+    if (error instanceof KvError) return null
+    throw error
+  }
+}
+
+/** kv.save.kept-2026-12-20T04-33-12.345Z: a colon is not for names of files. */
+export function nameOfKept(savefile: string, createdUnixMs: number): string {
+  return `${savefile}.kept-${new Date(createdUnixMs).toISOString().replaceAll(':', '-')}`
+}
+
+/**
+ * Gives the file a second name, so that it is never without one, and the first can be replaced; returns that name. Where the disk knows no links it is renamed.
+ */
+async function keepAs(file: string, wanted: string): Promise<string> {
+  try {
+    for (let count = 1; ; count++) {
+      const name = count === 1 ? wanted : `${wanted}-${count}`
+      if (await isSameFile(file, name)) return name
+      if (!(await linkOrRename(file, name))) continue
+      await nodeFileSystem.syncFolder(dirname(name))
+      return name
+    }
+  } catch (error) {
+    throw new KvError(
+      'E_SAVEFILE',
+      `${file} has keys that the new savefile lacks, and cannot be kept as ${wanted}: ${describeErrno(error)}`,
+      `check the disk and the rights of ${dirname(file)}; or move that file away yourself`,
+    )
+  }
+}
+
+async function isSameFile(a: string, b: string): Promise<boolean> {
+  const [one, other] = [await fsp.stat(a), await fsp.stat(b).catch(() => null)]
+  return one.ino === other?.ino && one.dev === other.dev
+}
+
+/** False: the name is taken. */
+async function linkOrRename(from: string, to: string): Promise<boolean> {
+  try {
+    await fsp.link(from, to)
+    return true
+  } catch (error) {
+    if (errnoCode(error) === 'EEXIST') return false
+    if (!['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EMLINK'].includes(errnoCode(error))) throw error
+  }
+  if ((await fsp.stat(to).catch(() => null)) !== null) return false
+  await fsp.rename(from, to)
+  return true
+}

@@ -1,0 +1,264 @@
+/**
+ * Savefile in and out: walks the buckets' images in slices between turns of the loop, and loads a file at start.
+ *
+ * A file holds, bucket by bucket, the image and what changed while it was taken: each bucket is whole and as of one moment.
+ * At the orderly stop nothing changes any more, so the file is the state of the node.
+ *
+ * A savefile is final only where a cluster ends. While others live, or are down with buckets that only they have, a stop writes a snapshot and the node stays
+ * a member: a final file would let it found a second cluster.
+ *
+ * A final file counts as used when the cluster has agreed to what was in it, which needs a majority. Until then a stop writes none. Only the file of that
+ * last stop is taken by itself: one of SAVE would bring back what was changed since.
+ */
+import {setImmediate as nextTurn, setTimeout as sleep} from 'node:timers/promises'
+import {LEVEL_FIRST} from '../../base/feature-level.ts'
+import {BUCKET_COUNT} from '../../constants.ts'
+import {KvError} from '../../errors.ts'
+import {RecordCursor, RecordWriter} from '../../record/codec.ts'
+import {BucketImage} from '../../core/keyspace/image.ts'
+import {Replay} from '../../core/changes/replay.ts'
+import {ROLE_FOREIGN} from '../../core/replication/roles.ts'
+import {nameOfKept, OlderSavefiles, SavedBuckets} from './older-savefiles.ts'
+import {loadSavefile, markUsed, SavefileWriter, savefileExists} from '../../savefile/savefile.ts'
+import type {NodeId} from '../../base/brand.ts'
+import type {Engine} from '../../core/engine.ts'
+import type {NodeLog} from '../log.ts'
+import type {SavefileKind, SavefileMeta, SavefileSummary} from '../../savefile/savefile.ts'
+
+/** Records written in one turn of the loop: about half a ms. */
+const RECORDS_PER_TURN = 1000
+/** Bytes gathered before they are handed to the file. */
+const APPEND_BYTES = 128 * 1024
+const IDLE_POLL_MS = 5
+
+export interface LoadResult {
+  readonly summary: SavefileSummary
+  readonly keys: number
+  readonly expired: number
+  /** The epoch in which the saving node was master of each bucket, 0: the file does not have it; null: it does not say, and counts as whole. */
+  readonly epochs: Uint32Array | null
+}
+
+export class Saver {
+  readonly #engine: Engine
+  path: string
+  isSaving = false
+  /** Unix ms of the last save that succeeded, or of the start. */
+  lastSaveAt: number
+  lastSaveOk = true
+  /** The file of the orderly stop is written: no later one may take its place. */
+  isDone = false
+  /** ... and is for the cluster that this node comes back to: it must remember whose member it is. */
+  isForReturn = false
+  /** The last one has, or will have, the copies of others' buckets, too. */
+  #hasCopies = false
+  #changesAtSave = 0
+  #isCancelled = false
+  /** What was loaded from the file is not served by anybody yet. */
+  #loaded: {readonly buckets: SavedBuckets; readonly succeeds: number} | null = null
+  readonly #older: OlderSavefiles
+
+  /** `address`: where the node serves clients. */
+  constructor(engine: Engine, path: string, log: NodeLog, address: () => string) {
+    this.#engine = engine
+    this.path = path
+    this.#older = new OlderSavefiles(log, address)
+    this.lastSaveAt = engine.now
+  }
+
+  /** False: this node is not, or not again, part of a cluster, so it serves nothing; the file that is there may have all that is left. */
+  get maySave(): boolean {
+    return this.#loaded === null && (this.#engine.cluster?.isAdmitted ?? true)
+  }
+
+  /** Buckets of the cluster were lost, and begin empty. */
+  beganAnew(): void {
+    this.#older.beganAnew()
+  }
+
+  /** Another process has this node's place, and its savefile: what this one still has goes beside it. */
+  saveAside(): void {
+    this.path = nameOfKept(this.path, Date.now())
+  }
+
+  get changesSinceSave(): number {
+    return this.#engine.effects.changes - this.#changesAtSave
+  }
+
+  /**
+   * Writes the savefile. One at a time: the caller asks `isSaving` first. `isOfStop`: nothing is changed any more. `hasCopies`: see `saveCopies`.
+   * Errors: E_SAVEFILE, the old file is intact then.
+   */
+  async save(kind: SavefileKind, isOfStop: boolean, hasCopies = false): Promise<void> {
+    this.isSaving = true
+    this.#hasCopies = hasCopies
+    const changes = this.#engine.effects.changes
+    try {
+      const file = await SavefileWriter.open(this.path, this.#metaOf(kind, isOfStop))
+      try {
+        const saved = new SavedBuckets()
+        const keys = await this.#writeBuckets(file, saved)
+        const {crc} = await file.commit(keys, await this.#older.beforeSave(this.path, saved))
+        this.#older.remember('written', crc, saved)
+      } catch (error) {
+        await file.abort()
+        throw error
+      }
+      this.isDone = isOfStop
+      this.isForReturn = isOfStop && kind === 'snapshot'
+      this.#changesAtSave = changes
+      this.lastSaveAt = Date.now()
+      this.lastSaveOk = true
+    } catch (error) {
+      this.lastSaveOk = false
+      throw error
+    } finally {
+      this.isSaving = false
+    }
+  }
+
+  #metaOf(kind: SavefileKind, isOfStop: boolean): SavefileMeta {
+    const {clusterId, level} = this.#engine.cluster?.map ?? {clusterId: '', level: LEVEL_FIRST}
+    const nodeId = this.#engine.nodeId as NodeId
+    const meta = {kind, nodeId, createdUnixMs: Date.now(), listsBuckets: true, isOfStop, level}
+    const catalog = this.#engine.cluster?.map.catalog.content
+    return {...meta, ...(clusterId !== '' && {clusterId}), ...(catalog && {catalog})}
+  }
+
+  /**
+   * Writes all that this node has, copies of others' buckets too, while nobody may change anything: there is no leader. Errors: as `save`. A snapshot like that of
+   * SAVE: who else has something newer only the cluster knows, when it is one again.
+   */
+  async saveCopies(): Promise<void> {
+    await this.save('snapshot', false, true)
+  }
+
+  /** Nothing would be lost if the process ended now. */
+  get hasAll(): boolean {
+    return this.#hasCopies && !this.isSaving && this.lastSaveOk && this.changesSinceSave === 0
+  }
+
+  /** Resolves when no save is under way. */
+  async idle(): Promise<void> {
+    while (this.isSaving) await sleep(IDLE_POLL_MS)
+  }
+
+  /** Ends a save under way, and any that would begin: they fail and the old file stays. */
+  cancel(): void {
+    this.#isCancelled = true
+  }
+
+  async #writeBuckets(file: SavefileWriter, saved: SavedBuckets): Promise<number> {
+    const engine = this.#engine
+    const {epoch, seq} = engine.effects
+    const writer = new RecordWriter()
+    writer.chain(file.previous)
+    let keys = 0
+    let left = RECORDS_PER_TURN
+    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
+      if (!this.#isSaved(bucket)) continue
+      // Of an empty one, too: who loads the file must be able to tell it from one that is lost.
+      writer.clear(bucket, epoch[bucket]!, seq[bucket]!, engine.effects.time)
+      const reign = epoch[bucket]!
+      if (engine.keyspace.bucketCount(bucket) > 0) left = await this.#writeImage(file, writer, bucket, left)
+      if ((engine.roles.role[bucket] === ROLE_FOREIGN && !this.#hasCopies) || epoch[bucket] !== reign) {
+        // Another node changes it, and of that the image knows nothing: the file does not have this bucket (`LoadResult.epochs`).
+        writer.clear(bucket, 0, 0, engine.effects.time)
+        continue
+      }
+      // At this moment the image is the bucket.
+      const count = engine.keyspace.bucketCount(bucket)
+      saved.note(bucket, seq[bucket]!, count > 0)
+      keys += count
+      left -= 0.2
+      if (writer.pendingBytes > APPEND_BYTES) await this.#drain(file, writer, APPEND_BYTES)
+    }
+    await this.#drain(file, writer, 0)
+    return keys
+  }
+
+  #isSaved(bucket: number): boolean {
+    const {roles, cluster} = this.#engine
+    if (roles.isServing(bucket)) return true
+    return (
+      this.#hasCopies &&
+      cluster !== null &&
+      cluster.map.isInSync(bucket, cluster.selfSlot) &&
+      cluster.replica.isComplete(bucket)
+    )
+  }
+
+  /** `budget`: records that may still be written in this turn; returns what is left of it. */
+  async #writeImage(file: SavefileWriter, writer: RecordWriter, bucket: number, budget: number): Promise<number> {
+    const {effects, parking} = this.#engine
+    const image = new BucketImage(effects, bucket, writer)
+    let isParked = false
+    let left = budget
+    try {
+      while ((left = image.step(left)) <= 0) {
+        if (image.needsRest !== isParked) {
+          isParked = !isParked
+          if (isParked) parking.park(bucket)
+          else parking.unpark(bucket)
+        }
+        await this.#drain(file, writer, 0)
+        left = RECORDS_PER_TURN
+      }
+      return left
+    } finally {
+      image.end()
+      if (isParked) parking.unpark(bucket)
+    }
+  }
+
+  async #drain(file: SavefileWriter, writer: RecordWriter, above: number): Promise<void> {
+    if (this.#isCancelled) throw new KvError('E_SAVEFILE', 'the save was cut short by a second stop signal')
+    if (writer.pendingBytes > above) for (const frames of writer.frames()) await file.append(frames)
+    await nextTurn()
+  }
+
+  /** Injects the savefile if there is one. Nothing is loaded from a file that is not wholly good. */
+  async load(): Promise<LoadResult | null> {
+    if (!(await savefileExists(this.path))) return null
+    const buckets = new SavedBuckets()
+    this.#loaded = {buckets, succeeds: 0}
+    const engine = this.#engine
+    const replay = new Replay(engine.effects)
+    const cursor = new RecordCursor()
+    const epochs = new Uint32Array(BUCKET_COUNT)
+    const summary = await loadSavefile(this.path, async (buf, frame) => {
+      cursor.openFrame(buf, frame)
+      while (cursor.next()) {
+        replay.apply(cursor)
+        epochs[cursor.bucket] = cursor.epoch
+        buckets.noteRecord(cursor)
+      }
+      await nextTurn()
+    })
+    this.#loaded = {buckets, succeeds: summary.succeeds ?? 0}
+    this.#older.remember('loaded', summary.crc, buckets)
+    const expired = await dropExpired(engine)
+    this.#changesAtSave = engine.effects.changes
+    return {summary, keys: engine.keyspace.keyCount, expired, epochs: summary.listsBuckets ? epochs : null}
+  }
+
+  /** After `load`, when nothing else can keep the node from serving: a later crash must not bring the old data back. */
+  async markUsed(): Promise<string> {
+    const {buckets, succeeds} = this.#loaded!
+    this.#loaded = null
+    await this.#older.beforeMarked(this.path, buckets, succeeds)
+    return markUsed(this.path)
+  }
+}
+
+/** Deletes keys whose time came while they were at rest: the wheel has them in its late list. Returns how many. */
+export async function dropExpired(engine: Engine): Promise<number> {
+  const {keyspace, expiry} = engine
+  const before = keyspace.keyCount
+  engine.setTime(Date.now())
+  do {
+    expiry.work(engine.now, RECORDS_PER_TURN)
+    await nextTurn()
+  } while (expiry.isBehind)
+  return before - keyspace.keyCount
+}

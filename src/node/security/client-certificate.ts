@@ -1,0 +1,27 @@
+/** What the certificate of a client means: whether it may come in, and as whom. */
+import {CERTIFICATE_WANTED} from '../../base/tls-words.ts'
+import {isOfNode} from '../tls/certificate-checks.ts'
+import type {X509Certificate} from 'node:crypto'
+import type {Users} from '../../core/acl/users.ts'
+import type {Session} from '../../core/session.ts'
+import type {TlsSettings} from '../options.ts'
+
+/** As `certificateOf` gives it. */
+type Shown = X509Certificate | string | null
+
+/** Why it is turned away, or null. */
+export function certificateRefusal(shown: Shown, {authClients}: TlsSettings): string | null {
+  if (shown === null) return authClients === 'yes' ? `${CERTIFICATE_WANTED}, and none was shown` : null
+  return typeof shown === 'string' && authClients !== 'no' ? `${CERTIFICATE_WANTED}, and this one ${shown}` : null
+}
+
+/** A name that is no user's, or of one that is off, leaves the session as it is. */
+export function identify(session: Session, shown: Shown, {isNameUser}: TlsSettings, users: Users): void {
+  if (shown === null || typeof shown === 'string') return
+  session.hasNodeCertificate = isOfNode(shown)
+  const name: unknown = isNameUser ? shown.toLegacyObject().subject?.CN : undefined
+  const user = typeof name === 'string' ? users.named(Buffer.from(name).toString('latin1')) : undefined
+  if (!user?.rules.isOn) return
+  session.user = user
+  session.isAuthenticated = true
+}

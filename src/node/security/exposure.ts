@@ -1,0 +1,41 @@
+/** Who can reach this node beyond its machine, and what keeps them from its data, and whether that is on a disk. It serves all the same; whoever runs it is told. */
+import {isLoopback} from '../cluster/find-peers.ts'
+import type {Users} from '../../core/acl/users.ts'
+import type {NodeLog} from '../log.ts'
+import type {NodeOptions} from '../options.ts'
+
+/** Other machines reach what listens there; no host is every address. */
+export function isBeyond(host: string): boolean {
+  return !isLoopback(host)
+}
+
+export function noteServing(
+  log: NodeLog,
+  {host, password, secret, tls, dataDir, dataLog, isVoterOnly, core}: NodeOptions,
+  users: Users,
+  facts: {readonly nodeId: string; readonly port: number; readonly keys: number},
+): void {
+  const {nodeId, port, keys} = facts
+  log.info({nodeId, host, port, keys}, 'serving')
+  const keepsData = core?.keepsData ?? dataDir !== undefined
+  if (!keepsData && !dataLog && !isVoterOnly)
+    log.info({}, 'this node keeps nothing on disk: with --data-dir DIR it comes back from a crash with its data')
+  if (password !== undefined && users.storedDefault && !users.storedDefault.hasNodePassword)
+    log.info({}, "the passwords of the user 'default' are the cluster's, not this node's: see kv user list")
+  if (!isBeyond(host)) return
+  if (!tls?.isOnly)
+    log.warn(
+      {host, port},
+      `plain text is taken: whoever is on the way can read data and passwords. Start every node with ${tls ? '' : '--tls-cert, and then with '}--tls-only`,
+    )
+  if (users.isOpen)
+    log.warn(
+      {host, port},
+      'no password: whoever reaches this port can read and change all data. Start every node with --password-file FILE',
+    )
+  if (secret === undefined && !tls?.isOnly)
+    log.warn(
+      {host},
+      'no secret: whoever reaches the port for peers can join, and gets copies of the data. Start every node with --secret-file FILE',
+    )
+}

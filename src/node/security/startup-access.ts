@@ -1,0 +1,29 @@
+/** Who may do what on a node that starts, before its cluster has told it. */
+import {RESCUE_USER} from '../../base/user-names.ts'
+import {nodeProofOf} from '../cluster/ask-node.ts'
+import {keptUsers, type Facts} from '../cluster/cluster-facts.ts'
+import {savefileHeader} from '../../savefile/savefile.ts'
+import {requireUsers} from './users-file.ts'
+import type {Engine} from '../../core/engine.ts'
+import type {NodeLog} from '../log.ts'
+import type {NodeOptions} from '../options.ts'
+
+/** A savefile is to be loaded that has some: until they are known, nobody may connect. */
+export async function bringsUsers({saveFile, load}: NodeOptions): Promise<boolean> {
+  // What is wrong with a file is said when it is loaded; a data log is a folder.
+  const headers = [saveFile ?? [], load ?? []].flat().map((path) => savefileHeader(path).catch(() => null))
+  return (await Promise.all(headers)).some((header) => header?.hasUsers)
+}
+
+/** Those that it knew last; a node that knows none begins with those of its file. Errors: E_USAGE. */
+export function beginUsers({users, table, host}: Engine, options: NodeOptions, facts: Facts, log: NodeLog): void {
+  users.nodePassword = options.password ?? ''
+  users.nodeProof = nodeProofOf(options)
+  const ofFile = host.usersFile ? requireUsers(host.usersFile, table) : []
+  const kept = keptUsers(facts)
+  users.follow(kept.length > 0 ? kept : ofFile, null)
+  if (options.rescuePassword === undefined) return
+  users.allowRescue(options.rescuePassword)
+  const next = `mend the users with kv user set --user ${RESCUE_USER}, then start without --rescue-password-file`
+  log.warn({}, `${RESCUE_USER} may do everything on this node: ${next}`)
+}

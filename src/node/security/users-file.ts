@@ -1,0 +1,49 @@
+/** The file of --acl-file. It is small and seldom read, so the engine waits for that; not for a write, which syncs. */
+import {readFileSync, statSync} from 'node:fs'
+import {savedText, strangeWords} from '../../base/saved-text.ts'
+import {USERS_BYTES_MAX} from '../../constants.ts'
+import {readUsers} from '../../core/acl/users-file.ts'
+import {describeErrno, replaceFile} from '../../disk/durable-file.ts'
+import {KvError} from '../../errors.ts'
+import type {CommandTable} from '../../core/command/command-table.ts'
+import type {UsersFile} from '../../core/host.ts'
+import type {StoredUser} from '../../record/catalog.ts'
+
+/** With room for comments, and for UTF-16. */
+const FILE_BYTES_MAX = 4 * USERS_BYTES_MAX
+
+export function usersFileAt(path: string): UsersFile {
+  let writes = Promise.resolve()
+  return {
+    path,
+    read: () => read(path),
+    write(text, done) {
+      writes = writes
+        .then(() => replaceFile(path, Buffer.from(text, 'latin1')))
+        .then(
+          () => done(null),
+          (error: unknown) => done(new Error(`it cannot be written: ${describeErrno(error)}`)),
+        )
+    },
+  }
+}
+
+function read(path: string): string | Error {
+  try {
+    if (statSync(path).size > FILE_BYTES_MAX) return new Error(`it has more than ${FILE_BYTES_MAX} bytes`)
+    const text = savedText(readFileSync(path))
+    if (typeof text === 'string') return Buffer.from(text).toString('latin1')
+    const {message, hint} = strangeWords(text)
+    return new Error(`${message}. ${hint.replace(/\.$/, '')}`)
+  } catch (error) {
+    return new Error(`it cannot be read: ${describeErrno(error)}`)
+  }
+}
+
+/** Errors: E_USAGE. */
+export function requireUsers(file: UsersFile, table: CommandTable): readonly StoredUser[] {
+  const users = readUsers(file, table)
+  if (typeof users !== 'string') return users
+  const hint = 'A line is: user NAME on >PASSWORD ~* &* +@all. An empty file will do.'
+  throw new KvError('E_USAGE', `--acl-file ${file.path}: ${Buffer.from(users, 'latin1').toString()}.`, hint)
+}

@@ -1,0 +1,310 @@
+/**
+ * The tester's own client: one logical process, one operation in flight, nothing ever sent twice. Stock clients repeat requests silently, and a repeated INCR
+ * would look like a bug of the cluster, or hide one.
+ *
+ *   route (what MOVED or an answer taught, by bucket; else anybody) -> connect -> send -> ok
+ *      refused, or no answer to the call, or MOVED: nothing was done, so another node is tried, a few times -> failed
+ *      an error that servers give before they apply anything                                               -> failed
+ *      no reply in time, the connection ends, an error that says nothing                                   -> unknown, and the connection is cut
+ *
+ * It gives up after 2 s, longer than a failover. One client in four goes on asking a node that did not answer, so that reads are under way when a paused
+ * master comes back.
+ *
+ * On standalone ports it stays with any node for each database, selects that before a request where it must, and follows no MOVED.
+ */
+import {setTimeout as sleep} from 'node:timers/promises'
+import {formatAddress, type Address} from '../../../base/address.ts'
+import {CHAOS_CONNECT_TIMEOUT_MS, CHAOS_REDIRECTS_MAX, CHAOS_REPLY_TIMEOUT_MS} from '../../../constants.ts'
+import {Connection} from '../../../client/connection/connection.ts'
+import {ClientError, isOutcomeUnknown} from '../../../client/errors.ts'
+import {bucketOf} from '../../../client/routing/key-bucket.ts'
+import {isError, isList, replyText} from '../../../client/protocol/reply.ts'
+import {parseMoved} from '../../../client/routing/slot-map.ts'
+import {databaseOf, withoutTags} from './databases.ts'
+import type {StandaloneWatch, Trouble} from './standalone-watch.ts'
+import type {Prng} from '../../../base/prng.ts'
+import type {Reply as WireReply} from '../../../client/protocol/reply.ts'
+import type {Finish, Leave, Next, Outcome, Reply, Request, WorkClient} from '../../workload/types.ts'
+import type {Access} from '../../../client/connection/access.ts'
+
+/** One time in so many it asks anybody, as after a restart. */
+const ASKS_ANYBODY = 50
+const UNBLOCK_PAUSE_MS = 20
+
+/** First words of errors that come before anything is applied. */
+const REFUSALS: ReadonlySet<string> = new Set([
+  'ASK',
+  'BUSY',
+  'CLUSTERDOWN',
+  'CROSSSLOT',
+  'EXECABORT',
+  'LOADING',
+  'MASTERDOWN',
+  'MISCONF',
+  'MOVED',
+  'NOAUTH',
+  'NOREPLICAS',
+  'OOM',
+  'READONLY',
+  'TRYAGAIN',
+  'WRONGTYPE',
+])
+
+export interface ChaosClientOptions {
+  /** Where one may connect now. */
+  readonly addresses: () => readonly Address[]
+  readonly access?: Access | undefined
+  readonly random: Prng
+  /** An error reply that nobody expects: for the report. */
+  readonly onOddReply?: (text: string) => void
+  readonly connectTimeoutMs?: number
+  readonly replyTimeoutMs?: number
+  /** Where every operation is tried first, whatever is known. */
+  readonly first?: Address
+  /** It asks a node that did not answer again, about other buckets: there must be some who meet one that comes back. */
+  readonly isStubborn?: boolean
+  /** The addresses are standalone ports; this is told of every request that fails. */
+  readonly standalone?: Pick<StandaloneWatch, 'troubled'> | undefined
+}
+
+interface Answer {
+  readonly outcome: Outcome
+  readonly replies: readonly Reply[]
+  readonly connection?: Connection
+}
+
+type Left =
+  | Answer
+  | {readonly outcome: 'gone' | 'unblocked'; readonly replies: readonly Reply[]; readonly connection?: Connection}
+
+/** Nothing was done at this node; where to go instead, if it said so. */
+interface Elsewhere {
+  readonly to: Address | undefined
+  /** MOVED says who is the master for good, ASK only for this time. */
+  readonly isAsk: boolean
+}
+
+const FAILED: Answer = {outcome: 'failed', replies: []}
+const UNKNOWN: Answer = {outcome: 'unknown', replies: []}
+const ELSEWHERE: Elsewhere = {to: undefined, isAsk: false}
+
+export class ChaosClient implements WorkClient {
+  readonly #options: ChaosClientOptions
+  readonly #connections = new Map<string, Connection>()
+  /** By bucket, or database. */
+  readonly #routes = new Map<number, Address>()
+  /** Of a request that it may leave alone. */
+  #waiting: Connection | undefined
+  readonly #selected = new WeakMap<Connection, number>()
+  #isClosed = false
+
+  constructor(options: ChaosClientOptions) {
+    this.#options = options
+  }
+
+  send(key: string, requests: readonly Request[], then: Finish): void {
+    void this.#exchange(key, requests).then(({outcome, replies, connection}) => {
+      then(outcome, replies, connection && formatAddress(connection.address))
+    })
+  }
+
+  sendTwice(key: string, first: readonly Request[], next: Next, then: Finish): void {
+    const finish = ({outcome, replies, connection}: Answer): void =>
+      then(outcome, replies, connection && formatAddress(connection.address))
+    void this.#exchange(key, first).then(async (answer) => {
+      if (answer.outcome !== 'ok' || !answer.connection) return finish(answer)
+      const second = next(answer.replies)
+      if (second === null) return finish(answer)
+      const later = await this.#ask(answer.connection, second)
+      finish('outcome' in later ? later : FAILED)
+    })
+  }
+
+  /**
+   * The request waits on a connection of its own, which is cut when the time is over. The server has seen that when it says, on another one, that it ended the client, or that there is no
+   * such client any more.
+   */
+  leave(key: string, request: Request, waitMs: number, then: Leave): void {
+    void this.#waitAndLeave(key, request, waitMs).then(({outcome, replies, connection}) => {
+      then(outcome, replies, connection && formatAddress(connection.address))
+    })
+  }
+
+  async #waitAndLeave(key: string, request: Request, waitMs: number): Promise<Left> {
+    const bucket = this.#placeOf(key)
+    const address = this.#routeOf(bucket)
+    const waiting = address && (await this.#connect(address))
+    if (!waiting) return FAILED
+    this.#waiting = waiting
+    try {
+      const id = await this.#ask(waiting, [['CLIENT', 'ID']], this.#selecting(waiting, bucket))
+      if (!('outcome' in id) || id.outcome !== 'ok') return FAILED
+      const asked = this.#ask(waiting, [request])
+      const answer = await Promise.race([asked, sleep(waitMs)])
+      if (!answer && this.#options.standalone) return await this.#unblock(address, String(id.replies[0]), asked)
+      if (answer) return 'outcome' in answer ? answer : FAILED
+      waiting.close()
+      const other = await this.#connectionTo(address)
+      const kill = ['CLIENT', 'KILL', 'ID', String(id.replies[0])]
+      const killed = other && (await this.#ask(other, [kill]))
+      return killed && 'outcome' in killed && killed.outcome === 'ok' ? {outcome: 'gone', replies: []} : UNKNOWN
+    } finally {
+      waiting.close()
+    }
+  }
+
+  /** A master hears later than a standalone port that a client has left, and no reply says when. So the wait is ended in a way that is answered. */
+  async #unblock(address: Address, id: string, asked: Promise<Answer | Elsewhere>): Promise<Left> {
+    for (;;) {
+      const other = await this.#connectionTo(address)
+      if (other) await this.#ask(other, [['CLIENT', 'UNBLOCK', id]])
+      const answer = await Promise.race([asked, sleep(UNBLOCK_PAUSE_MS)])
+      if (!answer) continue
+      if (!('outcome' in answer)) return FAILED
+      return answer.replies[0] === null ? {outcome: 'unblocked', replies: []} : answer
+    }
+  }
+
+  /** Cuts all connections; operations under way end. */
+  close(): void {
+    this.#isClosed = true
+    for (const connection of this.#connections.values()) connection.close()
+    this.#waiting?.close()
+  }
+
+  /** One round, at the master if it can be found. */
+  async #exchange(key: string, requests: readonly Request[]): Promise<Answer> {
+    const bucket = this.#placeOf(key)
+    let address = this.#options.first ?? this.#routeOf(bucket)
+    let isAsking = false
+    for (let tries = 0; tries <= CHAOS_REDIRECTS_MAX; tries++) {
+      if (!address || this.#isClosed) return FAILED
+      const connection = await this.#connectionTo(address)
+      const ahead: Request | undefined = isAsking ? ['ASKING'] : connection && this.#selecting(connection, bucket)
+      const answer: Answer | Elsewhere = connection ? await this.#ask(connection, requests, ahead) : ELSEWHERE
+      if ('outcome' in answer) {
+        if (answer.outcome === 'ok') this.#learn(bucket, address, isAsking)
+        else this.#forget(bucket, address, answer.outcome)
+        return answer
+      }
+      if (answer.to && !answer.isAsk) this.#routes.set(bucket, answer.to)
+      else if (!answer.to) this.#routes.delete(bucket)
+      isAsking = answer.isAsk
+      address = answer.to ?? this.#anybody()
+    }
+    return FAILED
+  }
+
+  #placeOf(key: string): number {
+    return this.#options.standalone ? databaseOf(key) : bucketOf(key)
+  }
+
+  /** What must be sent first, so that the connection has this database. */
+  #selecting(connection: Connection, database: number): Request | undefined {
+    if (!this.#options.standalone || (this.#selected.get(connection) ?? 0) === database) return undefined
+    this.#selected.set(connection, database)
+    return ['SELECT', String(database)]
+  }
+
+  #tell(kind: Trouble['kind'], text: string, {address}: Connection, requests: readonly Request[]): void {
+    const names = requests.map(([name]) => name).join(' ')
+    if (!this.#isClosed) this.#options.standalone?.troubled({kind, text: `${names}: ${text}`, address})
+  }
+
+  #forget(bucket: number, address: Address, outcome: Outcome): void {
+    this.#routes.delete(bucket)
+    if (outcome !== 'unknown' || this.#options.isStubborn) return
+    for (const [other, {host, port}] of this.#routes) {
+      if (port === address.port && host === address.host) this.#routes.delete(other)
+    }
+  }
+
+  #learn(bucket: number, address: Address, isAsking: boolean): void {
+    if (!isAsking) this.#routes.set(bucket, address)
+  }
+
+  #routeOf(bucket: number): Address | undefined {
+    const known = this.#routes.get(bucket)
+    return known === undefined || this.#options.random.below(ASKS_ANYBODY) === 0 ? this.#anybody() : known
+  }
+
+  #anybody(): Address | undefined {
+    const addresses = this.#options.addresses()
+    return addresses.length === 0 ? undefined : addresses[this.#options.random.below(addresses.length)]
+  }
+
+  /** An open connection, or undefined if there is none to be had. */
+  async #connectionTo(address: Address): Promise<Connection | undefined> {
+    const name = formatAddress(address)
+    const known = this.#connections.get(name)
+    if (known?.isOpen) return known
+    const made = await this.#connect(address)
+    if (made) this.#connections.set(name, made)
+    else this.#connections.delete(name)
+    return made
+  }
+
+  async #connect(address: Address): Promise<Connection | undefined> {
+    const {access, connectTimeoutMs = CHAOS_CONNECT_TIMEOUT_MS, replyTimeoutMs = CHAOS_REPLY_TIMEOUT_MS} = this.#options
+    const made = await Connection.connect(address, {connectTimeoutMs, replyTimeoutMs, resp: 2, ...access}).catch(
+      () => undefined,
+    )
+    if (this.#isClosed) made?.close()
+    return made
+  }
+
+  /** Sends a round and judges what came back. */
+  async #ask(connection: Connection, requests: readonly Request[], ahead?: Request): Promise<Answer | Elsewhere> {
+    const named = this.#options.standalone ? requests.map(withoutTags) : requests
+    const sent = ahead ? [ahead, ...named] : named
+    let replies: readonly WireReply[]
+    try {
+      replies = await Promise.all(sent.map((request) => connection.send(request)))
+    } catch (error) {
+      // What comes later on this connection belongs to nobody.
+      connection.close()
+      if (error instanceof ClientError)
+        this.#tell(error.code === 'E_TIMEOUT' ? 'late' : 'closed', error.message, connection, sent)
+      return error instanceof ClientError && error.outcome === 'none' ? ELSEWHERE : UNKNOWN
+    }
+    const own = ahead ? replies.slice(1) : replies
+    // Those inside the reply of EXEC, too: what else the transaction did is done.
+    const errors = replies.flatMap((reply) => (isList(reply) ? reply : [reply])).filter(isError)
+    const texts = errors.map(({text}) => text)
+    if (errors.length > 0) this.#tell('error', texts[0]!, connection, sent)
+    if (errors.length > 0) return this.#judge(connection, own.at(-1)!, texts, sent.length > 1)
+    return {outcome: 'ok', replies: own.map(plain), connection}
+  }
+
+  #judge(
+    connection: Connection,
+    last: WireReply,
+    errors: readonly string[],
+    isTransaction: boolean,
+  ): Answer | Elsewhere {
+    // It may still watch a key, or queue commands.
+    if (isTransaction) connection.close()
+    // Of several requests the last does it: an error of that is given before anything is applied.
+    if (!isRefusal(isError(last) ? last.text : '')) {
+      if (!isOutcomeUnknown(errors[0]!)) this.#options.onOddReply?.(errors[0]!)
+      return {...UNKNOWN, connection}
+    }
+    if (this.#options.standalone) return {...FAILED, connection}
+    const isAsk = errors[0]!.startsWith('ASK ')
+    const texts = errors.map((text) => text.replace(/^ASK /, 'MOVED '))
+    const moved = texts.map((text) => parseMoved(text, connection.address)).find(Boolean)
+    return moved && !(isAsk && isTransaction) ? {to: moved.to, isAsk} : {...FAILED, connection}
+  }
+}
+
+/** Also of commands that a server of another version does not know, or may not use yet. */
+function isRefusal(text: string): boolean {
+  return REFUSALS.has(text.split(' ', 1)[0]!) || /^ERR (unknown command|this needs feature level)/.test(text)
+}
+
+/** As the workload wants it: text, numbers, null and lists of these. */
+function plain(reply: WireReply): Reply {
+  if (reply === null || typeof reply === 'number') return reply
+  if (isList(reply)) return reply.map(plain)
+  return replyText(reply) ?? null
+}

@@ -1,0 +1,31 @@
+/**
+ * Where the keys of the workload lie with `--standalone`. The workload writes hash tags for keys that it uses together. Here the tag only chooses the
+ * database, and is taken out of the name: `{pair:1}a` is sent as `(pair:1)a`, which a cluster port would refuse beside `(pair:1)b`.
+ */
+import {tagBucket, tagPrefix} from '../../../base/database-tag.ts'
+import {bucketOf} from '../../../client/routing/key-bucket.ts'
+import {TRANSFER, transferScript} from '../../workload/scripts.ts'
+import type {Request} from '../../workload/types.ts'
+
+/** The default one, and tags of both lengths. */
+const DATABASES = [0, 1, 15]
+const UNTAGGED_TRANSFER = transferScript('(', ')')
+
+export const DATABASE_BUCKETS: readonly number[] = DATABASES.map(tagBucket)
+
+export function databaseOf(key: string): number {
+  return DATABASES[bucketOf(key) % DATABASES.length]!
+}
+
+export function withoutTags(request: Request): Request {
+  return request.map((word) => (word === TRANSFER ? UNTAGGED_TRANSFER : withoutTag(word)))
+}
+
+/** What the cluster port calls a key of the workload. */
+export function storedKey(key: string, isStandalone = false): string {
+  return isStandalone ? tagPrefix(databaseOf(key)) + withoutTag(key) : key
+}
+
+function withoutTag(word: string): string {
+  return word.replace(/^\{(.*?)\}/, '($1)')
+}

@@ -1,0 +1,66 @@
+/**
+ * Crashes one after the other, as fast as `kv cluster check` allows: what it says is what operators and their scripts go by. The budget is not asked before the
+ * second crash; so nothing else may be done to the cluster meanwhile, or a loss would be the tester's.
+ */
+import {formatAddress} from '../../../../base/address.ts'
+import {checkCluster} from '../../../../cli/check/cluster-health.ts'
+import {ClusterLink} from '../../../../cli/connection/cluster-link.ts'
+import {KvError} from '../../../../errors.ts'
+import {pause} from '../../deadline.ts'
+import {freeData} from '../cluster.ts'
+import {drawTime, pick} from '../draws.ts'
+import {claim, drawVictim, KILLED_MS_MAX, KILLED_MS_MIN, seconds} from '../process-faults.ts'
+import type {FaultPlan} from '../fault-book.ts'
+import type {KvFaultTools} from './kv-faults.ts'
+import type {ProcessPlace} from '../place.ts'
+
+const TIMEOUT_MS = 60_000
+/** More often than --wait looks: what it would be wrong about for a moment shows. */
+const POLL_MS = 20
+
+export async function planRestartAfterCheck(tools: KvFaultTools): Promise<FaultPlan | null> {
+  const {cluster, prng} = tools
+  const first = cluster.isCalm ? await drawVictim(tools, false) : null
+  const next = pick(
+    prng,
+    freeData(cluster).filter((place) => place !== first),
+  )
+  if (!first || !next) return null
+  const downMs = drawTime(prng, KILLED_MS_MIN, KILLED_MS_MAX)
+  return {
+    isAlone: true,
+    ...claim(first, {
+      places: [first.name, next.name],
+      note: `${first.name}: SIGKILL, started again; ${next.name}: SIGKILL as soon as kv cluster check is content`,
+      begin: () => first.kill(),
+      finish: async (wait) => {
+        await cluster.start(first)
+        await untilContent(tools, first)
+        await next.kill()
+        await wait(downMs)
+        await cluster.start(next)
+      },
+    }),
+  }
+}
+
+/** Errors: E_TIMEOUT if it is not content in time. */
+async function untilContent({cluster}: KvFaultTools, {address}: ProcessPlace): Promise<void> {
+  const flags = {node: formatAddress(address), ...cluster.tls}
+  const link = new ClusterLink(flags)
+  const until = performance.now() + TIMEOUT_MS
+  let problems = ['no node answers']
+  try {
+    while (performance.now() < until && !cluster.signal.aborted) {
+      problems = await checkCluster(link, flags).then(
+        (checked) => checked.problems.map(({text}) => text),
+        (error: unknown) => [String(error)],
+      )
+      if (problems.length === 0) return
+      await pause(POLL_MS)
+    }
+  } finally {
+    link.close()
+  }
+  throw new KvError('E_TIMEOUT', `kv cluster check was not content in ${seconds(TIMEOUT_MS)}: ${problems.join('; ')}`)
+}

@@ -1,0 +1,140 @@
+/** A place of a cluster of kv processes. The node says itself, on stdout, when it serves, or why it does not. */
+import {mkdirSync} from 'node:fs'
+import {join} from 'node:path'
+import {formatAddress, type Address} from '../../../../base/address.ts'
+import {readAccess} from '../../../../cli/connection/connect.ts'
+import {ProcessPlace, type PlaceOptions, type StartProblem} from '../place.ts'
+import {PreloadControl} from './preload-control.ts'
+import {type Processes, type Running} from '../processes.ts'
+import {launcher} from '../../../../cli/framework/launcher.ts'
+import type {FsyncMode} from '../../../../base/fsync-mode.ts'
+import type {Prng} from '../../../../base/prng.ts'
+import type {Access} from '../../../../client/connection/access.ts'
+import type {NodeEvent} from '../../../../cli/node/run.ts'
+
+/** May be otherwise a moment later: its cluster cannot be heard, or its last process is not quite gone. */
+const PASSING: ReadonlySet<string> = new Set(['E_JOIN', 'E_PORT_IN_USE', 'E_DATA_DIR_IN_USE', 'E_LOG_IN_USE'])
+
+/** Old files of the data log go all the time: what is compared at the end stands on images that it asked for meanwhile. */
+const KEEP_LITTLE = ['--segment-size', '1mb', '--keep-bytes', '4mb']
+
+/** As the flags name them: one certificate for all nodes and clients. */
+export type TlsFiles = Readonly<Record<'ca' | 'cert' | 'cert-key', string>>
+
+/** A password in the environment is another cluster's. Errors: E_TLS. */
+export function accessBy(tls: TlsFiles | undefined): Access {
+  return {tls: tls && readAccess(tls).tls}
+}
+
+export interface KvPlaceOptions extends PlaceOptions {
+  readonly tls?: TlsFiles | undefined
+  readonly peerPort: number
+  readonly standalonePort?: number | undefined
+  readonly replicas: number
+  /** Of the cluster that it founds; the default if not given. */
+  readonly fsync?: FsyncMode | undefined
+  readonly env: Readonly<Record<string, string>>
+}
+
+export class KvPlace extends ProcessPlace {
+  readonly access: Access
+  readonly #kv: KvPlaceOptions
+  /** What is wrong with the world of its process. */
+  readonly #preload: PreloadControl
+  /** Monotonic ms: since when its machine sleeps. */
+  #sleepsSince: number | null = null
+
+  constructor(options: KvPlaceOptions, processes: Processes) {
+    super(options, processes)
+    this.#kv = options
+    this.access = accessBy(options.tls)
+    this.#preload = new PreloadControl(join(options.folder, 'preload', options.name))
+  }
+
+  get standalone(): Address | undefined {
+    const port = this.#kv.standalonePort
+    return port === undefined ? undefined : {host: this.address.host, port}
+  }
+
+  protected override launch(others: readonly Address[]): Running {
+    mkdirSync(this.dataDir, {recursive: true})
+    const preload = this.#preload.forProcess()
+    const {tls} = this.#kv
+    const secure = tls ? ['--tls-only', '--tls-ca', tls.ca, '--tls-cert', tls.cert, '--tls-key', tls['cert-key']] : []
+    const args = [...preload.args, launcher(), ...this.#args(others), ...secure]
+    const env = {...this.#kv.env, ...preload.env}
+    return this.processes.start({...{name: this.name, command: process.execPath, args, env, hasChannel: true}})
+  }
+
+  /** As `pause`, and until it goes on its monotonic clock stands still, too. */
+  sleep(): void {
+    this.pause()
+    this.#sleepsSince = this.#kv.now()
+  }
+
+  override resume(): void {
+    if (this.#sleepsSince !== null) this.#preload.slept(this.#kv.now() - this.#sleepsSince)
+    this.#sleepsSince = null
+    super.resume()
+  }
+
+  /**
+   * To be called when its process is dead: its machine had no power any more. `prng`: which part of what was not synced is gone; null: all of it. Returns how many bytes
+   * were not. Errors: those of the disk.
+   */
+  losePower(prng: Prng | null): number {
+    return this.#preload.losePower(this.dataDir, prng)
+  }
+
+  override wipe(): void {
+    super.wipe()
+    this.#preload.forgetFiles()
+  }
+
+  /** Nothing more fits on its disk, or everything does again. */
+  set isDiskFull(isFull: boolean) {
+    this.#preload.isDiskFull = isFull
+  }
+
+  protected override async ready(running: Running): Promise<StartProblem | null> {
+    const said = await running.line(firstEvent)
+    if (said === undefined) return this.endedEarly(running)
+    if ('error' in said) return {message: said.error.message, isPassing: PASSING.has(said.error.code)}
+    this.nodeId = said.nodeId
+    return null
+  }
+
+  #args(others: readonly Address[]): string[] {
+    const {role, port, peerPort, replicas, fsync} = this.#kv
+    const {dataDir} = this
+    const own =
+      role === 'log'
+        ? ['log', 'start', '--dir', dataDir, '--log-ack', 'sync', ...KEEP_LITTLE]
+        : ['node', 'start', '--data-dir', dataDir, '--save-file', this.saveFile, '--replicas', String(replicas)]
+    const founding = role === 'data' && others.length === 0 && fsync !== undefined ? ['--fsync', fsync] : []
+    const joining = others.length > 0 ? ['--join', others.map(formatAddress).join(',')] : []
+    const ports = ['--host', this.address.host, '--port', String(port), '--peer-port', String(peerPort)]
+    if (this.standalone) ports.push('--standalone-port', String(this.standalone.port))
+    return [...own, ...founding, ...ports, ...joining, '--log-level', 'info', '--json', '--stop-with-parent']
+  }
+
+  /** Written by the last node of a cluster that stops in good order. */
+  get saveFile(): string {
+    return join(this.dataDir, 'kv.save')
+  }
+}
+
+type Started = NodeEvent & {readonly event: 'started'}
+type Failed = {readonly error: {readonly code: string; readonly message: string}}
+
+/** The line that says that it serves, or why it does not. */
+function firstEvent(line: string): Started | Failed | undefined {
+  let said: Partial<Started> & Partial<Failed>
+  try {
+    said = JSON.parse(line) as typeof said
+  } catch {
+    return undefined
+  }
+  if (said.error) return {error: said.error}
+  return said.event === 'started' ? (said as Started) : undefined
+}

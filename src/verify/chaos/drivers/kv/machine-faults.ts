@@ -1,0 +1,73 @@
+/** The faults of a node's world that need no process to die and no link to break: its machine sleeps, its disk is full (preload.ts). */
+import {LEASE_MS} from '../../../../constants.ts'
+import {whyNotAway} from '../../budget.ts'
+import {pause} from '../../deadline.ts'
+import {drawTime, FAULT_MS_MAX, FAULT_MS_MIN, linksBetween, pick} from '../draws.ts'
+import {planMove} from './moves.ts'
+import {claim, seconds} from '../process-faults.ts'
+import type {FaultTools} from '../cluster.ts'
+import type {FaultPlan} from '../fault-book.ts'
+import type {KvCluster} from './kv-cluster.ts'
+import type {KvFaultTools} from './kv-faults.ts'
+import type {KvPlace} from './kv-place.ts'
+
+/** Long enough for others to take over, and to write what the sleeper does not know. */
+const SLEEP_MS_MIN = 2 * LEASE_MS
+const SLEEP_MS_MAX = 6 * LEASE_MS
+/** What peers said meanwhile comes up to so much after waking, as TCP tries again: clients may be there first. */
+const UNHEARD_MS_MAX = LEASE_MS
+
+/** One that nobody does anything to, and without which the others can go on. */
+async function drawAway({cluster, prng}: FaultTools<KvCluster>): Promise<KvPlace | null> {
+  const place = pick(
+    prng,
+    cluster.dataPlaces.filter(({state, isBusy}) => state === 'up' && !isBusy),
+  )
+  const facts = await cluster.facts()
+  return place && facts && whyNotAway(facts, [place.name]) === null ? place : null
+}
+
+export async function planSleep(tools: FaultTools<KvCluster>): Promise<FaultPlan | null> {
+  const {cluster, prng} = tools
+  const place = await drawAway(tools)
+  if (!place) return null
+  const ms = drawTime(prng, SLEEP_MS_MIN, SLEEP_MS_MAX)
+  const unheardMs = prng.below(UNHEARD_MS_MAX)
+  const others = cluster.places.map(({name}) => name).filter((name) => name !== place.name)
+  let hear = (): void => undefined
+  return claim(place, {
+    places: [place.name],
+    note: `its machine sleeps for ${seconds(ms)}, and hears its peers ${unheardMs} ms after it woke`,
+    begin: () => {
+      hear = cluster.disturb({kind: 'late'}, linksBetween([place.name], others))
+      place.sleep()
+    },
+    finish: async (wait) => {
+      await wait(ms)
+      place.resume()
+      await pause(unheardMs)
+      hear()
+    },
+  })
+}
+
+/** Without news the node has nothing to write: some buckets are moved meanwhile, and that is agreed on. */
+export async function planDiskFull(tools: KvFaultTools): Promise<FaultPlan | null> {
+  const place = await drawAway(tools)
+  const news = await planMove(tools)
+  if (!place || !news) return null
+  const ms = drawTime(tools.prng, FAULT_MS_MIN, FAULT_MS_MAX)
+  return claim(place, {
+    places: [place.name],
+    note: `its disk is full for ${seconds(ms)}`,
+    begin: () => void (place.isDiskFull = true),
+    finish: async (wait) => {
+      const moving = news.finish(wait)
+      // Awaited below.
+      moving.catch(() => undefined)
+      await wait(ms)
+      place.isDiskFull = false
+      await moving
+    },
+  })
+}

@@ -1,0 +1,47 @@
+/** Buckets that are moved by hand, as `kv buckets move` does it. */
+import {moveBuckets} from '../../../../cli/buckets/move.ts'
+import {BUCKET_COUNT} from '../../../../constants.ts'
+import {freeData} from '../cluster.ts'
+import {drawSome, pick} from '../draws.ts'
+import type {FaultPlan, Wait} from '../fault-book.ts'
+import type {KvCluster} from './kv-cluster.ts'
+import type {KvFaultTools} from './kv-faults.ts'
+import type {ProcessPlace} from '../place.ts'
+
+const MOVE_BUCKETS_MAX = 32
+const MOVE_TIMEOUT_MS = 60_000
+
+/** Some buckets, used much if that is known, go to one of the nodes of which nobody does anything. */
+export async function planMove(tools: KvFaultTools): Promise<FaultPlan | null> {
+  const {cluster, prng} = tools
+  const to = pick(prng, freeData(cluster))
+  if (!to) return null
+  const hot = tools.hotBuckets()
+  const all = hot.length > 0 ? hot : Array.from({length: BUCKET_COUNT}, (_, bucket) => bucket)
+  // Databases are few: a move to where they are would often be all that happens.
+  const masters = cluster.isStandalone ? (await cluster.facts())?.databaseMasters : undefined
+  const away = all.filter((bucket) => masters?.get(bucket) !== to.name)
+  if (away.length === 0) return null
+  const buckets = drawSome(prng, away, 1 + prng.below(masters ? away.length : MOVE_BUCKETS_MAX)).sort((a, b) => a - b)
+  return {
+    places: [to.name],
+    note: `${buckets.length} buckets to ${to.name}`,
+    begin: () => undefined,
+    finish: (wait) => move(cluster, buckets, to, wait),
+  }
+}
+
+async function move(cluster: KvCluster, buckets: readonly number[], to: ProcessPlace, wait: Wait): Promise<void> {
+  const over = new AbortController()
+  const link = cluster.link()
+  // A heal, or its time, ends the giving of orders; those that were given are carried out.
+  void wait(MOVE_TIMEOUT_MS).then(() => over.abort())
+  try {
+    const options = {link, buckets, toId: to.nodeId, timeoutMs: MOVE_TIMEOUT_MS, onProgress: () => undefined}
+    await moveBuckets({...options, signal: AbortSignal.any([over.signal, cluster.signal])})
+  } catch (error) {
+    if (!over.signal.aborted) throw error
+  } finally {
+    link.close()
+  }
+}

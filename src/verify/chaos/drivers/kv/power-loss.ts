@@ -1,0 +1,67 @@
+/**
+ * What a power cut does to the files of a node that is dead: what was synced stays (sync-notes.ts), and of the rest any sectors may have been written, or the file
+ * may not have grown yet.
+ *
+ *   synced |------------|
+ *   before |------------|-----------|
+ *   after  |------------|                  none of it
+ *          |------------|-----|            it ends anywhere
+ *          |------------|--00--0-0-|       some sectors were not written
+ *
+ * What was renamed or removed stays so, also if the folder was not synced.
+ */
+import {closeSync, ftruncateSync, lstatSync, openSync, readdirSync, readSync, writeSync} from 'node:fs'
+import {join} from 'node:path'
+import type {Prng} from '../../../../base/prng.ts'
+import type {Synced} from './sync-notes.ts'
+
+/** What a disk writes whole or not at all. */
+const SECTOR_BYTES = 512
+
+export interface Loss {
+  /** Bytes that were not synced, whatever became of them. */
+  readonly unsynced: number
+  /** What is durable now: all that is there. */
+  readonly left: Synced
+}
+
+/** Takes from all files in the folder what a power cut could take. `prng`: which part of what was not synced; null: all of it. Errors: the disk's. */
+export function losePower(dir: string, synced: Synced, prng: Prng | null): Loss {
+  const left = new Map<bigint, bigint>()
+  let unsynced = 0
+  for (const entry of readdirSync(dir, {recursive: true, withFileTypes: true})) {
+    if (!entry.isFile()) continue
+    const path = join(entry.parentPath, entry.name)
+    const {ino, size} = lstatSync(path, {bigint: true})
+    const kept = synced.get(ino) ?? 0n
+    if (size > kept) {
+      unsynced += Number(size - kept)
+      tear(path, Number(kept), Number(size), prng)
+    }
+    left.set(ino, lstatSync(path, {bigint: true}).size)
+  }
+  return {unsynced, left}
+}
+
+function tear(path: string, synced: number, size: number, prng: Prng | null): void {
+  const file = openSync(path, 'r+')
+  try {
+    if (prng === null) ftruncateSync(file, synced)
+    else if (prng.below(2) === 0) ftruncateSync(file, synced + prng.below(size - synced))
+    else dropSectors(file, synced, size, prng)
+  } finally {
+    closeSync(file)
+  }
+}
+
+/** Zeros where nothing was written. */
+function dropSectors(file: number, synced: number, size: number, prng: Prng): void {
+  const bytes = Buffer.alloc(size - synced)
+  readSync(file, bytes, 0, bytes.length, synced)
+  for (let from = synced; from < size;) {
+    const end = Math.min(size, from - (from % SECTOR_BYTES) + SECTOR_BYTES)
+    if (prng.below(2) === 0) bytes.fill(0, from - synced, end - synced)
+    from = end
+  }
+  writeSync(file, bytes, 0, bytes.length, synced)
+}

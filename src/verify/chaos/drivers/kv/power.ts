@@ -1,0 +1,75 @@
+/**
+ * The power goes: several nodes, or all of them, are killed in one moment, lose what they had not synced (power-loss.ts), and are started again. No budget of copies is
+ * asked, since their disks have them; but nothing else may be the matter meanwhile, and a copy that is being made would not count.
+ *
+ *   always     clients work to the last moment, and nothing that was acknowledged may be missing
+ *   everysec   where all copies of a bucket go they may lose their last second. So clients rest for so long before: then nothing may be missing here either
+ */
+import {formatBytes} from '../../../../cli/input/units.ts'
+import {LOG_LAZY_SYNC_MS} from '../../../../constants.ts'
+import {pause} from '../../deadline.ts'
+import {drawSome, drawTime} from '../draws.ts'
+import {KILLED_MS_MAX, KILLED_MS_MIN, seconds} from '../process-faults.ts'
+import type {Prng} from '../../../../base/prng.ts'
+import type {FaultPlan} from '../fault-book.ts'
+import type {KvCluster} from './kv-cluster.ts'
+import type {KvFaultTools} from './kv-faults.ts'
+import type {KvPlace} from './kv-place.ts'
+
+/** One time in so many it is all of them. */
+const ALL_ONE_IN = 2
+/** One time in so many nothing is left that was not synced, on any disk; else it is chance what is. */
+const NOTHING_LEFT_ONE_IN = 2
+/** The last second, and time for the sync that ends it, on a busy machine. */
+const REST_MS = 2 * LOG_LAZY_SYNC_MS
+
+export async function planPower(tools: KvFaultTools): Promise<FaultPlan | null> {
+  const {cluster, prng} = tools
+  const free = cluster.dataPlaces.filter(({state, isBusy}) => state === 'up' && !isBusy)
+  if (!cluster.isCalm || free.length < 2) return null
+  const facts = await cluster.facts()
+  if (!facts || facts.hasLeftovers || facts.copySets.some((copies) => copies.length === 0)) return null
+  const isForAll = prng.below(ALL_ONE_IN) === 0
+  const places = isForAll ? free : drawSome(prng, free, 2 + prng.below(free.length - 1))
+  const downMs = drawTime(prng, KILLED_MS_MIN, KILLED_MS_MAX)
+  const damage = prng.fork()
+  const names = places.map(({name}) => name)
+  const takesAllCopies = facts.copySets.some((copies) => copies.every((name) => names.includes(name)))
+  const who = isForAll ? 'all data nodes' : names.join(', ')
+  return {
+    isAlone: true,
+    places: names,
+    note: `${who} lose their power at once, and what they had not synced; started again after ${seconds(downMs)}`,
+    begin: async () => {
+      for (const place of places) place.isBusy = true
+      const unsynced = await cutPower(cluster, places, damage, takesAllCopies)
+      tools.event(`the power goes when ${formatBytes(unsynced)} are not synced`)
+    },
+    finish: async (wait) => {
+      await wait(downMs)
+      try {
+        await Promise.all(places.map((place) => cluster.start(place)))
+      } finally {
+        for (const place of places) place.isBusy = false
+      }
+    },
+  }
+}
+
+/** Resolves when nothing of their processes is left, to the bytes that were not synced. `takesAllCopies`: of some bucket. Errors: those of the disk. */
+export async function cutPower(
+  cluster: KvCluster,
+  places: readonly KvPlace[],
+  prng: Prng,
+  takesAllCopies: boolean,
+): Promise<number> {
+  cluster.isResting = takesAllCopies && cluster.fsync !== 'always'
+  try {
+    if (cluster.isResting) await pause(REST_MS)
+    await Promise.all(places.map((place) => place.kill()))
+  } finally {
+    cluster.isResting = false
+  }
+  const chance = prng.below(NOTHING_LEFT_ONE_IN) === 0 ? null : prng
+  return places.reduce((sum, place) => sum + place.losePower(chance), 0)
+}

@@ -1,0 +1,112 @@
+/** What a person is told at the end: the verdict, why, what was done and looked at, and where the rest is. */
+import type {ChalkInstance} from 'chalk'
+import {NO_JOBS, operationCount} from '../../checker/totals.ts'
+import {renderTable} from '../../../cli/output/table.ts'
+import {formatCount} from '../../../cli/input/units.ts'
+import {timeFor} from '../faults.ts'
+import type {FaultRecord} from '../driver.ts'
+import type {WrittenReport} from './write-report.ts'
+import type {Check, RunRecord, Verdict} from '../run-record.ts'
+import type {Settings} from '../settings.ts'
+
+const REASONS_MAX = 5
+const REASON_CHARS = 240
+
+const HEADLINES: Readonly<Record<Verdict, string>> = {
+  pass: 'PASS',
+  violation: 'VIOLATION',
+  void: 'VOID: this run proves nothing',
+}
+
+/** What a run of this length cannot show, said before it begins; empty if it has time for all. */
+export function leftOutLines({faults, leftOut}: Pick<Settings, 'faults' | 'leftOut'>): string[] {
+  if (leftOut.length === 0) return []
+  const seconds = timeFor(faults.length + leftOut.length) / 1_000
+  return [
+    `There is no time for these faults, and this run says nothing about them: ${leftOut.join(', ')}.`,
+    `With --seconds ${seconds} there is time for all; --faults names those that you want.`,
+  ]
+}
+
+export function conclusionLines(record: RunRecord, report: WrittenReport, style: ChalkInstance): string[] {
+  const {verdict, reasons, checks, command} = record
+  const colour = {pass: style.green, violation: style.red, void: style.yellow}[verdict]
+  const rest = reasons.length > REASONS_MAX ? [`  and ${reasons.length - REASONS_MAX} more`] : []
+  return [
+    '',
+    `${colour.bold(HEADLINES[verdict])}  ${summary(record)}`,
+    ...reasons.slice(0, REASONS_MAX).map((reason) => `  ${clip(reason)}`),
+    ...rest,
+    ...queueLines(record),
+    '',
+    ...checks.map((check) => checkLine(check, style)),
+    '',
+    ...faultTable(record, style),
+    ...(record.leftOut.length > 0 ? [`Left out, for lack of time: ${record.leftOut.join(', ')}.`] : []),
+    ...(verdict === 'pass' ? [] : [`Again: ${command}`]),
+    ...report.files.map((file) => `Report: ${file}`),
+    ...(report.trouble === undefined ? [] : [style.red(`No report: ${report.trouble}.`)]),
+  ]
+}
+
+/** What became of the jobs, if clients worked with queues. */
+function queueLines({totals: {jobs = NO_JOBS}, findings}: RunRecord): string[] {
+  const {pushed, taken, excused, lost, doubled} = jobs
+  if (pushed === 0) return []
+  const unanswered = excused === 0 ? '' : `, ${formatCount(excused)} went to clients whose answer was lost`
+  const counts = `${formatCount(pushed)} jobs were pushed: ${formatCount(taken)} were taken${unanswered}, ${formatCount(Math.max(0, pushed - taken - excused - lost))} are still there`
+  const isRight = lost + doubled === 0 && !findings.some(({rule}) => rule === 'queue')
+  const verdict = isRight
+    ? 'none was lost, none was taken twice'
+    : `queues gave wrong answers: ${formatCount(lost)} jobs were lost, ${formatCount(doubled)} were taken again`
+  return [`Queues: ${counts};`, `  ${verdict}.`]
+}
+
+/** `0 violations in 12,345 checked operations under 7 faults`. */
+export function summary({verdict, reasons, totals, faults, settings}: RunRecord): string {
+  const violations = verdict === 'violation' ? reasons.length : 0
+  const fired = faults.filter(({error}) => error === '').length + Number(settings['simulatedFaults'] ?? 0)
+  const count = `${formatCount(violations)} violation${violations === 1 ? '' : 's'}`
+  return `${count} in ${formatCount(operationCount(totals))} checked operations under ${formatCount(fired)} faults`
+}
+
+/** The whole of it is in the report. */
+function clip(text: string): string {
+  return text.length > REASON_CHARS ? `${text.slice(0, REASON_CHARS)}...` : text
+}
+
+function checkLine({what, result, detail}: Check, style: ChalkInstance): string {
+  const marks = {
+    ok: style.green('ok     '),
+    wrong: style.red('WRONG  '),
+    skipped: style.yellow('skipped'),
+    missed: style.yellow('missed '),
+  }
+  return `  ${marks[result]}  ${what}${detail === '' ? '' : `: ${detail}`}`
+}
+
+/** Per kind: how often, and how long the worst key was away. */
+function faultTable({faults, outages}: RunRecord, style: ChalkInstance): string[] {
+  const byKind = Map.groupBy(faults, ({kind}) => kind)
+  if (byKind.size === 0) return []
+  const rows = [...byKind].map(([kind, records]: readonly [string, readonly FaultRecord[]]) => {
+    const times = outages
+      .filter(({during}) => during.some((other) => other === kind))
+      .map(({beganMs, endedMs}) => endedMs - beganMs)
+      .sort((a, b) => a - b)
+    const failed = records.filter(({error}) => error !== '').length
+    return [kind, String(records.length - failed), String(failed), ms(times[times.length >> 1]), ms(times.at(-1))]
+  })
+  const columns = [
+    {title: 'FAULT'},
+    {title: 'FIRED', align: 'right'},
+    {title: 'FAILED', align: 'right'},
+    {title: 'AWAY, MEDIAN', align: 'right'},
+    {title: 'WORST', align: 'right'},
+  ] as const
+  return [renderTable(columns, rows, style.bold), '']
+}
+
+function ms(value: number | undefined): string {
+  return value === undefined ? '-' : `${formatCount(value)} ms`
+}

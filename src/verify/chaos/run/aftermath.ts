@@ -1,0 +1,126 @@
+/**
+ * What only a cluster of kv can show at the end, when nobody writes any more: that its nodes end one after the other in good order, that the data log alone gives
+ * everything back, and that the last node's savefile does.
+ *
+ *   content -> all lose their power, start all: same content? -> stop all, the last one saves -> log into a fresh cluster: same content? -> last node again, alone: same content?
+ */
+import {join} from 'node:path'
+import {formatCount} from '../../../cli/input/units.ts'
+import {errnoCode} from '../../../disk/durable-file.ts'
+import {KvError} from '../../../errors.ts'
+import {openContent} from '../../../datalog/rebuild/open-content.ts'
+import {ReplayTarget} from '../../../datalog/replay/target.ts'
+import {replay} from '../../../datalog/replay/replay.ts'
+import {differences, readContent, type Content} from './content.ts'
+import {KvDriver, type KvDriverOptions} from '../drivers/kv/kv-driver.ts'
+import type {Address} from '../../../base/address.ts'
+import type {Workload} from '../../workload/workload.ts'
+import type {DriverOptions} from '../driver.ts'
+import type {Check} from '../run-record.ts'
+
+const FRESH_NODES = 2
+/** Errors that say nothing about what was to be looked at: a busy machine, a full one, or somebody who had enough. */
+const COULD_NOT_LOOK: ReadonlySet<string> = new Set([
+  ...['E_CONNECT', 'E_CLOSED_UNSENT', 'E_CLOSED_MAYBE', 'E_TIMEOUT', 'E_INTERRUPTED'],
+  ...['EAGAIN', 'EMFILE', 'ENFILE', 'ENOMEM', 'ENOSPC'],
+])
+
+/** Leaves nothing of the cluster running but, perhaps, its last node. Errors: none; what goes wrong is a check that is. */
+export async function checkAftermath(
+  driver: KvDriver,
+  options: DriverOptions,
+  workload: Workload,
+  signal: AbortSignal,
+): Promise<Check[]> {
+  const keys = workload.stored
+  const {logFolder, access, tls} = driver
+  const read = (addresses: readonly Address[]): Promise<Content> => readContent(addresses, keys, {...options, access})
+  let content: Content | undefined
+  let last = ''
+  const revived = await checked(
+    'all nodes, without power at once, have the same content from their disks',
+    async () => {
+      if (options.fsync === 'no') return null
+      const before = await read(driver.addresses())
+      await driver.restartAll()
+      return compare(await read(driver.addresses()), before)
+    },
+  )
+  const stopping = await checked('nodes that are stopped one after the other end in good order', async () => {
+    content = await read(driver.addresses())
+    last = await driver.stopAll()
+    return `the last one was ${last}`
+  })
+  if (!content || stopping.result !== 'ok' || signal.aborted) return [revived, stopping]
+  const expected = content
+  const replayed = await checked('a fresh cluster has the same content after a replay of the data log', async () => {
+    if (logFolder === null) return null
+    return withReplay(logFolder, {...options, tls}, signal, async (addresses) =>
+      compare(await read(addresses), expected),
+    )
+  })
+  const restarted = await checked('the last node has the same content after a restart from its savefile', async () =>
+    compare(await read([await driver.startLast(last)]), expected),
+  )
+  return [revived, stopping, replayed, restarted]
+}
+
+/** `look` returns figures, or null if there is nothing to look at; it throws what is wrong, or why it could not look. */
+export async function checked(what: string, look: () => Promise<string | null>): Promise<Check> {
+  try {
+    const detail = await look()
+    return detail === null
+      ? {what, result: 'skipped', detail: 'there is nothing to look at'}
+      : {what, result: 'ok', detail}
+  } catch (error) {
+    return {what, result: COULD_NOT_LOOK.has(errnoCode(error)) ? 'missed' : 'wrong', detail: (error as Error).message}
+  }
+}
+
+function compare(found: Content, expected: Content): string {
+  const {count, first} = differences(expected, found)
+  if (count > 0)
+    throw new Error(`${formatCount(count)} of ${formatCount(expected.size)} keys differ: ${first.join('; ')}`)
+  return `${formatCount(expected.size)} keys`
+}
+
+/** Writes all of the log into a cluster that is there for this alone, and looks at that. */
+async function withReplay(
+  logFolder: string,
+  options: KvDriverOptions,
+  signal: AbortSignal,
+  look: (addresses: readonly Address[]) => Promise<string>,
+): Promise<string> {
+  const shape = {nodes: FRESH_NODES, replicas: 0, hasLogNode: false, plants: [], faults: [], event: () => undefined}
+  const fresh = new KvDriver({...options, ...shape, folder: join(options.folder, 'replayed')})
+  const content = await openContent(logFolder)
+  const end = (): void => void fresh.end()
+  signal.addEventListener('abort', end, {once: true})
+  try {
+    await fresh.start().catch((error: unknown) => {
+      throw new KvError('E_CONNECT', `The fresh cluster did not come up: ${(error as Error).message}`)
+    })
+    const {path, source} = content
+    const report = await replay({
+      identity: {path, source, to: 'fresh', until: undefined, buckets: '', key: '', mode: 'into-empty'},
+      rebuild: (end) => content.rebuild({end: end ?? undefined, signal}),
+      connect: () => ReplayTarget.connect(fresh.addresses(), {access: fresh.access, signal}),
+      mode: 'into-empty',
+      rate: 0,
+      isDryRun: false,
+      signal,
+      onProgress: () => undefined,
+    })
+    const {verified, refused} = report
+    const bad = verified.differing.count + refused.count
+    if (bad > 0) throw new Error(`${bad} keys were not brought over as they are in the log`)
+    return `${await look(fresh.addresses())}, ${formatCount(report.summary.records)} records`
+  } catch (error) {
+    // To whoever talked to it, a node that met a bug looks like one that is only late.
+    throw fresh.crashes.length > 0 ? new Error(fresh.crashes.join('; ')) : error
+  } finally {
+    signal.removeEventListener('abort', end)
+    await content.close()
+    await fresh.end()
+  }
+}

@@ -1,0 +1,133 @@
+/**
+ * Who decides which fault comes when. First each kind comes once, in the order in which they are given; then in random order, each once before any comes
+ * again. What the budget does not allow now is tried again. Now and then two begin at once, and since faults last longer than the time between two of
+ * them, they overlap in combinations that nobody has thought of.
+ *
+ * What takes a memory needs a calm cluster. So as long as a kind has not come, those that have do not come again; but not for ever, since it may be one that
+ * cannot come. When it gets late they come faster.
+ */
+import type {Prng} from '../../../base/prng.ts'
+import type {Clock} from '../../workload/types.ts'
+import type {Driver, FaultKind, FaultRecord} from '../driver.ts'
+
+/** One time in so many two faults begin at once. */
+const TWO_AT_ONCE = 4
+/** What is refused is tried again so soon. */
+const RETRY_MS = 1_000
+/** For so long the others wait for kinds that have not come; and once more at the end. */
+const CALM_MS = 20_000
+
+export interface NemesisOptions {
+  readonly driver: Driver
+  readonly kinds: readonly FaultKind[]
+  readonly clock: Clock
+  readonly random: Prng
+  /** Ms between two faults, on average. */
+  readonly everyMs: number
+  /** When the run ends. */
+  readonly untilMs: number
+  event(text: string): void
+}
+
+export class Nemesis {
+  readonly #o: NemesisOptions
+  /** Kinds in the order in which they shall come, once each has come. */
+  #line: FaultKind[] = []
+  /** When a kind came for the first time, or the run began. */
+  #newsMs: number
+  /** The last attempt at each kind that has not come and worked yet, or the one that did. */
+  readonly #tried = new Map<FaultKind, FaultRecord>()
+  #isStopped = false
+  #busy: Promise<void> = Promise.resolve()
+
+  constructor(options: NemesisOptions) {
+    this.#o = options
+    this.#newsMs = options.clock.now()
+  }
+
+  /** Kinds that have not come, or did not work. Whether a fault works is known only when it is over: until then it counts as come. */
+  get missing(): readonly FaultKind[] {
+    return this.#o.kinds.filter((kind) => this.#tried.get(kind)?.error !== '')
+  }
+
+  start(): void {
+    if (this.#o.kinds.length > 0) this.#wait(Math.min(this.#o.everyMs / 2, this.#pause()))
+  }
+
+  /** No fault begins any more; resolves when the one that is just beginning has begun. */
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    await this.#busy
+  }
+
+  #wait(ms: number): void {
+    this.#o.clock.after(ms, () => {
+      if (this.#isStopped) return
+      this.#busy = this.#strike().then((hasFired) => {
+        if (!this.#isStopped) this.#wait(hasFired ? this.#pause() : Math.min(RETRY_MS, this.#pause()))
+      })
+    })
+  }
+
+  /** Half to one and a half times the usual; no longer than lets those come that have not come yet. */
+  #pause(): number {
+    const {everyMs, random, clock, untilMs} = this.#o
+    const missing = this.missing.length
+    const roomMs = missing === 0 ? Infinity : (untilMs - clock.now()) / (2 * missing)
+    return Math.max(RETRY_MS, Math.min(everyMs * (0.5 + random.next32() / 2 ** 32), roomMs))
+  }
+
+  /** One fault, or two. */
+  async #strike(): Promise<boolean> {
+    const hasFired = await this.#one()
+    if (hasFired && !this.#isStopped && this.#o.random.below(TWO_AT_ONCE) === 0) await this.#one()
+    return hasFired
+  }
+
+  /** The first kind in line that is allowed now. */
+  async #one(): Promise<boolean> {
+    const {missing} = this
+    for (const kind of this.#mustWait(missing) ? missing : new Set([...missing, ...this.#nextInLine()])) {
+      if (this.#isStopped) return false
+      if (!(await this.#inject(kind))) continue
+      if (missing.includes(kind)) this.#newsMs = this.#o.clock.now()
+      this.#line = this.#line.filter((other) => other !== kind)
+      return true
+    }
+    return false
+  }
+
+  /** Nothing but these may begin now. */
+  #mustWait(missing: readonly FaultKind[]): boolean {
+    const {clock, untilMs} = this.#o
+    return missing.length > 0 && Math.min(clock.now() - this.#newsMs, untilMs - clock.now()) < CALM_MS
+  }
+
+  /** Those that are left of this round, and then another one: what is left may be what cannot come. */
+  #nextInLine(): readonly FaultKind[] {
+    const next = this.#shuffle(this.#o.kinds)
+    if (this.#line.length === 0) this.#line = next
+    return [...this.#line, ...next]
+  }
+
+  async #inject(kind: FaultKind): Promise<boolean> {
+    const {driver, random} = this.#o
+    try {
+      const record = await driver.inject(kind, random)
+      if (record === null) return false
+      this.#o.event(`${kind}: ${record.note === '' ? record.places.join(', ') : record.note}`)
+      if (this.#tried.get(kind)?.error !== '') this.#tried.set(kind, record)
+      return true
+    } catch (error) {
+      this.#o.event(`${kind} could not be begun: ${(error as Error).message}`)
+      return false
+    }
+  }
+
+  #shuffle(kinds: readonly FaultKind[]): FaultKind[] {
+    const left = [...kinds]
+    const line: FaultKind[] = []
+    while (left.length > 0) line.push(...left.splice(this.#o.random.below(left.length), 1))
+    return line
+  }
+}

@@ -1,0 +1,36 @@
+/** When a run is over: after its time, and when each kind of fault has come. On a machine that is slow or busy that takes longer. */
+import {setTimeout as sleep} from 'node:timers/promises'
+import type {Clock} from '../../workload/types.ts'
+import type {Nemesis} from './nemesis.ts'
+
+/** For so long it goes on beyond its time at most. */
+const OVERTIME_MS = 60_000
+const POLL_MS = 250
+
+export interface Overtime {
+  readonly clock: Clock
+  readonly durationMs: number
+  /** Of the time beyond, if that is less than usual. */
+  readonly maxMs: number
+  /** Resolves, with the reason, if it is to end before. */
+  readonly halt: Promise<string>
+  readonly event: (text: string) => void
+}
+
+/** Resolves to 'over', or to why it was halted. */
+export async function untilOver(
+  nemesis: Pick<Nemesis, 'missing'>,
+  {clock, durationMs, maxMs, halt, event}: Overtime,
+): Promise<string> {
+  const untilMs = clock.now() + durationMs
+  let isLate = false
+  for (;;) {
+    const leftMs = untilMs - clock.now()
+    const {missing} = nemesis
+    if (leftMs <= 0 && (missing.length === 0 || leftMs < -Math.min(OVERTIME_MS, maxMs))) return 'over'
+    if (leftMs <= 0 && !isLate) event(`time is over, but not for ${missing.join(', ')}`)
+    isLate = leftMs <= 0
+    const why = await Promise.race([halt, sleep(isLate ? POLL_MS : Math.min(leftMs, POLL_MS), null)])
+    if (why !== null) return why
+  }
+}

@@ -1,0 +1,392 @@
+/**
+ * One run of the tester, from the first process to the record of what was seen.
+ *
+ *   starting -> loading -> running --time is over------------------> healing -> checking -> over
+ *                            |  |--a wrong answer: faults stop, evidence is taken, processes are frozen --^
+ *                            |--Ctrl-C, or the checker died: heal -----------------------------------------^
+ *
+ * The cluster is the driver's, the history the judge's; here is only who does what when. Whoever calls this ends the driver, whatever comes of it.
+ */
+import {setTimeout as sleep} from 'node:timers/promises'
+import {ClockWatch} from '../../../base/clock-watch.ts'
+import {Prng} from '../../../base/prng.ts'
+import {
+  CHAOS_DISK_FREE_BYTES_MIN,
+  CHAOS_END_TIMEOUT_MS,
+  CHAOS_HEAL_TIMEOUT_MS,
+  CHAOS_STEP_TIMEOUT_MS,
+  CHECKER_BEHIND_MAX,
+} from '../../../constants.ts'
+import {KvError} from '../../../errors.ts'
+import {shareKeys} from '../../workload/kinds.ts'
+import {Workload} from '../../workload/workload.ts'
+import {ChaosClient} from '../clients/client.ts'
+import {endsWithin} from '../deadline.ts'
+import {DATABASE_BUCKETS} from '../clients/databases.ts'
+import {freeBytes} from './free-bytes.ts'
+import {compareCopies, countCrashes, decided, healAll, readBack, seconds, type Ending} from './ending.ts'
+import {gatherEvidence, type ViolationEvidence} from './evidence.ts'
+import {Meter} from '../clients/meter.ts'
+import {Nemesis} from './nemesis.ts'
+import {untilOver} from './overtime.ts'
+import {judgeRun} from './verdict.ts'
+import type {CheckerTotals, Finding} from '../../checker/history.ts'
+import type {Address} from '../../../base/address.ts'
+import type {Clock} from '../../workload/types.ts'
+import {workAddresses, type Driver, type FaultRecord, type Place} from '../driver.ts'
+import type {Events} from '../events.ts'
+import type {Judge, JudgeEvents} from '../clients/judge.ts'
+import type {Check, RunRecord, Sample} from '../run-record.ts'
+import {shown, type Settings} from '../settings.ts'
+import {StandaloneWatch} from '../clients/standalone-watch.ts'
+
+/** Clocks of one machine differ, too: a node counts whole ms of its wall clock, and we go by the monotonic one. */
+const TTL_SLACK_MS = 20
+/** A wall clock that is set by so much is an event. */
+const CLOCK_STEP_MS = 100
+const SAMPLE_MS = 1_000
+const MEMORY_EVERY_SAMPLES = 10
+/** After Ctrl-C nobody wants to wait for long. */
+const HASTY_HEAL_MS = 10_000
+const IDLE_MS = 10_000
+const CLOSE_MS = 50
+/** One client in so many is stubborn. */
+const STUBBORN_ONE_IN = 4
+const INTERRUPTED = 'it was interrupted, so not all was checked'
+
+export type Phase = 'starting' | 'loading' | 'running' | 'healing' | 'checking' | 'over'
+
+export interface RunOptions {
+  readonly driver: Driver
+  /** Starts the checker; called once. */
+  readonly makeJudge: (events: JudgeEvents) => Judge
+  readonly settings: Settings
+  readonly clock: Clock
+  readonly events: Events
+  /** Ctrl-C. */
+  readonly signal: AbortSignal
+  /** Where the cluster's files are: the run ends before the disk is full. */
+  readonly folder?: string
+  /** What else is looked at at the end, while the cluster still runs, healed and without clients. It may stop nodes. */
+  readonly checks?: (workload: Workload) => Promise<readonly Check[]>
+  /** How long a step may take; for tests. */
+  readonly patienceMs?: number
+  readonly about: Pick<RunRecord, 'kvVersion' | 'machine' | 'command' | 'startedAt'>
+}
+
+export interface Status {
+  readonly phase: Phase
+  readonly nowMs: number
+  /** Since clients began to work, and how long they are to. */
+  readonly workedMs: number
+  readonly durationMs: number
+  readonly places: readonly Place[]
+  readonly faults: readonly FaultRecord[]
+  readonly last: Sample | undefined
+  readonly totals: CheckerTotals
+  readonly backlog: number
+  readonly memoryMb: number
+}
+
+export class ChaosRun {
+  readonly #o: RunOptions
+  readonly #judge: Judge
+  readonly #meter: Meter
+  readonly #standalone: StandaloneWatch | undefined
+  readonly #clockWatch: ClockWatch
+  readonly #workload: Workload
+  readonly #clients = new Set<ChaosClient>()
+  readonly #random: Prng
+  readonly #memory: [number, number][] = []
+  readonly #checks: Check[] = []
+  readonly #findings: Finding[] = []
+  /** Resolves with the reason when clients shall not go on: '' if a wrong answer was found. */
+  readonly #halt = Promise.withResolvers<string>()
+  /** ... and when nobody wants to wait for the end either. */
+  readonly #interrupted = Promise.withResolvers<string>()
+  #evidence: ViolationEvidence | undefined
+  #phase: Phase = 'starting'
+  #cutShort = ''
+  #workBeganMs = 0
+  #workedMs = 0
+  #wasBehind = false
+  #areClientsClosed = false
+
+  constructor(options: RunOptions) {
+    const {settings, driver, clock, signal, makeJudge} = options
+    this.#o = options
+    this.#judge = makeJudge({
+      onFinding: (finding) => this.#found(finding),
+      onFailure: (error) => this.#halt.resolve(`the checker died: ${error.message}`),
+    })
+    this.#random = new Prng(settings.seed)
+    this.#meter = new Meter(() => driver.faults)
+    this.#standalone = settings.isStandalone ? new StandaloneWatch(driver, clock.now) : undefined
+    this.#clockWatch = new ClockWatch(clock.now, clock.wallMs, CLOCK_STEP_MS)
+    const shape = {
+      keys: shareKeys(settings.keys, settings.work),
+      prefix: settings.prefix,
+      pace: (1000 * settings.clients) / settings.rate,
+      valueBytes: settings.valueBytes,
+      ttlSlackMs: () => TTL_SLACK_MS + (driver.clocksApartMs ?? 0),
+      choice: 'skewed',
+      isSteady: true,
+      mustWait: () => driver.isResting === true || this.#isCheckerBehind(),
+    } as const
+    const makeClient = (): ChaosClient => this.#makeClient(undefined)
+    this.#workload = new Workload(clock, this.#random.fork(), makeClient, this.#judge, shape, (ended) => {
+      this.#meter.ended(ended)
+      this.#standalone?.ended(ended)
+    })
+    void this.#interrupted.promise.then(this.#halt.resolve)
+    signal.addEventListener('abort', () => this.#interrupted.resolve(INTERRUPTED), {once: true})
+  }
+
+  /** Of the keys that are used most. */
+  get hotBuckets(): readonly number[] {
+    return this.#standalone ? DATABASE_BUCKETS : this.#workload.hotBuckets
+  }
+
+  get status(): Status {
+    const {clock, driver, settings} = this.#o
+    const judge = this.#judge
+    return {
+      phase: this.#phase,
+      nowMs: clock.now(),
+      workedMs: this.#workBeganMs === 0 ? 0 : this.#workedMs || clock.now() - this.#workBeganMs,
+      durationMs: settings.durationMs,
+      places: driver.places,
+      faults: driver.faults,
+      last: this.#meter.samples.at(-1),
+      totals: judge.totals,
+      backlog: judge.behind,
+      memoryMb: residentMb(),
+    }
+  }
+
+  /** Runs it all. Errors: those of the driver's start that are the user's to mend. */
+  async run(): Promise<RunRecord> {
+    const {driver, events} = this.#o
+    this.#cutShort = await Promise.race([driver.start().then(() => '', whyNotUp), this.#halt.promise])
+    if (this.#cutShort === '') {
+      events.add('the cluster is up')
+      const sampling = setInterval(() => this.#sample(), SAMPLE_MS)
+      try {
+        await this.#work()
+      } finally {
+        clearInterval(sampling)
+        this.#sample()
+      }
+    }
+    return this.#conclude()
+  }
+
+  async #work(): Promise<void> {
+    const {clock, settings, driver, events} = this.#o
+    this.#enter('loading')
+    await Promise.race([this.#load(), this.#halt.promise])
+    this.#workBeganMs = clock.now()
+    this.#enter('running')
+    this.#workload.start(settings.clients)
+    const {faults: kinds, everyMs, durationMs} = settings
+    const untilMs = clock.now() + durationMs
+    const nemesis = new Nemesis({
+      driver,
+      kinds,
+      clock,
+      random: this.#random.fork(),
+      everyMs,
+      untilMs,
+      event: events.add,
+    })
+    nemesis.start()
+    const overtime = {clock, durationMs, maxMs: this.#patienceMs, halt: this.#halt.promise, event: events.add}
+    const why = await untilOver(nemesis, overtime)
+    this.#workedMs = clock.now() - this.#workBeganMs
+    await endsWithin(this.#patienceMs, nemesis.stop())
+    if (this.#mustPreserve()) return this.#preserve()
+    if (why !== 'over') return this.#leaveEarly(why)
+    const ending = endsWithin(CHAOS_END_TIMEOUT_MS, this.#end()).then(
+      (isOver) => (isOver ? '' : `it was still ${this.#phase} after ${seconds(CHAOS_END_TIMEOUT_MS)}`),
+      (error: unknown) => `not all could be checked at the end: ${(error as Error).message}`,
+    )
+    this.#cutShort = await Promise.race([ending, this.#interrupted.promise])
+  }
+
+  /** Half of the ledger and all registers are there before the first fault; the rest of the ledger is written meanwhile. */
+  async #load(): Promise<void> {
+    const {keys} = this.#workload
+    const first = keys.filter(
+      ({kind}, i) => kind === 'register' || kind === 'field' || (kind === 'ledger' && i % 2 === 0),
+    )
+    await new Promise<void>((resolve) => this.#workload.load(first, resolve))
+  }
+
+  async #end(): Promise<void> {
+    const {driver, settings, clock, checks} = this.#o
+    const {prefix, replicas} = settings
+    const makeClient = (first: Address | undefined): ChaosClient => this.#makeClient(first)
+    const ending: Ending = {driver, workload: this.#workload, prefix, copies: replicas + 1, makeClient}
+    this.#enter('healing')
+    this.#note(...(await healAll(ending, Math.min(CHAOS_HEAL_TIMEOUT_MS, this.#patienceMs))))
+    await this.#idle()
+    if (this.#mustPreserve()) return this.#preserve()
+    this.#enter('checking')
+    this.#note(...(await readBack(ending)))
+    // A value may have expired before its client was told of it: its end is noted a whole life after that.
+    await new Promise<void>((resolve) => clock.after(this.#workload.expiryNotedMs, resolve))
+    this.#workload.advance()
+    if (this.#isBroken()) return
+    this.#note(await compareCopies(ending))
+    if (!this.#isBroken() && checks) this.#note(...(await checks(this.#workload)))
+  }
+
+  /** What is seen after somebody had enough proves nothing: the clients are closed then. */
+  #note(...checks: readonly Check[]): void {
+    if (this.#cutShort === '') this.#checks.push(...checks)
+  }
+
+  /** The clients wait for it then. */
+  #isCheckerBehind(): boolean {
+    const isBehind = this.#judge.behind > CHECKER_BEHIND_MAX
+    if (isBehind && !this.#wasBehind) this.#o.events.add('the checker is behind: the clients wait for it')
+    this.#wasBehind = isBehind
+    return isBehind
+  }
+
+  /** What is wrong was seen, and is to be kept as it is. */
+  #mustPreserve(): boolean {
+    return this.#findings.length > 0 && !this.#o.settings.keepsGoing
+  }
+
+  #isBroken(): boolean {
+    return this.#mustPreserve() || this.#checks.some(({result}) => result === 'wrong')
+  }
+
+  /** A wrong answer: what shows it is kept as it is. */
+  async #preserve(): Promise<void> {
+    const {driver, events} = this.#o
+    events.add('an answer was wrong; faults stop, all processes are stopped where they are')
+    this.#workload.stop()
+    this.#evidence = await gatherEvidence(driver, this.#findings, this.#o.settings.isStandalone)
+    driver.freeze()
+  }
+
+  async #leaveEarly(why: string): Promise<void> {
+    this.#cutShort = why
+    this.#enter('healing')
+    this.#workload.stop()
+    await endsWithin(HASTY_HEAL_MS, this.#o.driver.heal())
+  }
+
+  /** No operation begins, and those under way end. */
+  async #idle(): Promise<void> {
+    await endsWithin(IDLE_MS, new Promise<void>((resolve) => this.#workload.stop(resolve)))
+  }
+
+  async #conclude(): Promise<RunRecord> {
+    const {settings, driver, clock, events, about} = this.#o
+    // What is under way has ended now: as unknown, if it was sent.
+    this.#areClientsClosed = true
+    for (const client of this.#clients) client.close()
+    await sleep(CLOSE_MS)
+    this.#workload.close()
+    const {totals, findings} = await this.#judged()
+    this.#checks.push(...(this.#standalone?.checks() ?? []), countCrashes(driver), decided(totals))
+    const {faults: kinds, rate} = settings
+    const proof = {findings, checks: this.#checks, totals, kinds, faults: driver.faults, rate}
+    const verdict = judgeRun({...proof, workedMs: this.#workedMs, cutShort: this.#cutShort})
+    this.#enter('over')
+    return {
+      ...verdict,
+      ...about,
+      system: driver.name,
+      systemVersion: driver.version,
+      seed: settings.seed,
+      durationMs: Math.round(clock.now()),
+      settings: shown(settings),
+      leftOut: settings.leftOut,
+      totals,
+      samples: this.#meter.samples,
+      faults: driver.faults,
+      outages: this.#meter.outages,
+      checks: [...this.#checks],
+      findings,
+      memory: this.#memory,
+      events: events.list,
+      ...(this.#evidence && {evidence: this.#evidence}),
+    }
+  }
+
+  /** What the checker says of all; or, if it died or does not come to its end, of what it has seen. */
+  async #judged(): Promise<{readonly totals: CheckerTotals; readonly findings: readonly Finding[]}> {
+    const judge = this.#judge
+    try {
+      const judged = judge.finish()
+      if (await endsWithin(this.#patienceMs, judged)) return await judged
+      this.#cutShort ||= `the checker was not through ${seconds(this.#patienceMs)} after the end`
+    } catch (error) {
+      this.#cutShort ||= `the checker died: ${(error as Error).message}`
+    }
+    return {totals: judge.totals, findings: this.#findings}
+  }
+
+  get #patienceMs(): number {
+    return this.#o.patienceMs ?? CHAOS_STEP_TIMEOUT_MS
+  }
+
+  #found(finding: Finding): void {
+    this.#findings.push(finding)
+    this.#o.events.add(`${finding.key}: ${finding.reason}`)
+    if (!this.#o.settings.keepsGoing) this.#halt.resolve('')
+  }
+
+  #enter(phase: Phase): void {
+    this.#phase = phase
+    this.#o.events.add(phase)
+  }
+
+  #sample(): void {
+    const {clock, events} = this.#o
+    const stepMs = this.#clockWatch.look()
+    if (stepMs !== 0) events.add(`the wall clock was set ${stepMs > 0 ? 'forward' : 'back'} by ${Math.abs(stepMs)} ms`)
+    this.#meter.sample(clock.now())
+    this.#workload.advance()
+    if (this.#meter.samples.length % MEMORY_EVERY_SAMPLES !== 1) return
+    this.#memory.push([residentMb(), Math.round(clock.now())])
+    this.#lookAtDisk().catch((error: Error) => this.#o.events.add(`the disk cannot be looked at: ${error.message}`))
+  }
+
+  async #lookAtDisk(): Promise<void> {
+    const {folder} = this.#o
+    if (folder === undefined || (await freeBytes(folder)) >= CHAOS_DISK_FREE_BYTES_MIN) return
+    this.#halt.resolve(`the disk of ${folder} is almost full`)
+  }
+
+  #makeClient(first: Address | undefined): ChaosClient {
+    const {driver, events} = this.#o
+    const client = new ChaosClient({
+      addresses: () => workAddresses(driver),
+      standalone: this.#standalone,
+      access: driver.access,
+      random: this.#random.fork(),
+      isStubborn: this.#clients.size % STUBBORN_ONE_IN === 0,
+      onOddReply: (text) => events.add(`a node answered: ${text}`),
+      ...(first && {first}),
+    })
+    this.#clients.add(client)
+    // What looked at the end when somebody had enough may still ask for one.
+    if (this.#areClientsClosed) client.close()
+    return client
+  }
+}
+
+/** A cluster that does not come up proves nothing; an error that tells what to do is the user's. */
+function whyNotUp(error: unknown): string {
+  if (!(error instanceof KvError) || (error.code !== 'E_INTERNAL' && error.code !== 'E_TIMEOUT')) throw error
+  return `the cluster did not come up: ${error.message}`
+}
+
+function residentMb(): number {
+  return Math.round(process.memoryUsage.rss() / 2 ** 20)
+}

@@ -1,0 +1,71 @@
+/** Can every bucket be written? A key for each of them, tried until it takes a value. */
+import {keyBucket} from '../../../base/crc16.ts'
+import {pause} from '../deadline.ts'
+import {BUCKET_COUNT, CHAOS_CONNECT_TIMEOUT_MS, CHAOS_REPLY_TIMEOUT_MS} from '../../../constants.ts'
+import {ClusterClient} from '../../../client/routing/cluster-client.ts'
+import {isError} from '../../../client/protocol/reply.ts'
+import type {Driver} from '../driver.ts'
+
+const PAUSE_MS = 20
+
+/** One key for each bucket. */
+export function bucketKeys(prefix: string): readonly string[] {
+  const keys: string[] = Array.from({length: BUCKET_COUNT}, () => '')
+  let missing = BUCKET_COUNT
+  for (let i = 0; missing > 0; i++) {
+    const key = `${prefix}probe:${i}`
+    const bucket = keyBucket(Buffer.from(key), 0, key.length)
+    if (keys[bucket] !== '') continue
+    keys[bucket] = key
+    missing--
+  }
+  return keys
+}
+
+/** Writes each key once, again and again those that are refused; resolves to those that were not written within `timeoutMs`. */
+export async function writeAll(
+  driver: Pick<Driver, 'addresses' | 'access'>,
+  keys: readonly string[],
+  timeoutMs: number,
+): Promise<readonly string[]> {
+  const until = performance.now() + timeoutMs
+  let left = keys
+  let client: ClusterClient | null = null
+  try {
+    while (left.length > 0 && performance.now() < until) {
+      client ??= await open(driver)
+      const refused: string[] = client ? await writeOnce(client, left) : [...left]
+      if (refused.length > 0) {
+        // The next round asks anew who serves what, over new connections.
+        client?.cut()
+        client = null
+        await pause(PAUSE_MS)
+      }
+      left = refused
+    }
+    return left
+  } finally {
+    client?.cut()
+  }
+}
+
+async function open(driver: Pick<Driver, 'addresses' | 'access'>): Promise<ClusterClient | null> {
+  const addresses = driver.addresses()
+  if (addresses.length === 0) return null
+  const timeouts = {
+    connectTimeoutMs: CHAOS_CONNECT_TIMEOUT_MS,
+    replyTimeoutMs: CHAOS_REPLY_TIMEOUT_MS,
+    resp: 2,
+    ...driver.access,
+  } as const
+  return ClusterClient.connect(addresses, timeouts).catch(() => null)
+}
+
+/** All at once: in turns, the time of a turn on a busy machine would be taken for that of the buckets. */
+async function writeOnce(client: ClusterClient, keys: readonly string[]): Promise<string[]> {
+  const replies = await Promise.all(keys.map((key) => client.send(['SET', key, '1'], key).catch(() => null)))
+  return keys.filter((_, i) => {
+    const reply = replies[i]!
+    return reply === null || isError(reply)
+  })
+}

@@ -1,0 +1,114 @@
+/** What a run is told: read from the flags, with words for everything that makes no sense. */
+import {nearest} from '../../cli/framework/suggest.ts'
+import {typedList} from '../../cli/input/pasted-text.ts'
+import {KvError} from '../../errors.ts'
+import type {FsyncMode} from '../../base/fsync-mode.ts'
+import {ALL_KINDS, type Kind} from '../workload/kinds.ts'
+import type {FaultKind} from './driver.ts'
+
+export interface Settings {
+  readonly nodes: number
+  readonly replicas: number
+  readonly hasLogNode: boolean
+  /** Clients use databases, through standalone ports. */
+  readonly isStandalone?: boolean
+  /** Undefined: the nodes' default; simulated clusters have all modes. */
+  readonly fsync?: FsyncMode | undefined
+  readonly keys: number
+  /** What clients work with; undefined: all kinds. */
+  readonly work?: readonly Kind[] | undefined
+  readonly clients: number
+  /** Operations per second of all clients together. */
+  readonly rate: number
+  readonly valueBytes: number
+  readonly durationMs: number
+  /** Ms between two faults, on average. */
+  readonly everyMs: number
+  readonly faults: readonly FaultKind[]
+  /** Kinds that this cluster could have, and for which the run is too short. */
+  readonly leftOut: readonly FaultKind[]
+  readonly seed: number
+  readonly plants: readonly string[]
+  /** A wrong answer does not end it: what is wrong is counted to the end. */
+  readonly keepsGoing: boolean
+  /** Stands before each key of the tester. */
+  readonly prefix: string
+}
+
+/** Names with commas between them, or `all`; in the order of `known`. Errors: E_USAGE. */
+export function parseFaults(text: string, known: readonly FaultKind[], system: string): FaultKind[] {
+  const names = typedList(text.toLowerCase())
+  if (names.length === 0)
+    throw new KvError('E_USAGE', '--faults names no fault.', `Write some of ${known.join(', ')}, or all, or none.`)
+  if (names.includes('none')) return []
+  for (const name of names) {
+    if (name === 'all' || known.includes(name as FaultKind)) continue
+    const near = nearest(name, known)
+    const hint = near === undefined ? `There are ${known.join(', ')}.` : `Did you mean ${near}?`
+    throw new KvError('E_USAGE', `There is no fault "${name}" for ${system}.`, hint)
+  }
+  return names.includes('all') ? [...known] : known.filter((kind) => names.includes(kind))
+}
+
+/** Kinds of keys, or `all`. Errors: E_USAGE. */
+export function parseWork(text: string): readonly Kind[] | undefined {
+  const names = typedList(text.toLowerCase())
+  const known = `There are ${ALL_KINDS.join(', ')}, and all.`
+  if (names.length === 0) throw new KvError('E_USAGE', '--work names nothing.', known)
+  const unknown = names.find((name) => name !== 'all' && !ALL_KINDS.includes(name as Kind))
+  if (unknown !== undefined) throw new KvError('E_USAGE', `Clients cannot work with "${unknown}".`, known)
+  return names.includes('all') ? undefined : ALL_KINDS.filter((kind) => names.includes(kind))
+}
+
+/** How long: hours, minutes and seconds together; `none` if none is given. Ms. Errors: E_USAGE. */
+export function durationOf(
+  hours: string | undefined,
+  minutes: string | undefined,
+  seconds: string | undefined,
+  noneMs: number,
+): number {
+  const parts = [
+    [hours, 3_600_000, 'hours'],
+    [minutes, 60_000, 'minutes'],
+    [seconds, 1_000, 'seconds'],
+  ] as const
+  let sum = 0
+  for (const [text, unit, flag] of parts) {
+    if (text === undefined) continue
+    const amount = Number(text)
+    if (text.trim() === '' || !Number.isFinite(amount) || amount < 0) {
+      throw new KvError('E_USAGE', `--${flag} wants a number such as 6 or 0.5, not "${text}".`)
+    }
+    sum += amount * unit
+  }
+  const isGiven = parts.some(([text]) => text !== undefined)
+  if (isGiven && sum < 1_000)
+    throw new KvError('E_USAGE', 'A run takes a second at least.', 'Give --seconds, --minutes or --hours.')
+  return isGiven ? Math.round(sum) : noneMs
+}
+
+/** For the report. */
+export function shown({
+  durationMs,
+  everyMs,
+  faults,
+  leftOut: _leftOut,
+  plants,
+  fsync,
+  work,
+  prefix: _,
+  ...rest
+}: Settings): Readonly<Record<string, string | number | boolean>> {
+  const text = {duration: inSeconds(durationMs), every: inSeconds(everyMs), faults: faults.join(',')}
+  return {
+    ...rest,
+    ...text,
+    ...(fsync && {fsync}),
+    ...(work && {work: work.join(',')}),
+    ...(plants.length > 0 && {plants: plants.join(',')}),
+  }
+}
+
+function inSeconds(ms: number): string {
+  return `${(ms / 1000).toFixed(1)} s`
+}

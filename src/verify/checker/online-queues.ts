@@ -1,0 +1,360 @@
+/**
+ * Is every job taken exactly once, or still there? On line, by looking at each operation once: no search. Jobs are unique values; clients push and take them, and now and then
+ * read all that is there.
+ *
+ * Whoever is told something proves that jobs are *gone* by then:
+ *
+ *   a read, or a take that found nothing    all that had been pushed before it began, but for what it shows
+ *   a take of b, where the order counts     all that had been pushed before the push of b began
+ *   a look for a job that is not there      this one
+ *
+ * Answers are judged in the order of their ends, and only when the floor has passed them: then all that began earlier is known. A job that is gone was taken by somebody who
+ * began before the proof ended. If that is nobody, a take whose answer was lost must have done it, which excuses one job each; if there is none left, the job is lost.
+ * Proofs come in the order of their ends, so a lost take that may excuse a job now may excuse any later one: only when its client was gone (`goneAt`) makes a difference, and the one that
+ * was gone first is spent first. A job that was excused may still show itself in the own list of a client (`keep`), once.
+ *
+ * A job is forgotten when it was taken before everything that is under way; whoever sees it after that sees what nobody pushed.
+ *
+ * Only a queue's first wrong answer is reported, but lost and doubled jobs are counted to the end. A job that was missed and comes back is not lost.
+ */
+import {CHECKER_TRAIL_MAX} from '../../constants.ts'
+import {NO_JOBS} from './totals.ts'
+import {by, saysNothing, show, Trail} from './trail.ts'
+import type {JobCounts, Operation} from './history.ts'
+import type {Report, RuleChecker} from './trail.ts'
+
+interface Job {
+  readonly value: string
+  push: Operation | null
+  /** From then on it had surely been pushed: the push was answered, or somebody had seen it. */
+  inAt: number
+  /** Who took it, was seen with it, or proved that it was gone; and between which moments it went. */
+  taker: Operation | null
+  takenFrom: number
+  takenBy: number
+  /** Nobody is known to have it: a take whose answer was lost excuses it. */
+  isExcused: boolean
+  /** It is gone, and nothing excuses that. */
+  isLost: boolean
+}
+
+/** A take whose answer was lost. */
+interface Excuse {
+  readonly start: number
+  readonly goneAt: number
+}
+
+/** Operations are judged when there are so many. */
+const PENDING_MIN = 16
+
+type Counts = {-readonly [Name in keyof JobCounts]: JobCounts[Name]}
+
+class Queue {
+  readonly trail: Trail
+  readonly counts: Counts
+  readonly jobs = new Map<string, Job>()
+  /** Jobs that nobody has proved to be gone, by `inAt`; those before `next` are gone. */
+  here: Job[] = []
+  next = 0
+  /** Answers that the floor has not passed. */
+  pending: Operation[] = []
+  excuses: Excuse[] = []
+  /** ... and those whose client was never known to be gone, from before the floor. */
+  spare = 0
+  workAt = PENDING_MIN
+  /** Operations since it was last tidied, which looks at all jobs. */
+  untidy = 0
+
+  constructor(trail: Trail, counts: Counts) {
+    this.trail = trail
+    this.counts = counts
+  }
+
+  report(reason: string, culprits: readonly (Operation | null)[]): void {
+    if (!this.trail.isBroken) this.trail.report(reason, culprits)
+  }
+}
+
+export class QueueChecker implements RuleChecker {
+  /** Of all queues. */
+  readonly counts = {...NO_JOBS}
+  readonly #report: Report
+  readonly #queues = new Map<string, Queue>()
+  readonly #waiting = new Set<Queue>()
+  #floor = 0
+
+  constructor(report: Report) {
+    this.#report = report
+  }
+
+  get held(): number {
+    let held = 0
+    for (const {jobs, pending, excuses} of this.#queues.values()) held += jobs.size + pending.length + excuses.length
+    return held
+  }
+
+  take(operation: Operation): void {
+    const {key} = operation
+    let queue = this.#queues.get(key)
+    if (queue === undefined) {
+      queue = new Queue(new Trail('queue', key, CHECKER_TRAIL_MAX, this.#report), this.counts)
+      this.#queues.set(key, queue)
+    }
+    if (!queue.trail.isBroken) queue.trail.add(operation)
+    queue.untidy++
+    if (operation.kind === 'push') pushed(queue, operation)
+    else if (saysNothing(operation)) return
+    else if (operation.end === Infinity) {
+      // Who was not told what it saw has seen nothing.
+      if (operation.kind !== 'take') return
+      queue.excuses.push({start: operation.start, goneAt: operation.goneAt ?? Infinity})
+    } else answered(queue, operation)
+    this.#waiting.add(queue)
+    if (queue.pending.length >= queue.workAt) this.#work(queue)
+  }
+
+  sweep(floor: number): void {
+    this.#floor = floor
+    for (const queue of this.#waiting) {
+      this.#work(queue)
+      if (queue.pending.length === 0) this.#waiting.delete(queue)
+    }
+  }
+
+  /** Judges what was answered before the floor, in the order of ends. */
+  #work(queue: Queue): void {
+    const pending = queue.pending.sort((a, b) => a.end - b.end)
+    let i = 0
+    for (; i < pending.length && pending[i]!.end < this.#floor; i++) judge(queue, pending[i]!)
+    queue.pending = pending.slice(i)
+    queue.workAt = Math.max(PENDING_MIN, 2 * queue.pending.length)
+    if (queue.untidy >= queue.jobs.size || this.#floor === Infinity) tidy(queue, this.#floor)
+  }
+}
+
+function jobOf(queue: Queue, value: string): Job {
+  let job = queue.jobs.get(value)
+  if (job === undefined) {
+    job = {
+      value,
+      push: null,
+      inAt: Infinity,
+      taker: null,
+      takenFrom: Infinity,
+      takenBy: Infinity,
+      isExcused: false,
+      isLost: false,
+    }
+    queue.jobs.set(value, job)
+  }
+  return job
+}
+
+function pushed(queue: Queue, push: Operation): void {
+  const job = jobOf(queue, String(push.value))
+  job.push = push
+  if (!push.hasFailed && push.end !== Infinity) isIn(queue, job, push.end)
+}
+
+/** It has been pushed by then. */
+function isIn(queue: Queue, job: Job, at: number): void {
+  if (job.inAt !== Infinity) return
+  job.inAt = at
+  queue.counts.pushed++
+  putHere(queue, job)
+}
+
+/** What is told comes almost in the order of ends, so its place is near the end. */
+function putHere({here, next}: Queue, job: Job): void {
+  let place = here.length
+  while (place > next && here[place - 1]!.inAt > job.inAt) place--
+  here.splice(place, 0, job)
+}
+
+/** Two who were given the same job are found at once. */
+function answered(queue: Queue, operation: Operation): void {
+  const {kind, value} = operation
+  if (kind === 'miss') {
+    const job = queue.jobs.get(String(value))
+    const reason = `${show(value)} is gone from the list to which it had been moved${by(operation)}`
+    return queue.report(reason, [job?.push ?? null, job?.taker ?? null, operation])
+  }
+  queue.pending.push(operation)
+  if (kind !== 'take' || value === null) return
+  const job = jobOf(queue, String(value))
+  if (job.taker !== null) {
+    const reason = job.isExcused
+      ? `${show(value)} was taken${by(operation)}, though it had been gone before`
+      : `${show(value)} was taken twice${by(job.taker)}${by(operation)}`
+    queue.report(reason, [job.push, job.taker, operation])
+    if (!takeBackMiss(queue, job)) {
+      queue.counts.doubled++
+      return
+    }
+  }
+  job.taker = operation
+  queue.counts.taken++
+  job.takenFrom = operation.start
+  job.takenBy = operation.end
+}
+
+/** A job that was missed is there after all. False: it was not missed, a client has it. */
+function takeBackMiss(queue: Queue, job: Job): boolean {
+  if (job.isLost) queue.counts.lost--
+  else if (job.isExcused) {
+    queue.counts.excused--
+    queue.spare++
+  } else return false
+  Object.assign(job, {taker: null, takenFrom: Infinity, takenBy: Infinity, isExcused: false, isLost: false})
+  return true
+}
+
+function judge(queue: Queue, operation: Operation): void {
+  const {kind, value} = operation
+  if (kind === 'read') return judgeRead(queue, operation, value as readonly string[])
+  if (value === null) return judgeGone(queue, operation, operation.start)
+  if (kind === 'gone') return judgeOneGone(queue, operation, queue.jobs.get(String(value)))
+  const job = seen(queue, operation, String(value))
+  if (job === null) return
+  if (kind === 'keep') return judgeKept(queue, operation, job)
+  if (kind === 'see') return judgeSeen(queue, operation, job)
+  if (job.push!.isInOrder) judgeGone(queue, operation, job.push!.start)
+}
+
+/** The job that somebody was shown; null if nobody can have pushed it. */
+function seen(queue: Queue, operation: Operation, value: string): Job | null {
+  const job = queue.jobs.get(value)
+  const push = job?.push ?? null
+  const why =
+    job === undefined || push === null
+      ? 'which nobody had pushed, or which had been taken long before'
+      : push.hasFailed
+        ? 'whose push had failed'
+        : push.start > operation.end
+          ? 'before its push began'
+          : null
+  if (why === null) {
+    isIn(queue, job!, operation.end)
+    return job!
+  }
+  if (push === null && job?.taker === operation) {
+    // Its first take is forgotten.
+    queue.counts.taken--
+    queue.counts.doubled++
+  }
+  queue.report(`saw ${value}${by(operation)}, ${why}`, [push, operation])
+  return null
+}
+
+/** All that is there, what is taken first in front. */
+function judgeRead(queue: Queue, operation: Operation, values: readonly string[]): void {
+  const shown = new Set<Job>()
+  let latest: Job | null = null
+  for (const value of values) {
+    const job = seen(queue, operation, value)
+    if (job === null) continue
+    const {push, taker} = job
+    const fault = shown.has(job)
+      ? 'is there twice'
+      : job.takenBy < operation.start
+        ? 'is there again, though it was gone'
+        : push!.isInOrder && latest !== null && push!.end < latest.push!.start
+          ? `stands behind ${latest.value}, which was pushed later`
+          : null
+    if (fault !== null) {
+      queue.report(`${value} ${fault}${by(operation)}`, [push, taker, latest?.push ?? null, operation])
+      if (job.takenBy < operation.start && takeBackMiss(queue, job)) putHere(queue, job)
+    }
+    shown.add(job)
+    if (latest === null || push!.start > latest.push!.start) latest = job
+  }
+  judgeGone(queue, operation, operation.start, shown)
+}
+
+/** A client whose answer was lost has it all the same. */
+function judgeKept(queue: Queue, operation: Operation, job: Job): void {
+  const isKnown = job.taker !== null && !job.isExcused
+  if (!isKnown && (job.isExcused || spendExcuse(queue, job, operation))) {
+    job.isExcused = false
+    job.taker = operation
+    return
+  }
+  const why = isKnown ? `though another had taken it${by(job.taker!)}` : 'though nobody had moved it there'
+  queue.report(`${job.value} is in the own list of a client, ${why}`, [job.push, job.taker, operation])
+}
+
+function judgeSeen(queue: Queue, operation: Operation, {value, push, taker, takenBy}: Job): void {
+  if (takenBy >= operation.start) return
+  queue.report(`${value} is there again, though it was gone${by(operation)}`, [push, taker, operation])
+}
+
+/** Somebody looked for it, and it was not there. One that is forgotten was taken long before. */
+function judgeOneGone(queue: Queue, proof: Operation, job: Job | undefined): void {
+  if (job && job.inAt < proof.start) mustBeGone(queue, job, proof)
+}
+
+function mustBeGone(queue: Queue, job: Job, proof: Operation): void {
+  const {value, push, taker} = job
+  if (taker === null ? spendExcuse(queue, job, proof) : job.takenFrom <= proof.end) return
+  const what = proof.kind === 'take' && proof.value !== null ? 'was passed over' : 'was not there'
+  const then = taker === null ? 'nobody has taken it' : `it was taken only later${by(taker)}`
+  queue.report(`${value} ${what}${by(proof)}: ${then}`, [push, taker, proof])
+  if (taker !== null) return
+  Object.assign(job, {taker: proof, takenFrom: 0, takenBy: proof.end, isLost: true})
+  queue.counts.lost++
+}
+
+/** Whatever had been pushed before `since` is gone when this operation ends, but for what it shows. */
+function judgeGone(queue: Queue, proof: Operation, since: number, shown?: ReadonlySet<Job>): void {
+  const {here} = queue
+  const stay: Job[] = []
+  let i = queue.next
+  for (; i < here.length && here[i]!.inAt < since; i++) {
+    const job = here[i]!
+    if (shown?.has(job)) stay.push(job)
+    else mustBeGone(queue, job, proof)
+  }
+  for (let job = stay.pop(); job !== undefined; job = stay.pop()) here[--i] = job
+  queue.next = i
+}
+
+/** Somebody whose answer was lost has taken it. False: there is nobody. */
+function spendExcuse(queue: Queue, job: Job, proof: Operation): boolean {
+  const {excuses} = queue
+  let best = -1
+  for (let i = 0; i < excuses.length; i++) {
+    const {start, goneAt} = excuses[i]!
+    if (start > proof.end || goneAt < job.push!.start) continue
+    if (best < 0 || goneAt < excuses[best]!.goneAt) best = i
+  }
+  if (best >= 0 && (queue.spare === 0 || excuses[best]!.goneAt !== Infinity)) excuses.splice(best, 1)
+  else if (queue.spare > 0) queue.spare--
+  else return false
+  job.taker = proof
+  job.takenFrom = 0
+  job.takenBy = proof.end
+  job.isExcused = true
+  queue.counts.excused++
+  return true
+}
+
+/** Forgets what nothing that is under way can see any more. */
+function tidy(queue: Queue, floor: number): void {
+  const {jobs, pending} = queue
+  const limit = pending.reduce((least, {start}) => Math.min(least, start), floor)
+  let oldest = limit
+  for (const job of jobs.values()) {
+    const {value, takenBy, push, isExcused, isLost} = job
+    // One that is excused may still be found in somebody's own list, and one that is lost may come back.
+    if (takenBy < limit && !isExcused && !isLost) jobs.delete(value)
+    else if (job.taker === null && push !== null) oldest = Math.min(oldest, push.start)
+    else if (push?.hasFailed && push.end < limit) jobs.delete(value)
+  }
+  queue.here = queue.here.slice(queue.next).filter(({value}) => jobs.has(value))
+  queue.next = 0
+  queue.untidy = 0
+  queue.excuses = queue.excuses.filter(({start, goneAt}) => {
+    if (goneAt === Infinity && start < floor) queue.spare++
+    return goneAt === Infinity ? start >= floor : goneAt > oldest
+  })
+}

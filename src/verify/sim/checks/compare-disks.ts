@@ -1,0 +1,60 @@
+/** Of a simulation: what disks give is what nodes hold. */
+import {canonicalImage} from '../../../core/keyspace/canonical.ts'
+import {ROLE_SERVING} from '../../../core/replication/roles.ts'
+import {LOG_WHOLE} from '../../../record/log-position.ts'
+import type {SimJournal} from '../world/sim-journal.ts'
+import type {Simulation} from '../simulation.ts'
+
+/** What can be built from a data log alone is what the masters have. */
+export function compareLogs(sim: Simulation): void {
+  const logs = [...sim.logs.values()].map((log) => ({positions: log.positions, contentOf: log.rebuild()}))
+  for (const {id, engine, cluster} of sim.running()) {
+    if (sim.logs.has(id)) continue
+    for (const bucket of sim.workload.buckets) {
+      if (cluster.roles.role[bucket] !== ROLE_SERVING) continue
+      const here = canonicalImage(engine.keyspace, bucket)
+      for (const {positions, contentOf} of logs) {
+        const isSame = positions.seq[bucket] === engine.effects.seq[bucket]
+        if (isSame && !contentOf(bucket)?.equals(here))
+          sim.violated(`18: bucket ${bucket} differs from what the log gives`)
+      }
+    }
+  }
+}
+
+/** What a node would come back with is what it holds. */
+export function compareJournals(sim: Simulation, journals: ReadonlyMap<string, SimJournal>): void {
+  for (const {id, engine, cluster} of sim.running()) {
+    const journal = journals.get(id)
+    if (!journal || !cluster.journal?.isComplete) continue
+    const loaded = journal.reload()
+    for (const bucket of sim.workload.buckets) {
+      if (!cluster.map.isInSync(bucket, cluster.selfSlot)) continue
+      const isSame = canonicalImage(engine.keyspace, bucket).equals(loaded(bucket) ?? Buffer.alloc(0))
+      if (!isSame) sim.violated(`46: bucket ${bucket} of ${id.slice(0, 4)} differs from what its disk gives`)
+    }
+  }
+}
+
+/** A data log that is not where the masters are, or is not counted on though it should be. `before`: how far each bucket was at the last look; what was done since may be on its way. */
+export function unloggedIn(
+  sim: Simulation,
+  before: ReadonlyMap<number, number>,
+): {readonly problem: string | null; readonly seqs: ReadonlyMap<number, number>} {
+  const seqs = new Map<number, number>()
+  let problem: string | null = null
+  for (const {id, engine, cluster} of sim.running()) {
+    if (cluster.self.log === 'sync' && !cluster.map.member(id)?.isLogOn) problem ??= 'the data log is not counted on'
+    if (sim.logs.has(id)) continue
+    for (const bucket of sim.workload.buckets) {
+      if (cluster.roles.role[bucket] !== ROLE_SERVING) continue
+      const seq = engine.effects.seq[bucket]!
+      seqs.set(bucket, seq)
+      for (const [name, {positions}] of sim.logs) {
+        const isThere = positions.seq[bucket]! >= (before.get(bucket) ?? seq) && positions.state[bucket] === LOG_WHOLE
+        if (!isThere) problem ??= `the log of ${name.slice(0, 4)} does not have all of bucket ${bucket}`
+      }
+    }
+  }
+  return {problem, seqs}
+}

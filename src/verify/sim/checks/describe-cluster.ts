@@ -1,0 +1,19 @@
+/** For whoever looks for the cause of a violation: where every process stands, and every bucket of the workload. */
+import type {Simulation} from '../simulation.ts'
+
+/** Into the trace. */
+export function describeCluster(sim: Simulation): void {
+  for (const {id, incarnation, cluster, isPaused} of sim.running()) {
+    const {raft, map, selfSlot, isAdmitted, isGone, appliedIndex, hasLease} = cluster
+    const {role, term, leader, commitIndex, lastIndex, config} = raft
+    const facts = {incarnation, role, term, leader, commitIndex, lastIndex, appliedIndex, config, selfSlot}
+    sim.trace(`${id.slice(0, 4)} ${JSON.stringify({...facts, isAdmitted, isGone, hasLease, isPaused})}`)
+    sim.trace(`  revision ${map.revision}, members ${JSON.stringify(map.members)}`)
+  }
+  const map = sim.newestMap()
+  for (const bucket of map ? sim.workload.buckets : []) {
+    const line = {epoch: map!.epoch[bucket], copies: map!.copies(bucket), syncing: map!.syncing[bucket]}
+    const roles = sim.running().map(({id, cluster}) => `${id.slice(0, 4)} ${cluster.roles.role[bucket]}`)
+    sim.trace(`bucket ${bucket} ${JSON.stringify({...line, target: map!.target[bucket], roles})}`)
+  }
+}

@@ -1,0 +1,64 @@
+/**
+ * The power goes: any nodes, all of them too, end in one moment, and with some of them what their disks had not synced. The budget is what the cluster's mode of
+ * writing promises:
+ *
+ *   always     every disk loses what it had not synced
+ *   everysec   of each bucket one copy's disk loses nothing: all together they may lose up to a second, and nobody could say then whether it was more
+ */
+import {COPY_WHOLE} from '../../../core/replication/replica.ts'
+import {kill, cutPower} from './outages.ts'
+import type {Prng} from '../../../base/prng.ts'
+import type {Simulation} from '../simulation.ts'
+import type {SimNode} from '../sim-node.ts'
+
+/** Between two power cuts: some work is to be done. */
+const CALM_MS = 7_000
+/** Within the first all are back before it is decided who goes on; not within the second. */
+const BACK_MS = [1_000, 4_000] as const
+
+export class Power {
+  readonly #sim: Simulation
+  readonly #random: Prng
+  #cutAt = Number.NEGATIVE_INFINITY
+
+  constructor(sim: Simulation, random: Prng) {
+    this.#sim = sim
+    this.#random = random
+  }
+
+  /** False: it would be more than is promised, or too soon. */
+  fail(): boolean {
+    const sim = this.#sim
+    const nodes = sim.running()
+    const isKept = nodes.every(({cluster}) => cluster.journal === null || cluster.journal.isComplete)
+    const mode = sim.newestMap()?.syncMode ?? 'no'
+    // What ends while nobody runs has not ended for whoever comes back with its clock set back.
+    if (sim.wallClocks.trouble === 'back') return false
+    if (!isKept || mode === 'no' || sim.schedule.now - this.#cutAt < CALM_MS) return false
+    this.#cutAt = sim.schedule.now
+    const isForAll = this.#random.below(2) === 0
+    const dying = nodes.filter(() => isForAll || this.#random.below(2) > 0)
+    const spared = mode === 'always' ? [] : this.#spared(dying)
+    const backMs = BACK_MS[this.#random.below(BACK_MS.length)]!
+    for (const node of dying) {
+      const restore = spared.includes(node) ? kill(sim, node, false) : cutPower(sim, node)
+      sim.schedule.after(this.#random.below(backMs), restore)
+    }
+    return true
+  }
+
+  /** All but one, whose disk may lose its last second if others have all that it has. */
+  #spared(dying: readonly SimNode[]): readonly SimNode[] {
+    const victim = dying[this.#random.below(Math.max(1, dying.length))]
+    return victim && this.#hasOthers(victim) ? dying.filter((node) => node !== victim) : dying
+  }
+
+  #hasOthers(victim: SimNode): boolean {
+    const sim = this.#sim
+    const map = sim.newestMap()!
+    const isWhole = ({cluster}: SimNode, bucket: number): boolean =>
+      map.isInSync(bucket, cluster.selfSlot) && cluster.replica.copy[bucket] === COPY_WHOLE
+    const others = sim.running().filter((node) => node !== victim)
+    return sim.workload.buckets.every((bucket) => others.some((node) => isWhole(node, bucket)))
+  }
+}

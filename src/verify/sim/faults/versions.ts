@@ -1,0 +1,79 @@
+/**
+ * Which version of kv each process is. In a mixed cluster some know only the first feature level: every start draws one, as in a rolling upgrade with nodes that go
+ * back and forth, while an operator asks for the next level again and again. Once the cluster is there, an older process finds no peer that talks to it, and is
+ * replaced.
+ */
+import {FEATURE_LEVEL, LEVEL_FIRST, levelOf, makeIncarnation} from '../../../base/feature-level.ts'
+import type {Prng} from '../../../base/prng.ts'
+import type {SimNode} from '../sim-node.ts'
+import type {Simulation} from '../simulation.ts'
+
+const STEP_MS = 2_000
+
+export class Versions {
+  readonly #sim: Simulation
+  /** Null: all are of this version. */
+  readonly #random: Prng | null
+  #starts = 0
+
+  constructor(sim: Simulation, random: Prng | null) {
+    this.#sim = sim
+    this.#random = random
+  }
+
+  /** That of the next process. */
+  incarnation(isFounder: boolean): string {
+    const life = (++this.#starts).toString(16).padStart(8, '0').padEnd(16, '0')
+    return makeIncarnation(life, this.#draw(isFounder))
+  }
+
+  #draw(isFounder: boolean): number {
+    if (!this.#random) return FEATURE_LEVEL
+    const agreed = this.#sim.newestMap()?.level ?? LEVEL_FIRST
+    const isOld = agreed === LEVEL_FIRST && !this.#isForth && this.#random.below(2) === 0
+    return isFounder || isOld ? LEVEL_FIRST : FEATURE_LEVEL
+  }
+
+  /** No node goes back any more. */
+  get #isForth(): boolean {
+    return this.#sim.schedule.now > this.#sim.options.seconds * 500
+  }
+
+  /** Whether two processes get past their hello. */
+  mayTalk(a: SimNode, b: SimNode): boolean {
+    return levelOf(a.incarnation) >= b.cluster.map.level && levelOf(b.incarnation) >= a.cluster.map.level
+  }
+
+  start(): void {
+    if (!this.#random) return
+    const sim = this.#sim
+    sim.schedule.after(STEP_MS * (0.5 + this.#random.below(100) / 100), () => {
+      this.#step(this.#random!)
+      this.start()
+    })
+  }
+
+  /** What the operator does: one node after the other stops in good order, and comes back as another version. */
+  #step(random: Prng): void {
+    const sim = this.#sim
+    const nodes = sim.running().filter(({isPaused}) => !isPaused)
+    const leader = nodes.find(({cluster}) => cluster.leader !== null)
+    leader?.cluster.propose({type: 'level', level: FEATURE_LEVEL})
+    this.#replaceOld()
+    const others = this.#isForth ? nodes.filter(({incarnation}) => levelOf(incarnation) === LEVEL_FIRST) : nodes
+    const node = others[random.below(Math.max(1, others.length))]
+    if (node && !node.isDead) sim.faults.leave(node)
+  }
+
+  #replaceOld(): void {
+    const sim = this.#sim
+    const level = sim.newestMap()?.level ?? LEVEL_FIRST
+    for (const node of sim.running()) {
+      const i = sim.ids.indexOf(node.id)
+      if (levelOf(node.incarnation) >= level || i < 0) continue
+      sim.trace(`${node.id.slice(0, 4)} is too old for level ${level}`)
+      node.kill()
+      sim.begin(i, false)
+    }
+  }
+}

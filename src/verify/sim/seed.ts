@@ -1,0 +1,43 @@
+/** One seed of the simulator: what it decides, and what came of its run. */
+import {KINDS, type Kind} from '../workload/kinds.ts'
+import {Simulation, type SimulationOptions, type SimulationResult} from './simulation.ts'
+import type {LogMode} from '../../core/cluster/map/cluster-map.ts'
+import type {FsyncMode} from '../../base/fsync-mode.ts'
+
+const LOGS: readonly (LogMode | undefined)[] = [undefined, 'async', undefined, 'sync']
+
+/** What clients do if nothing else is said. */
+const SEED_KINDS: readonly Kind[] = [...KINDS, 'queue', 'score', 'stream']
+
+/** Every second seed has disks, and these half of the time each mode; so that in 32 seeds every kind of log and of versions meets both, and none. */
+export function fsyncOf(seed: number): FsyncMode {
+  if ((seed + (seed >> 2) + (seed >> 4)) % 2 === 0) return 'no'
+  return ((seed >> 1) + (seed >> 3)) % 2 === 0 ? 'always' : 'everysec'
+}
+
+/**
+ * A whole run in which the seed decides what `options` does not: 3 to 7 nodes, one or two replicas of each bucket, a data-log node in every second, disks in every
+ * second, and two versions of kv in every fourth. What the code throws meanwhile is a violation like a wrong answer: a real node would have ended with it.
+ */
+export function runSeed(seed: number, options: Partial<SimulationOptions> & {seconds: number}): SimulationResult {
+  const log = LOGS[seed % LOGS.length]
+  // Every fourth, with and without a log.
+  const isMixed = Math.floor(seed / LOGS.length) % 4 === 1
+  const shape = {nodes: 3 + (seed % 5), replicas: seed % 3 === 0 ? 2 : 1, fsync: fsyncOf(seed)}
+  const drawn = {seed, ...shape, isMixed, kinds: SEED_KINDS, ...(log && {log})}
+  const simulation = new Simulation({...drawn, ...options})
+  try {
+    return simulation.run()
+  } catch (error) {
+    const {stack = String(error)} = error as Error
+    const place = stack.split('\n').find((line) => line.trimStart().startsWith('at ')) ?? ''
+    simulation.violated(`the code threw ${String(error)} ${place.trim()}`.trimEnd())
+    simulation.trace(stack)
+    return simulation.result()
+  }
+}
+
+/** Does this violation only say that the run proves nothing? */
+export function isVoid(violation: string): boolean {
+  return /^at [\d.]+ ms: void: /.test(violation)
+}

@@ -1,0 +1,397 @@
+/**
+ * A whole cluster on one thread with virtual time. One seed decides everything: which faults, when, every delay. A safety phase with faults,
+ * then a liveness phase in which they stop and the cluster must heal; invariants after every event (invariants.ts), the history
+ * checker at the end.
+ */
+import {Prng} from '../../base/prng.ts'
+import {OnlineChecker} from '../checker/online-checker.ts'
+import {BUCKET_COUNT} from '../../constants.ts'
+import {NO_NODE} from '../../core/cluster/map/cluster-map.ts'
+import {Raft} from '../../core/consensus/raft.ts'
+import {ROLE_SERVING} from '../../core/replication/roles.ts'
+import {compareJournals, compareLogs, unloggedIn} from './checks/compare-disks.ts'
+import {describeCluster} from './checks/describe-cluster.ts'
+import {Disk} from './world/disk.ts'
+import {Faults} from './faults/faults.ts'
+import {Invariants} from './checks/invariants.ts'
+import {Network} from './world/network.ts'
+import {Schedule} from './world/schedule.ts'
+import {SimClock} from './world/sim-clock.ts'
+import {SimJournal} from './world/sim-journal.ts'
+import {SimLog} from './world/sim-log.ts'
+import {SimNode} from './sim-node.ts'
+import {SimClient} from './sim-client.ts'
+import {Versions} from './faults/versions.ts'
+import {WallClocks} from './world/wall-clocks.ts'
+import {KINDS} from '../workload/kinds.ts'
+import {Workload} from '../workload/workload.ts'
+import type {CheckerTotals} from '../checker/history.ts'
+import type {ClusterMap, LogMode} from '../../core/cluster/map/cluster-map.ts'
+import type {FsyncMode} from '../../base/fsync-mode.ts'
+import type {Kind} from '../workload/kinds.ts'
+import type {WallClockTrouble} from './world/wall-clocks.ts'
+
+export interface SimulationOptions {
+  readonly seed: number
+  /** Virtual seconds of the phase with faults. */
+  readonly seconds: number
+  readonly nodes: number
+  readonly replicas: number
+  readonly keys?: number
+  /** How many buckets have a master beside those of the keys; 16,384 is a whole cluster. */
+  readonly buckets?: number
+  readonly clients?: number
+  /** Keys beside each key, in its bucket, so that an image takes several steps; 0 if not given. */
+  readonly ballast?: number
+  /** Records, about, that a process does in one step of its background work. */
+  readonly workBudget?: number
+  /** Kinds of operations, or all. */
+  readonly kinds?: readonly Kind[]
+  /** Ms between the operations of one client. */
+  readonly pace?: number
+  /** One node more is there: a data-log node. */
+  readonly log?: LogMode
+  /** Nodes keep what they hold on disks, in this mode; not if none is given, or `no`. */
+  readonly fsync?: FsyncMode
+  /** Processes of two versions, and a feature level that rises when all can. */
+  readonly isMixed?: boolean
+  readonly plants?: ReadonlySet<string>
+  /** False: copies may differ, so that an injected bug has to show in what clients are told. */
+  readonly comparesCopies?: boolean
+  /** Kinds of faults, or all. */
+  readonly faults?: readonly string[]
+  /** What is the matter with the wall clocks; else the seed decides. */
+  readonly clocks?: WallClockTrouble
+  /** Every event is told, with its virtual time. */
+  readonly trace?: (line: string) => void
+}
+
+export interface SimulationResult {
+  readonly seed: number
+  readonly violations: readonly string[]
+  readonly operations: {ok: number; failed: number; unknown: number; reads: number}
+  /** What the checker has looked at. */
+  readonly checked: CheckerTotals
+  readonly faults: Readonly<Record<string, number>>
+  readonly events: number
+  readonly packets: number
+  /** Of everything that happened: equal for equal seeds. */
+  readonly hash: number
+  readonly lostBuckets: number
+}
+
+/** Keys of the kinds that are not registers. */
+const KEYS: Readonly<Record<Exclude<Kind, 'register'>, number>> = {
+  field: 2,
+  cell: 3,
+  counter: 2,
+  pair: 2,
+  ledger: 10,
+  swap: 2,
+  queue: 5,
+  score: 2,
+  stream: 3,
+  cas: 3,
+  transfer: 2,
+}
+/** The node's clock counts whole ms, and deletes what is due with the next look at it. */
+const TTL_SLACK_MS = 2
+/** Between two requests of the data logs for new images. */
+const RENEW_MS = 700
+const SETTLE_MS = 2_000
+const HEAL_MS = 20_000
+const LAST_READS_MS = 4_000
+const FIRST_PORT = 7_000
+
+export class Simulation {
+  readonly options: SimulationOptions
+  readonly schedule = new Schedule()
+  readonly wallClocks: WallClocks
+  readonly random: Prng
+  readonly network: Network
+  readonly disk: Disk
+  readonly checker = new OnlineChecker()
+  readonly workload: Workload
+  readonly invariants: Invariants
+  readonly faults: Faults
+  readonly versions: Versions
+  /** Processes that run, by node number. */
+  readonly nodes = new Map<number, SimNode>()
+  /** Node ids: a node whose disk was wiped gets another. */
+  readonly ids: string[] = []
+  readonly violations: string[] = []
+  /** What data-log nodes have on their disks, by node id. */
+  readonly logs = new Map<string, SimLog>()
+  /** What nodes hold, on their disks, by node id. */
+  readonly #journals = new Map<string, SimJournal>()
+  hash = 0
+  /** Of each bucket that was served, at the last look at the data logs. */
+  #seqs: ReadonlyMap<number, number> = new Map()
+
+  constructor(options: SimulationOptions) {
+    this.options = options
+    this.wallClocks = new WallClocks(this.schedule, options.seed, options.clocks)
+    this.random = new Prng(options.seed)
+    this.network = new Network(this.schedule, this.random.fork())
+    this.disk = new Disk(this.schedule, this.random.fork())
+    this.workload = this.#makeWorkload(this.random.fork())
+    this.invariants = new Invariants(
+      this.workload.buckets,
+      () => this.running(),
+      (text) => this.violated(text),
+      this.logs,
+    )
+    this.invariants.comparesCopies = options.comparesCopies ?? true
+    this.faults = new Faults(this, this.random.fork())
+    this.versions = new Versions(this, options.isMixed ? this.random.fork() : null)
+    this.network.mayTalk = (a, b) => this.versions.mayTalk(a as SimNode, b as SimNode)
+  }
+
+  #makeWorkload(random: Prng): Workload {
+    const {keys = 10, pace = 40, kinds = KINDS, ballast = 0} = this.options
+    const counts = Object.fromEntries(kinds.map((kind) => [kind, kind === 'register' ? keys : KEYS[kind]]))
+    const {schedule, wallClocks} = this
+    const clock = {now: () => schedule.now, wallMs: () => wallClocks.now(), after: schedule.after.bind(schedule)}
+    const makeClient = (): SimClient => new SimClient(this.schedule, random, () => this.running())
+    const ttlSlackMs = (): number => TTL_SLACK_MS + wallClocks.slackMs
+    const shape = {keys: counts, pace, ballast, ttlSlackMs, choice: 'even'} as const
+    return new Workload(clock, random, makeClient, this.checker, shape)
+  }
+
+  /** Runs it all. */
+  run(): SimulationResult {
+    const {seconds, clients = 6} = this.options
+    this.beginAll()
+    this.advance(SETTLE_MS)
+    this.workload.start(clients)
+    this.faults.start()
+    this.versions.start()
+    this.#renewImages(this.schedule.now + seconds * 1000)
+    this.advance(seconds * 1000)
+    this.faults.stop()
+    this.trace('faults end')
+    this.heal()
+    this.workload.stop()
+    this.finish()
+    return this.result()
+  }
+
+  /** What has come of it so far. */
+  result(): SimulationResult {
+    const {steps} = this.wallClocks
+    return {
+      seed: this.options.seed,
+      violations: this.violations,
+      operations: this.workload.counts,
+      checked: this.checker.totals,
+      faults: {...this.faults.counts, ...(steps > 0 && {'clock-step': steps})},
+      events: this.schedule.events,
+      packets: this.network.packets,
+      hash: this.hash >>> 0,
+      lostBuckets: this.invariants.lostBuckets,
+    }
+  }
+
+  /** Nodes keep what they hold: no bucket is lost with its processes. */
+  get hasDisks(): boolean {
+    return (this.options.fsync ?? 'no') !== 'no'
+  }
+
+  running(): SimNode[] {
+    return [...this.nodes.values()].filter((node) => !node.isDead)
+  }
+
+  /** Founds the cluster. The data log, if there is one, is the last node. */
+  beginAll(): void {
+    const {nodes, log} = this.options
+    const count = log ? nodes + 1 : nodes
+    for (let i = 0; i < count; i++) this.begin(i, i === 0)
+  }
+
+  /** Starts a process for node `i`: the founder of the cluster, or one that joins. */
+  begin(i: number, isFounder: boolean): void {
+    const id = (this.ids[i] ??= this.#newId(i))
+    if (isFounder) this.disk.set(id, Raft.bootstrap(id))
+    const random = this.random.fork()
+    const node = new SimNode({
+      id,
+      incarnation: this.versions.incarnation(isFounder),
+      port: FIRST_PORT + i,
+      log: this.#logOf(i),
+      journal: this.#journalOf(i),
+      state: this.disk.read(id),
+      disk: this.disk,
+      schedule: this.schedule,
+      network: this.network,
+      random,
+      plants: this.options.plants ?? new Set(),
+      workBudget: this.options.workBudget ?? 2_000,
+      trace: (text) => this.trace(text),
+      wallMs: () => this.wallClocks.ofNode(i),
+      clock: new SimClock(this.schedule, 0.995 + random.below(100) / 10_000, random.below(1_000_000)),
+    })
+    this.nodes.set(i, node)
+    this.trace(`${id.slice(0, 4)} starts as ${node.incarnation}`)
+    const {replicas, fsync} = this.options
+    const founding = {buckets: this.bucketsInPlay, ...(this.hasDisks && {fsync})}
+    if (isFounder) node.cluster.found(this.ids[0]!, replicas, founding)
+    else node.cluster.join()
+  }
+
+  /** The last of the nodes of the beginning may be a data-log node. */
+  #logOf(i: number): {mode: LogMode; disk: SimLog} | null {
+    const {log, nodes} = this.options
+    if (!log || i !== nodes) return null
+    const id = this.ids[i]!
+    const disk = this.logs.get(id) ?? new SimLog(this.schedule, (text) => this.violated(text))
+    this.logs.set(id, disk)
+    return {mode: log, disk}
+  }
+
+  #journalOf(i: number): {mode: FsyncMode; disk: SimJournal} | null {
+    const {fsync: mode, log, nodes} = this.options
+    if (!mode || !this.hasDisks || (log && i === nodes)) return null
+    const id = this.ids[i]!
+    const disk = this.#journals.get(id) ?? new SimJournal(this.schedule)
+    this.#journals.set(id, disk)
+    return {mode, disk}
+  }
+
+  /** Data logs want new images again and again, as if old segments were to go. */
+  #renewImages(until: number): void {
+    this.schedule.after(RENEW_MS, () => {
+      for (const {cluster, isPaused} of this.running()) {
+        if (isPaused) continue
+        cluster.logDuty?.renew(this.workload.buckets)
+        cluster.journal?.renew(this.bucketsInPlay)
+      }
+      if (this.schedule.now < until) this.#renewImages(until)
+    })
+  }
+
+  /** The disk of node `i` is empty from now on: its next process is another node. */
+  wipe(i: number): void {
+    this.disk.wipe(this.ids[i]!)
+    this.logs.delete(this.ids[i]!)
+    this.#journals.delete(this.ids[i]!)
+    this.ids[i] = this.#newId(i)
+  }
+
+  /** The newest map that anybody has. */
+  newestMap(): ClusterMap | null {
+    let best: ClusterMap | null = null
+    for (const {cluster} of this.running()) if (!best || cluster.map.revision > best.revision) best = cluster.map
+    return best
+  }
+
+  violated(text: string): void {
+    this.violations.push(`at ${this.schedule.now.toFixed(1)} ms: ${text}`)
+    this.trace(`VIOLATION ${text}`)
+  }
+
+  trace(text: string): void {
+    for (let i = 0; i < text.length; i++) this.hash = (Math.imul(this.hash, 31) + text.charCodeAt(i)) | 0
+    this.hash = (Math.imul(this.hash, 31) + Math.floor(this.schedule.now * 1000)) | 0
+    this.options.trace?.(`${this.schedule.now.toFixed(1).padStart(9)} ${text}`)
+  }
+
+  #newId(i: number): string {
+    const digits = this.random.next32().toString(16).padStart(8, '0')
+    return `${(i + 10).toString(16).padStart(2, '0')}${digits}`.padEnd(40, '0')
+  }
+
+  /** Those of the workload and some others: a seed with all 16,384 would spend its time on moving empty ones. */
+  get bucketsInPlay(): readonly number[] {
+    const {buckets = 100} = this.options
+    const inPlay = new Set(this.workload.buckets)
+    for (let i = 0; i < buckets; i++) inPlay.add(Math.floor((i * BUCKET_COUNT) / buckets))
+    return [...inPlay].sort((a, b) => a - b)
+  }
+
+  /** Runs for so many virtual ms, or until `isOver`, which is asked after every event, or until something is violated. */
+  advance(ms: number, isOver: () => boolean = () => false): void {
+    this.schedule.run(this.schedule.now + ms, () => {
+      this.invariants.check()
+      return this.violations.length === 0 && !isOver()
+    })
+  }
+
+  /** Until everything is as it should be (`problem` says what is not), or for too long. */
+  heal(problem: () => string | null = () => this.unhealed()): void {
+    const until = this.schedule.now + HEAL_MS
+    let unhealed = problem()
+    for (; this.violations.length === 0 && unhealed !== null && this.schedule.now < until; unhealed = problem())
+      this.advance(250)
+    if (unhealed !== null && this.violations.length === 0) {
+      this.violated(`not healed ${HEAL_MS} ms after the faults: ${unhealed}`)
+      describeCluster(this)
+    }
+    this.trace('healed')
+  }
+
+  /** What is not as it should be, or null. */
+  unhealed(): string | null {
+    const nodes = this.running()
+    const leaders = nodes.filter(({cluster}) => cluster.raft.role === 'leader')
+    if (leaders.length !== 1) return `${leaders.length} leaders`
+    const {map} = leaders[0]!.cluster
+    const outsider = nodes.find(({cluster}) => !cluster.isAdmitted)
+    if (outsider) return `${outsider.id.slice(0, 4)} is not admitted`
+    const isDown = nodes.find(({id}) => map.member(id)?.isDown)
+    if (isDown) return `${isDown.id.slice(0, 4)} runs, and is down in the map`
+    const behind = nodes.find(({cluster}) => cluster.map.revision !== map.revision)
+    if (behind) return `${behind.id.slice(0, 4)} has an old map`
+    const holders = nodes.filter(({cluster}) => !cluster.self.isVoterOnly)
+    const wanted = Math.min(this.options.replicas + 1, holders.length)
+    for (const bucket of this.workload.buckets) {
+      const slot = map.master[bucket]!
+      if (slot === NO_NODE) continue
+      const master = nodes.find(({cluster}) => cluster.selfSlot === slot)
+      if (!master) return `the master of bucket ${bucket} does not run`
+      if (master.cluster.roles.role[bucket] !== ROLE_SERVING) return `bucket ${bucket} is not served`
+      if (map.copyCount(bucket) !== wanted) return `bucket ${bucket} has ${map.copyCount(bucket)} copies`
+    }
+    const {problem: unlogged, seqs} = unloggedIn(this, this.#seqs)
+    this.#seqs = seqs
+    if (unlogged !== null) return unlogged
+    const waiting = nodes.find(({cluster}) => cluster.gate.waitingCount > 0)
+    return waiting && this.schedule.now % 1000 < 1 ? 'replies wait' : null
+  }
+
+  /** The last reads, and the judgement of all that was answered. */
+  finish(): void {
+    if (this.violations.length > 0) return
+    let unread: readonly string[] | null = null
+    this.workload.readAll((keys) => {
+      unread = keys
+    })
+    this.advance(LAST_READS_MS, () => unread !== null)
+    // A value may have expired before its clients were told of it: its end is noted a whole life after that.
+    this.advance(this.workload.expiryNotedMs)
+    const map = this.newestMap()
+    const lost = this.workload.buckets.some((bucket) => map?.master[bucket] === NO_NODE)
+    if (unread === null) this.violated('the last reads were not answered')
+    else if ((unread as readonly string[]).length > 0 && !lost) {
+      this.violated(`keys cannot be read at the end: ${(unread as readonly string[]).join(' ')}`)
+    }
+    this.invariants.compareCopies()
+    this.invariants.compareMaps()
+    compareLogs(this)
+    compareJournals(this, this.#journals)
+    this.#judge()
+    const {ok} = this.workload.counts
+    if (ok < this.options.seconds) this.violated(`void: only ${ok} operations were answered`)
+  }
+
+  /** What is wrong with all that was answered. */
+  #judge(): void {
+    const {checker} = this
+    checker.finish()
+    for (const {key, reason, operations} of checker.findings) {
+      const lines = operations.map(({kind, value, start, end}) => `${kind} ${String(value)} [${start}, ${end}]`)
+      this.violated(`${key}: ${reason}: ${lines.join('; ')}`)
+    }
+    const {undecided} = checker.totals
+    if (undecided > 0) this.violated(`void: the histories of ${undecided} keys are undecided`)
+  }
+}

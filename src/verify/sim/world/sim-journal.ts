@@ -1,0 +1,181 @@
+/**
+ * The made-up disk on which a simulated node keeps what it holds. What a process has written survives its death; what was not synced does not survive a
+ * power cut. With `everysec` a sync comes within a second, or when somebody waits for it.
+ *
+ * It can fail (`fail`): what was not synced may be there or not when it works again, as after a failed fsync, and nothing is written meanwhile.
+ *
+ * Planted bug `failed-sync-counts`: the process takes no notice of a sync that failed. The system gives back what it should have written as long as it has power, and never
+ * tries again to write it: what comes later stands behind a hole.
+ */
+import {Engine} from '../../../core/engine.ts'
+import {canonicalImage} from '../../../core/keyspace/canonical.ts'
+import type {Effects} from '../../../core/changes/effects.ts'
+import type {Host} from '../../../core/host.ts'
+import type {FsyncMode} from '../../../base/fsync-mode.ts'
+import {JournalContent} from '../../../core/replication/journal-content.ts'
+import {SegmentTable} from '../../../datalog/segment/segment-table.ts'
+import type {LogPositions} from '../../../record/log-position.ts'
+import type {JournalSink} from '../../../core/replication/journal.ts'
+import {IMAGE_RENEWED, LOG_IMAGE_BEGIN, LOG_IMAGE_END, decodeLogLines} from '../../../record/log-entry.ts'
+import type {LogEntry} from '../../../record/log-entry.ts'
+import type {Schedule} from './schedule.ts'
+
+const LAZY_MS = 1_000
+
+/** The process that writes. */
+export interface SimJournalUser {
+  readonly life: string
+  readonly mode: FsyncMode
+  /** Planted bug. */
+  readonly countsFailed: boolean
+  /** Of a sync, now, ms. */
+  delay(): number
+  durable(mark: number): void
+  failed(): void
+  /** The process calls `reopen` when it next runs, and learns how far the log is. */
+  works(reopen: () => LogPositions): void
+}
+
+export class SimJournal {
+  readonly #schedule: Schedule
+  #entries: LogEntry[] = []
+  /** What the real writer keeps, too, and refuses entries by. */
+  #table = new SegmentTable()
+  #synced = 0
+  readonly lives: string[] = []
+  #user: SimJournalUser | null = null
+  /** The number of an entry for its process, less its place here. */
+  #offset = 0
+  #isSyncing = false
+  /** Grows with each failure: syncs of before say nothing any more. */
+  #failures = 0
+  isBroken = false
+  /** A writer that has failed takes nothing more, also if the disk works again before its paused process has heard of either. */
+  #isOpen = false
+  /** What each sync takes longer than others do, ms. */
+  lateMs = 0
+  /** Planted bug: syncs fail and nobody cares, and where the first entry stands that only the system's memory has. */
+  #failsUnnoticed = false
+  #hole = Infinity
+
+  constructor(schedule: Schedule) {
+    this.#schedule = schedule
+  }
+
+  /** Fills an empty engine with what is there; returns the buckets that are whole. */
+  load(effects: Effects): readonly number[] {
+    const content = new JournalContent(effects)
+    for (const {kind, body} of this.#entries.slice(this.#firstNeeded())) {
+      const problem = content.take(kind, body)
+      if (problem !== null) throw new Error(problem)
+    }
+    return content.end()
+  }
+
+  /** As if all files were gone that may go: those before the last whole image of every bucket. */
+  #firstNeeded(): number {
+    const begun = new Map<number, number>()
+    const images = new Map<number, number>()
+    this.#entries.forEach(({kind, body}, i) => {
+      if (kind !== LOG_IMAGE_BEGIN && kind !== LOG_IMAGE_END) return
+      for (const {bucket, code} of decodeLogLines(body) ?? []) {
+        if (kind === LOG_IMAGE_END) images.set(bucket, begun.get(bucket) ?? 0)
+        else begun.set(bucket, i)
+        if (kind === LOG_IMAGE_BEGIN && code !== IMAGE_RENEWED) images.delete(bucket)
+      }
+    })
+    return Math.min(this.#entries.length, ...images.values())
+  }
+
+  /** A function that gives a bucket's content as the disk has it; null if it is not whole there. */
+  reload(): (bucket: number) => Buffer | null {
+    const engine = new Engine({nodeId: '', seed: 1, now: 0}, {requestWork: () => undefined} as unknown as Host)
+    const whole = new Set(this.load(engine.effects))
+    return (bucket) => (whole.has(bucket) ? canonicalImage(engine.keyspace, bucket) : null)
+  }
+
+  /** A process begins to write. */
+  open(user: SimJournalUser): JournalSink {
+    this.lives.push(user.life)
+    this.#user = user
+    this.#isOpen = true
+    this.#offset = -this.#entries.length
+    this.#isSyncing = false
+    this.#failures++
+    this.#settle()
+    return {
+      append: (kind, body) => {
+        if (!this.#isOpen) return ++this.#offset + this.#entries.length
+        this.#entries.push({kind, body: Buffer.from(body)})
+        this.#take(kind, body)
+        if (!this.#isSyncing) this.#sync(user.mode === 'always' ? 0 : LAZY_MS)
+        return this.#entries.length + this.#offset
+      },
+      hurry: () => this.#sync(0),
+    }
+  }
+
+  #sync(after: number): void {
+    const user = this.#user!
+    const failures = this.#failures
+    if (!this.#isOpen || (this.#isSyncing && after > 0)) return
+    this.#isSyncing = true
+    const isOver = (): boolean => this.#failures !== failures
+    this.#schedule.after(after, () => {
+      const end = this.#entries.length
+      if (isOver()) return
+      this.#schedule.after(user.delay() + this.lateMs, () => {
+        if (isOver()) return
+        this.#isSyncing = false
+        if (this.#failsUnnoticed && end > this.#synced) this.#hole = Math.min(this.#hole, this.#synced)
+        this.#synced = Math.max(this.#synced, end)
+        user.durable(end + this.#offset)
+        if (!isOver() && this.#entries.length > end) this.#sync(user.mode === 'always' ? 0 : LAZY_MS)
+      })
+    })
+  }
+
+  /** Nothing can be written for a while. `kept`: how much of what was not synced is there afterwards, 0 to 1. */
+  fail(kept: number): void {
+    if (this.isBroken) return
+    this.#failsUnnoticed = this.#user?.countsFailed ?? false
+    if (this.#failsUnnoticed) return
+    this.isBroken = true
+    this.#isOpen = false
+    this.#failures++
+    this.#isSyncing = false
+    const left = this.#synced + Math.floor((this.#entries.length - this.#synced) * kept)
+    this.#offset += this.#entries.length - left
+    this.#entries = this.#entries.slice(0, left)
+    this.#user?.failed()
+  }
+
+  mend(): void {
+    this.#failsUnnoticed = false
+    if (!this.isBroken) return
+    this.#settle()
+    this.#user?.works(() => {
+      this.#isOpen = !this.isBroken
+      return this.#table.positions
+    })
+  }
+
+  /** Whoever opens a log makes durable what is there before it counts. */
+  #settle(): void {
+    this.isBroken = false
+    this.#synced = this.#entries.length
+    this.#table = new SegmentTable()
+    for (const {kind, body} of this.#entries) this.#take(kind, body)
+  }
+
+  #take(kind: number, body: Buffer): void {
+    const words = this.#table.take(kind, body, 0, 0)
+    if (words !== null) throw new Error(`an entry must follow what is there: ${words}`)
+  }
+
+  /** The power goes. */
+  cut(): void {
+    this.#entries = this.#entries.slice(0, Math.min(this.#synced, this.#hole))
+    this.#hole = Infinity
+  }
+}

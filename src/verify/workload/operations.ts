@@ -1,0 +1,335 @@
+/**
+ * One operation of one client: what is asked, and what the answers are to the checker. Who does what and when is decided in workload.ts. Nothing here is sent
+ * twice, whatever becomes of it.
+ */
+import {ClockWatch} from '../../base/clock-watch.ts'
+import {FIELDS} from './kinds.ts'
+import {Queues} from './queues.ts'
+import {Scores} from './scores.ts'
+import {isOk, Sender} from './sender.ts'
+import {Streams} from './streams.ts'
+import {compareAndSet, transfer} from './scripts.ts'
+import type {Prng} from '../../base/prng.ts'
+import type {Kind, WorkKey} from './kinds.ts'
+import type {Begun, Recorder, Span} from './recorder.ts'
+import type {Actor, Ended, Then} from './sender.ts'
+import type {Clock, Finish, Outcome, Reply, Request} from './types.ts'
+import type {Values} from './values.ts'
+
+const TTL_MS_MAX = 1_500
+const AMOUNT_MAX = 100
+
+export interface OperationsShape {
+  /** Keys beside each key, in its bucket. */
+  readonly ballast: number
+  /** A node's clock and ours may differ so much about the end of a life. */
+  readonly ttlSlackMs: () => number
+}
+
+export class Operations {
+  readonly #clock: Clock
+  readonly #random: Prng
+  readonly #recorder: Recorder
+  readonly #values: Values
+  readonly #shape: OperationsShape
+  readonly #sender: Sender
+  readonly #queues: Queues
+  readonly #scores: Scores
+  readonly #streams: Streams
+  readonly #clockWatch: ClockWatch
+  #wasSetBack = false
+  /** Ends of lives that are not on record yet. */
+  readonly #lives = new Set<(end: number) => void>()
+  /** Ledger keys whose write was begun. */
+  readonly #written = new Set<string>()
+
+  constructor(
+    clock: Clock,
+    random: Prng,
+    recorder: Recorder,
+    values: Values,
+    shape: OperationsShape,
+    onEnd: (ended: Ended) => void,
+  ) {
+    this.#clock = clock
+    this.#random = random
+    this.#recorder = recorder
+    this.#values = values
+    this.#shape = shape
+    this.#sender = new Sender(recorder, onEnd)
+    this.#queues = new Queues(random, this.#sender, values)
+    this.#scores = new Scores(random, this.#sender)
+    this.#streams = new Streams(random, this.#sender, values)
+    this.#clockWatch = new ClockWatch(clock.now, clock.wallMs, shape.ttlSlackMs())
+  }
+
+  /** After so many ms all expiries of values whose writes were answered are on record. */
+  get expiryNotedMs(): number {
+    return TTL_MS_MAX + 2 * this.#shape.ttlSlackMs()
+  }
+
+  /** What is stored for these keys: what stands for a queue comes and goes, and a stream has to be made first. */
+  stored(keys: readonly WorkKey[]): readonly WorkKey[] {
+    const fixed = keys.filter(({kind}) => kind !== 'queue' && kind !== 'stream')
+    return [...fixed, ...this.#queues.stored, ...this.#streams.stored]
+  }
+
+  /** Nothing more comes: values whose time is not over yet may vanish at any time. */
+  close(): void {
+    for (const expire of this.#lives) expire(Infinity)
+  }
+
+  read(actor: Actor, kind: Kind, key: string, then: Then): void {
+    switch (kind) {
+      case 'register':
+      case 'swap':
+      case 'cas':
+        return this.#readValue(actor, kind, 'register', key, then)
+      case 'ledger':
+        return this.#readValue(actor, kind, 'ledger', key, then)
+      case 'cell':
+        return this.#readValue(actor, kind, 'cell', key, then)
+      case 'field':
+        return this.#readFields(actor, key, then)
+      case 'counter':
+        return this.#sender.run(actor, kind, key, [['GET', key]], then, (span, [value]) => {
+          this.#sender.take({rule: 'counter', key, kind: 'read', value: isOk(span) ? Number(value ?? 0) : null}, span)
+        })
+      case 'pair':
+        return this.#ofPair(actor, kind, key, transaction(get(`{${key}}a`), get(`{${key}}b`)), then)
+      case 'transfer':
+        return this.#ofPair(actor, kind, key, [['MGET', `{${key}}a`, `{${key}}b`]], then)
+      case 'queue':
+        return this.#queues.read(actor, key, then)
+      case 'score':
+        return this.#scores.read(actor, key, then)
+      case 'stream':
+        return this.#streams.read(actor, key, then)
+    }
+  }
+
+  write(actor: Actor, kind: Kind, key: string, then: Then): void {
+    const name = this.#values.next()
+    switch (kind) {
+      case 'register':
+        return this.#set(actor, kind, key, name, then)
+      case 'ledger':
+        // Nobody writes it a second time, also if the first time came to nothing.
+        if (this.#written.has(key)) return this.read(actor, kind, key, then)
+        this.#written.add(key)
+        return this.#set(actor, kind, key, name, then)
+      case 'field': {
+        const field = this.#field()
+        const request = ['HSET', key, field, this.#values.stored(name)]
+        return this.#sender.run(actor, kind, key, [request], then, (span) => {
+          this.#sender.take({rule: 'register', key: `${key}.${field}`, kind: 'write', value: name}, span)
+        })
+      }
+      case 'cell':
+        return this.#writeCell(actor, key, name, then)
+      case 'counter':
+        return this.#sender.run(actor, kind, key, [['INCR', key]], then, (span, [result]) => {
+          const value = typeof result === 'number' ? result : null
+          this.#sender.take({rule: 'counter', key, kind: 'increment', value}, span)
+        })
+      case 'pair': {
+        const amount = String(1 + this.#random.below(AMOUNT_MAX))
+        return this.#ofPair(
+          actor,
+          kind,
+          key,
+          transaction(['DECRBY', `{${key}}a`, amount], ['INCRBY', `{${key}}b`, amount]),
+          then,
+        )
+      }
+      case 'transfer':
+        return this.#ofPair(actor, kind, key, [transfer(key, 1 + this.#random.below(AMOUNT_MAX))], then)
+      case 'swap':
+        return actor.client.sendTwice
+          ? this.#swapWatched(actor, key, name, then)
+          : this.#swapIfEqual(actor, kind, key, name, then)
+      case 'cas':
+        return this.#swapIfEqual(actor, kind, key, name, then)
+      case 'queue':
+        return this.#queues.work(actor, key, then)
+      case 'score':
+        return this.#scores.write(actor, key, name, then)
+      case 'stream':
+        return this.#streams.work(actor, key, then)
+    }
+  }
+
+  #set(actor: Actor, kind: 'register' | 'ledger', key: string, name: string, then: Then): void {
+    this.#sender.run(actor, kind, key, [['SET', key, this.#values.stored(name)]], then, (span) => {
+      this.#sender.take({rule: kind, key, kind: 'write', value: name}, span)
+    })
+  }
+
+  #readValue(actor: Actor, kind: Kind, rule: 'register' | 'ledger' | 'cell', key: string, then: Then): void {
+    this.#sender.run(actor, kind, key, [get(key)], then, (span, [value]) => {
+      this.#sender.take({rule, key, kind: 'read', value: this.#nameOf(value)}, span)
+    })
+  }
+
+  /** One field, or all of them: each is a read of a register. */
+  #readFields(actor: Actor, key: string, then: Then): void {
+    const field = this.#field()
+    const isWhole = this.#random.below(2) === 0
+    const request = isWhole ? ['HGETALL', key] : ['HGET', key, field]
+    const take = (name: string, value: string | null, span: Span): void =>
+      this.#sender.take({rule: 'register', key: `${key}.${name}`, kind: 'read', value}, span)
+    this.#sender.run(actor, 'field', key, [request], then, (span, [reply]) => {
+      if (!isWhole || !isOk(span)) return take(field, this.#nameOf(reply), span)
+      const pairs = (reply ?? []) as readonly string[]
+      for (const name of FIELDS) {
+        const at = pairs.indexOf(name)
+        take(name, at < 0 ? null : this.#nameOf(pairs[at + 1]), span)
+      }
+    })
+  }
+
+  #writeCell(actor: Actor, key: string, value: string, then: Then): void {
+    const choice = this.#random.below(3)
+    if (choice === 0) {
+      return this.#sender.run(actor, 'cell', key, [['DEL', key, ...this.#someBallast(key)]], then, (span) => {
+        this.#sender.take({rule: 'cell', key, kind: 'delete', value: null}, span)
+      })
+    }
+    const isMortal = choice === 1
+    const ttl = 1 + this.#random.below(TTL_MS_MAX)
+    const stored = this.#values.stored(value)
+    const request = isMortal ? ['SET', key, stored, 'PX', String(ttl)] : ['SET', key, stored]
+    const dueFrom = isMortal ? this.#recorder.mark(ttl - this.#shape.ttlSlackMs()) : () => 0
+    this.#sender.run(actor, 'cell', key, [request], then, (span) => {
+      this.#sender.take({rule: 'cell', key, kind: 'write', value}, span)
+      if (isMortal && !span.hasFailed) this.#expire(key, value, ttl, span, dueFrom)
+    })
+  }
+
+  /**
+   * The value vanishes when its time is over: some time after it was written, and no later than its time after the answer. Nobody knows when once the wall clock
+   * was set back: what a master has not seen to be over lives on.
+   */
+  #expire(key: string, value: string, ttl: number, span: Span, dueFrom: () => number): void {
+    const recorder = this.#recorder
+    recorder.hold(span.start)
+    const expire = (end: number): void => {
+      if (!this.#lives.delete(expire)) return
+      // A very short life may be over before the answer is here.
+      const start = Math.max(span.start, dueFrom())
+      recorder.take({rule: 'cell', key, kind: 'expire', value, start, end, hasFailed: false})
+      recorder.letGo(span.start)
+    }
+    this.#lives.add(expire)
+    if (span.end === Infinity) return expire(Infinity)
+    this.#clock.after(ttl + this.#shape.ttlSlackMs(), () => {
+      if (this.#clockWatch.look() < 0) this.#wasSetBack = true
+      expire(this.#wasSetBack ? Infinity : recorder.stamp())
+    })
+  }
+
+  /** A key that goes with the cell and never comes back: a copy that missed it stays different. */
+  #someBallast(key: string): string[] {
+    const {ballast} = this.#shape
+    return ballast > 0 ? [`{${key}}${this.#random.below(ballast)}`] : []
+  }
+
+  /** The last reply has both balances. */
+  #ofPair(actor: Actor, kind: Kind, key: string, requests: readonly Request[], then: Then): void {
+    this.#sender.run(actor, kind, key, requests, then, (span, replies) => {
+      const results = replies.at(-1)
+      const value = isOk(span) && Array.isArray(results) ? (results.map(Number) as [number, number]) : null
+      this.#sender.take({rule: 'pair', key, kind: 'read', value}, span)
+    })
+  }
+
+  /**
+   * WATCH and GET, then MULTI, SET, EXEC on the same connection. The value that was found must still be there when EXEC happens, so the swap begins with
+   * the second round; the first is a read of its own.
+   */
+  #swapWatched({id, client}: Actor, key: string, name: string, then: Then): void {
+    const reading = this.#recorder.begin(id)
+    let swapping: Begun | null = null
+    let expected: string | null = null
+    const next = ([, found]: readonly Reply[]): readonly Request[] => {
+      expected = this.#nameOf(found)
+      this.#sender.finish({kind: 'swap', key, isRead: true}, reading, 'ok', undefined, (span) => {
+        this.#sender.take({rule: 'register', key, kind: 'read', value: expected}, span)
+      })
+      swapping = this.#recorder.begin(id)
+      return [['MULTI'], ['SET', key, this.#values.stored(name)], ['EXEC']]
+    }
+    const finish: Finish = (outcome, replies, node) => {
+      if (!swapping) {
+        this.#sender.finish({kind: 'swap', key, isRead: true}, reading, outcome, node, (span) => {
+          this.#sender.take({rule: 'register', key, kind: 'read', value: null}, span)
+        })
+        return then(false)
+      }
+      // EXEC says nil: somebody else was quicker, and nothing was done.
+      this.#swapped({kind: 'swap', key, name, expected}, swapping, outcome, replies.at(-1), node)
+      then(outcome === 'ok')
+    }
+    client.sendTwice!(key, [['WATCH', key], get(key)], next, finish)
+  }
+
+  /** The same in two requests that need no connection: by a script, or by IFEQ, which only our server has. */
+  #swapIfEqual(actor: Actor, kind: Kind, key: string, name: string, then: Then): void {
+    const {id, client} = actor
+    let expected: string | null = null
+    this.#sender.run(
+      actor,
+      kind,
+      key,
+      [get(key)],
+      (isRead) => {
+        if (!isRead) return then(false)
+        const swapping = this.#recorder.begin(id)
+        const [old, fresh] = [expected === null ? null : this.#values.stored(expected), this.#values.stored(name)]
+        const condition = old === null ? ['NX'] : ['IFEQ', old]
+        client.send(
+          key,
+          [kind === 'cas' ? compareAndSet(key, old, fresh) : ['SET', key, fresh, ...condition]],
+          (outcome, replies, node) => {
+            this.#swapped({kind, key, name, expected}, swapping, outcome, replies[0], node)
+            then(outcome === 'ok')
+          },
+        )
+      },
+      (span, [found]) => {
+        expected = this.#nameOf(found)
+        this.#sender.take({rule: 'register', key, kind: 'read', value: expected}, span)
+      },
+    )
+  }
+
+  /** `reply`: nil says that something else was there, and nothing was done. */
+  #swapped(
+    {kind, key, name, expected}: WorkKey & {readonly name: string; readonly expected: string | null},
+    begun: Begun,
+    outcome: Outcome,
+    reply: Reply | undefined,
+    node: string | undefined,
+  ): void {
+    const isRefused = outcome === 'ok' && reply === null
+    const take = (span: Span): void =>
+      this.#sender.take({rule: 'register', key, kind: 'swap', value: name, expected}, span)
+    this.#sender.finish({kind, key, isRead: false}, begun, isRefused ? 'failed' : outcome, node, take, outcome)
+  }
+
+  #field(): string {
+    return FIELDS[this.#random.below(FIELDS.length)]!
+  }
+
+  #nameOf(reply: Reply | undefined): string | null {
+    return typeof reply === 'string' ? this.#values.nameOf(reply) : null
+  }
+}
+
+function transaction(...commands: Request[]): Request[] {
+  return [['MULTI'], ...commands, ['EXEC']]
+}
+
+function get(key: string): Request {
+  return ['GET', key]
+}

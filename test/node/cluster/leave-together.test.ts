@@ -1,0 +1,137 @@
+/**
+ * The end of the last nodes of a cluster: each of them ends, whoever is stopped with it or lives on.
+ *
+ * @module-tag slow
+ */
+import {existsSync} from 'node:fs'
+import {join} from 'node:path'
+import {setTimeout as sleep} from 'node:timers/promises'
+import {expect, onTestFinished, test} from 'vitest'
+import {Network} from '../../../src/verify/chaos/drivers/proxy.ts'
+import {freePort} from '../../support/ports.ts'
+import {waitFor} from '../../support/wait.ts'
+import {makeFolder} from '../folder.ts'
+import {connectTo, HOST, isAtRest, liveNode, nodeChild, type NodeChild} from '../live-node.ts'
+import type {NodeAddress, RunningNode} from '../../../src/node/options.ts'
+
+/** One way. What the last one agrees on alone is decided long before the other hears of it. */
+const DELAY_MS = 40
+
+/** Two nodes with a copy of everything each, and a slow network between them. */
+async function slowPair(): Promise<readonly RunningNode[]> {
+  const network = new Network()
+  onTestFinished(() => network.close())
+  const ports = [await freePort(), await freePort()]
+  const via = new Map<string, NodeAddress>()
+  for (const [i, port] of ports.entries()) {
+    const dialled = await network.open(`n${1 - i}`, `n${i}`, {host: HOST, port})
+    via.set(`${HOST}:${port}`, {host: HOST, port: dialled})
+  }
+  const first = await liveNode({peerPort: ports[0]!, peerVia: via})
+  const second = await liveNode({peerPort: ports[1]!, peerVia: via, join: [first.address]})
+  const client = await connectTo(first)
+  await waitFor('both have everything', async () => isAtRest(String(await client.call('CLUSTER', 'STATE'))))
+  network.lay({kind: 'slow', delayMs: DELAY_MS}, [
+    ['n0', 'n1'],
+    ['n1', 'n0'],
+  ])
+  return [first, second]
+}
+
+test('two nodes that are stopped in the same moment both end', async () => {
+  const nodes = await slowPair()
+  const exits = await Promise.all(nodes.map((node) => node.stop('together')))
+  expect(exits.map(({exitCode}) => exitCode)).toEqual([0, 0])
+}, 120_000)
+
+test.each([
+  ['comes back to its cluster with what it saved', false],
+  ['does so also if it is told to join that voter', true],
+])(
+  'the last node with data ends though a voter lives on, and %s',
+  async (_, isTold) => {
+    const folder = makeFolder()
+    const options = {dataDir: join(folder, 'data'), saveFile: join(folder, 'kv.save')}
+    const node = await liveNode(options)
+    const voter = await liveNode({join: [node.address], isVoterOnly: true})
+    expect(await (await connectTo(node)).call('SET', 'k', 'v')).toBe('+OK\r\n')
+    expect(await node.stop('test')).toMatchObject({exitCode: 0})
+    const again = await liveNode({...options, ...(isTold && {join: [voter.address]})})
+    const client = await connectTo(again)
+    expect(await client.call('GET', 'k')).toBe('$1\r\nv\r\n')
+    expect(String(await client.call('CLUSTER', 'NODES'))).toContain(voter.nodeId)
+  },
+  60_000,
+)
+
+test('the last node with data may come back before the voters: when they are there its savefile is what it serves', async () => {
+  const folder = makeFolder()
+  const [port, ...others] = [await freePort(), await freePort(), await freePort()] as const
+  const options = {port, dataDir: join(folder, 'data'), saveFile: join(folder, 'kv.save'), fsync: 'no'} as const
+  const voting = {join: [{host: HOST, port}], isVoterOnly: true}
+  const startVoters = (): Promise<NodeChild[]> =>
+    Promise.all(others.map((own) => nodeChild({...voting, port: own, dataDir: join(folder, `${own}`)})))
+  const node = await liveNode(options)
+  const voters = await startVoters()
+  const client = await connectTo(node)
+  const votes = async (): Promise<boolean> =>
+    (await client.call('CLUSTER', 'STATE')).split('"isVoter":true').length === voters.length + 2
+  await waitFor('all three vote', votes, {timeoutMs: 30_000})
+  expect(await client.call('SET', 'k', 'v')).toBe('+OK\r\n')
+  expect(await node.stop('test')).toMatchObject({exitCode: 0})
+  for (const {process} of voters) process.kill('SIGKILL')
+  await Promise.all(voters.map(({exited}) => exited))
+
+  // Stopped again meanwhile it leaves the savefile as it is.
+  expect(await (await liveNode(options)).stop('test')).toMatchObject({exitCode: 0})
+  const again = await liveNode(options)
+  const reader = await connectTo(again)
+  expect(await reader.call('GET', 'k')).toMatch(/^-CLUSTERDOWN/)
+  expect(await reader.call('SAVE')).toMatch(/^-ERR /)
+  expect(existsSync(options.saveFile)).toBe(true)
+  await startVoters()
+  await waitFor('it serves', async () => (await reader.call('GET', 'k')) === '$1\r\nv\r\n', {timeoutMs: 30_000})
+  await waitFor('the savefile is used', () => !existsSync(options.saveFile))
+}, 120_000)
+
+test('what a cluster has lost does not come back as it was at some SAVE', async () => {
+  const folder = makeFolder()
+  // The founder: it is never told to join anybody.
+  const place = {dataDir: join(folder, 'data'), saveFile: join(folder, 'kv.save')}
+  const options = {port: await freePort(), ...place, fsync: 'no'} as const
+  const second = {port: await freePort(), dataDir: join(folder, 'second'), join: [{host: HOST, port: options.port}]}
+  const nodes = [await nodeChild(options), await nodeChild(second)]
+  const client = await connectTo(options.port)
+  await waitFor('both have everything', async () => isAtRest(await client.call('CLUSTER', 'STATE')), {
+    timeoutMs: 30_000,
+  })
+  expect(await client.call('SAVE')).toBe('+OK\r\n')
+  for (const {process} of nodes) process.kill('SIGKILL')
+  await Promise.all(nodes.map(({exited}) => exited))
+  await Promise.all([nodeChild(options), nodeChild(second)])
+  const after = await connectTo(options.port)
+  await waitFor('all is lost', async () => (await after.call('CLUSTER', 'STATE')).includes('"lost":"0-16383"'))
+  // Who has something to bring back does so within some ms.
+  await sleep(1_000)
+  expect(await after.call('GET', 'k')).toMatch(/^-CLUSTERDOWN/)
+}, 120_000)
+
+test('a node that finds nobody, and is stopped, begins no cluster of its own when it is started again', async () => {
+  const folder = makeFolder()
+  const founder = await nodeChild({dataDir: join(folder, 'founder')})
+  const options = {
+    ...{port: await freePort(), dataDir: join(folder, 'data'), saveFile: join(folder, 'kv.save')},
+    join: [{host: HOST, port: founder.port}],
+  }
+  const others = [founder, await nodeChild({join: options.join}), await nodeChild(options)]
+  const client = await connectTo(founder.port)
+  await waitFor('all have everything', async () => isAtRest(await client.call('CLUSTER', 'STATE')), {timeoutMs: 30_000})
+  for (const {process} of others) process.kill('SIGKILL')
+  await Promise.all(others.map(({exited}) => exited))
+  for (let life = 0; life < 2; life++) {
+    const node = await liveNode(options)
+    expect(await (await connectTo(node)).call('GET', 'k')).toMatch(/^-CLUSTERDOWN/)
+    expect(await node.stop('test')).toMatchObject({exitCode: 0})
+    expect(existsSync(options.saveFile)).toBe(false)
+  }
+}, 120_000)

@@ -1,0 +1,74 @@
+/**
+ * A cluster is stopped whole, node by node: the last one has everything in its savefile, and its cluster begins anew from there. The others come back to it,
+ * whoever is started first.
+ *
+ * @module-tag slow
+ */
+import {expect, test} from 'vitest'
+import {Catalog} from '../../../src/core/cluster/catalog/catalog.ts'
+import {keepWishes} from '../../../src/node/cluster/cluster-facts.ts'
+import {freePort} from '../../support/ports.ts'
+import {waitFor} from '../../support/wait.ts'
+import {makeFolder} from '../folder.ts'
+import {connectTo, fill, HOST, isAtRest, nodeChild, type NodeChild} from '../live-node.ts'
+import type {NodeOptions} from '../../../src/node/options.ts'
+
+const KEYS = 500
+
+/** Each node's flags at every start, by the ports of all; and who is started when: 2 is the one that stopped last. */
+test.each([
+  {what: 'told of nobody, the last one started last', isTold: false, order: [0, 1, 2]},
+  {what: 'all told of the first two, the last one started first', isTold: true, order: [2, 0, 1]},
+])('$what', {timeout: 240_000}, async ({isTold, order}) => {
+  const ports = [await freePort(), await freePort(), await freePort()]
+  const places = ports.map((port) => {
+    const dataDir = makeFolder()
+    return {port, dataDir, saveFile: `${dataDir}/kv.save`}
+  })
+  const first = await nodeChild({...places[0], replicas: 2})
+  await fill(await connectTo(first.port), KEYS)
+  const join = [{host: HOST, port: ports[0]!}]
+  const nodes = [first, await nodeChild({...places[1], join}), await nodeChild({...places[2], join})]
+  await untilWhole(ports[0]!)
+  for (const node of nodes) await stopped(node)
+  const told = isTold ? {join: ports.slice(0, 2).map((port) => ({host: HOST, port}))} : {}
+  await Promise.all(order.map((index) => startAgain({...places[index], ...told})))
+  await untilWhole(ports[0]!)
+  const sizes = await Promise.all(ports.map(async (port) => (await connectTo(port)).call('DBSIZE')))
+  expect(sizes.reduce((sum, size) => sum + Number(size.slice(1)), 0)).toBe(KEYS)
+})
+
+test('a stop in good order does not fail because the number of copies cannot be kept', async () => {
+  const wishes = {replicas: 2, wantsPassword: true, catalog: new Catalog()}
+  await expect(keepWishes(() => Promise.reject(new Error('the disk is full')), wishes)).resolves.toBeUndefined()
+})
+
+/** As a supervisor does it: who finds nobody is started again. */
+async function startAgain(options: Partial<NodeOptions>): Promise<NodeChild> {
+  for (let tries = 0; ; tries++) {
+    try {
+      return await nodeChild(options)
+    } catch (error) {
+      if (tries === 20) throw error
+    }
+  }
+}
+
+async function stopped(node: NodeChild): Promise<void> {
+  node.process.kill('SIGTERM')
+  expect(await node.exited).toBe(0)
+}
+
+async function untilWhole(port: number): Promise<void> {
+  const client = await connectTo(port)
+  await waitFor(
+    'three members with all copies',
+    async () => {
+      const state = await client.call('CLUSTER', 'STATE')
+      // As many copies as the first cluster had, though nobody was told again.
+      const isWhole = isAtRest(state) && state.includes('"lost":""') && state.includes('"wantedCopies":3')
+      return isWhole && state.split('"isDown":false').length === 4
+    },
+    {timeoutMs: 60_000},
+  )
+}

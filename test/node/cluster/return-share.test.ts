@@ -1,0 +1,57 @@
+/** A node that was away gets over the network what has changed, not all that it holds. */
+import {expect, test} from 'vitest'
+import {waitFor} from '../../support/wait.ts'
+import {makeFolder} from '../folder.ts'
+import {connectTo, fill, HOST, isAtRest, nodeChild, pipeline} from '../live-node.ts'
+import type {RawConnection} from '../../support/raw-connection.ts'
+
+const KEYS = 20_000
+const VALUE_BYTES = 1_000
+
+async function received(client: RawConnection): Promise<number> {
+  return Number(/kv_peer_received_bytes:(\d+)/.exec(await client.call('INFO', 'replication'))![1])
+}
+
+test('a node of three comes back from its disk for a small part of its data', {timeout: 200_000}, async () => {
+  const first = await nodeChild({dataDir: makeFolder()})
+  const client = await connectTo(first.port)
+  await fill(client, KEYS, 'key:', VALUE_BYTES)
+  const join = [{host: HOST, port: first.port}]
+  const second = await nodeChild({dataDir: makeFolder(), join})
+  const dataDir = makeFolder()
+  const third = await nodeChild({dataDir, join})
+  const atRest = async (isWanted: (state: string) => boolean): Promise<void> => {
+    const look = async (): Promise<boolean> => {
+      const state = await client.call('CLUSTER', 'STATE')
+      return isAtRest(state) && isWanted(state)
+    }
+    await waitFor('all copies are where they shall be', look, {timeoutMs: 60_000})
+  }
+  const areUp = (count: number) => (state: string) => state.split('"isDown":false').length === count + 1
+  await atRest(areUp(3))
+  const whole = await received(await connectTo(third.port))
+  third.process.kill('SIGKILL')
+  await third.exited
+  await atRest(areUp(2))
+  const others = [client, await connectTo(second.port)]
+  const changes = Array.from({length: KEYS / 100}, (_, i) => ['SET', `key:${i * 100}`, 'changed'])
+  const answers = await Promise.all(others.map((other) => pipeline(other, changes)))
+  expect(changes.filter((_, i) => answers.every((replies) => replies[i] !== '+OK\r\n'))).toEqual([])
+  const back = await connectTo((await nodeChild({dataDir, join})).port)
+  await atRest(areUp(3))
+  const again = await received(back)
+  expect(whole).toBeGreaterThan((KEYS * VALUE_BYTES) / 2)
+  expect(again / whole).toBeLessThan(0.1)
+  // What it was given is what the others have: all keys are there, once.
+  const sizes = await Promise.all([...others, back].map((node) => node.call('DBSIZE')))
+  expect(sizes.reduce((sum, size) => sum + Number(size.slice(1)), 0)).toBe(KEYS)
+  const values = await Promise.all(
+    [...others, back].map((node) =>
+      pipeline(
+        node,
+        changes.map(([, key]) => ['GET', key!]),
+      ),
+    ),
+  )
+  expect(changes.filter((_, i) => values.every((replies) => replies[i] !== '$7\r\nchanged\r\n'))).toEqual([])
+})

@@ -1,0 +1,173 @@
+/**
+ * No start, stop or SAVE destroys the only copy of anything: what the new savefile lacks stays, under a name of its own, and somebody is told.
+ *
+ * @module-tag slow
+ */
+import {copyFileSync, readdirSync, readFileSync} from 'node:fs'
+import {join} from 'node:path'
+import {describe, expect, test} from 'vitest'
+import {SAVEFILES_KEPT_MAX} from '../../../src/constants.ts'
+import {SILENT_LOG, type NodeLog} from '../../../src/node/log.ts'
+import {OlderSavefiles, SavedBuckets} from '../../../src/node/savefile/older-savefiles.ts'
+import {makeRecord} from '../../record/make.ts'
+import {waitFor} from '../../support/wait.ts'
+import {makeFolder} from '../folder.ts'
+import {connectTo, fill, HOST, liveNode, nodeChild, type NodeChild} from '../live-node.ts'
+import {saveRecords} from '../../savefile/make.ts'
+
+const KEYS = 300
+
+interface Place {
+  readonly dataDir: string
+  readonly saveFile: string
+  /** Else the node has a log, and needs no savefile. */
+  readonly fsync: 'no'
+}
+
+function makePlace(): Place {
+  const dataDir = makeFolder()
+  return {dataDir, saveFile: join(dataDir, 'kv.save'), fsync: 'no'}
+}
+
+function savefiles({dataDir}: Place): string[] {
+  return readdirSync(dataDir).filter((name) => name.startsWith('kv.save'))
+}
+
+function keptOf(place: Place): string[] {
+  return savefiles(place).filter((name) => name.includes('.kept-'))
+}
+
+async function ended(node: NodeChild, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
+  node.process.kill(signal)
+  await node.exited
+}
+
+function warnings(): {readonly log: NodeLog; readonly said: {fields: object; message: string}[]} {
+  const said: {fields: object; message: string}[] = []
+  return {log: {...SILENT_LOG, warn: (fields, message) => void said.push({fields, message})}, said}
+}
+
+/** A node that was killed with all its keys, which are in a file only: by a stop before that, or by SAVE. */
+async function crashed(place: Place, by: 'stop' | 'SAVE'): Promise<void> {
+  const first = await nodeChild(place)
+  await fill(await connectTo(first.port), KEYS)
+  if (by === 'SAVE') expect(await (await connectTo(first.port)).call('SAVE')).toBe('+OK\r\n')
+  await ended(first, by === 'SAVE' ? 'SIGKILL' : 'SIGTERM')
+  const second = await nodeChild(place)
+  expect(second.keys).toBe(KEYS)
+  await ended(second, 'SIGKILL')
+}
+
+describe('after a crash', () => {
+  test.each(['stop', 'SAVE'] as const)(
+    'an orderly restart keeps what %s had saved, and it comes back',
+    {timeout: 90_000},
+    async (by) => {
+      const place = makePlace()
+      await crashed(place, by)
+      await ended(await nodeChild(place), 'SIGTERM')
+      const {log, said} = warnings()
+      const node = await liveNode(place, log)
+      const kept = keptOf(place)
+      expect(kept).toHaveLength(1)
+      const load = join(place.dataDir, kept[0]!)
+      await ended(await nodeChild({join: [node.address], load, acceptsLoss: true}), 'SIGTERM')
+      const client = await connectTo(node)
+      await waitFor('all keys are back', async () => (await client.call('DBSIZE')) === `:${KEYS}\r\n`)
+      // The stop said so in its own log; whoever looks at the lost buckets now reads it, too.
+      expect(said.map(({fields}) => fields)).toContainEqual(expect.objectContaining({kept: load}))
+    },
+  )
+
+  test('who stops the node is told what to type', {timeout: 60_000}, async () => {
+    const place = makePlace()
+    await crashed(place, 'stop')
+    const {log, said} = warnings()
+    const node = await liveNode(place, log)
+    await node.stop('in good order')
+    const load = join(place.dataDir, keptOf(place)[0]!)
+    const line = said.find(({fields}) => 'kept' in fields)!
+    expect(line.fields).toMatchObject({kept: load, buckets: expect.any(Number) as number})
+    expect(line.message).toContain(`--join ${HOST}:${node.address.port} --load ${load} --accept-loss`)
+    expect(line.message).toContain(`kv log replay ${load} --to ${HOST}:${node.address.port}`)
+  })
+
+  test('keys that are written anew do not replace those that were given up', {timeout: 60_000}, async () => {
+    const place = makePlace()
+    await crashed(place, 'stop')
+    const node = await nodeChild({...place, acceptsLoss: true})
+    await fill(await connectTo(node.port), KEYS, 'key:', 50)
+    await ended(node, 'SIGTERM')
+    const again = await nodeChild(place)
+    expect(again.keys).toBe(KEYS)
+    const [kept] = keptOf(place)
+    expect(readFileSync(join(place.dataDir, kept!)).includes('v'.repeat(100))).toBe(true)
+    // From now on one follows the other.
+    await ended(again, 'SIGTERM')
+    await ended(await nodeChild(place), 'SIGTERM')
+    expect(keptOf(place)).toEqual([kept])
+  })
+})
+
+test('starts, stops and saves in good order leave nothing more than before', {timeout: 60_000}, async () => {
+  const place = makePlace()
+  for (let life = 0; life < 3; life++) {
+    const node = await nodeChild(place)
+    const client = await connectTo(node.port)
+    await fill(client, KEYS, `life${life}:`)
+    for (let save = 0; save < 2; save++) {
+      await client.call('DEL', `life${life}:${save}`)
+      expect(await client.call('SAVE')).toBe('+OK\r\n')
+    }
+    if (life === 1) await client.call('FLUSHALL')
+    await ended(node, 'SIGTERM')
+    expect(savefiles(place)).toEqual(life === 0 ? ['kv.save'] : ['kv.save', 'kv.save.used'])
+  }
+})
+
+test('a backup that is put in place does not cost the newer data of the last life', {timeout: 60_000}, async () => {
+  const place = makePlace()
+  const backup = join(makeFolder(), 'backup')
+  const first = await nodeChild(place)
+  await fill(await connectTo(first.port), KEYS)
+  await ended(first, 'SIGTERM')
+  copyFileSync(place.saveFile, backup)
+  const second = await nodeChild(place)
+  await (await connectTo(second.port)).call('SET', 'newest', 'only here')
+  await ended(second, 'SIGTERM')
+  await ended(await nodeChild(place), 'SIGKILL')
+  copyFileSync(backup, place.saveFile)
+  expect((await nodeChild(place)).keys).toBe(KEYS)
+  expect(readFileSync(join(place.dataDir, keptOf(place)[0]!)).includes('only here')).toBe(true)
+})
+
+describe('older savefiles that are kept', () => {
+  const nothing = new SavedBuckets()
+
+  test('a file that is damaged or of somebody else is one of them', async () => {
+    const place = makePlace()
+    copyFileSync(new URL(import.meta.url), place.saveFile)
+    const {log, said} = warnings()
+    await new OlderSavefiles(log, () => 'host:1').beforeSave(place.saveFile, nothing)
+    expect(keptOf(place)).toHaveLength(1)
+    expect(said[0]!.message).toMatch(/damaged or none of kv/)
+  })
+
+  test('are not more than so many, unless each has the only keys of a bucket', async () => {
+    const place = makePlace()
+    const {log, said} = warnings()
+    const older = new OlderSavefiles(log, () => 'host:1')
+    const save = async (bucket: number, seq: number): Promise<void> => {
+      await saveRecords(place.saveFile, [makeRecord({bucket, seq, key: `k${bucket}`, value: `v${seq}`})])
+      await older.beforeSave(place.saveFile, nothing)
+    }
+    for (let bucket = 0; bucket <= SAVEFILES_KEPT_MAX; bucket++) await save(bucket, 1)
+    expect(keptOf(place)).toHaveLength(SAVEFILES_KEPT_MAX + 1)
+    expect(said.at(-1)!.message).toMatch(/look through them/)
+    const [first] = keptOf(place)
+    await save(0, 2)
+    expect(keptOf(place)).toHaveLength(SAVEFILES_KEPT_MAX + 1)
+    expect(keptOf(place)).not.toContain(first)
+    expect(said.at(-1)).toMatchObject({fields: {removed: join(place.dataDir, first!)}})
+  })
+})

@@ -1,0 +1,40 @@
+/** A node that other machines reach says at its start what keeps nobody out. */
+import {expect, test} from 'vitest'
+import {isBeyond, noteServing} from '../../../src/node/security/exposure.ts'
+import {SILENT_LOG} from '../../../src/node/log.ts'
+import {Stage} from '../../core/server-support.ts'
+import type {NodeOptions, TlsSettings} from '../../../src/node/options.ts'
+
+function warnings(options: Partial<NodeOptions>, level = 'warn'): string[] {
+  const said: string[] = []
+  const log = {...SILENT_LOG, [level]: (_: object, message: string) => void said.push(message)}
+  noteServing(log, options as NodeOptions, new Stage(options.password).engine.users, {
+    nodeId: 'ab',
+    port: 7379,
+    keys: 0,
+  })
+  return said
+}
+
+test('what is missing is named with its flag, and only where others can come', () => {
+  expect(warnings({host: '127.0.0.1'})).toEqual([])
+  expect(warnings({host: '0.0.0.0', password: 'pw', tls: {isOnly: true} as TlsSettings})).toEqual([])
+  expect(warnings({host: '0.0.0.0'})).toEqual([
+    expect.stringMatching(/^plain text is taken: .*--tls-cert, and then with --tls-only$/),
+    expect.stringMatching(/^no password: .*--password-file FILE$/),
+    expect.stringMatching(/^no secret: .*--secret-file FILE$/),
+  ])
+  expect(warnings({host: '10.0.0.1', password: 'pw'})).toHaveLength(2)
+})
+
+test('a node that holds data without a data dir says that it keeps nothing', () => {
+  const host = '127.0.0.1'
+  expect(warnings({host}, 'info')).toEqual(['serving', expect.stringMatching(/keeps nothing on disk.*--data-dir/)])
+  expect(warnings({host, dataDir: 'data'}, 'info')).toEqual(['serving'])
+  expect(warnings({host, isVoterOnly: true}, 'info')).toEqual(['serving'])
+})
+
+test('who is on the same machine is nobody else', () => {
+  expect(['127.0.0.1', '127.1.2.3', '::1', 'localhost', '::ffff:127.0.0.1'].filter(isBeyond)).toEqual([])
+  expect(['0.0.0.0', '::', '10.0.0.1', 'kv-0.kv'].every(isBeyond)).toBe(true)
+})

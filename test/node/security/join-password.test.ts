@@ -1,0 +1,34 @@
+/** Nodes of a cluster whose clients need a password find each other with it. */
+import {expect, test} from 'vitest'
+import {connectTo, HOST, liveNode, refusalOf} from '../live-node.ts'
+
+const password = 'open sesame'
+
+test('a node joins with the password of the cluster', async () => {
+  const first = await liveNode({password})
+  const second = await liveNode({password, join: [{host: HOST, port: first.address.port}]})
+  const client = await connectTo(second)
+  await client.call('AUTH', password)
+  const {members} = JSON.parse((await client.call('CLUSTER', 'PEERS')).split('\r\n')[1]!) as {members: unknown[]}
+  expect(members).toHaveLength(2)
+})
+
+test('without it, or with another, it is told what is missing', async () => {
+  const first = await liveNode({password})
+  const join = [{host: HOST, port: first.address.port}]
+  for (const wrong of [{}, {password: 'another'}]) {
+    const {code, message, hint} = await refusalOf({...wrong, join})
+    expect({code, hint}).toEqual({
+      code: 'E_JOIN',
+      hint: expect.stringContaining('--password-file'),
+    })
+    expect(message).toMatch(/password/)
+  }
+})
+
+test('CLUSTER MEET uses it as well', async () => {
+  const [first, second] = [await liveNode({password}), await liveNode({password})]
+  const client = await connectTo(second)
+  await client.call('AUTH', password)
+  expect(await client.call('CLUSTER', 'MEET', HOST, String(first.address.port))).toBe('+OK\r\n')
+})

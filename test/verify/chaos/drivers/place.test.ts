@@ -1,0 +1,43 @@
+/** A process that hangs at its start or at its end does not hold the tester up. */
+import {expect, onTestFinished, test} from 'vitest'
+import {ProcessPlace, type StartProblem} from '../../../../src/verify/chaos/drivers/place.ts'
+import {Processes, type Running} from '../../../../src/verify/chaos/drivers/processes.ts'
+import {nodeBinary} from '../../../support/kv.ts'
+import {tempDir} from '../../../support/temp.ts'
+
+/** Says "up", if it does, and cannot be stopped by SIGTERM. */
+class StubbornPlace extends ProcessPlace {
+  says = 'up'
+
+  protected override launch(): Running {
+    const source = `process.on('SIGTERM', () => {}); setInterval(() => {}, 1000); console.log('${this.says}')`
+    return this.processes.start({name: this.name, command: nodeBinary(), args: ['-e', source]})
+  }
+
+  protected override async ready(running: Running): Promise<StartProblem | null> {
+    const isUp = await running.line((line) => line === 'up' || undefined)
+    return isUp ? null : this.endedEarly(running)
+  }
+}
+
+async function placeWith(patienceMs: number): Promise<StubbornPlace> {
+  const folder = tempDir('place').path
+  const processes = new Processes(folder)
+  onTestFinished(() => processes.end())
+  await processes.begin()
+  const own = {name: 'n1', role: 'data', isSpare: false, port: 1, folder, patienceMs} as const
+  return new StubbornPlace({...own, now: () => performance.now(), crashed: () => undefined}, processes)
+}
+
+test('a process that never gets ready is ended, and its start fails', async () => {
+  const place = await placeWith(500)
+  place.says = 'nothing'
+  await expect(place.start(() => [])).rejects.toThrow(/^n1: was not ready after 0\.5 s; see .*n1\.log$/)
+  expect(place).toMatchObject({state: 'down', pid: null})
+})
+
+test('a process that never stops is told of', async () => {
+  const place = await placeWith(5_000)
+  await place.start(() => [])
+  await expect(place.stop()).rejects.toThrow(/^n1: had not stopped after 5 s; see .*n1\.log$/)
+})

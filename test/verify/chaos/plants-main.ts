@@ -1,0 +1,76 @@
+/**
+ * `npm run chaos:plants -- --only a,b --seed S`: every planted bug that processes on one machine can show, hunted by `kv chaos` with real processes for two minutes at most. A row
+ * for each; exit code 1 if one was not found. Results: src/docs/chaos.md.
+ */
+import {mkdtempSync, readFileSync, rmSync} from 'node:fs'
+import {tmpdir} from 'node:os'
+import {join} from 'node:path'
+import {parseArgs} from 'node:util'
+import {startChild} from '../../support/child.ts'
+import {REPO_ROOT} from '../../support/kv.ts'
+import type {RunRecord} from '../../../src/verify/chaos/run-record.ts'
+
+/** The faults that bring it out, and flags that differ from `BASE`. */
+const HUNTS: Readonly<Record<string, readonly [faults: string, ...flags: string[]]>> = {
+  'ack-before-replica': ['partition,one-way,late,kill'],
+  'ack-majority': ['partition,kill', '--replicas', '2', '--nodes', '5', '--every', '1s'],
+  'dirty-read': ['partition,one-way,late,kill'],
+  'read-without-lease': ['partition,one-way,isolate-leader,pause'],
+  'sleep-unnoticed': ['sleep'],
+  'lease-before-read': ['pause', '--rate', '6k', '--clients', '200'],
+  'skip-epoch-check': ['pause,partition,one-way,kill'],
+  'forget-epoch': ['pause,partition,one-way,kill'],
+  'keep-seat': ['bounce,isolate-leader,one-way', '--every', '1s'],
+  'skip-agreement': ['slow,kill', '--replicas', '2', '--nodes', '5', '--every', '1s'],
+  'drop-tail': ['kill,bounce,move'],
+  'early-shrink': ['slow,late,pause,kill', '--replicas', '2', '--every', '1s'],
+  'early-join': ['kill,move,join,leave,wipe'],
+  'copy-ignores-delete': ['move,join,leave,kill'],
+  'drop-record': ['kill,move'],
+  'split-transaction': ['kill,bounce,one-way'],
+  'relative-ttl': ['late,move,kill'],
+  'serve-after-handoff': ['move,join', '--keys', '200', '--work', 'register,counter'],
+  'give-twice': ['kill', '--work', 'queue', '--seconds', '30'],
+  'serve-gone': ['kill', '--work', 'queue', '--seconds', '30'],
+  'pop-unrecorded': ['kill,move', '--work', 'queue'],
+  'entry-unrecorded': ['kill,move', '--work', 'stream'],
+  'group-unrecorded': ['kill,move', '--work', 'stream'],
+  'pending-unrecorded': ['kill,move', '--work', 'stream'],
+  'xack-unrecorded': ['kill,move', '--work', 'stream'],
+  'sync-after-ack': ['power', '--fsync', 'always', '--every', '1s'],
+  'log-skip-record': ['log-kill,kill', '--log-node', '--seconds', '30'],
+  'log-ack-before-fsync': ['log-kill,kill', '--log-node', '--seconds', '60'],
+}
+const BASE: Readonly<Record<string, string>> = {
+  '--seconds': '120',
+  '--nodes': '4',
+  '--every': '2s',
+  '--clients': '100',
+  '--rate': '2k',
+}
+
+const {values} = parseArgs({options: {only: {type: 'string'}, seed: {type: 'string', default: '7'}}})
+const names = values.only?.split(',') ?? Object.keys(HUNTS)
+const folder = mkdtempSync(join(tmpdir(), 'kv-plants-'))
+
+for (const name of names) {
+  const [faults, ...own] = HUNTS[name]!
+  const report = join(folder, name)
+  const base = Object.entries(BASE).filter(([flag]) => !own.includes(flag))
+  const flags = [...base.flat(), ...own, '--seed', values.seed, '--plant', name, '--faults', faults, '--report', report]
+  const run = startChild(join(REPO_ROOT, 'bin/kv'), ['chaos', ...flags])
+  const code = await run.exited
+  if (code === 2) throw new Error(run.stderr())
+  const {verdict, durationMs, findings, reasons, faults: hit} = readRecord(report)
+  const first = findings[0] ? `${findings[0].rule}: ${findings[0].reason}` : (reasons[0] ?? '-')
+  const took = `${(durationMs / 1000).toFixed(0)} s`
+  console.log(
+    `${name.padEnd(22)}${verdict.padEnd(11)}${took.padStart(6)} ${String(hit.length).padStart(4)} faults  ${first}`,
+  )
+  if (code !== 8) process.exitCode = 1
+}
+rmSync(folder, {recursive: true})
+
+function readRecord(report: string): RunRecord {
+  return JSON.parse(readFileSync(join(report, 'report.json'), 'utf8')) as RunRecord
+}

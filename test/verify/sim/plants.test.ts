@@ -1,0 +1,172 @@
+/**
+ * Every planted bug is found by the simulator: a checker that never fails proves nothing. For each the kinds of faults that bring it out and the first seed that
+ * is known to find it; from there on a few more are tried, since any change of the code makes other histories of the seeds.
+ *
+ * @module-tag slow
+ */
+import {describe, expect, test} from 'vitest'
+import {PLANTS} from '../../../src/core/cluster/plants.ts'
+import {kill} from '../../../src/verify/sim/faults/outages.ts'
+import {isVoid, runSeed} from '../../../src/verify/sim/seed.ts'
+import {Simulation} from '../../../src/verify/sim/simulation.ts'
+import type {LogMode} from '../../../src/core/cluster/map/cluster-map.ts'
+import type {FsyncMode} from '../../../src/base/fsync-mode.ts'
+import {KINDS, type Kind} from '../../../src/verify/workload/kinds.ts'
+
+interface Hunt {
+  /** All kinds if not given. */
+  readonly faults?: readonly string[]
+  readonly replicas?: number
+  readonly seconds?: number
+  readonly start?: number
+  readonly nodes?: number
+  readonly kinds?: readonly Kind[]
+  readonly pace?: number
+  readonly clients?: number
+  readonly ballast?: number
+  readonly workBudget?: number
+  readonly comparesCopies?: boolean
+  readonly log?: LogMode
+  /** No disks if not given: what is on them may make good what memory has lost. */
+  readonly fsync?: FsyncMode
+  /** What must be found, if the faults lead to other findings, too. */
+  readonly finds?: RegExp
+}
+
+const SEEDS_MAX = 40
+/** A hunt is bounded by its seeds, and ends the same on a busy machine. */
+const HUNT_MS = 300_000
+/** The checker of streams has to find it, not the comparison of copies. */
+const BY_STREAMS: Hunt = {kinds: ['stream'], seconds: 10, comparesCopies: false}
+
+/** Total: a plant that is not here does not pass. */
+const HUNTS: Readonly<Record<string, Hunt>> = {
+  'ack-before-replica': {},
+  'ack-majority': {replicas: 2},
+  'dirty-read': {},
+  'read-without-lease': {start: 40},
+  'lease-before-read': {faults: ['stall'], start: 39, pace: 20, clients: 30},
+  'sleep-unnoticed': {faults: ['sleep']},
+  'skip-epoch-check': {},
+  'forget-epoch': {},
+  'keep-seat': {start: 25},
+  'drop-tail': {start: 2},
+  'early-shrink': {start: 2},
+  'early-join': {start: 6},
+  'copy-ignores-delete': {
+    faults: ['move', 'leave'],
+    kinds: ['cell'],
+    pace: 20,
+    ballast: 400,
+    workBudget: 10,
+    seconds: 10,
+  },
+  'drop-record': {start: 2},
+  'relative-ttl': {start: 2},
+  'serve-after-handoff': {faults: ['move', 'slow'], pace: 10, start: 20},
+  'lost-is-empty': {faults: ['lose']},
+  'skip-agreement': {faults: ['kill'], replicas: 2, finds: /R5/},
+  'log-skip-record': {start: 2, log: 'async', finds: /18/},
+  'log-ack-before-fsync': {log: 'sync', finds: /18/},
+  'sync-after-ack': {start: 2, fsync: 'always', faults: ['power', 'slow-disk'], seconds: 20},
+  'failed-sync-counts': {start: 3, fsync: 'always', faults: ['broken-disk', 'power'], seconds: 20},
+  'older-copy-serves': {start: 2, fsync: 'everysec', faults: ['power'], seconds: 20},
+  'give-twice': {start: 2, kinds: ['queue'], seconds: 15, finds: /taken twice/},
+  'serve-gone': {kinds: ['queue'], seconds: 15, finds: /nobody has taken it/},
+  'pop-unrecorded': {kinds: ['queue'], seconds: 15},
+  'entry-unrecorded': {...BY_STREAMS, finds: /is lost/},
+  'group-unrecorded': {...BY_STREAMS, finds: /delivered twice/},
+  'pending-unrecorded': {...BY_STREAMS, finds: /neither pending nor acknowledged/},
+  'xack-unrecorded': {...BY_STREAMS, finds: /pending again|acknowledged twice/},
+}
+
+/** Not found by a hunt that is short enough for here; why, or where it is found. */
+const NOT_HUNTED: Readonly<Record<string, string>> = {
+  'forget-vote': 'needs a split election and a crash within a few ms: found by test/core/consensus/raft-sim.test.ts',
+  'split-transaction': 'needs a master that dies between two packets: found by the aimed run below',
+  'outsider-serves': 'needs the others to be late: found by a scenario (disks.scenario.ts)',
+  'any-past': 'needs a master that comes back with what nobody acknowledged: found by a scenario (disks.scenario.ts)',
+  'renewal-drops': 'the next write makes it good, and so does the next image: found by a scenario (disks.scenario.ts)',
+}
+
+/** What a seed finds; the first line is enough. */
+function hunt(name: string, {start = 1, seconds = 30, finds = /./, ...options}: Hunt): string | null {
+  for (let seed = start; seed < start + SEEDS_MAX; seed++) {
+    const {violations} = runSeed(seed, {seconds, fsync: 'no', kinds: KINDS, plants: new Set([name]), ...options})
+    const found = violations.find((violation) => finds.test(violation) && !isVoid(violation))
+    if (found === undefined) continue
+    if (seed > start) console.log(`${expect.getState().currentTestName}: would be quicker with start: ${seed}`)
+    return `seed ${seed}: ${found}`
+  }
+  return null
+}
+
+/** Of those that are about every kind of key: queues alone must show them, too, from these seeds on. */
+const WITH_QUEUES = {'ack-before-replica': 1, 'dirty-read': 14, 'drop-tail': 1}
+/** The same for streams alone. */
+const WITH_STREAMS = ['ack-before-replica', 'dirty-read', 'give-twice'] as const
+
+test('every plant has a hunt', () => {
+  expect([...Object.keys(HUNTS), ...Object.keys(NOT_HUNTED)].sort()).toEqual(Object.keys(PLANTS).sort())
+})
+
+/** Transactions, and one fault: the second packet with their records is lost, and then its sender. */
+function loseSecondPacket(kind: Kind, plants: readonly string[]): readonly string[] {
+  const sim = new Simulation({
+    seed: 1,
+    nodes: 3,
+    replicas: 1,
+    seconds: 8,
+    kinds: [kind],
+    faults: [],
+    plants: new Set(plants),
+  })
+  const {network} = sim
+  const {faults, onSend} = network
+  let packets = 0
+  network.onSend = (from, to, packet) => {
+    onSend(from, to, packet)
+    if (!packet.includes(kind) || ++packets !== 2) return
+    network.faults = {...faults, loss: 1}
+    sim.schedule.after(0, () => {
+      kill(
+        sim,
+        sim.running().find(({id}) => id === from)!,
+        false,
+      )
+      network.faults = faults
+    })
+  }
+  return sim.run().violations.filter((violation) => !isVoid(violation))
+}
+
+test.each(['pair', 'transfer'] as const)('split-transaction is found by %s, and nothing without it', (kind) => {
+  expect(loseSecondPacket(kind, ['split-transaction']).join()).toMatch(/half of another/)
+  expect(loseSecondPacket(kind, [])).toEqual([])
+})
+
+describe('planted bugs are found', () => {
+  for (const [name, options] of Object.entries(HUNTS)) {
+    test(name, {timeout: HUNT_MS}, () => {
+      expect(hunt(name, options)).toMatch(/^seed \d+: at [\d.]+ ms: /)
+    })
+  }
+
+  for (const name of WITH_STREAMS) {
+    test(`${name}, by streams`, {timeout: HUNT_MS}, () => {
+      expect(hunt(name, {...BY_STREAMS, finds: /ms: stream:/})).toMatch(/^seed \d+: at [\d.]+ ms: /)
+    })
+  }
+
+  test('ack-before-replica, by scripts', {timeout: HUNT_MS}, () => {
+    expect(hunt('ack-before-replica', {kinds: ['cas'], seconds: 10, start: 4, finds: /cas:/})).toMatch(
+      /^seed \d+: at [\d.]+ ms: /,
+    )
+  })
+
+  for (const [name, start] of Object.entries(WITH_QUEUES)) {
+    test(`${name}, by queues`, {timeout: HUNT_MS}, () => {
+      expect(hunt(name, {kinds: ['queue'], seconds: 20, start, finds: /queue:/})).toMatch(/^seed \d+: at [\d.]+ ms: /)
+    })
+  }
+})

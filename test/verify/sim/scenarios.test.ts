@@ -1,0 +1,125 @@
+/**
+ * Every scenario holds: a node is lost exactly at a step, and the cluster heals with nothing lost, stale or served twice. To run one with its trace, give its
+ * name, or a part of it: `SCENARIO='vshard#576' npx vitest run test/verify/sim/scenarios.test.ts`.
+ *
+ * @module-tag slow
+ */
+import {describe, expect, test} from 'vitest'
+import {LOSSES} from '../../../src/verify/sim/faults/outages.ts'
+import {runScenario} from '../../../src/verify/sim/scenario.ts'
+import {IS_SOAK} from '../../support/soak.ts'
+import {disks} from './scenarios/disks.scenario.ts'
+import {failover} from './scenarios/failover.scenario.ts'
+import {handoff} from './scenarios/handoff.scenario.ts'
+import {heavy} from './scenarios/heavy.scenario.ts'
+import {join} from './scenarios/join.scenario.ts'
+import {knownBugs} from './scenarios/known-bugs.scenario.ts'
+import {leave} from './scenarios/leave.scenario.ts'
+import {orders} from './scenarios/orders.scenario.ts'
+import {ownFaults} from './scenarios/own-faults.scenario.ts'
+import {recover} from './scenarios/recover.scenario.ts'
+import {restart} from './scenarios/restart.scenario.ts'
+import {unsynced} from './scenarios/unsynced.scenario.ts'
+import {versions} from './scenarios/versions.scenario.ts'
+import type {Scenario} from '../../../src/verify/sim/scenario.ts'
+
+const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
+  handoff,
+  failover,
+  join,
+  leave,
+  restart,
+  'two versions': versions,
+  orders,
+  disks,
+  unsynced,
+  'heavy buckets': heavy,
+  'most disks are gone': recover,
+  'known bugs of others': knownBugs,
+  'faults of our own': ownFaults,
+}
+
+const wanted = process.env['SCENARIO']
+/** Families with fewer are not made by going through everything. */
+const FAMILY_LARGE = 30
+const all = Object.values(FAMILIES).flat()
+
+function run(scenario: Scenario): void {
+  const {violations, steps} = runScenario(scenario, wanted === undefined ? undefined : (line) => console.log(line))
+  expect(violations, `after: ${steps.join(', ')}`).toEqual([])
+  expect(steps.length).toBeGreaterThan(0)
+}
+
+/**
+ * Most families go through each step with each victim and each way to lose it, in this order. Half of these are enough for a change: each step meets every victim
+ * and every way. What stands for a bug is always run; a soak runs all.
+ */
+function chosen(scenarios: readonly Scenario[]): readonly Scenario[] {
+  if (wanted !== undefined) return scenarios.filter(({name}) => name.includes(wanted))
+  if (IS_SOAK || scenarios.length < FAMILY_LARGE) return scenarios
+  return scenarios.filter(({bug}, i) => bug !== undefined || (i + Math.floor(i / LOSSES.length)) % 2 === 0)
+}
+
+for (const [family, scenarios] of Object.entries(FAMILIES)) {
+  if (chosen(scenarios).length === 0) continue
+  describe(family, () => {
+    for (const scenario of chosen(scenarios)) {
+      const {name, bug} = scenario
+      test(bug === undefined ? name : `${name}: ${bug}`, () => run(scenario))
+    }
+  })
+}
+
+describe('the scenarios themselves', () => {
+  test('no two have the same name', () => {
+    const names = all.map(({name}) => name)
+    expect(new Set(names).size).toBe(names.length)
+  })
+
+  test('one whose step never comes has failed', () => {
+    const never: Scenario = {
+      name: 'never',
+      *script(stage) {
+        yield stage.until('the end of days', () => false, 500)
+      },
+    }
+    expect(runScenario(never).violations[0]).toContain('void: "the end of days" was not reached within 500 ms')
+  })
+
+  test('one whose demand is not met has failed', () => {
+    const demanding: Scenario = {
+      name: 'demanding',
+      *script(stage) {
+        yield stage.wait(1)
+      },
+      demand: () => 'more',
+    }
+    expect(runScenario(demanding).violations[0]).toContain('more')
+  })
+
+  test('two runs of one are the same to the last event', () => {
+    const lines: string[][] = [[], []]
+    const [one, other] = lines.map((list) => runScenario(knownBugs[0]!, (line) => list.push(line)))
+    expect(lines[0]).toEqual(lines[1])
+    expect(one).toEqual(other)
+  })
+
+  /** Bugs on purpose that steps bring out at once, where seeds need luck. */
+  // Which of them finds it changes with every change of timing; that one does must not.
+  test.each([
+    ['keep-seat', restart],
+    ['skip-epoch-check', knownBugs],
+    ['early-join', [...knownBugs, ...handoff]],
+    ['drop-tail', [...failover, ...restart, ...knownBugs]],
+    ['lost-is-empty', knownBugs],
+    ['outsider-serves', disks],
+    ['renewal-drops', disks],
+    ['any-past', disks],
+  ])('the planted bug %s is found by one of those that should', (plant, scenarios: readonly Scenario[]) => {
+    const finder = scenarios.find((scenario) => {
+      const options = {...scenario.options, plants: new Set([plant])}
+      return runScenario({...scenario, options}).violations.length > 0
+    })
+    expect(finder?.name).toBeDefined()
+  })
+})

@@ -1,0 +1,122 @@
+/** What copies and logs have in their memory, and no disk has, when the bucket gets another master. */
+import {keyBucket} from '../../../../src/base/crc16.ts'
+import {encodeCommand} from '../../../support/raw-connection.ts'
+import {AWAY_MS} from './words.ts'
+import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
+import type {Script, Stage} from '../../../../src/verify/sim/stage.ts'
+
+/** Longer than a failover. */
+const STUCK_MS = 6_000
+/** Less than another copy takes. */
+const SEEN_MS = 20
+const BACK_MS = 15_000
+/** With `everysec` all that came before is on the disk. */
+const SYNCED_MS = 1_500
+/** More than a change of masters takes, and less than a log may be late. */
+const LOG_LATE_MS = 200
+
+/** What node `i` answers, as soon as it does. */
+function ask(stage: Stage, i: number, words: readonly string[]): {reply: string | null} {
+  const asked: {reply: string | null} = {reply: null}
+  stage.node(i).request([encodeCommand(words)], (reply) => (asked.reply = reply?.toString() ?? null))
+  return asked
+}
+
+/** The disks of both copies hang in a sync; the master dies, a client reads at the other one, and then all lose their power. */
+function* seenAndGone(stage: Stage): Script {
+  const {bucket, source, copies} = stage.cast()
+  const heir = copies[0]!
+  const {key: tag} = stage.sim.workload.keys.find(({key}) => keyBucket(Buffer.from(key), 0, key.length) === bucket)!
+  const own = `{${tag}}own`
+  const disks = [source, heir].map((i) => stage.node(i).ownDisk!)
+  for (const disk of disks) disk.lateMs = STUCK_MS
+  yield stage.wait(SEEN_MS)
+  ask(stage, source, ['SET', own, 'new'])
+  yield stage.wait(SEEN_MS)
+  const first = stage.cutPower(source)
+  yield stage.until('its copy serves', () => stage.isServedBy(bucket, heir))
+  const seen = ask(stage, heir, ['GET', own])
+  yield stage.wait(SEEN_MS)
+  const others = stage.sim.running().map(({id}) => stage.cutPower(stage.sim.ids.indexOf(id)))
+  for (const disk of disks) disk.lateMs = 0
+  for (const restore of [first, ...others]) restore()
+  yield stage.wait(AWAY_MS)
+  yield stage.must('it is served again', () => stage.isServedWithout(bucket, []), BACK_MS)
+  const left = ask(stage, stage.nodeOf(stage.map.master[bucket]!), ['GET', own])
+  yield stage.until('it answers', () => left.reply !== null)
+  if (seen.reply !== null && seen.reply !== left.reply)
+    stage.sim.violated(`a client read ${JSON.stringify(seen.reply)}, and later ${JSON.stringify(left.reply)}`)
+}
+
+/** A data log that is waited for has heard of a change, and not synced it, when the bucket's master is given up. */
+function* heardNotKept(stage: Stage): Script {
+  const {bucket, source, copies} = stage.cast()
+  const heir = copies[0]!
+  const {sim} = stage
+  const {key: tag} = sim.workload.keys.find(({key}) => keyBucket(Buffer.from(key), 0, key.length) === bucket)!
+  const {id, cluster} = stage.node(sim.options.nodes)
+  yield stage.until('the log is waited for', () => stage.map.member(id)?.isLogOn === true)
+  sim.disk.delay = LOG_LATE_MS
+  ask(stage, source, ['SET', `{${tag}}own`, 'new'])
+  const seqs = stage.node(source).engine.effects.seq
+  const has = (seq: Float64Array): boolean => seq[bucket]! >= seqs[bucket]!
+  yield stage.until('log and copy have it', () => {
+    return has(cluster.recorder!.positions.seq) && has(stage.node(heir).engine.effects.seq)
+  })
+  sim.disk.delay = 1
+  const {incarnation} = stage.member(source)!
+  stage.propose({type: 'down', node: sim.ids[source]!, incarnation})
+  yield stage.until('its copy serves', () => stage.isServedBy(bucket, heir))
+  yield stage.wait(SEEN_MS)
+}
+
+/** All processes die, and a copy loses its last changes with its power; who had them goes on, and dies again at once. */
+function* lessIsNoHeir(stage: Stage): Script {
+  const {bucket, source, copies} = stage.cast()
+  const [copy] = copies as [number]
+  const {ids, workload} = stage.sim
+  const {key: tag} = workload.keys.find(({key}) => keyBucket(Buffer.from(key), 0, key.length) === bucket)!
+  const own = `{${tag}}own`
+  const {ownDisk, cluster} = stage.node(copy)
+  yield stage.until('its images are on its disk', () => cluster.journal!.isComplete && !cluster.journal!.isBusy)
+  yield stage.wait(SYNCED_MS)
+  ownDisk!.lateMs = STUCK_MS
+  const set = ask(stage, source, ['SET', own, 'new'])
+  yield stage.until('it is acknowledged', () => set.reply !== null)
+  const epoch = stage.map.epoch[bucket]!
+  const restores = stage.sim.running().map(({id}) => {
+    const i = ids.indexOf(id)
+    return i === copy ? stage.cutPower(i) : stage.lose(i, 'kill')
+  })
+  ownDisk!.lateMs = 0
+  for (const restore of restores) restore()
+  yield stage.until(
+    'it is decided who goes on',
+    () => stage.map.epoch[bucket]! > epoch && stage.isMaster(bucket, source),
+  )
+  const restore = stage.lose(source, 'kill')
+  yield stage.wait(AWAY_MS)
+  restore()
+  yield stage.must('it is served again', () => stage.isServedWithout(bucket, []), BACK_MS)
+  const left = ask(stage, stage.nodeOf(stage.map.master[bucket]!), ['GET', own])
+  yield stage.until('it answers', () => left.reply !== null)
+  if (left.reply !== '$3\r\nnew\r\n') stage.sim.violated(`what was acknowledged is ${JSON.stringify(left.reply)} now`)
+}
+
+export const unsynced: readonly Scenario[] = [
+  {
+    name: 'a copy that came back with less is no heir',
+    options: {fsync: 'everysec', clocks: 'exact', nodes: 5},
+    script: lessIsNoHeir,
+  },
+  {
+    name: 'a new master waits for what a data log has heard of, and not synced',
+    options: {log: 'sync', nodes: 5},
+    script: heardNotKept,
+  },
+  {
+    name: 'a new master shows nothing that is on no disk',
+    options: {fsync: 'always', clocks: 'exact', nodes: 5},
+    script: seenAndGone,
+  },
+]
