@@ -70,6 +70,15 @@ describe('layers', () => {
 
   test.each([
     ['no-cycles', {'src/base/a.ts': "import './b.ts'", 'src/base/b.ts': "import './a.ts'"}],
+    [
+      'no-cycles',
+      {
+        'src/core/g.ts': "import type {H} from './h.ts'\nexport interface G {h: H}",
+        'src/core/h.ts': "import type {G} from './g.ts'\nexport interface H {g: G}",
+      },
+    ],
+    ['cli-does-not-import-the-console', {'src/cli/a.ts': "import '../repl/b.ts'", 'src/repl/b.ts': NOTHING}],
+    ['datalog-knows-no-running-node', {'src/datalog/a.ts': "import '../node/b.ts'", 'src/node/b.ts': NOTHING}],
     ['base-stands-alone', {'src/base/a.ts': "import '../core/b.ts'", 'src/core/b.ts': NOTHING}],
     ['codecs-and-lua-stand-on-base', {'src/lua/a.ts': "import '../core/b.ts'", 'src/core/b.ts': NOTHING}],
     ['codecs-and-lua-stand-on-base', {'src/resp/a.ts': "import '../record/b.ts'", 'src/record/b.ts': NOTHING}],
@@ -96,9 +105,6 @@ describe('layers', () => {
       'src/node/d.ts': "import 'node:net'\nimport '../core/c.ts'",
       'src/cli/e.ts': "import '../node/d.ts'",
       'commands/f.ts': "import '../src/cli/e.ts'",
-      // Types may name each other: they are gone at run time.
-      'src/core/g.ts': "import type {H} from './h.ts'\nexport interface G {h: H}",
-      'src/core/h.ts': "import type {G} from './g.ts'\nexport interface H {g: G}",
     }
     expect(await brokenRules(files)).toEqual([])
   })

@@ -20,13 +20,8 @@ export {KvSortedSet} from './types/kv-sorted-set.ts'
 export {KvStream} from './types/kv-stream.ts'
 export {KvStreamGroup} from './types/kv-stream-group.ts'
 export {Pipeline, type PipelineResult} from './batch/pipeline.ts'
-export {
-  Subscription,
-  type GapEvent,
-  type MessageEvent,
-  type SubscribeOptions,
-  type SubscriptionEvent,
-} from './pubsub/subscription.ts'
+export {Subscription, type SubscribeOptions} from './pubsub/subscription.ts'
+export type {GapEvent, MessageEvent, SubscriptionEvent} from './pubsub/events.ts'
 export {Transaction} from './batch/transaction.ts'
 export {ClientError, ReplyError, type Outcome} from './errors.ts'
 export type {Address} from '../base/address.ts'

@@ -25,12 +25,13 @@ import {admitAttempt} from './database/receipts.ts'
 import {enterDatabase} from './database/route.ts'
 import {REFUSE, RUN} from './waiting/pause.ts'
 import {ROLE_SERVING} from './replication/roles.ts'
-import {MANY_BUCKETS, NO_BUCKET, NO_DATABASE} from './session.ts'
+import {MANY_BUCKETS, NO_BUCKET} from './session.ts'
 import {abortTransaction, queueCommand} from './transaction/queue.ts'
 import {ERR_IN_USE} from './database/forwarding.ts'
-import type {Request} from '../resp/request-decoder.ts'
+import {NO_DATABASE} from './database/indexes.ts'
 import type {Command} from './command/command.ts'
 import type {Context} from './command/context.ts'
+import type {Request} from '../resp/request.ts'
 
 const ASKS_FOR_CLUSTER = new Set(['cluster|slots', 'cluster|myid'])
 

@@ -15,7 +15,6 @@ import {Context, DONE, PARKED, WAITING} from './command/context.ts'
 import {IS_ADMIN, IS_READ_ONLY, IS_SKIP_MONITOR, IS_WRITE, RUNS_SCRIPT, USES_DATABASE} from './command/command.ts'
 import {CommandTable} from './command/command-table.ts'
 import {ALL_COMMANDS} from './command/all.ts'
-import {SENTINEL_DEFAULTS} from './command/sentinel/sentinel.ts'
 import {findSentinel} from './command/sentinel/sentinel-access.ts'
 import {revoke} from './acl/revoke.ts'
 import {Users} from './acl/users.ts'
@@ -51,13 +50,16 @@ import type {Command} from './command/command.ts'
 import type {Handler} from './command/handlers.ts'
 import type {Host} from './host.ts'
 import type {Job} from './waiting/parking.ts'
-import type {Request} from '../resp/request-decoder.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
-import {NO_DATABASE, REPLY_OFF, REPLY_ON, REPLY_SKIP, REPLY_SKIP_NEXT} from './session.ts'
+import {REPLY_OFF, REPLY_ON, REPLY_SKIP, REPLY_SKIP_NEXT} from './session.ts'
+import {NO_DATABASE} from './database/indexes.ts'
+import {SENTINEL_DEFAULTS} from './command/sentinel/sentinel-settings.ts'
+import {Runner} from './script/runner.ts'
 import type {Session} from './session.ts'
 import type {Cluster} from './cluster/cluster.ts'
 import type {GateHost} from './replication/gate.ts'
 import type {ReplicaSets} from './replication/replica-sets.ts'
+import type {Request} from '../resp/request.ts'
 
 const FIRST_STEP_BUDGET = 1000
 /** Errors begin with it. */
@@ -126,7 +128,7 @@ export class Engine {
 
   readonly #context: Context
   readonly #locality = new Locality(this.databases)
-  #scripting: Scripting | null = null
+  #scripting: Scripting<Context> | null = null
 
   constructor(options: EngineOptions, host: Host) {
     this.nodeId = options.nodeId
@@ -167,8 +169,8 @@ export class Engine {
     this.setTime(options.now)
   }
 
-  get scripting(): Scripting {
-    return (this.#scripting ??= new Scripting(this, this.random.next32()))
+  get scripting(): Scripting<Context> {
+    return (this.#scripting ??= new Scripting(this, new Runner(this, this.random.next32())))
   }
 
   /** Replies are held back from now on until the copies have what they speak of. */

@@ -12,7 +12,7 @@ import {FLAG_LARGE, isLarge, tableOf} from './keyspace/node.ts'
 import {OPERATIONS, type BucketStats} from './stats/bucket-stats.ts'
 import type {Database} from './database/databases.ts'
 import type {Keyspace} from './keyspace/keyspace.ts'
-import type {Request} from '../resp/request-decoder.ts'
+import type {Request} from '../resp/request.ts'
 
 /** Requests read before the first of them is executed. */
 export const LOOK_AHEAD_REQUESTS = PREFETCH_MAX

@@ -3,17 +3,11 @@
  * less; what a part beside the commands needs of the engine stands where it is used.
  */
 import type {Users} from './acl/users.ts'
-import type {Census} from './database/census.ts'
-import type {Request} from '../resp/request-decoder.ts'
 import type {Blocking} from './waiting/blocking.ts'
 import type {BucketStats} from './stats/bucket-stats.ts'
 import type {Cluster} from './cluster/cluster.ts'
 import type {CommandTable} from './command/command-table.ts'
-import type {Command} from './command/command.ts'
-import type {Context} from './command/context.ts'
-import type {SentinelSettings} from './command/sentinel/sentinel.ts'
 import type {Waits} from './command/waits.ts'
-import type {Databases} from './database/databases.ts'
 import type {Effects} from './changes/effects.ts'
 import type {EngineStats} from './stats/engine-stats.ts'
 import type {Eviction} from './reclaim/eviction.ts'
@@ -22,15 +16,15 @@ import type {Host} from './host.ts'
 import type {Defrag} from './keyspace/defrag.ts'
 import type {Keyspace} from './keyspace/keyspace.ts'
 import type {LatencyMonitor} from './stats/latency.ts'
-import type {Job, Parking} from './waiting/parking.ts'
+import type {Parking} from './waiting/parking.ts'
 import type {Pause} from './waiting/pause.ts'
 import type {PubSub} from './pubsub/pubsub.ts'
 import type {Gate} from './replication/gate.ts'
 import type {Roles} from './replication/roles.ts'
-import type {Scripting} from './script/scripting.ts'
 import type {Session} from './session.ts'
 import type {Slowlog} from './stats/slowlog.ts'
 import type {Tracking} from './tracking/tracking.ts'
+import type {SentinelSettings} from './command/sentinel/sentinel-settings.ts'
 
 /** Data, for jobs and whoever else goes over them. */
 export interface DataPort {
@@ -78,20 +72,4 @@ export interface ServerPort {
   minReplicas: number
   unpause(): void
   leave(session: Session): void
-}
-
-/** All that a command may ask for. */
-export interface CommandPort extends DataPort, ClusterPort, ServerPort {
-  minReplicas: number
-  readonly scripting: Scripting
-  readonly databases: Databases
-  readonly census: Census
-  runInScript(context: Context, command: Command): void
-  feedMonitors(context: Context): void
-  startJob(context: Context, job: Job): void
-  runQueued(command: Command, request: Request): void
-  bucketOfArgument(request: Request, i: number): number
-  servedKeys(): number
-  servedExpiringKeys(): number
-  randomServedKey(): number
 }

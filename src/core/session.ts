@@ -3,12 +3,13 @@
  * tells the engine when it is gone.
  */
 import {NO_NODE} from './cluster/map/layout.ts'
-import type {Request} from '../resp/request-decoder.ts'
+import {NO_DATABASE} from './database/indexes.ts'
 import type {User} from './acl/user.ts'
 import type {Command} from './command/command.ts'
 import type {Subscriptions} from './pubsub/subscriptions.ts'
 import type {TrackingState} from './tracking/tracking-state.ts'
 import type {Watcher} from './changes/watches.ts'
+import type {Request} from '../resp/request.ts'
 
 /** A command that waits for EXEC, with a copy of its arguments. */
 export interface QueuedCommand {
@@ -32,9 +33,6 @@ export interface Attempt {
 
 export const NO_BUCKET = -1
 export const MANY_BUCKETS = -2
-
-export const NO_DATABASE = -1
-export const MANY_DATABASES = -2
 
 export const REPLY_ON = 0
 export const REPLY_OFF = 1
@@ -107,7 +105,7 @@ export class Session implements Watcher {
   /** Invalidations of others come here, or did once. */
   isRedirectTarget = false
   /** Null: its client keeps nothing that it must be told of. */
-  tracking: TrackingState | null = null
+  tracking: TrackingState<Session> | null = null
   /** Null: it is subscribed to nothing. */
   subscriptions: Subscriptions | null = null
 

@@ -3,7 +3,7 @@
  * '...' knows \'. As Redis' sdssplitargs, its oddity included: a vertical tab or form feed parts words only where blanks are
  * skipped. A zero byte, at which Redis stops to see the line, is a byte like others.
  */
-import type {Request} from './request-decoder.ts'
+import type {Request} from './request.ts'
 
 const QUOTE = 34
 const APOSTROPHE = 39

@@ -13,6 +13,7 @@ import {NO_TLS, TLS_HANDSHAKE_BYTE} from '../base/tls-words.ts'
 import {BULK_BYTES_MAX, INLINE_BYTES_MAX, REQUEST_ARGS_MAX, REQUEST_BYTES_MAX} from '../constants.ts'
 import {viewOf} from '../base/bytes.ts'
 import {splitInline} from './inline.ts'
+import {Request} from './request.ts'
 
 const CR = 13
 const LF = 10
@@ -20,56 +21,6 @@ const STAR = 42
 const DOLLAR = 36
 const MINUS = 45
 const ZERO = 48
-const KEEP_ARGS_MAX = 1024
-const NO_BYTES = Buffer.alloc(0)
-
-/** One request: the i-th argument is `buf[off[i], off[i] + len[i])`; argument 0 is the command's name. */
-export class Request {
-  buf: Buffer = NO_BYTES
-  argc = 0
-  off: number[] = [0, 0, 0, 0]
-  len: number[] = [0, 0, 0, 0]
-  /** Bucket and hash of argument 1, if someone formed them already (the engine's look-ahead); bucket -1 = not yet. */
-  bucket = -1
-  hash = 0
-  /** For a session that has a database: the tag with which they were formed. */
-  tag = -1
-  /** Its keys have the prefix of a database before them. */
-  isTagged = false
-}
-
-/**
- * The request was executed: lets go of its bytes, and of the room that very many arguments took. The object goes on to the next connection that
- * reads something, which may then be silent for days.
- */
-export function releaseRequest(request: Request): void {
-  request.buf = NO_BYTES
-  if (request.off.length <= KEEP_ARGS_MAX) return
-  request.off = [0, 0, 0, 0]
-  request.len = [0, 0, 0, 0]
-}
-
-/** A copy with its own bytes, for a request that must outlive the call it came with. */
-export function copyRequest(request: Request): Request {
-  const copy = new Request()
-  const last = request.argc - 1
-  const from = request.off[0]!
-  copy.buf = Buffer.from(request.buf.subarray(from, request.off[last]! + request.len[last]!))
-  copy.argc = request.argc
-  copy.off = request.off.slice(0, request.argc).map((offset) => offset - from)
-  copy.len = request.len.slice(0, request.argc)
-  return copy
-}
-
-/** The request that begins at argument `first` of another; it shares the bytes. */
-export function requestFrom({buf, argc, off, len}: Request, first: number): Request {
-  const inner = new Request()
-  inner.buf = buf
-  inner.argc = argc - first
-  inner.off = off.slice(first, argc)
-  inner.len = len.slice(first, argc)
-  return inner
-}
 
 export const NEED_MORE = 0
 export const COMPLETE = 1

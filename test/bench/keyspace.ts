@@ -10,7 +10,7 @@ import {OP_SET} from '../../src/record/op.ts'
 import {median} from './processes.ts'
 import type {LookAhead as LookAheadType} from '../../src/core/look-ahead.ts'
 import type {Keyspace as KeyspaceType} from '../../src/core/keyspace/keyspace.ts'
-import type {Request} from '../../src/resp/request-decoder.ts'
+import type {Request} from '../../src/resp/request.ts'
 
 const VALUE_BYTES = 100
 const BATCH = 16

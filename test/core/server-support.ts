@@ -5,12 +5,13 @@
 import {DONE, PARKED, WAITING} from '../../src/core/command/context.ts'
 import {Engine} from '../../src/core/engine.ts'
 import {Session} from '../../src/core/session.ts'
-import {COMPLETE, copyRequest, RequestDecoder} from '../../src/resp/request-decoder.ts'
+import {COMPLETE, RequestDecoder} from '../../src/resp/request-decoder.ts'
 import {ReplyWriter} from '../../src/resp/reply-writer.ts'
 import {encodeCommand, type Arg} from '../support/raw-connection.ts'
 import {parseReply, replyEnd, type Reply} from '../support/resp-split.ts'
+import {copyRequest} from '../../src/resp/request.ts'
 import type {Host, UsersFile, HostFacts, ShutdownOptions} from '../../src/core/host.ts'
-import type {Request} from '../../src/resp/request-decoder.ts'
+import type {Request} from '../../src/resp/request.ts'
 
 export const START_MS = 1_790_000_000_000
 

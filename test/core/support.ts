@@ -5,10 +5,11 @@
 import {Engine} from '../../src/core/engine.ts'
 import {Session} from '../../src/core/session.ts'
 import {PARKED, WAITING} from '../../src/core/command/context.ts'
-import {COMPLETE, Request, RequestDecoder} from '../../src/resp/request-decoder.ts'
+import {COMPLETE, RequestDecoder} from '../../src/resp/request-decoder.ts'
 import {ReplyWriter} from '../../src/resp/reply-writer.ts'
 import {BareHost} from '../../src/verify/sim/bare-host.ts'
 import {parseReply} from '../support/resp-split.ts'
+import {Request} from '../../src/resp/request.ts'
 import type {Host} from '../../src/core/host.ts'
 import type {Reply} from '../support/resp-split.ts'
 

@@ -2,8 +2,8 @@
 import fc from 'fast-check'
 import {describe, expect, it} from 'vitest'
 import {splitInline} from '../../src/resp/inline.ts'
-import {Request} from '../../src/resp/request-decoder.ts'
 import {modelSplit} from './model.ts'
+import {Request} from '../../src/resp/request.ts'
 
 /** The words of a line, or null; other bytes lie around the line. */
 function split(line: string): string[] | null {

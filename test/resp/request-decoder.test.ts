@@ -2,10 +2,11 @@
 import fc from 'fast-check'
 import {describe, expect, it} from 'vitest'
 import {BULK_BYTES_MAX, INLINE_BYTES_MAX, REQUEST_ARGS_MAX} from '../../src/constants.ts'
-import {BAD, COMPLETE, copyRequest, NEED_MORE, RequestDecoder, releaseRequest} from '../../src/resp/request-decoder.ts'
+import {BAD, COMPLETE, NEED_MORE, RequestDecoder} from '../../src/resp/request-decoder.ts'
 import {encodeCommand} from '../support/raw-connection.ts'
 import {byteByByte, feed, whole} from './feed.ts'
 import {modelDecode} from './model.ts'
+import {copyRequest, releaseRequest} from '../../src/resp/request.ts'
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1')
 

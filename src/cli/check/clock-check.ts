@@ -6,7 +6,7 @@ import {memberName, type MemberState} from '../cluster/cluster-state.ts'
 import {shellAddress} from '../output/shell-quote.ts'
 import {isError, isList, replyText} from '../../client/protocol/reply.ts'
 import type {Connection} from '../../client/connection/connection.ts'
-import type {Problem} from './cluster-check.ts'
+import type {Problem} from './problem.ts'
 
 const APART_MS_MAX = 1_000
 

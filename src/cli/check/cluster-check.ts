@@ -2,7 +2,6 @@
  * What is wrong with a cluster, from its own description and from what each of its nodes says of itself; each problem with the command that
  * mends it. An `outage` keeps clients from some of their data now; a `risk` does not yet.
  */
-import type {Address} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {isError, replyText} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
@@ -14,30 +13,13 @@ import {formatCount} from '../input/units.ts'
 import {zoneProblems} from './zone-check.ts'
 import type {ClusterState, MemberState} from '../cluster/cluster-state.ts'
 import type {Access} from '../../client/connection/access.ts'
+import type {Problem, Asked} from './problem.ts'
 
 const ASK_TIMEOUT_MS = 2_000
 /** Longer lists of ranges are for `--json`. */
 const RANGES_CHARS_MAX = 60
 /** `,+999 more`. */
 const MORE_CHARS = 10
-
-export interface Problem {
-  /** A stable word for scripts. */
-  readonly kind: string
-  readonly severity: 'outage' | 'risk'
-  readonly text: string
-  /** Whole, as ranges; absent if it is not about buckets. */
-  readonly buckets?: string
-  /** Mends it, or is the first step. Begins with `kv`. */
-  readonly command: string
-}
-
-/** How a command names the node that was asked, if it must. */
-export interface Asked {
-  readonly address: Address
-  /** ` --node host:port`, or nothing if the next command finds it without. */
-  readonly nodeFlag: string
-}
 
 /** Problems that one node's description shows, the worst first. */
 export function problemsOf(state: ClusterState, asked: Asked): Problem[] {

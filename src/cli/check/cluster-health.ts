@@ -1,6 +1,6 @@
 /** All problems of a cluster, from one node's description and every node's own words: once, or until there are none. */
 import {setTimeout as sleep} from 'node:timers/promises'
-import {askMembers, disagreements, lacksNotes, type Problem} from './cluster-check.ts'
+import {askMembers, disagreements, lacksNotes} from './cluster-check.ts'
 import {problemsFor, withAccess} from '../connection/cluster-flags.ts'
 import {Progress} from '../output/progress.ts'
 import {untilInterrupted, untilState} from '../cluster/wait.ts'
@@ -8,6 +8,7 @@ import {KvError} from '../../errors.ts'
 import {StillReading, type ClusterLink} from '../connection/cluster-link.ts'
 import type {ClusterState} from '../cluster/cluster-state.ts'
 import type {ConnectFlags} from '../connection/connect.ts'
+import type {Problem} from './problem.ts'
 
 /** A node answers in less, if only that it reads its data ... */
 const START_MS = 3_000

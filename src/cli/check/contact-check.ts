@@ -2,7 +2,7 @@
 import {formatAddress, type Address} from '../../base/address.ts'
 import {addressOf, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
 import {shellAddress} from '../output/shell-quote.ts'
-import type {Asked, Problem} from './cluster-check.ts'
+import type {Asked, Problem} from './problem.ts'
 
 /** Longer lists of nodes are of no use: one or two are missing for a majority. */
 const NAMES_MAX = 4

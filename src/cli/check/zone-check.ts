@@ -3,8 +3,8 @@ import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {isAlone} from '../cluster/cluster-state.ts'
 import {shellAddress, shellQuote} from '../output/shell-quote.ts'
 import {formatCount} from '../input/units.ts'
-import type {Asked, Problem} from './cluster-check.ts'
 import type {ClusterState, MemberState} from '../cluster/cluster-state.ts'
+import type {Asked, Problem} from './problem.ts'
 
 /** What fails together with a node; older ones do not say it. */
 export function zoneOfMember({zone, host}: MemberState): string {

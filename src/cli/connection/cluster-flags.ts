@@ -5,10 +5,11 @@ import {DEFAULT_PORT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {accessFlagsOf, chosenContext, type Context} from './contexts.ts'
 import {shellAddress, shellQuote} from '../output/shell-quote.ts'
-import {problemsOf, type Asked, type Problem} from '../check/cluster-check.ts'
+import {problemsOf} from '../check/cluster-check.ts'
 import type {ClusterState} from '../cluster/cluster-state.ts'
 import type {ConnectFlags} from './connect.ts'
 import {accessFlags, connectFlags} from '../framework/flags.ts'
+import type {Asked, Problem} from '../check/problem.ts'
 
 const DEFAULT_NODE = `127.0.0.1:${DEFAULT_PORT}`
 const ACCESS_VALUES = ['user', 'password-file', 'ca', 'cert', 'cert-key'] as const

@@ -2,8 +2,8 @@
 import {ClientError} from '../errors.ts'
 import {bucketOf, type Key} from '../routing/key-bucket.ts'
 import {keyPlaces, keysAt} from './key-positions.ts'
-import {plainReply, type KvReply} from '../protocol/plain-reply.ts'
-import {streamLastId, streamPlaces} from './stream-request.ts'
+import {plainReply, type KvReply, toList, toText} from '../protocol/plain-reply.ts'
+import {streamPlaces} from './stream-request.ts'
 import type {Connection} from '../connection/connection.ts'
 import type {Argument} from '../protocol/encoder.ts'
 import type {Reply} from '../protocol/reply.ts'
@@ -172,4 +172,10 @@ function keyOf(arg: Argument): Key {
 
 export function usage(message: string, hint: string): ClientError {
   return new ClientError('E_USAGE', 'none', message, hint)
+}
+
+/** The id of the newest entry, `0-0` if there is none: every entry that is added later lies behind it. */
+export function streamLastId(key: Key): Command<string> {
+  const convert = (reply: Reply): string => toText(toList(toList(reply)[0] ?? [])[0] ?? null) ?? '0-0'
+  return {args: ['XREVRANGE', key, '+', '-', 'COUNT', 1], bucket: bucketOf(key), isRead: true, isText: true, convert}
 }

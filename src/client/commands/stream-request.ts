@@ -4,10 +4,6 @@
  * `$` is the last id at the moment when a node gets the request. Sent again after a move or a failover, it would skip what was added in between. So the client asks
  * for the last id once, and waits behind that.
  */
-import {bucketOf, type Key} from '../routing/key-bucket.ts'
-import {toList, toText} from '../protocol/plain-reply.ts'
-import type {Command} from './command.ts'
-import type {Reply} from '../protocol/reply.ts'
 
 export interface StreamPlaces {
   /** As many ids follow the keys. */
@@ -33,10 +29,4 @@ export function streamPlaces(argc: number, at: (place: number) => string): Strea
     i += OPTION_ARGUMENTS[word] ?? 0
   }
   return {keys: [], blockAt: 0}
-}
-
-/** The id of the newest entry, `0-0` if there is none: every entry that is added later lies behind it. */
-export function streamLastId(key: Key): Command<string> {
-  const convert = (reply: Reply): string => toText(toList(toList(reply)[0] ?? [])[0] ?? null) ?? '0-0'
-  return {args: ['XREVRANGE', key, '+', '-', 'COUNT', 1], bucket: bucketOf(key), isRead: true, isText: true, convert}
 }

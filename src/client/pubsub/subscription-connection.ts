@@ -9,7 +9,7 @@ import {replyText, type Push} from '../protocol/reply.ts'
 import {parseMoved} from '../routing/slot-map.ts'
 import type {Connection} from '../connection/connection.ts'
 import type {Router} from '../routing/router.ts'
-import type {SubscriptionEvent} from './subscription.ts'
+import type {SubscriptionEvent} from './events.ts'
 
 /** Before SUBSCRIBE and the names of pushes: plain channels, patterns, sharded ones. */
 export type ChannelKind = '' | 'p' | 's'

@@ -12,6 +12,7 @@ import {bucketOf} from '../routing/key-bucket.ts'
 import {SubscriptionLine, type ChannelKind} from './subscription-connection.ts'
 import type {CallOptions} from '../options.ts'
 import type {Router} from '../routing/router.ts'
+import type {SubscriptionEvent} from './events.ts'
 
 export interface SubscribeOptions extends Omit<CallOptions, 'idempotent'> {
   /** The names are patterns: `news.*`. */
@@ -21,28 +22,6 @@ export interface SubscribeOptions extends Omit<CallOptions, 'idempotent'> {
   /** Messages that may wait for the reader. Default 10,000. */
   readonly bufferMax?: number
 }
-
-export interface MessageEvent {
-  readonly type: 'message'
-  readonly channel: string
-  /** The payload as text. */
-  readonly message: string
-  /** The payload as bytes. */
-  readonly bytes: Buffer
-  /** The pattern that matched, if it was one. */
-  readonly pattern: string | undefined
-}
-
-/** Messages may be missing before this point. */
-export interface GapEvent {
-  readonly type: 'gap'
-  /** `lost`: there was no connection for a while. `overflow`: the reader was too slow. */
-  readonly reason: 'lost' | 'overflow'
-  /** Why the connection was lost, or how many messages were dropped. */
-  readonly detail: string
-}
-
-export type SubscriptionEvent = MessageEvent | GapEvent
 
 /**
  * Iterate over it (`for await`) or give it a listener; either way until `close`, or until the client is closed, which ends the iteration.

@@ -24,8 +24,8 @@ import {parseMoved} from './slot-map.ts'
 import type {Connection} from '../connection/connection.ts'
 import type {Argument} from '../protocol/encoder.ts'
 import type {KvError} from '../../errors.ts'
-import type {Router} from './router.ts'
 import type {ServerLink} from '../connection/server-link.ts'
+import type {Routes} from './routes.ts'
 
 /** Longer than this is for ever: timers do not count further. */
 const FOR_EVER_MS = 2 ** 30
@@ -47,7 +47,7 @@ class Again extends Error {
 const ids = new WeakMap<Connection, Promise<Reply>>()
 
 export class WaitingCall<T> {
-  readonly #router: Router
+  readonly #router: Routes
   readonly #command: Command<T>
   readonly #wait: Wait<T>
   readonly #options: CallOptions
@@ -66,7 +66,7 @@ export class WaitingCall<T> {
   readonly #over = Promise.withResolvers<void>()
 
   /** Errors: E_USAGE for a wrong option. */
-  constructor(router: Router, command: Command<T>, wait: Wait<T>, options: CallOptions = {}) {
+  constructor(router: Routes, command: Command<T>, wait: Wait<T>, options: CallOptions = {}) {
     this.#router = router
     this.#command = command
     this.#wait = wait

@@ -25,7 +25,7 @@ import {mayHaveWritten, nameOf, type Command} from '../commands/command.ts'
 import type {Connection, Pending, ReplySink} from '../connection/connection.ts'
 import type {Argument} from '../protocol/encoder.ts'
 import type {KvError} from '../../errors.ts'
-import type {Router} from './router.ts'
+import type {Routes} from './routes.ts'
 
 /** First words of errors that say "not now", and nothing was applied. */
 const PASSING_WORDS: ReadonlySet<string> = new Set(['CLUSTERDOWN', 'LOADING', 'MASTERDOWN', 'READONLY', 'TRYAGAIN'])
@@ -41,7 +41,7 @@ export function isHopeless({code}: KvError): boolean {
 }
 
 export class Operation<T> implements ReplySink {
-  readonly #router: Router
+  readonly #router: Routes
   readonly #command: Command<T>
   readonly #options: CallOptions | undefined
   readonly #resolve: (value: T) => void
@@ -64,7 +64,7 @@ export class Operation<T> implements ReplySink {
 
   /** One of `resolve` and `reject` is called, once. Errors: E_USAGE for a wrong option. */
   constructor(
-    router: Router,
+    router: Routes,
     command: Command<T>,
     options: CallOptions | undefined,
     resolve: (value: T) => void,

@@ -10,19 +10,9 @@ import type {Connection} from '../connection/connection.ts'
 import type {KvError} from '../../errors.ts'
 import type {CallOptions, Settings} from '../options.ts'
 import type {ServerLink} from '../connection/server-link.ts'
+import type {Part, Waiter, Routes} from './routes.ts'
 
-/** What ends with the client; one that needs its connections for that says when it has ended. */
-interface Part {
-  close(): void | Promise<void>
-}
-
-/** One that is woken when the map changes, and told when the client closes. */
-interface Waiter {
-  wake(): void
-  giveUp(error: ClientError): void
-}
-
-export class Router {
+export class Router implements Routes {
   readonly settings: Settings
   readonly topology: Topology
   readonly #waiting = new Set<Waiter>()

@@ -2,7 +2,7 @@
 import * as commands from '../commands/stream-commands.ts'
 import {KvStreamGroup} from './kv-stream-group.ts'
 import {KvValue} from './kv-value.ts'
-import {streamLastId} from '../commands/stream-request.ts'
+import {streamLastId} from '../commands/command.ts'
 import type {Entries} from '../commands/commands.ts'
 import type {Key} from '../routing/key-bucket.ts'
 import type {CallOptions} from '../options.ts'

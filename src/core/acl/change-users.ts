@@ -8,8 +8,7 @@ import {STORED_DEFAULT, UserRules} from './user-rules.ts'
 import {usersProblem} from './users-file.ts'
 import type {StoredUser} from '../../record/catalog.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
-import type {Context} from '../command/context.ts'
-import type {CommandPort} from '../ports.ts'
+import type {Context, CommandPort} from '../command/context.ts'
 
 /** The users that there shall be instead of these. It is asked again if another change came first. A string: why that cannot be. */
 type Edit = (users: readonly StoredUser[]) => readonly StoredUser[] | string

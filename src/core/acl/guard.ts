@@ -1,14 +1,13 @@
 /** Whether a session's user may make a request, and what is said and written down if not. The words are those of Redis 7.2, and of Valkey for databases. */
 import {describeClient} from '../command/connection/client-info.ts'
-import {NO_DATABASE} from '../session.ts'
 import {ALLOWED, ARGUMENT_MASK, NO_CHANNEL, NO_COMMAND, NO_KEY} from './selector.ts'
-import type {Request} from '../../resp/request-decoder.ts'
+import {NO_DATABASE} from '../database/indexes.ts'
 import type {Command} from '../command/command.ts'
-import type {Context} from '../command/context.ts'
-import type {CommandPort} from '../ports.ts'
+import type {Context, CommandPort} from '../command/context.ts'
 import type {Session} from '../session.ts'
 import type {Denial, Reason} from './denial-log.ts'
 import type {User} from './user.ts'
+import type {Request} from '../../resp/request.ts'
 
 /** Of a key or channel in an entry of the log. */
 const SHOWN_BYTES_MAX = 1024

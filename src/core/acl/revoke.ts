@@ -1,10 +1,10 @@
 /** What becomes of the sessions of users that have changed. Most go on, under the new rules. */
 import {PATTERN} from '../pubsub/subscriptions.ts'
 import {userOf} from './guard.ts'
-import type {CommandPort} from '../ports.ts'
 import type {Session} from '../session.ts'
 import type {User} from './user.ts'
 import type {UserChange} from './users.ts'
+import type {CommandPort} from '../command/context.ts'
 
 export function revoke(engine: CommandPort, changes: ReadonlyMap<User, UserChange>): void {
   for (const session of engine.host.sessions()) {

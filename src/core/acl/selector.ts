@@ -7,13 +7,12 @@ import {matchesGlobAt} from '../../base/glob.ts'
 import {categoriesOf} from '../command/categories.ts'
 import {CROSSES_DATABASES, IS_NO_AUTH, USES_DATABASE} from '../command/command.ts'
 import {flagsOfKey, possibleFlags} from '../command/key-flags.ts'
-import {indexAt, reachOf} from '../database/reach.ts'
-import {NO_DATABASE} from '../session.ts'
 import {USERS_BYTES_MAX} from '../../constants.ts'
 import {commandNamed, READ, WRITE, type SelectorRules} from './selector-rules.ts'
-import type {Request} from '../../resp/request-decoder.ts'
+import {indexAt, reachOf, NO_DATABASE} from '../database/indexes.ts'
 import type {Command, KeyFlag} from '../command/command.ts'
 import type {CommandTable} from '../command/command-table.ts'
+import type {Request} from '../../resp/request.ts'
 
 /** A verdict is one of these plus the index of the argument that is the reason. Of several denials the greatest is told, as in Redis. */
 export const ALLOWED = 0

@@ -1,10 +1,10 @@
 /** A user as sessions know it: the same object for as long as it exists, so that a change of its rules holds for them at once. */
 import {passwordHash} from '../../base/password-hash.ts'
 import {ALLOWED, Selector} from './selector.ts'
-import type {Request} from '../../resp/request-decoder.ts'
 import type {Command} from '../command/command.ts'
 import type {CommandTable} from '../command/command-table.ts'
 import type {UserRules} from './user-rules.ts'
+import type {Request} from '../../resp/request.ts'
 
 export class User {
   readonly name: string

@@ -3,11 +3,9 @@
  * calls these in the middle of its work; none of them may call back into it.
  */
 import type {Databases} from '../database/databases.ts'
-import type {MemberInfo} from './map/cluster-map.ts'
 import type {RaftState, RaftWrite} from '../consensus/types.ts'
 import type {LogPositions} from '../../record/log-position.ts'
-import type {JournalSink} from '../replication/journal.ts'
-import type {LogSink} from '../replication/recorder.ts'
+import type {JournalSink, LogSink} from '../replication/journal.ts'
 import type {Blocking} from '../waiting/blocking.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {Host} from '../host.ts'
@@ -19,6 +17,7 @@ import type {ReplicaSets} from '../replication/replica-sets.ts'
 import type {Roles} from '../replication/roles.ts'
 import type {Tracking} from '../tracking/tracking.ts'
 import type {Session} from '../session.ts'
+import type {MemberInfo} from './map/member.ts'
 
 /** What the cluster core needs of the engine beside it. */
 export interface ClusterEngine {

@@ -39,12 +39,12 @@ import {fillLost, plantBugs, splitTransactions} from './plants.ts'
 import type {ClusterEngine, ClusterHost, ClusterOptions} from './cluster-host.ts'
 import type {MapEntry} from './map/entry.ts'
 import type {MemberLag} from './log-duty.ts'
-import type {MemberInfo} from './map/cluster-map.ts'
 import type {RaftEntry, RaftSnapshot} from '../consensus/types.ts'
 import type {Link} from '../peer/link.ts'
 import type {Journal} from '../replication/journal.ts'
 import type {Gate} from '../replication/gate.ts'
 import type {Roles} from '../replication/roles.ts'
+import type {MemberInfo} from './map/member.ts'
 
 export class Cluster {
   readonly self: MemberInfo

@@ -9,12 +9,13 @@
 import {BUCKET_COUNT, LOG_STEADY_MS, PROPOSAL_RETRY_MS} from '../../constants.ts'
 import {MESSAGE_LOG_RENEW, encodeEpochs} from '../peer/message.ts'
 import {NO_NODE} from './map/layout.ts'
-import type {ClusterMap, LogMode, MemberInfo} from './map/cluster-map.ts'
+import type {ClusterMap} from './map/cluster-map.ts'
 import type {MapEntry} from './map/entry.ts'
 import type {Link} from '../peer/link.ts'
 import type {BucketEpoch} from '../peer/message.ts'
 import type {LogLag} from '../replication/log-feeds.ts'
 import type {Recorder} from '../replication/recorder.ts'
+import type {LogMode, MemberInfo} from './map/member.ts'
 
 export interface LogDutyContext {
   readonly self: MemberInfo

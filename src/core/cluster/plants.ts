@@ -10,9 +10,34 @@ import {PART_OF_STREAM} from '../types/stream/part-value.ts'
 import {NO_NODE} from './map/cluster-map.ts'
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import type {Change} from '../../record/codec.ts'
-import type {Cluster} from './cluster.ts'
 import type {ClusterEngine} from './cluster-host.ts'
 import type {Effects} from '../changes/effects.ts'
+import type {MemberInfo} from './map/member.ts'
+import type {ClusterMap} from './map/cluster-map.ts'
+import type {Master} from '../replication/master.ts'
+import type {Replica} from '../replication/replica.ts'
+import type {Recorder} from '../replication/recorder.ts'
+import type {Journal} from '../replication/journal.ts'
+import type {MapEntry} from './map/entry.ts'
+import type {Gate} from '../replication/gate.ts'
+import type {ReplicaSets} from '../replication/replica-sets.ts'
+import type {BucketRoles} from './bucket-roles.ts'
+
+/** The parts of `Cluster` that bugs are injected into. */
+interface PlantedCluster {
+  readonly self: MemberInfo
+  readonly map: ClusterMap
+  readonly gate: Gate
+  readonly sets: ReplicaSets
+  readonly master: Master
+  readonly replica: Replica
+  readonly recorder: Recorder | null
+  readonly journal: Journal | null
+  readonly bucketRoles: BucketRoles
+  logsLate: boolean
+  fillsLost: boolean
+  propose(entry: MapEntry): void
+}
 
 /** Every name, with what it breaks. */
 export const PLANTS: Readonly<Record<string, string>> = {
@@ -57,7 +82,7 @@ export const PLANTS: Readonly<Record<string, string>> = {
 /**
  * Switches the named bugs on. `lease-before-read` and `sleep-unnoticed` are in the driver, `forget-vote` in Raft, `failed-sync-counts` in the simulator's disks.
  */
-export function plantBugs(names: ReadonlySet<string>, cluster: Cluster, engine: ClusterEngine): void {
+export function plantBugs(names: ReadonlySet<string>, cluster: PlantedCluster, engine: ClusterEngine): void {
   plantQueueBugs(names, engine)
   const {gate, replica, master, sets} = cluster
   gate.isAckEarly = names.has('ack-before-replica')
@@ -87,7 +112,7 @@ export function plantBugs(names: ReadonlySet<string>, cluster: Cluster, engine: 
 }
 
 /** `lost-is-empty`: what nobody has begins empty here. */
-export function fillLost(cluster: Cluster): void {
+export function fillLost(cluster: PlantedCluster): void {
   const lost: number[] = []
   const {epoch, master} = cluster.map
   // Those that had a master once: the simulator begins with most buckets lost.

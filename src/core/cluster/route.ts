@@ -2,13 +2,13 @@
 import {LEVEL_FIRST} from '../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {IS_READ_ONLY} from '../command/command.ts'
-import {COPY_WHOLE} from '../replication/replica.ts'
 import {ROLE_FOREIGN} from '../replication/roles.ts'
+import {COPY_WHOLE} from '../replication/copy-state.ts'
 import type {Command} from '../command/command.ts'
 import type {Context} from '../command/context.ts'
 import type {ClusterPort} from '../ports.ts'
 import type {Session} from '../session.ts'
-import type {MemberInfo} from './map/cluster-map.ts'
+import type {MemberInfo} from './map/member.ts'
 
 /** True if the session said READONLY, the command only reads, and a whole copy of the bucket is here: it may be a little old. */
 export function readsReplica({cluster}: ClusterPort, {bucket, session}: Context, {bits}: Command): boolean {

@@ -13,7 +13,7 @@ import {BUCKET_COUNT} from '../../constants.ts'
 import {ClusterMap} from './map/cluster-map.ts'
 import {COPIES_MAX, NO_NODE} from './map/layout.ts'
 import type {ClusterPort} from '../ports.ts'
-import type {Member, MemberInfo} from './map/cluster-map.ts'
+import type {Member, MemberInfo} from './map/member.ts'
 
 /** All buckets with the same master and the same replicas, wherever they are. */
 export interface CopyGroup {

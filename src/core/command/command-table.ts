@@ -3,9 +3,9 @@
  * Hot path: measured by `npm run bench`.
  */
 import {knownView} from '../../base/bytes.ts'
-import type {Request} from '../../resp/request-decoder.ts'
 import {Command} from './command.ts'
 import type {CommandSpec} from './command.ts'
+import type {Request} from '../../resp/request.ts'
 
 const NAME_BYTES_MAX = 64
 

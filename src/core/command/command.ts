@@ -6,7 +6,7 @@
 import {LEVEL_FIRST} from '../../base/feature-level.ts'
 import {parseSafeInteger} from '../../base/numbers.ts'
 import type {LatencyHistogram} from '../stats/latency.ts'
-import type {Request} from '../../resp/request-decoder.ts'
+import type {Request} from '../../resp/request.ts'
 
 /** Flags as Redis names them in `COMMAND`. */
 export type CommandFlag =

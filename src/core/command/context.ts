@@ -4,21 +4,24 @@
  *
  * The texts of errors that many commands share are here, once.
  */
-import {Request} from '../../resp/request-decoder.ts'
-import {NO_DATABASE} from '../session.ts'
-import type {Database} from '../database/databases.ts'
+import type {Database, Databases} from '../database/databases.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import {KEY_BYTES_MAX} from '../../constants.ts'
 import {expireAt, setUsed} from '../keyspace/node.ts'
 import {EVENT_MISS} from '../changes/events.ts'
 import type {Effects} from '../changes/effects.ts'
-import type {CommandPort} from '../ports.ts'
 import type {Keyspace} from '../keyspace/keyspace.ts'
 import type {Types} from '../types/registry.ts'
 import type {Change} from '../../record/codec.ts'
 import type {Session} from '../session.ts'
 import type {Command} from './command.ts'
 import {parseInt64, parseSafeInteger} from '../../base/numbers.ts'
+import {Request} from '../../resp/request.ts'
+import {NO_DATABASE} from '../database/indexes.ts'
+import type {ClusterPort, DataPort, ServerPort} from '../ports.ts'
+import type {Scripting} from '../script/scripting.ts'
+import type {Census} from '../database/census.ts'
+import type {Job} from '../waiting/parking.ts'
 
 export const ERR_SYNTAX = 'ERR syntax error'
 export const ERR_NOT_INTEGER = 'ERR value is not an integer or out of range'
@@ -40,6 +43,22 @@ export const PARKED = 1
 export const WAITING = 2
 /** Not executed: its database is not served here, and the driver passes it on. Of EXEC the whole transaction, which is still open. */
 export const ELSEWHERE = 3
+
+/** All that a command may ask of the engine; ports.ts has the narrower views. */
+export interface CommandPort extends DataPort, ClusterPort, ServerPort {
+  minReplicas: number
+  readonly scripting: Scripting<Context>
+  readonly databases: Databases
+  readonly census: Census
+  runInScript(context: Context, command: Command): void
+  feedMonitors(context: Context): void
+  startJob(context: Context, job: Job): void
+  runQueued(command: Command, request: Request): void
+  bucketOfArgument(request: Request, i: number): number
+  servedKeys(): number
+  servedExpiringKeys(): number
+  randomServedKey(): number
+}
 
 export class Context {
   readonly engine: CommandPort

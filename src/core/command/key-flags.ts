@@ -1,6 +1,6 @@
 /** What a request does to each of its keys, in the words of Redis' key specifications. */
-import type {Request} from '../../resp/request-decoder.ts'
 import type {KeyFlag, KeySpec} from './command.ts'
+import type {Request} from '../../resp/request.ts'
 
 export const DESTINATION_FLAGS: readonly KeyFlag[] = ['OW', 'update']
 

@@ -1,6 +1,6 @@
 /** How long a command waits that may wait for a key. */
-import {copyRequest} from '../../resp/request-decoder.ts'
 import {WAITING} from './context.ts'
+import {copyRequest} from '../../resp/request.ts'
 import type {Context} from './context.ts'
 
 const DECIMAL = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i

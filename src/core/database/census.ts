@@ -3,20 +3,32 @@
  * costs a few requests. A master that is late is not asked again until it has answered; meanwhile its last answer stands.
  */
 import {CENSUS_PATIENCE_MS} from '../../constants.ts'
-import {databaseSize} from '../command/server/info-keyspace.ts'
-import type {Context} from '../command/context.ts'
+import {FLAG_EXPIRES, expireAt, nodeFlags} from '../keyspace/node.ts'
 import type {Field} from '../command/server/info-field.ts'
-import type {CommandPort} from '../ports.ts'
+import type {Database, Databases} from './databases.ts'
+import type {DataPort, ClusterPort} from '../ports.ts'
 
-/** DBSIZES: `tag:size` of each database that is served here, with blanks between. */
-export function dbsizes({engine, out}: Context): void {
-  const {databases, roles} = engine
-  const served = databases.indexes.map((index) => databases.of(index)).filter(({bucket}) => roles.isServing(bucket))
-  out.simple(served.map((database) => `${database.tag}:${databaseSize(engine, database)}`).join(' '))
+type CensusEngine = DataPort & ClusterPort & {readonly databases: Databases}
+
+export const SAMPLED_SLOTS = 8
+
+/** Its line, without the name; empty if it has no keys. */
+export function databaseSize({keyspace: keys, now}: DataPort, {tag, bucket}: Database): string {
+  const {tags, dict, memory} = keys
+  if (tags.keys[tag] === 0) return ''
+  const lives: number[] = []
+  const look = (node: number): void => {
+    if ((nodeFlags(memory, node) & FLAG_EXPIRES) !== 0 && tags.of(node) === tag)
+      lives.push(Math.max(0, expireAt(memory, node) - now))
+  }
+  const table = keys.table(bucket)
+  for (let slot = 0; slot < Math.min(dict.slots(table), SAMPLED_SLOTS); slot++) dict.visit(table, slot, look)
+  const averageMs = Math.round(lives.reduce((sum, ms) => sum + ms / lives.length, 0))
+  return `keys=${tags.keys[tag]},expires=${tags.expiring[tag]},avg_ttl=${averageMs}`
 }
 
 export class Census {
-  readonly #engine: CommandPort
+  readonly #engine: CensusEngine
   /** By tag, as it was last known. */
   readonly #sizes = new Map<number, string>()
   /** Slots of the masters that owe an answer. */
@@ -25,7 +37,7 @@ export class Census {
   #round: (() => void)[] | null = null
   #next: (() => void)[] = []
 
-  constructor(engine: CommandPort) {
+  constructor(engine: CensusEngine) {
     this.#engine = engine
   }
 

@@ -4,7 +4,7 @@
  * session its connection, or its stream of a tunnel.
  */
 import {CUT_OFF_MS, DATABASE_PATIENCE_MS} from '../../constants.ts'
-import {NO_DATABASE} from '../session.ts'
+import {NO_DATABASE} from './indexes.ts'
 import type {Cluster} from '../cluster/cluster.ts'
 
 export function lookAtLease({now, gate, roles}: Cluster): void {

@@ -1,9 +1,10 @@
 /** The commands that only databases have, and the two with which nodes carry them out. */
-import {dbsizes} from './census.ts'
 import {LEVEL_DATABASES} from './databases.ts'
 import {swapdb} from './swap.ts'
 import {dbtake, move} from './transfer.ts'
+import {databaseSize} from './census.ts'
 import type {CommandSpec} from '../command/command.ts'
+import type {Context} from '../command/context.ts'
 
 export const DATABASE_COMMANDS: readonly CommandSpec[] = [
   {
@@ -64,3 +65,10 @@ export const DATABASE_COMMANDS: readonly CommandSpec[] = [
     run: dbsizes,
   },
 ]
+
+/** DBSIZES: `tag:size` of each database that is served here, with blanks between. */
+function dbsizes({engine, out}: Context): void {
+  const {databases, roles} = engine
+  const served = databases.indexes.map((index) => databases.of(index)).filter(({bucket}) => roles.isServing(bucket))
+  out.simple(served.map((database) => `${database.tag}:${databaseSize(engine, database)}`).join(' '))
+}

@@ -1,10 +1,18 @@
 /** What the catalog says of databases takes effect on this node. */
 import {tagOf} from '../../base/database-tag.ts'
-import {MANY_DATABASES} from '../session.ts'
+import {MANY_DATABASES} from './indexes.ts'
 import type {Catalog} from '../cluster/catalog/catalog.ts'
-import type {CommandPort} from '../ports.ts'
+import type {Databases} from './databases.ts'
+import type {Effects} from '../changes/effects.ts'
+import type {Blocking} from '../waiting/blocking.ts'
+import type {Host} from '../host.ts'
 
-type Follower = Pick<CommandPort, 'databases' | 'effects' | 'blocking' | 'host'>
+interface Follower {
+  readonly databases: Databases
+  readonly effects: Effects
+  readonly blocking: Blocking
+  readonly host: Host
+}
 
 export function followCatalog(engine: Follower, catalog: Catalog): void {
   const {databases} = engine

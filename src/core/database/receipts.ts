@@ -12,9 +12,8 @@ import {isString, stringBytes} from '../types/string/string-access.ts'
 import {ERR_OUTCOME_UNKNOWN} from './forwarding.ts'
 import {receiptKey} from './receipt-key.ts'
 import {isElsewhere} from './route.ts'
-import type {Context} from '../command/context.ts'
+import type {Context, CommandPort} from '../command/context.ts'
 import type {Keyspace} from '../keyspace/keyspace.ts'
-import type {CommandPort} from '../ports.ts'
 import type {Attempt} from '../session.ts'
 
 const UNKNOWN = Buffer.from(`-${ERR_OUTCOME_UNKNOWN}\r\n`)

@@ -3,8 +3,9 @@
  * so nothing is copied. Hot path: `npm run bench:standalone`.
  */
 import {prefixLength} from '../../base/database-tag.ts'
-import {copyRequest, type Request} from '../../resp/request-decoder.ts'
+import {copyRequest} from '../../resp/request.ts'
 import type {Command} from '../command/command.ts'
+import type {Request} from '../../resp/request.ts'
 
 export function tagKeys(command: Command, request: Request, prefix: Buffer): void {
   const first = command.firstKeyOf(request)

@@ -7,7 +7,8 @@
 import {NO_TAG, tagBucket, tagOf} from '../../base/database-tag.ts'
 import {BUCKET_COUNT, DATABASES_MAX} from '../../constants.ts'
 import {keyLength, keyOffset, pageBytes} from './node.ts'
-import type {Keyspace} from './keyspace.ts'
+import type {Memory} from './memory.ts'
+import type {Dict} from './dict.ts'
 
 /** Strangers are looked for when a database has grown to so many keys, and noted while they are few. */
 const LARGE_KEYS = 1024
@@ -21,6 +22,15 @@ for (let tag = 0; tag < DATABASES_MAX; tag++) {
   HAS_TAGS[bucket] = 1
 }
 
+/** What the counts read of the key store. */
+interface Keys {
+  readonly memory: Memory
+  readonly dict: Dict
+  table(bucket: number): number
+  bucketCount(bucket: number): number
+  hashOf(node: number): number
+}
+
 interface Strangers {
   /** To which they are strangers. */
   readonly tag: number
@@ -32,11 +42,11 @@ export class TagCounts {
   /** By tag. */
   readonly keys = new Int32Array(DATABASES_MAX)
   readonly expiring = new Int32Array(DATABASES_MAX)
-  readonly #keyspace: Keyspace
+  readonly #keyspace: Keys
   /** By bucket. */
   readonly #strangers = new Map<number, Strangers>()
 
-  constructor(keyspace: Keyspace) {
+  constructor(keyspace: Keys) {
     this.#keyspace = keyspace
   }
 

@@ -10,8 +10,9 @@
  * The standalone port has sharded channels of its own, which belong to no bucket and are relayed as the others are.
  */
 import {matchesGlob} from '../../base/glob.ts'
-import {CHANNEL, PATTERN, Registry, SHARD, ShardRegistry, subscriptionCount} from './subscriptions.ts'
-import {NO_DATABASE} from '../session.ts'
+import {CHANNEL, PATTERN, SHARD} from './subscriptions.ts'
+import {NO_DATABASE} from '../database/indexes.ts'
+import {Registry, ShardRegistry, subscriptionCount} from './registry.ts'
 import type {Kind} from './subscriptions.ts'
 import type {Host} from '../host.ts'
 import type {Session} from '../session.ts'

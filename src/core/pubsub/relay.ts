@@ -16,21 +16,12 @@ import {MESSAGE_PUBLISH} from '../peer/message.ts'
 import {Roster, hasSubscribers} from './roster.ts'
 import {TO_ALL} from './pubsub.ts'
 import {LEVEL_DATABASES} from '../database/databases.ts'
-import type {ClusterHost} from '../cluster/cluster-host.ts'
-import type {ClusterMap} from '../cluster/map/cluster-map.ts'
-import type {Links} from '../cluster/membership/links.ts'
 import type {PubSub, Relay} from './pubsub.ts'
+import type {PeerRelayContext} from './roster.ts'
 
 const HEAD_BYTES = 8
 const AUDIENCE_SHIFT = 30
 const LENGTH_MASK = (1 << AUDIENCE_SHIFT) - 1
-
-export interface PeerRelayContext {
-  readonly links: Links
-  readonly selfId: string
-  readonly host: Pick<ClusterHost, 'queuedBytes' | 'flushSoon'>
-  map(): ClusterMap
-}
 
 export class PeerRelay implements Relay {
   readonly roster: Roster

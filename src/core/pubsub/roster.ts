@@ -12,11 +12,21 @@ import {RELAY_GATHER_BYTES, RELAY_QUEUE_BYTES_MAX, ROSTER_BEAT_MS} from '../../c
 import {LEVEL_DATABASES} from '../database/databases.ts'
 import {MESSAGE_SUBSCRIBERS} from '../peer/message.ts'
 import {PATTERN} from './subscriptions.ts'
-import type {MemberInfo} from '../cluster/map/cluster-map.ts'
 import type {Link} from '../peer/link.ts'
 import type {PubSub} from './pubsub.ts'
-import type {PeerRelayContext} from './relay.ts'
-import type {Kind, Registry} from './subscriptions.ts'
+import type {Kind} from './subscriptions.ts'
+import type {MemberInfo} from '../cluster/map/member.ts'
+import type {ClusterHost} from '../cluster/cluster-host.ts'
+import type {ClusterMap} from '../cluster/map/cluster-map.ts'
+import type {Links} from '../cluster/membership/links.ts'
+import type {Registry} from './registry.ts'
+
+export interface PeerRelayContext {
+  readonly links: Links
+  readonly selfId: string
+  readonly host: Pick<ClusterHost, 'queuedBytes' | 'flushSoon'>
+  map(): ClusterMap
+}
 
 const NUMBER_BYTES = 4
 const HEAD_BYTES = 9

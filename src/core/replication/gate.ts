@@ -13,9 +13,9 @@
 import {BUCKET_COUNT} from '../../constants.ts'
 import type {Command} from '../command/command.ts'
 import type {Effects} from '../changes/effects.ts'
-import type {Request} from '../../resp/request-decoder.ts'
 import type {Session} from '../session.ts'
 import type {ReplicaSets} from './replica-sets.ts'
+import type {Request} from '../../resp/request.ts'
 
 /** In place of a bucket: all of them. */
 const ALL = -1

@@ -29,10 +29,10 @@ import {Copier} from './copier.ts'
 import {askIfSame} from './position-check.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {MapEntry} from '../cluster/map/entry.ts'
-import type {Member} from '../cluster/map/cluster-map.ts'
 import type {Link} from '../peer/link.ts'
 import type {Position, Verdict} from '../peer/message.ts'
 import type {ReplicaSets} from './replica-sets.ts'
+import type {Member} from '../cluster/map/member.ts'
 
 const OFF = 0
 const ASKED = 1

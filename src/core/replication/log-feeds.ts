@@ -9,11 +9,12 @@ import {BACKLOG_BYTES_MAX, BACKLOG_BYTES_MIN, BACKLOG_SHARE, BUCKET_COUNT} from 
 import {Backlog} from './backlog.ts'
 import {LogFeed} from './log-feed.ts'
 import {DOUBT_UNLOGGED} from './replica-sets.ts'
-import type {ClusterMap, Member} from '../cluster/map/cluster-map.ts'
+import type {ClusterMap} from '../cluster/map/cluster-map.ts'
 import type {FeedContext} from './log-feed.ts'
 import type {Replica} from './replica.ts'
 import type {Link} from '../peer/link.ts'
 import type {BucketEpoch, Position, Verdict} from '../peer/message.ts'
+import type {Member} from '../cluster/map/member.ts'
 
 export interface FeedsContext extends FeedContext {
   readonly replica: Pick<Replica, 'backlog'>

@@ -36,7 +36,7 @@ import {LogFeeds} from './log-feeds.ts'
 import {Proposals} from './proposals.ts'
 import {askIfSame} from './position-check.ts'
 import {ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING, ROLE_WAITING} from './roles.ts'
-import type {ClusterMap, Member} from '../cluster/map/cluster-map.ts'
+import type {ClusterMap} from '../cluster/map/cluster-map.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {Link} from '../peer/link.ts'
 import type {MapEntry} from '../cluster/map/entry.ts'
@@ -47,6 +47,7 @@ import type {Replica} from './replica.ts'
 import type {ReplicaSets} from './replica-sets.ts'
 import type {Wish} from './proposals.ts'
 import type {Roles} from './roles.ts'
+import type {Member} from '../cluster/map/member.ts'
 
 /** What this node shares with its master half. */
 export interface MasterContext {

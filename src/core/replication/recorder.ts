@@ -36,6 +36,7 @@ import type {LogLine} from '../../record/log-entry.ts'
 import type {BucketEpoch, Position, SyncBegin, Verdict} from '../peer/message.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {ReplicaHost} from './replica.ts'
+import type {LogSink} from './journal.ts'
 
 /** From this feature level on a data log may have a new image that is not finished. */
 const LEVEL_OPEN_RENEWALS = 5
@@ -43,12 +44,6 @@ const LEVEL_OPEN_RENEWALS = 5
 const TAKEN = 0
 /** Not written, and nothing is said about it. */
 const SILENT = -1
-
-/** Where a data log is kept; the bytes of an entry are the sink's. */
-export interface LogSink {
-  /** Writes an entry (LOG_*) behind all others; returns its number, from 1, by which it is said to be durable (`Cluster.logged`). */
-  append(kind: number, body: Buffer): number
-}
 
 export class Recorder extends Replica {
   readonly positions = new LogPositions()

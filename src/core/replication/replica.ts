@@ -22,18 +22,12 @@ import {Replay} from '../changes/replay.ts'
 import {LOG_IMAGE, LOG_RECORDS} from '../../record/log-entry.ts'
 import {OP_CLEAR, OP_DELETE} from '../../record/op.ts'
 import {RecordPicker} from '../../record/codec.ts'
+import {COPY_NONE, COPY_STALE, COPY_SYNCING, COPY_KEPT, COPY_WHOLE} from './copy-state.ts'
 import type {Backlog} from './backlog.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {Journal} from './journal.ts'
 import type {Parking} from '../waiting/parking.ts'
 import type {BucketEpoch, Position, SyncBegin, Verdict} from '../peer/message.ts'
-
-export const COPY_NONE = 0
-/** Some past of the bucket. Nobody counts on it. */
-export const COPY_STALE = 1
-export const COPY_SYNCING = 2
-export const COPY_KEPT = 3
-export const COPY_WHOLE = 4
 
 /** Who is master in the epoch of the fence is not known yet. */
 const NO_SOURCE = 255

@@ -8,20 +8,19 @@ import {toText} from '../../lua/runtime/number.ts'
 import {caught} from '../../lua/runtime/stack.ts'
 import {Table} from '../../lua/runtime/table.ts'
 import {NO_VALUES} from '../../lua/runtime/value.ts'
-import {STRICT, commonFields, refuse} from './redis-library.ts'
-import {errorText} from './runner.ts'
+import {STRICT, commonFields, refuse, errorText} from './redis-library.ts'
 import {FLAG_NAMES, NAME, NAME_RULE, Refusal, flagsOf, parseLibrary} from './shebang.ts'
 import type {LuaFunction, Value} from '../../lua/runtime/value.ts'
 import type {StoredFunction, StoredLibrary} from '../../record/catalog.ts'
 import type {Host} from '../host.ts'
-import type {Program, Runner} from './runner.ts'
+import type {Program, Compiler} from './program.ts'
 
 interface Registered extends StoredFunction {
   readonly main: LuaFunction
 }
 
 export class Libraries {
-  readonly #runner: Runner
+  readonly #runner: Compiler
   /** The globals of libraries have no fields: they lead to the few of loading, or to those of scripts. */
   readonly #globals = library({})
   readonly #whileLoading: Table
@@ -35,7 +34,7 @@ export class Libraries {
   #programs = new WeakMap<StoredLibrary, ReadonlyMap<string, Program>>()
   #steps = 0
 
-  constructor(runner: Runner, host: Host) {
+  constructor(runner: Compiler, host: Host) {
     this.#runner = runner
     const redis = library({...commonFields(host), register_function: (...args) => this.#register(args)})
     const few = library({redis, server: redis})

@@ -7,12 +7,35 @@ import {spend, touch} from '../../lua/runtime/budget.ts'
 import {toNumber, toText} from '../../lua/runtime/number.ts'
 import {ensureHeadroom, fail, raise} from '../../lua/runtime/stack.ts'
 import {Table} from '../../lua/runtime/table.ts'
-import {NO_VALUES} from '../../lua/runtime/value.ts'
+import {NO_VALUES, typeName} from '../../lua/runtime/value.ts'
 import {wrapped} from './from-reply.ts'
-import {withoutLineEnds} from './to-reply.ts'
 import type {Results, Value} from '../../lua/runtime/value.ts'
 import type {Host} from '../host.ts'
-import type {Calls} from './calls.ts'
+import type {Command} from '../command/command.ts'
+
+/** What `redis.call` and its relatives need from calls.ts. */
+interface Calls {
+  proto: 2 | 3
+  readonly hasFailed: boolean
+  readonly command: Command | null
+  call(args: readonly Value[]): Value
+  makeRequest(args: readonly Value[]): string | null
+  isPermitted(command: Command): boolean
+}
+
+export function withoutLineEnds(text: string): string {
+  let end = text.length
+  while (text[end - 1] === '\r' || text[end - 1] === '\n') end--
+  return text.slice(0, end)
+}
+
+const ERROR_CHARS_MAX = 64 * 1024
+
+export function errorText(value: Value): string {
+  const plain = toText(value) ?? (typeof value === 'boolean' ? String(value) : typeName(value))
+  const text = value instanceof Table ? (errorField(value) ?? 'ERR unknown error') : `ERR ${plain}`
+  return untilZero(text.slice(0, ERROR_CHARS_MAX))
+}
 
 const LOG_LEVELS = ['debug', 'debug', 'info', 'warn'] as const
 const LOG_CHARS_MAX = 1024

@@ -8,44 +8,33 @@
 import {latin1} from '../../base/latin1.ts'
 import {LUA_STRING_BYTES_MAX, SCRIPT_STEPS_PER_MS, SCRIPT_TIME_LIMIT_MS} from '../../constants.ts'
 import {Environment} from '../../lua/environment.ts'
-import {library, untilZero} from '../../lua/lib/arguments.ts'
+import {library} from '../../lua/lib/arguments.ts'
 import {LimitError, allocate, endBudget} from '../../lua/runtime/budget.ts'
-import {toText} from '../../lua/runtime/number.ts'
 import {caught, ensureMeterHeadroom, position} from '../../lua/runtime/stack.ts'
 import {Table} from '../../lua/runtime/table.ts'
-import {first, typeName} from '../../lua/runtime/value.ts'
+import {first} from '../../lua/runtime/value.ts'
 import {ReplyTooLargeError} from '../../resp/reply-writer.ts'
 import {park} from '../admission.ts'
 import {writeRefusal} from '../cluster/route.ts'
 import {IS_READ_ONLY} from '../command/command.ts'
 import {ERR_OUT_OF_MEMORY} from '../command/context.ts'
 import {BucketHeld, Calls} from './calls.ts'
-import {STRICT, errorField, pcall, redisLibrary} from './redis-library.ts'
+import {STRICT, pcall, redisLibrary, errorText} from './redis-library.ts'
 import {failWith, replyValue} from './to-reply.ts'
 import {CompileError, compile} from '../../lua/compiler/compile.ts'
 import {Refusal} from './shebang.ts'
 import {Turns} from './turns.ts'
 import type {LuaFunction, Value} from '../../lua/runtime/value.ts'
-import type {Context} from '../command/context.ts'
-import type {CommandPort} from '../ports.ts'
+import type {Context, CommandPort} from '../command/context.ts'
 import type {ScriptFlags} from './shebang.ts'
+import type {Program, ScriptRunner} from './program.ts'
 
 const FIRST_KEY = 3
-const ERROR_CHARS_MAX = 64 * 1024
 /** Until V8 has compiled their way, calls take ten times as long: what fits the limit should not fail for a restart or a failover. */
 const COLD_CALLS = 50_000
 const COLD_GRACE_MS = 40
 
-export interface Program {
-  /** A script's SHA-1, or a function's name. */
-  readonly name: string
-  readonly flags: ScriptFlags
-  readonly main: LuaFunction
-  /** It gets keys and arguments as parameters, not as globals. */
-  readonly isFunction: boolean
-}
-
-export class Runner {
+export class Runner implements ScriptRunner<Context> {
   timeLimitMs = SCRIPT_TIME_LIMIT_MS
   /** Scripts that went past a limit. */
   cutCount = 0
@@ -191,12 +180,6 @@ export class Runner {
       ? `BUSY Redis is busy running a script: it was killed at script-time-limit (${this.timeLimitMs} ms)`
       : `ERR not enough memory: a string of a script may have ${LUA_STRING_BYTES_MAX} bytes. It was killed`
   }
-}
-
-export function errorText(value: Value): string {
-  const plain = toText(value) ?? (typeof value === 'boolean' ? String(value) : typeName(value))
-  const text = value instanceof Table ? (errorField(value) ?? 'ERR unknown error') : `ERR ${plain}`
-  return untilZero(text.slice(0, ERROR_CHARS_MAX))
 }
 
 /** Of these arguments, each without its first `skipped` bytes. */

@@ -1,6 +1,6 @@
 /** Compiled scripts by SHA-1. When there are too many, those go that have not run for longest (second chance); the catalog may still have their source. */
 import {SCRIPT_CACHE_BYTES_MAX, SCRIPT_CACHE_SCRIPTS_MAX} from '../../constants.ts'
-import type {Program} from './runner.ts'
+import type {Program} from './program.ts'
 
 export interface Script {
   readonly program: Program

@@ -7,25 +7,25 @@ import {Catalog} from '../cluster/catalog/catalog.ts'
 import {levelNeeded} from '../cluster/map/entry.ts'
 import {Waits} from '../command/waits.ts'
 import {Libraries} from './libraries.ts'
-import {Runner} from './runner.ts'
 import {ScriptCache} from './script-cache.ts'
 import {parseScript} from './shebang.ts'
 import type {Session} from '../session.ts'
 import type {StoredScript} from '../../record/catalog.ts'
-import type {CommandPort} from '../ports.ts'
 import type {Script} from './script-cache.ts'
+import type {ScriptRunner} from './program.ts'
+import type {ClusterPort} from '../ports.ts'
 
 /** A catalog that is full of loaded scripts takes none of EVAL: no node tries for ever. */
 const SHARE_TRIES_MAX = 20
 
-export class Scripting {
-  readonly runner: Runner
+export class Scripting<Caller> {
+  readonly runner: ScriptRunner<Caller>
   readonly libraries: Libraries
   /** Changes of the catalog that are under way. */
   readonly changes: Waits
   /** Scripts may call DEBUG. */
   allowsDebug = false
-  readonly #engine: CommandPort
+  readonly #engine: ClusterPort
   readonly #cache = new ScriptCache()
   /** Of an engine without a cluster. */
   readonly #ownCatalog = new Catalog()
@@ -34,9 +34,9 @@ export class Scripting {
   readonly #unshared = new Map<string, number>()
   #sharedAt = Number.NEGATIVE_INFINITY
 
-  constructor(engine: CommandPort, seed: number) {
+  constructor(engine: ClusterPort, runner: ScriptRunner<Caller>) {
     this.#engine = engine
-    this.runner = new Runner(engine, seed)
+    this.runner = runner
     this.libraries = new Libraries(this.runner, engine.host)
     this.changes = new Waits(engine.host)
   }

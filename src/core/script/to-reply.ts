@@ -4,6 +4,7 @@ import {spend, spendBytes} from '../../lua/runtime/budget.ts'
 import {toInt64} from '../../lua/runtime/number.ts'
 import {Table} from '../../lua/runtime/table.ts'
 import {scoreText} from '../types/sorted-set/score.ts'
+import {withoutLineEnds} from './redis-library.ts'
 import type {Value} from '../../lua/runtime/value.ts'
 import type {Context} from '../command/context.ts'
 
@@ -66,12 +67,6 @@ function replyWrapped(c: Context, table: Table, proto: 2 | 3, depth: number): bo
     for (const item of items) replyValue(c, item, proto, depth)
   } else return false
   return true
-}
-
-export function withoutLineEnds(text: string): string {
-  let end = text.length
-  while (text[end - 1] === '\r' || text[end - 1] === '\n') end--
-  return text.slice(0, end)
 }
 
 /** `origin`: the error as the script had it. That of a command was counted when the command failed. */

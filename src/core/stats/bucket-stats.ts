@@ -7,7 +7,7 @@
  * Hot path: `count`, measured by `node test/bench/cpu.ts`.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
-import type {Request} from '../../resp/request-decoder.ts'
+import type {Request} from '../../resp/request.ts'
 
 export const OPERATIONS = 0
 export const BYTES_IN = 1

@@ -1,6 +1,6 @@
 /** How MONITOR and SLOWLOG show requests: text that is safe to print, and no secrets. */
-import {copyRequest, Request} from '../../resp/request-decoder.ts'
 import {untagKeys} from '../database/tagging.ts'
+import {copyRequest, Request} from '../../resp/request.ts'
 import type {CommandTable} from '../command/command-table.ts'
 
 const SHOWN_SECRET = '(redacted)'

@@ -4,8 +4,8 @@
  * The core reads no clock: the driver times each chunk of input that it serves, and tells. So the time of an entry is the chunk's: of
  * one command when a client waits for each reply, of a whole pipeline when it does not; the command shown is then its last.
  */
-import type {Request} from '../../resp/request-decoder.ts'
 import type {Session} from '../session.ts'
+import type {Request} from '../../resp/request.ts'
 
 const ARGS_MAX = 32
 const ARG_BYTES_MAX = 128

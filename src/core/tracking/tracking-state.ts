@@ -1,9 +1,9 @@
 /** What one session asked for with CLIENT TRACKING; sessions that did not have none of these. */
-import type {Session} from '../session.ts'
 
-export interface TrackingOptions {
+/** `Target` is a session. It is a parameter because session.ts imports this file. */
+export interface TrackingOptions<Target = unknown> {
   /** Whom its invalidations go to; null: to itself. */
-  readonly redirect: Session | null
+  readonly redirect: Target | null
   /** Told of every change of keys with its prefixes, whether it read them or not. */
   readonly isBroadcast: boolean
   readonly isOptIn: boolean
@@ -14,8 +14,8 @@ export interface TrackingOptions {
   readonly prefixes: readonly string[]
 }
 
-export class TrackingState {
-  options: TrackingOptions
+export class TrackingState<Target = unknown> {
+  options: TrackingOptions<Target>
   /** All that were asked for so far. */
   readonly prefixes: string[] = []
   /** CLIENT CACHING was sent: of the next command the opposite holds. */
@@ -23,7 +23,7 @@ export class TrackingState {
   /** The session that it redirects to is gone. */
   isBroken = false
 
-  constructor(options: TrackingOptions) {
+  constructor(options: TrackingOptions<Target>) {
     this.options = options
   }
 

@@ -13,17 +13,17 @@
 import {BUCKET_COUNT, TRACKED_KEYS_MAX} from '../../constants.ts'
 import {keyBucket} from '../../base/crc16.ts'
 import {NO_TAG, prefixLength, tagOf} from '../../base/database-tag.ts'
-import {NO_DATABASE} from '../session.ts'
 import {TrackingState} from './tracking-state.ts'
+import {NO_DATABASE} from '../database/indexes.ts'
 import type {Databases} from '../database/databases.ts'
 import type {Roles} from '../replication/roles.ts'
 import type {Host} from '../host.ts'
-import type {Request} from '../../resp/request-decoder.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Session} from '../session.ts'
 import type {KeyListener, Watches} from '../changes/watches.ts'
 import type {Command} from '../command/command.ts'
 import type {TrackingOptions} from './tracking-state.ts'
+import type {Request} from '../../resp/request.ts'
 
 /** The channel that takes the place of pushes for RESP2. */
 const CHANNEL = Buffer.from('__redis__:invalidate')
@@ -86,7 +86,7 @@ export class Tracking implements KeyListener {
   }
 
   /** The options go together (trackingProblem). */
-  start(session: Session, options: TrackingOptions): void {
+  start(session: Session, options: TrackingOptions<Session>): void {
     if (options.redirect) options.redirect.isRedirectTarget = true
     const state = (session.tracking ??= new TrackingState(options))
     state.options = options
@@ -96,7 +96,7 @@ export class Tracking implements KeyListener {
     this.#watches.listen(this)
   }
 
-  #broadcast(session: Session, {options, prefixes}: TrackingState): void {
+  #broadcast(session: Session, {options, prefixes}: TrackingState<Session>): void {
     const added = options.prefixes.length === 0 ? [''] : options.prefixes
     for (const prefix of added) {
       if (!prefixes.includes(prefix)) prefixes.push(prefix)
@@ -314,7 +314,7 @@ export class Tracking implements KeyListener {
     })
   }
 
-  #tellBroken(session: Session, state: TrackingState, id: number): void {
+  #tellBroken(session: Session, state: TrackingState<Session>, id: number): void {
     state.isBroken = true
     if (session.proto !== 3) return
     this.#host.push(session, (out) => {

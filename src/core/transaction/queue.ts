@@ -1,11 +1,11 @@
 /** MULTI: queueing of commands for EXEC. The commands themselves are in transaction-commands.ts. */
 import {TRANSACTION_BYTES_MAX} from '../../constants.ts'
-import {copyRequest} from '../../resp/request-decoder.ts'
-import type {Request} from '../../resp/request-decoder.ts'
 import type {Command} from '../command/command.ts'
 import type {Context} from '../command/context.ts'
-import {indexAt} from '../database/reach.ts'
-import {MANY_BUCKETS, NO_BUCKET, NO_DATABASE} from '../session.ts'
+import {MANY_BUCKETS, NO_BUCKET} from '../session.ts'
+import {copyRequest} from '../../resp/request.ts'
+import {indexAt, NO_DATABASE} from '../database/indexes.ts'
+import type {Request} from '../../resp/request.ts'
 
 /** What a queued command takes beside its bytes, and each of its arguments, about. */
 const QUEUED_BYTES = 512

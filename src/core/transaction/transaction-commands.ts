@@ -7,11 +7,12 @@ import {ReplyTooLargeError} from '../../resp/reply-writer.ts'
 import {abortTransaction, endTransaction, endWatches} from './queue.ts'
 import {denial, userOf} from '../acl/guard.ts'
 import {eachQueued, enterTransaction} from '../database/route.ts'
-import {MANY_BUCKETS, NO_DATABASE} from '../session.ts'
+import {MANY_BUCKETS} from '../session.ts'
 import {isKeyTooLong} from '../command/access.ts'
 import {IS_DENY_OOM} from '../command/command.ts'
 import type {CommandSpec} from '../command/command.ts'
 import {ERR_OUT_OF_MEMORY} from '../command/context.ts'
+import {NO_DATABASE} from '../database/indexes.ts'
 import type {Context} from '../command/context.ts'
 
 /** A value with more parts is not looked through for some that have expired. */

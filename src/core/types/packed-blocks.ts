@@ -15,7 +15,7 @@ import {
 } from '../keyspace/node.ts'
 import {hashView} from '../keyspace/hash.ts'
 import {KIND_NODES} from '../keyspace/memory.ts'
-import type {Keyspace} from '../keyspace/keyspace.ts'
+import type {KeyStore} from '../keyspace/key-store.ts'
 
 /** A block with its node's head fills one of 4 KB. Only one part alone may take more. */
 export const BLOCK_BYTES_MAX = 4072
@@ -26,14 +26,14 @@ const ID_BYTES = 6
 const FREE_NOW_MAX = 64
 
 export class PackedBlocks {
-  protected readonly keyspace: Keyspace
+  protected readonly keyspace: KeyStore
   readonly #type: number
   readonly #bytesMin: number
   readonly #id = Buffer.alloc(ID_BYTES)
   readonly #idView = new DataView(this.#id.buffer)
 
   /** `type`: TYPE_* of the keys; `bytesMin`: room of the smallest block that may grow. */
-  constructor(keyspace: Keyspace, type: number, bytesMin: number) {
+  constructor(keyspace: KeyStore, type: number, bytesMin: number) {
     this.keyspace = keyspace
     this.#type = type
     this.#bytesMin = bytesMin

@@ -25,12 +25,10 @@ import {SetType} from './set/set-type.ts'
 import {StreamStore} from './stream/stream-store.ts'
 import {StreamType} from './stream/stream-type.ts'
 import {StringStore} from './string/string-store.ts'
-import {Change} from '../../record/codec.ts'
-import type {Keyspace} from '../keyspace/keyspace.ts'
+import {scanParts} from './scan-parts.ts'
 import type {KeyType, PartVisitor} from './type.ts'
-
-/** Slots of a table that one call looks at, for each part that was asked for. */
-const SLOTS_PER_PART = 10
+import type {Change} from '../../record/codec.ts'
+import type {KeyStore} from '../keyspace/key-store.ts'
 
 /** Parts that are copied in one go. */
 export const PARTS_AT_ONCE_MAX = 128
@@ -42,11 +40,11 @@ export class Types {
   readonly sortedSets: SortedSetStore
   readonly sets: SetStore
   readonly streams: StreamStore
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
   /** By code. */
   readonly #all: readonly KeyType[]
 
-  constructor(keyspace: Keyspace) {
+  constructor(keyspace: KeyStore) {
     this.#keyspace = keyspace
     this.strings = new StringStore(keyspace)
     this.maps = new MapStore(keyspace)
@@ -87,23 +85,7 @@ export class Types {
 
   /** The parts of a value, of a large one some, about `count` from the cursor on (0 at first); returns the next cursor, 0 = the end. */
   scan(node: number, cursor: number, count: number, visit: PartVisitor): number {
-    const type = this.of(node)
-    const part = new Change()
-    if (type.parts === null || !isLarge(this.#keyspace.memory, node)) {
-      type.each(node, part, visit)
-      return 0
-    }
-    let seen = 0
-    let next = cursor
-    const visitPart: PartVisitor = (found) => {
-      seen++
-      visit(found)
-    }
-    for (let steps = 0; seen < count && steps < count * SLOTS_PER_PART; steps++) {
-      next = type.parts.scan(node, next, part, visitPart)
-      if (next === 0) break
-    }
-    return next
+    return scanParts(this.#keyspace.memory, this.of(node), node, cursor, count, visit)
   }
 
   /** Does what the change says; returns the key's node now, 0 = it is gone. The only way into the keyspace, on the master as in a copy. */

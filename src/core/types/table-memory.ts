@@ -1,10 +1,10 @@
 /** What MEMORY USAGE says of values whose parts are nodes of a table. */
 import {DESCRIPTOR_BYTES} from '../keyspace/dict.ts'
 import {isLarge, tableOf} from '../keyspace/node.ts'
-import type {Keyspace} from '../keyspace/keyspace.ts'
+import type {KeyStore} from '../keyspace/key-store.ts'
 
 /** Bytes of the key's node, and of its table with the parts if it is large; these are judged by about so many samples. */
-export function memoryWithTable({memory, dict}: Keyspace, node: number, samples: number): number {
+export function memoryWithTable({memory, dict}: KeyStore, node: number, samples: number): number {
   const own = memory.capacity(node)
   if (!isLarge(memory, node)) return own
   const table = tableOf(memory, node)

@@ -8,7 +8,7 @@
  */
 import type {Change} from '../../record/codec.ts'
 import type {ForeignType} from './foreign.ts'
-import type {Effects} from '../changes/effects.ts'
+import type {ExpiryEffects} from './expiry-effects.ts'
 
 /** Parts of a large value that are looked at to estimate its size. */
 export const SAMPLES_DEFAULT = 5
@@ -53,9 +53,9 @@ export interface PartsOfType {
   /** Parts that have an expiry. */
   expiring(node: number): number
   /** The time of the part with this name has come. Returns the key's node now, 0 = it went with its last part. */
-  expire(effects: Effects, bucket: number, node: number, name: Buffer): number
+  expire(effects: ExpiryEffects, bucket: number, node: number, name: Buffer): number
   /** The time of all parts has come. */
-  expireAll(effects: Effects, bucket: number, node: number): void
+  expireAll(effects: ExpiryEffects, bucket: number, node: number): void
 
   /** As `each`, of some parts of a large value, from the cursor on (0 at first). Returns the next cursor, 0 = the end. The value may change between calls. */
   scan(node: number, cursor: number, part: Change, visit: PartVisitor): number

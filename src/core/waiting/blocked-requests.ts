@@ -7,10 +7,10 @@ import {denial, userOf} from '../acl/guard.ts'
 import {untagged} from '../database/tagging.ts'
 import {movedError} from '../cluster/route.ts'
 import {runWithReceipt} from '../database/receipts.ts'
-import {NO_DATABASE} from '../session.ts'
+import {NO_DATABASE} from '../database/indexes.ts'
 import type {Handler} from '../command/handlers.ts'
 import type {BlockedRequest, BlockingPort} from './blocking.ts'
-import type {CommandPort} from '../ports.ts'
+import type {CommandPort} from '../command/context.ts'
 
 export class BlockedRequests implements BlockingPort {
   readonly #engine: CommandPort

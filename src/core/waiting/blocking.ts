@@ -13,11 +13,11 @@
  */
 import {TYPE_PART} from '../keyspace/node.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
-import type {Request} from '../../resp/request-decoder.ts'
 import type {Command} from '../command/command.ts'
 import type {Host} from '../host.ts'
 import type {Session} from '../session.ts'
 import type {Watcher, Watches} from '../changes/watches.ts'
+import type {Request} from '../../resp/request.ts'
 
 /** Replies in one step of background work: each costs a write to a socket. */
 const STEP_ANSWERS = 200

@@ -13,11 +13,11 @@
 import {BUCKET_COUNT} from '../../constants.ts'
 import {IS_READ_ONLY, IS_WRITE} from '../command/command.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
-import type {Request} from '../../resp/request-decoder.ts'
 import type {Command} from '../command/command.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {Host} from '../host.ts'
 import type {Session} from '../session.ts'
+import type {Request} from '../../resp/request.ts'
 
 /** So many of the oldest jobs take turns: a short one need not wait for a long one, and few replies are built at once. */
 const JOBS_AT_ONCE = 4

@@ -3,14 +3,13 @@
  * (`cjson.encode`), so it is worked out when a traversal begins: the keys are put into a scatter table with Brent's variation, as Lua's would have been.
  */
 import {spend} from './budget.ts'
-import type {Value} from './value.ts'
 
 const FREE = -1
 const double = new Float64Array(1)
 const halves = new Uint32Array(double.buffer)
 
 /** For each slot, from -1 on, the next one; `keys.length` follows the last. `firstCount`: fields of the table's constructor. */
-export function successors(keys: readonly Value[], firstCount: number): number[] {
+export function successors(keys: readonly unknown[], firstCount: number): number[] {
   const scatter = new Scatter(keys, firstCount)
   for (let slot = 0; slot < keys.length; slot++) scatter.insert(slot)
   const next = new Array<number>(keys.length + 1).fill(keys.length)
@@ -25,11 +24,11 @@ export function successors(keys: readonly Value[], firstCount: number): number[]
 
 class Scatter {
   nodes: number[] = []
-  readonly #keys: readonly Value[]
+  readonly #keys: readonly unknown[]
   readonly #hashes: number[]
   #lastFree = 0
 
-  constructor(keys: readonly Value[], count: number) {
+  constructor(keys: readonly unknown[], count: number) {
     this.#keys = keys
     this.#hashes = keys.map(hashOf)
     this.#resize(count <= 1 ? 1 : 1 << (32 - Math.clz32(count - 1)))
@@ -66,7 +65,7 @@ class Scatter {
   }
 }
 
-function hashOf(key: Value): number {
+function hashOf(key: unknown): number {
   if (typeof key === 'number') {
     double[0] = key + 0
     return (halves[0]! + halves[1]!) | 0

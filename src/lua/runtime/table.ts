@@ -4,7 +4,20 @@
  */
 import {spend, touch} from './budget.ts'
 import {successors} from './table-order.ts'
-import type {Value} from './value.ts'
+
+/** A value that a script can only pass on and compare. */
+export class Opaque {
+  readonly type: 'userdata' | 'thread'
+
+  constructor(type: 'userdata' | 'thread') {
+    this.type = type
+  }
+}
+
+/** Declared here because tables and values contain each other; value.ts describes them. */
+export type Value = undefined | boolean | number | string | Table | LuaFunction | Opaque
+export type Results = Value | Value[]
+export type LuaFunction = (...args: Value[]) => Results
 
 const SEARCHED_KEYS_MAX = 8
 /** Larger tables are traversed in the order of their slots. */

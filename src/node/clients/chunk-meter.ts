@@ -6,8 +6,8 @@ import {LatencyHistogram} from '../../core/stats/latency.ts'
 import {withoutSecrets, asSent} from '../../core/stats/monitor.ts'
 import {shownArguments} from '../../core/stats/slowlog.ts'
 import type {Engine} from '../../core/engine.ts'
-import type {Request} from '../../resp/request-decoder.ts'
 import type {Session} from '../../core/session.ts'
+import type {Request} from '../../resp/request.ts'
 
 /** `count`: commands that were executed, at least one; `last`: the request of the last one, null: it was answered later. */
 export function meterChunk(

@@ -1,9 +1,9 @@
 /** Where clients come in: the cluster port, the standalone port, the port for TLS alone, and a Unix socket. */
 import {createServer, type Server, type Socket} from 'node:net'
 import {ONLY_TLS} from '../../base/tls-words.ts'
-import {NO_DATABASE} from '../../core/session.ts'
 import {CLIENT_PORT, listenOn, listenOnPath, STANDALONE_PORT, TLS_PORT} from '../listen.ts'
 import {Door} from '../tls/door.ts'
+import {NO_DATABASE} from '../../core/database/indexes.ts'
 import type {ClientTrouble} from './client-trouble.ts'
 import type {NodeOptions} from '../options.ts'
 import type {Certificates} from '../tls/certificates.ts'

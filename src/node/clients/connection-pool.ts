@@ -2,11 +2,10 @@
 import type {Engine} from '../../core/engine.ts'
 import type {Session} from '../../core/session.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
-import type {Request} from '../../resp/request-decoder.ts'
-import type {Connection} from './connection.ts'
 import type {NodeClock} from '../cluster/node-clock.ts'
 import type {OutputLimits} from './output-limits.ts'
 import type {Turn} from './turn.ts'
+import type {Request} from '../../resp/request.ts'
 
 /** Stands between a connection and the engine, where its requests may be for another node, or come from one (tunnel/). */
 export interface Router {
@@ -21,7 +20,8 @@ export interface Router {
   close(): void
 }
 
-export interface ConnectionPool {
+/** The type of a connection is a parameter, because connection.ts imports this file. */
+export interface Pool<Connection> {
   readonly engine: Engine
   readonly clock: NodeClock
   readonly turn: Turn

@@ -16,16 +16,19 @@ import {NO_TLS} from '../../base/tls-words.ts'
 import {DONE, PARKED, WAITING} from '../../core/command/context.ts'
 import {LOOK_AHEAD_REQUESTS} from '../../core/look-ahead.ts'
 import {meterChunk} from './chunk-meter.ts'
-import {BAD, COMPLETE, NEED_MORE, RequestDecoder, copyRequest, releaseRequest} from '../../resp/request-decoder.ts'
+import {BAD, COMPLETE, NEED_MORE, RequestDecoder} from '../../resp/request-decoder.ts'
 import {ReplyTooLargeError, type ReplyWriter} from '../../resp/reply-writer.ts'
 import {Arrears} from './output-limits.ts'
 import {Output} from './output.ts'
+import {copyRequest, releaseRequest} from '../../resp/request.ts'
 import type {Barrier} from '../../core/replication/gate.ts'
-import type {Request} from '../../resp/request-decoder.ts'
-import type {ConnectionPool, Router} from './connection-pool.ts'
+import type {Router, Pool} from './connection-pool.ts'
 import type {Transport} from './transport.ts'
 import type {Recipient} from './turn.ts'
 import type {Session} from '../../core/session.ts'
+import type {Request} from '../../resp/request.ts'
+
+export type ConnectionPool = Pool<Connection>
 
 /** Replies of one chunk are handed over in pieces of about this size. */
 const REPLY_PIECE_BYTES = 256 * 1024

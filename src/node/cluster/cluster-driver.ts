@@ -46,7 +46,6 @@ import {leaveCluster, outlives, type Leaving} from './leave-cluster.ts'
 import {refillLost} from './refill-lost.ts'
 import {isAlone, untilAdmitted, untilServing} from '../lifecycle/until-serving.ts'
 import type {ClusterEvent, ClusterHost, PeerAddress} from '../../core/cluster/cluster-host.ts'
-import type {MemberInfo} from '../../core/cluster/map/cluster-map.ts'
 import type {MapEntry} from '../../core/cluster/map/entry.ts'
 import type {RaftState, RaftWrite} from '../../core/consensus/types.ts'
 import type {Engine} from '../../core/engine.ts'
@@ -56,6 +55,7 @@ import type {NodeAccess} from './ask-node.ts'
 import type {JournalPast} from '../journal/journal-folder.ts'
 import type {NodeLog} from '../log.ts'
 import type {ClientServer} from '../clients/server.ts'
+import type {MemberInfo} from '../../core/cluster/map/member.ts'
 
 const TICK_MS = 25
 /** How long a node that joins waits to be let in. */

@@ -6,12 +6,13 @@ import {LEVEL_FIRST} from '../../base/feature-level.ts'
 import {NO_PAST, type Past} from '../../core/cluster/map/lineage.ts'
 import {Raft} from '../../core/consensus/raft.ts'
 import {isUserList, type StoredUser} from '../../record/catalog.ts'
-import type {ClusterMap, MemberInfo} from '../../core/cluster/map/cluster-map.ts'
+import type {ClusterMap} from '../../core/cluster/map/cluster-map.ts'
 import type {RaftState} from '../../core/consensus/types.ts'
 import type {NodeAddress} from '../options.ts'
 import type {PeerAddress} from '../peer/peer-net.ts'
 import type {NodeLog} from '../log.ts'
 import type {RaftStorage, RaftStoreFacts} from '../raft-store/raft-store.ts'
+import type {MemberInfo} from '../../core/cluster/map/member.ts'
 
 const REPLICAS_DEFAULT = 1
 const DISK_POLL_MS = 20

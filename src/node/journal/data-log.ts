@@ -17,9 +17,9 @@ import {openLogWriter, type FolderWriter} from '../../datalog/writer/log-writer.
 import {listSegments} from '../../datalog/segment/segment-files.ts'
 import type {DataLogOptions} from '../options.ts'
 import type {LogDuty} from '../../core/cluster/log-duty.ts'
-import type {LogSink} from '../../core/replication/recorder.ts'
 import type {LoggedEntry, LogPlace, LogReader} from '../../datalog/types.ts'
 import type {NodeLog} from '../log.ts'
+import type {LogSink} from '../../core/replication/journal.ts'
 
 const END_MS = 2_000
 const POLL_MS = 10

@@ -28,6 +28,7 @@ import type {Attempt, Session} from '../../core/session.ts'
 import type {Connection} from '../clients/connection.ts'
 import type {LegOwner} from './leg.ts'
 import type {Tunnel} from './tunnel.ts'
+import type {Carrier} from './stream.ts'
 
 /** A master that kept the requests for so long was the right one: patience begins anew. */
 const SETTLED_MS = 1_000
@@ -85,7 +86,7 @@ export class Courier implements LegOwner {
   /** The request with a receipt may have been executed by a master that was lost. */
   #isInDoubt = false
   /** Since when the requests get nowhere, who had them last, and when they were sent or came back; monotonic ms. */
-  #stuck: {readonly since: number; tunnel: Tunnel | null; at: number} | null = null
+  #stuck: {readonly since: number; tunnel: Carrier | null; at: number} | null = null
 
   constructor(dispatch: Dispatch, addressee: Addressee) {
     this.#dispatch = dispatch

@@ -17,11 +17,11 @@ import type {Database} from '../../core/database/databases.ts'
 import type {BlockedRequest} from '../../core/waiting/blocking.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {QueuedCommand, Session} from '../../core/session.ts'
-import type {Request} from '../../resp/request-decoder.ts'
 import type {Router} from '../clients/connection-pool.ts'
 import type {Connection} from '../clients/connection.ts'
 import type {Addressee, Dispatch, Solo} from './courier.ts'
 import type {Leg} from './leg.ts'
+import type {Request} from '../../resp/request.ts'
 
 const IS_SOLO = IS_BLOCKING | IS_TRANSACTION_CONTROL
 /** What these do in a transaction on another node is done to the session here, too. */

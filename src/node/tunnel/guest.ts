@@ -24,10 +24,11 @@ import {
 import type {Engine} from '../../core/engine.ts'
 import type {Session} from '../../core/session.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
-import type {Request} from '../../resp/request-decoder.ts'
-import type {ConnectionPool, Router} from '../clients/connection-pool.ts'
+import type {Router} from '../clients/connection-pool.ts'
 import type {SessionState} from './protocol.ts'
 import type {Stream, StreamReader} from './stream.ts'
+import type {Request} from '../../resp/request.ts'
+import type {ConnectionPool} from '../clients/connection.ts'
 
 export class Guest implements Router, StreamReader {
   readonly connection: Connection

@@ -8,7 +8,7 @@
 import type {Attempt} from '../../core/session.ts'
 import type {TrackingOptions} from '../../core/tracking/tracking-state.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
-import type {Request} from '../../resp/request-decoder.ts'
+import type {Request} from '../../resp/request.ts'
 
 /** With a SessionState in JSON. No reply. */
 export const CONTROL_STATE = 's'

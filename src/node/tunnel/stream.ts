@@ -1,7 +1,14 @@
 /** One session's bytes in a tunnel, both ways. Either end may close it. */
 import {Outbox} from '../clients/sender.ts'
 import type {Transport} from '../clients/transport.ts'
-import type {Tunnel} from './tunnel.ts'
+
+/** What a stream needs from its tunnel. */
+export interface Carrier {
+  write(id: number, bytes: Buffer, from: number, to: number): boolean
+  askForTurn(stream: Stream): void
+  recall(id: number): void
+  closeStream(stream: Stream): void
+}
 
 /** Is called while no client is served. */
 export interface StreamReader {
@@ -15,7 +22,7 @@ export interface StreamReader {
 }
 
 export class Stream implements Transport {
-  readonly tunnel: Tunnel
+  readonly tunnel: Carrier
   readonly id: number
   reader!: StreamReader
   isDestroyed = false
@@ -25,7 +32,7 @@ export class Stream implements Transport {
   readonly #outbox = new Outbox()
   #isEnding = false
 
-  constructor(tunnel: Tunnel, id: number) {
+  constructor(tunnel: Carrier, id: number) {
     this.tunnel = tunnel
     this.id = id
   }

@@ -5,12 +5,13 @@
  */
 import {PEER_BACKOFF_MS_MIN, TUNNEL_HEARTBEAT_MS} from '../../constants.ts'
 import {Tunnel} from './tunnel.ts'
-import type {ClusterMap, Member} from '../../core/cluster/map/cluster-map.ts'
+import type {ClusterMap} from '../../core/cluster/map/cluster-map.ts'
 import type {NodeLog} from '../log.ts'
 import type {Link} from '../peer/peer-link.ts'
 import type {PeerNet, TunnelEvents} from '../peer/peer-net.ts'
 import type {Stream} from './stream.ts'
 import type {Line} from './tunnel.ts'
+import type {Member} from '../../core/cluster/map/member.ts'
 
 type Accept = (stream: Stream, entryNode: string, address: string) => void
 

@@ -8,8 +8,8 @@ import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {COMPLETE, RequestDecoder} from '../../resp/request-decoder.ts'
 import {CONTROL_UNKNOWN, controlRequest, writeRequest} from './protocol.ts'
 import type {CommandTable} from '../../core/command/command-table.ts'
-import type {Request} from '../../resp/request-decoder.ts'
 import type {Stream} from './stream.ts'
+import type {Request} from '../../resp/request.ts'
 
 /** There may be 10,000 sessions. */
 const INITIAL_BYTES = 256

@@ -6,7 +6,8 @@
 import {Simulation} from './simulation.ts'
 import {Stage} from './stage.ts'
 import type {Script, Step} from './stage.ts'
-import type {SimulationOptions, SimulationResult} from './simulation.ts'
+import type {SimulationResult} from './simulation.ts'
+import type {SimulationOptions} from './sim-cluster.ts'
 
 export interface Scenario {
   /** A sentence, or so. */

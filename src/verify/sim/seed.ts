@@ -1,8 +1,9 @@
 /** One seed of the simulator: what it decides, and what came of its run. */
 import {KINDS, type Kind} from '../workload/kinds.ts'
-import {Simulation, type SimulationOptions, type SimulationResult} from './simulation.ts'
-import type {LogMode} from '../../core/cluster/map/cluster-map.ts'
+import {Simulation, type SimulationResult} from './simulation.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
+import type {SimulationOptions} from './sim-cluster.ts'
+import type {LogMode} from '../../core/cluster/map/member.ts'
 
 const LOGS: readonly (LogMode | undefined)[] = [undefined, 'async', undefined, 'sync']
 

@@ -1,7 +1,6 @@
 /** What a simulated process is given when it begins. */
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {Prng} from '../../base/prng.ts'
-import type {LogMode} from '../../core/cluster/map/cluster-map.ts'
 import type {RaftState} from '../../core/consensus/types.ts'
 import type {Disk} from './world/disk.ts'
 import type {Network} from './world/network.ts'
@@ -9,6 +8,7 @@ import type {Schedule} from './world/schedule.ts'
 import type {SimClock} from './world/sim-clock.ts'
 import type {SimJournal} from './world/sim-journal.ts'
 import type {SimLog} from './world/sim-log.ts'
+import type {LogMode} from '../../core/cluster/map/member.ts'
 
 export interface SimNodeOptions {
   readonly id: string

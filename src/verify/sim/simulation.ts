@@ -26,45 +26,11 @@ import {WallClocks} from './world/wall-clocks.ts'
 import {KINDS} from '../workload/kinds.ts'
 import {Workload} from '../workload/workload.ts'
 import type {CheckerTotals} from '../checker/history.ts'
-import type {ClusterMap, LogMode} from '../../core/cluster/map/cluster-map.ts'
+import type {ClusterMap} from '../../core/cluster/map/cluster-map.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {Kind} from '../workload/kinds.ts'
-import type {WallClockTrouble} from './world/wall-clocks.ts'
-
-export interface SimulationOptions {
-  readonly seed: number
-  /** Virtual seconds of the phase with faults. */
-  readonly seconds: number
-  readonly nodes: number
-  readonly replicas: number
-  readonly keys?: number
-  /** How many buckets have a master beside those of the keys; 16,384 is a whole cluster. */
-  readonly buckets?: number
-  readonly clients?: number
-  /** Keys beside each key, in its bucket, so that an image takes several steps; 0 if not given. */
-  readonly ballast?: number
-  /** Records, about, that a process does in one step of its background work. */
-  readonly workBudget?: number
-  /** Kinds of operations, or all. */
-  readonly kinds?: readonly Kind[]
-  /** Ms between the operations of one client. */
-  readonly pace?: number
-  /** One node more is there: a data-log node. */
-  readonly log?: LogMode
-  /** Nodes keep what they hold on disks, in this mode; not if none is given, or `no`. */
-  readonly fsync?: FsyncMode
-  /** Processes of two versions, and a feature level that rises when all can. */
-  readonly isMixed?: boolean
-  readonly plants?: ReadonlySet<string>
-  /** False: copies may differ, so that an injected bug has to show in what clients are told. */
-  readonly comparesCopies?: boolean
-  /** Kinds of faults, or all. */
-  readonly faults?: readonly string[]
-  /** What is the matter with the wall clocks; else the seed decides. */
-  readonly clocks?: WallClockTrouble
-  /** Every event is told, with its virtual time. */
-  readonly trace?: (line: string) => void
-}
+import type {SimulationOptions, SimCluster} from './sim-cluster.ts'
+import type {LogMode} from '../../core/cluster/map/member.ts'
 
 export interface SimulationResult {
   readonly seed: number
@@ -103,7 +69,7 @@ const HEAL_MS = 20_000
 const LAST_READS_MS = 4_000
 const FIRST_PORT = 7_000
 
-export class Simulation {
+export class Simulation implements SimCluster {
   readonly options: SimulationOptions
   readonly schedule = new Schedule()
   readonly wallClocks: WallClocks

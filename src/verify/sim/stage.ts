@@ -7,15 +7,16 @@ import {NO_NODE} from '../../core/cluster/map/cluster-map.ts'
 import {checkMap} from '../../core/cluster/map/member-loss.ts'
 import {planMove} from '../../core/cluster/planner/planner.ts'
 import {ROLE_SERVING} from '../../core/replication/roles.ts'
-import {COPY_WHOLE} from '../../core/replication/replica.ts'
 import {MESSAGE_JOIN} from '../../core/peer/message.ts'
 import {cutPower, lose, restart} from './faults/outages.ts'
 import {looseType} from './world/wire.ts'
-import type {ClusterMap, Member} from '../../core/cluster/map/cluster-map.ts'
+import {COPY_WHOLE} from '../../core/replication/copy-state.ts'
+import type {ClusterMap} from '../../core/cluster/map/cluster-map.ts'
 import type {MapEntry} from '../../core/cluster/map/entry.ts'
 import type {Loss, Restore} from './faults/outages.ts'
 import type {Simulation} from './simulation.ts'
 import type {SimNode} from './sim-node.ts'
+import type {Member} from '../../core/cluster/map/member.ts'
 
 /** What a script waits for; if it does not come within this time the scenario has failed. */
 export interface Step {

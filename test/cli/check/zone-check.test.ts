@@ -1,10 +1,11 @@
 /** Copies that would fail together: when it is said, and what helps. */
 import {Chalk} from 'chalk'
 import {expect, test} from 'vitest'
-import {problemsOf, type Problem} from '../../../src/cli/check/cluster-check.ts'
+import {problemsOf} from '../../../src/cli/check/cluster-check.ts'
 import {nodesTable} from '../../../src/cli/node/node-report.ts'
 import {member, state} from '../top/make.ts'
 import type {ClusterState, MemberState, RangeState} from '../../../src/cli/cluster/cluster-state.ts'
+import type {Problem} from '../../../src/cli/check/problem.ts'
 
 const asked = {address: {host: '10.0.0.1', port: 7379}, nodeFlag: ''}
 /** Nodes 1 and 2 have all buckets, node 3 none. */

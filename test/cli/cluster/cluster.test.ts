@@ -1,7 +1,7 @@
 import {Chalk} from 'chalk'
 import {afterEach, beforeEach, describe, expect, test} from 'vitest'
 import {parseBuckets} from '../../../src/base/bucket-ranges.ts'
-import {askMembers, disagreements, problemsOf, shortRanges, type Problem} from '../../../src/cli/check/cluster-check.ts'
+import {askMembers, disagreements, problemsOf, shortRanges} from '../../../src/cli/check/cluster-check.ts'
 import {clockProblems} from '../../../src/cli/check/clock-check.ts'
 import {summaryLines} from '../../../src/cli/cluster/cluster-report.ts'
 import {ClusterLink} from '../../../src/cli/connection/cluster-link.ts'
@@ -13,6 +13,7 @@ import {removeNode} from '../../../src/cli/node/remove.ts'
 import {memberInfo, idOf, SELF_ID} from '../../core/command/cluster-support.ts'
 import {freePort} from '../../support/ports.ts'
 import {down, joinDeaf, loseCopies, startClusterServer, type ClusterServer} from './cluster-server.ts'
+import type {Problem} from '../../../src/cli/check/problem.ts'
 
 let fake: ClusterServer
 let link: ClusterLink

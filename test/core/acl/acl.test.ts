@@ -3,9 +3,9 @@ import {describe, expect, test} from 'vitest'
 import {passwordHash} from '../../../src/base/password-hash.ts'
 import {USERS_BYTES_MAX} from '../../../src/constants.ts'
 import {withoutSecrets} from '../../../src/core/stats/monitor.ts'
-import {Request} from '../../../src/resp/request-decoder.ts'
 import {splitInline} from '../../../src/resp/inline.ts'
 import {Stage, type Client, type Plain} from '../server-support.ts'
+import {Request} from '../../../src/resp/request.ts'
 
 function withUser(rules: string, database?: number): {stage: Stage; admin: Client; user: Client} {
   const stage = new Stage()

@@ -2,9 +2,10 @@
 import {ClusterMap, NO_NODE} from '../../../src/core/cluster/map/cluster-map.ts'
 import {BUCKET_COUNT} from '../../../src/constants.ts'
 import {formatBuckets} from '../../../src/base/bucket-ranges.ts'
-import type {ApplyResult, Member, MemberInfo} from '../../../src/core/cluster/map/cluster-map.ts'
+import type {ApplyResult} from '../../../src/core/cluster/map/cluster-map.ts'
 import type {AssignedBuckets, MapEntry} from '../../../src/core/cluster/map/entry.ts'
 import type {Random} from '../../support/random.ts'
+import type {Member, MemberInfo} from '../../../src/core/cluster/map/member.ts'
 
 export const ALL = `0-${BUCKET_COUNT - 1}`
 export const CLUSTER_ID = 'c'.repeat(40)

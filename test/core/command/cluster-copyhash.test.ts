@@ -2,9 +2,9 @@
 import {expect, it} from 'vitest'
 import {keyBucket} from '../../../src/base/crc16.ts'
 import {BUCKET_COUNT, COPYHASH_BUCKETS_MAX} from '../../../src/constants.ts'
-import {COPY_SYNCING} from '../../../src/core/replication/replica.ts'
 import {ClusterStage} from './cluster-support.ts'
 import {START_MS, Stage} from '../server-support.ts'
+import {COPY_SYNCING} from '../../../src/core/replication/copy-state.ts'
 import type {Plain} from '../server-support.ts'
 
 const key = Buffer.from('{tag}one')

@@ -9,9 +9,9 @@ import {NO_NODE} from '../../../src/core/cluster/map/cluster-map.ts'
 import {Stage, type Plain} from '../server-support.ts'
 import {formatBuckets, parseBuckets} from '../../../src/base/bucket-ranges.ts'
 import type {ClusterHost} from '../../../src/core/cluster/cluster-host.ts'
-import type {MemberInfo} from '../../../src/core/cluster/map/cluster-map.ts'
 import type {AssignedBuckets, MapEntry} from '../../../src/core/cluster/map/entry.ts'
 import type {RaftWrite} from '../../../src/core/consensus/types.ts'
+import type {MemberInfo} from '../../../src/core/cluster/map/member.ts'
 
 export const SELF_ID = 'ab'.repeat(20)
 

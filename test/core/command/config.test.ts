@@ -3,10 +3,11 @@ import {describe, expect, it} from 'vitest'
 import {LatencyHistogram} from '../../../src/core/stats/latency.ts'
 import {shownArguments} from '../../../src/core/stats/slowlog.ts'
 import {withoutSecrets} from '../../../src/core/stats/monitor.ts'
-import {copyRequest, RequestDecoder} from '../../../src/resp/request-decoder.ts'
+import {RequestDecoder} from '../../../src/resp/request-decoder.ts'
 import {encodeCommand, type Arg} from '../../support/raw-connection.ts'
 import {Stage, START_MS, type Client, type Plain} from '../server-support.ts'
-import type {Request} from '../../../src/resp/request-decoder.ts'
+import {copyRequest} from '../../../src/resp/request.ts'
+import type {Request} from '../../../src/resp/request.ts'
 
 function requestOf(...args: Arg[]): Request {
   const bytes = encodeCommand(args)

@@ -2,8 +2,8 @@
 import {describe, expect, it} from 'vitest'
 import {CONNECTION_COMMANDS} from '../../../src/core/command/connection/connection.ts'
 import {BULK_BYTES_MAX} from '../../../src/constants.ts'
-import {Request} from '../../../src/resp/request-decoder.ts'
 import {Stage, WAITING, type Plain} from '../server-support.ts'
+import {Request} from '../../../src/resp/request.ts'
 
 const BAD_NAME = '-ERR Client names cannot contain spaces, newlines or special characters.'
 const WRONG = '-WRONGPASS invalid username-password pair or user is disabled.'

@@ -2,7 +2,6 @@
 import {expect, test} from 'vitest'
 import {Journal} from '../../../src/core/replication/journal.ts'
 import {JournalContent} from '../../../src/core/replication/journal-content.ts'
-import {COPY_WHOLE} from '../../../src/core/replication/replica.ts'
 import {ReplicaSets} from '../../../src/core/replication/replica-sets.ts'
 import {keyBucket} from '../../../src/base/crc16.ts'
 import {LogOutline} from '../../../src/datalog/rebuild/outline.ts'
@@ -10,6 +9,7 @@ import {SegmentTable} from '../../../src/datalog/segment/segment-table.ts'
 import {BUCKET_COUNT} from '../../../src/constants.ts'
 import {Stage} from '../server-support.ts'
 import {LOG_BEGUN, LOG_WHOLE} from '../../../src/record/log-position.ts'
+import {COPY_WHOLE} from '../../../src/core/replication/copy-state.ts'
 import type {LogEntry} from '../../../src/record/log-entry.ts'
 
 const KEPT = 7

@@ -1,11 +1,12 @@
 /** What came back with a node's disk, and is not in step any more: it counts for nothing, may be gone on with, and goes when it is not wanted. */
 import {beforeEach, expect, test} from 'vitest'
 import {keyBucket} from '../../../src/base/crc16.ts'
-import {Replica, COPY_NONE, COPY_STALE, COPY_SYNCING, COPY_WHOLE} from '../../../src/core/replication/replica.ts'
+import {Replica} from '../../../src/core/replication/replica.ts'
 import {REFUSED_GAP, REFUSED_STALE} from '../../../src/core/peer/message.ts'
 import {RecordWriter} from '../../../src/record/codec.ts'
 import {TestEngine} from '../support.ts'
 import {setOf} from '../../record/make.ts'
+import {COPY_NONE, COPY_STALE, COPY_SYNCING, COPY_WHOLE} from '../../../src/core/replication/copy-state.ts'
 
 const KEY = Buffer.from('key')
 const BUCKET = keyBucket(KEY, 0, KEY.length)

@@ -7,8 +7,8 @@ import {expect, test} from 'vitest'
 import {ROLE_SERVING} from '../../../src/core/replication/roles.ts'
 import {kill} from '../../../src/verify/sim/faults/outages.ts'
 import {Simulation} from '../../../src/verify/sim/simulation.ts'
-import type {LogMode} from '../../../src/core/cluster/map/cluster-map.ts'
 import type {SimNode} from '../../../src/verify/sim/sim-node.ts'
+import type {LogMode} from '../../../src/core/cluster/map/member.ts'
 
 const NODES = 3
 const LOG = NODES

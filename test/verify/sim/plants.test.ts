@@ -9,9 +9,9 @@ import {PLANTS} from '../../../src/core/cluster/plants.ts'
 import {kill} from '../../../src/verify/sim/faults/outages.ts'
 import {isVoid, runSeed} from '../../../src/verify/sim/seed.ts'
 import {Simulation} from '../../../src/verify/sim/simulation.ts'
-import type {LogMode} from '../../../src/core/cluster/map/cluster-map.ts'
 import type {FsyncMode} from '../../../src/base/fsync-mode.ts'
 import {KINDS, type Kind} from '../../../src/verify/workload/kinds.ts'
+import type {LogMode} from '../../../src/core/cluster/map/member.ts'
 
 interface Hunt {
   /** All kinds if not given. */

@@ -12,7 +12,8 @@ import type {Recorder} from '../../replication/recorder.ts'
 import type {CatalogContent} from '../../../record/catalog.ts'
 import type {Link} from '../../peer/link.ts'
 import type {ClusterEngine} from '../cluster-host.ts'
-import type {ClusterMap, MemberInfo} from '../map/cluster-map.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+import type {MemberInfo} from '../map/member.ts'
 
 const INDEX_BYTES = 8
 

@@ -3,8 +3,8 @@ import {levelOf} from '../../../base/feature-level.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
 import type {FsyncMode} from '../../../base/fsync-mode.ts'
 import type {CatalogContent} from '../../../record/catalog.ts'
-import type {MemberInfo} from './cluster-map.ts'
 import type {MapEntry} from './entry.ts'
+import type {MemberInfo} from './member.ts'
 
 /** What a node that founds a cluster decides. */
 export interface Founding {

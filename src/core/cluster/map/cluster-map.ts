@@ -1,73 +1,29 @@
 /**
- * The cluster map: who is a member, and for each bucket `{epoch, master, inSync[], syncing, target}`. A deterministic state machine over the
- * agreed log: every node applies the same entries in the same order and has the same map. An entry whose condition no longer
- * holds is refused, bucket by bucket where it names many: proposals may come late, twice or never.
+ * The cluster map (map-state.ts) as a deterministic state machine over the agreed log: every node applies the same entries in the same order and has the
+ * same map. An entry whose condition no longer holds is refused, bucket by bucket where it names many: proposals may come late, twice or never.
  *
- *   epoch    +1 whenever the master changes         master   a slot; NO_NODE = the bucket is lost
- *   inSync   the copies that have every acknowledged change; the master first, then the others ascending
- *   syncing  who is being given a copy              target   who shall become master, once in sync
- *   assignment   which order to make that copy: the revision that it led to, 0 = none; a copy made for an older one does not count
- *
- * A slot is a member's small number, kept as long as it is a member. How failing nodes leave their buckets is in member-loss.ts; the map as
- * text in snapshot.ts.
+ * member-loss.ts says how failed nodes leave their buckets; snapshot.ts writes the map as text.
  *
  * `syncing` and `target` are wishes: the master carries them out. They are agreed like the rest, so that none is lost with the leader or master that was at
  * it, and one entry cancels them.
  */
 import {LEVEL_FIRST, levelOf, tooOld} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT, MEMBERS_MAX} from '../../../constants.ts'
-import {COPIES_MAX, newcomer, NO_NODE} from './layout.ts'
+import {COPIES_MAX, NO_NODE} from './layout.ts'
 import {readSnapshot, writeSnapshot} from './snapshot.ts'
-import {GIVEN_UP, NO_PAST} from './lineage.ts'
+import {GIVEN_UP} from './lineage.ts'
 import {giveUp} from './forced-recovery.ts'
 import {recover, takeBack} from './returning-members.ts'
 import {keepSyncing, strike} from './member-loss.ts'
-import {NO_WEIGHTS, withWeights} from './weights.ts'
+import {withWeights} from './weights.ts'
 import {Catalog, type CatalogEntry} from '../catalog/catalog.ts'
 import {isCatalogEntry, levelNeeded, type EpochBuckets, type MapEntry} from './entry.ts'
-import type {CorePlace} from '../../../base/core-place.ts'
-import {type FsyncMode} from '../../../base/fsync-mode.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
+import {newcomer} from './member.ts'
+import {MapState} from './map-state.ts'
+import type {MemberInfo, Member} from './member.ts'
 
 export {COPIES_MAX, NO_NODE}
-
-/** Whether masters wait for a data-log node. */
-export type LogMode = 'async' | 'sync'
-
-export interface MemberInfo {
-  /** 40 hex digits. */
-  readonly id: string
-  /** Hex digits, others at each start of the process. */
-  readonly incarnation: string
-  readonly host: string
-  readonly port: number
-  readonly peerHost: string
-  readonly peerPort: number
-  /** Holds no buckets. */
-  readonly isVoterOnly: boolean
-  /** A data-log node: is it to be waited for? Absent: it is none. */
-  readonly log?: LogMode
-  /** Of its kv; absent: older than 0.2. Whatever somebody says of itself: for people only. */
-  readonly version?: string
-  /** What fails together with it; see base/zone.ts. Absent: its host. */
-  readonly zone?: string
-  readonly standalonePort?: number
-  /** A second client port, which speaks only TLS. */
-  readonly tlsPort?: number
-  readonly core?: CorePlace
-}
-
-export interface Member extends MemberInfo {
-  readonly slot: number
-  isDown: boolean
-  /** Back with what it has on its disk, and down until it is decided who goes on with that (returning-members.ts). */
-  isRecovering?: boolean
-  isLeaving: boolean
-  /** It cannot write what it holds to its disk; absent: it can. */
-  hasBadDisk?: boolean
-  /** A synchronous data-log node that every master waits for: never while it is down or leaving. */
-  isLogOn: boolean
-}
 
 export interface ApplyResult {
   readonly changed: boolean
@@ -85,39 +41,7 @@ type Entry<T extends MapEntry['type'], E = MapEntry> = E extends {readonly type:
     : E
   : never
 
-export class ClusterMap {
-  clusterId = ''
-  /** Copies besides the master that are wished for. */
-  replicas = 0
-  /** The feature level that all members have agreed to work at (base/feature-level.ts). */
-  level = LEVEL_FIRST
-  /** Clients need a password: a process that has none is not let in. */
-  wantsPassword = false
-  /** Asked for; what is done is `syncMode`. */
-  fsync: FsyncMode = 'everysec'
-  /** One for each time that members were given up for good, and the ids of all of them (lineage.ts). */
-  marks: readonly string[] = NO_PAST.marks
-  givenUp: readonly string[] = NO_PAST.givenUp
-  /** Of heavy buckets. */
-  weights = NO_WEIGHTS
-  catalog = new Catalog()
-  /** +1 for each entry that changed something. */
-  revision = 0
-  /** Members came or went since the planner last found everything in balance. */
-  isBalancing = false
-  /** Copies went with a node since the cluster was balanced last, as far as this process has seen: not agreed on. */
-  isRestoring = false
-  readonly members: (Member | null)[] = []
-  readonly epoch = new Uint32Array(BUCKET_COUNT)
-  readonly master = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
-  readonly inSync = new Uint8Array(BUCKET_COUNT * COPIES_MAX).fill(NO_NODE)
-  readonly syncing = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
-  readonly assignment = new Float64Array(BUCKET_COUNT)
-  readonly target = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
-  /** Bugs on purpose (plants.ts). */
-  plants: ReadonlySet<string> = new Set()
-  #changed: number[] = []
-
+export class ClusterMap extends MapState {
   static fromSnapshot(text: string): ClusterMap {
     const map = new ClusterMap()
     readSnapshot(map, text)
@@ -128,63 +52,8 @@ export class ClusterMap {
     return writeSnapshot(this)
   }
 
-  member(id: string): Member | null {
-    for (const member of this.members) if (member?.id === id) return member
-    return null
-  }
-
-  isInSync(bucket: number, slot: number): boolean {
-    const end = (bucket + 1) * COPIES_MAX
-    for (let i = bucket * COPIES_MAX; i < end; i++) if (this.inSync[i] === slot) return true
-    return false
-  }
-
-  copyCount(bucket: number): number {
-    const start = bucket * COPIES_MAX
-    let count = 0
-    while (count < COPIES_MAX && this.inSync[start + count] !== NO_NODE) count++
-    return count
-  }
-
-  /**
-   * Members that may hold buckets: there, staying, and with a disk that works. If all are leaving, one keeps everything: the last one saves it. If no disk
-   * works, none counts: memory is better than nothing.
-   */
-  isUsable(slot: number): boolean {
-    const member = this.members[slot]
-    if (!member || member.isDown || member.isVoterOnly) return false
-    if (member.hasBadDisk && this.members.some((other) => other !== null && isSound(other))) return false
-    return !member.isLeaving || this.#keeper() === slot
-  }
-
-  /**
-   * Of nodes that all want to leave the one that must be the last, NO_NODE if somebody stays: the one with the most copies. They rarely ask in the same moment,
-   * and what the first has given away by then would have to be copied back to it.
-   */
-  #keeper(): number {
-    const candidates = this.members.filter((member) => member !== null && !member.isDown && !member.isVoterOnly)
-    if (candidates.some((member) => !member!.isLeaving)) return NO_NODE
-    const copies = new Uint32Array(NO_NODE + 1)
-    for (const slot of this.inSync) copies[slot]!++
-    return candidates.reduce((best, member) => {
-      const {slot} = member!
-      return best === NO_NODE || copies[slot]! > copies[best]! ? slot : best
-    }, NO_NODE)
-  }
-
-  /** When changes are safe on disks. Clusters that may have nodes without logs keep everything in memory. */
-  get syncMode(): FsyncMode {
-    return this.level < levelNeeded('fsync') ? 'no' : this.fsync
-  }
-
-  /** Copies that each bucket should have: as many as are wished for and there are members to hold them. */
-  wantedCopies(): number {
-    if (this.#keeper() !== NO_NODE) return 1
-    return Math.min(this.replicas + 1, this.members.filter((_member, slot) => this.isUsable(slot)).length)
-  }
-
   apply(entry: MapEntry): ApplyResult {
-    this.#changed = []
+    this.changed = []
     if ((entry.type === 'genesis') !== (this.revision === 0))
       return this.#refuse('the cluster exists already, or not yet')
     const needed = levelNeeded(entry.type)
@@ -196,33 +65,11 @@ export class ClusterMap {
     const error = this.#dispatch(entry)
     if (error !== null) return this.#refuse(error)
     const isOfMembers = MEMBER_ENTRIES.has(entry.type)
-    if (!isOfMembers && !SETTING_ENTRIES.has(entry.type) && this.#changed.length === 0) {
+    if (!isOfMembers && !SETTING_ENTRIES.has(entry.type) && this.changed.length === 0) {
       return this.#refuse(`${entry.type}: the condition holds for none of its buckets any more`)
     }
     this.revision++
-    return {changed: true, error: null, buckets: this.#changed, membersChanged: isOfMembers}
-  }
-
-  /** Marks a bucket's line as changed; for member-loss.ts. */
-  touch(bucket: number): void {
-    this.#changed.push(bucket)
-  }
-
-  /** Sets a bucket's in-sync copies: the master first, then the others ascending. For member-loss.ts and this file. */
-  setCopies(bucket: number, master: number, others: readonly number[]): void {
-    const start = bucket * COPIES_MAX
-    this.inSync.fill(NO_NODE, start, start + COPIES_MAX)
-    this.master[bucket] = master
-    let at = start
-    if (master !== NO_NODE) this.inSync[at++] = master
-    for (const slot of [...others].sort((a, b) => a - b)) if (slot !== master) this.inSync[at++] = slot
-  }
-
-  copies(bucket: number): number[] {
-    const start = bucket * COPIES_MAX
-    const copies: number[] = []
-    for (let i = start; i < start + COPIES_MAX && this.inSync[i] !== NO_NODE; i++) copies.push(this.inSync[i]!)
-    return copies
+    return {changed: true, error: null, buckets: this.changed, membersChanged: isOfMembers}
   }
 
   #refuse(error: string): ApplyResult {
@@ -321,7 +168,7 @@ export class ClusterMap {
     this.epoch.fill(1)
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.touch(bucket)
     if (member.isVoterOnly) return null
-    const held = buckets === undefined ? this.#changed : (parseBuckets(buckets) ?? [])
+    const held = buckets === undefined ? this.changed : (parseBuckets(buckets) ?? [])
     for (const bucket of held) this.setCopies(bucket, 0, [])
     return null
   }
@@ -468,23 +315,11 @@ export class ClusterMap {
     return true
   }
 
-  /** The entry that is being applied orders a copy. For member-loss.ts and this file. */
-  beginSyncing(bucket: number, slot: number): void {
-    this.syncing[bucket] = slot
-    this.assignment[bucket] = this.revision + 1
-  }
-
   #unassign(bucket: number, slot: number): boolean {
     if (this.syncing[bucket] !== slot) return false
     this.endSyncing(bucket)
     if (this.target[bucket] === slot) this.target[bucket] = NO_NODE
     return true
-  }
-
-  /** Nobody is being given a copy any more. For member-loss.ts and this file. */
-  endSyncing(bucket: number): void {
-    this.syncing[bucket] = NO_NODE
-    this.assignment[bucket] = 0
   }
 
   /** An order to drop that comes late, after another copy went, would leave fewer than there should be. */
@@ -496,13 +331,6 @@ export class ClusterMap {
     if (this.master[bucket] === slot || !this.isInSync(bucket, slot)) return false
     this.removeCopy(bucket, slot)
     return true
-  }
-
-  /** Takes a copy out that is not the master's. For member-loss.ts and this file. */
-  removeCopy(bucket: number, slot: number): void {
-    const others = this.copies(bucket).filter((copy) => copy !== slot)
-    this.setCopies(bucket, this.master[bucket]!, others)
-    if (this.target[bucket] === slot) this.target[bucket] = NO_NODE
   }
 
   #setTarget(bucket: number, slot: number): boolean {
@@ -566,11 +394,6 @@ export class ClusterMap {
     for (const bucket of parseBuckets(buckets) ?? []) if (act(bucket)) this.touch(bucket)
     return null
   }
-}
-
-/** It could hold all buckets, on its disk too. */
-function isSound({isDown, isLeaving, isVoterOnly, hasBadDisk}: Member): boolean {
-  return !isDown && !isLeaving && !isVoterOnly && !hasBadDisk
 }
 
 function setDown(member: Member): void {

@@ -19,7 +19,7 @@ import {
 } from '../../../record/catalog.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import type {CatalogEntry} from '../catalog/catalog.ts'
-import type {MemberInfo} from './cluster-map.ts'
+import type {MemberInfo} from './member.ts'
 
 /** Buckets and the epoch that the proposer knows of them: if it is another by now, the proposal is void for them. */
 export interface EpochBuckets {

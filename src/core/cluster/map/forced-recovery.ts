@@ -11,13 +11,13 @@ import {BUCKET_COUNT, EPOCH_LEAP, EPOCH_MAX} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from './layout.ts'
 import {strike} from './member-loss.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
-import type {ClusterMap} from './cluster-map.ts'
 import type {MapEntry} from './entry.ts'
+import type {MapState} from './map-state.ts'
 
 type GivenUp = Extract<MapEntry, {type: 'given-up'}>
 
 /** Returns why it is refused, or null. */
-export function giveUp(map: ClusterMap, {nodes, older, mark}: GivenUp): string | null {
+export function giveUp(map: MapState, {nodes, older, mark}: GivenUp): string | null {
   const gone = nodes.map((id) => map.member(id))
   if (gone.includes(null)) return 'no such member'
   if (gone.length === map.members.filter((member) => member !== null).length) return 'nobody would be left'
@@ -38,7 +38,7 @@ export function giveUp(map: ClusterMap, {nodes, older, mark}: GivenUp): string |
   return null
 }
 
-function seatOlder(map: ClusterMap, older: GivenUp['older']): void {
+function seatOlder(map: MapState, older: GivenUp['older']): void {
   for (const {node, buckets} of older) {
     const member = map.member(node)
     if (!member || member.isVoterOnly) continue

@@ -6,9 +6,11 @@
  *
  * A member that was away during a recovery and was not given up comes back under the old name. Who knows of more recoveries judges the other.
  */
-import type {ClusterMap} from './cluster-map.ts'
 
-export type Past = Pick<ClusterMap, 'marks' | 'givenUp'>
+export interface Past {
+  readonly marks: readonly string[]
+  readonly givenUp: readonly string[]
+}
 
 /** Of a cluster that was never recovered. */
 export const NO_PAST: Past = {marks: [], givenUp: []}

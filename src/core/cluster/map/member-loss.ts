@@ -11,10 +11,10 @@
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from './layout.ts'
-import type {ClusterMap} from './cluster-map.ts'
+import type {MapState} from './map-state.ts'
 
 /** `isGone`: what it had is, of all buckets or of some. */
-export function strike(map: ClusterMap, slot: number, isGone: boolean | ((bucket: number) => boolean)): void {
+export function strike(map: MapState, slot: number, isGone: boolean | ((bucket: number) => boolean)): void {
   if (!isAnywhere(map, slot)) return
   const masters = countMasters(map)
   const mayGoOn = isGone === false && !map.members[slot]!.isRecovering
@@ -34,18 +34,18 @@ export function strike(map: ClusterMap, slot: number, isGone: boolean | ((bucket
 }
 
 /** A replica was just taken out of the in-sync set: of a heavy bucket it is the one that is being given a copy now, unless another node is. */
-export function keepSyncing(map: ClusterMap, bucket: number, slot: number): void {
+export function keepSyncing(map: MapState, bucket: number, slot: number): void {
   const isWorthIt = map.weights.has(bucket) && isAlive(map, map.master[bucket]!)
   if (isWorthIt && map.syncing[bucket] === NO_NODE) map.beginSyncing(bucket, slot)
 }
 
 /** False for most who are struck again because another came back: then nothing need be counted. */
-function isAnywhere({inSync, syncing, target}: ClusterMap, slot: number): boolean {
+function isAnywhere({inSync, syncing, target}: MapState, slot: number): boolean {
   return inSync.includes(slot) || syncing.includes(slot) || target.includes(slot)
 }
 
 /** True if the bucket's line changed. */
-function strikeCopy(map: ClusterMap, bucket: number, slot: number, isGone: boolean, masters: number[]): boolean {
+function strikeCopy(map: MapState, bucket: number, slot: number, isGone: boolean, masters: number[]): boolean {
   const others = map.copies(bucket).filter((copy) => copy !== slot)
   const alive = others.filter((copy) => isAlive(map, copy))
   if (alive.length === 0 && !isGone) return false
@@ -68,12 +68,12 @@ function strikeCopy(map: ClusterMap, bucket: number, slot: number, isGone: boole
   return true
 }
 
-function isAlive(map: ClusterMap, slot: number): boolean {
+function isAlive(map: MapState, slot: number): boolean {
   const member = map.members[slot]
   return member !== null && member !== undefined && !member.isDown
 }
 
-function countMasters(map: ClusterMap): number[] {
+function countMasters(map: MapState): number[] {
   const counts = new Array<number>(NO_NODE + 1).fill(0)
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) counts[map.master[bucket]!]!++
   return counts
@@ -84,7 +84,7 @@ function fewest(slots: readonly number[], masters: readonly number[]): number {
 }
 
 /** Throws if the map contradicts itself: for tests and the simulator. */
-export function checkMap(map: ClusterMap): void {
+export function checkMap(map: MapState): void {
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
     const copies = map.copies(bucket)
     const master = map.master[bucket]!

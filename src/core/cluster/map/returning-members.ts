@@ -12,18 +12,20 @@
  */
 import {levelOf, tooOld} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
-import {COPIES_MAX, newcomer, NO_NODE} from './layout.ts'
+import {COPIES_MAX, NO_NODE} from './layout.ts'
 import {strike} from './member-loss.ts'
-import type {ClusterMap, Member} from './cluster-map.ts'
 import {LEVEL_BEHIND} from './entry.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
+import {newcomer} from './member.ts'
 import type {MapEntry} from './entry.ts'
+import type {Member} from './member.ts'
+import type {MapState} from './map-state.ts'
 
 type Returned = Extract<MapEntry, {type: 'returned'}>
 type Recovered = Extract<MapEntry, {type: 'recovered'}>
 
 /** Returns why it is refused, or null. */
-export function takeBack(map: ClusterMap, {member, previous, whole}: Returned): string | null {
+export function takeBack(map: MapState, {member, previous, whole}: Returned): string | null {
   const its = levelOf(member.incarnation)
   if (its < map.level) return tooOld(its, map.level)
   const known = map.member(member.id)
@@ -40,7 +42,7 @@ export function takeBack(map: ClusterMap, {member, previous, whole}: Returned): 
 }
 
 /** Planted bug: what it has on its disk counts, in sync or not. */
-function takeOutsider(map: ClusterMap, slot: number, buckets: ReadonlySet<number>): void {
+function takeOutsider(map: MapState, slot: number, buckets: ReadonlySet<number>): void {
   for (const bucket of buckets) {
     const copies = map.copies(bucket)
     const isOut = copies.length > 0 && copies.length < COPIES_MAX && !copies.includes(slot)
@@ -49,7 +51,7 @@ function takeOutsider(map: ClusterMap, slot: number, buckets: ReadonlySet<number
 }
 
 /** Returns why it is refused, or null. */
-export function recover(map: ClusterMap, {revision, nodes, masters, behind = []}: Recovered): string | null {
+export function recover(map: MapState, {revision, nodes, masters, behind = []}: Recovered): string | null {
   if (revision !== map.revision) return 'the map has changed since'
   const back = nodes.map(({node, incarnation}) => memberIn(map, node, incarnation))
   if (!back.every((member) => member?.isRecovering)) return 'no such process is recovering any more'
@@ -78,7 +80,7 @@ export function recover(map: ClusterMap, {revision, nodes, masters, behind = []}
 }
 
 /** Else one of them could be the next heir. */
-function takeOutBehind(map: ClusterMap, behind: Recovered['masters']): void {
+function takeOutBehind(map: MapState, behind: Recovered['masters']): void {
   for (const {node, buckets} of behind) {
     const slot = map.member(node)?.slot ?? NO_NODE
     for (const bucket of parseBuckets(buckets) ?? []) {
@@ -89,13 +91,13 @@ function takeOutBehind(map: ClusterMap, behind: Recovered['masters']): void {
   }
 }
 
-function memberIn(map: ClusterMap, id: string, incarnation: string): Member | null {
+function memberIn(map: MapState, id: string, incarnation: string): Member | null {
   const member = map.member(id)
   return member?.incarnation === incarnation ? member : null
 }
 
 /** By bucket. */
-function heirsOf(map: ClusterMap, masters: Recovered['masters']): Uint8Array {
+function heirsOf(map: MapState, masters: Recovered['masters']): Uint8Array {
   const heirs = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
   for (const {node, buckets} of masters) {
     const slot = map.member(node)?.slot ?? NO_NODE

@@ -7,7 +7,8 @@ import {type FsyncMode} from '../../../base/fsync-mode.ts'
 import {checkMap} from './member-loss.ts'
 import {isWeightList, NO_WEIGHTS, withWeights, type Weight, type Weights} from './weights.ts'
 import {Catalog, isCatalogSnapshot, type CatalogSnapshot} from '../catalog/catalog.ts'
-import type {ClusterMap, Member} from './cluster-map.ts'
+import type {Member} from './member.ts'
+import type {MapState} from './map-state.ts'
 
 /** [first, last, epoch, copies, syncing, target, assignment] */
 type Run = readonly [number, number, number, readonly number[], number, number, number]
@@ -34,7 +35,7 @@ interface Snapshot {
   readonly runs: readonly Run[]
 }
 
-export function writeSnapshot(map: ClusterMap): string {
+export function writeSnapshot(map: MapState): string {
   const {clusterId, replicas, level, revision, isBalancing, members} = map
   const runs: Run[] = []
   for (let first = 0; first < BUCKET_COUNT;) {
@@ -56,7 +57,7 @@ export function writeSnapshot(map: ClusterMap): string {
   return JSON.stringify(snapshot)
 }
 
-function isSameLine(map: ClusterMap, a: number, b: number): boolean {
+function isSameLine(map: MapState, a: number, b: number): boolean {
   if (map.epoch[a] !== map.epoch[b] || map.syncing[a] !== map.syncing[b] || map.target[a] !== map.target[b])
     return false
   if (map.assignment[a] !== map.assignment[b]) return false
@@ -67,7 +68,7 @@ function isSameLine(map: ClusterMap, a: number, b: number): boolean {
 }
 
 /** Fills an empty map. */
-export function readSnapshot(map: ClusterMap, text: string): void {
+export function readSnapshot(map: MapState, text: string): void {
   const snapshot = JSON.parse(text) as Snapshot
   const {clusterId, replicas, level = LEVEL_FIRST, revision, isBalancing, members, runs} = snapshot
   const {wantsPassword = false, fsync = 'everysec', marks = [], givenUp = []} = snapshot
@@ -104,7 +105,7 @@ function readWeights({weights = []}: Snapshot): Weights {
   return withWeights(NO_WEIGHTS, weights)
 }
 
-function readRun(map: ClusterMap, run: Run, next: number): number {
+function readRun(map: MapState, run: Run, next: number): number {
   const [first, last, epoch, copies, syncing, target, assignment] = run
   must(first === next && Number.isInteger(last) && last >= first && last < BUCKET_COUNT, `bucket ${next}`)
   must(Array.isArray(copies) && Number.isInteger(epoch) && epoch >= 0 && epoch <= EPOCH_MAX, `bucket ${first}`)

@@ -18,10 +18,11 @@ import {plan} from '../planner/planner.ts'
 import {NEEDS_PASSWORD} from '../map/password.ts'
 import {entryOf, Recovery, type Kept} from '../recovery/recovery.ts'
 import {wantedVoters} from './voters.ts'
-import type {ClusterMap, Member, MemberInfo} from '../map/cluster-map.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
 import type {Raft} from '../../consensus/raft.ts'
 import type {RaftConfig} from '../../consensus/types.ts'
+import type {Member, MemberInfo} from '../map/member.ts'
 
 /** How long the planner's last orders may stay unapplied before they are given again. */
 const PLAN_RETRY_MS = 1_000

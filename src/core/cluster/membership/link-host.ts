@@ -11,8 +11,36 @@ import {
   MESSAGE_SUBSCRIBERS,
 } from '../../peer/message.ts'
 import {parseEntry} from '../map/entry.ts'
-import type {Cluster} from '../cluster.ts'
 import type {ClusterHost} from '../cluster-host.ts'
+import type {MemberInfo} from '../map/member.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+import type {Raft} from '../../consensus/raft.ts'
+import type {PeerRelay} from '../../pubsub/relay.ts'
+import type {Master} from '../../replication/master.ts'
+import type {Replica} from '../../replication/replica.ts'
+import type {Recorder} from '../../replication/recorder.ts'
+import type {Journal} from '../../replication/journal.ts'
+import type {Membership} from './membership.ts'
+import type {CatalogDuty} from '../catalog/catalog-duty.ts'
+import type {MapEntry} from '../map/entry.ts'
+
+/** The parts of `Cluster` that a link delivers messages to. */
+interface LinkedCluster {
+  readonly self: MemberInfo
+  readonly map: ClusterMap
+  readonly now: number
+  readonly isAdmitted: boolean
+  readonly logsLate: boolean
+  readonly raft: Raft
+  readonly relay: PeerRelay
+  readonly master: Master
+  readonly replica: Replica
+  readonly recorder: Recorder | null
+  readonly journal: Journal | null
+  readonly membership: Membership
+  readonly catalogDuty: CatalogDuty
+  propose(entry: MapEntry): void
+}
 
 export interface LinkOwner {
   readonly host: ClusterHost
@@ -21,7 +49,7 @@ export interface LinkOwner {
 }
 
 /** The link to this incarnation of a peer. */
-export function makeLink(cluster: Cluster, owner: LinkOwner, id: string, incarnation: string): Link {
+export function makeLink(cluster: LinkedCluster, owner: LinkOwner, id: string, incarnation: string): Link {
   const {host} = owner
   const link: Link = new Link(id, incarnation, cluster.self.incarnation, {
     sendPacket: (packet) => host.sendPacket(id, packet),
@@ -48,7 +76,7 @@ export function makeLink(cluster: Cluster, owner: LinkOwner, id: string, incarna
 }
 
 /** A message that came outside of the stream, and may have been lost. */
-function loose(cluster: Cluster, link: Link, type: number, body: Buffer): void {
+function loose(cluster: LinkedCluster, link: Link, type: number, body: Buffer): void {
   const {raft, relay, now} = cluster
   if (type === MESSAGE_RAFT) {
     const message = levelOf(link.incarnation) < cluster.map.level ? null : decodeMessage(body)

@@ -19,7 +19,7 @@ import {
 import {parseEntry} from '../map/entry.ts'
 import {PasswordWish} from '../map/password.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
-import type {ClusterMap, MemberInfo} from '../map/cluster-map.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Leader} from './leader.ts'
 import type {Links} from './links.ts'
 import type {OwnDisk} from '../recovery/own-disk.ts'
@@ -28,6 +28,7 @@ import type {Kept} from '../recovery/recovery.ts'
 import type {Raft} from '../../consensus/raft.ts'
 import type {Gate} from '../../replication/gate.ts'
 import type {Link} from '../../peer/link.ts'
+import type {MemberInfo} from '../map/member.ts'
 
 const JOIN_MS = 200
 

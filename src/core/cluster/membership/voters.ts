@@ -4,7 +4,8 @@
  */
 import {zoneOf} from '../../../base/zone.ts'
 import {VOTERS_MAX} from '../../../constants.ts'
-import type {ClusterMap, Member} from '../map/cluster-map.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+import type {Member} from '../map/member.ts'
 
 /** Fewer would survive no crash. */
 const VOTERS_MIN = 3

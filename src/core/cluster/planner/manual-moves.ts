@@ -3,8 +3,9 @@ import {assert} from '../../../base/assert.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
 import {Orders} from './orders.ts'
-import type {ClusterMap, Member} from '../map/cluster-map.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
+import type {Member} from '../map/member.ts'
 
 export interface MovePlan {
   /** To be proposed in this order. None, without an error, if all that was asked for is under way already. */

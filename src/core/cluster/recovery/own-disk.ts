@@ -17,9 +17,10 @@ import type {Master} from '../../replication/master.ts'
 import type {Replica} from '../../replication/replica.ts'
 import type {ReplicaSets} from '../../replication/replica-sets.ts'
 import type {JournalOptions} from '../cluster-host.ts'
-import type {ClusterMap, MemberInfo} from '../map/cluster-map.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
 import type {Kept} from './recovery.ts'
+import type {MemberInfo} from '../map/member.ts'
 
 export class OwnDisk {
   readonly journal: Journal

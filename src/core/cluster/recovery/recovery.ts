@@ -10,9 +10,10 @@
 import {BUCKET_COUNT, RETURN_ALWAYS_MS, RETURN_EVERYSEC_MS, RETURN_READING_MS} from '../../../constants.ts'
 import {LEVEL_BEHIND, levelNeeded} from '../map/entry.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
-import type {ClusterMap, Member, MemberInfo} from '../map/cluster-map.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
 import type {Position} from '../../peer/message.ts'
+import type {Member, MemberInfo} from '../map/member.ts'
 
 /** What a process that asks to be let in has on its disk. */
 export interface Kept {

@@ -12,9 +12,9 @@ import {memberArgument} from './cluster-topology.ts'
 import {ERR_SYNTAX, WAITING} from '../context.ts'
 import {formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
-import type {Member} from '../../cluster/map/cluster-map.ts'
 import type {MapEntry} from '../../cluster/map/entry.ts'
 import type {Context} from '../context.ts'
+import type {Member} from '../../cluster/map/member.ts'
 
 const ERR_ALONE = 'ERR this node is a cluster of its own: there is no map to change'
 

@@ -7,9 +7,8 @@ import {crc32} from 'node:zlib'
 import {BUCKET_COUNT, COPYHASH_BUCKETS_MAX} from '../../../constants.ts'
 import {canonicalImage} from '../../keyspace/canonical.ts'
 import {hashBytes} from '../../keyspace/hash.ts'
-import {COPY_WHOLE} from '../../replication/replica.ts'
-import type {CommandPort} from '../../ports.ts'
-import type {Context} from '../context.ts'
+import {COPY_WHOLE} from '../../replication/copy-state.ts'
+import type {Context, CommandPort} from '../context.ts'
 
 export function copyhash(c: Context): void {
   const first = c.integer(2)

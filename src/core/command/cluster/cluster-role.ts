@@ -5,8 +5,8 @@
  */
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {viewOf} from '../../cluster/view.ts'
-import type {Member} from '../../cluster/map/cluster-map.ts'
 import type {Context} from '../context.ts'
+import type {Member} from '../../cluster/map/member.ts'
 
 interface Position {
   /** Of whom this node is a replica; null: it is a master. */

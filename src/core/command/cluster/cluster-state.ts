@@ -17,12 +17,12 @@ import {viewOf} from '../../cluster/view.ts'
 import {ERR_SYNTAX, WAITING} from '../context.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
 import type {MemberBalance} from '../../cluster/planner/planner.ts'
-import type {Member} from '../../cluster/map/cluster-map.ts'
 import type {ClusterPort} from '../../ports.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Session} from '../../session.ts'
 import type {Context} from '../context.ts'
 import type {Wait} from '../waits.ts'
+import type {Member} from '../../cluster/map/member.ts'
 
 const VERSION = 1
 /** Heavy buckets move one at a time: a rehearsal plays up to so many more rounds a tick for them. */

@@ -12,7 +12,7 @@ import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {ClusterView, Shard} from '../../cluster/view.ts'
 import type {Session} from '../../session.ts'
 import type {Context} from '../context.ts'
-import type {Member, MemberInfo} from '../../cluster/map/cluster-map.ts'
+import type {Member, MemberInfo} from '../../cluster/map/member.ts'
 
 type Field = readonly [name: string, value: string | number]
 

@@ -21,7 +21,7 @@ export function tracking(c: Context): void {
 }
 
 /** The options behind ON or OFF; null if an error was written. */
-function readOptions(c: Context): TrackingOptions | null {
+function readOptions(c: Context): TrackingOptions<Session> | null {
   let redirect: Session | null = null
   const words = new Set<string>()
   const prefixes: string[] = []

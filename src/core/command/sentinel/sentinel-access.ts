@@ -2,8 +2,8 @@
  * Who may talk to the sentinel. Many applications have a password for the master and none for sentinels, and here the two are one port: with --sentinel-open
  * a client may say without the password what client libraries say to a sentinel. None of that reaches a key, or a channel of the application.
  */
-import {NO_DATABASE} from '../../session.ts'
 import {SENTINEL} from './sentinel.ts'
+import {NO_DATABASE} from '../../database/indexes.ts'
 import type {Command} from '../command.ts'
 import type {Context} from '../context.ts'
 

@@ -6,20 +6,11 @@
  */
 import {selfOf, viewOf} from '../../cluster/view.ts'
 import {Command} from '../command.ts'
-import type {MemberInfo} from '../../cluster/map/cluster-map.ts'
 import type {ClusterPort} from '../../ports.ts'
 import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
 import type {Handler} from '../handlers.ts'
-
-export interface SentinelSettings {
-  /** What SENTINEL MASTERS lists besides `mymaster`. */
-  readonly names: readonly string[]
-  /** What clients say to a sentinel needs no password. */
-  readonly isOpen: boolean
-}
-
-export const SENTINEL_DEFAULTS: SentinelSettings = {names: [], isOpen: false}
+import type {MemberInfo} from '../../cluster/map/member.ts'
 
 const USUAL_NAME = 'mymaster'
 /** While a leader fails over no node has a lease: that must not turn clients away from all of them. */

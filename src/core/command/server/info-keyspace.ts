@@ -1,14 +1,12 @@
 /** INFO keyspace. The average time to live is an estimate, from a few keys of buckets all over the keyspace. */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {FLAG_EXPIRES, expireAt, nodeFlags} from '../../keyspace/node.ts'
-import type {Database} from '../../database/databases.ts'
-import type {DataPort} from '../../ports.ts'
+import {SAMPLED_SLOTS} from '../../database/census.ts'
 import type {Context} from '../context.ts'
 import type {Field} from './info-field.ts'
 
 /** Buckets that are looked at, and slots of each one's table. */
 const SAMPLED_BUCKETS = 32
-const SAMPLED_SLOTS = 8
 
 export function keyspace(c: Context): readonly Field[] {
   if (c.database !== null) return c.engine.census.fields()
@@ -17,21 +15,6 @@ export function keyspace(c: Context): readonly Field[] {
   const expiring = c.engine.servedExpiringKeys()
   const averageMs = expiring === 0 ? 0 : averageTtl(c)
   return [['db0', `keys=${keyCount},expires=${expiring},avg_ttl=${averageMs}`]]
-}
-
-/** Its line, without the name; empty if it has no keys. */
-export function databaseSize({keyspace: keys, now}: DataPort, {tag, bucket}: Database): string {
-  const {tags, dict, memory} = keys
-  if (tags.keys[tag] === 0) return ''
-  const lives: number[] = []
-  const look = (node: number): void => {
-    if ((nodeFlags(memory, node) & FLAG_EXPIRES) !== 0 && tags.of(node) === tag)
-      lives.push(Math.max(0, expireAt(memory, node) - now))
-  }
-  const table = keys.table(bucket)
-  for (let slot = 0; slot < Math.min(dict.slots(table), SAMPLED_SLOTS); slot++) dict.visit(table, slot, look)
-  const averageMs = Math.round(lives.reduce((sum, ms) => sum + ms / lives.length, 0))
-  return `keys=${tags.keys[tag]},expires=${tags.expiring[tag]},avg_ttl=${averageMs}`
 }
 
 /** Ms, of the keys that expire; 0 if they are so few that the sample has none, as Redis says before it knows. */

@@ -4,8 +4,7 @@ import {KEY_BYTES_MAX} from '../../../constants.ts'
 import {EVENT_MISS} from '../../changes/events.ts'
 import {TYPE_MAP, TYPE_STRING, setUsed, typeOf} from '../../keyspace/node.ts'
 import {stringBytes} from '../../types/string/string-access.ts'
-import type {CommandPort} from '../../ports.ts'
-import type {Context} from '../context.ts'
+import type {Context, CommandPort} from '../context.ts'
 
 const ARROW = '->'
 

@@ -3,14 +3,14 @@ import {Block, BLOCK_HEAD_BYTES, STEP, elementBytes, writeBlockHead, writeElemen
 import {TYPE_LIST, valueLength, valueOffset, writeBytes} from '../../keyspace/node.ts'
 import {PackedBlocks} from '../packed-blocks.ts'
 import type {Change} from '../../../record/codec.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 const BLOCK_BYTES_MIN = 512
 
 export class BlockWriter extends PackedBlocks {
   readonly #first = new Block()
 
-  constructor(keyspace: Keyspace) {
+  constructor(keyspace: KeyStore) {
     super(keyspace, TYPE_LIST, BLOCK_BYTES_MIN)
   }
 

@@ -3,17 +3,21 @@ import {Block} from './list-block.ts'
 import {isLarge} from '../../keyspace/node.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 import type {BlockIndex} from './block-index.ts'
-import type {ListStore} from './list-store.ts'
+
+/** What a cursor needs from the list store. */
+interface ListIndexes {
+  index(node: number): BlockIndex
+}
 
 export class ListCursor {
   /** The element. */
   readonly at = new Block()
   readonly #memory: Memory
-  readonly #store: ListStore
+  readonly #store: ListIndexes
   #index: BlockIndex | null = null
   #i = 0
 
-  constructor(memory: Memory, store: ListStore) {
+  constructor(memory: Memory, store: ListIndexes) {
     this.#memory = memory
     this.#store = store
   }

@@ -7,19 +7,19 @@ import {REPLAY_CHUNK_BYTES_MAX, REPLAY_CHUNK_FIELDS_MAX} from '../../../constant
 import {NO_EXPIRY} from '../../keyspace/node.ts'
 import {OTHER_TYPE} from '../foreign.ts'
 import {ListCursor} from './list-cursor.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {Compared, Dialogue, ForeignType, OwnKey, Written} from '../foreign.ts'
 import type {ListStore} from './list-store.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 /** What an element weighs while nobody has looked at it. */
 const ELEMENT_BYTES = 64
 
 export class ForeignList implements ForeignType {
   readonly countedAs = 'lists'
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
   readonly #store: ListStore
 
-  constructor(keyspace: Keyspace, store: ListStore) {
+  constructor(keyspace: KeyStore, store: ListStore) {
     this.#keyspace = keyspace
     this.#store = store
   }

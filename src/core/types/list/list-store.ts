@@ -31,8 +31,8 @@ import {
 } from '../../keyspace/node.ts'
 import {OP_PART_CUT, OP_PART_SET} from '../../../record/op.ts'
 import type {Change} from '../../../record/codec.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {Memory} from '../../keyspace/memory.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 /** A larger list is not packed in its key's node. */
 export const PACKED_BYTES_MAX = 8192
@@ -43,7 +43,7 @@ const MERGED_BYTES_MAX = BLOCK_BYTES_MAX / 2
 export class ListStore {
   /** `list-max-listpack-size`: see list-settings.ts. */
   listpackSize = -2
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
   readonly #memory: Memory
   readonly #writer: BlockWriter
   /** For the command that runs. */
@@ -56,7 +56,7 @@ export class ListStore {
   readonly #from = new Block()
   readonly #to = new Block()
 
-  constructor(keyspace: Keyspace) {
+  constructor(keyspace: KeyStore) {
     this.#keyspace = keyspace
     this.#memory = keyspace.memory
     this.#writer = new BlockWriter(keyspace)

@@ -6,12 +6,12 @@ import {OP_PART_CUT, OP_PART_SET} from '../../../record/op.ts'
 import {LABEL_BYTES, PART_OF_LIST, readLabel, writeLabel} from './list-labels.ts'
 import {ForeignList} from './list-foreign.ts'
 import {ListCursor} from './list-cursor.ts'
-import {fitsListpack} from './list-settings.ts'
+import {fitsListpack} from './listpack-size.ts'
 import type {Change} from '../../../record/codec.ts'
-import type {Effects} from '../../changes/effects.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {KeyType, PartVisitor, PartsOfType} from '../type.ts'
 import type {ListStore} from './list-store.ts'
+import type {ExpiryEffects} from '../expiry-effects.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 /** Any number will do; not 0, which stands for no key. */
 const DIGEST_START = 7
@@ -24,12 +24,12 @@ export class ListType implements KeyType, PartsOfType {
   readonly parts = this
   readonly scansByName = true
   readonly foreign: ForeignList
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
   readonly #store: ListStore
   readonly #cursor: ListCursor
   readonly #label = Buffer.alloc(LABEL_BYTES)
 
-  constructor(keyspace: Keyspace, store: ListStore) {
+  constructor(keyspace: KeyStore, store: ListStore) {
     this.#keyspace = keyspace
     this.#store = store
     this.#cursor = new ListCursor(keyspace.memory, store)
@@ -107,11 +107,11 @@ export class ListType implements KeyType, PartsOfType {
     return 0
   }
 
-  expire(_effects: Effects, _bucket: number, node: number): number {
+  expire(_effects: ExpiryEffects, _bucket: number, node: number): number {
     return node
   }
 
-  expireAll(effects: Effects, bucket: number, node: number): void {
+  expireAll(effects: ExpiryEffects, bucket: number, node: number): void {
     effects.expire(bucket, node)
   }
 

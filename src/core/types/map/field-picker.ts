@@ -40,7 +40,7 @@ export class FieldPicker {
         return true
       }
       const dead = Buffer.from(field.part.subarray(field.partOff, field.partOff + field.partLen))
-      map = expireField(effects, this.#bucket, map, dead, 0, dead.length)
+      map = expireField(effects, effects.keyspace.types.maps, this.#bucket, map, dead, 0, dead.length)
     }
     return false
   }

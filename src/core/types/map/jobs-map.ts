@@ -90,7 +90,7 @@ export class FieldsJob implements Job {
     }
     this.isDone = true
     const {effects, keyspace} = this.#engine
-    if (!this.#hasLive) expireMap(effects, this.bucket, keyspace.dict.owner(this.#table))
+    if (!this.#hasLive) expireMap(effects, keyspace.types.maps, this.bucket, keyspace.dict.owner(this.#table))
     this.#reply.begin((out) => this.#options.head(out, this.#given))
   }
 

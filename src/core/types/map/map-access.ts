@@ -33,7 +33,7 @@ export function findField(c: Context, i: number): boolean {
   const {buf, off, len} = c.request
   if (c.node === 0 || !c.types.maps.get(c.node, buf, off[i]!, len[i]!)) return false
   if (c.types.maps.expireAt > c.now) return true
-  c.node = expireField(c.effects, c.bucket, c.node, buf, off[i]!, len[i]!)
+  c.node = expireField(c.effects, c.types.maps, c.bucket, c.node, buf, off[i]!, len[i]!)
   return false
 }
 
@@ -62,7 +62,7 @@ export function setField(c: Context, i: number, at: number): boolean {
 /** Deletes the field that is argument `i`, which must be there. */
 export function deleteField(c: Context, i: number): void {
   const {buf, off, len} = c.request
-  c.node = removeField(c.effects, c.bucket, c.node, buf, off[i]!, len[i]!)
+  c.node = removeField(c.effects, c.types.maps, c.bucket, c.node, buf, off[i]!, len[i]!)
 }
 
 /** Fields of the map were deleted, and the map if none is left. */

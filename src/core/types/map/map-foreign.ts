@@ -7,8 +7,10 @@
 import {REPLAY_CHUNK_BYTES_MAX, REPLAY_CHUNK_FIELDS_MAX} from '../../../constants.ts'
 import {NO_EXPIRY} from '../../keyspace/node.ts'
 import {OTHER_TYPE} from '../foreign.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
+import {scanParts} from '../scan-parts.ts'
 import type {Compared, Dialogue, ForeignServer, ForeignType, OwnKey, Written} from '../foreign.ts'
+import type {Memory} from '../../keyspace/memory.ts'
+import type {KeyType} from '../type.ts'
 
 /** What a field weighs while nobody has looked at it. */
 const FIELD_BYTES = 64
@@ -22,10 +24,12 @@ interface Field {
 
 export class ForeignMap implements ForeignType {
   readonly countedAs = 'maps'
-  readonly #keyspace: Keyspace
+  readonly #memory: Memory
+  readonly #type: KeyType
 
-  constructor(keyspace: Keyspace) {
-    this.#keyspace = keyspace
+  constructor(memory: Memory, type: KeyType) {
+    this.#memory = memory
+    this.#type = type
   }
 
   *write({key, node, expireAt}: OwnKey, server: ForeignServer, isFresh: boolean): Dialogue<Written> {
@@ -73,7 +77,7 @@ export class ForeignMap implements ForeignType {
   }
 
   weight(node: number): number {
-    return Math.min(REPLAY_CHUNK_BYTES_MAX, FIELD_BYTES * this.#keyspace.types.maps.count(node))
+    return Math.min(REPLAY_CHUNK_BYTES_MAX, FIELD_BYTES * this.#type.parts!.count(node))
   }
 
   /** The fields in portions that make requests of a bounded size (unless one field alone is larger). */
@@ -82,7 +86,7 @@ export class ForeignMap implements ForeignType {
     let bytes = 0
     for (let cursor = 0; ;) {
       const some: Field[] = []
-      cursor = this.#keyspace.types.scan(node, cursor, REPLAY_CHUNK_FIELDS_MAX, (f) => {
+      cursor = scanParts(this.#memory, this.#type, node, cursor, REPLAY_CHUNK_FIELDS_MAX, (f) => {
         const field = f.part.subarray(f.partOff, f.partOff + f.partLen)
         some.push({field, value: f.value.subarray(f.valueOff, f.valueOff + f.valueLen), expireAt: f.at})
       })

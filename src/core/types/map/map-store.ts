@@ -47,9 +47,9 @@ import {
 import {DESCRIPTOR_BYTES} from '../../keyspace/dict.ts'
 import {KIND_FIXED, KIND_NODES} from '../../keyspace/memory.ts'
 import type {Dict} from '../../keyspace/dict.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 import type {PartVisitor} from '../type.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 export const PACKED_FIELDS_MAX = 128
 export const PACKED_BYTES_MAX = 64
@@ -60,7 +60,7 @@ const PACKED_HEADER = 2
 const PACKED_FIELD_HEADER = 2
 
 export class MapStore {
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
   readonly #memory: Memory
   readonly #dict: Dict
 
@@ -78,7 +78,7 @@ export class MapStore {
   #packedFieldsMax = PACKED_FIELDS_MAX
   #packedBytesMax = PACKED_BYTES_MAX
 
-  constructor(keyspace: Keyspace) {
+  constructor(keyspace: KeyStore) {
     this.#keyspace = keyspace
     this.#memory = keyspace.memory
     this.#dict = keyspace.dict

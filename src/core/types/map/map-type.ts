@@ -5,10 +5,10 @@ import {TYPE_MAP, isLarge, tableOf} from '../../keyspace/node.ts'
 import {memoryWithTable} from '../table-memory.ts'
 import {expireField, expireMap} from './field-expiry.ts'
 import {ForeignMap} from './map-foreign.ts'
-import type {Effects} from '../../changes/effects.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {KeyType, PartVisitor, PartsOfType} from '../type.ts'
 import type {MapStore} from './map-store.ts'
+import type {ExpiryEffects} from '../expiry-effects.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 /** Any number will do; not 0, which stands for no key. */
 const DIGEST_START = 5
@@ -19,12 +19,12 @@ export class MapType implements KeyType, PartsOfType {
   readonly parts = this
   readonly likelyArgument = 2
   readonly foreign: ForeignMap
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
   readonly #store: MapStore
 
-  constructor(keyspace: Keyspace, store: MapStore) {
+  constructor(keyspace: KeyStore, store: MapStore) {
     this.#keyspace = keyspace
-    this.foreign = new ForeignMap(keyspace)
+    this.foreign = new ForeignMap(keyspace.memory, this)
     this.#store = store
   }
 
@@ -65,12 +65,12 @@ export class MapType implements KeyType, PartsOfType {
     return this.#store.expiring(node)
   }
 
-  expire(effects: Effects, bucket: number, node: number, name: Buffer): number {
-    return expireField(effects, bucket, node, name, 0, name.length)
+  expire(effects: ExpiryEffects, bucket: number, node: number, name: Buffer): number {
+    return expireField(effects, this.#store, bucket, node, name, 0, name.length)
   }
 
-  expireAll(effects: Effects, bucket: number, node: number): void {
-    expireMap(effects, bucket, node)
+  expireAll(effects: ExpiryEffects, bucket: number, node: number): void {
+    expireMap(effects, this.#store, bucket, node)
   }
 
   scan(node: number, cursor: number, part: Change, visit: PartVisitor): number {

@@ -55,7 +55,7 @@ function fieldWriter(what: number): FieldWriter {
 
 /** Deletes a map that has only fields whose time has come. */
 export function dropExpired(c: Context): void {
-  expireMap(c.effects, c.bucket, c.node)
+  expireMap(c.effects, c.types.maps, c.bucket, c.node)
   c.node = 0
 }
 

@@ -2,18 +2,22 @@
 import {REPLAY_CHUNK_BYTES_MAX, REPLAY_CHUNK_FIELDS_MAX} from '../../../constants.ts'
 import {NO_EXPIRY} from '../../keyspace/node.ts'
 import {OTHER_TYPE} from '../foreign.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
+import {scanParts} from '../scan-parts.ts'
 import type {Compared, Dialogue, ForeignServer, ForeignType, OwnKey, Written} from '../foreign.ts'
+import type {Memory} from '../../keyspace/memory.ts'
+import type {KeyType} from '../type.ts'
 
 /** What a member weighs while nobody has looked at it. */
 const MEMBER_BYTES = 32
 
 export class ForeignSet implements ForeignType {
   readonly countedAs = 'sets'
-  readonly #keyspace: Keyspace
+  readonly #memory: Memory
+  readonly #type: KeyType
 
-  constructor(keyspace: Keyspace) {
-    this.#keyspace = keyspace
+  constructor(memory: Memory, type: KeyType) {
+    this.#memory = memory
+    this.#type = type
   }
 
   *write({key, node, expireAt}: OwnKey, _server: ForeignServer, isFresh: boolean): Dialogue<Written> {
@@ -32,7 +36,7 @@ export class ForeignSet implements ForeignType {
     const isThere = true
     const count = yield ['SCARD', key]
     if (count === OTHER_TYPE) return {difference: 'it is no set', isThere}
-    const wanted = this.#keyspace.types.sets.count(node)
+    const wanted = this.#type.parts!.count(node)
     if (Number(count) !== wanted) return {difference: `it has ${String(count)} members, not ${wanted}`, isThere}
     for (const members of this.#chunks(node)) {
       const found = yield ['SMISMEMBER', key, ...members]
@@ -43,7 +47,7 @@ export class ForeignSet implements ForeignType {
   }
 
   weight(node: number): number {
-    return Math.min(REPLAY_CHUNK_BYTES_MAX, MEMBER_BYTES * this.#keyspace.types.sets.count(node))
+    return Math.min(REPLAY_CHUNK_BYTES_MAX, MEMBER_BYTES * this.#type.parts!.count(node))
   }
 
   /** The members in portions that make requests of a bounded size (unless one alone is larger). */
@@ -52,9 +56,16 @@ export class ForeignSet implements ForeignType {
     let bytes = 0
     for (let cursor = 0; ;) {
       const some: Buffer[] = []
-      cursor = this.#keyspace.types.scan(node, cursor, REPLAY_CHUNK_FIELDS_MAX, ({part, partOff, partLen}) => {
-        some.push(part.subarray(partOff, partOff + partLen))
-      })
+      cursor = scanParts(
+        this.#memory,
+        this.#type,
+        node,
+        cursor,
+        REPLAY_CHUNK_FIELDS_MAX,
+        ({part, partOff, partLen}) => {
+          some.push(part.subarray(partOff, partOff + partLen))
+        },
+      )
       for (const member of some) {
         const isFull = chunk.length === REPLAY_CHUNK_FIELDS_MAX || bytes + member.length > REPLAY_CHUNK_BYTES_MAX
         if (chunk.length > 0 && isFull) {

@@ -22,9 +22,9 @@ import {
 import {DIGITS_MAX, MemberInteger} from './set-integer.ts'
 import {readMember} from './set-part.ts'
 import type {Change} from '../../../record/codec.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 import type {PartVisitor} from '../type.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 /** More is not packed, whatever is set: every look at a member goes past others, and a length is one byte. */
 const INTEGERS_LIMIT = 8192
@@ -36,7 +36,7 @@ const FORM_MEMBERS = 0
 const FORM_INT16 = 1
 
 export class PackedSets {
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
   readonly #memory: Memory
   readonly #wanted = new MemberInteger()
   readonly #kept = new MemberInteger()
@@ -45,7 +45,7 @@ export class PackedSets {
   #membersMax = 128
   #bytesMax = 64
 
-  constructor(keyspace: Keyspace) {
+  constructor(keyspace: KeyStore) {
     this.#keyspace = keyspace
     this.#memory = keyspace.memory
   }

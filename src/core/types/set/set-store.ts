@@ -35,15 +35,15 @@ import {KIND_FIXED, KIND_NODES} from '../../keyspace/memory.ts'
 import {PackedSets} from './set-packed.ts'
 import {readMember} from './set-part.ts'
 import type {Dict} from '../../keyspace/dict.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 import type {PartVisitor} from '../type.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 export class SetStore {
   readonly packed: PackedSets
   /** Set for the next change by who has just asked `has` for the member that it adds, and was told no: nobody looks for it again. */
   isNew = false
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
   readonly #memory: Memory
   readonly #dict: Dict
   /** Of the member that was looked for last in a large set. */
@@ -51,7 +51,7 @@ export class SetStore {
   /** The member that `readRandom` gave last: named by its own bytes, it need not be looked for. */
   #picked = 0
 
-  constructor(keyspace: Keyspace) {
+  constructor(keyspace: KeyStore) {
     this.packed = new PackedSets(keyspace)
     this.#keyspace = keyspace
     this.#memory = keyspace.memory

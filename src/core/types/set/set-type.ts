@@ -5,10 +5,10 @@ import {TYPE_SET, isLarge, tableOf} from '../../keyspace/node.ts'
 import {memoryWithTable} from '../table-memory.ts'
 import {ForeignSet} from './set-foreign.ts'
 import {readMember} from './set-part.ts'
-import type {Effects} from '../../changes/effects.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {KeyType, PartVisitor, PartsOfType} from '../type.ts'
 import type {SetStore} from './set-store.ts'
+import type {ExpiryEffects} from '../expiry-effects.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 /** Any number will do; not 0, which stands for no key. */
 const DIGEST_START = 7
@@ -19,12 +19,12 @@ export class SetType implements KeyType, PartsOfType {
   readonly parts = this
   readonly likelyArgument = 2
   readonly foreign: ForeignSet
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
   readonly #store: SetStore
 
-  constructor(keyspace: Keyspace, store: SetStore) {
+  constructor(keyspace: KeyStore, store: SetStore) {
     this.#keyspace = keyspace
-    this.foreign = new ForeignSet(keyspace)
+    this.foreign = new ForeignSet(keyspace.memory, this)
     this.#store = store
   }
 
@@ -70,7 +70,7 @@ export class SetType implements KeyType, PartsOfType {
     return 0
   }
 
-  expire(_effects: Effects, _bucket: number, node: number): number {
+  expire(_effects: ExpiryEffects, _bucket: number, node: number): number {
     return node
   }
 

@@ -33,17 +33,17 @@ import {entryCount, memberAt, scoreAt} from './tree-block.ts'
 import type {Change} from '../../../record/codec.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Dict} from '../../keyspace/dict.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 import type {PartVisitor} from '../type.ts'
 import type {MemberVisitor} from './member-record.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 const VALUE_BYTES = 2 * TABLE_POINTER_BYTES
 /** Blocks of a tree that are freed on the spot. */
 const FREE_NOW_MAX = 64
 
 export class LargeSortedSets {
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
   readonly #memory: Memory
   readonly #dict: Dict
   readonly #tree: OrderTree
@@ -52,7 +52,7 @@ export class LargeSortedSets {
   #picked = 0
   #pickedRank = 0
 
-  constructor(keyspace: Keyspace) {
+  constructor(keyspace: KeyStore) {
     this.#keyspace = keyspace
     this.#memory = keyspace.memory
     this.#dict = keyspace.dict

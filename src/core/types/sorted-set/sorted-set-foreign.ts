@@ -4,8 +4,10 @@ import {formatDouble} from '../../../resp/reply-writer.ts'
 import {NO_EXPIRY} from '../../keyspace/node.ts'
 import {OTHER_TYPE} from '../foreign.ts'
 import {scoreIn} from './member-record.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
+import {scanParts} from '../scan-parts.ts'
 import type {Compared, Dialogue, ForeignServer, ForeignType, OwnKey, Written} from '../foreign.ts'
+import type {Memory} from '../../keyspace/memory.ts'
+import type {KeyType} from '../type.ts'
 
 /** What a member weighs while nobody has looked at it. */
 const MEMBER_BYTES = 48
@@ -17,10 +19,12 @@ interface Member {
 
 export class ForeignSortedSet implements ForeignType {
   readonly countedAs = 'sortedSets'
-  readonly #keyspace: Keyspace
+  readonly #memory: Memory
+  readonly #type: KeyType
 
-  constructor(keyspace: Keyspace) {
-    this.#keyspace = keyspace
+  constructor(memory: Memory, type: KeyType) {
+    this.#memory = memory
+    this.#type = type
   }
 
   *write({key, node, expireAt}: OwnKey, _server: ForeignServer, isFresh: boolean): Dialogue<Written> {
@@ -48,12 +52,12 @@ export class ForeignSortedSet implements ForeignType {
       }
     }
     const reply = yield ['ZCARD', key]
-    const isLonger = reply === OTHER_TYPE || Number(reply) > this.#keyspace.types.sortedSets.count(node)
+    const isLonger = reply === OTHER_TYPE || Number(reply) > this.#type.parts!.count(node)
     return isLonger ? {difference: 'it has more members', isThere: true} : {isThere: true}
   }
 
   weight(node: number): number {
-    return Math.min(REPLAY_CHUNK_BYTES_MAX, MEMBER_BYTES * this.#keyspace.types.sortedSets.count(node))
+    return Math.min(REPLAY_CHUNK_BYTES_MAX, MEMBER_BYTES * this.#type.parts!.count(node))
   }
 
   /** The members in portions that make requests of a bounded size (unless one member alone is larger). */
@@ -62,7 +66,7 @@ export class ForeignSortedSet implements ForeignType {
     let bytes = 0
     for (let cursor = 0; ;) {
       const some: Member[] = []
-      cursor = this.#keyspace.types.scan(node, cursor, REPLAY_CHUNK_FIELDS_MAX, (part) => {
+      cursor = scanParts(this.#memory, this.#type, node, cursor, REPLAY_CHUNK_FIELDS_MAX, (part) => {
         some.push({name: part.part.subarray(part.partOff, part.partOff + part.partLen), score: scoreIn(part)})
       })
       for (const member of some) {

@@ -39,10 +39,10 @@ import {
   writeEntry,
 } from './packed.ts'
 import type {Change} from '../../../record/codec.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 import type {PartVisitor} from '../type.ts'
 import type {MemberVisitor} from './member-record.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 const PACKED_MEMBERS_MAX = 128
 const PACKED_BYTES_MAX = 64
@@ -54,13 +54,13 @@ export class SortedSetStore {
   readonly large: LargeSortedSets
   /** Of the member that the last `get` found. */
   score = 0
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
   readonly #memory: Memory
   readonly #bound = new Bound()
   #packedMembersMax = PACKED_MEMBERS_MAX
   #packedBytesMax = PACKED_BYTES_MAX
 
-  constructor(keyspace: Keyspace) {
+  constructor(keyspace: KeyStore) {
     this.#keyspace = keyspace
     this.#memory = keyspace.memory
     this.large = new LargeSortedSets(keyspace)

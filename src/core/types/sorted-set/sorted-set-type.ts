@@ -5,9 +5,9 @@ import {TYPE_SORTED_SET, isLarge, tableOf} from '../../keyspace/node.ts'
 import {memoryWithTable} from '../table-memory.ts'
 import {scoreIn} from './member-record.ts'
 import {ForeignSortedSet} from './sorted-set-foreign.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {KeyType, PartVisitor, PartsOfType} from '../type.ts'
 import type {SortedSetStore} from './sorted-set-store.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 /** Any number will do; not 0, which stands for no key. */
 const DIGEST_START = 11
@@ -18,13 +18,13 @@ export class SortedSetType implements KeyType, PartsOfType {
   readonly parts = this
   readonly likelyArgument = -1
   readonly foreign: ForeignSortedSet
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
   readonly #store: SortedSetStore
 
-  constructor(keyspace: Keyspace, store: SortedSetStore) {
+  constructor(keyspace: KeyStore, store: SortedSetStore) {
     this.#keyspace = keyspace
     this.#store = store
-    this.foreign = new ForeignSortedSet(keyspace)
+    this.foreign = new ForeignSortedSet(keyspace.memory, this)
   }
 
   apply(change: Change): number {

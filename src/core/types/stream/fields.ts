@@ -2,8 +2,8 @@
 import {copyBytes} from '../../../base/bytes.ts'
 import {readSize, sizeBytes, writeSize} from './size.ts'
 import type {Change} from '../../../record/codec.ts'
-import type {Request} from '../../../resp/request-decoder.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {Request} from '../../../resp/request.ts'
 
 const SMALL_BYTES = 4096
 const small = Buffer.alloc(SMALL_BYTES)

@@ -9,10 +9,10 @@ import {PartName} from './part-name.ts'
 import {DESCRIPTOR_BYTES} from '../../keyspace/dict.ts'
 import {KIND_FIXED} from '../../keyspace/memory.ts'
 import {pageBytes, setTable, tableOf, valueLength, valueOffset, writeBytes} from '../../keyspace/node.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 import type {NewPart} from './block.ts'
 import type {PartBlocks} from './part-blocks.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 /** Smaller blocks look for a neighbour that has room for them. */
 const MERGE_BYTES_MAX = BLOCK_BYTES_MAX / 4
@@ -25,7 +25,7 @@ export class LargeParts {
   before = 0
   /** Parts that the last `cut` has removed. */
   removed = 0
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
   readonly #memory: Memory
   readonly #blocks: PartBlocks
   /** By the stream's table. */
@@ -35,7 +35,7 @@ export class LargeParts {
   readonly #builder = new PartsBuilder()
   readonly #name = new PartName()
 
-  constructor(keyspace: Keyspace, blocks: PartBlocks) {
+  constructor(keyspace: KeyStore, blocks: PartBlocks) {
     this.#keyspace = keyspace
     this.#memory = keyspace.memory
     this.#blocks = blocks

@@ -3,12 +3,12 @@ import {TYPE_STREAM, pageBytes, valueOffset, writeBytes} from '../../keyspace/no
 import {PackedBlocks} from '../packed-blocks.ts'
 import {partBytes, writePart} from './block.ts'
 import type {Block, NewPart} from './block.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 const BLOCK_BYTES_MIN = 256
 
 export class PartBlocks extends PackedBlocks {
-  constructor(keyspace: Keyspace) {
+  constructor(keyspace: KeyStore) {
     super(keyspace, TYPE_STREAM, BLOCK_BYTES_MIN)
   }
 

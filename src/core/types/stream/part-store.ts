@@ -22,10 +22,10 @@ import {
   writeBytes,
 } from '../../keyspace/node.ts'
 import type {Change} from '../../../record/codec.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 import type {BlockIndex} from './block-index.ts'
 import type {PartName} from './part-name.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 /** A larger stream is not packed in its key's node. */
 const PACKED_BYTES_MAX = 2048
@@ -37,13 +37,13 @@ export class PartStore {
   before = 0
   /** Parts that the last `cut` has removed. */
   removed = 0
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
   readonly #memory: Memory
   readonly #blocks: PartBlocks
   readonly #large: LargeParts
   readonly #at = new Block()
 
-  constructor(keyspace: Keyspace) {
+  constructor(keyspace: KeyStore) {
     this.#keyspace = keyspace
     this.#memory = keyspace.memory
     this.#blocks = new PartBlocks(keyspace)

@@ -16,8 +16,8 @@ import {
 } from './part-name.ts'
 import type {Change} from '../../../record/codec.ts'
 import type {Id} from './id.ts'
-import type {PartCursor} from './part-cursor.ts'
 import type {PartName} from './part-name.ts'
+import type {Block} from './block.ts'
 
 /** Records number the types of parts (PART_TYPES). */
 export const PART_OF_STREAM = 4
@@ -82,7 +82,7 @@ export function pendingValue({consumer, time, deliveries}: Omit<Pending, 'id'>):
 }
 
 /** The pending entry at which the cursor stands; null: it stands at something else, or at another group's. */
-export function pendingAt({at}: PartCursor, name: PartName, group: number): Pending | null {
+export function pendingAt({at}: {readonly at: Block}, name: PartName, group: number): Pending | null {
   at.readName(name)
   const {bytes} = name
   if (bytes[0] !== GROUPS || bytes.readUInt32BE(GROUP_AT) !== group || bytes[KIND_AT] !== OF_PENDING) return null

@@ -13,11 +13,11 @@ import {eachField} from './fields.ts'
 import {PartCursor} from './part-cursor.ts'
 import {ENTRY, ENTRY_ID_AT, PartName} from './part-name.ts'
 import {PendingWalk} from './pending-walk.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {Compared, Dialogue, ForeignServer, ForeignType, OwnKey, Written} from '../foreign.ts'
 import type {Id} from './id.ts'
 import type {Consumer, Group, Pending} from './part-value.ts'
 import type {StreamStore} from './stream-store.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 /** What an entry weighs while nobody has looked at it. */
 const ENTRY_BYTES = 128
@@ -32,10 +32,10 @@ type Request = readonly (string | number | Uint8Array)[]
 
 export class ForeignStream implements ForeignType {
   readonly countedAs = 'streams'
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
   readonly #store: StreamStore
 
-  constructor(keyspace: Keyspace, store: StreamStore) {
+  constructor(keyspace: KeyStore, store: StreamStore) {
     this.#keyspace = keyspace
     this.#store = store
   }

@@ -32,10 +32,10 @@ import {GroupReader} from './groups.ts'
 import {isPart, pendingAt} from './part-value.ts'
 import {readId} from './id.ts'
 import type {Change} from '../../../record/codec.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {Id} from './id.ts'
 import type {Pending} from './part-value.ts'
 import type {Memory} from '../../keyspace/memory.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 export class StreamStore {
   readonly parts: PartStore
@@ -44,7 +44,7 @@ export class StreamStore {
   /** For the command that runs. */
   readonly cursor: PartCursor
   readonly groups: GroupReader
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
   readonly memory: Memory
   /** For what follows from a change. */
   readonly #found: PartCursor
@@ -53,7 +53,7 @@ export class StreamStore {
   readonly #name = new PartName()
   readonly #end = new PartName()
 
-  constructor(keyspace: Keyspace) {
+  constructor(keyspace: KeyStore) {
     this.#keyspace = keyspace
     this.memory = keyspace.memory
     this.parts = new PartStore(keyspace)

@@ -9,10 +9,10 @@ import {PartCursor} from './part-cursor.ts'
 import {ENTRY, GROUPS, HEAD, KIND_AT, OF_CONSUMER_PENDING, PartName} from './part-name.ts'
 import {ForeignStream} from './stream-foreign.ts'
 import {PART_OF_STREAM} from './part-value.ts'
-import type {Effects} from '../../changes/effects.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {KeyType, PartVisitor, PartsOfType} from '../type.ts'
 import type {StreamStore} from './stream-store.ts'
+import type {ExpiryEffects} from '../expiry-effects.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 /** Any number will do; not 0, which stands for no key. */
 const DIGEST_START = 13
@@ -27,7 +27,7 @@ export class StreamType implements KeyType, PartsOfType {
   readonly name = 'stream'
   readonly parts = this
   readonly foreign: ForeignStream
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
   readonly #store: StreamStore
   /** Where scans go on, by their cursor: a name does not fit into a number. */
   readonly #marks = new Map<number, PartName>()
@@ -36,7 +36,7 @@ export class StreamType implements KeyType, PartsOfType {
   readonly #cursor: PartCursor
   readonly #name = new PartName()
 
-  constructor(keyspace: Keyspace, store: StreamStore) {
+  constructor(keyspace: KeyStore, store: StreamStore) {
     this.#keyspace = keyspace
     this.#store = store
     this.#cursor = new PartCursor(keyspace.memory, store.parts)
@@ -129,11 +129,11 @@ export class StreamType implements KeyType, PartsOfType {
     return 0
   }
 
-  expire(_effects: Effects, _bucket: number, node: number): number {
+  expire(_effects: ExpiryEffects, _bucket: number, node: number): number {
     return node
   }
 
-  expireAll(effects: Effects, bucket: number, node: number): void {
+  expireAll(effects: ExpiryEffects, bucket: number, node: number): void {
     effects.expire(bucket, node)
   }
 

@@ -1,14 +1,14 @@
 /** A string on another server: `SET key value [PXAT ms]`. */
 import {NO_EXPIRY, pageBytes, valueLength, valueOffset} from '../../keyspace/node.ts'
 import {OTHER_TYPE} from '../foreign.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {Compared, Dialogue, ForeignServer, ForeignType, OwnKey, Written} from '../foreign.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 export class ForeignString implements ForeignType {
   readonly countedAs = 'strings'
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
 
-  constructor(keyspace: Keyspace) {
+  constructor(keyspace: KeyStore) {
     this.#keyspace = keyspace
   }
 

@@ -11,9 +11,8 @@ import {EVENT_STRING} from '../../changes/events.ts'
 import {valueLength, valueOffset, valueRoom, writeBytes} from '../../keyspace/node.ts'
 import type {Change} from '../../../record/codec.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
-import type {Context} from '../../command/context.ts'
+import type {Context, CommandPort} from '../../command/context.ts'
 import type {Steps} from '../../command/generator-job.ts'
-import type {CommandPort} from '../../ports.ts'
 
 /** Below it other nodes know no SET_RANGE. */
 const LEVEL = 5

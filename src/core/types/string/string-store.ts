@@ -27,9 +27,9 @@ import {
 } from '../../keyspace/node.ts'
 import {ForeignString} from './string-foreign.ts'
 import type {Change} from '../../../record/codec.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 import type {KeyType, PartVisitor} from '../type.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
 
 const EMBSTR_BYTES_MAX = 44
 const SPARSE_BYTES_DEFAULT = 3000
@@ -44,10 +44,10 @@ export class StringStore implements KeyType {
   readonly foreign: ForeignString
   /** A HyperLogLog that would get longer becomes dense. */
   sparseBytesMax = SPARSE_BYTES_DEFAULT
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
   readonly #memory: Memory
 
-  constructor(keyspace: Keyspace) {
+  constructor(keyspace: KeyStore) {
     this.#keyspace = keyspace
     this.#memory = keyspace.memory
     this.foreign = new ForeignString(keyspace)

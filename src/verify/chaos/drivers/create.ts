@@ -1,8 +1,10 @@
 /** Which driver for which system. */
 import {AttachedDriver, type AttachedDriverOptions} from './attached/attached-driver.ts'
-import {KvDriver, type KvDriverOptions} from './kv/kv-driver.ts'
-import {RedisDriver, type RedisDriverOptions} from './redis/redis-driver.ts'
+import {KvDriver} from './kv/kv-driver.ts'
+import {RedisDriver} from './redis/redis-driver.ts'
 import type {Driver, DriverOptions} from '../driver.ts'
+import type {KvDriverOptions} from './kv/kv-cluster.ts'
+import type {RedisDriverOptions} from './redis/redis-cluster.ts'
 
 export type DriverKind = 'kv' | 'redis' | 'attached'
 

@@ -12,11 +12,12 @@ import {openContent} from '../../../datalog/rebuild/open-content.ts'
 import {ReplayTarget} from '../../../datalog/replay/target.ts'
 import {replay} from '../../../datalog/replay/replay.ts'
 import {differences, readContent, type Content} from './content.ts'
-import {KvDriver, type KvDriverOptions} from '../drivers/kv/kv-driver.ts'
+import {KvDriver} from '../drivers/kv/kv-driver.ts'
 import type {Address} from '../../../base/address.ts'
 import type {Workload} from '../../workload/workload.ts'
 import type {DriverOptions} from '../driver.ts'
 import type {Check} from '../run-record.ts'
+import type {KvDriverOptions} from '../drivers/kv/kv-cluster.ts'
 
 const FRESH_NODES = 2
 /** Errors that say nothing about what was to be looked at: a busy machine, a full one, or somebody who had enough. */

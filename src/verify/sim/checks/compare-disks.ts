@@ -3,10 +3,10 @@ import {canonicalImage} from '../../../core/keyspace/canonical.ts'
 import {ROLE_SERVING} from '../../../core/replication/roles.ts'
 import {LOG_WHOLE} from '../../../record/log-position.ts'
 import type {SimJournal} from '../world/sim-journal.ts'
-import type {Simulation} from '../simulation.ts'
+import type {SimCluster} from '../sim-cluster.ts'
 
 /** What can be built from a data log alone is what the masters have. */
-export function compareLogs(sim: Simulation): void {
+export function compareLogs(sim: SimCluster): void {
   const logs = [...sim.logs.values()].map((log) => ({positions: log.positions, contentOf: log.rebuild()}))
   for (const {id, engine, cluster} of sim.running()) {
     if (sim.logs.has(id)) continue
@@ -23,7 +23,7 @@ export function compareLogs(sim: Simulation): void {
 }
 
 /** What a node would come back with is what it holds. */
-export function compareJournals(sim: Simulation, journals: ReadonlyMap<string, SimJournal>): void {
+export function compareJournals(sim: SimCluster, journals: ReadonlyMap<string, SimJournal>): void {
   for (const {id, engine, cluster} of sim.running()) {
     const journal = journals.get(id)
     if (!journal || !cluster.journal?.isComplete) continue
@@ -38,7 +38,7 @@ export function compareJournals(sim: Simulation, journals: ReadonlyMap<string, S
 
 /** A data log that is not where the masters are, or is not counted on though it should be. `before`: how far each bucket was at the last look; what was done since may be on its way. */
 export function unloggedIn(
-  sim: Simulation,
+  sim: SimCluster,
   before: ReadonlyMap<number, number>,
 ): {readonly problem: string | null; readonly seqs: ReadonlyMap<number, number>} {
   const seqs = new Map<number, number>()

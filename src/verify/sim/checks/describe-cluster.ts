@@ -1,8 +1,8 @@
 /** For whoever looks for the cause of a violation: where every process stands, and every bucket of the workload. */
-import type {Simulation} from '../simulation.ts'
+import type {SimCluster} from '../sim-cluster.ts'
 
 /** Into the trace. */
-export function describeCluster(sim: Simulation): void {
+export function describeCluster(sim: SimCluster): void {
   for (const {id, incarnation, cluster, isPaused} of sim.running()) {
     const {raft, map, selfSlot, isAdmitted, isGone, appliedIndex, hasLease} = cluster
     const {role, term, leader, commitIndex, lastIndex, config} = raft

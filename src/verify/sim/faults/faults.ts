@@ -7,8 +7,8 @@ import {COPIES_MAX, NO_NODE} from '../../../core/cluster/map/cluster-map.ts'
 import {breakDisk, cutOff, kill, pause, restart} from './outages.ts'
 import {Power} from './power.ts'
 import type {Prng} from '../../../base/prng.ts'
-import type {Simulation} from '../simulation.ts'
 import type {SimNode} from '../sim-node.ts'
+import type {SimCluster} from '../sim-cluster.ts'
 
 /** For so long after an outage the leader may strike those whom it has not heard of yet. */
 const CALM_MS = LEASE_MS
@@ -46,7 +46,7 @@ const JOINS_MAX = 2
 
 export class Faults {
   readonly counts: Record<string, number> = {}
-  readonly #sim: Simulation
+  readonly #sim: SimCluster
   readonly #random: Prng
   readonly #meanMs: number
   readonly #power: Power
@@ -55,7 +55,7 @@ export class Faults {
   readonly #leaving = new Set<SimNode>()
   #killedAt = Number.NEGATIVE_INFINITY
 
-  constructor(sim: Simulation, random: Prng) {
+  constructor(sim: SimCluster, random: Prng) {
     this.#sim = sim
     this.#random = random
     this.#power = new Power(sim, random)
@@ -252,7 +252,7 @@ export class Faults {
     return leader !== undefined && this.#cut((id) => id === leader.id, true)
   }
 
-  #disturb(change: Partial<Simulation['network']['faults']>): boolean {
+  #disturb(change: Partial<SimCluster['network']['faults']>): boolean {
     const {network, schedule} = this.#sim
     const before = network.faults
     network.faults = {...before, ...change}

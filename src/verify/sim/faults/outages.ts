@@ -3,8 +3,8 @@
  * and returns what ends it, to be called when the node shall be back; a second call does nothing.
  */
 import type {Prng} from '../../../base/prng.ts'
-import type {Simulation} from '../simulation.ts'
 import type {SimNode} from '../sim-node.ts'
+import type {SimCluster} from '../sim-cluster.ts'
 
 export const LOSSES = ['kill', 'wipe', 'pause', 'cut'] as const
 /** Killed; killed, and its disk is empty; stopped; cut off from all others. */
@@ -13,7 +13,7 @@ export type Loss = (typeof LOSSES)[number]
 export type Restore = () => void
 
 /** The node is lost in this way. */
-export function lose(sim: Simulation, node: SimNode, loss: Loss): Restore {
+export function lose(sim: SimCluster, node: SimNode, loss: Loss): Restore {
   switch (loss) {
     case 'kill':
       return kill(sim, node, false)
@@ -27,7 +27,7 @@ export function lose(sim: Simulation, node: SimNode, loss: Loss): Restore {
 }
 
 /** The process dies; it is another node that comes back if its disk is wiped. */
-export function kill(sim: Simulation, node: SimNode, isWiped: boolean): Restore {
+export function kill(sim: SimCluster, node: SimNode, isWiped: boolean): Restore {
   const i = sim.ids.indexOf(node.id)
   sim.trace(`fault: kill ${node.id.slice(0, 4)}${isWiped ? ' and wipe' : ''}`)
   node.kill()
@@ -36,7 +36,7 @@ export function kill(sim: Simulation, node: SimNode, isWiped: boolean): Restore 
 }
 
 /** Its machine loses its power: what was not synced is gone, too. */
-export function cutPower(sim: Simulation, node: SimNode): Restore {
+export function cutPower(sim: SimCluster, node: SimNode): Restore {
   const i = sim.ids.indexOf(node.id)
   sim.trace(`fault: a power cut of ${node.id.slice(0, 4)}`)
   node.kill(true)
@@ -44,13 +44,13 @@ export function cutPower(sim: Simulation, node: SimNode): Restore {
 }
 
 /** Starts a process for node `i`, unless one runs. */
-export function restart(sim: Simulation, i: number): void {
+export function restart(sim: SimCluster, i: number): void {
   const node = sim.nodes.get(i)
   if (!node || node.isDead) sim.begin(i, false)
 }
 
 /** Nothing runs in this process, and its clock goes on. */
-export function pause(sim: Simulation, node: SimNode): Restore {
+export function pause(sim: SimCluster, node: SimNode): Restore {
   node.pause()
   return () => {
     if (node.isDead || !node.isPaused) return
@@ -60,7 +60,7 @@ export function pause(sim: Simulation, node: SimNode): Restore {
 }
 
 /** The disk on which the node keeps what it holds takes nothing for a while; false if it has none, or that one fails already. */
-export function breakDisk(sim: Simulation, node: SimNode, random: Prng): boolean {
+export function breakDisk(sim: SimCluster, node: SimNode, random: Prng): boolean {
   const disk = node.ownDisk
   if (!disk || disk.isBroken) return false
   const ms = 100 + random.below(random.below(2) === 0 ? 1_500 : 8_000)
@@ -74,7 +74,7 @@ export function breakDisk(sim: Simulation, node: SimNode, random: Prng): boolean
 }
 
 /** Nothing gets from these to the others, nor back if it is both ways. The end of it mends the whole network. */
-export function cutOff(sim: Simulation, inside: readonly string[], isBothWays: boolean): Restore {
+export function cutOff(sim: SimCluster, inside: readonly string[], isBothWays: boolean): Restore {
   const outside = sim
     .running()
     .map(({id}) => id)

@@ -5,11 +5,11 @@
  *   always     every disk loses what it had not synced
  *   everysec   of each bucket one copy's disk loses nothing: all together they may lose up to a second, and nobody could say then whether it was more
  */
-import {COPY_WHOLE} from '../../../core/replication/replica.ts'
 import {kill, cutPower} from './outages.ts'
+import {COPY_WHOLE} from '../../../core/replication/copy-state.ts'
 import type {Prng} from '../../../base/prng.ts'
-import type {Simulation} from '../simulation.ts'
 import type {SimNode} from '../sim-node.ts'
+import type {SimCluster} from '../sim-cluster.ts'
 
 /** Between two power cuts: some work is to be done. */
 const CALM_MS = 7_000
@@ -17,11 +17,11 @@ const CALM_MS = 7_000
 const BACK_MS = [1_000, 4_000] as const
 
 export class Power {
-  readonly #sim: Simulation
+  readonly #sim: SimCluster
   readonly #random: Prng
   #cutAt = Number.NEGATIVE_INFINITY
 
-  constructor(sim: Simulation, random: Prng) {
+  constructor(sim: SimCluster, random: Prng) {
     this.#sim = sim
     this.#random = random
   }

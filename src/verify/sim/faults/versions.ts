@@ -6,17 +6,17 @@
 import {FEATURE_LEVEL, LEVEL_FIRST, levelOf, makeIncarnation} from '../../../base/feature-level.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {SimNode} from '../sim-node.ts'
-import type {Simulation} from '../simulation.ts'
+import type {SimCluster} from '../sim-cluster.ts'
 
 const STEP_MS = 2_000
 
 export class Versions {
-  readonly #sim: Simulation
+  readonly #sim: SimCluster
   /** Null: all are of this version. */
   readonly #random: Prng | null
   #starts = 0
 
-  constructor(sim: Simulation, random: Prng | null) {
+  constructor(sim: SimCluster, random: Prng | null) {
     this.#sim = sim
     this.#random = random
   }

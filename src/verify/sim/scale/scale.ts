@@ -10,11 +10,12 @@ import {ClusterMap, NO_NODE} from '../../../core/cluster/map/cluster-map.ts'
 import {MESSAGE_RAFT} from '../../../core/peer/message.ts'
 import {ROLE_SERVING} from '../../../core/replication/roles.ts'
 import {Session} from '../../../core/session.ts'
-import {COMPLETE, Request, RequestDecoder} from '../../../resp/request-decoder.ts'
+import {COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {Simulation} from '../simulation.ts'
 import {Stage} from '../stage.ts'
 import {looseType} from '../world/wire.ts'
+import {Request} from '../../../resp/request.ts'
 import type {SimNode} from '../sim-node.ts'
 
 /** What one phase took. */

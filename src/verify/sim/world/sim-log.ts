@@ -12,8 +12,8 @@ import {LOG_IMAGE, LOG_IMAGE_BEGIN, LOG_IMAGE_END, LOG_RECORDS, decodeLogLines} 
 import {LogPositions} from '../../../record/log-position.ts'
 import type {LogEntry} from '../../../record/log-entry.ts'
 import type {Host} from '../../../core/host.ts'
-import type {LogSink} from '../../../core/replication/recorder.ts'
 import type {Schedule} from './schedule.ts'
+import type {LogSink} from '../../../core/replication/journal.ts'
 
 export class SimLog {
   readonly #entries: LogEntry[] = []

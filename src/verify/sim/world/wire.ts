@@ -1,6 +1,7 @@
 /** What a packet on the simulated network is, for whoever counts or waits for some: read from its head, as link.ts writes it. */
-import {COMPLETE, Request, RequestDecoder} from '../../../resp/request-decoder.ts'
+import {COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
 import {LINK_HEAD_BYTES} from '../../../core/peer/packet-writer.ts'
+import {Request} from '../../../resp/request.ts'
 
 /** Link's kind of a packet with one message that may be lost. */
 const KIND_LOOSE = 3

@@ -4,7 +4,7 @@ import {FEATURE_LEVEL, levelOf, makeIncarnation} from '../../../../src/base/feat
 import {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {parseEntry} from '../../../../src/core/cluster/map/entry.ts'
 import {CLUSTER_ID, makeMember, mustApply, nodeId} from '../make.ts'
-import type {MemberInfo} from '../../../../src/core/cluster/map/cluster-map.ts'
+import type {MemberInfo} from '../../../../src/core/cluster/map/member.ts'
 
 /** A member whose process reaches this level. */
 function member(n: number, level: number, life = 1): MemberInfo {

@@ -3,8 +3,8 @@ import {beforeEach, expect, test} from 'vitest'
 import {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {parseEntry} from '../../../../src/core/cluster/map/entry.ts'
 import {down, incarnation, leaving, makeMap, makeMember, mustApply, nodeId, up} from '../make.ts'
-import type {LogMode} from '../../../../src/core/cluster/map/cluster-map.ts'
 import type {MapEntry} from '../../../../src/core/cluster/map/entry.ts'
+import type {LogMode} from '../../../../src/core/cluster/map/member.ts'
 
 const LOG = 2
 

@@ -7,8 +7,8 @@ import {Leader} from '../../../../src/core/cluster/membership/leader.ts'
 import {NEEDS_PASSWORD, PasswordWish} from '../../../../src/core/cluster/map/password.ts'
 import {CLUSTER_ID, makeMember, mustApply, nodeId} from '../make.ts'
 import type {MapEntry} from '../../../../src/core/cluster/map/entry.ts'
-import type {MemberInfo} from '../../../../src/core/cluster/map/cluster-map.ts'
 import type {Raft} from '../../../../src/core/consensus/raft.ts'
+import type {MemberInfo} from '../../../../src/core/cluster/map/member.ts'
 
 const WANTED: MapEntry = {type: 'password', isWanted: true}
 

@@ -4,9 +4,9 @@ import {LEASE_MS} from '../../../../src/constants.ts'
 import {Leader} from '../../../../src/core/cluster/membership/leader.ts'
 import {down, incarnation, leaving, makeMap, makeMember, mustApply, nodeId, up} from '../make.ts'
 import type {MapEntry} from '../../../../src/core/cluster/map/entry.ts'
-import type {MemberInfo} from '../../../../src/core/cluster/map/cluster-map.ts'
 import type {RaftConfig} from '../../../../src/core/consensus/types.ts'
 import type {Raft} from '../../../../src/core/consensus/raft.ts'
+import type {MemberInfo} from '../../../../src/core/cluster/map/member.ts'
 
 const OF_MEMBERS: ReadonlySet<MapEntry['type']> = new Set(['down', 'up', 'joined'])
 

@@ -5,7 +5,7 @@ import {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {plan} from '../../../../src/core/cluster/planner/planner.ts'
 import {CLUSTER_ID, makeMember, mustApply, nodeId} from '../make.ts'
 import type {MapEntry} from '../../../../src/core/cluster/map/entry.ts'
-import type {MemberInfo} from '../../../../src/core/cluster/map/cluster-map.ts'
+import type {MemberInfo} from '../../../../src/core/cluster/map/member.ts'
 
 function member(n: number, life = 1): MemberInfo {
   return {...makeMember(n), incarnation: makeIncarnation(`${n}${life}`.padEnd(16, '0'))}

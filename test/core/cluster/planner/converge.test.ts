@@ -8,9 +8,10 @@ import {seededRandom} from '../../../support/random.ts'
 import {completions, down, leaving, makeMap, makeMember, mustApply, nodeId, up} from '../make.ts'
 import {expectBalanced, expectEnoughCopies, settle} from './settle.ts'
 import {formatBuckets} from '../../../../src/base/bucket-ranges.ts'
-import type {ClusterMap, Member} from '../../../../src/core/cluster/map/cluster-map.ts'
+import type {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'
 import type {MapEntry} from '../../../../src/core/cluster/map/entry.ts'
 import type {Random} from '../../../support/random.ts'
+import type {Member} from '../../../../src/core/cluster/map/member.ts'
 
 const NODES = 12
 const OPTIONS = {moving: 4000, roundsMax: 150}

@@ -8,7 +8,7 @@ import {seededRandom} from '../../../support/random.ts'
 import {CLUSTER_ID, makeMember, mustApply, nodeId} from '../make.ts'
 import {expectBalanced, settle} from './settle.ts'
 import {formatBuckets} from '../../../../src/base/bucket-ranges.ts'
-import type {MemberInfo} from '../../../../src/core/cluster/map/cluster-map.ts'
+import type {MemberInfo} from '../../../../src/core/cluster/map/member.ts'
 
 const AWAY = 1
 const LONG = 150

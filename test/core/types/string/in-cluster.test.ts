@@ -1,9 +1,9 @@
 /** What is built on strings, in a cluster at the first feature level. */
 import {expect, test} from 'vitest'
-import {COPY_WHOLE} from '../../../../src/core/replication/replica.ts'
 import {RecordCursor, RecordWriter, walkFrames} from '../../../../src/record/codec.ts'
 import {OP_SET} from '../../../../src/record/op.ts'
 import {ClusterStage} from '../../command/cluster-support.ts'
+import {COPY_WHOLE} from '../../../../src/core/replication/copy-state.ts'
 
 test('older nodes get only records that they know', () => {
   const node = new ClusterStage()

@@ -3,10 +3,10 @@
  */
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {RAFT_COMPACT_ENTRIES} from '../../../../src/constants.ts'
-import {COPY_NONE, COPY_SYNCING} from '../../../../src/core/replication/replica.ts'
 import {ROLE_FOREIGN, ROLE_WAITING} from '../../../../src/core/replication/roles.ts'
 import {encodeCommand} from '../../../support/raw-connection.ts'
 import {SERVED_MS} from './words.ts'
+import {COPY_NONE, COPY_SYNCING} from '../../../../src/core/replication/copy-state.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage} from '../../../../src/verify/sim/stage.ts'
 

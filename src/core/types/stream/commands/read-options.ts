@@ -2,7 +2,7 @@
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../../command/context.ts'
 import {ID_MAX, formatId} from '../id.ts'
 import {idArgument, noGroup, openStreamToRead} from './access.ts'
-import {Request} from '../../../../resp/request-decoder.ts'
+import {Request} from '../../../../resp/request.ts'
 import type {Context} from '../../../command/context.ts'
 import type {Id} from '../id.ts'
 import type {Group} from '../part-value.ts'

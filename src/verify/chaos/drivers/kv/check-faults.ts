@@ -11,8 +11,8 @@ import {freeData} from '../cluster.ts'
 import {drawTime, pick} from '../draws.ts'
 import {claim, drawVictim, KILLED_MS_MAX, KILLED_MS_MIN, seconds} from '../process-faults.ts'
 import type {FaultPlan} from '../fault-book.ts'
-import type {KvFaultTools} from './kv-faults.ts'
 import type {ProcessPlace} from '../place.ts'
+import type {KvFaultTools} from './kv-cluster.ts'
 
 const TIMEOUT_MS = 60_000
 /** More often than --wait looks: what it would be wrong about for a moment shows. */

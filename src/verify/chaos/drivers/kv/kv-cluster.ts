@@ -20,8 +20,19 @@ import {Processes} from '../processes.ts'
 import {Network, type LinkEffect, type LinkName} from '../proxy.ts'
 import type {FsyncMode} from '../../../../base/fsync-mode.ts'
 import type {ClusterState} from '../../../../cli/cluster/cluster-state.ts'
-import type {FaultyCluster} from '../cluster.ts'
-import type {KvDriverOptions} from './kv-driver.ts'
+import type {FaultyCluster, FaultTools} from '../cluster.ts'
+import type {DriverOptions} from '../../driver.ts'
+
+export interface KvFaultTools extends FaultTools<KvCluster> {
+  /** Buckets that are used much; empty: any. */
+  hotBuckets(): readonly number[]
+}
+
+export interface KvDriverOptions extends DriverOptions {
+  /** Buckets that are used much, for `move`; without it any may be moved. */
+  hotBuckets?(): readonly number[]
+  readonly tls?: TlsFiles | undefined
+}
 
 /** Nodes that may join beside those of the beginning. */
 const SPARES = 2

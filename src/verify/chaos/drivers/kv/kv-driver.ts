@@ -8,20 +8,15 @@ import {startAgain, untilWell} from '../cluster.ts'
 import {ailmentsOf} from './health.ts'
 import {FaultBook} from '../fault-book.ts'
 import {KvCluster} from './kv-cluster.ts'
-import {KV_FAULTS, type KvFaultTools} from './kv-faults.ts'
+import {KV_FAULTS} from './kv-faults.ts'
 import {accessBy, type TlsFiles} from './kv-place.ts'
 import {hashesOf, newestOf, statesOf} from './kv-states.ts'
 import {cutPower} from './power.ts'
 import {launcher} from '../../../../cli/framework/launcher.ts'
 import type {Address} from '../../../../base/address.ts'
 import type {Access} from '../../../../client/connection/access.ts'
-import type {CopyHash, Driver, DriverOptions, FaultKind, FaultRecord, Place} from '../../driver.ts'
-
-export interface KvDriverOptions extends DriverOptions {
-  /** Buckets that are used much, for `move`; without it any may be moved. */
-  hotBuckets?(): readonly number[]
-  readonly tls?: TlsFiles | undefined
-}
+import type {CopyHash, Driver, FaultKind, FaultRecord, Place} from '../../driver.ts'
+import type {KvDriverOptions, KvFaultTools} from './kv-cluster.ts'
 
 const READY_TIMEOUT_MS = 90_000
 

@@ -1,7 +1,7 @@
 /** How each fault is done to a cluster of kv processes: those of processes and links, as to any cluster, and what only kv can do. */
 import {whyNotAway} from '../../budget.ts'
 import {planRestartAfterCheck} from './check-faults.ts'
-import {freeData, type FaultTools} from '../cluster.ts'
+import {freeData} from '../cluster.ts'
 import {drawTime, FAULT_MS_MAX, FAULT_MS_MIN, pick} from '../draws.ts'
 import {planMove} from './moves.ts'
 import {isolate, NETWORK_FAULTS} from '../network-faults.ts'
@@ -19,14 +19,9 @@ import {planPower} from './power.ts'
 import {planDiskFull, planSleep} from './machine-faults.ts'
 import type {FaultKind} from '../../driver.ts'
 import type {FaultPlan} from '../fault-book.ts'
-import type {KvCluster} from './kv-cluster.ts'
+import type {KvFaultTools} from './kv-cluster.ts'
 import type {KvPlace} from './kv-place.ts'
 import type {ProcessPlace} from '../place.ts'
-
-export interface KvFaultTools extends FaultTools<KvCluster> {
-  /** Buckets that are used much; empty: any. */
-  hotBuckets(): readonly number[]
-}
 
 type KvPlanner = (tools: KvFaultTools) => Promise<FaultPlan | null>
 

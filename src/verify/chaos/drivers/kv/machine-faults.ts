@@ -7,8 +7,7 @@ import {planMove} from './moves.ts'
 import {claim, seconds} from '../process-faults.ts'
 import type {FaultTools} from '../cluster.ts'
 import type {FaultPlan} from '../fault-book.ts'
-import type {KvCluster} from './kv-cluster.ts'
-import type {KvFaultTools} from './kv-faults.ts'
+import type {KvCluster, KvFaultTools} from './kv-cluster.ts'
 import type {KvPlace} from './kv-place.ts'
 
 /** Long enough for others to take over, and to write what the sleeper does not know. */

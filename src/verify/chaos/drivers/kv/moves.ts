@@ -4,8 +4,7 @@ import {BUCKET_COUNT} from '../../../../constants.ts'
 import {freeData} from '../cluster.ts'
 import {drawSome, pick} from '../draws.ts'
 import type {FaultPlan, Wait} from '../fault-book.ts'
-import type {KvCluster} from './kv-cluster.ts'
-import type {KvFaultTools} from './kv-faults.ts'
+import type {KvCluster, KvFaultTools} from './kv-cluster.ts'
 import type {ProcessPlace} from '../place.ts'
 
 const MOVE_BUCKETS_MAX = 32

@@ -12,8 +12,7 @@ import {drawSome, drawTime} from '../draws.ts'
 import {KILLED_MS_MAX, KILLED_MS_MIN, seconds} from '../process-faults.ts'
 import type {Prng} from '../../../../base/prng.ts'
 import type {FaultPlan} from '../fault-book.ts'
-import type {KvCluster} from './kv-cluster.ts'
-import type {KvFaultTools} from './kv-faults.ts'
+import type {KvCluster, KvFaultTools} from './kv-cluster.ts'
 import type {KvPlace} from './kv-place.ts'
 
 /** One time in so many it is all of them. */

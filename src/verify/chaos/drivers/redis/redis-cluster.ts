@@ -12,10 +12,16 @@ import {Processes} from '../processes.ts'
 import {Network, type LinkEffect, type LinkName} from '../proxy.ts'
 import {RedisPlace} from './redis-place.ts'
 import {copiesOf, redisAilments, viewsOf} from './redis-state.ts'
-import type {FaultKind} from '../../driver.ts'
+import type {FaultKind, DriverOptions} from '../../driver.ts'
 import type {FaultyCluster} from '../cluster.ts'
 import type {ProcessPlace} from '../place.ts'
-import type {RedisDriverOptions} from './redis-driver.ts'
+
+export interface RedisDriverOptions extends DriverOptions {
+  /** Path or name of the program. */
+  readonly server: string
+  /** cluster-node-timeout, ms; undefined: the program's default. */
+  readonly nodeTimeoutMs?: number
+}
 
 /** Redis refuses to make a cluster of fewer masters. */
 const MASTERS_MIN = 3

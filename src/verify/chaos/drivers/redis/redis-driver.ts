@@ -12,15 +12,9 @@ import {PROCESS_FAULTS} from '../process-faults.ts'
 import {LINK_KINDS, RedisCluster} from './redis-cluster.ts'
 import type {Address} from '../../../../base/address.ts'
 import type {Prng} from '../../../../base/prng.ts'
-import type {Driver, DriverOptions, FaultKind, FaultRecord, Place} from '../../driver.ts'
+import type {Driver, FaultKind, FaultRecord, Place} from '../../driver.ts'
 import type {FaultTools, Planner} from '../cluster.ts'
-
-export interface RedisDriverOptions extends DriverOptions {
-  /** Path or name of the program. */
-  readonly server: string
-  /** cluster-node-timeout, ms; undefined: the program's default. */
-  readonly nodeTimeoutMs?: number
-}
+import type {RedisDriverOptions} from './redis-cluster.ts'
 
 const READY_TIMEOUT_MS = 60_000
 

@@ -1,0 +1,45 @@
+/** A member of the cluster map. */
+import type {CorePlace} from '../../../base/core-place.ts'
+
+/** Whether masters wait for a data-log node. */
+export type LogMode = 'async' | 'sync'
+
+export interface MemberInfo {
+  /** 40 hex digits. */
+  readonly id: string
+  /** Hex digits, others at each start of the process. */
+  readonly incarnation: string
+  readonly host: string
+  readonly port: number
+  readonly peerHost: string
+  readonly peerPort: number
+  /** Holds no buckets. */
+  readonly isVoterOnly: boolean
+  /** A data-log node: is it to be waited for? Absent: it is none. */
+  readonly log?: LogMode
+  /** Of its kv; absent: older than 0.2. Whatever somebody says of itself: for people only. */
+  readonly version?: string
+  /** What fails together with it; see base/zone.ts. Absent: its host. */
+  readonly zone?: string
+  readonly standalonePort?: number
+  /** A second client port, which speaks only TLS. */
+  readonly tlsPort?: number
+  readonly core?: CorePlace
+}
+
+export interface Member extends MemberInfo {
+  readonly slot: number
+  isDown: boolean
+  /** Back with what it has on its disk, and down until it is decided who goes on with that (returning-members.ts). */
+  isRecovering?: boolean
+  isLeaving: boolean
+  /** It cannot write what it holds to its disk; absent: it can. */
+  hasBadDisk?: boolean
+  /** A synchronous data-log node that every master waits for: never while it is down or leaving. */
+  isLogOn: boolean
+}
+
+/** A member as it begins. */
+export function newcomer(member: MemberInfo, slot: number): Member {
+  return {...member, slot, isDown: false, isLeaving: false, isLogOn: false}
+}

@@ -1,0 +1,8 @@
+/** How complete this node's copy of a bucket is. */
+
+export const COPY_NONE = 0
+/** Some past of the bucket. Nobody counts on it. */
+export const COPY_STALE = 1
+export const COPY_SYNCING = 2
+export const COPY_KEPT = 3
+export const COPY_WHOLE = 4

@@ -1,0 +1,67 @@
+/** The options of a simulation, and what its faults and checks may do with the simulated cluster. `Simulation` implements it. */
+import type {ClusterMap} from '../../core/cluster/map/cluster-map.ts'
+import type {FsyncMode} from '../../base/fsync-mode.ts'
+import type {Kind} from '../workload/kinds.ts'
+import type {WallClockTrouble, WallClocks} from './world/wall-clocks.ts'
+import type {Schedule} from './world/schedule.ts'
+import type {Network} from './world/network.ts'
+import type {Disk} from './world/disk.ts'
+import type {Workload} from '../workload/workload.ts'
+import type {SimNode} from './sim-node.ts'
+import type {SimLog} from './world/sim-log.ts'
+import type {LogMode} from '../../core/cluster/map/member.ts'
+
+export interface SimulationOptions {
+  readonly seed: number
+  /** Virtual seconds of the phase with faults. */
+  readonly seconds: number
+  readonly nodes: number
+  readonly replicas: number
+  readonly keys?: number
+  /** How many buckets have a master beside those of the keys; 16,384 is a whole cluster. */
+  readonly buckets?: number
+  readonly clients?: number
+  /** Keys beside each key, in its bucket, so that an image takes several steps; 0 if not given. */
+  readonly ballast?: number
+  /** Records, about, that a process does in one step of its background work. */
+  readonly workBudget?: number
+  /** Kinds of operations, or all. */
+  readonly kinds?: readonly Kind[]
+  /** Ms between the operations of one client. */
+  readonly pace?: number
+  /** One node more is there: a data-log node. */
+  readonly log?: LogMode
+  /** Nodes keep what they hold on disks, in this mode; not if none is given, or `no`. */
+  readonly fsync?: FsyncMode
+  /** Processes of two versions, and a feature level that rises when all can. */
+  readonly isMixed?: boolean
+  readonly plants?: ReadonlySet<string>
+  /** False: copies may differ, so that an injected bug has to show in what clients are told. */
+  readonly comparesCopies?: boolean
+  /** Kinds of faults, or all. */
+  readonly faults?: readonly string[]
+  /** What is the matter with the wall clocks; else the seed decides. */
+  readonly clocks?: WallClockTrouble
+  /** Every event is told, with its virtual time. */
+  readonly trace?: (line: string) => void
+}
+
+export interface SimCluster {
+  readonly options: SimulationOptions
+  readonly schedule: Schedule
+  readonly wallClocks: WallClocks
+  readonly network: Network
+  readonly disk: Disk
+  readonly workload: Workload
+  readonly faults: {leave(node: SimNode): unknown}
+  readonly nodes: Map<number, SimNode>
+  readonly ids: string[]
+  readonly logs: Map<string, SimLog>
+  readonly hasDisks: boolean
+  running(): SimNode[]
+  begin(i: number, isFounder: boolean): void
+  wipe(i: number): void
+  newestMap(): ClusterMap | null
+  violated(text: string): void
+  trace(text: string): void
+}
