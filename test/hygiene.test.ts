@@ -7,11 +7,9 @@ import {projectFiles} from './support/project-files.ts'
 const LINES_MAX = 400
 /** Longer files, each with the reason why it is one idea. */
 const LONG_FILES: Readonly<Record<string, string>> = {
-  'src/constants.ts': 'every limit in one place, with the relations between them',
   'src/node/cluster/cluster-driver.ts':
     'every way in which the cluster core begins, ends and begins anew, beside what it is given and asks for',
-  'src/core/cluster/map/cluster-map.ts':
-    'every entry of the agreed log and its condition, beside the lines that they change',
+  'src/core/cluster/map/cluster-map.ts': 'every entry of the agreed log and its condition',
   'src/node/clients/connection.ts':
     'one state machine on the hot path: a session is served, waits, is answered and ends',
   'src/core/engine.ts': 'joins all parts of the engine: the only file that knows all',

@@ -1,19 +1,22 @@
 /** What a caller can set, its defaults, and what is wrong with a value. */
 import {parseAddress, type Address} from '../base/address.ts'
-import {
-  CLIENT_BACKOFF_BASE_MS,
-  CLIENT_BACKOFF_JITTER,
-  CLIENT_BACKOFF_MAX_MS,
-  CLIENT_CONNECT_TIMEOUT_MS,
-  CLIENT_LIBRARY_REPLY_TIMEOUT_MS,
-  CLIENT_OPERATION_TIMEOUT_MS,
-  DEFAULT_PORT,
-} from '../constants.ts'
+import {DEFAULT_PORT} from '../constants.ts'
 import {ClientError} from './errors.ts'
 import {refuseUnknownOptions} from './known-options.ts'
 import {secureContextOf} from './connection/tls.ts'
 import type {Access, TlsOptions} from './connection/access.ts'
 import {isUrl, parseServerUrl, serversOf, type Servers, type ServerUrl} from './connection/server-url.ts'
+import {CLIENT_CONNECT_TIMEOUT_MS} from './limits.ts'
+
+/** The client library gives up on an operation after this: redirects, reconnects and retries included. */
+export const CLIENT_OPERATION_TIMEOUT_MS = 15_000
+/** The client library gives up on a reply after this: long enough for a failover, short enough that a read can be repeated within the whole. */
+export const CLIENT_LIBRARY_REPLY_TIMEOUT_MS = 5_000
+/** A server that failed is tried again after this, doubled with each failure that follows, up to the maximum. */
+const CLIENT_BACKOFF_BASE_MS = 25
+const CLIENT_BACKOFF_MAX_MS = 1_000
+/** So much of each delay is left to chance, so that clients that lost a server together do not come back together. */
+const CLIENT_BACKOFF_JITTER = 0.5
 
 /** When a server that failed is tried again. */
 export interface BackoffOptions {

@@ -13,16 +13,20 @@
  *
  * An empty cluster costs 65,536 small commands, measured: 0.1 to 0.3 s of CPU on each side; 100,000 keys cost 0.6 s here and 1.2 s there.
  */
-import {BUCKET_COUNT, CLIENT_SCAN_COUNT, CLIENT_SCAN_WINDOW_BUCKETS} from '../constants.ts'
+import {BUCKET_COUNT} from '../constants.ts'
 import {keyBucket} from '../base/crc16.ts'
 import {ANY_BUCKET, typedCommand, usage, type Command} from './commands/command.ts'
 import {toInteger, toList, unexpected} from './protocol/plain-reply.ts'
 import {replyText, type Reply} from './protocol/reply.ts'
 import {followCursor} from './types/value-scan.ts'
+import {CLIENT_SCAN_COUNT} from './limits.ts'
 import type {Connection} from './connection/connection.ts'
 import type {Argument} from './protocol/encoder.ts'
 import type {CallOptions} from './options.ts'
 import type {Router} from './routing/router.ts'
+
+/** Buckets that a scan looks at together. */
+const CLIENT_SCAN_WINDOW_BUCKETS = 256
 
 export interface ScanOptions extends CallOptions {
   /** Only keys that match: `*`, `?`, `[a-z]`, as in Redis. */

@@ -2,10 +2,10 @@
 import {writevSync} from 'node:fs'
 import * as fsp from 'node:fs/promises'
 import {dirname} from 'node:path'
-import {LOG_READ_BYTES} from '../constants.ts'
 import {nodeFileSystem, type FileSystem} from '../disk/durable-file.ts'
 import {QuickSync} from '../disk/quick-sync.ts'
 import {lockFolder, type FolderLock, type LockNotices} from '../disk/folder-lock.ts'
+import {LOG_READ_BYTES} from './limits.ts'
 
 /** Of all logs of this process. */
 const quickSync = new QuickSync()

@@ -2,9 +2,11 @@
 import {X509Certificate} from 'node:crypto'
 import {readFileSync, statSync} from 'node:fs'
 import {savedText} from '../base/saved-text.ts'
-import {PEM_BYTES_MAX} from '../constants.ts'
 import {KvError} from '../errors.ts'
 import {describeErrno} from './durable-file.ts'
+
+/** A file of certificates; all roots of a system take a quarter of it. */
+const PEM_BYTES_MAX = 1024 * 1024
 
 export type PemKind = 'certificate' | 'key'
 

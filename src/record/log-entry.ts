@@ -73,3 +73,9 @@ export function decodeLogLines(body: Buffer): LogLine[] | null {
   }
   return lines
 }
+
+/** Where a data log is kept; the bytes of an entry are the sink's. */
+export interface LogSink {
+  /** Writes an entry (LOG_*) behind all others; returns its number, from 1, by which it is said to be durable (`Cluster.logged`). */
+  append(kind: number, body: Buffer): number
+}

@@ -18,11 +18,12 @@ import {readOptions} from '../client/options.ts'
 import {isError, replyText, type Reply} from '../client/protocol/reply.ts'
 import {Router} from '../client/routing/router.ts'
 import {parseMoved} from '../client/routing/slot-map.ts'
-import {REPL_RETRY_MS} from '../constants.ts'
 import {KvError} from '../errors.ts'
 import type {Command} from '../client/commands/command.ts'
 import type {Argument} from '../client/protocol/encoder.ts'
 
+/** The console (kv repl): what surely did not happen is tried again for so long, e.g. while a node leaves. */
+const REPL_RETRY_MS = 5_000
 const RETRY_PAUSE_MS = 100
 
 export interface Request {

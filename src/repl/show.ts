@@ -9,7 +9,11 @@ import {counted, formatCount} from '../cli/input/units.ts'
 import {streamTables, type StreamTable} from './stream-tables.ts'
 import {quoteBytes} from '../cli/input/command-line.ts'
 import {isError, isList, isTagged, replyPairs, type Reply} from '../client/protocol/reply.ts'
-import {REPL_SHOWN_BYTES_MAX, REPL_SHOWN_ITEMS_MAX} from '../constants.ts'
+
+/** Of one value no more is shown on a screen; a file or a program gets it all. */
+const REPL_SHOWN_BYTES_MAX = 64 * 1024
+/** ... and of a list or map no more items. */
+const REPL_SHOWN_ITEMS_MAX = 1_000
 
 export interface Screen {
   readonly style: ChalkInstance

@@ -1,11 +1,13 @@
 /** What Tab offers of what is in the cluster right now: nodes, keys, fields. */
 import {isList, type Reply} from '../client/protocol/reply.ts'
-import {REPL_COMPLETIONS_MAX, REPL_SCAN_CALLS_MAX} from '../constants.ts'
 import type {Address} from '../base/address.ts'
 import type {ClusterSession} from './cluster-session.ts'
 import type {Names, Sources} from './completion.ts'
 import type {Nodes} from './nodes.ts'
 
+/** Keys or fields that Tab offers, and calls of SCAN that look for them on one node. */
+const REPL_COMPLETIONS_MAX = 100
+const REPL_SCAN_CALLS_MAX = 20
 const SCAN_COUNT = 100
 /** What goes over a value, by the group of its commands, and how many items belong to one name. */
 const SCANS: Readonly<Record<string, readonly [string, 1 | 2]>> = {

@@ -12,7 +12,7 @@ import {dirname} from 'node:path'
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {crc32} from 'node:zlib'
 import {assert, AssertionError} from '../base/assert.ts'
-import {KV_VERSION, SAVEFILE_READ_BYTES, SAVEFILE_WRITE_BYTES} from '../constants.ts'
+import {KV_VERSION} from '../constants.ts'
 import {KvError} from '../errors.ts'
 import {FRAME_HEAD_BYTES, FrameChain, readFrame, type Fault, type Frame} from '../record/codec.ts'
 import {
@@ -35,6 +35,11 @@ import {
   type SavefileMeta,
 } from './format.ts'
 import {SavefileScanner, type SavefileSummary} from './scan.ts'
+
+/** Bytes of a savefile gathered before one write to the disk. */
+const SAVEFILE_WRITE_BYTES = 256 * 1024
+/** Bytes of a savefile read at once; a larger batch (one huge value) is read whole. */
+export const SAVEFILE_READ_BYTES = 1024 * 1024
 
 export type {SavefileKind, SavefileMeta} from './format.ts'
 export type {SavefileSummary} from './scan.ts'

@@ -1,15 +1,12 @@
 /** The examples of src/docs/client.md, run as they stand there: what they print is what their comments say. And its tables, against the code. */
 import {mkdirSync, readFileSync, symlinkSync, writeFileSync} from 'node:fs'
 import {afterAll, beforeAll, expect, test} from 'vitest'
-import {
-  CLIENT_CONNECT_TIMEOUT_MS,
-  CLIENT_LIBRARY_REPLY_TIMEOUT_MS,
-  CLIENT_OPERATION_TIMEOUT_MS,
-} from '../../src/constants.ts'
 import {ERROR_KINDS} from '../../src/errors.ts'
 import {run} from '../support/child.ts'
 import {nodeBinary, REPO_ROOT, startKv} from '../support/kv.ts'
 import {tempDir} from '../support/temp.ts'
+import {CLIENT_CONNECT_TIMEOUT_MS} from '../../src/client/limits.ts'
+import {CLIENT_LIBRARY_REPLY_TIMEOUT_MS, CLIENT_OPERATION_TIMEOUT_MS} from '../../src/client/options.ts'
 import type {TestServer} from '../support/server.ts'
 
 const MANUAL = readFileSync(`${REPO_ROOT}src/docs/client.md`, 'utf8')

@@ -5,13 +5,14 @@
  */
 import {expect, onTestFinished, test} from 'vitest'
 import {sha1} from '../../src/base/sha1.ts'
-import {LOG_SEGMENT_BYTES, RAFT_COMPACT_ENTRIES} from '../../src/constants.ts'
+import {LOG_SEGMENT_BYTES} from '../../src/constants.ts'
 import {openLogReader} from '../../src/datalog/reader/log-reader.ts'
 import {outlineLog} from '../../src/datalog/rebuild/outline.ts'
 import {send} from '../released/content.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
 import {ProcessCluster} from './support/processes.ts'
+import {RAFT_COMPACT_ENTRIES} from '../../src/core/cluster/cluster.ts'
 
 const library = (result: number): string =>
   `#!lua name=l\nredis.register_function('f', function() return ${result} end)`

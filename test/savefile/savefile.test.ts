@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import {existsSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, test} from 'vitest'
-import {KV_VERSION, SAVEFILE_READ_BYTES} from '../../src/constants.ts'
+import {KV_VERSION} from '../../src/constants.ts'
 import {KvError} from '../../src/errors.ts'
 import {
   loadSavefile,
@@ -12,6 +12,7 @@ import {
   SavefileWriter,
   scanSavefile,
   verifySavefile,
+  SAVEFILE_READ_BYTES,
 } from '../../src/savefile/savefile.ts'
 import {RecordWriter} from '../../src/record/codec.ts'
 import {arbitraryRecord, makeRecord, writeRecord, type PlainRecord} from '../record/make.ts'

@@ -11,7 +11,6 @@
  * A connection that answered goes back to its pool, with UNWATCH ahead of whatever comes next if EXEC did not end the watch.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
-import {CLIENT_REDIRECTS_MAX, CLIENT_RETRY_MAX_MS, CLIENT_TRANSACTION_TRIES_MAX} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {commonBucket, crossSlot, MANY_BUCKETS, usage, type Command} from '../commands/command.ts'
 import {Deadline} from '../routing/deadline.ts'
@@ -22,10 +21,14 @@ import {plainReply, toList, type KvReply} from '../protocol/plain-reply.ts'
 import {isError, type Reply} from '../protocol/reply.ts'
 import {parseMoved} from '../routing/slot-map.ts'
 import {Transaction} from './transaction.ts'
+import {CLIENT_REDIRECTS_MAX, CLIENT_RETRY_MAX_MS} from '../limits.ts'
 import type {Connection} from '../connection/connection.ts'
 import type {Key} from '../routing/key-bucket.ts'
 import type {Router} from '../routing/router.ts'
 import type {ServerLink} from '../connection/server-link.ts'
+
+/** A transaction that meets other writers of its keys is tried so often before it is given up. */
+const CLIENT_TRANSACTION_TRIES_MAX = 32
 
 export interface TransactionOptions extends Omit<CallOptions, 'idempotent'> {
   /** How often the body may run. Default 32. */

@@ -16,7 +16,7 @@
  */
 import type {Socket} from 'node:net'
 import {formatAddress, type Address} from '../../base/address.ts'
-import {CLIENT_GOODBYE_TIMEOUT_MS, CLIENT_READ_BYTES, CLIENT_REPLY_TIMEOUT_MS} from '../../constants.ts'
+import {CLIENT_REPLY_TIMEOUT_MS} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {ReplyDecoder} from '../protocol/decoder.ts'
 import type {Argument} from '../protocol/encoder.ts'
@@ -25,6 +25,7 @@ import {shakeHands, type HandshakeOptions} from './handshake.ts'
 import {isError, replyText, type Push, type Reply} from '../protocol/reply.ts'
 import {RequestWriter} from '../protocol/request-writer.ts'
 import {connectError, openSocket} from './socket.ts'
+import {CLIENT_GOODBYE_TIMEOUT_MS, CLIENT_READ_BYTES} from '../limits.ts'
 
 export interface ConnectionOptions extends HandshakeOptions {
   /** Milliseconds until the TCP connection must be there. */

@@ -9,13 +9,15 @@
  * more requests on that connection, but who waits there goes on waiting: it may be slow, and answer yet.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
-import {CLIENT_IDLE_CONNECTIONS_MAX} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {ClientError, ReplyError} from '../errors.ts'
 import type {Connection} from './connection.ts'
 import type {ConnectionEvents, ConnectionSet} from './connection-set.ts'
 import type {Settings} from '../options.ts'
 import type {Push} from '../protocol/reply.ts'
+
+/** A dedicated connection that a transaction gave back is kept for the next one; so many a node. */
+const CLIENT_IDLE_CONNECTIONS_MAX = 16
 
 export interface ServerLinkEvents {
   onPush(push: Push): void

@@ -1,9 +1,9 @@
 /** Opens the connection, by TCP, TLS or a Unix socket, in bounded time, and says in words why it could not. */
 import {createConnection, type OnReadOpts, type Socket} from 'node:net'
 import {formatAddress, isSocketPath, type Address} from '../../base/address.ts'
-import {CLIENT_CONNECT_TIMEOUT_MS, CLIENT_PING_INTERVAL_MS} from '../../constants.ts'
 import {ClientError} from '../errors.ts'
 import {connectSecurely, tlsProblem} from './tls.ts'
+import {CLIENT_CONNECT_TIMEOUT_MS, CLIENT_PING_INTERVAL_MS} from '../limits.ts'
 import type {Access} from './access.ts'
 
 export interface SocketOptions extends Pick<Access, 'tls'> {

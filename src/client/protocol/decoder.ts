@@ -16,9 +16,13 @@
  * Attributes (`|`) are auxiliary data that the protocol allows a client to ignore: they are checked and dropped. The
  * spec's streamed kinds (`$?`, `*?`) are refused: no server sends them.
  */
-import {BULK_BYTES_MAX, INLINE_BYTES_MAX, REPLY_BYTES_MAX, REPLY_DEPTH_MAX, REPLY_ITEMS_MAX} from '../../constants.ts'
+import {BULK_BYTES_MAX, INLINE_BYTES_MAX, REPLY_BYTES_MAX} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {replyPairs, type Push, type Reply} from './reply.ts'
+import {REPLY_ITEMS_MAX} from '../limits.ts'
+
+/** Aggregates inside aggregates that a client accepts in one reply. No command of ours nests deeper than 5; hiredis stops at 9. */
+export const REPLY_DEPTH_MAX = 32
 
 export interface DecoderEvents {
   onReply(reply: Reply): void

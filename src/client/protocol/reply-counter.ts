@@ -6,8 +6,9 @@
  * elements takes one away and adds n, and when it reaches zero the reply is complete. Only the framing is checked;
  * ReplyDecoder is the one to distrust bytes.
  */
-import {BULK_BYTES_MAX, REPLY_ITEMS_MAX} from '../../constants.ts'
+import {BULK_BYTES_MAX} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
+import {REPLY_ITEMS_MAX} from '../limits.ts'
 
 const LF = 0x0a
 const MINUS = 0x2d

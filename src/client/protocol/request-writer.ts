@@ -5,10 +5,11 @@
  * that is full is left to the garbage collector. Short strings are mostly ASCII: their characters are copied one by one, which is
  * faster than a call into C++, and only one that proves to be something else is encoded properly.
  */
-import {CLIENT_WRITE_SLAB_BYTES} from '../../constants.ts'
 import type {Argument} from './encoder.ts'
 import {ClientError} from '../errors.ts'
 
+/** Encoded requests of a connection lie in slabs of this size until they are sent. */
+const CLIENT_WRITE_SLAB_BYTES = 64 * 1024
 const ASTERISK = 0x2a
 const DOLLAR = 0x24
 const CR = 0x0d

@@ -1,5 +1,4 @@
 /** One connection that listens to some channels of a subscription, for as long as the subscription lives. */
-import {CLIENT_PING_INTERVAL_MS, CLIENT_RETRY_MAX_MS} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {Deadline} from '../routing/deadline.ts'
 import {ClientError, ReplyError} from '../errors.ts'
@@ -7,6 +6,7 @@ import {isHopeless, isPassing} from '../routing/operation.ts'
 import {callLimitMs, type CallOptions} from '../options.ts'
 import {replyText, type Push} from '../protocol/reply.ts'
 import {parseMoved} from '../routing/slot-map.ts'
+import {CLIENT_PING_INTERVAL_MS, CLIENT_RETRY_MAX_MS} from '../limits.ts'
 import type {Connection} from '../connection/connection.ts'
 import type {Router} from '../routing/router.ts'
 import type {SubscriptionEvent} from './events.ts'

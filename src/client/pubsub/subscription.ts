@@ -6,13 +6,15 @@
  * Sharded channels belong to the master of their bucket: there is one line for each bucket, and it follows the bucket. All others are heard on any node: one line.
  * What the reader does not fetch waits in memory, up to a limit; of more the oldest are dropped, and that is a gap as well.
  */
-import {CLIENT_MESSAGES_MAX} from '../../constants.ts'
 import {usage} from '../commands/command.ts'
 import {bucketOf} from '../routing/key-bucket.ts'
 import {SubscriptionLine, type ChannelKind} from './subscription-connection.ts'
 import type {CallOptions} from '../options.ts'
 import type {Router} from '../routing/router.ts'
 import type {SubscriptionEvent} from './events.ts'
+
+/** Messages of a subscription that wait for its reader; of more the oldest are dropped, and it is said. */
+const CLIENT_MESSAGES_MAX = 10_000
 
 export interface SubscribeOptions extends Omit<CallOptions, 'idempotent'> {
   /** The names are patterns: `news.*`. */

@@ -13,7 +13,6 @@
  * to: if something was taken in the same moment the call succeeds with it, so that nothing is lost.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
-import {CLIENT_REDIRECTS_MAX, CLIENT_RETRY_MAX_MS, CLIENT_GOODBYE_TIMEOUT_MS} from '../../constants.ts'
 import {nameOf, pinnedArgs, type Command, type Wait} from '../commands/command.ts'
 import {givenUp} from './deadline.ts'
 import {ClientError, ReplyError} from '../errors.ts'
@@ -21,6 +20,7 @@ import {isHopeless, isPassing} from './operation.ts'
 import {callLimitMs, type CallOptions} from '../options.ts'
 import {isError, type Reply} from '../protocol/reply.ts'
 import {parseMoved} from './slot-map.ts'
+import {CLIENT_REDIRECTS_MAX, CLIENT_RETRY_MAX_MS, CLIENT_GOODBYE_TIMEOUT_MS} from '../limits.ts'
 import type {Connection} from '../connection/connection.ts'
 import type {Argument} from '../protocol/encoder.ts'
 import type {KvError} from '../../errors.ts'

@@ -10,12 +10,12 @@
 import {formatAddress, type Address} from '../../base/address.ts'
 import {assert} from '../../base/assert.ts'
 import {keyBucket} from '../../base/crc16.ts'
-import {CLIENT_REDIRECTS_MAX} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {Connection, type ConnectionOptions} from '../connection/connection.ts'
 import type {Argument} from '../protocol/encoder.ts'
 import {isError, type Reply} from '../protocol/reply.ts'
 import {emptyMap, parseMoved, parseSlots, type SlotMap} from './slot-map.ts'
+import {CLIENT_REDIRECTS_MAX} from '../limits.ts'
 
 export type ClusterOptions = Omit<ConnectionOptions, 'onClose'>
 

@@ -14,7 +14,6 @@
  *
  * Nothing is repeated on a guess: only what the node refused before anything was applied, what never left, and reads.
  */
-import {CLIENT_REDIRECTS_MAX, CLIENT_RETRY_MAX_MS} from '../../constants.ts'
 import {givenUp} from './deadline.ts'
 import {ClientError, isOutcomeUnknown, ReplyError} from '../errors.ts'
 import {isError, type Reply} from '../protocol/reply.ts'
@@ -22,6 +21,7 @@ import {checkArguments} from '../protocol/request-writer.ts'
 import {parseMoved} from './slot-map.ts'
 import {callLimitMs, type CallOptions} from '../options.ts'
 import {mayHaveWritten, nameOf, type Command} from '../commands/command.ts'
+import {CLIENT_REDIRECTS_MAX, CLIENT_RETRY_MAX_MS} from '../limits.ts'
 import type {Connection, Pending, ReplySink} from '../connection/connection.ts'
 import type {Argument} from '../protocol/encoder.ts'
 import type {KvError} from '../../errors.ts'

@@ -1,10 +1,10 @@
 /** What all operations of a client share: the servers, the settings, and the list of those that wait for the cluster. */
-import {CLIENT_GOODBYE_TIMEOUT_MS} from '../../constants.ts'
 import {crossSlot, MANY_BUCKETS, nameOf, type Command} from '../commands/command.ts'
 import {ClientError} from '../errors.ts'
 import {Operation} from './operation.ts'
 import {Topology} from './topology.ts'
 import {WaitingCall} from './blocking-call.ts'
+import {CLIENT_GOODBYE_TIMEOUT_MS} from '../limits.ts'
 import type {Address} from '../../base/address.ts'
 import type {Connection} from '../connection/connection.ts'
 import type {KvError} from '../../errors.ts'

@@ -10,7 +10,6 @@
  * Of several standalone ports each says that it has everything. One is used until it fails or says CLUSTERDOWN, so that calls keep their order.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
-import {CLIENT_REFRESH_HEDGE_MS, CLIENT_REFRESH_INTERVAL_MS} from '../../constants.ts'
 import {ConnectionSet} from '../connection/connection-set.ts'
 import {ClientError} from '../errors.ts'
 import {ServerLink} from '../connection/server-link.ts'
@@ -18,6 +17,11 @@ import {emptyMap, parseMigrated, parseSlots, type SlotMap} from './slot-map.ts'
 import type {Connection} from '../connection/connection.ts'
 import type {Settings} from '../options.ts'
 import type {Push} from '../protocol/reply.ts'
+
+/** Bucket maps are asked for at most once in this time. */
+const CLIENT_REFRESH_INTERVAL_MS = 50
+/** If a node does not send the bucket map in this time, another one is asked as well. */
+const CLIENT_REFRESH_HEDGE_MS = 250
 
 export class Topology {
   /** Called after every change of the map. */

@@ -2,10 +2,10 @@
  * HSCAN, SSCAN and ZSCAN over one value. A cursor means something only to the node that gave it: if another one answers, because the bucket moved in between, the walk begins
  * anew there, and what has come already is left out.
  */
-import {CLIENT_SCAN_COUNT} from '../../constants.ts'
 import {bucketOf, type Key} from '../routing/key-bucket.ts'
 import {toBuffer, toList, toScore, unexpected} from '../protocol/plain-reply.ts'
 import {replyText, type Reply} from '../protocol/reply.ts'
+import {CLIENT_SCAN_COUNT} from '../limits.ts'
 import type {Command} from '../commands/command.ts'
 import type {Connection} from '../connection/connection.ts'
 import type {CallOptions} from '../options.ts'

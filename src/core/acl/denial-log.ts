@@ -1,5 +1,7 @@
 /** What this node has denied: ACL LOG, and counters. The same denial again within a minute is counted in its entry. */
-import {ACL_LOG_LENGTH_DEFAULT} from '../../constants.ts'
+
+/** Entries of ACL LOG, unless acllog-max-len says otherwise. */
+const ACL_LOG_LENGTH_DEFAULT = 128
 
 export const REASONS = ['auth', 'command', 'key', 'channel', 'database'] as const
 export type Reason = (typeof REASONS)[number]

@@ -8,7 +8,7 @@
  *         neither in sync nor being synced here -> the copy is dropped
  *   a peer knows a newer epoch than the map here -> WAITING, until the map says who is master in it
  */
-import {BUCKET_COUNT, PARK_MS} from '../../constants.ts'
+import {BUCKET_COUNT} from '../../constants.ts'
 import {ROLE_DOWN, ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING, ROLE_WAITING} from '../replication/roles.ts'
 import {NO_NODE} from './map/cluster-map.ts'
 import type {ClusterMap} from './map/cluster-map.ts'
@@ -16,6 +16,9 @@ import type {MapEntry} from './map/entry.ts'
 import type {Master} from '../replication/master.ts'
 import type {Replica} from '../replication/replica.ts'
 import type {Roles} from '../replication/roles.ts'
+
+/** Requests wait no longer than this for a master to become ready. */
+const PARK_MS = 4_000
 
 export interface BucketRolesContext {
   readonly roles: Roles

@@ -11,7 +11,7 @@
  * Until the agreed map has this incarnation of the node in it, it serves nothing and executes nothing that peers send (rule R1).
  */
 import {levelOf} from '../../base/feature-level.ts'
-import {ELECTION_TIMEOUT_MS, HEARTBEAT_MS, LEASE_MS, RAFT_COMPACT_ENTRIES} from '../../constants.ts'
+import {ELECTION_TIMEOUT_MS, HEARTBEAT_MS, LEASE_MS} from '../../constants.ts'
 import {EMPTY_STATE} from '../consensus/durable-state.ts'
 import {Raft} from '../consensus/raft.ts'
 import {encodeMessage} from '../consensus/message-codec.ts'
@@ -30,21 +30,22 @@ import {Leader} from './membership/leader.ts'
 import {OlderPeers} from './membership/older-peers.ts'
 import {makeLink, type LinkOwner} from './membership/link-host.ts'
 import {Links} from './membership/links.ts'
-import {LogDuty, memberLags} from './log-duty.ts'
+import {LogDuty, memberLags, type MemberLag} from './log-duty.ts'
 import {Membership} from './membership/membership.ts'
 import {OwnDisk} from './recovery/own-disk.ts'
 import {MoveNotices} from './move-notices.ts'
-import {parseEntry} from './map/entry.ts'
+import {parseEntry, type MapEntry} from './map/entry.ts'
 import {fillLost, plantBugs, splitTransactions} from './plants.ts'
 import type {ClusterEngine, ClusterHost, ClusterOptions} from './cluster-host.ts'
-import type {MapEntry} from './map/entry.ts'
-import type {MemberLag} from './log-duty.ts'
 import type {RaftEntry, RaftSnapshot} from '../consensus/types.ts'
 import type {Link} from '../peer/link.ts'
 import type {Journal} from '../replication/journal.ts'
 import type {Gate} from '../replication/gate.ts'
 import type {Roles} from '../replication/roles.ts'
 import type {MemberInfo} from './map/member.ts'
+
+/** Entries of the agreed log that are kept before they are replaced by a snapshot of the map. */
+export const RAFT_COMPACT_ENTRIES = 500
 
 export class Cluster {
   readonly self: MemberInfo

@@ -6,7 +6,7 @@
  *
  * It asks only while its log has more changes than records of images: a size limit below that of the data would make it ask for ever.
  */
-import {BUCKET_COUNT, LOG_STEADY_MS, PROPOSAL_RETRY_MS} from '../../constants.ts'
+import {BUCKET_COUNT, PROPOSAL_RETRY_MS} from '../../constants.ts'
 import {MESSAGE_LOG_RENEW, encodeEpochs} from '../peer/message.ts'
 import {NO_NODE} from './map/layout.ts'
 import type {ClusterMap} from './map/cluster-map.ts'
@@ -16,6 +16,9 @@ import type {BucketEpoch} from '../peer/message.ts'
 import type {LogLag} from '../replication/log-feeds.ts'
 import type {Recorder} from '../replication/recorder.ts'
 import type {LogMode, MemberInfo} from './map/member.ts'
+
+/** A synchronous data-log node that was late is counted on again when it was in step for this long. */
+const LOG_STEADY_MS = 2_000
 
 export interface LogDutyContext {
   readonly self: MemberInfo

@@ -5,12 +5,17 @@
  *      every heartbeat:   round n  --append-->  peers  --appendReply, round n-->  quorumAt = start of round n
  *      a proposal:        append to log, one batch in flight to each peer; an answer frees the way for the next
  */
-import {RAFT_APPEND_BYTES_MAX, RAFT_RESEND_HEARTBEATS, RAFT_SNAPSHOT_RESEND_HEARTBEATS} from '../../constants.ts'
+import {RAFT_APPEND_BYTES_MAX} from '../../constants.ts'
 import {Progress, Rounds} from './progress.ts'
 import {reachedByMajority} from './quorum.ts'
 import type {RaftLog} from './log.ts'
 import type {Output} from './output.ts'
 import type {AppendReplyMessage, RaftEntry, RaftMessage, RaftOptions, SnapshotReplyMessage} from './types.ts'
+
+/** A leader sends entries again when this many heartbeats passed without their answer. */
+export const RAFT_RESEND_HEARTBEATS = 3
+/** The same for a snapshot, which takes longer to send and to write. */
+export const RAFT_SNAPSHOT_RESEND_HEARTBEATS = 20
 
 type Timing = Pick<RaftOptions, 'id' | 'electionTimeoutMs' | 'heartbeatMs'>
 type Post = Pick<Output, 'send'>

@@ -9,9 +9,11 @@
  * them over for one durable write.
  */
 import {assert} from '../../base/assert.ts'
-import {RAFT_ENTRY_OVERHEAD_BYTES} from '../../constants.ts'
 import {ConfigHistory, NO_CONFIG} from './membership.ts'
 import type {RaftConfig, RaftEntry, RaftSnapshot, RaftState, RaftWrite} from './types.ts'
+
+/** What an entry weighs in a message beside its data, about. */
+const RAFT_ENTRY_OVERHEAD_BYTES = 64
 
 /** What `accept` did: `match` is the last index that is now known to equal the leader's. */
 export interface Accepted {

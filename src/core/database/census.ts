@@ -2,11 +2,13 @@
  * The sizes of all databases, for INFO. Each master is asked once in a round, and all clients that come during a round share the next: a crowd that connects
  * costs a few requests. A master that is late is not asked again until it has answered; meanwhile its last answer stands.
  */
-import {CENSUS_PATIENCE_MS} from '../../constants.ts'
 import {FLAG_EXPIRES, expireAt, nodeFlags} from '../keyspace/node.ts'
 import type {Field} from '../command/server/info-field.ts'
 import type {Database, Databases} from './databases.ts'
 import type {DataPort, ClusterPort} from '../ports.ts'
+
+/** INFO waits so long for the masters of databases; then it tells what they said last. */
+const CENSUS_PATIENCE_MS = 300
 
 type CensusEngine = DataPort & ClusterPort & {readonly databases: Databases}
 

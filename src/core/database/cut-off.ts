@@ -3,9 +3,12 @@
  * one, and must be told. So soon nothing more is executed for it, and it waits for a master as on any node. What was executed and is never confirmed costs the
  * session its connection, or its stream of a tunnel.
  */
-import {CUT_OFF_MS, DATABASE_PATIENCE_MS} from '../../constants.ts'
+import {DATABASE_PATIENCE_MS} from '../../constants.ts'
 import {NO_DATABASE} from './indexes.ts'
 import type {Cluster} from '../cluster/cluster.ts'
+
+/** A master whose lease has been over for so long executes nothing more for clients of databases. */
+const CUT_OFF_MS = 300
 
 export function lookAtLease({now, gate, roles}: Cluster): void {
   const lapseMs = now - gate.leaseUntil

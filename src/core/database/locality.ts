@@ -2,11 +2,16 @@
  * A master sends a database to the node through which nearly all of its requests have come for a while, if the cluster is calm: that saves them a hop.
  * One that an operator has put here stays. A heavy one goes only where it has a copy already, since nobody knows that another node has the room.
  */
-import {LOCALITY_REQUESTS_MIN, LOCALITY_ROUNDS, LOCALITY_ROUND_MS, LOCALITY_SHARE} from '../../constants.ts'
 import {NO_NODE} from '../cluster/map/layout.ts'
 import {planMove} from '../cluster/planner/planner.ts'
 import type {Cluster} from '../cluster/cluster.ts'
 import type {Database, Databases} from './databases.ts'
+
+/** A database goes to the node that has brought this share of its requests, and at least so many, in each of so many rounds. */
+const LOCALITY_SHARE = 0.9
+const LOCALITY_REQUESTS_MIN = 100
+export const LOCALITY_ROUNDS = 3
+export const LOCALITY_ROUND_MS = 10_000
 
 type Home = Pick<Cluster, 'map' | 'now' | 'selfSlot' | 'propose'>
 

@@ -48,14 +48,6 @@ const FREE_NOW_MAX = 16
 /** Nodes of a table that are freed before what they brought with them is counted. */
 const CLEAR_STEP = 64
 
-/** What the store asks of the type of a large value. */
-export interface LargeValue {
-  /** The key of this value is freed: so are its parts. */
-  release(node: number): void
-  /** The node of this value was copied to here. */
-  moved(node: number): void
-}
-
 export abstract class KeyStore {
   readonly memory: Memory
   readonly dict: Dict
@@ -87,7 +79,8 @@ export abstract class KeyStore {
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.dict.reset(this.table(bucket))
   }
 
-  protected abstract largeValue(node: number): LargeValue
+  /** What the type of a large value does when its node is freed, or was copied to here. */
+  protected abstract partsOf(node: number): {release(node: number): void; moved(node: number): void}
 
   /** Descriptor of the bucket's index. */
   table(bucket: number): number {
@@ -222,7 +215,7 @@ export abstract class KeyStore {
 
   /** Frees a node that is in no table any more, and all that hangs on it. */
   release(node: number): void {
-    if (isLarge(this.memory, node)) this.largeValue(node).release(node)
+    if (isLarge(this.memory, node)) this.partsOf(node).release(node)
     this.#freeNode(node)
   }
 
@@ -374,7 +367,7 @@ export abstract class KeyStore {
   #copyValue(from: number, to: number, flags: number, bytes: number): void {
     const memory = this.memory
     writeBytes(memory, to, valueOffset(memory, to), pageBytes(memory, from), valueOffset(memory, from), bytes)
-    if ((flags & FLAG_LARGE) !== 0) this.largeValue(to).moved(to)
+    if ((flags & FLAG_LARGE) !== 0) this.partsOf(to).moved(to)
   }
 
   /** The key or part, which expires, does so at another time. */

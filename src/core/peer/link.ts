@@ -16,9 +16,15 @@
  * What goes to an asynchronous data log waits up to `lazyMs` for company, and counts as its lag.
  */
 import {assert} from '../../base/assert.ts'
-import {LINK_BUFFER_BYTES_MAX, LINK_RESEND_BYTES_PER_MS, LINK_RESEND_MS, LINK_LAZY_BYTES} from '../../constants.ts'
+import {LINK_BUFFER_BYTES_MAX} from '../../constants.ts'
 import {LINK_HEAD_BYTES, MESSAGE_HEAD_BYTES, PacketWriter, type Packet} from './packet-writer.ts'
 
+/** What waits for more on a lazy link leaves when it is as much as this. */
+export const LINK_LAZY_BYTES = 64 * 1024
+/** What is not acknowledged is sent again after this. */
+export const LINK_RESEND_MS = 250
+/** A packet is not sent again before it could have arrived at this speed, because each resend copies all of it. */
+const LINK_RESEND_BYTES_PER_MS = 16 * 1024
 const KIND_STREAM = 1
 const KIND_ACK = 2
 const KIND_LOOSE = 3

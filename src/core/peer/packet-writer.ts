@@ -8,7 +8,12 @@
  * Messages of more than LINK_PACKET_BYTES_MAX in one turn are cut into parts anywhere, and put together again by the receiver.
  */
 import {assert} from '../../base/assert.ts'
-import {LINK_PACKET_BYTES_MAX, LINK_SLABS_FREE_MAX, LINK_SLAB_BYTES} from '../../constants.ts'
+import {LINK_PACKET_BYTES_MAX} from '../../constants.ts'
+
+/** Memory that the packets for one peer share until they are acknowledged; a larger packet has its own. */
+export const LINK_SLAB_BYTES = 256 * 1024
+/** Such memory that is kept for a peer while it is not in use, pieces. */
+const LINK_SLABS_FREE_MAX = 16
 
 /** Room in front of each packet, for the link's head. */
 export const LINK_HEAD_BYTES = 44

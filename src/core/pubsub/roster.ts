@@ -8,7 +8,7 @@
  * The packets are loose. One without names goes out now and then, so that the loss of the last one shows, too.
  */
 import {matchesGlob} from '../../base/glob.ts'
-import {RELAY_GATHER_BYTES, RELAY_QUEUE_BYTES_MAX, ROSTER_BEAT_MS} from '../../constants.ts'
+import {RELAY_GATHER_BYTES, RELAY_QUEUE_BYTES_MAX} from '../../constants.ts'
 import {LEVEL_DATABASES} from '../database/databases.ts'
 import {MESSAGE_SUBSCRIBERS} from '../peer/message.ts'
 import {PATTERN} from './subscriptions.ts'
@@ -20,6 +20,9 @@ import type {ClusterHost} from '../cluster/cluster-host.ts'
 import type {ClusterMap} from '../cluster/map/cluster-map.ts'
 import type {Links} from '../cluster/membership/links.ts'
 import type {Registry} from './registry.ts'
+
+/** After so long a node notices that it has missed news of another node's subscribers. */
+const ROSTER_BEAT_MS = 1_000
 
 export interface PeerRelayContext {
   readonly links: Links

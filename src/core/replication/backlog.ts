@@ -4,10 +4,13 @@
  *
  * Writing is one copy of bytes. Where the records of a bucket lie (record-index.ts) is found out when somebody asks.
  */
-import {BACKLOG_CHUNK_BYTES, BACKLOG_PUSH_BYTES_MAX} from '../../constants.ts'
 import {RecordCursor, RecordPicker} from '../../record/codec.ts'
 import {RecordIndex} from './record-index.ts'
 
+/** Old records are dropped in pieces of this size. */
+export const BACKLOG_CHUNK_BYTES = 1024 * 1024
+/** Records of one turn that are more than this are not kept: nobody would be given them in place of an image. */
+export const BACKLOG_PUSH_BYTES_MAX = 16 * 1024 * 1024
 /** Some ms. */
 const CHUNKS_PER_STEP = 8
 

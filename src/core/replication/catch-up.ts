@@ -8,7 +8,7 @@
  * The records are given as of the present epoch, so that they pass there as live ones do: who is at (epoch, seq) has what this master had at that seq, be it from a
  * time before it was master.
  */
-import {CATCH_UP_BYTES_MAX, SYNC_WINDOW_BYTES} from '../../constants.ts'
+import {SYNC_WINDOW_BYTES} from '../../constants.ts'
 import {
   MESSAGE_RECORDS,
   MESSAGE_SYNC_END,
@@ -23,6 +23,9 @@ import type {Link} from '../peer/link.ts'
 import type {Position} from '../peer/message.ts'
 import type {History} from './history.ts'
 import type {ReplicaSets} from './replica-sets.ts'
+
+/** With more missed changes of one bucket than this a copy is made anew: they would hold up others, and the bucket may be smaller than its changes. */
+const CATCH_UP_BYTES_MAX = 4 * 1024 * 1024
 
 /** A member's process, and whether another one of its node was a member before it. */
 interface Life {

@@ -12,7 +12,7 @@
  * wants it and the link has room for the live records. A replica of a heavy bucket that fell out of sync is *following* in the same way. It needs no image:
  * when it has caught up, SYNC_RESUME makes it check that it is where the master is, and SYNC_END follows.
  */
-import {SYNC_TURN_BYTES, SYNC_WINDOW_BYTES} from '../../constants.ts'
+import {SYNC_WINDOW_BYTES} from '../../constants.ts'
 import {RecordWriter} from '../../record/codec.ts'
 import {BucketImage} from '../keyspace/image.ts'
 import {hasPlace, type Asked, type CatchUp} from './catch-up.ts'
@@ -32,6 +32,8 @@ import type {Position} from '../peer/message.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {ReplicaSets} from './replica-sets.ts'
 
+/** After so much of one image the other buckets that wait for the same peer have their turn. */
+const SYNC_TURN_BYTES = 16 * 1024 * 1024
 /** Records of an image between two looks at the window. */
 const STEP_BUDGET = 200
 

@@ -1,5 +1,9 @@
 /** The parts of images that a node's own log was given and has not made durable. Memory gives an image faster than a disk takes it, and what waits is a second copy. */
-import {JOURNAL_IMAGE_SYNC_BYTES, JOURNAL_IMAGE_SYNCS_MAX} from '../../constants.ts'
+
+/** A node's own log is synced after so many bytes of images ... */
+export const JOURNAL_IMAGE_SYNC_BYTES = 8 * 1024 * 1024
+/** ... and images wait while so many of these syncs have not ended. */
+export const JOURNAL_IMAGE_SYNCS_MAX = 4
 
 export class ImageWindow {
   /** The last entry of each portion that is not durable. */

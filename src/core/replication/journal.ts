@@ -36,15 +36,9 @@ import {LOG_WHOLE, type LogPositions} from '../../record/log-position.ts'
 import {BucketImage} from '../keyspace/image.ts'
 import {ImageWindow} from './image-window.ts'
 import {COPY_KEPT, COPY_SYNCING, COPY_WHOLE} from './copy-state.ts'
-import type {LogLine} from '../../record/log-entry.ts'
+import type {LogLine, LogSink} from '../../record/log-entry.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {Effects} from '../changes/effects.ts'
-
-/** Where a data log is kept; the bytes of an entry are the sink's. */
-export interface LogSink {
-  /** Writes an entry (LOG_*) behind all others; returns its number, from 1, by which it is said to be durable (`Cluster.logged`). */
-  append(kind: number, body: Buffer): number
-}
 
 /** The bucket's changes are not written: it is not here, or its image comes first. */
 const OFF = 0

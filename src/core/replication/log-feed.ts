@@ -12,18 +12,7 @@
  * The bucket's records follow the question in the same stream, so that none is missing when the answer is yes. If the log node cannot keep up, its link
  * breaks (peer/link.ts), and all begins anew: what it missed is in the images.
  */
-import {
-  ACK_TIMEOUT_MS,
-  BUCKET_COUNT,
-  LOG_IMAGES_MAX,
-  LOG_LAZY_MS,
-  LOG_REACH_BYTES,
-  LOG_RESEND_MS,
-  LOG_REST_BYTES_MAX,
-  LOG_WINDOW_BYTES,
-  PROPOSAL_RETRY_MS,
-  SYNC_WINDOW_BYTES,
-} from '../../constants.ts'
+import {ACK_TIMEOUT_MS, BUCKET_COUNT, PROPOSAL_RETRY_MS, SYNC_WINDOW_BYTES} from '../../constants.ts'
 import {MESSAGE_AGREE, MESSAGE_RECORDS, encodePositions} from '../peer/message.ts'
 import {Copier} from './copier.ts'
 import {askIfSame} from './position-check.ts'
@@ -34,6 +23,18 @@ import type {Position, Verdict} from '../peer/message.ts'
 import type {ReplicaSets} from './replica-sets.ts'
 import type {Member} from '../cluster/map/member.ts'
 
+/** Unacknowledged packets are sent to a data-log node again after this. Its acknowledgement waits for a disk. */
+const LOG_RESEND_MS = 2_000
+/** What goes to an asynchronous data-log node waits so long, so that one packet has the records of many turns. */
+const LOG_LAZY_MS = 5
+/** For a data-log node that is back so much of them is looked through, in one go. */
+const LOG_REACH_BYTES = 32 * 1024 * 1024
+/** ... and it gets no more than this. */
+const LOG_REST_BYTES_MAX = 16 * 1024 * 1024
+/** Images of buckets that a master sends to one data-log node without an answer. Each round waits for a disk, and most buckets are small; bytes have a limit of their own. */
+const LOG_IMAGES_MAX = 1_024
+/** Bytes of snapshots on the way to an asynchronous data-log node. Each round takes a sync of its disk. */
+const LOG_WINDOW_BYTES = 4 * 1024 * 1024
 const OFF = 0
 const ASKED = 1
 const RESUMED = 2

@@ -5,7 +5,7 @@
  *
  * A data-log node that stops stays a member: its place in the map is why masters keep a backlog for it. Nodes with disks of their own are another reason.
  */
-import {BACKLOG_BYTES_MAX, BACKLOG_BYTES_MIN, BACKLOG_SHARE, BUCKET_COUNT} from '../../constants.ts'
+import {BUCKET_COUNT} from '../../constants.ts'
 import {Backlog} from './backlog.ts'
 import {LogFeed} from './log-feed.ts'
 import {DOUBT_UNLOGGED} from './replica-sets.ts'
@@ -15,6 +15,13 @@ import type {Replica} from './replica.ts'
 import type {Link} from '../peer/link.ts'
 import type {BucketEpoch, Position, Verdict} from '../peer/message.ts'
 import type {Member} from '../cluster/map/member.ts'
+
+/** The last records that a node keeps for others that were away: a minute of 1 MB/s. */
+const BACKLOG_BYTES_MIN = 64 * 1024 * 1024
+/** One that holds much keeps more: it takes longer to start, and to copy. This part of the memory in use ... */
+const BACKLOG_SHARE = 1 / 16
+/** ... up to this. */
+const BACKLOG_BYTES_MAX = 1024 * 1024 * 1024
 
 export interface FeedsContext extends FeedContext {
   readonly replica: Pick<Replica, 'backlog'>

@@ -16,17 +16,7 @@
  * never happens at a failover.
  */
 import {bucketsWhere, formatBuckets} from '../../base/bucket-ranges.ts'
-import {
-  ACK_TIMEOUT_MS,
-  BUCKET_COUNT,
-  CLOCK_DRIFT,
-  HANDOFF_BUCKETS_MAX,
-  HANDOFF_LAST_MS,
-  HANDOFF_SERVING_MS,
-  HANDOFF_TIMEOUT_MS,
-  LEASE_MS,
-  PROPOSAL_RETRY_MS,
-} from '../../constants.ts'
+import {ACK_TIMEOUT_MS, BUCKET_COUNT, CLOCK_DRIFT, LEASE_MS, PROPOSAL_RETRY_MS} from '../../constants.ts'
 import {COPIES_MAX, NO_NODE} from '../cluster/map/cluster-map.ts'
 import {Weigher} from '../cluster/planner/weigher.ts'
 import {MESSAGE_SERVING, REFUSED_GAP, encodeEpochs} from '../peer/message.ts'
@@ -48,6 +38,15 @@ import type {ReplicaSets} from './replica-sets.ts'
 import type {Wish} from './proposals.ts'
 import type {Roles} from './roles.ts'
 import type {Member} from '../cluster/map/member.ts'
+
+/** A handoff that is not decided by then is withdrawn. */
+const HANDOFF_TIMEOUT_MS = 500
+/** The source of a handoff keeps parked requests until the target serves, but no longer than this. */
+const HANDOFF_SERVING_MS = 200
+/** Buckets of one master that are handed over at once. */
+const HANDOFF_BUCKETS_MAX = 256
+/** A node hands its last bucket over so long after the one before it. */
+export const HANDOFF_LAST_MS = 300
 
 /** What this node shares with its master half. */
 export interface MasterContext {

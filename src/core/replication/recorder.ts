@@ -32,11 +32,10 @@ import {REFUSED_GAP, REFUSED_STALE} from '../peer/message.ts'
 import {Renewals} from './renewals.ts'
 import {Replica} from './replica.ts'
 import type {RecordCursor} from '../../record/codec.ts'
-import type {LogLine} from '../../record/log-entry.ts'
+import type {LogLine, LogSink} from '../../record/log-entry.ts'
 import type {BucketEpoch, Position, SyncBegin, Verdict} from '../peer/message.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {ReplicaHost} from './replica.ts'
-import type {LogSink} from './journal.ts'
 
 /** From this feature level on a data log may have a new image that is not finished. */
 const LEVEL_OPEN_RENEWALS = 5

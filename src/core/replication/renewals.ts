@@ -3,9 +3,11 @@
  * one go, where the log is by then. So at every moment the log has all that was acknowledged: an image that was begun and not finished, because the process died
  * or the master did, would stand in the way of the changes behind it for that version.
  */
-import {LOG_RENEWAL_BYTES_MAX} from '../../constants.ts'
 import {RecordPicker} from '../../record/codec.ts'
 import type {RecordCursor} from '../../record/codec.ts'
+
+/** Below feature level 5 a bucket of which a data-log node wants a new image, though it misses nothing, may be this large: it is held in memory until it is whole. */
+const LOG_RENEWAL_BYTES_MAX = 1024 * 1024 * 1024
 
 interface Renewal {
   readonly picker: RecordPicker

@@ -2,7 +2,7 @@
  * A command that changes the catalog. It proposes an entry until the catalog shows the change, and is answered when all living nodes have applied that.
  * In a transaction it is answered at once, and the change follows.
  */
-import {CATALOG_CHANGE_MS_MAX, PROPOSAL_RETRY_MS} from '../../constants.ts'
+import {PROPOSAL_RETRY_MS} from '../../constants.ts'
 import {WAITING} from '../command/context.ts'
 import {Refusal} from './shebang.ts'
 import {followCatalog} from '../database/follow.ts'
@@ -12,6 +12,9 @@ import type {Cluster} from '../cluster/cluster.ts'
 import type {Context} from '../command/context.ts'
 import type {Wait} from '../command/waits.ts'
 import type {Session} from '../session.ts'
+
+/** How long SCRIPT LOAD and its kin wait for the cluster. */
+const CATALOG_CHANGE_MS_MAX = 5_000
 
 type Answer = (out: ReplyWriter) => void
 /** The entry that brings the change about in this catalog; null: it is done. Throws a Refusal. */

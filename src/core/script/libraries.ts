@@ -1,7 +1,6 @@
 /**
  * Libraries of functions, ready to be called. The catalog has their sources; a node runs one when a function of it is first called, which registers them all.
  */
-import {LIBRARY_STEPS_MAX} from '../../constants.ts'
 import {library} from '../../lua/lib/arguments.ts'
 import {LimitError, allocate, endBudget} from '../../lua/runtime/budget.ts'
 import {toText} from '../../lua/runtime/number.ts'
@@ -14,6 +13,9 @@ import type {LuaFunction, Value} from '../../lua/runtime/value.ts'
 import type {StoredFunction, StoredLibrary} from '../../record/catalog.ts'
 import type {Host} from '../host.ts'
 import type {Program, Compiler} from './program.ts'
+
+/** After so many steps of all functions a node loads its libraries anew. */
+const LIBRARY_STEPS_MAX = 50_000_000
 
 interface Registered extends StoredFunction {
   readonly main: LuaFunction

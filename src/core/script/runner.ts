@@ -6,7 +6,7 @@
  *   is cut, or leaves its bucket   nothing stays: the script did not choose where it ended
  */
 import {latin1} from '../../base/latin1.ts'
-import {LUA_STRING_BYTES_MAX, SCRIPT_STEPS_PER_MS, SCRIPT_TIME_LIMIT_MS} from '../../constants.ts'
+import {LUA_STRING_BYTES_MAX, SCRIPT_TIME_LIMIT_MS} from '../../constants.ts'
 import {Environment} from '../../lua/environment.ts'
 import {library} from '../../lua/lib/arguments.ts'
 import {LimitError, allocate, endBudget} from '../../lua/runtime/budget.ts'
@@ -29,6 +29,8 @@ import type {Context, CommandPort} from '../command/context.ts'
 import type {ScriptFlags} from './shebang.ts'
 import type {Program, ScriptRunner} from './program.ts'
 
+/** Steps that a script gets for each ms of its time limit, however fast the machine is. */
+const SCRIPT_STEPS_PER_MS = 500_000
 const FIRST_KEY = 3
 /** Until V8 has compiled their way, calls take ten times as long: what fits the limit should not fail for a restart or a failover. */
 const COLD_CALLS = 50_000

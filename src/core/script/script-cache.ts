@@ -1,6 +1,9 @@
 /** Compiled scripts by SHA-1. When there are too many, those go that have not run for longest (second chance); the catalog may still have their source. */
-import {SCRIPT_CACHE_BYTES_MAX, SCRIPT_CACHE_SCRIPTS_MAX} from '../../constants.ts'
 import type {Program} from './program.ts'
+
+/** Scripts that a node keeps compiled, and the bytes of their sources. */
+export const SCRIPT_CACHE_SCRIPTS_MAX = 1_000
+const SCRIPT_CACHE_BYTES_MAX = 8 * 1024 * 1024
 
 export interface Script {
   readonly program: Program

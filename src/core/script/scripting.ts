@@ -2,7 +2,6 @@
  * A node's scripts and functions: which it knows, and how one that came by EVAL gets to the others. That happens in the background and a few at a time, so
  * that a client which never repeats a script cannot flood the agreed log.
  */
-import {SCRIPT_SHARE_BYTES_MAX, SCRIPT_SHARE_MS, SCRIPT_SHARE_QUEUE_MAX} from '../../constants.ts'
 import {Catalog} from '../cluster/catalog/catalog.ts'
 import {levelNeeded} from '../cluster/map/entry.ts'
 import {Waits} from '../command/waits.ts'
@@ -15,6 +14,10 @@ import type {Script} from './script-cache.ts'
 import type {ScriptRunner} from './program.ts'
 import type {ClusterPort} from '../ports.ts'
 
+/** Scripts of EVAL that wait to be agreed on; a node proposes about so many bytes of them, so often. */
+const SCRIPT_SHARE_QUEUE_MAX = 128
+const SCRIPT_SHARE_BYTES_MAX = 64 * 1024
+const SCRIPT_SHARE_MS = 250
 /** A catalog that is full of loaded scripts takes none of EVAL: no node tries for ever. */
 const SHARE_TRIES_MAX = 20
 

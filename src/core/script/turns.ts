@@ -2,12 +2,14 @@
  * Keeps long scripts from running back to back: a hundred of them, from one pipeline or from a hundred clients, would cost the lease though each keeps to its
  * limit. When scripts have taken some ms, the next ones wait until the node has served its peers and other clients, and then run in the order they came.
  */
-import {SCRIPT_TIME_LIMIT_MS_MAX, SCRIPT_TURN_MS} from '../../constants.ts'
+import {SCRIPT_TIME_LIMIT_MS_MAX} from '../../constants.ts'
 import {PARKED} from '../command/context.ts'
 import type {Context} from '../command/context.ts'
 import type {Host} from '../host.ts'
 import type {Session} from '../session.ts'
 
+/** When scripts have taken so long in one turn of the loop, the next ones wait for another. */
+const SCRIPT_TURN_MS = 5
 /** Of the loop: one to read what has come, one to answer it. */
 const REST_ROUNDS = 2
 

@@ -6,7 +6,6 @@
  */
 import {join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
-import {LOG_FOLLOW_POLL_MS} from '../../constants.ts'
 import {errnoCode} from '../../disk/durable-file.ts'
 import {damaged, foreign, logError, missing, noLog, unknownFormat, removedMeanwhile} from '../log-errors.ts'
 import {nodeLogFileSystem, type LogFileSystem} from '../log-fs.ts'
@@ -30,6 +29,9 @@ import {
 import {scanSegment} from '../segment/segment-scan.ts'
 import {decodeFoot, rangeOf} from '../segment/segment-table.ts'
 import type {LogDamage, LogIdentity, LoggedEntry, LogReader, ReadOptions} from '../types.ts'
+
+/** Who follows a log looks so often whether it has grown. */
+const LOG_FOLLOW_POLL_MS = 50
 
 /**
  * Opens the log in a folder. Errors: E_LOG (there is none, or it cannot be read), E_LOG_FORMAT, E_LOG_FOREIGN (segments of two clusters), E_LOG_DAMAGED (no

@@ -3,7 +3,6 @@
  * a running writer's last segment only what is finished counts.
  */
 import {join} from 'node:path'
-import {LOG_FINDINGS_MAX} from '../../constants.ts'
 import {errnoCode} from '../../disk/durable-file.ts'
 import {LogChecker, type LogPoint} from './log-check.ts'
 import {logError, noLog} from '../log-errors.ts'
@@ -21,6 +20,9 @@ import {BLOCK_FOOT, BLOCK_HEAD, type Block} from '../segment/segment-format.ts'
 import {scanSegment, type Scanned} from '../segment/segment-scan.ts'
 import {decodeFoot, SegmentTable, type SegmentCounts} from '../segment/segment-table.ts'
 import type {LogDamage, LogIdentity} from '../types.ts'
+
+/** What is wrong with a data log is listed up to this; the rest is counted. */
+const LOG_FINDINGS_MAX = 1_000
 
 export interface LogFinding extends LogDamage {
   /** Of a finding about bytes: the offset behind them. */

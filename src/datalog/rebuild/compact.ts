@@ -17,7 +17,7 @@
 import {setTimeout as sleep} from 'node:timers/promises'
 import {join} from 'node:path'
 import {assert} from '../../base/assert.ts'
-import {COMPACT_PENDING_BYTES_MAX, REBUILD_PARTITIONS} from '../../constants.ts'
+import {REBUILD_PARTITIONS} from '../../constants.ts'
 import {BucketImage} from '../../core/keyspace/image.ts'
 import {errnoCode, openToRead} from '../../disk/durable-file.ts'
 import {FolderInUse, type FolderLock} from '../../disk/folder-lock.ts'
@@ -45,6 +45,8 @@ import {encodeCatalog} from '../../record/catalog.ts'
 import type {BucketStore} from './bucket-store.ts'
 import type {LogReader, LogWriter} from '../types.ts'
 
+/** Bytes that a compaction has on their way to the disk. */
+const COMPACT_PENDING_BYTES_MAX = 16 * 1024 * 1024
 /** Records written before the image is put into the log. */
 const RECORDS_PER_STEP = 1_000
 const APPEND_BYTES = 256 * 1024

@@ -9,10 +9,15 @@ import {mkdtemp, open, rm, unlink} from 'node:fs/promises'
 import {tmpdir} from 'node:os'
 import {join} from 'node:path'
 import {assert} from '../../base/assert.ts'
-import {BUCKET_COUNT, REBUILD_PARTITIONS, REBUILD_READ_BYTES, REBUILD_WRITE_BYTES} from '../../constants.ts'
+import {BUCKET_COUNT, REBUILD_PARTITIONS} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {RecordCursor} from '../../record/codec.ts'
 import type {FileHandle} from 'node:fs/promises'
+
+/** Bytes gathered before one write to a partition file; each file has such a buffer. */
+const REBUILD_WRITE_BYTES = 128 * 1024
+/** Bytes of such a file read at once; a larger record (one huge value) is read whole. */
+const REBUILD_READ_BYTES = 1024 * 1024
 
 const BUCKETS = BUCKET_COUNT / REBUILD_PARTITIONS
 

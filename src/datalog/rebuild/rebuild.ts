@@ -11,7 +11,7 @@
  */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {bucketsWhere} from '../../base/bucket-ranges.ts'
-import {BUCKET_COUNT, REBUILD_ATTEMPTS, REBUILD_PARTITIONS} from '../../constants.ts'
+import {BUCKET_COUNT, REBUILD_PARTITIONS} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {RecordCursor} from '../../record/codec.ts'
 import {LOG_IMAGE, LOG_RECORDS} from '../../record/log-entry.ts'
@@ -25,6 +25,9 @@ import type {CatalogContent} from '../../record/catalog.ts'
 import type {Group} from '../groups.ts'
 import type {LogOutline} from './outline.ts'
 import type {LogDamage, LoggedEntry, LogPlace, LogReader, ReadOptions} from '../types.ts'
+
+/** How often a log is read from its beginning, if its writer removes segments meanwhile. */
+const REBUILD_ATTEMPTS = 5
 
 export interface RebuildOptions {
   /** Default: all. */

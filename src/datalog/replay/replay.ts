@@ -9,7 +9,6 @@
  */
 import {KvError} from '../../errors.ts'
 import {ReplyError} from '../../client/errors.ts'
-import {REPLAY_NAMES_MAX, REPLAY_REFUSED_MAX} from '../../constants.ts'
 import {bucketsOf} from '../rebuild/partition-files.ts'
 import {partitionsWith} from '../rebuild/rebuild.ts'
 import {keysOf} from './database.ts'
@@ -23,6 +22,11 @@ import type {ReplayIdentity, ReplayProgress} from './resume-state.ts'
 import type {ReplayTarget, TargetFacts} from './target.ts'
 import type {Rebuilt, RebuildSummary} from '../rebuild/rebuild.ts'
 import type {LogPlace} from '../types.ts'
+
+/** Keys that a target refuses before a replay gives up. */
+const REPLAY_REFUSED_MAX = 100
+/** Names that a report of a replay lists: of keys that differ, were refused, or have no equivalent. */
+const REPLAY_NAMES_MAX = 20
 
 /** `into-empty`: the target must have no keys. `overwrite`: keys of the log replace those of the target, which keeps its others. */
 export type ReplayMode = 'into-empty' | 'overwrite'

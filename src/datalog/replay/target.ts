@@ -7,13 +7,18 @@
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
-import {BUCKET_COUNT, REPLAY_RETRY_MS, REPLAY_RETRY_PAUSE_MS} from '../../constants.ts'
+import {BUCKET_COUNT} from '../../constants.ts'
 import {KvError, type ErrorCode} from '../../errors.ts'
 import {ClusterClient} from '../../client/routing/cluster-client.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
 import type {Argument} from '../../client/protocol/encoder.ts'
 import type {Access} from '../../client/connection/access.ts'
+
+/** A replay waits so long for a target that is away for a moment, or in a failover, before it gives up. */
+const REPLAY_RETRY_MS = 15_000
+/** Pause before it tries again: it begins here and doubles. */
+const REPLAY_RETRY_PAUSE_MS = 20
 
 /** What ends by itself: a node that is gone for a moment, or what a server says meanwhile. */
 const PASSING_CODES: ReadonlySet<ErrorCode> = new Set(['E_CONNECT', 'E_CLOSED_UNSENT', 'E_CLOSED_MAYBE', 'E_TIMEOUT'])

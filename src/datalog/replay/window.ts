@@ -3,8 +3,11 @@
  * way is waited for, nothing new begins.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
-import {REPLAY_BYTES_MAX, REPLAY_KEYS_MAX} from '../../constants.ts'
 
+/** Keys that a replay has on their way at a time. */
+const REPLAY_KEYS_MAX = 2_000
+/** Bytes of keys and values that it has on their way; a larger one travels alone. */
+const REPLAY_BYTES_MAX = 32 * 1024 * 1024
 /** Being ahead of the pace by less than this is not worth a timer. */
 const PACE_SLACK_MS = 5
 

@@ -1,9 +1,9 @@
 /** The segments of a folder, and the bytes of one of them, whether it is compressed or not. */
 import {join} from 'node:path'
 import {createZstdDecompress} from 'node:zlib'
-import {LOG_READ_BYTES} from '../../constants.ts'
 import {errnoCode, openToRead, type OpenFile} from '../../disk/durable-file.ts'
 import {BLOCK_FOOT, readBlock, readTrailer, SKIPPABLE_HEAD_BYTES, TRAILER_BYTES, type Block} from './segment-format.ts'
+import {LOG_READ_BYTES} from '../limits.ts'
 import type {LogFileSystem} from '../log-fs.ts'
 
 export const PLAIN_SUFFIX = '.kvlog'

@@ -2,8 +2,8 @@
  * Goes through the blocks of a segment, around damage, and says where it ends. What cannot be read at the end of a segment that is not sealed is a torn tail,
  * unless a later block says that it was durable (segment-format.ts, `synced`): then it is damage, as anywhere else.
  */
-import {LOG_READ_BYTES} from '../../constants.ts'
 import {BLOCK_FOOT, BLOCK_HEAD_BYTES, findBlockHead, readBlock, syncedOf, type Block} from './segment-format.ts'
+import {LOG_READ_BYTES} from '../limits.ts'
 import type {SegmentSource} from './segment-files.ts'
 
 export type Scanned =

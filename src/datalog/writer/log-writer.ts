@@ -19,7 +19,6 @@
 import {assert, AssertionError} from '../../base/assert.ts'
 import {
   LOG_ENTRY_BYTES_MAX,
-  LOG_GROUP_BYTES_MAX,
   LOG_GROUP_ENTRIES_MAX,
   LOG_LAZY_SYNC_MS,
   LOG_SEGMENT_BYTES,
@@ -41,6 +40,8 @@ import type {LogWriterOptions} from './log-writer-options.ts'
 import type {SegmentTable} from '../segment/segment-table.ts'
 import type {LogIdentity, LogWriter} from '../types.ts'
 
+/** Bytes of the entries that are written and synced together; a larger entry goes alone. */
+const LOG_GROUP_BYTES_MAX = 16 * 1024 * 1024
 const DAY_MS = 86_400_000
 const NOTHING = Buffer.alloc(0)
 

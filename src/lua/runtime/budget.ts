@@ -2,8 +2,10 @@
  * What the running script may still do. Compiled code and library functions count steps; memory counts as steps, too, so one budget bounds both. After each
  * slice of steps the embedder's meter is told, and may end the script. One script runs at a time, to its end, so this state is the module's.
  */
-import {LUA_BYTES_PER_STEP, LUA_STRING_BYTES_MAX} from '../../constants.ts'
+import {LUA_STRING_BYTES_MAX} from '../../constants.ts'
 
+/** So many bytes of memory count as one step. */
+const LUA_BYTES_PER_STEP = 8
 const SLICE_STEPS = 10_000
 /** Comparing, hashing or flattening so many bytes of a string may take as long as some dozen steps. */
 const TOUCHED_BYTES_SHIFT = 10

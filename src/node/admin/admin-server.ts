@@ -12,15 +12,18 @@ import {createServer} from 'node:http'
 import type {IncomingMessage, Server, ServerResponse} from 'node:http'
 import type {Socket} from 'node:net'
 import {CERTIFICATE_WANTED, ONLY_TLS} from '../../base/tls-words.ts'
-import {
-  ADMIN_CONNECTIONS_MAX,
-  ADMIN_HEADER_BYTES_MAX,
-  ADMIN_REQUEST_TIMEOUT_MS,
-  ADMIN_RESPONSE_TIMEOUT_MS,
-} from '../../constants.ts'
 import {listenOn} from '../listen.ts'
 import {certificateOf, Door, isEncrypted} from '../tls/door.ts'
 import type {Certificates} from '../tls/certificates.ts'
+
+/** Header of a request to the admin port. */
+export const ADMIN_HEADER_BYTES_MAX = 8 * 1024
+/** Who may watch a node at a time. */
+const ADMIN_CONNECTIONS_MAX = 64
+/** The time that a whole request to the admin port may take, and that a silent connection is kept. */
+const ADMIN_REQUEST_TIMEOUT_MS = 5_000
+/** ... and for so long a client may read nothing of its answer. */
+const ADMIN_RESPONSE_TIMEOUT_MS = 10_000
 
 export interface Answer {
   readonly status: number

@@ -19,7 +19,7 @@ import type {DataLogOptions} from '../options.ts'
 import type {LogDuty} from '../../core/cluster/log-duty.ts'
 import type {LoggedEntry, LogPlace, LogReader} from '../../datalog/types.ts'
 import type {NodeLog} from '../log.ts'
-import type {LogSink} from '../../core/replication/journal.ts'
+import type {LogSink} from '../../record/log-entry.ts'
 
 const END_MS = 2_000
 const POLL_MS = 10

@@ -13,7 +13,7 @@
 import {mkdir, readFile, rename, rm, stat, statfs} from 'node:fs/promises'
 import {dirname, join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
-import {DISK_RETRY_MS, DISK_ROOM_BYTES, KV_VERSION} from '../../constants.ts'
+import {KV_VERSION} from '../../constants.ts'
 import {JournalContent} from '../../core/replication/journal-content.ts'
 import {clusterOfLog, openLogReader} from '../../datalog/reader/log-reader.ts'
 import {openLogWriter, type FolderWriter} from '../../datalog/writer/log-writer.ts'
@@ -35,6 +35,10 @@ import {KvError} from '../../errors.ts'
 import type {LogPositions} from '../../record/log-position.ts'
 import type {NodeLog} from '../log.ts'
 
+/** After so long a folder that could not be written is opened again. */
+const DISK_RETRY_MS = 1_000
+/** ... if its disk has so much room: else the first entries would fill it again. */
+const DISK_ROOM_BYTES = 4 * 1024 * 1024
 const FOLDER = 'log'
 const LIVES = 'lives.json'
 const OF_ANOTHER = 'what this node held is of a cluster that it is no member of; to begin a new one with it, use --load'

@@ -2,8 +2,12 @@
  * When to dial one peer. The node with the smaller id dials, again and again with a growing pause; the other one leaves it a
  * second each time and then dials too, for the case that only its own calls come through.
  */
-import {PEER_BACKOFF_MS_MAX, PEER_BACKOFF_MS_MIN, PEER_DIAL_DELAY_MS} from '../../constants.ts'
+import {PEER_BACKOFF_MS_MIN} from '../../constants.ts'
+import {PEER_BACKOFF_MS_MAX} from './limits.ts'
 import type {Link} from './peer-link.ts'
+
+/** The node with the larger id leaves dialling to the other one for so long. */
+const PEER_DIAL_DELAY_MS = 1_000
 
 /** A node and where it listens for its peers. */
 export interface PeerAddress {

@@ -13,7 +13,8 @@
  */
 import {crc32} from 'node:zlib'
 import {assert} from '../../base/assert.ts'
-import {PEER_BLOCK_BYTES, PEER_CONTROL_BYTES_MAX, PEER_PACKET_BYTES_MAX} from '../../constants.ts'
+import {PEER_PACKET_BYTES_MAX} from '../../constants.ts'
+import {PEER_BLOCK_BYTES, PEER_CONTROL_BYTES_MAX} from './limits.ts'
 
 export const PEER_FRAME_HEAD_BYTES = 12
 

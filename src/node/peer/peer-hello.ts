@@ -12,7 +12,7 @@ import {createHmac, randomBytes, timingSafeEqual} from 'node:crypto'
 import {assert} from '../../base/assert.ts'
 import {levelOf, tooOld} from '../../base/feature-level.ts'
 import {GIVEN_UP, judgeNames, NO_PAST, type Past} from '../../core/cluster/map/lineage.ts'
-import {PEER_NAME_BYTES_MAX} from '../../constants.ts'
+import {PEER_NAME_BYTES_MAX} from './limits.ts'
 
 export const PEER_PROTOCOL_VERSION = 1
 

@@ -13,18 +13,19 @@
  * can go to `ending` and to `closed`.
  */
 import type {Socket} from 'node:net'
-import {
-  PEER_GOODBYE_TIMEOUT_MS,
-  PEER_HELLO_TIMEOUT_MS,
-  PEER_KEEPALIVE_MS,
-  PEER_QUEUE_BYTES_MAX,
-  PEER_REASON_BYTES_MAX,
-} from '../../constants.ts'
 import {isEncrypted} from '../tls/door.ts'
 import {encodeFrame, FRAME, FrameReader, type FrameType} from './peer-frame.ts'
 import {decodeHello, encodeHello, judgeHello, judgeProof, makeProof, type Hello, type Role} from './peer-hello.ts'
 import {Outbox} from './peer-outbox.ts'
+import {PEER_QUEUE_BYTES_MAX, PEER_REASON_BYTES_MAX} from './limits.ts'
 import type {Past} from '../../core/cluster/map/lineage.ts'
+
+/** From the first SYN, or from being accepted, until both sides have agreed to talk. */
+const PEER_HELLO_TIMEOUT_MS = 3_000
+/** What is still queued when a connection is ended in good order has so long to leave. */
+const PEER_GOODBYE_TIMEOUT_MS = 3_000
+/** A silent connection to a peer is probed after this, so that one whose other end vanished is noticed even if nothing is sent. */
+const PEER_KEEPALIVE_MS = 10_000
 
 /** Before the words of the one that did so. */
 export const TURNED_AWAY = 'it turned us away: '

@@ -20,7 +20,6 @@ import {assert} from '../../base/assert.ts'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {ONLY_TLS} from '../../base/tls-words.ts'
 import {connectSecurely, tlsProblem} from '../../client/connection/tls.ts'
-import {PEER_DUPLICATE_MS, PEER_SOCKETS_MAX} from '../../constants.ts'
 import {NO_PAST, type Past} from '../../core/cluster/map/lineage.ts'
 import {listenOn} from '../listen.ts'
 import type {NodeLog} from '../log.ts'
@@ -31,6 +30,11 @@ import {encodeFrame, FRAME} from './peer-frame.ts'
 import {Dialer, type PeerAddress} from './peer-dialer.ts'
 import {isNodeId, type Hello} from './peer-hello.ts'
 import {Link, type LinkHost, type PeerStats} from './peer-link.ts'
+
+/** Sockets that other nodes, or strangers, may have open to the peer port. */
+const PEER_SOCKETS_MAX = 1024
+/** Of two connections that come up within this the first one stays; later, the second one is there because its dialler lost the first. */
+const PEER_DUPLICATE_MS = 1_000
 
 export type {PeerAddress} from './peer-dialer.ts'
 export type {PeerStats} from './peer-link.ts'

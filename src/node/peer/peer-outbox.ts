@@ -4,8 +4,8 @@
  */
 import type {Socket} from 'node:net'
 import {assert} from '../../base/assert.ts'
-import {PEER_BLOCK_BYTES, PEER_COPY_BYTES_MAX} from '../../constants.ts'
 import {PEER_FRAME_HEAD_BYTES, writeFrameHead, type FrameType} from './peer-frame.ts'
+import {PEER_BLOCK_BYTES, PEER_COPY_BYTES_MAX} from './limits.ts'
 
 export class Outbox {
   readonly #socket: Socket

@@ -20,7 +20,6 @@ import {dirname, join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
 import {LEVEL_FIRST} from '../../base/feature-level.ts'
 import {assert, AssertionError} from '../../base/assert.ts'
-import {RAFT_LOG_SUPERSEDED_BYTES_MAX} from '../../constants.ts'
 import type {RaftState, RaftWrite} from '../../core/consensus/types.ts'
 import {nodeFileSystem, replaceFile, type FileSystem} from '../../disk/durable-file.ts'
 import {FolderLost} from '../../disk/folder-lock.ts'
@@ -29,6 +28,8 @@ import {encodeFrame, encodeGroup, type RaftImage, type StoredSnapshot} from './f
 import {load, type Loaded} from './load.ts'
 import type {KvError} from '../../errors.ts'
 
+/** Bytes of Raft's log file that no longer count; with more, and more than those that do count, the file is written anew. */
+export const RAFT_LOG_SUPERSEDED_BYTES_MAX = 4 * 1024 * 1024
 const FOLDER = 'raft'
 /** The folder of a node that left its cluster, while it is removed. */
 const WIPED = 'raft.wiped'

@@ -6,13 +6,16 @@
  */
 import {stat} from 'node:fs/promises'
 import {secureContextOf} from '../../client/connection/tls.ts'
-import {TLS_EXPIRY_WARNING_MS, TLS_LOOK_MS} from '../../constants.ts'
 import {readPem} from '../../disk/pem-file.ts'
 import {announced} from '../listen.ts'
 import {requireUsable, type Bearer} from './certificate-checks.ts'
 import type {KvError} from '../../errors.ts'
 import type {NodeLog} from '../log.ts'
 import type {NodeOptions, TlsSettings} from '../options.ts'
+
+/** How often the files of a certificate are looked at, and from how long before its end the log warns once a day. */
+const TLS_LOOK_MS = 1_000
+const TLS_EXPIRY_WARNING_MS = 14 * 24 * 3_600_000
 
 const DAY_MS = 24 * 3_600_000
 /** A pipe is read once: to read it again would wait for a writer. */

@@ -6,11 +6,14 @@
 import {createServer, type Server, type TLSSocket} from 'node:tls'
 import {TLS_HANDSHAKE_BYTE} from '../../base/tls-words.ts'
 import {untrustedBecause} from '../../client/connection/tls.ts'
-import {TLS_FIRST_BYTE_MS, TLS_HANDSHAKE_MS} from '../../constants.ts'
 import {turnAway} from '../clients/linger.ts'
 import type {X509Certificate} from 'node:crypto'
 import type {Socket} from 'node:net'
 import type {Certificates} from './certificates.ts'
+
+/** How long a client of a port with TLS may be silent at first, and then take for its handshake. */
+const TLS_FIRST_BYTE_MS = 3_000
+const TLS_HANDSHAKE_MS = 10_000
 
 export interface Port {
   /** Plain text is refused even without --tls-only. */

@@ -1,6 +1,6 @@
 /** The master's end of a tunnelled session: an ordinary connection over a stream, which hands back what it cannot do instead of saying MOVED. */
 import {DEFAULT_USER} from '../../base/user-names.ts'
-import {DATABASES_MAX, TUNNEL_SESSION_BYTES} from '../../constants.ts'
+import {DATABASES_MAX} from '../../constants.ts'
 import {NO_NODE} from '../../core/cluster/map/layout.ts'
 import {DONE, ELSEWHERE, PARKED, WAITING} from '../../core/command/context.ts'
 import {ERR_OUTCOME_UNKNOWN} from '../../core/database/forwarding.ts'
@@ -21,6 +21,7 @@ import {
   writeNote,
   writeRequest,
 } from './protocol.ts'
+import {TUNNEL_SESSION_BYTES} from './limits.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {Session} from '../../core/session.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'

@@ -3,8 +3,9 @@
  * to the peer port beside the cluster's own, where a large reply would delay leases. Requests that were on their way when this node became their master reach
  * it through a tunnel to itself.
  */
-import {PEER_BACKOFF_MS_MIN, TUNNEL_HEARTBEAT_MS} from '../../constants.ts'
+import {PEER_BACKOFF_MS_MIN} from '../../constants.ts'
 import {Tunnel} from './tunnel.ts'
+import {TUNNEL_HEARTBEAT_MS} from './limits.ts'
 import type {ClusterMap} from '../../core/cluster/map/cluster-map.ts'
 import type {NodeLog} from '../log.ts'
 import type {Link} from '../peer/peer-link.ts'

@@ -6,9 +6,14 @@
  * Only the node that dialled opens streams. No more than a window is under way; what has no room waits in its stream, and such streams take turns, so that a
  * large reply does not hold up the others. Hot path: `npm run bench:standalone`.
  */
-import {SHARED_READ_BYTES, TUNNEL_SILENCE_MS, TUNNEL_HEARTBEAT_MS, TUNNEL_WINDOW_BYTES} from '../../constants.ts'
+import {SHARED_READ_BYTES} from '../../constants.ts'
 import {Stream} from './stream.ts'
+import {TUNNEL_HEARTBEAT_MS} from './limits.ts'
 
+/** What a tunnel may have sent that its other end has not taken. Beyond it sessions take turns. */
+export const TUNNEL_WINDOW_BYTES = 1024 * 1024
+/** A tunnel whose other end is silent for so long is given up. */
+export const TUNNEL_SILENCE_MS = 3_000
 /** With the client's address. */
 const OPEN = 1
 const DATA = 2

@@ -2,15 +2,17 @@
  * The requests of a session that were passed on, or are to be, and have no reply yet: kept as the bytes that are sent, so that another master can be sent
  * them again. A transaction counts as one. Hot path: `npm run bench:standalone`.
  */
-import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from '../../constants.ts'
 import {IS_READ_ONLY, IS_WRITE, MAY_REPLICATE, RUNS_SCRIPT, type Command} from '../../core/command/command.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {COMPLETE, RequestDecoder} from '../../resp/request-decoder.ts'
 import {CONTROL_UNKNOWN, controlRequest, writeRequest} from './protocol.ts'
+import {TUNNEL_SESSION_BYTES} from './limits.ts'
 import type {CommandTable} from '../../core/command/command-table.ts'
 import type {Stream} from './stream.ts'
 import type {Request} from '../../resp/request.ts'
 
+/** Unanswered requests that one tunnelled session may have. */
+const TUNNEL_SESSION_REQUESTS = 1024
 /** There may be 10,000 sessions. */
 const INITIAL_BYTES = 256
 const KEEP_BYTES_MAX = 16 * 1024

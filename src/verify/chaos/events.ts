@@ -1,6 +1,8 @@
 /** What a reader of the report wants to know besides figures: joins, failovers, faults, odd answers. Bounded: the rest is counted. */
-import {CHAOS_EVENTS_MAX} from '../../constants.ts'
 import type {Clock} from '../workload/types.ts'
+
+/** Events that a report tells; the rest is counted. */
+const CHAOS_EVENTS_MAX = 5_000
 
 export class Events {
   readonly list: {readonly atMs: number; readonly text: string}[] = []

@@ -14,10 +14,15 @@
  *
  * With too many ways, or too many open operations, it gives up until nothing is open, and then takes all values that may be there; the key counts as undecided.
  */
-import {CHECKER_CELL_OPEN_MAX, CHECKER_CELL_WAYS_MAX, CHECKER_TRAIL_MAX} from '../../constants.ts'
 import {by, saysNothing, show, Trail} from './trail.ts'
+import {CHECKER_TRAIL_MAX} from './limits.ts'
 import type {Operation} from './history.ts'
 import type {Report, RuleChecker} from './trail.ts'
+
+/** Ways in which a key's operations may have happened so far: with more the checker gives up until nobody uses the key. */
+const CHECKER_CELL_WAYS_MAX = 20_000
+/** Answered operations on one key that are under way at a time, as the checker can follow them: bits of one number. */
+const CHECKER_CELL_OPEN_MAX = 30
 
 type Value = string | null
 

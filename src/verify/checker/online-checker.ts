@@ -5,7 +5,6 @@
  * The order in which operations are taken does not matter; only the floor says what cannot come any more. All that is wrong is found at the latest when the floor has passed it.
  */
 import {assert} from '../../base/assert.ts'
-import {CHECKER_FINDINGS_MAX, CHECKER_SWEEP_STAMPS} from '../../constants.ts'
 import {CellChecker} from './online-cells.ts'
 import {CounterChecker} from './online-counters.ts'
 import {PairChecker} from './online-pairs.ts'
@@ -15,6 +14,11 @@ import {StreamChecker} from './online-streams.ts'
 import {NO_TOTALS} from './totals.ts'
 import type {CheckerTotals, Finding, HistorySink, Operation, Rule} from './history.ts'
 import type {RuleChecker} from './trail.ts'
+
+/** Findings that the checker keeps whole; the rest is counted. */
+export const CHECKER_FINDINGS_MAX = 1_000
+/** The checker decides about keys that nobody touches whenever the floor has risen by so many stamps. */
+export const CHECKER_SWEEP_STAMPS = 2_048
 
 export class OnlineChecker implements HistorySink {
   readonly #findings: Finding[] = []

@@ -10,8 +10,8 @@
  * the unknown increments before the floor that are left, each may fill any later gap, so only their count is kept. At the end everything is settled: with that the last number
  * lies between the acknowledged increments and those plus the unknown ones.
  */
-import {CHECKER_TRAIL_MAX} from '../../constants.ts'
 import {by, saysNothing, show, Trail} from './trail.ts'
+import {CHECKER_TRAIL_MAX} from './limits.ts'
 import type {Operation} from './history.ts'
 import type {Report, RuleChecker} from './trail.ts'
 

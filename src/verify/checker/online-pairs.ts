@@ -1,6 +1,6 @@
 /** Transactions that take from one number what they add to another: whoever sees both in one transaction sees a sum of 0. */
-import {CHECKER_TRAIL_MAX} from '../../constants.ts'
 import {by, saysNothing, Trail} from './trail.ts'
+import {CHECKER_TRAIL_MAX} from './limits.ts'
 import type {Operation} from './history.ts'
 import type {Report, RuleChecker} from './trail.ts'
 

@@ -17,9 +17,9 @@
  *
  * Only a queue's first wrong answer is reported, but lost and doubled jobs are counted to the end. A job that was missed and comes back is not lost.
  */
-import {CHECKER_TRAIL_MAX} from '../../constants.ts'
 import {NO_JOBS} from './totals.ts'
 import {by, saysNothing, show, Trail} from './trail.ts'
+import {CHECKER_TRAIL_MAX} from './limits.ts'
 import type {JobCounts, Operation} from './history.ts'
 import type {Report, RuleChecker} from './trail.ts'
 

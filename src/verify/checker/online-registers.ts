@@ -15,10 +15,13 @@
  * it stays for ever, because it may show itself for ever.
  */
 import {assert} from '../../base/assert.ts'
-import {CHECKER_TRAIL_LEDGER_MAX, CHECKER_TRAIL_MAX} from '../../constants.ts'
 import {by, saysNothing, show, Trail} from './trail.ts'
+import {CHECKER_TRAIL_MAX} from './limits.ts'
 import type {Operation} from './history.ts'
 import type {Report, RuleChecker} from './trail.ts'
+
+/** Operations that are kept of a key that is written once; there are thousands of such keys. */
+const CHECKER_TRAIL_LEDGER_MAX = 4
 
 type Value = Operation['value']
 

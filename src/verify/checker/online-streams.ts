@@ -2,10 +2,10 @@
  * Streams with consumer groups, on line and without a search. What an operation did is noted as it comes. What its answer proves is judged in the order of ends,
  * when the floor has passed it: then all that began earlier is noted. The rules are in stream-entries.ts and stream-groups.ts.
  */
-import {CHECKER_TRAIL_MAX} from '../../constants.ts'
 import {StreamEntries} from './stream-entries.ts'
 import {StreamGroup} from './stream-groups.ts'
 import {saysNothing, Trail} from './trail.ts'
+import {CHECKER_TRAIL_MAX} from './limits.ts'
 import type {Operation} from './history.ts'
 import type {Report, RuleChecker} from './trail.ts'
 

@@ -22,7 +22,7 @@ import type {SimLog} from './world/sim-log.ts'
 import type {SimNodeOptions} from './sim-node-options.ts'
 import type {Request} from '../../resp/request.ts'
 import type {MemberInfo} from '../../core/cluster/map/member.ts'
-import type {LogSink} from '../../core/replication/journal.ts'
+import type {LogSink} from '../../record/log-entry.ts'
 
 const TICK_MS = 25
 /** How long a node that comes back to a cluster turns clients away until it is let in. */

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import {describe, expect, test} from 'vitest'
-import {ReplyDecoder} from '../../../src/client/protocol/decoder.ts'
+import {ReplyDecoder, REPLY_DEPTH_MAX} from '../../../src/client/protocol/decoder.ts'
 import type {Push, Reply} from '../../../src/client/protocol/reply.ts'
-import {INLINE_BYTES_MAX, REPLY_DEPTH_MAX} from '../../../src/constants.ts'
+import {INLINE_BYTES_MAX} from '../../../src/constants.ts'
 import {KvError} from '../../../src/errors.ts'
 import {anyReply, encodeReply} from './resp3.ts'
 

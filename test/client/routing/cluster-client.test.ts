@@ -3,9 +3,9 @@ import {keyBucket} from '../../../src/base/crc16.ts'
 import {formatAddress, type Address} from '../../../src/base/address.ts'
 import {ClusterClient} from '../../../src/client/routing/cluster-client.ts'
 import {parseMoved, parseSlots} from '../../../src/client/routing/slot-map.ts'
-import {CLIENT_REDIRECTS_MAX} from '../../../src/constants.ts'
 import {freePort} from '../../support/ports.ts'
 import {startScriptedServer, type Request, type ScriptedServer} from '../scripted-server.ts'
+import {CLIENT_REDIRECTS_MAX} from '../../../src/client/limits.ts'
 
 const servers: ScriptedServer[] = []
 const clients: ClusterClient[] = []

@@ -1,8 +1,9 @@
 /** What operators and other nodes ask of a cluster: changes of the map, and moves of buckets. */
 import {describe, expect, it} from 'vitest'
-import {BUCKET_MOVE_TIMEOUT_MS, CLUSTER_CHANGE_BYTES_MAX} from '../../../src/constants.ts'
+import {CLUSTER_CHANGE_BYTES_MAX} from '../../../src/constants.ts'
 import {ClusterStage, idOf, memberInfo, SELF_ID} from './cluster-support.ts'
 import {WAITING} from '../server-support.ts'
+import {BUCKET_MOVE_TIMEOUT_MS} from '../../../src/core/command/cluster/cluster-move.ts'
 import type {Plain} from '../server-support.ts'
 
 function pair(): ClusterStage {

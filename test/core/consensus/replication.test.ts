@@ -1,6 +1,7 @@
 import {describe, expect, test} from 'vitest'
-import {RAFT_APPEND_BYTES_MAX, RAFT_RESEND_HEARTBEATS} from '../../../src/constants.ts'
+import {RAFT_APPEND_BYTES_MAX} from '../../../src/constants.ts'
 import {HEARTBEAT_MS, TIMEOUT_MS, TestGroup, TestNode, stateWith} from './group.ts'
+import {RAFT_RESEND_HEARTBEATS} from '../../../src/core/consensus/leader.ts'
 import type {AppendMessage, RaftEntry, RaftMessage} from '../../../src/core/consensus/types.ts'
 
 const ABC = ['a', 'b', 'c']

@@ -1,7 +1,7 @@
 import {describe, expect, test} from 'vitest'
 import {EMPTY_STATE} from '../../../src/core/consensus/durable-state.ts'
-import {RAFT_SNAPSHOT_RESEND_HEARTBEATS} from '../../../src/constants.ts'
 import {HEARTBEAT_MS, TestGroup, TestNode, stateWith} from './group.ts'
+import {RAFT_SNAPSHOT_RESEND_HEARTBEATS} from '../../../src/core/consensus/leader.ts'
 import type {RaftMessage, RaftSnapshot} from '../../../src/core/consensus/types.ts'
 
 const ABC = ['a', 'b', 'c']

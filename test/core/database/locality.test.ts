@@ -1,10 +1,9 @@
 /** When a database goes to its clients, and when it stays. */
 import {expect, test} from 'vitest'
 import {tagBucket} from '../../../src/base/database-tag.ts'
-import {LOCALITY_ROUNDS, LOCALITY_ROUND_MS} from '../../../src/constants.ts'
 import {Catalog} from '../../../src/core/cluster/catalog/catalog.ts'
 import {Databases} from '../../../src/core/database/databases.ts'
-import {Locality} from '../../../src/core/database/locality.ts'
+import {Locality, LOCALITY_ROUNDS, LOCALITY_ROUND_MS} from '../../../src/core/database/locality.ts'
 import {completeAll, leaving, makeMap, mustApply, nodeId} from '../cluster/make.ts'
 import type {MapEntry} from '../../../src/core/cluster/map/entry.ts'
 

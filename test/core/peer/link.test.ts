@@ -1,7 +1,7 @@
 /** The stream between two nodes: order, loss, and who is sent what again. */
 import {expect, test} from 'vitest'
-import {Link} from '../../../src/core/peer/link.ts'
-import {LINK_PACKET_BYTES_MAX, LINK_RESEND_MS, LINK_LAZY_BYTES} from '../../../src/constants.ts'
+import {Link, LINK_RESEND_MS, LINK_LAZY_BYTES} from '../../../src/core/peer/link.ts'
+import {LINK_PACKET_BYTES_MAX} from '../../../src/constants.ts'
 
 const A = '0000000a'
 const B = '0000000b'

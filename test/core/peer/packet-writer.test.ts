@@ -1,8 +1,13 @@
 /** Packets of a link: whole, in order, and never overwritten while they are kept. */
 import fc from 'fast-check'
 import {expect, test} from 'vitest'
-import {LINK_SLAB_BYTES} from '../../../src/constants.ts'
-import {LINK_HEAD_BYTES, MESSAGE_HEAD_BYTES, PacketWriter, type Packet} from '../../../src/core/peer/packet-writer.ts'
+import {
+  LINK_HEAD_BYTES,
+  MESSAGE_HEAD_BYTES,
+  PacketWriter,
+  type Packet,
+  LINK_SLAB_BYTES,
+} from '../../../src/core/peer/packet-writer.ts'
 
 /** Lengths of the messages of each turn; how many of the oldest packets are given back after it. */
 const TURNS = fc.array(

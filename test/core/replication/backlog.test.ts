@@ -1,7 +1,6 @@
 /** The backlog gives what follows, in order and whole, or leaves a bucket where it was. */
 import {expect, test} from 'vitest'
-import {BACKLOG_CHUNK_BYTES, BACKLOG_PUSH_BYTES_MAX} from '../../../src/constants.ts'
-import {Backlog} from '../../../src/core/replication/backlog.ts'
+import {Backlog, BACKLOG_CHUNK_BYTES, BACKLOG_PUSH_BYTES_MAX} from '../../../src/core/replication/backlog.ts'
 import {RecordCursor, RecordWriter, checkFrame, readFrame, walkFrames} from '../../../src/record/codec.ts'
 import {setOf} from '../../record/make.ts'
 

@@ -1,11 +1,12 @@
 /** A node's own log takes the image of a large bucket once, and no faster than its disk does. */
 import {expect, test} from 'vitest'
 import {keyBucket} from '../../../src/base/crc16.ts'
-import {BUCKET_COUNT, JOURNAL_IMAGE_SYNC_BYTES, JOURNAL_IMAGE_SYNCS_MAX} from '../../../src/constants.ts'
+import {BUCKET_COUNT} from '../../../src/constants.ts'
 import {Journal} from '../../../src/core/replication/journal.ts'
 import {JournalContent} from '../../../src/core/replication/journal-content.ts'
 import {LOG_IMAGE, LOG_IMAGE_END, type LogEntry} from '../../../src/record/log-entry.ts'
 import {TestEngine} from '../support.ts'
+import {JOURNAL_IMAGE_SYNC_BYTES, JOURNAL_IMAGE_SYNCS_MAX} from '../../../src/core/replication/image-window.ts'
 
 const BUCKET = keyBucket(Buffer.from('a'), 0, 1)
 const WINDOW_BYTES = JOURNAL_IMAGE_SYNC_BYTES * JOURNAL_IMAGE_SYNCS_MAX

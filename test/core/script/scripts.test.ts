@@ -2,11 +2,12 @@
 import {beforeEach, describe, expect, test} from 'vitest'
 import {keyBucket} from '../../../src/base/crc16.ts'
 import {sha1} from '../../../src/base/sha1.ts'
-import {CATALOG_EVAL_SCRIPTS_MAX, SCRIPT_CACHE_SCRIPTS_MAX} from '../../../src/constants.ts'
+import {CATALOG_EVAL_SCRIPTS_MAX} from '../../../src/constants.ts'
 import {Catalog} from '../../../src/core/cluster/catalog/catalog.ts'
 import {DONE, PARKED} from '../../../src/core/command/context.ts'
 import {ENDLESS} from '../../lua/endless.ts'
 import {TestEngine, type Plain} from '../support.ts'
+import {SCRIPT_CACHE_SCRIPTS_MAX} from '../../../src/core/script/script-cache.ts'
 
 const LOOP = 'while true do end'
 const WRITE = "redis.call('set', KEYS[1], 1) "

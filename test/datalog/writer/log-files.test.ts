@@ -4,7 +4,6 @@ import {join} from 'node:path'
 import fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {Prng} from '../../../src/base/prng.ts'
-import {LOG_READ_BYTES} from '../../../src/constants.ts'
 import {LOG_NOTE, LOG_RECORDS} from '../../../src/record/log-entry.ts'
 import {nodeLogFileSystem, type LogFileSystem} from '../../../src/datalog/log-fs.ts'
 import {openLogReader} from '../../../src/datalog/reader/log-reader.ts'
@@ -22,6 +21,7 @@ import {
   type PlainEntry,
 } from '../make-log.ts'
 import {MemoryDisk} from '../memory-disk.ts'
+import {LOG_READ_BYTES} from '../../../src/datalog/limits.ts'
 
 function makeEntries(seed: number, count: number, valueBytes?: number): PlainEntry[] {
   const maker = new LogMaker(new Prng(seed), undefined, valueBytes)

@@ -2,12 +2,12 @@
 import {createServer, connect, type Socket} from 'node:net'
 import {once} from 'node:events'
 import {describe, expect, onTestFinished, test} from 'vitest'
-import {ADMIN_HEADER_BYTES_MAX} from '../../../src/constants.ts'
 import {checksText, isReady, Readiness, verdictText} from '../../../src/node/admin/health.ts'
 import {loseCopies} from '../../cli/cluster/cluster-server.ts'
 import {ClusterStage} from '../../core/command/cluster-support.ts'
 import {connectTo, fill, liveNode, refusalOf} from '../live-node.ts'
 import {waitFor} from '../../support/wait.ts'
+import {ADMIN_HEADER_BYTES_MAX} from '../../../src/node/admin/admin-server.ts'
 import type {RunningNode} from '../../../src/node/options.ts'
 
 const url = (node: RunningNode, path: string): string => `http://127.0.0.1:${node.admin!.port}${path}`

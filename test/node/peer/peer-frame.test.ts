@@ -2,7 +2,7 @@
 import {crc32} from 'node:zlib'
 import fc from 'fast-check'
 import {describe, expect, test} from 'vitest'
-import {PEER_BLOCK_BYTES, PEER_CONTROL_BYTES_MAX, PEER_PACKET_BYTES_MAX} from '../../../src/constants.ts'
+import {PEER_PACKET_BYTES_MAX} from '../../../src/constants.ts'
 import {
   encodeFrame,
   FRAME,
@@ -11,6 +11,7 @@ import {
   type FrameType,
 } from '../../../src/node/peer/peer-frame.ts'
 import {seededRandom} from '../../support/random.ts'
+import {PEER_BLOCK_BYTES, PEER_CONTROL_BYTES_MAX} from '../../../src/node/peer/limits.ts'
 
 interface Read {
   readonly frames: [FrameType, string][]

@@ -1,7 +1,6 @@
 /** Who may talk to whom, and that a proof is worth something. */
 import fc from 'fast-check'
 import {expect, test} from 'vitest'
-import {PEER_NAME_BYTES_MAX} from '../../../src/constants.ts'
 import {
   decodeHello,
   encodeHello,
@@ -10,6 +9,7 @@ import {
   makeProof,
   type Hello,
 } from '../../../src/node/peer/peer-hello.ts'
+import {PEER_NAME_BYTES_MAX} from '../../../src/node/peer/limits.ts'
 
 const ID_A = 'a'.repeat(40)
 const ID_B = 'b'.repeat(40)

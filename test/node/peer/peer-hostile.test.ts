@@ -2,13 +2,13 @@
 import {once} from 'node:events'
 import {connect, createServer, type AddressInfo, type Socket} from 'node:net'
 import {describe, expect, onTestFinished, test} from 'vitest'
-import {PEER_REASON_BYTES_MAX} from '../../../src/constants.ts'
 import {SILENT_LOG} from '../../../src/node/log.ts'
 import {encodeFrame, FRAME, FrameReader, type FrameType} from '../../../src/node/peer/peer-frame.ts'
 import {encodeHello, makeProof} from '../../../src/node/peer/peer-hello.ts'
 import {PeerNet} from '../../../src/node/peer/peer-net.ts'
 import {seededRandom} from '../../support/random.ts'
 import {waitFor} from '../../support/wait.ts'
+import {PEER_REASON_BYTES_MAX} from '../../../src/node/peer/limits.ts'
 
 const NODE_ID = '5'.repeat(40)
 const LARGER = {nodeId: '9'.repeat(40), incarnation: 'i', clusterId: 'c'}

@@ -1,11 +1,11 @@
 /** Nodes find each other, keep one connection a pair, and come back together after whatever happened to it. */
 import {createServer, connect, type AddressInfo, type Socket} from 'node:net'
 import {describe, expect, onTestFinished, test} from 'vitest'
-import {PEER_QUEUE_BYTES_MAX} from '../../../src/constants.ts'
 import {SILENT_LOG} from '../../../src/node/log.ts'
 import {PeerNet, type PeerAddress, type PeerNetOptions} from '../../../src/node/peer/peer-net.ts'
 import {seededRandom} from '../../support/random.ts'
 import {sleep, waitFor} from '../../support/wait.ts'
+import {PEER_QUEUE_BYTES_MAX} from '../../../src/node/peer/limits.ts'
 
 const HOST = '127.0.0.1'
 

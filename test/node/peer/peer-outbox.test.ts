@@ -3,10 +3,10 @@ import type {Socket} from 'node:net'
 import {Writable} from 'node:stream'
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {expect, test} from 'vitest'
-import {PEER_COPY_BYTES_MAX} from '../../../src/constants.ts'
 import {FRAME, FrameReader, PEER_FRAME_HEAD_BYTES} from '../../../src/node/peer/peer-frame.ts'
 import {Outbox} from '../../../src/node/peer/peer-outbox.ts'
 import {seededRandom} from '../../support/random.ts'
+import {PEER_COPY_BYTES_MAX} from '../../../src/node/peer/limits.ts'
 
 /** A socket that keeps what it is given, unread, until `drain`. */
 class Sink extends Writable {

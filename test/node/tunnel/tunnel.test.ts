@@ -1,10 +1,10 @@
 /** The parts of a tunnel without sockets; test/e2e/tunnel.test.ts has it between nodes. */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {expect, test} from 'vitest'
-import {TUNNEL_HEARTBEAT_MS, TUNNEL_SILENCE_MS, TUNNEL_WINDOW_BYTES} from '../../../src/constants.ts'
 import {ReplySplitter} from '../../../src/node/tunnel/reply-splitter.ts'
-import {Tunnel} from '../../../src/node/tunnel/tunnel.ts'
+import {Tunnel, TUNNEL_SILENCE_MS, TUNNEL_WINDOW_BYTES} from '../../../src/node/tunnel/tunnel.ts'
 import {runSeed, seededRandom} from '../../support/random.ts'
+import {TUNNEL_HEARTBEAT_MS} from '../../../src/node/tunnel/limits.ts'
 
 const REPLIES = [
   ...['+OK\r\n', '-ERR *3 -1\r\n', ':-12\r\n', '$-1\r\n', '*-1\r\n', '*0\r\n', '_\r\n', '$0\r\n\r\n', ',1.5\r\n'],

@@ -1,9 +1,9 @@
 /** The on-line checker as a whole: pairs, what a finding says, totals, and that it forgets. */
 import {describe, expect, test} from 'vitest'
-import {OnlineChecker} from '../../../src/verify/checker/online-checker.ts'
-import {CHECKER_FINDINGS_MAX, CHECKER_TRAIL_MAX} from '../../../src/constants.ts'
+import {OnlineChecker, CHECKER_FINDINGS_MAX} from '../../../src/verify/checker/online-checker.ts'
 import {MadeUpClients} from '../../bench/checker/clients.ts'
 import {check, failed, faultOf, make} from './online.ts'
+import {CHECKER_TRAIL_MAX} from '../../../src/verify/checker/limits.ts'
 import type {Operation} from '../../../src/verify/checker/history.ts'
 
 describe('pairs', () => {

@@ -7,12 +7,15 @@
  *
  * Every epoch leaps further than the lost members can have come without the survivors' knowledge: nothing that was said or written in their name counts any more.
  */
-import {BUCKET_COUNT, EPOCH_LEAP, EPOCH_MAX} from '../../../constants.ts'
+import {BUCKET_COUNT, EPOCH_MAX} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from './layout.ts'
 import {strike} from './member-loss.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import type {MapEntry} from './entry.ts'
 import type {MapState} from './map-state.ts'
+
+/** So far the epochs of all buckets leap when members are given up for good: a bucket never had so many masters meanwhile. */
+export const EPOCH_LEAP = 1_000_000
 
 type GivenUp = Extract<MapEntry, {type: 'given-up'}>
 

@@ -6,7 +6,7 @@
  *   HELD (how far the copies are that came back with the disk)                  -> the entry `recovered`
  *   LEASE (when it was asked for)       -> GRANT (how long from then on; once the log is applied up to its index)
  */
-import {CLOCK_DRIFT, HEARTBEAT_MS, HELD_MS} from '../../../constants.ts'
+import {CLOCK_DRIFT, HEARTBEAT_MS} from '../../../constants.ts'
 import {
   MESSAGE_GRANT,
   MESSAGE_HELD,
@@ -30,6 +30,8 @@ import type {Gate} from '../../replication/gate.ts'
 import type {Link} from '../../peer/link.ts'
 import type {MemberInfo} from '../map/member.ts'
 
+/** How often a process that came back with its disk says what is on it. */
+const HELD_MS = 500
 const JOIN_MS = 200
 
 export interface MembershipContext {

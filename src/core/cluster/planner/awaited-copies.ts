@@ -4,8 +4,12 @@
  *
  * The times are the leader's own memory: a new leader waits anew.
  */
-import {COPY_WAIT_BYTES_PER_MS, COPY_WAIT_MS_MAX, COPY_WAIT_MS_MIN} from '../../../constants.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
+
+/** The leader waits for a node that is down as long as a new copy of its heavy bucket would take at this speed, within these bounds. */
+const COPY_WAIT_BYTES_PER_MS = 100 * 1024
+export const COPY_WAIT_MS_MIN = 5_000
+const COPY_WAIT_MS_MAX = 60_000
 
 export class AwaitedCopies {
   /** Those whose copy the planner shall not take back yet. */

@@ -3,10 +3,13 @@
  * takes out of the map before it has answered may still hold a lease, and the bucket would have to wait for the end of that. So what is too
  * many is dropped a little later.
  */
-import {BUCKET_COUNT, PLAN_DROP_AFTER_MS} from '../../../constants.ts'
+import {BUCKET_COUNT} from '../../../constants.ts'
 import {parseBuckets, formatBuckets} from '../../../base/bucket-ranges.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
+
+/** A bucket with a new master keeps the copies that it has too many for so long. */
+export const PLAN_DROP_AFTER_MS = 200
 
 export class FreshMasters {
   readonly #epoch = new Uint32Array(BUCKET_COUNT)

@@ -2,11 +2,12 @@
  * What heavy buckets (weights.ts) weigh on each node, for the planner's survey, and how many other buckets a node shall have fewer for that. The unit is
  * one usual bucket. As all counts of the survey these look ahead.
  */
-import {PLAN_SHARE_MIN} from '../../../constants.ts'
 import {NO_NODE} from '../map/layout.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Zones} from './zones.ts'
 
+/** A node with heavy buckets keeps at least this part of an even share of the others: requests go where buckets are. */
+export const PLAN_SHARE_MIN = 1 / 4
 /** Halvings that find a level to less than one bucket. */
 const BISECTIONS = 60
 

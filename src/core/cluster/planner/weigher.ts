@@ -4,22 +4,25 @@
  * The map follows slowly, so that a queue that fills and drains keeps the weight of its peaks: a weight rises when the bucket has grown by a quarter, and
  * falls when it has stayed below half for a while. While the leader balances only new heavy buckets are reported: its goal must stand still.
  */
-import {
-  BUCKET_COUNT,
-  HEAVY_BUCKET_BYTES_MIN,
-  HEAVY_BUCKET_FACTOR,
-  WEIGH_KEYS_PER_TICK,
-  WEIGH_PAUSE_MS,
-  WEIGH_PAUSE_MS_MAX,
-  WEIGH_PAUSE_MS_PER_KEY,
-  WEIGHT_FALL_MS,
-} from '../../../constants.ts'
+import {BUCKET_COUNT} from '../../../constants.ts'
 import {BucketSizes} from './bucket-sizes.ts'
 import {levelNeeded, type MapEntry} from '../map/entry.ts'
 import type {Effects} from '../../changes/effects.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Weight} from '../map/weights.ts'
 
+/** A bucket is heavy from this size on ... */
+const HEAVY_BUCKET_BYTES_MIN = 64 * 1024 * 1024
+/** ... if it also has so many times the bytes of its master's median bucket. */
+const HEAVY_BUCKET_FACTOR = 16
+/** Keys that a master weighs in one tick of the cluster. */
+const WEIGH_KEYS_PER_TICK = 500
+/** Pause between two rounds over its buckets: longer with many keys, whose weighing takes time from clients. */
+const WEIGH_PAUSE_MS = 1_000
+const WEIGH_PAUSE_MS_PER_KEY = 0.2
+const WEIGH_PAUSE_MS_MAX = 60_000
+/** A heavy bucket that has shrunk keeps its weight for so long. */
+export const WEIGHT_FALL_MS = 60_000
 const RISE = 1.25
 const FALL = 0.5
 /** An empty bucket has its share of the requests and of the data to come: it counts for this part of the lightest heavy one. */

@@ -6,7 +6,7 @@
  *           meanwhile, and where there are no others: writes that would be on no disk in time are refused, reads go on
  *   works   the journal catches up --> all is on the disk: the map is to say so, and buckets come back
  */
-import {DISK_GRACE_MS, PROPOSAL_RETRY_MS} from '../../../constants.ts'
+import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {Journal} from '../../replication/journal.ts'
 import {levelNeeded} from '../map/entry.ts'
 import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
@@ -21,6 +21,9 @@ import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
 import type {Kept} from './recovery.ts'
 import type {MemberInfo} from '../map/member.ts'
+
+/** A node's own disk that fails for longer costs it its buckets; and with `everysec` changes that are on no other disk are refused then. */
+const DISK_GRACE_MS = 1_000
 
 export class OwnDisk {
   readonly journal: Journal

@@ -7,13 +7,20 @@
  * copy. With `everysec` the one that is missing may have up to a second more, so it is given longer; and as long as it reads its log, and comes further with it, it
  * is waited for. Who is back and has less than the furthest is in sync no more: it could be the next heir (the simulator's seed 30072).
  */
-import {BUCKET_COUNT, RETURN_ALWAYS_MS, RETURN_EVERYSEC_MS, RETURN_READING_MS} from '../../../constants.ts'
+import {BUCKET_COUNT} from '../../../constants.ts'
 import {LEVEL_BEHIND, levelNeeded} from '../map/entry.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
 import type {Position} from '../../peer/message.ts'
 import type {Member, MemberInfo} from '../map/member.ts'
+
+/** After all copies of a bucket died, one that is back with everything waits so long for the others: they are spared a new copy. */
+export const RETURN_ALWAYS_MS = 1_000
+/** ... and one that may lack the last second waits so long for one that may have it. */
+export const RETURN_EVERYSEC_MS = 10_000
+/** ... and longer for one that is still reading its log, if it has come further within this. */
+const RETURN_READING_MS = 5_000
 
 /** What a process that asks to be let in has on its disk. */
 export interface Kept {

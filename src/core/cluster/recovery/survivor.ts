@@ -8,12 +8,13 @@
  * voter can have voted or led in that term. Every other survivor's log is a part of this one, or ends with what was never agreed on (Ongaro, 3.6.3), and is replaced.
  */
 import {levelOf} from '../../../base/feature-level.ts'
-import {RAFT_TERM_LEAP} from '../../../constants.ts'
 import {ClusterMap} from '../map/cluster-map.ts'
 import {parseEntry} from '../map/entry.ts'
 import type {Cluster} from '../cluster.ts'
 import type {MapEntry} from '../map/entry.ts'
 
+/** So far Raft's term leaps when members are given up for good: at ten elections a second that is a year. */
+const RAFT_TERM_LEAP = 2 ** 28
 /** The leader of that message; no node id. */
 const OPERATOR = 'operator'
 

@@ -3,7 +3,7 @@
  * agreed on like everything else: its orders are proposed (planMove says which), again if they are lost, and who waits for it is answered
  * when the map shows the new master.
  */
-import {BUCKET_COUNT, BUCKET_MOVE_TIMEOUT_MS, PROPOSAL_RETRY_MS} from '../../../constants.ts'
+import {BUCKET_COUNT, PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {planMove} from '../../cluster/planner/planner.ts'
 import {viewOf} from '../../cluster/view.ts'
@@ -17,6 +17,9 @@ import type {Session} from '../../session.ts'
 import type {Context} from '../context.ts'
 import type {Wait} from '../waits.ts'
 import type {Member} from '../../cluster/map/member.ts'
+
+/** DUMPBUCKET waits no longer than this for the bucket; its move goes on. */
+export const BUCKET_MOVE_TIMEOUT_MS = 60_000
 
 export const ERR_SLOT = 'ERR Invalid or out of range slot'
 const ERR_ALONE = 'ERR this node is a cluster of its own: there is no node to hand buckets to or take them from'

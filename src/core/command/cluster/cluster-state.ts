@@ -7,7 +7,7 @@
  */
 import {levelOf} from '../../../base/feature-level.ts'
 import {zoneOf} from '../../../base/zone.ts'
-import {BUCKET_COUNT, PLAN_ROUNDS_MAX} from '../../../constants.ts'
+import {BUCKET_COUNT} from '../../../constants.ts'
 import {ClusterMap} from '../../cluster/map/cluster-map.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {isWaiting, needsOf} from '../../cluster/bucket-health.ts'
@@ -24,6 +24,8 @@ import type {Context} from '../context.ts'
 import type {Wait} from '../waits.ts'
 import type {Member} from '../../cluster/map/member.ts'
 
+/** Rounds of the planner that are played to show what a rebalance would do. */
+const PLAN_ROUNDS_MAX = 50
 const VERSION = 1
 /** Heavy buckets move one at a time: a rehearsal plays up to so many more rounds a tick for them. */
 const HEAVY_ROUNDS_MAX = 5

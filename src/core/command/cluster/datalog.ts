@@ -4,10 +4,13 @@
  *
  *   reply: [segment, offset of the next READ, number of the last segment, then one array for each entry: segment, offset, time, kind, body]
  */
-import {LOG_PAGE_BYTES, LOG_PAGE_BYTES_MAX} from '../../../constants.ts'
 import {ERR_SYNTAX, WAITING} from '../context.ts'
 import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
+
+/** Bytes of entries, about, that DATALOG READ gives if nothing is said. */
+const LOG_PAGE_BYTES = 1024 * 1024
+const LOG_PAGE_BYTES_MAX = 16 * 1024 * 1024
 
 function read(c: Context): void {
   const segment = c.integer(2)

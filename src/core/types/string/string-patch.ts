@@ -2,7 +2,6 @@
  * Changes some bytes of a string: APPEND, SETRANGE, SETBIT, BITFIELD and HyperLogLogs end here. The cost is that of the bytes that change, not
  * that of the string: records hold only those (SET_RANGE), and a long string that outgrows its block is copied to a larger one by a job.
  */
-import {STRING_COPY_BYTES_MAX, STRING_WHOLE_RECORD_BYTES_MAX} from '../../../constants.ts'
 import {OP_SET_RANGE, RANGE_OFFSET_BYTES} from '../../../record/op.ts'
 import {levelRefusal} from '../../cluster/route.ts'
 import {startSteps} from '../../command/generator-job.ts'
@@ -14,6 +13,10 @@ import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context, CommandPort} from '../../command/context.ts'
 import type {Steps} from '../../command/generator-job.ts'
 
+/** When some bytes of a string change, the record holds all of a string up to this length, else only those bytes. */
+const STRING_WHOLE_RECORD_BYTES_MAX = 256
+/** A longer string that outgrows its block is copied in steps. */
+const STRING_COPY_BYTES_MAX = 512 * 1024
 /** Below it other nodes know no SET_RANGE. */
 const LEVEL = 5
 /** Copied between two looks at the budget, to memory that the system has yet to provide; and what that costs. */

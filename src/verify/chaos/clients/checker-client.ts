@@ -4,10 +4,14 @@
  * What the thread has not come to yet waits in its queue. How many that are is counted (`behind`): the run lets no client begin another operation while they are too many.
  */
 import {Worker} from 'node:worker_threads'
-import {CHECKER_BATCH_MS, CHECKER_BATCH_OPERATIONS} from '../../../constants.ts'
 import {NO_TOTALS} from '../../checker/totals.ts'
 import type {CheckerTotals, Finding, HistorySink, Operation} from '../../checker/history.ts'
 import type {CheckerAnswer, CheckerRequest} from './checker-worker.ts'
+
+/** Operations are handed to the checker's thread in batches of this size... */
+export const CHECKER_BATCH_OPERATIONS = 1_000
+/** ... or after this time. */
+const CHECKER_BATCH_MS = 50
 
 /** Beside this file, in the sources as in what was built of them. */
 const WORKER = new URL(`./checker-worker${import.meta.url.endsWith('.ts') ? '.ts' : '.js'}`, import.meta.url)

@@ -14,19 +14,21 @@
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../../base/address.ts'
-import {CHAOS_CONNECT_TIMEOUT_MS, CHAOS_REDIRECTS_MAX, CHAOS_REPLY_TIMEOUT_MS} from '../../../constants.ts'
 import {Connection} from '../../../client/connection/connection.ts'
 import {ClientError, isOutcomeUnknown} from '../../../client/errors.ts'
 import {bucketOf} from '../../../client/routing/key-bucket.ts'
 import {isError, isList, replyText} from '../../../client/protocol/reply.ts'
 import {parseMoved} from '../../../client/routing/slot-map.ts'
 import {databaseOf, withoutTags} from './databases.ts'
+import {CHAOS_CONNECT_TIMEOUT_MS, CHAOS_REPLY_TIMEOUT_MS} from '../limits.ts'
 import type {StandaloneWatch, Trouble} from './standalone-watch.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {Reply as WireReply} from '../../../client/protocol/reply.ts'
 import type {Finish, Leave, Next, Outcome, Reply, Request, WorkClient} from '../../workload/types.ts'
 import type {Access} from '../../../client/connection/access.ts'
 
+/** Nodes that one operation is tried at, if each says that it did nothing. */
+const CHAOS_REDIRECTS_MAX = 6
 /** One time in so many it asks anybody, as after a restart. */
 const ASKS_ANYBODY = 50
 const UNBLOCK_PAUSE_MS = 20

@@ -2,11 +2,13 @@
  * What clients saw, second by second, and when a key could not be used. An outage goes from the first attempt that came to nothing, or had to wait, to the next
  * good answer; only of keys that are tried again and again is it known how long that was. A lost node takes hundreds of keys away at once: outages that begin together are one, for which the worst key stands.
  */
-import {CHAOS_OUTAGE_MS, CHAOS_OUTAGE_SPAN_MS} from '../../../constants.ts'
+import {CHAOS_OUTAGE_MS} from '../limits.ts'
 import type {Ended} from '../../workload/sender.ts'
 import type {FaultKind, FaultRecord} from '../driver.ts'
 import type {Outage, Sample} from '../run-record.ts'
 
+/** Outages that begin within this time of the first are one: the worst key stands for all. */
+const CHAOS_OUTAGE_SPAN_MS = 1_000
 /** A fault that ended so long before an outage may still be its cause. */
 const AFTERMATH_MS = 2_000
 /** Between two attempts of an outage. */

@@ -4,12 +4,15 @@
  */
 import {formatAddress, type Address} from '../../../base/address.ts'
 import {counted, formatCount} from '../../../cli/input/units.ts'
-import {CHAOS_KILL_GAP_TARGET_MS, CHAOS_OUTAGE_MS} from '../../../constants.ts'
 import {databaseOf} from './databases.ts'
 import {median} from '../report/figures.ts'
+import {CHAOS_OUTAGE_MS} from '../limits.ts'
 import type {Ended} from '../../workload/sender.ts'
 import type {Driver, FaultKind, FaultRecord} from '../driver.ts'
 import type {Check} from '../run-record.ts'
+
+/** A database should take writes again so soon after its master was killed. */
+const CHAOS_KILL_GAP_TARGET_MS = 1_500
 
 const PLANNED: ReadonlySet<FaultKind> = new Set(['move', 'join', 'leave', 'stop'])
 const KILLS: ReadonlySet<FaultKind> = new Set(['kill', 'bounce', 'wipe'])

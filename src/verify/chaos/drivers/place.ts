@@ -4,9 +4,9 @@
  */
 import {rmSync} from 'node:fs'
 import {join} from 'node:path'
-import {CHAOS_STEP_TIMEOUT_MS} from '../../../constants.ts'
 import {KvError} from '../../../errors.ts'
 import {endsWithin, pause} from '../deadline.ts'
+import {CHAOS_STEP_TIMEOUT_MS} from '../limits.ts'
 import type {Address} from '../../../base/address.ts'
 import type {Place} from '../driver.ts'
 import type {Processes, Running} from './processes.ts'

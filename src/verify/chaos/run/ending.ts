@@ -5,18 +5,21 @@
  *        -> all copies of a bucket are equal
  */
 import {formatAddress, type Address} from '../../../base/address.ts'
-import {BUCKET_COUNT, CHAOS_HEAL_TIMEOUT_MS, CHAOS_WRITABLE_TARGET_MS} from '../../../constants.ts'
+import {BUCKET_COUNT} from '../../../constants.ts'
 import {operationCount} from '../../checker/totals.ts'
 import {formatCount} from '../../../cli/input/units.ts'
 import {bucketKeys, writeAll} from './writable-buckets.ts'
 import {endsWithin, pause} from '../deadline.ts'
 import {workAddresses} from '../driver.ts'
+import {CHAOS_HEAL_TIMEOUT_MS} from '../limits.ts'
 import type {Workload, WorkKey} from '../../workload/workload.ts'
 import type {WorkClient} from '../../workload/types.ts'
 import type {CopyHash, Driver} from '../driver.ts'
 import type {CheckerTotals} from '../../checker/history.ts'
 import type {Check} from '../run-record.ts'
 
+/** After the last fault all buckets are to be writable within this. */
+const CHAOS_WRITABLE_TARGET_MS = 2_000
 const POLL_MS = 100
 /** A key that could not be read is tried again, since a busy machine may be late. */
 const READ_TRIES = 3

@@ -10,13 +10,6 @@
 import {setTimeout as sleep} from 'node:timers/promises'
 import {ClockWatch} from '../../../base/clock-watch.ts'
 import {Prng} from '../../../base/prng.ts'
-import {
-  CHAOS_DISK_FREE_BYTES_MIN,
-  CHAOS_END_TIMEOUT_MS,
-  CHAOS_HEAL_TIMEOUT_MS,
-  CHAOS_STEP_TIMEOUT_MS,
-  CHECKER_BEHIND_MAX,
-} from '../../../constants.ts'
 import {KvError} from '../../../errors.ts'
 import {shareKeys} from '../../workload/kinds.ts'
 import {Workload} from '../../workload/workload.ts'
@@ -39,7 +32,12 @@ import type {Judge, JudgeEvents} from '../clients/judge.ts'
 import type {Check, RunRecord, Sample} from '../run-record.ts'
 import {shown, type Settings} from '../settings.ts'
 import {StandaloneWatch} from '../clients/standalone-watch.ts'
+import {CHAOS_DISK_FREE_BYTES_MIN, CHAOS_HEAL_TIMEOUT_MS, CHAOS_STEP_TIMEOUT_MS} from '../limits.ts'
 
+/** The checks at the end of a run may take this long together. */
+const CHAOS_END_TIMEOUT_MS = 1_800_000
+/** Operations that wait to be checked: with more no client begins another one, so that memory is bounded on any machine. */
+export const CHECKER_BEHIND_MAX = 100_000
 /** Clocks of one machine differ, too: a node counts whole ms of its wall clock, and we go by the monotonic one. */
 const TTL_SLACK_MS = 20
 /** A wall clock that is set by so much is an event. */

@@ -2,10 +2,13 @@
  * What a run proves. A violation is an answer or a state that cannot be right. A run in which too little happened is void, which is not a pass: a tester that
  * was looking the other way has seen no bug either.
  */
-import {CHAOS_OPERATIONS_MIN, CHAOS_RATE_SHARE_MIN} from '../../../constants.ts'
+import {CHAOS_OPERATIONS_MIN} from '../limits.ts'
 import type {CheckerTotals, Finding} from '../../checker/history.ts'
 import type {FaultKind, FaultRecord} from '../driver.ts'
 import type {Check, Verdict} from '../run-record.ts'
+
+/** A run is inconclusive if less than this share of the requested rate got good answers. */
+const CHAOS_RATE_SHARE_MIN = 0.05
 
 export interface Evidence {
   readonly findings: readonly Finding[]

@@ -1,9 +1,10 @@
 /** Can every bucket be written? A key for each of them, tried until it takes a value. */
 import {keyBucket} from '../../../base/crc16.ts'
 import {pause} from '../deadline.ts'
-import {BUCKET_COUNT, CHAOS_CONNECT_TIMEOUT_MS, CHAOS_REPLY_TIMEOUT_MS} from '../../../constants.ts'
+import {BUCKET_COUNT} from '../../../constants.ts'
 import {ClusterClient} from '../../../client/routing/cluster-client.ts'
 import {isError} from '../../../client/protocol/reply.ts'
+import {CHAOS_CONNECT_TIMEOUT_MS, CHAOS_REPLY_TIMEOUT_MS} from '../limits.ts'
 import type {Driver} from '../driver.ts'
 
 const PAUSE_MS = 20

@@ -1,7 +1,7 @@
 /** A run of simulated clusters as a record like any other: the same verdict, the same report. */
-import {CHAOS_OPERATIONS_MIN} from '../../../constants.ts'
 import {formatCount} from '../../../cli/input/units.ts'
 import {wrongs, type SimTotals} from './sim-run.ts'
+import {CHAOS_OPERATIONS_MIN} from '../limits.ts'
 import type {ChaosPlan} from '../plan.ts'
 import type {Check, RunRecord} from '../run-record.ts'
 

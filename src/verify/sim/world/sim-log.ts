@@ -10,10 +10,9 @@ import {Replay} from '../../../core/changes/replay.ts'
 import {RecordCursor, walkFrames} from '../../../record/codec.ts'
 import {LOG_IMAGE, LOG_IMAGE_BEGIN, LOG_IMAGE_END, LOG_RECORDS, decodeLogLines} from '../../../record/log-entry.ts'
 import {LogPositions} from '../../../record/log-position.ts'
-import type {LogEntry} from '../../../record/log-entry.ts'
+import type {LogEntry, LogSink} from '../../../record/log-entry.ts'
 import type {Host} from '../../../core/host.ts'
 import type {Schedule} from './schedule.ts'
-import type {LogSink} from '../../../core/replication/journal.ts'
 
 export class SimLog {
   readonly #entries: LogEntry[] = []

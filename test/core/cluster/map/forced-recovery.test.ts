@@ -1,11 +1,12 @@
 /** Members are given up for good: what the map makes of their buckets, and who still counts as one of the cluster. */
 import {expect, test} from 'vitest'
 import {makeIncarnation} from '../../../../src/base/feature-level.ts'
-import {EPOCH_LEAP, EPOCH_MAX} from '../../../../src/constants.ts'
+import {EPOCH_MAX} from '../../../../src/constants.ts'
 import {ClusterMap, NO_NODE} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {GIVEN_UP, judgeNames, nameBetweenNodes, NO_PAST} from '../../../../src/core/cluster/map/lineage.ts'
 import {checkMap} from '../../../../src/core/cluster/map/member-loss.ts'
 import {addCopies, ALL, CLUSTER_ID, makeMap, makeMember, moveMaster, mustApply, nodeId} from '../make.ts'
+import {EPOCH_LEAP} from '../../../../src/core/cluster/map/forced-recovery.ts'
 import type {MapEntry} from '../../../../src/core/cluster/map/entry.ts'
 
 const givenUp = (nodes: readonly number[], older: Record<number, string> = {}, mark = '0badcafe'): MapEntry => ({

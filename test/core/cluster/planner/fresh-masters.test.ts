@@ -1,7 +1,6 @@
 /** A bucket with a new master keeps its surplus copies for a while. */
 import {expect, test} from 'vitest'
-import {PLAN_DROP_AFTER_MS} from '../../../../src/constants.ts'
-import {FreshMasters} from '../../../../src/core/cluster/planner/fresh-masters.ts'
+import {FreshMasters, PLAN_DROP_AFTER_MS} from '../../../../src/core/cluster/planner/fresh-masters.ts'
 import {addCopies, makeMap, moveMaster, nodeId} from '../make.ts'
 import type {MapEntry} from '../../../../src/core/cluster/map/entry.ts'
 

@@ -1,7 +1,7 @@
 /** Heavy buckets are placed by their bytes, the others level the nodes out, and then the planner rests. */
 import {expect, test} from 'vitest'
 import {makeIncarnation} from '../../../../src/base/feature-level.ts'
-import {BUCKET_COUNT, PLAN_SHARE_MIN} from '../../../../src/constants.ts'
+import {BUCKET_COUNT} from '../../../../src/constants.ts'
 import {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {parseEntry} from '../../../../src/core/cluster/map/entry.ts'
 import {describeBalance, plan, planMove} from '../../../../src/core/cluster/planner/planner.ts'
@@ -9,6 +9,7 @@ import {seededRandom} from '../../../support/random.ts'
 import {rounds} from '../../../support/soak.ts'
 import {CLUSTER_ID, line, makeMember, mustApply, nodeId} from '../make.ts'
 import {expectBalanced, expectEnoughCopies, settle, type Settled} from './settle.ts'
+import {PLAN_SHARE_MIN} from '../../../../src/core/cluster/planner/node-weights.ts'
 
 const OPTIONS = {moving: BUCKET_COUNT, roundsMax: 300}
 const USUAL_BYTES = 1_000_000

@@ -1,8 +1,8 @@
 /** A master finds its heavy buckets, and the map hears of them seldom. */
 import {beforeEach, expect, test} from 'vitest'
 import {keyBucket} from '../../../../src/base/crc16.ts'
-import {BUCKET_COUNT, WEIGHT_FALL_MS} from '../../../../src/constants.ts'
-import {Weigher} from '../../../../src/core/cluster/planner/weigher.ts'
+import {BUCKET_COUNT} from '../../../../src/constants.ts'
+import {Weigher, WEIGHT_FALL_MS} from '../../../../src/core/cluster/planner/weigher.ts'
 import {TestEngine} from '../../support.ts'
 import {makeMap, mustApply, nodeId} from '../make.ts'
 import type {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'

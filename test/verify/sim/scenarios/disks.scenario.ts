@@ -1,8 +1,8 @@
 /** Nodes come back with what is on their disks: what that may count for, and what it may not. */
 import {keyBucket} from '../../../../src/base/crc16.ts'
-import {RETURN_ALWAYS_MS} from '../../../../src/constants.ts'
 import {encodeCommand} from '../../../support/raw-connection.ts'
 import {AWAY_MS} from './words.ts'
+import {RETURN_ALWAYS_MS} from '../../../../src/core/cluster/recovery/recovery.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage} from '../../../../src/verify/sim/stage.ts'
 

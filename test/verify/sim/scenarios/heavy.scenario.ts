@@ -1,10 +1,10 @@
 /** A link breaks under the copy of a heavy bucket, while clients write to it: the bytes on the wire show whether the copy goes on or begins anew. */
 import {keyBucket} from '../../../../src/base/crc16.ts'
-import {COPY_WAIT_MS_MIN} from '../../../../src/constants.ts'
 import {MESSAGE_SERVING} from '../../../../src/core/peer/message.ts'
 import {SimClient} from '../../../../src/verify/sim/sim-client.ts'
 import {HANDOFF_STEPS} from './handoff.scenario.ts'
 import {SERVED_MS, VERBS} from './words.ts'
+import {COPY_WAIT_MS_MIN} from '../../../../src/core/cluster/planner/awaited-copies.ts'
 import type {Loss} from '../../../../src/verify/sim/faults/outages.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Cast, Script, Stage, Step} from '../../../../src/verify/sim/stage.ts'
