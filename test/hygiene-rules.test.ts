@@ -1,7 +1,7 @@
 /**
  * The rules of lint and layers, each against a line that breaks it: a rule that never fails proves nothing.
  *
- * @module-tag slow
+ * @module-tag ci
  */
 import {cruise, type ICruiseOptions, type ICruiseResult} from 'dependency-cruiser'
 import {ESLint} from 'eslint'

@@ -229,7 +229,7 @@ describe('transactions', () => {
 })
 
 describe('scan', () => {
-  test('every key once, also binary ones, filtered on demand', async () => {
+  test('every key once, also binary ones, filtered on demand', {tags: ['release']}, async () => {
     const names = Array.from({length: 500}, (_, i) => `k:${i}`)
     const tagged = Array.from({length: 1_200}, (_, i) => `{one}${i}`)
     await Promise.all([...names, ...tagged].map((key) => kv.set(key, 1)))

@@ -1,4 +1,8 @@
-/** What the client library keeps does not depend on how much it has done. The long run is `npm run soak:client`. */
+/**
+ * What the client library keeps does not depend on how much it has done. The long run is `npm run soak:client`.
+ *
+ * @module-tag ci
+ */
 import {expect, test} from 'vitest'
 import {run} from '../support/child.ts'
 import {nodeBinary, REPO_ROOT} from '../support/kv.ts'

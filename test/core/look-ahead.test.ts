@@ -1,8 +1,13 @@
-/** What the look-ahead has found may be gone by the time that the command is executed. */
+/**
+ * What the look-ahead has found may be gone by the time that the command is executed.
+ *
+ * @module-tag scaled
+ */
 import {expect, test} from 'vitest'
 import {LOOK_AHEAD_REQUESTS} from '../../src/core/look-ahead.ts'
 import {seededRandom} from '../support/random.ts'
 import {TestEngine, request} from './support.ts'
+import {rounds} from '../support/scale.ts'
 import type {Random} from '../support/random.ts'
 import type {Argument} from './support.ts'
 
@@ -32,7 +37,7 @@ test('look-ahead: commands answer the same whether it has run before them or not
   const random = seededRandom(5)
   const plain = new TestEngine()
   const ahead = new TestEngine()
-  for (let round = 0; round < 3000; round++) {
+  for (let round = 0; round < rounds(400, 3000); round++) {
     const commands = Array.from({length: LOOK_AHEAD_REQUESTS}, () => command(random))
     ahead.engine.lookAhead.warm(
       commands.map((words) => request(...words)),

@@ -1,7 +1,7 @@
 /**
  * The engine against a plain model, and its records against itself.
  *
- * @module-tag slow
+ * @module-tag scaled
  */
 import fc from 'fast-check'
 import {expect, test} from 'vitest'
@@ -13,8 +13,9 @@ import {Model} from './model.ts'
 import {replay} from './records.ts'
 import {START_MS, TestEngine} from './support.ts'
 import {steps, take} from './commands.ts'
+import {rounds} from '../support/scale.ts'
 
-const RUNS = Number(process.env['KV_TEST_RUNS'] ?? 300)
+const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(25, 300))
 
 test('engine: random commands answer and end as the model does, and everything is given back', () => {
   fc.assert(

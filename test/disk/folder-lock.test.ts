@@ -1,7 +1,7 @@
 /**
  * One process at a time in a folder, also if the other runs where its pid means nothing here: in another container, or on another machine.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {mkdirSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'

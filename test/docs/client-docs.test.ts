@@ -1,4 +1,8 @@
-/** The examples of src/docs/client.md, run as they stand there: what they print is what their comments say. And its tables, against the code. */
+/**
+ * The examples of src/docs/client.md, run as they stand there: what they print is what their comments say. And its tables, against the code.
+ *
+ * @module-tag ci
+ */
 import {mkdirSync, readFileSync, symlinkSync, writeFileSync} from 'node:fs'
 import {afterAll, beforeAll, expect, test} from 'vitest'
 import {ERROR_KINDS} from '../../src/errors.ts'

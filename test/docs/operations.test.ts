@@ -1,7 +1,7 @@
 /**
  * Every command of the pages that show how a cluster is run, in its order, on real nodes.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {expect, test} from 'vitest'
 import {blocksOf, Typist} from './typed.ts'

@@ -1,7 +1,7 @@
 /**
  * Every command of the README, in its order, on real nodes; what is left out or done with other figures is listed with its reason.
  *
- * @module-tag slow
+ * @module-tag ci
  */
 import {expect, test} from 'vitest'
 import {blocksOf, Typist} from './typed.ts'

@@ -1,7 +1,7 @@
 /**
  * What clients keep stays true while buckets move and nodes die; who listens to a sharded channel is told when it moves; events of keys.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {createCluster} from 'redis'
 import {afterEach, describe, expect, test} from 'vitest'
@@ -120,7 +120,7 @@ class Hammer {
 }
 
 describe('client-side caching', () => {
-  test('what is kept is what is there, while buckets move and a node is killed', async () => {
+  test('what is kept is what is there, while buckets move and a node is killed', {tags: ['ci']}, async () => {
     nodes = await ProcessCluster.start(3, {replicas: 1})
     await nodes.settled(2)
     const hammer = new Hammer()

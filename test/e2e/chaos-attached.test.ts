@@ -1,7 +1,7 @@
 /**
  * `kv chaos --attach` as a person uses it: nodes that were started by hand, and a shell script that stops, kills, pauses and starts them.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'

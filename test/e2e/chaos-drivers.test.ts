@@ -1,7 +1,7 @@
 /**
  * The drivers of kv chaos with real processes: what they say that they do happens, what they must not do they refuse, and nothing survives them.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {chmodSync, existsSync, readFileSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'

@@ -1,7 +1,7 @@
 /**
  * `kv chaos` as a person runs it, on real processes: a right cluster passes, planted bugs are found, and nothing that it started survives it.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {existsSync, mkdirSync, readFileSync} from 'node:fs'
 import {join} from 'node:path'
@@ -104,7 +104,7 @@ async function tokenOf({folder}: Run): Promise<string> {
 }
 
 describe('nothing survives it', () => {
-  test('when it is interrupted: it heals, reports and ends', async () => {
+  test('when it is interrupted: it heals, reports and ends', {tags: ['ci']}, async () => {
     const run = startChaos('--minutes', '5', '--every', '2s', '--nodes', '3', '--faults', 'kill,stop', ...LIGHT)
     const token = await tokenOf(run)
     await waitFor('faults begin', () => run.child.stderr().includes('running') || undefined, {timeoutMs: 90_000})
@@ -162,7 +162,7 @@ describe('nothing survives it', () => {
   })
 })
 
-describe('bad input is refused before anything is started:', () => {
+describe('bad input is refused before anything is started:', {tags: ['ci']}, () => {
   test.each([
     [['--faults', 'kil'], /no fault "kil".*Did you mean kill/],
     [['--nodes', '2', '--faults', 'kill'], /needs at least 3 nodes, and there are 2/],

@@ -1,7 +1,7 @@
 /**
  * The client library's subscriptions on a real cluster: every node's messages arrive, and a sharded channel follows its bucket over a move, a stop and a crash.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {expect, test} from 'vitest'
 import {connect, type Subscription} from '../../src/client/index.ts'

@@ -1,7 +1,7 @@
 /**
  * Calls that wait for a key, while the node where they wait stops, dies or hangs.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {afterAll, afterEach, beforeAll, expect, test} from 'vitest'
 import {connect, type KvClient} from '../../src/client/index.ts'

@@ -1,7 +1,7 @@
 /**
  * The client library on a cluster of real processes, while these hang, stop, die and come back.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {afterAll, afterEach, beforeAll, expect, test} from 'vitest'
 import {formatAddress} from '../../src/base/address.ts'
@@ -70,7 +70,7 @@ test('a node that hangs costs the reply timeout, a slow one does not; afterwards
   }
 })
 
-test('increments under kill -9: every one that was told done counts, none twice', async () => {
+test('increments under kill -9: every one that was told done counts, none twice', {tags: ['ci']}, async () => {
   const keys = Array.from({length: 64}, (_, i) => `count:${i}`)
   await kv.delete(keys)
   const done = new Array<number>(keys.length).fill(0)
@@ -169,7 +169,7 @@ async function ownerOf(key: string): Promise<NodeProcess> {
   return cluster.nodes.find((node) => node.port === port)!
 }
 
-test('a scan sees every key once, while buckets move and a node dies', async () => {
+test('a scan sees every key once, while buckets move and a node dies', {tags: ['ci']}, async () => {
   const keys = Array.from({length: 20_000}, (_, i) => `scan:${i}`)
   for (let at = 0; at < keys.length; at += 1_000) {
     await Promise.all(keys.slice(at, at + 1_000).map((key) => kv.set(key, 'x')))

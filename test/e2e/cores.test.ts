@@ -1,7 +1,7 @@
 /**
  * `kv node start --cores`, through the command line.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {readdirSync} from 'node:fs'
 import {Cluster, Redis} from 'ioredis'

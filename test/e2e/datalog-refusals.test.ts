@@ -1,7 +1,7 @@
 /**
  * What `kv log start` and `kv log replay` refuse, or cannot go on with: each says what is wrong in its last line, and ends with its own exit code.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {rmSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'

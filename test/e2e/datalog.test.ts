@@ -2,7 +2,7 @@
  * The data log with real processes: whatever happens to the nodes of a cluster and to the log node while clients write, what the files give back
  * is what the cluster had. And what is left of a cluster of which all data nodes die at once.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {cpSync, readdirSync, statSync, truncateSync} from 'node:fs'
 import {join} from 'node:path'
@@ -191,35 +191,39 @@ it('gives back every key, field and time, whatever happened to the cluster and t
   ])
 }, 300_000)
 
-it('gives back what all data nodes that die at once had acknowledged: with sync all of it, with async all but the lag', async () => {
-  const nodes = await clusterOf(3)
-  const data = [...nodes.nodes]
-  const folder = tempDir('log').path
-  const sync = await addLogNode(nodes, join(folder, 'sync'), '--log-ack', 'sync')
-  const async = await addLogNode(nodes, join(folder, 'async'), '--log-ack', 'async')
-  await nodes.settled(COPIES)
-  await caughtUp(data, 2)
-  await countedOn(sync)
-  const ports = data.map(({port}) => port)
-  const load = await VersionLoad.start(ports, CLIENTS)
-  onTestFinished(() => load.end())
-  await load.progress(RECORDS_MIN)
-  const watch = await LagWatch.start(data, load)
-  // One log is late, but not so late that the cluster goes on without it; what it has not on its disk dies with it.
-  async.signal('SIGSTOP')
-  await sleep(LOG_LATE_MS)
-  await countedOn(sync)
-  await Promise.all([...data, async].map((node) => node.kill()))
-  await load.end()
-  const reported = await watch.end()
-  // Else it was late for a second just then, on a slow machine, and nothing was promised.
-  await countedOn(sync)
-  expect(await sync.stop()).toBe(0)
+it(
+  'gives back what all data nodes that die at once had acknowledged: with sync all of it, with async all but the lag',
+  {tags: ['ci'], timeout: 120_000},
+  async () => {
+    const nodes = await clusterOf(3)
+    const data = [...nodes.nodes]
+    const folder = tempDir('log').path
+    const sync = await addLogNode(nodes, join(folder, 'sync'), '--log-ack', 'sync')
+    const async = await addLogNode(nodes, join(folder, 'async'), '--log-ack', 'async')
+    await nodes.settled(COPIES)
+    await caughtUp(data, 2)
+    await countedOn(sync)
+    const ports = data.map(({port}) => port)
+    const load = await VersionLoad.start(ports, CLIENTS)
+    onTestFinished(() => load.end())
+    await load.progress(RECORDS_MIN)
+    const watch = await LagWatch.start(data, load)
+    // One log is late, but not so late that the cluster goes on without it; what it has not on its disk dies with it.
+    async.signal('SIGSTOP')
+    await sleep(LOG_LATE_MS)
+    await countedOn(sync)
+    await Promise.all([...data, async].map((node) => node.kill()))
+    await load.end()
+    const reported = await watch.end()
+    // Else it was late for a second just then, on a slow machine, and nothing was promised.
+    await countedOn(sync)
+    expect(await sync.stop()).toBe(0)
 
-  const [ofSync, ofAsync] = await Promise.all([replayed(sync.dir, 1), replayed(async.dir, 1)])
-  expect(load.judge(ofSync.contents)).toEqual({wrong: [], missing: 0, examples: []})
-  const {wrong, missing} = load.judge(ofAsync.contents)
-  expect(wrong).toEqual([])
-  expect(missing).toBeGreaterThan(0)
-  expect(missing).toBeLessThanOrEqual(reported.records + load.acknowledged - reported.acknowledged)
-}, 120_000)
+    const [ofSync, ofAsync] = await Promise.all([replayed(sync.dir, 1), replayed(async.dir, 1)])
+    expect(load.judge(ofSync.contents)).toEqual({wrong: [], missing: 0, examples: []})
+    const {wrong, missing} = load.judge(ofAsync.contents)
+    expect(wrong).toEqual([])
+    expect(missing).toBeGreaterThan(0)
+    expect(missing).toBeLessThanOrEqual(reported.records + load.acknowledged - reported.acknowledged)
+  },
+)

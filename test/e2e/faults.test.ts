@@ -2,7 +2,7 @@
  * Real processes under load that is checked for linearizability: what kill -9 and SIGSTOP may cost; planned.test.ts has what costs nothing. Stock clients
  * work beside it; of them only wrong reads are judged, since a fault may cost an error.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {afterEach, expect, it} from 'vitest'
 import {LEASE_MS} from '../../src/constants.ts'
@@ -45,7 +45,7 @@ async function judge(load: Load, stock: StockLoad): Promise<void> {
   }
 }
 
-it('nodes that are killed lose no acknowledged write', async () => {
+it('nodes that are killed lose no acknowledged write', {tags: ['ci'], timeout: 300_000}, async () => {
   const nodes = await start()
   const load = checkedLoad(nodes)
   const stock = await StockLoad.start(nodes.ports)
@@ -57,7 +57,7 @@ it('nodes that are killed lose no acknowledged write', async () => {
     await nodes.settled(COPIES)
   }
   await judge(load, stock)
-}, 300_000)
+})
 
 it('nodes that hang for three leases answer no stale read', async () => {
   const nodes = await start()

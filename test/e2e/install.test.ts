@@ -2,7 +2,7 @@
  * kv as somebody has it who never saw this checkout: packed, and from a git URL, each installed into an empty folder. There it runs a cluster and its tester, and
  * programs in TypeScript, as ES module and as CommonJS use the client library.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {mkdirSync, readdirSync, symlinkSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
@@ -39,10 +39,12 @@ async function fromGit(): Promise<string> {
   return `git+file://${REPO_ROOT}#${stdout.trim()}`
 }
 
-describe.each([
-  ['packed', packed],
-  ['from a git URL', fromGit],
-])('kv, installed %s', (name, source) => {
+describe('kv, installed packed', () => testsOf('packed', packed))
+describe('kv, installed from a git URL', () => testsOf('git', fromGit))
+
+function testsOf(name: 'packed' | 'git', source: () => Promise<string>): void {
+  // An install from git builds kv, which takes a minute.
+  const options = {tags: name === 'packed' ? ['ci'] : []}
   const folder = tempDir('installed').path
   const kv = (...args: string[]): Promise<Finished> =>
     run(join(folder, 'node_modules/.bin/kv'), args, {cwd: folder, env: {KV_NODE: node}, timeoutMs: 200_000})
@@ -60,7 +62,7 @@ describe.each([
     expect([exit, stderr]).toEqual([0, ''])
   }, INSTALL_MS)
 
-  test('has what it needs, and no more', () => {
+  test('has what it needs, and no more', options, () => {
     const own = join(folder, 'node_modules/@kvdev/kv')
     const all = readdirSync(own).sort()
     expect(all).toEqual(['.oclif.manifest.json', 'LICENSE', 'README.md', 'bin', 'dist', 'package.json', 'src'])
@@ -68,7 +70,7 @@ describe.each([
     expect(readdirSync(join(own, 'src'))).toEqual(['docs'])
   })
 
-  test('runs a cluster, and programs that use it', async () => {
+  test('runs a cluster, and programs that use it', options, async () => {
     const ports = [await freePort(), await freePort()]
     node = `127.0.0.1:${ports[0]!}`
     for (const port of ports) {
@@ -116,4 +118,4 @@ describe.each([
     const {exit, stdout, stderr} = await kv('chaos', '--seconds', '20', '--seed', '1', '--nodes', '3', '--rate', '400')
     expect([exit, stdout + stderr]).toEqual([0, expect.stringContaining('PASS')])
   })
-})
+}

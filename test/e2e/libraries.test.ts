@@ -1,7 +1,7 @@
 /**
  * Libraries that are built on scripts, as they come, on one node and on a cluster.
  *
- * @module-tag slow
+ * @module-tag ci
  */
 import {createRequire} from 'node:module'
 import {Queue} from 'bullmq'

@@ -1,7 +1,7 @@
 /**
  * Messages between real nodes: whoever is subscribed anywhere hears what is published anywhere, with stock clients and without.
  *
- * @module-tag slow
+ * @module-tag ci
  */
 import {Cluster as RedisCluster, Redis} from 'ioredis'
 import {createCluster} from 'redis'

@@ -2,9 +2,9 @@
  * A cluster of a release is upgraded node by node while stock clients and the tester's work, one node goes back and forth, and in the end the feature level rises:
  * no stock client sees an error, no answer is wrong, and who is older then is turned away with words.
  *
- * @module-tag slow
+ * @module-tag release
  */
-import {readdirSync, readFileSync} from 'node:fs'
+import {readFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {afterEach, expect, test} from 'vitest'
 import {run, startChild} from '../support/child.ts'
@@ -14,9 +14,9 @@ import {tempDir} from '../support/temp.ts'
 import {unpackProgram, VersionedNode} from '../released/program.ts'
 import {ProcessCluster} from './support/processes.ts'
 import {StockLoad} from './support/stock-load.ts'
+import {LATEST, RELEASES} from '../released/releases.ts'
 import type {RunRecord} from '../../src/verify/chaos/run-record.ts'
 
-const RELEASES = new URL('../released/', import.meta.url)
 const NOW = join(REPO_ROOT, 'bin/kv')
 const COPIES = 2
 const LOAD_SECONDS = 60
@@ -29,69 +29,64 @@ afterEach(async () => {
   cluster = null
 })
 
-const releases = readdirSync(RELEASES, {withFileTypes: true}).flatMap((entry) =>
-  entry.isDirectory() ? [entry.name] : [],
-)
+for (const release of RELEASES) {
+  const options = {tags: release === LATEST ? ['ci'] : [], timeout: 400_000}
+  test(`a cluster of ${release} is upgraded under load`, options, () => upgrade(release))
+}
 
-test.each(releases)(
-  'a cluster of %s is upgraded under load',
-  async (release) => {
-    const then = unpackProgram(release)
-    const folder = tempDir('upgrade').path
-    const nodes = new ProcessCluster()
-    cluster = nodes
-    const data: VersionedNode[] = []
-    for (const name of ['a', 'b', 'c']) {
-      const node = new VersionedNode(await freePort(), then, ['node', 'start', '--data-dir', join(folder, name)])
-      data.push(node)
-      await nodes.adopt(node)
-    }
-    const log = new VersionedNode(await freePort(), then, ['log', 'start', '--dir', join(folder, 'log')])
-    await nodes.adopt(log)
-    await nodes.settled(COPIES)
+async function upgrade(release: string): Promise<void> {
+  const then = unpackProgram(release)
+  const folder = tempDir('upgrade').path
+  const nodes = new ProcessCluster()
+  cluster = nodes
+  const data: VersionedNode[] = []
+  for (const name of ['a', 'b', 'c']) {
+    const node = new VersionedNode(await freePort(), then, ['node', 'start', '--data-dir', join(folder, name)])
+    data.push(node)
+    await nodes.adopt(node)
+  }
+  const log = new VersionedNode(await freePort(), then, ['log', 'start', '--dir', join(folder, 'log')])
+  await nodes.adopt(log)
+  await nodes.settled(COPIES)
 
-    const report = join(folder, 'report')
-    const flags = ['--faults', 'none', '--seconds', `${LOAD_SECONDS}`, '--rate', '1k', '--clients', '30', '--seed', '1']
-    const attached = ['--attach', `127.0.0.1:${nodes.ports[0]}`, '--on-fault', 'true', '--report', report]
-    const load = await StockLoad.start(data.map(({port}) => port))
-    const tester = startChild(NOW, ['chaos', ...attached, ...flags])
-    const change = async (node: VersionedNode, kv: string): Promise<void> => {
-      await load.progress(STEP_OPERATIONS)
-      expect(await node.restartAs(kv, nodes.ports)).toBe(0)
-      await nodes.settled(COPIES)
-    }
-    const [a, b, c] = data
-    await change(a!, NOW)
-    await change(b!, NOW)
-    await change(b!, then)
-    await change(b!, NOW)
-    const early = await run(NOW, ['cluster', 'upgrade', '--yes', '--node', `127.0.0.1:${a!.port}`])
-    expect(early).toMatchObject({
-      exit: 1,
-      stdout: '',
-      stderr: expect.stringContaining(`127.0.0.1:${c!.port}`) as string,
-    })
-    await change(c!, NOW)
-    await change(log, NOW)
-    const risen = await run(NOW, ['cluster', 'upgrade', '--yes', '--node', `127.0.0.1:${a!.port}`])
-    expect(risen, risen.stderr).toMatchObject({exit: 0})
-
+  const report = join(folder, 'report')
+  const flags = ['--faults', 'none', '--seconds', `${LOAD_SECONDS}`, '--rate', '1k', '--clients', '30', '--seed', '1']
+  const attached = ['--attach', `127.0.0.1:${nodes.ports[0]}`, '--on-fault', 'true', '--report', report]
+  const load = await StockLoad.start(data.map(({port}) => port))
+  const tester = startChild(NOW, ['chaos', ...attached, ...flags])
+  const change = async (node: VersionedNode, kv: string): Promise<void> => {
     await load.progress(STEP_OPERATIONS)
-    for (const {client, errors, wrongReads} of await load.end()) {
-      expect({client, errors, wrongReads}).toEqual({client, errors: {}, wrongReads: []})
-    }
-    expect(await tester.exited, tester.stdout() + tester.stderr()).toBe(0)
-    const record = JSON.parse(readFileSync(join(report, 'report.json'), 'utf8')) as RunRecord
-    expect(record).toMatchObject({verdict: 'pass', reasons: []})
+    expect(await node.restartAs(kv, nodes.ports)).toBe(0)
+    await nodes.settled(COPIES)
+  }
+  const [a, b, c] = data
+  await change(a!, NOW)
+  await change(b!, NOW)
+  await change(b!, then)
+  await change(b!, NOW)
+  const early = await run(NOW, ['cluster', 'upgrade', '--yes', '--node', `127.0.0.1:${a!.port}`])
+  expect(early).toMatchObject({
+    exit: 1,
+    stdout: '',
+    stderr: expect.stringContaining(`127.0.0.1:${c!.port}`) as string,
+  })
+  await change(c!, NOW)
+  await change(log, NOW)
+  const risen = await run(NOW, ['cluster', 'upgrade', '--yes', '--node', `127.0.0.1:${a!.port}`])
+  expect(risen, risen.stderr).toMatchObject({exit: 0})
 
-    const late = new VersionedNode(await freePort(), then, ['node', 'start', '--data-dir', join(folder, 'late')])
-    await expect(late.start(nodes.ports)).rejects.toThrow(
-      /the cluster is at feature level \d+, this kv reaches only \d+/,
-    )
-    expect(await b!.stop()).toBe(0)
-    b!.kv = then
-    await expect(b!.start(nodes.ports)).rejects.toThrow(/feature level|format 2/)
-    expect((await run(NOW, ['log', 'verify', join(folder, 'log')])).exit).toBe(0)
-  },
-  400_000,
-)
+  await load.progress(STEP_OPERATIONS)
+  for (const {client, errors, wrongReads} of await load.end()) {
+    expect({client, errors, wrongReads}).toEqual({client, errors: {}, wrongReads: []})
+  }
+  expect(await tester.exited, tester.stdout() + tester.stderr()).toBe(0)
+  const record = JSON.parse(readFileSync(join(report, 'report.json'), 'utf8')) as RunRecord
+  expect(record).toMatchObject({verdict: 'pass', reasons: []})
+
+  const late = new VersionedNode(await freePort(), then, ['node', 'start', '--data-dir', join(folder, 'late')])
+  await expect(late.start(nodes.ports)).rejects.toThrow(/the cluster is at feature level \d+, this kv reaches only \d+/)
+  expect(await b!.stop()).toBe(0)
+  b!.kv = then
+  await expect(b!.start(nodes.ports)).rejects.toThrow(/feature level|format 2/)
+  expect((await run(NOW, ['log', 'verify', join(folder, 'log')])).exit).toBe(0)
+}

@@ -1,7 +1,7 @@
 /**
  * Stock clients that are set up for Sentinel, with a password for the master and none for sentinels.
  *
- * @module-tag slow
+ * @module-tag ci
  */
 import {Redis} from 'ioredis'
 import {createSentinel} from 'redis'

@@ -1,7 +1,7 @@
 /**
  * A client of the standalone port of one node, whose database lies on another, moves, and loses its master.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test} from 'vitest'
 import {encodeCommand, rawConnection, withConnection, type Arg, type RawConnection} from '../support/raw-connection.ts'
@@ -151,7 +151,7 @@ test('a node without buckets takes commands, and hears what is published elsewhe
 })
 
 describe('a move', () => {
-  test('costs a pipeline no error, and does each write once', async () => {
+  test('costs a pipeline no error, and does each write once', {tags: ['ci']}, async () => {
     const client = await connect()
     let isMoving = true
     const moves = (async () => {
@@ -180,7 +180,7 @@ describe('a move', () => {
 })
 
 describe('when the master dies', () => {
-  test('reads are repeated, writes under way are not, and those who wait go on waiting', async () => {
+  test('reads are repeated, writes under way are not, and those who wait go on waiting', {tags: ['ci']}, async () => {
     const [client, popper, reader, cache] = [await connect(), await connect(), await connect(), await connect()]
     await pipeline(cache, 'HELLO 3', 'CLIENT TRACKING ON', 'SET a 1', 'GET a')
     send(popper, 'BLMOVE q done LEFT LEFT 0')
@@ -216,24 +216,28 @@ describe('when the master dies', () => {
     expect(await pipeline(other, 'LLEN q')).toEqual([':1\r\n'])
   })
 
-  test('an element that was popped, and whose reply died with it, is given once, and its worker is spared errors', async () => {
-    const client = await connect()
-    await client.call('RPUSH', 'q', ...Array.from({length: 5_000}, (_, i) => i))
-    const got: string[] = []
-    const workers = Array.from({length: 100}, async () => {
-      const worker = await connect()
-      for (;;) {
-        const [reply] = await pipeline(worker, 'BLPOP q 0.1')
-        if (reply === '*-1\r\n') return
-        if (got.push(reply!) === 2_000) void master.kill()
-        await pipeline(worker, 'INCR begun', 'MULTI', 'INCR done', 'EXEC')
-      }
-    })
-    await Promise.all(workers)
-    expect(got.filter((reply) => reply.startsWith('-'))).toEqual([])
-    expect([got.length, new Set(got).size]).toEqual([5_000, 5_000])
-    expect(await client.call('MGET', 'begun', 'done')).toBe(`*2\r\n${bulk(5_000).repeat(2)}`)
-  })
+  test(
+    'an element that was popped, and whose reply died with it, is given once, and its worker is spared errors',
+    {tags: ['ci']},
+    async () => {
+      const client = await connect()
+      await client.call('RPUSH', 'q', ...Array.from({length: 5_000}, (_, i) => i))
+      const got: string[] = []
+      const workers = Array.from({length: 100}, async () => {
+        const worker = await connect()
+        for (;;) {
+          const [reply] = await pipeline(worker, 'BLPOP q 0.1')
+          if (reply === '*-1\r\n') return
+          if (got.push(reply!) === 2_000) void master.kill()
+          await pipeline(worker, 'INCR begun', 'MULTI', 'INCR done', 'EXEC')
+        }
+      })
+      await Promise.all(workers)
+      expect(got.filter((reply) => reply.startsWith('-'))).toEqual([])
+      expect([got.length, new Set(got).size]).toEqual([5_000, 5_000])
+      expect(await client.call('MGET', 'begun', 'done')).toBe(`*2\r\n${bulk(5_000).repeat(2)}`)
+    },
+  )
 
   test('and a majority with it, the node says CLUSTERDOWN and keeps the connection', async () => {
     const client = await connect()

@@ -1,4 +1,8 @@
-/** The quick part of `npm run fuzz:scripts`. */
+/**
+ * The quick part of `npm run fuzz:scripts`.
+ *
+ * @module-tag ci
+ */
 import {expect, onTestFinished, test} from 'vitest'
 import {needsPrograms} from '../support/programs.ts'
 import {startRedis} from '../support/redis.ts'

@@ -1,6 +1,8 @@
 /**
  * Hostile bytes into cursor and frame reader. Plain loops over a seeded generator: 800,000 cases in seconds, and a
  * failure names its case, which `KV_FUZZ_SEED` repeats.
+ *
+ * @module-tag scaled
  */
 import {crc32} from 'node:zlib'
 import {expect, test} from 'vitest'
@@ -11,9 +13,10 @@ import {checkFrame, FRAME_HEAD_BYTES, readFrame, RecordCursor, RecordWriter} fro
 import {OP_CLEAR, OP_SET} from '../../src/record/op.ts'
 import {plainRecord, writeRecord} from './make.ts'
 import {mutate, randomBytes, randomRecord} from './mutate.ts'
+import {rounds} from '../support/scale.ts'
 
 const SEED = Number(process.env.KV_FUZZ_SEED ?? 20_240_601)
-const CASES = 400_000
+const CASES = rounds(80_000, 400_000)
 
 /** A good frame of 1..4 records of any op, as one group or each for itself. */
 function goodFrame(prng: Prng, writer: RecordWriter): Buffer {

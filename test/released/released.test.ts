@@ -1,5 +1,5 @@
 /** What each release stored, and what its nodes agree on, means the same to this version. `record.ts` made the folders. */
-import {readdirSync, readFileSync, truncateSync} from 'node:fs'
+import {readFileSync, truncateSync} from 'node:fs'
 import {join} from 'node:path'
 import {fileURLToPath} from 'node:url'
 import {afterEach, describe, expect, test} from 'vitest'
@@ -13,12 +13,12 @@ import {readJson, unpack} from './bundle.ts'
 import {readContent, send} from './content.ts'
 import {TYPE_READS, TYPES_FIXTURE} from './types.ts'
 import {USER_LINES, USERS_FIXTURE} from './users.ts'
+import {LATEST, RELEASES} from './releases.ts'
 import type {MapEntry} from '../../src/core/cluster/map/entry.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
 import type {TestServer} from '../support/server.ts'
 
 const HERE = fileURLToPath(new URL('.', import.meta.url))
-const RELEASES = readdirSync(HERE, {withFileTypes: true}).flatMap((entry) => (entry.isDirectory() ? [entry.name] : []))
 
 interface Recorded {
   readonly entries: readonly (readonly [boolean, MapEntry])[]
@@ -52,7 +52,10 @@ test.each([
   expect(replies).toEqual([encodeCommand(USER_LINES).toString('latin1'), '+OK\r\n'])
 })
 
-describe.each(RELEASES)('%s', (release) => {
+for (const release of RELEASES)
+  describe(release, {tags: [release === LATEST ? 'ci' : 'release']}, () => testsOf(release))
+
+function testsOf(release: string): void {
   const folder = join(HERE, release)
   const wanted = JSON.parse(readFileSync(join(folder, 'content.json'), 'utf8')) as string[]
 
@@ -117,4 +120,4 @@ describe.each(RELEASES)('%s', (release) => {
     const {current, byName} = readContexts(join(stored(), 'config/kv/contexts.json'))
     expect([current, byName.get('prod')]).toEqual(['prod', {node: '10.0.0.1:7379,10.0.0.2:7379'}])
   })
-})
+}

@@ -1,4 +1,8 @@
-/** The console without a terminal: `kv repl` in a pipe, on a real node. */
+/**
+ * The console without a terminal: `kv repl` in a pipe, on a real node.
+ *
+ * @module-tag release
+ */
 import {readFileSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {beforeAll, expect, test} from 'vitest'

@@ -1,7 +1,7 @@
 /**
  * The console on a real terminal: hints, Tab, history, Ctrl-C, questions, and what happens when its node goes.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {mkdirSync, readFileSync, statSync} from 'node:fs'
 import {join} from 'node:path'

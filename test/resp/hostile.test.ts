@@ -2,6 +2,8 @@
  * Hostile bytes into the request decoder: 700,000 cases from a seeded generator in plain loops, each fed whole, byte by byte and
  * in pieces. The verdict is always the same, nothing throws or turns in circles, and nothing is kept beyond what came.
  * `KV_FUZZ_SEED` repeats a run.
+ *
+ * @module-tag scaled
  */
 import {expect, it} from 'vitest'
 import {assert} from '../../src/base/assert.ts'
@@ -10,9 +12,10 @@ import {BAD, COMPLETE, RequestDecoder} from '../../src/resp/request-decoder.ts'
 import {encodeCommand} from '../support/raw-connection.ts'
 import {feed} from './feed.ts'
 import {modelDecode} from './model.ts'
+import {rounds} from '../support/scale.ts'
 
 const SEED = Number(process.env['KV_FUZZ_SEED'] ?? 20_261_103)
-const CASES = 620_000
+const CASES = rounds(40_000, 620_000)
 /** Slower checks look at every so many-th case. */
 const PIECES_EVERY = 4
 const MODEL_EVERY = 64

@@ -1,8 +1,13 @@
-/** The reply writer: what it writes is what an independent reader reads, in both protocols, however much there is. */
+/**
+ * The reply writer: what it writes is what an independent reader reads, in both protocols, however much there is.
+ *
+ * @module-tag scaled
+ */
 import fc from 'fast-check'
 import {describe, expect, it} from 'vitest'
 import {formatDouble, ReplyWriter} from '../../src/resp/reply-writer.ts'
 import {parseReply, replyEnd} from '../support/resp-split.ts'
+import {rounds} from '../support/scale.ts'
 
 /** A reply to write. */
 type Node =
@@ -148,7 +153,7 @@ describe('replies', () => {
         }
         expect(rest).toHaveLength(0)
       }),
-      {numRuns: 1500},
+      {numRuns: rounds(200, 1500)},
     )
   })
 

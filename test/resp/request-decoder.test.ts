@@ -1,4 +1,8 @@
-/** The request decoder: what is cut how makes no difference, and neither does what lies around it. */
+/**
+ * The request decoder: what is cut how makes no difference, and neither does what lies around it.
+ *
+ * @module-tag scaled
+ */
 import fc from 'fast-check'
 import {describe, expect, it} from 'vitest'
 import {BULK_BYTES_MAX, INLINE_BYTES_MAX, REQUEST_ARGS_MAX} from '../../src/constants.ts'
@@ -7,6 +11,7 @@ import {encodeCommand} from '../support/raw-connection.ts'
 import {byteByByte, feed, whole} from './feed.ts'
 import {modelDecode} from './model.ts'
 import {copyRequest, releaseRequest} from '../../src/resp/request.ts'
+import {rounds} from '../support/scale.ts'
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1')
 
@@ -36,7 +41,7 @@ describe('requests', () => {
         expect(feed(wire, byteByByte)).toEqual(want)
         expect(feed(wire, () => sizes[turn++ % sizes.length]!)).toEqual(want)
       }),
-      {numRuns: 400},
+      {numRuns: rounds(80, 400)},
     )
   })
 
@@ -200,7 +205,7 @@ describe('protocol errors and limits', () => {
         expect(feed(bytes(wire), byteByByte)).toEqual(want)
         expect(feed(bytes(wire), () => size)).toEqual(want)
       }),
-      {numRuns: 5000},
+      {numRuns: rounds(800, 5000)},
     )
   })
 })

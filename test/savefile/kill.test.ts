@@ -1,7 +1,7 @@
 /**
  * A process that saves is killed with SIGKILL at many points: the savefile is the old one or the new one, always whole.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {spawn, type ChildProcess} from 'node:child_process'
 import {once} from 'node:events'
@@ -68,7 +68,7 @@ test('save: killed before, in the middle of and after every call, it leaves a wh
   expect(await killAt(names.length + 1, 'before')).toBe('finished')
 })
 
-test('save: killed at random times, it leaves a whole savefile', async () => {
+test('save: killed at random times, it leaves a whole savefile', {tags: ['ci']}, async () => {
   const folder = makeFolder()
   const path = join(folder, 'data.kvs')
   writeFileSync(path, smallSavefile())

@@ -8,7 +8,11 @@ import {appendFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {SILENT_LOG, type NodeLog} from '../../src/node/log.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
-import {startNode} from '../../src/node/node.ts'
+import type * as NodeModule from '../../src/node/node.ts'
+
+/** The built node is what users run, and it starts in a quarter of the time that the source takes. */
+const BUILT = '../../dist/src/node/node.js'
+const {startNode} = (await import(BUILT)) as typeof NodeModule
 
 const say = (fields: object): void => void process.stdout.write(`${JSON.stringify(fields)}\n`)
 const complain = (error: unknown): void => {

@@ -1,4 +1,8 @@
-/** `kv bench` as a user runs it. */
+/**
+ * `kv bench` as a user runs it.
+ *
+ * @module-tag release
+ */
 import {afterAll, beforeAll, expect, test} from 'vitest'
 import {freePort} from '../../support/ports.ts'
 import {startKv} from '../../support/kv.ts'

@@ -51,7 +51,7 @@ describe('busiest', () => {
   })
 })
 
-test('the command names the busy buckets, their master and a key', async () => {
+test('the command names the busy buckets, their master and a key', {tags: ['ci']}, async () => {
   const node = await liveNode()
   const name = `127.0.0.1:${node.address.port}`
   const connection = await connectTo(node)
@@ -81,7 +81,7 @@ test('the command names the busy buckets, their master and a key', async () => {
   expect(shown.stdout).toContain('"hot"')
 })
 
-test('nothing to show; a node that does not answer; a metric that is none', async () => {
+test('nothing to show; a node that does not answer; a metric that is none', {tags: ['release']}, async () => {
   const node = await liveNode()
   const idle = await kv(['buckets', 'top', '-n', `127.0.0.1:${node.address.port}`, '--interval', '10ms'])
   expect(idle).toMatchObject({exit: 0, stdout: 'No bucket was used in this time.\n'})

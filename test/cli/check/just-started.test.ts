@@ -1,4 +1,8 @@
-/** What `kv cluster check` makes of a node that was just started. */
+/**
+ * What `kv cluster check` makes of a node that was just started.
+ *
+ * @module-tag release
+ */
 import {expect, test} from 'vitest'
 import {onceUp} from '../../../src/cli/check/cluster-health.ts'
 import {StillReading} from '../../../src/cli/connection/cluster-link.ts'

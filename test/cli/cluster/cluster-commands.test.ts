@@ -1,4 +1,8 @@
-/** The commands that look after a cluster, as a user types them: what they print, and how they exit. */
+/**
+ * The commands that look after a cluster, as a user types them: what they print, and how they exit.
+ *
+ * @module-tag ci
+ */
 import {afterEach, beforeEach, expect, test} from 'vitest'
 import {idOf, SELF_ID} from '../../core/command/cluster-support.ts'
 import {waitFor} from '../../support/wait.ts'

@@ -1,7 +1,7 @@
 /**
  * The commands of kv on databases, as they are typed.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {join} from 'node:path'
 import {afterAll, beforeAll, expect, onTestFinished, test} from 'vitest'

@@ -1,4 +1,8 @@
-/** Most voters' disks are gone: `kv cluster recover` lets the rest go on with all that it has, and nobody who was given up comes back into it. */
+/**
+ * Most voters' disks are gone: `kv cluster recover` lets the rest go on with all that it has, and nobody who was given up comes back into it.
+ *
+ * @module-tag release
+ */
 import {cpSync, rmSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, test} from 'vitest'
@@ -71,35 +75,39 @@ const recover = (port: number, ...args: string[]): ReturnType<typeof kv> =>
 
 const sizeOf = async (port: number): Promise<number> => Number((await (await connectTo(port)).call('DBSIZE')).slice(1))
 
-test('the last of three disks serves all that it had; those given up are turned away, new nodes join', async () => {
-  const {options, nodes} = await site(3, 2)
-  const kept = makeFolder()
-  await killed(nodes)
-  for (const i of [0, 1]) {
-    cpSync(options[i]!.dataDir!, join(kept, String(i)), {recursive: true})
-    rmSync(options[i]!.dataDir!, {recursive: true})
-  }
-  const last = await nodeChild({...options[2], join: []})
-  expect(await (await connectTo(last.port)).call('GET', 'key:1')).toMatch(/^-(CLUSTERDOWN|LOADING)/)
-  expect(await recover(last.port)).toMatchObject({exit: 6})
-  const dry = JSON.parse((await recover(last.port, '--dry-run')).stdout) as {givenUp: string[]}
-  expect(dry).toMatchObject({recovered: false, kept: '0-16383', lost: '', older: ''})
-  expect(dry.givenUp).toHaveLength(2)
-  const done = await recover(last.port, '--yes')
-  expect(done).toMatchObject({exit: 0})
-  expect(await sizeOf(last.port)).toBe(KEYS)
-  expect(await recover(last.port, '--yes')).toMatchObject({exit: 1})
+test(
+  'the last of three disks serves all that it had; those given up are turned away, new nodes join',
+  {tags: ['ci'], timeout: 180_000},
+  async () => {
+    const {options, nodes} = await site(3, 2)
+    const kept = makeFolder()
+    await killed(nodes)
+    for (const i of [0, 1]) {
+      cpSync(options[i]!.dataDir!, join(kept, String(i)), {recursive: true})
+      rmSync(options[i]!.dataDir!, {recursive: true})
+    }
+    const last = await nodeChild({...options[2], join: []})
+    expect(await (await connectTo(last.port)).call('GET', 'key:1')).toMatch(/^-(CLUSTERDOWN|LOADING)/)
+    expect(await recover(last.port)).toMatchObject({exit: 6})
+    const dry = JSON.parse((await recover(last.port, '--dry-run')).stdout) as {givenUp: string[]}
+    expect(dry).toMatchObject({recovered: false, kept: '0-16383', lost: '', older: ''})
+    expect(dry.givenUp).toHaveLength(2)
+    const done = await recover(last.port, '--yes')
+    expect(done).toMatchObject({exit: 0})
+    expect(await sizeOf(last.port)).toBe(KEYS)
+    expect(await recover(last.port, '--yes')).toMatchObject({exit: 1})
 
-  // Both of them together have a majority of the cluster that was.
-  const old = [0, 1].map((i) => refusalOf({...options[i], join: [], dataDir: join(kept, String(i))}))
-  for (const error of await Promise.all(old))
-    expect(error).toMatchObject({code: 'E_JOIN', message: expect.stringContaining('recovered without') as string})
-  await nodeChild({port: options[0]!.port!, dataDir: options[0]!.dataDir!, join: [{host: HOST, port: last.port}]})
-  await untilAll(last.port, 2)
-  await killed([last])
-  const again = await nodeChild({...options[2], join: []})
-  await untilAll(again.port, 2)
-}, 180_000)
+    // Both of them together have a majority of the cluster that was.
+    const old = [0, 1].map((i) => refusalOf({...options[i], join: [], dataDir: join(kept, String(i))}))
+    for (const error of await Promise.all(old))
+      expect(error).toMatchObject({code: 'E_JOIN', message: expect.stringContaining('recovered without') as string})
+    await nodeChild({port: options[0]!.port!, dataDir: options[0]!.dataDir!, join: [{host: HOST, port: last.port}]})
+    await untilAll(last.port, 2)
+    await killed([last])
+    const again = await nodeChild({...options[2], join: []})
+    await untilAll(again.port, 2)
+  },
+)
 
 test('two of five are left, one of them with older copies, and two people recover them at once: it is one cluster', async () => {
   const {options, nodes} = await site(5, 2)

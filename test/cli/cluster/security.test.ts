@@ -1,7 +1,7 @@
 /**
  * `kv user`, and the other commands on a node with TLS and users, as a person types them.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {readFileSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'

@@ -1,7 +1,7 @@
 /**
  * --watch and --wait: redrawn on a terminal, blocks in a pipe, objects with --json; nodes go meanwhile.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {expect, onTestFinished, test} from 'vitest'
 import {fitRows} from '../../../src/cli/output/screen-rows.ts'
@@ -75,7 +75,7 @@ test('a node that goes away is asked no more, another is; if none is left it say
   expect(await child.exited).toBe(0)
 })
 
-test('on a terminal: redrawn in place, fits a new size, leaves the screen as it was', async () => {
+test('on a terminal: redrawn in place, fits a new size, leaves the screen as it was', {tags: ['ci']}, async () => {
   const node = await liveNode()
   const tmux = shellOnScreen({columns: 100, rows: 20})
   await tmux.shows(/ready:/)

@@ -1,4 +1,8 @@
-/** Completion of kv's command line: the scripts as texts, and the three shells themselves with the built files. */
+/**
+ * Completion of kv's command line: the scripts as texts, and the three shells themselves with the built files.
+ *
+ * @module-tag ci
+ */
 import {mkdirSync, readFileSync, writeFileSync} from 'node:fs'
 import {expect, test} from 'vitest'
 import {grammarOf, SHELLS, type Manifest} from '../../../src/cli/completion/grammar.ts'

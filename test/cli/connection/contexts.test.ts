@@ -1,7 +1,7 @@
 /**
  * Contexts: which node a command asks, and the file that they are kept in.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {mkdirSync, readFileSync, statSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'

@@ -1,4 +1,8 @@
-/** A cluster on IPv6 addresses: nodes that join, redirects, the command line and the client library. */
+/**
+ * A cluster on IPv6 addresses: nodes that join, redirects, the command line and the client library.
+ *
+ * @module-tag release
+ */
 import {networkInterfaces} from 'node:os'
 import {expect, onTestFinished, test} from 'vitest'
 import {nodeAddresses} from '../../../src/cli/connection/connect.ts'

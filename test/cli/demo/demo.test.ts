@@ -1,7 +1,7 @@
 /**
  * `kv cluster demo` as a newcomer meets it: it starts, says what to try, and leaves nothing behind.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {once} from 'node:events'
 import {existsSync, rmSync} from 'node:fs'
@@ -76,7 +76,7 @@ describe('kv cluster demo', () => {
     expect(other.requests).toEqual([])
   })
 
-  test('starts nodes that share every bucket, and Ctrl-C takes them away', async () => {
+  test('starts nodes that share every bucket, and Ctrl-C takes them away', {tags: ['ci']}, async () => {
     const port = await freePort()
     const {child, demo} = await startDemo(port)
     expect(demo.nodes).toMatchObject([{name: 'n1', address: `127.0.0.1:${port}`}, {name: 'n2'}, {name: 'n3'}])

@@ -1,4 +1,8 @@
-/** Data commands about all keys mean the whole cluster, for `kv exec` as for the console. */
+/**
+ * Data commands about all keys mean the whole cluster, for `kv exec` as for the console.
+ *
+ * @module-tag ci
+ */
 import type {Socket} from 'node:net'
 import {expect, onTestFinished, test} from 'vitest'
 import {askAllMasters} from '../../../src/cli/exec/all-keys.ts'

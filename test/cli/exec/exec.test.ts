@@ -1,3 +1,6 @@
+/**
+ * @module-tag ci
+ */
 import {afterAll, beforeAll, describe, expect, test} from 'vitest'
 import Exec from '../../../commands/exec.ts'
 import {EXEC_VALUE_FLAGS, shieldExecArguments} from '../../../src/cli/framework/argv.ts'

@@ -1,4 +1,8 @@
-/** A Lua script in a file: kv exec, the console and kv bench. */
+/**
+ * A Lua script in a file: kv exec, the console and kv bench.
+ *
+ * @module-tag ci
+ */
 import {writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, test} from 'vitest'

@@ -1,3 +1,6 @@
+/**
+ * @module-tag ci
+ */
 import {copyFileSync, mkdirSync} from 'node:fs'
 import {describe, expect, test} from 'vitest'
 import {KV_VERSION} from '../../../src/constants.ts'

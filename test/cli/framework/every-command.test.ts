@@ -1,7 +1,7 @@
 /**
  * What every command of kv keeps to, seen from a shell. The list is the manifest's, so that no command can be forgotten; shapes of `--json` are written down here.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {readFileSync} from 'node:fs'
 import {beforeAll, describe, expect, test} from 'vitest'

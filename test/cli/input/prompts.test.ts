@@ -1,7 +1,7 @@
 /**
  * Commands that ask a person for what is missing, on a real terminal; without one they say what is missing (base.test.ts).
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {beforeAll, expect, test} from 'vitest'
 import {ProcessCluster} from '../../e2e/support/processes.ts'

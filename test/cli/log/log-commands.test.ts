@@ -1,4 +1,8 @@
-/** `kv log list` and `kv log verify` as a user runs them. */
+/**
+ * `kv log list` and `kv log verify` as a user runs them.
+ *
+ * @module-tag ci
+ */
 import {readFileSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {beforeAll, expect, test} from 'vitest'

@@ -1,7 +1,7 @@
 /**
  * `kv log replay` as a user runs it: words, exit codes, and what is in the target then.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {readdirSync, readFileSync, writeFileSync} from 'node:fs'
 import {describe, expect, onTestFinished, test} from 'vitest'
@@ -31,7 +31,7 @@ function known(recorder: Recorder): string {
 }
 
 describe('kv log replay', () => {
-  test('brings a log into a node and says so; a second time it is refused', async () => {
+  test('brings a log into a node and says so; a second time it is refused', {tags: ['ci']}, async () => {
     const {dir, recorder} = await logOf()
     const {port} = (await liveNode()).address
     const args = ['log', 'replay', dir, '--to', `127.0.0.1:${port}`, '--only', known(recorder)]

@@ -1,4 +1,8 @@
-/** Files of Redis are known for what they are, and the way that the message names works. */
+/**
+ * Files of Redis are known for what they are, and the way that the message names works.
+ *
+ * @module-tag ci
+ */
 import {readdirSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, onTestFinished, test} from 'vitest'

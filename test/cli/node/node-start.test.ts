@@ -1,4 +1,8 @@
-/** `kv node start` as a user runs it. */
+/**
+ * `kv node start` as a user runs it.
+ *
+ * @module-tag ci
+ */
 import {once} from 'node:events'
 import {mkdirSync, readFileSync, writeFileSync} from 'node:fs'
 import {createServer} from 'node:net'

@@ -108,7 +108,7 @@ describe('stopping a node', () => {
 })
 
 describe('kv node stop', () => {
-  test('exit codes: 0 stopped, 6 refused, 5 nobody there, 124 too slow', async () => {
+  test('exit codes: 0 stopped, 6 refused, 5 nobody there, 124 too slow', {tags: ['ci']}, async () => {
     const target = await node({keys: 2})
     const address = `127.0.0.1:${target.address.port}`
     const refused = await kv(['node', 'stop', address])

@@ -1,4 +1,8 @@
-/** kv top as it is used: on a terminal (tmux), in a pipe, and when nodes go. */
+/**
+ * kv top as it is used: on a terminal (tmux), in a pipe, and when nodes go.
+ *
+ * @module-tag ci
+ */
 import {expect, onTestFinished, test} from 'vitest'
 import {connectTo, liveNode} from '../../node/live-node.ts'
 import {waitFor} from '../../support/wait.ts'

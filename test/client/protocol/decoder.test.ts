@@ -1,3 +1,6 @@
+/**
+ * @module-tag scaled
+ */
 import fc from 'fast-check'
 import {describe, expect, test} from 'vitest'
 import {ReplyDecoder, REPLY_DEPTH_MAX} from '../../../src/client/protocol/decoder.ts'
@@ -5,6 +8,7 @@ import type {Push, Reply} from '../../../src/client/protocol/reply.ts'
 import {INLINE_BYTES_MAX} from '../../../src/constants.ts'
 import {KvError} from '../../../src/errors.ts'
 import {anyReply, encodeReply} from './resp3.ts'
+import {rounds} from '../../support/scale.ts'
 
 interface Decoded {
   readonly replies: Reply[]
@@ -100,7 +104,7 @@ describe('replies', () => {
         const wire = Buffer.concat(replies.map(encodeReply))
         expect(decode(cut(wire, places))).toEqual({replies, pushes: [], isIdle: true})
       }),
-      {numRuns: 2_000},
+      {numRuns: rounds(300, 2_000)},
     )
   })
 
@@ -178,7 +182,7 @@ describe('hostile bytes', () => {
       fc.property(fc.uint8Array({maxLength: 80}), fc.array(fc.nat(), {maxLength: 4}), (bytes, places) => {
         refusal(cut(Buffer.from(bytes), places))
       }),
-      {numRuns: 20_000},
+      {numRuns: rounds(3_000, 20_000)},
     )
   })
 
@@ -198,7 +202,7 @@ describe('hostile bytes', () => {
           expect(refusal(bytesOf(wire)) === undefined).toBe(whole === undefined)
         },
       ),
-      {numRuns: 5_000},
+      {numRuns: rounds(800, 5_000)},
     )
   })
 })

@@ -1,4 +1,8 @@
-/** Subscriptions at kv and at redis-server: all kinds, with a slow reader; over a restart. That a bucket moves meanwhile: test/e2e/client-subscription.test.ts. */
+/**
+ * Subscriptions at kv and at redis-server: all kinds, with a slow reader; over a restart. That a bucket moves meanwhile: test/e2e/client-subscription.test.ts.
+ *
+ * @module-tag ci
+ */
 import type {Socket} from 'node:net'
 import {afterAll, afterEach, describe, expect, test} from 'vitest'
 import {ClientError, type KvClient, type Subscription, type SubscriptionEvent} from '../../../src/client/index.ts'

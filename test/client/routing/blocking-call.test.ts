@@ -157,7 +157,7 @@ test('who gives up is told when the node never says what became of it', async ()
   expect(dataOf(a).map(([name]) => name)).toEqual(['LPOP', 'BLPOP'])
 })
 
-describe('on a real node', () => {
+describe('on a real node', {tags: ['ci']}, () => {
   let kv: KvClient
   let other: KvClient
   beforeEach(async () => {

@@ -1,7 +1,7 @@
 /**
  * Limits that an operator sets - clients, idle time, password, memory - in the words of redis-server.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {afterEach, describe, expect, it} from 'vitest'
 import {startKvChild} from '../../support/kv.ts'

@@ -1,4 +1,8 @@
-/** Clients that stop in the middle, read nothing, or go away: they cost the server little and the others nothing. */
+/**
+ * Clients that stop in the middle, read nothing, or go away: they cost the server little and the others nothing.
+ *
+ * @module-tag ci
+ */
 import {afterAll, beforeAll, describe, expect, it} from 'vitest'
 import {UNREAD_REPLY_BYTES_MAX} from '../../../src/constants.ts'
 import {fingerprint} from '../../support/fingerprint.ts'

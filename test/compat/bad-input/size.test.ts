@@ -1,7 +1,7 @@
 /**
  * Requests that are too large, or only say so: refused or served, but memory follows what really arrived.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {afterAll, beforeAll, describe, expect, it} from 'vitest'
 import {KEY_BYTES_MAX, REQUEST_ARGS_MAX} from '../../../src/constants.ts'

@@ -1,4 +1,8 @@
-/** A C program on libhiredis, compiled here. */
+/**
+ * A C program on libhiredis, compiled here.
+ *
+ * @module-tag ci
+ */
 import {fileURLToPath} from 'node:url'
 import {afterAll, describe, expect, it} from 'vitest'
 import {beforeAllWith} from '../../support/programs.ts'

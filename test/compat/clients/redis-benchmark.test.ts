@@ -1,4 +1,8 @@
-/** redis-benchmark drives the server hard, on both kinds of connection, and must not see an error. */
+/**
+ * redis-benchmark drives the server hard, on both kinds of connection, and must not see an error.
+ *
+ * @module-tag ci
+ */
 import {afterAll, describe, expect, it} from 'vitest'
 import {beforeAllWith} from '../../support/programs.ts'
 import {run} from '../../support/child.ts'

@@ -1,4 +1,8 @@
-/** redis-cli as people use it: one command, a pipe of commands, mass insertion, and its independent cluster check. */
+/**
+ * redis-cli as people use it: one command, a pipe of commands, mass insertion, and its independent cluster check.
+ *
+ * @module-tag ci
+ */
 import {afterAll, describe, expect, it} from 'vitest'
 import {beforeAllWith} from '../../support/programs.ts'
 import {run, type Finished} from '../../support/child.ts'

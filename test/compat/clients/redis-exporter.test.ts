@@ -1,4 +1,8 @@
-/** Debian's prometheus-redis-exporter scrapes a node as it would a Redis, and finds nothing to complain of. */
+/**
+ * Debian's prometheus-redis-exporter scrapes a node as it would a Redis, and finds nothing to complain of.
+ *
+ * @module-tag ci
+ */
 import {totalmem} from 'node:os'
 import {expect, onTestFinished, test} from 'vitest'
 import {connectTo, liveNode, pipeline} from '../../node/live-node.ts'

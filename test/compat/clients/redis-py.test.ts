@@ -1,4 +1,8 @@
-/** redis-py's RedisCluster, run as a script by the system's Python. */
+/**
+ * redis-py's RedisCluster, run as a script by the system's Python.
+ *
+ * @module-tag ci
+ */
 import {fileURLToPath} from 'node:url'
 import {afterAll, describe, expect, it} from 'vitest'
 import {beforeAllWith} from '../../support/programs.ts'

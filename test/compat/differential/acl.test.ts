@@ -1,6 +1,8 @@
 /**
  * Random users and random requests, judged by kv and by redis-server. kv has the words of 7.2; those of an older server are translated, so with a newer one
  * first on the PATH they are compared as they are.
+ *
+ * @module-tag ci
  */
 import {expect, onTestFinished, test} from 'vitest'
 import {ALL_COMMANDS} from '../../../src/core/command/all.ts'

@@ -2,7 +2,7 @@
  * The same script on redis-server and on kv must give the same bytes, over RESP2 and RESP3, sent at once, byte by
  * byte, and in random chunks. Where kv differs on purpose, `known-differences.ts` says why.
  *
- * @module-tag slow
+ * @module-tag ci
  */
 import {afterAll, describe, expect, it} from 'vitest'
 import {beforeAllWith} from '../../support/programs.ts'

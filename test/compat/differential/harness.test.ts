@@ -1,4 +1,8 @@
-/** Does the differential test see what it must see? Here it meets a liar, stale lists and wrong expectations. */
+/**
+ * Does the differential test see what it must see? Here it meets a liar, stale lists and wrong expectations.
+ *
+ * @module-tag ci
+ */
 import {afterAll, describe, expect, it} from 'vitest'
 import {beforeAllWith} from '../../support/programs.ts'
 import {startRedis} from '../../support/redis.ts'

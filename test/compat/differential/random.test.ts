@@ -2,7 +2,7 @@
  * Random commands on both servers: the same replies, and the same data in the end. Each round starts empty, so a
  * failure shows all that led to it. `KV_TEST_SEED=n` repeats a run.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {afterAll, describe, expect, it} from 'vitest'
 import {beforeAllWith} from '../../support/programs.ts'

@@ -1,7 +1,7 @@
 /**
  * The standalone port beside a redis-server that is no cluster: on a single node, and through a node that is not the master of database 0.
  *
- * @module-tag slow
+ * @module-tag ci
  */
 import {afterAll, describe, expect, it} from 'vitest'
 import {DatabaseNodes} from '../../support/database-nodes.ts'

@@ -2,7 +2,7 @@
  * Seeded hostility against a live server in a process of its own: whatever comes, it neither crashes nor hangs nor
  * swells, and it still answers. `KV_TEST_SEED=n` repeats a run.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {afterAll, beforeAll, describe, expect, it} from 'vitest'
 import {rssBytes} from '../../support/process-memory.ts'

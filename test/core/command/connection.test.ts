@@ -289,7 +289,7 @@ describe('CLIENT LIST, INFO, KILL', () => {
   })
 })
 
-describe('arguments of absurd size', () => {
+describe('arguments of absurd size', {tags: ['release']}, () => {
   /** A request whose last argument has 512 MB, which the system need not really give us. */
   function huge(...words: string[]): Request {
     const request = new Request()

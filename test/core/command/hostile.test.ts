@@ -1,15 +1,18 @@
 /**
  * Requests that nobody would send, to every command of the table, on a made-up driver: 40,000 in plain loops over a seeded generator.
  * Each gets exactly one whole reply (or waits), none throws, and another client is still served. `KV_FUZZ_SEED` repeats a run.
+ *
+ * @module-tag scaled
  */
 import {expect, it} from 'vitest'
 import {Prng} from '../../../src/base/prng.ts'
 import {ALL_COMMANDS} from '../../../src/core/command/all.ts'
 import {DONE, Stage, type Client, type Plain} from '../server-support.ts'
+import {rounds} from '../../support/scale.ts'
 import type {CommandSpec} from '../../../src/core/command/command.ts'
 
 const SEED = Number(process.env['KV_FUZZ_SEED'] ?? 20_261_122)
-const CASES = 40_000
+const CASES = rounds(5_000, 40_000)
 /** A reply of so many elements is rightly given to who asks for a count of 2^62. */
 const ENDLESS = new Set(['hrandfield'])
 const CLIENTS = 4

@@ -1,7 +1,12 @@
-/** SCAN, HSCAN, KEYS, RANDOMKEY, HRANDFIELD: nothing that stays is missed, and chance is fair. */
+/**
+ * SCAN, HSCAN, KEYS, RANDOMKEY, HRANDFIELD: nothing that stays is missed, and chance is fair.
+ *
+ * @module-tag scaled
+ */
 import fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {TestEngine, error} from '../support.ts'
+import {rounds} from '../../support/scale.ts'
 import type {Plain} from '../support.ts'
 
 /** One call: [next cursor, what was found]. */
@@ -48,7 +53,7 @@ test('scan: every key that stays is found, whatever comes and goes between the c
       const seen = new Set(found)
       for (let i = 0; i < stable; i++) if (!seen.has(`${tag}s${i}`)) throw new Error(`s${i} was missed`)
     }),
-    {numRuns: 60},
+    {numRuns: rounds(8, 60)},
   )
 })
 

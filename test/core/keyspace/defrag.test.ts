@@ -1,4 +1,6 @@
-/** Memory comes back after deletes, and nothing is lost on the way. */
+/**
+ * Memory comes back after deletes, and nothing is lost on the way.
+ */
 import {expect, test} from 'vitest'
 import {PAGE_SHIFT} from '../../../src/core/keyspace/memory.ts'
 import {seededRandom} from '../../support/random.ts'
@@ -30,30 +32,35 @@ function largeValueOf(i: number): string {
   return valueOf(i).padEnd(400, 'w')
 }
 
-test('defrag: after 90 % of the keys are gone so is most of the memory, and the others are as they were', () => {
-  const subject = new TestEngine()
-  const random = seededRandom(3)
-  const count = 200_000
-  for (let i = 0; i < count; i++) subject.run('set', `key:${i}`, largeValueOf(i))
-  const {memory} = subject.engine.keyspace
-  const full = memory.stats()
-  const kept: number[] = []
-  for (let i = 0; i < count; i++) {
-    if (random.below(10) === 0) kept.push(i)
-    else subject.run('del', `key:${i}`)
-  }
-  const {fragmentation} = subject.engine.defrag
-  expect(fragmentation).toBeGreaterThan(0.6)
-  defragment(subject)
-  const after = memory.stats()
-  expect(after.pageBytes).toBeLessThan(after.usedBytes * 1.1 + 16 * MB)
-  expect(after.extentBytes).toBeLessThan(full.extentBytes / 2)
-  expect(subject.engine.defrag.movedNodes).toBeGreaterThan(10_000)
-  expect(subject.engine.defrag.movedPages).toBeGreaterThan(0)
-  expect(memory.droppedBytes).toBeGreaterThan(full.extentBytes / 3)
-  checkKeyspace(subject.engine)
-  for (const i of kept) if (subject.run('get', `key:${i}`) !== largeValueOf(i)) throw new Error(`key:${i} has changed`)
-})
+test(
+  'defrag: after 90 % of the keys are gone so is most of the memory, and the others are as they were',
+  {tags: ['release']},
+  () => {
+    const subject = new TestEngine()
+    const random = seededRandom(3)
+    const count = 200_000
+    for (let i = 0; i < count; i++) subject.run('set', `key:${i}`, largeValueOf(i))
+    const {memory} = subject.engine.keyspace
+    const full = memory.stats()
+    const kept: number[] = []
+    for (let i = 0; i < count; i++) {
+      if (random.below(10) === 0) kept.push(i)
+      else subject.run('del', `key:${i}`)
+    }
+    const {fragmentation} = subject.engine.defrag
+    expect(fragmentation).toBeGreaterThan(0.6)
+    defragment(subject)
+    const after = memory.stats()
+    expect(after.pageBytes).toBeLessThan(after.usedBytes * 1.1 + 16 * MB)
+    expect(after.extentBytes).toBeLessThan(full.extentBytes / 2)
+    expect(subject.engine.defrag.movedNodes).toBeGreaterThan(10_000)
+    expect(subject.engine.defrag.movedPages).toBeGreaterThan(0)
+    expect(memory.droppedBytes).toBeGreaterThan(full.extentBytes / 3)
+    checkKeyspace(subject.engine)
+    for (const i of kept)
+      if (subject.run('get', `key:${i}`) !== largeValueOf(i)) throw new Error(`key:${i} has changed`)
+  },
+)
 
 /** A world of strings and maps, some with expiry, that changes at random; it knows what must be there. */
 class World {
@@ -112,6 +119,7 @@ class World {
 
 test.each([1, 2])(
   'defrag: keys that come and go while pages are emptied are neither lost nor doubled (seed %i)',
+  {tags: ['release']},
   (seed) => {
     const world = new World(seed)
     const {engine} = world.subject
@@ -134,34 +142,38 @@ test.each([1, 2])(
   },
 )
 
-test('defrag: a page that others empty while it is being emptied is left, and its number can be used again', () => {
-  const subject = new TestEngine()
-  const {memory} = subject.engine.keyspace
-  const {defrag} = subject.engine
-  // 30 MB of one class, of which each page keeps a fifth.
-  const count = 250_000
-  const pageOf = new Map<string, number>()
-  const nodeOf = (key: string): number => {
-    const bytes = Buffer.from(key)
-    const bucket = bucketOf(subject, key)
-    const {keyspace} = subject.engine
-    return keyspace.find(bucket, keyspace.hash(bytes, 0, bytes.length), bytes, 0, bytes.length)
-  }
-  for (let i = 0; i < count; i++) subject.run('set', `k${i}`, 'v'.repeat(90))
-  for (let i = 0; i < count; i++) if (i % 5 !== 0) subject.run('del', `k${i}`)
-  for (let i = 0; i < count; i += 5) pageOf.set(`k${i}`, nodeOf(`k${i}`) >>> PAGE_SHIFT)
-  defrag.plan()
-  while (memory.evacuatingPage < 0) defrag.work(1)
-  defrag.work(50)
-  const page = memory.evacuatingPage
-  for (const [key, where] of pageOf) if (where === page) subject.run('del', key)
-  expect(memory.evacuatingPage).toBe(-1)
-  // Another class takes the number.
-  for (let i = 0; i < 200; i++) subject.run('set', `other${i}`, 'w'.repeat(5000))
-  while (defrag.isBusy) defrag.work(100)
-  for (let i = 0; i < 200; i++) expect(subject.run('get', `other${i}`)).toBe('w'.repeat(5000))
-  checkKeyspace(subject.engine)
-})
+test(
+  'defrag: a page that others empty while it is being emptied is left, and its number can be used again',
+  {tags: ['release']},
+  () => {
+    const subject = new TestEngine()
+    const {memory} = subject.engine.keyspace
+    const {defrag} = subject.engine
+    // 30 MB of one class, of which each page keeps a fifth.
+    const count = 250_000
+    const pageOf = new Map<string, number>()
+    const nodeOf = (key: string): number => {
+      const bytes = Buffer.from(key)
+      const bucket = bucketOf(subject, key)
+      const {keyspace} = subject.engine
+      return keyspace.find(bucket, keyspace.hash(bytes, 0, bytes.length), bytes, 0, bytes.length)
+    }
+    for (let i = 0; i < count; i++) subject.run('set', `k${i}`, 'v'.repeat(90))
+    for (let i = 0; i < count; i++) if (i % 5 !== 0) subject.run('del', `k${i}`)
+    for (let i = 0; i < count; i += 5) pageOf.set(`k${i}`, nodeOf(`k${i}`) >>> PAGE_SHIFT)
+    defrag.plan()
+    while (memory.evacuatingPage < 0) defrag.work(1)
+    defrag.work(50)
+    const page = memory.evacuatingPage
+    for (const [key, where] of pageOf) if (where === page) subject.run('del', key)
+    expect(memory.evacuatingPage).toBe(-1)
+    // Another class takes the number.
+    for (let i = 0; i < 200; i++) subject.run('set', `other${i}`, 'w'.repeat(5000))
+    while (defrag.isBusy) defrag.work(100)
+    for (let i = 0; i < 200; i++) expect(subject.run('get', `other${i}`)).toBe('w'.repeat(5000))
+    checkKeyspace(subject.engine)
+  },
+)
 
 test('defrag: a queue that fills and empties all the time keeps its pages, and gives them back at rest', () => {
   const subject = new TestEngine()

@@ -1,10 +1,15 @@
-/** Tables: growing and shrinking slot by slot, and what SCAN promises while they do. */
+/**
+ * Tables: growing and shrinking slot by slot, and what SCAN promises while they do.
+ *
+ * @module-tag scaled
+ */
 import fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {keyLength, keyOffset, pageBytes} from '../../../src/core/keyspace/node.ts'
 import {checkKeyspace, contents, emptyBytes} from '../keyspace-check.ts'
 import {TestEngine, bucketOf} from '../support.ts'
 import {setOf} from '../../record/make.ts'
+import {rounds} from '../../support/scale.ts'
 
 const BUCKET = 7
 /** Found by search: names that CRC16 puts into one bucket all have the same tag. */
@@ -87,7 +92,7 @@ test('dict: random inserts and removals agree with a Map', () => {
       const found = Object.entries(contents(table.subject.engine)).map(([key, {value}]) => [key, value])
       expect(new Map(found as [string, string][])).toEqual(model)
     }),
-    {numRuns: 60},
+    {numRuns: rounds(10, 60)},
   )
 })
 
@@ -118,7 +123,7 @@ test('dict: a scan sees every key that is there from the first call to the last'
       } while (cursor !== 0)
       for (let i = 0; i < stable; i++) if (!seen.has(`s${i}`)) throw new Error(`s${i} was missed`)
     }),
-    {numRuns: 25},
+    {numRuns: rounds(8, 25)},
   )
 })
 

@@ -1,9 +1,14 @@
-/** The wheel against a sorted list, with clocks that jump both ways and budgets that run out anywhere. */
+/**
+ * The wheel against a sorted list, with clocks that jump both ways and budgets that run out anywhere.
+ *
+ * @module-tag scaled
+ */
 import fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {KIND_NODES, Memory} from '../../../src/core/keyspace/memory.ts'
 import {ExpiryWheel} from '../../../src/core/keyspace/expiry-wheel.ts'
 import {FLAG_EXPIRES, FLAG_LIVE, setExpireAt, setFlags} from '../../../src/core/keyspace/node.ts'
+import {rounds} from '../../support/scale.ts'
 
 const START = 1_800_000_000_000
 
@@ -93,7 +98,7 @@ test('wheel: visits all that is due and nothing else, wherever a budget ran out'
       subject.settle(1000)
       expect(subject.due()).toBe(0)
     }),
-    {numRuns: 500},
+    {numRuns: rounds(60, 500)},
   )
 })
 

@@ -1,4 +1,8 @@
-/** The image of a bucket: clients go on changing it, its replicas get every record meanwhile, and no step is long. */
+/**
+ * The image of a bucket: clients go on changing it, its replicas get every record meanwhile, and no step is long.
+ *
+ * @module-tag scaled
+ */
 import {expect, test} from 'vitest'
 import {RecordWriter} from '../../../src/record/codec.ts'
 import {BucketImage} from '../../../src/core/keyspace/image.ts'
@@ -6,6 +10,7 @@ import {canonicalImage} from '../../../src/core/keyspace/canonical.ts'
 import {seededRandom} from '../../support/random.ts'
 import {TestEngine, bucketOf} from '../support.ts'
 import {replay} from '../records.ts'
+import {rounds} from '../../support/scale.ts'
 import type {Random} from '../../support/random.ts'
 
 const LONG_BYTES = 300_000
@@ -40,7 +45,7 @@ function change(subject: TestEngine, random: Random): void {
 }
 
 test('image: whatever happens to the bucket meanwhile, it and the records of the replicas give the same state', () => {
-  for (let seed = 1; seed <= 5; seed++) {
+  for (let seed = 1; seed <= rounds(2, 5); seed++) {
     const random = seededRandom(seed)
     const subject = new TestEngine(seed)
     const {effects} = subject.engine

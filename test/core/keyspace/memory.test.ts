@@ -1,4 +1,8 @@
-/** Blocks: none overlaps another, every byte is accounted for, and pages come back. */
+/**
+ * Blocks: none overlaps another, every byte is accounted for, and pages come back.
+ *
+ * @module-tag scaled
+ */
 import fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {
@@ -10,6 +14,7 @@ import {
   PAGE_SHIFT,
   SLAB_BYTES_MAX,
 } from '../../../src/core/keyspace/memory.ts'
+import {rounds} from '../../support/scale.ts'
 
 const EMPTY_BYTES = 16
 
@@ -71,7 +76,7 @@ test('memory: blocks do not overlap, and all that was asked for is given back', 
       // The page of the null block stays.
       expect(memory.stats()).toMatchObject({usedBytes: EMPTY_BYTES, pageBytes: PAGE_BYTES})
     }),
-    {numRuns: 60},
+    {numRuns: rounds(10, 60)},
   )
 })
 

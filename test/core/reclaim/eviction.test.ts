@@ -1,16 +1,22 @@
-/** Making room: who goes, that memory stays below its limit, and that nothing is applied when nobody can go. */
+/**
+ * Making room: who goes, that memory stays below its limit, and that nothing is applied when nobody can go.
+ *
+ * @module-tag scaled
+ */
 import {expect, test} from 'vitest'
 import {seededRandom} from '../../support/random.ts'
 import {checkKeyspace} from '../keyspace-check.ts'
 import {TestEngine, bucketOf, error} from '../support.ts'
 import {BUCKET_COUNT} from '../../../src/constants.ts'
 import {ROLE_FOREIGN} from '../../../src/core/replication/roles.ts'
+import {rounds} from '../../support/scale.ts'
 import type {MaxMemoryPolicy} from '../../../src/core/reclaim/eviction.ts'
 
 const OOM = error("OOM command not allowed when used memory > 'maxmemory'.")
 const VALUE = 'v'.repeat(100)
 /** The largest block that a command of these tests takes, and a table that doubles. */
 const SLACK_BYTES = 64 * 1024
+const WRITES = rounds(6_000, 30_000)
 
 /** An engine that may use so much more than nothing. */
 function makeEngine(policy: MaxMemoryPolicy, roomBytes: number): TestEngine {
@@ -77,7 +83,7 @@ test.each(['allkeys-lru', 'volatile-lru', 'volatile-ttl', 'allkeys-random', 'vol
   (policy) => {
     const subject = makeEngine(policy, 1_000_000)
     const random = seededRandom(5)
-    for (let i = 0; i < 30_000; i++) {
+    for (let i = 0; i < WRITES; i++) {
       const key = `k${random.below(20_000)}`
       const size = random.pick([1, 10, 100, 1000, 5000])
       if (random.chance(0.2)) {
@@ -87,7 +93,7 @@ test.each(['allkeys-lru', 'volatile-lru', 'volatile-ttl', 'allkeys-random', 'vol
       if (i % 1000 === 0) subject.advance(10)
       expect(usedOver(subject)).toBeLessThan(SLACK_BYTES)
     }
-    expect(subject.engine.effects.evictedKeys).toBeGreaterThan(5000)
+    expect(subject.engine.effects.evictedKeys).toBeGreaterThan(WRITES / 6)
     subject.collect()
     checkKeyspace(subject.engine)
   },
@@ -135,7 +141,7 @@ test('volatile-ttl: those that would expire first go first', () => {
   expect(early).toBeGreaterThan(gone * 0.95)
 })
 
-test('volatile policies: many expiring fields do not hide the keys that can go', () => {
+test('volatile policies: many expiring fields do not hide the keys that can go', {tags: ['release']}, () => {
   const subject = makeEngine('volatile-lru', 3_000_000)
   for (let i = 0; i < 3000; i++) {
     subject.run('hset', 'map', `f${i}`, VALUE)
@@ -197,6 +203,7 @@ function giveAway(subject: TestEngine, isGiven: (bucket: number) => boolean): vo
 
 test.each(['allkeys-lru', 'volatile-lru', 'volatile-ttl'] as const)(
   '%s: copies of other nodes stay, and however many they are, no write is refused while an own key can go',
+  {tags: ['release']},
   (policy) => {
     const subject = makeEngine(policy, 6_000_000)
     const {engine} = subject

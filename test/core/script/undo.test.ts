@@ -1,4 +1,8 @@
-/** A script of random commands that is cut leaves nothing, in the keyspace or in the records; those of one that ends are one group, and give a copy the same. */
+/**
+ * A script of random commands that is cut leaves nothing, in the keyspace or in the records; those of one that ends are one group, and give a copy the same.
+ *
+ * @module-tag scaled
+ */
 import {expect, test} from 'vitest'
 import {keyBucket} from '../../../src/base/crc16.ts'
 import {canonicalImage} from '../../../src/core/keyspace/canonical.ts'
@@ -11,8 +15,9 @@ import {seededRandom, type Random} from '../../support/random.ts'
 import {emptyBytes} from '../keyspace-check.ts'
 import {groupSizes, replay} from '../records.ts'
 import {TestEngine, type Plain} from '../support.ts'
+import {rounds} from '../../support/scale.ts'
 
-const RUNS = Number(process.env['KV_TEST_RUNS'] ?? 12)
+const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(1, 12))
 const KEY = RANDOM_KEYS[0]!
 const BUCKET = keyBucket(Buffer.from(KEY), 0, KEY.length)
 const SMALL_BATCH_BYTES = 2000

@@ -50,7 +50,7 @@ describe('EXEC', () => {
     expect(client.call('EXEC')).toEqual(['OK', '-ERR value is not an integer or out of range', 2])
   })
 
-  it('a reply that is too large costs the connection, not half of the transaction', () => {
+  it('a reply that is too large costs the connection, not half of the transaction', {tags: ['release']}, () => {
     const stage = new Stage()
     const client = stage.connect()
     const value = Buffer.alloc(64 * 1024 * 1024, 'v')

@@ -2,7 +2,7 @@
  * The long commands on a map of a million fields: no single call does more than a few thousand things. Work is counted, not timed;
  * `node test/core/waiting/stalls.ts` measures.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {expect, test} from 'vitest'
 import {WAITING} from '../../../src/core/command/context.ts'

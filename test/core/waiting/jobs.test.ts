@@ -274,7 +274,7 @@ test('jobs: fields of a copy expire in their time, though they were linked while
   expect(subject.engine.keyspace.wheel.size).toBe(0)
 })
 
-test('jobs: defragmentation in between changes nothing', () => {
+test('jobs: defragmentation in between changes nothing', {tags: ['release']}, () => {
   const subject = makeEngine(20_000)
   for (let i = 0; i < 200_000; i++) subject.run('set', `k${i}`, 'v'.repeat(90))
   for (let i = 0; i < 200_000; i++) if (i % 7 !== 0) subject.run('del', `k${i}`)

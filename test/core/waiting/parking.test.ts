@@ -1,4 +1,8 @@
-/** A long command parks its keys: the rest of their bucket is served meanwhile, and all ends as if each command had run alone. */
+/**
+ * A long command parks its keys: the rest of their bucket is served meanwhile, and all ends as if each command had run alone.
+ *
+ * @module-tag scaled
+ */
 import {expect, test} from 'vitest'
 import {Prng} from '../../../src/base/prng.ts'
 import {DONE, PARKED, WAITING} from '../../../src/core/command/context.ts'
@@ -7,6 +11,7 @@ import {Replica} from '../../../src/core/replication/replica.ts'
 import {RecordWriter} from '../../../src/record/codec.ts'
 import {checkKeyspace} from '../keyspace-check.ts'
 import {TestEngine, bucketOf, type Argument} from '../support.ts'
+import {seeds} from '../../support/scale.ts'
 
 const ELEMENTS = Array.from({length: 3000}, (_, i) => `e${i}`)
 
@@ -100,30 +105,33 @@ function draw(random: Prng): Argument[] {
   return commands[random.next32() % commands.length]!
 }
 
-test.each([1, 2])('seed %i: jobs side by side in one bucket end as one after the other, in its copy too', (seed) => {
-  const random = new Prng(seed)
-  const [subject, serial, copy] = [makeEngine(), new TestEngine(), new TestEngine()]
-  const bucket = bucketOf(subject, '{t}')
-  const writer = new RecordWriter()
-  subject.engine.effects.listen(bucket, writer)
-  let overlaps = 0
-  for (let i = 0; i < 300; i++) {
-    const words = draw(random)
-    const hadJobs = subject.engine.parking.hasJobs
-    const {verdict} = subject.connect().send(...words)
-    if (verdict !== PARKED) serial.run(...words)
-    if (verdict === WAITING && hadJobs) overlaps++
-    subject.engine.work(random.next32() % 4 === 0 ? 10_000 : 300)
-  }
-  subject.settle()
-  expect(overlaps).toBeGreaterThan(5)
-  const replica = new Replica(copy.engine.effects, {parking: copy.engine.parking, fenced: () => undefined})
-  replica.begin(bucket)
-  expect(replica.records(0, Buffer.concat(writer.frames()))).toEqual([])
-  for (const {engine} of [serial, copy]) {
-    expect(canonicalImage(engine.keyspace, bucket).equals(canonicalImage(subject.engine.keyspace, bucket))).toBe(true)
-  }
-  subject.run('flushall')
-  subject.settle()
-  checkKeyspace(subject.engine)
-})
+test.each(seeds(1, 2))(
+  'seed %i: jobs side by side in one bucket end as one after the other, in its copy too',
+  (seed) => {
+    const random = new Prng(seed)
+    const [subject, serial, copy] = [makeEngine(), new TestEngine(), new TestEngine()]
+    const bucket = bucketOf(subject, '{t}')
+    const writer = new RecordWriter()
+    subject.engine.effects.listen(bucket, writer)
+    let overlaps = 0
+    for (let i = 0; i < 300; i++) {
+      const words = draw(random)
+      const hadJobs = subject.engine.parking.hasJobs
+      const {verdict} = subject.connect().send(...words)
+      if (verdict !== PARKED) serial.run(...words)
+      if (verdict === WAITING && hadJobs) overlaps++
+      subject.engine.work(random.next32() % 4 === 0 ? 10_000 : 300)
+    }
+    subject.settle()
+    expect(overlaps).toBeGreaterThan(5)
+    const replica = new Replica(copy.engine.effects, {parking: copy.engine.parking, fenced: () => undefined})
+    replica.begin(bucket)
+    expect(replica.records(0, Buffer.concat(writer.frames()))).toEqual([])
+    for (const {engine} of [serial, copy]) {
+      expect(canonicalImage(engine.keyspace, bucket).equals(canonicalImage(subject.engine.keyspace, bucket))).toBe(true)
+    }
+    subject.run('flushall')
+    subject.settle()
+    checkKeyspace(subject.engine)
+  },
+)

@@ -86,60 +86,72 @@ test('the log is small, has sealed segments and an open one with several entries
   expect(await verifyLog(DIR, {fs: disk.fs})).toMatchObject({isOk: true, findings: [], torn: null})
 })
 
-test('a flipped bit anywhere is refused or harmless; salvage loses at most the entry it is in, and says so', async () => {
-  const outcomes = {same: 0, shorter: 0, refused: 0, WRONG: 0}
-  const prng = new Prng(12)
-  for (const path of PATHS) {
-    for (let i = 0; i < 2 * FILES[path]!.length; i++) {
-      const bytes = Buffer.from(FILES[path]!)
-      bytes[i >> 1]! ^= 1 << prng.below(8)
-      const files = {...FILES, [path]: bytes}
-      const outcome = await outcomeOf(files)
-      outcomes[outcome]++
-      if (outcome === 'shorter' || outcome === 'WRONG') throw new Error(`byte ${i >> 1} of ${path}: ${outcome}`)
-      if (i % 5 === 0) expect(await lostBySalvage(files)).toBeLessThanOrEqual(1)
-      if (i % 20 !== 0) continue
-      const report = await verifyLog(DIR, {fs: MemoryDisk.of(files).fs})
-      if (outcome === 'refused') expect(report.isOk).toBe(false)
-      if (report.isOk) expect(report.torn).not.toBeNull()
-      if (path === LAST && outcome === 'refused') expect(await checkWriter(files)).toBe(false)
+test(
+  'a flipped bit anywhere is refused or harmless; salvage loses at most the entry it is in, and says so',
+  {tags: ['ci']},
+  async () => {
+    const outcomes = {same: 0, shorter: 0, refused: 0, WRONG: 0}
+    const prng = new Prng(12)
+    for (const path of PATHS) {
+      for (let i = 0; i < 2 * FILES[path]!.length; i++) {
+        const bytes = Buffer.from(FILES[path]!)
+        bytes[i >> 1]! ^= 1 << prng.below(8)
+        const files = {...FILES, [path]: bytes}
+        const outcome = await outcomeOf(files)
+        outcomes[outcome]++
+        if (outcome === 'shorter' || outcome === 'WRONG') throw new Error(`byte ${i >> 1} of ${path}: ${outcome}`)
+        if (i % 5 === 0) expect(await lostBySalvage(files)).toBeLessThanOrEqual(1)
+        if (i % 20 !== 0) continue
+        const report = await verifyLog(DIR, {fs: MemoryDisk.of(files).fs})
+        if (outcome === 'refused') expect(report.isOk).toBe(false)
+        if (report.isOk) expect(report.torn).not.toBeNull()
+        if (path === LAST && outcome === 'refused') expect(await checkWriter(files)).toBe(false)
+      }
     }
-  }
-  expect(outcomes.refused + outcomes.same).toBeGreaterThan(6000)
-  // Only the mark at the end may go unnoticed, as a torn tail.
-  expect(outcomes.same).toBeLessThanOrEqual(2 * BLOCK_HEAD_BYTES)
-})
+    expect(outcomes.refused + outcomes.same).toBeGreaterThan(6000)
+    // Only the mark at the end may go unnoticed, as a torn tail.
+    expect(outcomes.same).toBeLessThanOrEqual(2 * BLOCK_HEAD_BYTES)
+  },
+)
 
-test('a cut anywhere is refused or harmless, and the writer goes on from what is left', async () => {
-  let cases = 0
-  for (const path of PATHS) {
-    for (let length = 0; length < FILES[path]!.length; length += path === LAST ? 1 : 2) {
-      const files = {...FILES, [path]: FILES[path]!.subarray(0, length)}
-      const outcome = await outcomeOf(files)
-      cases++
-      const isHeadLess = path !== LAST || length < FILES[LAST]!.indexOf('KVLB', 1)
-      if (isHeadLess) expect([path, length, outcome]).toEqual([path, length, 'refused'])
-      else expect(['same', 'shorter']).toContain(outcome)
-      if (path === LAST && length % 3 === 0) expect(await checkWriter(files)).toBe(!isHeadLess)
-      if (length % 9 !== 0) continue
-      const report = await verifyLog(DIR, {fs: MemoryDisk.of(files).fs})
-      if (isHeadLess) expect(report.isOk).toBe(false)
+test(
+  'a cut anywhere is refused or harmless, and the writer goes on from what is left',
+  {tags: ['release']},
+  async () => {
+    let cases = 0
+    for (const path of PATHS) {
+      for (let length = 0; length < FILES[path]!.length; length += path === LAST ? 1 : 2) {
+        const files = {...FILES, [path]: FILES[path]!.subarray(0, length)}
+        const outcome = await outcomeOf(files)
+        cases++
+        const isHeadLess = path !== LAST || length < FILES[LAST]!.indexOf('KVLB', 1)
+        if (isHeadLess) expect([path, length, outcome]).toEqual([path, length, 'refused'])
+        else expect(['same', 'shorter']).toContain(outcome)
+        if (path === LAST && length % 3 === 0) expect(await checkWriter(files)).toBe(!isHeadLess)
+        if (length % 9 !== 0) continue
+        const report = await verifyLog(DIR, {fs: MemoryDisk.of(files).fs})
+        if (isHeadLess) expect(report.isOk).toBe(false)
+      }
     }
-  }
-  expect(cases).toBeGreaterThan(1500)
-})
+    expect(cases).toBeGreaterThan(1500)
+  },
+)
 
-test('bytes cut, doubled, moved and overwritten: never an entry that was not written; the writer heals nothing unseen', async () => {
-  const prng = new Prng(13)
-  let wentOn = 0
-  for (let round = 0; round < 2500; round++) {
-    const path = PATHS[prng.below(PATHS.length)]!
-    const files = {...FILES, [path]: mutate(prng, FILES[path]!)}
-    expect(await outcomeOf(files)).not.toBe('WRONG')
-    if (round % 5 === 0 && (await checkWriter(files))) wentOn++
-  }
-  expect(wentOn).toBeGreaterThan(20)
-})
+test(
+  'bytes cut, doubled, moved and overwritten: never an entry that was not written; the writer heals nothing unseen',
+  {tags: ['release']},
+  async () => {
+    const prng = new Prng(13)
+    let wentOn = 0
+    for (let round = 0; round < 2500; round++) {
+      const path = PATHS[prng.below(PATHS.length)]!
+      const files = {...FILES, [path]: mutate(prng, FILES[path]!)}
+      expect(await outcomeOf(files)).not.toBe('WRONG')
+      if (round % 5 === 0 && (await checkWriter(files))) wentOn++
+    }
+    expect(wentOn).toBeGreaterThan(20)
+  },
+)
 
 test('what verify says of a lost record: where, of which bucket, and which', async () => {
   const bucket = 7

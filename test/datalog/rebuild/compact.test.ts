@@ -1,4 +1,8 @@
-/** Compaction: the same content before, after, and whenever it is cut short. */
+/**
+ * Compaction: the same content before, after, and whenever it is cut short.
+ *
+ * @module-tag scaled
+ */
 import {readdirSync} from 'node:fs'
 import fc from 'fast-check'
 import {describe, expect, test} from 'vitest'
@@ -19,10 +23,11 @@ import {steps, take} from '../../core/commands.ts'
 import {Model} from '../../core/model.ts'
 import {START_MS} from '../../core/support.ts'
 import {setOf} from '../../record/make.ts'
+import {rounds} from '../../support/scale.ts'
 import type {LogFileSystem} from '../../../src/datalog/log-fs.ts'
 
 const KEYS = ['{t}a', 'x', 'y', '']
-const RUNS = Number(process.env['KV_TEST_RUNS'] ?? 40)
+const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(5, 40))
 const DIR = '/log'
 
 /** Content and position of every bucket of which the log has the content. */
@@ -185,7 +190,7 @@ describe('compaction', () => {
   })
 })
 
-describe('cut short', () => {
+describe('cut short', {tags: ['release']}, () => {
   /** Runs a compaction that dies or fails at its n-th call to the disk; null: it had fewer. */
   async function cutAt(base: MemoryDisk, number: number, error: () => Error): Promise<MemoryDisk | null> {
     const disk = base.afterKill()

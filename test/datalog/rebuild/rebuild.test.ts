@@ -1,4 +1,8 @@
-/** The content of a log against the keyspace whose changes it holds. */
+/**
+ * The content of a log against the keyspace whose changes it holds.
+ *
+ * @module-tag scaled
+ */
 import {readdirSync} from 'node:fs'
 import fc from 'fast-check'
 import {describe, expect, test} from 'vitest'
@@ -14,12 +18,13 @@ import {makeFolder} from '../../node/folder.ts'
 import {MemoryLog} from '../memory-log.ts'
 import {contentOf, logSteps, Recorder, takeLogStep, valueOf} from '../recorder.ts'
 import {setOf} from '../../record/make.ts'
+import {rounds} from '../../support/scale.ts'
 import type {LogReader} from '../../../src/datalog/types.ts'
 import type {RebuildOptions} from '../../../src/datalog/rebuild/rebuild.ts'
 
 const KEYS = ['{t}a', 'x', 'y', '']
 /** Each run writes and removes files. */
-const RUNS = Number(process.env['KV_TEST_RUNS'] ?? 60)
+const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(8, 60))
 
 const mixed = fc
   .tuple(

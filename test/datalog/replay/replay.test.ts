@@ -1,4 +1,8 @@
-/** Replays into a kv node, a Redis cluster and a Redis server: all of it arrives, once, or it is said what did not. */
+/**
+ * Replays into a kv node, a Redis cluster and a Redis server: all of it arrives, once, or it is said what did not.
+ *
+ * @module-tag ci
+ */
 import {existsSync, readdirSync} from 'node:fs'
 import {describe, expect, onTestFinished, test} from 'vitest'
 import {KvError} from '../../../src/errors.ts'

@@ -2,7 +2,7 @@
  * A writer dies at every call to the disk: while it appends, seals, begins a segment, compresses and removes. With the process only, or with the power and all
  * that was not synced. Whoever comes next finds every entry that was acknowledged, no other, in order; and what is needed to rebuild the present.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {expect, test} from 'vitest'
 import {Prng} from '../../../src/base/prng.ts'

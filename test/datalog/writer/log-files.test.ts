@@ -1,4 +1,8 @@
-/** A log that is written is read as it was written, whatever the segments, the starts between, and whoever reads meanwhile. */
+/**
+ * A log that is written is read as it was written, whatever the segments, the starts between, and whoever reads meanwhile.
+ *
+ * @module-tag scaled
+ */
 import {cpSync, rmSync} from 'node:fs'
 import {join} from 'node:path'
 import fc from 'fast-check'
@@ -22,6 +26,7 @@ import {
 } from '../make-log.ts'
 import {MemoryDisk} from '../memory-disk.ts'
 import {LOG_READ_BYTES} from '../../../src/datalog/limits.ts'
+import {rounds} from '../../support/scale.ts'
 
 function makeEntries(seed: number, count: number, valueBytes?: number): PlainEntry[] {
   const maker = new LogMaker(new Prng(seed), undefined, valueBytes)
@@ -58,7 +63,7 @@ test('log: any entries, any segment size, any restarts are read as they were app
         read.forEach((entry, i) => expect(entry.time).toBe(T0 + i))
       },
     ),
-    {numRuns: 60},
+    {numRuns: rounds(12, 60)},
   )
 })
 

@@ -1,7 +1,7 @@
 /**
  * Two processes and one log: a writer that is killed again and again, a second writer that is kept out, a reader that follows.
  *
- * @module-tag slow
+ * @module-tag ci
  */
 import {spawn, type ChildProcess} from 'node:child_process'
 import {once} from 'node:events'

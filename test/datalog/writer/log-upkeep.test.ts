@@ -1,4 +1,8 @@
-/** Compressed segments are read as plain ones are; retention removes what is old or too much, and nothing that the present needs. */
+/**
+ * Compressed segments are read as plain ones are; retention removes what is old or too much, and nothing that the present needs.
+ *
+ * @module-tag scaled
+ */
 import {promisify} from 'node:util'
 import {zstdDecompress} from 'node:zlib'
 import {expect, test} from 'vitest'
@@ -13,6 +17,7 @@ import type {LoggedEntry} from '../../../src/datalog/types.ts'
 import {mutate} from '../../record/mutate.ts'
 import {DIR, LogMaker, openWriter, plain, readAll, T0, untilDurable, writeLog, type PlainEntry} from '../make-log.ts'
 import {MemoryDisk} from '../memory-disk.ts'
+import {rounds} from '../../support/scale.ts'
 
 const DAY_MS = 86_400_000
 const maker = new LogMaker(new Prng(31), [3, 7], 30)
@@ -83,7 +88,7 @@ test('damage in compressed segments is refused or harmless; salvage goes on with
   const all = plain(ENTRIES)
   const prng = new Prng(32)
   let refused = 0
-  for (let round = 0; round < 300; round++) {
+  for (let round = 0; round < rounds(60, 300); round++) {
     const number = 1 + prng.below(3)
     const path = pathOf(number, '.kvlog.zst')
     const disk = MemoryDisk.of({...files, [path]: mutate(prng, files[path]!)})
@@ -103,7 +108,7 @@ test('damage in compressed segments is refused or harmless; salvage goes on with
     expect(left.length).toBeGreaterThanOrEqual(others.length)
     if (isRefused && round % 5 === 0) expect((await verifyLog(DIR, {fs: disk.fs})).isOk).toBe(false)
   }
-  expect(refused).toBeGreaterThan(100)
+  expect(refused).toBeGreaterThan(rounds(20, 100))
 })
 
 test('a copy that is brought up to date has a segment as it was when it was open, and compressed: the whole one counts', async () => {

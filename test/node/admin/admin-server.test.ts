@@ -74,13 +74,17 @@ describe('whom it cuts off', () => {
     expect(await raw(node, endless)).toMatch(/^HTTP\/1\.1 200 /)
   })
 
-  test('who begins a request and does not end it, and who is silent', async () => {
-    const node = await liveNode({adminPort: 0})
-    const [slow, silent] = await Promise.all([raw(node, 'GET /livez HTTP/1.1\r\nHo'), raw(node, '')])
-    expect(slow).toMatch(/^(HTTP\/1\.1 408 |$)/)
-    expect(silent).toMatch(/^(HTTP\/1\.1 408 |$)/)
-    expect((await fetch(url(node, '/livez'))).status).toBe(200)
-  }, 30_000)
+  test(
+    'who begins a request and does not end it, and who is silent',
+    {tags: ['release'], timeout: 30_000},
+    async () => {
+      const node = await liveNode({adminPort: 0})
+      const [slow, silent] = await Promise.all([raw(node, 'GET /livez HTTP/1.1\r\nHo'), raw(node, '')])
+      expect(slow).toMatch(/^(HTTP\/1\.1 408 |$)/)
+      expect(silent).toMatch(/^(HTTP\/1\.1 408 |$)/)
+      expect((await fetch(url(node, '/livez'))).status).toBe(200)
+    },
+  )
 })
 
 describe('with the node', () => {
@@ -150,7 +154,7 @@ describe('readiness', () => {
 
   test(
     'of real nodes: 200 for one that joins comes when no bucket is left with one copy',
-    {tags: ['slow'], timeout: 90_000},
+    {tags: ['release'], timeout: 90_000},
     async () => {
       const first = await liveNode({adminPort: 0})
       await fill(await connectTo(first), 1_000)

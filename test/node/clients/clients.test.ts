@@ -1,4 +1,8 @@
-/** What clients do to a node: too many, idle, slow, silent, paused, killed; and that one's trouble stays its own. */
+/**
+ * What clients do to a node: too many, idle, slow, silent, paused, killed; and that one's trouble stays its own.
+ *
+ * @module-tag release
+ */
 import {readFileSync} from 'node:fs'
 import {connect, type Socket} from 'node:net'
 import {once} from 'node:events'
@@ -64,7 +68,7 @@ describe('maxclients', () => {
 })
 
 describe('the idle timeout', () => {
-  it('ends the silent, not the busy, the waiting, the watching or the slow to send', async () => {
+  it('ends the silent, not the busy, the waiting, the watching or the slow to send', {tags: ['ci']}, async () => {
     const node = await liveNode({clientIdleTimeoutS: 1})
     const [idle, half, busy, paused, monitor, slow] = await Promise.all(Array.from({length: 6}, () => connectTo(node)))
     await monitor!.call('MONITOR')
@@ -284,7 +288,7 @@ describe('a client that does not read', () => {
     expect((await watcher.call('CLIENT', 'LIST')).includes('flags=O')).toBe(false)
   })
 
-  it('as a subscriber is cut off at the limit of subscribers; who reads misses nothing', async () => {
+  it('as a subscriber is cut off at the limit of subscribers; who reads misses nothing', {tags: ['ci']}, async () => {
     const child = await nodeChild()
     const [speaker, reader] = [await connectTo(child.port), await connectTo(child.port)]
     const silent = await deaf(child.port)

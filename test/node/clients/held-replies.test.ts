@@ -1,4 +1,8 @@
-/** Replies that wait until the copies have what they speak of: the client gets them all the same, whatever it does meanwhile. */
+/**
+ * Replies that wait until the copies have what they speak of: the client gets them all the same, whatever it does meanwhile.
+ *
+ * @module-tag ci
+ */
 import {connect} from 'node:net'
 import {afterAll, beforeAll, expect, test} from 'vitest'
 import {startKv} from '../../support/kv.ts'

@@ -1,4 +1,8 @@
-/** A blocked client that leaves takes nothing, also while its connection lasts because earlier replies wait for a slow replica. */
+/**
+ * A blocked client that leaves takes nothing, also while its connection lasts because earlier replies wait for a slow replica.
+ *
+ * @module-tag ci
+ */
 import {expect, test} from 'vitest'
 import {encodeCommand} from '../../support/raw-connection.ts'
 import {waitFor} from '../../support/wait.ts'

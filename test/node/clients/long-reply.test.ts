@@ -1,4 +1,8 @@
-/** Replies that jobs form, on real sockets: in order, whole, and beside what other clients do. */
+/**
+ * Replies that jobs form, on real sockets: in order, whole, and beside what other clients do.
+ *
+ * @module-tag ci
+ */
 import {createHash} from 'node:crypto'
 import {setTimeout as sleep} from 'node:timers/promises'
 import {afterAll, beforeAll, expect, test} from 'vitest'

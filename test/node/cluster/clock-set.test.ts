@@ -1,4 +1,8 @@
-/** Somebody sets the wall clock of a machine on which a node runs: keys expire by it, and nothing else depends on it. */
+/**
+ * Somebody sets the wall clock of a machine on which a node runs: keys expire by it, and nothing else depends on it.
+ *
+ * @module-tag ci
+ */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {afterEach, expect, test, vi} from 'vitest'
 import {waitFor} from '../../support/wait.ts'

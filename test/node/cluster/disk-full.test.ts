@@ -1,4 +1,8 @@
-/** A disk that takes no writes for a while costs a node its vote for that while, not for good, and everybody is told. */
+/**
+ * A disk that takes no writes for a while costs a node its vote for that while, not for good, and everybody is told.
+ *
+ * @module-tag ci
+ */
 import {test} from 'vitest'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'

@@ -1,7 +1,7 @@
 /**
  * A voter that has forgotten what it agreed to is another node; one that has nothing to remember stays who it is.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {readFileSync, renameSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
@@ -27,7 +27,7 @@ function asOlder(dataDir: string): void {
 
 test(
   'whose Raft folder was moved away it joins as a new node, and the old one is down',
-  {timeout: 90_000},
+  {tags: ['ci'], timeout: 90_000},
   async () => {
     const first = await nodeChild({dataDir: makeFolder()})
     const options = {dataDir: makeFolder(), join: [{host: HOST, port: first.port}]}

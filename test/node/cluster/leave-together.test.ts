@@ -1,7 +1,7 @@
 /**
  * The end of the last nodes of a cluster: each of them ends, whoever is stopped with it or lives on.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {existsSync} from 'node:fs'
 import {join} from 'node:path'

@@ -1,7 +1,7 @@
 /**
  * What a cluster has lost (rule R8) stays so, whatever is stopped, saved and started, until somebody brings it back or gives it up.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {existsSync} from 'node:fs'
 import {describe, expect, test} from 'vitest'
@@ -72,7 +72,7 @@ describe('a cluster that ended with lost buckets', () => {
     }
   })
 
-  test('says which of them --accept-loss gives up', {timeout: 120_000}, async () => {
+  test('says which of them --accept-loss gives up', {tags: ['ci'], timeout: 120_000}, async () => {
     const {last, lost} = await endedWithLoss()
     const warnings: object[] = []
     const node = await liveNode({...last, acceptsLoss: true}, {...SILENT_LOG, warn: (fields) => warnings.push(fields)})

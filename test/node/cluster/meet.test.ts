@@ -1,4 +1,8 @@
-/** CLUSTER MEET and `kv cluster join`: a running node that is alone and empty becomes a member of another cluster; whoever cannot stays as he was. */
+/**
+ * CLUSTER MEET and `kv cluster join`: a running node that is alone and empty becomes a member of another cluster; whoever cannot stays as he was.
+ *
+ * @module-tag release
+ */
 import {join} from 'node:path'
 import {expect, test} from 'vitest'
 import {formatAddress} from '../../../src/base/address.ts'

@@ -2,7 +2,7 @@
  * A cluster is stopped whole, node by node: the last one has everything in its savefile, and its cluster begins anew from there. The others come back to it,
  * whoever is started first.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {expect, test} from 'vitest'
 import {Catalog} from '../../../src/core/cluster/catalog/catalog.ts'

@@ -1,7 +1,7 @@
 /**
  * Nodes that come back at other addresses, as containers do, find their cluster and each other.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {expect, onTestFinished, test} from 'vitest'
 import {ProcessCluster} from '../../e2e/support/processes.ts'

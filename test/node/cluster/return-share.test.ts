@@ -1,4 +1,8 @@
-/** A node that was away gets over the network what has changed, not all that it holds. */
+/**
+ * A node that was away gets over the network what has changed, not all that it holds.
+ *
+ * @module-tag ci
+ */
 import {expect, test} from 'vitest'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'

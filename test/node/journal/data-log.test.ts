@@ -1,7 +1,7 @@
 /**
  * A node that keeps the data log: it joins, writes what it hears, goes on after a restart, is read through its client port, and stops when its disk fails.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {join} from 'node:path'
 import {existsSync, rmSync} from 'node:fs'

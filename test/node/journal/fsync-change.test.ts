@@ -1,4 +1,8 @@
-/** A cluster begins and ceases to write to its disks while clients write: each log begins exactly where memory is. */
+/**
+ * A cluster begins and ceases to write to its disks while clients write: each log begins exactly where memory is.
+ *
+ * @module-tag release
+ */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {expect, test} from 'vitest'
 import {freePort} from '../../support/ports.ts'

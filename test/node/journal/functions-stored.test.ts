@@ -1,4 +1,8 @@
-/** Functions are saved, logged and replayed with the keys. */
+/**
+ * Functions are saved, logged and replayed with the keys.
+ *
+ * @module-tag ci
+ */
 import {readFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, onTestFinished, test} from 'vitest'

@@ -1,4 +1,8 @@
-/** A node with a data dir comes back with what it held, however it ended, and only with that. */
+/**
+ * A node with a data dir comes back with what it held, however it ended, and only with that.
+ *
+ * @module-tag ci
+ */
 import {cpSync, renameSync, rmSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, test} from 'vitest'

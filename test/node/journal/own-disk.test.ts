@@ -1,4 +1,8 @@
-/** The disk on which a node keeps what it holds takes nothing for a while: nobody is told what is not so, and the node goes on by itself. */
+/**
+ * The disk on which a node keeps what it holds takes nothing for a while: nobody is told what is not so, and the node goes on by itself.
+ *
+ * @module-tag release
+ */
 import {readdir, readFile, rm, writeFile} from 'node:fs/promises'
 import {join} from 'node:path'
 import {expect, test} from 'vitest'
@@ -18,7 +22,7 @@ async function untilSaved(client: RawConnection): Promise<void> {
 
 test.each(['always', 'everysec'] as const)(
   'a node alone (%s) refuses writes while its disk fails, reads on, and keeps what it acknowledged',
-  {timeout: 60_000},
+  {tags: ['ci'], timeout: 60_000},
   async (fsync) => {
     const dataDir = makeFolder()
     const node = await nodeChild({dataDir, fsync})
@@ -70,7 +74,7 @@ test('a folder that is removed under a node is written anew', {timeout: 60_000},
 
 test.each(['always', 'everysec'] as const)(
   'a node of three (%s) whose disk is full hands its buckets over if it must refuse writes, else it serves on',
-  {tags: ['slow'], timeout: 200_000},
+  {tags: ['release'], timeout: 200_000},
   async (fsync) => {
     const first = await nodeChild({dataDir: makeFolder(), fsync})
     const join = [{host: HOST, port: first.port}]

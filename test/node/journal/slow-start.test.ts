@@ -1,7 +1,7 @@
 /**
  * A node that reads its log for long is alive: it says so to clients, and those that need what it has wait for it.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {readdirSync, statSync, truncateSync} from 'node:fs'
 import {join} from 'node:path'

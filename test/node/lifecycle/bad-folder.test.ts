@@ -1,4 +1,8 @@
-/** Data dirs that a node must not go on with: it says what happened, why, and what to type, and nothing of them is half loaded. */
+/**
+ * Data dirs that a node must not go on with: it says what happened, why, and what to type, and nothing of them is half loaded.
+ *
+ * @module-tag release
+ */
 import {execFile} from 'node:child_process'
 import {cpSync, promises, readFileSync, rmSync, writeFileSync} from 'node:fs'
 import {syncBuiltinESMExports} from 'node:module'

@@ -1,7 +1,7 @@
 /**
  * A node that begins with the content of a data log or savefile, and the nodes that must not.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {existsSync, readdirSync} from 'node:fs'
 import {describe, expect, onTestFinished, test} from 'vitest'
@@ -46,24 +46,28 @@ async function logOf(isWhole = true): Promise<{dir: string; subject: TestEngine}
 }
 
 describe('--load', () => {
-  test('a new cluster begins with the content of a log, is written to, and another node joins it', async () => {
-    const {dir, subject} = await logOf()
-    const names = readdirSync(dir)
-    const node = await liveNode({load: dir})
-    subject.run('DEL', 'gone')
-    const all = await dumpEngine(subject)
-    const {port} = node.address
-    await expect.poll(() => dumpServer(port)).toEqual(all)
-    expect(node.keysLoaded).toBeGreaterThanOrEqual(2)
-    const connection = await connectTo(node)
-    expect(await connection.call('SET', 'a', '3')).toBe('+OK\r\n')
-    expect(await connection.call('HSET', 'map', 'h', '3')).toBe(':1\r\n')
-    const second = await liveNode({join: [node.address]})
-    await expect
-      .poll(async () => (await (await connectTo(second)).call('CLUSTER', 'INFO')).includes('cluster_known_nodes:2'))
-      .toBe(true)
-    expect(readdirSync(dir)).toEqual(names)
-  })
+  test(
+    'a new cluster begins with the content of a log, is written to, and another node joins it',
+    {tags: ['ci']},
+    async () => {
+      const {dir, subject} = await logOf()
+      const names = readdirSync(dir)
+      const node = await liveNode({load: dir})
+      subject.run('DEL', 'gone')
+      const all = await dumpEngine(subject)
+      const {port} = node.address
+      await expect.poll(() => dumpServer(port)).toEqual(all)
+      expect(node.keysLoaded).toBeGreaterThanOrEqual(2)
+      const connection = await connectTo(node)
+      expect(await connection.call('SET', 'a', '3')).toBe('+OK\r\n')
+      expect(await connection.call('HSET', 'map', 'h', '3')).toBe(':1\r\n')
+      const second = await liveNode({join: [node.address]})
+      await expect
+        .poll(async () => (await (await connectTo(second)).call('CLUSTER', 'INFO')).includes('cluster_known_nodes:2'))
+        .toBe(true)
+      expect(readdirSync(dir)).toEqual(names)
+    },
+  )
 
   test('a savefile, which stays where it is', async () => {
     const saveFile = `${makeFolder()}/kv.save`

@@ -1,4 +1,8 @@
-/** The end of a node: one event whoever asks, replies for everybody, data saved or the stop called off. */
+/**
+ * The end of a node: one event whoever asks, replies for everybody, data saved or the stop called off.
+ *
+ * @module-tag ci
+ */
 import {existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync} from 'node:fs'
 import {connect} from 'node:net'
 import {join} from 'node:path'

@@ -1,4 +1,8 @@
-/** What can be wrong when a node starts: its data dir, its port, its host. Each is one error with a cause and a cure. */
+/**
+ * What can be wrong when a node starts: its data dir, its port, its host. Each is one error with a cause and a cure.
+ *
+ * @module-tag ci
+ */
 import {chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync} from 'node:fs'
 import {createServer} from 'node:net'
 import {once} from 'node:events'

@@ -1,7 +1,7 @@
 /**
  * A node whose cluster has no majority says so to whoever connects, instead of keeping them waiting for as long as it waits itself.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {expect, test} from 'vitest'
 import {freePort} from '../../support/ports.ts'

@@ -1,4 +1,8 @@
-/** Strangers at the peer port: whatever they say, they are turned away, the node lives, and its peers do not notice. */
+/**
+ * Strangers at the peer port: whatever they say, they are turned away, the node lives, and its peers do not notice.
+ *
+ * @module-tag ci
+ */
 import {once} from 'node:events'
 import {connect, createServer, type AddressInfo, type Socket} from 'node:net'
 import {describe, expect, onTestFinished, test} from 'vitest'

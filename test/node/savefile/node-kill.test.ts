@@ -1,7 +1,7 @@
 /**
  * A node is killed with SIGKILL at random moments while it saves: the old savefile, or the new one, is there whole.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {copyFileSync, readdirSync, readFileSync} from 'node:fs'
 import {join} from 'node:path'

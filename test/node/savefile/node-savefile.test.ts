@@ -1,4 +1,8 @@
-/** The savefile of a running node: injected once, written while it serves, refused when it is not good. */
+/**
+ * The savefile of a running node: injected once, written while it serves, refused when it is not good.
+ *
+ * @module-tag release
+ */
 import {copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync} from 'node:fs'
 import {createServer} from 'node:net'
 import {once} from 'node:events'
@@ -22,7 +26,7 @@ async function savefileOf(path: string, ...commands: Arg[][]): Promise<void> {
   await node.stop('saved')
 }
 
-describe('at the start', () => {
+describe('at the start', {tags: ['ci']}, () => {
   it('is injected, then marked used: a later crash cannot bring old data back', async () => {
     const folder = makeFolder()
     const saveFile = join(folder, 'data')
@@ -186,7 +190,7 @@ describe('SAVE and BGSAVE', () => {
   })
 })
 
-describe('a file written while the node is being written to', () => {
+describe('a file written while the node is being written to', {tags: ['ci']}, () => {
   const PAIRS = 40
   /** More than the records of one turn, so that its image is taken in slices. */
   const LARGE_BUCKET = 6000
@@ -285,7 +289,7 @@ describe('a file written while the node is being written to', () => {
   })
 })
 
-describe('of a cluster that ended', {tags: ['slow']}, () => {
+describe('of a cluster that ended', {tags: ['release']}, () => {
   const optionsOf = (folder: string, name: string, port: number, join: number): Partial<NodeOptions> => ({
     dataDir: `${folder}/${name}`,
     saveFile: `${folder}/${name}.save`,

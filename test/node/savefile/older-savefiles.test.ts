@@ -1,7 +1,7 @@
 /**
  * No start, stop or SAVE destroys the only copy of anything: what the new savefile lacks stays, under a name of its own, and somebody is told.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {copyFileSync, readdirSync, readFileSync} from 'node:fs'
 import {join} from 'node:path'
@@ -125,21 +125,25 @@ test('starts, stops and saves in good order leave nothing more than before', {ti
   }
 })
 
-test('a backup that is put in place does not cost the newer data of the last life', {timeout: 60_000}, async () => {
-  const place = makePlace()
-  const backup = join(makeFolder(), 'backup')
-  const first = await nodeChild(place)
-  await fill(await connectTo(first.port), KEYS)
-  await ended(first, 'SIGTERM')
-  copyFileSync(place.saveFile, backup)
-  const second = await nodeChild(place)
-  await (await connectTo(second.port)).call('SET', 'newest', 'only here')
-  await ended(second, 'SIGTERM')
-  await ended(await nodeChild(place), 'SIGKILL')
-  copyFileSync(backup, place.saveFile)
-  expect((await nodeChild(place)).keys).toBe(KEYS)
-  expect(readFileSync(join(place.dataDir, keptOf(place)[0]!)).includes('only here')).toBe(true)
-})
+test(
+  'a backup that is put in place does not cost the newer data of the last life',
+  {tags: ['ci'], timeout: 60_000},
+  async () => {
+    const place = makePlace()
+    const backup = join(makeFolder(), 'backup')
+    const first = await nodeChild(place)
+    await fill(await connectTo(first.port), KEYS)
+    await ended(first, 'SIGTERM')
+    copyFileSync(place.saveFile, backup)
+    const second = await nodeChild(place)
+    await (await connectTo(second.port)).call('SET', 'newest', 'only here')
+    await ended(second, 'SIGTERM')
+    await ended(await nodeChild(place), 'SIGKILL')
+    copyFileSync(backup, place.saveFile)
+    expect((await nodeChild(place)).keys).toBe(KEYS)
+    expect(readFileSync(join(place.dataDir, keptOf(place)[0]!)).includes('only here')).toBe(true)
+  },
+)
 
 describe('older savefiles that are kept', () => {
   const nothing = new SavedBuckets()

@@ -1,7 +1,7 @@
 /**
  * A node whose cluster has a password is not started without it.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {expect, test} from 'vitest'
 import {waitFor} from '../../support/wait.ts'
@@ -15,20 +15,24 @@ const refusal = {
   hint: expect.stringContaining('--password-file'),
 }
 
-test('a member that comes back without its password is refused, and with it is let in', {timeout: 90_000}, async () => {
-  const first = await liveNode({password})
-  const asked = await connectTo(first)
-  await asked.call('AUTH', password)
-  const options = {dataDir: makeFolder(), join: [{host: HOST, port: first.address.port}]}
-  const child = await nodeChild({...options, password})
-  await waitFor('both are at rest', async () => isAtRest(await asked.call('CLUSTER', 'STATE')))
-  child.process.kill('SIGKILL')
-  await child.exited
-  const {dataDir} = options
-  expect(await refusalOf({dataDir})).toMatchObject(refusal)
-  const again = await liveNode({dataDir, password: 'a new one'})
-  expect(await (await connectTo(again)).call('GET', 'k')).toMatch(/^-NOAUTH/)
-})
+test(
+  'a member that comes back without its password is refused, and with it is let in',
+  {tags: ['ci'], timeout: 90_000},
+  async () => {
+    const first = await liveNode({password})
+    const asked = await connectTo(first)
+    await asked.call('AUTH', password)
+    const options = {dataDir: makeFolder(), join: [{host: HOST, port: first.address.port}]}
+    const child = await nodeChild({...options, password})
+    await waitFor('both are at rest', async () => isAtRest(await asked.call('CLUSTER', 'STATE')))
+    child.process.kill('SIGKILL')
+    await child.exited
+    const {dataDir} = options
+    expect(await refusalOf({dataDir})).toMatchObject(refusal)
+    const again = await liveNode({dataDir, password: 'a new one'})
+    expect(await (await connectTo(again)).call('GET', 'k')).toMatch(/^-NOAUTH/)
+  },
+)
 
 test('it outlives an orderly stop of the whole cluster, whose content the next one begins with', async () => {
   const options = {dataDir: makeFolder(), saveFile: `${makeFolder()}/kv.save`}

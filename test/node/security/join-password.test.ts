@@ -1,4 +1,8 @@
-/** Nodes of a cluster whose clients need a password find each other with it. */
+/**
+ * Nodes of a cluster whose clients need a password find each other with it.
+ *
+ * @module-tag ci
+ */
 import {expect, test} from 'vitest'
 import {connectTo, HOST, liveNode, refusalOf} from '../live-node.ts'
 

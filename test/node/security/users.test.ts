@@ -1,4 +1,8 @@
-/** Users are the cluster's: on every node at once, through tunnels, and after every kind of restart. */
+/**
+ * Users are the cluster's: on every node at once, through tunnels, and after every kind of restart.
+ *
+ * @module-tag ci
+ */
 import {mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, onTestFinished, test} from 'vitest'

@@ -1,4 +1,8 @@
-/** TLS on every port of a node: what is on the wire, who is let in, and what is said to whom is not. */
+/**
+ * TLS on every port of a node: what is on the wire, who is let in, and what is said to whom is not.
+ *
+ * @module-tag ci
+ */
 import {X509Certificate} from 'node:crypto'
 import {once} from 'node:events'
 import {copyFileSync, readFileSync, statSync, writeFileSync} from 'node:fs'

@@ -1,4 +1,4 @@
-/** @module-tag slow */
+/** @module-tag release */
 import {expect, test} from 'vitest'
 import {callOnce} from '../../support/database-nodes.ts'
 import {freePort} from '../../support/ports.ts'

@@ -1,7 +1,7 @@
 /**
  * Across databases and across nodes, on the standalone port.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {join} from 'node:path'
 import {afterAll, beforeAll, beforeEach, describe, expect, test} from 'vitest'

@@ -1,7 +1,7 @@
 /**
  * Whole runs of the tester on a cluster that is only pretended: what is right passes, what is wrong is found, and what proves nothing is void.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {describe, expect, test} from 'vitest'
 import {startClock} from '../../../src/verify/chaos/clock.ts'

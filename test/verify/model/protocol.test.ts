@@ -3,7 +3,7 @@
  * copies come, go and hand over as built, disks.pml what a disk is good for when its process comes back. What each leaves out, and how many states it has, is in its head comment. Each rule that a
  * model has can be switched off, and must then be missed: a model in which nothing can go wrong proves nothing.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {describe, expect, test} from 'vitest'
 import {explore, readReport} from './spin.ts'

@@ -1,7 +1,7 @@
 /**
  * A data-log node that was away goes on from what it has, if its masters still have the rest; and what a log node is for: all data nodes gone at once.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {expect, test} from 'vitest'
 import {ROLE_SERVING} from '../../../src/core/replication/roles.ts'

@@ -1,18 +1,17 @@
 /**
  * The mode of the disks changes again and again, among faults that a cluster without disks survives: every log takes what it is given, and gives back what its node holds.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {expect, test} from 'vitest'
 import {FSYNC_MODES} from '../../../src/base/fsync-mode.ts'
 import {Prng} from '../../../src/base/prng.ts'
 import {Simulation} from '../../../src/verify/sim/simulation.ts'
-import {rounds} from '../../support/soak.ts'
 
 const SECONDS = 12
 const FAULTS = ['move', 'join', 'leave', 'pause', 'partition', 'slow', 'stall', 'slow-disk', 'broken-disk']
 
-test.each(Array.from({length: rounds(6, 120)}, (_, i) => i + 1))('seed %i', (seed) => {
+test.each(Array.from({length: 120}, (_, i) => i + 1))('seed %i', (seed) => {
   const shape = {nodes: 3 + (seed % 3), replicas: 1 + (seed % 2), ballast: 20, workBudget: 50}
   const sim = new Simulation({seed, seconds: SECONDS, fsync: 'everysec', faults: FAULTS, ...shape})
   const random = new Prng(seed)

@@ -1,12 +1,11 @@
 /**
  * Seeds in which the buckets of the workload count as heavy: their copies outlast broken links and are placed by weight, under every kind of fault.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {expect, test} from 'vitest'
 import {fsyncOf} from '../../../src/verify/sim/seed.ts'
 import {Simulation} from '../../../src/verify/sim/simulation.ts'
-import {rounds} from '../../support/soak.ts'
 
 class HeavySimulation extends Simulation {
   override begin(i: number, isFounder: boolean): void {
@@ -15,7 +14,7 @@ class HeavySimulation extends Simulation {
   }
 }
 
-test.each(Array.from({length: rounds(3, 24)}, (_, i) => i + 1))('seed %i', (seed) => {
+test.each(Array.from({length: 24}, (_, i) => i + 1))('seed %i', (seed) => {
   const shape = {nodes: 3 + (seed % 3), replicas: seed % 4 === 0 ? 2 : 1, fsync: fsyncOf(seed)}
   const sim = new HeavySimulation({seed, seconds: 15, ...shape, ballast: 20, workBudget: 8})
   expect(sim.run().violations).toEqual([])

@@ -2,7 +2,7 @@
  * Every planted bug is found by the simulator: a checker that never fails proves nothing. For each the kinds of faults that bring it out and the first seed that
  * is known to find it; from there on a few more are tried, since any change of the code makes other histories of the seeds.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {describe, expect, test} from 'vitest'
 import {PLANTS} from '../../../src/core/cluster/plants.ts'
@@ -106,7 +106,7 @@ const WITH_QUEUES = {'ack-before-replica': 1, 'dirty-read': 14, 'drop-tail': 1}
 /** The same for streams alone. */
 const WITH_STREAMS = ['ack-before-replica', 'dirty-read', 'give-twice'] as const
 
-test('every plant has a hunt', () => {
+test('every plant has a hunt', {tags: ['ci']}, () => {
   expect([...Object.keys(HUNTS), ...Object.keys(NOT_HUNTED)].sort()).toEqual(Object.keys(PLANTS).sort())
 })
 
@@ -140,10 +140,14 @@ function loseSecondPacket(kind: Kind, plants: readonly string[]): readonly strin
   return sim.run().violations.filter((violation) => !isVoid(violation))
 }
 
-test.each(['pair', 'transfer'] as const)('split-transaction is found by %s, and nothing without it', (kind) => {
-  expect(loseSecondPacket(kind, ['split-transaction']).join()).toMatch(/half of another/)
-  expect(loseSecondPacket(kind, [])).toEqual([])
-})
+test.each(['pair', 'transfer'] as const)(
+  'split-transaction is found by %s, and nothing without it',
+  {tags: ['ci']},
+  (kind) => {
+    expect(loseSecondPacket(kind, ['split-transaction']).join()).toMatch(/half of another/)
+    expect(loseSecondPacket(kind, [])).toEqual([])
+  },
+)
 
 describe('planted bugs are found', () => {
   for (const [name, options] of Object.entries(HUNTS)) {
@@ -158,7 +162,7 @@ describe('planted bugs are found', () => {
     })
   }
 
-  test('ack-before-replica, by scripts', {timeout: HUNT_MS}, () => {
+  test('ack-before-replica, by scripts', {tags: ['ci'], timeout: HUNT_MS}, () => {
     expect(hunt('ack-before-replica', {kinds: ['cas'], seconds: 10, start: 4, finds: /cas:/})).toMatch(
       /^seed \d+: at [\d.]+ ms: /,
     )

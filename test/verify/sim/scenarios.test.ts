@@ -2,12 +2,10 @@
  * Every scenario holds: a node is lost exactly at a step, and the cluster heals with nothing lost, stale or served twice. To run one with its trace, give its
  * name, or a part of it: `SCENARIO='vshard#576' npx vitest run test/verify/sim/scenarios.test.ts`.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {describe, expect, test} from 'vitest'
-import {LOSSES} from '../../../src/verify/sim/faults/outages.ts'
 import {runScenario} from '../../../src/verify/sim/scenario.ts'
-import {IS_SOAK} from '../../support/soak.ts'
 import {disks} from './scenarios/disks.scenario.ts'
 import {failover} from './scenarios/failover.scenario.ts'
 import {handoff} from './scenarios/handoff.scenario.ts'
@@ -40,8 +38,6 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
 }
 
 const wanted = process.env['SCENARIO']
-/** Families with fewer are not made by going through everything. */
-const FAMILY_LARGE = 30
 const all = Object.values(FAMILIES).flat()
 
 function run(scenario: Scenario): void {
@@ -50,19 +46,13 @@ function run(scenario: Scenario): void {
   expect(steps.length).toBeGreaterThan(0)
 }
 
-/**
- * Most families go through each step with each victim and each way to lose it, in this order. Half of these are enough for a change: each step meets every victim
- * and every way. What stands for a bug is always run; a soak runs all.
- */
 function chosen(scenarios: readonly Scenario[]): readonly Scenario[] {
-  if (wanted !== undefined) return scenarios.filter(({name}) => name.includes(wanted))
-  if (IS_SOAK || scenarios.length < FAMILY_LARGE) return scenarios
-  return scenarios.filter(({bug}, i) => bug !== undefined || (i + Math.floor(i / LOSSES.length)) % 2 === 0)
+  return wanted === undefined ? scenarios : scenarios.filter(({name}) => name.includes(wanted))
 }
 
 for (const [family, scenarios] of Object.entries(FAMILIES)) {
   if (chosen(scenarios).length === 0) continue
-  describe(family, () => {
+  describe(family, {tags: scenarios === knownBugs ? ['ci'] : []}, () => {
     for (const scenario of chosen(scenarios)) {
       const {name, bug} = scenario
       test(bug === undefined ? name : `${name}: ${bug}`, () => run(scenario))

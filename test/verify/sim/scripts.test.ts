@@ -1,7 +1,7 @@
 /**
  * Compare-and-set and transfers by script, through the simulator's faults: with disks, data logs, and two versions side by side.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {expect, test} from 'vitest'
 import {runSeed} from '../../../src/verify/sim/seed.ts'

@@ -1,13 +1,12 @@
 /**
  * Machines that sleep, so that the monotonic clock of their node stands still: who wakes answers nothing that is old.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {expect, test} from 'vitest'
 import {runSeed} from '../../../src/verify/sim/seed.ts'
-import {rounds} from '../../support/soak.ts'
 
-const SEEDS = rounds(3, 6)
+const SEEDS = 6
 
 test('no answer is stale, and every sleeper comes back', {timeout: 120_000}, () => {
   for (let seed = 1; seed <= SEEDS; seed++) {

@@ -1,14 +1,13 @@
 /**
  * Wall clocks that somebody sets, or that differ: keys expire by them, no answer is wrong because of it, and nothing else notices.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {describe, expect, test} from 'vitest'
 import {Simulation} from '../../../src/verify/sim/simulation.ts'
 import {WALL_CLOCKS} from '../../../src/verify/sim/world/wall-clocks.ts'
-import {rounds} from '../../support/soak.ts'
 
-const SEEDS = rounds(3, 6)
+const SEEDS = 6
 
 describe.each(WALL_CLOCKS)('%s:', (clocks) => {
   test('keys that expire are read as they were written, or not at all', {timeout: 120_000}, () => {

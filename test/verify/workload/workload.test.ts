@@ -257,7 +257,7 @@ describe('values', () => {
   })
 })
 
-test('simulated clusters pass with all kinds, ledger and swap among them', () => {
+test('simulated clusters pass with all kinds, ledger and swap among them', {tags: ['release']}, () => {
   for (const seed of [1, 2, 3]) {
     const {violations, checked} = runSeed(seed, {seconds: 5, kinds: ALL_KINDS})
     expect(violations, `seed ${seed}`).toEqual([])

@@ -1,4 +1,8 @@
-/** The planner reaches its goal from wherever it is, with few moves, and stays there. */
+/**
+ * The planner reaches its goal from wherever it is, with few moves, and stays there.
+ *
+ * @module-tag release
+ */
 import {expect, test} from 'vitest'
 import {NO_NODE} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {checkMap} from '../../../../src/core/cluster/map/member-loss.ts'

@@ -1,4 +1,8 @@
-/** Heavy buckets are placed by their bytes, the others level the nodes out, and then the planner rests. */
+/**
+ * Heavy buckets are placed by their bytes, the others level the nodes out, and then the planner rests.
+ *
+ * @module-tag scaled
+ */
 import {expect, test} from 'vitest'
 import {makeIncarnation} from '../../../../src/base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
@@ -6,7 +10,7 @@ import {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {parseEntry} from '../../../../src/core/cluster/map/entry.ts'
 import {describeBalance, plan, planMove} from '../../../../src/core/cluster/planner/planner.ts'
 import {seededRandom} from '../../../support/random.ts'
-import {rounds} from '../../../support/soak.ts'
+import {seeds} from '../../../support/scale.ts'
 import {CLUSTER_ID, line, makeMember, mustApply, nodeId} from '../make.ts'
 import {expectBalanced, expectEnoughCopies, settle, type Settled} from './settle.ts'
 import {PLAN_SHARE_MIN} from '../../../../src/core/cluster/planner/node-weights.ts'
@@ -104,27 +108,24 @@ test('an operator may put huge buckets together', () => {
   expectEnoughCopies(map)
 })
 
-test.each(Array.from({length: rounds(3, 30)}, (_, i) => i + 1))(
-  'any weights in any zones come to rest, seed %i',
-  (seed) => {
-    const random = seededRandom(seed)
-    const zoneCount = 1 + random.below(4)
-    const zone = (): string => 'abcd'[random.below(zoneCount)]!
-    const zones = Array.from({length: 2 + random.below(5)}, zone).join('')
-    const map = makeCluster(zones, random.below(3))
-    const changes = [
-      {type: 'joined', member: member(zones.length, zone())},
-      {type: 'leaving', node: nodeId(1), incarnation: LIFE, isLeaving: true},
-    ] as const
-    for (const change of changes) {
-      for (let left = 1 + random.below(5); left > 0; left--)
-        weigh(map, random.below(BUCKET_COUNT), 16 << random.below(13))
-      mustApply(map, change)
-      rebalance(map)
-      expect(rebalance(map)).toMatchObject({copied: 0, moved: 0})
-    }
-  },
-)
+test.each(seeds(1, 30))('any weights in any zones come to rest, seed %i', (seed) => {
+  const random = seededRandom(seed)
+  const zoneCount = 1 + random.below(4)
+  const zone = (): string => 'abcd'[random.below(zoneCount)]!
+  const zones = Array.from({length: 2 + random.below(5)}, zone).join('')
+  const map = makeCluster(zones, random.below(3))
+  const changes = [
+    {type: 'joined', member: member(zones.length, zone())},
+    {type: 'leaving', node: nodeId(1), incarnation: LIFE, isLeaving: true},
+  ] as const
+  for (const change of changes) {
+    for (let left = 1 + random.below(5); left > 0; left--)
+      weigh(map, random.below(BUCKET_COUNT), 16 << random.below(13))
+    mustApply(map, change)
+    rebalance(map)
+    expect(rebalance(map)).toMatchObject({copied: 0, moved: 0})
+  }
+})
 
 test('weights need level 5 and the word of the master, and are in a snapshot', () => {
   expect(() => weigh(makeCluster('a', 0, 4), 0, HUGE)).toThrow('needs feature level 5')

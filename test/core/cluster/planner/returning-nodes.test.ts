@@ -27,7 +27,7 @@ test.each([
   ['copies are being made elsewhere', 3, 5],
   ['nobody has noticed yet', 3, 0],
   ['one of many', 6, LONG],
-])('it gets what it had: %s', (_case, nodes, rounds) => {
+])('it gets what it had: %s', {tags: ['release']}, (_case, nodes, rounds) => {
   const random = seededRandom(nodes)
   const map = new ClusterMap()
   mustApply(map, {type: 'genesis', clusterId: CLUSTER_ID, replicas: 1, member: member(0), level: 3})

@@ -1,4 +1,8 @@
-/** The copies of a bucket lie in different zones, the load is as even as that permits, and then the planner rests. */
+/**
+ * The copies of a bucket lie in different zones, the load is as even as that permits, and then the planner rests.
+ *
+ * @module-tag scaled
+ */
 import {expect, test} from 'vitest'
 import {zoneOf} from '../../../../src/base/zone.ts'
 import {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'
@@ -8,6 +12,7 @@ import {BUCKET_COUNT} from '../../../../src/constants.ts'
 import {seededRandom} from '../../../support/random.ts'
 import {addCopies, ALL, CLUSTER_ID, completeAll, down, leaving, makeMember, mustApply, nodeId, up} from '../make.ts'
 import {expectEnoughCopies, settle} from './settle.ts'
+import {seeds} from '../../../support/scale.ts'
 import type {Random} from '../../../support/random.ts'
 
 const OPTIONS = {moving: 4000}
@@ -60,7 +65,7 @@ test.each([
   for (const {masters} of describeBalance(map)) expect(Math.abs(masters - mean)).toBeLessThan(1)
 })
 
-test.each([1, 2, 3])('whatever comes and goes, copies end in different zones (seed %i)', (seed) => {
+test.each(seeds(1, 3))('whatever comes and goes, copies end in different zones (seed %i)', (seed) => {
   const random = seededRandom(seed)
   const zones = Array.from({length: 8}, () => 'abcd'[random.below(4)]!).join('')
   const map = makeZoned(zones, 1 + random.below(2))

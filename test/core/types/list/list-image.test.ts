@@ -1,4 +1,8 @@
-/** The image of a bucket while its lists grow, shrink, are packed and built anew: it must end as they do. */
+/**
+ * The image of a bucket while its lists grow, shrink, are packed and built anew: it must end as they do.
+ *
+ * @module-tag scaled
+ */
 import {expect, test} from 'vitest'
 import {BucketImage} from '../../../../src/core/keyspace/image.ts'
 import {canonicalImage} from '../../../../src/core/keyspace/canonical.ts'
@@ -6,9 +10,10 @@ import {RecordWriter} from '../../../../src/record/codec.ts'
 import {seededRandom} from '../../../support/random.ts'
 import {replay} from '../../records.ts'
 import {TestEngine, bucketOf} from '../../support.ts'
+import {rounds} from '../../../support/scale.ts'
 import type {Argument} from '../../support.ts'
 
-const RUNS = 20
+const RUNS = rounds(3, 20)
 const KEY = '{i}list'
 const many = (count: number, name: string): string[] =>
   Array.from({length: count}, (_, i) => (i % 2 === 0 ? `${name}-${i}` : 'same'))

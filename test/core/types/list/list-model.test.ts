@@ -1,7 +1,7 @@
 /**
  * Lists against plain arrays: random commands, small steps of jobs, elements of all lengths; records replayed once and twice; memory given back.
  *
- * @module-tag slow
+ * @module-tag scaled
  */
 import {expect, test} from 'vitest'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
@@ -11,10 +11,11 @@ import {seededRandom} from '../../../support/random.ts'
 import {checkKeyspace, emptyBytes} from '../../keyspace-check.ts'
 import {replay} from '../../records.ts'
 import {TestEngine, bucketOf} from '../../support.ts'
+import {rounds} from '../../../support/scale.ts'
 import type {Random} from '../../../support/random.ts'
 import type {Plain} from '../../support.ts'
 
-const RUNS = Number(process.env['KV_TEST_RUNS'] ?? 30)
+const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(3, 30))
 const STEPS = 400
 const KEYS = ['{l}a', '{l}b']
 

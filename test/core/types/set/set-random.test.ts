@@ -1,7 +1,7 @@
 /**
  * Sets against a plain model, and their records against themselves.
  *
- * @module-tag slow
+ * @module-tag scaled
  */
 import fc from 'fast-check'
 import {expect, test} from 'vitest'
@@ -12,10 +12,11 @@ import {checkKeyspace, contents, emptyBytes} from '../../keyspace-check.ts'
 import {replay} from '../../records.ts'
 import {TestEngine} from '../../support.ts'
 import {SetModel} from './set-model.ts'
+import {rounds, seeds} from '../../../support/scale.ts'
 import type {Plain} from '../../support.ts'
 
-const RUNS = Number(process.env['KV_TEST_RUNS'] ?? 60)
-const SEEDS = [1, 2, 3, 4, 5]
+const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(8, 60))
+const SEEDS = seeds(1, 5)
 
 const key = fc.constantFrom('{t}a', '{t}b', '{t}c', '{t}d')
 const member = fc.constantFrom(

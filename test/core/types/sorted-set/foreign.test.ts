@@ -1,7 +1,7 @@
 /**
  * Sorted sets arrive on a Redis server as they are in a log, and what differs there is named.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {expect, test} from 'vitest'
 import {Recorder} from '../../../datalog/recorder.ts'

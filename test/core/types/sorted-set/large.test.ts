@@ -1,7 +1,7 @@
 /**
  * Sorted sets of many members: the tree stays whole while it grows, shrinks and is moved about, and nothing takes long at once.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {expect, test} from 'vitest'
 import {TYPE_SORTED_SET, isLarge, typeOf} from '../../../../src/core/keyspace/node.ts'

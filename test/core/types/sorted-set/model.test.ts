@@ -1,7 +1,7 @@
 /**
  * Sorted sets against a plain model, and their records against themselves.
  *
- * @module-tag slow
+ * @module-tag scaled
  */
 import fc from 'fast-check'
 import {expect, test} from 'vitest'
@@ -13,9 +13,10 @@ import {replay} from '../../records.ts'
 import {TestEngine, bucketOf} from '../../support.ts'
 import {commands} from './commands.ts'
 import {PlainSortedSets} from './plain.ts'
+import {rounds} from '../../../support/scale.ts'
 import type {Plain} from '../../support.ts'
 
-const RUNS = Number(process.env['KV_TEST_RUNS'] ?? 150)
+const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(12, 150))
 const BUCKET = bucketOf(new TestEngine(), '{t}')
 
 function take(subject: TestEngine, model: PlainSortedSets, words: readonly string[]): void {

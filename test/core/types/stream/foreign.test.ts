@@ -1,7 +1,7 @@
 /**
  * Streams arrive on a Redis server as they are in a log, with their groups and what is pending.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {expect, test} from 'vitest'
 import {Recorder} from '../../../datalog/recorder.ts'

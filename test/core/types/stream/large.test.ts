@@ -1,7 +1,7 @@
 /**
  * Streams of very many entries: no call does more than a few thousand things, and nothing stays behind. Work is counted, not timed.
  *
- * @module-tag slow
+ * @module-tag release
  */
 import {expect, test} from 'vitest'
 import {WAITING} from '../../../../src/core/command/context.ts'

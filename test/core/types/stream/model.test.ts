@@ -1,7 +1,7 @@
 /**
  * Streams against a plain model, their records against themselves, and images of them that are written while they change.
  *
- * @module-tag slow
+ * @module-tag scaled
  */
 import {expect, test} from 'vitest'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
@@ -13,9 +13,10 @@ import {checkKeyspace, emptyBytes} from '../../keyspace-check.ts'
 import {replay} from '../../records.ts'
 import {TestEngine, bucketOf} from '../../support.ts'
 import {KEYS, Streams} from './commands.ts'
+import {rounds} from '../../../support/scale.ts'
 import type {Random} from '../../../support/random.ts'
 
-const RUNS = Number(process.env['KV_TEST_RUNS'] ?? 15)
+const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(2, 15))
 const STEPS = 1500
 
 function take(subject: TestEngine, streams: Streams, random: Random, name: string): void {

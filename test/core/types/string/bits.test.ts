@@ -46,7 +46,7 @@ describe('bits', () => {
     )
   })
 
-  it('are joined, and the record says what came of it', () => {
+  it('are joined, and the record says what came of it', {tags: ['release']}, () => {
     fc.assert(
       fc.property(bytes, bytes, fc.constantFrom('AND', 'OR', 'XOR'), (a, b, how) => {
         const subject = started()

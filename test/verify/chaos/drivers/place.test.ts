@@ -1,4 +1,8 @@
-/** A process that hangs at its start or at its end does not hold the tester up. */
+/**
+ * A process that hangs at its start or at its end does not hold the tester up.
+ *
+ * @module-tag release
+ */
 import {expect, onTestFinished, test} from 'vitest'
 import {ProcessPlace, type StartProblem} from '../../../../src/verify/chaos/drivers/place.ts'
 import {Processes, type Running} from '../../../../src/verify/chaos/drivers/processes.ts'

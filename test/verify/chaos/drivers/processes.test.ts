@@ -1,4 +1,8 @@
-/** No process survives its tester, whatever happens to it; what survives a tester and its guardian is found by the next run, and nothing else is touched. */
+/**
+ * No process survives its tester, whatever happens to it; what survives a tester and its guardian is found by the next run, and nothing else is touched.
+ *
+ * @module-tag ci
+ */
 import {mkdirSync, readdirSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {fileURLToPath} from 'node:url'

@@ -1,4 +1,8 @@
-/** What the tester does to the world of a process from inside: its clock stands still, its disk is full, its power goes, and it is over when it is to be. */
+/**
+ * What the tester does to the world of a process from inside: its clock stands still, its disk is full, its power goes, and it is over when it is to be.
+ *
+ * @module-tag release
+ */
 import {mkdirSync, readFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, onTestFinished, test} from 'vitest'

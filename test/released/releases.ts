@@ -1,0 +1,9 @@
+/** The recorded releases. `record.ts` made a folder for each. */
+import {readdirSync} from 'node:fs'
+
+/** The release that users upgrade from. */
+export const LATEST = '67e6455'
+
+export const RELEASES = readdirSync(import.meta.dirname, {withFileTypes: true}).flatMap((entry) =>
+  entry.isDirectory() ? [entry.name] : [],
+)

@@ -1,0 +1,13 @@
+/** Random and repeated tests do a few rounds while a change waits for them, and many in the release tier. Their files have the tag `scaled`. */
+import {currentTier} from './runner/tiers.ts'
+
+export const IS_FULL_SIZE = currentTier() === 'release'
+
+export function rounds(few: number, many: number): number {
+  return IS_FULL_SIZE ? many : few
+}
+
+/** The seeds from 1 to `rounds(few, many)`. */
+export function seeds(few: number, many: number): number[] {
+  return Array.from({length: rounds(few, many)}, (_, i) => i + 1)
+}
