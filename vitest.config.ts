@@ -7,15 +7,14 @@ import {FirstTries, RETRY} from './test/support/runner/retry.ts'
 import {currentTier, filesOf, FILTERS, TAGS} from './test/support/runner/tiers.ts'
 
 const tier = currentTier()
-const cores = Math.max(2, availableParallelism() - 1)
 
 export default defineConfig({
   test: {
     include: filesOf(tier),
     tags: TAGS,
     ...(tier && {tagsFilter: [FILTERS[tier]]}),
-    // The tests of the later tiers wait for processes much of the time, so one more file runs at once.
-    maxWorkers: tier === 'ci' || tier === 'release' ? cores + 1 : cores,
+    // vitest's own choice leaves one core idle: on two cores it would run one file at a time. With more, nodes miss their leases.
+    maxWorkers: Math.max(2, availableParallelism() - 1),
     // Small files share a process: loading and compiling the engine takes longer than most of them.
     isolate: tier !== 'unit',
     globalSetup: ['fresh-build', 'compile-cache', 'temp-folder'].map((name) => `test/support/runner/${name}.ts`),

@@ -1,7 +1,7 @@
 /**
  * The rules of lint and layers, each against a line that breaks it: a rule that never fails proves nothing.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {cruise, type ICruiseOptions, type ICruiseResult} from 'dependency-cruiser'
 import {ESLint} from 'eslint'
@@ -43,7 +43,7 @@ describe('purity of the core', () => {
   })
 })
 
-describe('layers', () => {
+describe('layers', {tags: ['ci']}, () => {
   /** Names of the rules that a tree of made-up files breaks. */
   async function brokenRules(files: Readonly<Record<string, string>>): Promise<string[]> {
     const dir = tempDir('layers')

@@ -1,7 +1,7 @@
 /**
  * The example program in C, on a cluster of three nodes of which one stops, comes back, and another dies.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {fileURLToPath} from 'node:url'
 import {afterAll, expect, test} from 'vitest'

@@ -45,7 +45,7 @@ async function judge(load: Load, stock: StockLoad): Promise<void> {
   }
 }
 
-it('nodes that are killed lose no acknowledged write', {tags: ['ci'], timeout: 300_000}, async () => {
+it('nodes that are killed lose no acknowledged write', {timeout: 300_000}, async () => {
   const nodes = await start()
   const load = checkedLoad(nodes)
   const stock = await StockLoad.start(nodes.ports)

@@ -2,7 +2,7 @@
  * Planned work under load, which must not notice: stock clients see no error and no wrong read, and what kv's own client was told is linearizable. A node joins, an
  * operator moves buckets and has them spread again, and each node in turn is stopped with SIGTERM and started again.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {afterEach, expect, it} from 'vitest'
 import {run} from '../support/child.ts'

@@ -15,6 +15,7 @@ import {unpackProgram, VersionedNode} from '../released/program.ts'
 import {ProcessCluster} from './support/processes.ts'
 import {StockLoad} from './support/stock-load.ts'
 import {LATEST, RELEASES} from '../released/releases.ts'
+import {FEATURE_LEVEL} from '../../src/base/feature-level.ts'
 import type {RunRecord} from '../../src/verify/chaos/run-record.ts'
 
 const NOW = join(REPO_ROOT, 'bin/kv')
@@ -60,16 +61,20 @@ async function upgrade(release: string): Promise<void> {
     await nodes.settled(COPIES)
   }
   const [a, b, c] = data
+  // The latest release may be at the newest level; then there is nothing to raise.
+  const rises = (await nodes.linked((link) => link.state())).level !== FEATURE_LEVEL
   await change(a!, NOW)
   await change(b!, NOW)
   await change(b!, then)
   await change(b!, NOW)
-  const early = await run(NOW, ['cluster', 'upgrade', '--yes', '--node', `127.0.0.1:${a!.port}`])
-  expect(early).toMatchObject({
-    exit: 1,
-    stdout: '',
-    stderr: expect.stringContaining(`127.0.0.1:${c!.port}`) as string,
-  })
+  if (rises) {
+    const early = await run(NOW, ['cluster', 'upgrade', '--yes', '--node', `127.0.0.1:${a!.port}`])
+    expect(early).toMatchObject({
+      exit: 1,
+      stdout: '',
+      stderr: expect.stringContaining(`127.0.0.1:${c!.port}`) as string,
+    })
+  }
   await change(c!, NOW)
   await change(log, NOW)
   const risen = await run(NOW, ['cluster', 'upgrade', '--yes', '--node', `127.0.0.1:${a!.port}`])
@@ -83,10 +88,14 @@ async function upgrade(release: string): Promise<void> {
   const record = JSON.parse(readFileSync(join(report, 'report.json'), 'utf8')) as RunRecord
   expect(record).toMatchObject({verdict: 'pass', reasons: []})
 
-  const late = new VersionedNode(await freePort(), then, ['node', 'start', '--data-dir', join(folder, 'late')])
-  await expect(late.start(nodes.ports)).rejects.toThrow(/the cluster is at feature level \d+, this kv reaches only \d+/)
-  expect(await b!.stop()).toBe(0)
-  b!.kv = then
-  await expect(b!.start(nodes.ports)).rejects.toThrow(/feature level|format 2/)
+  if (rises) {
+    const late = new VersionedNode(await freePort(), then, ['node', 'start', '--data-dir', join(folder, 'late')])
+    await expect(late.start(nodes.ports)).rejects.toThrow(
+      /the cluster is at feature level \d+, this kv reaches only \d+/,
+    )
+    expect(await b!.stop()).toBe(0)
+    b!.kv = then
+    await expect(b!.start(nodes.ports)).rejects.toThrow(/feature level|format 2/)
+  }
   expect((await run(NOW, ['log', 'verify', join(folder, 'log')])).exit).toBe(0)
 }

@@ -1,5 +1,5 @@
 /** What an operation needs from its client. `Router` implements it. */
-import {ClientError} from '../errors.ts'
+import type {ClientError} from '../errors.ts'
 import type {Address} from '../../base/address.ts'
 import type {Command} from '../commands/command.ts'
 import type {Connection} from '../connection/connection.ts'

@@ -1,5 +1,5 @@
 /**
- * @module-tag ci
+ * @module-tag release
  */
 import {afterAll, beforeAll, describe, expect, test} from 'vitest'
 import Exec from '../../../commands/exec.ts'

@@ -3,6 +3,7 @@
  * first on the PATH they are compared as they are.
  *
  * @module-tag ci
+ * @module-tag scaled
  */
 import {expect, onTestFinished, test} from 'vitest'
 import {ALL_COMMANDS} from '../../../src/core/command/all.ts'
@@ -14,10 +15,11 @@ import {needsPrograms} from '../../support/programs.ts'
 import {runSeed, seededRandom, type Random} from '../../support/random.ts'
 import {startRedis} from '../../support/redis.ts'
 import {parseReply} from '../../support/resp-split.ts'
+import {rounds} from '../../support/scale.ts'
 import type {Command} from '../../../src/core/command/command.ts'
 import type {RawConnection} from '../../support/raw-connection.ts'
 
-const USERS = 400
+const USERS = rounds(100, 400)
 const REQUESTS = 300
 const NAMES = ['a', 'ab', 'abc', 'b', 'b:1', 'b:2', 'c*', '{a}b', 'get', 'streams']
 const PATTERNS = ['a*', 'ab*', 'a', 'b:?', 'b:[1]', '*b', '*c*', 'c\\*', 'c*', '{a}*', '[a-b]*', 'get']

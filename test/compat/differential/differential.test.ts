@@ -2,7 +2,7 @@
  * The same script on redis-server and on kv must give the same bytes, over RESP2 and RESP3, sent at once, byte by
  * byte, and in random chunks. Where kv differs on purpose, `known-differences.ts` says why.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {afterAll, describe, expect, it} from 'vitest'
 import {beforeAllWith} from '../../support/programs.ts'
@@ -25,6 +25,11 @@ const modes: RunMode[] = ([2, 3] as Protocol[]).flatMap((protocol) =>
   (['whole', 'bytes', 'chunks'] as Delivery[]).map((delivery) => ({protocol, delivery, seed})),
 )
 
+/** CI takes each protocol once. */
+function tierOf({protocol, delivery}: (typeof modes)[number]): {tags: string[]} {
+  return {tags: delivery === (protocol === 2 ? 'whole' : 'chunks') ? ['ci'] : []}
+}
+
 let reference: TestServer
 let subject: TestServer
 
@@ -43,7 +48,7 @@ describe(`${SUBJECT} answers as redis-server does`, () => {
 
   for (const mode of modes) {
     const name = `RESP${mode.protocol} ${mode.delivery}${mode.delivery === 'chunks' ? ` (seed ${seed})` : ''}`
-    it.each(scripts)(`$family, ${name}`, async ({family}) => {
+    it.each(scripts)(`$family, ${name}`, tierOf(mode), async ({family}) => {
       const script = loadScript('scripts', family)
       const differences = await compareServers(reference, subject, script, mode)
       const {surprises, stale} = judge(differences, script.family, mode.protocol, table)
@@ -56,7 +61,7 @@ describe(`${SUBJECT} answers as redis-server does`, () => {
 if (SUBJECT === 'kv') {
   describe('kv answers as Redis 8 and Valkey 9 do, where redis-server 7.0 knows no answer', () => {
     for (const mode of modes) {
-      it.each(newer)(`$family, RESP${mode.protocol} ${mode.delivery}`, async ({family}) => {
+      it.each(newer)(`$family, RESP${mode.protocol} ${mode.delivery}`, tierOf(mode), async ({family}) => {
         const differences = await compareExpected(subject, loadScript('newer', family), mode)
         expect(differences.map(describeDifference).join('\n\n')).toBe('')
       })

@@ -1,7 +1,7 @@
 /**
  * The standalone port beside a redis-server that is no cluster: on a single node, and through a node that is not the master of database 0.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {afterAll, describe, expect, it} from 'vitest'
 import {DatabaseNodes} from '../../support/database-nodes.ts'
@@ -28,10 +28,12 @@ const ONLY_ON_ONE_NODE = new Set([
   'tracking-pushes',
 ])
 
-describe.each([
-  {where: 'on a single node', count: 1, protocol: 3},
-  {where: 'through another node than the master', count: 2, protocol: 2},
-] as const)('the standalone port answers as redis-server does, $where', ({count, protocol}) => {
+describe('the standalone port answers as redis-server does, on a single node', () => testsOf(1, 3))
+describe('the standalone port answers as redis-server does, through another node than the master', {tags: ['ci']}, () =>
+  testsOf(2, 2),
+)
+
+function testsOf(count: number, protocol: 2 | 3): void {
   const cluster = new DatabaseNodes()
   const applies = (name: string): boolean => count === 1 || !ONLY_ON_ONE_NODE.has(name)
   let reference: TestServer
@@ -70,4 +72,4 @@ describe.each([
     for (let round = 0; round < (family === 'all' ? 100 : 10); round++)
       expect(await firstDifference(reference, subject, round, make, TAGS[round % TAGS.length])).toBe('')
   })
-})
+}

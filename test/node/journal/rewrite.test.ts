@@ -29,41 +29,34 @@ function segmentsOf(dataDir: string): string[] {
   return readdirSync(join(dataDir, 'log')).filter((name) => name.endsWith('.kvlog'))
 }
 
-test.each(['everysec', 'always'] as const)(
-  '%s: old files go, and a crash then loses nothing',
-  {tags: ['ci']},
-  async (fsync) => {
-    const options = {port: await freePort(), dataDir: makeFolder(), fsync}
-    const node = await nodeChild(options)
-    const [client, writer] = [await connectTo(node.port), await connectTo(node.port)]
-    for (let round = 0; round < 10; round++) await fill(client, KEYS, 'key:', 1_000)
-    const old = segmentsOf(options.dataDir)
-    expect(await pipeline(client, [['BGREWRITEAOF'], ['BGREWRITEAOF']])).toEqual([
-      STARTED,
-      '-ERR Background append only file rewriting already in progress\r\n',
-    ])
-    const over = new AbortController()
-    let count = 0
-    const write = async (): Promise<void> => {
-      while (!over.signal.aborted) expect(await writer.call('RPUSH', 'list', count)).toBe(`:${++count}\r\n`)
-    }
-    await Promise.all([untilRewritten(client).finally(() => over.abort()), write()])
-    expect([await figure(client, 'aof_rewrites'), await figure(client, 'aof_last_bgrewrite_status')]).toEqual([
-      '1',
-      'ok',
-    ])
-    expect(segmentsOf(options.dataDir).filter((name) => old.includes(name))).toEqual([])
-    // 20 MB were written; each segment also has a table of all buckets.
-    expect(Number(await figure(client, 'aof_current_size'))).toBeLessThan(6e6)
-    expect(Number(await figure(client, 'aof_base_size'))).toBeGreaterThan(KEYS * 1_000)
+test.each(['everysec', 'always'] as const)('%s: old files go, and a crash then loses nothing', async (fsync) => {
+  const options = {port: await freePort(), dataDir: makeFolder(), fsync}
+  const node = await nodeChild(options)
+  const [client, writer] = [await connectTo(node.port), await connectTo(node.port)]
+  for (let round = 0; round < 10; round++) await fill(client, KEYS, 'key:', 1_000)
+  const old = segmentsOf(options.dataDir)
+  expect(await pipeline(client, [['BGREWRITEAOF'], ['BGREWRITEAOF']])).toEqual([
+    STARTED,
+    '-ERR Background append only file rewriting already in progress\r\n',
+  ])
+  const over = new AbortController()
+  let count = 0
+  const write = async (): Promise<void> => {
+    while (!over.signal.aborted) expect(await writer.call('RPUSH', 'list', count)).toBe(`:${++count}\r\n`)
+  }
+  await Promise.all([untilRewritten(client).finally(() => over.abort()), write()])
+  expect([await figure(client, 'aof_rewrites'), await figure(client, 'aof_last_bgrewrite_status')]).toEqual(['1', 'ok'])
+  expect(segmentsOf(options.dataDir).filter((name) => old.includes(name))).toEqual([])
+  // 20 MB were written; each segment also has a table of all buckets.
+  expect(Number(await figure(client, 'aof_current_size'))).toBeLessThan(6e6)
+  expect(Number(await figure(client, 'aof_base_size'))).toBeGreaterThan(KEYS * 1_000)
 
-    node.process.kill('SIGKILL')
-    await node.exited
-    const back = await connectTo((await nodeChild(options)).port)
-    expect(await back.call('DBSIZE')).toBe(`:${KEYS + 1}\r\n`)
-    expect(await back.call('LLEN', 'list')).toBe(`:${count}\r\n`)
-  },
-)
+  node.process.kill('SIGKILL')
+  await node.exited
+  const back = await connectTo((await nodeChild(options)).port)
+  expect(await back.call('DBSIZE')).toBe(`:${KEYS + 1}\r\n`)
+  expect(await back.call('LLEN', 'list')).toBe(`:${count}\r\n`)
+})
 
 test('it ends while buckets come and go', async () => {
   const first = await nodeChild({dataDir: makeFolder(), replicas: 0})

@@ -87,7 +87,7 @@ describe('the scenarios themselves', () => {
     expect(runScenario(demanding).violations[0]).toContain('more')
   })
 
-  test('two runs of one are the same to the last event', () => {
+  test('two runs of one are the same to the last event', {tags: ['ci']}, () => {
     const lines: string[][] = [[], []]
     const [one, other] = lines.map((list) => runScenario(knownBugs[0]!, (line) => list.push(line)))
     expect(lines[0]).toEqual(lines[1])

@@ -26,7 +26,7 @@ test('a disk fails and works again while its process is paused', {tags: ['releas
   expect(runSeed(70_808, {seconds: 15}).violations).toEqual([])
 })
 
-test('two runs of one seed are the same to the last event, two seeds are not', {tags: ['ci']}, () => {
+test('two runs of one seed are the same to the last event, two seeds are not', {tags: ['release']}, () => {
   const lines: string[][] = [[], []]
   const [one, other] = lines.map((list) => runSeed(7, {seconds: 5, trace: (line) => list.push(line)}))
   expect(lines[0]).toEqual(lines[1])
