@@ -1,33 +1,49 @@
-/** Memory per key beside redis-server: `node test/bench/memory.ts`. Resident bytes with 1 M keys above resident bytes when empty. */
+/**
+ * Memory per key as shipped: `node test/bench/memory.ts`. Resident bytes with 1 M keys above resident bytes when empty. kv writes its log and the
+ * others their append-only file, all with `everysec`. VALKEY_SERVER names a valkey-server to measure too.
+ */
+import {execFileSync} from 'node:child_process'
 import {setTimeout as sleep} from 'node:timers/promises'
-import {kvBench} from './load.ts'
-import {residentBytes, startKv, startRedisLike} from './processes.ts'
+import {residentBytes, startKv, startRedisLike, type BenchServer} from './processes.ts'
 
 const KEYS = 1_000_000
-const VALUE_BYTES = 100
-/** Resident bytes per key against Redis that we want. */
-const BAR = 0.75
+const KEYS_PER_PIPE = 100_000
+const SETTLE_MS = 3_000
+const VALUE = 'x'.repeat(100)
+const FIELDS = Array.from({length: 8}, (_, i) => `field${i} value-of-field-${i}`).join(' ')
+
+const SHAPES: Readonly<Record<string, (i: number) => string>> = {
+  'strings of 100 bytes': (i) => `SET key:${i} ${VALUE}\r\n`,
+  'hashes of 8 short fields': (i) => `HSET key:${i} ${FIELDS}\r\n`,
+}
+
+async function bytesPerKey(server: BenchServer, request: (i: number) => string): Promise<number> {
+  try {
+    await sleep(SETTLE_MS)
+    const empty = residentBytes(server.pid)
+    for (let from = 0; from < KEYS; from += KEYS_PER_PIPE) {
+      const input = Array.from({length: KEYS_PER_PIPE}, (_, i) => request(from + i)).join('')
+      execFileSync('redis-cli', ['-p', String(server.port), '--pipe'], {input})
+    }
+    await sleep(SETTLE_MS)
+    return (residentBytes(server.pid) - empty) / KEYS
+  } finally {
+    await server.stop()
+  }
+}
 
 export async function runMemoryBench(): Promise<void> {
-  const servers = [await startRedisLike('redis', 'redis-server'), await startKv()]
-  if (process.env['VALKEY_SERVER']) servers.push(await startRedisLike('valkey', process.env['VALKEY_SERVER']))
-  try {
-    console.log(`bytes per key, ${KEYS} keys, values of ${VALUE_BYTES} bytes (resident above empty)`)
-    console.log('server   bytes/key   ratio    bar')
-    let base = 0
-    for (const [i, server] of servers.entries()) {
-      const empty = residentBytes(server.pid)
-      const size = ['--keys', String(KEYS), '--value-size', String(VALUE_BYTES)]
-      kvBench(server.port, '--mix', 'get', '--requests', '1000', '--prefix', 'key:', ...size)
-      await sleep(2000)
-      const perKey = (residentBytes(server.pid) - empty) / KEYS
-      if (i === 0) base = perKey
+  const valkey = process.env['VALKEY_SERVER']
+  const peers = {redis: 'redis-server', ...(valkey && {valkey})}
+  console.log(`resident bytes per key above empty, ${KEYS} keys, with the log`)
+  for (const [shape, request] of Object.entries(SHAPES)) {
+    const kv = await bytesPerKey(await startKv('kv', undefined, 'everysec'), request)
+    for (const [name, program] of Object.entries(peers)) {
+      const peer = await bytesPerKey(await startRedisLike(name, program, 'everysec'), request)
       console.log(
-        `${server.name.padEnd(8)} ${perKey.toFixed(1).padStart(9)} ${(perKey / base).toFixed(2).padStart(7)} ${(i === 0 ? '' : BAR.toFixed(2)).padStart(6)}`,
+        `${shape.padEnd(26)} kv ${kv.toFixed(0)}  ${name} ${peer.toFixed(0)}  ratio ${(kv / peer).toFixed(2)}`,
       )
     }
-  } finally {
-    for (const server of servers) await server.stop()
   }
 }
 

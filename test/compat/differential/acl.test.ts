@@ -186,5 +186,6 @@ test(`${USERS * REQUESTS} requests of random users are allowed and refused alike
     const [said, saidThere] = await Promise.all(users.map((user) => send(user, [['AUTH', 'u', 'pw'], ...denied])))
     expect(said, rules.join(' ')).toEqual(saidThere)
   }
-  for (const kind of ['OK', 'command', 'key', 'channel']) expect(counts.get(kind), kind).toBeGreaterThan(500)
+  for (const kind of ['OK', 'command', 'key', 'channel'])
+    expect(counts.get(kind), kind).toBeGreaterThan(rounds(125, 500))
 }, 180_000)
