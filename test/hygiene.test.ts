@@ -1,10 +1,13 @@
 /** The house rules that no compiler knows: what may stand where, how long, and that the README tells the truth. */
+import {dirname} from 'node:path'
 import {readFileSync} from 'node:fs'
 import {describe, expect, test} from 'vitest'
 import {REPO_ROOT} from './support/paths.ts'
 import {projectFiles} from './support/project-files.ts'
+import {tiersOf} from './support/runner/tiers.ts'
 
 const LINES_MAX = 400
+const FOLDER_FILES_MAX = 25
 /** Longer files, each with the reason why it is one idea. */
 const LONG_FILES: Readonly<Record<string, string>> = {
   'src/node/cluster/cluster-driver.ts':
@@ -41,6 +44,7 @@ const ROOT_DOTFILES = ['.ci', '.dependency-cruiser.json', '.gitignore', '.npmrc'
 /** Everything that is or would be committed. */
 const FILES = projectFiles()
 const CODE = FILES.filter((path) => /^(src|commands|bin|test)\/.*\.(ts|js)$/.test(path))
+const TESTS = CODE.filter((path) => path.endsWith('.test.ts'))
 const README = read('README.md')
 
 function read(path: string): string {
@@ -76,6 +80,19 @@ describe('files', () => {
     expect(silent).toEqual([])
   })
 
+  test(`no folder of the source has more than ${FOLDER_FILES_MAX} files`, () => {
+    const folders = Map.groupBy(
+      CODE.filter((path) => path.startsWith('src/')),
+      dirname,
+    )
+    expect([...folders].filter(([, files]) => files.length > FOLDER_FILES_MAX).map(([folder]) => folder)).toEqual([])
+  })
+
+  test('a test that takes its size from the tier also runs in the release tier', () => {
+    const scaled = TESTS.filter((path) => /^import .*support\/scale\.ts'$/m.test(read(path)))
+    expect(scaled.filter((path) => !read(path).includes(' * @module-tag scaled\n'))).toEqual([])
+  })
+
   test('nothing is left to be done', () => {
     // Put together here, so that this line does not find itself.
     const marks = ['TO' + 'DO', 'FIX' + 'ME', 'X' + 'XX', 'HA' + 'CK']
@@ -103,6 +120,32 @@ describe('the README', () => {
 
   test('can be read in five minutes', () => {
     expect(README.split('\n').length).toBeLessThanOrEqual(130)
+  })
+})
+
+describe('the pages for developers', () => {
+  const quoted = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, path]) => path!)
+
+  test('src/README.md has at most 200 lines', () => {
+    expect(read('src/README.md').split('\n').length).toBeLessThanOrEqual(200)
+  })
+
+  test.each(['src/README.md', ...FILES.filter((path) => path.startsWith('src/docs/internals/'))])(
+    'the paths in %s exist',
+    (page) => {
+      const paths = quoted(read(page), /`([\w-]+\/[\w./-]+(?:\.ts|\/))`/g)
+      const exists = (path: string): boolean => FILES.some((file) => `/${file}`.includes(`/${path}`))
+      expect(paths.filter((path) => !exists(path))).toEqual([])
+    },
+  )
+
+  test('each invariant has a test that .ci/run runs', () => {
+    const rows = read('src/docs/internals/invariants.md').match(/^\| \d+ \|.*$/gm)!
+    const inCi = TESTS.filter((path) => tiersOf(path).some((tier) => tier !== 'release'))
+    const isChecked = (row: string): boolean =>
+      quoted(row, /`(test\/[^`]+)`/g).some((named) => inCi.some((path) => path.startsWith(named)))
+    expect(rows.length).toBeGreaterThan(60)
+    expect(rows.filter((row) => !isChecked(row))).toEqual([])
   })
 })
 
