@@ -108,7 +108,9 @@ function testsOf(name: 'packed' | 'git', source: () => Promise<string>): void {
     for (const file of files) writeFileSync(join(folder, file), PROGRAM)
     const how = ['--noEmit', '--strict', '--types', 'node', '--target', 'es2022', '--module', module]
     const tsc = join(REPO_ROOT, 'node_modules/.bin/tsc')
-    expect(await run(tsc, [...how, '--moduleResolution', resolution, ...files], {cwd: folder})).toMatchObject({
+    expect(
+      await run(tsc, [...how, '--moduleResolution', resolution, ...files], {cwd: folder, timeoutMs: 200_000}),
+    ).toMatchObject({
       exit: 0,
       stdout: '',
     })

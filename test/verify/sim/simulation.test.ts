@@ -52,7 +52,8 @@ test(
   {tags: ['release'], timeout: 300_000},
   () => {
     for (let seed = 1; seed <= PLANNED_SEEDS; seed++) {
-      const planned = {seconds: 10, faults: ['move', 'join', 'leave'], pace: 5, clients: 12}
+      // A cluster of two versions refuses the newer types until its level rises.
+      const planned = {seconds: 10, faults: ['move', 'join', 'leave'], pace: 5, clients: 12, isMixed: false}
       const {violations, operations, faults} = runSeed(seed, planned)
       expect(violations, `seed ${seed}`).toEqual([])
       expect(Object.keys(faults).length, `seed ${seed}`).toBeGreaterThan(0)
