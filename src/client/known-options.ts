@@ -1,5 +1,8 @@
-/** A name that nobody reads does nothing, in silence: `{EX: 5}` would store a key for ever. */
-import {ClientError} from './errors.ts'
+/**
+ * An options object may have properties of the caller's own, and the library ignores them. But a misspelt option would be ignored too: `{EX: 5}` stores a key
+ * forever. So a name that is close to a real option gets one warning.
+ */
+import {nearest} from '../base/suggest.ts'
 
 /** Options that every call takes, or some do. */
 const CALL = 'signal timeoutMs idempotent'
@@ -18,19 +21,27 @@ function namesOf(list: string): ReadonlySet<string> {
   return new Set(list.split(' '))
 }
 
-/** Errors: E_USAGE, with the name that was meant. */
-export function refuseUnknownOptions(what: keyof typeof KNOWN, options: object): void {
+/** What other Redis clients call the same option. */
+const ALIASES: ReadonlyMap<string, string> = new Map([
+  ['ssl', 'tls'],
+  ['username', 'user'],
+  ['database', 'db'],
+  ['ttl', 'ex'],
+])
+/** Bounds the memory of a caller that makes up names without end. */
+const SEEN_MAX = 1_000
+const seen = new Set<string>()
+
+export function warnOfNearMisses(what: keyof typeof KNOWN, options: object): void {
   const known = KNOWN[what]
-  // Each call comes here: what is as it should be makes nothing.
+  // Every call comes here, so correct options allocate nothing.
   for (const name in options) {
-    if (known.has(name) || options[name as keyof typeof options] === undefined) continue
-    const meant = [...known].find((one) => one.toLowerCase() === name.toLowerCase())
-    const hint = meant === undefined ? `There are ${[...known].join(', ')}.` : `Write ${meant}.`
-    throw new ClientError(
-      'E_USAGE',
-      'none',
-      `There is no option "${name}"${what === 'call' ? '' : ` of ${what}`}.`,
-      hint,
-    )
+    if (known.has(name) || seen.has(name) || seen.size === SEEN_MAX) continue
+    if (options[name as keyof typeof options] === undefined) continue
+    seen.add(name)
+    const alias = ALIASES.get(name) ?? `${name}Ms`
+    const meant = known.has(alias) ? alias : nearest(name, [...known])
+    if (meant === undefined) continue
+    process.emitWarning(`The kv client ignores the option "${name}". Did you mean "${meant}"?`, {code: 'KV_OPTION'})
   }
 }

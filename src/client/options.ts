@@ -2,7 +2,7 @@
 import {parseAddress, type Address} from '../base/address.ts'
 import {DEFAULT_PORT} from '../constants.ts'
 import {ClientError} from './errors.ts'
-import {refuseUnknownOptions} from './known-options.ts'
+import {warnOfNearMisses} from './known-options.ts'
 import {secureContextOf} from './connection/tls.ts'
 import type {Access, TlsOptions} from './connection/access.ts'
 import {isUrl, parseServerUrl, serversOf, type Servers, type ServerUrl} from './connection/server-url.ts'
@@ -86,7 +86,7 @@ export interface Settings {
 
 /** Errors: E_USAGE, with the name of the option. */
 export function readOptions(options: ConnectOptions): Settings {
-  refuseUnknownOptions('connect', options)
+  warnOfNearMisses('connect', options)
   const {connectTimeoutMs, replyTimeoutMs, timeoutMs, db, backoff = {}, signal} = options
   if (db !== undefined && !(Number.isSafeInteger(db) && db >= 0))
     throw wrongOption('db', db, 'a whole number, 0 or more')
@@ -112,14 +112,14 @@ function readAccess({user, password, tls}: ConnectOptions): Access {
   if (!tls) return {user, password}
   if (tls !== true && typeof tls !== 'object') throw wrongOption('tls', `a ${typeof tls}`, 'true, or {ca, cert, key}')
   const own = tls === true ? {} : tls
-  refuseUnknownOptions('tls', own)
+  warnOfNearMisses('tls', own)
   secureContextOf(own)
   return {user, password, tls: own}
 }
 
 /** The limit of one call. Errors: E_USAGE. */
 export function callLimitMs(options: CallOptions | undefined, settings: Settings): number {
-  if (options) refuseUnknownOptions('call', options)
+  if (options) warnOfNearMisses('call', options)
   if (options?.timeoutMs === undefined) return settings.timeoutMs
   return limitMs(milliseconds('timeoutMs', options.timeoutMs, 0, 0))
 }

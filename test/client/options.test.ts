@@ -1,5 +1,5 @@
 /** What `connect` and the methods are given by callers without types, or with a URL from a configuration. */
-import {afterEach, expect, test} from 'vitest'
+import {afterEach, expect, test, onTestFinished, vi} from 'vitest'
 import {connect, type ClientError} from '../../src/client/index.ts'
 import {readServers} from '../../src/client/options.ts'
 import {callOnce} from '../support/database-nodes.ts'
@@ -57,12 +57,22 @@ test('a user of one database needs no right beyond its keys', async () => {
   expect(await kv.set('a', 1)).toBe(true)
 })
 
-test('what no method reads is refused before anything is sent', async () => {
+test('a property that is no option is ignored, and a near miss gets one warning', async () => {
+  const {a} = await pair()
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  onTestFinished(() => warn.mockRestore())
+  const kv = closeLater(await connect(a.address, {ssl: false, region: 'eu'} as never))
+  for (let i = 0; i < 2; i++) {
+    expect(await kv.set(FOO, 1, {EX: 5, label: 'mine'} as never)).toBe(true)
+    await kv.get(FOO, {timeout: 5} as never)
+  }
+  const named = warn.mock.calls.map(([text]) => String(text).match(/"\w+"/g)!.join(' '))
+  expect(named).toEqual(['"ssl" "tls"', '"EX" "ex"', '"timeout" "timeoutMs"'])
+})
+
+test('a wrong value is refused before anything is sent', async () => {
   const {a} = await pair()
   const kv = await client(a.address)
-  expect(said(await failure(kv.set(FOO, 1, {EX: 5} as never)))).toBe('There is no option "EX" of set. Write ex.')
-  expect(said(await failure(kv.get(FOO, {timeout: 5} as never)))).toContain('There is no option "timeout".')
-  expect(said(await failure(connect(a.address, {ssl: 1} as never)))).toContain('There is no option "ssl" of connect.')
   expect(said(await failure(connect(a.address, {tls: {ca: 'ca.pem'}})))).toContain('not the name of that')
   expect(said(await failure(kv.set(FOO, Number.NaN)))).toContain('Argument 2 of SET is NaN.')
   expect(said(await failure(kv.expire(FOO, Number.NaN)))).toContain('Argument 2 of PEXPIRE is NaN.')

@@ -6,7 +6,7 @@
 import {EXIT, KvError, type ErrorCode} from '../../errors.ts'
 import {flagFor} from './misplaced-arguments.ts'
 import {personalHint} from '../output/shell-quote.ts'
-import {nearest} from './suggest.ts'
+import {nearest} from '../../base/suggest.ts'
 
 export interface Failure {
   readonly code: ErrorCode

@@ -1,6 +1,6 @@
 /** Which command somebody meant who typed one that does not exist: a slip, two words in the wrong order, a topic left out, another program's word. */
 import {shellQuote} from '../output/shell-quote.ts'
-import {nearest} from './suggest.ts'
+import {nearest} from '../../base/suggest.ts'
 
 /** Words of other programs, and what is called so here. */
 const ELSEWHERE: Readonly<Record<string, string>> = {

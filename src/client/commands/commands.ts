@@ -1,7 +1,7 @@
 /** The commands behind the library's methods: arguments in, typed answer out. Pure; who sends them is the caller's affair. */
 import {usage, type Command} from './command.ts'
 import {bucketOf, type Key} from '../routing/key-bucket.ts'
-import {refuseUnknownOptions} from '../known-options.ts'
+import {warnOfNearMisses} from '../known-options.ts'
 import {
   toBoolean,
   toBuffer,
@@ -81,7 +81,7 @@ export function setAndGet(key: Key, value: Value, options: SetOptions): Command<
 }
 
 function setArgs(key: Key, value: Value, options: SetOptions): Argument[] {
-  refuseUnknownOptions('set', options)
+  warnOfNearMisses('set', options)
   const {ex, px, keepTtl, nx, xx} = options
   if ([ex, px, keepTtl || undefined].filter((one) => one !== undefined).length > 1)
     throw usage('ex, px and keepTtl exclude each other.', 'Give one of them.')

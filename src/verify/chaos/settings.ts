@@ -1,5 +1,5 @@
 /** What a run is told: read from the flags, with words for everything that makes no sense. */
-import {nearest} from '../../cli/framework/suggest.ts'
+import {nearest} from '../../base/suggest.ts'
 import {typedList} from '../../cli/input/pasted-text.ts'
 import {KvError} from '../../errors.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'

@@ -71,7 +71,6 @@ test('what makes no sense is refused, and a value of another type, too', async (
   expect(await failure(list.push(null as never))).toMatchObject({code: 'E_USAGE', outcome: 'none'})
   expect(await failure(list.moveTo('text', {from: 'left' as never}))).toMatchObject({code: 'E_USAGE'})
   expect(await failure(list.shift({waitMs: -1}))).toMatchObject({code: 'E_USAGE'})
-  expect(await failure(list.shift({waitMS: 1} as never))).toMatchObject({code: 'E_USAGE'})
   expect(await failure(list.set(0, 'x'))).toMatchObject({code: 'E_REPLY', outcome: 'none'})
   await kv.set('text', 'x')
   const calls = [
