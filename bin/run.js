@@ -12,11 +12,14 @@ function refuse(message) {
   process.exitCode = 1
 }
 
-if (major < 22 || (major === 22 && minor < 18)) {
+// 23.0 to 23.7 are older than 22.18, and lack zstd.
+if (major < 22 || (major === 22 && minor < 18) || (major === 23 && minor < 8)) {
   const remedy = inCheckout
     ? 'Run `npm ci` in the checkout and start ./bin/kv: it brings its own.'
     : 'Install a newer one (https://nodejs.org has it, and so have nvm, fnm and volta), then type the same again.'
-  refuse(`Node.js 22.18 or newer is needed, this is ${process.version} (${process.execPath}). ${remedy}`)
+  refuse(
+    `Node.js ${major === 23 ? '23.8' : '22.18'} or newer is needed, this is ${process.version} (${process.execPath}). ${remedy}`,
+  )
 } else if (!existsSync(main)) {
   const remedy = inCheckout
     ? 'It is not built yet: dist/ is missing. Run `npm ci`, or `npm run build` if that was done.'

@@ -10,6 +10,7 @@ import {SaveTimes} from './savefile/save-times.ts'
 import {Settings} from './settings.ts'
 import {NOTE_MESSAGE, writeNote} from './tunnel/protocol.ts'
 import {usersFileAt} from './security/users-file.ts'
+import {threadCpuUsage} from './runtime/thread-cpu.ts'
 import type {ClientServer} from './clients/server.ts'
 import type {DataLog, LogPage} from './journal/data-log.ts'
 import type {JournalFolder} from './journal/journal-folder.ts'
@@ -172,7 +173,7 @@ export class EngineHost implements Host {
   }
 
   cpuMs(): number {
-    const {user, system} = process.threadCpuUsage()
+    const {user, system} = threadCpuUsage()
     return (user + system) / 1000
   }
 
@@ -185,7 +186,7 @@ export class EngineHost implements Host {
     const {certificates} = server
     const memory = process.memoryUsage()
     const cpu = process.cpuUsage()
-    const threadCpu = process.threadCpuUsage()
+    const threadCpu = threadCpuUsage()
     return {
       processId: process.pid,
       runId: this.#runId,

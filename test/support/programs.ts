@@ -18,6 +18,7 @@ const LIBRARIES: Readonly<Record<string, () => boolean>> = {
   'python3-celery': () => imports('celery'),
   'python3-rq': () => imports('rq'),
   'python3-django-redis': () => imports('django_redis'),
+  'the oldest Node.js, in KV_TESTS_OLDEST_NODE': () => existsSync(process.env['KV_TESTS_OLDEST_NODE'] ?? ''),
   Linux: () => process.platform === 'linux',
   'libhiredis-dev': () => existsSync('/usr/include/hiredis/hiredis.h') && hasProgram('gcc'),
 }

@@ -151,10 +151,14 @@ describe('how it is started', () => {
     expect(stderr).toContain(words)
   })
 
-  test('a node that is too old is told so', async () => {
-    const pretend = `Object.defineProperty(process.versions, 'node', {value: '20.20.2'}); await import('${launcher}')`
+  test.each([
+    ['20.20.2', '22.18'],
+    ['22.17.1', '22.18'],
+    ['23.7.0', '23.8'],
+  ])('the launcher refuses Node.js %s', async (version, needed) => {
+    const pretend = `Object.defineProperty(process.versions, 'node', {value: '${version}'}); await import('${launcher}')`
     const {exit, stderr} = await run(process.execPath, ['--input-type=module', '-e', pretend])
     expect(exit).toBe(1)
-    expect(stderr).toContain('Node.js 22.18 or newer is needed')
+    expect(stderr).toContain(`Node.js ${needed} or newer is needed`)
   })
 })
