@@ -23,7 +23,9 @@ export default class Exec extends BaseCommand {
     It goes to the node you name, and from there wherever the key lives. DBSIZE, KEYS, SCAN, RANDOMKEY, FLUSHALL and
     FLUSHDB are about the keys of the whole cluster; the console asks one node: on NODE DBSIZE.
 
-    Everything from the data command on is sent as it stands, also what looks like a flag; flags of kv come before it.
+    Flags of kv come before the data command. Everything after it is sent as data. If that includes one of the flags
+    below, kv warns, or asks on a terminal; a -- before the data command turns that off.
+
     On a terminal the reply is shown with types, as redis-cli does, and streams as tables; into a pipe go the bare
     bytes. An error reply goes to stderr and exits 1.
 

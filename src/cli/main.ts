@@ -5,7 +5,7 @@
  */
 import {fileURLToPath} from 'node:url'
 import {KV_VERSION} from '../constants.ts'
-import {flagsBehind, helpAsFlag, shieldExecArguments, shieldRules} from './framework/argv.ts'
+import {flagsBehind, helpAsFlag, shieldExecArguments, shieldRules, misplacedExecFlags} from './framework/argv.ts'
 import {watchReader} from './output/closed-pipe.ts'
 import {hideArguments} from './input/secret-words.ts'
 
@@ -17,15 +17,27 @@ export async function runCli(argv: readonly string[], root: URL): Promise<void> 
   watchReader()
   if (VERSION_FLAGS.includes(argv[0] ?? '')) return printVersion(argv.includes('--json'))
   if (argv[0] === NAMES_WORD) return printNames(argv.slice(1))
-  const words = shieldRules(shieldExecArguments(helpAsFlag(flagsBehind(argv))))
+  const ordered = helpAsFlag(flagsBehind(argv))
+  const words = shieldRules(shieldExecArguments(ordered))
   hideArguments(words)
   // Loaded only now: the version above should not wait for all of oclif.
   const {run} = await import('@oclif/core/run')
   try {
+    await warnOfFlags(misplacedExecFlags(ordered))
     await run(words, {root: fileURLToPath(root)})
   } catch (error) {
     await report(error, argv)
   }
+}
+
+/** `kv exec DEL a --node prod` would delete three keys in the default cluster. Errors: E_REFUSED if a person says no. */
+async function warnOfFlags(flags: readonly string[]): Promise<void> {
+  if (flags.length === 0) return
+  const what = `kv exec sends ${flags.join(' and ')} to the node as data, because it comes after the command.`
+  const text = `${what} Put flags before the command. To send it as data without this warning, put -- before the command.`
+  if (!process.stdin.isTTY || !process.stderr.isTTY) return void process.stderr.write(`kv: warning: ${text}\n`)
+  const {confirm} = await import('./input/confirm.ts')
+  await confirm({text, isGiven: false})
 }
 
 function printVersion(isJson: boolean): void {

@@ -59,6 +59,21 @@ export const EXEC_VALUE_FLAGS: readonly string[] = [
   '--eval',
 ]
 
+/** The other flags of `kv exec`. */
+export const EXEC_SWITCHES: readonly string[] = [
+  ...['--tls', '--stdin', '-x', '--raw', '--no-raw', '--exact'],
+  ...['--json', '--help', '-h'],
+]
+
+/** The arguments of the data command that are also flags of `kv exec`. None if `--` was typed before that command. */
+export function misplacedExecFlags(argv: readonly string[]): string[] {
+  const shielded = shieldExecArguments(argv)
+  if (shielded.length === argv.length) return []
+  const isFlag = (word: string): boolean =>
+    EXEC_SWITCHES.includes(word) || EXEC_VALUE_FLAGS.includes(word.startsWith('--') ? word.split('=')[0]! : word)
+  return shielded.slice(shielded.indexOf('--') + 1).flatMap((word) => (isFlag(word) ? [word.split('=')[0]!] : []))
+}
+
 /** The same arguments with `--` before the name and the rules, if this is `user set`: `-@admin` and `-hset` are no flags. */
 export function shieldRules(argv: readonly string[]): string[] {
   if (argv[0] !== 'user' || argv[1] !== 'set' || argv.includes('--')) return [...argv]

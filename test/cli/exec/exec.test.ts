@@ -3,7 +3,7 @@
  */
 import {afterAll, beforeAll, describe, expect, test} from 'vitest'
 import Exec from '../../../commands/exec.ts'
-import {EXEC_VALUE_FLAGS, shieldExecArguments} from '../../../src/cli/framework/argv.ts'
+import {EXEC_VALUE_FLAGS, shieldExecArguments, EXEC_SWITCHES} from '../../../src/cli/framework/argv.ts'
 import {freePort} from '../../support/ports.ts'
 import {startKv} from '../../support/kv.ts'
 import type {TestServer} from '../../support/server.ts'
@@ -108,6 +108,28 @@ describe('arguments are passed on as they stand', () => {
       return 'char' in flag && flag.char ? [`--${name}`, `-${flag.char}`] : [`--${name}`]
     })
     expect(new Set(EXEC_VALUE_FLAGS)).toEqual(new Set(names))
+  })
+
+  test('the other flags are those of the command', () => {
+    const names = Object.entries(Exec.flags).flatMap(([name, flag]) => {
+      if (flag.type !== 'boolean') return []
+      return [`--${name}`, ...(flag.char ? [`-${flag.char}`] : []), ...(flag.allowNo ? [`--no-${name}`] : [])]
+    })
+    expect(new Set(EXEC_SWITCHES)).toEqual(new Set([...names, '--json', '--help', '-h']))
+  })
+
+  test('a flag of exec after the command is data, with a warning that -- turns off', {tags: ['ci']}, async () => {
+    const warned = await exec('RPUSH', 'late', 'x', '--db', '3', '--node=prod', '--other')
+    expect(warned).toMatchObject({exit: 0, stdout: '5\n'})
+    expect(warned.stderr).toContain('sends --db and --node to the node as data')
+    expect(await exec('--', 'RPUSH', 'late', '--db')).toEqual({exit: 0, stdout: '6\n', stderr: ''})
+  })
+
+  test('on a terminal it asks first', async () => {
+    const typed = (answer: string): ReturnType<typeof shell> =>
+      shell(`echo ${answer} | script -qec './bin/kv exec RPUSH asked --db 3' /dev/null`, env)
+    expect((await typed('no')).stdout).toContain('Nothing was done')
+    expect((await typed('yes')).stdout).toContain('(integer) 2')
   })
 
   test('-- is put before the data command only', () => {
