@@ -2,7 +2,7 @@
  * Libraries of functions, ready to be called. The catalog has their sources; a node runs one when a function of it is first called, which registers them all.
  */
 import {library} from '../../lua/lib/arguments.ts'
-import {LimitError, allocate, endBudget} from '../../lua/runtime/budget.ts'
+import {LimitError, allocate, endBudget, joinedSteps} from '../../lua/runtime/budget.ts'
 import {toText} from '../../lua/runtime/number.ts'
 import {caught} from '../../lua/runtime/stack.ts'
 import {Table} from '../../lua/runtime/table.ts'
@@ -14,8 +14,8 @@ import type {StoredFunction, StoredLibrary} from '../../record/catalog.ts'
 import type {Host} from '../host.ts'
 import type {Program, Compiler} from './program.ts'
 
-/** After so many steps of all functions a node loads its libraries anew. */
-const LIBRARY_STEPS_MAX = 50_000_000
+/** After so many steps of all functions, at most 200 MB, a node loads its libraries again. The old ones take as much until V8 collects them. */
+const LIBRARY_STEPS_MAX = 25_000_000
 
 interface Registered extends StoredFunction {
   readonly main: LuaFunction
@@ -68,9 +68,9 @@ export class Libraries {
     return program
   }
 
-  /** Functions can keep what they allocate in locals of their library. So all begin anew when they may have gathered too much. */
+  /** Functions can keep what they allocate in locals of their library. So all libraries are loaded again when they may have gathered too much. */
   noteSteps(steps: number): void {
-    if ((this.#steps += steps) < LIBRARY_STEPS_MAX) return
+    if ((this.#steps += steps + joinedSteps()) < LIBRARY_STEPS_MAX) return
     this.#steps = 0
     this.#programs = new WeakMap()
   }

@@ -26,11 +26,11 @@ export type Meter = (steps: number) => void
 
 const UNMETERED: Meter = () => undefined
 
-const budget = {left: SLICE_STEPS, spent: 0, meter: UNMETERED}
+const budget = {left: SLICE_STEPS, spent: 0, joinedBytes: 0, meter: UNMETERED}
 
 export function beginBudget(meter: Meter): void {
   budget.left = SLICE_STEPS
-  budget.spent = 0
+  budget.spent = budget.joinedBytes = 0
   budget.meter = meter
 }
 
@@ -71,8 +71,20 @@ export function allocate(length: number, newBytes = length): void {
   spendBytes(newBytes)
 }
 
-/** Both strings as one. V8 joins them without a copy. */
+/** Both strings as one, for a caller that does not keep `left`. V8 joins them without a copy. */
 export function joined(left: string, right: string): string {
   allocate(left.length + right.length, Math.min(left.length, right.length) + 24)
+  budget.joinedBytes += right.length
   return left + right
+}
+
+/** As `joined`, for a script, which may keep `left` too. */
+export function concatenated(left: string, right: string): string {
+  budget.joinedBytes += left.length
+  return joined(left, right)
+}
+
+/** The memory, as steps, that the strings joined since `beginBudget` may take later: V8 copies a joined string when it is first read. */
+export function joinedSteps(): number {
+  return budget.joinedBytes / LUA_BYTES_PER_STEP
 }

@@ -2,7 +2,7 @@
  * What compiled code calls for Lua's operators. Hot path: each does the common case itself, so that V8 puts it in the caller's place, and leaves coercion,
  * metamethods and errors to another function. That is why all take the caller's depth and site (stack.ts).
  */
-import {joined, spend, touch} from './budget.ts'
+import {concatenated, spend, touch} from './budget.ts'
 import {callable, failOnType, metamethod} from './calls.ts'
 import {toNumber, toText} from './number.ts'
 import {at, fail, operandName, stack} from './stack.ts'
@@ -148,7 +148,7 @@ export function negate(a: Value, depth: number, site: string): Value {
 export function concat(a: Value, b: Value, depth: number, site: string): Value {
   const left = toText(a)
   const right = toText(b)
-  if (left !== undefined && right !== undefined) return joined(left, right)
+  if (left !== undefined && right !== undefined) return concatenated(left, right)
   at(depth, site)
   return byMetamethod('__concat', 'concatenate', a, b, left === undefined ? 0 : 1)
 }
