@@ -29,6 +29,8 @@ import {MANY_BUCKETS, NO_BUCKET} from './session.ts'
 import {abortTransaction, queueCommand} from './transaction/queue.ts'
 import {ERR_IN_USE} from './database/forwarding.ts'
 import {NO_DATABASE} from './database/indexes.ts'
+import {ERR_RECEIPT_KEY, isReceiptKey} from '../base/receipt-key.ts'
+import {hasTags} from './keyspace/tag-counts.ts'
 import type {Command} from './command/command.ts'
 import type {Context} from './command/context.ts'
 import type {Request} from '../resp/request.ts'
@@ -96,6 +98,16 @@ export function bucketOfKeys(command: Command, request: Request): number {
   return bucket
 }
 
+/** True if one of the request's keys, which are in this bucket, has the name of a receipt. */
+export function namesReceipt(command: Command, request: Request, bucket: number): boolean {
+  if (!hasTags(bucket)) return false
+  const {buf, off, len} = request
+  const last = Math.min(command.lastKeyOf(request), request.argc - 1)
+  for (let i = command.firstKeyOf(request); i <= last; i = command.nextKey(i, last))
+    if (isReceiptKey(buf, off[i], len[i])) return true
+  return false
+}
+
 /** Finds the command's bucket; false if the request was answered or parked instead. */
 function route(c: Context, command: Command): boolean {
   if (c.session.database !== NO_DATABASE) return routeToDatabase(c, command)
@@ -103,6 +115,7 @@ function route(c: Context, command: Command): boolean {
   if (bucket === MANY_BUCKETS) return refuse(c, "CROSSSLOT Keys in request don't hash to the same slot")
   c.bucket = bucket
   if (bucket === NO_BUCKET) return true
+  if (namesReceipt(command, c.request, bucket)) return refuse(c, ERR_RECEIPT_KEY)
   const {engine} = c
   const {parking} = engine
   if (engine.roles.role[bucket] !== ROLE_SERVING && !parking.isParked(bucket) && !readsReplica(engine, c, command)) {

@@ -8,7 +8,6 @@
  *
  * Hot path: `execute`, measured by `npm run bench`.
  */
-import {BUCKET_COUNT} from '../constants.ts'
 import {keyBucket} from '../base/crc16.ts'
 import {Prng} from '../base/prng.ts'
 import {Context, DONE, PARKED, WAITING} from './command/context.ts'
@@ -22,7 +21,7 @@ import {BlockedRequests} from './waiting/blocked-requests.ts'
 import {Blocking} from './waiting/blocking.ts'
 import {Databases} from './database/databases.ts'
 import {Locality} from './database/locality.ts'
-import {runWithReceipt} from './database/receipts.ts'
+import {runWithReceipt, trimReceipts} from './database/receipts.ts'
 import {leaveDatabase} from './database/route.ts'
 import {Effects} from './changes/effects.ts'
 import {EngineStats} from './stats/engine-stats.ts'
@@ -62,10 +61,10 @@ import type {ReplicaSets} from './replication/replica-sets.ts'
 import type {Request} from '../resp/request.ts'
 
 const FIRST_STEP_BUDGET = 1000
+/** Old receipts are looked for about every five seconds. */
+const TRIM_TICKS = 50
 /** Errors begin with it. */
 const MINUS = 45
-/** Random keys that are tried before one of a bucket of ours is looked for. */
-const RANDOM_TRIES = 100
 /** Of the budget that is left, what one kind of background work may take. */
 const SHARE = 0.75
 /** Of the budget for what is copied to peers, beside the rest: clients wait for no longer than that. */
@@ -129,6 +128,7 @@ export class Engine {
   readonly #context: Context
   readonly #locality = new Locality(this.databases)
   #scripting: Scripting<Context> | null = null
+  #ticks = 0
 
   constructor(options: EngineOptions, host: Host) {
     this.nodeId = options.nodeId
@@ -182,39 +182,6 @@ export class Engine {
       else gate.touchAll(!job.isReadOnly)
     }
     return gate
-  }
-
-  /** Keys of the buckets of which this node is master. */
-  servedKeys(): number {
-    if (this.roles.servingCount === BUCKET_COUNT) return this.keyspace.keyCount
-    return this.#sumServed((bucket) => this.keyspace.bucketCount(bucket))
-  }
-
-  /** Those of them that have an expiry. */
-  servedExpiringKeys(): number {
-    if (this.roles.servingCount === BUCKET_COUNT) return this.keyspace.expiringCount
-    return this.#sumServed((bucket) => this.keyspace.bucketExpiring(bucket))
-  }
-
-  #sumServed(countOf: (bucket: number) => number): number {
-    let count = 0
-    for (let bucket = this.keyspace.nextBucket(0); bucket >= 0; bucket = this.keyspace.nextBucket(bucket + 1)) {
-      if (this.roles.isServing(bucket)) count += countOf(bucket)
-    }
-    return count
-  }
-
-  /** A random key of those buckets, 0 if there is none. */
-  randomServedKey(): number {
-    const random = (): number => this.chance()
-    for (let i = 0; i < RANDOM_TRIES; i++) {
-      const node = this.keyspace.fairKey(random)
-      if (node === 0 || this.roles.isServing(this.keyspace.bucketOf(node))) return node
-    }
-    for (let bucket = this.keyspace.nextBucket(0); bucket >= 0; bucket = this.keyspace.nextBucket(bucket + 1)) {
-      if (this.roles.isServing(bucket)) return this.keyspace.fairNode(this.keyspace.table(bucket), random)
-    }
-    return 0
   }
 
   /** The command that was executed last; there must have been one. */
@@ -317,6 +284,7 @@ export class Engine {
     if (this.pause.tick(unixMs)) this.parking.wakePaused()
     if (this.eviction.isOver) this.eviction.makeRoom()
     if (this.tracking.owesKeys) this.tracking.tellOwed()
+    if (++this.#ticks % TRIM_TICKS === 0) trimReceipts(this)
     this.defrag.tick()
     this.waits.tick()
     if (this.cluster) this.#locality.tick(this.cluster)

@@ -48,6 +48,7 @@ export interface ClusterPort {
   readonly blocking: Blocking
   readonly waits: Waits
   readonly users: Users
+  readonly table: CommandTable
   readonly minReplicas: number
   readonly diskProblem: string
 }

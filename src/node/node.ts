@@ -35,7 +35,7 @@ import {Saver} from './savefile/saver.ts'
 import type {LoadResult} from './savefile/saver.ts'
 import type {ContentLoaded} from './lifecycle/load-content.ts'
 import {ClientServer} from './clients/server.ts'
-import {beginUsers, bringsUsers} from './security/startup-access.ts'
+import {beginUsers, bringsUsers, warnOfUsersFile} from './security/startup-access.ts'
 import {Certificates} from './tls/certificates.ts'
 import {Shutdown} from './lifecycle/shutdown.ts'
 import {Ticker} from './runtime/ticker.ts'
@@ -44,6 +44,7 @@ import {NEEDS_PASSWORD} from '../core/cluster/map/password.ts'
 import {notLetIn} from './cluster/find-peers.ts'
 import {lacksPassword} from './security/password-guard.ts'
 import {openWhenLate, openWhileLoading, serve} from './lifecycle/until-serving.ts'
+import {servedKeys} from '../core/stats/served-keys.ts'
 import type {ShutdownOptions} from '../core/host.ts'
 import type {NodeLog} from './log.ts'
 import type {NodeAddress, NodeOptions, RunningNode} from './options.ts'
@@ -132,6 +133,7 @@ async function startWith(
   }
   serve(server, engine)
   phase.isServing = true
+  warnOfUsersFile(engine, log)
   noteServing(log, options, engine.users, {nodeId, port: server.ports.port, keys: engine.keyspace.keyCount})
   return {nodeId, keysLoaded, ...portsOf(options, parts), stop: (why) => shutdown.stop(why), stopped: shutdown.stopped}
 }
@@ -266,7 +268,7 @@ function makeShutdown(log: NodeLog, parts: Parts): Shutdown {
     isLogged: () => engine.cluster?.journal?.isComplete ?? false,
     hasSaved: () => saver?.hasAll ?? false,
     cancelSave: () => saver?.cancel(),
-    keyCount: () => engine.servedKeys(),
+    keyCount: () => servedKeys(engine),
     closeClients: (isNow) => server.closeAll(isNow),
     clientCount: () => server.connections.size,
     finish: async (isOver) => {

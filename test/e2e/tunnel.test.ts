@@ -107,7 +107,7 @@ describe('through another node', () => {
     expect(await client.call('GET', 'b')).toBe('$-1\r\n')
   })
 
-  test('who waits can be unblocked, takes nothing when gone, and leaves no receipt', async () => {
+  test('who waits can be unblocked, and takes nothing when gone', async () => {
     const [client, other] = [await connect(), await connect()]
     const id = (await client.call('CLIENT', 'ID')).slice(1, -2)
     send(client, 'BLPOP q 0', 'RPUSH q x', 'BLPOP q 0', 'BLPOP q 0')
@@ -115,13 +115,25 @@ describe('through another node', () => {
     expect(await other.call('CLIENT', 'UNBLOCK', id)).toBe(':1\r\n')
     expect(await read(client, 3)).toEqual(['*-1\r\n', ':1\r\n', `*2\r\n${bulk('q')}${bulk('x')}`])
     await untilBlocked(master, 1)
-    expect(await ask(master, 'KEYS', 'kv:receipt:*')).toMatch(/^\*1/)
     client.close()
     await untilBlocked(master, 0)
     expect(await pipeline(other, 'RPUSH q y', 'LLEN q')).toEqual([':1\r\n', ':1\r\n'])
-    other.close()
-    await waitFor('the receipts are gone', async () => (await ask(master, 'KEYS', 'kv:receipt:*')) === '*0\r\n')
   })
+
+  test.each([[[]], [['BLPOP never 0']]])(
+    'the memory of a receipt is freed once the reply has arrived, with %j next',
+    {tags: ['ci']},
+    async (next) => {
+      const usedBytes = async (): Promise<number> =>
+        Number(/used_memory:(\d+)/.exec(await ask(master, 'INFO', 'memory'))![1])
+      const client = await connect()
+      const before = await usedBytes()
+      await client.call('SET', 'large', 'v'.repeat(4_000_000))
+      send(client, 'MULTI', 'GETDEL large', 'EXEC', ...next)
+      expect((await read(client, 3))[2]!.length).toBeGreaterThan(4_000_000)
+      await waitFor('the receipt is gone', async () => (await usedBytes()) < before + 2_000_000)
+    },
+  )
 
   test('tracking and MONITOR hear of changes', async () => {
     const [reader, broadcast, monitor, writer] = [

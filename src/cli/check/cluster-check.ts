@@ -205,9 +205,15 @@ export function lacksNotes(witnesses: readonly Witness[]): string[] {
 
 /** What the members' own words add: who cannot be reached from here, who belongs elsewhere, who sees another leader, whose clock is wrong. */
 export function disagreements(state: ClusterState, witnesses: readonly Witness[]): Problem[] {
-  if (isAlone(state)) return []
+  const files = witnesses.flatMap(({member, state: own}) => (own?.hasOtherUsersFile ? [usersFileProblem(member)] : []))
+  if (isAlone(state)) return files
   const own = witnesses.flatMap((witness) => ownProblems(state, witness))
-  return [...own, ...clockProblems(witnesses)]
+  return [...own, ...clockProblems(witnesses), ...files]
+}
+
+function usersFileProblem(member: MemberState): Problem {
+  const text = `The --acl-file of ${memberName(member)} differs from the cluster's users, and is not used. ACL SAVE writes the cluster's users to the file; ACL LOAD applies the file to the cluster.`
+  return {kind: 'acl-file', severity: 'risk', text, command: `kv exec --node ${shellAddress(member)} ACL SAVE`}
 }
 
 /** It serves its buckets, and nobody else notices. */

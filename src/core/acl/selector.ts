@@ -132,8 +132,12 @@ export class Selector {
     return (this.#looks[id]! & FORBIDDEN) === 0
   }
 
-  get readsAllKeys(): boolean {
-    return this.rules.keys === null || ((this.rules.keys.get('*') ?? 0) & READ) !== 0
+  /** NO_DATABASE is the cluster port, which reaches all databases. */
+  readsAllKeysOf(database: number): boolean {
+    const {keys, databases} = this.rules
+    return (
+      (databases === null || databases.includes(database)) && (keys === null || ((keys.get('*') ?? 0) & READ) !== 0)
+    )
   }
 
   /** The keys of the request have no tag. `database`: the selected one; `count`: how many there are. */

@@ -7,6 +7,7 @@ import {STORED_DEFAULT, UserRules} from './user-rules.ts'
 import type {StoredUser} from '../../record/catalog.ts'
 import type {CommandTable} from '../command/command-table.ts'
 import type {UsersFile} from '../host.ts'
+import type {Users} from './users.ts'
 
 const LOCKED_OUT =
   'this would leave no user who can log in and change users. Make one first: kv user set admin on allcommands allkeys allchannels --generate-password'
@@ -54,4 +55,14 @@ export function readUsers(file: UsersFile, table: CommandTable): readonly Stored
   }
   const all = [...users.values()]
   return usersProblem(all, table) ?? all
+}
+
+/** The users that the file and the cluster define differently. A string says why the file cannot be read. */
+export function differingUsers(file: UsersFile, users: Users, table: CommandTable): readonly string[] | string {
+  const ofFile = readUsers(file, table)
+  if (typeof ofFile === 'string') return ofFile
+  const rulesOf = (all: readonly StoredUser[]): Map<string, string> =>
+    new Map([STORED_DEFAULT, ...all].map((one) => [one.name, UserRules.of(one, users.nodePassword).words.join(' ')]))
+  const [written, agreed] = [rulesOf(ofFile), rulesOf(users.stored)]
+  return [...new Set([...written.keys(), ...agreed.keys()])].filter((name) => written.get(name) !== agreed.get(name))
 }

@@ -146,12 +146,14 @@ export class Effects extends RecordFeed {
     this.endGroup()
   }
 
-  /** Empties every bucket: FLUSHALL. */
+  /** Empties every bucket but for its receipts: FLUSHALL. */
   clearAll(isOurs: (bucket: number) => boolean): void {
     const {keyspace} = this
     if (this.watches.isActive) this.watches.touchAll((key) => this.has(key))
     for (let bucket = keyspace.nextBucket(0); bucket >= 0; bucket = keyspace.nextBucket(bucket + 1)) {
-      if (isOurs(bucket)) this.#clear(bucket)
+      if (!isOurs(bucket) || keyspace.visibleCount(bucket) === 0) continue
+      if (keyspace.tags.receiptCount(bucket) === 0) this.#clear(bucket)
+      else this.clearExcept(bucket, keyspace.tags.receiptNodes(bucket))
     }
   }
 
@@ -165,7 +167,7 @@ export class Effects extends RecordFeed {
   /** The key's time has come. */
   expire(bucket: number, node: number): void {
     if (!this.mayExpire(bucket)) return
-    this.expiredKeys++
+    if (!this.keyspace.tags.isReceipt(node)) this.expiredKeys++
     this.#deleteAs(EVENT_EXPIRED, 'expired', bucket, node)
   }
 
@@ -197,7 +199,7 @@ export class Effects extends RecordFeed {
 
   /** Room is needed. */
   evict(bucket: number, node: number): void {
-    this.evictedKeys++
+    if (!this.keyspace.tags.isReceipt(node)) this.evictedKeys++
     this.#deleteAs(EVENT_EVICTED, 'evicted', bucket, node)
   }
 

@@ -9,6 +9,7 @@
  * master executes commands, so copies say nothing. While nothing is asked for `mask` is 0, and that is all that a command looks at.
  */
 import {NO_TAG, prefixLength, tagOf} from '../../base/database-tag.ts'
+import {isReceiptKey} from '../../base/receipt-key.ts'
 
 export const EVENT_GENERIC = 4
 export const EVENT_STRING = 8
@@ -101,6 +102,7 @@ export class KeyEvents {
 
   /** `event`, of this class, happened to the key `bytes[from, from + length)`; the caller has looked at `mask`. */
   emit(kind: number, event: string, bytes: Buffer, from: number, length: number): void {
+    if (isReceiptKey(bytes, from, length)) return
     const key = Buffer.from(bytes.subarray(from, from + length))
     if ((this.#setting & kind) !== 0) this.#publish(event, key, 0, false)
     const tag = (this.#databaseSetting & kind) === 0 ? NO_TAG : tagOf(key, 0, length)

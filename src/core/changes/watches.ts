@@ -3,6 +3,7 @@
  * heap: few keys are watched at a time. While none is, and nobody listens to all changes (tracking/), writers ask `isActive` and go on.
  */
 import {NamesByBucket} from './names-by-bucket.ts'
+import {isReceiptKey} from '../../base/receipt-key.ts'
 
 /** What a session holds of its watches; `isDirty` once a watched key changed. */
 export interface Watcher {
@@ -62,6 +63,7 @@ export class Watches {
 
   /** The key `bytes[from, from + length)` changes. */
   touch(bytes: Buffer, from: number, length: number): void {
+    if (isReceiptKey(bytes, from, length)) return
     const key = bytes.toString('latin1', from, from + length)
     const watchers = this.#watchers.get(key)
     if (watchers) for (const watcher of watchers) watcher.isDirty = true

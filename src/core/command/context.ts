@@ -55,9 +55,6 @@ export interface CommandPort extends DataPort, ClusterPort, ServerPort {
   startJob(context: Context, job: Job): void
   runQueued(command: Command, request: Request): void
   bucketOfArgument(request: Request, i: number): number
-  servedKeys(): number
-  servedExpiringKeys(): number
-  randomServedKey(): number
 }
 
 export class Context {

@@ -1,20 +1,27 @@
 /**
  * Requests that happen once although they are sent to one master after the other (`Session.attempt`). A master may pop a job and die before its reply leaves:
  * an error would lose that job, and so would a second pop. So the reply is replicated with the change, and a master that finds this *receipt* answers from it.
- * A receipt is a string: `<request> <reply>`.
+ * A receipt is a string, `<request> <reply>`, under a name that no client can use (base/receipt-key.ts).
+ *
+ * A connection has at most one receipt in a database, and it goes when the entry node has the reply. If that node never says so, the reply goes after a minute.
+ * The request's number stays for a day, so that a node that was frozen cannot run the write twice.
  */
 import {RECEIPT_MS, VALUE_BYTES_MAX} from '../../constants.ts'
 import {OP_SET} from '../../record/op.ts'
 import {IS_BLOCKING, IS_READ_ONLY} from '../command/command.ts'
 import {DONE, ELSEWHERE, PARKED} from '../command/context.ts'
 import {endTransaction} from '../transaction/queue.ts'
-import {isString, stringBytes} from '../types/string/string-access.ts'
+import {stringBytes} from '../types/string/string-access.ts'
 import {ERR_OUTCOME_UNKNOWN} from './forwarding.ts'
-import {receiptKey} from './receipt-key.ts'
 import {isElsewhere} from './route.ts'
+import {receiptKey} from '../../base/receipt-key.ts'
+import {isFresh} from './receipt-age.ts'
+import {expireAt, TYPE_STRING, typeOf} from '../keyspace/node.ts'
 import type {Context, CommandPort} from '../command/context.ts'
 import type {Keyspace} from '../keyspace/keyspace.ts'
 import type {Attempt} from '../session.ts'
+import type {DataPort} from '../ports.ts'
+import type {Effects} from '../changes/effects.ts'
 
 const UNKNOWN = Buffer.from(`-${ERR_OUTCOME_UNKNOWN}\r\n`)
 
@@ -29,7 +36,7 @@ export function admitAttempt(c: Context, {client, request, isWatchLost, isRecall
     return false
   }
   const node = find(keyspace, bucket, receiptKey(tag, client))
-  const receipt = stringBytes(keyspace.memory, node !== 0 && isString(c, node) ? node : 0)
+  const receipt = stringBytes(keyspace.memory, isStringNode(keyspace, node) ? node : 0)
   const head = `${request} `
   session.isDirty ||= isWatchLost
   if (receipt.toString('latin1', 0, head.length) !== head) {
@@ -74,31 +81,62 @@ function runAsGroup(c: Context, attempt: Attempt, run: () => void): void {
   }
 }
 
-function write({effects, keyspace, database, now}: Context, {client, request}: Attempt, reply: Buffer): void {
+function write({effects, database, now}: Context, {client, request}: Attempt, reply: Buffer): void {
   const {tag, bucket} = database!
-  const key = receiptKey(tag, client)
   const head = Buffer.from(`${request} `)
   const value = Buffer.concat([head, head.length + reply.length > VALUE_BYTES_MAX ? UNKNOWN : reply])
-  const {change} = effects
+  store(effects, bucket, receiptKey(tag, client), value, now + RECEIPT_MS)
+}
+
+function store(effects: Effects, bucket: number, key: Buffer, value: Buffer, at: number): void {
+  const {change, keyspace} = effects
   change.op = OP_SET
   change.bucket = bucket
   change.hash = keyspace.hash(key, 0, key.length)
   change.node = find(keyspace, bucket, key)
-  change.at = now + RECEIPT_MS
+  change.at = at
   change.setKey(key, 0, key.length)
   change.setValue(value, 0, value.length)
   effects.apply(change)
 }
 
-/** Nobody will ask for it any more. One that cannot go now expires. */
-export function dropReceipt(
-  {databases, keyspace, roles, effects}: CommandPort,
-  database: number,
-  client: string,
-): void {
+/** The entry node has the replies up to request `received`, or wants none. A receipt that cannot go now is left to `trimReceipts`. */
+export function dropReceipt(engine: CommandPort, database: number, client: string, received = Infinity): void {
+  const {databases, keyspace, effects} = engine
   const {tag, bucket} = databases.of(database)
   const node = find(keyspace, bucket, receiptKey(tag, client))
-  if (node !== 0 && roles.mayChange(bucket, node) && effects.mayExpire(bucket)) effects.deleteOfNode(bucket, node)
+  if (node === 0 || !mayChange(engine, bucket, node)) return
+  if (Number(headOf(keyspace, node).toString()) <= received) effects.deleteOfNode(bucket, node)
+}
+
+/** Takes the replies out of the receipts that no entry node has come for. */
+export function trimReceipts(engine: DataPort): void {
+  const {keyspace, effects, roles, now} = engine
+  for (const [bucket, names] of keyspace.tags.receipts) {
+    if (!roles.isServing(bucket)) continue
+    for (const name of names) {
+      const key = Buffer.from(name, 'latin1')
+      const node = find(keyspace, bucket, key)
+      const at = expireAt(keyspace.memory, node)
+      if (isFresh(at, now) || !isStringNode(keyspace, node) || !mayChange(engine, bucket, node)) continue
+      const value = Buffer.concat([headOf(keyspace, node), UNKNOWN])
+      if (stringBytes(keyspace.memory, node).length > value.length) store(effects, bucket, key, value, at)
+    }
+  }
+}
+
+function mayChange({roles, effects}: DataPort, bucket: number, node: number): boolean {
+  return roles.mayChange(bucket, node) && effects.mayExpire(bucket)
+}
+
+function isStringNode({memory}: Keyspace, node: number): boolean {
+  return node !== 0 && typeOf(memory, node) === TYPE_STRING
+}
+
+/** The request's number and the space behind it. */
+function headOf(keyspace: Keyspace, node: number): Buffer {
+  const receipt = stringBytes(keyspace.memory, isStringNode(keyspace, node) ? node : 0)
+  return receipt.subarray(0, receipt.indexOf(' ') + 1)
 }
 
 function find(keyspace: Keyspace, bucket: number, key: Buffer): number {

@@ -1,12 +1,14 @@
 /**
  * How many keys each database has. Its bucket may hold other keys, too: *strangers*. Those of a large database are noted by their hashes, so that FLUSHDB
- * finds what must stay without going over millions of keys that need not.
+ * finds what must stay without going over millions of keys that need not. Receipts (core/database/receipts.ts) are strangers that no client sees; they are
+ * noted by name.
  *
  * Hot path: a key that comes to or leaves a bucket without a database costs one load.
  */
 import {NO_TAG, tagBucket, tagOf} from '../../base/database-tag.ts'
 import {BUCKET_COUNT, DATABASES_MAX} from '../../constants.ts'
 import {keyLength, keyOffset, pageBytes} from './node.ts'
+import {isReceiptKey} from '../../base/receipt-key.ts'
 import type {Memory} from './memory.ts'
 import type {Dict} from './dict.ts'
 
@@ -22,6 +24,13 @@ for (let tag = 0; tag < DATABASES_MAX; tag++) {
   HAS_TAGS[bucket] = 1
 }
 
+const NO_RECEIPTS: ReadonlySet<string> = new Set()
+
+/** Only such a bucket can hold a database, or a receipt. */
+export function hasTags(bucket: number): boolean {
+  return HAS_TAGS[bucket] !== 0
+}
+
 /** What the counts read of the key store. */
 interface Keys {
   readonly memory: Memory
@@ -29,6 +38,8 @@ interface Keys {
   table(bucket: number): number
   bucketCount(bucket: number): number
   hashOf(node: number): number
+  hash(bytes: Uint8Array, offset: number, length: number): number
+  find(bucket: number, hash: number, bytes: Uint8Array, offset: number, length: number): number
 }
 
 interface Strangers {
@@ -42,6 +53,8 @@ export class TagCounts {
   /** By tag. */
   readonly keys = new Int32Array(DATABASES_MAX)
   readonly expiring = new Int32Array(DATABASES_MAX)
+  /** The names of the receipts, by bucket. Every receipt has an expiry. */
+  readonly receipts = new Map<number, Set<string>>()
   readonly #keyspace: Keys
   /** By bucket. */
   readonly #strangers = new Map<number, Strangers>()
@@ -70,6 +83,24 @@ export class TagCounts {
   cleared(bucket: number): void {
     for (const tag of TAGS_OF_BUCKET.get(bucket) ?? []) this.keys[tag] = this.expiring[tag] = 0
     this.#strangers.delete(bucket)
+    this.receipts.delete(bucket)
+  }
+
+  isReceipt(node: number): boolean {
+    const {memory} = this.#keyspace
+    return isReceiptKey(pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node))
+  }
+
+  receiptCount(bucket: number): number {
+    return this.receipts.get(bucket)?.size ?? 0
+  }
+
+  receiptNodes(bucket: number): number[] {
+    const keyspace = this.#keyspace
+    return [...(this.receipts.get(bucket) ?? NO_RECEIPTS)].map((name) => {
+      const key = Buffer.from(name, 'latin1')
+      return keyspace.find(bucket, keyspace.hash(key, 0, key.length), key, 0, key.length)
+    })
   }
 
   /** The keys of the tag's bucket that have it. */
@@ -108,8 +139,17 @@ export class TagCounts {
       this.#note(noted, node, change)
       if (noted.hashes.size > STRANGERS_MAX) this.#strangers.delete(bucket)
     }
-    if (tag === NO_TAG) return
+    if (tag === NO_TAG) return this.isReceipt(node) ? this.#noteReceipt(bucket, node, change) : undefined
     if ((this.keys[tag]! += change) === LARGE_KEYS && noted === undefined) this.#beginNotes(bucket, tag)
+  }
+
+  #noteReceipt(bucket: number, node: number, change: number): void {
+    const {memory} = this.#keyspace
+    const from = keyOffset(memory, node)
+    const name = pageBytes(memory, node).toString('latin1', from, from + keyLength(memory, node))
+    const names = this.receipts.get(bucket) ?? new Set<string>()
+    if (change > 0) this.receipts.set(bucket, names.add(name))
+    else if (names.delete(name) && names.size === 0) this.receipts.delete(bucket)
   }
 
   #beginNotes(bucket: number, tag: number): void {

@@ -7,9 +7,9 @@
  * One call does a bounded amount of work. What is left - a large map to be freed, a limit that was lowered - goes on in the
  * background, and meanwhile writes are let through, as in Redis: each of them makes more room than it takes.
  */
-import {isNeededReceipt} from '../database/receipt-key.ts'
 import {TYPE_PART, expireAt, idleSeconds, typeOf} from '../keyspace/node.ts'
 import {OwnKeys} from './own-keys.ts'
+import {isFresh} from '../database/receipt-age.ts'
 import type {Prng} from '../../base/prng.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {Pause} from '../waiting/pause.ts'
@@ -163,7 +163,9 @@ export class Eviction {
   }
 
   #unlessNeeded(node: number): number {
-    return node !== 0 && isNeededReceipt(this.#effects.keyspace.memory, node, this.#effects.time) ? 0 : node
+    const {keyspace, time} = this.#effects
+    // Without its receipt a write that is sent again would run twice.
+    return node !== 0 && keyspace.tags.isReceipt(node) && isFresh(expireAt(keyspace.memory, node), time) ? 0 : node
   }
 
   #isOlder(a: number, b: number): boolean {

@@ -7,7 +7,7 @@ import {endSlice, spend, spendBytes} from '../../lua/runtime/budget.ts'
 import {ensureHeadroom} from '../../lua/runtime/stack.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {denial, lackOf, userOf} from '../acl/guard.ts'
-import {bucketOfKeys} from '../admission.ts'
+import {bucketOfKeys, namesReceipt} from '../admission.ts'
 import {levelRefusal, writeRefusal} from '../cluster/route.ts'
 import {
   IS_DENY_OOM,
@@ -29,6 +29,7 @@ import {ERR_NO_CLUSTER} from '../database/databases.ts'
 import {NOT_ALL_HERE, isOnlyHere} from '../database/reach.ts'
 import {Request} from '../../resp/request.ts'
 import {reachOf, NO_DATABASE} from '../database/indexes.ts'
+import {ERR_RECEIPT_KEY} from '../../base/receipt-key.ts'
 import type {Value} from '../../lua/runtime/value.ts'
 import type {Command} from '../command/command.ts'
 import type {CommandPort} from '../command/context.ts'
@@ -188,6 +189,7 @@ export class Calls {
     if (this.#callerDatabase !== NO_DATABASE) return this.#enterDatabase(command)
     const bucket = (this.#context.bucket = bucketOfKeys(command, this.#request))
     if (bucket === NO_BUCKET) return null
+    if (bucket >= 0 && namesReceipt(command, this.#request, bucket)) return ERR_RECEIPT_KEY
     const elsewhere = bucket === this.bucket ? null : this.#enter(bucket)
     this.hasStrayed = elsewhere !== null
     return elsewhere ?? ((bits & IS_WRITE) === 0 ? null : this.#beforeWrite(command))

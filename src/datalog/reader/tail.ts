@@ -19,6 +19,7 @@ import {
 import {OP_NAMES} from '../../record/op.ts'
 import {damaged} from '../groups.ts'
 import {NEVER} from '../rebuild/outline.ts'
+import {isReceiptKey} from '../../base/receipt-key.ts'
 import type {LogLine} from '../../record/log-entry.ts'
 import type {LoggedEntry, LogPlace, ReadOptions} from '../types.ts'
 
@@ -94,7 +95,7 @@ export class Tail {
   #isWanted(record: RecordCursor): boolean {
     const {buckets, key} = this.#filter
     if (!this.#isOpWanted[record.op] || record.time < this.#since || record.time > this.#until) return false
-    if (buckets?.has(record.bucket) === false) return false
+    if (buckets?.has(record.bucket) === false || isReceiptKey(record.buf, record.keyOff, record.keyLen)) return false
     if (key === undefined) return true
     return matchesGlobAt(key, 0, key.length, record.buf, record.keyOff, record.keyOff + record.keyLen, false)
   }

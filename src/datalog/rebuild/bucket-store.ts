@@ -8,6 +8,7 @@ import {Effects} from '../../core/changes/effects.ts'
 import {Keyspace} from '../../core/keyspace/keyspace.ts'
 import {expireAt, keyLength, keyOffset, NO_EXPIRY, pageBytes} from '../../core/keyspace/node.ts'
 import {Replay} from '../../core/changes/replay.ts'
+import {isReceiptKey} from '../../base/receipt-key.ts'
 import type {KeyType} from '../../core/types/type.ts'
 import type {RecordCursor} from '../../record/codec.ts'
 
@@ -56,7 +57,7 @@ export class BucketStore {
     assert(keyspace.keyCount === 0, 'a store that was cleared is empty')
   }
 
-  /** Every key of the bucket, expired or not, in no order. The store must not change meanwhile. */
+  /** Every key of the bucket but receipts, expired or not, in no order. The store must not change meanwhile. */
   *keys(bucket: number): Generator<RebuiltKey> {
     assert(bucket >= 0 && bucket < BUCKET_COUNT, 'no such bucket')
     const {memory, dict, types} = this.effects.keyspace
@@ -68,6 +69,7 @@ export class BucketStore {
       for (const node of nodes) {
         const from = keyOffset(memory, node)
         const key = pageBytes(memory, node).subarray(from, from + keyLength(memory, node))
+        if (isReceiptKey(key)) continue
         yield {
           bucket,
           key,

@@ -12,6 +12,7 @@ import {REASONS} from '../../core/acl/denial-log.ts'
 import {LatencyHistogram} from '../../core/stats/latency.ts'
 import {fileDescriptors} from './process-meter.ts'
 import {flag, sum, type Metric, type Sources} from './metric.ts'
+import {servedExpiringKeys, servedKeys} from '../../core/stats/served-keys.ts'
 import type {Command} from '../../core/command/command.ts'
 import type {Family, Point} from './metrics-text.ts'
 
@@ -110,9 +111,9 @@ const COMMAND_METRICS: readonly Metric[] = [
 ]
 
 const DATA_METRICS: readonly Metric[] = [
-  gauge('kv_keys', 'Keys of the buckets of which this node is master.', ({engine}) => engine.servedKeys()),
+  gauge('kv_keys', 'Keys of the buckets of which this node is master.', ({engine}) => servedKeys(engine)),
   gauge('kv_keys_expiring', 'Keys with an expiry in the buckets of which this node is master.', ({engine}) =>
-    engine.servedExpiringKeys(),
+    servedExpiringKeys(engine),
   ),
   counter('kv_keyspace_hits_total', 'Reads that found their key.', ({engine}) => engine.stats.keyspaceHits),
   counter('kv_keyspace_misses_total', 'Reads that did not find their key.', ({engine}) => engine.stats.keyspaceMisses),

@@ -4,6 +4,7 @@ import {nodeProofOf} from '../cluster/ask-node.ts'
 import {keptUsers, type Facts} from '../cluster/cluster-facts.ts'
 import {savefileHeader} from '../../savefile/savefile.ts'
 import {requireUsers} from './users-file.ts'
+import {differingUsers} from '../../core/acl/users-file.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {NodeLog} from '../log.ts'
 import type {NodeOptions} from '../options.ts'
@@ -26,4 +27,15 @@ export function beginUsers({users, table, host}: Engine, options: NodeOptions, f
   users.allowRescue(options.rescuePassword)
   const next = `mend the users with kv user set --user ${RESCUE_USER}, then start without --rescue-password-file`
   log.warn({}, `${RESCUE_USER} may do everything on this node: ${next}`)
+}
+
+/** Redis reads its aclfile at every start, so an operator who edits the file and restarts expects the change to count. */
+export function warnOfUsersFile({users, table, host: {usersFile}}: Engine, log: NodeLog): void {
+  const names = usersFile ? differingUsers(usersFile, users, table) : []
+  if (names.length === 0) return
+  const cure = "send ACL LOAD to this node to apply the file, or ACL SAVE to write the cluster's users to it"
+  log.warn(
+    {file: usersFile!.path, users: names},
+    `--acl-file differs from the cluster's users and is not used: ${cure}`,
+  )
 }

@@ -61,6 +61,8 @@ export interface Dispatch {
   /** Have `Courier.send` called at the end of the turn, and in a few ms. */
   soon(courier: Courier): void
   later(courier: Courier): void
+  /** Have `Courier.confirm` called within about 100 ms. A busy connection overwrites its receipt sooner, at no cost. */
+  confirmSoon(courier: Courier): void
 }
 
 export class Courier implements LegOwner {
@@ -81,6 +83,8 @@ export class Courier implements LegOwner {
   /** Those that have the requests under way, and the watches. */
   #carrying: Leg | null = null
   #watching: Leg | null = null
+  /** Those whose masters may hold a receipt of a reply that is here. */
+  readonly #unconfirmed = new Set<Leg>()
   #isPlanned = false
   #requestNumber = 0
   /** The request with a receipt may have been executed by a master that was lost. */
@@ -232,11 +236,25 @@ export class Courier implements LegOwner {
   #drop(count: number): void {
     this.unanswered.drop(count)
     this.#stuck = null
+    if (this.receiptIn !== null && this.#carrying !== null) {
+      this.#unconfirmed.add(this.#carrying)
+      this.#dispatch.confirmSoon(this)
+    }
     if (this.unanswered.sentCount === 0) this.#carrying = null
     if (this.solo === null && this.receiptIn === null) return
     this.solo = this.recalled = this.receiptIn = null
     this.#isInDoubt = false
     this.#requestNumber++
+  }
+
+  confirm(): void {
+    // The state that a master has for such a request must stay until it is answered.
+    if (this.solo !== null || this.receiptIn !== null) {
+      if (this.receiptIn === null) this.#dispatch.confirmSoon(this)
+      return
+    }
+    for (const leg of this.#unconfirmed) leg.confirm(this.#session, this.#requestNumber - 1)
+    this.#unconfirmed.clear()
   }
 
   note(leg: Leg, kind: number, body: Buffer): void {
@@ -271,6 +289,7 @@ export class Courier implements LegOwner {
 
   #leave(leg: Leg): void {
     leg.close()
+    this.#unconfirmed.delete(leg)
     this.#legs = this.#legs.filter((other) => other !== leg)
     this.#dispatch.engine.tracking.pass(this.#session, null)
     if (leg === this.#watching) {

@@ -71,6 +71,8 @@ export class Guest implements Router, StreamReader {
     if (session.inTransaction) out.rewind(start)
     else if (attempt !== null && verdict !== PARKED && !this.#engine.blocking.has(session)) session.attempt = null
     if (verdict === WAITING) this.#rephrase(out)
+    // It may wait for a long time, and no confirmation gets past it.
+    if (verdict === WAITING && attempt !== null) this.#dropReceipts(attempt.request - 1)
     if (verdict !== ELSEWHERE) return verdict
     this.#receipts.clear()
     const {roles, databases} = this.#engine
@@ -107,9 +109,9 @@ export class Guest implements Router, StreamReader {
     this.#session.closesAfterReply = true
   }
 
-  #dropReceipts(): void {
-    for (const [database, client] of this.#receipts) dropReceipt(this.#engine, database, client)
-    this.#receipts.clear()
+  #dropReceipts(received?: number): void {
+    for (const [database, client] of this.#receipts) dropReceipt(this.#engine, database, client, received)
+    if (received === undefined) this.#receipts.clear()
   }
 
   #control({buf, off, len}: Request, out: ReplyWriter): number {
@@ -136,6 +138,7 @@ export class Guest implements Router, StreamReader {
     session.isMonitor = state.isMonitor
     session.attempt = state.attempt
     if (state.attempt) this.#receipts.set(state.database, state.attempt.client)
+    if (typeof state.received === 'number') this.#dropReceipts(state.received)
     if (state.isMonitor) monitors.add(session)
     else monitors.delete(session)
     if (state.tracking === null || session.tracking?.options.isBroadcast) tracking.stop(session)

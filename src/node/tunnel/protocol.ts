@@ -44,6 +44,8 @@ export interface SessionState {
   /** CLIENT CACHING was sent before the next request. */
   readonly isExcepted: boolean
   readonly attempt: Attempt | null
+  /** The entry node has the replies up to the attempt with this number, so their receipts can go. Masters of 0.6 ignore it. */
+  readonly received?: number
 }
 
 export function controlRequest(kind: string, text = ''): Buffer {

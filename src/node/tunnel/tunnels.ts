@@ -31,6 +31,7 @@ import type {Tunnel} from './tunnel.ts'
 
 const RETRY_MS = 3
 const RETRIES_PER_MS = 200
+const CONFIRM_MS = 100
 /** Couriers that send in one turn: after a failover all want to, and heartbeats must get through. */
 const TURN_COURIERS = 500
 
@@ -42,6 +43,7 @@ export class Tunnels implements Forwarding, Dispatch {
   readonly #listeners = new Set<Forwarder>()
   readonly #soon: Courier[] = []
   readonly #later = new Set<Courier>()
+  #unconfirmed = new Set<Courier>()
   #retryMs = RETRY_MS
 
   constructor(connections: ConnectionPool, log: NodeLog) {
@@ -101,6 +103,17 @@ export class Tunnels implements Forwarding, Dispatch {
     for (const courier of this.#later) courier.plan()
     this.#retryMs = RETRY_MS + Math.floor(this.#later.size / RETRIES_PER_MS)
     this.#later.clear()
+  }
+
+  confirmSoon(courier: Courier): void {
+    if (this.#unconfirmed.size === 0) setTimeout(this.#confirm, CONFIRM_MS).unref()
+    this.#unconfirmed.add(courier)
+  }
+
+  readonly #confirm = (): void => {
+    const couriers = this.#unconfirmed
+    this.#unconfirmed = new Set()
+    for (const courier of couriers) courier.confirm()
   }
 
   handBack(session: Session, blocked: BlockedRequest | null): void {

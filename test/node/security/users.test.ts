@@ -15,6 +15,8 @@ import {freePort} from '../../support/ports.ts'
 import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
 import {connectTo, liveNode, nodeChild, pipeline, refusalOf} from '../live-node.ts'
+import {checkCluster} from '../../../src/cli/check/cluster-health.ts'
+import {withCluster} from '../../../src/cli/connection/cluster-link.ts'
 import type {NodeOptions} from '../../../src/node/options.ts'
 import type {RawConnection} from '../../support/raw-connection.ts'
 
@@ -67,6 +69,28 @@ test('a change holds on all nodes when it is answered, also for what a node pass
   const near = await connectTo(cluster.nodes[0]!)
   expect([await near.call('AUTH', 'u', 'pw'), await far.call('ACL', 'DELUSER', 'u')]).toEqual([OK, ':1\r\n'])
   await waitFor('both are closed', () => near.closed && far.closed)
+})
+
+test('an --acl-file that was edited between two starts gives a warning and a problem, until ACL LOAD', async () => {
+  const admin = 'user default on nopass ~* &* +@all\n'
+  const options = {
+    aclFile: aclFile(`${admin}user former on >two ~* +@all\n`),
+    dataDir: tempDir('users').path,
+    replicas: 0,
+  }
+  const warnings: string[] = []
+  const log = {...SILENT_LOG, warn: (facts: object, text: string) => void warnings.push(JSON.stringify(facts) + text)}
+  await (await liveNode(options, log)).stop('the file is edited')
+  expect(warnings).toEqual([])
+  writeFileSync(options.aclFile, admin)
+  const node = await liveNode(options, log)
+  expect(warnings).toEqual([expect.stringMatching(/"former".*--acl-file differs/)])
+  const flags = {node: `127.0.0.1:${node.address.port}`}
+  const kinds = async (): Promise<string[]> =>
+    (await withCluster(flags, (link) => checkCluster(link, flags))).problems.map(({kind}) => kind)
+  expect(await kinds()).toEqual(['acl-file'])
+  expect(await say(await connectTo(node), 'ACL LOAD')).toEqual([OK])
+  expect(await kinds()).toEqual([])
 })
 
 test('changes that two nodes make at the same time are all kept', async () => {

@@ -16,6 +16,7 @@ import {portFor} from '../../cluster/route.ts'
 import {viewOf} from '../../cluster/view.ts'
 import {ERR_SYNTAX, WAITING} from '../context.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
+import {differingUsers} from '../../acl/users-file.ts'
 import type {MemberBalance} from '../../cluster/planner/planner.ts'
 import type {ClusterPort} from '../../ports.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
@@ -84,6 +85,7 @@ export function describeCluster(engine: ClusterPort, asker = {isOfTlsPort: false
     diskProblem: engine.diskProblem,
     ownDiskProblem: cluster?.disk?.problem ?? '',
     lacks: lacksOf(engine),
+    ...(hasOtherUsersFile(engine) && {hasOtherUsersFile: true}),
     // Its map may be empty, and name nobody who could help.
     ...(isWaiting(engine) && {waitsFor: engine.host.facts().othersAt ?? []}),
     members: describeBalance(map).map((balance) => {
@@ -117,6 +119,11 @@ function lacksOf({host, users}: ClusterPort): readonly string[] {
   const {isReachable, hasSecret, tls} = host.facts()
   if (!isReachable) return []
   return [...(users.isOpen ? ['password'] : []), ...(hasSecret || tls?.isOnly ? [] : ['secret'])]
+}
+
+/** The node's --acl-file does not say what the cluster has agreed on. */
+function hasOtherUsersFile({host: {usersFile}, users, table, cluster}: ClusterPort): boolean {
+  return !!usersFile && cluster?.isAdmitted === true && differingUsers(usersFile, users, table).length > 0
 }
 
 function membersLine(

@@ -30,7 +30,7 @@ function countkeysinslot(c: Context): void {
   const bucket = c.integer(2)
   if (Number.isNaN(bucket)) return c.fail(ERR_NOT_INTEGER)
   if (bucket < 0 || bucket >= BUCKET_COUNT) return c.fail('ERR Invalid slot')
-  c.out.integer(c.keyspace.bucketCount(bucket))
+  c.out.integer(c.keyspace.visibleCount(bucket))
 }
 
 function getkeysinslot(c: Context): void {
@@ -42,7 +42,9 @@ function getkeysinslot(c: Context): void {
   const found: number[] = []
   let cursor = 0
   do {
-    cursor = keyspace.dict.scan(keyspace.table(bucket), cursor, (node) => found.push(node))
+    cursor = keyspace.dict.scan(keyspace.table(bucket), cursor, (node) => {
+      if (!keyspace.tags.isReceipt(node)) found.push(node)
+    })
   } while (cursor !== 0 && found.length < wanted)
   const count = Math.min(found.length, wanted)
   out.array(count)

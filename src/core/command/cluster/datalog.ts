@@ -5,6 +5,7 @@
  *   reply: [segment, offset of the next READ, number of the last segment, then one array for each entry: segment, offset, time, kind, body]
  */
 import {ERR_SYNTAX, WAITING} from '../context.ts'
+import {requireAllKeys} from '../../acl/guard.ts'
 import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
 
@@ -13,6 +14,7 @@ const LOG_PAGE_BYTES = 1024 * 1024
 const LOG_PAGE_BYTES_MAX = 16 * 1024 * 1024
 
 function read(c: Context): void {
+  if (!requireAllKeys(c)) return
   const segment = c.integer(2)
   const offset = c.integer(3)
   let bytes = LOG_PAGE_BYTES

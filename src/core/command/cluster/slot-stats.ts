@@ -12,7 +12,7 @@ import type {Context} from '../context.ts'
 type Metric = (c: Context, bucket: number) => number
 
 const METRICS: readonly (readonly [name: string, metric: Metric])[] = [
-  ['key-count', (c, bucket) => c.keyspace.bucketCount(bucket)],
+  ['key-count', (c, bucket) => c.keyspace.visibleCount(bucket)],
   ['network-bytes-in', (c, bucket) => c.engine.bucketStats.get(bucket, BYTES_IN)],
   ['network-bytes-out', (c, bucket) => c.engine.bucketStats.get(bucket, BYTES_OUT)],
   ['operations', (c, bucket) => c.engine.bucketStats.get(bucket, OPERATIONS)],

@@ -104,7 +104,8 @@ export class KeysJob implements Job {
     const from = keyOffset(memory, node) + hidden
     const length = keyLength(memory, node) - hidden
     this.#cost += 1 + length / BYTES_PER_COST
-    if (this.#database !== null && keyspace.tags.of(node) !== this.#database.tag) return
+    const {tags} = keyspace
+    if (this.#database === null ? tags.isReceipt(node) : tags.of(node) !== this.#database.tag) return
     if (keyspace.isExpired(node, now) || !isMatch(this.#pattern, bytes, from, length)) return
     this.#found++
     this.#reply.out.bulk(bytes, from, length)

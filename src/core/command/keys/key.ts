@@ -18,6 +18,7 @@ import {KEY_SPECS} from './key-specs.ts'
 import {parkForAll} from '../../admission.ts'
 import {randomKeyOf} from '../../database/walks.ts'
 import {flushAll, flushOne} from '../../database/flush.ts'
+import {randomServedKey, servedKeys} from '../../stats/served-keys.ts'
 import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
 
@@ -88,7 +89,7 @@ function randomkey(c: Context): void {
   const {keyspace, engine, effects, out} = c
   const {memory} = keyspace
   for (let expired = 0; expired < EXPIRED_MAX; expired++) {
-    const node = engine.randomServedKey()
+    const node = randomServedKey(engine)
     if (node === 0) break
     if (!keyspace.isExpired(node, c.now)) {
       return out.bulk(pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node))
@@ -131,7 +132,7 @@ export const KEY_COMMANDS: readonly CommandSpec[] = [
     randomkey,
     dump,
     restore,
-    dbsize: (c) => c.out.integer(c.database === null ? c.engine.servedKeys() : c.keyspace.tags.keys[c.database.tag]!),
+    dbsize: (c) => c.out.integer(c.database === null ? servedKeys(c.engine) : c.keyspace.tags.keys[c.database.tag]!),
     flushall: flush,
     flushdb: flush,
   }),

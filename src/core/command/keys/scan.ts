@@ -23,7 +23,7 @@ export function scan(c: Context): void {
   const found: number[] = []
   const expired: number[] = []
   const next = walk(c, cursor, options, (node) => {
-    if (!isNamed(c, node, options)) return
+    if (!isNamed(c, node, options) || c.keyspace.tags.isReceipt(node)) return
     if (c.keyspace.isExpired(node, c.now)) expired.push(node)
     else if (isOfType(c, node, options)) found.push(node)
   })

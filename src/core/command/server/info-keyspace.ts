@@ -2,6 +2,7 @@
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {FLAG_EXPIRES, expireAt, nodeFlags} from '../../keyspace/node.ts'
 import {SAMPLED_SLOTS} from '../../database/census.ts'
+import {servedExpiringKeys, servedKeys} from '../../stats/served-keys.ts'
 import type {Context} from '../context.ts'
 import type {Field} from './info-field.ts'
 
@@ -10,9 +11,9 @@ const SAMPLED_BUCKETS = 32
 
 export function keyspace(c: Context): readonly Field[] {
   if (c.database !== null) return c.engine.census.fields()
-  const keyCount = c.engine.servedKeys()
+  const keyCount = servedKeys(c.engine)
   if (keyCount === 0) return []
-  const expiring = c.engine.servedExpiringKeys()
+  const expiring = servedExpiringKeys(c.engine)
   const averageMs = expiring === 0 ? 0 : averageTtl(c)
   return [['db0', `keys=${keyCount},expires=${expiring},avg_ttl=${averageMs}`]]
 }

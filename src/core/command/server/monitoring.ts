@@ -29,8 +29,8 @@ function memoryStats(c: Context): void {
   const facts = c.engine.host.facts()
   const fields: readonly [string, number][] = [
     ['total.allocated', usedBytes],
-    ['keys.count', c.keyspace.keyCount],
-    ['keys.bytes-per-key', c.keyspace.keyCount === 0 ? 0 : Math.floor(usedBytes / c.keyspace.keyCount)],
+    ['keys.count', c.keyspace.visibleKeys],
+    ['keys.bytes-per-key', c.keyspace.visibleKeys === 0 ? 0 : Math.floor(usedBytes / c.keyspace.visibleKeys)],
     ['dataset.bytes', usedBytes],
     ['allocator.allocated', usedBytes],
     ['allocator.active', pageBytes],
@@ -50,9 +50,9 @@ function memoryStats(c: Context): void {
 function memoryDoctor(c: Context): void {
   const percent = Math.round(c.engine.defrag.fragmentation * 100)
   const text =
-    c.keyspace.keyCount === 0
+    c.keyspace.visibleKeys === 0
       ? 'This node holds no keys.'
-      : `${c.keyspace.keyCount} keys; ${percent}% of the allocated pages is unused. Pages are emptied and given back by themselves.`
+      : `${c.keyspace.visibleKeys} keys; ${percent}% of the allocated pages is unused. Pages are emptied and given back by themselves.`
   c.out.verbatim('txt', `${text}\n`)
 }
 

@@ -73,7 +73,7 @@ export class Pattern {
   #find(key: Buffer): number {
     const {keyspace, effects, stats, roles} = this.#engine
     const node = keyspace.find(this.#bucket, keyspace.hash(key, 0, key.length), key, 0, key.length)
-    if (node !== 0 && !keyspace.isExpired(node, this.#now)) {
+    if (node !== 0 && !keyspace.isExpired(node, this.#now) && !keyspace.tags.isReceipt(node)) {
       stats.keyspaceHits++
       if (this.#touches) setUsed(keyspace.memory, node, keyspace.usedClock)
       return node

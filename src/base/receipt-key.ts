@@ -1,0 +1,26 @@
+/**
+ * The name of a receipt (core/database/receipts.ts): `kv:receipt:{<tag>}<process>:<session>`. So it is in its database's bucket but not in the database.
+ * Only this exact shape is reserved; a client's own `kv:receipt:{7}order` is an ordinary key.
+ */
+import {tagPrefix} from './database-tag.ts'
+
+const PREFIX = 'kv:receipt:'
+const SHAPE = /^kv:receipt:\{\d+\}[0-9a-f]{16}:\d+$/
+const BYTES_MIN = 32
+const BYTES_MAX = 64
+const K = 107
+const OPEN = 123
+
+export const ERR_RECEIPT_KEY = 'ERR kv reserves key names of the form kv:receipt:{n}<16 hex digits>:<n>'
+
+/** `client`: the 16 hex digits of the entry node's process, a colon and the session's id. */
+export function receiptKey(tag: number, client: string): Buffer {
+  return Buffer.from(PREFIX + tagPrefix(tag) + client)
+}
+
+/** Hot path: nearly every key fails one of the first comparisons. */
+export function isReceiptKey(bytes: Buffer, from = 0, length = bytes.length): boolean {
+  if (length < BYTES_MIN || length > BYTES_MAX || bytes[from] !== K || bytes[from + PREFIX.length] !== OPEN)
+    return false
+  return SHAPE.test(bytes.toString('latin1', from, from + length))
+}
