@@ -21,7 +21,7 @@ export default class Exec extends BaseCommand {
   static override summary = 'Send one data command to the cluster.'
   static override description = prose`
     It goes to the node you name, and from there wherever the key lives. DBSIZE, KEYS, SCAN, RANDOMKEY, FLUSHALL and
-    FLUSHDB are about the keys of the whole cluster; the console asks one node: on NODE DBSIZE.
+    FLUSHDB are about the keys of the whole cluster, and SAVE and BGSAVE go to every master; the console asks one node: on NODE DBSIZE.
 
     Flags of kv come before the data command. Everything after it is sent as data. If that includes one of the flags
     below, kv warns, or asks on a terminal; a -- before the data command turns that off.

@@ -8,7 +8,7 @@ import {assert} from './base/assert.ts'
 export const BUCKET_COUNT = 16_384
 
 /** Our own version, shown by `kv --version` and in `INFO` as `kv_version`. */
-export const KV_VERSION = '0.6.0'
+export const KV_VERSION = '0.7.0'
 /** The version that clients are told: the safe value for feature detection in every stock client. */
 export const REDIS_COMPAT_VERSION = '7.2.4'
 

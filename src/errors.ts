@@ -41,6 +41,10 @@ export const ERROR_KINDS = {
     when: 'A node does not reach the feature level that its cluster has agreed on, or shall: it needs a newer kv.',
   },
   E_SAVEFILE: {exitCode: EXIT.failed, when: 'The savefile is cut, damaged, foreign, or of a newer version.'},
+  E_BACKUP: {
+    exitCode: EXIT.failed,
+    when: 'A backup cannot be taken or written; or it is truncated, damaged or too new.',
+  },
   E_RAFT_STORE: {
     exitCode: EXIT.failed,
     when: 'What Raft keeps in the data dir is damaged, or cannot be read or written.',

@@ -12,7 +12,7 @@ import {untilInterrupted} from '../../src/cli/cluster/wait.ts'
 export default class ClusterFsync extends BaseCommand {
   static override summary = 'Say, or change, when a change is safe on disk.'
   static override description = prose`
-    It is one setting for the whole cluster, and holds at once. With always nothing that was acknowledged is lost, whatever
+    It is one setting for the whole cluster. The command returns when every node's log has all its data. With always nothing that was acknowledged is lost, whatever
     dies together. With everysec nothing is lost while one copy of it lives; if all die at once, at most the last second.
     With no a node that starts anew has nothing.
   `
@@ -25,7 +25,7 @@ export default class ClusterFsync extends BaseCommand {
   }
   static override flags = {
     ...clusterFlags,
-    timeout: Flags.string({default: '30s', helpValue: 'time', description: 'Longest wait.'}),
+    timeout: Flags.string({default: '10m', helpValue: 'time', description: 'Longest wait.'}),
   }
 
   async run(): Promise<unknown> {
@@ -36,8 +36,8 @@ export default class ClusterFsync extends BaseCommand {
       let state = await link.state()
       requireCluster(state)
       const before = state.fsync ?? 'no'
-      if (mode !== undefined && mode !== before) {
-        requireFsync(state)
+      if (mode !== undefined) {
+        if (mode !== before) requireFsync(state)
         state = await untilInterrupted((signal) => setFsync({link, mode, timeoutMs, signal}))
       }
       const now = state.fsync ?? 'no'

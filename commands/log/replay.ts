@@ -19,14 +19,14 @@ import {replay, type ReplayMode, type ReplayOptions} from '../../src/datalog/rep
 const MODES = ['into-empty', 'overwrite', 'if-newer'] as const
 
 export default class LogReplay extends BaseCommand {
-  static override summary = 'Bring the content of a data log or a savefile into a cluster or server.'
+  static override summary = 'Bring the content of a backup, log or savefile into a cluster or server.'
   static override description = prose`
     The content at the end of the log, or at --until, is written key by key with ordinary commands, into a kv cluster or
     any Redis or Valkey (6.2 or later), with or without cluster mode. Transactions are whole; what has expired is left
     out. Then all of it is read back and compared.
 
     Ctrl-C, a crash or a target that goes away may come at any moment: the same command goes on from there. How far it
-    has come is kept in a small file beside the log, which the message names. Replayed twice is replayed once.
+    has come is kept in a small file beside the log, which the message names. Replay is idempotent.
 
     The target must be empty, or --mode overwrite says that keys of the log replace those of the target; it keeps its
     others. No server tells when a key was last written, so --mode if-newer is refused. Fields of maps that expire are left out,
@@ -49,7 +49,11 @@ export default class LogReplay extends BaseCommand {
     },
   ]
   static override args = {
-    source: Args.string({required: true, ignoreStdin: true, description: 'Folder of a data log, or a savefile.'}),
+    source: Args.string({
+      required: true,
+      ignoreStdin: true,
+      description: 'A backup, the folder of a log, or a savefile.',
+    }),
   }
   static override flags = {
     to: Flags.string({

@@ -1,39 +1,46 @@
 import {Args} from '@oclif/core'
 import {BaseCommand} from '../../src/cli/framework/base-command.ts'
-import {reportLines} from '../../src/cli/log/log-report.ts'
+import {reportLines, reportJson} from '../../src/cli/log/log-report.ts'
 import {Progress} from '../../src/cli/output/progress.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {formatBytes} from '../../src/cli/input/units.ts'
-import {verifyLog} from '../../src/datalog/reader/log-verify.ts'
 import {EXIT} from '../../src/errors.ts'
+import {verifySources} from '../../src/datalog/rebuild/verify-sources.ts'
 
 export default class LogVerify extends BaseCommand {
-  static override summary = 'Read a data log and list what is damaged or missing.'
+  static override summary = 'Check a backup, log or savefile, and say what it can restore.'
   static override description = prose`
-    Reads every byte of every segment and checks that all entries are as they were written, follow each other, and that
-    no change of any bucket is missing between two others. Names the file and the bytes of what is damaged, and the
-    changes (epoch.seq, by bucket) that are missing. Changes nothing; the log may be running.
+    Reads every byte. In a log it checks that no change of any bucket is missing, and names the damaged bytes and the
+    missing changes (epoch.seq, by bucket). Then it counts the buckets that --load would get from all the paths together.
+    It changes nothing; a log may be running.
 
-    Exits 0 if the log is whole, 3 if anything was found, 1 if there is no log that can be read.
+    Exits 0 if all buckets can be restored, 3 if a log is damaged or buckets are missing, 1 if a path cannot be read or a
+    backup or savefile is damaged.
   `
   static override examples = [
     '<%= config.bin %> log verify /var/lib/kv-log',
+    {description: 'The data dirs of three nodes:', command: '<%= config.bin %> log verify ./n1 ./n2 ./n3'},
     {description: 'In a script:', command: '<%= config.bin %> log verify /var/lib/kv-log --json || notify-someone'},
   ]
   static override args = {
-    dir: Args.string({description: 'The folder of the log.', required: true, ignoreStdin: true}),
+    path: Args.string({
+      description: 'Backups, data logs, data dirs or savefiles of one cluster.',
+      multiple: true,
+      required: true,
+      ignoreStdin: true,
+    }),
   }
 
   async run(): Promise<unknown> {
     const {args} = await this.parse(LogVerify)
     const progress = new Progress()
-    const report = await verifyLog(args.dir, {
+    const report = await verifySources(args.path, {
       onProgress: ({bytes, totalBytes}) =>
         progress.update(() => `verifying: ${formatBytes(bytes)} of ${formatBytes(totalBytes)}`),
     }).finally(() => progress.done())
     this.print(reportLines(report, this.style))
-    if (!report.isOk) this.setExit(EXIT.unhealthy)
-    const {isOk: ok, findings, findingCount, torn, totals} = report
-    return {ok, findings, findingCount, torn, totals}
+    const json = reportJson(report)
+    if (!json.ok) this.setExit(EXIT.unhealthy)
+    return json
   }
 }

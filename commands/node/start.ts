@@ -1,4 +1,3 @@
-import {mkdirSync} from 'node:fs'
 import {dirname, resolve} from 'node:path'
 import {Flags} from '@oclif/core'
 import {starterOfCores} from '../../src/cli/cores/start.ts'
@@ -12,6 +11,7 @@ import {typedList} from '../../src/cli/input/pasted-text.ts'
 import {CORES_MAX, DATABASES_MAX, REPLICAS_MAX} from '../../src/constants.ts'
 import {KvError} from '../../src/errors.ts'
 import {FSYNC_MODES, type FsyncMode} from '../../src/base/fsync-mode.ts'
+import {makeFolder} from '../../src/disk/durable-file.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
 
 const POLICIES = [
@@ -37,8 +37,12 @@ export default class NodeStart extends NodeCommand {
     {description: 'Keep the data over a crash:', command: '<%= config.bin %> node start --data-dir ./data'},
     {description: 'On four cores:', command: '<%= config.bin %> node start --cores 4 --data-dir ./data'},
     {
-      description: 'Everything that a data log holds, in a new cluster:',
-      command: '<%= config.bin %> node start --data-dir ./new --load ./log',
+      description: 'Restore a backup, as the first node of a new cluster:',
+      command: '<%= config.bin %> node start --data-dir ./new --load kv.backup',
+    },
+    {
+      description: 'The same from the data dirs of three nodes:',
+      command: '<%= config.bin %> node start --data-dir ./new --load ./n1 ./n2 ./n3',
     },
     {
       description: 'Only what a cluster has lost, back into it:',
@@ -108,8 +112,13 @@ export default class NodeStart extends NodeCommand {
     'save-file': Flags.string({helpValue: 'file', description: 'Read at start if it exists, written on a stop.'}),
     load: Flags.string({
       helpValue: 'path',
+      multiple: true,
       description:
-        'Begin with the content of this data log or savefile, as the first node of a new cluster. With --accept-loss: bring back from it what a cluster has lost.',
+        'Create a cluster from this backup, data log, data dir or savefile; of several, the newest copy of each bucket. With --join and --accept-loss: restore only what that cluster has lost.',
+    }),
+    'allow-open': Flags.boolean({
+      dependsOn: ['load'],
+      description: 'Serve the loaded data without a password, although it had one or an older log does not say.',
     }),
     'max-memory': Flags.string({
       default: '0',
@@ -137,18 +146,18 @@ export default class NodeStart extends NodeCommand {
 
   async run(): Promise<void> {
     const {flags} = await this.parse(NodeStart)
-    for (const path of [flags.load, flags['save-file']]) refuseRedisFile(path)
+    for (const path of [...(flags.load ?? []), flags['save-file']]) refuseRedisFile(path)
     const options = nodeOptions(flags)
     const starter = await starterOfCores(flags.cores, options.dataDir, flags['log-level'])
-    if (options.saveFile !== undefined && !starter) makeFolderOf(options.saveFile)
+    if (options.saveFile !== undefined && !starter) await makeFolderOf(options.saveFile)
     await this.keepRunning(options, flags, (node) => nodeBanner(node, options, this.style), starter)
   }
 }
 
 /** Without it the node would run, and only find out at its end that it cannot save. Errors: E_USAGE. */
-function makeFolderOf(saveFile: string): void {
+async function makeFolderOf(saveFile: string): Promise<void> {
   try {
-    mkdirSync(dirname(saveFile), {recursive: true})
+    await makeFolder(dirname(saveFile))
   } catch (error) {
     const {code} = error as NodeJS.ErrnoException
     const text = `The folder of --save-file ${saveFile} is missing and cannot be made (${code}).`
@@ -159,7 +168,8 @@ function makeFolderOf(saveFile: string): void {
 interface StartFlags extends NodeFlags {
   readonly 'data-dir': string | undefined
   readonly 'save-file': string | undefined
-  readonly load: string | undefined
+  readonly load: string[] | undefined
+  readonly 'allow-open': boolean
   readonly 'standalone-port': number | undefined
   readonly 'unix-socket': string | undefined
   readonly databases: number | undefined
@@ -182,7 +192,7 @@ function nodeOptions(flags: StartFlags): NodeOptions {
     ...networkOptions(flags),
     ...(flags['data-dir'] !== undefined && {dataDir: flags['data-dir']}),
     ...(flags['save-file'] !== undefined && {saveFile: flags['save-file']}),
-    ...(flags.load !== undefined && {load: flags.load}),
+    ...(flags.load !== undefined && {load: flags.load, allowsOpen: flags['allow-open']}),
     ...(flags['standalone-port'] !== undefined && {standalonePort: flags['standalone-port']}),
     ...(flags['unix-socket'] !== undefined && {unixSocket: resolve(flags['unix-socket'])}),
     ...(flags.databases !== undefined && {databases: flags.databases}),

@@ -54,6 +54,7 @@ import {REPLY_OFF, REPLY_ON, REPLY_SKIP, REPLY_SKIP_NEXT} from './session.ts'
 import {NO_DATABASE} from './database/indexes.ts'
 import {SENTINEL_DEFAULTS} from './command/sentinel/sentinel-settings.ts'
 import {Runner} from './script/runner.ts'
+import {Backups} from './backup/backups.ts'
 import type {Session} from './session.ts'
 import type {Cluster} from './cluster/cluster.ts'
 import type {GateHost} from './replication/gate.ts'
@@ -112,8 +113,9 @@ export class Engine {
   /** Sessions that sent MONITOR. */
   readonly monitors = new Set<Session>()
   readonly users: Users = new Users(this.table, (changes) => revoke(this, changes))
-  /** The node still reads its data: only commands that need none are answered. */
-  isLoading = false
+  /** The node still reads its data from disk. */
+  isReading = false
+  readonly backups: Backups = new Backups(this)
   /** A write to a bucket with fewer in-sync copies beside the master's is refused; 0 = none is. */
   minReplicas = 0
   /** What was set of config-idle.ts. */
@@ -171,6 +173,11 @@ export class Engine {
 
   get scripting(): Scripting<Context> {
     return (this.#scripting ??= new Scripting(this, new Runner(this, this.random.next32())))
+  }
+
+  /** The data is not all in memory, or not all in the log: only commands that need none are answered. */
+  get isLoading(): boolean {
+    return this.isReading || (this.cluster !== null && this.cluster.replica.isLoading)
   }
 
   /** Replies are held back from now on until the copies have what they speak of. */
@@ -253,6 +260,7 @@ export class Engine {
     this.parking.forget(session)
     this.blocking.forget(session)
     this.waits.forget(session)
+    this.backups.forget(session)
     this.#scripting?.forget(session)
   }
 
@@ -287,6 +295,7 @@ export class Engine {
     if (++this.#ticks % TRIM_TICKS === 0) trimReceipts(this)
     this.defrag.tick()
     this.waits.tick()
+    this.backups.tick()
     if (this.cluster) this.#locality.tick(this.cluster)
     this.#scripting?.tick()
     this.blocking.tick(unixMs)

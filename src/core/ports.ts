@@ -25,6 +25,7 @@ import type {Session} from './session.ts'
 import type {Slowlog} from './stats/slowlog.ts'
 import type {Tracking} from './tracking/tracking.ts'
 import type {SentinelSettings} from './command/sentinel/sentinel-settings.ts'
+import type {Backups} from './backup/backups.ts'
 
 /** Data, for jobs and whoever else goes over them. */
 export interface DataPort {
@@ -47,6 +48,7 @@ export interface ClusterPort {
   readonly parking: Parking
   readonly blocking: Blocking
   readonly waits: Waits
+  readonly backups: Backups
   readonly users: Users
   readonly table: CommandTable
   readonly minReplicas: number

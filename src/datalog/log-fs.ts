@@ -1,8 +1,7 @@
 /** The calls to the disk that a data log needs; tests put in ones that fail, forget or end the process. */
 import {writevSync} from 'node:fs'
 import * as fsp from 'node:fs/promises'
-import {dirname} from 'node:path'
-import {nodeFileSystem, type FileSystem} from '../disk/durable-file.ts'
+import {nodeFileSystem, type FileSystem, makeFolder} from '../disk/durable-file.ts'
 import {QuickSync} from '../disk/quick-sync.ts'
 import {lockFolder, type FolderLock, type LockNotices} from '../disk/folder-lock.ts'
 import {LOG_READ_BYTES} from './limits.ts'
@@ -42,8 +41,7 @@ export interface LogFileSystem extends FileSystem {
 export const nodeLogFileSystem: LogFileSystem = {
   ...nodeFileSystem,
   async makeFolder(path) {
-    const made = await fsp.mkdir(path, {recursive: true})
-    if (made !== undefined) await nodeFileSystem.syncFolder(dirname(made))
+    await makeFolder(path)
   },
   async openSegment(path) {
     const handle = await fsp.open(path, 'a')

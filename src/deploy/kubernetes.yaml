@@ -60,7 +60,7 @@ spec:
                   matchLabels: {app: kv}
       containers:
         - name: kv
-          image: kv:0.2.0
+          image: kv:0.7.0
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

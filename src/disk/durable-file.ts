@@ -61,6 +61,14 @@ export const nodeFileSystem: FileSystem = {
   },
 }
 
+/** Makes a folder and the missing ones above it, and syncs the parent of each: without that a power cut can take a new folder with all that is in it. True if it is new. */
+export async function makeFolder(path: string, fs: Pick<FileSystem, 'syncFolder'> = nodeFileSystem): Promise<boolean> {
+  const first = await fsp.mkdir(resolve(path), {recursive: true})
+  if (first === undefined) return false
+  for (let made = resolve(path); made.length >= first.length; made = dirname(made)) await fs.syncFolder(dirname(made))
+  return true
+}
+
 /** The operating system's code of a failure ('ENOSPC'), or '' if it is not one. */
 export function errnoCode(error: unknown): string {
   return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : ''
@@ -177,7 +185,26 @@ export class DurableFile {
   }
 
   /** Makes the file durable and puts it in the place of the old one. */
-  async commit(): Promise<void> {
+  commit(): Promise<void> {
+    return this.#commit(() => this.#fs.rename(this.#temp, this.#target))
+  }
+
+  /** As `commit`, after `check` has accepted the durable file; but it fails with EEXIST instead of replacing one. */
+  commitNew(check: (temp: string) => Promise<void>): Promise<void> {
+    return this.#commit(async () => {
+      await check(this.#temp)
+      try {
+        await fsp.link(this.#temp, this.#target)
+      } catch (error) {
+        // Some file systems know no links.
+        if (errnoCode(error) === 'EEXIST' || (await fsp.lstat(this.#target).catch(() => null))) throw error
+        return this.#fs.rename(this.#temp, this.#target)
+      }
+      await this.#fs.unlink(this.#temp)
+    })
+  }
+
+  async #commit(giveName: () => Promise<void>): Promise<void> {
     await this.#orAbort(async () => {
       this.#checkOpen()
       // A failed fsync is final: the kernel may have dropped the pages and would report success the next time.
@@ -185,7 +212,7 @@ export class DurableFile {
       this.#checkOpen()
       this.#isOpen = false
       await this.#file.close()
-      await this.#fs.rename(this.#temp, this.#target)
+      await giveName()
       this.#isRenamed = true
       ownTemps.delete(this.#temp)
       await this.#fs.syncFolder(dirname(this.#target))

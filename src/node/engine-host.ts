@@ -11,6 +11,7 @@ import {Settings} from './settings.ts'
 import {NOTE_MESSAGE, writeNote} from './tunnel/protocol.ts'
 import {usersFileAt} from './security/users-file.ts'
 import {threadCpuUsage} from './runtime/thread-cpu.ts'
+import {withoutPasswords} from '../record/catalog.ts'
 import type {ClientServer} from './clients/server.ts'
 import type {DataLog, LogPage} from './journal/data-log.ts'
 import type {JournalFolder} from './journal/journal-folder.ts'
@@ -20,13 +21,17 @@ import type {NodeOptions} from './options.ts'
 import type {Saver} from './savefile/saver.ts'
 import type {Ticker} from './runtime/ticker.ts'
 
-const NO_SAVEFILE = 'ERR no savefile was named: start the node with --save-file'
+const NO_SAVEFILE = 'ERR this node has no place to save to: start it with --data-dir or --save-file'
+const NO_LOG = 'ERR this node would not read a savefile at its next start: first type kv cluster fsync everysec'
 
 /** The parts that exist only once the engine does. */
 export interface HostParts {
   readonly server: ClientServer
   readonly ticker: Ticker
+  /** Of --save-file. */
   readonly saver: Saver | null
+  /** For SAVE and BGSAVE: the same, or one for the data dir. */
+  readonly dumper: Saver | null
   /** Joins the cluster of the node at this address. Errors: E_JOIN. */
   readonly meet: (address: Address) => Promise<void>
   readonly dataLog: DataLog | null
@@ -96,8 +101,8 @@ export class EngineHost implements Host {
   }
 
   shutdown(session: Session, options: ShutdownOptions): string | null {
-    const {server, saver} = this.#live
-    if (options.mode === 'save' && !saver) return NO_SAVEFILE
+    const {server, saver, journal} = this.#live
+    if (options.mode === 'save' && !saver && !journal?.isOn) return journal ? NO_LOG : NO_SAVEFILE
     const connection = server.find(session)
     if (connection) connection.awaitsStop = true
     void this.#live.shutdown(options).then((error) => {
@@ -131,7 +136,7 @@ export class EngineHost implements Host {
   }
 
   save(session: Session | null, isBackground: boolean): string | null {
-    const {saver} = this.#live
+    const {dumper: saver} = this.#live
     if (!saver) return NO_SAVEFILE
     if (saver.isDone) return 'ERR the node is stopping, and all of its data is saved'
     if (!saver.maySave) return 'ERR this node is not part of its cluster yet, and has nothing to save'
@@ -182,7 +187,7 @@ export class EngineHost implements Host {
   }
 
   facts(): HostFacts {
-    const {server, ticker, saver, journal} = this.#live
+    const {server, ticker, saver, dumper, journal} = this.#live
     const {certificates} = server
     const memory = process.memoryUsage()
     const cpu = process.cpuUsage()
@@ -225,10 +230,10 @@ export class EngineHost implements Host {
       dataDir: this.#options.dataDir ?? '',
       ...(journal && {ownLog: journal.facts}),
       ...(journal?.loading && {loading: journal.loading}),
-      isSaving: saver?.isSaving ?? false,
-      lastSaveAt: Math.floor((saver?.lastSaveAt ?? this.#startedAt) / 1000),
-      lastSaveOk: saver?.lastSaveOk ?? true,
-      changesSinceSave: saver?.changesSinceSave ?? 0,
+      isSaving: dumper?.isSaving ?? false,
+      lastSaveAt: Math.floor((dumper?.lastSaveAt ?? this.#startedAt) / 1000),
+      lastSaveOk: dumper?.lastSaveOk ?? true,
+      changesSinceSave: dumper?.changesSinceSave ?? 0,
       saves: this.#saveTimes.count,
       lastSaveTookS: this.#saveTimes.lastS,
       thisSaveTakesS: this.#saveTimes.currentS,
@@ -264,6 +269,6 @@ function writePage(out: ReplyWriter, {next, lastSegment, entries}: LogPage): voi
   for (const {segment, offset, time, kind, body} of entries) {
     out.array(5)
     for (const number of [segment, offset, time, kind]) out.integer(number)
-    out.bulkBuffer(body)
+    out.bulkBuffer(withoutPasswords(kind, body))
   }
 }

@@ -2,7 +2,8 @@
  * A running node: joins the engine with sockets, clock, disk. Nothing is decided here; this file says who knows whom and
  * in which order parts start.
  *
- *   data dir (lock, id) -> engine -> ports taken -> data read: the node's own log, or a savefile -> savefile marked used -> clients served, heartbeat
+ *   data dir (lock, id) -> engine -> ports taken -> data read: the node's own log, --load or a savefile -> cluster -> what was loaded is in the log
+ *   -> savefile marked used -> clients served
  *
  * The savefile is marked only when the port is ours: a start that fails must leave it for the next. While data is read clients and other nodes are told so and ask
  * elsewhere; who watches the admin port is told that the node starts.
@@ -22,7 +23,7 @@ import {DataLog} from './journal/data-log.ts'
 import {JournalFolder} from './journal/journal-folder.ts'
 import {KvError} from '../errors.ts'
 import {announced, tryPort} from './listen.ts'
-import {loadContent, loadSaved, requireNoLoad, whomToJoin} from './lifecycle/load-content.ts'
+import {loadContent, requireNoLoad} from './lifecycle/load-content.ts'
 import {outlives} from './cluster/leave-cluster.ts'
 import {DATABASES_DEFAULT, PEER_PORT_OFFSET} from '../constants.ts'
 import {SILENT_LOG} from './log.ts'
@@ -45,12 +46,16 @@ import {notLetIn} from './cluster/find-peers.ts'
 import {lacksPassword} from './security/password-guard.ts'
 import {openWhenLate, openWhileLoading, serve} from './lifecycle/until-serving.ts'
 import {servedKeys} from '../core/stats/served-keys.ts'
+import {loadSaved, whomToJoin} from './savefile/start-savefile.ts'
+import {discardUnfinishedLoad, noteLoadBegins, noteLoadEnded} from './lifecycle/unfinished-load.ts'
 import type {ShutdownOptions} from '../core/host.ts'
 import type {NodeLog} from './log.ts'
 import type {NodeAddress, NodeOptions, RunningNode} from './options.ts'
 
 /** In the folder of a data log: the data dir of the node that writes it. */
 const LOG_NODE_DIR = 'node'
+/** In the data dir: what SAVE and BGSAVE write without --save-file. No start reads it by itself. */
+const DUMP_FILE = 'dump.save'
 const LOOPBACK = '127.0.0.1'
 const ERR_STARTING = 'ERR the node is still starting and has nothing to hand over or save: end its process with SIGTERM'
 
@@ -69,6 +74,7 @@ export async function startNode(
   try {
     // Before much is loaded for nothing.
     if (dataDir || (await hasContent(options))) await tryPort(options.host, options.port)
+    if (dataDir) await discardUnfinishedLoad(dataDir, options, log)
     certificates?.watch()
     return await startWith(options, log, {dataDir, certificates, supervisor})
   } catch (error) {
@@ -91,21 +97,26 @@ async function startWith(
   const host = new EngineHost(wanted, log)
   const engine = makeEngine(wanted, nodeId, host)
   const {stored, options, isShut} = await openPast(wanted, engine, {dataDir, certificates}, log)
-  const saver = makeSaver(options, log, engine, host)
   const disks = disksOf(options, nodeId, dataDir, log)
+  const {saver, dumper} = makeSavers(options, disks.journal && dataDir, log, engine, host)
   const failed = (error: Error): void => void shutdown.fail(error.message)
-  const driverOptions = {...driverOptionsOf(options, nodeId, dataDir, engine, failed), ...disks, saver, certificates}
+  const driverOptions = {
+    ...driverOptionsOf(options, nodeId, dataDir, engine, failed),
+    ...disks,
+    saver: dumper,
+    certificates,
+  }
   const driver = new ClusterDriver(engine, driverOptions, stored, log)
   const server = new ClientServer(engine, driverOptions.clock, options, certificates, log)
   const ticker = new Ticker(engine, new Collector([engine.keyspace.memory, server]), driverOptions.clock, host.clockSet)
   const phase = {isServing: false}
   const watched = {engine, phase: () => ({...phase, isStopping: shutdown.isStopping}), clients: server.connections}
   const admin = options.adminPort === undefined ? null : new Admin(watched, certificates)
-  const parts = {engine, server, ticker, saver, dataDir, driver, admin, certificates, supervisor}
+  const parts = {engine, server, ticker, saver, dumper, dataDir, driver, admin, certificates, supervisor}
   const shutdown = makeShutdown(log, parts)
   supervisor?.attach(controlOf(engine, shutdown, admin))
   host.connect({
-    ...{server, ticker, saver, ...disks},
+    ...{server, ticker, saver, dumper, ...disks},
     meet: (address) => driver.meet(address),
     shutdown: (wanted) => (phase.isServing ? shutDownFor(shutdown, wanted, supervisor) : Promise.resolve(ERR_STARTING)),
   })
@@ -120,8 +131,8 @@ async function startWith(
     const peerPort = await listenForPeers(driver, options, port, log)
     host.place(address, peerPort, driver.rejoin)
     ticker.start()
-    const placed = async (): Promise<void> => void (loaded && noteLoaded(log, loaded, await saver!.markUsed()))
-    const brought = broughtBy(loaded, content, driver.rejoin, placed)
+    const brought = broughtBy(loaded, content, driver.rejoin, () => endLoad(loaded, parts, log))
+    if (brought && dataDir && driver.isFounder) await noteLoadBegins(dataDir, options, stored.facts)
     await openWhenLate(server, engine, driver.begin(server, host.address, peerPort, brought), isShut)
     if (options.core?.isLate) await server.listenStandalone()
   } catch (error) {
@@ -181,8 +192,7 @@ async function loadAll(
 ): Promise<{loaded: LoadResult | null; content: ContentLoaded | null}> {
   await journal?.load(engine, driver.past)
   if (journal && journal.whole.length > 0) requireNoLoad(options)
-  const content = await loadContent(engine, options, driver.isFounder)
-  if (content) noteContent(log, content)
+  const content = await loadContent(engine, options, driver.isFounder, log)
   // What the node wrote down all along is newer than what it saved at a stop.
   const isBack = journal !== null && journal.whole.length > 0
   if (isBack || !saver) return {loaded: null, content}
@@ -214,29 +224,39 @@ function makeEngine(options: NodeOptions, nodeId: string, host: EngineHost): Eng
   return engine
 }
 
-function makeSaver({saveFile}: NodeOptions, log: NodeLog, engine: Engine, host: EngineHost): Saver | null {
-  return saveFile === undefined ? null : new Saver(engine, saveFile, log, () => formatAddress(host.address))
+/** `dataDir`: of a node that keeps data there. */
+function makeSavers(
+  {saveFile}: NodeOptions,
+  dataDir: DataDir | null,
+  log: NodeLog,
+  engine: Engine,
+  host: EngineHost,
+): Pick<Parts, 'saver' | 'dumper'> {
+  const path = saveFile ?? (dataDir && join(dataDir.path, DUMP_FILE))
+  const dumper = path === null ? null : new Saver(engine, path, log, () => formatAddress(host.address))
+  return {saver: saveFile === undefined ? null : dumper, dumper}
 }
 
-function noteLoaded(log: NodeLog, {keys, expired, summary}: LoadResult, usedPath: string): void {
+/** What was loaded is in the log. In this order: a crash in between must leave the savefile, or a log that counts. */
+async function endLoad(loaded: LoadResult | null, {dataDir, saver}: Parts, log: NodeLog): Promise<void> {
+  if (dataDir) await noteLoadEnded(dataDir)
+  if (!loaded) return
+  const {keys, expired, summary} = loaded
+  const usedPath = await saver!.markUsed()
   log.info({keys, expired, kind: summary.kind, usedPath}, 'savefile injected')
   if (isComplete(summary)) return
   const created = new Date(summary.createdUnixMs).toISOString()
   log.warn({created}, 'this savefile was taken while the node served: later changes are not in it')
 }
 
-function noteContent(log: NodeLog, {path, keys, expired, lastTime, unfinished}: ContentLoaded): void {
-  const asOf = new Date(lastTime).toISOString()
-  log.info({path, keys, expired, asOf}, 'content loaded')
-  if (unfinished > 0)
-    log.warn({unfinished}, 'newer images of these buckets were never finished: they are older than the rest')
-}
-
 interface Parts {
   readonly engine: Engine
   readonly server: ClientServer
   readonly ticker: Ticker
+  /** Of --save-file. */
   readonly saver: Saver | null
+  /** For SAVE and BGSAVE: the same, or one for the data dir. */
+  readonly dumper: Saver | null
   readonly dataDir: DataDir | null
   readonly driver: ClusterDriver
   readonly admin: Admin | null
@@ -245,7 +265,7 @@ interface Parts {
 }
 
 function makeShutdown(log: NodeLog, parts: Parts): Shutdown {
-  const {engine, server, ticker, saver, dataDir, driver, admin, certificates, supervisor} = parts
+  const {engine, server, ticker, saver, dumper, dataDir, driver, admin, certificates, supervisor} = parts
   const shutdown = new Shutdown({
     log,
     stopListening: () => server.ports.close(),
@@ -266,12 +286,16 @@ function makeShutdown(log: NodeLog, parts: Parts): Shutdown {
     busyCount: () => server.busyCount(),
     save: saver === null ? null : () => saveWhenFree(saver, engine),
     isLogged: () => engine.cluster?.journal?.isComplete ?? false,
+    isLogBehind: () => engine.cluster?.isAdmitted === true && engine.cluster.disk?.isBehind === true,
+    logLack: () => engine.cluster?.disk?.lack ?? '',
     hasSaved: () => saver?.hasAll ?? false,
     cancelSave: () => saver?.cancel(),
     keyCount: () => servedKeys(engine),
     closeClients: (isNow) => server.closeAll(isNow),
     clientCount: () => server.connections.size,
     finish: async (isOver) => {
+      dumper?.cancel()
+      await dumper?.idle()
       server.stopIdleTimer()
       ticker.stop()
       admin?.stop()
@@ -281,7 +305,7 @@ function makeShutdown(log: NodeLog, parts: Parts): Shutdown {
     },
   })
   void dataDir?.lost.then(({message}) => {
-    saver?.saveAside()
+    dumper?.saveAside()
     return shutdown.fail(message)
   })
   return shutdown

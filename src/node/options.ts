@@ -35,8 +35,10 @@ export interface NodeOptions {
   readonly dataDir?: string
   /** Injected at start if it exists, written on a graceful stop. */
   readonly saveFile?: string
-  /** A data log or savefile whose content the node begins with; only for one that founds a new cluster. It stays as it is. */
-  readonly load?: string
+  /** Backups, logs, data dirs or savefiles of one cluster, whose content the node begins with. They stay as they are. */
+  readonly load?: readonly string[]
+  /** That content may be served without a password, although it had one or does not say. */
+  readonly allowsOpen?: boolean
   /** Limit for keys and values, bytes; 0 = none. */
   readonly maxMemoryBytes: number
   readonly maxMemoryPolicy: EvictionPolicy

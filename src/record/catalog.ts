@@ -37,8 +37,16 @@ export interface CatalogContent {
   readonly libraries: readonly StoredLibrary[]
   /** After SWAPDB: the tag of each database, by its index. One that is missing has its index as tag. */
   readonly databaseTags?: readonly number[]
-  /** From feature level 6 on; not in data logs, which more people read. */
+  /** From feature level 6 on. */
   readonly users?: readonly StoredUser[]
+}
+
+/** The catalog in a log or a backup. Logs of kv 0.6 and older have neither users nor these fields. */
+export interface RecordedCatalog extends CatalogContent {
+  /** The nodes were started with a password. */
+  readonly needsPassword?: boolean
+  /** Counts the cluster's changes of libraries, users and databases. */
+  readonly version?: number
 }
 
 type Fields = Readonly<Record<string, unknown>>
@@ -91,12 +99,14 @@ export function isCatalogContent(value: unknown): value is CatalogContent {
   )
 }
 
-export function encodeCatalog({libraries, scripts, databaseTags = [], users}: CatalogContent): Buffer {
-  return Buffer.from(JSON.stringify({libraries, scripts, ...(databaseTags.length > 0 && {databaseTags}), users}))
+export function encodeCatalog(catalog: RecordedCatalog): Buffer {
+  const {libraries, scripts, databaseTags = [], users, needsPassword, version} = catalog
+  const tags = databaseTags.length > 0 && {databaseTags}
+  return Buffer.from(JSON.stringify({libraries, scripts, ...tags, users, needsPassword, version}))
 }
 
 /** Null: the bytes are none. */
-export function decodeCatalog(bytes: Buffer): CatalogContent | null {
+export function decodeCatalog(bytes: Buffer): RecordedCatalog | null {
   try {
     const value: unknown = JSON.parse(bytes.toString())
     return isCatalogContent(value) ? value : null
@@ -105,7 +115,15 @@ export function decodeCatalog(bytes: Buffer): CatalogContent | null {
   }
 }
 
-/** True for the entry of a log that says which libraries there are, and which tags databases have, from then on. */
+/** True for the entry of a log that says which libraries and users there are, and which tags databases have, from then on. */
 export function isCatalogNote(kind: number, body: Buffer): boolean {
   return kind === LOG_NOTE && body.subarray(0, NOTE_HEAD.length).equals(NOTE_HEAD)
+}
+
+/** An entry of a log as it may be shown: without the hashes of passwords. */
+export function withoutPasswords(kind: number, body: Buffer): Buffer {
+  const catalog = isCatalogNote(kind, body) ? decodeCatalog(body) : null
+  if (!catalog?.users) return body
+  const users = catalog.users.map((user) => ({...user, rules: user.rules.filter((rule) => !rule.startsWith('#'))}))
+  return encodeCatalog({...catalog, users})
 }

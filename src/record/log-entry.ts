@@ -6,7 +6,7 @@
  *   IMAGE_BEGIN  lines: the bucket begins anew here, empty, at this position; what stands before is not continued. Why: `code`
  *   IMAGE_END    lines: the image, together with the RECORDS of the bucket since its begin, is whole
  *   EPOCH        lines: the bucket goes on from this seq in this epoch, under a new master that has the same content
- *   NOTE         JSON of the process that writes: when it began, which incarnation, which version; or the libraries of functions from here on (catalog.ts)
+ *   NOTE         JSON of the process that writes: when it began, which incarnation, which version; or the libraries and users from here on (catalog.ts)
  *
  * All lines are the same 15 bytes, little-endian: bucket u16, epoch u32, seq f64, code u8.
  *
@@ -78,4 +78,10 @@ export function decodeLogLines(body: Buffer): LogLine[] | null {
 export interface LogSink {
   /** Writes an entry (LOG_*) behind all others; returns its number, from 1, by which it is said to be durable (`Cluster.logged`). */
   append(kind: number, body: Buffer): number
+}
+
+/** A node's own log. */
+export interface JournalSink extends LogSink {
+  /** Somebody waits for what was appended. */
+  hurry(): void
 }

@@ -7,7 +7,8 @@
  *     6    2   format   1 to 4                    3    1   version 1
  *     8    1   kind     1 final, 2 snapshot       4    4   crc of bytes 8..55
  *     9    1   flags    1 lists its buckets,      8    8   records
- *                       2 of a stop
+ *                       2 of a stop, 4 its cluster
+ *                       needed a password
  *    10    2   feature level, 0 = the first      16    8   keys
  *    12    4   zero
  *    16    8   created, unix ms                  24    8   offset of the footer
@@ -63,6 +64,8 @@ export interface SavefileMeta {
   readonly isOfStop?: boolean
   /** That of its cluster: one that begins anew from the file does not rise by itself. Absent: the first. */
   readonly level?: number
+  /** The nodes of its cluster were started with a password. kv 0.6 and older neither write nor read this. */
+  readonly needsPassword?: boolean
   /** Absent: it has no scripts, functions or users. */
   readonly catalog?: CatalogContent
 }
@@ -104,6 +107,7 @@ const CATALOG_OFF = 96
 const HEADER_CRC_OFF = 124
 const FLAG_LISTS_BUCKETS = 1
 const FLAG_OF_STOP = 2
+const FLAG_NEEDS_PASSWORD = 4
 
 function fault(code: SavefileFaultCode, offset: number, words: string): Fault<SavefileFaultCode> {
   return {code, offset, words}
@@ -135,7 +139,8 @@ export function encodeHeader(meta: SavefileMeta): Buffer {
   header.writeUInt32LE(catalog.length, CATALOG_OFF)
   header.writeUInt32LE(crc32(catalog), CATALOG_OFF + 4)
   header.writeUInt8(KINDS.indexOf(meta.kind) + 1, 8)
-  header.writeUInt8((meta.listsBuckets ? FLAG_LISTS_BUCKETS : 0) | (meta.isOfStop ? FLAG_OF_STOP : 0), 9)
+  const flags = (meta.listsBuckets ? FLAG_LISTS_BUCKETS : 0) | (meta.isOfStop ? FLAG_OF_STOP : 0)
+  header.writeUInt8(flags | (meta.needsPassword ? FLAG_NEEDS_PASSWORD : 0), 9)
   header.writeUInt16LE(meta.level ?? 0, LEVEL_OFF)
   writeUInt64(header, meta.createdUnixMs, 16)
   header.write(meta.nodeId, 24, 'hex')
@@ -158,6 +163,7 @@ export function checkForeign(buf: Buffer, off: number, end: number): Fault<Savef
   if (start.subarray(0, 5).equals(Buffer.from('REDIS'))) {
     return fault('foreign', 0, 'it is a Redis RDB file, not a savefile of kv')
   }
+  if (start.equals(Buffer.from('KVBACK'))) return fault('foreign', 0, 'it is a backup, which is restored with --load')
   return fault('foreign', 0, 'it is not a savefile of kv (those begin with KVSAVE)')
 }
 
@@ -188,6 +194,7 @@ export function decodeHeader(buf: Buffer, off: number): SavefileHeader | Fault<S
     ...(clusterId !== NO_ID && {clusterId}),
     ...((flags & FLAG_LISTS_BUCKETS) !== 0 && {listsBuckets: true}),
     ...((flags & FLAG_OF_STOP) !== 0 && {isOfStop: true}),
+    ...((flags & FLAG_NEEDS_PASSWORD) !== 0 && {needsPassword: true}),
     ...(level !== 0 && {level}),
     ...(format === FORMAT_WITH_USERS && {hasUsers: true}),
   }

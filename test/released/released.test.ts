@@ -14,6 +14,7 @@ import {readContent, send} from './content.ts'
 import {TYPE_READS, TYPES_FIXTURE} from './types.ts'
 import {USER_LINES, USERS_FIXTURE} from './users.ts'
 import {LATEST, RELEASES} from './releases.ts'
+import {BACKUP_FIXTURE} from './backup.ts'
 import type {MapEntry} from '../../src/core/cluster/map/entry.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
 import type {TestServer} from '../support/server.ts'
@@ -34,8 +35,16 @@ afterEach(async () => {
 test.each(['log', 'kv.save'])('every type that 0.5 stored is opened whole: %s', async (name) => {
   const {path} = tempDir('released')
   unpack(TYPES_FIXTURE, path)
-  node = await startKv({load: join(path, name)})
+  node = await startKv({load: [join(path, name)], allowsOpen: true})
   expect(await send(node.port, TYPE_READS)).toEqual(JSON.parse(readFileSync(join(path, 'content.json'), 'utf8')))
+})
+
+test('a backup of format 1 is opened whole', async () => {
+  const {path} = tempDir('released')
+  unpack(TYPES_FIXTURE, path)
+  node = await startKv({load: [BACKUP_FIXTURE]})
+  const wanted = JSON.parse(readFileSync(join(path, 'content.json'), 'utf8')) as string[]
+  expect(await send(node.port, [['AUTH', 'shop', 'pw'], ...TYPE_READS])).toEqual(['+OK\r\n', ...wanted])
 })
 
 test.each([
@@ -88,7 +97,7 @@ function testsOf(release: string): void {
 
   test('its data log is opened whole, behind a crash too', async () => {
     const log = join(stored(), 'log')
-    expect(await contentWith({load: log})).toEqual(wanted)
+    expect(await contentWith({load: [log], allowsOpen: true})).toEqual(wanted)
   })
 
   test('a savefile of it that was cut is refused, and stays', async () => {

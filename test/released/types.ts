@@ -13,13 +13,13 @@ export const TYPES_FIXTURE = join(import.meta.dirname, 'types.json.zst')
 
 const requestsOf = (text: string): string[][] => text.split(';').map((line) => line.trim().split(' '))
 
-const WRITES = requestsOf(`
+export const TYPE_WRITES = requestsOf(`
   RPUSH list a b c d e f; LINSERT list BEFORE d x; LPOP list; LTRIM list 0 3; LPUSH list y;
   SADD set 1 2 3; SREM set 2; ZADD scores 1.5 a -inf b 3 c; ZREM scores c;
   XADD stream 1-1 f a; XADD stream 2-1 f b; XADD stream 3-1 f c; XADD stream 4-1 f d; XTRIM stream MAXLEN 3; XDEL stream 4-1;
   XGROUP CREATE stream group 0; XREADGROUP GROUP group ada STREAMS stream >; XACK stream group 2-1;
   SETRANGE bits 300 end; SETBIT bits 7 1; PFADD visitors a b c; GEOADD places 8.54 47.37 zurich`)
-const CODE = [
+export const CODE = [
   ['FUNCTION', 'LOAD', "#!lua name=shop\nredis.register_function('price', function() return '3 €' end)"],
   ['SCRIPT', 'LOAD', 'return 1'],
 ]
@@ -32,7 +32,7 @@ if (import.meta.main) {
   const work = mkdtempSync(join(tmpdir(), 'kv-release-'))
   const [live, kept] = [join(work, 'live'), join(work, 'kept')]
   const node = await startKv({dataDir: live, saveFile: join(live, 'kv.save'), fsync: 'always'})
-  await send(node.port, [...WRITES, ...CODE, ['SAVE']])
+  await send(node.port, [...TYPE_WRITES, ...CODE, ['SAVE']])
   for (const name of ['log', 'kv.save'])
     cpSync(join(live, name), join(kept, name), {recursive: true, filter: (path) => !path.includes('lock')})
   writeFileSync(join(kept, 'content.json'), JSON.stringify(await send(node.port, TYPE_READS)))

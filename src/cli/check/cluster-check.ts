@@ -46,7 +46,7 @@ function lostProblem({lost, members}: ClusterState, nodeFlag: string): Problem {
   const load = (file: string): string =>
     `kv node start --port 0 --join ${shellAddress(alive)} --load ${file} --accept-loss`
   if (!log) {
-    const text = `${what} A savefile that has them brings them back, with \`${load('FILE')}\`. Otherwise they can only begin empty.`
+    const text = `${what} A backup or savefile that has them brings them back, with \`${load('FILE')}\`. Otherwise they can only begin empty.`
     return {...problem, text, command: `kv buckets accept-loss ${lost}${nodeFlag}`}
   }
   const text = `${what} The data log of ${memberName(log)} has them: start one more node with its folder (here ./log) or a copy of it.`

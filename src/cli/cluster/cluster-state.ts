@@ -97,6 +97,7 @@ export interface ClusterState {
   readonly diskProblem?: string
   /** Why it cannot write what it holds to its disk, or ''. */
   readonly ownDiskProblem?: string
+  readonly hasUsers?: boolean
   /** The node's --acl-file differs from the cluster's users. */
   readonly hasOtherUsersFile?: boolean
   /** What should keep others from the node that was asked, and does not, though other machines reach it: `password`, `secret`; absent: its version does not say. */

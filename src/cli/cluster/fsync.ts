@@ -1,6 +1,9 @@
 /** When changes are safe on the disks of a cluster: what it does now, and how that is changed. */
 import {KvError} from '../../errors.ts'
 import {untilState} from './wait.ts'
+import {askMembers} from '../check/cluster-check.ts'
+import {listNodes} from '../node/info-fields.ts'
+import {memberName} from './cluster-state.ts'
 import type {ClusterLink} from '../connection/cluster-link.ts'
 import type {ClusterState} from './cluster-state.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
@@ -31,15 +34,30 @@ export function requireFsync({level = 1}: ClusterState): void {
   )
 }
 
-/** Resolves when the cluster has agreed. Errors: E_TIMEOUT, E_INTERRUPTED, E_REPLY. */
+/** Resolves when the cluster has agreed, and every node's log has all its buckets. Errors: E_TIMEOUT, E_INTERRUPTED, E_REPLY. */
 export function setFsync({link, mode, timeoutMs, signal}: FsyncOptions): Promise<ClusterState> {
+  let behind: readonly string[] = []
   const standing = (): {text: string; hint: string} => ({
-    text: `The cluster has not agreed on ${mode}.`,
+    text:
+      behind.length === 0
+        ? `The cluster has not agreed on ${mode}.`
+        : `The mode is ${mode}, but the log is not complete on ${behind.join(', ')}.`,
     hint: 'Look with `kv cluster check`, then run this again.',
   })
   return untilState(link, {timeoutMs, signal, standing}, async (state) => {
-    if (state.fsync === mode) return state
-    await link.change({type: 'fsync', mode})
-    return undefined
+    if ((state.fsync ?? 'no') !== mode) return void (await link.change({type: 'fsync', mode}))
+    behind = mode === 'no' ? [] : await nodesBehind(state, link)
+    return behind.length === 0 ? state : undefined
   })
+}
+
+/** The nodes that have not heard of the mode, still write their logs, or do not answer. */
+async function nodesBehind(state: ClusterState, {access, address}: ClusterLink): Promise<string[]> {
+  // In this order: a node that has not heard of the mode looks like one without a data dir.
+  const witnesses = state.members.length === 1 ? [] : await askMembers(state, access)
+  const unaware = witnesses.filter((witness) => witness.state?.fsync !== state.fsync).map(({member}) => member.id)
+  const rows = await listNodes(state, access, address)
+  return rows
+    .filter(({member, figures}) => unaware.includes(member.id) || figures?.get('kv_aof_complete') === '0')
+    .map(({member}) => memberName(member))
 }

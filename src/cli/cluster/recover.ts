@@ -91,7 +91,7 @@ function requireNeed(survivors: readonly Survivor[], from: Survivor, givenUp: re
     throw new KvError(
       'E_LEVEL',
       'The cluster is at a feature level that knows of no recovery; nothing was done.',
-      'Its data comes back with `kv node start --load FILE`, from a savefile or a data log, in a new cluster.',
+      'Restore it as a new cluster from a data log, or from the savefiles of all its nodes: `kv node start --load FILE...`.',
     )
 }
 

@@ -8,6 +8,7 @@ import {KvError} from '../../errors.ts'
 import {hasLeft, keptAddresses} from '../../node/cluster/cluster-facts.ts'
 import {DataDir} from '../../node/lifecycle/data-dir.ts'
 import {nodeRaftFileSystem, RaftStore} from '../../node/raft-store/raft-store.ts'
+import {hasUnfinishedLoad} from '../../node/lifecycle/unfinished-load.ts'
 import type {Address} from '../../base/address.ts'
 import type {NodeLog} from '../../node/log.ts'
 
@@ -20,7 +21,7 @@ export interface CorePast {
 
 /** Errors: E_DATA_DIR, E_DATA_DIR_IN_USE, E_RAFT_STORE. */
 export async function readPast(folder: string, log: NodeLog): Promise<CorePast> {
-  if (!existsSync(join(folder, 'raft'))) return {standing: 'new', others: []}
+  if (!existsSync(join(folder, 'raft')) || hasUnfinishedLoad(folder)) return {standing: 'new', others: []}
   const dir = await DataDir.open(folder, '--data-dir', log)
   try {
     const guard = {confirm: () => dir.confirm(), wiping: () => dir.noteMember(false)}

@@ -10,7 +10,9 @@ import {isError, isList, replyText, type Reply} from '../../client/protocol/repl
 import {KvError} from '../../errors.ts'
 import type {Argument} from '../../client/protocol/encoder.ts'
 
-const ABOUT_ALL_KEYS: ReadonlySet<string> = new Set(['DBSIZE', 'FLUSHALL', 'FLUSHDB', 'KEYS', 'RANDOMKEY', 'SCAN'])
+const ABOUT_ALL_KEYS: ReadonlySet<string> = new Set(
+  'BGSAVE DBSIZE FLUSHALL FLUSHDB KEYS RANDOMKEY SAVE SCAN'.split(' '),
+)
 const SCAN_NODES_MAX = 1_000n
 
 export function isAboutAllKeys(name: string): boolean {
@@ -23,11 +25,12 @@ export interface Masters {
   readonly ask: (address: Address, words: readonly Argument[]) => Promise<Reply>
 }
 
-/** The cluster's answer; an error reply of one node is that of all. Errors: those of `ask`, E_PARTIAL if only some nodes are emptied. */
+/** The cluster's answer; an error reply of one node is that of all. Errors: those of `ask`, E_PARTIAL if only some nodes are emptied or saved. */
 export function askAllMasters(words: readonly Argument[], masters: Masters): Promise<Reply> {
   const name = String(words[0]).toUpperCase()
   if (name === 'SCAN') return scan(words, masters)
   if (name === 'RANDOMKEY') return randomKey(words, masters)
+  if (name.endsWith('SAVE')) return save(name, words, masters)
   return name.startsWith('FLUSH') ? flush(name, words, masters) : gather(words, masters)
 }
 
@@ -52,6 +55,24 @@ async function flush(name: string, words: readonly Argument[], {addresses, ask}:
     if (isError(reply)) return reply
   }
   return 'OK'
+}
+
+/** A node that fails does not keep the others from saving. */
+async function save(name: string, words: readonly Argument[], {addresses, ask}: Masters): Promise<Reply> {
+  const results = await Promise.allSettled(addresses.map((address) => ask(address, words)))
+  const failures = results.flatMap((result, i) => {
+    const why =
+      result.status === 'rejected' ? (result.reason as Error).message : isError(result.value) && result.value.text
+    return why === false ? [] : [`${formatAddress(addresses[i]!)}: ${why}`]
+  })
+  const [first] = results
+  if (failures.length === 0 && first?.status === 'fulfilled') return first.value
+  const text = `${name} failed on ${failures.length} of ${addresses.length} nodes. ${failures.join('; ')}`
+  throw new KvError(
+    failures.length < addresses.length ? 'E_PARTIAL' : 'E_REPLY',
+    text,
+    'For one file with all data: kv backup FILE',
+  )
 }
 
 function partial(name: string, done: number, addresses: readonly Address[], why: string): KvError {

@@ -2,8 +2,12 @@
 import type {ChalkInstance} from 'chalk'
 import {renderTable, type Column} from '../output/table.ts'
 import {counted, formatBytes, formatCount} from '../input/units.ts'
+import {BUCKET_COUNT} from '../../constants.ts'
+import {formatBuckets} from '../../base/bucket-ranges.ts'
+import {shortRanges} from '../check/cluster-check.ts'
 import type {SegmentInfo} from '../../datalog/reader/log-list.ts'
 import type {LogFinding, LogReport} from '../../datalog/reader/log-verify.ts'
+import type {SourcesReport} from '../../datalog/rebuild/verify-sources.ts'
 
 const COLUMNS: readonly Column[] = [
   {title: 'SEGMENT', align: 'right'},
@@ -63,7 +67,51 @@ export function totalsLine(totals: ReturnType<typeof totalsOf>): string {
 }
 
 /** What `kv log verify` found: lines for a person. */
-export function reportLines({isOk, findings, findingCount, torn, totals}: LogReport, style: ChalkInstance): string {
+export function reportLines({sources, missing, unfinished}: SourcesReport, style: ChalkInstance): string {
+  const isComplete = missing.length === 0
+  const lines = sources.map(({path, kind, log, buckets, lastTime}) => {
+    const text = log
+      ? logLines(log, isComplete, style)
+      : `The ${kind} is not damaged: it is of ${formatTime(lastTime)}.`
+    return sources.length === 1 ? text : `${style.bold(path)}, ${counted(buckets, 'bucket')}\n${text}`
+  })
+  const subject = sources.length === 1 ? 'It restores' : 'Together they restore'
+  const all = formatCount(BUCKET_COUNT)
+  if (isComplete) lines.push(`${subject} all ${all} buckets.`)
+  else {
+    lines.push(style.red(`${subject} only ${formatCount(BUCKET_COUNT - missing.length)} of ${all} buckets.`))
+    lines.push(`Missing: ${shortRanges(formatBuckets(missing))}.`)
+    lines.push("A node's log or savefile has only that node's buckets: name those of all nodes together.")
+  }
+  if (unfinished.length > 0)
+    lines.push(
+      `${counted(unfinished.length, 'bucket')} would be older than the rest: newer snapshots were not finished.`,
+    )
+  return lines.join('\n')
+}
+
+/** The same for `--json`. The totals and findings are those of all logs. */
+export function reportJson({sources, missing}: SourcesReport): {readonly ok: boolean} & Record<string, unknown> {
+  const logs = sources.flatMap(({log}) => log ?? [])
+  const sum = (of: (log: LogReport) => number): number => logs.reduce((total, log) => total + of(log), 0)
+  const names = ['segments', 'bytes', 'blocks', 'records', 'imageRecords', 'images', 'gaps'] as const
+  const findingCount = sum((log) => log.findingCount)
+  return {
+    ok: findingCount === 0 && missing.length === 0,
+    findings: logs.flatMap(({findings}) => findings),
+    findingCount,
+    torn: logs.find(({torn}) => torn !== null)?.torn ?? null,
+    totals: Object.fromEntries(names.map((name) => [name, sum(({totals}) => totals[name])])),
+    restorableBuckets: BUCKET_COUNT - missing.length,
+    missingBuckets: formatBuckets(missing),
+  }
+}
+
+function logLines(
+  {isOk, findings, findingCount, torn, totals}: LogReport,
+  isComplete: boolean,
+  style: ChalkInstance,
+): string {
   const lines = findings.map((finding) => findingLine(finding, style))
   const untold = findingCount - findings.length
   if (untold > 0) lines.push(`... and ${formatCount(untold)} more`)
@@ -72,7 +120,8 @@ export function reportLines({isOk, findings, findingCount, torn, totals}: LogRep
       `${torn.file} ends at byte ${torn.offset} with an entry that is not finished: being written, or cut by a crash.`,
     )
   }
-  const verdict = isOk ? style.green('The log is whole') : style.red(counted(findingCount, 'finding'))
+  const good = isComplete ? style.green('The log is whole') : 'The log is not damaged'
+  const verdict = isOk ? good : style.red(counted(findingCount, 'finding'))
   lines.push(`${verdict}: ${totalsLine(totals)}.`)
   return lines.join('\n')
 }

@@ -3,6 +3,7 @@
  * Gone means that both ended: the connection we asked on and the port. A node keeps the first until its savefile is
  * written. A node with others to give its buckets to leaves them its data and writes no savefile.
  */
+import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {ReplyError} from '../../client/errors.ts'
@@ -10,7 +11,7 @@ import {isError, replyEntries, replyText, type Reply} from '../../client/protoco
 import {openSocket} from '../../client/connection/socket.ts'
 import {EXIT, KvError} from '../../errors.ts'
 import {parseState, type MemberState} from '../cluster/cluster-state.ts'
-import {keysOf, nodeFigures, parseFigures} from './info-fields.ts'
+import {keysOf, nodeFigures, parseFigures, type Figures} from './info-fields.ts'
 import {shellAddress} from '../output/shell-quote.ts'
 import {formatCount} from '../input/units.ts'
 import {fromClusterPort} from '../connection/cluster-port.ts'
@@ -50,15 +51,18 @@ export async function stopNode(options: StopOptions): Promise<StopResult> {
     const {heirs, siblings} = othersOf(fromClusterPort(await connection.send(['CLUSTER', 'STATE']), address), address)
     const shares = await Promise.all(siblings.map((core) => nodeFigures(core, access).then(keysOf, () => 0)))
     const keys = shares.reduce((sum, share) => sum + share, keysOf(figures))
-    // Its next start goes on with what is there. Cores finish the images of buckets that they have just passed each other.
-    const isLogging = figures.get('aof_enabled') === '1' && figures.get('aof_last_write_status') === 'ok'
-    const isLogged = siblings.length > 0 ? isLogging : figures.get('kv_aof_complete') === '1'
+    const isLogged = figures.get('aof_enabled') === '1' && figures.get('aof_last_write_status') === 'ok'
     const saveFile = heirs > 0 ? undefined : readSetting(await connection.call(['CONFIG', 'GET', 'save-file']))
     const isKept = heirs > 0 || keys === 0 || saveFile !== undefined || isLogged
-    if (!isKept && !options.isForced) throw lossRefusal(address, keys)
+    if (!isKept && !options.isForced) throw lossRefusal(address, keys, figures)
     const startedMs = performance.now()
     const timer = setInterval(() => options.onWait(performance.now() - startedMs), POLL_INTERVAL_MS)
     try {
+      // A node of kv 0.6 would not wait for its log by itself.
+      while (heirs === 0 && isLogged && !options.isForced && (await isLogBehind(connection))) {
+        if (performance.now() - startedMs > timeoutMs) throw stillLogging(address)
+        await sleep(POLL_INTERVAL_MS)
+      }
       await shutDown(connection, address)
       for (const one of [address, ...siblings]) await portClosed(one, startedMs + timeoutMs)
     } finally {
@@ -68,6 +72,15 @@ export async function stopNode(options: StopOptions): Promise<StopResult> {
   } finally {
     connection.close()
   }
+}
+
+async function isLogBehind(connection: Connection): Promise<boolean> {
+  return parseFigures(replyText(await connection.call(['INFO', 'persistence'])) ?? '').get('kv_aof_complete') === '0'
+}
+
+function stillLogging(address: Address): KvError {
+  const text = `${formatAddress(address)} still writes its data to its log, and was not asked to stop.`
+  return new KvError('E_TIMEOUT', text, 'Run this again, or give it longer with --timeout.')
 }
 
 /** What usually is the matter: it has stopped already. */
@@ -96,7 +109,7 @@ async function portClosed(address: Address, deadlineMs: number): Promise<void> {
     } catch {
       return
     }
-    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS))
+    await sleep(POLL_INTERVAL_MS)
   }
   throw stillThere(address)
 }
@@ -108,9 +121,13 @@ function stillThere(address: Address): KvError {
   return new KvError('E_TIMEOUT', text, look)
 }
 
-function lossRefusal(address: Address, keys: number): KvError {
+function lossRefusal(address: Address, keys: number, figures: Figures): KvError {
   const what = keys === 1 ? '1 key' : `${formatCount(keys)} keys`
-  const text = `${formatAddress(address)} holds ${what} and has no data dir or savefile: stopping it loses them.`
+  const why =
+    figures.get('aof_enabled') === '1'
+      ? 'cannot write its log: stopping it loses their last changes'
+      : 'keeps neither a log nor a savefile: stopping it loses them'
+  const text = `${formatAddress(address)} holds ${what} and ${why}.`
   return new KvError('E_REFUSED', text, 'Add --yes to stop it all the same.')
 }
 

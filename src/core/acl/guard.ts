@@ -66,16 +66,14 @@ export function noteDenial(c: Context, what: Omit<Denial, 'client' | 'at'>): voi
 }
 
 /** For a command that forms the names of keys itself, as SORT does: one selector must allow the command and reading all keys of the selected database. */
-export function readsAllKeys({engine, session, command}: Context): boolean {
+export function readsAllKeys({engine, session, command}: Context, database = session.database): boolean {
   const user = userOf(engine, session)
-  return (
-    user.mayDoAll || user.selectors.some((one) => one.readsAllKeysOf(session.database) && one.allowsCommand(command))
-  )
+  return user.mayDoAll || user.selectors.some((one) => one.readsAllKeysOf(database) && one.allowsCommand(command))
 }
 
 /** For a command that returns the values of whole buckets. False if the request was refused. */
 export function requireAllKeys(c: Context): boolean {
-  if (readsAllKeys(c)) return true
+  if (readsAllKeys(c, NO_DATABASE)) return true
   const user = userOf(c.engine, c.session)
   noteDenial(c, {reason: 'key', object: '*', context: 'toplevel', user: user.name})
   c.fail(`NOPERM User ${user.name} may not read all keys, which '${c.command.fullName}' does`)

@@ -30,7 +30,7 @@ const FORBIDDEN = 32
 
 const NAMES_CHANNELS = /^([ps]?subscribe|s?publish)$/
 /** They see the keys of whole buckets. */
-const READS_BUCKETS = /^(listbuckets|dumpbucket|datalog|cluster\|(getkeysinslot|countkeysinslot))$/
+const READS_BUCKETS = /^(listbuckets|dumpbucket|datalog|kvbackup|cluster\|(getkeysinslot|countkeysinslot))$/
 
 /** Most patterns are some bytes and a star. */
 class Pattern {

@@ -107,7 +107,10 @@ export class BucketRoles {
     if (slot === self) {
       // What was loaded of it is not what was lost.
       if (kind === 'accept-loss') replica.dropLoaded(bucket)
-      if (kind === 'genesis' ? this.isFounder : kind === 'accept-loss' || kind === 'restore') replica.begin(bucket)
+      if (kind === 'genesis' ? this.isFounder : kind === 'accept-loss' || kind === 'restore') {
+        replica.begin(bucket)
+        replica.noteLoaded(bucket)
+      }
       return master.reignOver(bucket, kind)
     }
     master.resign(bucket, kind === 'move')

@@ -5,7 +5,6 @@
 import type {Databases} from '../database/databases.ts'
 import type {RaftState, RaftWrite} from '../consensus/types.ts'
 import type {LogPositions} from '../../record/log-position.ts'
-import type {JournalSink} from '../replication/journal.ts'
 import type {Blocking} from '../waiting/blocking.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {Host} from '../host.ts'
@@ -18,7 +17,7 @@ import type {Roles} from '../replication/roles.ts'
 import type {Tracking} from '../tracking/tracking.ts'
 import type {Session} from '../session.ts'
 import type {MemberInfo} from './map/member.ts'
-import type {LogSink} from '../../record/log-entry.ts'
+import type {LogSink, JournalSink} from '../../record/log-entry.ts'
 
 /** What the cluster core needs of the engine beside it. */
 export interface ClusterEngine {

@@ -21,6 +21,7 @@ import {TRANSACTION_COMMANDS} from '../transaction/transaction-commands.ts'
 import {FUNCTION_COMMANDS} from '../script/function-commands.ts'
 import {SCRIPT_COMMANDS} from '../script/script-commands.ts'
 import {DATABASE_COMMANDS} from '../database/database-commands.ts'
+import {BACKUP_COMMANDS} from '../backup/backup-command.ts'
 import type {CommandSpec} from './command.ts'
 
 export const ALL_COMMANDS: readonly CommandSpec[] = [
@@ -46,4 +47,5 @@ export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...ABSENT_COMMANDS,
   ...CLUSTER_COMMANDS,
   ...DATALOG_COMMANDS,
+  ...BACKUP_COMMANDS,
 ]

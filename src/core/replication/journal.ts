@@ -36,7 +36,7 @@ import {LOG_WHOLE, type LogPositions} from '../../record/log-position.ts'
 import {BucketImage} from '../keyspace/image.ts'
 import {ImageWindow} from './image-window.ts'
 import {COPY_KEPT, COPY_SYNCING, COPY_WHOLE} from './copy-state.ts'
-import type {LogLine, LogSink} from '../../record/log-entry.ts'
+import type {LogLine, JournalSink} from '../../record/log-entry.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {Effects} from '../changes/effects.ts'
 
@@ -50,12 +50,6 @@ const WHOLE = 2
 const STEP_BUDGET = 200
 /** New images that are begun together: one entry says it of all. */
 const RENEWALS_MAX = 256
-
-/** A folder of this node. */
-export interface JournalSink extends LogSink {
-  /** Somebody waits for what was appended. */
-  hurry(): void
-}
 
 interface Turn {
   readonly ticket: number
@@ -187,6 +181,15 @@ export class Journal {
     return this.#isWriting && this.#unsaved.size === 0
   }
 
+  /** Buckets whose snapshot is not on the disk yet. */
+  get unsavedCount(): number {
+    return this.#unsaved.size
+  }
+
+  isSaved(bucket: number): boolean {
+    return !this.isBroken && this.#state[bucket] === WHOLE && !this.#unsaved.has(bucket)
+  }
+
   /** Images are under way. */
   get isBusy(): boolean {
     return this.#images.size + this.#stale.size > 0
@@ -218,8 +221,9 @@ export class Journal {
     if (isOurs && this.mode === 'always') this.#unsaved.set(bucket, this.#mark + 1)
   }
 
-  /** What is here of the bucket is not continued. */
-  forget(bucket: number): void {
+  /** What is here of the bucket is not continued. `isGone`: the log says so, and no restore takes its old state for the current one. */
+  forget(bucket: number, isGone = false): void {
+    if (isGone && this.#isWriting && this.#state[bucket] !== OFF) this.#line(LOG_IMAGE_BEGIN, bucket, IMAGE_DROPPED)
     this.#state[bucket] = OFF
     this.#empty.delete(bucket)
     this.#images.delete(bucket)
@@ -238,19 +242,17 @@ export class Journal {
 
   copyEnds(bucket: number): void {
     if (!this.#isWriting) return
-    if (this.#state[bucket] === WHOLE) return this.#caughtUp()
+    if (this.#state[bucket] === WHOLE) {
+      // A replica that was behind has caught up. Like a snapshot, that must be durable before it counts.
+      this.flush()
+      this.#imageMark = this.#mark
+      return this.#sink.hurry()
+    }
     if (this.#images.has(bucket)) return void this.#owed.add(bucket)
     if (this.#state[bucket] === BEGUN) return this.#endImage(bucket)
     // Its beginning came while nothing was written.
     this.#beginImage(bucket)
     this.#owed.add(bucket)
-  }
-
-  /** A copy that was behind has what it missed: as an image, that is durable before it counts. */
-  #caughtUp(): void {
-    this.flush()
-    this.#imageMark = this.#mark
-    this.#sink.hurry()
   }
 
   /** Records that a master sent, as they were applied; the bytes are ours. */

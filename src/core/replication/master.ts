@@ -343,7 +343,7 @@ export class Master {
     this.logs.membersChanged()
   }
 
-  /** This node's disk wants the records of all buckets, or does not any more. */
+  /** This node's disk, or a backup, wants the records of all buckets, or does not any more. */
   peersChanged(): void {
     this.logs.keepBacklog()
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (this.reign[bucket] !== 0) this.#updatePeers(bucket)

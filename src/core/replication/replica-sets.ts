@@ -46,6 +46,8 @@ export class ReplicaSets {
   backlog: Backlog | null = null
   /** This node's own disk; null: it has none. */
   journal: Journal | null = null
+  /** Backups that want every frame. The bytes are theirs only during the call. */
+  readonly taps = new Set<(frames: Buffer) => void>()
   /** Planted bug `drop-record`: forgets one frame in so many. */
   dropEvery = 0
   #frames = 0
@@ -138,6 +140,7 @@ export class ReplicaSets {
     this.backlog?.push(frames)
     const {ticket} = this.#effects
     this.journal?.changed(frames, ticket)
+    for (const tap of this.taps) tap(frames)
     for (const slot of set.slots) this.#linkOf(slot)?.append(MESSAGE_RECORDS, frames, ticket, recordCount)
   }
 
@@ -148,7 +151,8 @@ export class ReplicaSets {
   }
 
   #find(required: readonly number[], receiving: readonly number[]): ReplicaSet | null {
-    if (required.length === 0 && receiving.length === 0 && !this.backlog && !this.journal?.isOn) return null
+    const isWantedHere = this.backlog !== null || this.journal?.isOn === true || this.taps.size > 0
+    if (required.length === 0 && receiving.length === 0 && !isWantedHere) return null
     const key = `${required.join(',')}|${receiving.join(',')}`
     let set = this.#sets.get(key)
     if (required.length > 0) this.#hasPeers = true

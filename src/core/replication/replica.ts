@@ -46,6 +46,8 @@ export class Replica {
   readonly history: History
   /** 1: a copy under way that has been some past of the bucket all the time. */
   readonly #isPast = new Uint8Array(BUCKET_COUNT)
+  /** Buckets that began with loaded keys, until this node's log has them. */
+  readonly #loaded = new Set<number>()
   #hasStale = false
   /** Copies that masters began here with an image, and from what was here. */
   imageCount = 0
@@ -139,6 +141,21 @@ export class Replica {
     // Its numbers are of something else that was here.
     if (this.copy[bucket] !== COPY_WHOLE) this.#effects.epoch[bucket] = 0
     this.copy[bucket] = COPY_WHOLE
+  }
+
+  /** The bucket has just begun with what was loaded from a backup, a savefile or another log. */
+  noteLoaded(bucket: number): void {
+    if (this.journal?.isOn && this.#effects.keyspace.bucketCount(bucket) > 0) this.#loaded.add(bucket)
+  }
+
+  /** True until the log has all that was loaded. Before that a crash loses those buckets with every write to them, so clients are told LOADING. */
+  get isLoading(): boolean {
+    if (this.#loaded.size === 0) return false
+    for (const bucket of this.#loaded) {
+      if (this.journal!.isOn && !this.journal!.isSaved(bucket)) return true
+      this.#loaded.delete(bucket)
+    }
+    return false
   }
 
   /** Forgets what was loaded of a bucket that others have: they have changed it since. */
@@ -346,7 +363,8 @@ export class Replica {
     this.copy[bucket] = COPY_NONE
     this.#isPast[bucket] = 0
     this.history.forget(bucket)
-    this.journal?.forget(bucket)
+    this.#loaded.delete(bucket)
+    this.journal?.forget(bucket, true)
     this.#effects.watches.bucketLeft(bucket)
     this.#effects.keyspace.clearBucket(bucket)
   }

@@ -1,8 +1,9 @@
 /**
- * Which commands must wait, and why. Two reasons that do not know of each other:
+ * Which commands must wait, and why. Three reasons that do not know of each other:
  *
  *   CLIENT PAUSE    data commands, or only writes and messages, until a time; a second pause can only make it longer and stricter
  *   hold            writes, while a node that stops saves its data; no client can end it
+ *   backup          writes, for the few milliseconds of a cut (backup/backups.ts)
  *
  * Meanwhile the data stands still: nothing expires (it is hidden) and nothing is evicted.
  * When the save is done, what still waits is refused: by then a write would be lost, and the client is better told.
@@ -22,6 +23,7 @@ export class Pause {
   #until = 0
   #isForWritesOnly = false
   #isHeld = false
+  #isHeldForBackup = false
   #isRefusing = false
 
   /** CLIENT PAUSE until this time, Unix ms. */
@@ -59,6 +61,11 @@ export class Pause {
     this.#update()
   }
 
+  holdForBackup(isHeld: boolean): void {
+    this.#isHeldForBackup = isHeld
+    this.#update()
+  }
+
   /** The node is about to be gone: no command waits any more. */
   refuse(): void {
     this.#isRefusing = true
@@ -82,7 +89,7 @@ export class Pause {
   }
 
   #update(): void {
-    this.isOn = this.#until !== 0 || this.#isHeld || this.#isRefusing
+    this.isOn = this.#until !== 0 || this.#isHeld || this.#isHeldForBackup || this.#isRefusing
   }
 }
 

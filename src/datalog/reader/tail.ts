@@ -20,6 +20,7 @@ import {OP_NAMES} from '../../record/op.ts'
 import {damaged} from '../groups.ts'
 import {NEVER} from '../rebuild/outline.ts'
 import {isReceiptKey} from '../../base/receipt-key.ts'
+import {withoutPasswords} from '../../record/catalog.ts'
 import type {LogLine} from '../../record/log-entry.ts'
 import type {LoggedEntry, LogPlace, ReadOptions} from '../types.ts'
 
@@ -108,7 +109,7 @@ export class Tail {
 
   #takeOther(entry: LoggedEntry): void {
     const {kind, body, segment, offset} = entry
-    if (kind === LOG_NOTE) return this.#sink.note(body.toString(), entry)
+    if (kind === LOG_NOTE) return this.#sink.note(withoutPasswords(kind, body).toString(), entry)
     const lines = decodeLogLines(body)
     if (lines === null) throw damaged(segment, offset, 'its lines cannot be read')
     const {buckets, images, ops} = this.#filter

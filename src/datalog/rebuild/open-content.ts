@@ -1,35 +1,70 @@
-/** What stands at a path that a person typed: the folder of a data log, or a savefile. Both can be rebuilt. */
-import {stat} from 'node:fs/promises'
+/** What is at a path that a person typed: a backup, a savefile, the folder of a log, or a data dir. All can be rebuilt. */
+import {readdir, stat} from 'node:fs/promises'
+import {join} from 'node:path'
+import {backupHeader} from '../../backup/reader.ts'
 import {describeErrno} from '../../disk/durable-file.ts'
 import {KvError} from '../../errors.ts'
+import {savefileHeader} from '../../savefile/savefile.ts'
+import {nodeLogFileSystem} from '../log-fs.ts'
 import {openLogReader} from '../reader/log-reader.ts'
-import {rebuildLog, rebuildSavefile, requireContent, type Rebuilt, type RebuildOptions} from './rebuild.ts'
+import {listSegments} from '../segment/segment-files.ts'
+import {outlineLog} from './outline.ts'
+import {rebuildFile, surveyFile, type FileKind, type Survey} from './rebuild-file.ts'
+import {rebuildLog, requireContent, summaryOf, type Rebuilt, type RebuildOptions} from './rebuild.ts'
+
+/** In a data dir: the folder of the node's own log. */
+export const LOG_FOLDER = 'log'
 
 export interface Content {
   readonly path: string
-  readonly kind: 'log' | 'savefile'
+  readonly kind: 'log' | FileKind
   /** Who wrote it, or when: another one at the same path has another. */
   readonly source: string
-  /** Errors: as `rebuildLog` or `rebuildSavefile`; E_USAGE if there is no content at that point, or `until` is given for a savefile. */
-  rebuild(options: RebuildOptions): Promise<Rebuilt>
+  /** Undefined: a savefile of kv 0.1, which does not say. */
+  readonly clusterId: string | undefined
+  /** False if it is known to have no users before it is read. */
+  readonly mayHaveUsers: boolean
+  /** Reads all of it, and keeps no record. It goes around damage in a log. Errors: those of its kind. */
+  survey(): Promise<Survey>
+  /**
+   * Errors: as `rebuildLog` or `rebuildFile`; E_USAGE if `until` is given for a file, or if a log has no content at that point and `mayBeEmpty` is not set.
+   */
+  rebuild(options: RebuildOptions & {readonly mayBeEmpty?: boolean}): Promise<Rebuilt>
   close(): Promise<void>
 }
 
-/** Errors: E_USAGE if there is nothing, E_LOG and its kin. */
+/** A data dir stands for its log, and that of a node with several cores for the log of each. Any other path stands for itself. */
+export async function pathsIn(path: string): Promise<string[]> {
+  const isLog = async (dir: string): Promise<boolean> =>
+    (await listSegments(dir, nodeLogFileSystem).catch(() => [])).length > 0
+  if (await isLog(path)) return [path]
+  const cores = (await readdir(path).catch(() => [])).filter((name) => /^core-\d+$/.test(name)).sort()
+  const logs: string[] = []
+  for (const dir of ['', ...cores]) if (await isLog(join(path, dir, LOG_FOLDER))) logs.push(join(path, dir, LOG_FOLDER))
+  return logs.length > 0 ? logs : [path]
+}
+
+/** Errors: E_USAGE if there is nothing, E_LOG and its kin, E_BACKUP. */
 export async function openContent(path: string): Promise<Content> {
   const found = await stat(path).catch((error: unknown) => {
-    throw new KvError('E_USAGE', `There is neither a data log nor a savefile at ${path}: ${describeErrno(error)}.`)
+    throw new KvError('E_USAGE', `There is no backup, data log or savefile at ${path}: ${describeErrno(error)}.`)
   })
   if (found.isDirectory()) return openLog(path)
+  const backup = found.isFile() ? await backupHeader(path) : null
+  const header = backup ?? (await savefileHeader(path))
+  const kind = backup ? 'backup' : 'savefile'
   return {
     path,
-    kind: 'savefile',
-    source: `savefile ${found.size} ${found.mtimeMs}`,
+    kind,
+    source: `${kind} ${found.size} ${found.mtimeMs}`,
+    clusterId: header?.clusterId,
+    mayHaveUsers: header?.hasUsers === true,
+    survey: () => surveyFile(kind, path),
     rebuild: async (options) => {
       if (options.until !== undefined) {
-        throw new KvError('E_USAGE', `${path} is a savefile: it holds one moment, so --until says nothing.`)
+        throw new KvError('E_USAGE', `${path} is a ${kind}: it holds one moment, so --until says nothing.`)
       }
-      return rebuildSavefile(path, options)
+      return rebuildFile(kind, path, options)
     },
     close: async () => undefined,
   }
@@ -42,10 +77,20 @@ async function openLog(path: string): Promise<Content> {
     path,
     kind: 'log',
     source: `log ${clusterId} ${nodeId}`,
+    clusterId,
+    mayHaveUsers: true,
+    survey: async () => {
+      const outline = await outlineLog(reader.entries({onDamage: () => undefined}), {isSalvage: true})
+      const summary = summaryOf(outline, 0)
+      return {
+        summary: {...summary, known: summary.known.filter((bucket) => !outline.gaps.has(bucket))},
+        origin: outline,
+      }
+    },
     rebuild: async (options) => {
       const rebuilt = await rebuildLog(reader, options)
       try {
-        requireContent(rebuilt, path, options.until)
+        if (!options.mayBeEmpty) requireContent(rebuilt, path, options.until)
         return rebuilt
       } catch (error) {
         await rebuilt.close()

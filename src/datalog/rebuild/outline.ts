@@ -24,7 +24,7 @@ import {
 } from '../../record/log-entry.ts'
 import {LOG_BEGUN, LOG_NONE, LOG_WHOLE, LogPositions} from '../../record/log-position.ts'
 import {damaged, GroupReader} from '../groups.ts'
-import {decodeCatalog, isCatalogNote, type CatalogContent} from '../../record/catalog.ts'
+import {decodeCatalog, isCatalogNote, type RecordedCatalog} from '../../record/catalog.ts'
 import type {LogLine} from '../../record/log-entry.ts'
 import type {Group} from '../groups.ts'
 import type {LoggedEntry, LogPlace} from '../types.ts'
@@ -67,8 +67,8 @@ export class LogOutline {
   lastTime = 0
   /** Unix ms at which the first image was finished; NEVER: none was. */
   firstWholeTime = NEVER
-  /** Undefined: there never were functions. */
-  catalog: CatalogContent | undefined
+  /** Undefined: an older kv wrote the log, and there never were functions. */
+  catalog: RecordedCatalog | undefined
 
   readonly #options: OutlineOptions
   readonly #reader = new GroupReader()

@@ -1,5 +1,5 @@
 /**
- * The content of a log (or of a savefile) at a point: its end, or a time. The log is read twice in bounded memory:
+ * The content of a log at a point: its end, or a time. The log is read twice in bounded memory:
  *
  *   1. outline.ts        between which entries does each bucket's content stand?
  *   2. partition-files   the records between them, spread over files by bucket
@@ -10,21 +10,19 @@
  * counts from the moment at which it was whole in the log; what came with it is taken with it.
  */
 import {setImmediate as nextTurn} from 'node:timers/promises'
-import {bucketsWhere} from '../../base/bucket-ranges.ts'
 import {BUCKET_COUNT, REBUILD_PARTITIONS} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
-import {RecordCursor} from '../../record/codec.ts'
 import {LOG_IMAGE, LOG_RECORDS} from '../../record/log-entry.ts'
-import {readSavefile, verifySavefile} from '../../savefile/savefile.ts'
 import {BucketStore} from './bucket-store.ts'
 import {GroupReader} from '../groups.ts'
 import {removedMeanwhile} from '../log-errors.ts'
 import {BUCKET_UNFINISHED, BUCKET_UNKNOWN, isAfter, NEVER, outlineLog} from './outline.ts'
 import {bucketsOf, PartitionFiles} from './partition-files.ts'
-import type {CatalogContent} from '../../record/catalog.ts'
+import type {RecordedCatalog} from '../../record/catalog.ts'
 import type {Group} from '../groups.ts'
 import type {LogOutline} from './outline.ts'
 import type {LogDamage, LoggedEntry, LogPlace, LogReader, ReadOptions} from '../types.ts'
+import type {RecordCursor} from '../../record/codec.ts'
 
 /** How often a log is read from its beginning, if its writer removes segments meanwhile. */
 const REBUILD_ATTEMPTS = 5
@@ -60,29 +58,40 @@ export interface RebuildSummary {
   /** Records that were looked at, and those of them that make up the content. */
   readonly records: number
   readonly applied: number
-  /** The last entry that counted; null: a savefile. */
+  /** The last entry that counted; null: a savefile or a backup. */
   readonly end: LogPlace | null
   /** Unix ms of the last entry, or at which the savefile was begun. */
   readonly lastTime: number
 }
 
+/** Where each known bucket stands, and what belongs to the cluster as a whole. */
+export interface Origin {
+  readonly epoch: Uint32Array
+  readonly seq: Float64Array
+  /** Undefined: there are no functions, scripts or users, and nothing is known of a password. */
+  readonly catalog: RecordedCatalog | undefined
+}
+
 /** Rebuilt content: `load` brings one partition after the other into memory. `close` it in the end. */
 export class Rebuilt {
   readonly summary: RebuildSummary
-  /** The outline of the log; null: a savefile. */
+  /** The outline of the log; null: a savefile or a backup. */
   readonly outline: LogOutline | null
-  /** Undefined: there are neither functions nor scripts. */
-  readonly catalog: CatalogContent | undefined
+  readonly origin: Origin
   readonly #files: PartitionFiles
   #store: BucketStore | null = null
   /** Planted bug `compact-drops-tombstone`: an op that `load` passes over. */
   ignoredOp = -1
 
-  constructor(summary: RebuildSummary, outline: LogOutline | null, files: PartitionFiles, catalog = outline?.catalog) {
-    this.catalog = catalog
+  constructor(summary: RebuildSummary, outline: LogOutline | null, files: PartitionFiles, origin: Origin) {
+    this.origin = origin
     this.summary = summary
     this.outline = outline
     this.#files = files
+  }
+
+  get catalog(): RecordedCatalog | undefined {
+    return this.origin.catalog
   }
 
   /** Records that make up the partition. */
@@ -143,7 +152,7 @@ async function rebuildOnce(log: LogReader, options: RebuildOptions): Promise<Reb
   const files = await PartitionFiles.create(options.tempFolder)
   try {
     const applied = await spreadRecords(log, outline, files, options)
-    return new Rebuilt({...summaryOf(outline, applied, options.buckets), damages}, outline, files)
+    return new Rebuilt({...summaryOf(outline, applied, options.buckets), damages}, outline, files, outline)
   } catch (error) {
     await files.close()
     throw error
@@ -243,7 +252,7 @@ class Spread {
   }
 }
 
-function summaryOf(
+export function summaryOf(
   outline: LogOutline,
   applied: number,
   buckets?: ReadonlySet<number>,
@@ -261,38 +270,6 @@ function summaryOf(
   const gaps = [...outline.gaps].filter((bucket) => buckets?.has(bucket) !== false).sort((a, b) => a - b)
   const {records, end, lastTime} = outline
   return {known, unknown, unfinished, gaps, records, applied, end, lastTime}
-}
-
-/** Rebuilds the content of a savefile, which has each of its buckets as of one moment. Errors: E_SAVEFILE, E_TEMP_FILE, E_INTERRUPTED. */
-export async function rebuildSavefile(path: string, options: RebuildOptions = {}): Promise<Rebuilt> {
-  const {createdUnixMs, listsBuckets, catalog} = await verifySavefile(path)
-  const files = await PartitionFiles.create(options.tempFolder)
-  try {
-    const cursor = new RecordCursor()
-    let records = 0
-    let applied = 0
-    const listed = new Set<number>()
-    await readSavefile(path, async (buf, frame) => {
-      if (options.signal?.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted while the savefile was read.')
-      for (cursor.openFrame(buf, frame); cursor.next(); records++) {
-        if (options.buckets?.has(cursor.bucket) === false) continue
-        applied++
-        listed.add(cursor.bucket)
-        files.add(cursor.bucket, buf, cursor.recordOff, cursor.recordEnd)
-      }
-      if (files.isFull) await files.flush()
-    })
-    await files.seal()
-    const known = bucketsWhere(
-      (bucket) => options.buckets?.has(bucket) !== false && (!listsBuckets || listed.has(bucket)),
-    )
-    // Of the others it says nothing, and need not: each node saves its own.
-    const none = {unknown: [], unfinished: [], gaps: [], damages: 0, end: null}
-    return new Rebuilt({...none, known, records, applied, lastTime: createdUnixMs}, null, files, catalog)
-  } catch (error) {
-    await files.close()
-    throw error
-  }
 }
 
 /** Errors: E_USAGE if nothing at all is known at that point. `path`: of the log. */

@@ -45,6 +45,7 @@ import {requireOnly} from './duplicate-id-check.ts'
 import {leaveCluster, outlives, type Leaving} from './leave-cluster.ts'
 import {refillLost} from './refill-lost.ts'
 import {isAlone, untilAdmitted, untilServing} from '../lifecycle/until-serving.ts'
+import {HOLD_TICK_MS} from '../../record/backup-talk.ts'
 import type {ClusterEvent, ClusterHost, PeerAddress} from '../../core/cluster/cluster-host.ts'
 import type {MapEntry} from '../../core/cluster/map/entry.ts'
 import type {RaftState, RaftWrite} from '../../core/consensus/types.ts'
@@ -57,7 +58,7 @@ import type {NodeLog} from '../log.ts'
 import type {ClientServer} from '../clients/server.ts'
 import type {MemberInfo} from '../../core/cluster/map/member.ts'
 
-const TICK_MS = 25
+const TICK_MS = HOLD_TICK_MS
 /** How long a node that joins waits to be let in. */
 const JOIN_TIMEOUT_MS = 15_000
 /** How long a node that comes back holds up its start for its cluster; after that clients are told that the cluster is down. */
@@ -401,6 +402,7 @@ export class ClusterDriver implements ClusterHost {
 
   #tick(): void {
     this.#input((cluster, now) => cluster.tick(now))
+    this.#engine.backups.tick()
     this.#held.server?.tunnels.tick()
     // What was to be written down meanwhile is not there.
     if (this.#disk.look(this.#stored.storage.trouble) || this.#savedUsers !== this.#engine.users.stored)

@@ -23,7 +23,7 @@ export async function requireOnly(others: readonly Address[], lastAt: Address | 
     throw new KvError(
       'E_DATA_DIR_IN_USE',
       `node ${self.id} runs already, at ${name}: this data dir is a copy of its own`,
-      'for one more node name an empty --data-dir; to begin a new cluster with what the copy has, add --load COPY/log to that',
+      'for one more node name an empty --data-dir; for a new cluster with the same data, write a file with kv backup FILE and add --load FILE to that',
     )
   }
 }

@@ -8,6 +8,7 @@ import type {Brought} from '../lifecycle/loaded-data.ts'
 import type {NodeLog} from '../log.ts'
 
 const RETRY_MS = 20
+const LOGGED_POLL_MS = 2
 /** How long the node's start waits for it. */
 const TIMEOUT_MS = 15_000
 
@@ -21,7 +22,7 @@ export interface Refill {
 }
 
 /**
- * Gives the cluster what it has lost and this node has. Resolves when that is done, or after a while; at once as long as the cluster has no majority to agree
+ * Gives the cluster what it has lost and this node has. Resolves when that is done and in this node's log, or after a while if the cluster does not agree; at once as long as the cluster has no majority to agree
  * on it. Either way it goes on until it is done or the node stops. Errors: those of `placed`.
  */
 export async function refillLost(cluster: Cluster, wanted: Refill, log: NodeLog): Promise<void> {
@@ -29,6 +30,8 @@ export async function refillLost(cluster: Cluster, wanted: Refill, log: NodeLog)
   const refilled = refill(cluster, wanted, log)
   refilled.catch((error: unknown) => log.error({error: String(error)}, 'what was loaded could not be marked as used'))
   await Promise.race([refilled, sleep(cluster.isAdmitted ? TIMEOUT_MS : 0, undefined, {ref: false})])
+  // Once it is being logged, that is waited for however long it takes.
+  if (cluster.replica.isLoading || cluster.bucketRoles.isFounder) await refilled
 }
 
 async function refill(cluster: Cluster, wanted: Refill, log: NodeLog): Promise<void> {
@@ -41,7 +44,8 @@ async function refill(cluster: Cluster, wanted: Refill, log: NodeLog): Promise<v
   noteStillLost(cluster, log)
   const {map, selfSlot, replica} = cluster
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (map.master[bucket] !== selfSlot) replica.dropLoaded(bucket)
-  await brought.placed()
+  while (replica.isLoading && !isOver()) await sleep(LOGGED_POLL_MS)
+  if (!isOver()) await brought.placed()
 }
 
 async function restore(cluster: Cluster, brought: Brought, log: NodeLog, isOver: () => boolean): Promise<void> {

@@ -17,7 +17,7 @@ export function notLoaded(dir: string, error: KvError): KvError {
   if (code === 'E_LOG_FORMAT')
     return new KvError(code, message, 'start this node with that version or a newer one; nothing was changed here')
   const aside = `mv ${dir} ${dir}.damaged`
-  const hint = `if other nodes have the data: ${aside}, and start again: it is copied from them; if not: kv log verify ${dir} says what is lost, and a new cluster begins with the rest by --load`
+  const hint = `if other nodes have the data: ${aside}, and start again: it is copied from them; if not: kv log verify ${dir} says what is lost; start a node with an empty --data-dir, and kv log replay ${dir} --salvage --to HOST:PORT brings it the rest`
   return new KvError(code, message, hint)
 }
 

@@ -10,7 +10,7 @@
  *
  * The log of a cluster that this node is no member of any more is put aside, not removed: nobody knows whether that cluster still has the data.
  */
-import {mkdir, readFile, rename, rm, stat, statfs} from 'node:fs/promises'
+import {readFile, rename, rm, stat, statfs} from 'node:fs/promises'
 import {dirname, join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
 import {KV_VERSION} from '../../constants.ts'
@@ -19,7 +19,7 @@ import {clusterOfLog, openLogReader} from '../../datalog/reader/log-reader.ts'
 import {openLogWriter, type FolderWriter} from '../../datalog/writer/log-writer.ts'
 import {nodeLogFileSystem} from '../../datalog/log-fs.ts'
 import {listSegments} from '../../datalog/segment/segment-files.ts'
-import {errnoCode, replaceFile} from '../../disk/durable-file.ts'
+import {errnoCode, replaceFile, makeFolder} from '../../disk/durable-file.ts'
 import {LOG_NOTE} from '../../record/log-entry.ts'
 import {damaged, logError} from '../../datalog/log-errors.ts'
 import {FolderMeter} from './folder-meter.ts'
@@ -28,20 +28,21 @@ import {rewriteJournal} from './journal-rewrite.ts'
 import {ReadingMeter} from './load-progress.ts'
 import {SaveTimes} from '../savefile/save-times.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
-import type {JournalSink} from '../../core/replication/journal.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {LoadingFacts, OwnLogFacts} from '../../core/host.ts'
 import {KvError} from '../../errors.ts'
+import {LOG_FOLDER} from '../../datalog/rebuild/open-content.ts'
 import type {LogPositions} from '../../record/log-position.ts'
 import type {NodeLog} from '../log.ts'
+import type {JournalSink} from '../../record/log-entry.ts'
 
 /** After so long a folder that could not be written is opened again. */
 const DISK_RETRY_MS = 1_000
 /** ... if its disk has so much room: else the first entries would fill it again. */
 const DISK_ROOM_BYTES = 4 * 1024 * 1024
-const FOLDER = 'log'
 const LIVES = 'lives.json'
-const OF_ANOTHER = 'what this node held is of a cluster that it is no member of; to begin a new one with it, use --load'
+const OF_ANOTHER =
+  'this log is of a cluster that the node is no member of, and was put aside; to restore that cluster, start a node with an empty --data-dir and name the logs of all its nodes with --load'
 
 /** What the node's last life knew of its cluster. */
 export interface JournalPast {
@@ -102,7 +103,7 @@ export class JournalFolder implements JournalSink {
   #discardUpTo = 0
 
   constructor(dataDir: string, nodeId: string, log: NodeLog) {
-    this.dir = join(dataDir, FOLDER)
+    this.dir = join(dataDir, LOG_FOLDER)
     this.#nodeId = nodeId
     this.#log = log
     this.#meter = new FolderMeter(this.dir)
@@ -151,6 +152,11 @@ export class JournalFolder implements JournalSink {
       `${this.dir} has what node ${identity.nodeId} held, and this is node ${this.#nodeId}`,
       'put the folder back that was there; without it move this one away, and the node gets its data from the others',
     )
+  }
+
+  /** The cluster wants a log. */
+  get isOn(): boolean {
+    return (this.#host?.mode() ?? 'no') !== 'no'
   }
 
   get facts(): OwnLogFacts {
@@ -263,8 +269,7 @@ export class JournalFolder implements JournalSink {
 
   /** Resolves when something of this writer is durable: only that proves that the disk works. */
   async #open(clusterId: string): Promise<FolderWriter> {
-    const made = await mkdir(this.dir, {recursive: true})
-    if (made !== undefined) await this.#writeLives()
+    if (await makeFolder(this.dir)) await this.#writeLives()
     const host = (): JournalHost | null => this.#host
     const discardUpTo = (): number => this.#discardUpTo
     this.#discardUpTo = 0

@@ -4,16 +4,19 @@
  *   node.json                     {"nodeId": "<40 hex>", "isMember": true}
  *   lock/                         see disk/folder-lock.ts
  *   raft/                         see raft-store.ts
+ *   log/                          see journal-folder.ts
+ *   loading.json                  see unfinished-load.ts
+ *   dump.save                     what SAVE and BGSAVE write without --save-file
  *
  * Raft counts on a voter that forgets nothing. One whose Raft folder is gone though it was a member would vote with an empty log, and could make a leader of a
  * node that missed what others had agreed on without it. So it is another node from then on: it takes a new id. A node that was the last of its cluster has no Raft
  * folder either, and forgets it knowingly (`isMember` is false). Where an older version has left no word of that, a folder that was moved aside says it.
  */
 import {randomBytes} from 'node:crypto'
-import {access, mkdir, readdir, readFile} from 'node:fs/promises'
+import {access, readdir, readFile} from 'node:fs/promises'
 import {join} from 'node:path'
 import {KvError} from '../../errors.ts'
-import {describeErrno, errnoCode, replaceFile} from '../../disk/durable-file.ts'
+import {describeErrno, errnoCode, replaceFile, makeFolder} from '../../disk/durable-file.ts'
 import {FolderInUse, lockFolder, type FolderLock, type FolderLost} from '../../disk/folder-lock.ts'
 import {SILENT_LOG, type NodeLog} from '../log.ts'
 import type {NodeId} from '../../base/brand.ts'
@@ -44,7 +47,7 @@ export class DataDir {
     let lose: (error: FolderLost) => void
     const lost = new Promise<FolderLost>((resolve) => (lose = resolve))
     try {
-      await mkdir(path, {recursive: true})
+      await makeFolder(path)
       lock = await lockFolder(path, LOCK, {lost: (error) => lose(error), note: (words) => log.warn({path}, words)})
     } catch (error) {
       throw error instanceof FolderInUse ? inUse(path, flag, error) : unusable(path, flag, error)
@@ -139,7 +142,7 @@ function inUse(path: string, flag: string, {pid, owner}: FolderInUse): KvError {
   return new KvError(
     'E_DATA_DIR_IN_USE',
     `the data dir ${path} ${words}`,
-    `stop that node, or start this one with another ${flag}; a copy of its folder is a backup, for --load ${path}/log`,
+    `stop that node, or start this one with another ${flag}; to copy its data, use kv backup FILE`,
   )
 }
 

@@ -19,7 +19,7 @@ export interface Brought {
   readonly level: number | undefined
   /** Scripts and functions, for such a cluster: one that goes on has its own. */
   readonly catalog?: CatalogContent | undefined
-  /** Called when the cluster has it. */
+  /** Called when the cluster has it, and this node's log too. */
   placed(): Promise<void>
 }
 
@@ -42,13 +42,13 @@ function broughtBySavefile({summary, epochs}: LoadResult, isAlone: boolean, plac
 }
 
 /** What `--load` named: whoever did so wants it, however old it is. */
-function broughtByLoad({unknown, catalog}: ContentLoaded): Brought {
+function broughtByLoad({unknown, catalog}: ContentLoaded, placed: Brought['placed']): Brought {
   const isUnknown = new Set(unknown)
   const has = (bucket: number): boolean => !isUnknown.has(bucket)
-  return {has, mayRestore: has, isNamed: true, level: undefined, catalog, placed: async () => undefined}
+  return {has, mayRestore: has, isNamed: true, level: undefined, catalog, placed}
 }
 
-/** Null: it comes with nothing. `others`: where others of its cluster are or were; `placed`: for a savefile. */
+/** Null: it comes with nothing. `others`: where others of its cluster are or were. */
 export function broughtBy(
   saved: LoadResult | null,
   loaded: ContentLoaded | null,
@@ -56,7 +56,7 @@ export function broughtBy(
   placed: Brought['placed'],
 ): Brought | null {
   if (saved) return broughtBySavefile(saved, others.length === 0, placed)
-  return loaded && broughtByLoad(loaded)
+  return loaded && broughtByLoad(loaded, placed)
 }
 
 /**

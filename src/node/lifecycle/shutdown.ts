@@ -6,11 +6,11 @@
  *
  * or, if this is the last node:
  *
- *   serve what has arrived -> refuse new clients, hold writes -> finish jobs -> save -> refuse the held -> close clients
- *   -> statistics -> lock
+ *   serve what has arrived -> refuse new clients, hold writes -> finish jobs -> complete the log -> save -> refuse the held
+ *   -> close clients -> statistics -> lock
  *
  * Reads are served to the last. A save that fails calls the stop off: the node opens up again and loses nothing. A second
- * signal means haste: nothing more is waited for or saved, and the reason says what was lost.
+ * signal means haste: nothing more is waited for or saved, and the reason says what was lost. A stop that leaves an incomplete log exits with 1.
  *
  * A cluster without a majority serves nothing, and has all data in memory. So a node that finds nobody to take its buckets for 2 s saves all its copies,
  * those of others' buckets too, as a snapshot that no start takes by itself: only the cluster knows whether somebody has newer data.
@@ -67,6 +67,10 @@ export interface ShutdownParts {
   readonly save: (() => Promise<void>) | null
   /** The node's own log has everything: the next start goes on with it. */
   isLogged(): boolean
+  /** It lacks buckets and is writing them. */
+  isLogBehind(): boolean
+  /** What it lacks, in words; '' if nothing, or if there is no log. */
+  logLack(): string
   /** All that the node has was saved while it waited to leave. */
   hasSaved(): boolean
   cancelSave(): void
@@ -143,8 +147,10 @@ export class Shutdown {
     parts.hold()
     if (options.isInPlace && !options.isNow) await this.#drainTogether()
     else if (!options.isNow) await this.#until(() => parts.busyCount() === 0, DRAIN_MS)
+    await this.#completeLog()
     const keys = parts.keyCount()
     const isLogged = parts.isLogged()
+    const lack = keys === 0 ? '' : parts.logLack()
     const wantsSave = maySave && parts.save !== null
     const isSaved = wantsSave && (this.#isHasty ? parts.hasSaved() : await this.#save(options.isForced))
     parts.release(true)
@@ -156,13 +162,22 @@ export class Shutdown {
     await this.#until(() => parts.clientCount() === 0, CLOSE_MS)
     await parts.finish(!options.isNow && !this.#isHasty)
     const isKept = isSaved || isLogged || keys === 0
-    const lost = isKept ? '' : `; ${keys} keys were not saved and are gone`
-    const hasFailed = this.#failure !== null || (wantsSave && !isKept)
+    const lost = lack !== '' ? `; ${lack}` : isKept ? '' : `; ${keys} keys were not saved and are gone`
+    const hasFailed = this.#failure !== null || lack !== '' || (wantsSave && !isKept)
+    if (lack !== '') parts.log.error({saved: isSaved}, `${lack}: only other nodes or a savefile can have them`)
     const exit = {exitCode: hasFailed ? 1 : 0, reason: `${cause}${lost}`}
     this.#isOver = true
     parts.log.info({cause, keys, saved: isSaved}, 'stopped')
     this.#settle(exit)
     return exit
+  }
+
+  /** After a change of the fsync mode, or after a disk has failed, memory is ahead of the log by whole buckets. There is no time limit: a second signal is one. */
+  async #completeLog(): Promise<void> {
+    const parts = this.#parts
+    if (this.#failure !== null || !parts.isLogBehind()) return
+    parts.log.info({}, `${parts.logLack()}: writing them before the stop`)
+    await this.#until(() => !parts.isLogBehind() || this.#failure !== null, Infinity)
   }
 
   /** The replies of the other cores need this one: its copies, its vote, and its answer to the writes that they have passed on. */

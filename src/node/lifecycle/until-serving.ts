@@ -56,7 +56,7 @@ function servesAll({map, roles, hasLease}: Cluster): boolean {
 
 /** Clients are served from now on. */
 export function serve(server: ClientServer, engine: Engine): void {
-  engine.isLoading = false
+  engine.isReading = false
   server.open()
 }
 
@@ -72,7 +72,7 @@ export function openWhileLoading<T>(
 ): Promise<T> {
   if (isShut) return loading
   const timer = setTimeout(() => {
-    engine.isLoading = true
+    engine.isReading = true
     server.open()
   }, SILENT_MS)
   return loading.finally(() => clearTimeout(timer))
@@ -80,7 +80,7 @@ export function openWhileLoading<T>(
 
 /**
  * Serves clients before the start is over if the cluster does not let this node in soon: with CLUSTERDOWN for their data, and PING, INFO and CLUSTER as ever.
- * `isShut`: it must not, whatever happens. Resolves and rejects as the start does.
+ * `isShut`: it must not, because its users are not known before. A node that was let in, and writes loaded content to its log, answers LOADING. Resolves and rejects as the start does.
  */
 export function openWhenLate(
   server: ClientServer,
@@ -88,12 +88,17 @@ export function openWhenLate(
   started: Promise<void>,
   isShut: boolean,
 ): Promise<void> {
-  if (isShut) return started
   const since = performance.now()
   const timer = setInterval(() => {
     // Without a cluster core the engine would take all buckets for its own.
-    const isWaiting = engine.cluster !== null && !engine.cluster.isAdmitted
-    if (isWaiting && performance.now() - since >= SILENT_MS) serve(server, engine)
+    if (engine.cluster === null) return
+    if (!engine.cluster.isAdmitted) {
+      if (!isShut && performance.now() - since >= SILENT_MS) serve(server, engine)
+    } else if (engine.cluster.replica.isLoading && performance.now() - since >= SILENT_MS) {
+      // Until the start is over: the data dir must say that the load has ended before the first write.
+      engine.isReading = true
+      server.open()
+    }
   }, LATE_POLL_MS)
   return started.finally(() => clearInterval(timer))
 }

@@ -21,7 +21,7 @@ import {setTimeout as sleep} from 'node:timers/promises'
 import {LEVEL_FIRST} from '../../base/feature-level.ts'
 import {assert, AssertionError} from '../../base/assert.ts'
 import type {RaftState, RaftWrite} from '../../core/consensus/types.ts'
-import {nodeFileSystem, replaceFile, type FileSystem} from '../../disk/durable-file.ts'
+import {nodeFileSystem, replaceFile, type FileSystem, makeFolder} from '../../disk/durable-file.ts'
 import {FolderLost} from '../../disk/folder-lock.ts'
 import {closedError, unusable} from './errors.ts'
 import {encodeFrame, encodeGroup, type RaftImage, type StoredSnapshot} from './format.ts'
@@ -149,7 +149,7 @@ export class RaftStore implements RaftStorage {
     const folder = join(dir, FOLDER)
     try {
       await fsp.rm(join(dir, WIPED), {recursive: true, force: true})
-      if ((await fsp.mkdir(folder, {recursive: true})) !== undefined) await fs.syncFolder(dir)
+      await makeFolder(folder, fs)
       const loaded = await load(folder, fs)
       const store = new RaftStore(folder, fs, loaded, options)
       if (loaded.isBehindSnapshot) await store.#rewriteLog()

@@ -122,7 +122,8 @@ export class Saver {
     const nodeId = this.#engine.nodeId as NodeId
     const meta = {kind, nodeId, createdUnixMs: Date.now(), listsBuckets: true, isOfStop, level}
     const catalog = this.#engine.cluster?.map.catalog.content
-    return {...meta, ...(clusterId !== '' && {clusterId}), ...(catalog && {catalog})}
+    const access = this.#engine.cluster?.map.wantsPassword && {needsPassword: true}
+    return {...meta, ...(clusterId !== '' && {clusterId}), ...(catalog && {catalog}), ...access}
   }
 
   /**
@@ -212,7 +213,7 @@ export class Saver {
   }
 
   async #drain(file: SavefileWriter, writer: RecordWriter, above: number): Promise<void> {
-    if (this.#isCancelled) throw new KvError('E_SAVEFILE', 'the save was cut short by a second stop signal')
+    if (this.#isCancelled) throw new KvError('E_SAVEFILE', 'the save was cut short because the node stops')
     if (writer.pendingBytes > above) for (const frames of writer.frames()) await file.append(frames)
     await nextTurn()
   }

@@ -5,15 +5,17 @@ import {keptUsers, type Facts} from '../cluster/cluster-facts.ts'
 import {savefileHeader} from '../../savefile/savefile.ts'
 import {requireUsers} from './users-file.ts'
 import {differingUsers} from '../../core/acl/users-file.ts'
+import {withSources} from '../../datalog/rebuild/sources.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {NodeLog} from '../log.ts'
 import type {NodeOptions} from '../options.ts'
 
-/** A savefile is to be loaded that has some: until they are known, nobody may connect. */
-export async function bringsUsers({saveFile, load}: NodeOptions): Promise<boolean> {
-  // What is wrong with a file is said when it is loaded; a data log is a folder.
-  const headers = [saveFile ?? [], load ?? []].flat().map((path) => savefileHeader(path).catch(() => null))
-  return (await Promise.all(headers)).some((header) => header?.hasUsers)
+/** What is to be loaded may have some: until they are known, nobody may connect. */
+export async function bringsUsers({saveFile, load = []}: NodeOptions): Promise<boolean> {
+  // What is wrong with a file is said when it is loaded.
+  const header = saveFile === undefined ? null : await savefileHeader(saveFile).catch(() => null)
+  const mayLoadUsers = withSources(load, async (sources) => sources.some(({mayHaveUsers}) => mayHaveUsers))
+  return (await mayLoadUsers.catch(() => false)) || header?.hasUsers === true
 }
 
 /** Those that it knew last; a node that knows none begins with those of its file. Errors: E_USAGE. */

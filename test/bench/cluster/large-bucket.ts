@@ -118,7 +118,7 @@ class Journey {
   async #rebuild(): Promise<void> {
     const [log, saveFile] = [this.#path('log'), this.#path('savefile')]
     await this.#step('kv log compact', () => this.#kv('log', 'compact', log))
-    const loaded = await this.#step('--load of the data log', () => this.#start({load: log, saveFile}))
+    const loaded = await this.#step('--load of the data log', () => this.#start({load: [log], saveFile}))
     await this.#step('stop with a savefile', () => loaded.stop())
     const restored = await this.#step('start from the savefile', () => this.#start({saveFile}))
     await this.#check(restored)

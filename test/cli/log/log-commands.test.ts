@@ -45,10 +45,11 @@ test('log list: one line a segment, totals at the end', async () => {
   })
 })
 
-test('log verify: 0 and one line if it is whole', async () => {
+test('log verify: 3 for a log without damage that lacks buckets', async () => {
   const {exit, stdout} = await kv(['log', 'verify', dir])
-  expect(exit).toBe(0)
-  expect(stdout).toMatch(/^The log is whole: \d segments, .*, 60 records, 2 images, 1 gap\.\n$/)
+  expect(exit).toBe(3)
+  expect(stdout).toMatch(/^The log is not damaged: \d segments, .*, 60 records, 2 images, 1 gap\.\n/)
+  expect(stdout).toMatch(/It restores only \d of 16,384 buckets/)
 })
 
 test('log verify: 3 with the bytes and the changes that are missing', async () => {

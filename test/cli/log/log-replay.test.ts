@@ -112,7 +112,7 @@ describe('kv log replay', () => {
     const to = ['--to', '127.0.0.1:1']
     const cases: [string[], number, string][] = [
       [['log', 'replay', dir, ...to, '--mode', 'if-newer'], 2, 'No server tells when a key was last written'],
-      [['log', 'replay', '/nowhere', ...to], 2, 'There is neither a data log nor a savefile at /nowhere'],
+      [['log', 'replay', '/nowhere', ...to], 2, 'There is no backup, data log or savefile at /nowhere'],
       [['log', 'replay', dir, ...to, '--until', 'yesterday'], 2, '--until wants a time such as'],
       [['log', 'replay', dir, ...to, '--bucket', '16384'], 2, '"16384" is no range of buckets'],
       [['log', 'replay', dir, ...to], 5, '127.0.0.1:1'],

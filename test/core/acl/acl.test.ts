@@ -69,7 +69,7 @@ describe('a change', () => {
     const client = stage.connect()
     client.session.database = 0
     stage.engine.users.follow([{name: 'remembered', rules: ['on']}], null)
-    stage.engine.isLoading = true
+    stage.engine.isReading = true
     expect(say(client, 'ACL SETUSER other')).toMatch(/^-CLUSTERDOWN/)
     say(client, 'CONFIG SET notify-keyspace-events KEA')
     expect(say(client, 'ACL USERS')).toEqual(['default', 'remembered'])

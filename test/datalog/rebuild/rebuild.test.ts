@@ -9,7 +9,7 @@ import {describe, expect, test} from 'vitest'
 import {readFrame, RecordWriter} from '../../../src/record/codec.ts'
 import {IMAGE_FIRST, LOG_IMAGE, LOG_IMAGE_BEGIN, LOG_IMAGE_END, LOG_RECORDS} from '../../../src/record/log-entry.ts'
 import {partitionOf} from '../../../src/datalog/rebuild/partition-files.ts'
-import {rebuildLog, rebuildSavefile} from '../../../src/datalog/rebuild/rebuild.ts'
+import {rebuildLog} from '../../../src/datalog/rebuild/rebuild.ts'
 import {SavefileWriter} from '../../../src/savefile/savefile.ts'
 import {Model} from '../../core/model.ts'
 import {steps, take, type Step} from '../../core/commands.ts'
@@ -19,6 +19,7 @@ import {MemoryLog} from '../memory-log.ts'
 import {contentOf, logSteps, Recorder, takeLogStep, valueOf} from '../recorder.ts'
 import {setOf} from '../../record/make.ts'
 import {rounds} from '../../support/scale.ts'
+import {rebuildFile} from '../../../src/datalog/rebuild/rebuild-file.ts'
 import type {LogReader} from '../../../src/datalog/types.ts'
 import type {RebuildOptions} from '../../../src/datalog/rebuild/rebuild.ts'
 
@@ -295,7 +296,7 @@ test('a savefile gives its content back in the same way', async () => {
   }
   await file.append(writer.frame())
   await file.commit(3)
-  const rebuilt = await rebuildSavefile(path, {buckets: new Set([9000])})
+  const rebuilt = await rebuildFile('savefile', path, {buckets: new Set([9000])})
   expect(rebuilt.summary).toMatchObject({known: [9000], records: 3, applied: 2})
   expect((await rebuilt.load(partitionOf(9000))).count(9000)).toBe(2)
   expect((await rebuilt.load(0)).count(7)).toBe(0)

@@ -83,15 +83,15 @@ describe('a cluster that ended with lost buckets', () => {
   test('gives none of them up because a file is loaded that does not have them', {timeout: 120_000}, async () => {
     const {last, lost} = await endedWithLoss()
     const node = await nodeChild(last)
-    await nodeChild({join: [{host: HOST, port: node.port}], load: `${last.saveFile}.used`, acceptsLoss: true})
+    await nodeChild({join: [{host: HOST, port: node.port}], load: [`${last.saveFile}.used`], acceptsLoss: true})
     expect(await lostAt(node.port)).toBe(lost)
   })
 
   test('is not loaded as if it had all of them', {timeout: 120_000}, async () => {
     const {last, lost} = await endedWithLoss()
     const refused = {code: 'E_USAGE', message: expect.stringMatching(/no whole image of \d+ buckets/) as string}
-    expect(await refusalOf({load: last.saveFile!})).toMatchObject(refused)
-    const node = await nodeChild({load: last.saveFile!, acceptsLoss: true})
+    expect(await refusalOf({load: [last.saveFile!]})).toMatchObject(refused)
+    const node = await nodeChild({load: [last.saveFile!], acceptsLoss: true})
     expect(lost).not.toBe('')
     expect(await lostAt(node.port)).toBe('')
   })
@@ -106,7 +106,7 @@ test('old content that was loaded for nothing neither stays in memory nor comes 
   const options = {port: await freePort(), dataDir: makeFolder(), replicas: 0, fsync: 'no'} as const
   const first = await nodeChild(options)
   const join = [{host: HOST, port: first.port}]
-  const second = await nodeChild({join, load: saveFile, acceptsLoss: true})
+  const second = await nodeChild({join, load: [saveFile], acceptsLoss: true})
   const client = await connectTo(second.port)
   expect(await client.call('MEMORY', 'STATS')).toContain('keys.count\r\n:0\r\n')
   await untilAtRest(first.port)
@@ -186,6 +186,6 @@ test('a node that finds nobody to take its buckets saves all that it has', {time
   await waitFor('all of it', async () => (await client.call('INFO')).includes('rdb_changes_since_last_save:0'))
   // Half of that was the other's to serve.
   await stopped(node)
-  const again = await nodeChild({load: saveFile})
+  const again = await nodeChild({load: [saveFile]})
   expect(await (await connectTo(again.port)).call('DBSIZE')).toBe(`:${KEYS}\r\n`)
 })

@@ -58,7 +58,7 @@ test("a node's log has the last ones, also when it is compacted, for --load and 
   await inOneLife({dataDir}, load(1))
   expect((await inOneLife({dataDir}, CALL, load(2)))[0]).toBe(':1\r\n')
   await compactLog(log, {signal: new AbortController().signal})
-  expect(await inOneLife({load: log}, CALL)).toEqual([':2\r\n'])
+  expect(await inOneLife({load: [log]}, CALL)).toEqual([':2\r\n'])
   expect((await kv(['log', 'replay', log, '--to', `127.0.0.1:${redis.port}`])).stdout).toContain(
     'functions written: l.',
   )

@@ -52,7 +52,7 @@ describe('--load', () => {
     async () => {
       const {dir, subject} = await logOf()
       const names = readdirSync(dir)
-      const node = await liveNode({load: dir})
+      const node = await liveNode({load: [dir], allowsOpen: true})
       subject.run('DEL', 'gone')
       const all = await dumpEngine(subject)
       const {port} = node.address
@@ -74,39 +74,39 @@ describe('--load', () => {
     const first = await liveNode({saveFile})
     await (await connectTo(first)).call('SET', 'k', 'v')
     await first.stop('for its savefile')
-    const node = await liveNode({load: saveFile})
+    const node = await liveNode({load: [saveFile]})
     expect(await dumpServer(node.address.port)).toEqual(['k = v @-1'])
     expect(existsSync(saveFile)).toBe(true)
   })
 
   test('unknown buckets are not served as empty unless their loss is accepted', async () => {
     const {dir} = await logOf(false)
-    expect(await refusalOf({load: dir})).toMatchObject({
+    expect(await refusalOf({load: [dir]})).toMatchObject({
       code: 'E_USAGE',
       message: expect.stringContaining('has no whole image of 16381 buckets'),
     })
-    const node = await liveNode({load: dir, acceptsLoss: true})
+    const node = await liveNode({load: [dir], allowsOpen: true, acceptsLoss: true})
     expect(await (await connectTo(node)).call('GET', 'a')).toBe('$1\r\n2\r\n')
   })
 
   test('is refused where there is or will be other content', async () => {
     const {dir} = await logOf()
     const first = await liveNode()
-    expect(await refusalOf({load: dir, join: [first.address]})).toMatchObject({
+    expect(await refusalOf({load: [dir], join: [first.address]})).toMatchObject({
       code: 'E_USAGE',
       message: expect.stringContaining('this one joins one'),
     })
-    expect(await refusalOf({load: dir, isVoterOnly: true})).toMatchObject({code: 'E_USAGE'})
+    expect(await refusalOf({load: [dir], isVoterOnly: true})).toMatchObject({code: 'E_USAGE'})
     const saveFile = `${makeFolder()}/kv.save`
     const second = await liveNode({saveFile})
     await (await connectTo(second)).call('SET', 'k', 'v')
     await second.stop('for its savefile')
-    expect(await refusalOf({load: dir, saveFile})).toMatchObject({
+    expect(await refusalOf({load: [dir], saveFile})).toMatchObject({
       code: 'E_USAGE',
       message: expect.stringContaining(`there is a savefile too, ${saveFile}`),
     })
     expect(existsSync(saveFile)).toBe(true)
-    expect(await refusalOf({load: '/nowhere'})).toMatchObject({
+    expect(await refusalOf({load: ['/nowhere']})).toMatchObject({
       code: 'E_USAGE',
       message: expect.stringContaining('/nowhere'),
     })
@@ -135,7 +135,7 @@ describe('--load', () => {
     const lostIn = (text: string): string | undefined => /"lost":"([^"]+)"/.exec(text)?.[1]
     const lost = await waitFor('what both had is lost', async () => lostIn(await state()), {timeoutMs: 60_000})
 
-    const node = await liveNode({join, load: saveFile, acceptsLoss: true})
+    const node = await liveNode({join, load: [saveFile], acceptsLoss: true})
     expect(node.keysLoaded).toBe(60)
     const lostBuckets = new Set(parseBuckets(lost))
     const wanted = keys.map((key) => (lostBuckets.has(bucketOf(key)) ? 'old' : 'new'))
@@ -150,7 +150,7 @@ describe('--load', () => {
     await (await connectTo(child.port)).call('SET', 'a', 'newer')
     child.process.kill('SIGKILL')
     await child.exited
-    expect(await refusalOf({load: dir, dataDir})).toMatchObject({
+    expect(await refusalOf({load: [dir], dataDir})).toMatchObject({
       code: 'E_USAGE',
       message: expect.stringContaining('This node has data of its own'),
     })

@@ -9,14 +9,14 @@ interface Stage {
   readonly shutdown: Shutdown
   readonly log: string[]
   /** What the parts answer; tests change it. */
-  readonly state: {busy: number; clients: number; keys: number; listens: boolean; hasSaved: boolean}
+  readonly state: {busy: number; clients: number; keys: number; listens: boolean; hasSaved: boolean; unlogged?: number}
   /** Ends the save that is under way; with a text, it fails. */
   endSave(error?: string): void
 }
 
 function makeStage(hasSavefile = true): Stage {
   const log: string[] = []
-  const state = {busy: 0, clients: 2, keys: 10, listens: true, hasSaved: false}
+  const state: Stage['state'] = {busy: 0, clients: 2, keys: 10, listens: true, hasSaved: false}
   let endSave: (error?: string) => void = () => undefined
   const say = (text: string): void => void log.push(text)
   const save = (): Promise<void> => {
@@ -42,7 +42,9 @@ function makeStage(hasSavefile = true): Stage {
     arrivalCount: () => 0,
     busyCount: () => state.busy,
     save: hasSavefile ? save : null,
-    isLogged: () => false,
+    isLogged: () => state.unlogged === 0,
+    isLogBehind: () => (state.unlogged ?? 0) > 0,
+    logLack: () => (state.unlogged ? `the log lacks ${state.unlogged} buckets` : ''),
     hasSaved: () => state.hasSaved,
     cancelSave: () => {
       say('cancel save')
@@ -67,6 +69,26 @@ const until = async (isTrue: () => boolean): Promise<void> => {
 }
 const BEGINNING = ['log: shutting down', 'stop listening', 'hold']
 const END = ['refuse', 'end clients', 'cut clients', 'finish with 0 clients', 'log: stopped']
+
+describe('a stop while the log lacks buckets', () => {
+  it.each([false, true])('waits for them (SHUTDOWN NOW: %s)', async (isNow) => {
+    const {shutdown, log, state} = makeStage(false)
+    state.unlogged = 7
+    const end = shutdown.join('signal', {mode: 'default', isNow, isForced: false})
+    await until(() => log.includes('log: the log lacks 7 buckets: writing them before the stop'))
+    expect(log).not.toContain('refuse')
+    state.unlogged = 0
+    expect(await end).toEqual({exitCode: 0, reason: 'signal'})
+  })
+
+  it('exits with 1 and says what is missing after a second signal', async () => {
+    const {shutdown, log, state} = makeStage(false)
+    state.unlogged = 7
+    void shutdown.stop('signal')
+    await until(() => log.includes('hold'))
+    expect(await shutdown.stop('signal')).toEqual({exitCode: 1, reason: 'signal; the log lacks 7 buckets'})
+  })
+})
 
 describe('the shutdown event', () => {
   it('ends the parts in order; statistics and lock are the last', async () => {

@@ -71,7 +71,7 @@ describe('after a crash', () => {
       const kept = keptOf(place)
       expect(kept).toHaveLength(1)
       const load = join(place.dataDir, kept[0]!)
-      await ended(await nodeChild({join: [node.address], load, acceptsLoss: true}), 'SIGTERM')
+      await ended(await nodeChild({join: [node.address], load: [load], acceptsLoss: true}), 'SIGTERM')
       const client = await connectTo(node)
       await waitFor('all keys are back', async () => (await client.call('DBSIZE')) === `:${KEYS}\r\n`)
       // The stop said so in its own log; whoever looks at the lost buckets now reads it, too.

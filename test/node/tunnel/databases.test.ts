@@ -172,6 +172,6 @@ test('a swap is saved, logged and loaded, and so is a transaction over two datab
   const saveFile = join(tempDir('databases').path, 'kv.save')
   for (const options of [{dataDir}, {saveFile}])
     await inOneLife(options, 'MULTI', 'SET k v', 'MOVE k 1', 'EXEC', 'SWAPDB 1 2')
-  for (const options of [{dataDir}, {saveFile}, {load: join(dataDir, 'log')}])
+  for (const options of [{dataDir}, {saveFile}, {load: [join(dataDir, 'log')]}])
     expect(await inOneLife(options)).toBe('v')
 })

@@ -1,5 +1,5 @@
 /**
- * What a node does for the catalog beside agreeing on it: it writes the libraries and the databases' tags into its log, and finds out when the other nodes have applied an entry.
+ * What a node does for the catalog beside agreeing on it: it writes the libraries, the users and the databases' tags into its log, and finds out when the other nodes have applied an entry.
  * A client that has loaded a script may call it on any node in the next moment, and Raft tells a proposer only of a majority.
  */
 import {HEARTBEAT_MS} from '../../../constants.ts'
@@ -7,15 +7,18 @@ import {encodeCatalog} from '../../../record/catalog.ts'
 import {followCatalog} from '../../database/follow.ts'
 import {MESSAGE_APPLIED, MESSAGE_AWAITED} from '../../peer/message.ts'
 import {NO_NODE} from '../map/layout.ts'
+import {levelNeeded} from '../map/entry.ts'
 import type {Journal} from '../../replication/journal.ts'
 import type {Recorder} from '../../replication/recorder.ts'
-import type {CatalogContent} from '../../../record/catalog.ts'
+import type {RecordedCatalog} from '../../../record/catalog.ts'
 import type {Link} from '../../peer/link.ts'
 import type {ClusterEngine} from '../cluster-host.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MemberInfo} from '../map/member.ts'
 
 const INDEX_BYTES = 8
+/** Below it the map does not know whether clients need a password. */
+const PASSWORD_LEVEL = levelNeeded('password')
 
 interface CatalogOwner {
   map(): ClusterMap
@@ -41,7 +44,7 @@ export class CatalogDuty {
   /** Of each peer that waits for this node, the index that it waits for. */
   readonly #awaited = new Map<Link, number>()
   #asked = {index: 0, at: 0}
-  #logged: CatalogContent | null = null
+  #logged: RecordedCatalog | null = null
 
   constructor(owner: CatalogOwner) {
     this.#c = owner
@@ -84,15 +87,17 @@ export class CatalogDuty {
   }
 
   #writeToLog(): void {
-    const {libraries, databaseTags, version} = this.#c.map().catalog
-    if (version + libraries.length + databaseTags.length === 0 || this.#c.selfSlot() === NO_NODE) return
+    if (this.#c.selfSlot() === NO_NODE) return
     const {recorder, journal} = this.#c
     const log = journal?.isOn && !journal.isBroken ? journal : recorder
-    if (!log) this.#logged = null
-    else if (libraries !== this.#logged?.libraries || databaseTags !== this.#logged.databaseTags) {
-      this.#logged = {libraries, databaseTags, scripts: []}
-      log.note(encodeCatalog(this.#logged))
-    }
+    if (!log) return void (this.#logged = null)
+    const map = this.#c.map()
+    const {libraries, databaseTags, users, version} = map.catalog
+    const needsPassword = map.level >= PASSWORD_LEVEL ? map.wantsPassword : undefined
+    if (this.#logged?.version === version && this.#logged.needsPassword === needsPassword) return
+    const access = {...(users.length > 0 && {users}), ...(needsPassword !== undefined && {needsPassword})}
+    this.#logged = {libraries, databaseTags, scripts: [], ...access, version}
+    log.note(encodeCatalog(this.#logged))
   }
 
   #say(link: Link, type: number): void {

@@ -53,6 +53,19 @@ export class OwnDisk {
     master.peersChanged()
   }
 
+  /** The log still writes snapshots of buckets that are in memory. A stop must wait, or it loses them. */
+  get isBehind(): boolean {
+    return this.journal.isOn && !this.journal.isBroken && !this.journal.isComplete
+  }
+
+  /** What a start from this log would lack, in words; '' if nothing, or if no log is written. */
+  get lack(): string {
+    const {isOn, isBroken, unsavedCount} = this.journal
+    if (!isOn) return ''
+    if (isBroken) return `the log lacks the changes since its disk failed (${this.problem})`
+    return unsavedCount === 0 ? '' : `the log lacks ${unsavedCount} buckets`
+  }
+
   /** How far the copies are that came with the disk, of buckets that the map says are here. */
   held(map: ClusterMap, slot: number): Position[] {
     const held = bucketsWhere((bucket) => map.isInSync(bucket, slot) && this.#replica.isComplete(bucket))

@@ -79,6 +79,7 @@ export function describeCluster(engine: ClusterPort, asker = {isOfTlsPort: false
     databaseTags: map.catalog.databaseTags,
     fsync: map.syncMode,
     wantsPassword: map.wantsPassword,
+    ...(map.catalog.users.length > 0 && {hasUsers: true}),
     term: cluster?.raft.term ?? 0,
     hasLease: cluster?.hasLease ?? true,
     joinProblem: cluster?.joinProblem ?? '',

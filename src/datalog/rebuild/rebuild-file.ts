@@ -1,0 +1,83 @@
+/** The content of a savefile or a backup. Each is one run of records, in which a bucket begins with a CLEAR. */
+import {readBackup} from '../../backup/reader.ts'
+import {bucketsWhere} from '../../base/bucket-ranges.ts'
+import {BUCKET_COUNT} from '../../constants.ts'
+import {KvError} from '../../errors.ts'
+import {RecordCursor} from '../../record/codec.ts'
+import {readSavefile} from '../../savefile/savefile.ts'
+import {PartitionFiles} from './partition-files.ts'
+import {Rebuilt, type Origin, type RebuildOptions, type RebuildSummary} from './rebuild.ts'
+
+export type FileKind = 'savefile' | 'backup'
+
+/** What a file or a log can restore. */
+export interface Survey {
+  readonly summary: Pick<RebuildSummary, 'known' | 'unfinished' | 'lastTime'>
+  readonly origin: Origin
+}
+
+/** Calls `visit` with a cursor before each run of records. Returns what the file says of itself. */
+async function readFile(
+  kind: FileKind,
+  path: string,
+  visit: (cursor: RecordCursor) => Promise<void>,
+): Promise<{readonly time: number; readonly listsBuckets: boolean; readonly catalog: Origin['catalog']}> {
+  if (kind === 'backup') {
+    const {cutUnixMs, catalog} = await readBackup(path, visit)
+    return {time: cutUnixMs, listsBuckets: false, catalog}
+  }
+  const cursor = new RecordCursor()
+  const {createdUnixMs, listsBuckets, catalog, needsPassword} = await readSavefile(path, (buf, frame) => {
+    cursor.openFrame(buf, frame)
+    return visit(cursor)
+  })
+  const withPassword = needsPassword ? {scripts: [], libraries: [], ...catalog, needsPassword} : catalog
+  return {time: createdUnixMs, listsBuckets: listsBuckets === true, catalog: withPassword}
+}
+
+/** `files`: gets the records; null: they are only checked. */
+async function scan(
+  kind: FileKind,
+  path: string,
+  {buckets, signal}: RebuildOptions,
+  files: PartitionFiles | null,
+): Promise<{readonly summary: RebuildSummary; readonly origin: Origin}> {
+  const epoch = new Uint32Array(BUCKET_COUNT)
+  const seq = new Float64Array(BUCKET_COUNT)
+  let records = 0
+  let applied = 0
+  const {time, listsBuckets, catalog} = await readFile(kind, path, async (cursor) => {
+    if (signal?.aborted) throw new KvError('E_INTERRUPTED', `Interrupted while the ${kind} was read.`)
+    for (; cursor.next(); records++) {
+      const {bucket} = cursor
+      if (buckets?.has(bucket) === false) continue
+      applied++
+      epoch[bucket] = cursor.epoch
+      seq[bucket] = cursor.seq
+      files?.add(bucket, cursor.buf, cursor.recordOff, cursor.recordEnd)
+    }
+    if (files?.isFull) await files.flush()
+  })
+  // Each node saves its own buckets. One that moved away during the save ends with a CLEAR in epoch 0.
+  const known = bucketsWhere((bucket) => buckets?.has(bucket) !== false && (!listsBuckets || epoch[bucket] !== 0))
+  const none = {unknown: [], unfinished: [], gaps: [], damages: 0, end: null}
+  return {summary: {...none, known, records, applied, lastTime: time}, origin: {epoch, seq, catalog}}
+}
+
+/** Checks every byte of the file. Errors: E_SAVEFILE, E_BACKUP. */
+export function surveyFile(kind: FileKind, path: string): Promise<Survey> {
+  return scan(kind, path, {}, null)
+}
+
+/** Nothing is returned unless all of the file is good. Errors: E_SAVEFILE, E_BACKUP, E_TEMP_FILE, E_INTERRUPTED. */
+export async function rebuildFile(kind: FileKind, path: string, options: RebuildOptions = {}): Promise<Rebuilt> {
+  const files = await PartitionFiles.create(options.tempFolder)
+  try {
+    const {summary, origin} = await scan(kind, path, options, files)
+    await files.seal()
+    return new Rebuilt(summary, null, files, origin)
+  } catch (error) {
+    await files.close()
+    throw error
+  }
+}

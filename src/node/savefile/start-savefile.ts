@@ -1,0 +1,48 @@
+/** Whether a node that starts takes its --save-file, and whom it then joins. */
+import {KvError} from '../../errors.ts'
+import {type LoadResult, type Saver} from './saver.ts'
+import {findPeers} from '../cluster/find-peers.ts'
+import {isComplete} from '../../savefile/format.ts'
+import {savefileHeader} from '../../savefile/savefile.ts'
+import type {NodeAccess} from '../cluster/ask-node.ts'
+import type {NodeAddress, NodeOptions} from '../options.ts'
+
+/**
+ * Whom this node joins. The savefile of a cluster that ended with this node is all that is left of it: started with the same flags as ever, the node does not
+ * join nodes that are not there or wait for it, but begins the cluster anew. Errors: E_SAVEFILE if there is a cluster by now, in which the savefile's content
+ * would be missing.
+ */
+export async function whomToJoin(
+  {join = [], saveFile, host, port}: NodeOptions,
+  id: string,
+  isMember: boolean,
+  access: NodeAccess,
+): Promise<readonly NodeAddress[]> {
+  if (join.length === 0 || isMember || saveFile === undefined) return join
+  const header = await savefileHeader(saveFile)
+  if (header === null || !isComplete(header)) return join
+  const isFinal = header.kind === 'final'
+  if (!('peers' in (await findPeers(join, {id, host, port, listensOn: host, access, isFree: true}))))
+    return isFinal ? [] : join
+  if (isFinal)
+    throw new KvError(
+      'E_SAVEFILE',
+      `the savefile ${saveFile} has the content of a cluster that ended with this node; with --join it would not be loaded`,
+      `load it in a cluster of its own, without --join; or bring it into that cluster with kv log replay, then move it away`,
+    )
+  throw new KvError(
+    'E_SAVEFILE',
+    `the savefile ${saveFile} has what a node had when it stopped and its cluster went on; this node is new there and would not load it`,
+    `start it with the --data-dir it had then; or move the file away, and if kv cluster check names lost buckets, add --load with its new name and --accept-loss`,
+  )
+}
+
+/**
+ * Injects the savefile, or null. The data of a cluster with others is there already, unless this member was its last with data: then it is in the savefile of
+ * that stop. An older one (SAVE) would bring back what was changed since; only a node that is alone takes it, as Redis does. Errors: E_SAVEFILE.
+ */
+export async function loadSaved(saver: Saver, isAlone: boolean, isNewcomer: boolean): Promise<LoadResult | null> {
+  if (isAlone) return saver.load()
+  const header = isNewcomer ? null : await savefileHeader(saver.path)
+  return header && isComplete(header) ? saver.load() : null
+}
