@@ -31,6 +31,7 @@ import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {Kind} from '../workload/kinds.ts'
 import type {SimulationOptions, SimCluster} from './sim-cluster.ts'
 import type {LogMode} from '../../core/cluster/map/member.ts'
+import type {Engine} from '../../core/engine.ts'
 
 export interface SimulationResult {
   readonly seed: number
@@ -174,8 +175,8 @@ export class Simulation implements SimCluster {
     for (let i = 0; i < count; i++) this.begin(i, i === 0)
   }
 
-  /** Starts a process for node `i`: the founder of the cluster, or one that joins. */
-  begin(i: number, isFounder: boolean): void {
+  /** Starts a process for node `i`: the founder of the cluster, or one that joins. `load`: fills its engine first, as `--load` does. */
+  begin(i: number, isFounder: boolean, load?: (engine: Engine) => void): void {
     const id = (this.ids[i] ??= this.#newId(i))
     if (isFounder) this.disk.set(id, Raft.bootstrap(id))
     const random = this.random.fork()
@@ -197,6 +198,7 @@ export class Simulation implements SimCluster {
       clock: new SimClock(this.schedule, 0.995 + random.below(100) / 10_000, random.below(1_000_000)),
     })
     this.nodes.set(i, node)
+    load?.(node.engine)
     this.trace(`${id.slice(0, 4)} starts as ${node.incarnation}`)
     const {replicas, fsync} = this.options
     const founding = {buckets: this.bucketsInPlay, ...(this.hasDisks && {fsync})}

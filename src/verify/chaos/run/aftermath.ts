@@ -2,7 +2,8 @@
  * What only a cluster of kv can show at the end, when nobody writes any more: that its nodes end one after the other in good order, that the data log alone gives
  * everything back, and that the last node's savefile does.
  *
- *   content -> all lose their power, start all: same content? -> stop all, the last one saves -> log into a fresh cluster: same content? -> last node again, alone: same content?
+ *   content -> all lose their power, start all: same content? -> the same right after a change of the fsync mode? -> a backup, restored in a node that loses its
+ *   power at once: same content? -> stop all, the last one saves -> log into a fresh cluster: same content? -> last node again, alone: same content?
  */
 import {join} from 'node:path'
 import {formatCount} from '../../../cli/input/units.ts'
@@ -13,13 +14,19 @@ import {ReplayTarget} from '../../../datalog/replay/target.ts'
 import {replay} from '../../../datalog/replay/replay.ts'
 import {differences, readContent, type Content} from './content.ts'
 import {KvDriver} from '../drivers/kv/kv-driver.ts'
+import {setFsync} from '../../../cli/cluster/fsync.ts'
+import {takeBackup} from '../../../cli/backup/take-backup.ts'
 import type {Address} from '../../../base/address.ts'
 import type {Workload} from '../../workload/workload.ts'
 import type {DriverOptions} from '../driver.ts'
 import type {Check} from '../run-record.ts'
 import type {KvDriverOptions} from '../drivers/kv/kv-cluster.ts'
 
-const FRESH_NODES = 2
+/** A cluster that is there for one check. */
+const FRESH = {nodes: 2, replicas: 0, hasLogNode: false, plants: [], faults: [], event: () => undefined}
+const STEP_MS = 60_000
+/** No client is writing any more. */
+const PAUSE_MS = 1_000
 /** Errors that say nothing about what was to be looked at: a busy machine, a full one, or somebody who had enough. */
 const COULD_NOT_LOOK: ReadonlySet<string> = new Set([
   ...['E_CONNECT', 'E_CLOSED_UNSENT', 'E_CLOSED_MAYBE', 'E_TIMEOUT', 'E_INTERRUPTED'],
@@ -47,12 +54,13 @@ export async function checkAftermath(
       return compare(await read(driver.addresses()), before)
     },
   )
+  const ahead = signal.aborted ? [] : await checkMemoryAheadOfLog(driver, options, read, signal)
   const stopping = await checked('nodes that are stopped one after the other end in good order', async () => {
     content = await read(driver.addresses())
     last = await driver.stopAll()
     return `the last one was ${last}`
   })
-  if (!content || stopping.result !== 'ok' || signal.aborted) return [revived, stopping]
+  if (!content || stopping.result !== 'ok' || signal.aborted) return [revived, ...ahead, stopping]
   const expected = content
   const replayed = await checked('a fresh cluster has the same content after a replay of the data log', async () => {
     if (logFolder === null) return null
@@ -63,7 +71,44 @@ export async function checkAftermath(
   const restarted = await checked('the last node has the same content after a restart from its savefile', async () =>
     compare(await read([await driver.startLast(last)]), expected),
   )
-  return [revived, stopping, replayed, restarted]
+  return [revived, ...ahead, stopping, replayed, restarted]
+}
+
+/** After a change of mode and after a load a log begins with none of the data. Both must be over only when it has all. */
+async function checkMemoryAheadOfLog(
+  driver: KvDriver,
+  options: DriverOptions,
+  read: (addresses: readonly Address[]) => Promise<Content>,
+  signal: AbortSignal,
+): Promise<Check[]> {
+  const {fsync = 'everysec'} = options
+  const limits = {timeoutMs: STEP_MS, signal}
+  const changed = await checked('a power cut right after a change of the fsync mode loses nothing', async () => {
+    if (fsync === 'no') return null
+    const before = await read(driver.addresses())
+    for (const mode of ['no', fsync] as const) await driver.linked((link) => setFsync({link, mode, ...limits}))
+    await driver.restartAll(false)
+    return compare(await read(driver.addresses()), before)
+  })
+  const restored = await checked(
+    'a backup restores everything, also after a power cut right after the load',
+    async () => {
+      const path = join(options.folder, 'backup')
+      const before = await read(driver.addresses())
+      await driver.linked((link) =>
+        takeBackup({link, path, maxPauseMs: PAUSE_MS, onProgress: () => undefined, ...limits}),
+      )
+      const shape = {...FRESH, nodes: 1, fsync: 'everysec', tls: driver.tls} as const
+      const fresh = new KvDriver({...options, ...shape, folder: join(options.folder, 'restored')})
+      try {
+        await fresh.startFrom(path)
+        return compare(await read(fresh.addresses()), before)
+      } finally {
+        await fresh.end()
+      }
+    },
+  )
+  return [changed, restored]
 }
 
 /** `look` returns figures, or null if there is nothing to look at; it throws what is wrong, or why it could not look. */
@@ -92,8 +137,7 @@ async function withReplay(
   signal: AbortSignal,
   look: (addresses: readonly Address[]) => Promise<string>,
 ): Promise<string> {
-  const shape = {nodes: FRESH_NODES, replicas: 0, hasLogNode: false, plants: [], faults: [], event: () => undefined}
-  const fresh = new KvDriver({...options, ...shape, folder: join(options.folder, 'replayed')})
+  const fresh = new KvDriver({...options, ...FRESH, folder: join(options.folder, 'replayed')})
   const content = await openContent(logFolder)
   const end = (): void => void fresh.end()
   signal.addEventListener('abort', end, {once: true})

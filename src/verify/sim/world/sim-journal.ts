@@ -15,9 +15,8 @@ import type {FsyncMode} from '../../../base/fsync-mode.ts'
 import {JournalContent} from '../../../core/replication/journal-content.ts'
 import {SegmentTable} from '../../../datalog/segment/segment-table.ts'
 import type {LogPositions} from '../../../record/log-position.ts'
-import type {JournalSink} from '../../../core/replication/journal.ts'
 import {IMAGE_RENEWED, LOG_IMAGE_BEGIN, LOG_IMAGE_END, decodeLogLines} from '../../../record/log-entry.ts'
-import type {LogEntry} from '../../../record/log-entry.ts'
+import type {LogEntry, JournalSink} from '../../../record/log-entry.ts'
 import type {Schedule} from './schedule.ts'
 
 const LAZY_MS = 1_000

@@ -13,7 +13,8 @@ import {accessBy, type TlsFiles} from './kv-place.ts'
 import {hashesOf, newestOf, statesOf} from './kv-states.ts'
 import {cutPower} from './power.ts'
 import {launcher} from '../../../../cli/framework/launcher.ts'
-import type {Address} from '../../../../base/address.ts'
+import {withCluster, type ClusterLink} from '../../../../cli/connection/cluster-link.ts'
+import {formatAddress, type Address} from '../../../../base/address.ts'
 import type {Access} from '../../../../client/connection/access.ts'
 import type {CopyHash, Driver, FaultKind, FaultRecord, Place} from '../../driver.ts'
 import type {KvDriverOptions, KvFaultTools} from './kv-cluster.ts'
@@ -125,16 +126,33 @@ export class KvDriver implements Driver {
     await this.#cluster.end()
   }
 
-  /** All data nodes lose their power at once and are started again: all that they have then is from their disks. Errors: as those of a start; E_TIMEOUT. */
-  async restartAll(): Promise<void> {
+  /** All data nodes lose their power at once and are started again: all that they have then is from their disks. `mayRest`: their logs may sync first. Errors: as those of a start; E_TIMEOUT. */
+  async restartAll(mayRest = true): Promise<void> {
     const places = this.#cluster.dataPlaces.filter(({state}) => state === 'up')
-    await cutPower(this.#cluster, places, new Prng(places.length), true)
+    await cutPower(this.#cluster, places, new Prng(places.length), mayRest)
     await Promise.all(places.map((place) => this.#cluster.start(place)))
     await untilWell(
       () => this.ailments(),
       () => this.#options.now(),
       READY_TIMEOUT_MS,
     )
+  }
+
+  /** Runs `work` as a command of kv would. */
+  linked<T>(work: (link: ClusterLink) => Promise<T>): Promise<T> {
+    return withCluster({node: this.addresses().map(formatAddress).join(','), ...this.tls}, work)
+  }
+
+  /** In place of `start`, for a cluster of one: it restores a backup, loses its power as soon as it serves, and is started again. Errors: as those of a start. */
+  async startFrom(backup: string): Promise<void> {
+    const cluster = this.#cluster
+    await cluster.prepare()
+    const place = cluster.dataPlaces[0]!
+    place.load = backup
+    await cluster.start(place)
+    place.load = null
+    await cutPower(cluster, [place], new Prng(1), false)
+    await place.start(() => [])
   }
 
   /**

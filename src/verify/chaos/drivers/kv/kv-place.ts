@@ -38,6 +38,8 @@ export interface KvPlaceOptions extends PlaceOptions {
 
 export class KvPlace extends ProcessPlace {
   readonly access: Access
+  /** What its next process is to `--load`. */
+  load: string | null = null
   readonly #kv: KvPlaceOptions
   /** What is wrong with the world of its process. */
   readonly #preload: PreloadControl
@@ -112,6 +114,7 @@ export class KvPlace extends ProcessPlace {
         ? ['log', 'start', '--dir', dataDir, '--log-ack', 'sync', ...KEEP_LITTLE]
         : ['node', 'start', '--data-dir', dataDir, '--save-file', this.saveFile, '--replicas', String(replicas)]
     const founding = role === 'data' && others.length === 0 && fsync !== undefined ? ['--fsync', fsync] : []
+    if (this.load !== null) founding.push('--load', this.load)
     const joining = others.length > 0 ? ['--join', others.map(formatAddress).join(',')] : []
     const ports = ['--host', this.address.host, '--port', String(port), '--peer-port', String(peerPort)]
     if (this.standalone) ports.push('--standalone-port', String(this.standalone.port))
