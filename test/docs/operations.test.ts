@@ -15,7 +15,8 @@ const UNTIL_LOG_IS_WHOLE =
   'until kv exec -n 127.0.0.1:7390 INFO datalog | grep -q log_buckets_whole:16384; do sleep 0.2; done'
 
 test.each([
-  ['src/docs/operations.md', 8],
+  ['src/docs/operations.md', 5],
+  ['src/docs/backup.md', 4],
   ['src/docs/data-log.md', 2],
   ['src/docs/security.md', 2],
 ])(
