@@ -20,6 +20,7 @@ import {START_MS} from '../../core/support.ts'
 import {waitFor} from '../../support/wait.ts'
 import {hasEscapes, kv, shell, startKv} from '../kv-command.ts'
 import {setOf} from '../../record/make.ts'
+import {needsPrograms} from '../../support/programs.ts'
 
 const ALL: TailFilter = {images: true}
 
@@ -228,6 +229,7 @@ describe('kv log tail', () => {
         .split('\n')
         .map((line) => (JSON.parse(line) as {op: string}).op),
     ).toEqual(['image-begin', 'note'])
+    needsPrograms('head')
     const head = await shell(`./bin/kv log tail ${dir} | head -1`)
     expect(head).toMatchObject({exit: 0, stderr: ''})
     expect(head.stdout).toContain('set "{t}a"')
