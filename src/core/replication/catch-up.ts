@@ -24,7 +24,7 @@ import type {Position} from '../peer/message.ts'
 import type {History} from './history.ts'
 import type {ReplicaSets} from './replica-sets.ts'
 
-/** With more missed changes of one bucket than this a copy is made anew: they would hold up others, and the bucket may be smaller than its changes. */
+/** With more missed changes of one bucket than this a replica is copied again from scratch: they would hold up others, and the bucket may be smaller than its changes. */
 const CATCH_UP_BYTES_MAX = 4 * 1024 * 1024
 
 /** A member's process, and whether another one of its node was a member before it. */

@@ -13,7 +13,7 @@ import type {Context} from '../command/context.ts'
 import type {Wait} from '../command/waits.ts'
 import type {Session} from '../session.ts'
 
-/** How long SCRIPT LOAD and its kin wait for the cluster. */
+/** How long SCRIPT LOAD and related commands wait for the cluster. */
 const CATALOG_CHANGE_MS_MAX = 5_000
 
 type Answer = (out: ReplyWriter) => void

@@ -44,7 +44,7 @@ export async function pathsIn(path: string): Promise<string[]> {
   return logs.length > 0 ? logs : [path]
 }
 
-/** Errors: E_USAGE if there is nothing, E_LOG and its kin, E_BACKUP. */
+/** Errors: E_USAGE if there is nothing, E_LOG and related codes, E_BACKUP. */
 export async function openContent(path: string): Promise<Content> {
   const found = await stat(path).catch((error: unknown) => {
     throw new KvError('E_USAGE', `There is no backup, data log or savefile at ${path}: ${describeErrno(error)}.`)
