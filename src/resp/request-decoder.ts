@@ -101,6 +101,7 @@ export class RequestDecoder {
     request.buf = bytes
     request.argc = argc
     request.bucket = -1
+    request.isTagged = false
     this.used = at
     return true
   }
@@ -218,6 +219,7 @@ export class RequestDecoder {
     request.buf = bytes
     request.argc = argc
     request.bucket = -1
+    request.isTagged = false
     this.used = at
     this.#reset()
     return COMPLETE
@@ -290,6 +292,7 @@ export class RequestDecoder {
     if (!splitInline(bytes, start, lineEnd, this.request))
       return this.#fail('Protocol error: unbalanced quotes in request')
     this.request.bucket = -1
+    this.request.isTagged = false
     this.used = newline + 1
     this.#reset()
     return COMPLETE

@@ -289,3 +289,17 @@ describe('memory and time', () => {
     }
   })
 })
+
+describe('a request object that is used again', () => {
+  // The slow log removes tags from the last request of a chunk, which may be one that the engine never saw.
+  it.each([
+    ['a short request', encodeCommand(['GET', 'k'])],
+    ['a long request', encodeCommand(['GET', 'k'.repeat(2000)])],
+    ['an inline request', bytes('GET k\r\n')],
+  ])('has no tags from its last use after %s', (_name, wire) => {
+    const decoder = new RequestDecoder()
+    decoder.request.isTagged = true
+    expect(decoder.next(wire, 0, wire.length)).toBe(COMPLETE)
+    expect(decoder.request.isTagged).toBe(false)
+  })
+})
