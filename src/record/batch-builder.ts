@@ -37,6 +37,9 @@ export class BatchBuilder {
   #group = 0
   #groupCount = 0
   #depth = 0
+  /** `recordCount` when the group began, and the group's first frame if it has several, else -1. */
+  #countBeforeGroup = 0
+  #groupFrame = -1
   /** The crc that the next frame names as the one before it, and what it was at the last `take()`. */
   #previous: number | null = null
   #previousTaken: number | null = null
@@ -72,7 +75,46 @@ export class BatchBuilder {
   }
 
   beginGroup(): void {
-    if (this.#depth++ === 0) this.#groupCount = 0
+    if (this.#depth++ === 0) this.#emptyGroup()
+  }
+
+  #emptyGroup(): void {
+    this.#groupCount = 0
+    this.#countBeforeGroup = this.recordCount
+    this.#groupFrame = -1
+  }
+
+  /** Copies the open group into an empty builder, where it is open too. */
+  copyGroup(to: BatchBuilder): void {
+    assert(this.#depth > 0 && this.#heldCount < 0 && this.#previous === null, 'only a plain open group is copied')
+    to.beginGroup()
+    if (this.#groupCount === 0) return
+    const isCut = this.#groupFrame >= 0
+    const from = isCut ? this.#groupFrame : this.#group - FRAME_HEAD_BYTES
+    if (this.#end - from > to.buf.length) to.#replace(this.#end - from)
+    to.#end = this.buf.copy(to.buf, 0, from, this.#end)
+    to.#start = isCut ? this.#start - from : 0
+    to.#flags = isCut ? this.#flags : 0
+    to.#groupFrame = isCut ? 0 : -1
+    to.#count = to.#groupCount = this.#groupCount
+    to.#group = this.#group - from
+    to.#last = this.#last - from
+    to.recordCount = this.recordCount - this.#countBeforeGroup
+  }
+
+  /** Forgets the records of the open group, which stays open. */
+  dropGroup(): void {
+    if (this.#groupCount === 0) return
+    if (this.#groupFrame < 0 && this.#count > this.#groupCount) {
+      this.#end = this.#group
+      this.#count -= this.#groupCount
+    } else {
+      const sealed = this.#groupFrame < 0 ? this.#start : this.#groupFrame
+      if (sealed > 0) this.#keep(Buffer.from(this.buf.subarray(0, sealed)))
+      this.#end = 0
+    }
+    this.recordCount = this.#countBeforeGroup
+    this.#emptyGroup()
   }
 
   endGroup(): void {
@@ -165,6 +207,7 @@ export class BatchBuilder {
     this.#end -= sealed
     this.#last -= sealed
     this.#group -= sealed
+    if (this.#groupFrame > 0) this.#groupFrame = 0
     return row
   }
 
@@ -246,6 +289,7 @@ export class BatchBuilder {
       if (this.#end - this.#start - FRAME_HEAD_BYTES + size <= this.#batchBytesMax) return
     }
     this.buf[this.#last + 1]! |= FLAG_MORE_IN_GROUP
+    if (this.#groupFrame < 0) this.#groupFrame = this.#start
     this.#seal(this.#end, this.#count, FRAME_CONTINUED)
     this.#openFrame(this.#end, FRAME_CONTINUATION)
     this.#groupCount = 0

@@ -92,6 +92,17 @@ export class RecordWriter {
     this.#batch.endGroup()
   }
 
+  /** Copies the open group into an empty writer, where it is open too. Not on a chain. */
+  copyGroup(to = new RecordWriter()): RecordWriter {
+    this.#batch.copyGroup(to.#batch)
+    return to
+  }
+
+  /** Forgets the records of the open group, which stays open. */
+  dropGroup(): void {
+    this.#batch.dropGroup()
+  }
+
   /** In a group: the records from now until `release` are dropped, unless that keeps them. */
   hold(): void {
     this.#batch.hold()

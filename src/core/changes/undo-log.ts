@@ -6,9 +6,8 @@
  *   a large one that goes         leaves the index, and is freed only when the script has ended
  *   a large one that is changed   the records that undo the change: of the part, the range of bytes, or the expiry
  *
- * Hot path: a script that ends well pays for this, too, so entries and their bytes are used again and again.
+ * Hot path: a script that ends well pays for this, too, so entries are packed and their room is used again (undo-entries.ts).
  */
-import {copyBytes} from '../../base/bytes.ts'
 import {Change, NO_EXPIRY} from '../../record/codec.ts'
 import {
   OP_DELETE,
@@ -35,6 +34,7 @@ import {
   valueOffset,
   writeBytes,
 } from '../keyspace/node.ts'
+import {ENTRY_BYTES, UndoEntries} from './undo-entries.ts'
 import type {Keyspace} from '../keyspace/keyspace.ts'
 
 /** Stand for ops. The value was this, with the flags in `type`; it was the node in `node`; it had the name in `part`. */
@@ -43,29 +43,34 @@ const WAS_DETACHED = -2
 const WAS_NAMED = -3
 
 const COPIED_STRING_BYTES_MAX = 4096
-const BLOCK_BYTES = 256 * 1024
-const ENTRIES_KEPT_MAX = 1024
-const ENTRY_BYTES = 200
+/** What noting and undoing an entry cost a script beside its bytes, in bytes. */
+const ENTRY_COST_BYTES = 5 * ENTRY_BYTES
+const BYTES_PER_NODE = 1024
 
 export class UndoLog {
   readonly #keyspace: Keyspace
   readonly #onGrowth: (bytes: number) => void
-  readonly #entries: Change[] = []
-  #count = 0
-  #block = Buffer.allocUnsafeSlow(0)
-  #view = new DataView(this.#block.buffer)
-  #used = 0
-  #hasDetached = false
-  /** Entries lie in more than one block. */
-  #hasOverflowed = false
+  readonly #entries = new UndoEntries()
+  /** Nodes that have left the index, to be freed if the changes stay. */
+  #detached: number[] = []
   /** The node of the key that was changed last, if the last entry brings all of that key back; else -1. */
   #covered = -1
   readonly #part = new Change()
+  readonly #entry = new Change()
 
   /** `onGrowth` is called before anything is changed, and may throw. */
   constructor(keyspace: Keyspace, onGrowth: (bytes: number) => void) {
     this.#keyspace = keyspace
     this.#onGrowth = onGrowth
+  }
+
+  get bytes(): number {
+    return this.#entries.bytes
+  }
+
+  /** Others have run since the last change. Defragmentation may have given the address of its key to another. */
+  resume(): void {
+    this.#covered = -1
   }
 
   /** Notes how to undo the change, and applies it. */
@@ -82,7 +87,8 @@ export class UndoLog {
     const {node, op} = change
     if (node === 0 || op === OP_DELETE) this.clearKey(change)
     else if (op === OP_EXPIRE_AT || op === OP_PERSIST) {
-      this.#add(OP_EXPIRE_AT, change).at = expireAt(memory, node)
+      this.#begin(change, 0)
+      this.#entries.end(change, OP_EXPIRE_AT, 0, expireAt(memory, node), 0, 0)
       return false
     } else if (!isLarge(memory, node) && (valueLength(memory, node) <= COPIED_STRING_BYTES_MAX || types.of(node).parts))
       this.copy(change)
@@ -98,10 +104,13 @@ export class UndoLog {
   /** Takes away what the change's key has, if anything: it is about to get another value. */
   clearKey(change: Change): void {
     const {bucket, node} = change
-    this.#add(node === 0 ? OP_DELETE : WAS_DETACHED, change).node = node
+    // It costs nothing: a value that a job has built would have no owner if the script were stopped here.
+    this.#covered = -1
+    this.#entries.begin(change, 0)
+    this.#entries.end(change, node === 0 ? OP_DELETE : WAS_DETACHED, 0, NO_EXPIRY, 0, 0)
     if (node === 0) return
     this.#keyspace.detach(bucket, node)
-    this.#hasDetached = true
+    this.#detached.push(node)
     change.node = 0
   }
 
@@ -111,33 +120,32 @@ export class UndoLog {
     const {node} = change
     if (node === 0) return this.clearKey(change)
     const length = valueLength(memory, node)
-    const entry = this.#add(WAS_COPIED, change, length)
-    const at = this.#put(pageBytes(memory, node), valueOffset(memory, node), length, memory.views[node >>> PAGE_SHIFT])
-    entry.setValue(this.#block, at, length)
-    entry.type = nodeFlags(memory, node) & FLAGS_KEPT
-    entry.at = expireAt(memory, node)
+    this.#begin(change, length)
+    this.#entries.put(pageBytes(memory, node), valueOffset(memory, node), length, memory.views[node >>> PAGE_SHIFT])
+    this.#entries.end(change, WAS_COPIED, nodeFlags(memory, node) & FLAGS_KEPT, expireAt(memory, node), 0, length)
   }
 
   /** The value of `node` is about to move to the change's key. */
   rename(change: Change, node: number): void {
     const {memory} = this.#keyspace
     const length = keyLength(memory, node)
-    const entry = this.#add(WAS_NAMED, change, length)
-    entry.setPart(this.#block, this.#put(pageBytes(memory, node), keyOffset(memory, node), length), length)
+    this.#begin(change, length)
+    this.#entries.put(pageBytes(memory, node), keyOffset(memory, node), length)
+    this.#entries.end(change, WAS_NAMED, 0, NO_EXPIRY, length, 0)
   }
 
   /** Bytes beyond the string's end are noted as zeros, and its length in `at`. */
   #noteRange(change: Change): void {
     const {memory} = this.#keyspace
     const {node, part, partOff, partLen, valueLen} = change
-    const from = valueOffset(memory, node)
     const length = valueLength(memory, node)
-    const old = pageBytes(memory, node).subarray(from + part.readUInt32LE(partOff), from + length)
-    this.#onGrowth(valueLen)
-    const entry = this.#add(OP_SET_RANGE, change, partLen)
-    entry.setPart(this.#block, this.#put(part, partOff, partLen), partLen)
-    entry.setValue(Buffer.concat([old], valueLen), 0, valueLen)
-    entry.at = length
+    const offset = Math.min(part.readUInt32LE(partOff), length)
+    const kept = Math.min(valueLen, length - offset)
+    this.#begin(change, partLen + valueLen)
+    this.#entries.put(part, partOff, partLen)
+    this.#entries.put(pageBytes(memory, node), valueOffset(memory, node) + offset, kept)
+    this.#entries.putZeros(valueLen - kept)
+    this.#entries.end(change, OP_SET_RANGE, 0, length, partLen, valueLen)
   }
 
   #noteParts(change: Change): void {
@@ -155,55 +163,36 @@ export class UndoLog {
   }
 
   #addRecord(key: Change, {op, type, at, part, partOff, partLen, value, valueOff, valueLen}: Change): void {
-    const entry = this.#add(op, key, partLen + valueLen)
-    entry.type = type
-    entry.at = at
-    entry.setPart(this.#block, this.#put(part, partOff, partLen), partLen)
-    entry.setValue(this.#block, this.#put(value, valueOff, valueLen), valueLen)
+    this.#begin(key, partLen + valueLen)
+    this.#entries.put(part, partOff, partLen)
+    this.#entries.put(value, valueOff, valueLen)
+    this.#entries.end(key, op, type, at, partLen, valueLen)
   }
 
-  /** An entry for the change's key, with room in the block for so many more bytes. */
-  #add(op: number, {bucket, hash, key, keyOff, keyLen}: Change, moreBytes = 0): Change {
-    const bytes = keyLen + moreBytes
-    // A value that a job has built would have no owner if it were stopped here.
-    if (op !== OP_DELETE && op !== WAS_DETACHED) this.#onGrowth(ENTRY_BYTES + bytes)
-    if (this.#used + bytes > this.#block.length) this.#newBlock(bytes)
-    if (this.#count === this.#entries.length) this.#entries.push(new Change())
-    const entry = this.#entries[this.#count++]!
-    entry.op = op
-    entry.bucket = bucket
-    entry.hash = hash
-    entry.setKey(this.#block, this.#put(key, keyOff, keyLen), keyLen)
+  /** Begins an entry for the change's key, with room for so many more bytes. */
+  #begin(change: Change, moreBytes: number): void {
+    this.#onGrowth(ENTRY_COST_BYTES + change.keyLen + moreBytes)
     this.#covered = -1
-    return entry
-  }
-
-  #newBlock(bytes: number): void {
-    this.#block = Buffer.allocUnsafeSlow(Math.max(bytes, BLOCK_BYTES))
-    this.#view = new DataView(this.#block.buffer)
-    this.#used = 0
-    this.#hasOverflowed = true
-  }
-
-  #put(bytes: Buffer, from: number, length: number, view?: DataView): number {
-    const at = this.#used
-    copyBytes(this.#block, this.#view, at, bytes, from, length, view)
-    this.#used += length
-    return at
+    this.#entries.begin(change, moreBytes)
   }
 
   /** The changes stay. */
   commit(): void {
-    for (let i = 0; this.#hasDetached && i < this.#count; i++) {
-      const {op, node} = this.#entries[i]!
-      if (op === WAS_DETACHED) this.#keyspace.dropDetached(node)
-    }
+    for (const node of this.#detached) this.#keyspace.dropDetached(node)
     this.#clear()
   }
 
-  rollBack(): void {
-    for (let i = this.#count - 1; i >= 0; i--) this.#undo(this.#entries[i]!)
-    this.#clear()
+  /** Undoes about `budget` entries, the newest first. Returns what is left of the budget: more than 0 when all is undone. */
+  rollBack(budget = Infinity): number {
+    const entry = this.#entry
+    let left = budget
+    while (left > 0 && this.#entries.pop(entry)) {
+      left -= 1 + entry.valueLen / BYTES_PER_NODE
+      this.#undo(entry)
+    }
+    entry.letGo()
+    if (left > 0) this.#clear()
+    return left
   }
 
   #undo(entry: Change): void {
@@ -229,13 +218,9 @@ export class UndoLog {
   }
 
   #clear(): void {
-    if (this.#hasOverflowed || this.#count > ENTRIES_KEPT_MAX) {
-      this.#entries.length = 0
-      this.#part.letGo()
-      if (this.#block.length > BLOCK_BYTES) this.#newBlock(0)
-    }
-    this.#count = this.#used = 0
+    if (this.#entries.bytes > COPIED_STRING_BYTES_MAX) this.#part.letGo()
+    this.#entries.clear()
+    if (this.#detached.length > 0) this.#detached = []
     this.#covered = -1
-    this.#hasDetached = this.#hasOverflowed = false
   }
 }
