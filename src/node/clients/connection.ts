@@ -36,6 +36,8 @@ const REPLY_PIECE_BYTES = 256 * 1024
 const LARGE_BYTES = 1024 * 1024
 /** Pieces of input that are kept of a client that waits for a key, and looked at for its end. */
 const BACKLOG_MAX = 16
+/** When its requests have taken so long in one turn of the loop, the rest wait for the next, so that other clients are served. */
+const TURN_MS = 5
 
 export class Connection implements Recipient {
   readonly session: Session
@@ -59,6 +61,10 @@ export class Connection implements Recipient {
   /** The request that was executed last in this turn. */
   #lastRequest: Request | null = null
   #commandsBefore = 0
+  /** When it began to be served, monotonic ms, and what it has taken before in this turn. */
+  #began = 0
+  #takenMs = 0
+  #turnNumber = -1
   /** Replies of this turn wait for a barrier that may open before they leave. */
   #isPassing = false
   /** Its requests are being executed, and their replies written. */
@@ -95,10 +101,10 @@ export class Connection implements Recipient {
       this.#backlog.push(Buffer.from(bytes.subarray(0, length)))
       return this.#looksForEnd
     }
-    const began = this.#begin()
+    this.#begin()
     try {
       this.#serve(bytes, 0, length)
-      this.#finish(began)
+      this.#finish()
     } catch (error) {
       this.#giveUp(error)
     }
@@ -118,12 +124,12 @@ export class Connection implements Recipient {
     const request = this.#parkedRequest
     this.#parkedRequest = null
     this.isWaiting = false
-    const began = this.#begin()
+    this.#begin()
     try {
       this.#lastRequest = request
       this.#after(this.#run(request), request)
       this.#resume()
-      this.#finish(began)
+      this.#finish()
     } catch (error) {
       this.#giveUp(error)
     }
@@ -133,7 +139,7 @@ export class Connection implements Recipient {
   complete(write: (out: ReplyWriter) => void): void {
     if (this.#isClosed || this.#isEnding) return
     const {writer} = this.#pool.turn
-    const began = this.#begin()
+    this.#begin()
     this.isWaiting = false
     try {
       writer.proto = this.session.proto
@@ -141,7 +147,7 @@ export class Connection implements Recipient {
       this.session.isAnswerMuted = false
       this.#output.writeMessages()
       this.#resume()
-      this.#finish(began)
+      this.#finish()
     } catch (error) {
       this.#giveUp(error)
     }
@@ -150,7 +156,7 @@ export class Connection implements Recipient {
   /** Answers the request that was WAITING with these bytes, which are not copied. */
   completeWith(pieces: readonly Buffer[]): void {
     if (this.#isClosed || this.#isEnding) return
-    if (!this.session.isAnswerMuted) this.relayPieces(pieces)
+    if (!this.session.isAnswerMuted) this.relayPieces(this.router?.frame?.(pieces) ?? pieces)
     this.complete(() => undefined)
   }
 
@@ -270,25 +276,29 @@ export class Connection implements Recipient {
     this.#pool.closed(this)
   }
 
-  /** Its part of a turn begins: returns the time. */
-  #begin(): number {
+  /** Its part of a turn begins. */
+  #begin(): void {
+    const {number} = this.#pool.turn
+    if (number !== this.#turnNumber) this.#takenMs = 0
+    this.#turnNumber = number
     this.#lastRequest = null
     if (this.#output.hasMessages && !this.#owesAnswer) this.#output.addMessages()
     this.#isServing = true
     this.#commandsBefore = this.#pool.engine.stats.commandsEver
     this.#replyStart = this.#pool.turn.writer.pos
     this.#pool.engine.setTime(Date.now())
-    return performance.now()
+    this.#began = performance.now()
   }
 
   /** Its part of a turn ends: hands over its replies, tells the meter, lets go of what one huge request took. */
-  #finish(began: number): void {
+  #finish(): void {
     const {engine} = this.#pool
     const now = this.#pool.clock.now()
     this.#handOver(now)
     this.#isServing = false
     const count = engine.stats.commandsEver - this.#commandsBefore
-    if (count > 0) meterChunk(engine, this.session, this.#lastRequest, count, (now - began) * 1000)
+    this.#takenMs += now - this.#began
+    if (count > 0) meterChunk(engine, this.session, this.#lastRequest, count, (now - this.#began) * 1000)
     if (this.#lastRequest) {
       if (this.#lastRequest.buf.length > LARGE_BYTES) this.#pool.droppedBytes += this.#lastRequest.buf.length
       releaseRequest(this.#lastRequest)
@@ -309,6 +319,7 @@ export class Connection implements Recipient {
     let at = from
     while (at < end) {
       // Read a few, warm the cache for them, then execute them one by one.
+      const isFirst = at === from && this.#lastRequest === null
       let count = 0
       let result = NEED_MORE
       const limit = decoder.isRestricted ? 1 : LOOK_AHEAD_REQUESTS
@@ -320,7 +331,7 @@ export class Connection implements Recipient {
         ends[count++] = at
       }
       if (count > 1) this.#warm(count)
-      const done = this.#execute(requests, count)
+      const done = count > 0 && this.#yields(requests[0]!, isFirst) ? 0 : this.#execute(requests, count)
       if (done < count) {
         // This one waits, or was the last: those behind it are kept as bytes and read again.
         decoder.dropHeld()
@@ -337,6 +348,18 @@ export class Connection implements Recipient {
         return
       }
     }
+  }
+
+  /** True if the connection has had its share of this turn: the request is parked until the next. A huge one is not worth the copy. */
+  #yields(request: Request, isFirst: boolean): boolean {
+    const takenMs = isFirst ? this.#takenMs : this.#takenMs + performance.now() - this.#began
+    if (takenMs < TURN_MS || request.argc === 0 || request.buf.length > LARGE_BYTES) return false
+    this.#after(PARKED, request)
+    setImmediate(() => {
+      this.#takenMs = 0
+      this.wake()
+    })
+    return true
   }
 
   #warm(count: number): void {

@@ -26,6 +26,8 @@ export class Turn {
   readonly #starts: number[] = []
   readonly #barriers: (Barrier | null)[] = []
   #posted: Recipient[] = []
+  /** Rises with each turn that had replies. */
+  number = 0
   #count = 0
   #isScheduled = false
   /** Called before replies leave: barriers may open then. */
@@ -59,6 +61,7 @@ export class Turn {
 
   readonly #onTurn = (): void => {
     this.#isScheduled = false
+    this.number++
     this.flush()
   }
 
