@@ -171,11 +171,13 @@ assert(2 * LOG_GROUP_ENTRIES_MAX <= 1024, 'a group of entries is written with on
 /** The source of one script or library; compiling it must not hold up a node for long, hence the tokens. */
 export const SCRIPT_BYTES_MAX = 1024 * 1024
 export const LUA_TOKENS_MAX = 65_536
-/** Processor time that a script may take, unless `script-time-limit` says otherwise, and what that may say. */
-export const SCRIPT_TIME_LIMIT_MS = 35
-export const SCRIPT_TIME_LIMIT_MS_MAX = 250
-/** One string of a script. */
-export const LUA_STRING_BYTES_MAX = 32 * 1024 * 1024
+/** What Lua may keep in the thread of a long script, and one string of it. */
+export const SCRIPT_MEMORY_BYTES_MAX = 512 * 1024 * 1024
+export const LUA_STRING_BYTES_MAX = 256 * 1024 * 1024
+/** Long scripts that a node runs at once; more wait. */
+export const SCRIPT_THREADS_MAX = 4
+/** What the writes of a long script may take until it ends, with what is kept to undo them. Their records fit one entry of a log. */
+export const SCRIPT_CHANGES_BYTES_MAX = 960 * 1024 * 1024
 export const LUA_CALL_DEPTH_MAX = 5_000
 /** Scripts in the agreed map, and those of them that came by EVAL; the oldest go. */
 export const CATALOG_SCRIPTS_MAX = 10_000
@@ -185,7 +187,7 @@ export const CATALOG_SCRIPT_BYTES_MAX = 8 * 1024 * 1024
 export const CATALOG_LIBRARY_BYTES_MAX = 4 * 1024 * 1024
 /** All users with their rules, as they are stored. */
 export const USERS_BYTES_MAX = 1024 * 1024
-assert(3 * SCRIPT_TIME_LIMIT_MS_MAX < LEASE_MS, 'a lease must outlast a script, and what it takes to undo it')
+assert(SCRIPT_CHANGES_BYTES_MAX < LOG_ENTRY_BYTES_MAX, 'the records of a script fit an entry of the log')
 assert(6 * SCRIPT_BYTES_MAX < CATALOG_SCRIPT_BYTES_MAX, 'the largest script fits the catalog')
 assert(
   CATALOG_SCRIPT_BYTES_MAX + CATALOG_LIBRARY_BYTES_MAX + 2 * USERS_BYTES_MAX < RAFT_ENTRY_BYTES_MAX,

@@ -12,6 +12,7 @@ import {
   IS_FOR_SUBSCRIBERS,
   IS_NO_AUTH,
   IS_NO_MULTI,
+  IS_READ_ONLY,
   IS_TRANSACTION_CONTROL,
   IS_WRITE,
   USES_DATABASE,
@@ -26,7 +27,7 @@ import {enterDatabase} from './database/route.ts'
 import {REFUSE, RUN} from './waiting/pause.ts'
 import {ROLE_SERVING} from './replication/roles.ts'
 import {MANY_BUCKETS, NO_BUCKET} from './session.ts'
-import {abortTransaction, queueCommand} from './transaction/queue.ts'
+import {abortTransaction, queueCommand, usesAllBuckets} from './transaction/queue.ts'
 import {ERR_IN_USE} from './database/forwarding.ts'
 import {NO_DATABASE} from './database/indexes.ts'
 import {ERR_RECEIPT_KEY, isReceiptKey} from '../base/receipt-key.ts'
@@ -114,7 +115,7 @@ function route(c: Context, command: Command): boolean {
   const bucket = bucketOfKeys(command, c.request)
   if (bucket === MANY_BUCKETS) return refuse(c, "CROSSSLOT Keys in request don't hash to the same slot")
   c.bucket = bucket
-  if (bucket === NO_BUCKET) return true
+  if (bucket === NO_BUCKET) return !walksIntoHold(c, command)
   if (namesReceipt(command, c.request, bucket)) return refuse(c, ERR_RECEIPT_KEY)
   const {engine} = c
   const {parking} = engine
@@ -123,8 +124,14 @@ function route(c: Context, command: Command): boolean {
   }
   // A command of a transaction is queued; it is EXEC that waits.
   if (parking.isFree(bucket) || c.session.inTransaction || !parking.mustWait(bucket, command, c.request)) return true
-  park(c, bucket)
-  return false
+  return !parkOrRefuse(c, bucket)
+}
+
+/** SCAN and other reads of all buckets must not see half of a hold. True if the request was parked or refused. */
+function walksIntoHold(c: Context, {bits, firstKey}: Command): boolean {
+  if (firstKey !== 0 || (bits & IS_READ_ONLY) === 0 || c.session.inTransaction) return false
+  const bucket = c.engine.parking.bucketOfOtherHold
+  return bucket >= 0 && parkOrRefuse(c, bucket)
 }
 
 function routeToDatabase(c: Context, command: Command): boolean {
@@ -137,7 +144,9 @@ function routeToDatabase(c: Context, command: Command): boolean {
   if (bucket === NO_BUCKET || parking.isFree(bucket) || !parking.mustWait(bucket, command, c.request))
     return attempt === null || admitAttempt(c, attempt)
   if (command.fullName === 'dbtake' && c.is(4, 'MOVE')) return refuse(c, ERR_IN_USE)
-  return !park(c, bucket)
+  // BUSY says that nothing was done, so a receipt comes first.
+  if (attempt !== null && parking.holderOf(bucket) && !admitAttempt(c, attempt)) return false
+  return !parkOrRefuse(c, bucket)
 }
 
 /** A node that is not let in yet may not know its cluster's level. */
@@ -174,24 +183,33 @@ export function park(c: Context, bucket: number): true {
   return true
 }
 
+/** As `park`, but answers BUSY if a script has had the bucket for too long. */
+export function parkOrRefuse(c: Context, bucket: number): true {
+  const refusal = c.engine.parking.holderOf(bucket)?.refusal ?? null
+  if (refusal === null) return park(c, bucket)
+  refuseOrAbort(c, refusal)
+  return true
+}
+
 /** For a command that changes every bucket: true if it must wait, because a bucket or a key is parked. */
 export function parkForAll(c: Context): boolean {
   const bucket = c.engine.parking.heldBucket
-  return bucket >= 0 && !c.session.inTransaction && park(c, bucket)
+  return bucket >= 0 && !c.session.inTransaction && parkOrRefuse(c, bucket)
 }
 
-/** For EXEC: true if the transaction must wait for a parked bucket or key, or its scripts for their turn. */
-export function parkTransaction(c: Context): boolean {
-  const {queue, transactionBucket} = c.session
+/** For EXEC: true if the transaction was parked or refused, because a bucket or key is in use or its scripts must wait for their turn. */
+export function transactionWaits(c: Context): boolean {
+  const {session} = c
+  const {queue, transactionBucket: bucket} = session
   const {parking} = c.engine
   if (queue.some(({command}) => command.spec.group === 'scripting') && c.engine.scripting.runner.turns.mustWait(c))
     return true
-  const isForAll =
-    c.session.database === NO_DATABASE &&
-    queue.some(({command}) => command.firstKey === 0 && (command.bits & IS_WRITE) !== 0)
-  const bucket = isForAll ? parking.heldBucket : transactionBucket
-  if (bucket < 0) return false
-  return (isForAll || queue.some(({command, request}) => parking.mustWait(bucket, command, request))) && park(c, bucket)
+  if (usesAllBuckets(session)) {
+    const used = usesAllBuckets(session, IS_WRITE) ? parking.heldBucket : parking.bucketOfOtherHold
+    if (used >= 0) return parkOrRefuse(c, used)
+  }
+  if (bucket < 0 || parking.isFree(bucket)) return false
+  return queue.some(({command, request}) => parking.mustWait(bucket, command, request)) && parkOrRefuse(c, bucket)
 }
 
 /** For EXEC: why the transaction cannot run here, or null. */

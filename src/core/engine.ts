@@ -127,7 +127,8 @@ export class Engine {
 
   readonly lookAhead: LookAhead
 
-  readonly #context: Context
+  /** Of the request that runs now; during a step of a hold, the hold's. */
+  #context: Context
   readonly #locality = new Locality(this.databases)
   #scripting: Scripting<Context> | null = null
   #ticks = 0
@@ -140,7 +141,9 @@ export class Engine {
     this.lookAhead = new LookAhead(this.keyspace, this.bucketStats)
     this.effects = new Effects(this.keyspace)
     this.effects.mayExpire = (bucket) =>
-      this.roles.isServing(bucket) && !this.#isStill && this.effects.takesChanges(bucket)
+      (this.roles.isServing(bucket) || this.effects.held !== null) &&
+      !this.#isStill &&
+      this.effects.takesChanges(bucket)
     this.parking = new Parking(host, this.effects)
     this.waits = new Waits(host)
     this.roles = new Roles(this.parking)
@@ -279,6 +282,18 @@ export class Engine {
     context.command = outerCommand
   }
 
+  /** Does a step of a hold, whose commands have this context and its clock. */
+  within<T>(context: Context, work: () => T): T {
+    const outer = this.#context
+    const {current} = this.tracking
+    this.#context = context
+    this.tracking.current = context.session.tracking === null ? null : context.session
+    const result = work()
+    this.#context = outer
+    this.tracking.current = current
+    return result
+  }
+
   /** Runs a command of a script, which has made its checks, in that one's context. */
   runInScript(context: Context, command: Command): void {
     this.#perform(context, command)
@@ -297,7 +312,7 @@ export class Engine {
     this.waits.tick()
     this.backups.tick()
     if (this.cluster) this.#locality.tick(this.cluster)
-    this.#scripting?.tick()
+    this.#scripting?.tick(unixMs)
     this.blocking.tick(unixMs)
     if (this.hasWork) this.host.requestWork()
   }
@@ -354,14 +369,15 @@ export class Engine {
 
   /**
    * Runs a job: its first step at once, which for most is the only one, the others in the background while the session
-   * waits for its reply. Within a transaction it runs to its end at once.
+   * waits for its reply. A transaction or a long script steps it by itself, and a short script runs it to its end.
    */
   startJob(context: Context, job: Job): void {
     const {session} = context
     if (context.spend !== null) finishJob(job, context.spend)
-    let left = session.inTransaction ? Infinity : this.firstStepBudget
+    let left = this.firstStepBudget
     while (!job.isDone && left > 0) left = job.step(left)
     if (job.isDone) return this.#replyOf(job, context)
+    if (session.inTransaction) return void (context.pending = job)
     context.verdict = WAITING
     this.parking.start(session, job, this.parking.keysOf(context.command, context.request))
     this.host.requestWork()
@@ -411,7 +427,8 @@ export class Engine {
     const run = command.run as Handler
     run(context)
     if (context.session.tracking?.remembers && context.bucket >= 0) this.#remember(context, command)
-    if (this.gate !== null) this.#touch(this.gate, context, command)
+    // A hold tells the gate when it answers: until then other sessions' replies are sealed.
+    if (this.gate !== null && this.effects.held === null) this.#touch(this.gate, context, command)
     if (context.verdict === PARKED) return false
     command.calls++
     this.stats.commandsEver++

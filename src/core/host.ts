@@ -3,6 +3,7 @@
  * with made-up ones. The engine calls these during `execute`, `work` and `tick`; none of them may call back into it.
  */
 import type {ReplyWriter} from '../resp/reply-writer.ts'
+import type {ScriptThreads} from './script/thread-talk.ts'
 import type {Session} from './session.ts'
 
 /** Facts of the running process that INFO reports and the engine cannot know. Bytes, ms, counts. */
@@ -105,6 +106,8 @@ export interface UsersFile {
 export interface Host {
   /** Null: none was named. */
   readonly usersFile: UsersFile | null
+  /** In which long scripts run. */
+  readonly scriptThreads: ScriptThreads
   /** Bytes that nobody can guess, unlike the engine's own chance. */
   secretBytes(count: number): Buffer
   /** Answers a request for which `execute` said WAITING; the session then goes on with its next one. */

@@ -7,6 +7,7 @@ import type {ReplyWriter} from '../resp/reply-writer.ts'
 import type {Session} from '../core/session.ts'
 import {isBeyond} from './security/exposure.ts'
 import {SaveTimes} from './savefile/save-times.ts'
+import {Threads} from './script/threads.ts'
 import {Settings} from './settings.ts'
 import {NOTE_MESSAGE, writeNote} from './tunnel/protocol.ts'
 import {usersFileAt} from './security/users-file.ts'
@@ -50,6 +51,10 @@ export class EngineHost implements Host {
   #allSettings: Settings | null = null
   readonly #saveTimes = new SaveTimes()
   readonly usersFile: UsersFile | null
+  readonly scriptThreads = new Threads({
+    requestWork: () => this.requestWork(),
+    failed: (error) => this.#log.error({error: String(error)}, 'the thread of a script has died'),
+  })
   readonly secretBytes = randomBytes
   address = {host: '', port: 0}
   peerPort = 0

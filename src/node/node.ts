@@ -280,6 +280,8 @@ function makeShutdown(log: NodeLog, parts: Parts): Shutdown {
       return clients.length === 0
     },
     isLogBusy: () => engine.cluster?.journal?.isBusy ?? false,
+    killScripts: (isOn) => (engine.scripting.runner.running.isStopping = isOn),
+    hasHolds: () => engine.parking.bucketOfOtherHold >= 0,
     hold: () => engine.pause.hold(),
     release: (isStopping) => engine.release(isStopping),
     arrivalCount: () => server.received + server.bytesIn,

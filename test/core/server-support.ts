@@ -10,6 +10,7 @@ import {ReplyWriter} from '../../src/resp/reply-writer.ts'
 import {encodeCommand, type Arg} from '../support/raw-connection.ts'
 import {parseReply, replyEnd, type Reply} from '../support/resp-split.ts'
 import {copyRequest} from '../../src/resp/request.ts'
+import {Threads} from '../../src/node/script/threads.ts'
 import type {Host, UsersFile, HostFacts, ShutdownOptions} from '../../src/core/host.ts'
 import type {Request} from '../../src/resp/request.ts'
 
@@ -100,6 +101,7 @@ export class Client {
 }
 
 export class Stage implements Host {
+  readonly scriptThreads = new Threads(null)
   now = START_MS
   readonly out = new ReplyWriter()
   readonly clients = new Map<Session, Client>()

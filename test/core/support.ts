@@ -75,6 +75,11 @@ export class Client {
     return this.#owner.execute(this.session, encode(args))
   }
 
+  /** The reply to its request that was WAITING; jobs take steps until it is there. */
+  answer(): Plain {
+    return plain(parseReply(this.#owner.awaitAnswer(this.session)))
+  }
+
   /** What `execute` said, with the reply if there is one: for tests of waiting. */
   send(...args: Argument[]): {verdict: number; reply: Plain | undefined} {
     const {engine, out} = this.#owner
@@ -140,7 +145,7 @@ export class TestEngine {
     for (let step = 0; step < STEPS_MAX; step++) {
       out.clear()
       const verdict = engine.execute(session, request, out)
-      if (verdict === WAITING) return this.#await(session)
+      if (verdict === WAITING) return this.awaitAnswer(session)
       if (verdict !== PARKED) return Buffer.from(out.buf.subarray(0, out.pos))
       for (let isBusy = true; !host.woken.includes(session); isBusy = engine.work(this.workBudget)) {
         if (!isBusy) throw new Error('parked for ever')
@@ -150,7 +155,7 @@ export class TestEngine {
     throw new Error('parked for ever')
   }
 
-  #await(session: Session): Buffer {
+  awaitAnswer(session: Session): Buffer {
     const {engine, host, out} = this
     for (let step = 0; !host.answers.has(session); step++) {
       if (step > STEPS_MAX) throw new Error('no answer')

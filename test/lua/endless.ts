@@ -1,4 +1,4 @@
-/** Scripts that would take a node's time, memory or stack, and how the error begins that ends each. */
+/** Scripts that would take a node's time, memory or stack, and how the error begins that ends each under a `script-time-limit` of 10 ms. */
 const [TIME, MEMORY, STACK] = [/^BUSY /, /^ERR not enough memory/, /stack overflow|^BUSY /]
 
 export const ENDLESS: Readonly<Record<string, readonly [source: string, error: RegExp]>> = {
@@ -9,7 +9,7 @@ export const ENDLESS: Readonly<Record<string, readonly [source: string, error: R
   'a loop of errors': ["while true do pcall(error, 'x') end", TIME],
   'a loop of loadstring': ["for i = 1, 1e9 do loadstring('return ' .. i) end", TIME],
   'a string of 1 GB': ["return string.rep('x', 2^30)", MEMORY],
-  'a string that doubles': ["local s = 'x' while true do s = s .. s end", MEMORY],
+  'a string that doubles': ["local s = 'x' while true do s = s .. s end", TIME],
   '1 GB of strings': ["local t = {} for i = 1, 1024 do t[i] = (i .. string.rep('x', 2^20)):sub(2) end", TIME],
   'tables without end': ['local t while true do t = {t} end', TIME],
   'a huge reply of a small table': ['local t = {} for i = 1, 60 do t = {t, t} end return t', TIME],

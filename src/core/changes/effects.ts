@@ -22,6 +22,7 @@ import {EVENT_EVICTED, EVENT_EXPIRED, EVENT_NEW, KeyEvents} from './events.ts'
 import {RecordFeed} from './record-feed.ts'
 import {Watches} from './watches.ts'
 import type {Keyspace} from '../keyspace/keyspace.ts'
+import type {HeldRecords} from './held-records.ts'
 import type {UndoLog} from './undo-log.ts'
 import type {Types} from '../types/registry.ts'
 
@@ -42,6 +43,8 @@ export class Effects extends RecordFeed {
   /** The bucket whose changes can still be taken back, or -1. */
   #tentative = -1
   #undo: UndoLog | null = null
+  /** The records of the hold that is taking a step, or null. */
+  held: HeldRecords | null = null
 
   constructor(keyspace: Keyspace) {
     super()
@@ -76,13 +79,19 @@ export class Effects extends RecordFeed {
     this.#undo = null
   }
 
+  /** For a step of a long script, whose hold keeps the records: changes go into this log. Null ends the step. */
+  useUndo(undo: UndoLog | null): void {
+    this.#undo = undo
+  }
+
   get isTentative(): boolean {
     return this.#undo !== null
   }
 
-  /** False while a long change of the bucket is under way, or tentative ones of another. */
+  /** False while a long change of the bucket is under way. A script or a hold that runs now changes only its own buckets. */
   takesChanges(bucket: number): boolean {
-    return this.#tentative < 0 ? !this.isBusy(bucket) : this.#tentative === bucket || this.alsoHeld.has(bucket)
+    if (this.#tentative >= 0) return this.#tentative === bucket || this.alsoHeld.has(bucket)
+    return this.held === null ? !this.isBusy(bucket) : this.held.has(bucket)
   }
 
   /** The string that the change names is about to be made, or written where it lies; `written` follows. */

@@ -6,6 +6,8 @@
  * gather in a writer of their own, which hands its frames over as they are. Other changes of the bucket wait, so all records of it
  * are the job's. An image of the bucket waits: it would carry a seq from the middle.
  *
+ * A long transaction or script diverts the records of its buckets in the same way (held-records.ts). Jobs inside it are part of its group.
+ *
  * A savefile wants the records of a bucket that replicas get, too. While it follows the bucket, those gather in a writer of their own as well, and `passOn` gives
  * them to both: before the listener's frames are taken, and before the savefile gets the next piece of its image.
  */
@@ -32,6 +34,8 @@ interface LongChange {
   readonly frames: Buffer[]
   /** The bucket's, before it. */
   readonly seq: number
+  /** It belongs to a hold, which keeps the writer and the frames (held-records.ts). */
+  readonly isHeld?: boolean
 }
 
 export class RecordFeed {
@@ -59,6 +63,9 @@ export class RecordFeed {
   #spareWriter: RecordWriter | null = null
   readonly #inGroup: RecordWriter[] = []
   #groupDepth = 0
+  /** Pairs of a bucket that the open group has changed and its seq before that. The first `#changedCount` numbers count. */
+  readonly #changed: number[] = []
+  #changedCount = 0
   /** How things stood when records began to be held. */
   readonly #held = {bucket: 0, seq: 0, changes: 0, groupDepth: 0}
   /** More buckets whose records are held, with their seqs then, and the writers that came with them. */
@@ -135,6 +142,7 @@ export class RecordFeed {
 
   endGroup(): void {
     if (--this.#groupDepth > 0) return
+    this.#changedCount = 0
     while (this.#inGroup.length > 0) this.#inGroup.pop()!.endGroup()
   }
 
@@ -199,8 +207,8 @@ export class RecordFeed {
 
   /** The records of this bucket form one group from now until `endLong`, over many turns. Within a group there is no need. */
   beginLong(bucket: number): void {
-    assert(!this.#long.has(bucket), 'one long change of a bucket at a time')
     if (this.#groupDepth > 0) return
+    assert(!this.#long.has(bucket), 'one long change of a bucket at a time')
     const listener = this.#writers[bucket]!
     const writer = listener === null ? null : new RecordWriter()
     writer?.beginGroup()
@@ -211,14 +219,14 @@ export class RecordFeed {
   /** Called between steps: what is complete is set aside, so that no buffer grows without end. */
   stepLong(bucket: number): void {
     const long = this.#long.get(bucket)
-    if (!long?.writer) return
+    if (!long?.writer || long.isHeld) return
     const frames = long.writer.takeSealed()
     if (frames.length > 0) long.frames.push(frames)
   }
 
   endLong(bucket: number): void {
     const long = this.#long.get(bucket)
-    if (!long) return
+    if (!long || long.isHeld) return
     this.#long.delete(bucket)
     this.#writers[bucket] = long.listener
     if (!long.writer) return
@@ -232,10 +240,40 @@ export class RecordFeed {
   /** The long change is given up: nothing of it came true, and nobody was given a record of it. */
   cancelLong(bucket: number): void {
     const long = this.#long.get(bucket)
-    if (!long) return
+    if (!long || long.isHeld) return
     this.#long.delete(bucket)
     this.#writers[bucket] = long.listener
     this.seq[bucket] = long.seq
+  }
+
+  /** The buckets that the open group has changed, each with its seq before the group. */
+  changedInGroup(): Map<number, number> {
+    const seqs = new Map<number, number>()
+    for (let i = this.#changedCount - 2; i >= 0; i -= 2) seqs.set(this.#changed[i]!, this.#changed[i + 1]!)
+    return seqs
+  }
+
+  /** A new writer with an open group. That has the records which the open group has given to this listener, and the listener loses them. */
+  takeGroup(listener: RecordWriter): RecordWriter {
+    this.#joinGroup(listener)
+    const writer = listener.copyGroup()
+    listener.dropGroup()
+    return writer
+  }
+
+  /** The bucket's records go to `writer` until `endHeld`. `seq`: the bucket's before the first of them. A second call changes the writer. */
+  divert(bucket: number, writer: RecordWriter | null, seq: number): void {
+    this.#long.set(bucket, {listener: this.listener(bucket), writer: null, frames: [], seq, isHeld: true})
+    this.#writers[bucket] = writer
+  }
+
+  /** Returns the bucket's listener, to which the caller gives the records. */
+  endHeld(bucket: number): RecordWriter | null {
+    const {listener, seq} = this.#long.get(bucket)!
+    this.#long.delete(bucket)
+    this.#writers[bucket] = listener
+    if (this.seq[bucket] !== seq) this.unsettle(bucket)
+    return listener
   }
 
   /** Writes the record of a change if someone listens; the caller sees to it that it comes true. */
@@ -255,6 +293,7 @@ export class RecordFeed {
 
   /** As many changes whose records nobody wants to have. */
   protected skip(bucket: number, count: number): void {
+    if (this.#groupDepth > 0) this.#noteChanged(bucket)
     this.changes += count
     this.seq[bucket]! += count
   }
@@ -286,11 +325,21 @@ export class RecordFeed {
   }
 
   #advance(bucket: number): RecordWriter | null {
+    const writer = this.#writers[bucket]!
+    if (this.#groupDepth > 0) {
+      this.#noteChanged(bucket)
+      if (writer !== null) this.#joinGroup(writer)
+    }
     this.changes++
     this.seq[bucket]!++
-    const writer = this.#writers[bucket]!
-    if (writer === null) return null
-    if (this.#groupDepth > 0) this.#joinGroup(writer)
     return writer
+  }
+
+  #noteChanged(bucket: number): void {
+    const count = this.#changedCount
+    if (count > 0 && this.#changed[count - 2] === bucket) return
+    this.#changed[count] = bucket
+    this.#changed[count + 1] = this.seq[bucket]!
+    this.#changedCount = count + 2
   }
 }

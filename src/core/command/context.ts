@@ -47,12 +47,14 @@ export const ELSEWHERE = 3
 /** All that a command may ask of the engine; ports.ts has the narrower views. */
 export interface CommandPort extends DataPort, ClusterPort, ServerPort {
   minReplicas: number
+  readonly firstStepBudget: number
   readonly scripting: Scripting<Context>
   readonly databases: Databases
   readonly census: Census
   runInScript(context: Context, command: Command): void
   feedMonitors(context: Context): void
   startJob(context: Context, job: Job): void
+  within<T>(context: Context, work: () => T): T
   runQueued(command: Command, request: Request): void
   bucketOfArgument(request: Request, i: number): number
 }
@@ -84,6 +86,8 @@ export class Context {
   isConfirmed = false
   /** Of a script's commands: counts steps against its budget, and throws when that is spent. */
   spend: ((steps: number) => void) | null = null
+  /** In a transaction or a long script: the job that the last command has left. It writes that command's reply. */
+  pending: Job | null = null
 
   constructor(engine: CommandPort, effects: Effects) {
     this.engine = engine

@@ -8,7 +8,7 @@
  */
 import {RECEIPT_MS, VALUE_BYTES_MAX} from '../../constants.ts'
 import {OP_SET} from '../../record/op.ts'
-import {IS_BLOCKING, IS_READ_ONLY} from '../command/command.ts'
+import {IS_BLOCKING, IS_READ_ONLY, RUNS_SCRIPT} from '../command/command.ts'
 import {DONE, ELSEWHERE, PARKED} from '../command/context.ts'
 import {endTransaction} from '../transaction/queue.ts'
 import {stringBytes} from '../types/string/string-access.ts'
@@ -30,7 +30,9 @@ export function admitAttempt(c: Context, {client, request, isWatchLost, isRecall
   const {session, engine, keyspace, command} = c
   if (session.inTransaction ? command.fullName !== 'exec' : command.fullName === 'multi') return true
   const {tag, bucket} = c.database!
-  if (!engine.roles.isServing(bucket) || engine.roles.isCutOff) {
+  // An earlier attempt may still be running here.
+  const isRunning = engine.parking.holderOf(bucket)?.client === client
+  if (!engine.roles.isServing(bucket) || engine.roles.isCutOff || isRunning) {
     c.verdict = isElsewhere(engine.roles, bucket) ? ELSEWHERE : PARKED
     if (c.verdict === PARKED) engine.parking.wait(session, bucket)
     return false
@@ -52,7 +54,7 @@ export function admitAttempt(c: Context, {client, request, isWatchLost, isRecall
 export function runWithReceipt(c: Context, attempt: Attempt, run: () => void): void {
   const {bits, fullName} = c.command
   if ((bits & IS_READ_ONLY) !== 0 || fullName === 'multi') return run()
-  if ((bits & IS_BLOCKING) !== 0 || fullName === 'exec') return runAsGroup(c, attempt, run)
+  if ((bits & (IS_BLOCKING | RUNS_SCRIPT)) !== 0 || fullName === 'exec') return runAsGroup(c, attempt, run)
   const start = c.out.pos
   // It may become a job, whose reply is not written down.
   write(c, attempt, UNKNOWN)
@@ -61,24 +63,31 @@ export function runWithReceipt(c: Context, attempt: Attempt, run: () => void): v
   else if (c.verdict === PARKED) write(c, {...attempt, request: -1}, UNKNOWN)
 }
 
-/** One that changes nothing leaves no receipt. */
+/** One that changes nothing leaves no receipt, unless it is a script, which may have published. One that becomes a hold writes it when that ends. */
 function runAsGroup(c: Context, attempt: Attempt, run: () => void): void {
   const {out, effects} = c
   const {bucket} = c.database!
+  const {bits} = c.command
   const start = out.pos
   const seq = effects.seq[bucket]
   let reply: Buffer = UNKNOWN
   effects.beginGroup()
   // A job runs to its end, so that there is a reply.
-  c.spend = () => undefined
+  if ((bits & IS_BLOCKING) !== 0) c.spend = () => undefined
   try {
     run()
     reply = out.buf.subarray(start, out.pos)
   } finally {
-    if (effects.seq[bucket] !== seq && reply.length > 0) write(c, attempt, reply)
+    if ((effects.seq[bucket] !== seq || (bits & RUNS_SCRIPT) !== 0) && reply.length > 0) write(c, attempt, reply)
     c.spend = null
     effects.endGroup()
   }
+}
+
+/** `reply`: in pieces; null: too large to be sent. */
+export function writeReceipt(c: Context, attempt: Attempt, reply: readonly Buffer[] | null): void {
+  const bytes = reply?.reduce((sum, {length}) => sum + length, 0) ?? Infinity
+  write(c, attempt, bytes > VALUE_BYTES_MAX ? UNKNOWN : Buffer.concat(reply!))
 }
 
 function write({effects, database, now}: Context, {client, request}: Attempt, reply: Buffer): void {

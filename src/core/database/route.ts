@@ -84,16 +84,13 @@ export function enterTransaction(c: Context): boolean {
 function enterSeveral(c: Context): boolean {
   const {session, engine, keyspace} = c
   const {databases, parking} = engine
-  const used = new Set<number>()
   let swappedKeys = 0
-  eachQueued(session, databases.count, (queued, selected) => {
-    if (usesDatabase(queued)) used.add(selected)
-    for (const index of reachOf(queued.command, queued.request, databases.count)) {
-      used.add(index)
-      if (queued.command.fullName === 'swapdb') swappedKeys += keyspace.tags.keys[databases.of(index).tag]!
-    }
-  })
-  const buckets = [...used].map((index) => databases.of(index).bucket)
+  for (const {command, request} of session.queue) {
+    if (command.fullName !== 'swapdb') continue
+    for (const index of reachOf(command, request, databases.count))
+      swappedKeys += keyspace.tags.keys[databases.of(index).tag]!
+  }
+  const buckets = Array.from(queuedDatabases(session, databases.count), (index) => databases.of(index).bucket)
   if (!buckets.every((bucket) => isOnlyHere(engine, bucket))) return refuse(c, ERR_MANY)
   if (session.watchesElsewhere) return refuse(c, ERR_WATCHED_OTHER)
   if (swappedKeys > SWAPPED_KEYS_MAX) return refuse(c, ERR_LARGE_SWAP)
@@ -110,9 +107,21 @@ function enterSeveral(c: Context): boolean {
   return true
 }
 
+type Queue = Pick<Session, 'database' | 'queue'>
+
+/** All databases that the queued commands use. */
+export function queuedDatabases(session: Queue, count: number): Set<number> {
+  const used = new Set<number>()
+  eachQueued(session, count, (queued, selected) => {
+    if (usesDatabase(queued)) used.add(selected)
+    for (const index of reachOf(queued.command, queued.request, count)) used.add(index)
+  })
+  return used
+}
+
 /** Visits each queued command with the database that is selected when it runs. */
 export function eachQueued(
-  session: Session,
+  session: Queue,
   count: number,
   visit: (queued: QueuedCommand, selected: number) => void,
 ): void {

@@ -32,6 +32,15 @@ export interface Relay {
   publish(channel: Buffer, message: Buffer, audience: number): void
 }
 
+/** About what a held message takes beside its bytes. */
+const HELD_BYTES = 200
+
+/** The messages of a script that has not ended. */
+export class HeldMessages {
+  sends: (() => void)[] = []
+  bytes = 0
+}
+
 export class PubSub {
   readonly channels = new Registry(CHANNEL)
   readonly patterns = new Registry(PATTERN)
@@ -40,9 +49,10 @@ export class PubSub {
   /** Null: there are no other nodes. */
   relay: Relay | null = null
   readonly #host: Pick<Host, 'push'>
-  #isHolding = false
   #copied: {readonly of: Buffer; readonly channel: Buffer; readonly message: Buffer} | null = null
-  #held: (() => void)[] = []
+  readonly #ofShortScripts = new HeldMessages()
+  /** Null: messages leave at once. */
+  #held: HeldMessages | null = null
 
   constructor(host: Pick<Host, 'push'>) {
     this.#host = host
@@ -79,23 +89,25 @@ export class PubSub {
     }
   }
 
-  /** Messages wait from now until `release`: a script that is cut must not have told anybody of its work. */
-  hold(): void {
-    this.#isHolding = true
+  /** Messages wait in `held` from now until `release`: a script that is killed must not have told anybody of its work. Null: its step is over. */
+  hold(held: HeldMessages | null = this.#ofShortScripts): void {
+    this.#held = held
   }
 
   release(isKept: boolean): void {
-    this.#isHolding = false
-    if (this.#held.length === 0) return
-    if (isKept) for (const send of this.#held) send()
-    this.#held = []
+    const held = this.#held!
+    this.#held = null
+    if (held.sends.length === 0) return
+    if (isKept) for (const send of held.sends) send()
+    held.sends = []
+    held.bytes = 0
     this.#copied = null
   }
 
   /** Returns how many subscribers of this node received it. */
   publish(channel: Buffer, message: Buffer, audience = TO_ALL): number {
     const relay = audience === TO_CLUSTER_PORT ? null : this.relay
-    if (!this.#isHolding) relay?.publish(channel, message, audience)
+    if (this.#held === null) relay?.publish(channel, message, audience)
     else if (relay) this.#later(channel, message, (...copies) => relay.publish(...copies, audience))
     return this.deliver(channel, message, audience)
   }
@@ -132,11 +144,12 @@ export class PubSub {
     if (this.#copied?.of !== message)
       this.#copied = {of: message, channel: Buffer.from(channel), message: Buffer.from(message)}
     const copied = this.#copied
-    this.#held.push(() => send(copied.channel, copied.message))
+    this.#held!.sends.push(() => send(copied.channel, copied.message))
+    this.#held!.bytes += HELD_BYTES + channel.length + message.length
   }
 
   #send(session: Session, head: readonly string[], channel: Buffer, message: Buffer): void {
-    if (this.#isHolding) return this.#later(channel, message, (...copies) => this.#send(session, head, ...copies))
+    if (this.#held !== null) return this.#later(channel, message, (...copies) => this.#send(session, head, ...copies))
     this.#host.push(session, (out) => {
       out.push(head.length + 2)
       for (const text of head) out.bulkBuffer(Buffer.from(text, 'latin1'))

@@ -44,6 +44,8 @@ export class Eviction {
   /** Bytes of blocks in use that may not be passed; 0 = no limit. */
   maxBytes = 0
   policy: MaxMemoryPolicy = 'noeviction'
+  /** What holds that have not ended have added. */
+  uncountedBytes = 0
   /** Lets go of what nobody counts on; false if there is nothing. */
   spare: () => boolean = () => false
   readonly #effects: Effects
@@ -64,7 +66,7 @@ export class Eviction {
   get isOver(): boolean {
     if (this.#pause.isOn) return false
     const {memory} = this.#effects.keyspace
-    return (this.maxBytes > 0 && memory.usedBytes > this.maxBytes) || memory.isNearlyFull
+    return (this.maxBytes > 0 && memory.usedBytes - this.uncountedBytes > this.maxBytes) || memory.isNearlyFull
   }
 
   /** Makes room, if need be; false if memory is over its limit and nothing can go. */

@@ -484,7 +484,8 @@ export class Master {
       if (this.#handing.size >= HANDOFF_BUCKETS_MAX) break
       const to = map.target[bucket]!
       const canBegin = roles.role[bucket] === ROLE_SERVING && this.#adding[bucket] === NO_NODE
-      if (!canBegin || this.#isKeptBack(now) || !this.#c.linkOf(to)?.isConnected) continue
+      // A hold may take far longer than a handoff may.
+      if (!canBegin || parking.holderOf(bucket) || this.#isKeptBack(now) || !this.#c.linkOf(to)?.isConnected) continue
       this.#handing.set(bucket, {to, since: now})
       if (!this.servesAfterHandoff) roles.set(bucket, ROLE_HANDING, now)
     }

@@ -8,12 +8,7 @@ import type {Handler} from '../command/handlers.ts'
 /** The handler of a command that may compile or run Lua: it waits for its turn, and a Refusal is its error. */
 export function inTurn(handler: Handler): Handler {
   return (c) => {
-    const {turns} = c.engine.scripting.runner
-    if (!c.session.inTransaction && turns.mustWait(c)) return
-    if (turns.isOverdrawn)
-      return c.fail(
-        'BUSY Redis is busy running a script: those of this transaction take too long, and this one was not run',
-      )
+    if (!c.session.inTransaction && c.engine.scripting.runner.turns.mustWait(c)) return
     try {
       handler(c)
     } catch (error) {
@@ -38,11 +33,6 @@ export function keyCountOf(c: Context, errorIfNone = ERR_NOT_INTEGER): number {
   if (count > c.argc - 3) throw new Refusal("ERR Number of keys can't be greater than number of args")
   if (count < 0) throw new Refusal("ERR Number of keys can't be negative")
   return count
-}
-
-/** A script has ended, or was cut, before the node reads the next request. */
-export function kill(c: Context): void {
-  c.fail('NOTBUSY No scripts in execution right now.')
 }
 
 export function isFlushMode(c: Context): boolean {

@@ -1,10 +1,8 @@
 /**
- * `redis.call`: the commands of the script that runs. They are executed as those of a transaction are, in the caller's session, and all in one bucket.
- * From the first write on, the bucket's changes can be taken back (core/changes/undo-log.ts). Hot path: `npm run bench:scripts`.
+ * Executes the commands of a script, as those of a transaction: in the caller's session, and all in one bucket. From the first write on, the bucket's changes
+ * can be taken back (core/changes/undo-log.ts). Hot path: `npm run bench:scripts`.
  */
-import {writeLatin1} from '../../base/latin1.ts'
 import {endSlice, spend, spendBytes} from '../../lua/runtime/budget.ts'
-import {ensureHeadroom} from '../../lua/runtime/stack.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {denial, lackOf, userOf} from '../acl/guard.ts'
 import {bucketOfKeys, namesReceipt} from '../admission.ts'
@@ -12,6 +10,7 @@ import {levelRefusal, writeRefusal} from '../cluster/route.ts'
 import {
   IS_DENY_OOM,
   IS_NO_SCRIPT,
+  IS_READ_ONLY,
   IS_WRITE,
   MAY_REPLICATE,
   USES_DATABASE,
@@ -19,177 +18,168 @@ import {
 } from '../command/command.ts'
 import {Context, ERR_OUT_OF_MEMORY} from '../command/context.ts'
 import {MANY_BUCKETS, NO_BUCKET} from '../session.ts'
-import {scoreText} from '../types/sorted-set/score.ts'
 import {UndoLog} from '../changes/undo-log.ts'
-import {ReplyParser, countedError, wrapped} from './from-reply.ts'
-import {tagPrefix} from '../../base/database-tag.ts'
-import {DATABASES_MAX} from '../../constants.ts'
 import {tagKeys} from '../database/tagging.ts'
 import {ERR_NO_CLUSTER} from '../database/databases.ts'
 import {NOT_ALL_HERE, isOnlyHere} from '../database/reach.ts'
-import {Request} from '../../resp/request.ts'
 import {reachOf, NO_DATABASE} from '../database/indexes.ts'
 import {ERR_RECEIPT_KEY} from '../../base/receipt-key.ts'
-import type {Value} from '../../lua/runtime/value.ts'
+import type {Request} from '../../resp/request.ts'
+import type {CallServer} from './lua-calls.ts'
 import type {Command} from '../command/command.ts'
 import type {CommandPort} from '../command/context.ts'
-
-const REQUEST_BYTES = 64 * 1024
-const CALL_STEPS = 150
-/** Before each argument, for the prefix of a database. */
-const TAG_ROOM = tagPrefix(DATABASES_MAX - 1).length
-const MINUS = 45
 
 const ERR_OTHER_BUCKET = 'ERR Script attempted to access keys that do not hash to the same slot'
 const ERR_OTHER_NODE = 'ERR Script attempted to access a non local key in a cluster node'
 
-/** A script has come to a bucket that it did not declare, and must wait there. It leaves nothing, and runs again. */
+export const ERR_KEYS_IN_USE = 'TRYAGAIN The keys of the script are in use: declare them, and it waits for them'
+
+/** A script has come to a bucket that it did not declare, and that is in use. */
 export class BucketHeld extends Error {
   override readonly name = 'BucketHeld'
+  readonly bucket: number
+
+  constructor(bucket: number) {
+    super()
+    this.bucket = bucket
+  }
 }
 
-export class Calls {
-  /** Of the replies that the script gets. */
-  proto: 2 | 3 = 2
+/** How a script may use its bucket. */
+export interface Rights {
+  readonly mayWrite: boolean
+  /** There is no room for a first write that needs memory. */
+  readonly isFull: boolean
+}
+
+export class Calls implements CallServer {
   /** NO_BUCKET until the script has declared or used a key. */
   bucket = NO_BUCKET
-  /** The last call gave an error. */
-  hasFailed = false
-  /** ... because its keys lie elsewhere. */
   hasStrayed = false
-  /** Of all scripts so far. */
-  count = 0
+  readonly undo: UndoLog
+  /** Of its commands. A long script finds their jobs in `pending`. */
+  readonly context: Context
   readonly #engine: CommandPort
-  readonly #context: Context
-  readonly #request = new Request()
-  readonly #bytes = Buffer.allocUnsafeSlow(REQUEST_BYTES)
-  readonly #out = new ReplyWriter()
-  readonly #parser = new ReplyParser()
-  readonly #undo: UndoLog
+  /** It runs in steps, whose hold keeps the records; else it runs in one go, under Lua's budget. */
+  readonly #isLong: boolean
+  /** The commands of a short script so far, of which the first `#count` count, and the engine's counters before them. */
+  readonly #executed: Command[] = []
+  #count = 0
+  #hitsBefore = 0
+  #missesBefore = 0
   #mayWrite = false
   #isFull = false
   #hasWritten = false
   #callerProto: 2 | 3 = 2
   #wasInTransaction = false
   #callerDatabase = NO_DATABASE
+  /** The one that the script has selected, while it is suspended. */
+  #database = NO_DATABASE
 
-  constructor(engine: CommandPort) {
+  constructor(engine: CommandPort, isLong: boolean) {
     this.#engine = engine
-    this.#context = new Context(engine, engine.effects)
-    this.#context.request = this.#request
-    this.#context.out = this.#out
-    this.#context.spend = spend
-    this.#request.buf = this.#bytes
-    this.#undo = new UndoLog(engine.keyspace, spendBytes)
+    this.#isLong = isLong
+    this.context = new Context(engine, engine.effects)
+    this.context.out = new ReplyWriter()
+    this.context.spend = isLong ? null : spend
+    this.undo = new UndoLog(engine.keyspace, isLong ? () => undefined : spendBytes)
   }
 
-  /** `isFull`: there is no room for a first write that needs memory. */
-  begin({session, bucket, now}: Context, mayWrite: boolean, isFull: boolean): void {
-    this.#context.session = session
-    this.#context.now = now
-    this.proto = 2
+  /** `resume` follows. */
+  prepare({session, bucket, now}: Context, {mayWrite, isFull}: Rights): void {
+    const {stats} = this.#engine
+    this.context.session = session
+    this.context.now = now
     this.bucket = bucket === NO_BUCKET ? session.transactionBucket : bucket
-    this.hasStrayed = this.#hasWritten = false
+    this.#hasWritten = false
     this.#mayWrite = mayWrite
     this.#isFull = isFull
     this.#callerProto = session.proto
-    this.#callerDatabase = session.database
+    this.#database = this.#callerDatabase = session.database
     this.#wasInTransaction = session.inTransaction
-    // So no command waits for a key, or leaves a job behind.
-    session.inTransaction = true
-    this.#engine.pubsub.hold()
+    this.#count = 0
+    this.#hitsBefore = stats.keyspaceHits
+    this.#missesBefore = stats.keyspaceMisses
   }
 
-  /** `isKept` false: nothing of the script has happened. */
-  end(isKept: boolean): void {
-    const {session} = this.#context
+  /** The session is the script's until `suspend`. */
+  resume(): void {
+    const {session} = this.context
+    session.database = this.#database
+    // So no command waits for a key.
+    session.inTransaction = true
+  }
+
+  suspend(): void {
+    const {session, out} = this.context
+    this.#database = session.database
     session.proto = this.#callerProto
     session.database = this.#callerDatabase
     session.inTransaction = this.#wasInTransaction
+    if (!this.#isLong) out.clear()
+  }
+
+  /** Ends a short script. `isKept` false: nothing of it has happened. */
+  end(isKept: boolean): void {
+    this.suspend()
     if (this.#hasWritten) this.#engine.effects.endTentative(isKept)
-    this.#engine.pubsub.release(isKept)
-    this.#out.clear()
-    this.#request.buf = this.#bytes
   }
 
-  /** The reply; an error is a table with `err`. */
-  call(args: readonly Value[]): Value {
-    spend(CALL_STEPS)
-    this.count++
-    ensureHeadroom()
+  /** A short script was undone and will run again, so its commands do not count. */
+  uncount(): void {
+    const {stats} = this.#engine
+    for (let i = 0; i < this.#count; i++) this.#executed[i]!.calls--
+    stats.commandsEver -= this.#count
+    stats.keyspaceHits = this.#hitsBefore
+    stats.keyspaceMisses = this.#missesBefore
+  }
+
+  /** Throws BucketHeld, before anything was done. */
+  execute(request: Request, proto: 2 | 3): Buffer {
+    const {context} = this
+    const {out} = context
     this.hasStrayed = false
-    const malformed = this.makeRequest(args)
-    this.hasFailed = true
-    if (malformed !== null) return wrapped('err', malformed)
-    const {command} = this
-    if (command === null) return this.#refuse('ERR Unknown Redis command called from script')
-    const refusal = this.#refusal(command)
-    if (refusal !== null) {
-      command.rejectedCalls++
-      return this.#refuse(refusal)
-    }
-    const out = this.#out
+    context.request = request
     out.pos = 0
-    out.proto = this.#context.session.proto = this.proto
-    this.#engine.runInScript(this.#context, command)
-    // INFO and its kin take far longer than their steps say.
-    if (command.firstKey === 0 && !command.spec.flags.includes('fast')) endSlice()
-    this.hasFailed = out.buf[0] === MINUS
-    return this.#parser.parse(out.buf)
-  }
-
-  #refuse(error: string): Value {
-    this.#engine.stats.countError(error)
-    return countedError(error)
-  }
-
-  /** Returns why the arguments make none, or null. */
-  makeRequest(args: readonly Value[]): string | null {
-    const request = this.#request
-    if (args.length === 0) return 'ERR Please specify at least one argument for this redis lib call'
-    let at = 0
-    for (let i = 0; i < args.length; i++) {
-      const value = args[i]
-      const text = typeof value === 'number' ? argumentText(value) : value
-      if (typeof text !== 'string') return 'ERR Lua redis lib command arguments must be strings or integers'
-      spendBytes(text.length)
-      at += TAG_ROOM
-      if (at + text.length > request.buf.length) request.buf = grown(request.buf, at + text.length)
-      writeLatin1(request.buf, at, text)
-      request.off[i] = at
-      at += request.len[i] = text.length
+    const command = this.#engine.table.resolve(request)
+    const refusal = command === null ? 'ERR Unknown Redis command called from script' : this.#refusal(command)
+    if (refusal !== null) {
+      if (command !== null) command.rejectedCalls++
+      context.fail(refusal)
+      return out.buf
     }
-    request.argc = args.length
-    request.isTagged = false
-    return null
+    out.proto = context.session.proto = proto
+    this.#engine.runInScript(context, command!)
+    if (this.#isLong) return out.buf
+    this.#executed[this.#count++] = command!
+    // INFO and similar commands take far longer than their steps say.
+    if (command!.firstKey === 0 && !command!.spec.flags.includes('fast')) endSlice()
+    return out.buf
   }
 
-  /** That of the last request. */
-  get command(): Command | null {
-    return this.#engine.table.resolve(this.#request)
-  }
-
-  /** The caller's user may make the last request. */
-  isPermitted(command: Command): boolean {
+  isPermitted(request: Request): boolean | null {
     const engine = this.#engine
-    const {session} = this.#context
-    return lackOf(userOf(engine, session), command, this.#request, session.database, engine.databases.count) === null
+    const {session} = this.context
+    const command = engine.table.resolve(request)
+    return (
+      command && lackOf(userOf(engine, session), command, request, session.database, engine.databases.count) === null
+    )
   }
 
   #refusal(command: Command): string | null {
     const {bits} = command
-    if (!command.acceptsArity(this.#request.argc) || command.run === null)
+    if (!command.acceptsArity(this.context.request.argc) || command.run === null)
       return 'ERR Wrong number of args calling Redis command from script'
     if ((bits & IS_NO_SCRIPT) !== 0 && !this.#isAllowedAllTheSame(command))
       return 'ERR This Redis command is not allowed from script'
-    const denied = denial(this.#context, command, this.#request, 'lua')
+    const denied = denial(this.context, command, this.context.request, 'lua')
     if (denied !== null) return `ERR ACL failure in script: ${denied}`
     if (!this.#mayWrite && (bits & (IS_WRITE | MAY_REPLICATE)) !== 0)
       return 'ERR Write commands are not allowed from read-only scripts.'
     if (this.#callerDatabase !== NO_DATABASE) return this.#enterDatabase(command)
-    const bucket = (this.#context.bucket = bucketOfKeys(command, this.#request))
-    if (bucket === NO_BUCKET) return null
-    if (bucket >= 0 && namesReceipt(command, this.#request, bucket)) return ERR_RECEIPT_KEY
+    const bucket = (this.context.bucket = bucketOfKeys(command, this.context.request))
+    if (bucket === NO_BUCKET) return (bits & IS_READ_ONLY) === 0 ? null : this.#enterAll()
+    if (bucket >= 0 && namesReceipt(command, this.context.request, bucket)) return ERR_RECEIPT_KEY
     const elsewhere = bucket === this.bucket ? null : this.#enter(bucket)
     this.hasStrayed = elsewhere !== null
     return elsewhere ?? ((bits & IS_WRITE) === 0 ? null : this.#beforeWrite(command))
@@ -197,14 +187,14 @@ export class Calls {
 
   /** Gives the keys their tag; returns why the command cannot run, or null. */
   #enterDatabase(command: Command): string | null {
-    const c = this.#context
+    const c = this.context
     const {bits} = command
     const {bucket, prefix} = c.database!
     c.bucket = NO_BUCKET
     if ((bits & (USES_DATABASE | CROSSES_DATABASES)) === 0)
       return command.spec.group === 'cluster' ? ERR_NO_CLUSTER : null
     if ((bits & USES_DATABASE) !== 0) c.bucket = bucket
-    tagKeys(command, this.#request, prefix)
+    tagKeys(command, this.context.request, prefix)
     if (bucket !== this.bucket || (bits & CROSSES_DATABASES) !== 0) return this.#enterOthers(command, bucket)
     return (bits & IS_WRITE) === 0 ? null : this.#beforeWrite(command)
   }
@@ -213,18 +203,16 @@ export class Calls {
   #enterOthers(command: Command, selectedBucket: number): string | null {
     const engine = this.#engine
     const {databases, parking, effects} = engine
-    const named = reachOf(command, this.#request, databases.count).map((index) => databases.of(index).bucket)
+    const named = reachOf(command, this.context.request, databases.count).map((index) => databases.of(index).bucket)
     const others = [selectedBucket, ...named].filter((bucket) => bucket !== this.bucket)
     this.hasStrayed = others.some((bucket) => !isOnlyHere(engine, bucket) || !isOnlyHere(engine, this.bucket))
     if (this.hasStrayed) return `ERR a script ${NOT_ALL_HERE}`
     const held = others.find((bucket) => !parking.isFree(bucket))
-    if (held !== undefined) {
-      this.bucket = held
-      throw new BucketHeld()
-    }
+    if (held !== undefined) throw new BucketHeld(held)
+    for (const bucket of others) parking.stepping?.take(bucket)
     if ((command.bits & IS_WRITE) === 0) return null
     const refusal = this.#beforeWrite(command)
-    if (refusal === null) for (const bucket of others) effects.holdAlso(bucket)
+    if (refusal === null && !this.#isLong) for (const bucket of others) effects.holdAlso(bucket)
     return refusal
   }
 
@@ -238,10 +226,18 @@ export class Calls {
     const {roles, parking} = this.#engine
     if (bucket === MANY_BUCKETS || this.bucket !== NO_BUCKET) return ERR_OTHER_BUCKET
     if (!roles.isServing(bucket) && !parking.isParked(bucket)) return ERR_OTHER_NODE
+    if (!parking.isFree(bucket)) throw new BucketHeld(bucket)
     this.bucket = bucket
-    if (!parking.isFree(bucket)) throw new BucketHeld()
+    parking.stepping?.take(bucket)
     // All of a transaction is one group of records, of one bucket.
-    if (this.#wasInTransaction) this.#context.session.transactionBucket = bucket
+    if (this.#wasInTransaction) this.context.session.transactionBucket = bucket
+    return null
+  }
+
+  /** For a read of all buckets, which must not see half of another hold. */
+  #enterAll(): null {
+    const held = this.#engine.parking.bucketOfOtherHold
+    if (held >= 0) throw new BucketHeld(held)
     return null
   }
 
@@ -252,20 +248,8 @@ export class Calls {
     if (refusal !== null || this.#hasWritten) return refusal
     const problem = this.#isFull && (bits & IS_DENY_OOM) !== 0 ? ERR_OUT_OF_MEMORY : writeRefusal(engine, this.bucket)
     if (problem !== null) return problem
-    engine.effects.beginTentative(this.bucket, this.#undo)
+    if (!this.#isLong) engine.effects.beginTentative(this.bucket, this.undo)
     this.#hasWritten = true
     return null
   }
-}
-
-function argumentText(value: number): string {
-  if (Number.isSafeInteger(value)) return `${value}`
-  if (Number.isInteger(value) && Math.abs(value) <= 2 ** 62) return String(BigInt(value))
-  return Number.isNaN(value) ? 'nan' : scoreText(value)
-}
-
-function grown(bytes: Buffer, length: number): Buffer {
-  const larger = Buffer.allocUnsafeSlow(length * 2)
-  bytes.copy(larger)
-  return larger
 }

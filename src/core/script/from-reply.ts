@@ -14,7 +14,7 @@ export function wrapped(name: string, value: Value): Table {
 }
 
 /** An error that INFO has counted already. */
-export function countedError(text: string): Table {
+function countedError(text: string): Table {
   return Table.of({err: text, ignore_error_stats_update: true})
 }
 

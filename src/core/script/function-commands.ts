@@ -9,8 +9,9 @@ import {levelRefusal} from '../cluster/route.ts'
 import {withHandlers, withSubcommands} from '../command/handlers.ts'
 import {helpReply} from '../command/help.ts'
 import {subcommandSyntax} from '../command/unknown.ts'
-import {inTurn, isFlushMode, keyCountOf, kill, sourceArgument} from './access.ts'
+import {inTurn, isFlushMode, keyCountOf, sourceArgument} from './access.ts'
 import {changeCatalog, newToken} from './catalog-change.ts'
+import {kill} from './kill.ts'
 import {FCALL_SPECS, FUNCTION_SPEC} from './script-specs.ts'
 import {NAME, Refusal, parseLibrary} from './shebang.ts'
 import type {StoredLibrary} from '../../record/catalog.ts'
@@ -27,7 +28,9 @@ const call = inTurn((c) => {
   const {libraries, catalog, runner} = c.engine.scripting
   c.engine.feedMonitors(c)
   const program = libraries.find(catalog.libraries, c.latin1(1))
-  libraries.noteSteps(runner.run(c, program, keyCountOf(c, 'ERR Bad number of keys provided')))
+  const steps = runner.run(c, program, keyCountOf(c, 'ERR Bad number of keys provided'))
+  if (steps === null) libraries.unload(program)
+  else libraries.noteSteps(steps)
 })
 
 /** `keep` says which of the present libraries stay, or throws a Refusal. It is asked again if another change comes first. */
@@ -175,8 +178,18 @@ function replyLibrary(out: ReplyWriter, library: StoredLibrary, hasCode: boolean
 
 function stats({engine, out}: Context): void {
   const {libraries} = engine.scripting.catalog
+  const running = engine.scripting.runner.running.all.find(({isFunction}) => isFunction)
   out.map(2)
-  replyTexts(out, 'running_script', null, 'engines')
+  out.bulkString('running_script')
+  if (running === undefined) out.null()
+  else {
+    out.map(3)
+    replyTexts(out, 'name', running.name, 'command')
+    out.array(running.command.length)
+    replyTexts(out, ...running.command, 'duration_ms')
+    out.integer(Math.max(0, engine.now - running.startedAt))
+  }
+  out.bulkString('engines')
   out.map(1)
   out.bulkString('LUA')
   out.map(2)

@@ -36,7 +36,7 @@ export class Libraries {
   #programs = new WeakMap<StoredLibrary, ReadonlyMap<string, Program>>()
   #steps = 0
 
-  constructor(runner: Compiler, host: Host) {
+  constructor(runner: Compiler, host: Pick<Host, 'log'>) {
     this.#runner = runner
     const redis = library({...commonFields(host), register_function: (...args) => this.#register(args)})
     const few = library({redis, server: redis})
@@ -75,11 +75,16 @@ export class Libraries {
     this.#programs = new WeakMap()
   }
 
+  /** The function's first run was undone, but not what it did to the locals of its library. So that is loaded again. */
+  unload({name}: Program): void {
+    this.#programs.delete(this.#byFunction.get(name.toLowerCase())!)
+  }
+
   #instantiate(stored: StoredLibrary): ReadonlyMap<string, Program> {
     if (!this.#chunks.has(stored)) this.#chunks.set(stored, this.#compile(stored.source))
     const programs = new Map<string, Program>()
     for (const {name, flags, main} of this.#load(this.#chunks.get(stored)!)) {
-      programs.set(name.toLowerCase(), {name, flags: flagsOf(flags), main, isFunction: true})
+      programs.set(name.toLowerCase(), {name, source: stored.source, flags: flagsOf(flags), main, isFunction: true})
     }
     this.#programs.set(stored, programs)
     return programs

@@ -1,5 +1,6 @@
 /** A compiled script or function, and the interface of runner.ts, which compiles and runs it. */
 import type {LuaFunction} from '../../lua/runtime/value.ts'
+import type {RunningScripts} from './running-scripts.ts'
 import type {ScriptFlags} from './shebang.ts'
 import type {Table} from '../../lua/runtime/table.ts'
 import type {Session} from '../session.ts'
@@ -7,6 +8,8 @@ import type {Session} from '../session.ts'
 export interface Program {
   /** A script's SHA-1, or a function's name. */
   readonly name: string
+  /** The script's, or that of the function's library. */
+  readonly source: string
   readonly flags: ScriptFlags
   readonly main: LuaFunction
   /** It gets keys and arguments as parameters, not as globals. */
@@ -21,13 +24,12 @@ export interface Compiler {
 
 /** `Caller` is the context of a command. It is a parameter because command/context.ts imports this file. */
 export interface ScriptRunner<Caller> extends Compiler {
-  timeLimitMs: number
-  readonly cutCount: number
+  firstRunMs: number
+  readonly running: RunningScripts
   readonly turns: {
-    readonly isOverdrawn: boolean
     mustWait(caller: Caller): boolean
     forget(session: Session): void
     work(): boolean
   }
-  run(caller: Caller, program: Program, keyCount: number): number
+  run(caller: Caller, program: Program, keyCount: number): number | null
 }

@@ -11,17 +11,7 @@ import {NO_VALUES, typeName} from '../../lua/runtime/value.ts'
 import {wrapped} from './from-reply.ts'
 import type {Results, Value} from '../../lua/runtime/value.ts'
 import type {Host} from '../host.ts'
-import type {Command} from '../command/command.ts'
-
-/** What `redis.call` and its relatives need from calls.ts. */
-interface Calls {
-  proto: 2 | 3
-  readonly hasFailed: boolean
-  readonly command: Command | null
-  call(args: readonly Value[]): Value
-  makeRequest(args: readonly Value[]): string | null
-  isPermitted(command: Command): boolean
-}
+import type {LuaCalls} from './lua-calls.ts'
 
 export function withoutLineEnds(text: string): string {
   let end = text.length
@@ -84,7 +74,7 @@ function sha1hex(...args: Value[]): Value {
 }
 
 /** What a library finds while it is loaded, too. */
-export function commonFields(host: Host): Record<string, Value> {
+export function commonFields(host: Pick<Host, 'log'>): Record<string, Value> {
   const log = (...args: Value[]): Results => {
     if (args.length < 2) refuse('redis.log() requires two arguments or more.')
     const level =
@@ -112,7 +102,7 @@ function setReplication(...args: Value[]): Results {
   return NO_VALUES
 }
 
-export function redisLibrary(calls: Calls, host: Host): Table {
+export function redisLibrary(calls: LuaCalls, host: Pick<Host, 'log'>): Table {
   return library({
     call: (...args) => {
       const value = calls.call(args)
@@ -131,8 +121,7 @@ export function redisLibrary(calls: Calls, host: Host): Table {
     acl_check_cmd: (...args) => {
       const malformed = calls.makeRequest(args)
       if (malformed !== null) raise(wrapped('err', malformed))
-      const command = calls.command ?? refuse('Invalid command passed to redis.acl_check_cmd()')
-      return calls.isPermitted(command)
+      return calls.isPermitted() ?? refuse('Invalid command passed to redis.acl_check_cmd()')
     },
     // As in Redis when no debugger is attached.
     breakpoint: () => false,

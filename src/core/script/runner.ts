@@ -1,92 +1,88 @@
 /**
- * Runs one script or function for a client, to its end or to its limit. The node does nothing else meanwhile, so the limit is far below the lease.
+ * Runs a script or function for a client. Most end within their first run, during which the node does nothing else. One that takes longer is undone and runs
+ * again in a thread, while the node serves its other buckets (long-script.ts).
  *
- *   returns                      its writes stay, as one group of records
- *   raises an error              the same: applications count on that, as Redis leaves them
- *   is cut, or leaves its bucket   nothing stays: the script did not choose where it ended
+ *   returns                           its writes stay, as one group of records
+ *   raises an error                   the same: applications count on that, as Redis leaves them
+ *   is killed, or leaves its bucket   nothing stays: the script did not choose where it ended
  */
-import {latin1} from '../../base/latin1.ts'
-import {LUA_STRING_BYTES_MAX, SCRIPT_TIME_LIMIT_MS} from '../../constants.ts'
-import {Environment} from '../../lua/environment.ts'
-import {library} from '../../lua/lib/arguments.ts'
-import {LimitError, allocate, endBudget} from '../../lua/runtime/budget.ts'
-import {caught, ensureMeterHeadroom, position} from '../../lua/runtime/stack.ts'
-import {Table} from '../../lua/runtime/table.ts'
-import {first} from '../../lua/runtime/value.ts'
+import {LimitError} from '../../lua/runtime/budget.ts'
+import {ensureMeterHeadroom} from '../../lua/runtime/stack.ts'
 import {ReplyTooLargeError} from '../../resp/reply-writer.ts'
-import {park} from '../admission.ts'
+import {parkOrRefuse} from '../admission.ts'
 import {writeRefusal} from '../cluster/route.ts'
 import {IS_READ_ONLY} from '../command/command.ts'
 import {ERR_OUT_OF_MEMORY} from '../command/context.ts'
-import {BucketHeld, Calls} from './calls.ts'
-import {STRICT, pcall, redisLibrary, errorText} from './redis-library.ts'
-import {failWith, replyValue} from './to-reply.ts'
-import {CompileError, compile} from '../../lua/compiler/compile.ts'
-import {Refusal} from './shebang.ts'
+import {beginHold} from '../waiting/hold.ts'
+import {BucketHeld, Calls, ERR_KEYS_IN_USE} from './calls.ts'
+import {Interpreter} from './interpreter.ts'
+import {LongScript, OUT_OF_MEMORY, killedError} from './long-script.ts'
+import {RunningScripts, overTimeLimit} from './running-scripts.ts'
 import {Turns} from './turns.ts'
-import type {LuaFunction, Value} from '../../lua/runtime/value.ts'
+import type {Table} from '../../lua/runtime/table.ts'
+import type {LuaFunction} from '../../lua/runtime/value.ts'
 import type {Context, CommandPort} from '../command/context.ts'
+import type {Rights} from './calls.ts'
 import type {ScriptFlags} from './shebang.ts'
 import type {Program, ScriptRunner} from './program.ts'
 
-/** Steps that a script gets for each ms of its time limit, however fast the machine is. */
-const SCRIPT_STEPS_PER_MS = 500_000
+/** Processor time of a first run. With the time to undo it, clients of other buckets wait less than 50 ms. */
+const FIRST_RUN_MS = 15
+/** Processor time that a library may take to register its functions; `script-time-limit` raises it, up to the second. */
+const LOAD_MS = 50
+const LOAD_MS_MAX = 250
+/** Steps that count as one ms, however fast the machine is. They bound the memory of a first run too. */
+const STEPS_PER_MS = 500_000
 const FIRST_KEY = 3
-/** Until V8 has compiled their way, calls take ten times as long: what fits the limit should not fail for a restart or a failover. */
-const COLD_CALLS = 50_000
-const COLD_GRACE_MS = 40
 
 export class Runner implements ScriptRunner<Context> {
-  timeLimitMs = SCRIPT_TIME_LIMIT_MS
-  /** Scripts that went past a limit. */
-  cutCount = 0
+  /** Tests and the simulator shorten it, so that small scripts take the way of long ones. */
+  firstRunMs = FIRST_RUN_MS
   readonly turns: Turns
+  readonly running: RunningScripts
   readonly #engine: CommandPort
-  readonly #lua: Environment
   readonly #calls: Calls
-  /** Where KEYS stands among the globals; ARGV follows. */
-  readonly #keysSlot: number
+  readonly #interpreter: Interpreter
+  readonly #rights = {mayWrite: false, isFull: false}
+  #limitMs = 0
   /** CPU time at the end of the last slice of steps; -1: most scripts end within their first, and never ask. */
   #lookedMs = -1
   #takenMs = 0
   #longestSliceMs = 0
   #steps = 0
-  #callsBefore = 0
 
   constructor(engine: CommandPort, seed: number) {
     this.#engine = engine
     this.turns = new Turns(engine.host)
-    this.#calls = new Calls(engine)
-    this.#lua = new Environment(seed)
-    const redis = redisLibrary(this.#calls, engine.host)
-    const os = library({clock: () => engine.host.cpuMs() / 1000})
-    this.#lua.define({pcall, os, redis, server: redis, KEYS: false, ARGV: false})
-    this.#keysSlot = this.globals.keys.indexOf('KEYS')
-    this.#setArguments(undefined, undefined)
-    this.globals.metatable = STRICT
-    this.globals.isReadonly = true
+    this.running = new RunningScripts(engine.host)
+    this.#calls = new Calls(engine, false)
+    this.#interpreter = new Interpreter(this.#calls, engine.host, seed)
   }
 
   get globals(): Table {
-    return this.#lua.globals
+    return this.#interpreter.globals
   }
 
   /**
    * Steps do not all take as long, least of all those of commands: so the processor's time counts, too. The longest slice does not: one garbage collection,
-   * or a virtual machine that stood still, must not fail a short script.
+   * or a virtual machine that stood still, must not stop a short script.
    */
   readonly #meter = (steps: number): void => {
     ensureMeterHeadroom()
     const now = this.#engine.host.cpuMs()
     const sliceMs = this.#lookedMs < 0 ? 0 : now - this.#lookedMs
-    this.turns.note(Math.max(sliceMs, Math.min((steps - this.#steps) / SCRIPT_STEPS_PER_MS, this.timeLimitMs)))
+    this.#noteTurn(Math.max(sliceMs, Math.min((steps - this.#steps) / STEPS_PER_MS, this.#limitMs)))
     this.#lookedMs = now
     this.#steps = steps
     this.#takenMs += sliceMs
     this.#longestSliceMs = Math.max(this.#longestSliceMs, sliceMs)
-    const isCold = this.#callsBefore < Math.min(this.#calls.count, COLD_CALLS)
-    const countedMs = this.#takenMs - this.#longestSliceMs - (isCold ? COLD_GRACE_MS : 0)
-    if (Math.max(countedMs, steps / SCRIPT_STEPS_PER_MS) > this.timeLimitMs) throw new LimitError('time')
+    if (Math.max(this.#takenMs - this.#longestSliceMs, steps / STEPS_PER_MS) > this.#limitMs)
+      throw new LimitError('time')
+  }
+
+  /** A hold lets others run between its steps. If its scripts counted, those of other clients would never get a turn. */
+  #noteTurn(ms: number): void {
+    if (this.#engine.parking.stepping === null) this.turns.note(ms)
   }
 
   /** Throws a Refusal that begins with these words. */
@@ -94,53 +90,44 @@ export class Runner implements ScriptRunner<Context> {
     const {host} = this.#engine
     const beganMs = host.cpuMs()
     try {
-      return compile(code, chunk, globals)
-    } catch (error) {
-      throw error instanceof CompileError ? new Refusal(`${words}: ${error.message}`) : error
+      return this.#interpreter.compile(code, chunk, globals, words)
     } finally {
-      this.turns.note(host.cpuMs() - beganMs)
+      this.#noteTurn(host.cpuMs() - beganMs)
     }
   }
 
-  /** Lua runs under the limits from now until `endBudget`. */
-  beginBudget(): void {
+  /** Lua runs for at most so long from now until `endBudget`. */
+  beginBudget(limitMs = Math.max(LOAD_MS, Math.min(this.running.timeLimitMs, LOAD_MS_MAX))): void {
+    this.#limitMs = limitMs
     this.#lookedMs = -1
-    this.#callsBefore = this.#calls.count
     this.#takenMs = this.#longestSliceMs = this.#steps = 0
-    this.#lua.begin(this.#meter)
+    this.#interpreter.beginBudget(this.#meter)
   }
 
-  /** Answers the request, whose first so many arguments behind the count are keys. Returns the steps that it took. */
-  run(c: Context, program: Program, keyCount: number): number {
-    if (!this.#begin(c, program.flags)) return 0
+  /** Answers the request, whose first so many arguments behind the count are keys. Returns the steps that it took, or null if it goes on in a thread. */
+  run(c: Context, program: Program, keyCount: number): number | null {
+    const rights = this.#rightsOf(c, program.flags)
+    if (rights === null) return 0
     const calls = this.#calls
-    const start = c.out.pos
-    this.beginBudget()
+    const {pubsub} = c.engine
+    calls.prepare(c, rights)
+    calls.resume()
+    pubsub.hold()
+    this.beginBudget(Math.min(this.firstRunMs, this.running.timeLimitMs || Infinity))
     try {
-      const keys = listOf(c, FIRST_KEY, FIRST_KEY + keyCount, c.tagBytes)
-      const args = listOf(c, FIRST_KEY + keyCount, c.argc, 0)
-      if (!program.isFunction) this.#setArguments(keys, args)
-      replyValue(c, first(program.isFunction ? program.main(keys, args) : program.main()), calls.proto)
-      calls.end(true)
+      const isKept = this.#interpreter.run(c, program, FIRST_KEY, keyCount)
+      calls.end(isKept)
+      pubsub.release(isKept)
     } catch (error) {
-      const steps = endBudget()
-      c.out.rewind(start)
-      this.#failed(c, program, error)
-      return steps
-    } finally {
-      this.#setArguments(undefined, undefined)
+      calls.end(false)
+      pubsub.release(false)
+      if (!this.#failed(c, program, error)) return this.#runLong(c, program, keyCount)
     }
-    return endBudget()
+    return this.#interpreter.steps
   }
 
-  #setArguments(keys: Value, args: Value): void {
-    const {values} = this.globals
-    values[this.#keysSlot] = keys
-    values[this.#keysSlot + 1] = args
-  }
-
-  /** False if the script is refused. */
-  #begin(c: Context, {areDeclared, mayWrite, allowsOom, refusesCluster}: ScriptFlags): boolean {
+  /** Null if the script is refused. */
+  #rightsOf(c: Context, {areDeclared, mayWrite, allowsOom, refusesCluster}: ScriptFlags): Rights | null {
     const {eviction} = c.engine
     const isReadOnly = (c.command.bits & IS_READ_ONLY) !== 0
     const isFull =
@@ -153,43 +140,35 @@ export class Runner implements ScriptRunner<Context> {
         : writeRefusal(c.engine, c.bucket)
       if (isFull) refusal ??= ERR_OUT_OF_MEMORY
     }
-    if (refusal === null) this.#calls.begin(c, mayWrite && !isReadOnly, isFull)
-    else c.fail(refusal)
-    return refusal === null
+    if (refusal !== null) c.fail(refusal)
+    this.#rights.mayWrite = mayWrite && !isReadOnly
+    this.#rights.isFull = isFull
+    return refusal === null ? this.#rights : null
   }
 
-  #failed(c: Context, {name}: Program, error: unknown): void {
-    const calls = this.#calls
+  /** The first run was undone. False: it only needs more time, and may have it. */
+  #failed(c: Context, {name}: Program, error: unknown): boolean {
+    const {running} = this
     if (error instanceof BucketHeld) {
-      calls.end(false)
-      if (c.session.inTransaction)
-        c.fail('TRYAGAIN The keys of the script are in use: declare them, and EXEC waits for them')
-      else park(c, calls.bucket)
-    } else if (error instanceof LimitError || error instanceof ReplyTooLargeError) {
-      calls.end(false)
-      this.cutCount++
-      c.fail(`${this.#limitText(error)}, and nothing of it was applied. script: ${name}`)
-    } else {
-      const value = caught(error)
-      calls.end(!calls.hasStrayed)
-      const where = position(1) || position(2)
-      failWith(c, `${errorText(value)} script: ${name}${where && `, on @${where}`}.`, value)
+      if (c.session.inTransaction) c.fail(ERR_KEYS_IN_USE)
+      else parkOrRefuse(c, error.bucket)
+      return true
     }
+    if (!(error instanceof LimitError || error instanceof ReplyTooLargeError)) throw error
+    const isTime = error instanceof LimitError && error.limit === 'time'
+    if (isTime && (running.timeLimitMs === 0 || running.timeLimitMs > this.#limitMs)) return false
+    running.countKilled()
+    c.fail(killedError(isTime ? overTimeLimit(running.timeLimitMs) : OUT_OF_MEMORY, name))
+    return true
   }
 
-  #limitText(error: Error): string {
-    return error instanceof LimitError && error.limit === 'time'
-      ? `BUSY Redis is busy running a script: it was killed at script-time-limit (${this.timeLimitMs} ms)`
-      : `ERR not enough memory: a string of a script may have ${LUA_STRING_BYTES_MAX} bytes. It was killed`
+  #runLong(c: Context, program: Program, keyCount: number): null {
+    const script = new LongScript(c, program, FIRST_KEY, keyCount, this.#rights)
+    this.#calls.uncount()
+    this.running.add(script)
+    c.pending = script
+    // A transaction begins the hold by itself.
+    if (!c.session.inTransaction) beginHold(c, [this.#calls.bucket], c.out.pos, null)
+    return null
   }
-}
-
-/** Of these arguments, each without its first `skipped` bytes. */
-function listOf({request: {buf, off, len}}: Context, from: number, to: number, skipped: number): Table {
-  const items = new Array<Value>(to - from)
-  for (let i = from; i < to; i++) {
-    allocate(len[i]!)
-    items[i - from] = latin1(buf, off[i]! + skipped, len[i]! - skipped)
-  }
-  return new Table(items)
 }

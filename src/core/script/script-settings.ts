@@ -1,19 +1,20 @@
 /** What CONFIG and INFO say of scripts. */
-import {SCRIPT_TIME_LIMIT_MS_MAX} from '../../constants.ts'
 import {setInteger} from '../command/config/setting-value.ts'
 import type {LiveSetting} from '../command/config/setting-value.ts'
 import type {Context} from '../command/context.ts'
 import type {Field} from '../command/server/info-field.ts'
 
+function threshold(field: 'busyMs' | 'timeLimitMs'): LiveSetting {
+  return {
+    get: (c) => String(c.engine.scripting.runner.running[field]),
+    set: (c, value) => setInteger(value, (ms) => (c.engine.scripting.runner.running[field] = ms), 0),
+  }
+}
+
 export const SCRIPT_SETTINGS: readonly (readonly [string, LiveSetting])[] = [
-  [
-    'script-time-limit',
-    {
-      get: (c) => String(c.engine.scripting.runner.timeLimitMs),
-      set: (c, value) =>
-        setInteger(value, (ms) => (c.engine.scripting.runner.timeLimitMs = ms), 1, SCRIPT_TIME_LIMIT_MS_MAX),
-    },
-  ],
+  ['busy-reply-threshold', threshold('busyMs')],
+  ['lua-time-limit', threshold('busyMs')],
+  ['script-time-limit', threshold('timeLimitMs')],
 ]
 
 export function scriptMemory(c: Context): Field[] {

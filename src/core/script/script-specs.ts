@@ -74,7 +74,7 @@ const KILL: Subcommand = [
   'kill',
   2,
   ['noscript', 'allow_busy'],
-  'Finds none that runs: a script is cut at its time limit.',
+  'Kills what has run for longer than busy-reply-threshold, and undoes its writes.',
 ]
 const ADDS: readonly CommandFlag[] = ['write', 'denyoom', 'noscript']
 

@@ -5,9 +5,9 @@
 import {Catalog} from '../cluster/catalog/catalog.ts'
 import {levelNeeded} from '../cluster/map/entry.ts'
 import {Waits} from '../command/waits.ts'
+import {scriptProgram} from './interpreter.ts'
 import {Libraries} from './libraries.ts'
 import {ScriptCache} from './script-cache.ts'
-import {parseScript} from './shebang.ts'
 import type {Session} from '../session.ts'
 import type {StoredScript} from '../../record/catalog.ts'
 import type {Script} from './script-cache.ts'
@@ -24,7 +24,7 @@ const SHARE_TRIES_MAX = 20
 export class Scripting<Caller> {
   readonly runner: ScriptRunner<Caller>
   readonly libraries: Libraries
-  /** Changes of the catalog that are under way. */
+  /** Changes of the catalog and kills that are under way. */
   readonly changes: Waits
   /** Scripts may call DEBUG. */
   allowsDebug = false
@@ -71,14 +71,7 @@ export class Scripting<Caller> {
   }
 
   #compile(name: string, source: string): Script {
-    const {flags, code} = parseScript(source)
-    const main = this.runner.compile(
-      code,
-      'user_script',
-      this.runner.globals,
-      'ERR Error compiling script (new function)',
-    )
-    const script = {program: {name, flags, main, isFunction: false}, source, wasUsed: false}
+    const script = {program: scriptProgram(this.runner, name, source), source, wasUsed: false}
     this.#cache.add(script)
     return script
   }
@@ -101,7 +94,9 @@ export class Scripting<Caller> {
       unshared.set(sha, 0)
   }
 
-  tick(): void {
+  /** `now`: Unix ms. */
+  tick(now: number): void {
+    this.runner.running.tick(now)
     this.changes.tick()
     const {cluster} = this.#engine
     if (

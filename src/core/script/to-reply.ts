@@ -6,12 +6,20 @@ import {Table} from '../../lua/runtime/table.ts'
 import {scoreText} from '../types/sorted-set/score.ts'
 import {withoutLineEnds} from './redis-library.ts'
 import type {Value} from '../../lua/runtime/value.ts'
-import type {Context} from '../command/context.ts'
+import type {ReplyWriter} from '../../resp/reply-writer.ts'
 
 const DEPTH_MAX = 1000
 
+/** Where a script's reply goes. */
+export interface ReplySink {
+  readonly out: ReplyWriter
+  hasFailed: boolean
+  /** Counts the error and writes it. */
+  fail(error: string): void
+}
+
 /** `proto`: what the script has chosen with `redis.setresp`. */
-export function replyValue(c: Context, value: Value, proto: 2 | 3, depth = 0): void {
+export function replyValue(c: ReplySink, value: Value, proto: 2 | 3, depth = 0): void {
   const {out} = c
   if (typeof value === 'number') {
     const whole = toInt64(value)
@@ -28,7 +36,7 @@ export function replyValue(c: Context, value: Value, proto: 2 | 3, depth = 0): v
   else out.null()
 }
 
-function replyList(c: Context, {array}: Table, proto: 2 | 3, depth: number): void {
+function replyList(c: ReplySink, {array}: Table, proto: 2 | 3, depth: number): void {
   let count = 0
   while (count < array.length && array[count] !== undefined) count++
   spend(4 * count)
@@ -44,7 +52,7 @@ function textIn(table: Value, name: string): string | undefined {
 }
 
 /** A table with a field that names a type of reply; false if it has none. */
-function replyWrapped(c: Context, table: Table, proto: 2 | 3, depth: number): boolean {
+function replyWrapped(c: ReplySink, table: Table, proto: 2 | 3, depth: number): boolean {
   const {out} = c
   const [error, status, big] = [textIn(table, 'err'), textIn(table, 'ok'), textIn(table, 'big_number')]
   const [double, verbatim, map, set] = ['double', 'verbatim_string', 'map', 'set'].map((name) => table.field(name))
@@ -70,7 +78,7 @@ function replyWrapped(c: Context, table: Table, proto: 2 | 3, depth: number): bo
 }
 
 /** `origin`: the error as the script had it. That of a command was counted when the command failed. */
-export function failWith(c: Context, text: string, origin: Value): void {
+export function failWith(c: ReplySink, text: string, origin: Value): void {
   if (!(origin instanceof Table) || origin.field('ignore_error_stats_update') !== true) return c.fail(text)
   c.hasFailed = true
   c.out.error(text)

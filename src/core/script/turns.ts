@@ -1,8 +1,7 @@
 /**
- * Keeps long scripts from running back to back: a hundred of them, from one pipeline or from a hundred clients, would cost the lease though each keeps to its
- * limit. When scripts have taken some ms, the next ones wait until the node has served its peers and other clients, and then run in the order they came.
+ * Keeps slow first runs of scripts from coming back to back: a hundred of them, from one pipeline or from a hundred clients, would stall the node for over a
+ * second. When scripts have taken some ms, the next ones wait until the node has served its peers and other clients, and then run in the order they came.
  */
-import {SCRIPT_TIME_LIMIT_MS_MAX} from '../../constants.ts'
 import {PARKED} from '../command/context.ts'
 import type {Context} from '../command/context.ts'
 import type {Host} from '../host.ts'
@@ -21,11 +20,6 @@ export class Turns {
 
   constructor(host: Host) {
     this.#host = host
-  }
-
-  /** The scripts of a transaction cannot wait: from now on they are refused. */
-  get isOverdrawn(): boolean {
-    return this.#takenMs > SCRIPT_TIME_LIMIT_MS_MAX
   }
 
   note(ms: number): void {

@@ -1,8 +1,8 @@
 /** MULTI: queueing of commands for EXEC. The commands themselves are in transaction-commands.ts. */
 import {TRANSACTION_BYTES_MAX} from '../../constants.ts'
-import type {Command} from '../command/command.ts'
+import {IS_READ_ONLY, IS_WRITE, type Command} from '../command/command.ts'
 import type {Context} from '../command/context.ts'
-import {MANY_BUCKETS, NO_BUCKET} from '../session.ts'
+import {MANY_BUCKETS, NO_BUCKET, type Session} from '../session.ts'
 import {copyRequest} from '../../resp/request.ts'
 import {indexAt, NO_DATABASE} from '../database/indexes.ts'
 import type {Request} from '../../resp/request.ts'
@@ -38,6 +38,11 @@ export function queueCommand(context: Context, command: Command): void {
 function requestBytes({argc, off, len}: Request): number {
   const last = argc - 1
   return off[last]! + len[last]! - off[0]! + argc * ARGUMENT_BYTES + QUEUED_BYTES
+}
+
+/** True if a queued command of the cluster port goes over all buckets. `access`: IS_WRITE, IS_READ_ONLY or both. */
+export function usesAllBuckets({database, queue}: Session, access = IS_WRITE | IS_READ_ONLY): boolean {
+  return database === NO_DATABASE && queue.some(({command}) => command.firstKey === 0 && (command.bits & access) !== 0)
 }
 
 /** Ends the transaction of an EXEC that was refused for itself; `error` is why, with its `ERR`. */

@@ -1,9 +1,9 @@
 /** MULTI EXEC DISCARD WATCH UNWATCH: check-and-set. */
 import {keyBucket} from '../../base/crc16.ts'
 import {Change} from '../../record/codec.ts'
-import {parkTransaction, transactionProblem} from '../admission.ts'
+import {transactionProblem, transactionWaits} from '../admission.ts'
 import {isRefusal} from '../cluster/route.ts'
-import {ReplyTooLargeError} from '../../resp/reply-writer.ts'
+import {executeQueue} from './execution.ts'
 import {abortTransaction, endTransaction, endWatches} from './queue.ts'
 import {denial, userOf} from '../acl/guard.ts'
 import {eachQueued, enterTransaction} from '../database/route.ts'
@@ -30,7 +30,7 @@ function exec(c: Context): void {
   const denied = deniedNow(c)
   if (denied !== null) return abortTransaction(c, `NOPERM ${denied}`)
   if (session.database !== NO_DATABASE && !enterTransaction(c)) return
-  if (parkTransaction(c)) return
+  if (transactionWaits(c)) return
   const problem = transactionProblem(c)
   if (problem !== null && isRefusal(problem)) return abortTransaction(c, problem)
   if (problem !== null) {
@@ -55,12 +55,7 @@ function exec(c: Context): void {
     return out.nullArray()
   }
   effects.watches.unwatch(session)
-  effects.beginGroup()
-  const tooLarge = runAll(c)
-  effects.endGroup()
-  c.hasFailed = false
-  endTransaction(c)
-  if (tooLarge !== null) throw tooLarge
+  executeQueue(c)
 }
 
 /** Rules may have changed since the commands were queued. Redis then runs those that are still allowed; here a transaction is whole or nothing. */
@@ -72,22 +67,6 @@ function deniedNow(c: Context): string | null {
     why ??= denial(c, command, request, 'multi', session.database === NO_DATABASE ? NO_DATABASE : selected)
   })
   return why
-}
-
-/** Executes the queue, all of it: replies too large to send cost the client its connection, not others half a transaction. */
-function runAll(c: Context): ReplyTooLargeError | null {
-  const {queue} = c.session
-  let tooLarge: ReplyTooLargeError | null = null
-  c.out.array(queue.length)
-  for (const queued of queue) {
-    try {
-      c.engine.runQueued(queued.command, queued.request)
-    } catch (error) {
-      if (!(error instanceof ReplyTooLargeError)) throw error
-      tooLarge = error
-    }
-  }
-  return tooLarge
 }
 
 /** A watched key whose time has come has changed, even if nobody has come across it since; so has a map, with one of its fields. */

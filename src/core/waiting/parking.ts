@@ -9,6 +9,8 @@
  *
  * A job ends with the mastership under which it began. A node that loses the bucket gives the job up: nothing of it was applied, so its client can be sent
  * on.
+ *
+ * A hold (hold.ts) is a job that changes its buckets in place. Everything else in those buckets waits for it, other jobs too.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {IS_READ_ONLY, IS_WRITE} from '../command/command.ts'
@@ -43,8 +45,22 @@ export interface Job {
   pieces(): readonly Buffer[] | null
   /** It is given up, and has done nothing: lets go of what it has built. It is not stepped again. Absent: there is nothing. */
   cancel?(): void
+  /** It runs only in a hold, and can end early: it takes back what it did, and replies with an error. */
+  interrupt?(): void
   /** Called when it is done or given up. True: it sees to its reply, now or later. */
   answersItself?(): boolean
+}
+
+/** What a hold is to those who wait for it, and to the commands that run in it. */
+export interface Holder extends Job {
+  readonly buckets: ReadonlySet<number>
+  /** Names the client if its request leaves a receipt, else ''. */
+  readonly client: string
+  /** What requests for its buckets get in place of waiting; null: they wait. */
+  readonly refusal: string | null
+  refuseWith(error: string | null): void
+  /** Holds this bucket too. No other hold may have it. */
+  take(bucket: number): void
 }
 
 /** Runs a job of a script to its end, or gives it up when `spend` throws. */
@@ -83,6 +99,9 @@ export class Parking {
   onAnswer: (job: Job) => void = () => undefined
   /** Called when the reply of a job with a bucket was given to the host. */
   onReply: (bucket: number, bytes: number) => void = () => undefined
+  readonly #holders = new Map<number, Holder>()
+  /** The hold that is taking a step. */
+  stepping: Holder | null = null
   /** Called when a job has let go of its keys. */
   onEnd: () => void = () => undefined
   /** Answers the client of a job that was given up; nothing of it was done. */
@@ -98,9 +117,29 @@ export class Parking {
     return this.#parked[bucket] !== 0
   }
 
-  /** Neither the bucket nor any of its keys is parked. */
+  /** Neither the bucket nor any of its keys is parked, or the hold that asks has it. */
   isFree(bucket: number): boolean {
-    return this.#holds[bucket] === 0
+    return this.#holds[bucket] === 0 || (this.stepping !== null && this.#holders.get(bucket) === this.stepping)
+  }
+
+  get holders(): ReadonlyMap<number, Holder> {
+    return this.#holders
+  }
+
+  holderOf(bucket: number): Holder | undefined {
+    return this.#holders.get(bucket)
+  }
+
+  /** Some bucket that a hold has, other than the hold that asks; -1: there is none. */
+  get bucketOfOtherHold(): number {
+    for (const [bucket, holder] of this.#holders) if (holder !== this.stepping) return bucket
+    return -1
+  }
+
+  /** The hold has the bucket until it ends. */
+  give(bucket: number, holder: Holder): void {
+    this.#holders.set(bucket, holder)
+    this.#hold(bucket)
   }
 
   /** Some bucket that is not free, or -1. */
@@ -111,7 +150,7 @@ export class Parking {
   /** True if the request, whose keys lie in this bucket, cannot be executed now. */
   mustWait(bucket: number, command: Command, request: Request): boolean {
     if (this.isFree(bucket)) return false
-    if (this.isParked(bucket) || command.spec.formsKeys) return true
+    if (this.isParked(bucket) || command.spec.formsKeys || this.#holders.has(bucket)) return true
     // FLUSHDB changes all keys.
     if (command.firstKey === 0) return (command.bits & IS_WRITE) !== 0
     if ((command.bits & IS_READ_ONLY) === 0 && this.#effects.isBusy(bucket)) return true
@@ -120,7 +159,8 @@ export class Parking {
 
   /** True if this key of the bucket must stay as it is for now. */
   protects(bucket: number, node: number): boolean {
-    if (this.isFree(bucket)) return false
+    if (this.#holds[bucket] === 0) return false
+    if (this.#holders.has(bucket)) return true
     const effects = this.#effects
     return this.isParked(bucket) || effects.isBusy(bucket) || this.#isKeyParked(bucket, effects.keyspace.hashOf(node))
   }
@@ -145,8 +185,10 @@ export class Parking {
 
   /** A job can take a step now. */
   get hasWork(): boolean {
-    return this.#jobs.some(canStep)
+    return this.#jobs.some(this.#canStep)
   }
+
+  readonly #canStep = ({job, isVoid}: Running): boolean => isVoid || !(job.isIdle || this.#holders.has(job.bucket))
 
   /** A job of this bucket is under way. */
   hasJob(bucket: number): boolean {
@@ -215,7 +257,7 @@ export class Parking {
   }
 
   #meetsLongChange(job: Job): boolean {
-    return !job.isReadOnly && this.#effects.isBusy(job.bucket)
+    return !job.isReadOnly && job.bucket >= 0 && this.#effects.isBusy(job.bucket)
   }
 
   /**
@@ -223,8 +265,9 @@ export class Parking {
    * caller may be in the middle of something.
    */
   abandon(bucket: number): void {
+    const holder = this.#holders.get(bucket)
     for (const running of this.#jobs) {
-      if (running.job.bucket !== bucket || running.isVoid) continue
+      if ((running.job.bucket !== bucket && running.job !== holder) || running.isVoid) continue
       running.isVoid = true
       running.job.cancel?.()
       this.#host.requestWork()
@@ -249,7 +292,9 @@ export class Parking {
   /** A job that would change a bucket while another one writes its records gives its turn to that one. */
   #next(): Running {
     const oldest: Running[] = []
-    for (const one of this.#jobs) if (canStep(one) && oldest.push(one) === JOBS_AT_ONCE) break
+    let places = JOBS_AT_ONCE
+    // A hold may never end, so it takes nobody's place.
+    for (const one of this.#jobs) if (this.#canStep(one) && ('buckets' in one.job || places-- > 0)) oldest.push(one)
     const running = oldest[this.#turn++ % oldest.length]!
     if (running.isVoid || !this.#meetsLongChange(running.job)) return running
     return this.#recorderOf(running.job.bucket)!
@@ -274,9 +319,11 @@ export class Parking {
       if (isVoid) this.sendOn(session, job.bucket)
       else this.#answer(session, job)
     }
-    if (job.bucket < 0) return
-    this.onEnd()
-    this.#release(job.bucket)
+    const held = [...this.#holders].flatMap(([bucket, holder]) => (holder === job ? bucket : []))
+    for (const bucket of held) this.#holders.delete(bucket)
+    if (job.bucket >= 0) held.push(job.bucket)
+    if (held.length > 0) this.onEnd()
+    for (const bucket of held) this.#release(bucket)
   }
 
   #answer(session: Session, job: Job): void {
@@ -296,10 +343,6 @@ export class Parking {
     job.reply(out)
     if (job.bucket >= 0) this.onReply(job.bucket, out.pos - start)
   }
-}
-
-function canStep({job, isVoid}: Running): boolean {
-  return isVoid || !job.isIdle
 }
 
 function removeFrom(sessions: Session[], session: Session): void {

@@ -1,6 +1,6 @@
 /**
  * What the running script may still do. Compiled code and library functions count steps; memory counts as steps, too, so one budget bounds both. After each
- * slice of steps the embedder's meter is told, and may end the script. One script runs at a time, to its end, so this state is the module's.
+ * slice of steps the embedder's meter is told, and may end the script. A thread runs one script at a time, to its end, so this state is the module's.
  */
 import {LUA_STRING_BYTES_MAX} from '../../constants.ts'
 

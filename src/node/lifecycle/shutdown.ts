@@ -21,7 +21,7 @@ import type {ShutdownOptions} from '../../core/host.ts'
 import type {NodeLog} from '../log.ts'
 import type {NodeExit} from '../options.ts'
 
-/** How long jobs under way, and then clients that have not read their replies, are waited for. */
+/** How long jobs and scripts under way, and then clients that have not read their replies, are waited for. */
 const DRAIN_MS = 10_000
 const CLOSE_MS = 5_000
 const POLL_MS = 5
@@ -55,6 +55,10 @@ export interface ShutdownParts {
   readonly dismissClients?: () => boolean
   /** Images are on their way into the node's own log. */
   readonly isLogBusy?: () => boolean
+  /** Long scripts are killed from now on; false: not any more. */
+  killScripts(isOn: boolean): void
+  /** A long script or transaction is under way. */
+  hasHolds(): boolean
   /** Writes wait from now on. */
   hold(): void
   /** Those that wait are executed after all, or, if the node stops, refused. */
@@ -113,12 +117,17 @@ export class Shutdown {
   async join(cause: string, options: StopOrder = DEFAULT_OPTIONS): Promise<NodeExit> {
     if (this.#running) return this.#running
     this.#parts.log.info({cause}, 'shutting down')
+    const scriptsMs = options.isNow || options.mode === 'nosave' ? 0 : DRAIN_MS
+    const timer = setTimeout(() => this.#parts.killScripts(true), scriptsMs)
     this.#running = this.#run(cause, options)
     try {
       return await this.#running
     } catch (error) {
       this.#running = null
+      this.#parts.killScripts(false)
       throw error
+    } finally {
+      clearTimeout(timer)
     }
   }
 
@@ -147,6 +156,7 @@ export class Shutdown {
     parts.hold()
     if (options.isInPlace && !options.isNow) await this.#drainTogether()
     else if (!options.isNow) await this.#until(() => parts.busyCount() === 0, DRAIN_MS)
+    await this.#until(() => !parts.hasHolds() || this.#failure !== null, Infinity)
     await this.#completeLog()
     const keys = parts.keyCount()
     const isLogged = parts.isLogged()

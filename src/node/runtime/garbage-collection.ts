@@ -18,7 +18,6 @@ export interface Dropper {
 
 export class Collector {
   readonly #droppers: readonly Dropper[]
-  #collect: (() => void) | null = null
   #lastAt = 0
 
   constructor(droppers: readonly Dropper[]) {
@@ -33,14 +32,18 @@ export class Collector {
     if (bytes < DROPPED_BYTES_MIN) return
     this.#lastAt = now
     for (const dropper of this.#droppers) dropper.takeDroppedBytes()
-    this.#collect ??= exposeCollector()
-    this.#collect()
+    collectGarbage()
   }
 }
 
-function exposeCollector(): () => void {
-  setFlagsFromString('--expose-gc')
-  const collect = runInNewContext('gc') as () => void
-  setFlagsFromString('--no-expose-gc')
-  return collect
+let collect: (() => void) | null = null
+
+/** Collects the heap of this thread. */
+export function collectGarbage(): void {
+  if (collect === null) {
+    // It stays on: flags belong to the process, and another thread may be here too.
+    setFlagsFromString('--expose-gc')
+    collect = runInNewContext('gc') as () => void
+  }
+  collect()
 }

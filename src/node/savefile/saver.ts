@@ -161,7 +161,9 @@ export class Saver {
       // Of an empty one, too: who loads the file must be able to tell it from one that is lost.
       writer.clear(bucket, epoch[bucket]!, seq[bucket]!, engine.effects.time)
       const reign = epoch[bucket]!
-      if (engine.keyspace.bucketCount(bucket) > 0) left = await this.#writeImage(file, writer, bucket, left)
+      // A hold may have emptied it for the moment.
+      const hasImage = engine.keyspace.bucketCount(bucket) > 0 || engine.effects.isBusy(bucket)
+      if (hasImage) left = await this.#writeImage(file, writer, bucket, left)
       if ((engine.roles.role[bucket] === ROLE_FOREIGN && !this.#hasCopies) || epoch[bucket] !== reign) {
         // Another node changes it, and of that the image knows nothing: the file does not have this bucket (`LoadResult.epochs`).
         writer.clear(bucket, 0, 0, engine.effects.time)

@@ -18,6 +18,7 @@ import {
   NOTE_REPHRASED,
   NOTE_TRANSACTION,
   NOTE_UNSERVED,
+  noteOf,
   writeNote,
   writeRequest,
 } from './protocol.ts'
@@ -41,6 +42,8 @@ export class Guest implements Router, StreamReader {
   readonly #stream: Stream
   /** Its next request waits until the replies so far have left. */
   #isThrottled = false
+  /** Its transaction has become a hold, and is answered later. */
+  #owesTransaction = false
   /** The databases in which it may have left a receipt, and under which name. */
   readonly #receipts = new Map<number, string>()
 
@@ -85,10 +88,22 @@ export class Guest implements Router, StreamReader {
     const session = this.#session
     let verdict = DONE
     writeNote(out, NOTE_TRANSACTION, () => (verdict = this.#engine.execute(session, request, out)))
-    // These are the entry node's matter.
-    this.#engine.pubsub.forget(session)
-    session.replyMode = REPLY_ON
+    this.#owesTransaction = verdict === WAITING
+    this.#leaveToEntryNode()
     return verdict
+  }
+
+  frame(pieces: readonly Buffer[]): readonly Buffer[] {
+    if (!this.#owesTransaction) return pieces
+    this.#owesTransaction = false
+    this.#leaveToEntryNode()
+    return noteOf(NOTE_TRANSACTION, pieces)
+  }
+
+  /** Subscriptions and the reply mode that a transaction has set are the entry node's matter. */
+  #leaveToEntryNode(): void {
+    this.#engine.pubsub.forget(this.#session)
+    this.#session.replyMode = REPLY_ON
   }
 
   #rephrase(out: ReplyWriter): void {

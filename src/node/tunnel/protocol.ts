@@ -71,6 +71,15 @@ export function writeNote(out: ReplyWriter, kind: number, write?: (out: ReplyWri
   out.raw(CRLF)
 }
 
+/** As `writeNote`, for a body in pieces, which are not copied. */
+export function noteOf(kind: number, pieces: readonly Buffer[]): Buffer[] {
+  const head = Buffer.from(NOTE_HEAD)
+  const length = pieces.reduce((sum, piece) => sum + piece.length, 1)
+  head.write(String(length).padStart(LENGTH_DIGITS, '0'), 1, 'latin1')
+  head[head.length - 1] = kind
+  return [head, ...pieces, CRLF]
+}
+
 export function readNote(note: Buffer): {readonly kind: number; readonly body: Buffer} {
   return {kind: note[NOTE_HEAD.length - 1]!, body: note.subarray(NOTE_HEAD.length, -CRLF.length)}
 }

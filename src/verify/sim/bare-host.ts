@@ -1,9 +1,11 @@
 /** What a made-up process does not have of a real one: an operator, files to save to, settings. Tests of the engine have such a host, too. */
+import {Threads} from '../../node/script/threads.ts'
 import type {HostFacts} from '../../core/host.ts'
 import type {Session} from '../../core/session.ts'
 
 export class BareHost {
   readonly usersFile = null
+  readonly scriptThreads = new Threads(null)
 
   secretBytes(_count: number): Buffer {
     throw new Error('a made-up process has no secrets')

@@ -154,6 +154,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     this.#deferred = []
     this.#restOfTurn = []
     this.#o.network.remove(this)
+    this.scriptThreads.close()
     this.#o.disk.crash(this.id)
     this.#o.log?.disk.crash()
     for (const {answer} of this.#pending.values()) answer(null)

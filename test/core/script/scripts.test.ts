@@ -4,7 +4,7 @@ import {keyBucket} from '../../../src/base/crc16.ts'
 import {sha1} from '../../../src/base/sha1.ts'
 import {CATALOG_EVAL_SCRIPTS_MAX} from '../../../src/constants.ts'
 import {Catalog} from '../../../src/core/cluster/catalog/catalog.ts'
-import {DONE, PARKED} from '../../../src/core/command/context.ts'
+import {DONE, PARKED, WAITING} from '../../../src/core/command/context.ts'
 import {ENDLESS} from '../../lua/endless.ts'
 import {TestEngine, type Plain} from '../support.ts'
 import {SCRIPT_CACHE_SCRIPTS_MAX} from '../../../src/core/script/script-cache.ts'
@@ -43,18 +43,6 @@ describe('limits', () => {
     expect(evaluate(source)).toEqual(failure(/^BUSY .*script-time-limit \(6 ms\)/))
   })
 
-  test('the first commands of scripts on a node have more time', () => {
-    const timeToCut = (sliceMs: number): number => {
-      let ms = 0
-      subject.host.cpuMs = () => (ms += sliceMs)
-      expect(evaluate("while true do redis.call('ping') end")).toEqual(failure(/^BUSY /))
-      return ms
-    }
-    expect(timeToCut(2)).toBeGreaterThan(46)
-    for (let i = 0; i < 3; i++) timeToCut(0)
-    expect(timeToCut(2)).toBeLessThan(16)
-  })
-
   test.each(['a == b', 'a < b', 'rawequal(a, b)', '({})[a]', 'a:byte()'])('so does %s, of long strings', (use) => {
     let ms = 0
     subject.host.cpuMs = () => ms++
@@ -83,10 +71,14 @@ describe('limits', () => {
     }
   })
 
-  test('the scripts of one transaction have a limit together', () => {
+  test('all scripts of a transaction run, and other buckets are served between them', () => {
+    let ms = 0
+    subject.host.cpuMs = () => ms++
     subject.run('MULTI')
-    for (let i = 0; i < 50; i++) evaluate(LOOP)
-    expect((subject.run('EXEC') as Plain[]).at(-1)).toEqual(failure(/this one was not run/))
+    for (let i = 0; i < 50; i++) evaluate("return redis.call('incr', KEYS[1])")
+    expect(subject.client.send('EXEC').verdict).toBe(WAITING)
+    expect(subject.connect().run('SET', 'other', 1)).toBe('OK')
+    expect(subject.connect().run('GET', 'k')).toBe('50')
   })
 
   test.each([

@@ -108,7 +108,18 @@ function stateOf({engine: {keyspace, effects}}: TestEngine): unknown {
   ]
 }
 
-test.each(Object.entries(KINDS))('%s', (_name, [fill, make]) => {
+/** Each script is stopped in its first run, and runs again in a thread, in the smallest steps. */
+function makeLong(subject: TestEngine): void {
+  subject.engine.scripting.runner.firstRunMs = 0
+  subject.engine.firstStepBudget = 1
+  subject.workBudget = 30
+}
+
+const CASES = ['short', 'long'].flatMap((way) =>
+  Object.entries(KINDS).map(([name, kind]) => [name, way, kind] as const),
+)
+
+test.each(CASES)('%s, in %s scripts', (_name, way, [fill, make]) => {
   for (let seed = 1; seed <= RUNS; seed++) {
     const random = seededRandom(seed)
     const [subject, copy] = [new TestEngine(seed), new TestEngine()]
@@ -117,7 +128,7 @@ test.each(Object.entries(KINDS))('%s', (_name, [fill, make]) => {
       const commands = Array.from({length: 1 + random.below(12)}, () => (random.chance(0.1) ? OF_KEYS : make)(random))
       return subject.run(
         'EVAL',
-        script,
+        way === 'long' ? `for i = 1, 2e4 do end ${script}` : script,
         1,
         KEY,
         ...[['INCR', `${KEY}n`], ...commands].flatMap((words) => [words.length, ...words]),
@@ -126,6 +137,7 @@ test.each(Object.entries(KINDS))('%s', (_name, [fill, make]) => {
     subject.engine.effects.listen(BUCKET, writer)
     for (const words of RANDOM_KEYS.flatMap((name) => fill(random, name))) subject.run(...words)
     replay(copy, writer.frame())
+    if (way === 'long') makeLong(subject)
     for (let round = 0; round < 10; round++) {
       subject.sleep(10)
       const before = stateOf(subject)
@@ -133,6 +145,7 @@ test.each(Object.entries(KINDS))('%s', (_name, [fill, make]) => {
       expect(stateOf(subject), `seed ${seed}`).toEqual(before)
       expect(writer.pendingBytes).toBe(0)
       subject.run('MULTI')
+      subject.run('INCR', `${KEY}n`)
       for (const script of [COMMANDS, CUT, random.pick([COMMANDS, CUT])]) run(script)
       subject.run('EXEC')
       const frames = writer.frame()

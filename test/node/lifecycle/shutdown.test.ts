@@ -9,7 +9,15 @@ interface Stage {
   readonly shutdown: Shutdown
   readonly log: string[]
   /** What the parts answer; tests change it. */
-  readonly state: {busy: number; clients: number; keys: number; listens: boolean; hasSaved: boolean; unlogged?: number}
+  readonly state: {
+    busy: number
+    clients: number
+    keys: number
+    listens: boolean
+    hasSaved: boolean
+    unlogged?: number
+    holds?: boolean
+  }
   /** Ends the save that is under way; with a text, it fails. */
   endSave(error?: string): void
 }
@@ -37,6 +45,10 @@ function makeStage(hasSavefile = true): Stage {
       say('listen again'),
       state.listens ? Promise.resolve() : Promise.reject(new Error('port taken'))
     ),
+    killScripts: (isOn) => {
+      if (isOn && state.holds) say('kill scripts')
+    },
+    hasHolds: () => state.holds ?? false,
     hold: () => say('hold'),
     release: (isStopping) => say(isStopping ? 'refuse' : 'release'),
     arrivalCount: () => 0,
@@ -100,6 +112,18 @@ describe('the shutdown event', () => {
     expect(await end).toEqual({exitCode: 0, reason: 'signal'})
     expect(log).toEqual([...BEGINNING, 'save', ...END])
     expect(await shutdown.stopped).toEqual(await end)
+  })
+
+  it('kills long scripts at once if it is to be now, and saves only when they are undone', async () => {
+    const {shutdown, log, state, endSave} = makeStage()
+    state.holds = true
+    const end = shutdown.join('SHUTDOWN', {...OPTIONS, isNow: true})
+    await until(() => log.includes('kill scripts'))
+    expect(log).not.toContain('save')
+    state.holds = false
+    await until(() => log.includes('save'))
+    endSave()
+    expect(await end).toEqual({exitCode: 0, reason: 'SHUTDOWN'})
   })
 
   it('waits for requests under way before it saves, unless it is to be now', async () => {

@@ -93,7 +93,6 @@ const WITHOUT: readonly (readonly [why: string, names: string])[] = [
     'appendfilename appenddirname no-appendfsync-on-rewrite auto-aof-rewrite-min-size aof-load-truncated ' +
       'aof-rewrite-incremental-fsync aof-timestamp-enabled aof-disable-auto-gc',
   ],
-  ['a script is cut at script-time-limit, so no client is told to wait for one', 'lua-time-limit busy-reply-threshold'],
   ['no policy counts how often keys are used', 'lfu-log-factor lfu-decay-time'],
   ['eviction takes as long as it must, in steps', 'maxmemory-eviction-tenacity'],
   [

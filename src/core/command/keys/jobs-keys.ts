@@ -9,9 +9,8 @@ import {keyLength, keyOffset, pageBytes} from '../../keyspace/node.ts'
 import {LongReply} from '../long-reply.ts'
 import {isMatch} from './scan-options.ts'
 import type {Database} from '../../database/databases.ts'
-import type {Context} from '../context.ts'
-import type {DataPort} from '../../ports.ts'
-import type {Job} from '../../waiting/parking.ts'
+import type {CommandPort, Context} from '../context.ts'
+import type {Holder, Job} from '../../waiting/parking.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 
 const WHOLE_BUCKET_MAX = 1000
@@ -24,7 +23,7 @@ export class KeysJob implements Job {
   readonly holdsBucket = true
   readonly isReadOnly = true
   isDone = false
-  readonly #engine: DataPort
+  readonly #engine: CommandPort
   readonly #pattern: Buffer | null
   readonly #reply: LongReply
   readonly #database: Database | null
@@ -32,6 +31,8 @@ export class KeysJob implements Job {
   #cursor = 0
   #cost = 0
   #found = 0
+  /** The hold that it is part of, if any. */
+  #holder: Holder | null = null
 
   /** `pattern`: null for all keys. */
   constructor(c: Context, pattern: Buffer | null) {
@@ -42,8 +43,19 @@ export class KeysJob implements Job {
     this.#reply = new LongReply(c.session.proto)
   }
 
+  /** It waits while another's hold has a bucket that it has not passed, even one that is empty for the moment. */
+  get isIdle(): boolean {
+    const {parking, roles} = this.#engine
+    if (this.#database !== null) return false
+    for (const [bucket, holder] of parking.holders)
+      if (holder !== this.#holder && bucket >= this.#bucket && roles.isServing(bucket)) return true
+    return false
+  }
+
   step(budget: number): number {
-    const {keyspace} = this.#engine
+    const {keyspace, parking} = this.#engine
+    this.#holder = parking.stepping
+    if (this.isIdle) return 0
     this.#cost = 0
     while (this.#cost < budget) {
       const bucket = this.#nextBucket()

@@ -26,7 +26,7 @@ export function stats(c: Context): readonly Field[] {
     ['expired_keys', effects.expiredKeys],
     ['expired_subkeys', effects.expiredFields],
     ['evicted_scripts', c.engine.scripting.cache.evictedCount],
-    ['killed_scripts', c.engine.scripting.runner.cutCount],
+    ['killed_scripts', c.engine.scripting.runner.running.killedCount],
     ['evicted_keys', effects.evictedKeys],
     // No client is closed for the memory of all, and nothing is forked.
     ['evicted_clients', 0],

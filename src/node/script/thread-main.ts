@@ -1,0 +1,92 @@
+/** The entry point of a script's thread (threads.ts). It runs one script after the other, and guards its own heap. */
+import {getHeapStatistics} from 'node:v8'
+import {workerData} from 'node:worker_threads'
+import {SCRIPT_MEMORY_BYTES_MAX} from '../../constants.ts'
+import {runInThread} from '../../core/script/thread-run.ts'
+import {PAUSE, START} from '../../core/script/thread-talk.ts'
+import {LimitError} from '../../lua/runtime/budget.ts'
+import {collectGarbage} from '../runtime/garbage-collection.ts'
+import {threadCpuUsage} from '../runtime/thread-cpu.ts'
+import {Pipe, THREAD} from './pipe.ts'
+import type {ThreadPort} from '../../core/script/thread-run.ts'
+import type {Message} from '../../core/script/thread-talk.ts'
+
+/** The heap is measured after so many slices of steps. V8's own limit is no guard: a large allocation beyond it ends the whole process. */
+const SLICES_PER_LOOK = 8
+const LARGE_SLICE_STEPS = 100_000
+/** Garbage counts, too, until a collection. That comes so far above the limit that a script just below it is not collected all the time. */
+const GARBAGE_BYTES_MAX = SCRIPT_MEMORY_BYTES_MAX / 2
+/** In lockstep the engine gets a turn after so many steps. */
+const STEPS_PER_PAUSE = 200_000
+
+const {memory, isLockstep} = workerData as {readonly memory: SharedArrayBuffer; readonly isLockstep: boolean}
+const pipe = new Pipe(memory, THREAD)
+
+/** The engine has given the script up, and sent the next. Lua cannot catch this. */
+class Restart extends Error {
+  readonly start: Message
+
+  constructor(start: Message) {
+    super()
+    this.start = start
+  }
+}
+
+function nextMessage(): Message {
+  for (;;) {
+    pipe.wait(Infinity)
+    const message = pipe.take()
+    if (message !== null) return message
+  }
+}
+
+function usedBytes(): number {
+  const {used_heap_size: heap, external_memory: external} = getHeapStatistics()
+  return heap + external
+}
+
+function isOverLimit(): boolean {
+  if (usedBytes() < SCRIPT_MEMORY_BYTES_MAX + GARBAGE_BYTES_MAX) return false
+  collectGarbage()
+  return usedBytes() > SCRIPT_MEMORY_BYTES_MAX
+}
+
+class Port implements ThreadPort {
+  #slices = 0
+  #steps = 0
+  #pausedAt = 0
+
+  ask(kind: number, bytes?: Buffer): Message {
+    pipe.send(kind, bytes ? [bytes] : [])
+    const answer = nextMessage()
+    if (answer.kind === START) throw new Restart(answer)
+    return answer
+  }
+
+  meter(steps: number): void {
+    if (isLockstep && steps - this.#pausedAt >= STEPS_PER_PAUSE) {
+      this.#pausedAt = steps
+      this.ask(PAUSE)
+    }
+    // One slice may be a single large allocation.
+    const isDue = ++this.#slices % SLICES_PER_LOOK === 0 || steps - this.#steps > LARGE_SLICE_STEPS
+    this.#steps = steps
+    if (isDue && isOverLimit()) throw new LimitError('memory')
+  }
+
+  cpuMs(): number {
+    if (isLockstep) return 0
+    const {user, system} = threadCpuUsage()
+    return (user + system) / 1000
+  }
+}
+
+for (let start = nextMessage(); ;) {
+  const port = new Port()
+  try {
+    port.ask(...runInThread(start, port))
+  } catch (error) {
+    if (!(error instanceof Restart)) throw error
+    start = error.start
+  }
+}

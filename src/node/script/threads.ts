@@ -1,0 +1,128 @@
+/**
+ * The threads in which long scripts run. A thread starts when a script needs one, and ends when it has been idle for a while.
+ *
+ * In lockstep the engine waits for each message of a thread. What happens then does not depend on time, so the simulator and tests of the engine can use it.
+ */
+import {Worker} from 'node:worker_threads'
+import {SCRIPT_MEMORY_BYTES_MAX, SCRIPT_THREADS_MAX} from '../../constants.ts'
+import {OUT_OF_MEMORY} from '../../core/script/thread-talk.ts'
+import {ENGINE, Pipe, pipeMemory} from './pipe.ts'
+import type {Message, ScriptThread, ScriptThreads} from '../../core/script/thread-talk.ts'
+
+/** Beside this file, in the sources as in what was built of them. */
+const ENTRY = new URL(`./thread-main${import.meta.url.endsWith('.ts') ? '.ts' : '.js'}`, import.meta.url)
+/** Far above the limit that the thread keeps by itself. */
+const HEAP_MB_MAX = (8 * SCRIPT_MEMORY_BYTES_MAX) / 2 ** 20
+/** The engine waits so long for the next command of a script before it serves others. */
+const WAIT_MS = 0.1
+const LOCKSTEP_WAIT_MS = 120_000
+const IDLE_MS = 10_000
+const DIED: Message = {kind: OUT_OF_MEMORY, bytes: Buffer.alloc(0), length: 0}
+
+export interface ThreadOwner {
+  /** A thread has a message. */
+  requestWork(): void
+  /** A thread has died. */
+  failed(error: unknown): void
+}
+
+/** Threads without a script, of all nodes in this process: those that run freely, and those in lockstep. */
+const IDLE: readonly [Thread[], Thread[]] = [[], []]
+
+export class Threads implements ScriptThreads {
+  readonly #owner: ThreadOwner | null
+  readonly #inUse = new Set<Thread>()
+
+  /** Without an owner the threads run in lockstep. */
+  constructor(owner: ThreadOwner | null) {
+    this.#owner = owner
+  }
+
+  get hasFree(): boolean {
+    return this.#inUse.size < SCRIPT_THREADS_MAX
+  }
+
+  take(): ScriptThread {
+    const isLockstep = this.#owner === null
+    const thread = IDLE[Number(isLockstep)]!.pop() ?? new Thread(isLockstep)
+    this.#inUse.add(thread)
+    thread.begin(this.#owner, () => this.#inUse.delete(thread))
+    return thread
+  }
+
+  /** The node is gone. */
+  close(): void {
+    for (const thread of this.#inUse) thread.end()
+  }
+}
+
+class Thread implements ScriptThread {
+  isWorking = false
+  readonly #worker: Worker
+  readonly #pipe: Pipe
+  readonly #idle: Thread[]
+  readonly #isLockstep: boolean
+  #owner: ThreadOwner | null = null
+  #giveBack: (() => void) | null = null
+  #idleTimer: NodeJS.Timeout | undefined
+  #isDead = false
+
+  constructor(isLockstep: boolean) {
+    const memory = pipeMemory()
+    this.#pipe = new Pipe(memory, ENGINE)
+    this.#isLockstep = isLockstep
+    this.#idle = IDLE[Number(isLockstep)]!
+    this.#worker = new Worker(ENTRY, {
+      name: 'script',
+      workerData: {memory, isLockstep},
+      resourceLimits: {maxOldGenerationSizeMb: HEAP_MB_MAX},
+    })
+    this.#worker.on('error', (error) => {
+      this.#owner?.failed(error)
+      this.#terminate()
+      this.#wake()
+    })
+    this.#worker.unref()
+  }
+
+  begin(owner: ThreadOwner | null, giveBack: () => void): void {
+    clearTimeout(this.#idleTimer)
+    this.#owner = owner
+    this.#giveBack = giveBack
+  }
+
+  send(kind: number, pieces: readonly Buffer[]): void {
+    this.#pipe.send(kind, pieces)
+  }
+
+  receive(): Message | null {
+    if (this.#isDead) return DIED
+    if (this.#pipe.wait(this.#isLockstep ? LOCKSTEP_WAIT_MS : WAIT_MS)) return this.#pipe.take()
+    if (this.#isLockstep) throw new Error('the thread of a script does not answer')
+    this.isWorking = true
+    void this.#pipe.whenOurTurn().then(() => this.#wake())
+    return null
+  }
+
+  #wake(): void {
+    this.isWorking = false
+    this.#owner?.requestWork()
+  }
+
+  end(): void {
+    if (this.#giveBack === null) return
+    this.#giveBack()
+    this.#giveBack = this.#owner = null
+    if (this.#isLockstep) this.#pipe.wait(LOCKSTEP_WAIT_MS)
+    // A thread that waits for an answer takes the next script in its place. One that computes can only be stopped.
+    if (this.#isDead || !this.#pipe.isOurTurn) return this.#terminate()
+    this.#idle.push(this)
+    this.#idleTimer = setTimeout(() => this.#terminate(), IDLE_MS).unref()
+  }
+
+  #terminate(): void {
+    this.#isDead = true
+    if (this.#idle.includes(this)) this.#idle.splice(this.#idle.indexOf(this), 1)
+    void this.#worker.terminate()
+  }
+}
