@@ -135,6 +135,7 @@ async function limits({port, pid}: BenchServer, rounds: number): Promise<void> {
       `${name.padEnd(32)} ends after ${took} ms, others wait ${waited} ms, RSS ${residentBytes(pid) >> 20} MB`,
     )
   }
+  spawnSync('redis-cli', ['-p', `${port}`, 'CONFIG', 'SET', 'script-time-limit', '200'])
   for (const [name, [source]] of Object.entries(ENDLESS)) await show(name, [source], rounds)
   await show('50 loops in one pipeline', Array<string>(50).fill('while true do end'), 1)
   await show(

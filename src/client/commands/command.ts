@@ -85,7 +85,7 @@ export function typedCommand(args: readonly Argument[], isText: boolean): Comman
 
 /** Errors of a script that has not begun, or was taken back. Those that a script raises end with its line. */
 const BEFORE_SCRIPT =
-  /^(MOVED|ASK|CLUSTERDOWN|TRYAGAIN|LOADING|NOAUTH|NOREPLICAS|MISCONF|OOM|NOSCRIPT|BUSY Redis|ERR (Error compiling|Function not))(?!.*, on @)/
+  /^(MOVED|ASK|CLUSTERDOWN|TRYAGAIN|LOADING|NOAUTH|NOREPLICAS|MISCONF|OOM|NOSCRIPT|BUSY Redis|ERR (Error compiling|Function not|Script killed))(?!.*, on @)/
 
 /** A script keeps what it wrote before its error. */
 export function mayHaveWritten({args}: Command<unknown>, error: string): boolean {

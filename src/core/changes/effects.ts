@@ -45,6 +45,8 @@ export class Effects extends RecordFeed {
   #undo: UndoLog | null = null
   /** The records of the hold that is taking a step, or null. */
   held: HeldRecords | null = null
+  /** Planted bug `script-twice`. */
+  undoesNothing = false
 
   constructor(keyspace: Keyspace) {
     super()
@@ -71,7 +73,8 @@ export class Effects extends RecordFeed {
     this.#undo = undo
   }
 
-  endTentative(isKept: boolean): void {
+  endTentative(isWanted: boolean): void {
+    const isKept = isWanted || this.undoesNothing
     if (isKept) this.#undo!.commit()
     else this.#undo!.rollBack()
     this.release(this.#tentative, isKept)

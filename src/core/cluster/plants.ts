@@ -71,6 +71,8 @@ export const PLANTS: Readonly<Record<string, string>> = {
     "a bucket's new image on a node's disk comes behind the changes that were made meanwhile, and hides them",
   'pop-unrecorded': 'an element that is taken from a list stays there on the copies',
   'give-twice': 'an element that somebody waits for is given to the next one who waits, too',
+  'half-transaction': 'other clients read a bucket while a long transaction or script has it',
+  'script-twice': 'the first run of a long script is not undone before it runs again',
   'serve-gone': 'a client that waited for a list, and is gone, is still given an element',
   'entry-unrecorded': 'an entry that is added to a stream does not reach the copies',
   'group-unrecorded': 'copies do not learn how far a consumer group has read',
@@ -84,6 +86,8 @@ export const PLANTS: Readonly<Record<string, string>> = {
  */
 export function plantBugs(names: ReadonlySet<string>, cluster: PlantedCluster, engine: ClusterEngine): void {
   plantQueueBugs(names, engine)
+  engine.parking.showsHolds = names.has('half-transaction')
+  engine.effects.undoesNothing = names.has('script-twice')
   const {gate, replica, master, sets} = cluster
   gate.isAckEarly = names.has('ack-before-replica')
   gate.isReadDirty = names.has('dirty-read')

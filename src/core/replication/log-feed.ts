@@ -123,7 +123,7 @@ export class LogFeed {
   begin(): void {
     const {effects, reign} = this.#c
     reign.forEach((epoch, bucket) => {
-      if (epoch !== 0) this.ask({bucket, epoch, positionEpoch: effects.epoch[bucket]!, seq: effects.seq[bucket]!})
+      if (epoch !== 0) this.ask({bucket, epoch, positionEpoch: effects.epoch[bucket]!, seq: effects.settledSeq(bucket)})
     })
   }
 

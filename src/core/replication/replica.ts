@@ -164,7 +164,7 @@ export class Replica {
   }
 
   position(bucket: number, epoch: number): Position {
-    return {bucket, epoch, positionEpoch: this.#effects.epoch[bucket]!, seq: this.#effects.seq[bucket]!}
+    return {bucket, epoch, positionEpoch: this.#effects.epoch[bucket]!, seq: this.#effects.settledSeq(bucket)}
   }
 
   /** Applies a message of records; returns what was refused, a line for each bucket. */

@@ -102,6 +102,8 @@ export class Parking {
   readonly #holders = new Map<number, Holder>()
   /** The hold that is taking a step. */
   stepping: Holder | null = null
+  /** Planted bug `half-transaction`. */
+  showsHolds = false
   /** Called when a job has let go of its keys. */
   onEnd: () => void = () => undefined
   /** Answers the client of a job that was given up; nothing of it was done. */
@@ -150,6 +152,7 @@ export class Parking {
   /** True if the request, whose keys lie in this bucket, cannot be executed now. */
   mustWait(bucket: number, command: Command, request: Request): boolean {
     if (this.isFree(bucket)) return false
+    if (this.showsHolds && command.fullName === 'mget' && !this.isParked(bucket)) return false
     if (this.isParked(bucket) || command.spec.formsKeys || this.#holders.has(bucket)) return true
     // FLUSHDB changes all keys.
     if (command.firstKey === 0) return (command.bits & IS_WRITE) !== 0

@@ -32,6 +32,7 @@ export interface ChaosFlags extends AccessFlags {
   readonly clients: number
   readonly rate: string
   readonly 'value-size': string
+  readonly long?: boolean
   readonly faults: string
   readonly every: string
   readonly seed?: number | undefined
@@ -94,6 +95,7 @@ export function planChaos(flags: ChaosFlags, kvVersion: string, random: () => nu
     clients: flags.clients,
     rate: positive('rate', amountOf('count', 'rate', flags.rate)),
     valueBytes: valueBytes(flags['value-size']),
+    ...(flags.long && {isLong: true}),
     durationMs,
     everyMs: every(flags.every),
     faults,
@@ -219,6 +221,7 @@ const REPEATED: readonly (keyof ChaosFlags)[] = [
     'clients',
     'rate',
     'value-size',
+    'long',
     'faults',
     'every',
     'report',

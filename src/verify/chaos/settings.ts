@@ -21,6 +21,8 @@ export interface Settings {
   /** Operations per second of all clients together. */
   readonly rate: number
   readonly valueBytes: number
+  /** Some scripts and transactions are long. */
+  readonly isLong?: boolean
   readonly durationMs: number
   /** Ms between two faults, on average. */
   readonly everyMs: number

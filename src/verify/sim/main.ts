@@ -21,6 +21,8 @@ const {values} = parseArgs({
     nodes: {type: 'string'},
     fsync: {type: 'string'},
     workers: {type: 'string', default: '1'},
+    // Long scripts and transactions are part of the work.
+    long: {type: 'boolean', default: false},
     trace: {type: 'boolean', default: false},
     'until-found': {type: 'boolean', default: false},
     json: {type: 'boolean', default: false},
@@ -47,7 +49,15 @@ function runOne(seed: number, trace?: (line: string) => void): SimulationResult 
   const faults = values.faults === undefined ? {} : {faults: values.faults.split(',')}
   const disks = values.fsync === undefined ? {} : {fsync: values.fsync as FsyncMode}
   const tracing = trace ? {trace} : {}
-  return runSeed(seed, {seconds: Number(values.seconds), ...nodes, ...plants, ...faults, ...disks, ...tracing})
+  return runSeed(seed, {
+    seconds: Number(values.seconds),
+    isLong: values.long,
+    ...nodes,
+    ...plants,
+    ...faults,
+    ...disks,
+    ...tracing,
+  })
 }
 
 function add(result: SimulationResult): void {
@@ -60,7 +70,9 @@ function add(result: SimulationResult): void {
   totals.found++
   console.log(`seed ${result.seed}: ${result.violations.join('\n  ')}`)
   const plant = values.plant === undefined ? '' : ` --plant ${values.plant}`
-  console.log(`  again: npm run sim -- --seeds 1 --start ${result.seed} --seconds ${values.seconds}${plant} --trace`)
+  console.log(
+    `  again: npm run sim -- --seeds 1 --start ${result.seed} --seconds ${values.seconds}${plant}${values.long ? ' --long' : ''} --trace`,
+  )
 }
 
 function finish(): void {

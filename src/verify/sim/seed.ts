@@ -10,6 +10,9 @@ const LOGS: readonly (LogMode | undefined)[] = [undefined, 'async', undefined, '
 /** What clients do if nothing else is said. */
 const SEED_KINDS: readonly Kind[] = [...KINDS, 'queue', 'score', 'stream']
 
+/** A server of the first version has no scripts. */
+const LONG = {kinds: [...SEED_KINDS, 'transfer'], isMixed: false} as const
+
 /** Every second seed has disks, and these half of the time each mode; so that in 32 seeds every kind of log and of versions meets both, and none. */
 export function fsyncOf(seed: number): FsyncMode {
   if ((seed + (seed >> 2) + (seed >> 4)) % 2 === 0) return 'no'
@@ -26,7 +29,7 @@ export function runSeed(seed: number, options: Partial<SimulationOptions> & {sec
   const isMixed = Math.floor(seed / LOGS.length) % 4 === 1
   const shape = {nodes: 3 + (seed % 5), replicas: seed % 3 === 0 ? 2 : 1, fsync: fsyncOf(seed)}
   const drawn = {seed, ...shape, isMixed, kinds: SEED_KINDS, ...(log && {log})}
-  const simulation = new Simulation({...drawn, ...options})
+  const simulation = new Simulation({...drawn, ...(options.isLong && LONG), ...options})
   try {
     return simulation.run()
   } catch (error) {

@@ -25,6 +25,8 @@ export interface SimulationOptions {
   readonly ballast?: number
   /** Records, about, that a process does in one step of its background work. */
   readonly workBudget?: number
+  /** Some scripts and transactions are long, and nodes take very little for long. */
+  readonly isLong?: boolean
   /** Kinds of operations, or all. */
   readonly kinds?: readonly Kind[]
   /** Ms between the operations of one client. */

@@ -25,6 +25,8 @@ export interface SimNodeOptions {
   readonly random: Prng
   readonly plants: ReadonlySet<string>
   readonly workBudget: number
+  /** Small scripts and transactions take the way of long ones. */
+  readonly isLong: boolean
   readonly trace: (text: string) => void
   /** Unix ms, whole. */
   readonly wallMs: () => number

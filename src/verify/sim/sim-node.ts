@@ -78,6 +78,10 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     this.incarnation = options.incarnation
     const {id, incarnation, port, log, journal, state, random, plants} = options
     this.engine = new Engine({nodeId: id, seed: random.next32(), now: this.#o.wallMs()}, this)
+    if (options.isLong) {
+      this.engine.firstStepBudget = 4
+      this.engine.scripting.runner.firstRunMs = 0
+    }
     const self: MemberInfo = {
       id,
       incarnation,

@@ -47,6 +47,8 @@ export interface SimulationResult {
   readonly lostBuckets: number
 }
 
+const LONG_WORK = {oneIn: 2, loops: 200_000, reads: 100}
+const LONG_WORK_BUDGET = 20
 /** Keys of the kinds that are not registers. */
 const KEYS: Readonly<Record<Exclude<Kind, 'register'>, number>> = {
   field: 2,
@@ -121,7 +123,8 @@ export class Simulation implements SimCluster {
     const clock = {now: () => schedule.now, wallMs: () => wallClocks.now(), after: schedule.after.bind(schedule)}
     const makeClient = (): SimClient => new SimClient(this.schedule, random, () => this.running())
     const ttlSlackMs = (): number => TTL_SLACK_MS + wallClocks.slackMs
-    const shape = {keys: counts, pace, ballast, ttlSlackMs, choice: 'even'} as const
+    const long = this.options.isLong ? LONG_WORK : undefined
+    const shape = {keys: counts, pace, ballast, ttlSlackMs, choice: 'even', long} as const
     return new Workload(clock, random, makeClient, this.checker, shape)
   }
 
@@ -192,7 +195,8 @@ export class Simulation implements SimCluster {
       network: this.network,
       random,
       plants: this.options.plants ?? new Set(),
-      workBudget: this.options.workBudget ?? 2_000,
+      workBudget: this.options.workBudget ?? (this.options.isLong ? LONG_WORK_BUDGET : 2_000),
+      isLong: this.options.isLong ?? false,
       trace: (text) => this.trace(text),
       wallMs: () => this.wallClocks.ofNode(i),
       clock: new SimClock(this.schedule, 0.995 + random.below(100) / 10_000, random.below(1_000_000)),

@@ -8,7 +8,7 @@ import {Queues} from './queues.ts'
 import {Scores} from './scores.ts'
 import {isOk, Sender} from './sender.ts'
 import {Streams} from './streams.ts'
-import {compareAndSet, transfer} from './scripts.ts'
+import {compareAndSet, slowIncrement, transfer} from './scripts.ts'
 import type {Prng} from '../../base/prng.ts'
 import type {Kind, WorkKey} from './kinds.ts'
 import type {Begun, Recorder, Span} from './recorder.ts'
@@ -19,7 +19,17 @@ import type {Values} from './values.ts'
 const TTL_MS_MAX = 1_500
 const AMOUNT_MAX = 100
 
+/** Some writes of counters, pairs and transfers take many turns of a node's loop. */
+export interface LongWork {
+  /** One in so many does. */
+  readonly oneIn: number
+  /** Rounds of an empty loop in a script, and reads in the middle of a transaction. */
+  readonly loops: number
+  readonly reads: number
+}
+
 export interface OperationsShape {
+  readonly long: LongWork | undefined
   /** Keys beside each key, in its bucket. */
   readonly ballast: number
   /** A node's clock and ours may differ so much about the end of a life. */
@@ -127,23 +137,39 @@ export class Operations {
       }
       case 'cell':
         return this.#writeCell(actor, key, name, then)
-      case 'counter':
-        return this.#sender.run(actor, kind, key, [['INCR', key]], then, (span, [result]) => {
-          const value = typeof result === 'number' ? result : null
-          this.#sender.take({rule: 'counter', key, kind: 'increment', value}, span)
-        })
+      case 'counter': {
+        const long = this.#drawLong()
+        return this.#sender.run(
+          actor,
+          kind,
+          key,
+          [long ? slowIncrement(key, long.loops) : ['INCR', key]],
+          then,
+          (span, [result]) => {
+            const value = typeof result === 'number' ? result : null
+            this.#sender.take({rule: 'counter', key, kind: 'increment', value}, span)
+          },
+        )
+      }
       case 'pair': {
         const amount = String(1 + this.#random.below(AMOUNT_MAX))
+        const reads = Array.from({length: this.#drawLong()?.reads ?? 0}, () => get(`{${key}}a`))
         return this.#ofPair(
           actor,
           kind,
           key,
-          transaction(['DECRBY', `{${key}}a`, amount], ['INCRBY', `{${key}}b`, amount]),
+          transaction(['DECRBY', `{${key}}a`, amount], ...reads, ['INCRBY', `{${key}}b`, amount]),
           then,
         )
       }
       case 'transfer':
-        return this.#ofPair(actor, kind, key, [transfer(key, 1 + this.#random.below(AMOUNT_MAX))], then)
+        return this.#ofPair(
+          actor,
+          kind,
+          key,
+          [transfer(key, 1 + this.#random.below(AMOUNT_MAX), this.#drawLong()?.loops)],
+          then,
+        )
       case 'swap':
         return actor.client.sendTwice
           ? this.#swapWatched(actor, key, name, then)
@@ -157,6 +183,12 @@ export class Operations {
       case 'stream':
         return this.#streams.work(actor, key, then)
     }
+  }
+
+  /** Undefined: the next write is a short one. */
+  #drawLong(): LongWork | undefined {
+    const {long} = this.#shape
+    return long && this.#random.below(long.oneIn) === 0 ? long : undefined
   }
 
   #set(actor: Actor, kind: 'register' | 'ledger', key: string, name: string, then: Then): void {
@@ -238,7 +270,8 @@ export class Operations {
   #ofPair(actor: Actor, kind: Kind, key: string, requests: readonly Request[], then: Then): void {
     this.#sender.run(actor, kind, key, requests, then, (span, replies) => {
       const results = replies.at(-1)
-      const value = isOk(span) && Array.isArray(results) ? (results.map(Number) as [number, number]) : null
+      const value =
+        isOk(span) && Array.isArray(results) ? ([results[0], results.at(-1)].map(Number) as [number, number]) : null
       this.#sender.take({rule: 'pair', key, kind: 'read', value}, span)
     })
   }

@@ -5,21 +5,32 @@ const COMPARE_AND_SET = `
 if (redis.call('GET', KEYS[1]) or '') ~= ARGV[1] then return nil end
 return redis.call('SET', KEYS[1], ARGV[2])`
 
-/** Its accounts are keys that it does not declare: its key between `open` and `close`, and a letter. */
+/** Its accounts are keys that it does not declare: its key between `open` and `close`, and a letter. It counts to its second argument between them. */
 export function transferScript(open: string, close: string): string {
   return `
 local prefix = '${open}' .. KEYS[1] .. '${close}'
-return {redis.call('DECRBY', prefix .. 'a', ARGV[1]), redis.call('INCRBY', prefix .. 'b', ARGV[1])}`
+local a = redis.call('DECRBY', prefix .. 'a', ARGV[1])
+for i = 1, ARGV[2] or 0 do end
+return {a, redis.call('INCRBY', prefix .. 'b', ARGV[1])}`
 }
 
 export const TRANSFER = transferScript('{', '}')
+
+const SLOW_INCREMENT = `
+local count = redis.call('INCR', KEYS[1])
+for i = 1, ARGV[1] do end
+return count`
 
 /** Answers nil if the key does not have the expected value. */
 export function compareAndSet(key: string, expected: string | null, value: string): Request {
   return ['EVAL', COMPARE_AND_SET, '1', key, expected ?? '', value]
 }
 
-/** Answers with both balances. */
-export function transfer(key: string, amount: number): Request {
-  return ['EVAL', TRANSFER, '1', key, String(amount)]
+/** Answers with both balances. `loops`: how long it takes. */
+export function transfer(key: string, amount: number, loops = 0): Request {
+  return ['EVAL', TRANSFER, '1', key, String(amount), ...(loops > 0 ? [String(loops)] : [])]
+}
+
+export function slowIncrement(key: string, loops: number): Request {
+  return ['EVAL', SLOW_INCREMENT, '1', key, String(loops)]
 }

@@ -11,6 +11,7 @@ import {Values} from './values.ts'
 import type {Prng} from '../../base/prng.ts'
 import type {HistorySink} from '../checker/history.ts'
 import type {Kind, WorkKey} from './kinds.ts'
+import type {LongWork} from './operations.ts'
 import type {Actor, Ended} from './sender.ts'
 import type {Clock, WorkClient} from './types.ts'
 
@@ -34,6 +35,7 @@ export interface WorkloadShape {
   readonly isSteady?: boolean
   /** Keys beside each key, in its bucket. */
   readonly ballast?: number
+  readonly long?: LongWork | undefined
   /** Of values; 0: as short as they may be. */
   readonly valueBytes?: number
   /** A node's clock and ours may differ so much about the end of a life. Asked for when one begins. */
@@ -88,7 +90,7 @@ export class Workload {
     shape: WorkloadShape,
     onEnd: (ended: Ended) => void = () => undefined,
   ) {
-    const {keys, prefix = '', ballast = 0, valueBytes = 0, ttlSlackMs} = shape
+    const {keys, prefix = '', ballast = 0, valueBytes = 0, ttlSlackMs, long} = shape
     this.#clock = clock
     this.#random = random
     this.#shape = shape
@@ -103,7 +105,7 @@ export class Workload {
     this.buckets = [...new Set(this.keys.map(({key}) => bucketOf(key)))]
     this.#recorder = new Recorder(clock, sink)
     const values = new Values(valueBytes)
-    this.#operations = new Operations(clock, random, this.#recorder, values, {ballast, ttlSlackMs}, (ended) =>
+    this.#operations = new Operations(clock, random, this.#recorder, values, {ballast, ttlSlackMs, long}, (ended) =>
       this.#ended(ended),
     )
   }

@@ -25,6 +25,7 @@ test('load makes it known, or finds its syntax error', async () => {
 test('an error says whether the script may have written, and such a script is not repeated', async () => {
   const write = "redis.call('incr', KEYS[1]) "
   await expect(kv.script(`${write} error({err = 'TRYAGAIN later'})`).run('n')).rejects.toMatchObject({outcome: 'maybe'})
+  await kv.send(['CONFIG', 'SET', 'script-time-limit', '10'])
   await expect(kv.script(`${write} while true do end`).run('n')).rejects.toMatchObject({outcome: 'none', word: 'BUSY'})
   await expect(kv.script(write, {readOnly: true}).run('n')).rejects.toMatchObject({outcome: 'none'})
   await expect(kv.script(write).run(['n', 'other'])).rejects.toMatchObject({code: 'E_USAGE'})

@@ -105,6 +105,7 @@ test('a script that is cut leaves nothing in any database', () => {
   fill(client, 3)
   const before = contents(stage.engine)
   const calls = ["'move', 'k0', 1", "'select', 1", "'set', 'n', 1", "'swapdb', 0, 1", "'flushall'"]
+  client.call('CONFIG', 'SET', 'script-time-limit', '10')
   expect(client.call('EVAL', `${calls.map((call) => `redis.call(${call})`).join(' ')} while true do end`, '0')).toMatch(
     /^-BUSY/,
   )

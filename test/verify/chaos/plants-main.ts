@@ -31,6 +31,8 @@ const HUNTS: Readonly<Record<string, readonly [faults: string, ...flags: string[
   'relative-ttl': ['late,move,kill'],
   'serve-after-handoff': ['move,join', '--keys', '200', '--work', 'register,counter'],
   'give-twice': ['kill', '--work', 'queue', '--seconds', '30'],
+  'half-transaction': ['move', '--long', '--work', 'transfer', '--keys', '200', '--seconds', '30'],
+  'script-twice': ['move', '--long', '--work', 'counter', '--keys', '200', '--seconds', '30'],
   'serve-gone': ['kill', '--work', 'queue', '--seconds', '30'],
   'pop-unrecorded': ['kill,move', '--work', 'queue'],
   'entry-unrecorded': ['kill,move', '--work', 'stream'],

@@ -25,6 +25,7 @@ interface Hunt {
   readonly clients?: number
   readonly ballast?: number
   readonly workBudget?: number
+  readonly isLong?: boolean
   readonly comparesCopies?: boolean
   readonly log?: LogMode
   /** No disks if not given: what is on them may make good what memory has lost. */
@@ -72,6 +73,8 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
   'failed-sync-counts': {start: 3, fsync: 'always', faults: ['broken-disk', 'power'], seconds: 20},
   'older-copy-serves': {start: 2, fsync: 'everysec', faults: ['power'], seconds: 20},
   'give-twice': {start: 2, kinds: ['queue'], seconds: 15, finds: /taken twice/},
+  'half-transaction': {isLong: true, kinds: ['transfer'], pace: 5, seconds: 5, faults: []},
+  'script-twice': {isLong: true, kinds: ['counter'], seconds: 5, faults: []},
   'serve-gone': {kinds: ['queue'], seconds: 15, finds: /nobody has taken it/},
   'pop-unrecorded': {kinds: ['queue'], seconds: 15},
   'entry-unrecorded': {...BY_STREAMS, finds: /is lost/},

@@ -34,6 +34,9 @@ import {shown, type Settings} from '../settings.ts'
 import {StandaloneWatch} from '../clients/standalone-watch.ts'
 import {CHAOS_DISK_FREE_BYTES_MIN, CHAOS_HEAL_TIMEOUT_MS, CHAOS_STEP_TIMEOUT_MS} from '../limits.ts'
 
+/** Just enough to outlast the first run of a script and the first slice of a transaction. */
+const LONG_WORK = {oneIn: 100, loops: 10_000_000, reads: 3_000}
+
 /** The checks at the end of a run may take this long together. */
 const CHAOS_END_TIMEOUT_MS = 1_800_000
 /** Operations that wait to be checked: with more no client begins another one, so that memory is bounded on any machine. */
@@ -126,6 +129,7 @@ export class ChaosRun {
       prefix: settings.prefix,
       pace: (1000 * settings.clients) / settings.rate,
       valueBytes: settings.valueBytes,
+      long: settings.isLong ? LONG_WORK : undefined,
       ttlSlackMs: () => TTL_SLACK_MS + (driver.clocksApartMs ?? 0),
       choice: 'skewed',
       isSteady: true,

@@ -92,13 +92,14 @@ export class Invariants {
 
   /** 18: while a synchronous data-log node is counted on, what counts as acknowledged is on its disk. */
   #checkLogs({cluster, engine}: SimNode): void {
-    const {epoch, seq, ticketOf} = engine.effects
+    const {epoch, ticketOf} = engine.effects
     for (const member of cluster.map.members) {
       const log = member?.isLogOn ? this.#logs.get(member.id) : undefined
       for (const bucket of log ? this.#buckets : []) {
         const isClean = cluster.roles.role[bucket] === ROLE_SERVING && cluster.sets.isClean(bucket, ticketOf[bucket]!)
-        if (!isClean || ticketOf[bucket] === 0 || log!.positions.seq[bucket]! >= seq[bucket]!) continue
-        const [there, here] = [log!.positions.seq[bucket]!, `${epoch[bucket]!}.${seq[bucket]!}`]
+        const seq = engine.effects.settledSeq(bucket)
+        if (!isClean || ticketOf[bucket] === 0 || log!.positions.seq[bucket]! >= seq) continue
+        const [there, here] = [log!.positions.seq[bucket]!, `${epoch[bucket]!}.${seq}`]
         this.#violated(`18: bucket ${bucket} is acknowledged up to ${here}, of which the log has ${there} on its disk`)
       }
     }
