@@ -1,7 +1,7 @@
 /**
  * Client-side caching (CLIENT TRACKING): who may have kept which key, and who is told when it changes.
  *
- *   a command read keys -> remember: key -> sessions, a table for each bucket
+ *   a command read keys -> remember: key -> sessions (tracked-keys.ts)
  *   Effects changed a key (watches.ts) -> touched: those sessions are told once, and forgotten
  *   a bucket ceases to be served here -> all of its keys are told: what changes them happens elsewhere
  *   the lease ran out -> everything is told: somebody else may be master by now
@@ -10,9 +10,10 @@
  * To forget too much costs a read; to keep what changed is the bug that must not be. So an invalidation is sent when the change is
  * made, not when it is acknowledged, and it never overtakes the reply with the value (node/clients/output.ts).
  */
-import {BUCKET_COUNT, TRACKED_KEYS_MAX} from '../../constants.ts'
+import {TRACKED_KEYS_MAX} from '../../constants.ts'
 import {keyBucket} from '../../base/crc16.ts'
 import {NO_TAG, prefixLength, tagOf} from '../../base/database-tag.ts'
+import {TrackedKeys} from './tracked-keys.ts'
 import {TrackingState} from './tracking-state.ts'
 import {NO_DATABASE} from '../database/indexes.ts'
 import type {Databases} from '../database/databases.ts'
@@ -44,16 +45,11 @@ export class Tracking implements KeyListener {
   /** By session id: a key that somebody read long ago must not keep a session that is gone. */
   readonly #sessions = new Map<number, Session>()
   readonly #broadcasts = new Map<string, Set<Session>>()
-  readonly #tables: (Map<string, Set<number>> | undefined)[] = new Array<undefined>(BUCKET_COUNT).fill(undefined)
-  /** The bucket that gave the last key when there were too many. */
-  #hand = 0
+  readonly #keys = new TrackedKeys()
   #hadLease = false
   #owesBroadcasts = false
   /** Asked after each command. */
   owesKeys = false
-  keyCount = 0
-  /** Keys times sessions. */
-  itemCount = 0
   /** For those who broadcast: what the present command has changed, as Latin-1, by prefix. When it is done they get one message for each. */
   readonly #owed = new Map<Session, Map<string, Set<string>>>()
   #keysMax = TRACKED_KEYS_MAX
@@ -69,6 +65,15 @@ export class Tracking implements KeyListener {
 
   get clientCount(): number {
     return this.#sessions.size
+  }
+
+  get keyCount(): number {
+    return this.#keys.keyCount
+  }
+
+  /** Pairs of a key and a session. */
+  get itemCount(): number {
+    return this.#keys.itemCount
   }
 
   get prefixCount(): number {
@@ -99,8 +104,8 @@ export class Tracking implements KeyListener {
   #broadcast(session: Session, {options, prefixes}: TrackingState<Session>): void {
     const added = options.prefixes.length === 0 ? [''] : options.prefixes
     for (const prefix of added) {
-      if (!prefixes.includes(prefix)) prefixes.push(prefix)
       const sessions = this.#broadcasts.get(prefix)
+      if (!sessions?.has(session)) prefixes.push(prefix)
       if (sessions) sessions.add(session)
       else this.#broadcasts.set(prefix, new Set([session]))
     }
@@ -117,7 +122,7 @@ export class Tracking implements KeyListener {
     session.tracking = null
     this.#sessions.delete(session.id)
     if (this.#sessions.size > 0) return
-    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.#dropTable(bucket)
+    this.#keys.clear()
     this.#watches.listen(null)
   }
 
@@ -135,21 +140,9 @@ export class Tracking implements KeyListener {
     const {buf, off, len} = request
     const last = command.lastKeyOf(request)
     for (let i = command.firstKeyOf(request); i <= last; i = command.nextKey(i, last)) {
-      this.#add(session.id, buf.toString('latin1', off[i], off[i]! + len[i]!), bucket)
+      this.#keys.add(bucket, buf.toString('latin1', off[i], off[i]! + len[i]!), session.id)
     }
     if (this.isOver) this.makeRoom()
-  }
-
-  #add(id: number, key: string, bucket: number): void {
-    const table = (this.#tables[bucket] ??= new Map<string, Set<number>>())
-    let ids = table.get(key)
-    if (!ids) {
-      ids = new Set()
-      table.set(key, ids)
-      this.keyCount++
-    }
-    this.itemCount -= ids.size
-    this.itemCount += ids.add(id).size
   }
 
   /** There are more keys than there may be. */
@@ -157,13 +150,11 @@ export class Tracking implements KeyListener {
     return this.#keysMax > 0 && this.keyCount > this.#keysMax
   }
 
-  /** Of too many keys some are told of as if they had changed: the oldest of each bucket, in turn. */
+  /** Invalidates some of the oldest keys while there are too many. */
   makeRoom(): void {
     for (let i = 0; i < ROOM_STEP && this.isOver; i++) {
-      do this.#hand = (this.#hand + 1) % BUCKET_COUNT
-      while (this.#tables[this.#hand] === undefined)
-      const [key] = this.#tables[this.#hand]!.keys()
-      for (const session of this.#take(this.#hand, key!)) this.#tell(session, [Buffer.from(key!, 'latin1')])
+      const {bucket, key} = this.#keys.oldest!
+      for (const session of this.#take(bucket, key)) this.#tell(session, [Buffer.from(key, 'latin1')])
     }
   }
 
@@ -216,14 +207,8 @@ export class Tracking implements KeyListener {
 
   /** Who read the key; they are not known to have it any more. */
   #take(bucket: number, key: string): readonly Session[] {
-    const table = this.#tables[bucket]
-    const ids = table?.get(key)
-    if (!table || !ids) return []
-    table.delete(key)
-    if (table.size === 0) this.#tables[bucket] = undefined
-    this.keyCount--
-    this.itemCount -= ids.size
-    return this.#live(ids)
+    const tracked = this.#keys.take(bucket, key)
+    return tracked ? this.#live(tracked.ids) : []
   }
 
   #live(ids: Iterable<number>): readonly Session[] {
@@ -232,11 +217,10 @@ export class Tracking implements KeyListener {
 
   /** All keys of the bucket change, or change elsewhere from now on. */
   bucketCleared(bucket: number): void {
-    const table = this.#tables[bucket]
     this.#owesBroadcasts ||= this.#broadcasts.size > 0
-    if (!table) return
+    if (this.keyCount === 0) return
     const keysOf = new Map<Session, Buffer[]>()
-    for (const [key, ids] of table) {
+    for (const {key, ids} of this.#keys.takeBucket(bucket)) {
       const name = Buffer.from(key, 'latin1')
       for (const session of this.#live(ids)) {
         const keys = keysOf.get(session)
@@ -244,23 +228,14 @@ export class Tracking implements KeyListener {
         else keysOf.set(session, [name])
       }
     }
-    this.#dropTable(bucket)
     for (const [session, keys] of keysOf) this.#tell(session, keys)
-  }
-
-  #dropTable(bucket: number): void {
-    const table = this.#tables[bucket]
-    if (!table) return
-    this.#tables[bucket] = undefined
-    this.keyCount -= table.size
-    for (const ids of table.values()) this.itemCount -= ids.size
   }
 
   /** Everything changes: each session is told to forget all it has. */
   allCleared(): void {
     this.#owesBroadcasts = false
     this.#owed.clear()
-    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.#dropTable(bucket)
+    this.#keys.clear()
     for (const session of this.#sessions.values()) this.#tell(session, null)
   }
 
