@@ -90,6 +90,17 @@ function accessOf(flags: readonly KeyFlag[]): number {
   return (flags.includes('access') ? READ : 0) | (writes ? WRITE : 0)
 }
 
+/** Whether the rules allow a command that needs authentication. Much cheaper than a Selector, which decides that for every command. */
+export function allowsCommand({commands}: SelectorRules, command: Command, table: CommandTable): boolean {
+  const {byCategory} = traitsOf(table)
+  const last = commands.findLast((rule) => {
+    const name = rule.slice(1)
+    const named = byCategory.get(name)
+    return name === '@all' || (named ?? commandNamed(table, name)?.family)?.some(({family}) => family.includes(command))
+  })
+  return last?.startsWith('+') ?? false
+}
+
 export class Selector {
   readonly rules: SelectorRules
   /** By the id of a command; 0: any request is allowed. */

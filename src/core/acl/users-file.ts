@@ -2,11 +2,12 @@
 import {DEFAULT_USER, NODE_USER, RESCUE_USER} from '../../base/user-names.ts'
 import {USERS_BYTES_MAX} from '../../constants.ts'
 import {BLANK, commandNamed} from './selector-rules.ts'
-import {User} from './user.ts'
+import {allowsCommand} from './selector.ts'
 import {STORED_DEFAULT, UserRules} from './user-rules.ts'
 import type {StoredUser} from '../../record/catalog.ts'
 import type {CommandTable} from '../command/command-table.ts'
 import type {UsersFile} from '../host.ts'
+import type {User} from './user.ts'
 import type {Users} from './users.ts'
 
 const LOCKED_OUT =
@@ -23,17 +24,34 @@ export function nameProblem(name: string): string | null {
   return name === NODE_USER || name === RESCUE_USER ? `The name '${name}' is kv's own: choose another` : null
 }
 
+interface UserFacts {
+  /** Of its stored form, as JSON. */
+  readonly bytes: number
+  /** It can log in and change users. */
+  readonly isAdmin: boolean
+}
+
+/** A stored user never changes, and the catalog keeps the same object until a change replaces it. */
+const knownFacts = new WeakMap<StoredUser, UserFacts>()
+
+function factsOf(stored: StoredUser, table: CommandTable): UserFacts {
+  const known = knownFacts.get(stored)
+  if (known) return known
+  const setuser = commandNamed(table, 'acl|setuser')!
+  const {isOn, passwords, selectors} = UserRules.of(stored, '')
+  const isAdmin = isOn && passwords?.size !== 0 && selectors.some((rules) => allowsCommand(rules, setuser, table))
+  const facts = {bytes: JSON.stringify(stored).length, isAdmin}
+  knownFacts.set(stored, facts)
+  return facts
+}
+
 /** Why a cluster must not have just these, or null. Redis lets that be, and forgets it at its next start; here it would last. */
 export function usersProblem(users: readonly StoredUser[], table: CommandTable): string | null {
-  if (JSON.stringify(users).length > USERS_BYTES_MAX)
+  // The length of the JSON array: a bracket, then each user with a comma or the closing bracket.
+  if (users.reduce((sum, user) => sum + factsOf(user, table).bytes + 1, 1) > USERS_BYTES_MAX)
     return `all users together may take ${USERS_BYTES_MAX} bytes: delete some, or use patterns`
-  const setuser = commandNamed(table, 'acl|setuser')!
-  const isAdmin = (stored: StoredUser): boolean => {
-    const {rules, selectors} = new User(stored.name, UserRules.of(stored, ''), table)
-    return rules.isOn && rules.passwords?.size !== 0 && selectors.some((selector) => selector.allowsCommand(setuser))
-  }
   const all = users.some(({name}) => name === DEFAULT_USER) ? users : [STORED_DEFAULT]
-  return all.some(isAdmin) ? null : LOCKED_OUT
+  return all.some((user) => factsOf(user, table).isAdmin) ? null : LOCKED_OUT
 }
 
 /** A string says what is wrong, and where. */

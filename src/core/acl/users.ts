@@ -27,8 +27,8 @@ export class Users {
   readonly #table: CommandTable
   readonly #changed: (changes: ReadonlyMap<User, UserChange>) => void
   readonly #byName = new Map<string, User>()
-  /** Of each user its stored form, as JSON. */
-  readonly #definitions = new Map([[DEFAULT_USER, JSON.stringify(STORED_DEFAULT)]])
+  /** Of each user the stored form that defines it. */
+  readonly #definitions = new Map([[DEFAULT_USER, STORED_DEFAULT]])
   #nodePassword = ''
   #clusterId: string | null = null
 
@@ -98,9 +98,11 @@ export class Users {
       changes.set(user, 'deleted')
     }
     for (const [name, one] of wanted) {
-      const definition = JSON.stringify(one)
-      if (definition === this.#definitions.get(name)) continue
-      this.#definitions.set(name, definition)
+      const before = this.#definitions.get(name)
+      if (one === before) continue
+      this.#definitions.set(name, one)
+      // A snapshot of the catalog brings new objects for unchanged users too.
+      if (before && JSON.stringify(one) === JSON.stringify(before)) continue
       const rules = UserRules.of(one, this.#nodePassword)
       const user = this.#byName.get(name)
       if (user) changes.set(user, isNews && rules.login !== user.rules.login ? 'login' : 'rules')
