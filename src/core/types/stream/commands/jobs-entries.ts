@@ -52,18 +52,15 @@ export class EntriesJob implements Job {
   }
 
   #endPart(key: Buffer): void {
-    const {given} = this.#walk
-    this.#part.begin((out) => {
+    const head = (out: ReplyWriter): void => {
       if (this.#hasKeys && out.proto === 2) out.array(2)
       if (this.#hasKeys) out.bulkBuffer(key.subarray(this.#tagBytes))
-      out.array(given)
-    })
-    const {pieces} = this.#part
-    if (pieces === null) this.#isTooLarge = true
-    for (const piece of pieces ?? []) this.#reply.add(piece)
+      out.array(this.#walk.given)
+    }
+    if (this.#part.pieces?.length === 0) this.#copyPart(head)
+    else this.#movePart(head)
     const next = this.#ranges[++this.#next]
     if (next && !this.#isTooLarge) {
-      this.#part = new LongReply(this.#reply.out.proto)
       this.#walk = new EntryWalk(this.#engine.keyspace.types.streams, next.range)
       return
     }
@@ -73,6 +70,23 @@ export class EntriesJob implements Job {
       else out.array(this.#next)
     })
     this.isDone = true
+  }
+
+  /** A short part is copied: with pieces of its own, each stream of the request would keep two buffers. */
+  #copyPart(head: (out: ReplyWriter) => void): void {
+    const {out} = this.#part
+    head(this.#reply.out)
+    this.#reply.out.raw(out.buf.subarray(0, out.pos))
+    this.#reply.flush()
+    out.clear()
+  }
+
+  #movePart(head: (out: ReplyWriter) => void): void {
+    this.#part.begin(head)
+    const {pieces} = this.#part
+    if (pieces === null) this.#isTooLarge = true
+    else this.#part = new LongReply(this.#reply.out.proto)
+    for (const piece of pieces ?? []) this.#reply.add(piece)
   }
 
   reply(out: ReplyWriter): void {
