@@ -37,6 +37,10 @@ export class GroupReader {
     }
   }
 
+  has(node: number, number: number): boolean {
+    return this.#groupFrom(node, number)?.number === number
+  }
+
   /** All groups, by their names. */
   groups(node: number): Group[] {
     const groups: Group[] = []
@@ -83,6 +87,11 @@ export class GroupReader {
     return [...this.#consumersFrom(node, group, 0)].sort((a, b) => a.name.compare(b.name))
   }
 
+  countConsumers(node: number, group: number): number {
+    if (!this.#cursor.seek(node, this.#name.kind(group, OF_CONSUMER))) return 0
+    return this.#cursor.countUntil(this.#name.kind(group, OF_CONSUMER + 1), Infinity)
+  }
+
   /** The name of the consumer with this number; empty if it is gone, which only a log with a gap can bring about. */
   nameOf(node: number, group: number, number: number): Buffer {
     const [consumer] = this.#consumersFrom(node, group, number)
@@ -122,7 +131,7 @@ export class GroupReader {
     const first = firstNumber(name)
     let free = first
     if (node === 0) return free
-    while (this.#groupFrom(node, free)?.number === free) free++
+    while (this.has(node, free)) free++
     return free < first + NUMBERS_OF_HASH ? free : -1
   }
 

@@ -3,7 +3,7 @@
  *
  *   table i32, 0 = the parts are packed behind the head | entries u32 | parts u32 | parts that follow from others u32
  *   last id 16 | highest id that was deleted 16 | entries that were ever added u64
- *   highest id of an entry that was ever here 16
+ *   highest id of an entry that was ever here 16 | groups u32
  *
  * The second line is what is recorded of the stream itself, as the value of its part HEAD.
  */
@@ -14,7 +14,7 @@ import {ENTRY, ENTRY_ID_AT, type PartName} from './part-name.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 import type {Id} from './id.ts'
 
-export const HEAD_BYTES = 72
+export const HEAD_BYTES = 76
 const ENTRIES_AT = 4
 const PARTS_AT = 8
 const DERIVED_AT = 12
@@ -22,6 +22,7 @@ const LAST_ID_AT = 16
 const DELETED_ID_AT = 32
 const ADDED_AT = 48
 const TOP_ID_AT = 56
+const GROUPS_AT = 72
 /** Where the recorded part begins, and its length. */
 export const RECORDED_AT = 16
 export const RECORDED_BYTES = 40
@@ -69,6 +70,14 @@ export class StreamHead {
 
   addDerived(node: number, change: number): void {
     this.#addCount(node, DERIVED_AT, change)
+  }
+
+  groups(node: number): number {
+    return this.#count(node, GROUPS_AT)
+  }
+
+  addGroups(node: number, change: number): void {
+    this.#addCount(node, GROUPS_AT, change)
   }
 
   lastId(node: number): Id {

@@ -1,5 +1,5 @@
 /**
- * What the parts of a stream mean (part-name.ts), and what follows from each change: how many entries there are, the last id, and a consumer's own list of
+ * What the parts of a stream mean (part-name.ts), and what follows from each change: how many entries and groups there are, the last id, and a consumer's own list of
  * what is pending.
  *
  *   HEAD                last id, highest deleted id, entries ever added (head.ts)
@@ -21,6 +21,7 @@ import {
   GROUP_AT,
   HEAD,
   KIND_AT,
+  OF_GROUP,
   OF_PENDING,
   PENDING_ID_AT,
   PartName,
@@ -140,7 +141,9 @@ export class StreamStore {
     }
     if (bytes[0] === ENTRY) return this.#setEntry(bucket, node)
     if (bytes[KIND_AT] === OF_PENDING) return this.#setPending(bucket, node)
-    return this.parts.set(bucket, node, fresh)
+    const stream = this.parts.set(bucket, node, fresh)
+    if (bytes[KIND_AT] === OF_GROUP && !this.parts.wasThere) this.parts.head.addGroups(stream, 1)
+    return stream
   }
 
   #setEntry(bucket: number, node: number): number {
@@ -180,6 +183,7 @@ export class StreamStore {
       const id = readId(bytes, ENTRY_ID_AT)
       if (id > head.deletedId(stream)) head.setDeletedId(stream, id)
     }
+    if (bytes[0] === GROUPS && bytes[KIND_AT] === OF_GROUP && this.parts.wasThere) head.addGroups(stream, -1)
     const isPending = bytes[0] === GROUPS && bytes[KIND_AT] === OF_PENDING
     if (!isPending || !this.parts.wasThere) return stream
     const owner = this.parts.before
@@ -198,7 +202,9 @@ export class StreamStore {
     let derived = 0
     if (!isOfEntries) {
       if (from.length !== KIND_AT || to.length !== KIND_AT) return node
-      derived = this.groups.countPending(node, from.bytes.readUInt32BE(GROUP_AT))
+      const group = from.bytes.readUInt32BE(GROUP_AT)
+      derived = this.groups.countPending(node, group)
+      if (this.groups.has(node, group)) head.addGroups(node, -1)
     }
     const stream = this.parts.cut(bucket, node, from, to)
     if (isOfEntries) head.addEntries(stream, -this.parts.removed)

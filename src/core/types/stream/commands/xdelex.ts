@@ -71,7 +71,7 @@ function deleteAs(c: Context, id: Id, mode: Mode, groups: readonly Group[]): num
 function deleteEach(c: Context, wanted: Wanted, remove: (id: Id, groups: readonly Group[]) => number): void {
   const ids = idsOf(c, wanted)
   if (ids === null) return
-  const groups = c.types.streams.groups.groups(c.node)
+  const groups = wanted.mode === 'KEEPREF' ? [] : c.types.streams.groups.groups(c.node)
   const entries = c.types.streams.parts.head.entries(c.node)
   c.effects.beginGroup()
   const results = ids.map((id) => remove(id, groups))

@@ -40,7 +40,7 @@ function brief(c: Context): void {
   out.map(10)
   replyStream(out, streams, c.node)
   out.bulkString('groups')
-  out.integer(streams.groups.groups(c.node).length)
+  out.integer(streams.parts.head.groups(c.node))
   for (const which of ['first-entry', 'last-entry']) {
     out.bulkString(which)
     if (!hasEntries) {
@@ -65,7 +65,7 @@ export function groups(c: Context): void {
     out.bulkString('name')
     out.bulkBuffer(group.name)
     out.bulkString('consumers')
-    out.integer(streams.groups.consumers(c.node, group.number).length)
+    out.integer(streams.groups.countConsumers(c.node, group.number))
     out.bulkString('pending')
     out.integer(streams.groups.countPending(c.node, group.number))
     out.bulkString('last-delivered-id')
