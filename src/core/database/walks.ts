@@ -1,12 +1,10 @@
-/** SCAN and RANDOMKEY of a database: they go over its bucket, and give the names of the keys that have its tag. */
+/** SCAN of a database: it goes over its bucket, and gives the names of the keys that have its tag. */
 import {isMatch, scanCursor, scanOptions} from '../command/keys/scan-options.ts'
 import {keyLength, keyOffset, pageBytes} from '../keyspace/node.ts'
 import {signedCursor} from './cursor.ts'
 import type {Context} from '../command/context.ts'
 import type {Keyspace} from '../keyspace/keyspace.ts'
 import type {Database} from './databases.ts'
-
-const RANDOM_TRIES = 100
 
 /** A view of the keyspace. */
 export function nameOf({memory}: Keyspace, {prefix}: Database, node: number): Buffer {
@@ -37,21 +35,4 @@ export function scanDatabase(c: Context, database: Database): void {
   out.array(found.length)
   for (const name of found) out.bulkBuffer(name)
   for (const node of expired) if (c.engine.roles.mayChange(bucket, node)) c.effects.expire(bucket, node)
-}
-
-export function randomKeyOf(c: Context, database: Database): void {
-  const {keyspace, engine, bucket, out} = c
-  const table = keyspace.table(bucket)
-  let found = 0
-  const look = (node: number): void => {
-    if (keyspace.tags.of(node) === database.tag && !keyspace.isExpired(node, c.now)) found = node
-  }
-  if (keyspace.tags.keys[database.tag] === 0) return out.null()
-  for (let i = 0; found === 0 && i < RANDOM_TRIES; i++) look(keyspace.fairNode(table, () => engine.chance()))
-  // Nearly all are strangers, or have expired.
-  const slots = keyspace.dict.slots(table)
-  const first = Math.floor(engine.chance() * slots)
-  for (let i = 0; found === 0 && i < slots; i++) keyspace.dict.visit(table, (first + i) % slots, look)
-  if (found === 0) out.null()
-  else out.bulkBuffer(nameOf(keyspace, database, found))
 }

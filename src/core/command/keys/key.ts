@@ -4,7 +4,6 @@
  */
 import {ERR_NO_SUCH_KEY, ERR_SYNTAX} from '../context.ts'
 import {OP_DELETE} from '../../../record/op.ts'
-import {keyLength, keyOffset, pageBytes} from '../../keyspace/node.ts'
 import {isKeyTooLong} from '../access.ts'
 import {copy} from './copy.ts'
 import {dump, restore} from './dump.ts'
@@ -16,14 +15,11 @@ import {withHandlers} from '../handlers.ts'
 import {EVENT_GENERIC} from '../../changes/events.ts'
 import {KEY_SPECS} from './key-specs.ts'
 import {parkForAll} from '../../admission.ts'
-import {randomKeyOf} from '../../database/walks.ts'
+import {randomkey} from './random-key.ts'
 import {flushAll, flushOne} from '../../database/flush.ts'
-import {randomServedKey, servedKeys} from '../../stats/served-keys.ts'
+import {servedKeys} from '../../stats/served-keys.ts'
 import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
-
-/** Expired keys met before RANDOMKEY gives up. */
-const EXPIRED_MAX = 100
 
 function del(c: Context): void {
   let deleted = 0
@@ -82,22 +78,6 @@ function moveName(c: Context, isNew: boolean): void {
   }
   if (isNew) c.out.integer(1)
   else c.out.ok()
-}
-
-function randomkey(c: Context): void {
-  if (c.database !== null) return randomKeyOf(c, c.database)
-  const {keyspace, engine, effects, out} = c
-  const {memory} = keyspace
-  for (let expired = 0; expired < EXPIRED_MAX; expired++) {
-    const node = randomServedKey(engine)
-    if (node === 0) break
-    if (!keyspace.isExpired(node, c.now)) {
-      return out.bulk(pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node))
-    }
-    const bucket = keyspace.bucketOf(node)
-    if (engine.roles.mayChange(bucket, node)) effects.expire(bucket, node)
-  }
-  out.null()
 }
 
 function flush(c: Context): void {
