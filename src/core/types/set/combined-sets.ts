@@ -3,6 +3,8 @@
  *
  * Of an intersection the smallest set is walked, of a difference the first, and each member is looked up in the others. A union walks all of them, and keeps what
  * it has seen in a large set that is in no index.
+ *
+ * A difference with many small sets walks those first and keeps the members that they exclude. Then each member of the first set takes one lookup.
  */
 import {Change, NO_EXPIRY} from '../../../record/codec.ts'
 import {isLarge, tableOf} from '../../keyspace/node.ts'
@@ -24,6 +26,8 @@ export interface Source {
   readonly hash: number
   /** 0: there is no such key. */
   node: number
+  /** The step in which `node` was looked up; the first step is 0. */
+  foundIn: number
   readonly count: number
 }
 
@@ -37,12 +41,14 @@ export class CombinedSets {
   readonly #walked: number
   /** What was found, if it is to be kept; else 0. */
   #found = 0
+  /** Of a difference that walks all sets: the excluded members, as a large set in no index; else 0. */
+  #excluded = 0
   #at = 0
   /** Of the set that is walked: a slot, or a place in `#names`. */
   #place = 0
   #names: Buffer[] | null = null
   #cost = 0
-  #hasBegun = false
+  #step = 0
   readonly #member = new Change()
   #visit: PartVisitor = () => undefined
 
@@ -51,34 +57,40 @@ export class CombinedSets {
     this.#keyspace = keyspace
     this.#bucket = bucket
     this.#how = how
-    this.#sources = inOrder(how, sources)
-    this.#walked = how === UNION ? this.#sources.length : Math.min(1, this.#sources.length)
-    this.isDone = this.#walked === 0 || (how !== UNION && this.#sources[0]!.count === 0)
+    const ordered = inOrder(how, sources)
+    const excludes = how === DIFFERENCE && isCheaperToExclude(ordered)
+    this.#sources = excludes ? [...ordered.slice(1), ordered[0]!] : ordered
+    this.#walked = how === UNION || excludes ? ordered.length : Math.min(1, ordered.length)
+    this.isDone = this.#walked === 0 || (how !== UNION && ordered[0]!.count === 0)
+    if (excludes) this.#excluded = this.#makeSet(new Change())
     if (this.isDone || (keep === null && how !== UNION)) return
-    const change = keep ?? new Change()
+    this.#found = this.#makeSet(keep ?? new Change())
+  }
+
+  #makeSet(change: Change): number {
     change.at = NO_EXPIRY
-    this.#found = keyspace.types.sets.make(change)
+    return this.#keyspace.types.sets.make(change)
   }
 
   /** About what it takes to go over all of it. */
   get cost(): number {
-    const others = this.#how === UNION ? 0 : this.#sources.length - 1
+    const others = this.#how === UNION ? 0 : this.#excluded === 0 ? this.#sources.length - 1 : 1
     let members = 0
     for (let i = 0; i < this.#walked; i++) members += this.#sources[i]!.count
     return members * (1 + others)
   }
 
   get isKeeping(): boolean {
-    return this.#found !== 0
+    return this.#found !== 0 || this.#excluded !== 0
   }
 
   /** Does about `budget` nodes of work; returns what it took. */
   step(budget: number, visit: PartVisitor): number {
-    if (this.#hasBegun) this.#findAgain()
-    this.#hasBegun = true
     this.#visit = visit
     this.#cost = 0
     while (!this.isDone && this.#cost < budget) this.#advance()
+    this.#step++
+    if (this.isDone) this.#dropExcluded()
     return this.#cost
   }
 
@@ -96,27 +108,37 @@ export class CombinedSets {
 
   /** Lets go of what was kept. */
   drop(): void {
+    this.#dropExcluded()
     const found = this.takeFound()
     if (found !== 0) this.#keyspace.dropDetached(found)
   }
 
-  #findAgain(): void {
-    for (const source of this.#sources) {
-      const {hash, key} = source
-      source.node = this.#keyspace.find(this.#bucket, hash, key, 0, key.length)
+  #dropExcluded(): void {
+    if (this.#excluded !== 0) this.#keyspace.dropDetached(this.#excluded)
+    this.#excluded = 0
+  }
+
+  /** Nodes move between steps. A step looks up only the sets that it uses: there may be a million. */
+  #nodeOf(i: number): number {
+    const source = this.#sources[i]!
+    if (source.foundIn !== this.#step) {
+      source.node = this.#keyspace.find(this.#bucket, source.hash, source.key, 0, source.key.length)
+      source.foundIn = this.#step
     }
+    return source.node
   }
 
   /** Walks a slot, a member, or a small set. */
   #advance(): void {
     const {memory, dict, types} = this.#keyspace
-    const {node} = this.#sources[this.#at]!
+    const node = this.#nodeOf(this.#at)
     const member = this.#member
     this.#cost += SLOT_COST
     if (isLarge(memory, node)) {
       types.sets.eachInSlot(node, this.#place++, member, this.#take)
       if (this.#place < dict.slots(tableOf(memory, node))) return
-    } else if (this.#how === UNION || this.#sources.length <= OTHERS_MAX) types.sets.each(node, member, this.#take)
+    } else if (this.#walked === this.#sources.length || this.#sources.length <= OTHERS_MAX)
+      types.sets.each(node, member, this.#take)
     else {
       this.#names ??= this.#namesOf(node)
       const name = this.#names[this.#place++]!
@@ -143,16 +165,35 @@ export class CombinedSets {
     if (this.#found === 0 || this.#keyspace.types.sets.add(this.#found, member)) this.#visit(member)
   }
 
-  #belongs({part, partOff, partLen}: Change): boolean {
+  #belongs(member: Change): boolean {
     if (this.#how === UNION) return true
+    if (this.#excluded !== 0) return this.#isLeft(member)
+    const {part, partOff, partLen} = member
     const isWanted = this.#how === INTERSECTION
     const sources = this.#sources
     for (let i = 1; i < sources.length; i++) {
       this.#cost++
-      if (this.#keyspace.types.sets.has(sources[i]!.node, part, partOff, partLen) !== isWanted) return false
+      if (this.#keyspace.types.sets.has(this.#nodeOf(i), part, partOff, partLen) !== isWanted) return false
     }
     return true
   }
+
+  /** The set that the others are taken from is walked last. */
+  #isLeft(member: Change): boolean {
+    const {sets} = this.#keyspace.types
+    const {part, partOff, partLen} = member
+    const last = this.#walked - 1
+    this.#cost++
+    if (this.#at === last) return !sets.has(this.#excluded, part, partOff, partLen)
+    if (sets.has(this.#nodeOf(last), part, partOff, partLen)) sets.add(this.#excluded, member)
+    return false
+  }
+}
+
+/** For a difference: walking all sets takes fewer lookups than looking for each member of the first in all others. */
+export function isCheaperToExclude(sets: readonly {readonly count: number}[]): boolean {
+  if (sets.length <= OTHERS_MAX) return false
+  return sets[0]!.count * (sets.length - 1) > 2 * sets.reduce((sum, {count}) => sum + count, 0)
 }
 
 /** Those that are walked first, then those that decide soonest; without keys that are not there, where these change nothing. */

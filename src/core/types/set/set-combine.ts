@@ -41,7 +41,7 @@ function openSources(c: Context, first: number, last: number): Source[] | null {
   for (let i = first; i <= last; i++) {
     const node = c.lookupRead(i)
     if (!isSetOrNone(c, node)) return null
-    sources.push({key: c.copy(i), hash: c.hash, node, count: node === 0 ? 0 : c.types.sets.count(node)})
+    sources.push({key: c.copy(i), hash: c.hash, node, foundIn: 0, count: node === 0 ? 0 : c.types.sets.count(node)})
   }
   return sources
 }

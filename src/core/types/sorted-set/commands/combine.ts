@@ -4,6 +4,7 @@
  */
 import {Change} from '../../../../record/codec.ts'
 import {TYPE_SORTED_SET, typeOf} from '../../../keyspace/node.ts'
+import {isCheaperToExclude} from '../../set/combined-sets.ts'
 import {scoreIn} from '../member-record.ts'
 import {KeyOfSet} from './sources.ts'
 import type {Context} from '../../../command/context.ts'
@@ -39,9 +40,10 @@ interface Input {
   readonly key: KeyOfSet
   readonly weight: number
   /** Members; 0: there is no such key. */
-  readonly size: number
-  /** Its node during this step, 0 = there is none. */
+  readonly count: number
+  /** Its node during the step `foundIn`. */
   node: number
+  foundIn: number
 }
 
 interface Waiting {
@@ -55,6 +57,9 @@ export class CombineSource implements Source {
   readonly #combination: Combination
   /** The smallest ones first, but for a difference. */
   readonly #inputs: readonly Input[]
+  /** A difference that copies the first key, then deletes the members of the others. */
+  readonly #excludes: boolean
+  #step = 0
   #at = 0
   #cursor = 0
   #taken = 0
@@ -66,41 +71,52 @@ export class CombineSource implements Source {
   constructor(c: Context, combination: Combination) {
     this.#keyspace = c.keyspace
     this.#combination = combination
-    const {operation, first, count, weights} = combination
+    const {operation, first, count: keys, weights} = combination
     const inputs: Input[] = []
-    for (let i = 0; i < count; i++) {
+    for (let i = 0; i < keys; i++) {
       const key = new KeyOfSet(c, first + i)
       // On a copy a key whose time has come is still there, and hidden.
       const node = c.peek(first + i)
-      const size = node === 0 ? 0 : c.types.of(node).parts!.count(node)
-      inputs.push({key, size, node, weight: weights === null ? 1 : weights[i]!})
+      const count = node === 0 ? 0 : c.types.of(node).parts!.count(node)
+      inputs.push({key, count, node, foundIn: 0, weight: weights === null ? 1 : weights[i]!})
     }
-    if (operation !== DIFFERENCE) inputs.sort((a, b) => a.size - b.size)
+    if (operation !== DIFFERENCE) inputs.sort((a, b) => a.count - b.count)
     this.#inputs = inputs
-    this.isDone = operation !== UNION && inputs[0]!.size === 0
+    this.#excludes = operation === DIFFERENCE && isCheaperToExclude(inputs)
+    this.isDone = operation !== UNION && inputs[0]!.count === 0
   }
 
   step(target: number): number {
-    for (const input of this.#inputs) input.node = input.size === 0 ? 0 : input.key.find()
-    return (
-      this.#inputs.length / 4 + (this.#combination.operation === UNION ? this.#unite(target) : this.#choose(target))
-    )
+    this.#step++
+    return this.#combination.operation === UNION || this.#excludes ? this.#walk(target) : this.#choose(target)
+  }
+
+  /** 0: there is no such key. Nodes move between steps, and a step looks up only the keys that it uses: there may be a million. */
+  #nodeOf(input: Input): number {
+    if (input.count === 0) return 0
+    if (input.foundIn !== this.#step) input.node = input.key.find()
+    input.foundIn = this.#step
+    return input.node
   }
 
   /** Goes on over one key after the other. */
-  #unite(target: number): number {
+  #walk(target: number): number {
     const {sortedSets} = this.#keyspace.types
-    const {size, node, weight} = this.#inputs[this.#at]!
+    const input = this.#inputs[this.#at]!
+    const {count, weight} = input
+    const node = this.#nodeOf(input)
+    const isExcluding = this.#excludes && this.#at > 0
     let cost = 1
-    const isScored = size > 0 && this.#isScored(node)
+    const isScored = count > 0 && this.#isScored(node)
     const visit: PartVisitor = (member) => {
       cost += 2
       const {part, partOff, partLen} = member
+      if (isExcluding) return sortedSets.large.delete(target, part, partOff, partLen)
       const score = weighted(isScored ? scoreIn(member) : 1, weight)
       const isThere = sortedSets.get(target, part, partOff, partLen)
       sortedSets.large.set(target, part, partOff, partLen, isThere ? this.#together(sortedSets.score, score) : score)
     }
-    if (size > 0) this.#cursor = this.#keyspace.types.scan(node, this.#cursor, PORTION, visit)
+    if (count > 0) this.#cursor = this.#keyspace.types.scan(node, this.#cursor, PORTION, visit)
     if (this.#cursor === 0) this.#at++
     this.isDone = this.#at === this.#inputs.length
     return cost
@@ -123,7 +139,7 @@ export class CombineSource implements Source {
   }
 
   #readOn(): void {
-    const {node} = this.#inputs[0]!
+    const node = this.#nodeOf(this.#inputs[0]!)
     const isScored = this.#isScored(node)
     this.#cursor = this.#keyspace.types.scan(node, this.#cursor, PORTION, (member) => {
       const {part, partOff, partLen} = member
@@ -138,10 +154,11 @@ export class CombineSource implements Source {
     const isDifference = this.#combination.operation === DIFFERENCE
     let score = weighted(value, this.#inputs[0]!.weight)
     for (let i = 1; i < this.#inputs.length; i++) {
-      const {node, weight} = this.#inputs[i]!
+      const input = this.#inputs[i]!
+      const node = this.#nodeOf(input)
       const other = node === 0 ? Number.NaN : this.#valueOf(node, name)
       if (Number.isNaN(other) !== isDifference) return Number.NaN
-      if (!isDifference) score = this.#together(score, weighted(other, weight))
+      if (!isDifference) score = this.#together(score, weighted(other, input.weight))
     }
     return score
   }
