@@ -30,7 +30,7 @@ export class GroupReader {
   group(node: number, name: Buffer): Group | null {
     const first = firstNumber(name)
     for (let number = first; ;) {
-      const group = this.#groupFrom(node, number)
+      const group = this.groupFrom(node, number)
       if (group === null || group.number >= first + NUMBERS_OF_HASH) return null
       if (group.name.equals(name)) return group
       number = group.number + 1
@@ -38,20 +38,20 @@ export class GroupReader {
   }
 
   has(node: number, number: number): boolean {
-    return this.#groupFrom(node, number)?.number === number
+    return this.groupFrom(node, number)?.number === number
   }
 
   /** All groups, by their names. */
   groups(node: number): Group[] {
     const groups: Group[] = []
-    for (let group = this.#groupFrom(node, 0); group !== null; group = this.#groupFrom(node, group.number + 1)) {
+    for (let group = this.groupFrom(node, 0); group !== null; group = this.groupFrom(node, group.number + 1)) {
       groups.push(group)
     }
     return groups.sort((a, b) => a.name.compare(b.name))
   }
 
   /** The first group with this number or a higher one. */
-  #groupFrom(node: number, number: number): Group | null {
+  groupFrom(node: number, number: number): Group | null {
     const {at} = this.#cursor
     let next = number
     for (;;) {
@@ -87,6 +87,27 @@ export class GroupReader {
     return [...this.#consumersFrom(node, group, 0)].sort((a, b) => a.name.compare(b.name))
   }
 
+  /** The first consumer of the group with this number or a higher one. */
+  consumerFrom(node: number, group: number, number: number): Consumer | null {
+    if (number >= 2 ** 32) return null
+    const [consumer] = this.#consumersFrom(node, group, number)
+    return consumer ?? null
+  }
+
+  /** The consumers of a group that have pending entries, by their names, and how many each has. */
+  pendingByConsumer(node: number, group: number): {readonly name: Buffer; readonly count: number}[] {
+    const found: {name: Buffer; count: number}[] = []
+    const {bytes} = this.#name
+    for (let number = 0; this.#cursor.seek(node, this.#name.allOfConsumer(group, number)); number++) {
+      this.#cursor.at.readName(this.#name)
+      if (bytes.readUInt32BE(GROUP_AT) !== group || bytes[KIND_AT] !== OF_CONSUMER_PENDING) break
+      number = bytes.readUInt32BE(CONSUMER_AT)
+      const consumer = this.consumerFrom(node, group, number)
+      if (consumer?.number === number) found.push({name: consumer.name, count: this.countPending(node, group, number)})
+    }
+    return found.sort((a, b) => a.name.compare(b.name))
+  }
+
   countConsumers(node: number, group: number): number {
     if (!this.#cursor.seek(node, this.#name.kind(group, OF_CONSUMER))) return 0
     return this.#cursor.countUntil(this.#name.kind(group, OF_CONSUMER + 1), Infinity)
@@ -94,7 +115,7 @@ export class GroupReader {
 
   /** The name of the consumer with this number; empty if it is gone, which only a log with a gap can bring about. */
   nameOf(node: number, group: number, number: number): Buffer {
-    const [consumer] = this.#consumersFrom(node, group, number)
+    const consumer = this.consumerFrom(node, group, number)
     return consumer?.number === number ? consumer.name : Buffer.alloc(0)
   }
 

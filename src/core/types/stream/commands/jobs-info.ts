@@ -1,5 +1,6 @@
 /** XINFO STREAM key FULL: the stream with its entries, groups, consumers and what is pending, which may be very much. */
 import {LongReply} from '../../../command/long-reply.ts'
+import {ITEM_COST, byName} from './by-name.ts'
 import {EntryWalk} from './entries.ts'
 import {ConsumerNames} from './jobs-pending.ts'
 import {ID_MAX, replyId} from '../id.ts'
@@ -80,7 +81,7 @@ export class StreamInfoJob implements Job {
       left = walk.step(this.#node, out, STEP_COST)
       yield STEP_COST
     }
-    const groups = this.#store.groups.groups(this.#node)
+    const groups = yield* byName((number) => this.#store.groups.groupFrom(this.#node, number))
     out.bulkString('groups')
     out.array(groups.length)
     for (const group of groups) yield* this.#group(group)
@@ -107,7 +108,7 @@ export class StreamInfoJob implements Job {
       out.integer(time)
       out.bigint(deliveries)
     })
-    const consumers = this.#store.groups.consumers(this.#node, group.number)
+    const consumers = yield* byName((number) => this.#store.groups.consumerFrom(this.#node, group.number, number))
     out.bulkString('consumers')
     out.array(consumers.length)
     for (const consumer of consumers) yield* this.#consumer(group, consumer)
@@ -141,7 +142,7 @@ export class StreamInfoJob implements Job {
     const walk = new PendingWalk(this.#store, range, visit)
     for (let left = 0; left <= 0;) {
       left = walk.step(this.#node, STEP_COST)
-      yield STEP_COST - Math.max(0, left) + 1
+      yield STEP_COST - Math.max(0, left) + ITEM_COST
     }
   }
 }

@@ -1,5 +1,8 @@
 /** XINFO: what there is of a stream, its groups and their consumers. */
 import {ERR_NOT_INTEGER, ERR_NO_SUCH_KEY} from '../../../command/context.ts'
+import {startSteps} from '../../../command/generator-job.ts'
+import {HeldKey} from '../../../command/held-key.ts'
+import {ITEM_COST, byName} from './by-name.ts'
 import {noGroup, openStreamToRead, wrongSubcommand} from './access.ts'
 import {replyEntryAt} from './entries.ts'
 import {replyId} from '../id.ts'
@@ -7,10 +10,14 @@ import {StreamInfoJob} from './jobs-info.ts'
 import {PartName} from '../part-name.ts'
 import {replyCount, replyLag, replyStream} from './stream-facts.ts'
 import type {Context} from '../../../command/context.ts'
+import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
+import type {Consumer, Group} from '../part-value.ts'
 
 const KEY = 2
 /** Entries of each kind that FULL shows, if nothing is said. */
 const COUNT_DEFAULT = 10
+/** A longer list of groups or consumers is a job. */
+const LISTED_AT_ONCE_MAX = 100
 
 /** Opens the stream; false if the error is written. */
 function open(c: Context): boolean {
@@ -54,46 +61,77 @@ function brief(c: Context): void {
   }
 }
 
+/** The groups of a stream, or the consumers of a group. */
+interface Listing<T> {
+  readonly count: number
+  all(node: number): T[]
+  from(node: number, number: number): T | null
+  write(out: ReplyWriter, node: number, item: T): void
+}
+
+function list<T extends Group | Consumer>(c: Context, listing: Listing<T>): void {
+  if (listing.count <= LISTED_AT_ONCE_MAX) {
+    const all = listing.all(c.node)
+    c.out.array(all.length)
+    for (const item of all) listing.write(c.out, c.node, item)
+    return
+  }
+  const key = new HeldKey(c, KEY)
+  startSteps(c, {isReadOnly: true}, function* (out) {
+    const all = yield* byName((number) => listing.from(key.find(), number))
+    out.array(all.length)
+    for (const item of all) {
+      listing.write(out, key.find(), item)
+      yield ITEM_COST
+    }
+  })
+}
+
 export function groups(c: Context): void {
   if (!open(c)) return
-  const {out} = c
   const {streams} = c.types
-  const all = streams.groups.groups(c.node)
-  out.array(all.length)
-  for (const group of all) {
-    out.map(6)
-    out.bulkString('name')
-    out.bulkBuffer(group.name)
-    out.bulkString('consumers')
-    out.integer(streams.groups.countConsumers(c.node, group.number))
-    out.bulkString('pending')
-    out.integer(streams.groups.countPending(c.node, group.number))
-    out.bulkString('last-delivered-id')
-    replyId(out, group.lastId)
-    out.bulkString('entries-read')
-    replyCount(out, group.entriesRead)
-    out.bulkString('lag')
-    replyLag(out, streams, c.node, group)
-  }
+  list<Group>(c, {
+    count: streams.parts.head.groups(c.node),
+    all: (node) => streams.groups.groups(node),
+    from: (node, number) => streams.groups.groupFrom(node, number),
+    write(out, node, group) {
+      out.map(6)
+      out.bulkString('name')
+      out.bulkBuffer(group.name)
+      out.bulkString('consumers')
+      out.integer(streams.groups.countConsumers(node, group.number))
+      out.bulkString('pending')
+      out.integer(streams.groups.countPending(node, group.number))
+      out.bulkString('last-delivered-id')
+      replyId(out, group.lastId)
+      out.bulkString('entries-read')
+      replyCount(out, group.entriesRead)
+      out.bulkString('lag')
+      replyLag(out, streams, node, group)
+    },
+  })
 }
 
 export function consumers(c: Context): void {
   if (!open(c)) return
-  const {out} = c
+  const {now} = c
   const found = c.types.streams.groups
   const group = found.group(c.node, c.copy(3))
   if (group === null) return noGroup(c, "No such consumer group '$group' for key name '$key'", KEY, 3)
-  const all = found.consumers(c.node, group.number)
-  out.array(all.length)
-  for (const {number, name, seen, active} of all) {
-    out.map(4)
-    out.bulkString('name')
-    out.bulkBuffer(name)
-    out.bulkString('pending')
-    out.integer(found.countPending(c.node, group.number, number))
-    out.bulkString('idle')
-    out.integer(Math.max(0, c.now - seen))
-    out.bulkString('inactive')
-    out.integer(active < 0 ? -1 : c.now - active)
-  }
+  list<Consumer>(c, {
+    count: found.countConsumers(c.node, group.number),
+    all: (node) => found.consumers(node, group.number),
+    from: (node, number) => found.consumerFrom(node, group.number, number),
+    write(out, node, {number, name, seen, active}) {
+      out.map(4)
+      out.bulkString('name')
+      out.bulkBuffer(name)
+      out.bulkString('pending')
+      out.integer(found.countPending(node, group.number, number))
+      out.bulkString('idle')
+      out.integer(Math.max(0, now - seen))
+      out.bulkString('inactive')
+      out.integer(active < 0 ? -1 : now - active)
+    },
+  })
 }

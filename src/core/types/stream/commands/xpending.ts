@@ -102,12 +102,9 @@ function summary(c: Context): void {
   replyId(out, pendingAt(cursor, name, group.number)!.id)
   cursor.seekBefore(c.node, name.behindPending(group.number))
   replyId(out, pendingAt(cursor, name, group.number)!.id)
-  const consumers = groups
-    .consumers(c.node, group.number)
-    .map(({name: one, number}) => ({one, count: groups.countPending(c.node, group.number, number)}))
-    .filter(({count}) => count > 0)
+  const consumers = groups.pendingByConsumer(c.node, group.number)
   out.array(consumers.length)
-  for (const {one, count} of consumers) {
+  for (const {name: one, count} of consumers) {
     out.array(2)
     out.bulkBuffer(one)
     out.bulkInteger(count)
