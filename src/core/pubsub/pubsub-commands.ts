@@ -99,7 +99,7 @@ export const PUBSUB_COMMANDS: readonly CommandSpec[] = [
   withSubcommands(PUBSUB_SPEC, {
     channels: (c) => listNames(c, CHANNEL),
     numsub: (c) => countListeners(c, CHANNEL),
-    numpat: (c) => c.out.integer(others(c) ? namesOf(c, PATTERN).length : c.engine.pubsub.patterns.size),
+    numpat: (c) => c.out.integer(others(c)?.countNames(PATTERN) ?? c.engine.pubsub.patterns.size),
     shardchannels: (c) => listNames(c, SHARD),
     shardnumsub: (c) => countListeners(c, SHARD),
     help: (c) => helpReply(c, PUBSUB_SPEC),

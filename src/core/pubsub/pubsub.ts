@@ -122,7 +122,7 @@ export class PubSub {
       this.#send(session, ['message'], channel, message)
       receivers++
     }
-    for (const [pattern, sessions] of this.patterns.entries()) {
+    for (const [pattern, sessions] of this.patterns.byName) {
       if (!matchesGlob(Buffer.from(pattern, 'latin1'), channel)) continue
       for (const session of sessions) {
         if (!isAmong(session, audience)) continue

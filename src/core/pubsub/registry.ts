@@ -28,7 +28,7 @@ export class Registry {
     return this.#sessions.keys()
   }
 
-  entries(): Iterable<readonly [string, ReadonlySet<Session>]> {
+  get byName(): ReadonlyMap<string, ReadonlySet<Session>> {
     return this.#sessions
   }
 

@@ -77,6 +77,15 @@ export class Roster {
     return this.#peers.flatMap((link) => [...(this.#heard.get(link)?.counts[kind]!.keys() ?? [])])
   }
 
+  /** Different names on all nodes, this one included. It does not walk the names of the node that has most. */
+  countNames(kind: Kind): number {
+    const theirs = this.#peers.flatMap((link) => this.#heard.get(link)?.counts[kind] ?? [])
+    const [most, ...others] = [this.#registries[kind]!.byName, ...theirs].sort((a, b) => b.size - a.size)
+    const added = new Set<string>()
+    for (const names of others) for (const name of names.keys()) if (!most!.has(name)) added.add(name)
+    return most!.size + added.size
+  }
+
   /** Subscriptions to patterns that match. */
   countMatching(channel: Buffer): number {
     let sum = 0
