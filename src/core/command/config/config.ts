@@ -43,15 +43,21 @@ function valueOf(c: Context, name: string): string | null {
 
 function get(c: Context): void {
   const found = new Map<string, string>()
+  let names: ReadonlySet<string> | undefined
   for (let i = 2; i < c.argc; i++) {
     const pattern = c.copy(i)
     // A name, not a pattern, is answered as it was written.
-    const exact = /[[*?]/.test(c.latin1(i)) ? null : valueOf(c, c.latin1(i).toLowerCase())
-    if (exact !== null) found.set(c.latin1(i), exact)
-    else
-      for (const name of namesOf(c)) {
-        if (matchesGlob(pattern, Buffer.from(name), true)) found.set(name, valueOf(c, name) ?? '')
-      }
+    const word = c.latin1(i).toLowerCase()
+    const exact = /[[*?]/.test(word) ? null : valueOf(c, word)
+    if (exact !== null) {
+      found.set(c.latin1(i), exact)
+      continue
+    }
+    names ??= new Set(namesOf(c))
+    if (!/[[*?\\]/.test(word) && !names.has(word)) continue
+    for (const name of names) {
+      if (matchesGlob(pattern, Buffer.from(name), true)) found.set(name, valueOf(c, name) ?? '')
+    }
   }
   c.out.map(found.size)
   for (const [name, value] of found) {
