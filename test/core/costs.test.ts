@@ -121,6 +121,40 @@ describe('a stream with many groups and consumers', () => {
     expect(field((subject.run('xinfo', 'groups', 's') as Plain[])[0]!, 'consumers')).toBe(500)
   })
 
+  test('XPENDING visits only the consumers that have pending entries', () => {
+    const subject = new TestEngine()
+    subject.run('xgroup', 'create', 's', 'g', 0, 'mkstream')
+    for (const consumer of names('c', 300)) subject.run('xgroup', 'createconsumer', 's', 'g', consumer)
+    for (const [i, consumer] of ['c7', 'c200', 'c7'].entries()) {
+      subject.run('xadd', 's', `1-${i}`, 'f', 'v')
+      subject.run('xreadgroup', 'group', 'g', consumer, 'streams', 's', '>')
+    }
+    expect(moves(subject, 'xpending s g')).toBeLessThan(20)
+    expect(subject.run('xpending', 's', 'g')).toEqual([
+      3,
+      '1-0',
+      '1-2',
+      [
+        ['c200', '1'],
+        ['c7', '2'],
+      ],
+    ])
+  })
+
+  test.each(['groups s', 'consumers s g0', 'stream s full'])('XINFO %s works in steps and sorts by name', (line) => {
+    const subject = new TestEngine()
+    const all = [...names('g', 300), '\xff', '']
+    for (const name of all) subject.run('xgroup', 'create', 's', name, 0, 'mkstream')
+    for (const name of all) subject.run('xgroup', 'createconsumer', 's', 'g0', name)
+    const words = ['xinfo', ...line.split(' ')]
+    const reply = subject.run(...words)
+    const items = (line.endsWith('full') ? field(reply, 'groups') : reply) as Plain[]
+    expect(items.map((item) => field(item, 'name'))).toEqual(all.sort())
+    subject.engine.firstStepBudget = 300
+    const spies = [vi.spyOn(PartCursor.prototype, 'seek'), vi.spyOn(PartCursor.prototype, 'forward')]
+    expect(callsOf(spies, () => expect(subject.client.send(...words).verdict).toBe(WAITING))).toBeLessThan(150)
+  })
+
   test.each([3, 300])('the count of %d groups follows changes, COPY and RESTORE', (count) => {
     const subject = inDatabase()
     subject.run('xadd', 's', '1-1', 'f', 'v')
@@ -226,4 +260,17 @@ describe('a command over many keys', () => {
     const spies = [vi.spyOn(ReplyWriter.prototype, 'take')]
     expect(callsOf(spies, () => expect(subject.run(...words)).toEqual(reply))).toBeLessThan(10)
   })
+})
+
+test('CONFIG GET lists the parameters once for many unknown names', () => {
+  const stage = new Stage()
+  const get = (): void =>
+    expect(stage.connect().call('CONFIG', 'GET', ...names('none', 50), 'maxclient?')).toEqual(['maxclients', '1000'])
+  expect(callsOf([vi.spyOn(stage, 'configNames')], get)).toBe(1)
+})
+
+test('COMMAND GETKEYSANDFLAGS does not copy the request for each key', () => {
+  const subject = new TestEngine()
+  const ask = (): void => expect(subject.run('command', 'getkeysandflags', 'del', ...names('k', 200))).toHaveLength(200)
+  expect(callsOf([vi.spyOn(Array.prototype, 'slice')], ask)).toBeLessThan(100)
 })

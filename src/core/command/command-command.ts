@@ -256,12 +256,13 @@ function getkeys(c: Context, hasFlags: boolean): void {
   const keys = keyIndices(c)
   if (!keys) return
   const {buf, off, len} = c.request
+  const inner = requestFrom(c.request, 2)
   c.out.array(keys.indices.length)
   for (const [n, i] of keys.indices.entries()) {
     if (hasFlags) c.out.array(2)
     c.out.bulk(buf, off[i]!, len[i]!)
     if (!hasFlags) continue
-    const flags = flagsOfKey(keys.spec, requestFrom(c.request, 2), n)
+    const flags = flagsOfKey(keys.spec, inner, n)
     c.out.set(flags.length)
     for (const flag of flags) c.out.simple(flag)
   }
