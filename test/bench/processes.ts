@@ -31,7 +31,12 @@ export async function freePort(): Promise<number> {
 }
 
 /** redis-server or valkey-server, alone. `fsync`: with its append-only file, synced so; else nothing is on disk. */
-export async function startRedisLike(name: string, program: string, fsync?: string): Promise<BenchServer> {
+export async function startRedisLike(
+  name: string,
+  program: string,
+  fsync?: string,
+  flags: readonly string[] = [],
+): Promise<BenchServer> {
   const port = await freePort()
   const dir = mkdtempSync(join(tmpdir(), 'kv-bench-'))
   const args = [
@@ -50,6 +55,7 @@ export async function startRedisLike(name: string, program: string, fsync?: stri
     fsync ?? 'no',
     '--dir',
     dir,
+    ...flags,
   ]
   return ready(name, port, spawn('taskset', args, {stdio: 'ignore'}), () => rmSync(dir, {recursive: true, force: true}))
 }
@@ -69,13 +75,19 @@ export async function startKv(name = 'kv', main = KV_MAIN, fsync?: string, portT
 }
 
 async function ready(name: string, port: number, child: ChildProcess, clean: () => void): Promise<BenchServer> {
+  const abandon = (): void => {
+    child.kill('SIGKILL')
+    clean()
+  }
+  process.once('exit', abandon)
   for (let tries = 0; !(await canConnect(port)); tries++) {
     if (child.exitCode !== null || tries > 600) throw new Error(`${name} did not start`)
     await sleep(50)
   }
   const stop = async (): Promise<void> => {
+    process.off('exit', abandon)
     const ended = new Promise((resolve) => child.once('exit', resolve))
-    if (child.exitCode === null) {
+    if (child.exitCode === null && child.signalCode === null) {
       child.kill('SIGKILL')
       await ended
     }
