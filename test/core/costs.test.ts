@@ -274,3 +274,26 @@ test('COMMAND GETKEYSANDFLAGS does not copy the request for each key', () => {
   const ask = (): void => expect(subject.run('command', 'getkeysandflags', 'del', ...names('k', 200))).toHaveLength(200)
   expect(callsOf([vi.spyOn(Array.prototype, 'slice')], ask)).toBeLessThan(100)
 })
+
+describe('HRANDFIELD of a hash whose fields have expiries', () => {
+  function withFields(live: number, expired: number): TestEngine {
+    const subject = new TestEngine()
+    for (const name of names('live', live)) subject.run('hsetex', 'h', 'ex', 100, 'fields', 1, name, name)
+    for (const name of names('old', expired)) subject.run('hsetex', 'h', 'px', 1, 'fields', 1, name, name)
+    subject.sleep(10)
+    return subject
+  }
+
+  test('picks a few fields without a walk over all', () => {
+    const subject = withFields(500, 50)
+    const jobs = vi.spyOn(subject.engine, 'startJob')
+    const reply = subject.run('hrandfield', 'h', 5, 'withvalues') as string[]
+    expect([reply.length, new Set(reply).size, jobs.mock.calls.length]).toEqual([10, 5, 0])
+  })
+
+  test.each([0, 3, 5, 30])('gives only live fields, and as many as it can of %d', (live) => {
+    const reply = withFields(live, 60).run('hrandfield', 'h', 5) as string[]
+    expect(reply.filter((name) => !name.startsWith('live'))).toEqual([])
+    expect([reply.length, new Set(reply).size]).toEqual([Math.min(5, live), Math.min(5, live)])
+  })
+})

@@ -28,12 +28,12 @@ export class FieldPicker {
 
   readonly #chance = (): number => this.#engine.chance()
 
-  /** Visits a field; false if there is none. */
-  pick(visit: PartVisitor): boolean {
+  /** Visits a field; false if there is none, or after so many expired ones. */
+  pick(visit: PartVisitor, expiredMax = EXPIRED_MAX): boolean {
     const {keyspace, effects} = this.#engine
     let map = keyspace.find(this.#bucket, this.#hash, this.#key, 0, this.#key.length)
     const field = this.#field
-    for (let expired = 0; map !== 0 && expired < EXPIRED_MAX; expired++) {
+    for (let expired = 0; map !== 0 && expired < expiredMax; expired++) {
       this.#read(map)
       if (field.at > this.#now) {
         visit(field)

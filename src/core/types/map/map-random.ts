@@ -24,6 +24,8 @@ const REPEATED_MAX = REQUEST_ARGS_MAX
 const WALK_SHARE = 3
 /** So many fields are picked at random at once; for more it is better to walk the map. */
 const PICKED_MAX = 500
+/** Picks for each wanted field, where fields may have expired. If they are not enough, the map is walked. */
+const PICKS_PER_FIELD = 4
 
 export function hrandfield(c: Context): void {
   if (c.argc === 2) return giveOne(c)
@@ -64,11 +66,12 @@ function giveDifferent(c: Context, options: FieldsOptions): void {
   const {out} = c
   const {maps} = c.types
   if (!isLarge(c.keyspace.memory, c.node)) return giveOfPacked(c, options)
-  // Fields that expire may have done so: these are certainly there.
-  const lasting = maps.count(c.node) - maps.expiring(c.node)
-  if (options.wanted > PICKED_MAX || options.wanted * WALK_SHARE > lasting) {
+  const count = maps.count(c.node)
+  if (options.wanted > PICKED_MAX || options.wanted * WALK_SHARE > count) {
     return c.engine.startJob(c, new FieldsJob(c, options))
   }
+  // Only fields without an expiry are certainly there.
+  if (options.wanted * WALK_SHARE > count - maps.expiring(c.node)) return giveOfExpiring(c, options)
   options.head(out, options.wanted)
   const seen = new Set<string>()
   const picker = new FieldPicker(c)
@@ -80,6 +83,28 @@ function giveDifferent(c: Context, options: FieldsOptions): void {
       options.write(out, field)
     })
   }
+}
+
+/** Any number of the fields may have expired, so nothing is written until enough live ones are found. */
+function giveOfExpiring(c: Context, options: FieldsOptions): void {
+  const found = new Map<string, Change>()
+  const keep: PartVisitor = ({part, partOff, partLen, value, valueOff, valueLen}) => {
+    const copy = new Change()
+    copy.setPart(Buffer.from(part.subarray(partOff, partOff + partLen)), 0, partLen)
+    copy.setValue(Buffer.from(value.subarray(valueOff, valueOff + valueLen)), 0, valueLen)
+    found.set(copy.part.toString('latin1'), copy)
+  }
+  const picker = new FieldPicker(c)
+  for (let i = 0; i < options.wanted * PICKS_PER_FIELD && found.size < options.wanted; i++) picker.pick(keep, 1)
+  if (found.size === options.wanted) {
+    options.head(c.out, found.size)
+    for (const field of found.values()) options.write(c.out, field)
+    return
+  }
+  // The picks deleted expired fields, perhaps the last one.
+  c.node = c.peek(1)
+  if (c.node === 0) c.out.array(0)
+  else c.engine.startJob(c, new FieldsJob(c, options))
 }
 
 /** The fields of a packed map do not expire. */
