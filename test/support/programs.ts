@@ -18,6 +18,9 @@ const LIBRARIES: Readonly<Record<string, () => boolean>> = {
   'python3-celery': () => imports('celery'),
   'python3-rq': () => imports('rq'),
   'python3-django-redis': () => imports('django_redis'),
+  'php-illuminate-queue': () => existsSync('/usr/share/php/Illuminate/Queue/autoload.php'),
+  'php-illuminate-redis': () => existsSync('/usr/share/php/Illuminate/Redis/autoload.php'),
+  'php-redis': () => succeeds('php', '--ri', 'redis'),
   'the oldest Node.js, in KV_TESTS_OLDEST_NODE': () => existsSync(process.env['KV_TESTS_OLDEST_NODE'] ?? ''),
   Linux: () => process.platform === 'linux',
   'libhiredis-dev': () => existsSync('/usr/include/hiredis/hiredis.h') && hasProgram('gcc'),
@@ -60,8 +63,12 @@ function isOnPath(name: string): boolean {
 }
 
 function imports(module: string): boolean {
+  return succeeds('/usr/bin/python3', '-c', `import ${module}`)
+}
+
+function succeeds(program: string, ...args: string[]): boolean {
   try {
-    execFileSync('/usr/bin/python3', ['-c', `import ${module}`], {stdio: 'ignore'})
+    execFileSync(program, args, {stdio: 'ignore'})
     return true
   } catch {
     return false
