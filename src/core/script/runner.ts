@@ -33,6 +33,8 @@ const LOAD_MS = 50
 const LOAD_MS_MAX = 250
 /** Steps that count as one ms, however fast the machine is. They bound the memory of a first run too. */
 const STEPS_PER_MS = 500_000
+/** A script that names `coroutine` is compiled to generators. V8 takes long for large ones, at their first call, which no meter can stop. */
+const GENERATOR_SOURCE_BYTES_MAX = 64 * 1024
 const FIRST_KEY = 3
 
 export class Runner implements ScriptRunner<Context> {
@@ -111,6 +113,9 @@ export class Runner implements ScriptRunner<Context> {
     const calls = this.#calls
     const {pubsub} = c.engine
     calls.prepare(c, rights)
+    const {source, isFunction} = program
+    if (source.length > GENERATOR_SOURCE_BYTES_MAX && !isFunction && source.includes('coroutine'))
+      return this.#runLong(c, program, keyCount)
     calls.resume()
     pubsub.hold()
     this.beginBudget(Math.min(this.firstRunMs, this.running.timeLimitMs || Infinity))

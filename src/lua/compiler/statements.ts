@@ -6,6 +6,8 @@ import {Scopes} from './scopes.ts'
 import type {Expression, Place} from './code.ts'
 import type {Lexer} from './lexer.ts'
 
+/** Of one assignment. Lua 5.1 allows a few less; V8 takes seconds to compile thousands. */
+const TARGETS_MAX = 200
 const BLOCK_ENDS = new Set(['else', 'elseif', 'end', 'until', '<eof>'])
 const CLOSURE_STEPS = 12
 /** A function with more code than this may have a large frame. */
@@ -155,6 +157,7 @@ export class Statements {
     const scopes = this.#scopes
     const places = [start.place ?? lexer.fail('syntax error')]
     while (lexer.accept(',')) places.push(this.#expressions.suffixed().place ?? lexer.fail('syntax error'))
+    if (places.length > TARGETS_MAX) lexer.fail(`function has more than ${TARGETS_MAX} variables in assignment`, null)
     lexer.expect('=')
     const values = this.#expressions.list()
     if (places.length === 1 && values.length === 1) return store(places[0]!, values[0]!.code, lexer.lastLine)

@@ -1,7 +1,7 @@
 /** Scripts that outlast their first run: they give what short ones give, hold only their bucket, and can be killed. */
 import {afterEach, beforeEach, describe, expect, test} from 'vitest'
 import {SCRIPT_THREADS_MAX} from '../../../src/constants.ts'
-import {DONE, PARKED} from '../../../src/core/command/context.ts'
+import {DONE, PARKED, WAITING} from '../../../src/core/command/context.ts'
 import {TestEngine, bucketOf, type Client, type Plain} from '../support.ts'
 import {HeldEngine, LOOP, SLOW, failure} from '../waiting/held-engine.ts'
 
@@ -50,6 +50,14 @@ test('it runs once: its first run leaves no write, message or count', () => {
   client.answer()
   expect([subject.groups(), subject.host.pushed.length, subject.run('GET', '{t}k')]).toEqual([[1], 1, '1'])
   expect(subject.run('INFO', 'commandstats')).toContain('cmdstat_incr:calls=1,')
+})
+
+test('a large script with coroutines has no first run, and a long LCS takes steps', () => {
+  const plain = new TestEngine()
+  const source = `-- coroutine ${'.'.repeat(70_000)}\nreturn 1`
+  expect([plain.client.send('EVAL', source, 0).verdict, plain.client.answer()]).toEqual([WAITING, 1])
+  plain.run('MSET', '{t}a', 'xy'.repeat(500), '{t}b', 'y'.repeat(1000))
+  expect([plain.client.send('LCS', '{t}a', '{t}b', 'LEN').verdict, plain.client.answer()]).toEqual([WAITING, 500])
 })
 
 test('only its bucket waits, and short scripts run elsewhere', () => {

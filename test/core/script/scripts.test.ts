@@ -84,6 +84,7 @@ describe('limits', () => {
   test.each([
     [' '.repeat(10 * 2 ** 20), /may have 1048576 bytes/],
     [`return {${'1,'.repeat(40_000)}}`, /more than 65536 tokens/],
+    [`local t = {} ${'t.a, '.repeat(200)} t.a = 1`, /more than 200 variables in assignment/],
     [`return ${'('.repeat(300)}`, /too many syntax levels/],
     [`local a return a${'+a'.repeat(30_000)}`, /too complex/],
   ])('a source beyond them is refused (%#)', (source, words) => {

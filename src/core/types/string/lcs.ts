@@ -1,4 +1,8 @@
 /** Longest common subsequence by dynamic programming (Wagner, Fischer 1974), walked back from the end as Redis does, so that ties fall alike. */
+import type {Steps} from '../../command/generator-job.ts'
+
+/** So many cells of the table are one node of work. */
+const CELLS_PER_NODE = 128
 
 export interface CommonRange {
   /** Where it begins in the first and in the second string. */
@@ -14,15 +18,12 @@ export interface CommonSubsequence {
 }
 
 /** Takes (a.length + 1) * (b.length + 1) * 4 bytes while it runs. */
-export function longestCommonSubsequence(a: Buffer, b: Buffer): CommonSubsequence {
+export function* longestCommonSubsequence(a: Buffer, b: Buffer): Steps<CommonSubsequence> {
   const width = b.length + 1
   const table = new Uint32Array((a.length + 1) * width)
   for (let i = 1; i <= a.length; i++) {
-    for (let j = 1; j <= b.length; j++) {
-      const at = i * width + j
-      if (a[i - 1] === b[j - 1]) table[at] = table[at - width - 1]! + 1
-      else table[at] = Math.max(table[at - width]!, table[at - 1]!)
-    }
+    fillRow(table, i * width, a[i - 1]!, b)
+    yield width / CELLS_PER_NODE
   }
   let left = table[a.length * width + b.length]!
   const bytes = Buffer.alloc(left)
@@ -48,4 +49,13 @@ export function longestCommonSubsequence(a: Buffer, b: Buffer): CommonSubsequenc
   }
   close()
   return {bytes, ranges}
+}
+
+function fillRow(table: Uint32Array, row: number, byte: number, b: Buffer): void {
+  const width = b.length + 1
+  for (let j = 1; j < width; j++) {
+    const at = row + j
+    if (byte === b[j - 1]) table[at] = table[at - width - 1]! + 1
+    else table[at] = Math.max(table[at - width]!, table[at - 1]!)
+  }
 }

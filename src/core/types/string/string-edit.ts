@@ -6,6 +6,7 @@ import {INT64_MAX, INT64_MIN, parseInt64, parseSafeInteger} from '../../../base/
 import {addLongDoubles} from '../../../base/long-double.ts'
 import {EVENT_STRING} from '../../changes/events.ts'
 import {longestCommonSubsequence} from './lcs.ts'
+import {startSteps} from '../../command/generator-job.ts'
 import {isKeyTooLong} from '../../command/access.ts'
 import {isString, setBytes, setFromArgs, stringBytes} from './string-access.ts'
 import {editString, patchOf} from './string-patch.ts'
@@ -179,22 +180,26 @@ export function lcs(c: Context): void {
   if ((left.length + 1) * (right.length + 1) * 4 > VALUE_BYTES_MAX) {
     return c.fail('ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len')
   }
-  const result = longestCommonSubsequence(left, right)
-  if (isLength) return c.out.integer(result.bytes.length)
-  if (!isIndex) return c.out.bulkBuffer(result.bytes)
-  const ranges = result.ranges.filter((range) => range.length >= Math.max(minimum, 1))
-  c.out.map(2)
-  c.out.bulkString('matches')
-  c.out.array(ranges.length)
-  for (const range of ranges) {
-    c.out.array(hasLengths ? 3 : 2)
-    for (const from of [range.a, range.b]) {
-      c.out.array(2)
-      c.out.integer(from)
-      c.out.integer(from + range.length - 1)
+  // Values may move between two steps.
+  const [first, second] = [Buffer.from(left), Buffer.from(right)]
+  startSteps(c, {isReadOnly: true}, function* (out) {
+    const result = yield* longestCommonSubsequence(first, second)
+    if (isLength) return out.integer(result.bytes.length)
+    if (!isIndex) return out.bulkBuffer(result.bytes)
+    const ranges = result.ranges.filter((range) => range.length >= Math.max(minimum, 1))
+    out.map(2)
+    out.bulkString('matches')
+    out.array(ranges.length)
+    for (const range of ranges) {
+      out.array(hasLengths ? 3 : 2)
+      for (const from of [range.a, range.b]) {
+        out.array(2)
+        out.integer(from)
+        out.integer(from + range.length - 1)
+      }
+      if (hasLengths) out.integer(range.length)
     }
-    if (hasLengths) c.out.integer(range.length)
-  }
-  c.out.bulkString('len')
-  c.out.integer(result.bytes.length)
+    out.bulkString('len')
+    out.integer(result.bytes.length)
+  })
 }
