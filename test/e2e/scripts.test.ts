@@ -12,7 +12,7 @@ import {send} from '../released/content.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
 import {ProcessCluster} from './support/processes.ts'
-import {RAFT_COMPACT_ENTRIES} from '../../src/core/cluster/cluster.ts'
+import {RAFT_COMPACT_ENTRIES} from '../../src/core/cluster/membership/raft-options.ts'
 
 const library = (result: number): string =>
   `#!lua name=l\nredis.register_function('f', function() return ${result} end)`

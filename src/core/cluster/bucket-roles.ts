@@ -13,6 +13,7 @@ import {ROLE_DOWN, ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING, ROLE_WAITING} from 
 import {NO_NODE} from './map/cluster-map.ts'
 import type {ClusterMap} from './map/cluster-map.ts'
 import type {MapEntry} from './map/entry.ts'
+import type {Stalls} from './membership/stalls.ts'
 import type {Master} from '../replication/master.ts'
 import type {Replica} from '../replication/replica.ts'
 import type {Roles} from '../replication/roles.ts'
@@ -24,6 +25,7 @@ export interface BucketRolesContext {
   readonly roles: Roles
   readonly replica: Replica
   readonly master: Master
+  readonly stalls: Stalls
   map(): ClusterMap
   /** NO_NODE: this node is not in the map. */
   selfSlot(): number
@@ -85,7 +87,8 @@ export class BucketRoles {
 
   /** Requests that have waited for too long are answered: CLUSTERDOWN. */
   tick(now: number): void {
-    for (const bucket of this.#c.roles.parkedSince(now - PARK_MS)) this.#set(bucket, ROLE_DOWN)
+    const {roles, stalls} = this.#c
+    for (const bucket of roles.parkedSince(stalls.ago(PARK_MS, now))) this.#set(bucket, ROLE_DOWN)
   }
 
   #refresh(bucket: number, kind: MapEntry['type'] | 'snapshot'): void {

@@ -11,7 +11,7 @@
  * Until the agreed map has this incarnation of the node in it, it serves nothing and executes nothing that peers send (rule R1).
  */
 import {levelOf} from '../../base/feature-level.ts'
-import {ELECTION_TIMEOUT_MS, HEARTBEAT_MS, LEASE_MS} from '../../constants.ts'
+import {LEASE_MS} from '../../constants.ts'
 import {EMPTY_STATE} from '../consensus/durable-state.ts'
 import {Raft} from '../consensus/raft.ts'
 import {encodeMessage} from '../consensus/message-codec.ts'
@@ -28,6 +28,8 @@ import {CatalogDuty, followMap} from './catalog/catalog-duty.ts'
 import {ClusterMap, NO_NODE} from './map/cluster-map.ts'
 import {Leader} from './membership/leader.ts'
 import {OlderPeers} from './membership/older-peers.ts'
+import {raftOptionsOf} from './membership/raft-options.ts'
+import {Stalls} from './membership/stalls.ts'
 import {makeLink, type LinkOwner} from './membership/link-host.ts'
 import {Links} from './membership/links.ts'
 import {LogDuty, memberLags, type MemberLag} from './log-duty.ts'
@@ -43,9 +45,6 @@ import type {Journal} from '../replication/journal.ts'
 import type {Gate} from '../replication/gate.ts'
 import type {Roles} from '../replication/roles.ts'
 import type {MemberInfo} from './map/member.ts'
-
-/** Entries of the agreed log that are kept before they are replaced by a snapshot of the map. */
-export const RAFT_COMPACT_ENTRIES = 500
 
 export class Cluster {
   readonly self: MemberInfo
@@ -66,6 +65,7 @@ export class Cluster {
   readonly links: Links
   readonly relay: PeerRelay
   readonly membership: Membership
+  readonly stalls: Stalls
   readonly #inbox: Inbox
   readonly bucketRoles: BucketRoles
   #now: number
@@ -90,8 +90,10 @@ export class Cluster {
     this.#engine = engine
     this.#host = host
     this.#now = now
+    this.stalls = new Stalls(now)
     const {effects, parking} = engine
     const shared = {
+      stalls: this.stalls,
       map: (): ClusterMap => this.map,
       selfSlot: (): number => this.#selfSlot,
       appliedIndex: (): number => this.#appliedIndex,
@@ -142,10 +144,8 @@ export class Cluster {
     if (plants.has('split-transaction')) splitTransactions(effects, () => this.flush(this.#now))
   }
 
-  #makeRaft({self, seed, now, state, plants}: ClusterOptions): Raft {
-    const timing = {electionTimeoutMs: ELECTION_TIMEOUT_MS, heartbeatMs: HEARTBEAT_MS / 2}
-    const options = {id: self.id, seed, now, ...timing, compactAfterEntries: RAFT_COMPACT_ENTRIES, plants}
-    return new Raft(options, state ?? EMPTY_STATE, {
+  #makeRaft(options: ClusterOptions): Raft {
+    return new Raft(raftOptionsOf(options), options.state ?? EMPTY_STATE, {
       send: (to, message) => {
         const link = this.links.connectedTo(to)
         const said = link && this.#older.mayHear(link.incarnation, message, this.map, this.#appliedIndex)
@@ -264,6 +264,7 @@ export class Cluster {
   /** Several times a heartbeat. `now`: monotonic ms. */
   tick(now: number): void {
     this.#advance(now)
+    this.stalls.tick(this.#now)
     if (this.isGone) return
     this.raft.tick(this.#now)
     if (this.#genesis && this.raft.role === 'leader' && this.map.revision === 0) {
@@ -327,14 +328,10 @@ export class Cluster {
     this.#host.event('leader', {role, term, leader})
     if (role !== 'leader') this.leader = null
     if (role !== 'leader' || this.leader) return
-    const context = {
-      raft: this.raft,
-      selfId: this.self.id,
-      incarnation: this.self.incarnation,
-      map: () => this.map,
-      appliedIndex: () => this.#appliedIndex,
-      propose: (entry: MapEntry) => void this.raft.propose(JSON.stringify(entry), this.#now),
-    }
+    const {raft, stalls, self} = this
+    const applied = {map: () => this.map, appliedIndex: () => this.#appliedIndex}
+    const propose = (entry: MapEntry): void => void raft.propose(JSON.stringify(entry), this.#now)
+    const context = {raft, stalls, selfId: self.id, incarnation: self.incarnation, ...applied, propose}
     // Of a cluster that is being founded nobody ever had a lease.
     this.leader = new Leader(context, this.#genesis ? this.#now - 2 * LEASE_MS : this.#now)
   }

@@ -10,8 +10,9 @@ import type {Cluster} from '../cluster/cluster.ts'
 /** A master whose lease has been over for so long executes nothing more for clients of databases. */
 const CUT_OFF_MS = 300
 
-export function lookAtLease({now, gate, roles}: Cluster): void {
-  const lapseMs = now - gate.leaseUntil
-  roles.isCutOff = lapseMs > CUT_OFF_MS
-  if (lapseMs > DATABASE_PATIENCE_MS) gate.abortWhere(({database}) => database !== NO_DATABASE)
+export function lookAtLease({now, gate, roles, stalls}: Cluster): void {
+  // In real time: a master that was stalled may have been replaced.
+  roles.isCutOff = now - gate.leaseUntil > CUT_OFF_MS
+  // Without its own stalls: the request that stalled it is answered as soon as the lease is renewed.
+  if (gate.leaseUntil < stalls.ago(DATABASE_PATIENCE_MS, now)) gate.abortWhere(({database}) => database !== NO_DATABASE)
 }

@@ -27,6 +27,7 @@ import {Proposals} from './proposals.ts'
 import {askIfSame} from './position-check.ts'
 import {ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING, ROLE_WAITING} from './roles.ts'
 import type {ClusterMap} from '../cluster/map/cluster-map.ts'
+import type {Stalls} from '../cluster/membership/stalls.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {Link} from '../peer/link.ts'
 import type {MapEntry} from '../cluster/map/entry.ts'
@@ -56,6 +57,7 @@ export interface MasterContext {
   readonly replica: Replica
   readonly sets: ReplicaSets
   readonly gate: Gate
+  readonly stalls: Stalls
   readonly selfId: string
   readonly incarnation: string
   map(): ClusterMap
@@ -279,7 +281,7 @@ export class Master {
     for (const member of map.members) {
       if (!member || member.slot === this.#c.selfSlot()) continue
       const link = this.#c.linkOf(member.slot)
-      if (!link) continue
+      if (!link || this.#isExcused(link, now)) continue
       if (this.logs.isLog(member.slot)) this.logs.tick(member.slot, link, now)
       else if (link.isBroken && this.isFreeOf(member.slot)) {
         link.restart()
@@ -287,6 +289,13 @@ export class Master {
       } else if (link.isBroken || link.lateness(now) > ACK_TIMEOUT_MS || this.#isMute(member))
         this.#giveUpOn(member.slot)
     }
+  }
+
+  /** True if the peer's acknowledgement is late only because this node was stalled. */
+  #isExcused(link: Link, now: number): boolean {
+    const lateness = link.lateness(now)
+    if (link.isBroken || lateness <= ACK_TIMEOUT_MS) return false
+    return now - lateness >= this.#c.stalls.ago(ACK_TIMEOUT_MS, now)
   }
 
   /** It will acknowledge nothing before its disk works again: to wait until that is late helps nobody. */
@@ -498,7 +507,7 @@ export class Master {
         !parking.hasJob(bucket) &&
         !sets.isLate(bucket) &&
         !gate.isUnproven(bucket)
-      if (now - since > HANDOFF_TIMEOUT_MS) this.proposals.want('untarget', bucket, to)
+      if (since < this.#c.stalls.ago(HANDOFF_TIMEOUT_MS, now)) this.proposals.want('untarget', bucket, to)
       else if (isDrained) this.proposals.want('move', bucket, to)
     }
   }

@@ -163,15 +163,20 @@ export class Courier implements LegOwner {
     const now = performance.now()
     const stuck = (this.#stuck ??= {since: now, tunnel: null, at: now})
     const pause = Math.min(RETRY_MS_MAX, RETRY_MS_MIN + (stuck.at - stuck.since) / 2)
-    // A node that has left hears of no new master.
-    const patienceMs = this.#dispatch.engine.cluster?.isGone ? RETRY_MS_MAX : DATABASE_PATIENCE_MS
-    if (now - stuck.since > patienceMs) this.#giveUp()
+    if (this.#hasWaitedTooLong(stuck.since, now)) this.#giveUp()
     else if (tunnel === null || (tunnel === stuck.tunnel && now - stuck.at < pause)) this.#dispatch.later(this)
     else {
       stuck.at = now
       return true
     }
     return false
+  }
+
+  #hasWaitedTooLong(since: number, now: number): boolean {
+    const {cluster} = this.#dispatch.engine
+    if (cluster === null) return now - since > DATABASE_PATIENCE_MS
+    // A node that has left hears of no new master.
+    return since < cluster.stalls.ago(cluster.isGone ? RETRY_MS_MAX : DATABASE_PATIENCE_MS, now)
   }
 
   #giveUp(): void {

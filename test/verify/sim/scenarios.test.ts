@@ -17,6 +17,7 @@ import {orders} from './scenarios/orders.scenario.ts'
 import {ownFaults} from './scenarios/own-faults.scenario.ts'
 import {recover} from './scenarios/recover.scenario.ts'
 import {restart} from './scenarios/restart.scenario.ts'
+import {stalls} from './scenarios/stalls.scenario.ts'
 import {unsynced} from './scenarios/unsynced.scenario.ts'
 import {versions} from './scenarios/versions.scenario.ts'
 import type {Scenario} from '../../../src/verify/sim/scenario.ts'
@@ -27,6 +28,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   join,
   leave,
   restart,
+  stalls,
   'two versions': versions,
   orders,
   disks,

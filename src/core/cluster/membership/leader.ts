@@ -18,6 +18,7 @@ import {plan} from '../planner/planner.ts'
 import {NEEDS_PASSWORD} from '../map/password.ts'
 import {entryOf, Recovery, type Kept} from '../recovery/recovery.ts'
 import {wantedVoters} from './voters.ts'
+import type {Stalls} from './stalls.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
 import type {Raft} from '../../consensus/raft.ts'
@@ -51,6 +52,7 @@ export interface JoinVerdict {
 
 export interface LeaderContext {
   readonly raft: Raft
+  readonly stalls: Stalls
   readonly selfId: string
   readonly incarnation: string
   map(): ClusterMap
@@ -255,10 +257,10 @@ export class Leader {
     const members = this.#c.map().members.filter((member) => member !== null)
     const {selfId, incarnation: ours} = this.#c
     const up = members.filter(({id, isDown, incarnation}) => !isDown && (id !== selfId || incarnation !== ours))
-    const silent = up.filter((member) => this.#silence(member, now) > DOWN_MS)
+    const silent = up.filter((member) => this.#isSilentFor(member, DOWN_MS, now))
     const [first, ...rest] = silent.filter(({id}) => !this.#mayHoldLease(id, now))
     if (!first) return
-    const isOverdue = this.#silence(first, now) > DOWN_MS + LEASE_MS
+    const isOverdue = this.#isSilentFor(first, DOWN_MS + LEASE_MS, now)
     const isUnclear = up.some((member) => !silent.includes(member) && this.#silence(member, now) > SUSPECT_MS)
     if (isUnclear && !isOverdue) return
     const also = rest.map(({id: node, incarnation}) => ({node, incarnation}))
@@ -275,6 +277,11 @@ export class Leader {
 
   #silence({id}: {readonly id: string}, now: number): number {
     return now - (this.#heardAt.get(id) ?? this.#since)
+  }
+
+  /** Counts only the time in which this node could have heard the member. */
+  #isSilentFor({id}: Member, ms: number, now: number): boolean {
+    return (this.#heardAt.get(id) ?? this.#since) < this.#c.stalls.ago(ms, now)
   }
 
   #mayHoldLease(id: string, now: number): boolean {

@@ -4,6 +4,7 @@ import {LEASE_MS, PROPOSAL_RETRY_MS} from '../../../../src/constants.ts'
 import {makeIncarnation} from '../../../../src/base/feature-level.ts'
 import {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {Leader} from '../../../../src/core/cluster/membership/leader.ts'
+import {Stalls} from '../../../../src/core/cluster/membership/stalls.ts'
 import {NEEDS_PASSWORD, PasswordWish} from '../../../../src/core/cluster/map/password.ts'
 import {CLUSTER_ID, makeMember, mustApply, nodeId} from '../make.ts'
 import type {MapEntry} from '../../../../src/core/cluster/map/entry.ts'
@@ -44,6 +45,7 @@ test('a process without one is refused, member or not; one that is in already st
     {
       ...{
         raft: raft as unknown as Raft,
+        stalls: new Stalls(now),
         selfId: nodeId(0),
         incarnation: '00000001',
         map: () => map,

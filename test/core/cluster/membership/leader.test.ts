@@ -2,6 +2,7 @@
 import {expect, test} from 'vitest'
 import {LEASE_MS} from '../../../../src/constants.ts'
 import {Leader} from '../../../../src/core/cluster/membership/leader.ts'
+import {Stalls} from '../../../../src/core/cluster/membership/stalls.ts'
 import {down, incarnation, leaving, makeMap, makeMember, mustApply, nodeId, up} from '../make.ts'
 import type {MapEntry} from '../../../../src/core/cluster/map/entry.ts'
 import type {RaftConfig} from '../../../../src/core/consensus/types.ts'
@@ -17,6 +18,7 @@ class Office {
   config: RaftConfig = {voters: [0, 1, 2].map(nodeId), learners: []}
   applied = 0
   now = 10 * LEASE_MS
+  readonly stalls = new Stalls(this.now)
   readonly leader: Leader
 
   constructor(members: readonly MemberInfo[] = [0, 1, 2].map((n) => makeMember(n))) {
@@ -27,6 +29,7 @@ class Office {
     Object.defineProperty(raft, 'config', {get: () => this.config})
     const context = {
       raft: raft as unknown as Raft,
+      stalls: this.stalls,
       selfId: nodeId(0),
       incarnation: incarnation(1),
       map: () => this.map,
@@ -52,6 +55,7 @@ class Office {
     while (this.log.length === 0 && this.now < until) {
       this.now += LEASE_MS / 8
       this.lease(1)
+      this.stalls.tick(this.now)
       this.leader.tick(this.now)
     }
     expect(this.log).toEqual([down(2)])

@@ -6,7 +6,7 @@ import {ROLE_FOREIGN, ROLE_WAITING} from '../../../../src/core/replication/roles
 import {encodeCommand} from '../../../support/raw-connection.ts'
 import {SERVED_MS} from './words.ts'
 import {COPY_NONE, COPY_SYNCING} from '../../../../src/core/replication/copy-state.ts'
-import {RAFT_COMPACT_ENTRIES} from '../../../../src/core/cluster/cluster.ts'
+import {RAFT_COMPACT_ENTRIES} from '../../../../src/core/cluster/membership/raft-options.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage} from '../../../../src/verify/sim/stage.ts'
 
