@@ -90,9 +90,10 @@ export class Unanswered {
 
   /**
    * Nobody knows what became of those under way. Writes among them are replaced by UNKNOWN, and so is a read that would now see what a write behind it
-   * has done. True if there was a write. `kept`: so many at the front stay as they are.
+   * has done. True if any was replaced. `kept`: so many at the front stay as they are. `spent`: so many at the front must not run
+   * again, and are replaced whatever they do.
    */
-  giveUpWrites(table: CommandTable, kept: number): boolean {
+  giveUpWrites(table: CommandTable, kept: number, spent = 0): boolean {
     const {sentCount} = this
     const all = this.take()
     const written = new Set<string | null>()
@@ -100,10 +101,10 @@ export class Unanswered {
       const {isWrite, keys} = accessOf(all[i]!, table)
       const isOvertaken = written.size > 0 && keys.some((key) => key === null || written.has(key) || written.has(null))
       if (isWrite) for (const key of keys) written.add(key)
-      if (isWrite || isOvertaken) all[i] = UNKNOWN
+      if (isWrite || isOvertaken || i < spent) all[i] = UNKNOWN
     }
     for (const bytes of all) this.addBytes(bytes)
-    return written.size > 0
+    return written.size > 0 || spent > kept
   }
 }
 
