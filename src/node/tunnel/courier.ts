@@ -4,6 +4,8 @@
  *   handed back      nothing more was executed there: all that is unanswered goes to the next master
  *   the leg is lost  what was not sent, and reads, go to the next master; writes under way get an error, but for one that leaves a
  *                    receipt (core/database/receipts.ts): that is sent again, and happens once
+ *   a second leg     the request may be what ends its masters, so it does not run again. A read gets an error, too. For a write with a
+ *   is lost          receipt the next master only looks that up; without one the client gets CLUSTERDOWN. Blocked clients keep waiting
  *   no master        after DATABASE_PATIENCE_MS: CLUSTERDOWN
  *
  * With a leg go its watches, which count as changed, and what was tracked, which the client is told to forget.
@@ -89,6 +91,10 @@ export class Courier implements LegOwner {
   #requestNumber = 0
   /** The request with a receipt may have been executed by a master that was lost. */
   #isInDoubt = false
+  /** So many of the unanswered requests, from the front, were under way when a leg was lost. */
+  #lostCount = 0
+  /** The request with a receipt must not run again. */
+  #isSpent = false
   /** Since when the requests get nowhere, who had them last, and when they were sent or came back; monotonic ms. */
   #stuck: {readonly since: number; tunnel: Carrier | null; at: number} | null = null
 
@@ -126,9 +132,10 @@ export class Courier implements LegOwner {
       recalled()
       return null
     }
-    if (this.#isInDoubt && this.receiptIn !== this.#dispatch.engine.databases.of(this.database)) {
-      // SWAPDB has taken the receipt elsewhere.
-      this.answerHere(`-${ERR_OUTCOME_UNKNOWN}\r\n`, 1)
+    const error = this.#finalError()
+    if (error !== null) {
+      this.#dispatch.engine.stats.countError(error)
+      this.answerHere(`-${error}\r\n`, 1)
       this.plan()
       return null
     }
@@ -145,6 +152,13 @@ export class Courier implements LegOwner {
     return leg
   }
 
+  /** The reply to the request with a receipt, if no master can give a better one. */
+  #finalError(): string | null {
+    if (!this.#isInDoubt) return this.#isSpent ? ERR_NO_MASTER : null
+    // SWAPDB has taken the receipt elsewhere.
+    return this.receiptIn === this.#dispatch.engine.databases.of(this.database) ? null : ERR_OUTCOME_UNKNOWN
+  }
+
   #attempt(isWatchLost: boolean): Attempt | null {
     if (this.receiptIn === null) return null
     const {name, engine} = this.#dispatch
@@ -155,7 +169,7 @@ export class Courier implements LegOwner {
       request: this.#requestNumber,
       waitedMs,
       isWatchLost,
-      isRecalled: this.recalled !== null,
+      isRecalled: this.recalled !== null || this.#isSpent,
     }
   }
 
@@ -241,6 +255,7 @@ export class Courier implements LegOwner {
   #drop(count: number): void {
     this.unanswered.drop(count)
     this.#stuck = null
+    if (this.#lostCount > 0) this.#lostCount = Math.min(Math.max(0, this.#lostCount - count), this.unanswered.count)
     if (this.receiptIn !== null && this.#carrying !== null) {
       this.#unconfirmed.add(this.#carrying)
       this.#dispatch.confirmSoon(this)
@@ -248,7 +263,7 @@ export class Courier implements LegOwner {
     if (this.unanswered.sentCount === 0) this.#carrying = null
     if (this.solo === null && this.receiptIn === null) return
     this.solo = this.recalled = this.receiptIn = null
-    this.#isInDoubt = false
+    this.#isInDoubt = this.#isSpent = false
     this.#requestNumber++
   }
 
@@ -286,8 +301,12 @@ export class Courier implements LegOwner {
   }
 
   #giveUpWrites(): void {
+    const {unanswered} = this
+    const spent = this.solo?.kind === 'blocking' ? 0 : this.#lostCount
+    this.#lostCount = unanswered.sentCount
     this.#isInDoubt = this.receiptIn !== null
-    const hasGivenUp = this.unanswered.giveUpWrites(this.#dispatch.engine.table, Number(this.#isInDoubt))
+    this.#isSpent = this.#isInDoubt && spent > 0
+    const hasGivenUp = unanswered.giveUpWrites(this.#dispatch.engine.table, Number(this.#isInDoubt), spent)
     // It must not be answered as one whose watched keys have changed.
     if (hasGivenUp && this.solo !== null) this.solo = {...this.solo, kind: 'other'}
   }
