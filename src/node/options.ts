@@ -73,6 +73,8 @@ export interface NodeOptions {
   readonly secret?: string
   /** Buckets whose only copy went with the last process of this node begin empty. */
   readonly acceptsLoss?: boolean
+  /** A thread tells other nodes when this one is busy, so that they wait for it; default true. */
+  readonly hasWatchdog?: boolean
   /** It is one of the cores of `kv node start --cores`. */
   readonly core?: CoreOptions
   /** Faults on purpose (KV_PLANT). */

@@ -42,6 +42,10 @@ export const nodeFlags = {
     dependsOn: ['admin-port'],
     description: 'Address of the admin port; default 127.0.0.1. Who reaches it reads figures without a password.',
   }),
+  'no-watchdog': Flags.boolean({
+    description:
+      'Do not run the thread that tells other nodes when this one is busy: a stall of 0.8 s then causes a failover.',
+  }),
   ...securityFlags,
   'log-level': Flags.option({options: LOG_LEVELS, default: 'info' as const, description: 'How much to log.'})(),
   'stop-with-parent': Flags.boolean({
@@ -59,13 +63,24 @@ export interface NodeFlags extends SecurityFlags {
   readonly 'peer-port': number | undefined
   readonly 'admin-port': number | undefined
   readonly 'admin-host': string | undefined
+  readonly 'no-watchdog': boolean
   readonly 'log-level': LogLevel
   readonly 'stop-with-parent': boolean
 }
 
 type NetworkOptions = Pick<
   NodeOptions,
-  'host' | 'port' | 'announce' | 'zone' | 'join' | 'peerPort' | 'plants' | 'peerVia' | 'adminPort' | 'adminHost'
+  | 'host'
+  | 'port'
+  | 'announce'
+  | 'zone'
+  | 'join'
+  | 'peerPort'
+  | 'plants'
+  | 'peerVia'
+  | 'adminPort'
+  | 'adminHost'
+  | 'hasWatchdog'
 >
 
 /** Where the node is, whom it joins, and whom it trusts. Errors: E_USAGE, and those of reading a file. */
@@ -80,6 +95,7 @@ export function networkOptions(flags: NodeFlags): NetworkOptions & SecurityOptio
     ...(flags['peer-port'] !== undefined && {peerPort: flags['peer-port']}),
     ...(flags['admin-port'] !== undefined && {adminPort: flags['admin-port']}),
     ...(flags['admin-host'] !== undefined && {adminHost: requireHost('admin-host', flags['admin-host'])}),
+    ...(flags['no-watchdog'] && {hasWatchdog: false}),
     plants: plantsOf(process.env),
     peerVia: peerViaOf(process.env),
   }

@@ -65,6 +65,8 @@ export type ClusterEvent =
   | 'leader'
   | 'entry'
   | 'link-broken'
+  /** A peer's watchdog reports a stall. */
+  | 'peer-busy'
   | 'entry-refused'
   /** Somebody runs a newer kv, and uses what this one does not know. */
   | 'entry-unknown'

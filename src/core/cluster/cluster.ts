@@ -29,7 +29,7 @@ import {ClusterMap, NO_NODE} from './map/cluster-map.ts'
 import {Leader} from './membership/leader.ts'
 import {OlderPeers} from './membership/older-peers.ts'
 import {raftOptionsOf} from './membership/raft-options.ts'
-import {Stalls} from './membership/stalls.ts'
+import {BUSY_NOTICE, Stalls} from './membership/stalls.ts'
 import {makeLink, type LinkOwner} from './membership/link-host.ts'
 import {Links} from './membership/links.ts'
 import {LogDuty, memberLags, type MemberLag} from './log-duty.ts'
@@ -242,10 +242,11 @@ export class Cluster {
     if (this.links.isFormer(id, this.map)) this.#host.setPeers(this.links.peers(this.map, this.self.id))
   }
 
-  /** A packet came. The bytes are ours. */
+  /** A packet came, or a notice of the peer's watchdog. The bytes are ours. */
   receive(id: string, incarnation: string, packet: Buffer, now: number): void {
     this.#advance(now)
-    this.links.receive(id, incarnation, packet, this.#now)
+    if (packet.length > BUSY_NOTICE.length) this.links.receive(id, incarnation, packet, this.#now)
+    else if (this.stalls.noticed(this.map, id, incarnation, this.#now)) this.#host.event('peer-busy', {peer: id})
   }
 
   /** Writes up to this one are durable. */

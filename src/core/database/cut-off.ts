@@ -3,7 +3,6 @@
  * one, and must be told. So soon nothing more is executed for it, and it waits for a master as on any node. What was executed and is never confirmed costs the
  * session its connection, or its stream of a tunnel.
  */
-import {DATABASE_PATIENCE_MS} from '../../constants.ts'
 import {NO_DATABASE} from './indexes.ts'
 import type {Cluster} from '../cluster/cluster.ts'
 
@@ -14,5 +13,5 @@ export function lookAtLease({now, gate, roles, stalls}: Cluster): void {
   // In real time: a master that was stalled may have been replaced.
   roles.isCutOff = now - gate.leaseUntil > CUT_OFF_MS
   // Without its own stalls: the request that stalled it is answered as soon as the lease is renewed.
-  if (gate.leaseUntil < stalls.ago(DATABASE_PATIENCE_MS, now)) gate.abortWhere(({database}) => database !== NO_DATABASE)
+  if (stalls.hasWaitedTooLong(gate.leaseUntil, now)) gate.abortWhere(({database}) => database !== NO_DATABASE)
 }

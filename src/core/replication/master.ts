@@ -40,6 +40,8 @@ import type {Wish} from './proposals.ts'
 import type {Roles} from './roles.ts'
 import type {Member} from '../cluster/map/member.ts'
 
+/** A busy replica is removed at most this much later than a silent one. It is short, because writes wait for the replica. */
+const BUSY_REPLICA_MS_MAX = 2_000
 /** A handoff that is not decided by then is withdrawn. */
 const HANDOFF_TIMEOUT_MS = 500
 /** The source of a handoff keeps parked requests until the target serves, but no longer than this. */
@@ -291,11 +293,12 @@ export class Master {
     }
   }
 
-  /** True if the peer's acknowledgement is late only because this node was stalled. */
+  /** True if the peer's acknowledgement is late only because this node was stalled, or the peer is busy. */
   #isExcused(link: Link, now: number): boolean {
     const lateness = link.lateness(now)
     if (link.isBroken || lateness <= ACK_TIMEOUT_MS) return false
-    return now - lateness >= this.#c.stalls.ago(ACK_TIMEOUT_MS, now)
+    const {stalls} = this.#c
+    return stalls.aliveAt(link.incarnation, now - lateness, BUSY_REPLICA_MS_MAX) >= stalls.ago(ACK_TIMEOUT_MS, now)
   }
 
   /** It will acknowledge nothing before its disk works again: to wait until that is late helps nobody. */

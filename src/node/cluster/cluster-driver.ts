@@ -20,6 +20,7 @@ import {foundingWith, type Brought} from '../lifecycle/loaded-data.ts'
 import {endDuty} from '../journal/data-log.ts'
 import {TURNED_AWAY} from '../peer/peer-link.ts'
 import {PeerNet} from '../peer/peer-net.ts'
+import {Watchdog} from '../watchdog/watchdog.ts'
 import {
   factsOf,
   FactsKeeper,
@@ -73,6 +74,7 @@ export class ClusterDriver implements ClusterHost {
   readonly #log: NodeLog
   #stored: Stored
   readonly #net: PeerNet
+  readonly #watchdog: Watchdog | null
   readonly #incarnation = makeIncarnation(randomBytes(INCARNATION_BYTES).toString('hex'))
   #cluster: Cluster | null = null
   #self: MemberInfo | null = null
@@ -126,6 +128,7 @@ export class ClusterDriver implements ClusterHost {
         },
       },
     )
+    this.#watchdog = options.hasWatchdog ? new Watchdog(() => this.#net.briefing(), log) : null
   }
 
   get cluster(): Cluster {
@@ -312,7 +315,7 @@ export class ClusterDriver implements ClusterHost {
     const isEnded = isOver && this.#cluster !== null && this.#cluster.isAdmitted && !outlives(this.#cluster)
     this.#isOut = true
     if (this.#timer) clearInterval(this.#timer)
-    await this.#net.close()
+    await Promise.all([this.#watchdog?.stop(), this.#net.close()])
     await this.#options.dataLog?.close()
     await this.#options.journal?.close()
     if (!isEnded || this.#cluster?.journal?.isOn) return this.#stored.storage.close()
@@ -402,6 +405,7 @@ export class ClusterDriver implements ClusterHost {
 
   #tick(): void {
     this.#input((cluster, now) => cluster.tick(now))
+    this.#watchdog?.tick()
     this.#engine.backups.tick()
     this.#held.server?.tunnels.tick()
     // What was to be written down meanwhile is not there.

@@ -32,6 +32,7 @@ export interface ClusterDriverOptions {
   readonly join: readonly Address[]
   /** Buckets that are lost because this node's memory went with its last process begin empty. */
   readonly acceptsLoss: boolean
+  readonly hasWatchdog: boolean
   readonly plants: ReadonlySet<string>
   readonly clock: NodeClock
   /** Where to dial peers instead of their own address, host:port. */
@@ -95,6 +96,7 @@ export function driverOptionsOf(
     core: options.core?.place,
     join: options.join ?? [],
     acceptsLoss: options.acceptsLoss ?? false,
+    hasWatchdog: options.hasWatchdog ?? true,
     plants: options.plants ?? new Set(),
     clock: clockOf(engine, options.plants),
     peerVia: options.peerVia ?? new Map(),

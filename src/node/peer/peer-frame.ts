@@ -19,7 +19,17 @@ import {PEER_BLOCK_BYTES, PEER_CONTROL_BYTES_MAX} from './limits.ts'
 export const PEER_FRAME_HEAD_BYTES = 12
 
 /** What a frame is; peer-link.ts says which may come when. */
-export const FRAME = {hello: 1, proof: 2, open: 3, duplicate: 4, refuse: 5, packet: 6, goodbye: 7, tunnel: 8} as const
+export const FRAME = {
+  hello: 1,
+  proof: 2,
+  open: 3,
+  duplicate: 4,
+  refuse: 5,
+  packet: 6,
+  goodbye: 7,
+  tunnel: 8,
+  watchdog: 9,
+} as const
 export type FrameType = (typeof FRAME)[keyof typeof FRAME]
 
 const TYPES: ReadonlySet<number> = new Set(Object.values(FRAME))

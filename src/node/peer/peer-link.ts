@@ -8,6 +8,7 @@
  *                                        duplicate              socket is shut
  *
  * A dialler that says `tunnel` before its proof wants a connection beside that one, for sessions (node/tunnel/): the acceptor opens it.
+ * The same holds for `watchdog`, and the notices of a busy node (node/watchdog/).
  *
  * Any frame that has no place in the state, and any damaged one, ends the connection with a refusal that says why. Each state
  * can go to `ending` and to `closed`.
@@ -32,11 +33,14 @@ export const TURNED_AWAY = 'it turned us away: '
 
 export type LinkState = 'connecting' | 'greeting' | 'proving' | 'deciding' | 'open' | 'ending' | 'closed'
 
+/** What a connection carries: the cluster's packets, sessions of clients, or notices that a node is busy. */
+export type LinkPurpose = 'cluster' | 'tunnel' | 'watchdog'
+
 /** What may come when. */
 const EXPECTED: Record<LinkState, readonly FrameType[]> = {
   connecting: [],
   greeting: [FRAME.hello, FRAME.refuse],
-  proving: [FRAME.tunnel, FRAME.proof, FRAME.refuse],
+  proving: [FRAME.tunnel, FRAME.watchdog, FRAME.proof, FRAME.refuse],
   deciding: [FRAME.open, FRAME.duplicate, FRAME.refuse],
   open: [FRAME.packet, FRAME.goodbye, FRAME.refuse],
   ending: [],
@@ -81,8 +85,8 @@ export class Link {
   peer: Hello | null = null
   /** We had dialled, and found another node there, or ourselves. */
   isMisled = false
-  /** It carries sessions, not the cluster's packets. */
-  isTunnel = false
+  /** The dialler sets it before the connection comes up. */
+  purpose: LinkPurpose = 'cluster'
   /** When it was opened, ms of the monotonic clock. */
   openedAt = 0
   /** The node that was dialled; null if it was the other that dialled. */
@@ -186,12 +190,17 @@ export class Link {
 
   #takeControl(type: FrameType, payload: Buffer): void {
     if (type === FRAME.hello) this.#onHello(payload)
-    else if (type === FRAME.tunnel) this.isTunnel ||= this.expectedId === null
+    else if (type === FRAME.tunnel) this.#onPurpose('tunnel')
+    else if (type === FRAME.watchdog) this.#onPurpose('watchdog')
     else if (type === FRAME.proof) this.#onProof(payload)
     else if (type === FRAME.open) this.#onOpen()
     else if (type === FRAME.refuse) this.#onRefuse(payload)
     // A duplicate, or a goodbye.
     else this.#leave()
+  }
+
+  #onPurpose(purpose: LinkPurpose): void {
+    if (this.expectedId === null) this.purpose = purpose
   }
 
   #onHello(bytes: Buffer): void {
@@ -205,7 +214,7 @@ export class Link {
     const {secret} = this.#host
     const [mine, yours]: [Role, Role] = this.expectedId === null ? ['acceptor', 'dialler'] : ['dialler', 'acceptor']
     this.#wantedProof = makeProof(secret, yours, bytes, this.#ownHello)
-    if (this.isTunnel) this.#say(FRAME.tunnel)
+    if (this.purpose !== 'cluster') this.#say(FRAME[this.purpose])
     this.#say(FRAME.proof, makeProof(secret, mine, this.#ownHello, bytes))
   }
 
@@ -230,7 +239,7 @@ export class Link {
 
   /** The smaller id decides which connection stays. */
   get #decides(): boolean {
-    return this.isTunnel ? this.expectedId === null : this.#own!.nodeId < this.peer!.nodeId
+    return this.purpose === 'cluster' ? this.#own!.nodeId < this.peer!.nodeId : this.expectedId === null
   }
 
   #onOpen(): void {

@@ -15,12 +15,13 @@
  * Queues are bounded by what `send` refuses, memory for what comes in by what has arrived, strangers by the hello's timeout
  * and PEER_SOCKETS_MAX.
  */
-import {createServer, Socket, type Server} from 'node:net'
+import {createServer, type Server, type Socket} from 'node:net'
 import {assert} from '../../base/assert.ts'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {ONLY_TLS} from '../../base/tls-words.ts'
-import {connectSecurely, tlsProblem} from '../../client/connection/tls.ts'
+import {tlsProblem} from '../../client/connection/tls.ts'
 import {NO_PAST, type Past} from '../../core/cluster/map/lineage.ts'
+import {BUSY_NOTICE} from '../../core/cluster/membership/stalls.ts'
 import {listenOn} from '../listen.ts'
 import type {NodeLog} from '../log.ts'
 import {isOfNode} from '../tls/certificate-checks.ts'
@@ -29,7 +30,9 @@ import {certificateOf, Door, isEncrypted} from '../tls/door.ts'
 import {encodeFrame, FRAME} from './peer-frame.ts'
 import {Dialer, type PeerAddress} from './peer-dialer.ts'
 import {isNodeId, type Hello} from './peer-hello.ts'
-import {Link, type LinkHost, type PeerStats} from './peer-link.ts'
+import {Link, type LinkHost, type LinkPurpose, type PeerStats} from './peer-link.ts'
+import {connectBy, type PeerRoute} from './peer-route.ts'
+import type {Briefing} from '../watchdog/briefing.ts'
 
 /** Sockets that other nodes, or strangers, may have open to the peer port. */
 const PEER_SOCKETS_MAX = 1024
@@ -63,7 +66,7 @@ export interface PeerNetOptions {
 
 /** Any of these may call back into the net. */
 export interface PeerNetEvents {
-  /** The bytes are the receiver's: nothing writes to them again. To keep a few of them for long, copy them (they may pin 64 KB). */
+  /** The bytes are the receiver's: nothing writes to them again. To keep a few of them for long, copy them (they may pin 64 KB). A notice of the peer's watchdog comes as BUSY_NOTICE. */
   packet(from: string, incarnation: string, bytes: Buffer): void
   /** A connection is there. One that replaces another is preceded by `disconnected`. */
   connected(id: string, incarnation: string): void
@@ -150,8 +153,21 @@ export class PeerNet {
   dialTunnel(address: PeerAddress): Link | null {
     if (this.#closing) return null
     const link = this.#dial(address)
-    link.isTunnel = true
+    link.purpose = 'tunnel'
     return link
+  }
+
+  /** What the watchdog needs to dial the same peers. */
+  briefing(): Briefing {
+    const {marks, givenUp} = this.#host.past()
+    return {
+      hello: this.#host.hello(),
+      level: this.#host.level(),
+      past: {marks, givenUp},
+      secret: this.#options.secret,
+      credentials: this.#options.certificates?.current ?? null,
+      routes: [...this.#dialers.values()].map(({address}) => this.#routeTo(address)),
+    }
   }
 
   isConnected(id: string): boolean {
@@ -186,19 +202,25 @@ export class PeerNet {
 
   #makeHost(): LinkHost {
     const {nodeId, incarnation, secret} = this.#options
+    const cluster: TunnelEvents = {
+      opened: (link) => this.#opened(link),
+      packet: ({peer}, bytes) => this.#events.packet(peer!.nodeId, peer!.incarnation, bytes),
+      left: (link) => this.#left(link),
+    }
+    const ignore = (): void => undefined
+    const watchdog: TunnelEvents = {opened: ignore, packet: (link) => cluster.packet(link, BUSY_NOTICE), left: ignore}
+    const eventsOf = (purpose: LinkPurpose): TunnelEvents | null =>
+      purpose === 'cluster' ? cluster : purpose === 'tunnel' ? this.tunnels : watchdog
     return {
       secret,
       stats: this.stats,
       hello: (): Hello => ({nodeId, incarnation, clusterId: this.#options.clusterId()}),
       level: () => this.#options.level(),
       past: () => this.#options.past?.() ?? NO_PAST,
-      mayOpen: (link) => (link.isTunnel ? this.tunnels !== null : this.#mayOpen(link)),
-      opened: (link) => (link.isTunnel ? this.tunnels?.opened(link) : this.#opened(link)),
-      packet: (link, bytes) =>
-        link.isTunnel
-          ? this.tunnels?.packet(link, bytes)
-          : this.#events.packet(link.peer!.nodeId, link.peer!.incarnation, bytes),
-      left: (link) => (link.isTunnel ? this.tunnels?.left(link) : this.#left(link)),
+      mayOpen: (link) => (link.purpose === 'cluster' ? this.#mayOpen(link) : eventsOf(link.purpose) !== null),
+      opened: (link) => eventsOf(link.purpose)?.opened(link),
+      packet: (link, bytes) => eventsOf(link.purpose)?.packet(link, bytes),
+      left: (link) => eventsOf(link.purpose)?.left(link),
       refused: (link, reason) => this.#refused(link, reason),
       failed: (link, error) => this.#failed(link, error),
       gone: (link) => this.#gone(link),
@@ -244,22 +266,18 @@ export class PeerNet {
   }
 
   #dial(address: PeerAddress): Link {
-    const link = new Link(this.#host, this.#connect(address), address.id)
+    const socket = connectBy(this.#routeTo(address), this.#options.certificates?.current ?? null)
+    this.#withoutTls.delete(address.id)
+    const link = new Link(this.#host, socket, address.id)
     this.#links.add(link)
     return link
   }
 
-  #connect(address: PeerAddress): Socket {
-    const {certificates, via} = this.#options
-    const {host, port} = via?.get(formatAddress(address)) ?? address
-    const isPlain = this.#withoutTls.delete(address.id) || this.#open.get(address.id)?.isEncrypted === false
-    try {
-      if (!certificates || isPlain) return new Socket().connect({host, port})
-      return connectSecurely({host, port}, address.host, certificates.current)
-    } catch (error) {
-      // A port that is none. The peer is dialled again, as one that does not answer.
-      return new Socket().destroy(error as Error)
-    }
+  #routeTo(address: PeerAddress): PeerRoute {
+    const {id} = address
+    const {host, port} = this.#options.via?.get(formatAddress(address)) ?? address
+    const isPlain = this.#withoutTls.has(id) || this.#open.get(id)?.isEncrypted === false
+    return {id, name: address.host, via: {host, port}, isPlain}
   }
 
   #failed(link: Link, error: Error): void {
@@ -301,7 +319,7 @@ export class PeerNet {
   }
 
   #refused(link: Link, reason: string): void {
-    if (link.isTunnel) return this.#options.log.debug({reason}, 'tunnel refused')
+    if (link.purpose !== 'cluster') return this.#options.log.debug({reason}, `${link.purpose} refused`)
     const dialer = this.#dialers.get(link.expectedId ?? link.peer?.nodeId ?? '')
     dialer?.slowDown()
     this.#say(dialer ?? null, dialer ? formatAddress(dialer.address) : 'unknown', reason)
@@ -319,7 +337,7 @@ export class PeerNet {
 
   #gone(link: Link): void {
     this.#links.delete(link)
-    const dialer = link.isTunnel ? undefined : this.#dialers.get(link.expectedId ?? '')
+    const dialer = link.purpose === 'cluster' ? this.#dialers.get(link.expectedId ?? '') : undefined
     dialer?.finished(link)
     if (dialer && !this.#open.has(dialer.address.id)) dialer.retry(0)
     if (this.#links.size === 0) this.#onEmpty?.()

@@ -5,7 +5,8 @@
  *   the leg is lost  what was not sent, and reads, go to the next master; writes under way get an error, but for one that leaves a
  *                    receipt (core/database/receipts.ts): that is sent again, and happens once
  *   a second leg     the request may be what ends its masters, so it does not run again. A read gets an error, too. For a write with a
- *   is lost          receipt the next master only looks that up; without one the client gets CLUSTERDOWN. Blocked clients keep waiting
+ *   is lost          receipt the next master only looks that up; without one the client gets CLUSTERDOWN. Blocked clients keep waiting.
+ *                    The same applies to the first leg if its master was declared down for being busy too long
  *   no master        after DATABASE_PATIENCE_MS: CLUSTERDOWN
  *
  * With a leg go its watches, which count as changed, and what was tracked, which the client is told to forget.
@@ -60,6 +61,8 @@ export interface Dispatch {
   readonly name: string
   /** The open tunnel to the master of this database; null: there is none now. */
   tunnelTo(database: number): Tunnel | null
+  /** True if the tunnel ended because its master was declared down while it was busy. */
+  wasTooBusy(tunnel: Carrier): boolean
   /** Have `Courier.send` called at the end of the turn, and in a few ms. */
   soon(courier: Courier): void
   later(courier: Courier): void
@@ -190,7 +193,7 @@ export class Courier implements LegOwner {
     const {cluster} = this.#dispatch.engine
     if (cluster === null) return now - since > DATABASE_PATIENCE_MS
     // A node that has left hears of no new master.
-    return since < cluster.stalls.ago(cluster.isGone ? RETRY_MS_MAX : DATABASE_PATIENCE_MS, now)
+    return cluster.isGone ? now - since > RETRY_MS_MAX : cluster.stalls.hasWaitedTooLong(since, now)
   }
 
   #giveUp(): void {
@@ -296,13 +299,14 @@ export class Courier implements LegOwner {
   }
 
   lost(leg: Leg): void {
-    if (leg === this.#carrying) this.#giveUpWrites()
+    if (leg === this.#carrying) this.#giveUpWrites(leg.stream.tunnel)
     this.#leave(leg)
   }
 
-  #giveUpWrites(): void {
+  #giveUpWrites(tunnel: Carrier): void {
     const {unanswered} = this
-    const spent = this.solo?.kind === 'blocking' ? 0 : this.#lostCount
+    const suspects = this.#dispatch.wasTooBusy(tunnel) ? unanswered.sentCount : this.#lostCount
+    const spent = this.solo?.kind === 'blocking' ? 0 : suspects
     this.#lostCount = unanswered.sentCount
     this.#isInDoubt = this.receiptIn !== null
     this.#isSpent = this.#isInDoubt && spent > 0

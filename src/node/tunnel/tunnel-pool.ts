@@ -6,11 +6,11 @@
 import {PEER_BACKOFF_MS_MIN} from '../../constants.ts'
 import {Tunnel} from './tunnel.ts'
 import {TUNNEL_HEARTBEAT_MS} from './limits.ts'
-import type {ClusterMap} from '../../core/cluster/map/cluster-map.ts'
+import type {Cluster} from '../../core/cluster/cluster.ts'
 import type {NodeLog} from '../log.ts'
 import type {Link} from '../peer/peer-link.ts'
 import type {PeerNet, TunnelEvents} from '../peer/peer-net.ts'
-import type {Stream} from './stream.ts'
+import type {Carrier, Stream} from './stream.ts'
 import type {Line} from './tunnel.ts'
 import type {Member} from '../../core/cluster/map/member.ts'
 
@@ -18,6 +18,8 @@ type Accept = (stream: Stream, entryNode: string, address: string) => void
 
 export class TunnelPool implements TunnelEvents {
   net: PeerNet | null = null
+  /** Tunnels that ended because their master was declared down while it was busy. */
+  readonly tooBusy = new WeakSet<Carrier>()
   readonly #selfId: string
   readonly #accept: Accept
   readonly #log: NodeLog
@@ -58,16 +60,19 @@ export class TunnelPool implements TunnelEvents {
     return null
   }
 
-  tick(map: ClusterMap): void {
+  tick({map, stalls, now}: Pick<Cluster, 'map' | 'stalls' | 'now'>): void {
     for (const [id, {link}] of this.#dialled) {
       const member = map.member(id)
-      if (member?.isDown) link.destroy()
+      if (member?.isDown) {
+        const tunnel = this.#open.get(link)
+        if (tunnel && stalls.isBusy(member.incarnation, now)) this.tooBusy.add(tunnel)
+        link.destroy()
+      }
       if (!member && link.state === 'closed') this.#dialled.delete(id)
     }
-    const now = performance.now()
     if (now - this.#beatAt < TUNNEL_HEARTBEAT_MS) return
     this.#beatAt = now
-    for (const tunnel of this.#open.values()) tunnel.beat()
+    for (const [link, tunnel] of this.#open) tunnel.beat(stalls.isBusy(link.peer!.incarnation, now))
   }
 
   opened(link: Link): void {

@@ -7,12 +7,13 @@
  * large reply does not hold up the others. Hot path: `npm run bench:standalone`.
  */
 import {SHARED_READ_BYTES} from '../../constants.ts'
+import {BUSY_MS_MAX} from '../../core/cluster/membership/stalls.ts'
 import {Stream} from './stream.ts'
 import {TUNNEL_HEARTBEAT_MS} from './limits.ts'
 
 /** What a tunnel may have sent that its other end has not taken. Beyond it sessions take turns. */
 export const TUNNEL_WINDOW_BYTES = 1024 * 1024
-/** A tunnel whose other end is silent for so long is given up. */
+/** A tunnel whose other end is silent for so long is given up. Up to BUSY_MS_MAX in which that end is busy do not count. */
 export const TUNNEL_SILENCE_MS = 3_000
 /** With the client's address. */
 const OPEN = 1
@@ -49,6 +50,7 @@ export class Tunnel {
   #credit = TUNNEL_WINDOW_BYTES
   #taken = 0
   #silentBeats = 0
+  #busyBeats = 0
   /** Packets that are not read to their end; the first is up to `#at`. */
   readonly #received: Buffer[] = []
   #at = 0
@@ -101,7 +103,7 @@ export class Tunnel {
   }
 
   receive(packet: Buffer): void {
-    this.#silentBeats = 0
+    this.#silentBeats = this.#busyBeats = 0
     if (this.#received.push(packet) === 1) this.#read()
   }
 
@@ -140,8 +142,10 @@ export class Tunnel {
   }
 
   /** Every TUNNEL_HEARTBEAT_MS. Silence is counted in these, since time in which this process stood still says nothing of the other. */
-  beat(): void {
-    if (++this.#silentBeats * TUNNEL_HEARTBEAT_MS > TUNNEL_SILENCE_MS) this.destroy()
+  beat(isPeerBusy = false): void {
+    if (isPeerBusy && this.#busyBeats * TUNNEL_HEARTBEAT_MS < BUSY_MS_MAX) this.#busyBeats++
+    else this.#silentBeats++
+    if (this.#silentBeats * TUNNEL_HEARTBEAT_MS > TUNNEL_SILENCE_MS) this.destroy()
     else this.#giveCredit()
   }
 

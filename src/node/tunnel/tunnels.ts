@@ -26,7 +26,7 @@ import type {Connection, ConnectionPool} from '../clients/connection.ts'
 import type {NodeLog} from '../log.ts'
 import type {PeerNet} from '../peer/peer-net.ts'
 import type {Dispatch} from './courier.ts'
-import type {Stream} from './stream.ts'
+import type {Carrier, Stream} from './stream.ts'
 import type {Tunnel} from './tunnel.ts'
 
 const RETRY_MS = 3
@@ -72,7 +72,7 @@ export class Tunnels implements Forwarding, Dispatch {
     const {cluster} = this.engine
     if (cluster === null) return
     lookAtLease(cluster)
-    this.#pool.tick(cluster.map)
+    this.#pool.tick(cluster)
     for (const listener of this.#listeners) listener.listen()
   }
 
@@ -82,6 +82,10 @@ export class Tunnels implements Forwarding, Dispatch {
     if (!isElsewhere(roles, bucket)) return this.#pool.toSelf
     const master = cluster?.map.members[cluster.map.master[bucket]!]
     return master && !master.isDown && master.id !== nodeId ? this.#pool.to(master) : null
+  }
+
+  wasTooBusy(tunnel: Carrier): boolean {
+    return this.#pool.tooBusy.has(tunnel)
   }
 
   soon(courier: Courier): void {

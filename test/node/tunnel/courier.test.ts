@@ -39,6 +39,8 @@ class Master {
 class Entry {
   master = new Master()
   replies = ''
+  /** Masters are lost because they were declared down while busy. */
+  isTooBusy = false
   readonly #engine = new TestEngine().engine
   readonly #courier: Courier
 
@@ -46,7 +48,15 @@ class Entry {
     const ignore = (): void => undefined
     const soon = (courier: Courier): void => void setImmediate(() => courier.send())
     this.#courier = new Courier(
-      {engine: this.#engine, name: 'entry', tunnelTo: () => this.master.tunnel, soon, later: soon, confirmSoon: ignore},
+      {
+        engine: this.#engine,
+        name: 'entry',
+        tunnelTo: () => this.master.tunnel,
+        wasTooBusy: () => this.isTooBusy,
+        soon,
+        later: soon,
+        confirmSoon: ignore,
+      },
       {
         session: new Session(1, 'client', 'entry', 0, true),
         relay: (bytes, from, to) => (this.replies += bytes.toString('latin1', from, to)),
@@ -142,6 +152,25 @@ test('a receipt that the third master finds is the reply, and the next write run
   expect(entry.master.received).toContain('"isRecalled":false')
 })
 
+test('a read does not go to a second master if the first was declared down while busy', async () => {
+  const entry = new Entry()
+  entry.isTooBusy = true
+  await entry.send('LCS a b')
+  await entry.loseMaster()
+  expect(entry.master.received).not.toContain('LCS')
+  expect(entry.master.received).toContain(String(UNKNOWN))
+})
+
+test('a write does not run on a second master if the first was declared down while busy', async () => {
+  const entry = new Entry()
+  entry.isTooBusy = true
+  await entry.sendWithReceipt('SORT a STORE b')
+  await entry.loseMaster()
+  expect(entry.master.received).toContain(LOOKS_FOR_RECEIPT)
+  await entry.handBack(NOTE_UNSERVED)
+  expect(entry.replies).toBe(`-${ERR_NO_MASTER}\r\n`)
+})
+
 test('hand-backs do not count as tries', async () => {
   const entry = new Entry()
   await entry.send('GET a')
@@ -152,6 +181,7 @@ test('hand-backs do not count as tries', async () => {
 
 test('a blocked client outlasts any number of masters', async () => {
   const entry = new Entry()
+  entry.isTooBusy = true
   await entry.sendWithReceipt('BLPOP jobs 0', 'blocking')
   for (let i = 0; i < 4; i++) await entry.loseMaster()
   expect(entry.master.received).toContain('BLPOP')

@@ -1,6 +1,7 @@
 /** The parts of a tunnel without sockets; test/e2e/tunnel.test.ts has it between nodes. */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {expect, test} from 'vitest'
+import {BUSY_MS_MAX} from '../../../src/core/cluster/membership/stalls.ts'
 import {ReplySplitter} from '../../../src/node/tunnel/reply-splitter.ts'
 import {Tunnel, TUNNEL_SILENCE_MS, TUNNEL_WINDOW_BYTES} from '../../../src/node/tunnel/tunnel.ts'
 import {runSeed, seededRandom} from '../../support/random.ts'
@@ -50,6 +51,14 @@ test('a large send keeps to the window, and a small one behind it does not wait 
   expect(got.get('large')).toBeLessThan(2 * TUNNEL_WINDOW_BYTES)
   for (; underWay.length > 0; await nextTurn()) far.receive(underWay.shift()!)
   expect(Object.fromEntries(got)).toEqual({large: 8 * TUNNEL_WINDOW_BYTES, small: 5})
+})
+
+test('a tunnel waits longer for a busy peer, but not for ever', () => {
+  const tunnel = new Tunnel({send: () => undefined, destroy: () => undefined})
+  for (let ms = 0; ms < BUSY_MS_MAX + TUNNEL_SILENCE_MS; ms += TUNNEL_HEARTBEAT_MS) tunnel.beat(true)
+  expect(tunnel.isOpen).toBe(true)
+  tunnel.beat(true)
+  expect(tunnel.isOpen).toBe(false)
 })
 
 test.each<[string, (tunnel: Tunnel) => void]>([

@@ -6,6 +6,8 @@
  *
  * It grants no lease to a member that is down, nor from the moment in which it proposes that: the heir of its buckets does not wait for the lease of one who
  * is down.
+ *
+ * A member whose watchdog reports that it is busy is declared down later (stalls.ts). It gets no lease for that.
  */
 import {levelOf, tooOld} from '../../../base/feature-level.ts'
 import {CLOCK_DRIFT, HEARTBEAT_MS, LEASE_MS, PLAN_BUCKETS_MAX} from '../../../constants.ts'
@@ -166,11 +168,12 @@ export class Leader {
 
   /** Of some member that counts as alive it is not known that it is. This node itself is one of them until its present life is in the map. */
   #isAnyUnclear(asker: string, now: number): boolean {
-    const {selfId, incarnation} = this.#c
+    const {selfId, incarnation, stalls} = this.#c
     const isClear = ({id, isDown, incarnation: its}: Member): boolean => {
       if (id === asker || isDown) return true
       if (id === selfId) return its === incarnation
-      return now - (this.#heardAt.get(id) ?? Number.NEGATIVE_INFINITY) <= SUSPECT_MS
+      const heardAt = this.#heardAt.get(id)
+      return heardAt !== undefined && now - stalls.aliveAt(its, heardAt) <= SUSPECT_MS
     }
     return this.#c.map().members.some((member) => member !== null && !isClear(member))
   }
@@ -261,7 +264,7 @@ export class Leader {
     const [first, ...rest] = silent.filter(({id}) => !this.#mayHoldLease(id, now))
     if (!first) return
     const isOverdue = this.#isSilentFor(first, DOWN_MS + LEASE_MS, now)
-    const isUnclear = up.some((member) => !silent.includes(member) && this.#silence(member, now) > SUSPECT_MS)
+    const isUnclear = up.some((member) => !silent.includes(member) && now - this.#aliveAt(member) > SUSPECT_MS)
     if (isUnclear && !isOverdue) return
     const also = rest.map(({id: node, incarnation}) => ({node, incarnation}))
     const {id: node, incarnation} = first
@@ -280,8 +283,12 @@ export class Leader {
   }
 
   /** Counts only the time in which this node could have heard the member. */
-  #isSilentFor({id}: Member, ms: number, now: number): boolean {
-    return (this.#heardAt.get(id) ?? this.#since) < this.#c.stalls.ago(ms, now)
+  #isSilentFor(member: Member, ms: number, now: number): boolean {
+    return this.#aliveAt(member) < this.#c.stalls.ago(ms, now)
+  }
+
+  #aliveAt({id, incarnation}: Member): number {
+    return this.#c.stalls.aliveAt(incarnation, this.#heardAt.get(id) ?? this.#since)
   }
 
   #mayHoldLease(id: string, now: number): boolean {

@@ -1,10 +1,24 @@
 /**
- * Stalls of this node: times in which its event loop did not turn, for example during a long command or a garbage collection.
+ * Stalls: times in which a node's event loop does not turn, for example during a long command or a garbage collection.
  *
- * After a stall the timers run before the sockets are read, so every peer looks silent and every wait looks overdue.
+ * Stalls of this node. After one, the timers run before the sockets are read, so every peer looks silent and every wait looks overdue.
  * Timeouts therefore count only the time in which this node was running. A lease never does: it runs out in real time.
+ *
+ * Stalls of peers. A stalled peer's watchdog (node/watchdog/) sends notices. A notice only postpones timeouts, and each
+ * timeout limits by how much. It grants no lease and acknowledges nothing, so a false notice can delay a failover but
+ * cannot cause a wrong answer.
  */
-import {HEARTBEAT_MS} from '../../../constants.ts'
+import {DATABASE_PATIENCE_MS, HEARTBEAT_MS} from '../../../constants.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+
+/** From this feature level on, all nodes accept a watchdog's connection. */
+export const LEVEL_BUSY = 7
+/** A notice is a packet without content. */
+export const BUSY_NOTICE = Buffer.alloc(0)
+/** Notices postpone the failover of a node by at most this. */
+export const BUSY_MS_MAX = 10_000
+/** A peer counts as busy for so long after a notice. Less than a lease: a peer that is declared down for silence is not busy. */
+const NOTICE_MS = 5 * HEARTBEAT_MS
 
 /** The part of a gap between two ticks that exceeds this is a stall. So a node whose every turn is slow still times out. */
 const TICK_GAP_MS_MAX = HEARTBEAT_MS
@@ -21,6 +35,8 @@ export class Stalls {
   /** Newest first. */
   readonly #own: Stall[] = []
   #tickedAt: number
+  /** When the last notice of a process came, by its incarnation. */
+  readonly #noticeAt = new Map<string, number>()
 
   constructor(now: number) {
     this.#tickedAt = now
@@ -32,6 +48,7 @@ export class Stalls {
     if (ms > 0) own.unshift({endedAt: now, ms})
     while (own.length > 0 && now - own.at(-1)!.endedAt > REMEMBERED_MS) own.pop()
     this.#tickedAt = now
+    for (const [incarnation, at] of this.#noticeAt) if (now - at > REMEMBERED_MS) this.#noticeAt.delete(incarnation)
   }
 
   /** The moment since which this node has been running for `ms`. A wait that began before it has timed out. */
@@ -42,6 +59,37 @@ export class Stalls {
       then -= stall.ms
     }
     return then
+  }
+
+  /** A notice came. True if it is the first of a stall. Only members that are up are waited for. */
+  noticed(map: ClusterMap, id: string, incarnation: string, now: number): boolean {
+    const member = map.member(id)
+    if (member?.incarnation !== incarnation || member.isDown) return false
+    const isFirst = !this.isBusy(incarnation, now)
+    this.#noticeAt.set(incarnation, now)
+    return isFirst
+  }
+
+  isBusy(incarnation: string, now: number): boolean {
+    const at = this.#noticeAt.get(incarnation)
+    return at !== undefined && at >= this.ago(NOTICE_MS, now)
+  }
+
+  /** When a process that last answered at `heardAt` was last known to be alive. Notices count for `busyMsMax` from then. */
+  aliveAt(incarnation: string, heardAt: number, busyMsMax = BUSY_MS_MAX): number {
+    return Math.max(heardAt, Math.min(this.#noticeAt.get(incarnation) ?? heardAt, heardAt + busyMsMax))
+  }
+
+  /**
+   * True if clients of databases that have waited for a master or a lease since then get an error now. They wait longer
+   * while any peer is busy: it may be their master, or a voter without which there are no leases.
+   */
+  hasWaitedTooLong(since: number, now: number): boolean {
+    if (since >= this.ago(DATABASE_PATIENCE_MS, now)) return false
+    // When the peer is back, an election and a new lease may still be needed.
+    const recently = this.ago(DATABASE_PATIENCE_MS / 2, now)
+    const wasAnyBusy = [...this.#noticeAt.values()].some((at) => at >= recently)
+    return !wasAnyBusy || since < this.ago(DATABASE_PATIENCE_MS + BUSY_MS_MAX, now)
   }
 
   /** The length of a stall that no tick has recorded yet. */

@@ -2,7 +2,7 @@
 import {expect, test} from 'vitest'
 import {LEASE_MS} from '../../../../src/constants.ts'
 import {Leader} from '../../../../src/core/cluster/membership/leader.ts'
-import {Stalls} from '../../../../src/core/cluster/membership/stalls.ts'
+import {BUSY_MS_MAX, Stalls} from '../../../../src/core/cluster/membership/stalls.ts'
 import {down, incarnation, leaving, makeMap, makeMember, mustApply, nodeId, up} from '../make.ts'
 import type {MapEntry} from '../../../../src/core/cluster/map/entry.ts'
 import type {RaftConfig} from '../../../../src/core/consensus/types.ts'
@@ -76,6 +76,21 @@ test('who is down has none before it is agreed that it is up again, though it be
   expect(office.lease(2)).toBe(0)
   office.applyAll()
   expect(office.lease(2)).toBe(LEASE_MS)
+})
+
+test('a busy member is declared down 10 s later than a silent one', () => {
+  const office = new Office()
+  office.lease(2)
+  const since = office.now
+  while (office.log.length === 0 && office.now < since + 2 * BUSY_MS_MAX) {
+    office.now += LEASE_MS / 8
+    office.lease(1)
+    office.stalls.noticed(office.map, nodeId(2), incarnation(1), office.now)
+    office.stalls.tick(office.now)
+    office.leader.tick(office.now)
+  }
+  expect(office.log).toEqual([down(2)])
+  expect(office.now - since).toBe(BUSY_MS_MAX + LEASE_MS + LEASE_MS / 8)
 })
 
 test('who is about to be down has none either: the entry is on its way', () => {

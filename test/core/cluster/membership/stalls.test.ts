@@ -1,8 +1,9 @@
-/** Timeouts count only the time in which this node was running. */
+/** Timeouts count only the time in which this node was running, and are longer for a busy peer. */
 import {expect, test} from 'vitest'
 import {DATABASE_PATIENCE_MS} from '../../../../src/constants.ts'
-import {Stalls} from '../../../../src/core/cluster/membership/stalls.ts'
+import {BUSY_MS_MAX, Stalls} from '../../../../src/core/cluster/membership/stalls.ts'
 import {lookAtLease} from '../../../../src/core/database/cut-off.ts'
+import {down, incarnation, makeMap, mustApply, nodeId} from '../make.ts'
 import type {Cluster} from '../../../../src/core/cluster/cluster.ts'
 
 function run(stalls: Stalls, from: number, to: number): void {
@@ -43,4 +44,29 @@ test('after a stall a master takes no new requests, but keeps the clients that w
   run(stalls, 8_000, 8_000 + DATABASE_PATIENCE_MS)
   look(8_000 + DATABASE_PATIENCE_MS)
   expect(aborts).toBe(1)
+})
+
+test('notices count only from the process that the map has, and while it is up', () => {
+  const stalls = new Stalls(0)
+  const map = makeMap(3)
+  expect(stalls.noticed(map, nodeId(1), incarnation(2), 0)).toBe(false)
+  expect(stalls.noticed(map, nodeId(7), incarnation(1), 0)).toBe(false)
+  mustApply(map, down(2))
+  expect(stalls.noticed(map, nodeId(2), incarnation(1), 0)).toBe(false)
+  expect([1, 2].some((start) => stalls.isBusy(incarnation(start), 0))).toBe(false)
+  expect(stalls.noticed(map, nodeId(1), incarnation(1), 0)).toBe(true)
+  expect(stalls.isBusy(incarnation(1), 0)).toBe(true)
+  run(stalls, 0, 600)
+  expect(stalls.isBusy(incarnation(1), 600)).toBe(false)
+})
+
+test('clients of databases wait 10 s longer while a peer is busy', () => {
+  const stalls = new Stalls(0)
+  const map = makeMap(3)
+  let now = 0
+  for (; !stalls.hasWaitedTooLong(0, now) && now < 60_000; now += 100) {
+    stalls.tick(now)
+    stalls.noticed(map, nodeId(1), incarnation(1), now)
+  }
+  expect(now).toBe(DATABASE_PATIENCE_MS + BUSY_MS_MAX + 100)
 })
