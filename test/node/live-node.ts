@@ -19,9 +19,9 @@ const DEFAULTS: NodeOptions = {
   clientIdleTimeoutS: 0,
 }
 
-/** Starts a node in this process; it is stopped at the end of the test. */
+/** Starts a node in this process; it is stopped at the end of the test. Such nodes all stall together, so they need no watchdog. */
 export async function liveNode(options: Partial<NodeOptions> = {}, log?: NodeLog): Promise<RunningNode> {
-  const node = await startNode({...DEFAULTS, ...options}, log)
+  const node = await startNode({...DEFAULTS, hasWatchdog: false, ...options}, log)
   onTestFinished(async () => {
     await node.stop('end of test').catch(() => undefined)
     await node.stop('end of test, at once').catch(() => undefined)
