@@ -6,6 +6,7 @@
  */
 import {describe, expect, test} from 'vitest'
 import {runScenario} from '../../../src/verify/sim/scenario.ts'
+import {busy} from './scenarios/busy.scenario.ts'
 import {disks} from './scenarios/disks.scenario.ts'
 import {failover} from './scenarios/failover.scenario.ts'
 import {handoff} from './scenarios/handoff.scenario.ts'
@@ -29,6 +30,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   leave,
   restart,
   stalls,
+  busy,
   'two versions': versions,
   orders,
   disks,

@@ -4,7 +4,8 @@
  */
 import {BUCKET_COUNT, LEASE_MS} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from '../../../core/cluster/map/cluster-map.ts'
-import {breakDisk, cutOff, kill, pause, restart} from './outages.ts'
+import {injectBusy, injectFalseNotices} from './busy.ts'
+import {breakDisk, cutOff, kill, pause, restart, slowDownDisks} from './outages.ts'
 import {Power} from './power.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {SimNode} from '../sim-node.ts'
@@ -32,6 +33,8 @@ export const FAULTS = [
   'join',
   'stall',
   'slow-disk',
+  'busy',
+  'false-notices',
 ] as const
 
 /**
@@ -155,7 +158,11 @@ export class Faults {
       case 'stall':
         return this.#stall(node)
       case 'slow-disk':
-        return this.#slowDisk()
+        return slowDownDisks(sim, this.#random)
+      case 'busy':
+        return injectBusy(sim, node, this.#random)
+      case 'false-notices':
+        return injectFalseNotices(sim, node, this.#random)
       case 'sleep':
         return this.#sleep(node)
       case 'lose':
@@ -312,13 +319,6 @@ export class Faults {
       sim.trace(`${node.id.slice(0, 4)} wakes`)
       node.resume()
     })
-    return true
-  }
-
-  #slowDisk(): boolean {
-    const {disk, schedule} = this.#sim
-    disk.delay = 5 + this.#random.below(150)
-    schedule.after(500 + this.#random.below(3_000), () => (disk.delay = 1))
     return true
   }
 

@@ -73,6 +73,13 @@ export function breakDisk(sim: SimCluster, node: SimNode, random: Prng): boolean
   return true
 }
 
+/** All disks are slow for a while. */
+export function slowDownDisks({disk, schedule}: SimCluster, random: Prng): boolean {
+  disk.delay = 5 + random.below(150)
+  schedule.after(500 + random.below(3_000), () => (disk.delay = 1))
+  return true
+}
+
 /** Nothing gets from these to the others, nor back if it is both ways. The end of it mends the whole network. */
 export function cutOff(sim: SimCluster, inside: readonly string[], isBothWays: boolean): Restore {
   const outside = sim
