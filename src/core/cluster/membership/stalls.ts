@@ -5,8 +5,8 @@
  * Timeouts therefore count only the time in which this node was running. A lease never does: it runs out in real time.
  *
  * Stalls of peers. A stalled peer's watchdog (node/watchdog/) sends notices. A notice only postpones timeouts, and each
- * timeout limits by how much. It grants no lease and acknowledges nothing, so a false notice can delay a failover but
- * cannot cause a wrong answer.
+ * timeout limits by how much. It grants no lease and acknowledges nothing. Like a request for a lease, it is believed
+ * in one point: the process and its memory still exist.
  */
 import {DATABASE_PATIENCE_MS, HEARTBEAT_MS} from '../../../constants.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'

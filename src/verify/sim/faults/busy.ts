@@ -2,6 +2,9 @@
  * The fault `busy`: a process is paused, and its watchdog (node/watchdog/) sends notices meanwhile. The fault
  * `false-notices` sends them in the name of any process, whether that runs, is cut off or is dead. They must never cause
  * a wrong answer.
+ *
+ * There is one exception. With `everysec`, copies that die together must be declared down together, because one of them
+ * may have lost its last second. The leader needs true signs of life for that, so there a dead process sends none.
  */
 import {HEARTBEAT_MS, LEASE_MS} from '../../../constants.ts'
 import {BUSY_MS_MAX, BUSY_NOTICE, LEVEL_BUSY} from '../../../core/cluster/membership/stalls.ts'
@@ -33,7 +36,7 @@ export function sendFalseNotices(sim: SimCluster, node: SimNode): Restore {
   sendNotices(
     sim,
     node,
-    () => isOver,
+    () => isOver || (node.isDead && sim.options.fsync === 'everysec'),
     (peer) => peer.receive(node.id, node.incarnation, BUSY_NOTICE),
   )
   return () => void (isOver = true)
