@@ -166,7 +166,7 @@ describe('planted bugs are found', () => {
   }
 
   test('ack-before-replica, by scripts', {tags: ['ci'], timeout: HUNT_MS}, () => {
-    expect(hunt('ack-before-replica', {kinds: ['cas'], seconds: 10, start: 4, finds: /cas:/})).toMatch(
+    expect(hunt('ack-before-replica', {kinds: ['cas'], seconds: 10, start: 7, finds: /cas:/})).toMatch(
       /^seed \d+: at [\d.]+ ms: /,
     )
   })
