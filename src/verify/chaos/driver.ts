@@ -15,6 +15,7 @@ export type FaultKind =
   | 'bounce'
   | 'wipe'
   | 'pause'
+  | 'busy'
   | 'partition'
   | 'one-way'
   | 'isolate-leader'

@@ -38,6 +38,10 @@ export const FAULTS: Readonly<Record<FaultKind, FaultTraits>> = {
     ...CUT,
     does: 'several nodes, or all, lose their power in one moment, and what they had not synced; they come back with what is on their disks',
   },
+  busy: {
+    ...CUT,
+    does: 'the thread that serves clients computes for 1 to 5 s, and sometimes for longer than the cluster waits',
+  },
   'one-way': {...CUT, does: 'nothing that one node sends reaches the others, or nothing of theirs reaches it'},
   late: {...PLAIN, does: 'everything to and from a node is held back, then delivered'},
   join: {...PLAIN, nodesMin: 1, does: 'a new node joins, stays for a while, and leaves again'},

@@ -16,7 +16,7 @@ import {
   seconds,
 } from '../process-faults.ts'
 import {planPower} from './power.ts'
-import {planDiskFull, planSleep} from './machine-faults.ts'
+import {planBusy, planDiskFull, planSleep} from './machine-faults.ts'
 import type {FaultKind} from '../../driver.ts'
 import type {FaultPlan} from '../fault-book.ts'
 import type {KvFaultTools} from './kv-cluster.ts'
@@ -33,6 +33,7 @@ export const KV_FAULTS: Readonly<Record<FaultKind, KvPlanner>> = {
   move: planMove,
   power: planPower,
   sleep: planSleep,
+  busy: planBusy,
   'disk-full': planDiskFull,
   'restart-after-check': planRestartAfterCheck,
   'log-kill': planLogKill,

@@ -74,7 +74,14 @@ export class KvPlace extends ProcessPlace {
     this.#sleepsSince = this.#kv.now()
   }
 
+  /** Its main thread computes until `resume`; the other threads run on. To the tester it counts as paused. */
+  occupy(): void {
+    this.state = 'paused'
+    this.#preload.isBusy = true
+  }
+
   override resume(): void {
+    this.#preload.isBusy = false
     if (this.#sleepsSince !== null) this.#preload.slept(this.#kv.now() - this.#sleepsSince)
     this.#sleepsSince = null
     super.resume()

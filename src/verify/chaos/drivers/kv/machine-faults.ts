@@ -1,4 +1,4 @@
-/** The faults of a node's world that need no process to die and no link to break: its machine sleeps, its disk is full (preload.ts). */
+/** The faults of a node's world that need no process to die and no link to break: its machine sleeps, its thread is busy, its disk is full (preload.ts). */
 import {LEASE_MS} from '../../../../constants.ts'
 import {whyNotAway} from '../../budget.ts'
 import {pause} from '../../deadline.ts'
@@ -15,6 +15,12 @@ const SLEEP_MS_MIN = 2 * LEASE_MS
 const SLEEP_MS_MAX = 6 * LEASE_MS
 /** What peers said meanwhile comes up to so much after waking, as TCP tries again: clients may be there first. */
 const UNHEARD_MS_MAX = LEASE_MS
+
+const BUSY_MS_MIN = 1_000
+const BUSY_MS_MAX = 5_000
+/** One time in so many, the node is busy for longer than the 10 s that its cluster waits. */
+const TOO_BUSY_ONE_IN = 8
+const TOO_BUSY_MS = 12_000
 
 /** One that nobody does anything to, and without which the others can go on. */
 async function drawAway({cluster, prng}: FaultTools<KvCluster>): Promise<KvPlace | null> {
@@ -46,6 +52,22 @@ export async function planSleep(tools: FaultTools<KvCluster>): Promise<FaultPlan
       place.resume()
       await pause(unheardMs)
       hear()
+    },
+  })
+}
+
+export async function planBusy(tools: FaultTools<KvCluster>): Promise<FaultPlan | null> {
+  const {prng} = tools
+  const place = await drawAway(tools)
+  if (!place) return null
+  const ms = prng.below(TOO_BUSY_ONE_IN) === 0 ? TOO_BUSY_MS : drawTime(prng, BUSY_MS_MIN, BUSY_MS_MAX)
+  return claim(place, {
+    places: [place.name],
+    note: `its thread is busy for ${seconds(ms)}`,
+    begin: () => place.occupy(),
+    finish: async (wait) => {
+      await wait(ms)
+      place.resume()
     },
   })
 }

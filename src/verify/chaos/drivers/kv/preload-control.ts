@@ -1,4 +1,4 @@
-/** The tester's side of preload.ts: what the process of one place is told about its clock and its disk, and what it says of its files. */
+/** The tester's side of preload.ts: what the process of one place is told about its clock, its thread and its disk, and what it says of its files. */
 import {mkdirSync, renameSync, rmSync, writeFileSync} from 'node:fs'
 import {join, resolve} from 'node:path'
 import {losePower} from './power-loss.ts'
@@ -9,6 +9,7 @@ import type {Prng} from '../../../../base/prng.ts'
 export const PRELOAD_VARIABLE = 'KV_CHAOS_PRELOAD'
 export const SLEPT_FILE = 'slept'
 export const DISK_FULL_FILE = 'disk-full'
+export const BUSY_FILE = 'busy'
 /** By the process's main thread, and by the one that syncs (disk/quick-sync.ts). */
 export const SYNCED_FILE = 'synced'
 export const THREAD_SYNCED_FILE = 'synced-by-thread'
@@ -25,7 +26,7 @@ export class PreloadControl {
   /** For the next process: nothing ails it. What is to stand before the program on node's command line, and in the environment. Errors: those of the disk. */
   forProcess(): {readonly args: readonly string[]; readonly env: Readonly<Record<string, string>>} {
     mkdirSync(this.#folder, {recursive: true})
-    for (const name of [SLEPT_FILE, DISK_FULL_FILE]) rmSync(join(this.#folder, name), {force: true})
+    for (const name of [SLEPT_FILE, DISK_FULL_FILE, BUSY_FILE]) rmSync(join(this.#folder, name), {force: true})
     this.#sleptMs = 0
     const file = import.meta.url.endsWith('.ts') ? './preload.ts' : './preload.js'
     const url = new URL(file, import.meta.url)
@@ -42,8 +43,17 @@ export class PreloadControl {
 
   /** Nothing more fits on its disk, or everything does again. */
   set isDiskFull(isFull: boolean) {
-    const path = join(this.#folder, DISK_FULL_FILE)
-    if (isFull) writeFileSync(path, '')
+    this.#setFlag(DISK_FULL_FILE, isFull)
+  }
+
+  /** Its main thread computes without a break, or turns again. */
+  set isBusy(isBusy: boolean) {
+    this.#setFlag(BUSY_FILE, isBusy)
+  }
+
+  #setFlag(name: string, isSet: boolean): void {
+    const path = join(this.#folder, name)
+    if (isSet) writeFileSync(path, '')
     else rmSync(path, {force: true})
   }
 

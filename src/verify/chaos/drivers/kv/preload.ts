@@ -4,25 +4,38 @@
  *
  *   slept       ms that the monotonic clock of this process has not counted, as if its machine had slept
  *   disk-full   while it is there nothing more fits on the disk
+ *   busy        while it is there the main thread computes, and its event loop does not turn
  *   synced      the other way round: how much of each file is surely on the disk, for when the tester cuts the power (sync-notes.ts)
  */
-import fs, {existsSync, fstatSync, readFileSync} from 'node:fs'
+import fs, {existsSync, fstatSync, readFileSync, rmSync} from 'node:fs'
 import fsp, {open, type FileHandle} from 'node:fs/promises'
 import {syncBuiltinESMExports} from 'node:module'
 import {constants} from 'node:os'
 import {join} from 'node:path'
 import {isMainThread} from 'node:worker_threads'
-import {DISK_FULL_FILE, PRELOAD_VARIABLE, SLEPT_FILE, SYNCED_FILE, THREAD_SYNCED_FILE} from './preload-control.ts'
+import {
+  BUSY_FILE,
+  DISK_FULL_FILE,
+  PRELOAD_VARIABLE,
+  SLEPT_FILE,
+  SYNCED_FILE,
+  THREAD_SYNCED_FILE,
+} from './preload-control.ts'
 import {SyncNotes} from './sync-notes.ts'
 
 /** A process that looked at its clock within this was not stopped in between. It looks several times as often. */
 const AWAKE_MS = 200
+
+const BUSY_POLL_MS = 50
+/** A node whose tester has died must see that, and stop. */
+const BUSY_MS_MAX = 30_000
 
 type Methods = Record<string, (...args: unknown[]) => Promise<unknown>>
 
 const folder = process.env[PRELOAD_VARIABLE]
 if (folder !== undefined) {
   stopClock(join(folder, SLEPT_FILE))
+  if (isMainThread) setInterval(() => stayBusy(join(folder, BUSY_FILE)), BUSY_POLL_MS).unref()
   const methods = await fileMethods()
   fillDisk(join(folder, DISK_FULL_FILE), methods)
   noteSyncs(new SyncNotes(join(folder, isMainThread ? SYNCED_FILE : THREAD_SYNCED_FILE)), methods)
@@ -43,6 +56,11 @@ function stopClock(file: string): void {
     latest = Math.max(latest, real() - sleptMs)
     return latest
   }
+}
+
+function stayBusy(file: string): void {
+  const until = Date.now() + BUSY_MS_MAX
+  while (existsSync(file)) if (Date.now() > until) rmSync(file, {force: true})
 }
 
 /** Those of all files that are opened by node:fs/promises. */
