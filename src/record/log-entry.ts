@@ -84,4 +84,6 @@ export interface LogSink {
 export interface JournalSink extends LogSink {
   /** Somebody waits for what was appended. */
   hurry(): void
+  /** As `append`, of a body that is a list of rows (frame-rows.ts). A sink without it gets them joined. */
+  appendRows?(kind: number, rows: readonly Buffer[]): number
 }

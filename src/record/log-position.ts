@@ -19,10 +19,10 @@ export class LogPositions {
   readonly epoch = new Uint32Array(BUCKET_COUNT)
   readonly seq = new Float64Array(BUCKET_COUNT)
 
-  /** A record of RECORDS. False: it does not follow what is there, and changes nothing. */
-  record(bucket: number, epoch: number, seq: number): boolean {
+  /** A record of RECORDS, or all from `seq` to `lastSeq`. False: it does not follow what is there, and changes nothing. */
+  record(bucket: number, epoch: number, seq: number, lastSeq = seq): boolean {
     if (this.state[bucket] === LOG_NONE || epoch !== this.epoch[bucket] || seq !== this.seq[bucket]! + 1) return false
-    this.seq[bucket] = seq
+    this.seq[bucket] = lastSeq
     return true
   }
 

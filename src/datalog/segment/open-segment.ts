@@ -1,6 +1,7 @@
 /** The segment that a log's writer appends to, as the disk has it: blocks with offsets, chain and CRCs, each of which says what was durable before it. */
 import {join} from 'node:path'
 import {replaceFile} from '../../disk/durable-file.ts'
+import {LargeBody} from './large-body.ts'
 import {PLAIN_SUFFIX, segmentStem} from './segment-files.ts'
 import {BLOCK_HEAD, BLOCK_HEAD_BYTES, encodeBlockHead} from './segment-format.ts'
 import type {FolderLock} from '../../disk/folder-lock.ts'
@@ -66,11 +67,12 @@ export class OpenSegment {
   }
 
   /** Adds the pieces of the next block; they must be written next. */
-  addBlock(pieces: Buffer[], kind: number, body: Buffer, time: number): void {
+  addBlock(pieces: Buffer[], kind: number, body: Buffer | LargeBody, time: number): void {
     const at = {segment: this.number, offset: this.#size, previous: this.#crc, synced: this.#synced}
     const block = encodeBlockHead({kind, time, ...at}, body)
     pieces.push(block.head)
-    if (body.length > 0) pieces.push(body)
+    if (body instanceof LargeBody) for (const row of body.rows) pieces.push(row)
+    else if (body.length > 0) pieces.push(body)
     this.#size += BLOCK_HEAD_BYTES + body.length
     this.#crc = block.crc
     this.isMarked = false

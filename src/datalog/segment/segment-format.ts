@@ -51,6 +51,7 @@
  */
 import {crc32} from 'node:zlib'
 import {assert} from '../../base/assert.ts'
+import {joinCrc32} from '../../base/crc32-join.ts'
 import {KV_VERSION, LOG_ENTRY_BYTES_MAX, TIME_MS_MAX} from '../../constants.ts'
 import {LOG_NOTE, LOG_RECORDS} from '../../record/log-entry.ts'
 import type {LogIdentity} from '../types.ts'
@@ -104,8 +105,15 @@ export type BlockVerdict =
   /** `end`: offset in the segment at which the next block must begin, if the head can be trusted; else null. */
   | {readonly kind: 'bad'; readonly words: string; readonly end: number | null}
 
+/** A body that was summed beforehand, in steps. */
+export interface SummedBody {
+  readonly length: number
+  /** CRC32 of its bytes, begun from 0. */
+  readonly crc: number
+}
+
 /** The head of a block with this body, and its crc, which the next block names. */
-export function encodeBlockHead(place: BlockPlace, body: Buffer): {head: Buffer; crc: number} {
+export function encodeBlockHead(place: BlockPlace, body: Buffer | SummedBody): {head: Buffer; crc: number} {
   assert(place.time >= 0 && place.time <= TIME_MS_MAX, 'a time has 48 bits')
   assert(body.length <= LOG_ENTRY_BYTES_MAX, 'an entry must fit its limit')
   const head = Buffer.alloc(BLOCK_HEAD_BYTES)
@@ -118,7 +126,7 @@ export function encodeBlockHead(place: BlockPlace, body: Buffer): {head: Buffer;
   head.writeUIntLE(place.offset, 24, 6)
   head.writeUIntLE(place.synced, 30, 6)
   const headCrc = crc32(head.subarray(0, HEAD_CRC_OFF))
-  const crc = crc32(body, headCrc)
+  const crc = Buffer.isBuffer(body) ? crc32(body, headCrc) : joinCrc32(headCrc, body.crc, body.length)
   head.writeUInt32LE(headCrc, HEAD_CRC_OFF)
   head.writeUInt32LE(crc, HEAD_CRC_OFF + 4)
   return {head, crc}

@@ -6,6 +6,7 @@ import {assert} from '../../base/assert.ts'
 import {viewOf} from '../../base/bytes.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {RecordCursor, walkSealed} from '../../record/codec.ts'
+import {runsOf, walkSpans} from '../../record/frame-rows.ts'
 import {
   IMAGE_DROPPED,
   IMAGE_GAP,
@@ -16,6 +17,7 @@ import {
 } from '../../record/log-entry.ts'
 import {LOG_NONE, LOG_WHOLE, LogPositions} from '../../record/log-position.ts'
 import {walkEntry, type EntryVisitor} from '../entry-walk.ts'
+import {LargeBody} from './large-body.ts'
 import {
   FOOT_ROW_BYTES,
   FOOT_ROWS_OFF,
@@ -79,10 +81,23 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
   }
 
   /** As `take`, of an entry whose bytes are known to be good: this process wrote them, or has checked them. */
-  takeOwn(kind: number, body: Buffer, offset: number, time: number): string | null {
+  takeOwn(kind: number, body: Buffer | LargeBody, offset: number, time: number): string | null {
+    if (body instanceof LargeBody) return this.#takeLarge(kind, body.rows, offset, time)
     if (kind !== LOG_RECORDS && kind !== LOG_IMAGE) return this.take(kind, body, offset, time)
     this.#begin(offset, time)
     const fault = walkSealed(body, this.#cursor, ({bucket, epoch, seq}) => this.record(kind, bucket, epoch, seq))
+    return fault ?? this.#misfit
+  }
+
+  /** A group may have millions of records: most of its frames are counted by their heads. */
+  #takeLarge(kind: number, rows: readonly Buffer[], offset: number, time: number): string | null {
+    this.#begin(offset, time)
+    let fault: string | null = null
+    for (const run of runsOf(rows))
+      fault ??= walkSpans(run, this.#cursor, ({bucket, epoch, seq}, count) =>
+        this.record(kind, bucket, epoch, seq, count),
+      )
+    this.#cursor.close()
     return fault ?? this.#misfit
   }
 
@@ -93,15 +108,15 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     this.#misfit = null
   }
 
-  record(kind: number, bucket: number, epoch: number, seq: number): void {
+  record(kind: number, bucket: number, epoch: number, seq: number, count = 1): void {
     this.#touch(bucket)
     if (kind !== LOG_RECORDS) {
-      this.imageRecords++
+      this.imageRecords += count
       return
     }
-    this.records++
+    this.records += count
     // Of a bucket of which the log has no image yet, records may come with those of others; they are of no use.
-    if (this.positions.record(bucket, epoch, seq) || this.positions.state[bucket] === LOG_NONE) return
+    if (this.positions.record(bucket, epoch, seq, seq + count - 1) || this.positions.state[bucket] === LOG_NONE) return
     this.#misfit ??= `record ${epoch}.${seq} of bucket ${bucket} does not follow ${this.#position(bucket)}`
   }
 

@@ -29,6 +29,7 @@ import {FolderInUse, type FolderLock} from '../../disk/folder-lock.ts'
 import {logError, logInUse} from '../log-errors.ts'
 import {nodeLogFileSystem, type LogFileSystem} from '../log-fs.ts'
 import {recover, type Recovered} from './log-recovery.ts'
+import {LargeBody, bodyOf} from '../segment/large-body.ts'
 import {OpenSegment} from '../segment/open-segment.ts'
 import {BLOCK_FOOT, BLOCK_HEAD_BYTES, BLOCK_MARK} from '../segment/segment-format.ts'
 import {LogUpkeep} from './log-upkeep.ts'
@@ -47,7 +48,7 @@ const NOTHING = Buffer.alloc(0)
 
 interface Entry {
   readonly kind: number
-  readonly body: Buffer
+  readonly body: Buffer | LargeBody
   readonly time: number
   /** Of the last append up to here. */
   readonly number: number
@@ -173,7 +174,8 @@ export class FolderWriter implements LogWriter {
   }
 
   /** What is appended must be well-formed and follow what is there (LogPositions); records of buckets of which the log has no image yet may be among it. */
-  append(kind: number, body: Buffer, time: number): number {
+  append(kind: number, bytes: Buffer | readonly Buffer[], time: number): number {
+    const body = bodyOf(kind, bytes)
     assert(this.#closing === null, 'nothing is appended to a closed log')
     assert(body.length <= LOG_ENTRY_BYTES_MAX, 'an entry must fit its limit')
     assert(Number.isInteger(time) && time >= 0 && time <= TIME_MS_MAX, 'a time is in whole ms and has 48 bits')
@@ -182,12 +184,12 @@ export class FolderWriter implements LogWriter {
       this.#seal()
       if (this.#catalog !== null) this.#enqueue(LOG_NOTE, this.#catalog, this.#appended)
     }
-    if (isCatalogNote(kind, body)) this.#catalog = body
+    if (!(body instanceof LargeBody) && isCatalogNote(kind, body)) this.#catalog = body
     this.#enqueue(kind, body, this.#appended + 1)
     return ++this.#appended
   }
 
-  #enqueue(kind: number, body: Buffer, number: number): void {
+  #enqueue(kind: number, body: Buffer | LargeBody, number: number): void {
     const words = this.#table.takeOwn(kind, body, this.#offset, this.#time)
     assert(words === null, `an entry of the log must follow what is there: ${words}`)
     this.#offset += BLOCK_HEAD_BYTES + body.length
@@ -201,6 +203,7 @@ export class FolderWriter implements LogWriter {
   writeNow(): boolean {
     if (this.#isBusy || this.#queue.length === 0 || !this.#segment.isOpen || !this.#lock.isSure()) return false
     const {pieces, seal, entries} = this.#take()
+    if (entries === 0 && seal === null) return false
     const {durable} = this
     try {
       if (entries > 0) this.#segment.appendNow(pieces)
@@ -285,6 +288,8 @@ export class FolderWriter implements LogWriter {
 
   /** Writes one group, and syncs it unless that may wait. */
   async #commit(): Promise<void> {
+    const first = this.#queue[0]
+    if (first && 'body' in first && first.body instanceof LargeBody) await first.body.sum()
     const {pieces, seal, entries} = this.#take()
     if (entries > 0) await this.#segment.append(pieces)
     const mayWait = seal === null && this.durable >= this.#awaited && this.#options.isLazy?.() === true
@@ -327,7 +332,7 @@ export class FolderWriter implements LogWriter {
     let next = this.#queue[0]
     for (; next !== undefined && 'body' in next; next = this.#queue[entries]) {
       const isFull = entries === LOG_GROUP_ENTRIES_MAX - 1 || bytes + next.body.length > LOG_GROUP_BYTES_MAX
-      if (isFull && entries > 0) break
+      if ((isFull && entries > 0) || (next.body instanceof LargeBody && !next.body.isSummed)) break
       this.#segment.addBlock(pieces, next.kind, next.body, next.time)
       bytes += next.body.length
       entries++

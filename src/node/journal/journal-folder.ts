@@ -72,7 +72,7 @@ export interface JournalHost {
 
 interface Waiting {
   readonly kind: number
-  readonly body: Buffer
+  readonly body: Buffer | readonly Buffer[]
 }
 
 export class JournalFolder implements JournalSink {
@@ -206,7 +206,9 @@ export class JournalFolder implements JournalSink {
     )
   }
 
-  append(kind: number, body: Buffer): number {
+  readonly appendRows = this.append.bind(this)
+
+  append(kind: number, body: Buffer | readonly Buffer[]): number {
     if (this.#writer) this.#writer.append(kind, body, Date.now())
     else if (this.#problem === '') {
       this.#waiting.push({kind, body})
