@@ -10,8 +10,9 @@
  * Hot path: measured by `npm run bench`.
  */
 import {NO_TLS, TLS_HANDSHAKE_BYTE} from '../base/tls-words.ts'
-import {BULK_BYTES_MAX, INLINE_BYTES_MAX, REQUEST_ARGS_MAX, REQUEST_BYTES_MAX} from '../constants.ts'
+import {BULK_BYTES_MAX, INLINE_BYTES_MAX, REQUEST_ARGS_MAX} from '../constants.ts'
 import {viewOf} from '../base/bytes.ts'
+import {HeldBytes} from './held-bytes.ts'
 import {splitInline} from './inline.ts'
 import {Request} from './request.ts'
 
@@ -44,12 +45,11 @@ export class RequestDecoder {
   #bulk = -1
   /** How far the line that is not all there was searched for its end, from the request's start. */
   #scanned = 0
-  #held: Buffer | null = null
-  #heldBytes = 0
+  readonly #held = new HeldBytes()
 
   /** Bytes of an incomplete request that are kept. */
   get heldBytes(): number {
-    return this.#heldBytes
+    return this.#held.length
   }
 
   /**
@@ -57,7 +57,7 @@ export class RequestDecoder {
    * `used` says where to go on. NEED_MORE: all bytes were taken. BAD: `error` says why, and the connection is to be closed.
    */
   next(bytes: Buffer, from: number, end: number): number {
-    if (this.#heldBytes > 0) return this.#nextHeld(bytes, from, end)
+    if (this.#held.length > 0) return this.#nextHeld(bytes, from, end)
     if (this.#readShort(bytes, from, end)) return COMPLETE
     const result = this.#read(bytes, from, end)
     if (result === NEED_MORE) {
@@ -108,10 +108,11 @@ export class RequestDecoder {
 
   /** Continues a request whose beginning is held: appends, and gives back what lies behind its end. */
   #nextHeld(bytes: Buffer, from: number, end: number): number {
-    const before = this.#heldBytes
+    const before = this.#held.length
     if (!this.#append(bytes, from, end)) return this.#fail('Protocol error: too big request')
-    const result = this.#read(this.#held!, 0, this.#heldBytes)
+    const result = this.#read(this.#held.buf, 0, this.#held.length)
     if (result === COMPLETE) {
+      this.#held.settle()
       // What was appended behind the request still lies in `bytes`.
       this.used = from + (this.used - before)
       // The request is a view of the held buffer, and may be executed after the next one was read: leave it to it.
@@ -124,8 +125,7 @@ export class RequestDecoder {
 
   /** Forgets the bytes of an incomplete request, for a caller that keeps them itself. */
   dropHeld(): void {
-    this.#held = null
-    this.#heldBytes = 0
+    this.#held.drop()
     this.#reset()
   }
 
@@ -137,7 +137,6 @@ export class RequestDecoder {
   }
 
   #hold(bytes: Buffer, from: number, end: number): boolean {
-    this.#heldBytes = 0
     const off = this.request.off
     for (let i = 0; i < this.#argc; i++) off[i] = off[i]! - from
     return this.#append(bytes, from, end)
@@ -145,23 +144,8 @@ export class RequestDecoder {
 
   /** Keeps bytes; false if the request has too many, for us or for the memory that there is. */
   #append(bytes: Buffer, from: number, end: number): boolean {
-    const size = this.#heldBytes + end - from
-    if (size > REQUEST_BYTES_MAX) return false
-    if (!this.#held || this.#held.length < size) {
-      // At most twice what really came, whatever length was announced.
-      const larger = allocate(Math.max(1024, Math.min(size * 2, this.#announced(size))))
-      if (larger === null) return false
-      if (this.#held) this.#held.copy(larger, 0, 0, this.#heldBytes)
-      this.#held = larger
-    }
-    bytes.copy(this.#held, this.#heldBytes, from, end)
-    this.#heldBytes = size
-    return true
-  }
-
-  #announced(size: number): number {
-    const known = this.#bulk >= 0 ? this.#at + this.#bulk + 2 : 0
-    return known > size ? known : size * 2
+    const announced = this.#bulk >= 0 ? this.#at + this.#bulk + 2 : 0
+    return this.#held.append(bytes, from, end, announced || this.#at, announced)
   }
 
   /** Reads on at `start + #at`; offsets of arguments are absolute in `bytes`. */
@@ -309,14 +293,6 @@ export class RequestDecoder {
   #fail(error: string): number {
     this.error = error
     return BAD
-  }
-}
-
-function allocate(bytes: number): Buffer | null {
-  try {
-    return Buffer.allocUnsafeSlow(bytes)
-  } catch {
-    return null
   }
 }
 

@@ -1,6 +1,8 @@
 /** One request, as offsets into the bytes that it arrived in. */
 
 const KEEP_ARGS_MAX = 1024
+/** A larger request was read into a buffer that nothing uses again. */
+export const OWN_REQUEST_BYTES = 1024 * 1024
 const NO_BYTES = Buffer.alloc(0)
 
 /** One request: the i-th argument is `buf[off[i], off[i] + len[i])`; argument 0 is the command's name. */
@@ -29,12 +31,13 @@ export function releaseRequest(request: Request): void {
   request.len = [0, 0, 0, 0]
 }
 
-/** A copy with its own bytes, for a request that must outlive the call it came with. */
+/** A copy with its own bytes, for a request that must outlive the call it came with. A large one shares its buffer. */
 export function copyRequest(request: Request): Request {
   const copy = new Request()
   const last = request.argc - 1
   const from = request.off[0]!
-  copy.buf = Buffer.from(request.buf.subarray(from, request.off[last]! + request.len[last]!))
+  const bytes = request.buf.subarray(from, request.off[last]! + request.len[last]!)
+  copy.buf = bytes.length > OWN_REQUEST_BYTES ? bytes : Buffer.from(bytes)
   copy.argc = request.argc
   copy.off = request.off.slice(0, request.argc).map((offset) => offset - from)
   copy.len = request.len.slice(0, request.argc)

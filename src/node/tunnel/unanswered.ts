@@ -1,15 +1,17 @@
 /**
  * The requests of a session that were passed on, or are to be, and have no reply yet: kept as the bytes that are sent, so that another master can be sent
  * them again. A transaction counts as one. Hot path: `npm run bench:standalone`.
+ *
+ * A large argument is not copied. It stays in the buffer that it was read into, and an empty argument takes its place among the bytes.
  */
 import {IS_READ_ONLY, IS_WRITE, MAY_REPLICATE, RUNS_SCRIPT, type Command} from '../../core/command/command.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {COMPLETE, RequestDecoder} from '../../resp/request-decoder.ts'
-import {CONTROL_UNKNOWN, controlRequest, writeRequest} from './protocol.ts'
+import {OWN_REQUEST_BYTES, type Request} from '../../resp/request.ts'
+import {CONTROL_UNKNOWN, controlRequest} from './protocol.ts'
 import {TUNNEL_SESSION_BYTES} from './limits.ts'
 import type {CommandTable} from '../../core/command/command-table.ts'
 import type {Stream} from './stream.ts'
-import type {Request} from '../../resp/request.ts'
 
 /** Unanswered requests that one tunnelled session may have. */
 const TUNNEL_SESSION_REQUESTS = 1024
@@ -19,6 +21,14 @@ const KEEP_BYTES_MAX = 16 * 1024
 const MULTI = Buffer.from('*1\r\n$5\r\nMULTI\r\n')
 const EXEC = Buffer.from('*1\r\n$4\r\nEXEC\r\n')
 export const UNKNOWN = controlRequest(CONTROL_UNKNOWN)
+const EMPTY_ARGUMENT = Buffer.from('$0\r\n\r\n')
+const CRLF = Buffer.from('\r\n')
+
+interface LargeArgument {
+  /** Where its empty stand-in begins. */
+  at: number
+  readonly bytes: Buffer
+}
 
 export class Unanswered {
   count = 0
@@ -28,19 +38,33 @@ export class Unanswered {
   /** Request i lies between `#bounds[#first + i]` and the next. */
   readonly #bounds = [0]
   #first = 0
+  #large: LargeArgument[] = []
 
   get isFull(): boolean {
+    if (this.#large.length > 0) return true
     return this.count >= TUNNEL_SESSION_REQUESTS || this.#out.pos - this.#bounds[this.#first]! >= TUNNEL_SESSION_BYTES
   }
 
   add(request: Request): void {
-    writeRequest(this.#out, request)
+    this.#write(request)
     this.#close()
+  }
+
+  #write({argc, buf, off, len}: Request): void {
+    const out = this.#out
+    out.array(argc)
+    for (let i = 0; i < argc; i++) {
+      if (len[i]! <= OWN_REQUEST_BYTES) out.bulk(buf, off[i]!, len[i]!)
+      else {
+        this.#large.push({at: out.pos, bytes: buf.subarray(off[i], off[i]! + len[i]!)})
+        out.raw(EMPTY_ARGUMENT)
+      }
+    }
   }
 
   addTransaction(requests: readonly Request[]): void {
     this.#out.raw(MULTI)
-    for (const request of requests) writeRequest(this.#out, request)
+    for (const request of requests) this.#write(request)
     this.addBytes(EXEC)
   }
 
@@ -60,7 +84,15 @@ export class Unanswered {
   }
 
   sendRest(stream: Stream): void {
-    stream.send(this.#out.buf, this.#bounds[this.#first + this.sentCount], this.#out.pos)
+    const {buf, pos} = this.#out
+    let from = this.#bounds[this.#first + this.sentCount]!
+    for (const {at, bytes} of this.#large) {
+      if (at < from) continue
+      stream.send(buf, from, at)
+      stream.give([Buffer.from(`$${bytes.length}\r\n`), bytes, CRLF])
+      from = at + EMPTY_ARGUMENT.length
+    }
+    stream.send(buf, from, pos)
     this.sentCount = this.count
   }
 
@@ -72,7 +104,9 @@ export class Unanswered {
     this.count -= count
     this.sentCount = Math.max(0, this.sentCount - count)
     const start = bounds[this.#first]!
+    if (this.#large.length > 0) this.#large = this.#large.filter(({at}) => at >= start)
     if (start < out.pos - start) return
+    for (const argument of this.#large) argument.at -= start
     if (this.count > 0) out.buf.copyWithin(0, start, out.pos)
     else if (out.buf.length > KEEP_BYTES_MAX) this.#out = new ReplyWriter(INITIAL_BYTES)
     out.pos -= start
@@ -80,7 +114,7 @@ export class Unanswered {
     this.#first = 0
   }
 
-  /** Copies of all; none is left. */
+  /** Copies of all, with their large arguments empty; none is left. */
   take(): Buffer[] {
     const bounds = this.#bounds.slice(this.#first, this.#first + this.count + 1)
     const all = bounds.slice(1).map((end, i) => Buffer.from(this.#out.buf.subarray(bounds[i], end)))
@@ -95,6 +129,7 @@ export class Unanswered {
    */
   giveUpWrites(table: CommandTable, kept: number, spent = 0): boolean {
     const {sentCount} = this
+    const large = this.#largeByRequest()
     const all = this.take()
     const written = new Set<string | null>()
     for (let i = sentCount - 1; i >= kept; i--) {
@@ -103,8 +138,19 @@ export class Unanswered {
       if (isWrite) for (const key of keys) written.add(key)
       if (isWrite || isOvertaken || i < spent) all[i] = UNKNOWN
     }
-    for (const bytes of all) this.addBytes(bytes)
+    for (const [i, bytes] of all.entries()) {
+      if (bytes !== UNKNOWN) for (const one of large[i]!) this.#large.push({...one, at: this.#out.pos + one.at})
+      this.addBytes(bytes)
+    }
     return written.size > 0 || spent > kept
+  }
+
+  /** The large arguments of each request, with `at` counted from its beginning. */
+  #largeByRequest(): LargeArgument[][] {
+    return Array.from({length: this.count}, (_, i) => {
+      const [from, to] = [this.#bounds[this.#first + i]!, this.#bounds[this.#first + i + 1]!]
+      return this.#large.filter(({at}) => at >= from && at < to).map(({at, bytes}) => ({at: at - from, bytes}))
+    })
   }
 }
 
