@@ -64,6 +64,10 @@ export class BatchBuilder {
     return this.#adoptedBytes + this.#end
   }
 
+  get isInGroup(): boolean {
+    return this.#depth > 0
+  }
+
   get previous(): number | null {
     return this.#previousTaken
   }
@@ -180,7 +184,7 @@ export class BatchBuilder {
     const last = this.#takeRow()
     this.#adopted = []
     this.#adoptedBytes = 0
-    if (last.length > 0) rows.push(Buffer.from(last))
+    if (last.length > 0) rows.push(this.#release(last))
     return rows
   }
 
@@ -235,8 +239,15 @@ export class BatchBuilder {
     assert(this.#depth === 0, 'frames stand outside of groups')
     if (this.#end === 0) return
     this.#seal(this.#end, this.#count, 0)
-    this.#keep(Buffer.from(this.buf.subarray(0, this.#end)))
+    this.#keep(this.#release(this.buf.subarray(0, this.#end)))
     this.#end = 0
+  }
+
+  /** The row, for a new owner. A buffer that would not be used again anyway goes with it, which saves the copy. */
+  #release(row: Buffer): Buffer {
+    if (row.length <= RECORD_WRITER_KEEP_BYTES_MAX) return Buffer.from(row)
+    this.#replace(INITIAL_BYTES)
+    return row
   }
 
   #keep(row: Buffer): void {

@@ -6,7 +6,8 @@ import {crc32} from 'node:zlib'
 import {assert} from '../base/assert.ts'
 import {joinCrc32} from '../base/crc32-join.ts'
 import {FRAME_HEAD_BYTES, sealFrame} from './batch.ts'
-import {FLAG_FIELD, RECORD_HEAD_BYTES} from './layout.ts'
+import {FLAG_FIELD, NO_EXPIRY, RECORD_HEAD_BYTES} from './layout.ts'
+import type {Change} from './change.ts'
 
 export class LongFrame {
   readonly #buf: Buffer
@@ -20,6 +21,11 @@ export class LongFrame {
     this.#buf = Buffer.allocUnsafeSlow(emptyBytes + valueBytes)
     this.#valueOff = emptyBytes
     this.#end = emptyBytes
+  }
+
+  /** For the record of a SET. */
+  static of({keyLen, valueLen, at}: Change): LongFrame {
+    return new LongFrame(FRAME_HEAD_BYTES + RECORD_HEAD_BYTES + 4 + (at === NO_EXPIRY ? 0 : 8) + keyLen, valueLen)
   }
 
   /** Bytes of the value that are still to come. */

@@ -141,6 +141,18 @@ export class RecordWriter {
     this.#batch.adoptLong(frame)
   }
 
+  /** As `write`, of a change whose value is already in `frame`. Within a group the frame is of no use, and the value is copied again. */
+  writeLong(change: Change, frame: LongFrame): void {
+    if (this.#batch.isInGroup) return this.write(change)
+    const {valueLen} = change
+    const empty = new RecordWriter()
+    change.valueLen = 0
+    empty.write(change)
+    change.valueLen = valueLen
+    frame.finish(empty.frame())
+    this.adoptLong(frame)
+  }
+
   /** Forgets what was written since the last `frame()`, an unfinished group too. A chain stands where that left it. */
   reset(): void {
     this.#batch.reset()
