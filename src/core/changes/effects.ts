@@ -15,7 +15,7 @@
  */
 import {SHARED_READ_BYTES} from '../../constants.ts'
 import {keyBucket} from '../../base/crc16.ts'
-import {Change, NO_EXPIRY} from '../../record/codec.ts'
+import {Change, NO_EXPIRY, type LongFrame} from '../../record/codec.ts'
 import {OP_DELETE, OP_EXPIRE_AT, OP_PERSIST} from '../../record/op.ts'
 import {expireAt, keyLength, keyOffset, pageBytes} from '../keyspace/node.ts'
 import {EVENT_EVICTED, EVENT_EXPIRED, EVENT_NEW, KeyEvents} from './events.ts'
@@ -64,6 +64,24 @@ export class Effects extends RecordFeed {
     // The buffer of a large request ends with it.
     if (change.valueOff + change.valueLen > SHARED_READ_BYTES && change === this.change) change.letGo()
     return node
+  }
+
+  /** As `apply`, of a SET whose node, and perhaps its record, a job has built in steps. */
+  applyBuilt(change: Change, value: {enter(): void; drop(): void}, frame: LongFrame | null): void {
+    if (this.#undo !== null) {
+      value.drop()
+      return void this.apply(change)
+    }
+    const {bucket} = change
+    const writer = this.nextOfKey(bucket, change.hash)
+    change.epoch = this.epoch[bucket]!
+    change.seq = this.seq[bucket]!
+    change.time = this.time
+    if (frame === null) writer?.write(change)
+    else writer?.writeLong(change, frame)
+    if (this.watches.isActive) this.watches.touch(change.key, change.keyOff, change.keyLen)
+    if (change.node === 0) this.noteNew(change)
+    value.enter()
   }
 
   /** The bucket's changes from now until `endTentative` are one group, and can be taken back. */
