@@ -3,8 +3,18 @@ import {Types} from '../types/registry.ts'
 import {KeyStore} from './key-store.ts'
 import type {PartsOfType} from '../types/type.ts'
 
+/** Copying a smaller value in one go takes a few ms at most. */
+const LONG_VALUE_BYTES = 4 * 1024 * 1024
+
 export class Keyspace extends KeyStore {
   readonly types: Types = new Types(this)
+  /** A larger value is copied in steps. Tests lower it. */
+  longValueBytes = LONG_VALUE_BYTES
+  /**
+   * Buckets that hold only a part of a group, because a replica applies it in steps (replication/applier.ts). Their keys must not be
+   * read. The function applies about `budget` more records.
+   */
+  readonly unfinished = new Map<number, (budget: number) => void>()
 
   /** The keys of the bucket that clients see: all but receipts. */
   visibleCount(bucket: number): number {

@@ -1,11 +1,12 @@
 /** Strings: getting and setting whole values. Editing parts of them is in string-edit.ts. */
-import {NO_EXPIRY, expireAt} from '../../keyspace/node.ts'
+import {NO_EXPIRY, expireAt, valueLength} from '../../keyspace/node.ts'
 import {ERR_SYNTAX, ERR_WRONG_TYPE} from '../../command/context.ts'
 import {expireTime, nextExpiryUnit} from '../../command/keys/expire-time.ts'
 import type {ExpiryUnit} from '../../command/keys/expire-time.ts'
 import {isKeyTooLong} from '../../command/access.ts'
 import {isString, replyString, setFromArgs, stringEquals} from './string-access.ts'
 import {delex, delifeq, msetex} from './conditional.ts'
+import {GetValueJob, SetValueJob, takesSteps, type LongSet} from './jobs-value.ts'
 import {increx} from './increx.ts'
 import {withHandlers} from '../../command/handlers.ts'
 import {EVENT_GENERIC, EVENT_STRING} from '../../changes/events.ts'
@@ -27,13 +28,22 @@ function get(c: Context): void {
   const node = c.lookupRead(1)
   if (node === 0) return c.out.null()
   if (!isString(c, node)) return c.fail(ERR_WRONG_TYPE)
-  replyString(c, node)
+  const bytes = valueLength(c.keyspace.memory, node)
+  if (takesSteps(c, bytes)) c.engine.startJob(c, new GetValueJob(c, bytes))
+  else replyString(c, node)
+}
+
+/** The key must have been looked up, so that it is deleted if it has expired. */
+function setInSteps(c: Context, how: LongSet): void {
+  c.engine.startJob(c, new SetValueJob(c, how))
 }
 
 function set(c: Context): void {
   if (isKeyTooLong(c, 1)) return
   if (c.argc === 3) {
-    setFromArgs(c, 1, 2, c.lookup(1), NO_EXPIRY)
+    const node = c.lookup(1)
+    if (takesSteps(c, c.request.len[2]!)) return setInSteps(c, {valueAt: 2, at: NO_EXPIRY})
+    setFromArgs(c, 1, 2, node, NO_EXPIRY)
     c.notify(EVENT_STRING, 'set')
     return c.out.ok()
   }
@@ -79,6 +89,8 @@ function finishSet(c: Context, options: number, compared: number, at: number): v
   } else if (isBlocked) c.out.null()
   if (isBlocked) return
   const until = (options & SET_KEEPTTL) !== 0 && node !== 0 ? expireAt(c.keyspace.memory, node) : at
+  if (!isOldWanted && takesSteps(c, c.request.len[2]!))
+    return setInSteps(c, {valueAt: 2, at: until, isExpirySet: at !== NO_EXPIRY})
   setFromArgs(c, 1, 2, node, until)
   c.notify(EVENT_STRING, 'set')
   if (at !== NO_EXPIRY) c.notify(EVENT_GENERIC, 'expire')
@@ -89,6 +101,7 @@ function setnx(c: Context): void {
   if (isKeyTooLong(c, 1)) return
   const node = c.lookup(1)
   if (node === 0) {
+    if (takesSteps(c, c.request.len[2]!)) return setInSteps(c, {valueAt: 2, at: NO_EXPIRY, repliesOne: true})
     setFromArgs(c, 1, 2, 0, NO_EXPIRY)
     c.notify(EVENT_STRING, 'set')
   }
@@ -99,7 +112,9 @@ function setWithTime(c: Context, unitMs: number): void {
   if (isKeyTooLong(c, 1)) return
   const at = expireTime(c, 2, unitMs, false, true)
   if (Number.isNaN(at)) return
-  setFromArgs(c, 1, 3, c.lookup(1), at)
+  const node = c.lookup(1)
+  if (takesSteps(c, c.request.len[3]!)) return setInSteps(c, {valueAt: 3, at, isExpirySet: true})
+  setFromArgs(c, 1, 3, node, at)
   c.notify(EVENT_STRING, 'set')
   c.notify(EVENT_GENERIC, 'expire')
   c.out.ok()
