@@ -57,6 +57,8 @@ export const PLANTS: Readonly<Record<string, string>> = {
   'copy-ignores-delete': 'a copy that is being made ignores deletes',
   'drop-record': 'a frame of records is lost now and then',
   'split-transaction': 'the changes of a transaction or script travel one by one',
+  'promote-half-applied':
+    'a replica that is promoted while it applies a large group serves the part that it has applied',
   'relative-ttl': 'a copy counts the time to live from when it hears of it',
   'serve-after-handoff': 'the source serves while a bucket is handed over, and after it until the map says so',
   'lost-is-empty': 'a lost bucket is begun anew, empty',
@@ -94,8 +96,9 @@ export function plantBugs(names: ReadonlySet<string>, cluster: PlantedCluster, e
   gate.isLeaseIgnored = names.has('read-without-lease')
   replica.isFenceIgnored = names.has('skip-epoch-check')
   replica.copyIgnoresDeletes = names.has('copy-ignores-delete')
+  replica.promotesHalf = names.has('promote-half-applied')
   replica.history.isIgnored = names.has('any-past')
-  replica.countsTtlAnew = names.has('relative-ttl')
+  replica.applier.countsTtlAnew = names.has('relative-ttl')
   master.skipsAgreement = names.has('skip-agreement')
   master.servesAfterHandoff = names.has('serve-after-handoff')
   master.shrinksEarly = names.has('early-shrink')

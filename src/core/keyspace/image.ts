@@ -6,8 +6,9 @@
  * after is followed by its record, one that is deleted before it is visited is not written at all. When `step` says that it is done,
  * what was written gives exactly the state of that moment. While a job holds the bucket the image waits (record-feed.ts).
  *
- * An image that listens also takes its time over large values (long-value.ts), so that no step is long.
+ * Large values are copied over several steps (long-value.ts), so that no step is long.
  */
+import {isReceiptKey} from '../../base/receipt-key.ts'
 import {Change, NO_EXPIRY} from '../../record/codec.ts'
 import {OP_EXPIRE_AT} from '../../record/op.ts'
 import {expireAt, isLarge, tableOf} from './node.ts'
@@ -43,6 +44,8 @@ export class BucketImage {
   #hasBegun = false
   readonly #open: OpenValue[] = []
   readonly #listens: boolean
+  /** A larger value is copied in pieces. */
+  readonly #longBytes: number
   /** Values that are too large for one step. */
   readonly #values: LongValue[] = []
   /** What is being written. */
@@ -50,8 +53,12 @@ export class BucketImage {
   /** Keys written so far. */
   keys = 0
 
-  /** `listens` false: the owner sees to it that the bucket's own records follow those of the image, in order. */
-  constructor(effects: Effects, bucket: number, writer: RecordWriter, listens = true) {
+  /**
+   * `listens` false: the owner sees to it that the bucket's own records follow those of the image, in order.
+   * `isSliced`: large values are copied in pieces, and an owner that abandons the image must call `end`.
+   */
+  constructor(effects: Effects, bucket: number, writer: RecordWriter, listens = true, isSliced = listens) {
+    this.#longBytes = listens ? VALUE_BYTES_MAX : isSliced ? effects.keyspace.longValueBytes : Infinity
     this.#listens = listens
     this.#effects = effects
     this.bucket = bucket
@@ -63,12 +70,19 @@ export class BucketImage {
   step(budget: number): number {
     let left = budget
     if (this.#effects.isBusy(this.bucket)) return 0
+    const finish = this.#effects.keyspace.unfinished.get(this.bucket)
+    if (finish) {
+      finish(budget)
+      return 0
+    }
     if (this.#listens) this.#listen()
     const {dict} = this.#effects.keyspace
     const table = this.#effects.keyspace.table(this.bucket)
     while (left > 0) {
       if (this.#values.length > 0) {
-        if (this.#values.at(-1)!.step(PIECE_BYTES, this.#writer)) this.#values.pop()
+        // Only an owner that listens can make the bucket stand still. For the others a value that keeps changing is copied in one go.
+        const bytes = this.needsRest && !this.#listens ? Infinity : Math.min(PIECE_BYTES, this.#longBytes)
+        if (this.#values.at(-1)!.step(bytes, this.#writer)) this.#values.pop()
         left -= PIECE_COST
         continue
       }
@@ -123,7 +137,8 @@ export class BucketImage {
     }
     let cost = 0
     type.each(node, change, () => {
-      cost += this.#writePart(type.code)
+      // Packed parts are small, and must come before the key's expiry.
+      cost += type.parts === null ? this.#writePart(type.code) : this.#writeNow()
     })
     if (type.parts !== null) this.#writeExpiry(node)
     return cost
@@ -165,12 +180,17 @@ export class BucketImage {
   /** Writes what the type has put into the change, or sets it aside if it is long; returns what that costs. */
   #writePart(type: number): number {
     const change = this.#change
-    if (this.#listens && change.valueLen > VALUE_BYTES_MAX) {
+    // Receipts cannot be watched.
+    if (change.valueLen > this.#longBytes && !isReceiptKey(change.key, change.keyOff, change.keyLen)) {
       this.#values.push(new LongValue(this.#effects, change, type))
       return 1
     }
+    return this.#writeNow()
+  }
+
+  #writeNow(): number {
     this.#write()
-    return 1 + change.valueLen / BYTES_PER_RECORD
+    return 1 + this.#change.valueLen / BYTES_PER_RECORD
   }
 
   #writeExpiry(node: number): void {

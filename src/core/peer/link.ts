@@ -13,10 +13,12 @@
  * packets: no order, no second try. If the peer falls too far behind, the stream breaks: the unsent is forgotten, and nothing is sent until the
  * owner calls `restart`, when nothing depends on the peer any more. A new session begins then with seq 1.
  *
- * What goes to an asynchronous data log waits up to `lazyMs` for company, and counts as its lag.
+ * What goes to an asynchronous data log waits up to `lazyMs` for company, and counts as its lag. Large messages wait in lanes.ts.
  */
 import {assert} from '../../base/assert.ts'
 import {LINK_BUFFER_BYTES_MAX} from '../../constants.ts'
+import {joinRows} from '../../record/frame-rows.ts'
+import {Lanes, NO_TICKET, type BucketMessage} from './lanes.ts'
 import {LINK_HEAD_BYTES, MESSAGE_HEAD_BYTES, PacketWriter, type Packet} from './packet-writer.ts'
 
 /** What waits for more on a lazy link leaves when it is as much as this. */
@@ -25,11 +27,13 @@ export const LINK_LAZY_BYTES = 64 * 1024
 export const LINK_RESEND_MS = 250
 /** A packet is not sent again before it could have arrived at this speed, because each resend copies all of it. */
 const LINK_RESEND_BYTES_PER_MS = 16 * 1024
+/** A peer may have to sync a large message to its disk before it acknowledges anything more. It is not late at this speed. */
+const LINK_DISK_BYTES_PER_MS = 50 * 1024
+/** The lanes of a peer that acknowledges nothing are kept this long. */
+const LINK_LANES_MS = 60_000
 const KIND_STREAM = 1
 const KIND_ACK = 2
 const KIND_LOOSE = 3
-/** No ticket: the packet carries no records. */
-const NO_TICKET = Number.POSITIVE_INFINITY
 
 export interface LinkHost {
   /** Hands a packet to the connection with the peer; false if there is none or it is full. */
@@ -45,6 +49,8 @@ export interface LinkHost {
   broken(): void
   /** What must be durable before the last message may be acknowledged, for `release`; 0: nothing. */
   mark(): number
+  /** True if the peer understands PART. Absent: it does not. */
+  takesParts?(): boolean
 }
 
 interface Sent {
@@ -63,6 +69,7 @@ export function incarnationTag(incarnation: string): number {
 export class Link {
   readonly peerId: string
   readonly incarnation: string
+  readonly lanes = new Lanes()
   readonly #host: LinkHost
   readonly #ownTag: number
   readonly #peerTag: number
@@ -84,6 +91,7 @@ export class Link {
   /** Since when the first unacknowledged packet has had its chance: new packets behind it do not give it another. */
   #triedAt = 0
   #progressAt = 0
+  #patientUntil = Number.NEGATIVE_INFINITY
   unackedBytes = 0
   unackedRecords = 0
   /** Ms without an acknowledgement after which all is sent again. */
@@ -114,8 +122,39 @@ export class Link {
     this.#pendingRecords += records
   }
 
+  /** As `append`, but behind what waits in the bucket's lane. The bytes are copied. */
+  appendFor(bucket: number, type: number, body: Buffer, ticket?: number): void {
+    if (!this.lanes.sending.has(bucket)) return this.append(type, body, ticket)
+    this.lanes.add({bucket, type, rows: [Buffer.from(body)], ...(ticket !== undefined && {ticket})})
+  }
+
+  /** As `appendFor`, of a message that may be large. Its bytes are kept. */
+  give(message: BucketMessage): void {
+    if (this.isBroken || this.isClosed) return
+    const {bucket, type, rows, ticket, records, largeEpoch = null} = message
+    if (this.lanes.sending.has(bucket) || (largeEpoch !== null && this.takesParts)) this.lanes.add(message)
+    else this.append(type, joinRows(rows), ticket, records)
+  }
+
+  get takesParts(): boolean {
+    return this.#host.takesParts?.() ?? false
+  }
+
+  #feed(now: number): void {
+    if (this.lanes.isOverfull || this.lateness(now) > LINK_LANES_MS) return this.#break()
+    if (this.#writer.pendingBytes > 0) this.#seal(now)
+    const completedBytes = this.lanes.feed((type, pieces) => {
+      this.#writer.appendPieces(type, pieces)
+      this.#seal(now)
+      return this.#outSeq
+    })
+    if (completedBytes > 0)
+      this.#patientUntil = Math.max(this.#patientUntil, now + completedBytes / LINK_DISK_BYTES_PER_MS)
+  }
+
   /** The turn is over: what was appended leaves, unless it may wait for more. `now`: monotonic ms. */
   endTurn(now: number): void {
+    if (this.lanes.sending.size > 0) this.#feed(now)
     if (this.#writer.pendingBytes > 0 && this.#mayWait(now)) return
     this.flush(now)
   }
@@ -177,7 +216,7 @@ export class Link {
 
   /** How long the peer has owed an acknowledgement, ms; 0 if it owes none. */
   lateness(now: number): number {
-    return this.#sent.length === 0 ? 0 : now - this.#progressAt
+    return this.#sent.length === 0 ? 0 : Math.max(0, now - Math.max(this.#progressAt, this.#patientUntil))
   }
 
   connected(now: number): void {
@@ -209,6 +248,7 @@ export class Link {
     this.isConnected = false
     this.#sent = []
     this.#writer.forget()
+    this.lanes.clear()
   }
 
   /** A packet of this peer came. Foreign, old and damaged ones are dropped. */
@@ -278,6 +318,7 @@ export class Link {
     const ack = packet.readDoubleLE(28)
     if (ack <= this.#ackedSeq || ack > this.#outSeq || packet.readDoubleLE(36) > this.#inSeq) return
     this.#ackedSeq = ack
+    this.lanes.acked(ack)
     this.#progressAt = now
     this.#triedAt = now
     let count = 0
@@ -344,6 +385,7 @@ export class Link {
     this.isBroken = true
     this.#sent = []
     this.#writer.forget()
+    this.lanes.clear()
     this.unackedBytes = 0
     this.unackedRecords = 0
     this.#host.broken()

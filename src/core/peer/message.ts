@@ -17,13 +17,14 @@
  *   PLACES       lines as AGREE's                                                  this; positionEpoch 0: nothing that could be gone on with
  *   SYNC_RESUME  index f64, lines as AGREE's                                       copies go on from these places, where you are: what you lack follows, then SYNC_END
  *   PAST         lines as AGREE's, the last first                                  of a copy that begins: where earlier epochs of the bucket ended
+ *   PART         bucket u16, epoch u32, type u8, totalBytes u32, offset u32, bytes  a piece of a large RECORDS or IMAGE of one bucket (lanes.ts)
  *   PUBLISH      what was published, loose: core/pubsub/relay.ts
  *   SUBSCRIBERS  how many each channel has, loose: core/pubsub/roster.ts
  *   AWAITED      index f64, loose                                                  tell me when you have applied the agreed log so far
  *   APPLIED      index f64, loose                                                  I have, so far
  *   the others   JSON or Raft's own bytes
  */
-import {BUCKET_COUNT} from '../../constants.ts'
+import {BUCKET_COUNT, LOG_ENTRY_BYTES_MAX} from '../../constants.ts'
 
 export const MESSAGE_RECORDS = 1
 export const MESSAGE_IMAGE = 2
@@ -52,6 +53,9 @@ export const MESSAGE_PAST = 22
 export const MESSAGE_AWAITED = 23
 export const MESSAGE_APPLIED = 24
 export const MESSAGE_SUBSCRIBERS = 25
+/** Since feature level LEVEL_PARTS. */
+export const MESSAGE_PART = 26
+export const LEVEL_PARTS = 7
 
 /** A newer epoch is known here. */
 export const REFUSED_STALE = 1
@@ -155,6 +159,37 @@ export function encodeResume({index, places}: Resume): Buffer {
 export function decodeResume(body: Buffer): Resume | null {
   const places = body.length < 8 ? null : decodePositions(body.subarray(8))
   return places && {index: body.readDoubleLE(0), places}
+}
+
+export interface Part extends BucketEpoch {
+  /** Type and length of the whole message. */
+  readonly type: number
+  readonly totalBytes: number
+  /** Where in its body the bytes belong. */
+  readonly offset: number
+  readonly bytes: Buffer
+}
+
+const PART_HEAD_BYTES = 15
+
+/** The bytes follow it. */
+export function encodePartHead({bucket, epoch, type, totalBytes, offset}: Omit<Part, 'bytes'>): Buffer {
+  const head = Buffer.allocUnsafe(PART_HEAD_BYTES)
+  writeEpoch(head, 0, bucket, epoch)
+  head[6] = type
+  head.writeUInt32LE(totalBytes, 7)
+  head.writeUInt32LE(offset, 11)
+  return head
+}
+
+export function decodePart(body: Buffer): Part | null {
+  if (body.length <= PART_HEAD_BYTES) return null
+  const {bucket, epoch} = readEpoch(body, 0)
+  const [type, totalBytes, offset] = [body[6]!, body.readUInt32LE(7), body.readUInt32LE(11)]
+  const bytes = body.subarray(PART_HEAD_BYTES)
+  if (bucket >= BUCKET_COUNT || (type !== MESSAGE_RECORDS && type !== MESSAGE_IMAGE)) return null
+  if (totalBytes > LOG_ENTRY_BYTES_MAX || offset + bytes.length > totalBytes) return null
+  return {bucket, epoch, type, totalBytes, offset, bytes}
 }
 
 function writeEpoch(body: Buffer, at: number, bucket: number, epoch: number): void {

@@ -9,6 +9,7 @@
  */
 import {assert} from '../../base/assert.ts'
 import {LINK_PACKET_BYTES_MAX} from '../../constants.ts'
+import {bytesOf} from '../../record/frame-rows.ts'
 
 /** Memory that the packets for one peer share until they are acknowledged; a larger packet has its own. */
 export const LINK_SLAB_BYTES = 256 * 1024
@@ -53,12 +54,22 @@ export class PacketWriter {
 
   /** The bytes are copied. */
   append(type: number, body: Buffer): void {
+    this.#begin(type, body.length)
+    this.#write(body)
+  }
+
+  /** As `append`, of a body in several pieces. */
+  appendPieces(type: number, pieces: readonly Buffer[]): void {
+    this.#begin(type, bytesOf(pieces))
+    for (const piece of pieces) this.#write(piece)
+  }
+
+  #begin(type: number, bytes: number): void {
     const head = this.#head
     head[0] = type
-    head.writeUInt32LE(body.length, 1)
+    head.writeUInt32LE(bytes, 1)
     this.#write(head)
-    this.#write(body)
-    this.pendingBytes += MESSAGE_HEAD_BYTES + body.length
+    this.pendingBytes += MESSAGE_HEAD_BYTES + bytes
   }
 
   /** What was appended since the last call: one packet, or the parts of one. */

@@ -5,6 +5,7 @@
  * Writing is one copy of bytes. Where the records of a bucket lie (record-index.ts) is found out when somebody asks.
  */
 import {RecordCursor, RecordPicker} from '../../record/codec.ts'
+import {bytesOf} from '../../record/frame-rows.ts'
 import {RecordIndex} from './record-index.ts'
 
 /** Old records are dropped in pieces of this size. */
@@ -54,6 +55,11 @@ export class Backlog {
     if (!chunk || chunk.bytes.length - chunk.end < frames.length) chunk = this.#begin(frames.length)
     frames.copy(chunk.bytes, chunk.end)
     chunk.end += frames.length
+  }
+
+  /** As `push`, of several rows. */
+  pushRows(rows: readonly Buffer[]): void {
+    if (bytesOf(rows) <= BACKLOG_PUSH_BYTES_MAX) for (const row of rows) this.push(row)
   }
 
   /** To be called before `pick` until it returns true, so that no step is long: looks where records lie, in some of the chunks. */
@@ -129,13 +135,13 @@ export class Backlog {
   #begin(bytes: number): Chunk {
     const size = Math.max(bytes, BACKLOG_CHUNK_BYTES)
     const bytesMax = this.#bytesMax()
-    let bytesOf: Buffer | null = null
+    let reused: Buffer | null = null
     while (this.#chunks.length > 0 && this.#bytes + size > bytesMax) {
       const {bytes: oldest} = this.#chunks.shift()!
       this.#bytes -= oldest.length
-      if (oldest.length === size) bytesOf = oldest
+      if (oldest.length === size) reused = oldest
     }
-    const chunk = {bytes: bytesOf ?? Buffer.allocUnsafeSlow(size), end: 0, index: null}
+    const chunk = {bytes: reused ?? Buffer.allocUnsafeSlow(size), end: 0, index: null}
     this.#chunks.push(chunk)
     this.#bytes += size
     return chunk

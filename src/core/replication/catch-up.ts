@@ -101,7 +101,7 @@ export class CatchUp {
     let bytes = 0
     for (const copy of copies) {
       if (bytes > SYNC_WINDOW_BYTES) break
-      if (this.#effects.isBusy(copy.bucket)) continue
+      if (this.#effects.isBusy(copy.bucket) || link.lanes.sending.has(copy.bucket)) continue
       const its = this.#pick(copy.place!)
       if (its < 0) copy.place = {...copy.place!, positionEpoch: 0}
       else given.push(copy)

@@ -48,6 +48,8 @@ interface Copy extends Asked {
   turnBytes: number
   /** Position of the stream that must be acknowledged; 0 = it has not been sent whole. */
   position: number
+  /** What was in the bucket's lane at that position must be acknowledged too (`Lanes.mark`). */
+  laneMark: number
   isSent: boolean
   /** It holds up replies; what was acknowledged without it before that must still reach it. */
   isCounted: boolean
@@ -113,7 +115,7 @@ export class Copier {
   start(bucket: number, slot: number, isFollowing = false): void {
     this.cancel(bucket)
     const assignment = this.#context.assignmentOf(bucket)
-    const begun = {image: null, position: 0, isSent: false, isCounted: false, askedAt: null, place: null}
+    const begun = {image: null, position: 0, laneMark: 0, isSent: false, isCounted: false, askedAt: null, place: null}
     const copy = {bucket, slot, assignment, isFollowing, turnBytes: 0, ...begun}
     this.#copies.set(bucket, copy)
     const queue = this.#queues.get(slot)
@@ -145,6 +147,7 @@ export class Copier {
     const queue = this.#queues.get(copy.slot)
     const index = queue?.indexOf(copy) ?? -1
     if (index >= 0) queue!.splice(index, 1)
+    copy.image?.end()
     copy.image = null
     copy.isSent = false
   }
@@ -184,7 +187,7 @@ export class Copier {
     const counted: Copy[] = []
     for (const copy of this.#sent) {
       if (copy.position === 0) continue
-      if (!this.joinsEarly && !this.#context.linkOf(copy.slot)?.isAcked(copy.position)) continue
+      if (!this.joinsEarly && !isAcked(copy, this.#context.linkOf(copy.slot))) continue
       if (!copy.isCounted) counted.push(copy)
       else {
         this.#copies.delete(copy.bucket)
@@ -206,8 +209,9 @@ export class Copier {
   #hasRoom(): boolean {
     const isReady = (copy: Copy): boolean => copy.askedAt === null || hasPlace(copy) || this.#isDirect(copy)
     for (const [slot, queue] of this.#queues) {
-      const link = queue.some(isReady) ? this.#context.linkOf(slot) : null
-      if (link?.isConnected && !link.isBroken && link.unackedBytes < this.windowBytes / 2) return true
+      const link = this.#context.linkOf(slot)
+      if (!link?.isConnected || link.isBroken || link.unackedBytes >= this.windowBytes / 2) continue
+      if (queue.some((copy) => isReady(copy) && !link.lanes.sending.has(copy.bucket))) return true
     }
     return false
   }
@@ -219,15 +223,17 @@ export class Copier {
     }
     this.#sets.flush()
     for (const slot of new Set(copies.map((copy) => copy.slot))) this.#context.linkOf(slot)?.flush(this.#context.now())
-    for (const copy of copies) copy.position = this.#context.linkOf(copy.slot)?.position ?? 0
+    for (const copy of copies) notePosition(copy, this.#context.linkOf(copy.slot))
   }
 
   #send(link: Link, queue: Copy[], budget: number): number {
     let left = budget
     const ended: Copy[] = []
     while (left > 0 && link.unackedBytes < this.windowBytes) {
-      // While a long change is under way: others first.
-      const at = queue.findIndex((copy) => this.#isDirect(copy) && !this.#effects.isBusy(copy.bucket))
+      // While a long change is under way, or a large message is being sent: others first.
+      const at = queue.findIndex(
+        (copy) => this.#isDirect(copy) && !this.#effects.isBusy(copy.bucket) && !link.lanes.sending.has(copy.bucket),
+      )
       const copy = queue[at]
       if (!copy) break
       if (copy.isFollowing) this.#confirm(link, copy)
@@ -260,7 +266,7 @@ export class Copier {
 
   #flush(link: Link, ended: Copy[]): void {
     link.flush(this.#context.now())
-    for (const copy of ended.splice(0)) copy.position = link.position
+    for (const copy of ended.splice(0)) notePosition(copy, link)
   }
 
   /** A peer that is elsewhere after all refuses this, and gets an image. */
@@ -269,8 +275,8 @@ export class Copier {
     const {epoch, seq} = this.#effects
     this.#sets.flush()
     const places = [{bucket, epoch: this.#context.epochOf(bucket), positionEpoch: epoch[bucket]!, seq: seq[bucket]!}]
-    link.append(MESSAGE_SYNC_RESUME, encodeResume({index: this.#context.appliedIndex(), places}))
-    link.append(MESSAGE_SYNC_END, encodeEpochs(places))
+    link.appendFor(bucket, MESSAGE_SYNC_RESUME, encodeResume({index: this.#context.appliedIndex(), places}))
+    link.appendFor(bucket, MESSAGE_SYNC_END, encodeEpochs(places))
     this.#ended(copy)
   }
 
@@ -283,18 +289,20 @@ export class Copier {
       const positionEpoch = this.#effects.epoch[bucket]!
       const seq = this.#effects.seq[bucket]!
       const index = this.#context.appliedIndex()
-      link.append(MESSAGE_SYNC_BEGIN, encodeSyncBegin({bucket, epoch, positionEpoch, seq, index}))
+      link.appendFor(bucket, MESSAGE_SYNC_BEGIN, encodeSyncBegin({bucket, epoch, positionEpoch, seq, index}))
       const past = this.#context.pastOf(bucket)
-      if (past.length > 0) link.append(MESSAGE_PAST, encodePositions(past))
-      copy.image = new BucketImage(this.#effects, bucket, this.#writer, false)
+      if (past.length > 0) link.appendFor(bucket, MESSAGE_PAST, encodePositions(past))
+      copy.image = new BucketImage(this.#effects, bucket, this.#writer, false, true)
       this.#context.updatePeers(bucket)
     }
     const given = Math.min(budget, STEP_BUDGET)
     const left = copy.image.step(given)
     copy.turnBytes += this.#writer.pendingBytes
-    if (this.#writer.pendingBytes > 0) link.append(MESSAGE_IMAGE, this.#writer.frame())
+    if (this.#writer.pendingBytes > this.#sets.largeBytes)
+      link.give({bucket, type: MESSAGE_IMAGE, rows: this.#writer.frames(), largeEpoch: this.#effects.epoch[bucket]!})
+    else if (this.#writer.pendingBytes > 0) link.appendFor(bucket, MESSAGE_IMAGE, this.#writer.frame())
     if (left > 0) {
-      link.append(MESSAGE_SYNC_END, encodeEpochs([{bucket, epoch: this.#context.epochOf(bucket)}]))
+      link.appendFor(bucket, MESSAGE_SYNC_END, encodeEpochs([{bucket, epoch: this.#context.epochOf(bucket)}]))
       this.#ended(copy)
     }
     return budget - Math.max(1, given - Math.max(0, left))
@@ -305,4 +313,13 @@ export class Copier {
     copy.image = null
     this.#sent.add(copy)
   }
+}
+
+function notePosition(copy: Copy, link: Link | null): void {
+  copy.position = link?.position ?? 0
+  copy.laneMark = link?.lanes.mark ?? 0
+}
+
+function isAcked({bucket, position, laneMark}: Copy, link: Link | null): boolean {
+  return link !== null && link.isAcked(position) && link.lanes.isAcked(bucket, laneMark)
 }

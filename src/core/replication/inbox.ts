@@ -2,12 +2,14 @@
  * What peers say in the stream (peer/message.ts), handed to the half that it is for; and what is answered. A refusal is appended before the
  * acknowledgement of the packet that is refused can leave: link.ts then keeps the two in order.
  */
+import {assert} from '../../base/assert.ts'
 import {
   MESSAGE_AGREE,
   MESSAGE_AGREED,
   MESSAGE_IMAGE,
   MESSAGE_LOG_AT,
   MESSAGE_LOG_RENEW,
+  MESSAGE_PART,
   MESSAGE_PAST,
   MESSAGE_PLACES,
   MESSAGE_RECORDS,
@@ -19,6 +21,7 @@ import {
   MESSAGE_WHERE,
   REFUSED_STALE,
   decodeEpochs,
+  decodePart,
   decodePositions,
   decodeResume,
   decodeSyncBegin,
@@ -46,6 +49,7 @@ export class Inbox {
     const master = this.#master
     if (type === MESSAGE_RECORDS) refuse(link, replica.records(slot, body))
     else if (type === MESSAGE_IMAGE) replica.image(slot, body)
+    else if (type === MESSAGE_PART) this.#part(link, slot, body)
     else if (type === MESSAGE_SYNC_BEGIN) this.#syncBegin(link, slot, body)
     else if (type === MESSAGE_SYNC_END) for (const line of decodeEpochs(body) ?? []) replica.syncEnd(slot, line)
     else if (type === MESSAGE_WHERE) this.#where(link, body)
@@ -58,6 +62,13 @@ export class Inbox {
     else if (type === MESSAGE_LOG_AT) master.logs.resume(slot, decodePositions(body) ?? [])
     else if (type === MESSAGE_LOG_RENEW) master.logs.renew(slot, decodeEpochs(body) ?? [])
     else if (type === MESSAGE_REFUSED) this.#refused(slot, body)
+  }
+
+  #part(link: Link, slot: number, body: Buffer): void {
+    const part = decodePart(body)
+    assert(part !== null, 'a peer writes no bad parts')
+    const code = this.#replica.part(slot, part)
+    if (code !== 0) refuse(link, [{bucket: part.bucket, epoch: this.#replica.fence[part.bucket]!, code}])
   }
 
   #syncBegin(link: Link, slot: number, body: Buffer): void {

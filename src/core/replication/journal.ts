@@ -19,7 +19,7 @@
  * the same place it goes on, else it gets a new image.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
-import {RecordWriter} from '../../record/codec.ts'
+import {bytesOf, joinRows} from '../../record/frame-rows.ts'
 import {
   IMAGE_DROPPED,
   IMAGE_FIRST,
@@ -33,8 +33,8 @@ import {
   encodeLogLines,
 } from '../../record/log-entry.ts'
 import {LOG_WHOLE, type LogPositions} from '../../record/log-position.ts'
-import {BucketImage} from '../keyspace/image.ts'
 import {ImageWindow} from './image-window.ts'
+import {JournalImages} from './journal-images.ts'
 import {COPY_KEPT, COPY_SYNCING, COPY_WHOLE} from './copy-state.ts'
 import type {LogLine, JournalSink} from '../../record/log-entry.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
@@ -45,11 +45,6 @@ const OFF = 0
 /** Its image is under way, and its changes follow each other from there. */
 const BEGUN = 1
 const WHOLE = 2
-
-/** Records of an image in one step, about. */
-const STEP_BUDGET = 200
-/** New images that are begun together: one entry says it of all. */
-const RENEWALS_MAX = 256
 
 interface Turn {
   readonly ticket: number
@@ -74,12 +69,8 @@ export class Journal {
   #receivedMark = 0
   /** Turns with changes that are not durable. */
   readonly #turns: Turn[] = []
-  /** Images to be written, the first one begun. */
-  readonly #images = new Map<number, BucketImage>()
+  readonly #images: JournalImages
   readonly #window = new ImageWindow()
-  readonly #writer = new RecordWriter()
-  /** Buckets of which the log has an image, and that want a new one. */
-  readonly #stale = new Set<number>()
   /** Buckets whose image is not durable, with its mark when that is known. */
   readonly #unsaved = new Map<number, number>()
   /** Buckets of which masters were told less than they wait for: no copy is acknowledged until their images are durable. */
@@ -98,6 +89,11 @@ export class Journal {
   constructor(effects: Effects, sink: JournalSink, whole: readonly number[]) {
     this.#effects = effects
     this.#sink = sink
+    this.#images = new JournalImages(effects, {
+      renews: (bucket) => this.#line(LOG_IMAGE_BEGIN, bucket, IMAGE_RENEWED),
+      write: (bucket, rows) => this.#appendImage(bucket, rows),
+      ended: (bucket) => this.#endImage(bucket),
+    })
     for (const bucket of whole) this.#state[bucket] = WHOLE
   }
 
@@ -130,7 +126,6 @@ export class Journal {
     this.#lines = []
     this.#empty.clear()
     this.#images.clear()
-    this.#stale.clear()
     this.#window.release(Number.POSITIVE_INFINITY)
   }
 
@@ -192,12 +187,12 @@ export class Journal {
 
   /** Images are under way. */
   get isBusy(): boolean {
-    return this.#images.size + this.#stale.size > 0
+    return !this.#images.isEmpty
   }
 
   /** ... and the disk can take more of them. */
   get hasWork(): boolean {
-    return this.isBusy && this.#window.awaitedMark === 0
+    return this.#images.hasWork && this.#window.awaitedMark === 0
   }
 
   /** Of these buckets there is only an old image, in files that are to go. Those that are not here any more need none. */
@@ -206,7 +201,7 @@ export class Journal {
     for (const bucket of buckets) {
       // A large image fills many files, and the end of each asks for it again.
       if (this.#images.has(bucket)) continue
-      if (this.#state[bucket] === WHOLE) this.#stale.add(bucket)
+      if (this.#state[bucket] === WHOLE) this.#images.stale.add(bucket)
       else if (this.#state[bucket] === OFF && this.isOn) this.#line(LOG_IMAGE_BEGIN, bucket, IMAGE_DROPPED)
     }
     this.flush()
@@ -226,10 +221,10 @@ export class Journal {
     if (isGone && this.#isWriting && this.#state[bucket] !== OFF) this.#line(LOG_IMAGE_BEGIN, bucket, IMAGE_DROPPED)
     this.#state[bucket] = OFF
     this.#empty.delete(bucket)
-    this.#images.delete(bucket)
+    this.#images.cancel(bucket)
     this.#unsaved.delete(bucket)
     this.#owed.delete(bucket)
-    this.#stale.delete(bucket)
+    this.#images.stale.delete(bucket)
   }
 
   /** A master begins to send an image of the bucket, which is empty until then. */
@@ -265,6 +260,24 @@ export class Journal {
   changed(frames: Buffer, ticket: number): void {
     if (!this.isOn) return
     if (!this.isBroken) this.#append(LOG_RECORDS, Buffer.from(frames))
+    this.#await(ticket)
+  }
+
+  /** As `changed`, of rows that are kept and not copied. They become one entry. */
+  changedRows(rows: readonly Buffer[], ticket: number): void {
+    if (!this.isOn) return
+    if (!this.isBroken) this.#appendRows(LOG_RECORDS, rows)
+    this.#await(ticket)
+  }
+
+  /** The bucket has changes that the log was not given: it gets a new snapshot. */
+  rewrite(bucket: number): void {
+    if (!this.#isWriting || this.#state[bucket] === OFF) return
+    this.#images.stale.delete(bucket)
+    this.#beginImage(bucket)
+  }
+
+  #await(ticket: number): void {
     // Of a broken disk the first one says it all.
     const isAwaited = this.mode === 'always' && !this.acksEarly
     if (isAwaited && (!this.isBroken || this.#turns.length === 0)) this.#turns.push({ticket, mark: this.#mark})
@@ -334,44 +347,25 @@ export class Journal {
   work(budget: number): boolean {
     if (!this.hasWork) return false
     this.flushChanges()
-    if (this.#images.size === 0) this.#beginRenewals()
-    let left = budget
-    for (const [bucket, image] of this.#images) {
-      if (left <= 0) break
-      const given = Math.min(left, STEP_BUDGET)
-      const rest = this.#effects.isBusy(bucket) ? 0 : image.step(given)
-      left -= Math.max(1, given - Math.max(0, rest))
-      if (this.#writer.pendingBytes > 0) this.#appendImage(bucket, Buffer.from(this.#writer.frame()))
-      if (rest <= 0) continue
-      this.#images.delete(bucket)
-      this.#endImage(bucket)
-    }
+    this.#images.work(budget)
     return this.hasWork
   }
 
-  #beginRenewals(): void {
-    for (const bucket of this.#stale) {
-      if (this.#images.size === RENEWALS_MAX) break
-      this.#stale.delete(bucket)
-      this.#line(LOG_IMAGE_BEGIN, bucket, IMAGE_RENEWED)
-      this.#images.set(bucket, new BucketImage(this.#effects, bucket, this.#writer, false))
-    }
-  }
-
-  #appendImage(bucket: number, frames: Buffer): void {
-    if (this.renewsLate && this.#state[bucket] === WHOLE) this.#late.push(frames)
-    else this.#append(LOG_IMAGE, frames)
+  #appendImage(bucket: number, rows: readonly Buffer[]): void {
+    if (this.renewsLate && this.#state[bucket] === WHOLE) this.#late.push(joinRows(rows))
+    else this.#appendRows(LOG_IMAGE, rows)
   }
 
   #beginImage(bucket: number): void {
     this.#line(LOG_IMAGE_BEGIN, bucket)
     this.#state[bucket] = BEGUN
     this.#unsaved.set(bucket, Number.POSITIVE_INFINITY)
-    this.#images.delete(bucket)
+    this.#images.cancel(bucket)
     this.#empty.delete(bucket)
-    if (this.#effects.keyspace.bucketCount(bucket) === 0 && !this.#effects.isBusy(bucket))
-      this.#empty.set(bucket, this.#effects.settledSeq(bucket))
-    else this.#images.set(bucket, new BucketImage(this.#effects, bucket, this.#writer, false))
+    const effects = this.#effects
+    const isChanging = effects.isBusy(bucket) || effects.keyspace.unfinished.has(bucket)
+    if (effects.keyspace.bucketCount(bucket) === 0 && !isChanging) this.#empty.set(bucket, effects.settledSeq(bucket))
+    else this.#images.begin(bucket)
   }
 
   #endImage(bucket: number, seq?: number): void {
@@ -383,8 +377,17 @@ export class Journal {
 
   #append(kind: number, body: Buffer): void {
     this.flush()
-    this.#mark = this.#sink.append(kind, body)
-    if (kind === LOG_IMAGE && this.#window.add(this.#mark, body.length)) this.#sink.hurry()
+    this.#appended(kind, this.#sink.append(kind, body), body.length)
+  }
+
+  #appendRows(kind: number, rows: readonly Buffer[]): void {
+    this.flush()
+    this.#appended(kind, this.#sink.appendRows?.(kind, rows) ?? this.#sink.append(kind, joinRows(rows)), bytesOf(rows))
+  }
+
+  #appended(kind: number, mark: number, bytes: number): void {
+    this.#mark = mark
+    if (kind === LOG_IMAGE && this.#window.add(mark, bytes)) this.#sink.hurry()
   }
 
   /** At the position where the bucket is. */

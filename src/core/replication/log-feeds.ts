@@ -126,7 +126,8 @@ export class LogFeeds {
       const link = this.#c.linkOf(slot)
       const buckets = this.#ours().filter((bucket) => !feed.isFollowing(bucket)).length
       if (!link) return {slot, buckets, records: 0, bytes: 0, ms: 0}
-      const [records, bytes] = [link.unackedRecords + link.pendingRecords, link.unackedBytes + link.pendingBytes]
+      const records = link.unackedRecords + link.pendingRecords + link.lanes.queuedRecords
+      const bytes = link.unackedBytes + link.pendingBytes + link.lanes.queuedBytes
       return {slot, buckets, records, bytes, ms: link.lateness(now)}
     })
   }

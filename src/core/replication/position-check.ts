@@ -9,5 +9,11 @@ import type {Position} from '../peer/message.ts'
 
 export function askIfSame(effects: Effects, link: Link | null, positions: readonly Position[]): void {
   for (const {bucket} of positions) effects.unsettle(bucket)
-  link?.append(MESSAGE_AGREE, encodePositions(positions), effects.ticket)
+  if (!link) return
+  // The question must not overtake records that still wait in a lane.
+  const {sending} = link.lanes
+  const direct = positions.filter(({bucket}) => !sending.has(bucket))
+  if (direct.length > 0) link.append(MESSAGE_AGREE, encodePositions(direct), effects.ticket)
+  for (const position of positions.filter(({bucket}) => sending.has(bucket)))
+    link.appendFor(position.bucket, MESSAGE_AGREE, encodePositions([position]), effects.ticket)
 }

@@ -14,7 +14,6 @@
 import {assert} from '../../base/assert.ts'
 import {LEVEL_FIRST} from '../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
-import {RecordPicker} from '../../record/codec.ts'
 import {
   IMAGE_FIRST,
   IMAGE_GAP,
@@ -28,7 +27,7 @@ import {
   encodeLogLines,
 } from '../../record/log-entry.ts'
 import {LOG_BEGUN, LOG_NONE, LOG_WHOLE, LogPositions} from '../../record/log-position.ts'
-import {REFUSED_GAP, REFUSED_STALE} from '../peer/message.ts'
+import {MESSAGE_RECORDS, REFUSED_GAP, REFUSED_STALE} from '../peer/message.ts'
 import {Renewals} from './renewals.ts'
 import {Replica} from './replica.ts'
 import type {RecordCursor} from '../../record/codec.ts'
@@ -36,6 +35,7 @@ import type {LogLine, LogSink} from '../../record/log-entry.ts'
 import type {BucketEpoch, Position, SyncBegin, Verdict} from '../peer/message.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {ReplicaHost} from './replica.ts'
+import type {LargeMessage} from './receiving/staging.ts'
 
 /** From this feature level on a data log may have a new image that is not finished. */
 const LEVEL_OPEN_RENEWALS = 5
@@ -47,7 +47,6 @@ const SILENT = -1
 export class Recorder extends Replica {
   readonly positions = new LogPositions()
   readonly #sink: LogSink
-  readonly #picker = new RecordPicker()
   /** Buckets in which the log follows nobody: it said so, and waits for an image. */
   readonly #isAdrift = new Uint8Array(BUCKET_COUNT)
   readonly #renewals = new Renewals()
@@ -126,8 +125,28 @@ export class Recorder extends Replica {
     })
   }
 
+  protected override takeLarge(_slot: number, message: LargeMessage): number {
+    const {bucket, epoch, firstSeq, lastSeq} = message
+    const isImage = message.type !== MESSAGE_RECORDS
+    // A renewal that is held back would lack these records.
+    this.#renewals.cancel(bucket)
+    if (this.#isAdrift[bucket] === 1) return 0
+    if (isImage && this.positions.state[bucket] !== LOG_BEGUN && !this.#renewing.has(bucket)) return 0
+    if (!isImage && !this.positions.record(bucket, epoch, firstSeq, lastSeq)) return this.missed(bucket)
+    this.mark = this.#sink.append(isImage ? LOG_IMAGE : LOG_RECORDS, message.body)
+    this.recordCount += message.records
+    return 0
+  }
+
+  protected override missed(bucket: number): number {
+    if (this.#isAdrift[bucket] === 1) return 0
+    this.#drift(bucket)
+    return REFUSED_GAP
+  }
+
   override syncBegin(slot: number, {bucket, epoch, seq}: SyncBegin): boolean {
     if (!this.admit(bucket, epoch, slot)) return false
+    this.staging.discard(bucket)
     const {positions} = this
     this.#cancelRenewal(bucket)
     if (this.isWhole(bucket) && positions.epoch[bucket] === epoch && positions.seq[bucket] === seq) {
@@ -214,7 +233,7 @@ export class Recorder extends Replica {
     const verdicts = this.#verdicts
     let count = 0
     let taken = 0
-    this.each(body, (cursor) => {
+    this.reader.each(body, (cursor) => {
       const verdict = judge(cursor)
       verdicts[count++] = verdict
       if (verdict === TAKEN) taken++
@@ -231,10 +250,6 @@ export class Recorder extends Replica {
 
   /** A message without the records that were not taken. */
   #some(body: Buffer): Buffer {
-    let at = 0
-    this.each(body, (cursor) => {
-      if (this.#verdicts[at++] === TAKEN) this.#picker.pick(cursor)
-    })
-    return this.#picker.take()
+    return this.reader.filter(body, (index) => this.#verdicts[index] === TAKEN)
   }
 }

@@ -6,9 +6,14 @@
  * `required` peers hold up replies until they have executed the records (rule R3); `receiving` ones are being given a copy
  * and only get them. When everything with a ticket up to t was executed by the required peers of a bucket, its changes up
  * to t are acknowledged: that is all the bookkeeping there is for one bucket.
+ *
+ * A large group is sorted out of the turn's records and goes to its bucket's lane of each link (peer/lanes.ts), and so do the
+ * bucket's later records while that lane is sending.
  */
-import {BUCKET_COUNT} from '../../constants.ts'
+import {BUCKET_COUNT, LOG_ENTRY_BYTES_MAX} from '../../constants.ts'
 import {RecordWriter} from '../../record/codec.ts'
+import {bytesOf, joinRows, runsOf} from '../../record/frame-rows.ts'
+import {RecordSorter, type SortedRecords} from '../../record/record-sorter.ts'
 import {MESSAGE_RECORDS} from '../peer/message.ts'
 import type {Backlog} from './backlog.ts'
 import type {Link} from '../peer/link.ts'
@@ -22,6 +27,7 @@ export const DOUBT_UNLOGGED = 2
 
 /** Sets that are kept before it is asked which of them are still used. */
 const SETS_MIN = 16
+const LARGE_GROUP_BYTES = 1024 * 1024
 
 interface ReplicaSet {
   readonly required: readonly number[]
@@ -48,6 +54,11 @@ export class ReplicaSets {
   journal: Journal | null = null
   /** Backups that want every frame. The bytes are theirs only during the call. */
   readonly taps = new Set<(frames: Buffer) => void>()
+  /** A larger group, or piece of a snapshot, travels in parts. Tests lower it. */
+  largeBytes = LARGE_GROUP_BYTES
+  /** What one entry of the log can hold. Tests lower it. */
+  entryBytesMax = LOG_ENTRY_BYTES_MAX
+  readonly #sorter = new RecordSorter()
   /** Planted bug `drop-record`: forgets one frame in so many. */
   dropEvery = 0
   #frames = 0
@@ -100,6 +111,11 @@ export class ReplicaSets {
     return this.#late.has(bucket)
   }
 
+  /** True while a large group of the bucket is being sent to a peer that holds up replies. */
+  isSending(bucket: number): boolean {
+    return this.#setOf[bucket]?.required.some((slot) => this.#linkOf(slot)?.lanes.sending.has(bucket)) ?? false
+  }
+
   /** Whatever is changed, no reply has to wait: there are no copies, and the disk follows later. */
   get isAlone(): boolean {
     return !this.#hasPeers && this.#doubted.size === 0 && this.journal?.mode !== 'always'
@@ -115,7 +131,10 @@ export class ReplicaSets {
       return false
     if (isOnDisk && (this.journal!.cleanTicket < ticket || this.journal!.isUnsaved(bucket))) return false
     let missing = 0
-    for (const slot of set.required) if ((this.#linkOf(slot)?.cleanTicket ?? -1) < ticket) missing++
+    for (const slot of set.required) {
+      const link = this.#linkOf(slot)
+      if (!link || link.cleanTicket < ticket || link.lanes.cleanTicket(bucket) < ticket) missing++
+    }
     return missing <= (this.acksMajority ? set.required.length / 2 : 0)
   }
 
@@ -134,6 +153,7 @@ export class ReplicaSets {
 
   #flushSet(set: ReplicaSet): void {
     if (set.writer.pendingBytes === 0) return
+    if (set.writer.pendingBytes > this.largeBytes || this.#hasLanes(set)) return this.#flushSorted(set)
     const {recordCount} = set.writer
     const frames = set.writer.frame()
     if (this.dropEvery > 0 && ++this.#frames % this.dropEvery === 0) return
@@ -142,6 +162,45 @@ export class ReplicaSets {
     this.journal?.changed(frames, ticket)
     for (const tap of this.taps) tap(frames)
     for (const slot of set.slots) this.#linkOf(slot)?.append(MESSAGE_RECORDS, frames, ticket, recordCount)
+  }
+
+  #hasLanes({slots}: ReplicaSet): boolean {
+    for (const slot of slots) if ((this.#linkOf(slot)?.lanes.sending.size ?? 0) > 0) return true
+    return false
+  }
+
+  #flushSorted({slots, writer}: ReplicaSet): void {
+    const {ticket} = this.#effects
+    const {recordCount} = writer
+    const rows = writer.frames()
+    const links = slots.flatMap((slot) => this.#linkOf(slot) ?? [])
+    const sending = links.flatMap((link) => [...link.lanes.sending])
+    const fitsLog = bytesOf(rows) <= this.entryBytesMax
+    const sorted =
+      !fitsLog || links.some((link) => link.takesParts)
+        ? this.#sorter.sort(rows, sending, this.largeBytes)
+        : {rest: rows, restRecords: recordCount, portions: []}
+    if (fitsLog) this.journal?.changedRows(rows, ticket)
+    else this.#logApart(sorted, ticket)
+    for (const tap of this.taps) tap(joinRows(rows))
+    this.backlog?.pushRows(sorted.rest)
+    for (const portion of sorted.portions) this.backlog?.pushRows(portion.rows)
+    const rest = links.length === 0 || sorted.restRecords === 0 ? null : joinRows(sorted.rest)
+    for (const link of links) {
+      if (rest) link.append(MESSAGE_RECORDS, rest, ticket, sorted.restRecords)
+      for (const portion of sorted.portions) link.give({...portion, type: MESSAGE_RECORDS, ticket})
+    }
+  }
+
+  /** The turn's records do not fit one entry of the log. A bucket with a group that fits none gets a new snapshot instead. */
+  #logApart({rest, portions}: SortedRecords, ticket: number): void {
+    const oversized = new Set<number>()
+    for (const rows of runsOf(rest)) this.journal?.changedRows(rows, ticket)
+    for (const {bucket, rows} of portions) {
+      if (bytesOf(rows) > this.entryBytesMax) oversized.add(bucket)
+      if (!oversized.has(bucket)) this.journal?.changedRows(rows, ticket)
+    }
+    for (const bucket of oversized) this.journal?.rewrite(bucket)
   }
 
   #assignLate(): void {

@@ -14,23 +14,25 @@
  * buckets are still given out its master may want it here again; then it may get only what it lacks (catch-up.ts).
  */
 import {BUCKET_COUNT} from '../../constants.ts'
-import {assert} from '../../base/assert.ts'
-import {NO_EXPIRY, RecordCursor, walkFrames} from '../../record/codec.ts'
-import {REFUSED_GAP, REFUSED_STALE} from '../peer/message.ts'
+import type {RecordCursor} from '../../record/codec.ts'
+import {MESSAGE_RECORDS, REFUSED_GAP, REFUSED_STALE} from '../peer/message.ts'
 import {History} from './history.ts'
-import {Replay} from '../changes/replay.ts'
+import {Applier} from './receiving/applier.ts'
+import {MessageReader} from './receiving/message-reader.ts'
+import {Staging, type LargeMessage} from './receiving/staging.ts'
 import {LOG_IMAGE, LOG_RECORDS} from '../../record/log-entry.ts'
-import {OP_CLEAR, OP_DELETE} from '../../record/op.ts'
-import {RecordPicker} from '../../record/codec.ts'
+import {OP_DELETE} from '../../record/op.ts'
 import {COPY_NONE, COPY_STALE, COPY_SYNCING, COPY_KEPT, COPY_WHOLE} from './copy-state.ts'
 import type {Backlog} from './backlog.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {Journal} from './journal.ts'
 import type {Parking} from '../waiting/parking.ts'
-import type {BucketEpoch, Position, SyncBegin, Verdict} from '../peer/message.ts'
+import type {BucketEpoch, Part, Position, SyncBegin, Verdict} from '../peer/message.ts'
 
 /** Who is master in the epoch of the fence is not known yet. */
 const NO_SOURCE = 255
+/** Applying gets a larger budget than copying, because the clients of a promoted replica wait for it. */
+const APPLY_FACTOR = 5
 
 export interface ReplicaHost {
   /** A newer epoch of this bucket is known: whatever this node thought to be in it, it is not any more. */
@@ -55,35 +57,32 @@ export class Replica {
   /** Entries of the agreed log below this index do not decide about the copy: it was begun by one who knew more. */
   readonly #keepFrom = new Float64Array(BUCKET_COUNT)
   readonly #effects: Effects
-  readonly #replay: Replay
+  readonly applier: Applier
+  protected readonly reader = new MessageReader()
+  readonly staging = new Staging(this.reader)
   readonly #host: ReplicaHost
-  readonly #cursor = new RecordCursor()
   /** This node's own disk; null: it has none. */
   journal: Journal | null = null
   /** What was received, for when this node is master; null: nobody could want it. */
   backlog: Backlog | null = null
-  readonly #picker = new RecordPicker()
-  #unreadable: string | null = null
   /** Planted bugs. */
   isFenceIgnored = false
   copyIgnoresDeletes = false
-  countsTtlAnew = false
+  promotesHalf = false
   /** One tail in so many is dropped: the last record of a message; 0 = none. */
   dropTailEvery = 0
   #tails = 0
 
   constructor(effects: Effects, host: ReplicaHost) {
     this.#effects = effects
-    this.#replay = new Replay(effects)
+    this.applier = new Applier(effects)
     this.history = new History(effects)
     this.#host = host
   }
 
   /** What the last message had that this version does not know, in words; null: nothing. The feature level keeps that from happening. */
   takeUnreadable(): string | null {
-    const reason = this.#unreadable
-    this.#unreadable = null
-    return reason
+    return this.reader.takeUnreadable()
   }
 
   /** The agreed map says who is master of the bucket in this epoch; false if something newer is known already. */
@@ -91,6 +90,7 @@ export class Replica {
     if (epoch < this.fence[bucket]!) return false
     this.fence[bucket] = epoch
     this.source[bucket] = slot
+    this.staging.discard(bucket, epoch)
     return true
   }
 
@@ -99,6 +99,7 @@ export class Replica {
     if (epoch <= this.fence[bucket]!) return
     this.fence[bucket] = epoch
     this.source[bucket] = NO_SOURCE
+    this.staging.discard(bucket)
     this.#host.fenced(bucket)
   }
 
@@ -107,9 +108,25 @@ export class Replica {
     return this.copy[bucket]! >= COPY_KEPT
   }
 
+  /** True while the keys lack records that were accepted. The bucket must not be served or read then. */
+  isApplying(bucket: number): boolean {
+    return this.#effects.keyspace.unfinished.has(bucket)
+  }
+
+  get hasWork(): boolean {
+    return this.applier.hasWork || (this.journal?.hasWork ?? false)
+  }
+
+  /** Applies large messages and writes snapshots to this node's log. True if there is more to do at once. */
+  work(budget: number): boolean {
+    if (this.applier.hasWork) this.applier.work(budget * APPLY_FACTOR)
+    return (this.journal?.work(budget) ?? false) || this.applier.hasWork
+  }
+
   /** This node becomes master, with the copy that it has; false if it has none (rule R8). */
   claim(bucket: number): boolean {
     if (!this.isComplete(bucket)) return false
+    if (this.promotesHalf) this.applier.forget(bucket)
     this.copy[bucket] = COPY_WHOLE
     return true
   }
@@ -182,33 +199,56 @@ export class Replica {
     return [...refused.values()]
   }
 
+  /** Takes a part of a large message. Returns why the message is refused (REFUSED_*), or 0. */
+  part(slot: number, part: Part): number {
+    const {bucket, epoch, offset, bytes, totalBytes} = part
+    const isLast = offset + bytes.length === totalBytes
+    if (!this.admit(bucket, epoch, slot)) return offset === 0 || isLast ? REFUSED_STALE : 0
+    const message = this.staging.add(part)
+    if (message) return this.takeLarge(slot, message)
+    return isLast ? this.missed(bucket) : 0
+  }
+
+  /** A large message is complete, and its sender is the bucket's master. Returns as `part` does. */
+  protected takeLarge(slot: number, message: LargeMessage): number {
+    const {bucket, epoch, firstSeq, body} = message
+    const isImage = message.type !== MESSAGE_RECORDS
+    if (isImage && this.copy[bucket] !== COPY_SYNCING) return 0
+    const code = isImage ? 0 : this.#judge(bucket, epoch, slot, firstSeq)
+    if (code !== 0) return code
+    if (this.#host.parking.hasJobs) this.#host.parking.abandon(bucket)
+    this.applier.takeLarge(message)
+    if (!isImage) this.backlog?.push(body)
+    if (this.journal?.isOn) this.journal.received(isImage ? LOG_IMAGE : LOG_RECORDS, body)
+    return 0
+  }
+
+  /** A large message has ended whose first parts were discarded. Returns as `part` does. */
+  protected missed(bucket: number): number {
+    this.#spoil(bucket)
+    return REFUSED_GAP
+  }
+
   /** Visits the records of a message, and writes those that were applied to this node's disk. */
   #take(kind: typeof LOG_RECORDS | typeof LOG_IMAGE, body: Buffer, apply: (cursor: RecordCursor) => boolean): void {
     const passedOver = new Set<number>()
     let count = 0
-    this.each(body, (cursor) => {
+    this.reader.each(body, (cursor) => {
       if (!apply(cursor)) passedOver.add(count)
       count++
     })
     // All of it: nobody is given what did not come true (history.ts).
     if (kind === LOG_RECORDS) this.backlog?.push(body)
     if (!this.journal?.isOn || passedOver.size === count) return
-    this.journal.received(kind, passedOver.size === 0 ? body : this.#without(body, passedOver))
-  }
-
-  #without(body: Buffer, passedOver: ReadonlySet<number>): Buffer {
-    let at = 0
-    this.each(body, (cursor) => {
-      if (!passedOver.has(at++)) this.#picker.pick(cursor)
-    })
-    return this.#picker.take()
+    const applied = passedOver.size === 0 ? body : this.reader.filter(body, (index) => !passedOver.has(index))
+    this.journal.received(kind, applied)
   }
 
   /** All of them; of a planted bug, all but the last. */
   #countToApply(body: Buffer): number {
     if (this.dropTailEvery === 0 || ++this.#tails % this.dropTailEvery !== 0) return Infinity
     let count = 0
-    this.each(body, () => count++)
+    this.reader.each(body, () => count++)
     return count - 1
   }
 
@@ -217,7 +257,7 @@ export class Replica {
       const {bucket, epoch} = cursor
       const isCurrent = epoch === this.fence[bucket] && this.source[bucket] === slot
       if (this.copy[bucket] !== COPY_SYNCING || !isCurrent) return false
-      this.#replay.apply(cursor)
+      this.applier.take(cursor)
       return true
     })
   }
@@ -261,6 +301,7 @@ export class Replica {
     const place = this.placeOf({bucket, epoch})
     if (place.positionEpoch !== positionEpoch || place.seq !== seq) return REFUSED_GAP
     this.resumeCount++
+    this.staging.discard(bucket)
     this.copy[bucket] = COPY_SYNCING
     this.#isPast[bucket] = 1
     this.#keepFrom[bucket] = index
@@ -313,27 +354,7 @@ export class Replica {
       this.#effects.seq[cursor.bucket] = cursor.seq
       return
     }
-    if (this.countsTtlAnew && cursor.expireAt !== NO_EXPIRY) cursor.expireAt += this.#effects.time - cursor.time
-    this.#replay.apply(cursor)
-    if (this.#effects.watches.isActive) this.#touch(cursor)
-  }
-
-  /** What a session read here (READONLY) has changed. */
-  #touch({bucket, op, buf, keyOff, keyLen}: RecordCursor): void {
-    const {watches} = this.#effects
-    if (op === OP_CLEAR) watches.bucketLeft(bucket)
-    else watches.touch(buf, keyOff, keyLen)
-  }
-
-  /** Visits all records of a message, up to one that only a newer kv knows. */
-  protected each(body: Buffer, visit: (cursor: RecordCursor) => void): void {
-    const fault = walkFrames(body, this.#cursor, visit)
-    const code = this.#cursor.fault?.code
-    if (code === 'op' || code === 'type') {
-      this.#unreadable = fault
-      return
-    }
-    assert(fault === null, `a connection checks what it carries, a peer writes no bad records: ${fault ?? ''}`)
+    this.applier.take(cursor)
   }
 
   /** What is here is the bucket as it once was, not a part of it. */
@@ -362,6 +383,8 @@ export class Replica {
     if (this.#host.parking.hasJobs) this.#host.parking.abandon(bucket)
     this.copy[bucket] = COPY_NONE
     this.#isPast[bucket] = 0
+    this.staging.discard(bucket)
+    this.applier.forget(bucket)
     this.history.forget(bucket)
     this.#loaded.delete(bucket)
     this.journal?.forget(bucket, true)

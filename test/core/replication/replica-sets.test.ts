@@ -1,6 +1,7 @@
 /** Sets of peers come and go; whoever is a bucket's peer gets its records, each once. */
 import {expect, test} from 'vitest'
 import {Engine} from '../../../src/core/engine.ts'
+import {Lanes} from '../../../src/core/peer/lanes.ts'
 import {ReplicaSets} from '../../../src/core/replication/replica-sets.ts'
 import {RecordCursor, walkFrames} from '../../../src/record/codec.ts'
 import {setOf} from '../../record/make.ts'
@@ -16,6 +17,7 @@ test('a bucket that goes through many peers: those before it are forgotten, thei
   const cursor = new RecordCursor()
   const linkOf = (slot: number): Link =>
     ({
+      lanes: new Lanes(),
       append: (_: number, frames: Buffer) => {
         walkFrames(Buffer.from(frames), cursor, ({bucket, seq}) => got.push(`${slot}: ${bucket}.${seq}`))
       },

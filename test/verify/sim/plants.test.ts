@@ -87,6 +87,7 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
 const NOT_HUNTED: Readonly<Record<string, string>> = {
   'forget-vote': 'needs a split election and a crash within a few ms: found by test/core/consensus/raft-sim.test.ts',
   'split-transaction': 'needs a master that dies between two packets: found by the aimed run below',
+  'promote-half-applied': 'needs a failover while a large group is applied: found by large-groups.test.ts',
   'outsider-serves': 'needs the others to be late: found by a scenario (disks.scenario.ts)',
   'any-past': 'needs a master that comes back with what nobody acknowledged: found by a scenario (disks.scenario.ts)',
   'renewal-drops': 'the next write makes it good, and so does the next image: found by a scenario (disks.scenario.ts)',
