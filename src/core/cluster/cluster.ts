@@ -296,7 +296,7 @@ export class Cluster {
     this.master.pump(this.#now)
     this.catalogDuty.flush()
     this.record()
-    if (this.journal?.hasWork || this.#engine.parking.hasWork) this.#engine.host.requestWork()
+    if (this.replica.hasWork || this.#engine.parking.hasWork) this.#engine.host.requestWork()
     for (const link of this.links.all) link.endTurn(this.#now)
     this.gate.progress(this.#now)
     this.relay.flush()
@@ -308,7 +308,7 @@ export class Cluster {
   work(budget: number): boolean {
     if (!this.isAdmitted) return false
     const isCopying = this.master.copier.work(budget)
-    const isWriting = this.journal?.work(budget) ?? false
+    const isWriting = this.replica.work(budget)
     return this.master.logs.work(budget) || isCopying || isWriting
   }
 

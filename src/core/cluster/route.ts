@@ -12,9 +12,8 @@ import type {MemberInfo} from './map/member.ts'
 
 /** True if the session said READONLY, the command only reads, and a whole copy of the bucket is here: it may be a little old. */
 export function readsReplica({cluster}: ClusterPort, {bucket, session}: Context, {bits}: Command): boolean {
-  return (
-    cluster !== null && session.isReadonly && (bits & IS_READ_ONLY) !== 0 && cluster.replica.copy[bucket] === COPY_WHOLE
-  )
+  if (cluster === null || !session.isReadonly || (bits & IS_READ_ONLY) === 0) return false
+  return cluster.replica.copy[bucket] === COPY_WHOLE && !cluster.replica.isApplying(bucket)
 }
 
 /** `MOVED` to the bucket's master as the agreed map has it, or `CLUSTERDOWN`. */

@@ -411,6 +411,7 @@ export class Master {
   #tryReady(bucket: number): void {
     const agreement = this.#agreements.get(bucket)
     if (!agreement || agreement.pending.size > 0 || this.#c.now() < agreement.readyAt) return
+    if (this.#c.replica.isApplying(bucket)) return
     this.#agreements.delete(bucket)
     this.#c.sets.doubt(bucket, false)
     this.#c.roles.set(bucket, this.#handing.has(bucket) ? ROLE_HANDING : ROLE_SERVING, this.#c.now())
@@ -496,8 +497,9 @@ export class Master {
       if (this.#handing.size >= HANDOFF_BUCKETS_MAX) break
       const to = map.target[bucket]!
       const canBegin = roles.role[bucket] === ROLE_SERVING && this.#adding[bucket] === NO_NODE
-      // A hold may take far longer than a handoff may.
-      if (!canBegin || parking.holderOf(bucket) || this.#isKeptBack(now) || !this.#c.linkOf(to)?.isConnected) continue
+      // A hold, or the sending of a large group, may take far longer than a handoff may.
+      if (!canBegin || parking.holderOf(bucket) || sets.isSending(bucket)) continue
+      if (this.#isKeptBack(now) || !this.#c.linkOf(to)?.isConnected) continue
       this.#handing.set(bucket, {to, since: now})
       if (!this.servesAfterHandoff) roles.set(bucket, ROLE_HANDING, now)
     }

@@ -3,6 +3,7 @@ import {levelOf} from '../../../base/feature-level.ts'
 import {decodeMessage} from '../../consensus/message-codec.ts'
 import {Link} from '../../peer/link.ts'
 import {
+  LEVEL_PARTS,
   MESSAGE_APPLIED,
   MESSAGE_AWAITED,
   MESSAGE_PROPOSE,
@@ -66,6 +67,7 @@ export function makeLink(cluster: LinkedCluster, owner: LinkOwner, id: string, i
     },
     loose: (type, body) => loose(cluster, link, type, body),
     mark: () => (cluster.logsLate ? 0 : (cluster.recorder?.mark ?? cluster.journal?.ackMark ?? 0)),
+    takesParts: () => cluster.map.level >= LEVEL_PARTS,
     broken: () => {
       host.event('link-broken', {peer: id})
       const slot = cluster.map.member(id)?.slot

@@ -23,7 +23,7 @@ export function copyhash(c: Context): void {
 
 /** A copy that is still being made, or that has missed something, is none. A node outside of any cluster has them all. */
 function hasCopy({cluster}: CommandPort, bucket: number): boolean {
-  return cluster === null || cluster.replica.copy[bucket] === COPY_WHOLE
+  return cluster === null || (cluster.replica.copy[bucket] === COPY_WHOLE && !cluster.replica.isApplying(bucket))
 }
 
 function copyOf({effects, keyspace}: CommandPort, bucket: number): (string | number)[] {

@@ -139,7 +139,7 @@ export class Invariants {
     for (const bucket of this.#buckets) {
       const states = new Map<string, {id: string; image: Buffer}>()
       for (const {id, engine, cluster} of this.#nodes()) {
-        if (cluster.replica.copy[bucket] !== COPY_WHOLE) continue
+        if (cluster.replica.copy[bucket] !== COPY_WHOLE || cluster.replica.isApplying(bucket)) continue
         if (cluster.map.master[bucket] === NO_NODE) this.lostBuckets++
         const position = `${engine.effects.epoch[bucket]} ${engine.effects.seq[bucket]}`
         const image = canonicalImage(engine.keyspace, bucket)
