@@ -103,6 +103,14 @@ export function frameEnd(row: Buffer, start: number): number {
   return start + FRAME_HEAD_BYTES + row.readUInt32LE(start + 4)
 }
 
+/** As `crc32(frame, before)`, but from the CRCs in the sealed frame's head, without reading its records. */
+export function sumFrame(frame: Buffer, before: number): number {
+  const head = crc32(frame.subarray(0, FRAME_HEAD_BYTES), before)
+  // The frame's crc sums the records from headCrc on. CRC32 is linear, so the difference of the seeds carries over.
+  const seeds = (head ^ frame.readUInt32LE(HEAD_CRC_OFF)) >>> 0
+  return joinCrc32(seeds, frame.readUInt32LE(CRC_OFF), frame.length - FRAME_HEAD_BYTES)
+}
+
 /** Makes frames that lie back to back in `row`, sealed without a chain, name each other from `previous` on; returns the last crc. */
 export function chainFrames(row: Buffer, previous: number): number {
   let crc = previous

@@ -1,16 +1,16 @@
 /**
  * The body of an entry that is too large to be joined, summed or written in one turn of the loop. It stays in its rows
- * (record/frame-rows.ts), and the writer sums it in steps before it makes the block's head. On disk it is a block like any other.
+ * (record/frame-rows.ts), and the writer derives its CRC from those of its frames, in steps. On disk it is a block like any other.
  */
 import {setImmediate as nextTurn} from 'node:timers/promises'
-import {crc32} from 'node:zlib'
-import {bytesOf, joinRows} from '../../record/frame-rows.ts'
+import {sumFrame} from '../../record/batch.ts'
+import {bytesOf, joinRows, runsOf} from '../../record/frame-rows.ts'
 import {LOG_IMAGE, LOG_RECORDS} from '../../record/log-entry.ts'
 import type {SummedBody} from './segment-format.ts'
 
 /** A smaller entry can be written before the turn's replies leave. */
 export const LARGE_BODY_BYTES = 8 * 1024 * 1024
-const SUM_STEP_BYTES = 2 * 1024 * 1024
+const SUM_STEP_FRAMES = 128
 
 export class LargeBody implements SummedBody {
   readonly rows: readonly Buffer[]
@@ -24,16 +24,9 @@ export class LargeBody implements SummedBody {
   }
 
   async sum(): Promise<void> {
-    let turnBytes = 0
-    for (const row of this.rows) {
-      for (let at = 0; at < row.length; at += SUM_STEP_BYTES) {
-        const piece = row.subarray(at, at + SUM_STEP_BYTES)
-        this.crc = crc32(piece, this.crc)
-        turnBytes += piece.length
-        if (turnBytes < SUM_STEP_BYTES) continue
-        turnBytes = 0
-        await nextTurn()
-      }
+    for (const [i, frame] of runsOf(this.rows).flat().entries()) {
+      if (i % SUM_STEP_FRAMES === 0) await nextTurn()
+      this.crc = sumFrame(frame, this.crc)
     }
     this.isSummed = true
   }
