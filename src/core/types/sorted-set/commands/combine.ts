@@ -2,6 +2,7 @@
  * Several keys together: union, intersection and difference. Sets may stand among sorted sets; each of their members has the score 1. What is asked
  * of a key is what every type answers (type.ts), so that nothing here knows how a set is kept.
  */
+import {copyBytes, viewOf} from '../../../../base/bytes.ts'
 import {Change} from '../../../../record/codec.ts'
 import {TYPE_SORTED_SET, typeOf} from '../../../keyspace/node.ts'
 import {isCheaperToExclude} from '../../set/combined-sets.ts'
@@ -24,6 +25,7 @@ export type Aggregate = typeof SUM | typeof MIN | typeof MAX
 
 /** Members that are looked at between two looks at the budget. */
 const PORTION = 100
+const NAMES_BYTES = 2048
 
 export interface Combination {
   readonly operation: Operation
@@ -47,7 +49,9 @@ interface Input {
 }
 
 interface Waiting {
-  readonly name: Buffer
+  /** Where its name lies in `#names`. */
+  readonly from: number
+  readonly length: number
   readonly value: number
 }
 
@@ -62,10 +66,13 @@ export class CombineSource implements Source {
   #step = 0
   #at = 0
   #cursor = 0
-  #taken = 0
+  /** Members of an intersection or difference so far. */
+  taken = 0
   /** Members of the first key that were not looked for in the others yet, and whether these are its last. */
   readonly #waiting: Waiting[] = []
   #isRead = false
+  /** One buffer for all their names: a buffer for each takes longer than the lookups. */
+  #names = Buffer.allocUnsafe(NAMES_BYTES)
   readonly #member = new Change()
 
   constructor(c: Context, combination: Combination) {
@@ -86,6 +93,7 @@ export class CombineSource implements Source {
     this.isDone = operation !== UNION && inputs[0]!.count === 0
   }
 
+  /** `target` 0: the members of an intersection are only counted. */
   step(target: number): number {
     this.#step++
     return this.#combination.operation === UNION || this.#excludes ? this.#walk(target) : this.#choose(target)
@@ -127,11 +135,12 @@ export class CombineSource implements Source {
     if (this.#waiting.length === 0) this.#readOn()
     let cost = 1
     for (; this.#waiting.length > 0 && cost < PORTION; cost += this.#inputs.length + 1) {
-      const {name, value} = this.#waiting.pop()!
-      const score = this.#scoreOf(name, value)
+      const waiting = this.#waiting.pop()!
+      const score = this.#scoreOf(waiting)
       if (Number.isNaN(score)) continue
-      this.#keyspace.types.sortedSets.large.set(target, name, 0, name.length, score)
-      if (++this.#taken === this.#combination.limit) this.isDone = true
+      if (target !== 0)
+        this.#keyspace.types.sortedSets.large.set(target, this.#names, waiting.from, waiting.length, score)
+      if (++this.taken === this.#combination.limit) this.isDone = true
       if (this.isDone) return cost
     }
     this.isDone = this.#isRead && this.#waiting.length === 0
@@ -141,22 +150,25 @@ export class CombineSource implements Source {
   #readOn(): void {
     const node = this.#nodeOf(this.#inputs[0]!)
     const isScored = this.#isScored(node)
+    let from = 0
     this.#cursor = this.#keyspace.types.scan(node, this.#cursor, PORTION, (member) => {
       const {part, partOff, partLen} = member
-      const name = Buffer.from(part.subarray(partOff, partOff + partLen))
-      this.#waiting.push({name, value: isScored ? scoreIn(member) : 1})
+      if (from + partLen > this.#names.length) this.#names = Buffer.concat([this.#names], 2 * (from + partLen))
+      copyBytes(this.#names, viewOf(this.#names), from, part, partOff, partLen, null)
+      this.#waiting.push({from, length: partLen, value: isScored ? scoreIn(member) : 1})
+      from += partLen
     })
     this.#isRead = this.#cursor === 0
   }
 
   /** The score in the result of a member of the first key; NaN: it is not in it. */
-  #scoreOf(name: Buffer, value: number): number {
+  #scoreOf({from, length, value}: Waiting): number {
     const isDifference = this.#combination.operation === DIFFERENCE
     let score = weighted(value, this.#inputs[0]!.weight)
     for (let i = 1; i < this.#inputs.length; i++) {
       const input = this.#inputs[i]!
       const node = this.#nodeOf(input)
-      const other = node === 0 ? Number.NaN : this.#valueOf(node, name)
+      const other = node === 0 ? Number.NaN : this.#valueOf(node, from, length)
       if (Number.isNaN(other) !== isDifference) return Number.NaN
       if (!isDifference) score = this.#together(score, weighted(other, input.weight))
     }
@@ -170,9 +182,9 @@ export class CombineSource implements Source {
   }
 
   /** What the key has for this member; NaN if it is not there. */
-  #valueOf(node: number, name: Buffer): number {
+  #valueOf(node: number, from: number, length: number): number {
     const member = this.#member
-    member.setPart(name, 0, name.length)
+    member.setPart(this.#names, from, length)
     if (!this.#keyspace.types.of(node).read(node, member)) return Number.NaN
     return this.#isScored(node) ? scoreIn(member) : 1
   }

@@ -11,75 +11,56 @@ import type {Source} from './sources.ts'
 /** Members that are given between two looks at the budget. */
 const PORTION = 100
 
-abstract class ResultJob implements Job {
+export class GiveJob implements Job {
   readonly bucket: number
   readonly isReadOnly = true
   isDone = false
-  protected readonly result: Result
-  protected readonly long: LongReply
-
-  constructor(c: Context, source: Source) {
-    this.bucket = c.bucket
-    this.result = new Result(c, 1, source, NO_EXPIRY)
-    this.long = new LongReply(c.session.proto)
-  }
-
-  /** Forms the reply; returns what is left of the budget, and sets `isDone`. */
-  protected abstract give(budget: number): number
-
-  step(budget: number): number {
-    let left = this.result.fill(budget)
-    if (this.result.isFilled) left = this.give(left)
-    if (this.isDone) this.result.drop()
-    return left
-  }
-
-  reply(out: ReplyWriter): void {
-    this.long.give(out)
-  }
-
-  pieces(): readonly Buffer[] | null {
-    return this.long.pieces
-  }
-
-  cancel(): void {
-    this.result.drop()
-  }
-}
-
-export class CardinalityJob extends ResultJob {
-  protected give(budget: number): number {
-    this.isDone = true
-    const {count} = this.result
-    this.long.begin((out) => out.integer(count))
-    return budget
-  }
-}
-
-export class GiveJob extends ResultJob {
+  readonly #result: Result
+  readonly #long: LongReply
   readonly #hasScores: boolean
   #given = 0
 
   constructor(c: Context, source: Source, hasScores: boolean) {
-    super(c, source)
     this.#hasScores = hasScores
+    this.bucket = c.bucket
+    this.#result = new Result(c, 1, source, NO_EXPIRY)
+    this.#long = new LongReply(c.session.proto)
   }
 
-  protected give(budget: number): number {
-    const {count, keyspace, node} = this.result
+  step(budget: number): number {
+    let left = this.#result.fill(budget)
+    if (this.#result.isFilled) left = this.#give(left)
+    if (this.isDone) this.#result.drop()
+    return left
+  }
+
+  reply(out: ReplyWriter): void {
+    this.#long.give(out)
+  }
+
+  pieces(): readonly Buffer[] | null {
+    return this.#long.pieces
+  }
+
+  cancel(): void {
+    this.#result.drop()
+  }
+
+  #give(budget: number): number {
+    const {count, keyspace, node} = this.#result
     let left = budget
     do {
       const portion = Math.min(PORTION, count - this.#given)
       keyspace.types.sortedSets.walk(node, this.#given, portion, 1, (bytes, off, len, score) => {
-        replyMember(this.long.out, bytes, off, len, score, this.#hasScores)
+        replyMember(this.#long.out, bytes, off, len, score, this.#hasScores)
       })
-      this.long.flush()
+      this.#long.flush()
       this.#given += portion
       left -= portion
     } while (this.#given < count && left > 0)
     if (this.#given < count) return left
     this.isDone = true
-    this.long.begin((out) => beginMembers(out, count, this.#hasScores))
+    this.#long.begin((out) => beginMembers(out, count, this.#hasScores))
     return left
   }
 }

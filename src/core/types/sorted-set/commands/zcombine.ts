@@ -3,7 +3,8 @@ import {ERR_NOT_INTEGER, ERR_SYNTAX, ERR_WRONG_TYPE} from '../../../command/cont
 import {isKeyTooLong} from '../../../command/access.ts'
 import {TYPE_SET, TYPE_SORTED_SET, typeOf} from '../../../keyspace/node.ts'
 import {CombineSource, DIFFERENCE, INTERSECTION, MAX, MIN, SUM, UNION} from './combine.ts'
-import {CardinalityJob, GiveJob} from './jobs-give.ts'
+import {startSteps} from '../../../command/generator-job.ts'
+import {GiveJob} from './jobs-give.ts'
 import {StoreJob} from './jobs-store.ts'
 import {scoreArgument} from '../score.ts'
 import type {Context} from '../../../command/context.ts'
@@ -49,7 +50,11 @@ function combine(c: Context, operation: Operation, purpose: number): void {
   const {weights, aggregate, hasScores, limit} = options
   const source = new CombineSource(c, {operation, first, count: keys, weights, aggregate, limit})
   if (purpose === STORE) return c.engine.startJob(c, new StoreJob(c, source, {event: c.command.spec.name}))
-  c.engine.startJob(c, purpose === COUNT ? new CardinalityJob(c, source) : new GiveJob(c, source, hasScores))
+  if (purpose !== COUNT) return c.engine.startJob(c, new GiveJob(c, source, hasScores))
+  startSteps(c, {isReadOnly: true}, function* (out) {
+    while (!source.isDone) yield source.step(0)
+    out.integer(source.taken)
+  })
 }
 
 /** False (and the error is written) if a key is neither a sorted set nor a set. Those whose time has come are gone after this. */
