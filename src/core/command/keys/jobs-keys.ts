@@ -32,7 +32,9 @@ export class KeysJob implements Job {
   #cost = 0
   #found = 0
   /** The hold that it is part of, if any. */
-  #holder: Holder | null = null
+  readonly #holder: Holder | null
+  /** It began in a transaction that is no hold yet. If that becomes one, it takes all buckets. */
+  readonly #isInNewTransaction: boolean
 
   /** `pattern`: null for all keys. */
   constructor(c: Context, pattern: Buffer | null) {
@@ -40,21 +42,22 @@ export class KeysJob implements Job {
     this.bucket = c.database?.bucket ?? -1
     this.#engine = c.engine
     this.#pattern = pattern
+    this.#holder = c.engine.parking.stepping
+    this.#isInNewTransaction = c.session.inTransaction && this.#holder === null
     this.#reply = new LongReply(c.session.proto)
   }
 
   /** It waits while another's hold has a bucket that it has not passed, even one that is empty for the moment. */
   get isIdle(): boolean {
     const {parking, roles} = this.#engine
-    if (this.#database !== null) return false
+    if (this.#database !== null || this.#isInNewTransaction) return false
     for (const [bucket, holder] of parking.holders)
       if (holder !== this.#holder && bucket >= this.#bucket && roles.isServing(bucket)) return true
     return false
   }
 
   step(budget: number): number {
-    const {keyspace, parking} = this.#engine
-    this.#holder = parking.stepping
+    const {keyspace} = this.#engine
     if (this.isIdle) return 0
     this.#cost = 0
     while (this.#cost < budget) {
