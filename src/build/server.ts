@@ -8,8 +8,7 @@ import {build} from 'rolldown'
 
 const entry = fileURLToPath(new URL('../node/node.js', import.meta.url))
 /** The command line knows errors by their class, and threads are found beside the files that start them. */
-const SHARED =
-  /[/\\]src[/\\](errors|disk[/\\]quick-sync|node[/\\]script[/\\]threads|node[/\\]watchdog[/\\]watchdog)\.js$/
+const SHARED = /[/\\]src[/\\](errors|disk[/\\]quick-sync|threads[/\\]threads|node[/\\]watchdog[/\\]watchdog)\.js$/
 
 await build({
   input: entry,

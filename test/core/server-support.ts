@@ -10,7 +10,7 @@ import {ReplyWriter} from '../../src/resp/reply-writer.ts'
 import {encodeCommand, type Arg} from '../support/raw-connection.ts'
 import {parseReply, replyEnd, type Reply} from '../support/resp-split.ts'
 import {copyRequest} from '../../src/resp/request.ts'
-import {Threads} from '../../src/node/script/threads.ts'
+import {Threads} from '../../src/threads/threads.ts'
 import type {Host, UsersFile, HostFacts, ShutdownOptions} from '../../src/core/host.ts'
 import type {Request} from '../../src/resp/request.ts'
 

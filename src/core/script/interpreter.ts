@@ -9,14 +9,14 @@ import {Table} from '../../lua/runtime/table.ts'
 import {first} from '../../lua/runtime/value.ts'
 import {LuaCalls} from './lua-calls.ts'
 import {STRICT, errorText, pcall, redisLibrary} from './redis-library.ts'
-import {Refusal, parseScript} from './shebang.ts'
+import {Refusal} from './shebang.ts'
 import {failWith, replyValue} from './to-reply.ts'
 import type {Meter} from '../../lua/runtime/budget.ts'
 import type {LuaFunction, Value} from '../../lua/runtime/value.ts'
 import type {Request} from '../../resp/request.ts'
 import type {Host} from '../host.ts'
 import type {CallServer} from './lua-calls.ts'
-import type {Compiler, Program} from './program.ts'
+import type {Program} from './program.ts'
 import type {ReplySink} from './to-reply.ts'
 
 /** Who runs a script, and with what. */
@@ -24,13 +24,6 @@ export interface Caller extends ReplySink {
   readonly request: Request
   /** Bytes at the beginning of each key that the script does not see. */
   readonly tagBytes: number
-}
-
-/** Compiles the source of a script. Throws a Refusal. */
-export function scriptProgram(compiler: Compiler, name: string, source: string): Program {
-  const {flags, code} = parseScript(source)
-  const main = compiler.compile(code, 'user_script', compiler.globals, 'ERR Error compiling script (new function)')
-  return {name, source, flags, main, isFunction: false}
 }
 
 export class Interpreter {

@@ -1,4 +1,5 @@
 /** A compiled script or function, and the interface of runner.ts, which compiles and runs it. */
+import {parseScript} from './shebang.ts'
 import type {LuaFunction} from '../../lua/runtime/value.ts'
 import type {RunningScripts} from './running-scripts.ts'
 import type {ScriptFlags} from './shebang.ts'
@@ -20,6 +21,13 @@ export interface Compiler {
   readonly globals: Table
   compile(code: string, chunk: string, globals: Table, words: string): LuaFunction
   beginBudget(): void
+}
+
+/** Compiles the source of a script. Throws a Refusal. */
+export function scriptProgram(compiler: Compiler, name: string, source: string): Program {
+  const {flags, code} = parseScript(source)
+  const main = compiler.compile(code, 'user_script', compiler.globals, 'ERR Error compiling script (new function)')
+  return {name, source, flags, main, isFunction: false}
 }
 
 /** `Caller` is the context of a command. It is a parameter because command/context.ts imports this file. */

@@ -11,7 +11,15 @@ import {NO_VALUES, typeName} from '../../lua/runtime/value.ts'
 import {wrapped} from './from-reply.ts'
 import type {Results, Value} from '../../lua/runtime/value.ts'
 import type {Host} from '../host.ts'
-import type {LuaCalls} from './lua-calls.ts'
+
+/** What `redis.call` and its relatives need from lua-calls.ts. */
+interface LuaCalls {
+  proto: 2 | 3
+  readonly hasFailed: boolean
+  call(args: readonly Value[]): Value
+  makeRequest(args: readonly Value[]): string | null
+  isPermitted(): boolean | null
+}
 
 export function withoutLineEnds(text: string): string {
   let end = text.length

@@ -5,7 +5,7 @@
 import {Catalog} from '../cluster/catalog/catalog.ts'
 import {levelNeeded} from '../cluster/map/entry.ts'
 import {Waits} from '../command/waits.ts'
-import {scriptProgram} from './interpreter.ts'
+import {scriptProgram} from './program.ts'
 import {Libraries} from './libraries.ts'
 import {ScriptCache} from './script-cache.ts'
 import type {Session} from '../session.ts'

@@ -2,8 +2,7 @@
  * Buffers that the keyspace or the connections let go are returned to the system by a garbage collection only, and one may be long in coming:
  * the JavaScript heap is small and quiet. So it is asked for when enough has gathered. It takes a few ms.
  */
-import {setFlagsFromString} from 'node:v8'
-import {runInNewContext} from 'node:vm'
+import {collectGarbage} from '../../threads/collect.ts'
 
 const DROPPED_BYTES_MIN = 64 * 1024 * 1024
 /** No more often than this, ms. */
@@ -34,16 +33,4 @@ export class Collector {
     for (const dropper of this.#droppers) dropper.takeDroppedBytes()
     collectGarbage()
   }
-}
-
-let collect: (() => void) | null = null
-
-/** Collects the heap of this thread. */
-export function collectGarbage(): void {
-  if (collect === null) {
-    // It stays on: flags belong to the process, and another thread may be here too.
-    setFlagsFromString('--expose-gc')
-    collect = runInNewContext('gc') as () => void
-  }
-  collect()
 }

@@ -1,5 +1,5 @@
 /** What a made-up process does not have of a real one: an operator, files to save to, settings. Tests of the engine have such a host, too. */
-import {Threads} from '../../node/script/threads.ts'
+import {Threads} from '../../threads/threads.ts'
 import type {HostFacts} from '../../core/host.ts'
 import type {Session} from '../../core/session.ts'
 

@@ -151,17 +151,8 @@ export class Operations {
           },
         )
       }
-      case 'pair': {
-        const amount = String(1 + this.#random.below(AMOUNT_MAX))
-        const reads = Array.from({length: this.#drawLong()?.reads ?? 0}, () => get(`{${key}}a`))
-        return this.#ofPair(
-          actor,
-          kind,
-          key,
-          transaction(['DECRBY', `{${key}}a`, amount], ...reads, ['INCRBY', `{${key}}b`, amount]),
-          then,
-        )
-      }
+      case 'pair':
+        return this.#writePair(actor, key, then)
       case 'transfer':
         return this.#ofPair(
           actor,
@@ -183,6 +174,13 @@ export class Operations {
       case 'stream':
         return this.#streams.work(actor, key, then)
     }
+  }
+
+  #writePair(actor: Actor, key: string, then: Then): void {
+    const amount = String(1 + this.#random.below(AMOUNT_MAX))
+    const reads = Array.from({length: this.#drawLong()?.reads ?? 0}, () => get(`{${key}}a`))
+    const requests = transaction(['DECRBY', `{${key}}a`, amount], ...reads, ['INCRBY', `{${key}}b`, amount])
+    this.#ofPair(actor, 'pair', key, requests, then)
   }
 
   /** Undefined: the next write is a short one. */

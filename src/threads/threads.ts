@@ -4,10 +4,10 @@
  * In lockstep the engine waits for each message of a thread. What happens then does not depend on time, so the simulator and tests of the engine can use it.
  */
 import {Worker} from 'node:worker_threads'
-import {SCRIPT_MEMORY_BYTES_MAX, SCRIPT_THREADS_MAX} from '../../constants.ts'
-import {OUT_OF_MEMORY} from '../../core/script/thread-talk.ts'
+import {SCRIPT_MEMORY_BYTES_MAX, SCRIPT_THREADS_MAX} from '../constants.ts'
+import {OUT_OF_MEMORY} from '../core/script/thread-talk.ts'
 import {ENGINE, Pipe, pipeMemory} from './pipe.ts'
-import type {Message, ScriptThread, ScriptThreads} from '../../core/script/thread-talk.ts'
+import type {Message, ScriptThread, ScriptThreads} from '../core/script/thread-talk.ts'
 
 /** Beside this file, in the sources as in what was built of them. */
 const ENTRY = new URL(`./thread-main${import.meta.url.endsWith('.ts') ? '.ts' : '.js'}`, import.meta.url)
