@@ -176,16 +176,15 @@ export class Connection implements Recipient {
     // What was answered before comes first, be it held.
     this.#pool.turn.flush()
     const barrier = this.#pool.engine.gate?.seal(this.session, this.#pool.clock.now()) ?? null
+    for (const piece of pieces) this.#pool.bytesOut += piece.length
     if (barrier !== null || this.#output.isHolding) this.#output.holdAll(pieces, barrier)
-    else {
-      for (const piece of pieces) this.#pool.bytesOut += piece.length
-      this.#output.give(pieces)
-    }
+    else this.#output.give(pieces)
+    if (barrier !== null) this.#pool.flushSoon()
   }
 
   /** Barriers were opened. Not while another connection writes its replies. */
   releaseHeld(): void {
-    this.#output.release()
+    if (!this.#isEnding) this.#output.release()
   }
 
   /** Sends an out-of-band message, behind all that this session was answered so far. */

@@ -17,7 +17,8 @@ import type {Outlet} from './transport.ts'
 import type {Recipient, Turn} from './turn.ts'
 
 interface Held {
-  readonly bytes: Buffer
+  /** A list: the pieces of one large reply. */
+  readonly bytes: Buffer | readonly Buffer[]
   /** Null: it only waits for those before it. */
   readonly barrier: Barrier | null
 }
@@ -84,7 +85,8 @@ export class Output {
 
   /** Bytes of a reply that may not leave yet; they are ours now. */
   holdAll(pieces: readonly Buffer[], barrier: Barrier | null): void {
-    for (const [i, piece] of pieces.entries()) this.#keep(piece, i === 0 ? barrier : null)
+    this.#held.push({bytes: pieces, barrier})
+    for (const {length} of pieces) this.#heldBytes += length
   }
 
   #keep(bytes: Buffer, barrier: Barrier | null): void {
@@ -95,10 +97,26 @@ export class Output {
   /** Barriers were opened: sends what no longer waits. Not while a piece is being written. */
   release(): void {
     while (this.#held.length > 0 && this.#held[0]!.barrier?.isOpen !== false) {
-      const {bytes} = this.#held.shift()!
+      const {bytes} = this.#held[0]!
+      if (!Buffer.isBuffer(bytes)) {
+        this.#releaseLarge(bytes)
+        continue
+      }
+      this.#held.shift()
       this.#heldBytes -= bytes.length
       this.#addPiece(bytes)
     }
+  }
+
+  /** Its pieces leave together and without a copy. One by one they would count against the client's limit, which a single reply may exceed. */
+  #releaseLarge(pieces: readonly Buffer[]): void {
+    // It stays in the list meanwhile, so that a connection that closes after its replies waits for it.
+    this.#turn.flush()
+    if (this.#held[0]?.bytes !== pieces) return
+    this.#held.shift()
+    for (const {length} of pieces) this.#heldBytes -= length
+    this.#sender.give(pieces)
+    this.#recipient.sent()
   }
 
   /** Takes a message; `isBehind`: a reply is being written, or still owed, that comes before it. */

@@ -14,7 +14,7 @@ import type {Job} from '../../waiting/parking.ts'
 const CRLF = Buffer.from('\r\n')
 
 /**
- * True if the command should copy this many bytes in a job. A transaction or a script would run the job to its end at once, and a
+ * True if the command should copy this many bytes in a job. In a transaction or a script its record is copied into their group anyway, and a
  * replica would abandon it at the bucket's next record.
  */
 export function takesSteps(c: Context, valueBytes: number): boolean {
