@@ -11,7 +11,9 @@ import {Session} from '../../../src/core/session.ts'
 interface FakeSocket {
   written: string
   writableLength: number
-  write(bytes: Uint8Array, done: () => void): void
+  write(bytes: Uint8Array, done?: () => void): void
+  cork(): void
+  uncork(): void
 }
 
 class StreamSender extends Sender {
@@ -27,8 +29,10 @@ function makeClient(turn = new Turn()): {turn: Turn; output: Output; recipient: 
     writableLength: 0,
     write(bytes, done) {
       this.written += Buffer.from(bytes).toString('latin1')
-      done()
+      done?.()
     },
+    cork: () => undefined,
+    uncork: () => undefined,
   }
   const recipient: Recipient = {
     send: (bytes, wait) => {
