@@ -2,7 +2,7 @@
  * A table: the values of 1..n in an array, and all other keys in the order in which they came. A key whose value becomes nil keeps its slot until room is
  * wanted, so that a traversal may clear fields. Hot path: most tables of scripts have a few fields and live for one call, so those are searched, not hashed.
  */
-import {spend, touch} from './budget.ts'
+import {endSlice, spend, touch} from './budget.ts'
 import {successors} from './table-order.ts'
 
 /** A value that a script can only pass on and compare. */
@@ -23,6 +23,7 @@ const SEARCHED_KEYS_MAX = 8
 /** Larger tables are traversed in the order of their slots. */
 const ORDERED_KEYS_MAX = 128
 const NEW_KEY_STEPS = 6
+const HASHED_CHARS_MAX = 16_383
 const NONE: Value[] = []
 
 export class Table {
@@ -123,6 +124,8 @@ export class Table {
   #slotOf(key: Value): number {
     const {keys} = this
     touch(key)
+    // V8 hashes such a string by its length alone, so one lookup may compare it with every key. The meter must look at its clock.
+    if (typeof key === 'string' && key.length > HASHED_CHARS_MAX) endSlice()
     if (keys.length > SEARCHED_KEYS_MAX) return (this.#slots ?? this.#index()).get(key) ?? -1
     for (let slot = 0; slot < keys.length; slot++) if (keys[slot] === key) return slot
     return -1
