@@ -318,10 +318,11 @@ export class Connection implements Recipient {
     let at = from
     while (at < end) {
       // Read a few, warm the cache for them, then execute them one by one.
-      const isFirst = at === from && this.#lastRequest === null
+      const hasHadShare = this.#hasHadShare(at === from && this.#lastRequest === null)
       let count = 0
       let result = NEED_MORE
-      const limit = decoder.isRestricted ? 1 : LOOK_AHEAD_REQUESTS
+      // A second request would be read into the object of the last one that ran, which the slow log still needs.
+      const limit = decoder.isRestricted || hasHadShare ? 1 : LOOK_AHEAD_REQUESTS
       while (count < limit && at < end) {
         result = decoder.next(bytes, at, end)
         at = decoder.used
@@ -330,7 +331,7 @@ export class Connection implements Recipient {
         ends[count++] = at
       }
       if (count > 1) this.#warm(count)
-      const done = count > 0 && this.#yields(requests[0]!, isFirst) ? 0 : this.#execute(requests, count)
+      const done = hasHadShare && count > 0 && this.#putOff(requests[0]!) ? 0 : this.#execute(requests, count)
       if (done < count) {
         // This one waits, or was the last: those behind it are kept as bytes and read again.
         decoder.dropHeld()
@@ -349,10 +350,13 @@ export class Connection implements Recipient {
     }
   }
 
-  /** True if the connection has had its share of this turn: the request is parked until the next. A huge one is not worth the copy. */
-  #yields(request: Request, isFirst: boolean): boolean {
-    const takenMs = isFirst ? this.#takenMs : this.#takenMs + performance.now() - this.#began
-    if (takenMs < TURN_MS || request.argc === 0 || request.buf.length > LARGE_BYTES) return false
+  #hasHadShare(isFirst: boolean): boolean {
+    return (isFirst ? this.#takenMs : this.#takenMs + performance.now() - this.#began) >= TURN_MS
+  }
+
+  /** Parks the request until the next turn. False: it is to run now; a huge one is not worth the copy. */
+  #putOff(request: Request): boolean {
+    if (request.argc === 0 || request.buf.length > LARGE_BYTES) return false
     this.#after(PARKED, request)
     setImmediate(() => {
       this.#takenMs = 0
