@@ -108,20 +108,26 @@ async function run({data, requests, reply}: LongRequest, port: number, otherPort
   }
 }
 
+/** Which nodes are up and which hold each bucket. The map's revision would not do: it also rises when a master reports that a bucket has become heavy. */
+async function placement(port: number): Promise<string> {
+  const {members, ranges} = await stateOf(port)
+  return JSON.stringify([members.map(({incarnation, isDown}) => [incarnation, isDown]), ranges])
+}
+
 /** The row of one request. It gets new servers, so that a failover does not spoil the next row. */
 async function compare(request: LongRequest, rounds: number): Promise<Cell[]> {
   const {cluster, entry, master} = await clusterWithRemoteMaster([0, 1])
   const valkey = await startValkey('everysec')
   try {
     await withConnection(valkey.port, (admin) => admin.call('CONFIG', 'SET', 'auto-aof-rewrite-percentage', 0))
-    const {revision} = await stateOf(entry.port)
+    const before = await placement(entry.port)
     const ours: Outcome[] = []
     const theirs: Outcome[] = []
     for (let round = 0; round < rounds && !ours.at(-1)?.problem; round++) {
       theirs.push(await run(request, valkey.port, valkey.port))
       ours.push(await run(request, entry.standalonePort, master.standalonePort))
     }
-    const hasMapChanged = (await stateOf(entry.port).catch(() => null))?.revision !== revision
+    const hasMapChanged = (await placement(entry.port).catch(() => null)) !== before
     const [ms, valkeyMs] = [median(ours.map((one) => one.ms)), median(theirs.map((one) => one.ms))]
     const waits = [ours, theirs].map((all) => Math.max(...all.map(({waitMs}) => waitMs)))
     const problem = ours.at(-1)!.problem ?? theirs.find((one) => one.problem !== null)?.problem ?? null

@@ -10,7 +10,7 @@ import {scoreIn} from '../member-record.ts'
 import {KeyOfSet} from './sources.ts'
 import type {Context} from '../../../command/context.ts'
 import type {Keyspace} from '../../../keyspace/keyspace.ts'
-import type {PartVisitor} from '../../type.ts'
+import type {MemberVisitor} from '../member-record.ts'
 import type {Source} from './sources.ts'
 
 export const UNION = 'union'
@@ -111,23 +111,36 @@ export class CombineSource implements Source {
   #walk(target: number): number {
     const {sortedSets} = this.#keyspace.types
     const input = this.#inputs[this.#at]!
-    const {count, weight} = input
-    const node = this.#nodeOf(input)
     const isExcluding = this.#excludes && this.#at > 0
     let cost = 1
-    const isScored = count > 0 && this.#isScored(node)
-    const visit: PartVisitor = (member) => {
+    this.#readPortion(input, (bytes, off, len, value) => {
       cost += 2
-      const {part, partOff, partLen} = member
-      if (isExcluding) return sortedSets.large.delete(target, part, partOff, partLen)
-      const score = weighted(isScored ? scoreIn(member) : 1, weight)
-      const isThere = sortedSets.get(target, part, partOff, partLen)
-      sortedSets.large.set(target, part, partOff, partLen, isThere ? this.#together(sortedSets.score, score) : score)
-    }
-    if (count > 0) this.#cursor = this.#keyspace.types.scan(node, this.#cursor, PORTION, visit)
+      if (isExcluding) return sortedSets.large.delete(target, bytes, off, len)
+      const score = weighted(value, input.weight)
+      const isThere = this.#at > 0 && sortedSets.get(target, bytes, off, len)
+      sortedSets.large.set(target, bytes, off, len, isThere ? this.#together(sortedSets.score, score) : score)
+    })
     if (this.#cursor === 0) this.#at++
     this.isDone = this.#at === this.#inputs.length
     return cost
+  }
+
+  /**
+   * Visits the input's next members; `#cursor` is 0 after the last. A sorted set is read in its order: the result's tree then grows in one place, which is
+   * several times faster than at random places.
+   */
+  #readPortion(input: Input, visit: MemberVisitor): void {
+    const {types} = this.#keyspace
+    const node = this.#nodeOf(input)
+    if (node === 0) this.#cursor = 0
+    else if (this.#isScored(node)) {
+      const portion = Math.min(PORTION, input.count - this.#cursor)
+      types.sortedSets.walk(node, this.#cursor, portion, 1, visit)
+      this.#cursor = (this.#cursor + portion) % input.count
+    } else
+      this.#cursor = types.scan(node, this.#cursor, PORTION, ({part, partOff, partLen}) =>
+        visit(part, partOff, partLen, 1),
+      )
   }
 
   /** Goes on over the first key, and looks for its members in the others: few at a time, since those may be thousands. */
@@ -148,15 +161,12 @@ export class CombineSource implements Source {
   }
 
   #readOn(): void {
-    const node = this.#nodeOf(this.#inputs[0]!)
-    const isScored = this.#isScored(node)
     let from = 0
-    this.#cursor = this.#keyspace.types.scan(node, this.#cursor, PORTION, (member) => {
-      const {part, partOff, partLen} = member
-      if (from + partLen > this.#names.length) this.#names = Buffer.concat([this.#names], 2 * (from + partLen))
-      copyBytes(this.#names, viewOf(this.#names), from, part, partOff, partLen, null)
-      this.#waiting.push({from, length: partLen, value: isScored ? scoreIn(member) : 1})
-      from += partLen
+    this.#readPortion(this.#inputs[0]!, (bytes, off, length, value) => {
+      if (from + length > this.#names.length) this.#names = Buffer.concat([this.#names], 2 * (from + length))
+      copyBytes(this.#names, viewOf(this.#names), from, bytes, off, length, null)
+      this.#waiting.push({from, length, value})
+      from += length
     })
     this.#isRead = this.#cursor === 0
   }

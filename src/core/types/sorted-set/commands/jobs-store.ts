@@ -1,11 +1,12 @@
 /**
- * A sorted set takes the place of a key's value: ZRANGESTORE, ZUNIONSTORE and their kin, and what is left of a large set when a large part of it goes.
+ * A sorted set takes the place of a key's value: ZRANGESTORE, ZUNIONSTORE and related commands, and what is left of a large set when a large part of it goes.
  * It is made beside what is there, in steps, and nothing is seen of it before the last one.
  */
 import {EVENT_GENERIC, EVENT_SORTED_SET} from '../../../changes/events.ts'
 import {NO_EXPIRY} from '../../../../record/codec.ts'
 import {OP_DELETE, OP_EXPIRE_AT} from '../../../../record/op.ts'
 import {PARTS_AT_ONCE_MAX} from '../../registry.ts'
+import {SCORE_BYTES, aimAtMember} from '../member-record.ts'
 import {Result} from './result.ts'
 import type {Context} from '../../../command/context.ts'
 import type {DataPort} from '../../../ports.ts'
@@ -14,6 +15,8 @@ import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
 import type {Source} from './sources.ts'
 
 const BYTES_PER_COST = 1024
+/** Members that are recorded between two looks at the budget. */
+const PORTION = 16
 
 export interface StoreOptions {
   readonly event: string
@@ -38,7 +41,8 @@ export class StoreJob implements Job {
   #stored = 0
   /** The records are being written. */
   #isRecording = false
-  #cursor = 0
+  #recorded = 0
+  readonly #score = Buffer.allocUnsafe(SCORE_BYTES)
 
   constructor(c: Context, source: Source, options: StoreOptions) {
     this.bucket = c.bucket
@@ -90,18 +94,23 @@ export class StoreJob implements Job {
     this.#engine.effects.record(this.#result.change)
   }
 
+  /** In the set's order, in which replicas and a restart build it fastest. */
   #recordParts(budget: number): number {
     const {effects, keyspace} = this.#engine
     const {change, node} = this.#result
     let left = budget
     do {
-      this.#cursor = keyspace.types.sortedSets.large.scan(node, this.#cursor, change, (part) => {
-        effects.record(part)
-        left -= 1 + part.partLen / BYTES_PER_COST
+      const portion = Math.min(PORTION, this.#stored - this.#recorded)
+      keyspace.types.sortedSets.large.walk(node, this.#recorded, portion, 1, (bytes, off, len, score) => {
+        aimAtMember(change, bytes, off, len)
+        this.#score.writeDoubleLE(score)
+        change.setValue(this.#score, 0, SCORE_BYTES)
+        effects.record(change)
+        left -= 1 + len / BYTES_PER_COST
       })
-      left -= 0.25
-    } while (this.#cursor !== 0 && left > 0)
-    if (this.#cursor === 0) this.#put()
+      this.#recorded += portion
+    } while (this.#recorded < this.#stored && left > 0)
+    if (this.#recorded === this.#stored) this.#put()
     return left
   }
 
