@@ -34,6 +34,8 @@ export type FrameType = (typeof FRAME)[keyof typeof FRAME]
 
 const TYPES: ReadonlySet<number> = new Set(Object.values(FRAME))
 const CHECKED_BYTES = 5
+/** A tunnel's largest packet is still small. */
+export const SMALL_FRAME_BYTES = 5 * PEER_BLOCK_BYTES
 const NOTHING = Buffer.alloc(0)
 
 /** The checked part of a head, copied here because crc32 wants a buffer of its own. */
@@ -151,7 +153,7 @@ export class FrameReader {
 
   /** Small frames get their room at once, large ones twice what has arrived. */
   #grow(bytes: number): void {
-    const room = Math.min(this.#need, Math.max(PEER_BLOCK_BYTES, 2 * bytes))
+    const room = Math.min(this.#need, Math.max(SMALL_FRAME_BYTES, 2 * bytes))
     const larger = Buffer.allocUnsafeSlow(room)
     this.#partial.copy(larger, 0, 0, this.#held)
     this.#partial = larger

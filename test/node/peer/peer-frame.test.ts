@@ -8,6 +8,7 @@ import {
   FRAME,
   FrameReader,
   PEER_FRAME_HEAD_BYTES,
+  SMALL_FRAME_BYTES,
   type FrameType,
 } from '../../../src/node/peer/peer-frame.ts'
 import {seededRandom} from '../../support/random.ts'
@@ -131,7 +132,7 @@ test('memory follows what has arrived, not what was announced', () => {
   for (const chunk of arrived) {
     expect(reader.receive(chunk)).toBeNull()
     bytes += chunk.length
-    expect(reader.heldBytes).toBeLessThanOrEqual(Math.max(PEER_BLOCK_BYTES, 2 * bytes))
+    expect(reader.heldBytes).toBeLessThanOrEqual(Math.max(SMALL_FRAME_BYTES, 2 * bytes))
   }
   expect(bytes).toBeGreaterThan(2_000_000)
 })
