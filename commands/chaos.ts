@@ -73,7 +73,7 @@ export default class Chaos extends BaseCommand {
     }),
     rate: Flags.string({default: '2k', helpValue: 'number', description: 'Operations per second, of all together.'}),
     'value-size': Flags.string({default: '64', helpValue: 'size', description: 'Bytes of a value.'}),
-    long: Flags.boolean({description: 'Make some scripts and transactions so long that they run in steps.'}),
+    long: Flags.boolean({description: 'Add long scripts, long transactions and 5 MB values to the work.'}),
     faults: Flags.string({
       default: 'all',
       helpValue: 'kinds',

@@ -21,7 +21,7 @@ const {values} = parseArgs({
     nodes: {type: 'string'},
     fsync: {type: 'string'},
     workers: {type: 'string', default: '1'},
-    // Long scripts and transactions are part of the work.
+    // Long scripts, long transactions and large values are part of the work.
     long: {type: 'boolean', default: false},
     trace: {type: 'boolean', default: false},
     'until-found': {type: 'boolean', default: false},

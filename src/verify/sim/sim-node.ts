@@ -9,6 +9,7 @@ import {Engine} from '../../core/engine.ts'
 import {Session} from '../../core/session.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {decode} from './world/wire.ts'
+import {lowerThresholds} from './thresholds.ts'
 import type {ClusterEvent, ClusterHost} from '../../core/cluster/cluster-host.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {JournalOptions} from '../../core/cluster/cluster-host.ts'
@@ -99,6 +100,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     }
     this.cluster = new Cluster(this.engine, {...common, ...disks}, this)
     this.engine.cluster = this.cluster
+    if (options.isLong) lowerThresholds(this, {largeBytes: 1_000, partBytes: 2_000, longValueBytes: 1_000})
     options.disk.open(id)
     options.network.add(this)
     options.schedule.after(CLOSED_MS, () => (this.#isOpen = true))

@@ -47,7 +47,7 @@ export interface SimulationResult {
   readonly lostBuckets: number
 }
 
-const LONG_WORK = {oneIn: 2, loops: 200_000, reads: 100}
+const LONG_WORK = {oneIn: 2, loops: 200_000, reads: 100, large: {oneIn: 3, bytes: 20_000}}
 const LONG_WORK_BUDGET = 20
 /** Keys of the kinds that are not registers. */
 const KEYS: Readonly<Record<Exclude<Kind, 'register'>, number>> = {

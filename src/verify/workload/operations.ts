@@ -14,18 +14,19 @@ import type {Kind, WorkKey} from './kinds.ts'
 import type {Begun, Recorder, Span} from './recorder.ts'
 import type {Actor, Ended, Then} from './sender.ts'
 import type {Clock, Finish, Outcome, Reply, Request} from './types.ts'
-import type {Values} from './values.ts'
+import type {LargeValues, Values} from './values.ts'
 
 const TTL_MS_MAX = 1_500
 const AMOUNT_MAX = 100
 
-/** Some writes of counters, pairs and transfers take many turns of a node's loop. */
+/** Some writes of counters, pairs and transfers take many turns of a node's loop, and so do some values of registers. */
 export interface LongWork {
   /** One in so many does. */
   readonly oneIn: number
   /** Rounds of an empty loop in a script, and reads in the middle of a transaction. */
   readonly loops: number
   readonly reads: number
+  readonly large: LargeValues
 }
 
 export interface OperationsShape {
@@ -122,7 +123,7 @@ export class Operations {
     const name = this.#values.next()
     switch (kind) {
       case 'register':
-        return this.#set(actor, kind, key, name, then)
+        return this.#set(actor, kind, key, this.#values.ofAnySize(name), then)
       case 'ledger':
         // Nobody writes it a second time, also if the first time came to nothing.
         if (this.#written.has(key)) return this.read(actor, kind, key, then)

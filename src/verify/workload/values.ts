@@ -4,14 +4,27 @@
  */
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz0123456789'
+/** Ends the name of a large value. */
+const LARGE = 'L'
+
+export interface LargeValues {
+  /** One in so many of the values that may be large is. */
+  readonly oneIn: number
+  readonly bytes: number
+}
 
 export class Values {
   readonly #filler: string
+  readonly #largeFiller: string
+  readonly #largeOneIn: number
   #count = 0
+  #sizedCount = 0
 
   /** `bytes`: of each value, about; a value is never shorter than its number. */
-  constructor(bytes: number) {
-    this.#filler = LETTERS.repeat(Math.ceil(bytes / LETTERS.length)).slice(0, bytes)
+  constructor(bytes: number, large: LargeValues = {oneIn: Infinity, bytes: 0}) {
+    this.#filler = fillerOf(bytes)
+    this.#largeFiller = fillerOf(large.bytes)
+    this.#largeOneIn = large.oneIn
   }
 
   /** A name that was not given before. */
@@ -19,9 +32,15 @@ export class Values {
     return `v${++this.#count}`
   }
 
+  /** The name, or now and then that of a large value. */
+  ofAnySize(name: string): string {
+    return ++this.#sizedCount % this.#largeOneIn === 0 ? name + LARGE : name
+  }
+
   /** What is stored for this name. */
   stored(name: string): string {
-    return name.length + 1 < this.#filler.length ? `${name}.${this.#filler.slice(name.length + 1)}` : name
+    const filler = name.endsWith(LARGE) ? this.#largeFiller : this.#filler
+    return name.length + 1 < filler.length ? `${name}.${filler.slice(name.length + 1)}` : name
   }
 
   /** The name of what was read; all of it, if it is not as it was stored. */
@@ -31,4 +50,8 @@ export class Values {
     const name = read.slice(0, dot)
     return this.stored(name) === read ? name : read
   }
+}
+
+function fillerOf(bytes: number): string {
+  return LETTERS.repeat(Math.ceil(bytes / LETTERS.length)).slice(0, bytes)
 }

@@ -104,7 +104,7 @@ export class Workload {
     // A pair's two keys share the bucket of what stands in braces.
     this.buckets = [...new Set(this.keys.map(({key}) => bucketOf(key)))]
     this.#recorder = new Recorder(clock, sink)
-    const values = new Values(valueBytes)
+    const values = new Values(valueBytes, long?.large)
     this.#operations = new Operations(clock, random, this.#recorder, values, {ballast, ttlSlackMs, long}, (ended) =>
       this.#ended(ended),
     )

@@ -7,8 +7,9 @@ import {expect, test} from 'vitest'
 import {runScenario} from '../../../src/verify/sim/scenario.ts'
 import {fsyncOf} from '../../../src/verify/sim/seed.ts'
 import {Simulation} from '../../../src/verify/sim/simulation.ts'
+import {lowerThresholds} from '../../../src/verify/sim/thresholds.ts'
 import {KINDS} from '../../../src/verify/workload/kinds.ts'
-import {large, lowerThresholds, promotion} from './scenarios/large.scenario.ts'
+import {large, promotion} from './scenarios/large.scenario.ts'
 
 test.each(large)('$name', (scenario) => {
   const {violations, steps} = runScenario(scenario)

@@ -8,8 +8,8 @@ import type {Outage, RunRecord} from '../run-record.ts'
 
 /** Kinds that are drawn alike. */
 export const FAULT_GROUPS = {
-  processes: ['stop', 'kill', 'kill-in-stop', 'bounce', 'wipe'],
-  pauses: ['pause', 'busy'],
+  processes: ['stop', 'kill', 'kill-in-stop', 'bounce', 'wipe', 'restart-after-check', 'power', 'disk-full'],
+  pauses: ['pause', 'busy', 'sleep'],
   network: ['partition', 'one-way', 'isolate-leader', 'late', 'slow'],
   members: ['join', 'leave', 'move'],
   'data log': ['log-kill', 'log-pause', 'log-cut'],

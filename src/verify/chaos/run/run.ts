@@ -34,8 +34,8 @@ import {shown, type Settings} from '../settings.ts'
 import {StandaloneWatch} from '../clients/standalone-watch.ts'
 import {CHAOS_DISK_FREE_BYTES_MIN, CHAOS_HEAL_TIMEOUT_MS, CHAOS_STEP_TIMEOUT_MS} from '../limits.ts'
 
-/** Just enough to outlast the first run of a script and the first slice of a transaction. */
-const LONG_WORK = {oneIn: 100, loops: 10_000_000, reads: 3_000}
+/** Just enough to outlast the first run of a script and the first slice of a transaction, and to be copied in steps. */
+const LONG_WORK = {oneIn: 100, loops: 10_000_000, reads: 3_000, large: {oneIn: 400, bytes: 5_000_000}}
 
 /** The checks at the end of a run may take this long together. */
 const CHAOS_END_TIMEOUT_MS = 1_800_000

@@ -2,35 +2,15 @@
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {LEVEL_PARTS} from '../../../../src/core/peer/message.ts'
 import {SimClient} from '../../../../src/verify/sim/sim-client.ts'
+import {lowerThresholds} from '../../../../src/verify/sim/thresholds.ts'
 import {encode} from '../../../core/support.ts'
 import {SERVED_MS} from './words.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
-import type {SimNode} from '../../../../src/verify/sim/sim-node.ts'
 import type {Cast, Script, Stage, Step} from '../../../../src/verify/sim/stage.ts'
 
 const FIELDS = 3_000
 const VALUE = Array.from({length: 30_000}, (_, i) => i).join(',')
 const HEALED_MS = 15_000
-
-export interface Thresholds {
-  readonly largeBytes: number
-  readonly partBytes: number
-  readonly longValueBytes: number
-}
-
-/** Also for the links that the process makes later. */
-export function lowerThresholds({cluster, engine}: SimNode, {largeBytes, partBytes, longValueBytes}: Thresholds): void {
-  const {links} = cluster
-  const linkOf = links.of.bind(links)
-  cluster.sets.largeBytes = largeBytes
-  engine.keyspace.longValueBytes = longValueBytes
-  for (const link of links.all) link.lanes.partBytes = partBytes
-  links.of = (id, incarnation) => {
-    const link = linkOf(id, incarnation)
-    link.lanes.partBytes = partBytes
-    return link
-  }
-}
 
 /** One bucket of the workload, which gets a large hash or string. */
 class Large {
