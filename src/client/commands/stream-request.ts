@@ -13,7 +13,7 @@ export interface StreamPlaces {
 }
 
 /** How many arguments follow each option. */
-const OPTION_ARGUMENTS: Readonly<Record<string, number>> = {GROUP: 2, COUNT: 1, BLOCK: 1}
+const OPTION_ARGUMENTS: Readonly<Record<string, number>> = {GROUP: 2, COUNT: 1, BLOCK: 1, CLAIM: 1}
 
 /** `at`: what stands at a place. A request that the node will refuse has neither keys nor a time. */
 export function streamPlaces(argc: number, at: (place: number) => string): StreamPlaces {

@@ -1,5 +1,5 @@
 /**
- * Requests that wait for a key to have something for them: BLPOP and its kin, of every type.
+ * Requests that wait for a key to have something for them: BLPOP and related commands, of every type.
  *
  *   the command finds nothing -> `wait`       it is answered later, and its keys are watched as WATCH does
  *   a key changes             -> `isReady`    by a command, a transaction, a job; whoever did it has ended before `serve` is called
@@ -39,6 +39,8 @@ export interface BlockedRequest {
    * again also when a key of it is gone, or has another type: its reply says so.
    */
   readonly group: string | undefined
+  /** Unix ms at which it is executed again, though no key has changed. */
+  retryAt?: number
 }
 
 /** What the engine does for those who wait. */
@@ -179,6 +181,14 @@ export class Blocking {
     this.#waitsStill = true
   }
 
+  /** Sets `retryAt`, if the session waits. */
+  retryAt(session: Session, at: number): void {
+    const blocked = this.#blocked.get(session)
+    if (!blocked) return
+    blocked.retryAt = at
+    this.#nextUntil = Math.min(this.#nextUntil, at)
+  }
+
   /** The request waits for these keys; its command writes no reply, and says WAITING. */
   wait(blocked: BlockedRequest, keys: readonly Buffer[]): void {
     this.#blocked.set(blocked.session, blocked)
@@ -263,9 +273,12 @@ export class Blocking {
     if (now < this.#nextUntil) return
     this.#nextUntil = Infinity
     for (const blocked of this.#blocked.values()) {
-      if (blocked.until <= now) this.#nothingCame(blocked)
-      else this.#nextUntil = Math.min(this.#nextUntil, blocked.until)
+      const {until, retryAt = Infinity} = blocked
+      if (until <= now) this.#nothingCame(blocked)
+      else this.#nextUntil = Math.min(this.#nextUntil, until, retryAt)
+      if (until > now && retryAt <= now) for (const name of keyNames(blocked)) this.#changed(this.#keys.get(name)!)
     }
+    if (this.isReady) this.serve()
   }
 
   /** CLIENT UNBLOCK: as if its time were over, or with an error. False: it does not wait. */
@@ -351,10 +364,7 @@ export class Blocking {
 
   #remove(blocked: BlockedRequest): void {
     this.#blocked.delete(blocked.session)
-    const {command, request} = blocked
-    const last = command.lastKeyOf(request)
-    for (let i = command.firstKeyOf(request); i <= last; i += command.keyStep) {
-      const name = request.buf.toString('latin1', request.off[i], request.off[i]! + request.len[i]!)
+    for (const name of keyNames(blocked)) {
       const key = this.#keys.get(name)
       key?.delete(blocked)
       if (key?.blocked.size !== 0) continue
@@ -368,4 +378,12 @@ export class Blocking {
     this.#ready.add(key)
     this.isReady = true
   }
+}
+
+function keyNames({command, request}: BlockedRequest): string[] {
+  const names: string[] = []
+  const last = command.lastKeyOf(request)
+  for (let i = command.firstKeyOf(request); i <= last; i += command.keyStep)
+    names.push(request.buf.toString('latin1', request.off[i], request.off[i]! + request.len[i]!))
+  return names
 }

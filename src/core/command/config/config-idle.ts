@@ -6,7 +6,7 @@ import type {Context} from '../context.ts'
 import type {LiveSetting} from './setting-value.ts'
 
 /** With the values that Redis begins with. */
-const DEFAULTS: Readonly<Record<string, number>> = {'list-compress-depth': 0, 'stream-node-max-bytes': 4096}
+const DEFAULTS: Readonly<Record<string, number>> = {'list-compress-depth': 0}
 
 export const IDLE: readonly (readonly [name: string, setting: LiveSetting])[] = Object.entries(DEFAULTS).map(
   ([name, value]) => {

@@ -1,5 +1,5 @@
-/** CONFIG: entries of a node of Redis' streams, of which a trim with `~` takes out whole ones. */
-import {setInteger} from '../../command/config/setting-value.ts'
+/** CONFIG: entries and bytes of a node of Redis' streams, of which a trim with `~` takes out whole ones. */
+import {setBytes, setInteger} from '../../command/config/setting-value.ts'
 import type {LiveSetting} from '../../command/config/setting-value.ts'
 
 export const STREAM_SETTINGS: readonly (readonly [string, LiveSetting])[] = [
@@ -8,6 +8,13 @@ export const STREAM_SETTINGS: readonly (readonly [string, LiveSetting])[] = [
     {
       get: (c) => String(c.types.streams.nodeEntries),
       set: (c, value) => setInteger(value, (count) => (c.types.streams.nodeEntries = count), 0),
+    },
+  ],
+  [
+    'stream-node-max-bytes',
+    {
+      get: (c) => String(c.types.streams.nodeBytes),
+      set: (c, value) => setBytes(value, (bytes) => (c.types.streams.nodeBytes = bytes)),
     },
   ],
 ]

@@ -11,7 +11,7 @@
  * Deleting an entry raises the highest deleted id; a cut, which is a trim, does not.
  */
 import {OP_PART_CUT, OP_PART_DELETE, OP_PART_SET} from '../../../record/op.ts'
-import {TYPE_STREAM, pageBytes, typeOf, valueOffset} from '../../keyspace/node.ts'
+import {TYPE_STREAM, isLarge, pageBytes, typeOf, valueLength, valueOffset} from '../../keyspace/node.ts'
 import {RECORDED_AT} from './head.ts'
 import {PartCursor} from './part-cursor.ts'
 import {
@@ -42,6 +42,8 @@ export class StreamStore {
   readonly parts: PartStore
   /** Entries of a node in Redis: with `~` a trim takes out a multiple of them. */
   nodeEntries = 100
+  /** ... or so many bytes of entries, if those are fewer; 0: any number of bytes. */
+  nodeBytes = 4096
   /** For the command that runs. */
   readonly cursor: PartCursor
   readonly groups: GroupReader
@@ -88,6 +90,24 @@ export class StreamStore {
   /** Entries with lower ids. */
   countBelow(node: number, id: Id): number {
     return this.#found.seek(node, this.#name.entry(0n)) ? this.#found.countUntil(this.#name.entry(id), Infinity) : 0
+  }
+
+  /**
+   * Of the entries from position `from` up to `to`, which is there: if they have about `nodeBytes` or more, the position behind their last
+   * whole block; else `from`.
+   */
+  endOfFullBlocks(node: number, from: number, to: number): number {
+    if (this.nodeBytes === 0 || !isLarge(this.memory, node)) return from
+    const index = this.parts.index(node)
+    let i = index.atPosition(from)
+    let start = index.before
+    if (start + index.count(i) > to) return from
+    for (let bytes = 0; ; start += index.count(i++)) {
+      const end = start + index.count(i)
+      const share = (Math.min(end, to) - Math.max(start, from)) / index.count(i)
+      bytes += share * valueLength(this.memory, this.parts.blockNode(node, i))
+      if (end > to) return bytes >= this.nodeBytes ? start : from
+    }
   }
 
   hasEntry(node: number, id: Id): boolean {

@@ -77,7 +77,10 @@ test('streams: a group with very much pending is read, claimed from and destroye
   subject.run('xgroup', 'create', 's', 'g', 0)
   for (let given = 0; given < ENTRIES; given += 1000) {
     const consumer = given % 3000 === 0 ? 'alice' : 'bob'
-    const reply = act(subject, 'xreadgroup', 'group', 'g', consumer, 'streams', 's', '>') as [string, Plain[]][]
+    const reply = act(subject, 'xreadgroup', 'group', 'g', consumer, 'count', 1000, 'streams', 's', '>') as [
+      string,
+      Plain[],
+    ][]
     expect(reply[0]![1]).toHaveLength(1000)
   }
   const third = ENTRIES / 3
@@ -88,7 +91,7 @@ test('streams: a group with very much pending is read, claimed from and destroye
   expect(subject.run('xpending', 's', 'g')).toEqual([ENTRIES, '1-0', `${ENTRIES}-0`, consumers])
   expect(act(subject, 'xpending', 's', 'g', '-', '+', 1_000_000)).toHaveLength(ENTRIES)
   expect(act(subject, 'xpending', 's', 'g', '-', '+', 1_000_000, 'alice')).toHaveLength(third)
-  const claimed = act(subject, 'xautoclaim', 's', 'g', 'carol', 0, 0, 'count', 5000, 'justid') as Plain[]
+  const claimed = act(subject, 'xautoclaim', 's', 'g', 'carol', 0, 0, 'count', 500, 'justid') as Plain[]
   expect(claimed[0]).toBe('501-0')
   expect(act(subject, 'xgroup', 'delconsumer', 's', 'g', 'alice')).toBe(third - 500)
   expect(subject.run('xpending', 's', 'g', '-', '+', 1, 'alice')).toEqual([])

@@ -25,8 +25,18 @@ export function replyEntryAt(out: ReplyWriter, {at}: PartCursor, name: PartName)
   replyFields(out, at.bytes, at.valueOff, at.view)
 }
 
+/** As `replyEntryAt`, with what XREADGROUP CLAIM adds: for how long it has been idle, and how often it was delivered before. */
+export function replyClaimedAt(out: ReplyWriter, {at}: PartCursor, name: PartName, idleMs = 0, deliveries = 0n): void {
+  out.array(4)
+  replyIdAt(out, name.bytes, ENTRY_ID_AT)
+  replyFields(out, at.bytes, at.valueOff, at.view)
+  out.integer(idleMs)
+  out.integer(Number(deliveries))
+}
+
 export class EntryWalk {
   given = 0
+  replyEntry = replyEntryAt
   readonly #store: StreamStore
   readonly #range: Range
   /** Where it goes on, and where it ends. */
@@ -57,7 +67,7 @@ export class EntryWalk {
       if (left <= 0) return left
       const isBehind = isReverse ? cursor.at.compare(this.#end) < 0 : cursor.at.compare(this.#end) > 0
       if (isBehind) return left
-      replyEntryAt(out, cursor, name)
+      this.replyEntry(out, cursor, name)
       this.given++
       this.#ids?.push(readId(name.bytes, ENTRY_ID_AT))
       left -= 1 + cursor.at.valueLen / BYTES_PER_COST

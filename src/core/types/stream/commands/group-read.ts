@@ -1,45 +1,50 @@
 /**
  * What XREADGROUP gives one consumer of one stream: entries that its group was not given yet, or once more those that are pending of it.
+ * With CLAIM, entries that have been pending for long enough come before the new ones.
  *
- * Each entry that is given is a change, and all of them come true at once: so no more than GIVEN_MAX are given, whatever COUNT says. The next call has the rest.
+ * Each entry that is given is a change, and all of them come true at once. So the command runs in one turn, however large its COUNT.
  */
 import {consumerArgument, openStream, setConsumer, setGroup, setPending} from './access.ts'
-import {EntryWalk, beginScratch, giveScratch, replyEntryAt, scratch} from './entries.ts'
+import {EntryWalk, beginScratch, giveScratch, replyClaimedAt, replyEntryAt, scratch} from './entries.ts'
 import {ID_MAX, readId, replyId} from '../id.ts'
 import {NOT_KNOWN} from '../part-value.ts'
 import {readUpTo} from './stream-facts.ts'
 import {CONSUMER_PENDING_ID_AT, PartName} from '../part-name.ts'
 import type {Context} from '../../../command/context.ts'
+import type {IdleEntries} from './idle-entries.ts'
 import type {Id} from '../id.ts'
 import type {Consumer, Group, Pending} from '../part-value.ts'
 import type {ReadOptions, StreamPosition} from './read-options.ts'
 
-export const GIVEN_MAX = 1000
-
-/** Null if the error is written; false: there is nothing for the consumer now. `begin` is told how many entries follow. */
+/**
+ * Null if the error is written; false: there is nothing for the consumer now. `begin` is told how many entries follow. `idle`: what is
+ * claimed (idle-entries.ts).
+ */
 export function giveToConsumer(
   c: Context,
   options: ReadOptions,
   {key, after}: StreamPosition,
+  idle: IdleEntries | null,
   begin: (entries: number) => void,
 ): boolean | null {
   if (!openStream(c, key)) return null
   const {streams} = c.types
   const group = streams.groups.group(c.node, c.copy(options.group))!
   const isNew = after === null || after === ID_MAX
-  const hasSome = !isNew || streams.topId(c.node) > group.lastId
+  const hasNew = isNew && streams.topId(c.node) > group.lastId
+  const claimed = isNew && idle !== null ? idle.find(group.number, options.count) : []
+  const hasSome = !isNew || hasNew || claimed.length > 0
   // Who waits is looked at again after each change: that must not be one.
   if (!hasSome && c.engine.blocking.isRetrying) return false
   const consumer = consumerArgument(c, key, group.number, options.group + 1)
   if (consumer === null) return null
   consumer.seen = c.now
   beginScratch(c.out)
-  const count = Math.min(options.count, GIVEN_MAX)
-  const given = !hasSome
-    ? 0
-    : isNew
-      ? giveNew(c, key, group, consumer, {...options, count})
-      : giveAgain(c, key, group, consumer, after, count)
+  let given = isNew
+    ? giveClaimed(c, key, group, consumer, claimed)
+    : giveAgain(c, key, group, consumer, after, options.count)
+  if (hasNew && given < options.count)
+    given += giveNew(c, key, group, consumer, {...options, count: options.count - given})
   setConsumer(c, key, group.number, consumer)
   if (!hasSome) return false
   begin(given)
@@ -47,16 +52,31 @@ export function giveToConsumer(
   return true
 }
 
+function giveClaimed(c: Context, key: number, group: Group, consumer: Consumer, claimed: readonly Pending[]): number {
+  if (claimed.length === 0) return 0
+  const {cursor} = c.types.streams
+  const name = new PartName()
+  for (const {id, time, deliveries} of claimed) {
+    cursor.seek(c.node, name.entry(id))
+    replyClaimedAt(scratch, cursor, name, c.now - time, deliveries)
+  }
+  for (const {id, deliveries} of claimed)
+    setPending(c, key, group.number, {id, consumer: consumer.number, time: c.now, deliveries: deliveries + 1n})
+  consumer.active = c.now
+  return claimed.length
+}
+
 function giveNew(
   c: Context,
   key: number,
   group: Group,
   consumer: Consumer,
-  {count, isWithoutAck}: Pick<ReadOptions, 'count' | 'isWithoutAck'>,
+  {count, isWithoutAck, claimAfterMs}: ReadOptions,
 ): number {
   const ids: Id[] = []
   const walk = new EntryWalk(c.types.streams, {first: group.lastId + 1n, last: ID_MAX, count, isReverse: false}, ids)
-  walk.step(c.node, scratch, 2 * GIVEN_MAX)
+  if (claimAfterMs !== null) walk.replyEntry = replyClaimedAt
+  walk.step(c.node, scratch, Infinity)
   countRead(c, group, ids)
   setGroup(c, key, group)
   if (isWithoutAck) return ids.length

@@ -1,4 +1,4 @@
-/** What XREAD and XREADGROUP are asked for: COUNT, BLOCK, GROUP, NOACK, then streams and where to begin in each. */
+/** What XREAD and XREADGROUP are asked for: COUNT, BLOCK, GROUP, NOACK, CLAIM, then streams and where to begin in each. */
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../../command/context.ts'
 import {ID_MAX, formatId} from '../id.ts'
 import {idArgument, noGroup, openStreamToRead} from './access.ts'
@@ -17,6 +17,8 @@ export interface ReadOptions {
   /** Argument that names the group, the consumer follows; 0: it is XREAD. */
   group: number
   isWithoutAck: boolean
+  /** Pending entries that have been idle for so many ms are claimed first; null: none is. */
+  claimAfterMs: number | null
   /** The first key, and how many there are. */
   first: number
   streams: number
@@ -24,7 +26,15 @@ export interface ReadOptions {
 
 /** Null if the error is written. */
 export function readOptions(c: Context, isGroup: boolean): ReadOptions | null {
-  const options: ReadOptions = {count: Infinity, until: NaN, group: 0, isWithoutAck: false, first: 0, streams: 0}
+  const options: ReadOptions = {
+    count: Infinity,
+    until: NaN,
+    group: 0,
+    isWithoutAck: false,
+    claimAfterMs: null,
+    first: 0,
+    streams: 0,
+  }
   const refuse = (error: string): null => {
     c.fail(error)
     return null
@@ -46,6 +56,12 @@ export function readOptions(c: Context, isGroup: boolean): ReadOptions | null {
       if (!isGroup) return refuse(onlyOfGroup('GROUP'))
       options.group = i + 1
       i += 2
+    } else if (more > 0 && c.is(i, 'CLAIM')) {
+      if (!isGroup) return refuse(onlyOfGroup('CLAIM'))
+      const ms = c.int64(++i)
+      if (ms === null) return refuse('ERR min-idle-time is not an integer or out of range')
+      if (ms < 0n) return refuse('ERR min-idle-time must be a positive integer')
+      options.claimAfterMs = Number(ms)
     } else if (c.is(i, 'NOACK')) {
       if (!isGroup) return refuse(onlyOfGroup('NOACK'))
       options.isWithoutAck = true

@@ -217,7 +217,7 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
     UPDATE,
     '5.0.0',
     'Appends an entry to a stream.',
-    [KEY, flag('NOMKSTREAM'), trim(true), NEW_ID, FIELDS],
+    [KEY, flag('NOMKSTREAM'), REFERENCES, trim(true), NEW_ID, FIELDS],
     {tips: BY_TIME, complexity: 'O(1) for the entry, O(N) for N entries that are trimmed.'},
   ),
   spec(
@@ -308,6 +308,7 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
       {name: 'group-block', type: 'block', token: 'GROUP', args: [GROUP, CONSUMER]},
       COUNT,
       BLOCK,
+      {name: 'min-idle-time', type: 'integer', token: 'CLAIM', optional: true},
       flag('NOACK'),
       STREAMS,
     ],
@@ -334,7 +335,7 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
     ],
     {complexity: 'O(1)'},
   ),
-  spec('xtrim', -4, WRITE, DELETE, '5.0.0', 'Deletes the first entries of a stream.', [KEY, trim(false)], {
+  spec('xtrim', -4, WRITE, DELETE, '5.0.0', 'Deletes the first entries of a stream.', [KEY, trim(false), REFERENCES], {
     complexity: 'O(N) where N is the number of entries that go.',
   }),
 ]

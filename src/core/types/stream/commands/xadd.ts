@@ -2,34 +2,17 @@
 import {ERR_NOT_INTEGER, ERR_NO_SUCH_KEY, ERR_SYNTAX} from '../../../command/context.ts'
 import {EVENT_STREAM} from '../../../changes/events.ts'
 import {isKeyTooLong} from '../../../command/access.ts'
-import {
-  addEntry,
-  cutEntries,
-  deleteEntry,
-  idArgument,
-  idArguments,
-  openSequence,
-  openStream,
-  setHead,
-} from './access.ts'
+import {addEntry, deleteEntry, idArgument, idArguments, openSequence, openStream, setHead} from './access.ts'
 import {ID_MAX, SEQ_MAX, idOf, replyIdAt} from '../id.ts'
 import {ENTRY_ID_AT, PartName} from '../part-name.ts'
+import {NODES_AT_ONCE, REFERENCE_MODES, trimStream} from './trim.ts'
 import type {Context} from '../../../command/context.ts'
 import type {Id} from '../id.ts'
+import type {Trim} from './trim.ts'
 
 const MAX_AND_MIN = 'ERR syntax error, MAXLEN and MINID options at the same time are not compatible'
-/** With `~` no more entries go at once, unless LIMIT says so: as many as so many of Redis' nodes have. */
-const NODES_AT_ONCE = 100
 const AT_ONCE_MAX = 1_000_000
 const AT_ONCE_DEFAULT = 10_000
-
-interface Trim {
-  by: 'none' | 'length' | 'id'
-  isAbout: boolean
-  length: bigint
-  id: Id
-  limit: bigint
-}
 
 interface Options {
   readonly trim: Trim
@@ -38,13 +21,14 @@ interface Options {
   idAt: number
 }
 
-const PLAIN: Options = {trim: {by: 'none', isAbout: false, length: 0n, id: 0n, limit: 0n}, isOnlyOld: false, idAt: 2}
+const noTrim = (): Trim => ({by: 'none', isAbout: false, length: 0n, id: 0n, limit: 0n, mode: null})
+const PLAIN: Options = {trim: noTrim(), isOnlyOld: false, idAt: 2}
 /** Of the entry that is being added. */
 const entry = new PartName()
 
 /** What stands before the id of XADD, and all that XTRIM has; null if the error is written. */
 function optionsOf(c: Context, isAdd: boolean): Options | null {
-  const trim: Trim = {by: 'none', isAbout: false, length: 0n, id: 0n, limit: 0n}
+  const trim = noTrim()
   const options: Options = {trim, isOnlyOld: false, idAt: c.argc}
   let hasLimit = false
   for (let i = 2; i < c.argc; i++) {
@@ -63,6 +47,7 @@ function optionsOf(c: Context, isAdd: boolean): Options | null {
       trim.limit = limit
       hasLimit = true
     } else if (isAdd && c.is(i, 'NOMKSTREAM')) options.isOnlyOld = true
+    else if (trim.mode === null && readMode(c, i, trim)) continue
     else if (isAdd) {
       options.idAt = i
       break
@@ -74,6 +59,11 @@ function optionsOf(c: Context, isAdd: boolean): Options | null {
 function refuse(c: Context, error: string): null {
   c.fail(error)
   return null
+}
+
+function readMode(c: Context, i: number, trim: Trim): boolean {
+  for (const mode of REFERENCE_MODES) if (c.is(i, mode)) trim.mode = mode
+  return trim.mode !== null
 }
 
 function readThreshold(c: Context, i: number, trim: Trim): boolean {
@@ -108,26 +98,6 @@ function isLimitRight(c: Context, trim: Trim, isAdd: boolean, hasLimit: boolean)
     trim.limit = BigInt(limit <= 0 ? AT_ONCE_DEFAULT : Math.min(limit, AT_ONCE_MAX))
   }
   return true
-}
-
-/** Trims the stream that is open; returns how many entries went. */
-function trimStream(c: Context, {by, isAbout, length, id, limit}: Trim): number {
-  if (by === 'none') return 0
-  const {streams} = c.types
-  const entries = streams.parts.head.entries(c.node)
-  if (by === 'id' && !isAbout) return entries > 0 && streams.firstId(c.node) < id ? cutEntries(c, id) : 0
-  let excess = by === 'length' ? Number(BigInt(entries) - length) : streams.countBelow(c.node, id)
-  if (isAbout) {
-    const step = streams.nodeEntries > 0 ? streams.nodeEntries : NODES_AT_ONCE
-    const most = limit === 0n ? excess : Math.min(excess, Number(limit))
-    // An exact trim may have taken a part of the first node.
-    const gone =
-      entries > step && most > 0 ? Number((streams.parts.head.added(c.node) - BigInt(entries)) % BigInt(step)) : 0
-    // The last node goes whole, too, with few entries in it.
-    if (most < entries) excess = most - ((most + gone) % step)
-  }
-  if (excess <= 0) return 0
-  return cutEntries(c, excess === entries ? null : streams.idAt(c.node, excess))
 }
 
 /** The id that is asked for with `<ms>-*`, or with `*` (null). */
@@ -177,7 +147,9 @@ export function xadd(c: Context): void {
 export function xtrim(c: Context): void {
   const options = optionsOf(c, false)
   if (options === null || !openStream(c)) return
+  c.effects.beginGroup()
   const count = c.node === 0 ? 0 : trimStream(c, options.trim)
+  c.effects.endGroup()
   if (count > 0) c.notify(EVENT_STREAM, 'xtrim')
   c.out.integer(count)
 }

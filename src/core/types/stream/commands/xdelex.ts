@@ -2,6 +2,7 @@
 import {ERR_SYNTAX} from '../../../command/context.ts'
 import {EVENT_STREAM} from '../../../changes/events.ts'
 import {deleteEntry, deletePending, idArgument, openStream} from './access.ts'
+import {REFERENCE_MODES, isStillWanted, type ReferenceMode} from './trim.ts'
 import type {Context} from '../../../command/context.ts'
 import type {Id} from '../id.ts'
 import type {Group} from '../part-value.ts'
@@ -10,22 +11,18 @@ const NOT_THERE = -1
 const DELETED = 1
 const STILL_WANTED = 2
 
-/** What becomes of an entry that is pending: it is deleted all the same, also from there, or it stays until all groups have acknowledged it. */
-type Mode = 'KEEPREF' | 'DELREF' | 'ACKED'
-const MODES: readonly Mode[] = ['KEEPREF', 'DELREF', 'ACKED']
-
 interface Wanted {
-  readonly mode: Mode
+  readonly mode: ReferenceMode
   readonly first: number
   readonly count: number
 }
 
 /** What stands behind argument `from - 1`; null if the error is written. */
 function wantedOf(c: Context, from: number): Wanted | null {
-  let mode: Mode = 'KEEPREF'
+  let mode: ReferenceMode = 'KEEPREF'
   let [first, count] = [0, 0]
   for (let i = from; i < c.argc; i++) {
-    const known = MODES.find((word) => c.is(i, word))
+    const known = REFERENCE_MODES.find((word) => c.is(i, word))
     if (known) mode = known
     else if (c.is(i, 'IDS') && i + 1 < c.argc && first === 0) {
       count = c.integer(i + 1)
@@ -55,10 +52,10 @@ function idsOf(c: Context, {first, count}: Wanted): Id[] | null {
 }
 
 /** Deletes the entry if the mode allows it. */
-function deleteAs(c: Context, id: Id, mode: Mode, groups: readonly Group[]): number {
+function deleteAs(c: Context, id: Id, mode: ReferenceMode, groups: readonly Group[]): number {
   const {streams} = c.types
   const isPending = ({number}: Group): boolean => streams.pending(c.node, number, id) !== null
-  if (mode === 'ACKED' && groups.some((group) => id > group.lastId || isPending(group))) return STILL_WANTED
+  if (mode === 'ACKED' && isStillWanted(c, id, groups)) return STILL_WANTED
   if (mode === 'DELREF') {
     for (const group of groups) if (isPending(group)) deletePending(c, 1, group.number, id)
   }

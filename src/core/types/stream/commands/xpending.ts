@@ -27,8 +27,6 @@ const ERR_NO_GROUP = "No such key '$key' or consumer group '$group'"
 const CLAIMED_DEFAULT = 100
 /** Entries that are looked at for each that may be claimed. */
 const TRIES = 10
-/** Each is a change: no more are claimed in one go, and the cursor says where to go on. */
-const CLAIMED_MAX = 500
 const CLAIM_COUNT_MAX = (2n ** 63n - 1n) / 16n
 
 /** The group that argument 2 names, of the stream that is argument 1; null if there is none, undefined if the error is written. */
@@ -220,7 +218,7 @@ export function xautoclaim(c: Context): void {
     if (i + 1 < c.argc && c.is(i, 'COUNT')) {
       const wanted = c.int64(++i)
       if (wanted === null || wanted < 1n || wanted > CLAIM_COUNT_MAX) return c.fail('ERR COUNT must be > 0')
-      count = Math.min(Number(wanted), CLAIMED_MAX)
+      count = Number(wanted)
     } else if (c.is(i, 'JUSTID')) isJustId = true
     else return c.fail(ERR_SYNTAX)
   }

@@ -4,6 +4,7 @@ import {waitForKeys} from '../../../command/wait-for-keys.ts'
 import {asGroup, openStream} from './access.ts'
 import {replyRange} from './entries.ts'
 import {ID_MAX} from '../id.ts'
+import {IdleEntries} from './idle-entries.ts'
 import {EntriesJob} from './jobs-entries.ts'
 import {positionsOf, readOptions, withLastIds} from './read-options.ts'
 import {giveToConsumer} from './group-read.ts'
@@ -59,7 +60,9 @@ function waitOrNothing(c: Context, options: ReadOptions, positions: readonly Str
   if (!c.engine.roles.isServing(c.bucket)) return c.fail(movedError(c.engine, c.bucket, c.session))
   const {request} = c
   if (!c.engine.blocking.isRetrying) c.request = withLastIds(c, options, positions)
-  waitForKeys(c, TYPE_STREAM, options.until, options.group === 0 ? undefined : c.latin1(options.group))
+  // Consumers of a group wait for the same thing only if they claim alike.
+  const group = options.group === 0 ? undefined : `${options.claimAfterMs} ${c.latin1(options.group)}`
+  waitForKeys(c, TYPE_STREAM, options.until, group)
   c.request = request
 }
 
@@ -70,14 +73,16 @@ export function xreadgroup(c: Context): void {
   const start = c.out.pos
   let given = 0
   let hasFailed = false
+  const idle = options.claimAfterMs === null ? null : new IdleEntries(c, options.claimAfterMs)
   asGroup(c, () => {
     for (const position of positions) {
-      const isGiven = giveToConsumer(c, options, position, (entries) => beginStream(c, position.key, entries))
+      const isGiven = giveToConsumer(c, options, position, idle, (entries) => beginStream(c, position.key, entries))
       hasFailed ||= isGiven === null
       if (isGiven) given++
     }
   })
   if (hasFailed) return
-  if (given === 0) return waitOrNothing(c, options, positions)
-  beginStreams(c, start, given)
+  if (given > 0) return beginStreams(c, start, given)
+  waitOrNothing(c, options, positions)
+  if (idle !== null) c.engine.blocking.retryAt(c.session, idle.dueAt)
 }
