@@ -10,11 +10,11 @@ import {FSYNC_WORDS, requireFsync, setFsync} from '../../src/cli/cluster/fsync.t
 import {untilInterrupted} from '../../src/cli/cluster/wait.ts'
 
 export default class ClusterFsync extends BaseCommand {
-  static override summary = 'Say, or change, when a change is safe on disk.'
+  static override summary = 'Show or set when writes reach the disk.'
   static override description = prose`
-    It is one setting for the whole cluster. The command returns when every node's log has all its data. With always nothing that was acknowledged is lost, whatever
-    dies together. With everysec nothing is lost while one copy of it lives; if all die at once, at most the last second.
-    With no a node that starts anew has nothing.
+    The mode applies to the whole cluster. The command returns when every node's log has all its data. With always, no acknowledged write is lost, even
+    if all nodes fail together. With everysec, none is lost while one copy survives; if all fail at once, at most the last second. With no, a node
+    restarts empty.
   `
   static override examples = [
     '<%= config.bin %> cluster fsync',

@@ -10,7 +10,7 @@
  *   -> close clients -> statistics -> lock
  *
  * Reads are served to the last. A save that fails calls the stop off: the node opens up again and loses nothing. A second
- * signal means haste: nothing more is waited for or saved, and the reason says what was lost. A stop that leaves an incomplete log exits with 1.
+ * signal forces the stop: nothing more is waited for or saved, and the reason says what was lost. A stop that leaves an incomplete log exits with 1.
  *
  * A cluster without a majority serves nothing, and has all data in memory. So a node that finds nobody to take its buckets for 2 s saves all its copies,
  * those of others' buckets too, as a snapshot that no start takes by itself: only the cluster knows whether somebody has newer data.

@@ -27,7 +27,7 @@ export function beginUsers({users, table, host}: Engine, options: NodeOptions, f
   users.follow(kept.length > 0 ? kept : ofFile, null)
   if (options.rescuePassword === undefined) return
   users.allowRescue(options.rescuePassword)
-  const next = `mend the users with kv user set --user ${RESCUE_USER}, then start without --rescue-password-file`
+  const next = `fix the users with kv user set --user ${RESCUE_USER}, then start without --rescue-password-file`
   log.warn({}, `${RESCUE_USER} may do everything on this node: ${next}`)
 }
 

@@ -6,6 +6,7 @@ export const NEEDS = 'needs '
 
 /** Debian's package, where it has another name than the program. */
 const PACKAGES: Readonly<Record<string, string>> = {
+  head: 'coreutils',
   prlimit: 'util-linux',
   'redis-cli': 'redis-tools',
   'redis-benchmark': 'redis-tools',
