@@ -2,8 +2,9 @@
  * The cluster map as clients and operators are told of it: ranges instead of buckets, who has how much, what cannot be served. Made in
  * one pass over the map, once for each revision of it, so that `CLUSTER SLOTS` costs next to nothing however often it is asked for.
  *
- * Redis' words know one master per node and whole shards; here each bucket has its own master and copies. A node that is master of
- * nothing is called the replica of that node whose buckets it has most of; a shard is all buckets with the same master and replicas.
+ * In Redis a node is either a master or the replica of one master, and clients rely on that. In kv each bucket has its own master and replicas,
+ * so most nodes are both. Clients are therefore shown one role for each node: a node that is master of any bucket is a master, and any other
+ * is a replica of the master of which it holds most buckets. A shard is a master with those replicas.
  *
  * A node without a cluster is shown as what it is: a cluster of one.
  */
@@ -34,14 +35,18 @@ export interface BucketRange {
   readonly group: CopyGroup
 }
 
-/** All ranges with the same master and the same replicas; none for a node that has no bucket. */
+/** Neighbouring buckets with the same master, whichever replicas they have. */
+export interface MasterRange {
+  readonly first: number
+  last: number
+  readonly master: number
+}
+
+/** A master, and the nodes that are called its replicas. Every member is in exactly one shard. */
 export interface Shard {
-  /** 40 hex digits. */
-  readonly id: string
   readonly master: Member
   readonly replicas: readonly Member[]
-  readonly ranges: readonly BucketRange[]
-  readonly count: number
+  readonly ranges: readonly MasterRange[]
 }
 
 /** Slots are bytes, and NO_NODE is one of them. */
@@ -64,6 +69,7 @@ export class ClusterView {
   /** Buckets of a master that a node has a copy of, by `slot * SLOTS + master`. */
   readonly #held = new Map<number, number>()
   #shards: readonly Shard[] | null = null
+  #masterRanges: readonly MasterRange[] | null = null
 
   constructor(map: ClusterMap) {
     this.map = map
@@ -117,19 +123,16 @@ export class ClusterView {
     return this.members.filter(({slot}) => this.held(slot, master) > 0)
   }
 
+  /** Ascending. Lost buckets are left out. */
+  get masterRanges(): readonly MasterRange[] {
+    this.#masterRanges ??= masterRangesOf(this.ranges)
+    return this.#masterRanges
+  }
+
   /** By their first bucket; those without any come last. */
   get shards(): readonly Shard[] {
     this.#shards ??= shardsOf(this)
     return this.#shards
-  }
-
-  /** The shard in which this node has most buckets as master, or else as replica; null if it is no member. */
-  shardOf(slot: number): Shard | null {
-    const isMaster = this.masters[slot]! > 0
-    const own = this.shards.filter(({master, replicas}) =>
-      isMaster || this.copies[slot] === 0 ? master.slot === slot : replicas.some((replica) => replica.slot === slot),
-    )
-    return own.reduce<Shard | null>((best, shard) => (best && best.count >= shard.count ? best : shard), null)
   }
 }
 
@@ -175,31 +178,23 @@ function lineKey({inSync}: ClusterMap, bucket: number): number {
 }
 assert(COPIES_MAX <= 6, 'the copies of a bucket are told apart by one number')
 
+function masterRangesOf(ranges: readonly BucketRange[]): MasterRange[] {
+  const merged: MasterRange[] = []
+  for (const {first, last, group} of ranges) {
+    const before = merged.at(-1)
+    if (before?.master === group.master) before.last = last
+    else merged.push({first, last, master: group.master})
+  }
+  return merged.filter(({master}) => master !== NO_NODE)
+}
+
 function shardsOf(view: ClusterView): Shard[] {
-  const ranges: BucketRange[][] = view.groups.map(() => [])
-  for (const range of view.ranges) ranges[range.group.index]!.push(range)
-  const held = view.groups.filter(({master}) => master !== NO_NODE)
-  const shards = held.map((group) => shardOfGroup(view.map, group, ranges[group.index]!))
-  for (const member of view.members) {
-    if (view.copies[member.slot] !== 0) continue
-    shards.push({id: member.id, master: member, replicas: [], ranges: [], count: 0})
-  }
-  return shards
-}
-
-function shardOfGroup({members}: ClusterMap, group: CopyGroup, ranges: readonly BucketRange[]): Shard {
-  const nodes = [group.master, ...group.replicas].map((slot) => members[slot]!)
-  const id = shardId(nodes.map((node) => node.id))
-  return {id, master: nodes[0]!, replicas: nodes.slice(1), ranges, count: group.count}
-}
-
-/** The master's id for a shard without replicas; else their ids mixed, each turned by its place, so that every node finds the same one. */
-function shardId(ids: readonly string[]): string {
-  const digits = Array.from(ids[0]!, (digit) => Number.parseInt(digit, 16))
-  for (let i = 1; i < ids.length; i++) {
-    for (let at = 0; at < digits.length; at++) digits[at]! ^= Number.parseInt(ids[i]![(at + i) % digits.length]!, 16)
-  }
-  return digits.map((digit) => digit.toString(16)).join('')
+  const ranges = Map.groupBy(view.masterRanges, ({master}) => master)
+  const byMaster = Map.groupBy(view.members, ({slot}) => view.mainMaster(slot))
+  const firstBucket = ({ranges: [range]}: Shard): number => range?.first ?? BUCKET_COUNT
+  return (byMaster.get(NO_NODE) ?? [])
+    .map((master) => ({master, replicas: byMaster.get(master.slot) ?? [], ranges: ranges.get(master.slot) ?? []}))
+    .sort((a, b) => firstBucket(a) - firstBucket(b))
 }
 
 const views = new WeakMap<ClusterMap, ClusterView>()

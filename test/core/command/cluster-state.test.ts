@@ -195,7 +195,9 @@ describe('the view of any map', () => {
           }
         }
         expect(next).toBe(BUCKET_COUNT)
-        const total = view.shards.reduce((sum, {count}) => sum + count, 0)
+        const total = view.shards
+          .flatMap(({ranges}) => ranges)
+          .reduce((sum, {first, last}) => sum + last - first + 1, 0)
         expect(total).toBe(BUCKET_COUNT)
         expect(view.masters.reduce((a, b) => a + b)).toBe(BUCKET_COUNT)
         for (const {slot} of view.members) expect(view.mainMaster(slot) === NO_NODE).toBe(isMasterOrNothing(view, slot))

@@ -9,12 +9,19 @@ const SELF: Plain = ['10.0.0.99', 7379, SELF_ID, []]
 const node = (n: number): Plain => [`10.0.0.${n}`, 7000, idOf(n), []]
 
 describe('CLUSTER SLOTS', () => {
-  it('has one entry for each run of buckets with the same master and replicas, the master first', () => {
+  it('has one entry for each run of buckets with the same master, and lists no master as a replica', () => {
     expect(trio().call('CLUSTER', 'SLOTS')).toEqual([
-      [0, 49, node(1), SELF],
-      [50, 99, SELF, node(1)],
-      [100, 199, SELF, node(2)],
-      [200, 16_383, SELF],
+      [0, 49, node(1)],
+      [50, 16_383, SELF],
+    ])
+  })
+
+  it('lists a node that is master of nothing once it holds all buckets of its master', () => {
+    const stage = trio()
+    stage.copy(2, '50-99,200-16383')
+    expect(stage.call('CLUSTER', 'SLOTS')).toEqual([
+      [0, 49, node(1)],
+      [50, 16_383, SELF, node(2)],
     ])
   })
 
@@ -24,8 +31,7 @@ describe('CLUSTER SLOTS', () => {
     const slots = stage.call('CLUSTER', 'SLOTS') as Plain[][]
     expect(slots.map(([first, last]) => [first, last])).toEqual([
       [0, 49],
-      [50, 99],
-      [100, 16_383],
+      [50, 16_383],
     ])
     // The last copy of a bucket: it stays master, and nobody can be sent there.
     stage.apply({type: 'out-of-sync', remove: SELF_ID, ...masterOf(1, '0-49', 2)})
@@ -37,7 +43,7 @@ describe('CLUSTER SLOTS', () => {
     const stage = trio()
     const first = stage.stage.connect().raw('CLUSTER', 'SLOTS')
     expect(stage.stage.connect().raw('CLUSTER', 'SLOTS')).toBe(first)
-    stage.copy(1, '200')
+    stage.move(1, '50')
     expect(stage.stage.connect().raw('CLUSTER', 'SLOTS')).not.toBe(first)
   })
 
@@ -62,32 +68,31 @@ describe('CLUSTER SHARDS', () => {
   const entry = (reply: Plain, name: string): Plain => (reply as Plain[])[(reply as Plain[]).indexOf(name) + 1]!
   const shardsOf = (stage: ClusterStage): Plain[] => stage.call('CLUSTER', 'SHARDS') as Plain[]
 
-  it('joins buckets with the same nodes, and tells roles and health', () => {
+  it('has one shard for each master, and tells roles and health', () => {
     const stage = trio()
     stage.copy(1, '300-301')
+    stage.move(1, '300-301')
     const shards = shardsOf(stage)
     expect(shards.map((shard) => entry(shard, 'slots'))).toEqual([
-      [0, 49],
-      [50, 99, 300, 301],
-      [100, 199],
-      [200, 299, 302, 16_383],
+      [0, 49, 300, 301],
+      [50, 299, 302, 16_383],
     ])
     const roles = (shard: Plain): Plain[] =>
       (entry(shard, 'nodes') as Plain[]).map((one) => [entry(one, 'id'), entry(one, 'role'), entry(one, 'health')])
-    expect(roles(shards[0]!)).toEqual([
-      [idOf(1), 'master', 'online'],
-      [SELF_ID, 'replica', 'online'],
+    expect(roles(shards[0]!)).toEqual([[idOf(1), 'master', 'online']])
+    expect(roles(shards[1]!)).toEqual([
+      [SELF_ID, 'master', 'online'],
+      [idOf(2), 'replica', 'online'],
     ])
     // go-redis refuses a shard with other fields.
     for (const shard of shards) expect((shard as Plain[]).filter((_, i) => i % 2 === 0)).toEqual(['slots', 'nodes'])
-    // That of the largest of its shards.
     expect(stage.call('CLUSTER', 'MYSHARDID')).toBe(SELF_ID)
   })
 
   it('shows a node without buckets, and a master that is down as failed', () => {
     const stage = trio()
     stage.join(3)
-    expect(entry(shardsOf(stage)[4]!, 'slots')).toEqual([])
+    expect(entry(shardsOf(stage)[2]!, 'slots')).toEqual([])
     stage.apply({type: 'out-of-sync', remove: SELF_ID, ...masterOf(1, '0-49', 2)})
     stage.apply({type: 'down', node: idOf(1), incarnation: memberInfo(1).incarnation})
     const [shard] = shardsOf(stage)

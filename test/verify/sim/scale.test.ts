@@ -21,7 +21,7 @@ test('the map and the answer to CLUSTER SLOTS are those of a cluster with all bu
   expect(result.ranges).toBeGreaterThan(2)
   expect(result.ranges).toBeLessThan(BUCKET_COUNT)
   expect(result.snapshotBytes).toBeGreaterThan(result.ranges * 10)
-  expect(result.slotsBytes).toBeGreaterThan(result.ranges * 50)
+  expect(result.slotsBytes).toBeGreaterThan(result.nodes * 50)
 })
 
 test('the table has a column for each size, and all lines are aligned', () => {

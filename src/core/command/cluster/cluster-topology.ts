@@ -1,6 +1,9 @@
 /**
- * The cluster as clients are told of it: SLOTS, SHARDS, NODES, INFO, REPLICAS, LINKS. All from the committed map (see view.ts), so that all
- * nodes tell the same. SLOTS and SHARDS are written once for each revision of the map and protocol, and copied from then on.
+ * The cluster as clients see it: SLOTS, SHARDS, NODES, INFO, REPLICAS, LINKS. All replies come from the committed map, so all nodes give
+ * the same. SLOTS and SHARDS are written once for each revision of the map and protocol, and copied from then on.
+ *
+ * SLOTS, SHARDS and NODES give each node one role (see view.ts), and never list a master as a replica of other buckets. If they did, redis-py
+ * and node-redis would keep the role of a node's first mention and skip it in commands for all masters, and redis-rb would send writes to it.
  */
 import {namedZoneOf} from '../../../base/zone.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
@@ -44,21 +47,23 @@ export function slots(c: Context): void {
   replyOnce(c, view, 'slots', (out) => writeSlots(out, view, c.session))
 }
 
-/** Only what a client can use: ranges whose master lives, and replicas that do. */
+/** Only what a client can use: ranges whose master is up, and replicas that are up and hold all buckets of that master. */
 function writeSlots(out: ReplyWriter, view: ClusterView, session: Session): void {
-  // The nodes of a group are the same bytes in each of its ranges.
+  // The nodes of a shard are the same bytes in each of its ranges.
   const parts = new ReplyWriter()
   parts.proto = out.proto
-  const nodes = view.groups.map(({master, replicas}) => {
+  const written = new Map<number, {count: number; from: number; length: number}>()
+  for (const {master, replicas} of view.shards) {
     const from = parts.pos
-    const slots = [master, ...replicas].filter((slot) => view.isLive(slot))
-    for (const slot of slots) writeSlotsNode(parts, view.map.members[slot]!, session)
-    return {count: slots.length, from, length: parts.pos - from}
-  })
-  const ranges = view.ranges.filter(({group}) => view.isLive(group.master))
+    const isComplete = ({slot}: Member): boolean => view.held(slot, master.slot) === view.masters[master.slot]
+    const listed = [master, ...replicas.filter((replica) => !replica.isDown && isComplete(replica))]
+    for (const member of listed) writeSlotsNode(parts, member, session)
+    written.set(master.slot, {count: listed.length, from, length: parts.pos - from})
+  }
+  const ranges = view.masterRanges.filter(({master}) => view.isLive(master))
   out.array(ranges.length)
-  for (const {first, last, group} of ranges) {
-    const {count, from, length} = nodes[group.index]!
+  for (const {first, last, master} of ranges) {
+    const {count, from, length} = written.get(master)!
     out.array(2 + count)
     out.integer(first)
     out.integer(last)
@@ -117,11 +122,11 @@ function writeShardNode(out: ReplyWriter, shard: Shard, member: Member, offset: 
   writeFields(out, fields)
 }
 
-/** The id of the shard of this node. */
+/** A shard has the id of its master. */
 export function myshardid(c: Context): void {
   const view = viewOf(c.engine)
   const slot = view.map.member(c.engine.nodeId)?.slot ?? NO_NODE
-  c.out.bulkString(view.shardOf(slot)?.id ?? c.engine.nodeId)
+  c.out.bulkString(view.map.members[view.mainMaster(slot)]?.id ?? c.engine.nodeId)
 }
 
 export function nodes(c: Context): void {
@@ -150,16 +155,9 @@ function nodeLine(c: Context, view: ClusterView, member: Member): string {
   return `${id} ${host}:${port}@${peerPort} ${flags.join(',')} ${masterId} 0 0 ${epoch} ${state}${ranges.join('')}\n`
 }
 
-/** Ranges of a master, whoever its replicas are. */
 function slotRanges(view: ClusterView, slot: number): string[] {
-  const merged: {first: number; last: number}[] = []
-  for (const {first, last, group} of view.ranges) {
-    if (group.master !== slot) continue
-    const before = merged[merged.length - 1]
-    if (before?.last === first - 1) before.last = last
-    else merged.push({first, last})
-  }
-  return merged.map(({first, last}) => (first === last ? `${first}` : `${first}-${last}`))
+  const own = view.masterRanges.filter(({master}) => master === slot)
+  return own.map(({first, last}) => (first === last ? `${first}` : `${first}-${last}`))
 }
 
 export function info(c: Context): void {
