@@ -9,8 +9,8 @@ export const BUCKET_COUNT = 16_384
 
 /** Our own version, shown by `kv --version` and in `INFO` as `kv_version`. */
 export const KV_VERSION = '0.7.0'
-/** The version that clients are told: the safe value for feature detection in every stock client. */
-export const REDIS_COMPAT_VERSION = '7.2.4'
+/** The Redis version that clients are told. They detect features by it: redis-py refuses client-side caching below 7.4. */
+export const REDIS_COMPAT_VERSION = '7.4.0'
 
 /** Default client port. */
 export const DEFAULT_PORT = 7379

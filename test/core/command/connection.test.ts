@@ -22,7 +22,7 @@ describe('HELLO', () => {
   it('without a version describes the server and leaves the protocol', () => {
     const client = new Stage().connect()
     expect(client.call('HELLO')).toEqual([
-      ...['server', 'redis', 'version', '7.2.4', 'proto', 2, 'id', 1, 'mode', 'cluster', 'role', 'master'],
+      ...['server', 'redis', 'version', '7.4.0', 'proto', 2, 'id', 1, 'mode', 'cluster', 'role', 'master'],
       ...['modules', [], 'kv_version', '0.7.0'],
     ])
     expect(client.raw('GET', 'none')).toBe('$-1\r\n')

@@ -32,7 +32,7 @@ describe('INFO', () => {
     ])
       client.call(...args)
     const text = client.call('INFO')
-    expect(String(text)).toMatch(/^# Server\r\nredis_version:7\.2\.4\r\n/)
+    expect(String(text)).toMatch(/^# Server\r\nredis_version:7\.4\.0\r\n/)
     const info = sections(text)
     expect([...info.keys()]).toEqual(
       'Server Clients Memory Persistence Stats Replication Datalog CPU Modules Errorstats Cluster Keyspace'.split(' '),
