@@ -20,6 +20,8 @@ export interface Entrance {
 
 export interface Reception {
   readonly maxClients: number
+  readonly idleTimeoutS: number
+  readonly keepAliveS: number
   accept(socket: Socket, entrance: Entrance): void
 }
 
@@ -61,6 +63,7 @@ export class ClientPorts {
       // Other nodes show theirs.
       asksForCertificate: true,
       refusal: `-ERR ${ONLY_TLS}: connect with rediss:// or --tls\r\n`,
+      patience: this.#reception,
       waitingMax: () => Math.max(BACKLOG, this.#reception.maxClients),
       enter: (socket) => this.#reception.accept(socket, entrance),
       refused: (address, why) => this.#trouble.refused(address, why),

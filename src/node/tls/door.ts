@@ -11,9 +11,10 @@ import type {X509Certificate} from 'node:crypto'
 import type {Socket} from 'node:net'
 import type {Certificates} from './certificates.ts'
 
-/** How long a client of a port with TLS may be silent at first, and then take for its handshake. */
+/** How long a peer or a monitor may be silent at first, and how long any handshake may take once it has begun. */
 const TLS_FIRST_BYTE_MS = 3_000
 const TLS_HANDSHAKE_MS = 10_000
+const TIMER_MS_MAX = 2 ** 31 - 1
 
 export interface Port {
   /** Plain text is refused even without --tls-only. */
@@ -21,6 +22,11 @@ export interface Port {
   readonly asksForCertificate: boolean
   /** What is said to plain text where it is refused. */
   readonly refusal: string | Buffer
+  /**
+   * Of a port for clients, whose pools open sockets long before they use them: such a socket may stay silent, and begin its handshake later. It is
+   * probed and closed as an idle client is. Seconds; 0 = never.
+   */
+  readonly patience?: {readonly idleTimeoutS: number; readonly keepAliveS: number}
   /** Connections that may be undecided at a time. */
   waitingMax(): number
   /** A TLSSocket after its handshake, or the socket itself, which may have read some bytes. */
@@ -58,7 +64,8 @@ export class Door {
 
   take(socket: Socket): void {
     if (this.#server === null) return this.#port.enter(socket)
-    if (socket.destroyed || this.#waiting.size >= this.#port.waitingMax()) return void socket.destroy()
+    if (socket.destroyed || !this.#makeRoom()) return void socket.destroy()
+    const {patience} = this.#port
     const address = addressOf(socket)
     const decide = (isLate = false): void => {
       clearTimeout(timer)
@@ -67,20 +74,32 @@ export class Door {
       if (first !== null) socket.unshift(first)
       if (first?.[0] === TLS_HANDSHAKE_BYTE) return void this.#server!.emit('connection', socket)
       this.#waiting.delete(address)
-      if (first === null && !isLate) socket.destroy()
-      // A client of TLS speaks at once.
+      if (first === null && (!isLate || patience)) socket.destroy()
+      // A peer or monitor that uses TLS speaks at once.
       else if (!this.#isOnly) this.#port.enter(socket)
       else this.#refuse(socket, first !== null)
     }
     // If this process was held up, the bytes may be there already.
     const late = (): void => void (socket.listenerCount('readable') > 0 && !socket.destroyed && decide(true))
-    const timer = setTimeout(() => setImmediate(late), TLS_FIRST_BYTE_MS)
+    const silentMs = patience ? Math.min(patience.idleTimeoutS * 1000, TIMER_MS_MAX) : TLS_FIRST_BYTE_MS
+    const timer = silentMs > 0 ? setTimeout(() => setImmediate(late), silentMs) : undefined
+    if (patience?.keepAliveS) socket.setKeepAlive(true, patience.keepAliveS * 1000)
     this.#waiting.set(address, socket)
     socket.on('error', () => socket.destroy()).on('readable', decide)
     socket.on('close', () => {
       clearTimeout(timer)
       if (this.#waiting.get(address) === socket) this.#waiting.delete(address)
     })
+  }
+
+  /** False if the port is full. Where sockets may stay silent the oldest is closed instead, or they would keep all new clients out. */
+  #makeRoom(): boolean {
+    if (this.#waiting.size < this.#port.waitingMax()) return true
+    const [oldest] = this.#waiting
+    if (!this.#port.patience || !oldest) return false
+    this.#waiting.delete(oldest[0])
+    oldest[1].destroy()
+    return true
   }
 
   /** Cuts those that have not entered. */
