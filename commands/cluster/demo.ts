@@ -19,6 +19,7 @@ import {BUCKET_COUNT, DEFAULT_PORT} from '../../src/constants.ts'
 
 /** Where clients look for a Redis unless they are told otherwise. */
 const REDIS_PORT = 6379
+const SENTINEL_PORT = 26_379
 
 export default class ClusterDemo extends BaseCommand {
   static override summary = 'Start a throw-away cluster to play with.'
@@ -46,6 +47,12 @@ export default class ClusterDemo extends BaseCommand {
       helpValue: 'port',
       description: `First port for clients that know no cluster; ${REDIS_PORT} unless --port is given. Free ones stand in for those that are taken.`,
     }),
+    'sentinel-port': wholeNumber({
+      min: 0,
+      max: 65_535,
+      helpValue: 'port',
+      description: `The same for Sentinel clients, with the master name mymaster; ${SENTINEL_PORT} unless --port is given.`,
+    }),
     nodes: wholeNumber({default: 3, min: 1, max: 20, description: 'How many nodes.'}),
     replicas: wholeNumber({default: 1, min: 0, max: 4, description: 'Copies of each bucket besides its master.'}),
     'log-node': Flags.boolean({description: 'A data-log node as well, which writes every change to files.'}),
@@ -66,6 +73,7 @@ export default class ClusterDemo extends BaseCommand {
         startDemo({
           ...{port, nodes: flags.nodes, replicas: flags.replicas, isDetached: flags.detach, signal},
           standalonePort: flags['standalone-port'] ?? (flags.port === undefined ? REDIS_PORT : 0),
+          sentinelPort: flags['sentinel-port'] ?? (flags.port === undefined ? SENTINEL_PORT : 0),
           ...(logDir !== undefined && {logDir}),
           ...(dataDir !== undefined && {dataDir}),
           onProgress: (text) => progress.update(() => text),
@@ -143,8 +151,9 @@ export default class ClusterDemo extends BaseCommand {
       `${formatCount(node.bucketCount)} of ${formatCount(BUCKET_COUNT)}`,
       String(node.pid),
       String(node.standalonePort ?? '-'),
+      String(node.sentinelPort ?? '-'),
     ])
-    const titles = ['NODE', 'ADDRESS', 'ID', 'BUCKETS', 'PID', 'STANDALONE'].map((title) => ({title}))
+    const titles = ['NODE', 'ADDRESS', 'ID', 'BUCKETS', 'PID', 'STANDALONE', 'SENTINEL'].map((title) => ({title}))
     this.print(indent(renderTable(titles, rows, this.style.bold)))
     this.print(
       `\nSay hello from another terminal, in any of three languages${demo.nodes.at(-1)!.name === 'log' ? ', and watch it' : ''}:\n`,

@@ -8,6 +8,7 @@ import {networkOptions, nodeFlags, type NodeFlags} from '../../src/cli/node/node
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {refuseRedisFile} from '../../src/cli/log/redis-file.ts'
 import {typedList} from '../../src/cli/input/pasted-text.ts'
+import {readPasswordLine} from '../../src/cli/input/secret-file.ts'
 import {CORES_MAX, DATABASES_MAX, REPLICAS_MAX} from '../../src/constants.ts'
 import {KvError} from '../../src/errors.ts'
 import {FSYNC_MODES, type FsyncMode} from '../../src/base/fsync-mode.ts'
@@ -79,14 +80,33 @@ export default class NodeStart extends NodeCommand {
       max: DATABASES_MAX,
       description: 'How many databases that port has; default 16. Give all nodes the same.',
     }),
+    'sentinel-port': wholeNumber({
+      min: 0,
+      max: 65_535,
+      helpValue: 'port',
+      dependsOn: ['standalone-port'],
+      description: 'A port on which this node is a Redis Sentinel, by convention 26379; 0 picks a free one.',
+    }),
+    'sentinel-password-file': Flags.string({
+      helpValue: 'file',
+      dependsOn: ['sentinel-port'],
+      description: 'The password of the sentinel port (first line). Without it that port needs none.',
+    }),
+    'replica-port': wholeNumber({
+      min: 0,
+      max: 65_535,
+      helpValue: 'port',
+      dependsOn: ['standalone-port'],
+      description: 'The port that sentinels list as a replica. With --sentinel-port the default is 0, a free one.',
+    }),
     'sentinel-name': Flags.string({
       helpValue: 'name,...',
       dependsOn: ['standalone-port'],
-      description: 'Master names that SENTINEL MASTERS lists besides mymaster; redis-py looks its name up there.',
+      description: 'Master names that Sentinel clients may use besides mymaster.',
     }),
     'sentinel-open': Flags.boolean({
       dependsOn: ['standalone-port'],
-      description: 'Tell Sentinel clients the addresses of nodes without the password; data still needs it.',
+      description: 'Answer SENTINEL on the standalone port without the password; data still needs it.',
     }),
     replicas: wholeNumber({
       min: 0,
@@ -173,6 +193,9 @@ interface StartFlags extends NodeFlags {
   readonly 'standalone-port': number | undefined
   readonly 'unix-socket': string | undefined
   readonly databases: number | undefined
+  readonly 'sentinel-port': number | undefined
+  readonly 'sentinel-password-file': string | undefined
+  readonly 'replica-port': number | undefined
   readonly 'sentinel-name': string | undefined
   readonly 'sentinel-open': boolean
   readonly replicas: number | undefined
@@ -187,6 +210,19 @@ interface StartFlags extends NodeFlags {
   readonly 'tcp-keepalive': string
 }
 
+/** Errors: E_USAGE. */
+function sentinelOptions(flags: StartFlags): Partial<NodeOptions> {
+  const {'sentinel-port': sentinelPort, 'sentinel-password-file': passwordFile, 'sentinel-name': names} = flags
+  const replicaPort = flags['replica-port'] ?? (sentinelPort === undefined ? undefined : 0)
+  return {
+    ...(sentinelPort !== undefined && {sentinelPort}),
+    ...(replicaPort !== undefined && {replicaPort}),
+    ...(passwordFile !== undefined && {sentinelPassword: readPasswordLine(passwordFile)}),
+    ...(names !== undefined && {sentinelNames: typedList(names)}),
+    isSentinelOpen: flags['sentinel-open'],
+  }
+}
+
 function nodeOptions(flags: StartFlags): NodeOptions {
   return {
     ...networkOptions(flags),
@@ -198,8 +234,7 @@ function nodeOptions(flags: StartFlags): NodeOptions {
     ...(flags.databases !== undefined && {databases: flags.databases}),
     ...(flags.replicas !== undefined && {replicas: flags.replicas}),
     ...(flags.fsync !== undefined && {fsync: flags.fsync}),
-    ...(flags['sentinel-name'] !== undefined && {sentinelNames: typedList(flags['sentinel-name'])}),
-    isSentinelOpen: flags['sentinel-open'],
+    ...sentinelOptions(flags),
     minReplicas: flags['min-replicas'],
     isVoterOnly: flags['voter-only'],
     acceptsLoss: flags['accept-loss'],

@@ -52,7 +52,8 @@ import type {Job} from './waiting/parking.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
 import {REPLY_OFF, REPLY_ON, REPLY_SKIP, REPLY_SKIP_NEXT} from './session.ts'
 import {NO_DATABASE} from './database/indexes.ts'
-import {SENTINEL_DEFAULTS} from './command/sentinel/sentinel-settings.ts'
+import {SENTINEL_PORT_COMMANDS, answerAsSentinel} from './command/sentinel/sentinel-port.ts'
+import {SentinelWatch} from './command/sentinel/watch.ts'
 import {Runner} from './script/runner.ts'
 import {Backups} from './backup/backups.ts'
 import type {Session} from './session.ts'
@@ -100,7 +101,7 @@ export class Engine {
   cluster: Cluster | null = null
   readonly databases = new Databases()
   readonly census: Census = new Census(this)
-  sentinel = SENTINEL_DEFAULTS
+  readonly sentinel: SentinelWatch
   readonly pause = new Pause()
   readonly pubsub: PubSub
   readonly tracking: Tracking
@@ -131,6 +132,7 @@ export class Engine {
   #context: Context
   readonly #locality = new Locality(this.databases)
   #scripting: Scripting<Context> | null = null
+  #sentinelTable: CommandTable | null = null
   #ticks = 0
 
   constructor(options: EngineOptions, host: Host) {
@@ -155,6 +157,7 @@ export class Engine {
     }
     this.parking.onReply = (bucket, bytes) => this.bucketStats.countReply(bucket, bytes)
     this.pubsub = new PubSub(host)
+    this.sentinel = new SentinelWatch(this, host)
     this.blocking = new Blocking(host, this.effects.watches, new BlockedRequests(this))
     this.parking.onEnd = () => this.blocking.lookAgain()
     this.roles.onForeign = (bucket) => {
@@ -176,6 +179,10 @@ export class Engine {
 
   get scripting(): Scripting<Context> {
     return (this.#scripting ??= new Scripting(this, new Runner(this, this.random.next32())))
+  }
+
+  tableOf({isOfSentinelPort}: Session): CommandTable {
+    return isOfSentinelPort ? (this.#sentinelTable ??= new CommandTable(SENTINEL_PORT_COMMANDS)) : this.table
   }
 
   /** The data is not all in memory, or not all in the log: only commands that need none are answered. */
@@ -227,6 +234,7 @@ export class Engine {
     context.hasFailed = false
     context.isConfirmed = false
     request.isTagged = false
+    if (session.isOfSentinelPort) return answerAsSentinel(context)
     if (session.tracking !== null) this.tracking.current = session
     const command = this.table.find(request) ?? findSentinel(context)
     if (command === null) rejectUnknown(context)
@@ -250,7 +258,8 @@ export class Engine {
   /** The session has sent its last request: nobody counts on it any more, though its connection may last a moment longer. */
   leave(session: Session): void {
     session.isGone = true
-    this.pubsub.forget(session)
+    const {pubsub} = session.isOfSentinelPort ? this.sentinel : this
+    pubsub.forget(session)
     this.tracking.leave(session)
   }
 
@@ -311,6 +320,7 @@ export class Engine {
     this.defrag.tick()
     this.waits.tick()
     this.backups.tick()
+    this.sentinel.tick()
     if (this.cluster) this.#locality.tick(this.cluster)
     this.#scripting?.tick(unixMs)
     this.blocking.tick(unixMs)

@@ -33,6 +33,8 @@ export interface HostFacts {
   readonly host: string
   readonly port: number
   readonly standalonePort?: number | undefined
+  readonly sentinelPort?: number | undefined
+  readonly replicaPort?: number | undefined
   readonly peerPort: number
   /** Other machines reach it. */
   readonly isReachable: boolean

@@ -24,7 +24,7 @@ import type {Roles} from './replication/roles.ts'
 import type {Session} from './session.ts'
 import type {Slowlog} from './stats/slowlog.ts'
 import type {Tracking} from './tracking/tracking.ts'
-import type {SentinelSettings} from './command/sentinel/sentinel-settings.ts'
+import type {SentinelWatch} from './command/sentinel/watch.ts'
 import type {Backups} from './backup/backups.ts'
 
 /** Data, for jobs and whoever else goes over them. */
@@ -71,7 +71,7 @@ export interface ServerPort {
   readonly monitors: Set<Session>
   readonly idleSettings: Map<string, string>
   readonly isLoading: boolean
-  readonly sentinel: SentinelSettings
+  readonly sentinel: SentinelWatch
   minReplicas: number
   unpause(): void
   leave(session: Session): void

@@ -68,6 +68,10 @@ export class Session implements Watcher {
   hasNodeCertificate = false
   /** It came by --tls-port, and is told those of other nodes. */
   isOfTlsPort = false
+  /** It came by --sentinel-port, and has only a sentinel's commands. `isAuthenticated` is about that port's password. */
+  isOfSentinelPort = false
+  /** It came by --replica-port: a standalone port that calls itself a replica. */
+  isOfReplicaPort = false
   /** It came by a Unix socket. */
   isLocal = false
   name = ''

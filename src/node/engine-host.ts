@@ -203,6 +203,8 @@ export class EngineHost implements Host {
       host: this.address.host,
       port: this.address.port,
       standalonePort: server.ports.standalonePort,
+      sentinelPort: server.ports.sentinelPort,
+      replicaPort: server.ports.replicaPort,
       peerPort: this.peerPort,
       isReachable: isBeyond(this.#options.host),
       hasSecret: this.#options.secret !== undefined,

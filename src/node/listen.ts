@@ -19,7 +19,8 @@ export interface Purpose {
 
 export const CLIENT_PORT: Purpose = {name: 'port', flag: '--port'}
 export const STANDALONE_PORT: Purpose = {name: 'standalone port', flag: '--standalone-port', isShared: true}
-
+export const SENTINEL_PORT: Purpose = {name: 'sentinel port', flag: '--sentinel-port', isShared: true}
+export const REPLICA_PORT: Purpose = {name: 'replica port', flag: '--replica-port', isShared: true}
 export const TLS_PORT: Purpose = {name: 'TLS port', flag: '--tls-port'}
 
 /** Of the systems that kv runs on, the least. A longer one is cut without a word. */

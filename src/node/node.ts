@@ -11,6 +11,7 @@
 import {randomBytes} from 'node:crypto'
 import {join} from 'node:path'
 import {formatAddress} from '../base/address.ts'
+import {passwordHash} from '../base/password-hash.ts'
 import {Engine} from '../core/engine.ts'
 import {Admin} from './admin/admin.ts'
 import {broughtBy} from './lifecycle/loaded-data.ts'
@@ -161,11 +162,13 @@ async function takePorts(options: NodeOptions, {server, admin}: Parts): Promise<
 function portsOf(
   {host}: NodeOptions,
   {server, admin}: Parts,
-): Pick<RunningNode, 'address' | 'standalone' | 'tlsPort' | 'admin'> {
-  const {port, standalonePort, tlsPort} = server.ports
+): Pick<RunningNode, 'address' | 'standalone' | 'sentinelPort' | 'replicaPort' | 'tlsPort' | 'admin'> {
+  const {port, standalonePort, sentinelPort, replicaPort, tlsPort} = server.ports
   return {
     address: {host, port},
     ...(standalonePort !== undefined && {standalone: {host, port: standalonePort}}),
+    ...(sentinelPort !== undefined && {sentinelPort}),
+    ...(replicaPort !== undefined && {replicaPort}),
     ...(tlsPort !== undefined && {tlsPort}),
     ...(admin && {admin: admin.address}),
   }
@@ -220,7 +223,11 @@ function makeEngine(options: NodeOptions, nodeId: string, host: EngineHost): Eng
   engine.eviction.policy = options.maxMemoryPolicy
   engine.minReplicas = options.minReplicas ?? 0
   engine.databases.count = options.databases ?? DATABASES_DEFAULT
-  engine.sentinel = {names: options.sentinelNames ?? [], isOpen: options.isSentinelOpen ?? false}
+  engine.sentinel.settings = {
+    names: options.sentinelNames ?? [],
+    isOpen: options.isSentinelOpen ?? false,
+    passwordHash: options.sentinelPassword === undefined ? null : passwordHash(options.sentinelPassword),
+  }
   return engine
 }
 

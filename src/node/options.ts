@@ -25,9 +25,15 @@ export interface NodeOptions {
   readonly rescuePassword?: string
   /** How many databases they may select; default 16. */
   readonly databases?: number
-  /** What SENTINEL MASTERS lists besides `mymaster`. */
+  /** Port on which the node is a sentinel; 0 picks a free one, absent: there is none. It needs a standalone port. */
+  readonly sentinelPort?: number
+  /** The only password of that port; absent: it needs none. */
+  readonly sentinelPassword?: string
+  /** A second standalone port, which calls itself a replica and which sentinels list as one; 0 picks a free one. */
+  readonly replicaPort?: number
+  /** Master names besides `mymaster`. */
   readonly sentinelNames?: readonly string[]
-  /** What clients say to a sentinel needs no password. */
+  /** On the standalone port, what clients say to a sentinel needs no password. */
   readonly isSentinelOpen?: boolean
   /** Host (or host:port) that clients and peers are told instead of the listening address. */
   readonly announce?: string
@@ -136,6 +142,10 @@ export interface RunningNode {
   readonly address: NodeAddress
   /** Absent without --standalone-port. */
   readonly standalone?: NodeAddress
+  /** Absent without --sentinel-port. */
+  readonly sentinelPort?: number
+  /** Absent without --sentinel-port or --replica-port. */
+  readonly replicaPort?: number
   /** Absent without --tls-port. */
   readonly tlsPort?: number
   readonly keysLoaded: number

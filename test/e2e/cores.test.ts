@@ -54,11 +54,17 @@ it('cores share ports and memory, come back when killed, and end with their supe
   const scratch = tempDir('cores').path
   const port = await freePorts(3)
   const shared = ['--cores', 2, '--standalone-port', port + 2]
-  const machine = await startMachine([...shared, '--port', port, '--admin-port', 0, '--max-memory', '512mb'], {
+  const own = ['--port', port, '--sentinel-port', 0]
+  const machine = await startMachine([...shared, ...own, '--admin-port', 0, '--max-memory', '512mb'], {
     TMPDIR: scratch,
   })
   await settled(machine, 2)
   await fill(machine)
+  // One connection for each core.
+  for (let i = 0; i < 2; i++) {
+    expect(await call(machine.sentinelPort!, 'INFO', 'sentinel')).toContain(`:${port + 2},slaves=1,sentinels=1`)
+    expect(await call(machine.replicaPort!, 'ROLE')).toContain('slave')
+  }
   const admin = `http://127.0.0.1:${machine.adminPort}`
   await expect.poll(async () => (await fetch(`${admin}/readyz`)).text(), {timeout: 60_000}).toBe('ready\n')
   const metrics = await (await fetch(`${admin}/metrics`)).text()

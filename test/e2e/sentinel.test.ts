@@ -1,5 +1,5 @@
 /**
- * Stock clients that are set up for Sentinel, with a password for the master and none for sentinels.
+ * Clients that use the standalone ports as their sentinels, with a password for the master and none for sentinels.
  *
  * @module-tag ci
  */
@@ -10,6 +10,7 @@ import {startChild} from '../support/child.ts'
 import {needsPrograms} from '../support/programs.ts'
 import {withConnection} from '../support/raw-connection.ts'
 import {killMachines, settled, startMachine, type Machine} from './support/machine.ts'
+import {jedisSteps} from './support/sentinel-steps.ts'
 
 const name = 'jobs'
 const password = 'sesame'
@@ -25,7 +26,7 @@ async function startThree(): Promise<Machine[]> {
   return [first, ...others]
 }
 
-it('ioredis, node-redis and redis-py go on when their sentinel and master is killed', async () => {
+it('ioredis, node-redis, redis-py and the steps of Jedis go on when their sentinel and master is killed', async () => {
   needsPrograms('python3-redis')
   const nodes = await startThree()
   const ports = nodes.map(({standalonePort}) => standalonePort!)
@@ -46,12 +47,15 @@ it('ioredis, node-redis and redis-py go on when their sentinel and master is kil
     ...ports.map(String),
   ])
   onTestFinished(async () => void (await python.stop()))
+  const jedis = await jedisSteps({name: 'unlisted', password, ports: ports.toReversed()})
+  await expect.poll(() => jedis('before'), LONG).toBe('before')
   await expect.poll(() => io.mset('a', 'io', 'b', 'redis'), LONG).toBe('OK')
   await expect.poll(() => nodeRedis.mSet({a: 'node', b: 'redis'}), LONG).toBe('OK')
   await expect.poll(python.stdout, LONG).toContain(' python')
 
   nodes[0]!.child.process.kill('SIGKILL')
   await nodes[0]!.child.exited
+  await expect.poll(() => jedis('after'), LONG).toBe('after')
   await expect.poll(() => io.mget('a', 'b'), LONG).toEqual(['io', 'redis'])
   await expect.poll(() => nodeRedis.mGet(['a', 'b']), LONG).toEqual(['node', 'redis'])
   await expect.poll(python.stdout, LONG).toMatch(new RegExp(`(${ports[1]}|${ports[2]}) python`))

@@ -20,6 +20,8 @@ const LIBRARIES: Readonly<Record<string, () => boolean>> = {
   'python3-django-redis': () => imports('django_redis'),
   'php-illuminate-queue': () => existsSync('/usr/share/php/Illuminate/Queue/autoload.php'),
   'php-illuminate-redis': () => existsSync('/usr/share/php/Illuminate/Redis/autoload.php'),
+  'php-predis': () => existsSync('/usr/share/php/Predis/Autoloader.php') && hasProgram('php'),
+  'ruby-redis': () => succeeds('ruby', '-e', 'require "redis"'),
   'php-redis': () => succeeds('php', '--ri', 'redis'),
   'the oldest Node.js, in KV_TESTS_OLDEST_NODE': () => existsSync(process.env['KV_TESTS_OLDEST_NODE'] ?? ''),
   Linux: () => process.platform === 'linux',

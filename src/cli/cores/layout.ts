@@ -7,6 +7,8 @@ import {
   clearSocketPath,
   CLIENT_PORT,
   listenOn,
+  REPLICA_PORT,
+  SENTINEL_PORT,
   STANDALONE_PORT,
   TLS_PORT,
   type Purpose,
@@ -29,7 +31,7 @@ export interface Seat {
 }
 
 export interface Layout {
-  /** Of the whole; the standalone port is not 0 any more. */
+  /** Of the whole; the ports that the cores share are not 0 any more. */
   readonly options: NodeOptions
   readonly count: number
   readonly seats: readonly Seat[]
@@ -37,7 +39,7 @@ export interface Layout {
 
 /** Errors: E_USAGE. */
 export function requireFitFlags(options: NodeOptions, count: number): void {
-  const {saveFile, isVoterOnly, port, peerPort, tlsPort, standalonePort, adminPort} = options
+  const {saveFile, isVoterOnly, port, peerPort, tlsPort, standalonePort, sentinelPort, replicaPort, adminPort} = options
   if (saveFile !== undefined) {
     const hint = `Keep the data with --data-dir instead; to begin with what the file has, add --load ${saveFile} once.`
     throw new KvError('E_USAGE', '--save-file does not go with --cores: no core has all keys to write it.', hint)
@@ -47,7 +49,8 @@ export function requireFitFlags(options: NodeOptions, count: number): void {
   for (const [flag, first] of ranges) {
     if (!first) continue
     const last = first + count - 1
-    const others = [standalonePort, adminPort, ...ranges.flatMap(([other, its]) => (other === flag ? [] : [its]))]
+    const single = [standalonePort, sentinelPort, replicaPort, adminPort]
+    const others = [...single, ...ranges.flatMap(([other, its]) => (other === flag ? [] : [its]))]
     const taken = others.find((other = 0) => other >= first && other <= last)
     if (last <= PORT_MAX && taken === undefined) continue
     const why = taken === undefined ? `ports end at ${PORT_MAX}` : `another flag names ${taken}`
@@ -78,9 +81,13 @@ export async function layOut(options: NodeOptions, count: number, dataDir: strin
       const tls = tlsPort !== undefined && {tlsPort: await take(tlsPort && tlsPort + index, TLS_PORT)}
       seats.push({index, folder, past, isSurplus, port, ...tls})
     }
-    const {standalonePort, unixSocket} = options
+    const {standalonePort, sentinelPort, replicaPort, unixSocket} = options
     if (unixSocket !== undefined) await clearSocketPath(unixSocket)
-    const shared = standalonePort !== undefined && {standalonePort: await take(standalonePort, STANDALONE_PORT)}
+    const shared = {
+      ...(standalonePort !== undefined && {standalonePort: await take(standalonePort, STANDALONE_PORT)}),
+      ...(sentinelPort !== undefined && {sentinelPort: await take(sentinelPort, SENTINEL_PORT)}),
+      ...(replicaPort !== undefined && {replicaPort: await take(replicaPort, REPLICA_PORT)}),
+    }
     return {options: {...options, ...shared}, count, seats}
   } finally {
     await Promise.all(tried.map((server) => new Promise((resolve) => server.close(resolve))))
@@ -102,7 +109,7 @@ export interface Launch {
 }
 
 export function optionsOf({options, seats}: Layout, seat: Seat, {via, turn, maxMemoryBytes}: Launch): NodeOptions {
-  const {load, standalonePort, unixSocket, peerPort, join = [], ...common} = options
+  const {load, standalonePort, sentinelPort, replicaPort, unixSocket, peerPort, join = [], ...common} = options
   const {index, past} = seat
   const siblings = via.filter((other) => other !== seat).map((other) => addressOf(options, other))
   const known = [...siblings, ...join, ...(siblings.length > 0 && past.standing === 'member' ? past.others : [])]
@@ -119,6 +126,8 @@ export function optionsOf({options, seats}: Layout, seat: Seat, {via, turn, maxM
     ...(options.announce !== undefined && {announce: formatAddress(addressOf(options, seat))}),
     ...(peerPort === undefined ? options.port === 0 && {peerPort: 0} : {peerPort: peerPort + index}),
     ...(standalonePort !== undefined && !seat.isSurplus && {standalonePort}),
+    ...(sentinelPort !== undefined && !seat.isSurplus && {sentinelPort}),
+    ...(replicaPort !== undefined && !seat.isSurplus && {replicaPort}),
     ...(unixSocket !== undefined && !seat.isSurplus && {unixSocket}),
     ...(seat.tlsPort !== undefined && {tlsPort: seat.tlsPort}),
     core: {

@@ -98,7 +98,7 @@ class Supervisor {
   }
 
   async #start(): Promise<RunningNode> {
-    const {host, standalonePort, adminPort, adminHost = '127.0.0.1'} = this.#layout.options
+    const {host, standalonePort, sentinelPort, replicaPort, adminPort, adminHost = '127.0.0.1'} = this.#layout.options
     const admin = adminPort !== undefined && {host: adminHost, port: await this.#admin.listen(adminHost, adminPort)}
     if (admin) this.#certificates?.watch()
     await this.#launchAll()
@@ -116,6 +116,8 @@ class Supervisor {
       nodeId: cores[0]!.nodeId,
       address: {host, port: cores[0]!.port},
       ...(standalonePort !== undefined && {standalone: {host, port: standalonePort}}),
+      ...(sentinelPort !== undefined && {sentinelPort}),
+      ...(replicaPort !== undefined && {replicaPort}),
       ...(admin && {admin}),
       ...(this.#wanted[0]!.tlsPort !== undefined && {tlsPort: this.#wanted[0]!.tlsPort}),
       keysLoaded: started.reduce((sum, {keysLoaded}) => sum + keysLoaded, 0),

@@ -32,6 +32,8 @@ export interface DemoOptions {
   readonly port: number
   /** Of the first node, and the others count on from it; 0, and one that is taken: a free one. */
   readonly standalonePort: number
+  /** The same for the sentinel ports. */
+  readonly sentinelPort: number
   readonly nodes: number
   readonly replicas: number
   readonly isDetached: boolean
@@ -56,6 +58,7 @@ export interface DemoNode {
   readonly address: Address
   /** A data-log node has none. */
   readonly standalonePort: number | undefined
+  readonly sentinelPort: number | undefined
   readonly nodeId: string
   readonly pid: number
   /** Buckets of which it is the master. */
@@ -166,6 +169,7 @@ function describe(event: StartedEvent, name: string, counts: ReadonlyMap<string,
     name,
     address,
     standalonePort: event.standalonePort ?? undefined,
+    sentinelPort: event.sentinelPort,
     nodeId: event.nodeId,
     pid: event.pid,
     bucketCount,
@@ -179,9 +183,9 @@ async function startAgain(options: DemoOptions, nodes: readonly DemoNode[]): Pro
   const sinceMs = performance.now()
   onDark?.()
   const wanted = nodes.slice(0, options.nodes)
-  const starts = wanted.map(({name, address, standalonePort = 0}) =>
-    startWithStandalone(
-      standalonePort,
+  const starts = wanted.map(({name, address, standalonePort = 0, sentinelPort = 0}) =>
+    startWithPorts(
+      [standalonePort, sentinelPort],
       ['node', 'start', '--port', String(address.port), '--data-dir', join(dataDir, name)],
       {isDetached: false, signal: new AbortController().signal},
       undefined,
@@ -226,19 +230,22 @@ function startOne(
   if (options.dataDir !== undefined) args.push('--data-dir', join(options.dataDir, nodeName(index)))
   if (others) args.push('--join', formatAddress(others))
   else args.push('--replicas', String(options.replicas))
-  return startWithStandalone(options.standalonePort && options.standalonePort + index, args, options, logFile)
+  const nth = (first: number): number => first && first + index
+  return startWithPorts([nth(options.standalonePort), nth(options.sentinelPort)], args, options, logFile)
 }
 
 /** 6379 is often that of a Redis: then the node takes a free port, and only what it says of itself is shown. */
-async function startWithStandalone(
-  wanted: number,
+async function startWithPorts(
+  wanted: readonly [standalone: number, sentinel: number],
   ...[command, ...rest]: Parameters<typeof startChild>
 ): Promise<Started> {
-  const start = (port: number): Promise<Started> => startChild([...command, '--standalone-port', String(port)], ...rest)
-  if (wanted === 0 || !(await isPortFree(wanted))) return start(0)
-  return start(wanted).catch((error: unknown) => {
+  const start = ([standalone, sentinel]: readonly number[]): Promise<Started> =>
+    startChild([...command, '--standalone-port', String(standalone), '--sentinel-port', String(sentinel)], ...rest)
+  const ports = await Promise.all(wanted.map(async (port) => (port !== 0 && (await isPortFree(port)) ? port : 0)))
+  if (ports.every((port) => port === 0)) return start(ports)
+  return start(ports).catch((error: unknown) => {
     // Another process was quicker.
-    if (error instanceof KvError && error.code === 'E_PORT_IN_USE') return start(0)
+    if (error instanceof KvError && error.code === 'E_PORT_IN_USE') return start([0, 0])
     throw error
   })
 }

@@ -23,6 +23,7 @@ export function nodeBanner(node: RunningNode, options: NodeOptions, style: Chalk
     ...saveFileFact(options),
     ['memory', memoryText(options)],
     ...standaloneFact(node, options),
+    ...sentinelFact(node, options),
     ...tlsFact(node, options),
     ...adminFact(node, options),
   ]
@@ -43,6 +44,11 @@ function standaloneFact({standalone}: RunningNode, {tls, unixSocket}: NodeOption
   const url = standalone && `redis${tls ? 's' : ''}://${formatAddress(reachable(standalone))}/0`
   const urls = [url ?? [], unixSocket === undefined ? [] : `unix://${unixSocket}`].flat()
   return urls.length > 0 ? [['databases', urls.join(', ')]] : []
+}
+
+function sentinelFact({address, sentinelPort: port}: RunningNode, {sentinelNames}: NodeOptions): [string, string][] {
+  if (port === undefined) return []
+  return [['sentinel', `${formatAddress(reachable({...address, port}))}, master ${sentinelNames?.[0] ?? 'mymaster'}`]]
 }
 
 function tlsFact({tlsPort}: RunningNode, {tls}: NodeOptions): [string, string][] {

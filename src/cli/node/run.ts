@@ -36,6 +36,10 @@ export type NodeEvent =
       /** Null: none was asked for. */
       readonly adminPort: number | null
       readonly standalonePort: number | null
+      /** Absent without --sentinel-port. */
+      readonly sentinelPort?: number
+      /** Absent without --sentinel-port or --replica-port. */
+      readonly replicaPort?: number
       /** Absent without --tls-port. */
       readonly tlsPort?: number
       readonly pid: number
@@ -74,6 +78,8 @@ export async function runNode(options: RunOptions): Promise<NodeExit> {
     keysLoaded: node.keysLoaded,
     adminPort: node.admin?.port ?? null,
     standalonePort: node.standalone?.port ?? null,
+    ...(node.sentinelPort !== undefined && {sentinelPort: node.sentinelPort}),
+    ...(node.replicaPort !== undefined && {replicaPort: node.replicaPort}),
     ...(node.tlsPort !== undefined && {tlsPort: node.tlsPort}),
     pid: process.pid,
     ...(node.cores && {cores: node.cores}),

@@ -9,7 +9,7 @@ import type {CommandPort} from '../command/context.ts'
 export function revoke(engine: CommandPort, changes: ReadonlyMap<User, UserChange>): void {
   for (const session of engine.host.sessions()) {
     const user = userOf(engine, session)
-    const change = session.isAuthenticated ? changes.get(user) : undefined
+    const change = session.isAuthenticated && !session.isOfSentinelPort ? changes.get(user) : undefined
     if (change === undefined) continue
     const isListening = session.subscriptions !== null || session.isMonitor || session.tracking !== null
     if (change === 'deleted' || (change === 'login' && isListening) || !mayListen(user, session)) close(engine, session)

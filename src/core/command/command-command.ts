@@ -12,7 +12,7 @@ import type {Context} from './context.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 
 function all(c: Context): void {
-  const commands = [...c.engine.table.byName.values()]
+  const commands = [...c.engine.tableOf(c.session).byName.values()]
   c.out.array(commands.length)
   for (const command of commands) replyInfo(c.out, command)
 }
@@ -30,7 +30,7 @@ function info(c: Context): void {
 /** `get` or `config|get`. */
 function findByName(c: Context, name: string): Command | undefined {
   const [first, second, ...more] = name.toLowerCase().split('|')
-  const command = c.engine.table.byName.get(first ?? '')
+  const command = c.engine.tableOf(c.session).byName.get(first ?? '')
   if (more.length > 0) return undefined
   return second === undefined ? command : command?.subcommands?.get(second)
 }
@@ -124,7 +124,7 @@ function replyCountedKeys(out: ReplyWriter, {first, step}: KeySpec, countAt: num
 
 function docs(c: Context): void {
   const commands: Command[] = []
-  if (c.argc === 2) commands.push(...c.engine.table.byName.values())
+  if (c.argc === 2) commands.push(...c.engine.tableOf(c.session).byName.values())
   for (let i = 2; i < c.argc; i++) {
     const command = findByName(c, c.text(i))
     if (command) commands.push(command)
@@ -203,7 +203,7 @@ function replyArguments(out: ReplyWriter, args: readonly ArgumentSpec[]): void {
 }
 
 function list(c: Context): void {
-  let commands = c.engine.table.all
+  let commands = c.engine.tableOf(c.session).all
   if (c.argc > 2) {
     const filter = listFilter(c)
     if (filter === null) return c.fail(ERR_SYNTAX)
@@ -228,7 +228,7 @@ function listFilter(c: Context): ((command: Command) => boolean) | null {
 /** Indices, in this request, of the keys of the command that begins at argument 2; null if the error is written. */
 function keyIndices(c: Context): {readonly indices: readonly number[]; readonly spec: KeySpec} | null {
   const inner = requestFrom(c.request, 2)
-  const command = c.engine.table.resolve(inner)
+  const command = c.engine.tableOf(c.session).resolve(inner)
   if (!command) {
     c.fail('ERR Invalid command specified')
     return null
@@ -272,7 +272,7 @@ export const COMMAND_COMMAND: CommandSpec = {
   ...withSubcommands(
     COMMAND_SPEC,
     {
-      count: (c) => c.out.integer(c.engine.table.byName.size),
+      count: (c) => c.out.integer(c.engine.tableOf(c.session).byName.size),
       info,
       docs,
       list,

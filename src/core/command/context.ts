@@ -14,6 +14,7 @@ import type {Keyspace} from '../keyspace/keyspace.ts'
 import type {Types} from '../types/registry.ts'
 import type {Change} from '../../record/codec.ts'
 import type {Session} from '../session.ts'
+import type {CommandTable} from './command-table.ts'
 import type {Command} from './command.ts'
 import {parseInt64, parseSafeInteger} from '../../base/numbers.ts'
 import {Request} from '../../resp/request.ts'
@@ -51,6 +52,8 @@ export interface CommandPort extends DataPort, ClusterPort, ServerPort {
   readonly scripting: Scripting<Context>
   readonly databases: Databases
   readonly census: Census
+  /** The commands of the session's port. */
+  tableOf(session: Session): CommandTable
   runInScript(context: Context, command: Command): void
   feedMonitors(context: Context): void
   startJob(context: Context, job: Job): void

@@ -1,10 +1,11 @@
-/** Where clients come in: the cluster port, the standalone port, the port for TLS alone, and a Unix socket. */
+/** Where clients come in: the cluster port, the port for TLS alone, the standalone port, its Unix socket, and the two ports for Sentinel clients. */
 import {createServer, type Server, type Socket} from 'node:net'
 import {ONLY_TLS} from '../../base/tls-words.ts'
-import {CLIENT_PORT, listenOn, listenOnPath, STANDALONE_PORT, TLS_PORT} from '../listen.ts'
+import {CLIENT_PORT, listenOn, listenOnPath, REPLICA_PORT, SENTINEL_PORT, STANDALONE_PORT, TLS_PORT} from '../listen.ts'
 import {Door} from '../tls/door.ts'
 import {NO_DATABASE} from '../../core/database/indexes.ts'
 import type {ClientTrouble} from './client-trouble.ts'
+import type {Purpose} from '../listen.ts'
 import type {NodeOptions} from '../options.ts'
 import type {Certificates} from '../tls/certificates.ts'
 
@@ -14,6 +15,8 @@ export interface Entrance {
   /** The one that its clients begin in. */
   readonly database: number
   readonly isOnlyTls?: boolean
+  /** What the port calls itself, if not a master. */
+  readonly role?: 'sentinel' | 'replica'
   /** The path of a Unix socket. */
   readonly path?: string
 }
@@ -25,12 +28,17 @@ export interface Reception {
   accept(socket: Socket, entrance: Entrance): void
 }
 
-type Wanted = Pick<NodeOptions, 'host' | 'port' | 'standalonePort' | 'tlsPort' | 'unixSocket'>
+type Wanted = Pick<
+  NodeOptions,
+  'host' | 'port' | 'standalonePort' | 'sentinelPort' | 'replicaPort' | 'tlsPort' | 'unixSocket'
+>
 
 export class ClientPorts {
   /** Where it listens, or did last; 0 and undefined: not yet, or not at all. */
   port = 0
   standalonePort: number | undefined
+  sentinelPort: number | undefined
+  replicaPort: number | undefined
   tlsPort: number | undefined
   readonly #wanted: Wanted
   readonly #reception: Reception
@@ -39,6 +47,8 @@ export class ClientPorts {
   readonly #cluster: Server
   readonly #tls: Server
   readonly #standalone: Server
+  readonly #sentinel: Server
+  readonly #replica: Server
   readonly #local: Server
   /** Clients that connected before `open`; null = it is open. */
   #early: Map<Socket, Door> | null = new Map()
@@ -48,12 +58,15 @@ export class ClientPorts {
     this.#reception = reception
     this.#trouble = trouble
     this.standalonePort = wanted.standalonePort
+    this.sentinelPort = wanted.sentinelPort
+    this.replicaPort = wanted.replicaPort
+    const optional = (port: number | undefined, entrance: Entrance): Server =>
+      this.#makeServer(port === undefined ? null : certificates, entrance)
     this.#cluster = this.#makeServer(certificates, {database: NO_DATABASE})
-    this.#tls = this.#makeServer(wanted.tlsPort === undefined ? null : certificates, {
-      database: NO_DATABASE,
-      isOnlyTls: true,
-    })
-    this.#standalone = this.#makeServer(wanted.standalonePort === undefined ? null : certificates, {database: 0})
+    this.#tls = optional(wanted.tlsPort, {database: NO_DATABASE, isOnlyTls: true})
+    this.#standalone = optional(wanted.standalonePort, {database: 0})
+    this.#sentinel = optional(wanted.sentinelPort, {database: NO_DATABASE, role: 'sentinel'})
+    this.#replica = optional(wanted.replicaPort, {database: 0, role: 'replica'})
     this.#local = this.#makeServer(null, {database: 0, path: wanted.unixSocket ?? ''})
   }
 
@@ -91,9 +104,11 @@ export class ClientPorts {
   /** The same for clients that know no cluster. */
   async listenStandalone(isShared: boolean): Promise<void> {
     const {host, unixSocket} = this.#wanted
-    const port = this.standalonePort
-    if (port !== undefined)
-      this.standalonePort = await listenOn(this.#standalone, {host, port, backlog: BACKLOG}, STANDALONE_PORT)
+    const take = async (server: Server, port: number | undefined, purpose: Purpose): Promise<number | undefined> =>
+      port === undefined ? undefined : listenOn(server, {host, port, backlog: BACKLOG}, purpose)
+    this.standalonePort = await take(this.#standalone, this.standalonePort, STANDALONE_PORT)
+    this.sentinelPort = await take(this.#sentinel, this.sentinelPort, SENTINEL_PORT)
+    this.replicaPort = await take(this.#replica, this.replicaPort, REPLICA_PORT)
     if (unixSocket !== undefined) await listenOnPath(this.#local, unixSocket, isShared)
   }
 
@@ -109,6 +124,8 @@ export class ClientPorts {
 
   closeStandalone(): void {
     this.#standalone.close()
+    this.#sentinel.close()
+    this.#replica.close()
     this.#local.close()
   }
 

@@ -117,11 +117,15 @@ export class ClientServer implements ConnectionPool {
     }, IDLE_CHECK_MS)
   }
 
-  /** A node that has left its cluster hears of no new master: its standalone clients go elsewhere, once they are answered. */
+  /** A node that has left its cluster hears of no new master: its standalone and Sentinel clients go elsewhere, once they are answered. */
   dismissStandalone(): void {
     this.ports.closeStandalone()
-    for (const connection of this.connections.values())
-      if (connection.router !== null && !connection.awaitsStop) connection.end()
+    // Subscribers hear of the new master first.
+    this.engine.sentinel.tick()
+    for (const connection of this.connections.values()) {
+      const isDismissed = connection.router !== null || connection.session.isOfSentinelPort
+      if (isDismissed && !connection.awaitsStop) connection.end()
+    }
   }
 
   /** The node does not start after all. */
@@ -204,7 +208,7 @@ export class ClientServer implements ConnectionPool {
     this.guests.delete(connection.session.id)
   }
 
-  accept(socket: Socket, {database, isOnlyTls = false, path}: Entrance): void {
+  accept(socket: Socket, {database, isOnlyTls = false, role, path}: Entrance): void {
     if (socket.destroyed) return
     this.received++
     if (this.connections.size >= this.maxClients) {
@@ -215,6 +219,9 @@ export class ClientServer implements ConnectionPool {
     const local = path === undefined ? `${socket.localAddress ?? '?'}:${socket.localPort ?? 0}` : `${path}:0`
     const session = this.newSession(path === undefined ? addressOf(socket) : local, local, database)
     session.isOfTlsPort = isOnlyTls
+    session.isOfSentinelPort = role === 'sentinel'
+    session.isOfReplicaPort = role === 'replica'
+    if (role === 'sentinel') session.isAuthenticated = this.engine.sentinel.settings.passwordHash === null
     session.isLocal = path !== undefined
     if (isEncrypted(socket) && !this.#admitsCertificate(socket, session)) return
     const transport = transportOf(socket, this)

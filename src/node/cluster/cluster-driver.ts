@@ -199,7 +199,7 @@ export class ClusterDriver implements ClusterHost {
   /** Resolves when the node serves, or is at least a part of its cluster. `address`, `peerPort`: where it is found. Errors: E_JOIN, those of `brought`. */
   async begin(server: ClientServer, address: Address, peerPort: number, brought: Brought | null): Promise<void> {
     const {nodeId: id, isVoterOnly, zone, core, join, dataLog, acceptsLoss} = this.#options
-    const {standalonePort, tlsPort} = server.ports
+    const {standalonePort, sentinelPort, replicaPort, tlsPort} = server.ports
     this.#held.server = server
     server.tunnels.attach(this.#net)
     server.flushSoon = () => this.flushSoon()
@@ -213,6 +213,8 @@ export class ClusterDriver implements ClusterHost {
       ...place,
       ...own,
       ...(standalonePort && {standalonePort}),
+      ...(sentinelPort && {sentinelPort}),
+      ...(replicaPort && {replicaPort}),
       ...(tlsPort && {tlsPort}),
     }
     const {isFounder, isNewcomer} = this

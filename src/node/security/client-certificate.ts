@@ -15,9 +15,9 @@ export function certificateRefusal(shown: Shown, {authClients}: TlsSettings): st
   return typeof shown === 'string' && authClients !== 'no' ? `${CERTIFICATE_WANTED}, and this one ${shown}` : null
 }
 
-/** A name that is no user's, or of one that is off, leaves the session as it is. */
+/** A name that is no user's, or of one that is off, leaves the session as it is. The sentinel port knows no users. */
 export function identify(session: Session, shown: Shown, {isNameUser}: TlsSettings, users: Users): void {
-  if (shown === null || typeof shown === 'string') return
+  if (shown === null || typeof shown === 'string' || session.isOfSentinelPort) return
   session.hasNodeCertificate = isOfNode(shown)
   const name: unknown = isNameUser ? shown.toLegacyObject().subject?.CN : undefined
   const user = typeof name === 'string' ? users.named(Buffer.from(name).toString('latin1')) : undefined

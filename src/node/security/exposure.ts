@@ -11,7 +11,7 @@ export function isBeyond(host: string): boolean {
 
 export function noteServing(
   log: NodeLog,
-  {host, password, secret, tls, dataDir, dataLog, isVoterOnly, core}: NodeOptions,
+  {host, password, secret, tls, dataDir, dataLog, isVoterOnly, core, sentinelPort, sentinelPassword}: NodeOptions,
   users: Users,
   facts: {readonly nodeId: string; readonly port: number; readonly keys: number},
 ): void {
@@ -32,6 +32,11 @@ export function noteServing(
     log.warn(
       {host, port},
       'no password: whoever reaches this port can read and change all data. Start every node with --password-file FILE',
+    )
+  if (sentinelPort !== undefined && sentinelPassword === undefined)
+    log.warn(
+      {host},
+      'the sentinel port has no password: whoever reaches it can list the nodes and start a failover. Start every node with --sentinel-password-file FILE',
     )
   if (secret === undefined && !tls?.isOnly)
     log.warn(

@@ -182,7 +182,7 @@ describe('kv cluster demo', () => {
     expect(await child.exited).toBe(0)
     const text = child.stdout()
     expect(text).toMatch(
-      /NODE +ADDRESS +ID +BUCKETS +PID +STANDALONE\n +n1 +127\.0\.0\.1:\d+ +[0-9a-f]{8} +5,46\d of 16,384 +\d+/,
+      /NODE +ADDRESS +ID +BUCKETS +PID +STANDALONE +SENTINEL\n +n1 +127\.0\.0\.1:\d+ +[0-9a-f]{8} +5,46\d of 16,384 +\d+/,
     )
     for (const line of demoLines({host: '127.0.0.1', port}, './bin/kv'))
       expect(text).toContain(`  ${line.replaceAll('\n', '\n  ')}\n`)

@@ -1,4 +1,4 @@
-/** SENTINEL of one node, and what a client without the password may say. */
+/** SENTINEL on the standalone port of one node, and what a client without the password may say. */
 import {expect, it, onTestFinished} from 'vitest'
 import {startNode} from '../../../src/node/node.ts'
 import {withConnection} from '../../support/raw-connection.ts'
@@ -28,7 +28,8 @@ it('names itself under any name, on the standalone port only', async () => {
   )
   expect(await standalone('SENTINEL MASTERS')).toMatch(/^\*2\r.*mymaster.*jobs/s)
   expect(await standalone('HELLO 3', 'SENTINEL MASTER x')).toMatch(/^%/)
-  expect(await standalone('SENTINEL SLAVES x')).toContain(`127.0.0.1:${port}`)
+  expect(await standalone('SENTINEL SLAVES x')).toBe('*0\r\n')
+  expect(await standalone('CLIENT SETINFO lib-name Lettuce', 'SENTINEL SLAVES x')).toContain(`127.0.0.1:${port}`)
   expect(await standalone('SENTINEL SENTINELS x')).toBe('*0\r\n')
   expect(await standalone('SENTINEL MYID')).toContain(node.nodeId)
   expect(await standalone('SENTINEL CKQUORUM x')).toMatch(/^\+OK 1 usable/)

@@ -9,11 +9,13 @@ import {copyFileSync, readFileSync, statSync, writeFileSync} from 'node:fs'
 import {get} from 'node:https'
 import {connect as connectPlainly, createServer, type AddressInfo, type Socket} from 'node:net'
 import {join} from 'node:path'
+import {setTimeout as sleep} from 'node:timers/promises'
 import {connect as connectTls} from 'node:tls'
 import {describe, expect, onTestFinished, test} from 'vitest'
 import {Connection, type ConnectionOptions} from '../../../src/client/connection/connection.ts'
 import {connect} from '../../../src/client/index.ts'
 import {replyText} from '../../../src/client/protocol/reply.ts'
+import {BACKLOG} from '../../../src/node/clients/client-ports.ts'
 import {SILENT_LOG, type NodeLog} from '../../../src/node/log.ts'
 import {Authority, type Issued} from '../../support/certificates.ts'
 import {startChild} from '../../support/child.ts'
@@ -142,13 +144,34 @@ describe('ports', () => {
   test('a plain client that is silent at first, and one that says all and closes, are served', async () => {
     const node = await liveNode({tls: authority.node({isOnly: false})})
     const silent = await connectTo(node)
-    await waitFor('it counts', async () =>
-      (await callOnce(node.address.port, 'INFO', 'clients')).includes('connected_clients:2'),
-    )
     expect(await silent.call('PING')).toBe('+PONG\r\n')
     const hasty = [connectPlainly(node.address.port, HOST), connectTls({...node.address, ...trusting.tls})]
     for (const socket of hasty)
       expect((await socket.end('SET a 1\r\nPING\r\n').toArray()).join('')).toBe('+OK\r\n+PONG\r\n')
+  })
+
+  test('a client may begin its handshake late', {tags: ['ci']}, async () => {
+    const node = await liveNode({tls: authority.node(), standalonePort: 0})
+    const sockets = [node.address, node.standalone!].map(({port}) => connectPlainly(port, HOST))
+    // Longer than a peer may be silent.
+    await sleep(3_500)
+    for (const socket of sockets) {
+      const secure = connectTls({socket, host: HOST, ...trusting.tls})
+      expect((await secure.end('PING\r\n').toArray()).join('')).toBe('+PONG\r\n')
+    }
+  })
+
+  test('a socket that never speaks is closed by the idle timeout', async () => {
+    const silent = await connectTo(await liveNode({tls: authority.node(), clientIdleTimeoutS: 1}))
+    expect(await silent.untilClosed()).toHaveLength(0)
+  })
+
+  test('silent sockets do not keep new clients out', async () => {
+    const node = await liveNode({tls: authority.node(), maxClients: 10})
+    const oldest = await connectTo(node)
+    for (let i = 1; i < BACKLOG; i++) await connectTo(node)
+    expect(await ask(node.address, trusting, 'PING')).toBe('PONG')
+    expect(await oldest.untilClosed()).toHaveLength(0)
   })
 
   test('a Unix socket is a standalone port, and that of a killed process is taken over', async () => {

@@ -22,6 +22,9 @@ export interface MemberInfo {
   /** What fails together with it; see base/zone.ts. Absent: its host. */
   readonly zone?: string
   readonly standalonePort?: number
+  readonly sentinelPort?: number
+  /** A second standalone port, which calls itself a replica. */
+  readonly replicaPort?: number
   /** A second client port, which speaks only TLS. */
   readonly tlsPort?: number
   readonly core?: CorePlace

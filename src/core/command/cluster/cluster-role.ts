@@ -4,24 +4,40 @@
  * Offsets count this node's changes: a reply leaves only when every in-sync copy has what it speaks of, so no copy is behind it.
  */
 import {NO_NODE} from '../../cluster/map/layout.ts'
-import {viewOf} from '../../cluster/view.ts'
+import {selfOf, viewOf} from '../../cluster/view.ts'
+import {instanceOf} from '../sentinel/deployment.ts'
 import type {Context} from '../context.ts'
 import type {Member} from '../../cluster/map/member.ts'
 
 interface Position {
   /** Of whom this node is a replica; null: it is a master. */
-  readonly master: Member | null
+  readonly master: {readonly host: string; readonly port: number; readonly isLinked: boolean} | null
   /** Who has copies of its buckets. */
   readonly replicas: readonly Member[]
 }
 
 function positionOf(c: Context): Position {
+  if (c.session.isOfReplicaPort) return {master: sentinelMaster(c), replicas: []}
   // The standalone port takes writes on every node.
   if (!c.engine.cluster || c.database !== null) return {master: null, replicas: []}
   const view = viewOf(c.engine)
   const slot = view.map.member(c.engine.nodeId)?.slot ?? NO_NODE
   const master = view.map.members[view.mainMaster(slot)] ?? null
-  return {master, replicas: master ? [] : view.replicasOf(slot)}
+  if (master === null) return {master, replicas: view.replicasOf(slot)}
+  return {master: {host: master.host, port: master.port, isLinked: isLinked(c, master)}, replicas: []}
+}
+
+/** The replica port calls itself a replica of the master that the sentinels name. */
+function sentinelMaster({engine}: Context): Position['master'] {
+  const {deployment, isServing} = engine.sentinel
+  const {host, port} = deployment.master ?? instanceOf(selfOf(engine), 'standalonePort')
+  return {host, port, isLinked: isServing}
+}
+
+/** What kind of server the client's port is, as HELLO and INFO say it. */
+export function modeName({session, database}: Context): 'sentinel' | 'cluster' | 'standalone' {
+  if (session.isOfSentinelPort) return 'sentinel'
+  return database === null ? 'cluster' : 'standalone'
 }
 
 /** `master` or `replica`, as HELLO says it. */
@@ -37,7 +53,7 @@ export function role(c: Context): void {
     out.bulkString('slave')
     out.bulkString(master.host)
     out.integer(master.port)
-    out.bulkString(isLinked(c, master) ? 'connected' : 'connect')
+    out.bulkString(master.isLinked ? 'connected' : 'connect')
     out.integer(effects.changes)
     return
   }
@@ -62,11 +78,11 @@ export function replicationFields(c: Context): (readonly [string, string | numbe
       ['role', 'slave'],
       ['master_host', master.host],
       ['master_port', master.port],
-      ['master_link_status', isLinked(c, master) ? 'up' : 'down'],
-      ['master_last_io_seconds_ago', isLinked(c, master) ? 0 : -1],
-      ['master_sync_in_progress', isSyncing(c) ? 1 : 0],
+      ['master_link_status', master.isLinked ? 'up' : 'down'],
+      ['master_last_io_seconds_ago', master.isLinked ? 0 : -1],
+      ['master_sync_in_progress', c.database === null && isSyncing(c) ? 1 : 0],
       ['slave_repl_offset', changes],
-      ['slave_read_only', 1],
+      ['slave_read_only', c.database === null ? 1 : 0],
       ['connected_slaves', 0],
     ]
   }

@@ -132,7 +132,7 @@ function membersLine(
   member: Member,
   {masters, copies, syncing}: MemberBalance,
 ): object {
-  const {id, slot, incarnation, version, standalonePort, tlsPort, core} = member
+  const {id, slot, incarnation, version, standalonePort, sentinelPort, replicaPort, tlsPort, core} = member
   const isVoter = (cluster?.raft.config.voters ?? [id]).includes(id)
   const link = cluster?.links.state(slot)
   return {
@@ -141,6 +141,8 @@ function membersLine(
     incarnation,
     ...(version !== undefined && {version}),
     ...(standalonePort !== undefined && {standalonePort}),
+    ...(sentinelPort !== undefined && {sentinelPort}),
+    ...(replicaPort !== undefined && {replicaPort}),
     ...(tlsPort !== undefined && {tlsPort}),
     ...(core && {core}),
     level: levelOf(incarnation),

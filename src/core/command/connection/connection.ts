@@ -1,5 +1,6 @@
 /** What a connection says about itself: HELLO, AUTH, PING, QUIT, GOODBYE, RESET, SELECT ... CLIENT is in client.ts. */
 import {REDIS_COMPAT_VERSION, KV_VERSION} from '../../../constants.ts'
+import {passwordHash} from '../../../base/password-hash.ts'
 import {DEFAULT_USER, NODE_USER} from '../../../base/user-names.ts'
 import {noteDenial} from '../../acl/guard.ts'
 import {authenticateNode} from '../../acl/node-talk.ts'
@@ -9,7 +10,7 @@ import {REPLY_ON} from '../../session.ts'
 import {withHandlers} from '../handlers.ts'
 import {CONNECTION_SPECS} from './connection-specs.ts'
 import {CLIENT_COMMAND} from './client.ts'
-import {roleName} from '../cluster/cluster-role.ts'
+import {modeName, roleName} from '../cluster/cluster-role.ts'
 import {isOpenSentinelTalk} from '../sentinel/sentinel-access.ts'
 import {isClientName} from './connection-name.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../context.ts'
@@ -49,7 +50,9 @@ function quit(c: Context): void {
 
 function auth(c: Context): void {
   if (c.argc > 3) return c.fail(ERR_SYNTAX)
-  if (c.argc === 2 && c.engine.users.default.rules.passwords === null) {
+  const {sentinel, users} = c.engine
+  const passwords = c.session.isOfSentinelPort ? sentinel.settings.passwordHash : users.default.rules.passwords
+  if (c.argc === 2 && passwords === null) {
     return c.fail(
       'ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?',
     )
@@ -62,6 +65,7 @@ function auth(c: Context): void {
 function authenticate(c: Context, name: string, given: Buffer): boolean {
   const {session} = c
   const {users} = c.engine
+  if (session.isOfSentinelPort) return authenticateAtSentinel(c, name, given)
   // Nodes try it before they know whether it is needed.
   if (name === NODE_USER && (authenticateNode(c, given) || users.storedDefault === undefined)) return session.isNode
   const user = users.authenticate(name, given)
@@ -71,6 +75,15 @@ function authenticate(c: Context, name: string, given: Buffer): boolean {
     session.isAuthenticated = true
   }
   return user !== null
+}
+
+/** The sentinel port has one user, `default`, and knows none of the cluster's. */
+function authenticateAtSentinel(c: Context, name: string, given: Buffer): boolean {
+  const wanted = c.engine.sentinel.settings.passwordHash
+  const isRight = name === DEFAULT_USER && (wanted === null || wanted === passwordHash(given))
+  if (isRight) c.session.isAuthenticated = true
+  else noteDenial(c, {reason: 'auth', context: 'toplevel', object: 'AUTH', user: name})
+  return isRight
 }
 
 function hello(c: Context): void {
@@ -111,7 +124,7 @@ function hello(c: Context): void {
 function replyHello(c: Context): void {
   const {out, session} = c
   const zone = ownZone(c.engine)
-  out.map(zone === undefined ? 8 : 9)
+  out.map(7 + (session.isOfSentinelPort ? 0 : 1) + (zone === undefined ? 0 : 1))
   out.bulkString('server')
   out.bulkString('redis')
   out.bulkString('version')
@@ -121,9 +134,11 @@ function replyHello(c: Context): void {
   out.bulkString('id')
   out.integer(session.id)
   out.bulkString('mode')
-  out.bulkString(session.database === NO_DATABASE ? 'cluster' : 'standalone')
-  out.bulkString('role')
-  out.bulkString(roleName(c))
+  out.bulkString(modeName(c))
+  if (!session.isOfSentinelPort) {
+    out.bulkString('role')
+    out.bulkString(roleName(c))
+  }
   out.bulkString('modules')
   out.array(0)
   out.bulkString('kv_version')

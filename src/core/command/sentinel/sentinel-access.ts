@@ -1,5 +1,5 @@
 /**
- * Who may talk to the sentinel. Many applications have a password for the master and none for sentinels, and here the two are one port: with --sentinel-open
+ * Who may use the standalone port as a sentinel. Many applications have a password for the master and none for sentinels, and here the two are one port: with --sentinel-open
  * a client may say without the password what client libraries say to a sentinel. None of that reaches a key, or a channel of the application.
  */
 import {SENTINEL} from './sentinel.ts'
@@ -14,12 +14,13 @@ const EVENTS =
 
 /** For a request whose name is not in the table. */
 export function findSentinel(c: Context): Command | null {
-  return c.session.database !== NO_DATABASE && c.is(0, 'SENTINEL') ? SENTINEL : null
+  const {database, isOfReplicaPort} = c.session
+  return database !== NO_DATABASE && !isOfReplicaPort && c.is(0, 'SENTINEL') ? SENTINEL : null
 }
 
 /** True if the context's command needs no password. */
 export function isOpenSentinelTalk(c: Context): boolean {
-  if (!c.engine.sentinel.isOpen || c.session.database === NO_DATABASE) return false
+  if (!c.engine.sentinel.settings.isOpen || c.session.database === NO_DATABASE) return false
   const name = c.command.fullName
   if (name !== 'subscribe' && name !== 'psubscribe') return HARMLESS.has(name)
   for (let i = 1; i < c.argc; i++) if (!EVENTS.test(c.latin1(i))) return false

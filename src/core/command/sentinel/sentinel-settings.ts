@@ -1,10 +1,15 @@
 /** How a node answers as a sentinel. */
 
+/** The master name that every node knows. */
+export const USUAL_NAME = 'mymaster'
+
 export interface SentinelSettings {
-  /** What SENTINEL MASTERS lists besides `mymaster`. */
+  /** Master names besides `mymaster`. */
   readonly names: readonly string[]
-  /** What clients say to a sentinel needs no password. */
+  /** On the standalone port, what clients say to a sentinel needs no password. */
   readonly isOpen: boolean
+  /** Of the sentinel port's password (base/password-hash.ts); null: it has none. */
+  readonly passwordHash: string | null
 }
 
-export const SENTINEL_DEFAULTS: SentinelSettings = {names: [], isOpen: false}
+export const SENTINEL_DEFAULTS: SentinelSettings = {names: [], isOpen: false, passwordHash: null}

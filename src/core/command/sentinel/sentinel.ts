@@ -1,132 +1,94 @@
 /**
- * SENTINEL, on the standalone port only: so it is not in the table of commands, which both ports share.
- *
- * Every node takes every command, so each is a sentinel that names itself as the master, under any name. A client then loses its sentinel together with its
- * master and asks the next one: no +switch-master is needed. A node that cannot serve says so in the way that makes each client go on to the next sentinel.
+ * The SENTINEL command, of the sentinel port and of the standalone port (picture.ts). It is not in the engine's command table, which the cluster
+ * port shares. A node without a majority says so in the way that makes each client go on to the next sentinel.
  */
-import {selfOf, viewOf} from '../../cluster/view.ts'
+import {matchesGlob} from '../../../base/glob.ts'
+import {lackOf, userOf} from '../../acl/guard.ts'
 import {Command} from '../command.ts'
-import type {ClusterPort} from '../../ports.ts'
+import {failover} from './failover.ts'
+import {ownId, pictureOf} from './picture.ts'
+import {writeAddress, writeMaster, writeReplicas, writeSentinels} from './replies.ts'
 import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
 import type {Handler} from '../handlers.ts'
-import type {MemberInfo} from '../../cluster/map/member.ts'
+import type {Picture} from './replies.ts'
 
-const USUAL_NAME = 'mymaster'
-/** While a leader fails over no node has a lease: that must not turn clients away from all of them. */
-const DOWN_AFTER_MS = 3_000
 const CUT_OFF = 'this node has no contact with a majority of its cluster: ask another, and see kv cluster check'
 const ERR_NO_AUTH =
-  "NOAUTH Authentication required. Give the client the master's password for sentinels too, or start the nodes with --sentinel-open"
+  "NOAUTH Authentication required. Give the client the master's password for sentinels too, or start the nodes with --sentinel-port or --sentinel-open"
 
-function isServing({cluster}: ClusterPort): boolean {
-  return cluster === null || (cluster.isAdmitted && cluster.now < cluster.gate.leaseUntil + DOWN_AFTER_MS)
+/** The standalone port accepts any name. */
+function isKnownName(c: Context): boolean {
+  const {sentinel} = c.engine
+  if (c.session.isOfSentinelPort) return sentinel.names.includes(c.text(2))
+  sentinel.noteName(c.text(2))
+  return true
 }
 
-function own(engine: ClusterPort): MemberInfo {
-  return engine.cluster?.self ?? {...selfOf(engine), standalonePort: engine.host.facts().standalonePort ?? 0}
+/** For a subcommand whose argument is a master name. */
+function named(answer: (c: Context, picture: Picture) => void): Handler {
+  return (c) => (isKnownName(c) ? answer(c, pictureOf(c)) : c.fail('ERR No such master with that name'))
 }
 
-/** One node for each other address that takes clients: the cores of a machine share one. */
-function others(engine: ClusterPort): MemberInfo[] {
-  const addressOf = ({host, standalonePort}: MemberInfo): string => `${host}:${standalonePort}`
-  const living = viewOf(engine).members.filter((one) => one.standalonePort && !one.isDown && !one.isLeaving)
-  const byAddress = new Map(living.map((member) => [addressOf(member), member]))
-  byAddress.delete(addressOf(own(engine)))
-  return [...byAddress.values()]
+/** Predis takes a null for a wrong name, and asks the next sentinel only after IDONTKNOW. */
+function masterAddress(c: Context): void {
+  if (!isKnownName(c)) return c.out.nullArray()
+  const {master, isUp} = pictureOf(c)
+  if (isUp) writeAddress(c, master)
+  else if (c.session.isOfSentinelPort) c.fail(`IDONTKNOW ${CUT_OFF}`)
+  else c.out.nullArray()
 }
 
-/** Null: this node knows none that serves. */
-function masterOf(engine: ClusterPort): MemberInfo | null {
-  const heir = engine.cluster?.membership.isLeaving ? others(engine)[0] : undefined
-  return heir ?? (isServing(engine) ? own(engine) : null)
+/** node-redis asks the next sentinel after an error, but not for a flag. */
+function master(c: Context, picture: Picture): void {
+  if (picture.isUp) writeMaster(c, c.text(2), picture)
+  else c.fail(`MASTERDOWN ${CUT_OFF}`)
 }
 
-function writeInstance({out}: Context, node: MemberInfo, more: Readonly<Record<string, string | number>>): void {
-  const fields = Object.entries({
-    ...{name: node.id, ip: node.host, port: node.standalonePort, runid: node.id},
-    ...more,
-    'down-after-milliseconds': DOWN_AFTER_MS,
-  })
-  out.map(fields.length)
-  for (const text of fields.flat()) out.bulkString(String(text))
-}
-
-function voterCount({cluster}: ClusterPort): number {
-  return cluster?.raft.config.voters.length ?? 1
-}
-
-function writeMaster(c: Context, name: string): void {
-  const {engine} = c
-  const node = masterOf(engine)
-  writeInstance(c, node ?? own(engine), {
-    name,
-    flags: node ? 'master' : 's_down,master',
-    'role-reported': 'master',
-    'config-epoch': 0,
-    'num-slaves': replicasOf(engine).length,
-    'num-other-sentinels': others(engine).length,
-    quorum: (voterCount(engine) >> 1) + 1,
-  })
-}
-
-/** An error would end the search of redis-py, which asks this; a flag would not move on node-redis, which asks for one master. */
+/** redis-py asks the next sentinel for a flag, but not after an error. */
 function masters(c: Context): void {
-  const names = new Set([USUAL_NAME, ...c.engine.sentinel.names])
-  c.out.array(names.size)
-  for (const name of names) writeMaster(c, name)
-}
-
-function master(c: Context): void {
-  if (masterOf(c.engine) === null) return c.fail(`MASTERDOWN ${CUT_OFF}`)
-  writeMaster(c, c.text(2))
-}
-
-function masterAddress({engine, out}: Context): void {
-  const node = masterOf(engine)
-  if (node === null) return out.nullArray()
-  out.array(2)
-  out.bulkString(node.host)
-  out.bulkString(String(node.standalonePort))
-}
-
-/** Clients that read from replicas need one: a node without others is its own. */
-function replicasOf(engine: ClusterPort): MemberInfo[] {
-  if (masterOf(engine) === null) return []
-  const nodes = others(engine)
-  return nodes.length > 0 ? nodes : [own(engine)]
-}
-
-function replicas(c: Context): void {
-  const nodes = replicasOf(c.engine)
-  const {host, standalonePort = 0} = masterOf(c.engine) ?? own(c.engine)
-  c.out.array(nodes.length)
-  for (const node of nodes) {
-    writeInstance(c, node, {
-      name: `${node.host}:${node.standalonePort}`,
-      flags: 'slave',
-      'role-reported': 'slave',
-      'master-link-status': 'ok',
-      'master-host': host,
-      'master-port': standalonePort,
-    })
+  if (wouldMistakePort(c)) {
+    const {name} = userOf(c.engine, c.session)
+    return c.fail(`NOPERM User ${name} has no permissions to run the 'sentinel|masters' command`)
   }
+  const {names} = c.engine.sentinel
+  const picture = pictureOf(c)
+  c.out.array(names.length)
+  for (const name of names) writeMaster(c, name, picture)
 }
 
-function sentinels(c: Context): void {
-  const nodes = others(c.engine)
-  c.out.array(nodes.length)
-  for (const node of nodes) writeInstance(c, node, {flags: 'sentinel'})
+/**
+ * StackExchange.Redis takes any server that answers SENTINEL MASTERS for a sentinel, until INFO corrects it. So a user who may not run INFO gets no
+ * answer on the standalone port, unless the client has said that it is another library.
+ */
+function wouldMistakePort({engine, session, request}: Context): boolean {
+  const {isOfSentinelPort, isAuthenticated, libraryName, database} = session
+  if (isOfSentinelPort || !isAuthenticated || (libraryName !== '' && !libraryName.startsWith('SE.Redis'))) return false
+  const info = engine.table.byName.get('info')!
+  return lackOf(userOf(engine, session), info, request, database, engine.databases.count) !== null
 }
 
-function checkQuorum(c: Context): void {
-  if (!isServing(c.engine)) return c.fail(`NOQUORUM ${CUT_OFF}`)
-  c.out.simple(`OK ${others(c.engine).length + 1} usable Sentinels. A majority of the voters is in contact`)
+function checkQuorum(c: Context, {sentinels}: Picture): void {
+  if (!c.engine.sentinel.isServing) return c.fail(`NOQUORUM ${CUT_OFF}`)
+  c.out.simple(`OK ${sentinels.length + 1} usable Sentinels. Quorum and failover authorization can be reached`)
+}
+
+function startFailover(c: Context, {isUp}: Picture): void {
+  if (!c.session.isOfSentinelPort)
+    c.fail('ERR SENTINEL FAILOVER works only on --sentinel-port. kv fails over by itself when a node is lost')
+  else if (isUp) failover(c)
+  else c.fail(`NOQUORUM ${CUT_OFF}`)
+}
+
+/** Redis forgets replicas and sentinels that are gone. kv never lists those. */
+function reset(c: Context): void {
+  const pattern = c.copy(2)
+  c.out.integer(c.engine.sentinel.names.filter((name) => matchesGlob(pattern, Buffer.from(name))).length)
 }
 
 function help({out}: Context): void {
   out.array(1 + 2 * ANSWERED.length)
-  out.simple('SENTINEL <subcommand> [<master-name>]. Any name will do. Subcommands are:')
+  out.simple('SENTINEL <subcommand> [<master-name>]. Subcommands are:')
   for (const {name, arity, summary} of ANSWERED) {
     out.simple(`${name.toUpperCase()}${arity === 3 ? ' <master-name>' : ''}`)
     out.simple(`    ${summary}`)
@@ -134,7 +96,11 @@ function help({out}: Context): void {
 }
 
 function spec(name: string, arity: number, summary: string, answer: Handler): CommandSpec {
-  const run: Handler = (c) => (c.session.isAuthenticated || c.engine.sentinel.isOpen ? answer(c) : c.fail(ERR_NO_AUTH))
+  const run: Handler = (c) => {
+    const {isAuthenticated, isOfSentinelPort} = c.session
+    if (isAuthenticated || (c.engine.sentinel.settings.isOpen && !isOfSentinelPort)) answer(c)
+    else c.fail(isOfSentinelPort ? 'NOAUTH Authentication required.' : ERR_NO_AUTH)
+  }
   return {name, arity, summary, run, flags: ['no_auth', 'no_multi', 'admin'], group: 'server', since: '2.8.4'}
 }
 
@@ -145,28 +111,32 @@ function refused(names: readonly string[], why: string): CommandSpec[] {
 }
 
 const ANSWERED: readonly CommandSpec[] = [
-  spec('get-master-addr-by-name', 3, 'Host and port of a node that takes all commands.', masterAddress),
-  spec('master', 3, 'That node in detail.', master),
-  spec('masters', 2, 'The same under the name mymaster and those of --sentinel-name.', masters),
-  spec('replicas', 3, 'Nodes to read from.', replicas),
-  spec('slaves', 3, 'As REPLICAS.', replicas),
-  spec('sentinels', 3, 'The other nodes that answer SENTINEL.', sentinels),
-  spec('ckquorum', 3, 'Whether this node is in contact with a majority.', checkQuorum),
-  spec('myid', 2, 'The id of this node.', (c) => c.out.bulkString(c.engine.nodeId)),
-  spec('help', 2, 'This text.', help),
+  spec('get-master-addr-by-name', 3, 'Gives the host and port of the master.', masterAddress),
+  spec('master', 3, 'Describes the master.', named(master)),
+  spec('masters', 2, 'Describes the master under the name mymaster and those of --sentinel-name.', masters),
+  spec('replicas', 3, 'Lists the replicas.', named(writeReplicas)),
+  spec('slaves', 3, 'The same as REPLICAS.', named(writeReplicas)),
+  spec('sentinels', 3, 'Lists the other sentinels.', named(writeSentinels)),
+  spec('ckquorum', 3, 'Checks that this node is in contact with a majority.', named(checkQuorum)),
+  spec('failover', 3, 'Moves database 0 to another node, which becomes the master.', named(startFailover)),
+  spec('reset', 3, 'Counts the master names that match a pattern. There is no stale state to clear.', reset),
+  spec('flushconfig', 2, 'Accepted and does nothing: the state is always stored.', (c) => c.out.ok()),
+  spec('pending-scripts', 2, 'Gives an empty list: kv runs no notification scripts.', (c) => c.out.array(0)),
+  spec('myid', 2, 'Gives the id of this sentinel.', (c) => c.out.bulkString(ownId(c))),
+  spec('help', 2, 'Shows the subcommands.', help),
 ]
 
-export const SENTINEL = new Command({
-  ...spec('sentinel', -2, 'Where the master is, for clients that are set up for Sentinel.', help),
+export const SENTINEL_SPEC: CommandSpec = {
+  ...spec('sentinel', -2, 'Tells clients that are set up for Sentinel where the master is.', help),
   subcommands: [
     ...ANSWERED,
+    ...refused(['simulate-failure', 'is-master-down-by-addr'], 'the nodes of kv agree on failures among themselves'),
     ...refused(
-      ['failover', 'simulate-failure', 'is-master-down-by-addr'],
-      'kv fails over by itself. To move a database: kv buckets move --help',
-    ),
-    ...refused(
-      ['monitor', 'remove', 'set', 'reset', 'config', 'flushconfig', 'debug', 'info-cache', 'pending-scripts'],
+      ['monitor', 'remove', 'set', 'config', 'debug', 'info-cache'],
       'kv watches only its own nodes, and needs no settings for that. To see them: kv node list',
     ),
   ],
-})
+}
+
+/** Of the standalone port. */
+export const SENTINEL = new Command(SENTINEL_SPEC)

@@ -2,7 +2,7 @@
 import {KV_VERSION, REDIS_COMPAT_VERSION} from '../../../constants.ts'
 import {isWaiting} from '../../cluster/bucket-health.ts'
 import {ownZone} from '../../cluster/view.ts'
-import {replicationFields} from '../cluster/cluster-role.ts'
+import {modeName, replicationFields} from '../cluster/cluster-role.ts'
 import {datalogFields} from '../cluster/datalog-fields.ts'
 import {aofFields, loadingFields} from './info-disk.ts'
 import {keyspace} from './info-keyspace.ts'
@@ -10,23 +10,31 @@ import {memory, unacknowledgedBytes} from './info-memory.ts'
 import {commandstats, errorstats, latencystats, stats} from './info-stats.ts'
 import {WAITING} from '../context.ts'
 import type {Context} from '../context.ts'
+import type {HostFacts} from '../../host.ts'
 import type {Field} from './info-field.ts'
 
-type Section = (c: Context) => readonly Field[]
+type Section = readonly [name: string, title: string, fields: (c: Context) => readonly Field[], isDefault: boolean]
 
 /** Redis keeps so many bits of the seconds. */
 const LRU_CLOCK_BITS = 24
 
+/** The port that the client came through, unless that is the cluster port. */
+function otherPortOf({session, database}: Context, facts: HostFacts): number | undefined {
+  if (session.isOfSentinelPort) return facts.sentinelPort
+  if (session.isOfReplicaPort) return facts.replicaPort
+  return database === null ? undefined : facts.standalonePort
+}
+
 function server(c: Context): readonly Field[] {
   const {host} = c.engine
   const facts = host.facts()
-  const port = c.database === null ? undefined : facts.standalonePort
+  const port = otherPortOf(c, facts)
   const zone = ownZone(c.engine)
   const uptimeS = Math.floor((c.now - facts.startedAt) / 1000)
   return [
     ['redis_version', REDIS_COMPAT_VERSION],
     ['kv_version', KV_VERSION],
-    ['redis_mode', c.database === null ? 'cluster' : 'standalone'],
+    ['redis_mode', modeName(c)],
     ['os', facts.system],
     ['arch_bits', 64],
     ['process_id', facts.processId],
@@ -125,9 +133,14 @@ function cpu(c: Context): readonly Field[] {
   ]
 }
 
-const SECTIONS: readonly (readonly [name: string, title: string, section: Section, isDefault: boolean])[] = [
+/** The sections that say nothing of the data. The sentinel port has them too. */
+export const PROCESS_SECTIONS: readonly Section[] = [
   ['server', 'Server', server, true],
   ['clients', 'Clients', clients, true],
+]
+
+const SECTIONS: readonly Section[] = [
+  ...PROCESS_SECTIONS,
   ['memory', 'Memory', memory, true],
   ['persistence', 'Persistence', persistence, true],
   ['stats', 'Stats', stats, true],
@@ -143,11 +156,16 @@ const SECTIONS: readonly (readonly [name: string, title: string, section: Sectio
 ]
 
 export function info(c: Context): void {
+  replyInfo(c, SECTIONS)
+}
+
+/** Replies with those of the sections that the request asks for. */
+export function replyInfo(c: Context, sections: readonly Section[]): void {
   const wanted = new Set(Array.from({length: c.argc - 1}, (_, i) => c.text(i + 1).toLowerCase()))
   const isAll = wanted.has('all') || wanted.has('everything')
   const isDefault = wanted.size === 0 || wanted.has('default')
   const parts: string[] = []
-  for (const [name, title, section, isDefaultSection] of SECTIONS) {
+  for (const [name, title, section, isDefaultSection] of sections) {
     if (!isAll && !wanted.has(name) && !(isDefault && isDefaultSection)) continue
     if (section === keyspace && waitsForCensus(c, parts)) return
     parts.push(sectionText(title, section(c)))

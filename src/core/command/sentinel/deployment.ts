@@ -1,0 +1,79 @@
+/**
+ * The cluster in Sentinel's terms: one master, its replicas, and the sentinels that watch them. It is computed from the agreed map alone, so all
+ * sentinels name the same master without talking to each other.
+ *
+ * Every standalone port takes every command, so any node would do as the master. The master of database 0 is chosen: that saves most clients a hop,
+ * and changes only when that database moves. The cores of a machine share their ports, and count as one instance.
+ */
+import {tagBucket} from '../../../base/database-tag.ts'
+import type {ClusterMap} from '../../cluster/map/cluster-map.ts'
+import type {MemberInfo} from '../../cluster/map/member.ts'
+
+/** The bucket of database 0. SWAPDB does not change the choice, since clients reconnect when the master changes. */
+export const MASTER_BUCKET = tagBucket(0)
+
+export interface Instance {
+  /** Of its node. */
+  readonly id: string
+  readonly host: string
+  readonly port: number
+}
+
+export interface Deployment {
+  /** Standalone ports of the nodes that are up and not leaving. The first is the master, and the second would follow it. */
+  readonly servers: readonly Instance[]
+  /** Null: no node with a standalone port is up. */
+  readonly master: Instance | null
+  /** Replica ports: those of the other servers, or else the master's own. */
+  readonly replicas: readonly Instance[]
+  /** Sentinel ports, this node's included. */
+  readonly sentinels: readonly Instance[]
+  readonly epoch: number
+}
+
+export const NO_DEPLOYMENT: Deployment = {servers: [], master: null, replicas: [], sentinels: [], epoch: 0}
+
+type PortName = 'standalonePort' | 'replicaPort' | 'sentinelPort'
+
+export function addressOf({host, port}: Instance): string {
+  return `${host}:${port}`
+}
+
+export function instanceOf(member: MemberInfo, port: PortName): Instance {
+  return {id: member.id, host: member.host, port: member[port] ?? 0}
+}
+
+/** Those of `instances` whose address none of `others` has. */
+export function without(instances: readonly Instance[], others: readonly Instance[]): Instance[] {
+  const known = new Set(others.map(addressOf))
+  return instances.filter((instance) => !known.has(addressOf(instance)))
+}
+
+export function deploymentOf(map: ClusterMap): Deployment {
+  const copies = map.copies(MASTER_BUCKET)
+  const up = map.members.flatMap((member) => (member?.standalonePort && !member.isDown ? [member] : []))
+  const rank = (slot: number): number => (copies.includes(slot) ? copies.indexOf(slot) : copies.length)
+  const ranked = up.toSorted((a, b) => rank(a.slot) - rank(b.slot) || Number(a.isVoterOnly) - Number(b.isVoterOnly))
+  const staying = ranked.filter(({isLeaving}) => !isLeaving)
+  const servers = instancesOf(staying, 'standalonePort')
+  const replicas = instancesOf(staying, 'replicaPort')
+  const others = without(replicas, instancesOf(staying.slice(0, 1), 'replicaPort'))
+  return {
+    servers,
+    // When all nodes stop at once, the last one serves to the end.
+    master: servers[0] ?? instancesOf(ranked, 'standalonePort')[0] ?? null,
+    replicas: others.length > 0 ? others : replicas,
+    // In the order of the map, so that a machine keeps its id when buckets move between its cores.
+    sentinels: instancesOf(
+      up.filter(({isLeaving}) => !isLeaving),
+      'sentinelPort',
+    ),
+    epoch: map.epoch[MASTER_BUCKET]!,
+  }
+}
+
+/** One for each address, under the id of the first member that has it. */
+function instancesOf(members: readonly MemberInfo[], port: PortName): Instance[] {
+  const all = members.filter((member) => member[port]).map((member) => instanceOf(member, port))
+  return [...Map.groupBy(all, addressOf).values()].map(([first]) => first!)
+}
