@@ -87,6 +87,22 @@ it("kv's own library scans all masters", async () => {
   expect(found).toHaveLength(NAMES.length)
 })
 
+it('CLUSTERSCAN finds every key, when a client routes its cursor as a key', async () => {
+  const client = new Ioredis([seed()])
+  onTestFinished(() => client.disconnect())
+  await onAll('FLUSHALL')
+  const names = [...NAMES, ...NAMES.map((name) => `{same}${name}`)]
+  await Promise.all(names.map((name) => client.set(name, 1)))
+  const found: string[] = []
+  let cursor = '0'
+  do {
+    const [next, keys] = (await client.call('CLUSTERSCAN', cursor, 'COUNT', 7)) as [string, string[]]
+    found.push(...keys)
+    cursor = next
+  } while (cursor !== '0')
+  expect(found.sort()).toEqual(names.sort())
+})
+
 it('redis-cli --cluster call reaches all masters', async () => {
   const address = `${seed().host}:${seed().port}`
   const {stdout} = await run('redis-cli', ['--cluster', 'call', address, 'PING', '--cluster-only-masters'])

@@ -80,7 +80,7 @@ function traitsOf(table: CommandTable): Traits {
 
 function looksOf({spec: {keys}, bits, fullName}: Command): number {
   if (NAMES_CHANNELS.test(fullName)) return CHANNELS
-  const usesDatabase = (bits & (USES_DATABASE | CROSSES_DATABASES)) !== 0 && fullName !== 'wait'
+  const usesDatabase = (bits & (USES_DATABASE | CROSSES_DATABASES)) !== 0 && !fullName.startsWith('wait')
   const databases = usesDatabase || fullName === 'select' || READS_BUCKETS.test(fullName) ? DATABASES : 0
   return databases | (keys && !keys.flags.includes('not_key') ? KEYS | accessOf(possibleFlags(keys)) : 0)
 }

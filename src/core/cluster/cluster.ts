@@ -17,6 +17,7 @@ import {Raft} from '../consensus/raft.ts'
 import {encodeMessage} from '../consensus/message-codec.ts'
 import {MESSAGE_PROPOSE, MESSAGE_RAFT} from '../peer/message.ts'
 import {PeerRelay} from '../pubsub/relay.ts'
+import {DiskSyncs} from '../replication/disk-syncs.ts'
 import {Inbox} from '../replication/inbox.ts'
 import {Master} from '../replication/master.ts'
 import {Recorder} from '../replication/recorder.ts'
@@ -57,6 +58,7 @@ export class Cluster {
   readonly recorder: Recorder | null
   /** Where it keeps what it holds; null: nowhere. */
   readonly disk: OwnDisk | null
+  readonly syncs: DiskSyncs = new DiskSyncs(this)
   readonly master: Master
   map = new ClusterMap()
   leader: Leader | null = null
@@ -299,6 +301,7 @@ export class Cluster {
     if (this.replica.hasWork || this.#engine.parking.hasWork) this.#engine.host.requestWork()
     for (const link of this.links.all) link.endTurn(this.#now)
     this.gate.progress(this.#now)
+    this.syncs.flush()
     this.relay.flush()
     this.#engine.tracking.flush()
     this.#notices.flush()
@@ -322,8 +325,6 @@ export class Cluster {
     this.#host.event('removed', {})
     this.abandon()
   }
-
-  // ---- Raft
 
   #roleChanged(role: string, term: number, leader: string | null): void {
     this.#host.event('leader', {role, term, leader})

@@ -17,8 +17,8 @@ const OF_GROUP: Partial<Record<CommandGroup, string>> = {
 /** Instead of that of their group; a name stands for its subcommands, too. */
 const OWN: ReadonlyMap<string, readonly string[]> = new Map(
   Object.entries({
-    connection: 'asking readonly readwrite wait command',
-    keyspace: 'dbsize',
+    connection: 'asking readonly readwrite wait waitaof command',
+    keyspace: 'dbsize clusterscan',
     'keyspace dangerous': 'flushall flushdb swapdb keys restore',
     'set sortedset list dangerous': 'sort sort_ro',
     dangerous: 'info',

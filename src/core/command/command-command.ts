@@ -43,9 +43,8 @@ function replyInfo(out: ReplyWriter, command: Command): void {
   out.set(spec.flags.length)
   for (const flag of spec.flags) out.simple(flag)
   const hasFixedKeys = command.after === '' && (command.countAt === 0 || command.firstKey < command.countAt)
-  out.integer(hasFixedKeys ? command.firstKey : 0)
-  out.integer(hasFixedKeys ? (spec.keys?.last ?? 0) : 0)
-  out.integer(hasFixedKeys ? command.keyStep : 0)
+  const keys = hasFixedKeys ? (spec.keys ?? spec.routedBy) : undefined
+  for (const position of [keys?.first, keys?.last, keys?.step]) out.integer(position ?? 0)
   const categories = categoriesOf(command)
   out.set(categories.length)
   for (const category of categories) out.simple(`@${category}`)
@@ -59,7 +58,7 @@ function replyInfo(out: ReplyWriter, command: Command): void {
 }
 
 function replyKeySpecs(out: ReplyWriter, spec: CommandSpec): void {
-  const {keys} = spec
+  const keys = spec.keys ?? spec.routedBy
   const each = keys?.flagsOfEach
   const counted = keys?.countAt ?? 0
   const specs: KeySpec[] = []

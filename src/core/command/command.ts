@@ -102,6 +102,8 @@ export interface CommandSpec {
   readonly arity: number
   readonly flags: readonly CommandFlag[]
   readonly keys?: KeySpec
+  /** An argument that clients route by as by a key. Only COMMAND INFO uses it: the handler redirects by itself. */
+  readonly routedBy?: KeySpec
   /** It may use keys of its bucket that it does not name: it waits for every job there. */
   readonly formsKeys?: boolean
   readonly group: CommandGroup
@@ -155,6 +157,7 @@ const OF_WHOLE_DATABASE = new Set([
   'flushdb',
   'dbsizes',
   'wait',
+  'waitaof',
   'debug|object',
   'debug|digest-value',
 ])

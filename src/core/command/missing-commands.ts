@@ -8,11 +8,9 @@ const BY_REASON: readonly (readonly [lacks: string, names: string])[] = [
   ],
   ['idempotent producers of streams', 'xcfgset xidmprecord'],
   ['way to give a pending entry back beside XCLAIM', 'xnack'],
-  ['wait for a sync beside appendfsync always, with which every write waits', 'waitaof'],
   ["replication in Redis' way", 'failover psync replconf replicaof slaveof sync'],
   ['moves of single keys between nodes', 'migrate restore-asking'],
   ['a log of large requests', 'commandlog'],
-  ['pictures', 'lolwut'],
 ]
 
 const LACKS: ReadonlyMap<string, string> = new Map(

@@ -22,6 +22,7 @@
  *   SUBSCRIBERS  how many each channel has, loose: core/pubsub/roster.ts
  *   AWAITED      index f64, loose                                                  tell me when you have applied the agreed log so far
  *   APPLIED      index f64, loose                                                  I have, so far
+ *   FSYNC, FSYNCED   is your log on the disk? Loose: core/replication/disk-syncs.ts
  *   the others   JSON or Raft's own bytes
  */
 import {BUCKET_COUNT, LOG_ENTRY_BYTES_MAX} from '../../constants.ts'
@@ -56,6 +57,10 @@ export const MESSAGE_SUBSCRIBERS = 25
 /** Since feature level LEVEL_PARTS. */
 export const MESSAGE_PART = 26
 export const LEVEL_PARTS = 7
+/** Since feature level LEVEL_FSYNC. */
+export const MESSAGE_FSYNC = 40
+export const MESSAGE_FSYNCED = 41
+export const LEVEL_FSYNC = 7
 
 /** A newer epoch is known here. */
 export const REFUSED_STALE = 1

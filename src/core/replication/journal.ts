@@ -46,11 +46,6 @@ const OFF = 0
 const BEGUN = 1
 const WHOLE = 2
 
-interface Turn {
-  readonly ticket: number
-  readonly mark: number
-}
-
 export class Journal {
   mode: FsyncMode = 'no'
   /** The disk takes nothing. */
@@ -68,7 +63,7 @@ export class Journal {
   /** What must be durable before a master may send more of its images. */
   #receivedMark = 0
   /** Turns with changes that are not durable. */
-  readonly #turns: Turn[] = []
+  readonly #turns: {readonly ticket: number; readonly mark: number}[] = []
   readonly #images: JournalImages
   readonly #window = new ImageWindow()
   /** Buckets whose image is not durable, with its mark when that is known. */
@@ -143,6 +138,13 @@ export class Journal {
   note(body: Buffer): void {
     this.#append(LOG_NOTE, body)
     this.#sink.hurry()
+  }
+
+  /** Asks the disk to make everything durable now. Returns the mark to wait for. */
+  sync(): number {
+    this.flush()
+    this.#sink.hurry()
+    return this.#mark
   }
 
   #goOn(bucket: number, {state, epoch, seq}: LogPositions, copy: number): void {
@@ -239,9 +241,7 @@ export class Journal {
     if (!this.#isWriting) return
     if (this.#state[bucket] === WHOLE) {
       // A replica that was behind has caught up. Like a snapshot, that must be durable before it counts.
-      this.flush()
-      this.#imageMark = this.#mark
-      return this.#sink.hurry()
+      return void (this.#imageMark = this.sync())
     }
     if (this.#images.has(bucket)) return void this.#owed.add(bucket)
     if (this.#state[bucket] === BEGUN) return this.#endImage(bucket)

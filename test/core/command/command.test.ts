@@ -239,9 +239,9 @@ describe('COMMAND GETKEYS', () => {
 describe('a command that Redis has and kv has not', () => {
   it("is told from a typing error, behind Redis' own words", () => {
     const one = client()
-    expect(one.call('LOLWUT', 'k', 'v')).toBe(
-      "-ERR unknown command 'LOLWUT', with args beginning with: 'k' 'v' " +
-        '- Redis has it, but kv has no pictures; COMMAND LIST names what there is',
+    expect(one.call('PSYNC', 'k', 'v')).toBe(
+      "-ERR unknown command 'PSYNC', with args beginning with: 'k' 'v' " +
+        "- Redis has it, but kv has no replication in Redis' way; COMMAND LIST names what there is",
     )
     expect(one.call('LOLWUTT', 'k')).toBe("-ERR unknown command 'LOLWUTT', with args beginning with: 'k' ")
     for (const name of missingNames()) expect(one.call(name), name).toContain('Redis has it')

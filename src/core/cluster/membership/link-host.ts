@@ -6,6 +6,8 @@ import {
   LEVEL_PARTS,
   MESSAGE_APPLIED,
   MESSAGE_AWAITED,
+  MESSAGE_FSYNC,
+  MESSAGE_FSYNCED,
   MESSAGE_PROPOSE,
   MESSAGE_PUBLISH,
   MESSAGE_RAFT,
@@ -21,6 +23,7 @@ import type {Master} from '../../replication/master.ts'
 import type {Replica} from '../../replication/replica.ts'
 import type {Recorder} from '../../replication/recorder.ts'
 import type {Journal} from '../../replication/journal.ts'
+import type {DiskSyncs} from '../../replication/disk-syncs.ts'
 import type {Membership} from './membership.ts'
 import type {CatalogDuty} from '../catalog/catalog-duty.ts'
 import type {MapEntry} from '../map/entry.ts'
@@ -38,6 +41,7 @@ interface LinkedCluster {
   readonly replica: Replica
   readonly recorder: Recorder | null
   readonly journal: Journal | null
+  readonly syncs: DiskSyncs
   readonly membership: Membership
   readonly catalogDuty: CatalogDuty
   propose(entry: MapEntry): void
@@ -87,6 +91,7 @@ function loose(cluster: LinkedCluster, link: Link, type: number, body: Buffer): 
     const entry = parseEntry(body.toString(), levelOf(cluster.self.incarnation))
     if (entry && raft.role === 'leader') cluster.propose(entry)
   } else if (type === MESSAGE_PUBLISH) relay.receive(body)
+  else if (type === MESSAGE_FSYNC || type === MESSAGE_FSYNCED) cluster.syncs.receive(link, type, body)
   else if (type === MESSAGE_SUBSCRIBERS) relay.roster.receive(link, body)
   else if (type === MESSAGE_AWAITED || type === MESSAGE_APPLIED) cluster.catalogDuty.receive(link, type, body)
   else cluster.membership.receive(link, type, body)

@@ -13,6 +13,7 @@ import {copyhash} from './cluster-copies.ts'
 import {change, countFailureReports, failover, forget, meet} from './cluster-change.ts'
 import {bucketmoved, dumpbucket, listbuckets, requestmove} from './cluster-move.ts'
 import {recover} from './cluster-recover.ts'
+import {CLUSTERSCAN} from './cluster-scan.ts'
 import {peers, state} from './cluster-state.ts'
 import {info, links, myshardid, nodes, replicas, shards, slots} from './cluster-topology.ts'
 import {helpReply} from '../help.ts'
@@ -81,5 +82,6 @@ const CLUSTER_COMMAND: CommandSpec = withSubcommands(CLUSTER_SPEC, {
 
 export const CLUSTER_COMMANDS: readonly CommandSpec[] = [
   CLUSTER_COMMAND,
+  CLUSTERSCAN,
   ...withHandlers(BUCKET_SPECS, {listbuckets, requestmove, dumpbucket, bucketmoved}),
 ]

@@ -129,6 +129,8 @@ const WITHOUT: readonly (readonly [why: string, names: string])[] = [
       'crash-memcheck-enabled disable-thp ignore-warnings oom-score-adj-values proc-title-template set-proc-title ' +
       'socket-mark-id syslog-facility syslog-ident unixsocketperm locale-collate',
   ],
+  ['new connections are accepted as they come', 'max-new-connections-per-cycle max-new-tls-connections-per-cycle'],
+  ["there is no crash report with a client's arguments", 'hide-user-data-from-log'],
   ['savefiles are written in small steps anyway', 'rdb-save-incremental-fsync'],
   ['SIGTERM and SIGINT stop the node in good order', 'shutdown-on-sigterm shutdown-on-sigint'],
   ["there is no jemalloc: MEMORY DOCTOR describes kv's memory", 'jemalloc-bg-thread'],

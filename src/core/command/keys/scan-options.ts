@@ -49,8 +49,11 @@ export function scanOptions(c: Context, first: number): ScanOptions | null {
       options.count = Number(count > COUNT_MAX ? COUNT_MAX : count)
     } else if (c.is(i, 'MATCH') && hasNext) {
       options.pattern = patternOf(c, ++i)
-    } else if (c.is(i, 'TYPE') && hasNext && name === 'scan') {
+    } else if (c.is(i, 'TYPE') && hasNext && (name === 'scan' || name === 'clusterscan')) {
       options.type = c.text(++i).toLowerCase()
+    } else if (c.is(i, 'SLOT') && hasNext && name === 'clusterscan') {
+      // That command reads it itself.
+      i++
     } else if (c.is(i, 'NOVALUES')) {
       if (name !== 'hscan') return refuse(c, 'ERR NOVALUES option can only be used in HSCAN')
       options.hasValues = false

@@ -19,16 +19,26 @@ export function scan(c: Context): void {
   const cursor = scanCursor(c, 1)
   if (Number.isNaN(cursor)) return
   const options = scanOptions(c, 2)
-  if (options === null) return
+  if (options !== null) scanBuckets(c, cursor, BUCKET_COUNT, options, String)
+}
+
+/** Replies with some keys of the buckets below `end`. `cursorText` gives the client's form of the next cursor, which is 0 at the end. */
+export function scanBuckets(
+  c: Context,
+  cursor: number,
+  end: number,
+  options: ScanOptions,
+  cursorText: (next: number) => string,
+): void {
   const found: number[] = []
   const expired: number[] = []
-  const next = walk(c, cursor, options, (node) => {
+  const next = walk(c, cursor, end, options, (node) => {
     if (!isNamed(c, node, options) || c.keyspace.tags.isReceipt(node)) return
     if (c.keyspace.isExpired(node, c.now)) expired.push(node)
     else if (isOfType(c, node, options)) found.push(node)
   })
   c.out.array(2)
-  c.out.bulkInteger(next)
+  c.out.bulkString(cursorText(next))
   c.out.array(found.length)
   for (const node of found) replyKey(c, node)
   dropExpired(c, expired)
@@ -43,7 +53,7 @@ function dropExpired({keyspace, engine, effects}: Context, nodes: readonly numbe
 }
 
 /** Visits the keys of some slots from the cursor on; returns the next cursor. */
-function walk(c: Context, cursor: number, options: ScanOptions, visit: (node: number) => void): number {
+function walk(c: Context, cursor: number, end: number, options: ScanOptions, visit: (node: number) => void): number {
   const {keyspace} = c
   let seen = 0
   let steps = options.count * SLOTS_PER_KEY
@@ -51,12 +61,12 @@ function walk(c: Context, cursor: number, options: ScanOptions, visit: (node: nu
   let at = Math.floor(cursor / BUCKET_COUNT)
   while (seen < options.count && steps-- > 0) {
     const occupied = keyspace.nextBucket(bucket)
-    if (occupied < 0) return 0
+    if (occupied < 0 || occupied >= end) return 0
     if (occupied !== bucket) at = 0
     bucket = occupied
     if (!c.engine.roles.isServing(bucket)) {
       at = 0
-      if (++bucket === BUCKET_COUNT) return 0
+      if (++bucket === end) return 0
       continue
     }
     at = keyspace.dict.scan(keyspace.table(bucket), at, (node) => {
@@ -65,7 +75,7 @@ function walk(c: Context, cursor: number, options: ScanOptions, visit: (node: nu
     })
     if (at === 0) bucket++
   }
-  return bucket === BUCKET_COUNT ? 0 : at * BUCKET_COUNT + bucket
+  return bucket === end ? 0 : at * BUCKET_COUNT + bucket
 }
 
 function isOfType({types}: Context, node: number, {type}: ScanOptions): boolean {

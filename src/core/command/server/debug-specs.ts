@@ -23,6 +23,11 @@ export const DEBUG_SPEC: CommandSpec = {
   summary: 'For tests of clients and servers.',
   subcommands: [
     debugSpec('sleep', 'Holds data commands for some seconds, then answers.', {name: 'seconds', type: 'double'}),
+    {
+      ...debugSpec('reload', 'Writes the savefile, if the node has a place for one. The keys stay in memory.'),
+      arity: -2,
+      flags: ['admin', 'noscript', 'no_multi'],
+    },
     debugSpec('jmap', 'Accepted and does nothing.'),
     debugSpec('object', 'Describes how a key is kept.', {name: 'key', type: 'string'}),
     debugSpec('digest-value', 'Gives a digest of what each key holds.', {name: 'key', type: 'string', multiple: true}),

@@ -82,6 +82,25 @@ function sleep(c: Context): void {
   })
 }
 
+/**
+ * Redis saves, empties its memory and loads the file, so its clients see the same keys afterwards. A master that did so would make its replicas and
+ * logs start from scratch for nothing, so kv only saves.
+ */
+function reload(c: Context): void {
+  for (let i = 2; i < c.argc; i++) {
+    if (c.is(i, 'NOSAVE'))
+      return c.fail('ERR a running node cannot go back to its savefile: start a new cluster with kv node start --load')
+    if (!c.is(i, 'MERGE') && !c.is(i, 'NOFLUSH'))
+      return c.fail('ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.')
+  }
+  const {host} = c.engine
+  const {saveFile, ownLog} = host.facts()
+  if (saveFile === '' && ownLog === undefined) return c.out.ok()
+  const error = host.save(c.session, false)
+  if (error !== null) return c.fail(error)
+  c.verdict = WAITING
+}
+
 function setSwitch(c: Context, set: (isOn: boolean) => void): void {
   const value = c.integer(2)
   if (value !== 0 && value !== 1) return c.fail(ERR_NOT_INTEGER)
@@ -141,6 +160,7 @@ function protocol(c: Context): void {
 
 export const DEBUG_COMMAND: CommandSpec = withSubcommands(DEBUG_SPEC, {
   sleep,
+  reload,
   jmap: (c) => c.out.ok(),
   object,
   'digest-value': digestValue,

@@ -1,11 +1,13 @@
 /** The server itself: INFO, TIME, ROLE, WAIT, SAVE, SHUTDOWN, MONITOR, MEMORY, DEBUG ... */
-import {ERR_NOT_INTEGER, ERR_SYNTAX, WAITING} from '../context.ts'
+import {ERR_SYNTAX, WAITING} from '../context.ts'
 import {COMMAND_COMMAND} from '../command-command.ts'
 import {CONFIG_COMMAND} from '../config/config.ts'
 import {MONITORING_COMMANDS} from './monitoring.ts'
 import {SERVER_SPECS} from './server-specs.ts'
 import {info} from './info.ts'
-import {replicasOfEach, role} from '../cluster/cluster-role.ts'
+import {role} from '../cluster/cluster-role.ts'
+import {lolwut} from './lolwut.ts'
+import {wait, waitaof} from './wait.ts'
 import {withHandlers} from '../handlers.ts'
 import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
@@ -15,15 +17,6 @@ function time(c: Context): void {
   c.out.array(2)
   c.out.bulkInteger(Math.floor(c.now / 1000))
   c.out.bulkInteger((c.now % 1000) * 1000)
-}
-
-/** What was answered before is on all in-sync copies already: to wait would bring no more. */
-function wait(c: Context): void {
-  if (Number.isNaN(c.integer(1))) return c.fail(ERR_NOT_INTEGER)
-  const timeout = c.integer(2)
-  if (Number.isNaN(timeout)) return c.fail('ERR timeout is not an integer or out of range')
-  if (timeout < 0) return c.fail('ERR timeout is negative')
-  c.out.integer(replicasOfEach(c))
 }
 
 function save(c: Context): void {
@@ -77,6 +70,8 @@ export const SERVER_COMMANDS: readonly CommandSpec[] = [
     time,
     role,
     wait,
+    waitaof,
+    lolwut,
     save,
     bgsave,
     bgrewriteaof,
