@@ -38,9 +38,9 @@ it.each([
   ['Predis', 'php-predis', 'php', 'all_masters.php', 'predis'],
   ['redis-rb', 'ruby-redis', 'ruby', 'all_masters.rb'],
 ])('%s', async (...[, library, program, file, ...args]) => {
-  needsPrograms(library!)
+  needsPrograms(library)
   await expectRight(async () => {
-    const done = await run(program!, [`${import.meta.dirname}/support/${file}`, ...args, String(seed().port)])
+    const done = await run(program, [`${import.meta.dirname}/support/${file}`, ...args, String(seed().port)])
     expect(done.exit, done.stdout + done.stderr).toBe(0)
     return JSON.parse(done.stdout) as unknown
   })

@@ -1,7 +1,7 @@
 /**
  * Clients that use the standalone ports as their sentinels, with a password for the master and none for sentinels.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {Redis} from 'ioredis'
 import {createSentinel} from 'redis'

@@ -89,7 +89,7 @@ export class ClientPorts {
     })
     // A client that gave up before it was accepted, no descriptor left: that one is lost, not the node.
     return server.on('error', (error) => {
-      if (this.port !== 0) this.#trouble.notAccepted(error)
+      if (server.listening) this.#trouble.notAccepted(error)
     })
   }
 

@@ -54,7 +54,7 @@ describe('COMMAND', () => {
       for (const sub of subcommands) check(sub)
     }
     const all = client().call('COMMAND') as Plain[][]
-    const keysOf = ({keys}: CommandSpec): number[] =>
+    const keysOf = ({routedBy, keys = routedBy}: CommandSpec): number[] =>
       keys && keys.after === undefined && (keys.countAt === undefined || keys.first < keys.countAt)
         ? [keys.first, keys.last, keys.step]
         : [0, 0, 0]

@@ -9,6 +9,8 @@ if ($library === 'phpredis') {
     require '/usr/share/php/Predis/Autoloader.php';
     Predis\Autoloader::register();
     $client = new Predis\Client(["tcp://127.0.0.1:$port"], ['cluster' => 'redis']);
+    // By itself it would ask only after its first redirection.
+    $client->getConnection()->askSlotsMap();
     $masters = iterator_to_array($client, false);
     $onEach = fn (...$words) => array_map(fn ($master) => $master->executeRaw($words), $masters);
 }

@@ -9,19 +9,22 @@ import {connectTo, isAtRest, liveNode, pipeline} from '../live-node.ts'
 
 const disks = (local: number, replicas: number): string => `*2\r\n:${local}\r\n:${replicas}\r\n`
 
-test("WAITAOF waits for the node's own disk, and DEBUG RELOAD saves", async () => {
-  const dataDir = tempDir('disks').path
-  const client = await connectTo(await liveNode({dataDir}))
-  await client.call('SET', 'a', '1')
-  expect(await client.call('WAITAOF', 1, 0, 0)).toBe(disks(1, 0))
-  expect(await client.call('WAITAOF', 1, 1, 20)).toBe(disks(1, 0))
-  expect(await client.call('DEBUG', 'RELOAD')).toBe('+OK\r\n')
-  expect(existsSync(join(dataDir, 'dump.save'))).toBe(true)
-  expect(await client.call('DEBUG', 'RELOAD', 'NOSAVE')).toContain('--load')
-  expect(await client.call('GET', 'a')).toBe('$1\r\n1\r\n')
-})
+test.each(['everysec', 'always'] as const)(
+  "WAITAOF waits for the node's own disk with %s, and DEBUG RELOAD saves",
+  async (fsync) => {
+    const dataDir = tempDir('disks').path
+    const client = await connectTo(await liveNode({dataDir, fsync}))
+    await client.call('SET', 'a', '1')
+    expect(await client.call('WAITAOF', 1, 0, 0)).toBe(disks(1, 0))
+    expect(await client.call('WAITAOF', 1, 1, 20)).toBe(disks(1, 0))
+    expect(await client.call('DEBUG', 'RELOAD')).toBe('+OK\r\n')
+    expect(existsSync(join(dataDir, 'dump.save'))).toBe(true)
+    expect(await client.call('DEBUG', 'RELOAD', 'NOSAVE')).toContain('--load')
+    expect(await client.call('GET', 'a')).toBe('$1\r\n1\r\n')
+  },
+)
 
-test('WAITAOF counts only replicas that have a disk, through any node', {tags: ['ci']}, async () => {
+test('WAITAOF counts only replicas that have a disk, through any node', {tags: ['release']}, async () => {
   const first = await liveNode({dataDir: tempDir('disks').path, standalonePort: 0, replicas: 2})
   const joining = {standalonePort: 0, join: [first.address]}
   const second = await liveNode({...joining, dataDir: tempDir('disks').path})

@@ -161,17 +161,26 @@ describe('ports', () => {
     }
   })
 
-  test('a socket that never speaks is closed by the idle timeout', async () => {
+  test('a socket that never speaks is closed by the idle timeout', {tags: ['release']}, async () => {
     const silent = await connectTo(await liveNode({tls: authority.node(), clientIdleTimeoutS: 1}))
     expect(await silent.untilClosed()).toHaveLength(0)
   })
 
-  test('silent sockets do not keep new clients out', async () => {
+  test('silent sockets do not keep new clients out', {tags: ['release']}, async () => {
     const node = await liveNode({tls: authority.node(), maxClients: 10})
     const oldest = await connectTo(node)
     for (let i = 1; i < BACKLOG; i++) await connectTo(node)
     expect(await ask(node.address, trusting, 'PING')).toBe('PONG')
     expect(await oldest.untilClosed()).toHaveLength(0)
+  })
+
+  test("the sentinel port speaks TLS, and a user's certificate does not replace its password", async () => {
+    const ports = {standalonePort: 0, sentinelPort: 0, sentinelPassword: 'watch'}
+    const node = await liveNode({tls: authority.node({isNameUser: true}), ...ports})
+    const {tls} = showing(authority.issue({name: 'default', purposes: ['client']}))
+    const socket = connectTls({host: HOST, port: node.sentinelPort!, ...(tls as object)})
+    const replies = await socket.end('PING\r\nAUTH watch\r\nPING\r\n').toArray()
+    expect(replies.join('')).toBe('-NOAUTH Authentication required.\r\n+OK\r\n+PONG\r\n')
   })
 
   test('a Unix socket is a standalone port, and that of a killed process is taken over', async () => {

@@ -22,19 +22,19 @@ const TAG_CHARS = Buffer.from('0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklm
 const TAGGED_PATTERN = /^[^*?[\\{]*(\{[^*?[\\}]+\})/
 const TYPE_NAMES = ['string', 'list', 'set', 'zset', 'hash', 'stream']
 
+/** By bucket, the first text of letters and digits that hashes to it. It is filled as far as needed; no tag has more than three characters. */
 const tags = new Map<number, string>()
+let triedCount = 0
 
-/** The first text of letters and digits that hashes to the bucket. It has at most three. */
 function tagFor(bucket: number): string {
+  const base = TAG_CHARS.length
   const text = Buffer.alloc(4)
-  for (let length = 1; !tags.has(bucket); length++) {
-    for (let n = 0; n < TAG_CHARS.length ** length; n++) {
-      for (let i = length - 1, rest = n; i >= 0; i--, rest = (rest / TAG_CHARS.length) | 0)
-        text[i] = TAG_CHARS[rest % TAG_CHARS.length]!
-      if (keyBucket(text, 0, length) !== bucket) continue
-      tags.set(bucket, text.toString('latin1', 0, length))
-      break
-    }
+  while (!tags.has(bucket)) {
+    let from = text.length
+    for (let rest = ++triedCount; rest > 0; rest = Math.floor((rest - 1) / base))
+      text[--from] = TAG_CHARS[(rest - 1) % base]!
+    const found = keyBucket(text, from, text.length - from)
+    if (!tags.has(found)) tags.set(found, text.toString('latin1', from))
   }
   return tags.get(bucket)!
 }
