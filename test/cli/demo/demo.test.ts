@@ -12,6 +12,7 @@ import {ClusterClient} from '../../../src/client/routing/cluster-client.ts'
 import {demoLines} from '../../../src/cli/demo/demo.ts'
 import {startScriptedServer} from '../../client/scripted-server.ts'
 import type {Child} from '../../support/child.ts'
+import {callOnce} from '../../support/database-nodes.ts'
 import {rawConnection} from '../../support/raw-connection.ts'
 import {freePort} from '../../support/ports.ts'
 import {needsPrograms} from '../../support/programs.ts'
@@ -30,6 +31,7 @@ interface DemoJson {
   readonly nodes: readonly {
     readonly name: string
     readonly address: string
+    readonly sentinelPort: number
     readonly pid: number
     readonly bucketCount: number
   }[]
@@ -74,6 +76,8 @@ describe('kv cluster demo', () => {
     const {demo} = await startDemo(await freePort(), ['--nodes', '1', '--standalone-port', String(other.address.port)])
     expect((await kv(['exec', '-n', demo.url, 'MSET', 'a', '1', 'b', '2'])).stdout).toBe('OK\n')
     expect(other.requests).toEqual([])
+    const master = await callOnce(demo.nodes[0]!.sentinelPort, 'SENTINEL', 'get-master-addr-by-name', 'mymaster')
+    expect(master).toContain(new URL(demo.url).port)
   })
 
   test('starts nodes that share every bucket, and Ctrl-C takes them away', {tags: ['ci']}, async () => {

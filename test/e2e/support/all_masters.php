@@ -9,9 +9,9 @@ if ($library === 'phpredis') {
     require '/usr/share/php/Predis/Autoloader.php';
     Predis\Autoloader::register();
     $client = new Predis\Client(["tcp://127.0.0.1:$port"], ['cluster' => 'redis']);
-    // By itself it would ask only after its first redirection.
-    $client->getConnection()->askSlotsMap();
     $masters = iterator_to_array($client, false);
+    // It forgets the slots when it adds a node, and would ask again only after a redirection.
+    $client->getConnection()->askSlotsMap();
     $onEach = fn (...$words) => array_map(fn ($master) => $master->executeRaw($words), $masters);
 }
 $names = array_map(fn ($i) => "item:$i", range(0, 99));
