@@ -105,7 +105,7 @@ describe('completion', () => {
     ['use ', ['127.0.0.1:7379', '127.0.0.1:7380', 'ab12cd34']],
     ['on al', ['all']],
     ['watch 1 get user:2', ['user:2']],
-    ['help clu', ['cluster']],
+    ['help clu', ['cluster', 'clusterscan']],
     ['nonsense x', []],
     ['get a | j', []],
   ])('of %j', async (line, expected) => {
