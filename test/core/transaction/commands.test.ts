@@ -1,7 +1,6 @@
 /** MULTI EXEC DISCARD WATCH: what the comparison with redis-server does not see. */
 import {describe, expect, it} from 'vitest'
 import {REPLY_BYTES_MAX, TRANSACTION_BYTES_MAX} from '../../../src/constants.ts'
-import {ReplyTooLargeError} from '../../../src/resp/reply-writer.ts'
 import {Stage} from '../server-support.ts'
 
 const SPOILT = '-EXECABORT Transaction discarded because of previous errors.'
@@ -54,11 +53,15 @@ describe('EXEC', () => {
     const stage = new Stage()
     const client = stage.connect()
     const value = Buffer.alloc(64 * 1024 * 1024, 'v')
-    client.call('SET', '{k}large', value)
+    client.send('SET', '{k}large', value)
+    while (stage.engine.work(1000));
+    expect(client.replies()).toEqual(['OK'])
     client.call('MULTI')
     for (let i = 0; i <= REPLY_BYTES_MAX / value.length; i++) client.call('GET', '{k}large')
     client.call('SET', '{k}after', 'applied')
-    expect(() => client.send('EXEC')).toThrow(ReplyTooLargeError)
+    client.send('EXEC')
+    while (stage.engine.work(1000));
+    expect([client.isClosed, client.replies()]).toEqual([true, []])
     expect(stage.connect().call('GET', '{k}after')).toBe('applied')
     expect(client.session.inTransaction).toBe(false)
   })
