@@ -31,7 +31,7 @@ const PLACES = new Map<string, KeyPlaces>()
 function put(names: string, where: Where, isRead: boolean, secondsAt = 0): void {
   for (const name of names.split(' ')) PLACES.set(name, {...where, isRead, secondsAt})
 }
-put('get strlen getrange substr type ttl pttl expiretime pexpiretime dump', ONE, true)
+put('get strlen digest getrange substr type ttl pttl expiretime pexpiretime dump', ONE, true)
 put('getbit bitcount bitpos bitfield_ro', ONE, true)
 put('hget hmget hgetall hexists hlen hkeys hvals hstrlen hscan hrandfield', ONE, true)
 put('httl hpttl hexpiretime hpexpiretime', ONE, true)

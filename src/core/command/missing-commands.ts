@@ -1,7 +1,6 @@
 /** Commands of Redis and Valkey that are not here, and what of theirs kv lacks: whoever sends one should not look for a mistake of their own. */
 
 const BY_REASON: readonly (readonly [lacks: string, names: string])[] = [
-  ['digests of values', 'digest'],
   [
     'arrays',
     'arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan arseek arset',

@@ -19,6 +19,7 @@ const STRING: Suite = {
   once: [
     ...['get k', 'mget k', 'bitcount k', 'bitpos k 1 HALF', 'bitfield_ro k [get u8 #]', 'getex k ex 9999', 'getdel k'],
     ...['getset k v', 'bitop not new k', 'bitop xor new k k', 'bitfield k [set u8 # 1]', 'delex k', ...WHOLE_KEY],
+    ...['digest k', 'set k v ifdne 0123456789abcdef', 'bitop one new k k', 'bitop diff1 new k k'],
   ],
 }
 

@@ -6,7 +6,7 @@ import {withHandlers} from '../../command/handlers.ts'
 import {pageBytes, valueLength, valueOffset} from '../../keyspace/node.ts'
 import {ERR_OFFSET, bitfield, bitfieldRo} from './bit-field.ts'
 import {BIT_SPECS} from './bit-specs.ts'
-import {AND, NOT, OR, XOR} from './bits.ts'
+import {AND, ANDOR, DIFF, DIFF1, NOT, ONE, OR, XOR, setsFirstApart} from './bits.ts'
 import {CountBitsJob, FindBitJob, JoinBitsJob} from './jobs-bits.ts'
 import {isString} from './string-access.ts'
 import {editString, patchOf} from './string-patch.ts'
@@ -87,10 +87,10 @@ function rangeOf(bytes: number, start: number, end: number, unit: number): BitRa
 
 function bitcount(c: Context): void {
   const {argc} = c
-  if (argc === 3 || argc > 5) return c.fail(ERR_SYNTAX)
+  if (argc > 5) return c.fail(ERR_SYNTAX)
   const start = argc === 2 ? 0 : rangeIndex(c, 2)
   if (Number.isNaN(start)) return
-  const end = argc === 2 ? -1 : rangeIndex(c, 3)
+  const end = argc <= 3 ? -1 : rangeIndex(c, 3)
   if (Number.isNaN(end)) return
   const unit = argc === 5 ? unitOf(c, 4) : 8
   if (unit === 0) return
@@ -130,12 +130,18 @@ const JOINS: readonly (readonly [word: string, how: number])[] = [
   ['OR', OR],
   ['XOR', XOR],
   ['NOT', NOT],
+  ['DIFF', DIFF],
+  ['DIFF1', DIFF1],
+  ['ANDOR', ANDOR],
+  ['ONE', ONE],
 ]
 
 function bitop(c: Context): void {
-  const how = JOINS.find(([word]) => c.is(1, word))?.[1]
+  const [name, how] = JOINS.find(([word]) => c.is(1, word)) ?? []
   if (how === undefined) return c.fail(ERR_SYNTAX)
   if (how === NOT && c.argc !== 4) return c.fail('ERR BITOP NOT must be called with a single source key.')
+  if (setsFirstApart(how) && c.argc < 5)
+    return c.fail(`ERR BITOP ${name!} must be called with at least two source keys.`)
   if (isKeyTooLong(c, 2)) return
   const sources: {key: Buffer; hash: number}[] = []
   let bytes = 0

@@ -81,7 +81,10 @@ export const BIT_SPECS: readonly CommandSpec[] = [
         name: 'range',
         type: 'block',
         optional: true,
-        args: [{name: 'start', type: 'integer'}, {name: 'end', type: 'integer'}, UNIT],
+        args: [
+          {name: 'start', type: 'integer'},
+          {name: 'end-unit-block', type: 'block', optional: true, args: [{name: 'end', type: 'integer'}, UNIT]},
+        ],
       },
     ],
     WHOLE,
@@ -125,7 +128,11 @@ export const BIT_SPECS: readonly CommandSpec[] = [
       {
         name: 'operation',
         type: 'oneof',
-        args: ['and', 'or', 'xor', 'not'].map((name) => ({name, type: 'pure-token', token: name.toUpperCase()})),
+        args: ['and', 'or', 'xor', 'not', 'diff', 'diff1', 'andor', 'one'].map((name) => ({
+          name,
+          type: 'pure-token',
+          token: name.toUpperCase(),
+        })),
       },
       {name: 'destkey', type: 'key'},
       {name: 'key', type: 'key', multiple: true},

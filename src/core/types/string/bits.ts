@@ -7,6 +7,19 @@ export const AND = 0
 export const OR = 1
 export const XOR = 2
 export const NOT = 3
+/** Bits of the first string that none of the others has. */
+export const DIFF = 4
+/** Bits of the others that the first does not have. */
+export const DIFF1 = 5
+/** Bits of the first that one of the others has, too. */
+export const ANDOR = 6
+/** Bits that exactly one string has. */
+export const ONE = 7
+
+/** The operation compares the first string with the union of the others. */
+export function setsFirstApart(how: number): boolean {
+  return how === DIFF || how === DIFF1 || how === ANDOR
+}
 
 /** Set bits in `length` bytes from `from` on. */
 export function countBits(view: DataView, from: number, length: number): number {
@@ -61,6 +74,22 @@ export function joinBits(how: number, to: DataView, at: number, view: DataView, 
     const [a, b] = [to.getUint8(at + i), view.getUint8(from + i)]
     to.setUint8(at + i, how === AND ? a & b : how === OR ? a | b : a ^ b)
   }
+}
+
+/** Sets those bits of `shared`, from its beginning, that both `length` bytes of `a` and of `b` have. */
+export function addSharedBits(
+  shared: DataView,
+  a: DataView,
+  aFrom: number,
+  b: DataView,
+  bFrom: number,
+  length: number,
+): void {
+  const words = length - (length & 3)
+  for (let i = 0; i < words; i += 4)
+    shared.setInt32(i, shared.getInt32(i) | (a.getInt32(aFrom + i) & b.getInt32(bFrom + i)))
+  for (let i = words; i < length; i++)
+    shared.setUint8(i, shared.getUint8(i) | (a.getUint8(aFrom + i) & b.getUint8(bFrom + i)))
 }
 
 export function invertBits(to: DataView, at: number, length: number): void {

@@ -27,8 +27,8 @@ export const CONDITIONAL_SPECS: readonly CommandSpec[] = [
     keys: {...ONE_KEY, flags: ['RW', 'delete', 'variable_flags'], flagsFor: () => ['RM', 'delete']},
     group: 'string',
     since: '8.4.0',
-    complexity: 'O(1)',
-    summary: 'Deletes a key, if it is a certain string or is not.',
+    complexity: 'O(1); O(N) with a digest, where N is the length of the string.',
+    summary: 'Deletes a key, depending on its value or its digest.',
     args: [
       KEY,
       {
@@ -38,9 +38,22 @@ export const CONDITIONAL_SPECS: readonly CommandSpec[] = [
         args: [
           {name: 'ifeq-value', type: 'string', token: 'IFEQ'},
           {name: 'ifne-value', type: 'string', token: 'IFNE'},
+          {name: 'ifdeq-digest', type: 'string', token: 'IFDEQ'},
+          {name: 'ifdne-digest', type: 'string', token: 'IFDNE'},
         ],
       },
     ],
+  },
+  {
+    name: 'digest',
+    arity: 2,
+    flags: ['readonly', 'fast'],
+    keys: {...ONE_KEY, flags: ['RO', 'access']},
+    group: 'string',
+    since: '8.4.0',
+    complexity: 'O(N) where N is the length of the string.',
+    summary: 'Returns the XXH3 hash of a string, for IFDEQ and IFDNE.',
+    args: [KEY],
   },
   {
     name: 'msetex',

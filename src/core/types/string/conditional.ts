@@ -4,6 +4,7 @@ import {ERR_SYNTAX, ERR_WRONG_TYPE} from '../../command/context.ts'
 import {expireTime, nextExpiryUnit, type ExpiryUnit} from '../../command/keys/expire-time.ts'
 import {EVENT_GENERIC, EVENT_STRING} from '../../changes/events.ts'
 import {NO_EXPIRY, expireAt} from '../../keyspace/node.ts'
+import {deleteIfDigest, readCondition} from './digest.ts'
 import {isString, setFromArgs, stringEquals} from './string-access.ts'
 import type {Context} from '../../command/context.ts'
 
@@ -13,7 +14,7 @@ export function delifeq(c: Context): void {
   deleteKey(c, node !== 0 && stringEquals(c, node, 2) ? node : 0)
 }
 
-/** DELEX key [IFEQ value | IFNE value] */
+/** DELEX key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest] */
 export function delex(c: Context): void {
   if (c.argc !== 2 && c.argc !== 4) return c.wrongArity()
   const node = c.lookup(1)
@@ -21,10 +22,9 @@ export function delex(c: Context): void {
   if (!isString(c, node)) return c.fail('ERR Key should be of string type if conditions are specified')
   const isEqual = c.is(2, 'IFEQ')
   if (isEqual || c.is(2, 'IFNE')) return deleteKey(c, stringEquals(c, node, 3) === isEqual ? node : 0)
-  if (c.is(2, 'IFDEQ') || c.is(2, 'IFDNE')) {
-    return c.fail('ERR kv has no digests of values; compare the value itself, with IFEQ or IFNE')
-  }
-  c.fail('ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE')
+  if (!c.is(2, 'IFDEQ') && !c.is(2, 'IFDNE')) return c.fail('ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE')
+  const condition = readCondition(c, 3)
+  if (condition) deleteIfDigest(c, condition)
 }
 
 function deleteKey(c: Context, node: number): void {

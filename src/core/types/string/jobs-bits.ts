@@ -3,7 +3,8 @@ import {Change, NO_EXPIRY} from '../../../record/codec.ts'
 import {EVENT_GENERIC, EVENT_STRING} from '../../changes/events.ts'
 import {OP_SET} from '../../../record/op.ts'
 import {FLAG_RAW, pageBytes, pageView, valueLength, valueOffset, writeBytes} from '../../keyspace/node.ts'
-import {AND, NOT, bitsOfByte, countBits, findByte, firstBit, invertBits, joinBits} from './bits.ts'
+import {AND, DIFF, DIFF1, NOT, ONE, OR, XOR} from './bits.ts'
+import {addSharedBits, bitsOfByte, countBits, findByte, firstBit, invertBits, joinBits, setsFirstApart} from './bits.ts'
 import type {Context} from '../../command/context.ts'
 import type {DataPort} from '../../ports.ts'
 import type {Job} from '../../waiting/parking.ts'
@@ -15,6 +16,11 @@ const BYTES_PER_COST = 1024
 const JOINED_PER_COST = 256
 /** Joined in one go: what is read and written again and again stays in the processor's cache. */
 const WINDOW_BYTES = 32 * 1024
+/** Of BITOP ONE: the bits of a window that several sources have. No window outlasts a step, so all jobs share it. */
+const SHARED = new Uint8Array(WINDOW_BYTES)
+const SHARED_VIEW = new DataView(SHARED.buffer)
+/** What is done with the first source. */
+const COPY = -1
 
 /** Bytes of a string that are looked at, the first and the last one maybe in part. */
 export interface BitRange {
@@ -131,6 +137,7 @@ export class JoinBitsJob implements Job {
   isDone = false
   readonly #engine: DataPort
   readonly #how: number
+  /** In the order in which they are joined. One that is set apart comes last. */
   readonly #sources: readonly Joined[]
   readonly #bytes: number
   /** Names the key. */
@@ -145,7 +152,7 @@ export class JoinBitsJob implements Job {
     this.bucket = c.bucket
     this.#engine = c.engine
     this.#how = how
-    this.#sources = sources
+    this.#sources = setsFirstApart(how) ? [...sources.slice(1), sources[0]!] : sources
     this.#bytes = bytes
     this.#change.bucket = c.bucket
     this.#change.hash = c.keyspace.hash(key, 0, key.length)
@@ -158,7 +165,7 @@ export class JoinBitsJob implements Job {
     const nodes = this.#sources.map(({key, hash}) => this.#find(key, hash))
     while (this.#at < this.#bytes && left > 0) {
       const length = Math.min(WINDOW_BYTES, this.#bytes - this.#at)
-      for (const [i, node] of nodes.entries()) this.#join(node, i === 0, length)
+      this.#joinWindow(nodes, length)
       this.#at += length
       left -= Math.ceil((length * nodes.length) / JOINED_PER_COST)
     }
@@ -182,17 +189,34 @@ export class JoinBitsJob implements Job {
     return this.#engine.keyspace.find(this.bucket, hash, key, 0, key.length)
   }
 
-  /** Joins the next bytes with those of one source, which has zeros behind its end. */
-  #join(node: number, isFirst: boolean, length: number): void {
+  /** Builds the next bytes of the result. */
+  #joinWindow(nodes: readonly number[], length: number): void {
+    const {memory} = this.#engine.keyspace
+    const how = this.#how
+    const [view, to] = [pageView(memory, this.#value), valueOffset(memory, this.#value) + this.#at]
+    const count = setsFirstApart(how) ? nodes.length - 1 : nodes.length
+    if (how === ONE) SHARED.fill(0, 0, length)
+    for (let i = 0; i < count; i++)
+      this.#join(nodes[i]!, i === 0 ? COPY : how === AND || how === XOR ? how : OR, length)
+    if (how === NOT || how === DIFF || how === DIFF1) invertBits(view, to, length)
+    if (how === ONE) joinBits(XOR, view, to, SHARED_VIEW, 0, length)
+    if (setsFirstApart(how)) this.#join(nodes[count]!, how === DIFF1 ? OR : AND, length)
+    // Others and not first = not (not others or first).
+    if (how === DIFF1) invertBits(view, to, length)
+  }
+
+  /** Joins the next bytes with those of one source, which has zeros behind its end. `how`: COPY, AND, OR or XOR. */
+  #join(node: number, how: number, length: number): void {
     const {memory} = this.#engine.keyspace
     const to = valueOffset(memory, this.#value) + this.#at
     const there = node === 0 ? 0 : Math.max(0, Math.min(length, valueLength(memory, node) - this.#at))
     const from = node === 0 ? 0 : valueOffset(memory, node) + this.#at
     const view = pageView(memory, this.#value)
-    if (isFirst && there > 0) writeBytes(memory, this.#value, to, pageBytes(memory, node), from, there)
-    else if (there > 0) joinBits(this.#how, view, to, pageView(memory, node), from, there)
-    if (isFirst || this.#how === AND) pageBytes(memory, this.#value).fill(0, to + there, to + length)
-    if (this.#how === NOT) invertBits(view, to, length)
+    if (how === COPY || how === AND) pageBytes(memory, this.#value).fill(0, to + there, to + length)
+    if (there === 0) return
+    if (how === COPY) return writeBytes(memory, this.#value, to, pageBytes(memory, node), from, there)
+    if (this.#how === ONE) addSharedBits(SHARED_VIEW, view, to, pageView(memory, node), from, there)
+    joinBits(how, view, to, pageView(memory, node), from, there)
   }
 
   #end(): void {

@@ -6,6 +6,7 @@ import type {ExpiryUnit} from '../../command/keys/expire-time.ts'
 import {isKeyTooLong} from '../../command/access.ts'
 import {isString, replyString, setFromArgs, stringEquals} from './string-access.ts'
 import {delex, delifeq, msetex} from './conditional.ts'
+import {digest, readCondition, setIfDigest} from './digest.ts'
 import {GetValueJob, SetValueJob, takesSteps, type LongSet} from './jobs-value.ts'
 import {increx} from './increx.ts'
 import {withHandlers} from '../../command/handlers.ts'
@@ -22,7 +23,11 @@ const SET_IFEQ = 4
 const SET_GET = 8
 const SET_KEEPTTL = 16
 const SET_IFNE = 32
-const SET_COMPARES = SET_IFEQ | SET_IFNE
+const SET_IFDEQ = 64
+const SET_IFDNE = 128
+const SET_DIGESTS = SET_IFDEQ | SET_IFDNE
+const SET_COMPARES = SET_IFEQ | SET_IFNE | SET_DIGESTS
+const SET_CONDITIONS = SET_NX | SET_XX | SET_COMPARES
 
 function get(c: Context): void {
   const node = c.lookupRead(1)
@@ -56,11 +61,12 @@ function setWithOptions(c: Context): void {
   let timeAt = 0
   let unit: ExpiryUnit | null = null
   for (let i = 3; i < c.argc; i++) {
-    const hasNext = i + 1 < c.argc
+    const comparison = i + 1 < c.argc ? comparisonOf(c, i) : 0
     if (c.is(i, 'NX') && (options & (SET_XX | SET_COMPARES)) === 0) options |= SET_NX
     else if (c.is(i, 'XX') && (options & (SET_NX | SET_COMPARES)) === 0) options |= SET_XX
-    else if ((c.is(i, 'IFEQ') || c.is(i, 'IFNE')) && hasNext && (options & (SET_NX | SET_XX | SET_COMPARES)) === 0) {
-      options |= c.is(i, 'IFEQ') ? SET_IFEQ : SET_IFNE
+    // Redis lets a digest's option be repeated. Valkey refuses a second IFEQ.
+    else if (comparison !== 0 && (options & SET_CONDITIONS & ~(comparison & SET_DIGESTS)) === 0) {
+      options |= comparison
       compared = ++i
     } else if (c.is(i, 'GET')) options |= SET_GET
     else if (c.is(i, 'KEEPTTL') && unit === null) options |= SET_KEEPTTL
@@ -74,13 +80,25 @@ function setWithOptions(c: Context): void {
   if (!Number.isNaN(at)) finishSet(c, options, compared, at)
 }
 
+/** 0 if argument `i` is not the name of a comparison. */
+function comparisonOf(c: Context, i: number): number {
+  if (c.request.len[i] === 4) return c.is(i, 'IFEQ') ? SET_IFEQ : c.is(i, 'IFNE') ? SET_IFNE : 0
+  return c.is(i, 'IFDEQ') ? SET_IFDEQ : c.is(i, 'IFDNE') ? SET_IFDNE : 0
+}
+
 function finishSet(c: Context, options: number, compared: number, at: number): void {
   const isOldWanted = (options & SET_GET) !== 0
   const node = isOldWanted ? c.lookupRead(1) : c.lookup(1)
   if (node !== 0 && !isString(c, node) && (options & (SET_GET | SET_COMPARES)) !== 0) return c.fail(ERR_WRONG_TYPE)
+  const until = (options & SET_KEEPTTL) !== 0 && node !== 0 ? expireAt(c.keyspace.memory, node) : at
+  if ((options & SET_DIGESTS) !== 0 && node !== 0) {
+    const condition = readCondition(c, compared)
+    if (condition) setIfDigest(c, condition, {valueAt: 2, at: until, isExpirySet: at !== NO_EXPIRY}, isOldWanted)
+    return
+  }
   const isBlocked =
     ((options & SET_NX) !== 0 && node !== 0) ||
-    ((options & SET_XX) !== 0 && node === 0) ||
+    ((options & (SET_XX | SET_IFDEQ)) !== 0 && node === 0) ||
     ((options & SET_IFEQ) !== 0 && (node === 0 || !stringEquals(c, node, compared))) ||
     ((options & SET_IFNE) !== 0 && node !== 0 && stringEquals(c, node, compared))
   if (isOldWanted) {
@@ -88,7 +106,6 @@ function finishSet(c: Context, options: number, compared: number, at: number): v
     else replyString(c, node)
   } else if (isBlocked) c.out.null()
   if (isBlocked) return
-  const until = (options & SET_KEEPTTL) !== 0 && node !== 0 ? expireAt(c.keyspace.memory, node) : at
   if (!isOldWanted && takesSteps(c, c.request.len[2]!))
     return setInSteps(c, {valueAt: 2, at: until, isExpirySet: at !== NO_EXPIRY})
   setFromArgs(c, 1, 2, node, until)
@@ -228,6 +245,7 @@ export const STRING_COMMANDS: readonly CommandSpec[] = withHandlers([...STRING_S
   increx,
   delifeq,
   delex,
+  digest,
   msetex,
   lcs,
 })

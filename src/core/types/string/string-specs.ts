@@ -68,6 +68,8 @@ export const STRING_SPECS: readonly CommandSpec[] = [
           XX,
           {name: 'comparison-value', type: 'string', token: 'IFEQ'},
           {name: 'ifne-value', type: 'string', token: 'IFNE'},
+          {name: 'ifdeq-digest', type: 'string', token: 'IFDEQ'},
+          {name: 'ifdne-digest', type: 'string', token: 'IFDNE'},
         ],
       },
       {name: 'get', type: 'pure-token', token: 'GET', optional: true},

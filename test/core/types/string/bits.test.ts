@@ -4,6 +4,7 @@ import {describe, expect, it} from 'vitest'
 import {RecordWriter} from '../../../../src/record/codec.ts'
 import {checkKeyspace, contents, emptyBytes} from '../../keyspace-check.ts'
 import {keyBucket} from '../../../../src/base/crc16.ts'
+import {seededRandom} from '../../../support/random.ts'
 import {replay} from '../../records.ts'
 import {TestEngine} from '../../support.ts'
 
@@ -44,6 +45,28 @@ describe('bits', () => {
         expect(subject.run('BITCOUNT', KEY)).toBe(bits.filter((one) => one === 1).length)
       }),
     )
+  })
+
+  it.each<[string, (x: number, y: number, z: number) => number]>([
+    ['DIFF', (x, y, z) => x & ~(y | z)],
+    ['DIFF1', (x, y, z) => ~x & (y | z)],
+    ['ANDOR', (x, y, z) => x & (y | z)],
+    ['ONE', (x, y, z) => (x ^ y ^ z) & ~(x & y & z)],
+  ])('are joined by %s over several steps, whichever source is the longest', (how, join) => {
+    const subject = started()
+    const random = seededRandom(1)
+    const values = [70_003, 40_001, 5].map((length) => Buffer.alloc(length).map(() => random.below(256)))
+    for (const [i, value] of values.entries()) subject.run('SET', `{t}${i}`, Buffer.from(value))
+    for (const order of [
+      [0, 1, 2],
+      [2, 0, 1],
+      [1, 2, 0],
+    ]) {
+      const [x, y, z] = order.map((i) => values[i]!)
+      const want = Buffer.alloc(70_003).map((_, i) => join(x![i] ?? 0, y![i] ?? 0, z![i] ?? 0))
+      expect(subject.run('BITOP', how, KEY, ...order.map((i) => `{t}${i}`))).toBe(want.length)
+      expect(subject.run('GET', KEY) === Buffer.from(want).toString('latin1')).toBe(true)
+    }
   })
 
   it('are joined, and the record says what came of it', {tags: ['release']}, () => {

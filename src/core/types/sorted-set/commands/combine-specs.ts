@@ -16,6 +16,7 @@ const AGGREGATE: ArgumentSpec = {
     {name: 'sum', type: 'pure-token', token: 'SUM'},
     {name: 'min', type: 'pure-token', token: 'MIN'},
     {name: 'max', type: 'pure-token', token: 'MAX'},
+    {name: 'count', type: 'pure-token', token: 'COUNT'},
   ],
 }
 const COST = 'O(N+M log(M)) for N members looked at and M in the result.'

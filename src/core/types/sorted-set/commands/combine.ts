@@ -21,7 +21,9 @@ export type Operation = typeof UNION | typeof INTERSECTION | typeof DIFFERENCE
 export const SUM = 'SUM'
 export const MIN = 'MIN'
 export const MAX = 'MAX'
-export type Aggregate = typeof SUM | typeof MIN | typeof MAX
+/** As SUM, with every score taken as 1. */
+export const TALLY = 'COUNT'
+export type Aggregate = typeof SUM | typeof MIN | typeof MAX | typeof TALLY
 
 /** Members that are looked at between two looks at the budget. */
 const PORTION = 100
@@ -116,7 +118,7 @@ export class CombineSource implements Source {
     this.#readPortion(input, (bytes, off, len, value) => {
       cost += 2
       if (isExcluding) return sortedSets.large.delete(target, bytes, off, len)
-      const score = weighted(value, input.weight)
+      const score = this.#weighted(value, input.weight)
       const isThere = this.#at > 0 && sortedSets.get(target, bytes, off, len)
       sortedSets.large.set(target, bytes, off, len, isThere ? this.#together(sortedSets.score, score) : score)
     })
@@ -174,20 +176,20 @@ export class CombineSource implements Source {
   /** The score in the result of a member of the first key; NaN: it is not in it. */
   #scoreOf({from, length, value}: Waiting): number {
     const isDifference = this.#combination.operation === DIFFERENCE
-    let score = weighted(value, this.#inputs[0]!.weight)
+    let score = this.#weighted(value, this.#inputs[0]!.weight)
     for (let i = 1; i < this.#inputs.length; i++) {
       const input = this.#inputs[i]!
       const node = this.#nodeOf(input)
       const other = node === 0 ? Number.NaN : this.#valueOf(node, from, length)
       if (Number.isNaN(other) !== isDifference) return Number.NaN
-      if (!isDifference) score = this.#together(score, weighted(other, input.weight))
+      if (!isDifference) score = this.#together(score, this.#weighted(other, input.weight))
     }
     return score
   }
 
   #together(a: number, b: number): number {
     const {aggregate} = this.#combination
-    if (aggregate === SUM) return Number.isNaN(a + b) ? 0 : a + b
+    if (aggregate === SUM || aggregate === TALLY) return Number.isNaN(a + b) ? 0 : a + b
     return aggregate === MIN ? Math.min(a, b) : Math.max(a, b)
   }
 
@@ -202,9 +204,9 @@ export class CombineSource implements Source {
   #isScored(node: number): boolean {
     return typeOf(this.#keyspace.memory, node) === TYPE_SORTED_SET
   }
-}
 
-function weighted(value: number, weight: number): number {
-  const score = value * weight
-  return Number.isNaN(score) ? 0 : score
+  #weighted(value: number, weight: number): number {
+    const score = this.#combination.aggregate === TALLY ? weight : value * weight
+    return Number.isNaN(score) ? 0 : score
+  }
 }

@@ -2,7 +2,7 @@
 import {ERR_NOT_INTEGER, ERR_SYNTAX, ERR_WRONG_TYPE} from '../../../command/context.ts'
 import {isKeyTooLong} from '../../../command/access.ts'
 import {TYPE_SET, TYPE_SORTED_SET, typeOf} from '../../../keyspace/node.ts'
-import {CombineSource, DIFFERENCE, INTERSECTION, MAX, MIN, SUM, UNION} from './combine.ts'
+import {CombineSource, DIFFERENCE, INTERSECTION, MAX, MIN, SUM, TALLY, UNION} from './combine.ts'
 import {startSteps} from '../../../command/generator-job.ts'
 import {GiveJob} from './jobs-give.ts'
 import {StoreJob} from './jobs-store.ts'
@@ -10,7 +10,7 @@ import {scoreArgument} from '../score.ts'
 import type {Context} from '../../../command/context.ts'
 import type {Aggregate, Operation} from './combine.ts'
 
-const AGGREGATES: readonly Aggregate[] = [SUM, MIN, MAX]
+const AGGREGATES: readonly Aggregate[] = [SUM, MIN, MAX, TALLY]
 
 interface Options {
   weights: number[] | null
