@@ -60,6 +60,8 @@ export interface HostFacts {
   readonly connectionsRejected: number
   /** Clients that were cut off because they did not read. */
   readonly connectionsTooSlow: number
+  /** Clients that were disconnected at `maxmemory-clients`. */
+  readonly connectionsEvicted: number
   readonly maxClients: number
   readonly bytesIn: number
   readonly bytesOut: number

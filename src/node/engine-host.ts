@@ -222,6 +222,7 @@ export class EngineHost implements Host {
       connectionsReceived: server.received,
       connectionsRejected: server.rejected,
       connectionsTooSlow: server.tooSlow,
+      connectionsEvicted: server.clientMemory.evictedCount,
       maxClients: server.maxClients,
       bytesIn: server.bytesIn,
       bytesOut: server.bytesOut,

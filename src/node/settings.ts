@@ -84,6 +84,7 @@ export class Settings {
         'client-output-buffer-limit',
         {get: () => server.outputLimits.text, set: (value) => server.outputLimits.set(value)},
       ],
+      ['maxmemory-clients', {get: () => server.clientMemory.text, set: (value) => server.clientMemory.set(value)}],
       ['loglevel', logLevel(log)],
       ['port', {get: () => String(address().port), set: atStart('--port')}],
       ['tls-port', {get: () => String(server.ports.tlsPort ?? 0), set: atStart('--tls-port')}],

@@ -232,6 +232,7 @@ export class Stage implements Host {
       connectionsReceived: 11,
       connectionsRejected: 2,
       connectionsTooSlow: 3,
+      connectionsEvicted: 0,
       maxClients: 1000,
       bytesIn: 3000,
       bytesOut: 4000,

@@ -6,6 +6,7 @@ type HostCounter =
   | 'connectionsReceived'
   | 'connectionsRejected'
   | 'connectionsTooSlow'
+  | 'connectionsEvicted'
   | 'bytesIn'
   | 'bytesOut'
   | 'loopCycles'

@@ -65,6 +65,11 @@ const CLIENT_METRICS: readonly Metric[] = [
     ({facts}) => facts.connectionsTooSlow,
   ),
   counter(
+    'kv_connections_evicted_total',
+    'Clients that were disconnected at maxmemory-clients.',
+    ({facts}) => facts.connectionsEvicted,
+  ),
+  counter(
     'kv_access_denied_total',
     'Logins and requests that were denied; ACL LOG has the last ones.',
     ({engine}) => REASONS.map((reason) => ({value: engine.users.denials.counts.get(reason) ?? 0, labels: {reason}})),
@@ -119,7 +124,7 @@ const DATA_METRICS: readonly Metric[] = [
   counter('kv_keyspace_misses_total', 'Reads that did not find their key.', ({engine}) => engine.stats.keyspaceMisses),
   counter('kv_expired_keys_total', 'Keys whose time came.', ({engine}) => engine.effects.expiredKeys),
   counter('kv_expired_fields_total', 'Fields of maps whose time came.', ({engine}) => engine.effects.expiredFields),
-  counter('kv_evicted_keys_total', 'Keys that gave way at the memory limit.', ({engine}) => engine.effects.evictedKeys),
+  counter('kv_evicted_keys_total', 'Keys that were evicted at the memory limit.', ({engine}) => engine.effects.evictedKeys),
   counter('kv_changes_total', 'Changes that were made here as master.', ({engine}) => engine.effects.changes),
   gauge(
     'kv_memory_used_bytes',

@@ -33,6 +33,12 @@ export class ClientTrouble {
     )
   }
 
+  /** All clients together took too much memory, and this one took `bytes`. */
+  evicted({address, name}: Session, bytes: number): void {
+    const cure = 'raise maxmemory-clients, or exempt the client with CLIENT NO-EVICT ON'
+    this.#say('evicted', {client: address, name, bytes}, `clients take too much memory, so the largest was disconnected: ${cure}`)
+  }
+
   tooMany(maxClients: number): void {
     const cure = 'close some, or allow more: --max-clients, CONFIG SET maxclients'
     this.#say('many', {maxClients}, `a client was turned away, since there are as many as may be: ${cure}`)

@@ -3,6 +3,7 @@ import type {Engine} from '../../core/engine.ts'
 import type {Session} from '../../core/session.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {NodeClock} from '../cluster/node-clock.ts'
+import type {ClientMemory} from './client-memory.ts'
 import type {OutputLimits} from './output-limits.ts'
 import type {Turn} from './turn.ts'
 import type {Request} from '../../resp/request.ts'
@@ -36,6 +37,7 @@ export interface Pool<Connection> {
   bytesOut: number
   /** How far behind a client may be with reading. */
   readonly outputLimits: OutputLimits
+  readonly clientMemory: ClientMemory
   /** The connection is cut off because its client is further behind. */
   cutOff(connection: Connection, unreadBytes: number): void
   /** Bytes of large buffers that were let go: see garbage-collection.ts. */

@@ -88,6 +88,12 @@ export class Connection implements Recipient {
     return this.#owesAnswer || this.#output.isHolding || this.#isPassing
   }
 
+  /** What it keeps of its client's input, and of the output that the client has not read. */
+  get bufferedBytes(): number {
+    const parkedBytes = this.#parkedRequest?.buf.length ?? 0
+    return this.#backlog.reduce((sum, {length}) => sum + length, parkedBytes + this.#decoder.heldBytes + this.#output.owedBytes)
+  }
+
   /** A request was taken, and is answered later. One that waits for a key has done nothing yet, and may do so for ever. */
   get #owesAnswer(): boolean {
     return this.isWaiting && this.#parkedRequest === null && !this.#pool.engine.blocking.has(this.session)
@@ -97,6 +103,7 @@ export class Connection implements Recipient {
   receive(bytes: Buffer, length: number): boolean {
     if (this.#isEnding || this.#isKilled) return true
     this.#pool.bytesIn += length
+    this.#pool.clientMemory.note(this)
     if (this.isWaiting) {
       this.#backlog.push(Buffer.from(bytes.subarray(0, length)))
       return this.#looksForEnd
@@ -196,6 +203,7 @@ export class Connection implements Recipient {
 
   /** Before it is sent more: true, and cut off, if it is too far behind with reading. */
   #isTooSlow(bytes: number): boolean {
+    this.#pool.clientMemory.note(this)
     return this.#arrears.areTooMuch(bytes) && this.#cutOff()
   }
 

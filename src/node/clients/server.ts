@@ -9,6 +9,7 @@ import {Rate} from '../runtime/rate.ts'
 import {SocketTransport, transportOf} from './transport.ts'
 import {addressOf, certificateOf, isEncrypted} from '../tls/door.ts'
 import {certificateRefusal, identify} from '../security/client-certificate.ts'
+import {ClientMemory} from './client-memory.ts'
 import {ClientPorts, type Entrance} from './client-ports.ts'
 import {turnAway} from './linger.ts'
 import {Tunnels} from '../tunnel/tunnels.ts'
@@ -51,6 +52,11 @@ export class ClientServer implements ConnectionPool {
   readonly ports: ClientPorts
   readonly certificates: Certificates | null
   readonly outputLimits = new OutputLimits()
+  readonly clientMemory = new ClientMemory({
+    clients: () => [...this.connections.values()].filter(({transport}) => !transport.isDestroyed),
+    dataLimitBytes: () => this.engine.eviction.maxBytes,
+    evicted: (session, bytes) => this.#trouble.evicted(session, bytes),
+  })
   readonly rateIn = new Rate()
   readonly rateOut = new Rate()
   /** Clients that were silent for so long are closed; 0 = never. */
@@ -110,6 +116,7 @@ export class ClientServer implements ConnectionPool {
     this.ports.open()
     this.#idleTimer = setInterval(() => {
       for (const connection of this.connections.values()) connection.lookAtArrears()
+      this.clientMemory.enforce()
       this.#closeIdle()
       const now = performance.now()
       this.rateIn.look(this.bytesIn, now)

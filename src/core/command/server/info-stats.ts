@@ -28,8 +28,7 @@ export function stats(c: Context): readonly Field[] {
     ['evicted_scripts', c.engine.scripting.cache.evictedCount],
     ['killed_scripts', c.engine.scripting.runner.running.killedCount],
     ['evicted_keys', effects.evictedKeys],
-    // No client is closed for the memory of all, and nothing is forked.
-    ['evicted_clients', 0],
+    ['evicted_clients', counters.since(facts, 'connectionsEvicted')],
     ['keyspace_hits', counters.keyspaceHits],
     ['keyspace_misses', counters.keyspaceMisses],
     ['pubsub_channels', pubsub.channels.size],
