@@ -18,8 +18,10 @@ import type {NodeOptions} from '../../src/node/options.ts'
 const POLICIES = [
   'noeviction',
   'allkeys-lru',
+  'allkeys-lfu',
   'allkeys-random',
   'volatile-lru',
+  'volatile-lfu',
   'volatile-random',
   'volatile-ttl',
 ] as const
@@ -141,6 +143,7 @@ export default class NodeStart extends NodeCommand {
       description: 'Serve the loaded data without a password, although it had one or an older log does not say.',
     }),
     'max-memory': Flags.string({
+      aliases: ['maxmemory'],
       default: '0',
       helpValue: 'size',
       description: 'Limit for data (512mb, 2gb); 0 = none.',
@@ -148,7 +151,8 @@ export default class NodeStart extends NodeCommand {
     'max-memory-policy': Flags.option({
       options: POLICIES,
       default: 'noeviction' as const,
-      description: 'What gives way at the limit.',
+      aliases: ['maxmemory-policy'],
+      description: 'Which keys are evicted at the limit.',
     })(),
     'max-clients': wholeNumber({default: 10_000, min: 1, description: 'Connections at a time.'}),
     'idle-timeout': Flags.string({

@@ -15,6 +15,7 @@ import {
   IS_READ_ONLY,
   IS_TRANSACTION_CONTROL,
   IS_WRITE,
+  RUNS_SCRIPT,
   USES_DATABASE,
   answersWhileLoading,
 } from './command/command.ts'
@@ -54,10 +55,7 @@ export function admit(c: Context, found: Command): boolean {
     return refuse(c, 'LOADING Redis is loading the dataset in memory')
   if (!route(c, command) || (engine.pause.isOn && isPaused(c))) return false
   const isQueued = session.inTransaction && (bits & IS_TRANSACTION_CONTROL) === 0
-  // A queue takes memory, too.
-  if (engine.eviction.isOver && ((bits & IS_DENY_OOM) !== 0 || isQueued) && !engine.eviction.makeRoom()) {
-    return refuse(c, ERR_OUT_OF_MEMORY)
-  }
+  if (engine.eviction.isOver && !findsRoom(c, isQueued)) return false
   // Whether a database takes the writes of a transaction is for its master to say, at EXEC.
   const isWrite = (bits & IS_WRITE) !== 0 && !(isQueued && session.database !== NO_DATABASE)
   const refusal = isWrite ? (levelRefusal(engine, command.level) ?? writeRefusal(engine, c.bucket)) : null
@@ -69,6 +67,22 @@ export function admit(c: Context, found: Command): boolean {
   if ((bits & IS_NO_MULTI) !== 0) return refuse(c, 'ERR Command not allowed inside a transaction')
   queueCommand(c, command)
   return false
+}
+
+/** Memory is full. False if the request was refused, or waits for other nodes to evict. */
+function findsRoom(c: Context, isQueued: boolean): boolean {
+  const {command, session} = c
+  const {eviction} = c.engine
+  // A queue takes memory, too.
+  if (((command.bits & IS_DENY_OOM) !== 0 || isQueued) && !eviction.makeRoom()) return refuse(c, ERR_OUT_OF_MEMORY)
+  const isAdding = command.fullName === 'exec' ? session.queue.some((one) => mayAddData(one.command)) : mayAddData(command)
+  if (isQueued || !isAdding || !eviction.isOver || !eviction.isShared || !eviction.helpers!.parks(session)) return true
+  c.verdict = PARKED
+  return false
+}
+
+export function mayAddData({bits}: Command): boolean {
+  return (bits & IS_DENY_OOM) !== 0 || (bits & (RUNS_SCRIPT | IS_READ_ONLY)) === RUNS_SCRIPT
 }
 
 /** False if the request was answered instead. Those of a tunnel were looked at where their client is. */

@@ -210,7 +210,7 @@ export class Engine {
   setTime(unixMs: number): void {
     this.#context.now = unixMs
     this.effects.time = unixMs
-    this.keyspace.usedClock = Math.floor(unixMs / 1000)
+    this.keyspace.usage.clock = Math.floor(unixMs / 1000)
   }
 
   /** Unix ms of the last input. */
@@ -314,7 +314,6 @@ export class Engine {
     this.setTime(unixMs)
     this.stats.usedBytesPeak = Math.max(this.stats.usedBytesPeak, this.keyspace.memory.usedBytes)
     if (this.pause.tick(unixMs)) this.parking.wakePaused()
-    if (this.eviction.isOver) this.eviction.makeRoom()
     if (this.tracking.owesKeys) this.tracking.tellOwed()
     if (++this.#ticks % TRIM_TICKS === 0) trimReceipts(this)
     this.defrag.tick()

@@ -94,6 +94,8 @@ export class Session implements Watcher {
   inTransaction = false
   /** A command could not be queued: EXEC will refuse. */
   isTransactionBad = false
+  /** At EXEC memory was full and nothing could be evicted: the transaction's scripts may not add data. */
+  isOutOfMemory = false
   queue: QueuedCommand[] = []
   /** About what the queue takes. */
   queuedBytes = 0

@@ -2,9 +2,7 @@
 
 import type {CorePlace} from '../base/core-place.ts'
 import type {FsyncMode} from '../base/fsync-mode.ts'
-
-export type EvictionPolicy =
-  'noeviction' | 'allkeys-lru' | 'volatile-lru' | 'volatile-ttl' | 'allkeys-random' | 'volatile-random'
+import type {MaxMemoryPolicy} from '../core/reclaim/policy.ts'
 
 export interface NodeOptions {
   /** Address to listen on for clients; also what clients are told, unless `announce` is given. */
@@ -47,7 +45,7 @@ export interface NodeOptions {
   readonly allowsOpen?: boolean
   /** Limit for keys and values, bytes; 0 = none. */
   readonly maxMemoryBytes: number
-  readonly maxMemoryPolicy: EvictionPolicy
+  readonly maxMemoryPolicy: MaxMemoryPolicy
   /** Password that clients must send with AUTH, if set. */
   readonly password?: string
   readonly maxClients: number

@@ -270,6 +270,7 @@ export class Effects extends RecordFeed {
     keyspace.aim(own, bucket, value)
     if (this.watches.isActive) this.watches.touch(own.key, own.keyOff, own.keyLen)
     own.node = target
+    if (target !== 0) keyspace.usage.carry(target, value)
     this.#makeWay(own)
     keyspace.enterNode(bucket, 0, value)
     own.letGo()

@@ -75,8 +75,11 @@ export class UndoLog {
 
   /** Notes how to undo the change, and applies it. */
   apply(change: Change): number {
-    const isCovered = change.node === this.#covered || this.#note(change)
+    const old = change.node
+    const isCovered = old === this.#covered || this.#note(change)
+    const isDetached = old !== change.node
     const node = this.#keyspace.types.apply(change)
+    if (isDetached && node !== 0) this.#keyspace.usage.carry(old, node)
     this.#covered = isCovered && node !== 0 ? node : -1
     return node
   }

@@ -7,6 +7,7 @@ import type {RaftState, RaftWrite} from '../consensus/types.ts'
 import type {LogPositions} from '../../record/log-position.ts'
 import type {Blocking} from '../waiting/blocking.ts'
 import type {Effects} from '../changes/effects.ts'
+import type {Eviction} from '../reclaim/eviction.ts'
 import type {Host} from '../host.ts'
 import type {Parking} from '../waiting/parking.ts'
 import type {Users} from '../acl/users.ts'
@@ -22,6 +23,7 @@ import type {LogSink, JournalSink} from '../../record/log-entry.ts'
 /** What the cluster core needs of the engine beside it. */
 export interface ClusterEngine {
   readonly effects: Effects
+  readonly eviction: Eviction
   readonly parking: Parking
   readonly blocking: Blocking
   readonly roles: Roles

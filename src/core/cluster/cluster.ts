@@ -18,6 +18,7 @@ import {encodeMessage} from '../consensus/message-codec.ts'
 import {MESSAGE_PROPOSE, MESSAGE_RAFT} from '../peer/message.ts'
 import {PeerRelay} from '../pubsub/relay.ts'
 import {DiskSyncs} from '../replication/disk-syncs.ts'
+import {SharedEviction} from '../reclaim/shared-eviction.ts'
 import {Inbox} from '../replication/inbox.ts'
 import {Master} from '../replication/master.ts'
 import {Recorder} from '../replication/recorder.ts'
@@ -78,6 +79,7 @@ export class Cluster {
   readonly #older = new OlderPeers()
   readonly logDuty: LogDuty | null
   readonly catalogDuty: CatalogDuty
+  readonly eviction: SharedEviction
   /** What `found` proposes, until it is proposed. */
   #genesis: MapEntry | null = null
   isGone = false
@@ -93,7 +95,7 @@ export class Cluster {
     this.#host = host
     this.#now = now
     this.stalls = new Stalls(now)
-    const {effects, parking} = engine
+    const {effects, parking, roles} = engine
     const shared = {
       stalls: this.stalls,
       map: (): ClusterMap => this.map,
@@ -108,14 +110,15 @@ export class Cluster {
     const ordered: LinkOwner['ordered'] = (link, slot, type, body) => this.#inbox.receive(link, slot, type, body)
     this.links = new Links((id, incarnation) => makeLink(this, {host, ordered}, id, incarnation))
     this.relay = new PeerRelay(engine.pubsub, {...shared, links: this.links, selfId: self.id, host})
-    this.roles = engine.roles
+    this.eviction = new SharedEviction(engine, shared)
+    this.roles = roles
     this.sets = new ReplicaSets(effects, shared.linkOf)
     this.gate = engine.openGate(this.sets, host)
     const replicaHost = {parking, fenced: (bucket: number): void => this.bucketRoles.fenced(bucket)}
     this.recorder = log ? new Recorder(effects, replicaHost, log.sink, log.positions) : null
     this.replica = this.recorder ?? new Replica(effects, replicaHost)
     this.disk = journal ? new OwnDisk(effects, journal, this.replica, this.sets) : null
-    const {roles, replica, sets, gate} = this
+    const {replica, sets, gate} = this
     const {id: selfId, incarnation} = self
     this.master = new Master({...shared, effects, parking, roles, replica, sets, gate, selfId, incarnation})
     this.bucketRoles = new BucketRoles({...shared, roles, replica, master: this.master})
@@ -298,6 +301,7 @@ export class Cluster {
     this.master.pump(this.#now)
     this.catalogDuty.flush()
     this.record()
+    this.eviction.flush(this.#now)
     if (this.replica.hasWork || this.#engine.parking.hasWork) this.#engine.host.requestWork()
     for (const link of this.links.all) link.endTurn(this.#now)
     this.gate.progress(this.#now)

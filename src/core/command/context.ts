@@ -7,7 +7,7 @@
 import type {Database, Databases} from '../database/databases.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import {KEY_BYTES_MAX} from '../../constants.ts'
-import {expireAt, setUsed} from '../keyspace/node.ts'
+import {expireAt} from '../keyspace/node.ts'
 import {EVENT_MISS} from '../changes/events.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {Keyspace} from '../keyspace/keyspace.ts'
@@ -123,7 +123,7 @@ export class Context {
   /** The live node of the key that is argument `i`, or 0; a key whose time has come is deleted first. */
   lookup(i: number): number {
     const node = this.peek(i)
-    if (node !== 0 && !this.session.isNoTouch) setUsed(this.keyspace.memory, node, this.keyspace.usedClock)
+    if (node !== 0 && !this.session.isNoTouch) this.keyspace.usage.touch(node)
     return node
   }
 

@@ -36,6 +36,7 @@ import {
 } from './node.ts'
 import {OP_CLEAR, OP_DELETE, OP_PERSIST} from '../../record/op.ts'
 import {TagCounts} from './tag-counts.ts'
+import {Usage} from './usage.ts'
 import type {Change} from '../../record/codec.ts'
 
 const DESCRIPTOR_GRANULES = DESCRIPTOR_BYTES / 8
@@ -52,14 +53,13 @@ export abstract class KeyStore {
   readonly memory: Memory
   readonly dict: Dict
   readonly wheel: ExpiryWheel
+  readonly usage: Usage
   readonly seed: number
   readonly tags: TagCounts = new TagCounts(this)
 
   /** Keys, and keys with an expiry. */
   keyCount = 0
   expiringCount = 0
-  /** Seconds, written to a key when it is used; the driver keeps it up to date. */
-  usedClock = 0
 
   readonly #buckets: number
   readonly #groups = new Int32Array(GROUPS)
@@ -75,6 +75,7 @@ export abstract class KeyStore {
     this.memory = new Memory()
     this.dict = new Dict(this.memory, this.seed)
     this.wheel = new ExpiryWheel(this.memory, now)
+    this.usage = new Usage(this.memory, this.seed)
     this.#buckets = this.memory.alloc(BUCKET_COUNT * DESCRIPTOR_BYTES, KIND_FIXED)
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.dict.reset(this.table(bucket))
   }
@@ -266,14 +267,7 @@ export abstract class KeyStore {
     return -1
   }
 
-  /** A key chosen by three random numbers (0..1), nearly evenly; 0 if there is none. */
-  randomKey(random1: number, random2: number, random3: number): number {
-    if (this.keyCount === 0) return 0
-    const bucket = this.#bucketAt(Math.floor(random1 * this.keyCount))
-    return this.randomNode(this.table(bucket), random2, random3)
-  }
-
-  /** As `randomKey`, each key with nearly the same chance; a few times slower. `random` gives numbers of 0..1. */
+  /** A random key, each with nearly the same chance; 0 if there is none. `random` gives numbers of 0..1. */
   fairKey(random: () => number): number {
     if (this.keyCount === 0) return 0
     return this.fairNode(this.table(this.#bucketAt(Math.floor(random() * this.keyCount))), random)
@@ -322,7 +316,7 @@ export abstract class KeyStore {
   #allocNode(flags: number, key: Buffer, keyFrom: number, keyBytes: number, valueBytes: number): number {
     const memory = this.memory
     const node = memory.alloc(blockBytes(flags, keyBytes, valueBytes), KIND_NODES)
-    writeHead(memory, node, flags, keyBytes, valueBytes, this.usedClock)
+    writeHead(memory, node, flags, keyBytes, valueBytes, this.usage.initial)
     writeBytes(memory, node, keyOffset(memory, node), key, keyFrom, keyBytes)
     return node
   }
@@ -336,6 +330,7 @@ export abstract class KeyStore {
       this.tags.count(bucket, fresh, 1)
     } else {
       this.dict.replace(table, old, fresh, hash)
+      this.usage.carry(old, fresh)
       if (expireAt(this.memory, old) !== NO_EXPIRY) this.#countExpiry(bucket, old, -1)
       this.release(old)
     }
@@ -367,6 +362,7 @@ export abstract class KeyStore {
   #copyValue(from: number, to: number, flags: number, bytes: number): void {
     const memory = this.memory
     writeBytes(memory, to, valueOffset(memory, to), pageBytes(memory, from), valueOffset(memory, from), bytes)
+    this.usage.carry(from, to)
     if ((flags & FLAG_LARGE) !== 0) this.partsOf(to).moved(to)
   }
 

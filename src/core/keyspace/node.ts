@@ -2,7 +2,7 @@
  * A node is one block that holds one key with its value, or one part of a large value: a map's field.
  *
  *   byte 0     flags                                                    0 = the block is free
- *   byte 1-3   key: when it was last used, seconds; part: the table it belongs to, its lower 24 bits
+ *   byte 1-3   key: when or how often it was used (usage.ts); part: the table it belongs to, its lower 24 bits
  *   byte 4, 5  length of the key, of the value; LONG, 0: both stand further down
  *   byte 6     only of a part: the table's upper 8 bits
  *   --- only with an expiry:
@@ -89,7 +89,7 @@ export function blockBytes(flags: number, keyBytes: number, valueBytes: number):
   return (isLongForm(keyBytes, valueBytes) ? longHeadBytes(flags) : headBytes(flags)) + keyBytes + valueBytes
 }
 
-/** Writes the head of a new node, and some bytes behind it; `used`: seconds, of a part the descriptor of its table. */
+/** Writes the head of a new node, and some bytes behind it; `used`: the bits of usage.ts, of a part the descriptor of its table. */
 export function writeHead(
   memory: Memory,
   pointer: number,
@@ -113,23 +113,23 @@ export function writeHead(
 }
 
 /**
- * Makes the node one with a value of this length that was used now, if a block for that would be of just this size and form. Returns the offset of
- * the value, or -1 if nothing was done. `clock`: seconds.
+ * Makes the node one with a value of this length, if a block for that would be of just this size and form. Returns the offset of
+ * the value, or -1 if nothing was done. `used`: the bits of usage.ts.
  */
-export function reuseNode(memory: Memory, pointer: number, flags: number, valueBytes: number, clock: number): number {
+export function reuseNode(memory: Memory, pointer: number, flags: number, valueBytes: number, used: number): number {
   const granule = pointer & GRANULE_MASK
   const words = memory.words[pointer >>> PAGE_SHIFT]!
   const lengths = words[(granule << 1) + WORD_LENGTHS]!
   const keyBytes = lengths & 0xff
   if (keyBytes === LONG || valueBytes > VALUE_SHORT_MAX) {
     if (!fitsValue(memory, pointer, valueBytes)) return -1
-    words[granule << 1] = flags | (clock << 8)
+    words[granule << 1] = flags | (used << 8)
     setValueLength(memory, pointer, valueBytes)
     return valueOffset(memory, pointer)
   }
   const from = headBytes(flags) + keyBytes
   if (!memory.fitsExactly(pointer, from + valueBytes)) return -1
-  words[granule << 1] = flags | (clock << 8)
+  words[granule << 1] = flags | (used << 8)
   words[(granule << 1) + WORD_LENGTHS] = (lengths & ~0xff00) | (valueBytes << 8)
   return (granule << 3) + from
 }
@@ -193,16 +193,20 @@ export function isLarge(memory: Memory, pointer: number): boolean {
   return (word(memory, pointer, WORD_FLAGS) & FLAG_LARGE) !== 0
 }
 
-/** The key was used now. `clock`: seconds. */
-export function setUsed(memory: Memory, pointer: number, clock: number): void {
+/** The 24 bits in which a key remembers its use (usage.ts). */
+export function usedBits(memory: Memory, pointer: number): number {
+  return word(memory, pointer, WORD_FLAGS) >>> 8
+}
+
+export function setUsed(memory: Memory, pointer: number, used: number): void {
   const words = memory.words[pointer >>> PAGE_SHIFT]!
   const at = ((pointer & GRANULE_MASK) << 1) + WORD_FLAGS
-  words[at] = (words[at]! & 0xff) | (clock << 8)
+  words[at] = (words[at]! & 0xff) | (used << 8)
 }
 
 /** Seconds since the key was last used. */
 export function idleSeconds(memory: Memory, pointer: number, clock: number): number {
-  const idle = (clock - (word(memory, pointer, WORD_FLAGS) >>> 8)) & USED_MASK
+  const idle = (clock - usedBits(memory, pointer)) & USED_MASK
   return idle > IDLE_SECONDS_MAX ? 0 : idle
 }
 

@@ -18,6 +18,7 @@
  *   SYNC_RESUME  index f64, lines as AGREE's                                       copies go on from these places, where you are: what you lack follows, then SYNC_END
  *   PAST         lines as AGREE's, the last first                                  of a copy that begins: where earlier epochs of the bucket ended
  *   PART         bucket u16, epoch u32, type u8, totalBytes u32, offset u32, bytes  a piece of a large RECORDS or IMAGE of one bucket (lanes.ts)
+ *   EVICT, EVICTED   a full node asks a master to evict, and the answer: core/reclaim/eviction-messages.ts
  *   PUBLISH      what was published, loose: core/pubsub/relay.ts
  *   SUBSCRIBERS  how many each channel has, loose: core/pubsub/roster.ts
  *   AWAITED      index f64, loose                                                  tell me when you have applied the agreed log so far
@@ -61,6 +62,10 @@ export const LEVEL_PARTS = 7
 export const MESSAGE_FSYNC = 40
 export const MESSAGE_FSYNCED = 41
 export const LEVEL_FSYNC = 7
+/** Since feature level LEVEL_SHARED_EVICTION. */
+export const MESSAGE_EVICT = 32
+export const MESSAGE_EVICTED = 33
+export const LEVEL_SHARED_EVICTION = 7
 
 /** A newer epoch is known here. */
 export const REFUSED_STALE = 1

@@ -1,82 +1,119 @@
 /**
- * Making room when memory is full, by a policy as in Redis: a few keys are sampled and the best of them goes. Deletes
- * travel as records like any other. The volatile policies sample the expiry wheel: `volatile-ttl` from where it stands, because
- * there the next ones are. A node also holds copies of others' buckets, which it must not evict: where a sample has nothing
- * else, own-keys.ts finds what may go.
+ * Makes room when memory is full. As in Redis, the coldest key of a small sample is evicted; the delete is replicated like any other. A node never
+ * evicts from its replicas of other nodes' buckets. While their masters have keys to evict, shared-eviction.ts decides which node evicts how much.
  *
- * One call does a bounded amount of work. What is left - a large map to be freed, a limit that was lowered - goes on in the
- * background, and meanwhile writes are let through, as in Redis: each of them makes more room than it takes.
+ * One call does a bounded amount of work. The rest, such as freeing a large hash or reaching a lowered limit, goes on in the background. Writes are
+ * let through meanwhile, as in Redis: each of them makes more room than it takes.
  */
-import {TYPE_PART, expireAt, idleSeconds, typeOf} from '../keyspace/node.ts'
-import {OwnKeys} from './own-keys.ts'
-import {isFresh} from '../database/receipt-age.ts'
+import {Candidates} from './candidates.ts'
+import {BY_FREQUENCY, POLICIES, rankOf, type MaxMemoryPolicy, type Policy} from './policy.ts'
 import type {Prng} from '../../base/prng.ts'
 import type {Effects} from '../changes/effects.ts'
+import type {Offer, Quota} from './eviction-messages.ts'
 import type {Pause} from '../waiting/pause.ts'
 import type {Roles} from '../replication/roles.ts'
+import type {Session} from '../session.ts'
 
-export const MAX_MEMORY_POLICIES = [
-  ...(['noeviction', 'allkeys-lru', 'volatile-lru', 'volatile-ttl'] as const),
-  ...(['allkeys-random', 'volatile-random'] as const),
-] as const
-
-export type MaxMemoryPolicy = (typeof MAX_MEMORY_POLICIES)[number]
-
-export const SAMPLES = 8
-/** Random keys that are looked at for so many that may go. */
-const TRIES = 32
-/** Nodes of the wheel looked at for so many keys: most may be fields of maps. */
-const VISITS = 64
-/** The same when the first look found only fields. */
-const VISITS_MAX = 512
 /** Nodes that one call may free; an eviction counts as a few, for its samples. */
 const ROOM_BUDGET = 2048
 const EVICTION_COST = 8
-/** Freed per round when a large map waits to be freed: it counts as used until then. */
+/**
+ * While a helper is late, a write evicts only enough for itself, and nothing is evicted in the background. Otherwise one slow answer would cost this
+ * node all its hot keys, to make room for a replica of cold ones.
+ */
+const LATE_BUDGET = 2 * EVICTION_COST
+/** Freed per round when a large hash waits to be freed: it counts as used until then. */
 const COLLECT_STEP = 512
+/** Keys whose ranks are in an offer. */
+const OFFER_KEYS = 32
+/** Elements from which the size of a large value is estimated. */
+const SIZE_SAMPLES = 5
 
-type IsBetter = (node: number, best: number) => boolean
-
-/** The first of a sample is as good as any. */
-const ANY: IsBetter = () => false
+/** The masters of this node's replicas. */
+export interface Helpers {
+  /** Some of them have keys to evict, or have not been asked yet. */
+  readonly canHelp: boolean
+  /** One that had keys has not answered lately. */
+  readonly isLate: boolean
+  /** True if the session's write is parked until they have answered. */
+  parks(session: Session): boolean
+  work(): void
+}
 
 export class Eviction {
   /** Bytes of blocks in use that may not be passed; 0 = no limit. */
   maxBytes = 0
-  policy: MaxMemoryPolicy = 'noeviction'
   /** What holds that have not ended have added. */
   uncountedBytes = 0
-  /** Lets go of what nobody counts on; false if there is nothing. */
+  /** Drops data that no node relies on; false if there is none. */
   spare: () => boolean = () => false
+  /** Null without a cluster. */
+  helpers: Helpers | null = null
+  /** All keys that this node is master of. */
+  readonly own: Candidates
+  readonly random: Prng
+  #policy: MaxMemoryPolicy = 'noeviction'
   readonly #effects: Effects
-  readonly #random: Prng
   readonly #roles: Roles
   readonly #pause: Pause
-  readonly #ownKeys: OwnKeys
 
   constructor(effects: Effects, random: Prng, roles: Roles, pause: Pause) {
     this.#effects = effects
-    this.#random = random
+    this.random = random
     this.#roles = roles
     this.#pause = pause
-    this.#ownKeys = new OwnKeys(effects.keyspace, roles)
+    this.own = this.candidatesIn(() => true)
   }
 
-  /** True above the limit, and where there is none: when no more memory can be addressed. Not while writes are paused: nothing goes, and nothing comes. */
+  get policy(): MaxMemoryPolicy {
+    return this.#policy
+  }
+
+  set policy(policy: MaxMemoryPolicy) {
+    this.#policy = policy
+    this.#effects.keyspace.usage.isCounting = POLICIES[policy]?.order === BY_FREQUENCY
+  }
+
+  /** Null: the policy is `noeviction`. */
+  get #rule(): Policy | null {
+    return POLICIES[this.#policy]
+  }
+
+  /** Writes are paused, so nothing may be evicted. */
+  get isPaused(): boolean {
+    return this.#pause.isOn
+  }
+
+  /** True above the limit, and where there is none: when no more memory can be addressed. False while writes are paused. */
   get isOver(): boolean {
     if (this.#pause.isOn) return false
-    const {memory} = this.#effects.keyspace
-    return (this.maxBytes > 0 && memory.usedBytes - this.uncountedBytes > this.maxBytes) || memory.isNearlyFull
+    return (this.maxBytes > 0 && this.excessBytes > 0) || this.#effects.keyspace.memory.isNearlyFull
   }
 
-  /** Makes room, if need be; false if memory is over its limit and nothing can go. */
+  /** Negative below the limit. There must be a limit. */
+  get excessBytes(): number {
+    return this.#effects.keyspace.memory.usedBytes - this.uncountedBytes - this.maxBytes
+  }
+
+  /** Other nodes take part in making room here, so this one does not evict by itself. */
+  get isShared(): boolean {
+    return (this.helpers?.canHelp ?? false) && !this.#effects.keyspace.memory.isNearlyFull
+  }
+
+  /** Makes room, if need be; false if memory is over its limit and nothing can be evicted. */
   makeRoom(): boolean {
-    return this.work(ROOM_BUDGET) >= 0
+    return this.#free(this.helpers?.isLate ? LATE_BUDGET : ROOM_BUDGET) >= 0 || this.isShared
   }
 
-  /** Frees and evicts about `budget` nodes' worth until memory is below the limit; returns what is left, -1 if nothing can go. */
+  /** Frees and evicts about `budget` nodes' worth until memory is below the limit; returns what is left, -1 if it cannot go on. */
   work(budget: number): number {
+    this.helpers?.work()
+    return this.helpers?.isLate ? -1 : this.#free(budget)
+  }
+
+  #free(budget: number): number {
     const {keyspace} = this.#effects
+    const rule = this.#rule
     let left = budget
     while (left > 0 && this.isOver) {
       if (keyspace.hasGarbage) {
@@ -85,7 +122,7 @@ export class Eviction {
         continue
       }
       if (this.spare()) continue
-      const victim = this.#victim()
+      const victim = rule === null || this.isShared ? 0 : this.own.victim(rule)
       if (victim === 0) return -1
       this.#effects.evict(keyspace.bucketOf(victim), victim)
       left -= EVICTION_COST
@@ -93,94 +130,31 @@ export class Eviction {
     return Math.max(left, 0)
   }
 
-  #victim(): number {
-    switch (this.policy) {
-      case 'noeviction':
-        return 0
-      case 'allkeys-lru':
-        return this.#ofAll((a, b) => this.#isOlder(a, b))
-      case 'allkeys-random':
-        return this.#ofAll(ANY)
-      case 'volatile-random':
-        return this.#expiring(ANY)
-      case 'volatile-lru':
-        return this.#expiring((a, b) => this.#isOlder(a, b))
-      case 'volatile-ttl':
-        return this.#expiring((a, b) => this.#isSooner(a, b))
-    }
+  /** The keys of these buckets, as far as this node is their master. */
+  candidatesIn(includes: (bucket: number) => boolean): Candidates {
+    return new Candidates(this.#effects, this.#roles, this.random, includes)
   }
 
-  /** The best of some keys. */
-  #ofAll(isBetter: IsBetter): number {
+  /** Describes the keys that the policy allows to evict. */
+  offer(candidates: Candidates): Offer {
+    const rule = this.#rule
+    const nodes = rule === null ? [] : candidates.sample(rule, OFFER_KEYS)
+    const order = rule?.order ?? 0
+    return {order, keyCount: candidates.count, ranks: nodes.map((node) => rankOf(this.#effects.keyspace, order, node))}
+  }
+
+  /** Evicts up to the quota, whether memory is full here or not. Returns about how many bytes that frees. */
+  evict(candidates: Candidates, {samples, bytes, rank}: Quota): number {
     const {keyspace} = this.#effects
-    let best = 0
-    let found = 0
-    for (let tries = 0; found < SAMPLES && tries < TRIES; tries++) {
-      const node = keyspace.randomKey(this.#chance(), this.#chance(), this.#chance())
-      if (this.#unlessNeeded(node) === 0 || !this.#roles.mayChange(keyspace.bucketOf(node), node)) continue
-      found++
-      if (best === 0 || isBetter(node, best)) best = node
+    const rule = this.#rule
+    let freed = 0
+    for (let left = samples; rule !== null && left > 0 && freed < bytes; left--) {
+      const victim = candidates.victim(rule)
+      if (victim === 0) break
+      if (rankOf(keyspace, rule.order, victim) < rank) continue
+      freed += keyspace.types.of(victim).memoryBytes(victim, SIZE_SAMPLES)
+      this.#effects.evict(keyspace.bucketOf(victim), victim)
     }
-    return best === 0 ? this.#unlessNeeded(this.#ofNextBucket(isBetter)) : best
-  }
-
-  #ofNextBucket(isBetter: IsBetter): number {
-    const {keyspace} = this.#effects
-    const bucket = this.#ownKeys.nextBucket()
-    if (bucket < 0) return 0
-    const table = keyspace.table(bucket)
-    let best = keyspace.randomNode(table, this.#chance(), this.#chance())
-    for (let i = 1; i < SAMPLES; i++) {
-      const node = keyspace.randomNode(table, this.#chance(), this.#chance())
-      if (isBetter(node, best)) best = node
-    }
-    return best
-  }
-
-  /** The best of some keys with an expiry. */
-  #expiring(isBetter: IsBetter): number {
-    const {keyspace} = this.#effects
-    if (keyspace.expiringCount === 0) return 0
-    let best = 0
-    let found = 0
-    let visits = 0
-    const visit = (node: number): boolean => {
-      visits++
-      if (this.#isCandidate(node)) {
-        found++
-        if (best === 0 || isBetter(node, best)) best = node
-      }
-      return found === SAMPLES || visits >= (found === 0 ? VISITS_MAX : VISITS)
-    }
-    if (this.policy === 'volatile-ttl') keyspace.wheel.soonest(visit)
-    else keyspace.wheel.sample(this.#chance(), visit)
-    return best === 0 ? this.#unlessNeeded(this.#ownKeys.nextExpiring()) : best
-  }
-
-  #isCandidate(node: number): boolean {
-    const {keyspace} = this.#effects
-    if (typeOf(keyspace.memory, node) === TYPE_PART || this.#unlessNeeded(node) === 0) return false
-    const bucket = keyspace.bucketOf(node)
-    return this.#roles.mayChange(bucket, node) && keyspace.isReachable(bucket, node)
-  }
-
-  #unlessNeeded(node: number): number {
-    const {keyspace, time} = this.#effects
-    // Without its receipt a write that is sent again would run twice.
-    return node !== 0 && keyspace.tags.isReceipt(node) && isFresh(expireAt(keyspace.memory, node), time) ? 0 : node
-  }
-
-  #isOlder(a: number, b: number): boolean {
-    const {memory, usedClock} = this.#effects.keyspace
-    return idleSeconds(memory, a, usedClock) > idleSeconds(memory, b, usedClock)
-  }
-
-  #isSooner(a: number, b: number): boolean {
-    const {memory} = this.#effects.keyspace
-    return expireAt(memory, a) < expireAt(memory, b)
-  }
-
-  #chance(): number {
-    return this.#random.next32() / 2 ** 32
+    return freed
   }
 }

@@ -70,7 +70,12 @@ export class Roles {
     return this.role[bucket] === ROLE_SERVING && this.#parking.isFree(bucket)
   }
 
-  /** The same of one key. */
+  /** True if no key of the bucket may be changed now, because it is parked or a hold has it. */
+  isHeld(bucket: number): boolean {
+    return this.#parking.isParked(bucket) || this.#parking.holderOf(bucket) !== undefined
+  }
+
+  /** True if this node may change this key now. */
   mayChange(bucket: number, node: number): boolean {
     return this.role[bucket] === ROLE_SERVING && !this.#parking.protects(bucket, node)
   }

@@ -135,8 +135,8 @@ export class Runner implements ScriptRunner<Context> {
   #rightsOf(c: Context, {areDeclared, mayWrite, allowsOom, refusesCluster}: ScriptFlags): Rights | null {
     const {eviction} = c.engine
     const isReadOnly = (c.command.bits & IS_READ_ONLY) !== 0
-    const isFull =
-      eviction.isOver && mayWrite && !isReadOnly && !allowsOom && (c.session.inTransaction || !eviction.makeRoom())
+    const needsRoom = eviction.isOver && mayWrite && !isReadOnly && !allowsOom
+    const isFull = needsRoom && (c.session.inTransaction ? c.session.isOutOfMemory : !eviction.makeRoom())
     let refusal =
       refusesCluster && c.database === null ? "ERR Can not run script on cluster, 'no-cluster' flag is set." : null
     if (areDeclared && mayWrite) {

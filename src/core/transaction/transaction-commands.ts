@@ -1,7 +1,7 @@
 /** MULTI EXEC DISCARD WATCH UNWATCH: check-and-set. */
 import {keyBucket} from '../../base/crc16.ts'
 import {Change} from '../../record/codec.ts'
-import {transactionProblem, transactionWaits} from '../admission.ts'
+import {mayAddData, transactionProblem, transactionWaits} from '../admission.ts'
 import {isRefusal} from '../cluster/route.ts'
 import {executeQueue} from './execution.ts'
 import {abortTransaction, endTransaction, endWatches} from './queue.ts'
@@ -42,7 +42,8 @@ function exec(c: Context): void {
     return c.fail('EXECABORT Transaction discarded because of previous errors.')
   }
   // There was room when the commands were queued; now nothing of the transaction may be applied.
-  if (session.queue.some(({command}) => (command.bits & IS_DENY_OOM) !== 0) && !engine.eviction.makeRoom()) {
+  session.isOutOfMemory = session.queue.some(({command}) => mayAddData(command)) && !engine.eviction.makeRoom()
+  if (session.isOutOfMemory && session.queue.some(({command}) => (command.bits & IS_DENY_OOM) !== 0)) {
     return abortTransaction(c, ERR_OUT_OF_MEMORY)
   }
   if (session.transactionBucket === MANY_BUCKETS) {

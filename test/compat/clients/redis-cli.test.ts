@@ -30,6 +30,14 @@ describe('redis-cli, unchanged', () => {
     expect((await cli(['NOSUCH', 'a'])).stdout).toContain("ERR unknown command 'NOSUCH', with args beginning with: 'a'")
   })
 
+  it('--hotkeys lists the keys that are used most', async () => {
+    await cli(['CONFIG', 'SET', 'maxmemory-policy', 'allkeys-lfu', 'lfu-log-factor', '0', 'lfu-decay-time', '0'])
+    await cli([], `FLUSHALL\nSET cold v\nSET hot v\n${'GET hot\n'.repeat(20)}`)
+    const {stdout} = await cli(['--hotkeys'])
+    await cli(['CONFIG', 'SET', 'maxmemory-policy', 'noeviction'])
+    expect(stdout).toMatch(/counter: 25\s+keyname: \W*hot\W*\n.*counter: 5\s+keyname: \W*cold/)
+  })
+
   it('a value from stdin', async () => {
     expect((await cli(['-x', 'SET', 'stdin'], Buffer.from([0xff, 0x00, 0x0a]))).stdout).toBe('OK\n')
     expect((await cli(['STRLEN', 'stdin'])).stdout).toBe('3\n')

@@ -54,12 +54,6 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   },
   {
     family: 'server',
-    section: 'CONFIG',
-    step: 'CONFIG SET maxmemory-policy bad',
-    reason: 'The LFU policies are not offered: a key knows when it was used last, not how often.',
-  },
-  {
-    family: 'server',
     section: 'COMMAND',
     step: 'COMMAND GETKEYS PING',
     reason: 'Redis 7.2 takes COMMAND GETKEYS with a command alone (arity -3), 7.0 did not.',

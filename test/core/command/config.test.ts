@@ -25,7 +25,7 @@ describe('CONFIG', () => {
   it('GET finds by name and by pattern, each once', () => {
     const client = new Stage().connect()
     expect(pairs(client.call('CONFIG', 'GET', 'maxmemory*'))).toEqual({
-      ...{maxmemory: '0', 'maxmemory-policy': 'noeviction', 'maxmemory-clients': '0'},
+      ...{maxmemory: '0', 'maxmemory-policy': 'noeviction'},
       'maxmemory-samples': expect.stringMatching(/^\d+$/),
     })
     expect(client.call('CONFIG', 'GET', 'maxmemory', 'max*y', 'none')).toEqual([
@@ -132,7 +132,6 @@ describe('CONFIG', () => {
       ],
       ...[
         ['repl-backlog-size', '1mb', 'replication'],
-        ['lfu-log-factor', '10', 'no policy'],
         ['hz', '50', 'heartbeat'],
       ],
     ]
@@ -145,7 +144,6 @@ describe('CONFIG', () => {
       )
     }
     expect(client.call('CONFIG', 'GET', 'repl-backlog-size')).toEqual([])
-    expect(client.call('CONFIG', 'SET', 'maxmemory-clients', '200%')).toMatch(/percentage argument must be less or/)
   })
 
   it('knows every parameter of Redis, and takes what it says of itself', () => {
@@ -171,7 +169,7 @@ describe('CONFIG', () => {
       'latency-tracking-info-percentiles lazyfree-lazy-eviction lazyfree-lazy-expire lazyfree-lazy-server-del ' +
       'lazyfree-lazy-user-del lazyfree-lazy-user-flush lfu-decay-time lfu-log-factor list-compress-depth ' +
       'list-max-listpack-size list-max-ziplist-size logfile lua-time-limit masterauth masteruser maxmemory ' +
-      'maxmemory-clients maxmemory-eviction-tenacity maxmemory-policy maxmemory-samples min-replicas-max-lag ' +
+      'maxmemory-eviction-tenacity maxmemory-policy maxmemory-samples min-replicas-max-lag ' +
       'min-replicas-to-write min-slaves-max-lag min-slaves-to-write no-appendfsync-on-rewrite ' +
       'notify-keyspace-events oom-score-adj oom-score-adj-values pidfile proc-title-template ' +
       'propagation-error-behavior protected-mode proto-max-bulk-len rdb-del-sync-files ' +

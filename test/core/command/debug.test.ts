@@ -66,8 +66,8 @@ describe('DEBUG', () => {
     const client = stage.connect()
     client.call('SET', 'k', 'v')
     stage.now += 3000
-    const {usedClock} = stage.engine.keyspace
-    expect(client.call('DEBUG', 'OBJECT', 'k')).toContain(` lru:${usedClock} lru_seconds_idle:3 `)
+    const {clock} = stage.engine.keyspace.usage
+    expect(client.call('DEBUG', 'OBJECT', 'k')).toContain(` lru:${clock} lru_seconds_idle:3 `)
     expect(client.call('DEBUG', 'OBJECT', 'none')).toBe('-ERR no such key')
   })
 

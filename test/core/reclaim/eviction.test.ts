@@ -10,7 +10,7 @@ import {TestEngine, bucketOf, error} from '../support.ts'
 import {BUCKET_COUNT} from '../../../src/constants.ts'
 import {ROLE_FOREIGN} from '../../../src/core/replication/roles.ts'
 import {rounds} from '../../support/scale.ts'
-import type {MaxMemoryPolicy} from '../../../src/core/reclaim/eviction.ts'
+import type {MaxMemoryPolicy} from '../../../src/core/reclaim/policy.ts'
 
 const OOM = error("OOM command not allowed when used memory > 'maxmemory'.")
 const VALUE = 'v'.repeat(100)
@@ -111,6 +111,26 @@ test('allkeys-lru: keys that are used stay, keys that are not go', () => {
   }
   expect(exists(subject, 'hot', 1000)).toBeGreaterThan(980)
   expect(exists(subject, 'cold', 1000)).toBeLessThan(50)
+})
+
+test('a script in a transaction is not refused because an earlier command of it has filled the memory', () => {
+  const subject = makeEngine('allkeys-lru', 100_000)
+  subject.run('multi')
+  subject.run('setrange', '{t}large', 200_000, 'x')
+  subject.run('eval', "return redis.call('set', KEYS[1], 'v')", 1, '{t}k')
+  expect(subject.run('exec')).toEqual([200_001, 'OK'])
+})
+
+test('volatile-lru: of keys with the same expiry, those that are used stay', () => {
+  const subject = makeEngine('volatile-lru', 300_000)
+  const hot = Array.from({length: 200}, (_, i) => `{hot}${i}`)
+  for (const key of hot) subject.run('set', key, VALUE, 'EX', 3600)
+  for (let i = 0; i < 4000; i++) {
+    if (i % 200 === 0) subject.advance(1000)
+    if (i % 200 === 0) subject.run('touch', ...hot)
+    subject.run('set', `cold${i}`, VALUE, 'EX', 3600)
+  }
+  expect(subject.run('exists', ...hot)).toBe(hot.length)
 })
 
 test('volatile policies: only keys with an expiry go; without any the write is refused', () => {

@@ -8,6 +8,8 @@ import {
   MESSAGE_AWAITED,
   MESSAGE_FSYNC,
   MESSAGE_FSYNCED,
+  MESSAGE_EVICT,
+  MESSAGE_EVICTED,
   MESSAGE_PROPOSE,
   MESSAGE_PUBLISH,
   MESSAGE_RAFT,
@@ -19,6 +21,7 @@ import type {MemberInfo} from '../map/member.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Raft} from '../../consensus/raft.ts'
 import type {PeerRelay} from '../../pubsub/relay.ts'
+import type {SharedEviction} from '../../reclaim/shared-eviction.ts'
 import type {Master} from '../../replication/master.ts'
 import type {Replica} from '../../replication/replica.ts'
 import type {Recorder} from '../../replication/recorder.ts'
@@ -44,6 +47,7 @@ interface LinkedCluster {
   readonly syncs: DiskSyncs
   readonly membership: Membership
   readonly catalogDuty: CatalogDuty
+  readonly eviction: SharedEviction
   propose(entry: MapEntry): void
 }
 
@@ -62,7 +66,9 @@ export function makeLink(cluster: LinkedCluster, owner: LinkOwner, id: string, i
     // Not before both are in the map: what is executed is acknowledged.
     canExecute: () => cluster.isAdmitted && cluster.map.member(id)?.incarnation === incarnation,
     message: (type, body) => {
-      owner.ordered(link, cluster.map.member(id)!.slot, type, body)
+      const {slot} = cluster.map.member(id)!
+      if (type === MESSAGE_EVICT || type === MESSAGE_EVICTED) return cluster.eviction.receive(link, slot, type, body)
+      owner.ordered(link, slot, type, body)
       const reason = cluster.replica.takeUnreadable()
       if (reason === null) return
       // Nothing that it sends is acknowledged any more, so its master goes on without this copy.

@@ -3,7 +3,7 @@
  * scripts do. Those without are about what kv does not have. Each says why, because whoever sets one expects an effect.
  */
 import {BULK_BYTES_MAX, LEASE_MS, REQUEST_BYTES_MAX} from '../../../constants.ts'
-import {SAMPLES} from '../../reclaim/eviction.ts'
+import {SAMPLES} from '../../reclaim/candidates.ts'
 import {parseBytes} from './setting-value.ts'
 
 export interface FixedSetting {
@@ -12,8 +12,6 @@ export interface FixedSetting {
   readonly why: string
   /** It is a limit that kv keeps by far: any larger one may be set. */
   readonly isLimit?: boolean
-  /** Redis takes a percentage, too. */
-  readonly isShare?: boolean
   /** CONFIG GET tells of it only by its whole name: it is for Redis' own tests. */
   readonly isHidden?: boolean
 }
@@ -82,8 +80,6 @@ const WITH_VALUES: readonly (readonly [why: string, values: Values])[] = [
 /** Whole seconds that a copy in sync may be behind. */
 const LAG_LIMIT = {value: '1', why: 'a copy that is in sync has every change', isLimit: true}
 
-const CLIENTS_LIMIT = {value: '0', why: 'each client has a limit of its own: client-output-buffer-limit', isShare: true}
-
 /** Redis can be made slow there. */
 const NO_DELAY = {value: '0', why: 'savefiles are written and read as fast as it goes', isHidden: true}
 
@@ -93,7 +89,6 @@ const WITHOUT: readonly (readonly [why: string, names: string])[] = [
     'appendfilename appenddirname no-appendfsync-on-rewrite auto-aof-rewrite-min-size aof-load-truncated ' +
       'aof-rewrite-incremental-fsync aof-timestamp-enabled aof-disable-auto-gc',
   ],
-  ['no policy counts how often keys are used', 'lfu-log-factor lfu-decay-time'],
   ['eviction takes as long as it must, in steps', 'maxmemory-eviction-tenacity'],
   [
     'expiry and defragmentation take what time requests leave',
@@ -141,7 +136,6 @@ export const FIXED: ReadonlyMap<string, FixedSetting> = new Map<string, FixedSet
   ...WITH_VALUES.flatMap(([why, values]) =>
     Object.entries(values).map(([name, value]) => [name, {value: String(value), why}] as const),
   ),
-  ['maxmemory-clients', CLIENTS_LIMIT],
   ['key-load-delay', NO_DELAY],
   ['rdb-key-save-delay', NO_DELAY],
   ['min-replicas-max-lag', LAG_LIMIT],
@@ -150,10 +144,7 @@ export const FIXED: ReadonlyMap<string, FixedSetting> = new Map<string, FixedSet
 ])
 
 /** Null if the parameter has this value already; else what is wrong, in Redis' words as far as they go. */
-export function setFixed({value, why, isLimit = false, isShare = false}: FixedSetting, wanted: string): string | null {
-  if (isShare && wanted.endsWith('%') && parseInt(wanted, 10) > 100) {
-    return 'percentage argument must be less or equal to 100'
-  }
+export function setFixed({value, why, isLimit = false}: FixedSetting, wanted: string): string | null {
   if (value === 'yes' || value === 'no') {
     if (!/^(yes|no)$/i.test(wanted)) return "argument must be 'yes' or 'no'"
     if (wanted.toLowerCase() === value) return null

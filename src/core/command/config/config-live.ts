@@ -1,5 +1,6 @@
 /** Parameters of Redis that take effect in the engine at once. Those of the process are in src/node/settings.ts. */
-import {MAX_MEMORY_POLICIES} from '../../reclaim/eviction.ts'
+import {LFU_SETTINGS} from '../../reclaim/lfu-settings.ts'
+import {MAX_MEMORY_POLICIES} from '../../reclaim/policy.ts'
 import {APPEND_FSYNC, APPEND_ONLY} from './config-durability.ts'
 import {IDLE} from './config-idle.ts'
 import {formatEvents, parseEvents} from '../../changes/events.ts'
@@ -15,7 +16,7 @@ import {levelRefusal} from '../../cluster/route.ts'
 import {ownZone} from '../../cluster/view.ts'
 import {LEVEL_DATABASES} from '../../database/databases.ts'
 import type {LiveSetting} from './setting-value.ts'
-import type {MaxMemoryPolicy} from '../../reclaim/eviction.ts'
+import type {MaxMemoryPolicy} from '../../reclaim/policy.ts'
 
 const INT32_MAX = 2_147_483_647
 
@@ -111,6 +112,7 @@ export const LIVE: ReadonlyMap<string, LiveSetting> = new Map<string, LiveSettin
   ],
   ['appendonly', APPEND_ONLY],
   ['appendfsync', APPEND_FSYNC],
+  ...LFU_SETTINGS,
   ...MAP_SETTINGS,
   ...LIST_SETTINGS,
   ...SET_SETTINGS,

@@ -4,7 +4,6 @@
  */
 import {SHARED_READ_BYTES} from '../../../constants.ts'
 import {EVENT_GENERIC} from '../../changes/events.ts'
-import {IDLE_SECONDS_MAX, setUsed} from '../../keyspace/node.ts'
 import {PARTS_AT_ONCE_MAX} from '../../types/registry.ts'
 import {Change, NO_EXPIRY, RecordCursor, readFrame} from '../../../record/codec.ts'
 import {OP_DELETE, OP_EXPIRE_AT} from '../../../record/op.ts'
@@ -26,6 +25,8 @@ export interface RestoreOptions {
   readonly until: number
   /** Seconds since it was used; -1 = not given. */
   readonly idle: number
+  /** Its LFU counter; absent or -1 = not given. */
+  readonly frequency?: number
   /** What subscribers are told; absent: `restore`. */
   readonly event?: string
 }
@@ -225,8 +226,7 @@ export class RestoreJob implements Job {
   }
 
   #use(node: number): void {
-    const {keyspace} = this.#engine
-    const {idle} = this.#options
-    if (idle >= 0) setUsed(keyspace.memory, node, keyspace.usedClock - Math.min(idle, IDLE_SECONDS_MAX))
+    const {idle, frequency = -1} = this.#options
+    this.#engine.keyspace.usage.restore(node, idle, frequency)
   }
 }

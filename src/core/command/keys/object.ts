@@ -1,5 +1,5 @@
 /** OBJECT: how a value is kept, in the words of Redis. Looking does not count as using the key. */
-import {idleSeconds, pageBytes, valueLength, valueOffset} from '../../keyspace/node.ts'
+import {pageBytes, valueLength, valueOffset} from '../../keyspace/node.ts'
 import {withHandlers} from '../handlers.ts'
 import {OBJECT_SPECS} from './key-specs.ts'
 import {parseInt64} from '../../../base/numbers.ts'
@@ -9,6 +9,9 @@ import type {Context} from '../context.ts'
 /** Redis shares the objects of small integers and says so with this count. */
 const SHARED_INTEGER_MAX = 9999n
 const SHARED_REFERENCES = 2_147_483_647
+
+const SWITCHING =
+  'Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.'
 
 const HELP = [
   'OBJECT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:',
@@ -51,15 +54,19 @@ function integerOf(c: Context, node: number): bigint | null {
 }
 
 function freq(c: Context): void {
-  look(c, () =>
-    c.fail(
-      'ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.',
-    ),
-  )
+  const {usage} = c.keyspace
+  look(c, (node) => {
+    if (usage.isCounting) c.out.integer(usage.frequency(node))
+    else c.fail(`ERR An LFU maxmemory policy is not selected, access frequency not tracked. ${SWITCHING}`)
+  })
 }
 
 function idletime(c: Context): void {
-  look(c, (node) => c.out.integer(idleSeconds(c.keyspace.memory, node, c.keyspace.usedClock)))
+  const {usage} = c.keyspace
+  look(c, (node) => {
+    if (usage.isCounting) c.fail(`ERR An LFU maxmemory policy is selected, idle time not tracked. ${SWITCHING}`)
+    else c.out.integer(usage.idleSeconds(node))
+  })
 }
 
 function refcount(c: Context): void {

@@ -1,5 +1,5 @@
 /** DEBUG: what tests of clients and servers need, as far as it harms nobody. */
-import {NO_EXPIRY, expireAt, idleSeconds, isLarge, valueLength} from '../../keyspace/node.ts'
+import {NO_EXPIRY, expireAt, isLarge, valueLength} from '../../keyspace/node.ts'
 import {withoutSecrets} from '../../stats/monitor.ts'
 import {shownArguments} from '../../stats/slowlog.ts'
 import {ERR_NOT_INTEGER, ERR_NO_SUCH_KEY, WAITING} from '../context.ts'
@@ -28,16 +28,16 @@ function peekArgument(c: Context, i: number): number {
 function object(c: Context): void {
   const node = peekArgument(c, 2)
   if (node === 0) return c.fail(ERR_NO_SUCH_KEY)
-  const {memory, usedClock} = c.keyspace
+  const {memory, usage} = c.keyspace
   const type = c.types.of(node)
-  const idle = idleSeconds(memory, node, usedClock)
+  const idle = usage.isCounting ? 0 : usage.idleSeconds(node)
   const bytes = isLarge(memory, node) ? type.memoryBytes(node, SAMPLES_DEFAULT) : valueLength(memory, node)
   const facts = [
     `at:0x${(node >>> 0).toString(16)}`,
     'refcount:1',
     `encoding:${type.encoding(node)}`,
     `serializedlength:${bytes}`,
-    `lru:${usedClock - idle}`,
+    `lru:${usage.clock - idle}`,
     `lru_seconds_idle:${idle}`,
     `expires:${expireAt(memory, node) === NO_EXPIRY ? 0 : 1}`,
   ]

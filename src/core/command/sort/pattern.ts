@@ -2,7 +2,7 @@
 import {keyBucket} from '../../../base/crc16.ts'
 import {KEY_BYTES_MAX} from '../../../constants.ts'
 import {EVENT_MISS} from '../../changes/events.ts'
-import {TYPE_MAP, TYPE_STRING, setUsed, typeOf} from '../../keyspace/node.ts'
+import {TYPE_MAP, TYPE_STRING, typeOf} from '../../keyspace/node.ts'
 import {stringBytes} from '../../types/string/string-access.ts'
 import type {Context, CommandPort} from '../context.ts'
 
@@ -75,7 +75,7 @@ export class Pattern {
     const node = keyspace.find(this.#bucket, keyspace.hash(key, 0, key.length), key, 0, key.length)
     if (node !== 0 && !keyspace.isExpired(node, this.#now) && !keyspace.tags.isReceipt(node)) {
       stats.keyspaceHits++
-      if (this.#touches) setUsed(keyspace.memory, node, keyspace.usedClock)
+      if (this.#touches) keyspace.usage.touch(node)
       return node
     }
     stats.keyspaceMisses++

@@ -36,9 +36,11 @@ function aim(change: Change, i: number, value: Buffer): Change {
 function storeSmall(key: HeldKey, rows: Rows): void {
   const {effects, change} = key
   effects.beginGroup()
-  if (key.find() !== 0) effects.delete(change.bucket, change.node)
+  const used = effects.keyspace.usage.afterWrite(key.find())
+  if (change.node !== 0) effects.delete(change.bucket, change.node)
   change.node = 0
   for (let i = 0; i < rows.count; i++) change.node = effects.apply(aim(change, i, rows.get(i)))
+  effects.keyspace.usage.resume(change.node, used)
   effects.endGroup()
 }
 

@@ -169,6 +169,7 @@ export class StoreJob implements Job {
     const change = this.#change
     const target = this.#target()
     const found = this.#sets.takeFound()
+    const used = keyspace.usage.afterWrite(target)
     effects.beginGroup()
     if (target !== 0) effects.delete(this.bucket, target)
     change.node = 0
@@ -177,6 +178,7 @@ export class StoreJob implements Job {
         change.node = effects.apply(change)
       })
     }
+    keyspace.usage.resume(change.node, used)
     effects.endGroup()
     if (found !== 0) keyspace.dropDetached(found)
     this.isDone = true

@@ -60,7 +60,7 @@ export class StringStore implements KeyType {
     const {node, at, valueLen} = change
     const flags = at === NO_EXPIRY ? FLAG_LIVE : FLAG_LIVE | FLAG_EXPIRES
     if (node !== 0 && (nodeFlags(memory, node) & ~FLAG_RAW) === flags) {
-      const to = reuseNode(memory, node, flags, valueLen, keyspace.usedClock)
+      const to = reuseNode(memory, node, flags, valueLen, keyspace.usage.afterWrite(node))
       if (to >= 0) {
         writeBytes(memory, node, to, change.value, change.valueOff, valueLen)
         if (at !== NO_EXPIRY) keyspace.moveExpiry(node, at)

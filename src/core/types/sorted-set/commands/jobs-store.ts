@@ -131,12 +131,14 @@ export class StoreJob implements Job {
     const {effects, keyspace} = this.#engine
     const {change, node} = this.#result
     const target = this.#target()
+    const used = keyspace.usage.afterWrite(target)
     effects.beginGroup()
     if (target !== 0) effects.delete(this.bucket, target)
     change.node = 0
     keyspace.types.sortedSets.large.each(node, change, () => {
       change.node = effects.apply(change)
     })
+    keyspace.usage.resume(change.node, used)
     if (change.node !== 0 && this.#until !== NO_EXPIRY) effects.setExpiry(this.bucket, change.node, this.#until)
     effects.endGroup()
     this.#result.drop()
