@@ -1,4 +1,4 @@
-/** The Valkey that `bench:long` compares with: VALKEY_SERVER, or valkey-server on the path. */
+/** The Valkey that benchmarks compare with: VALKEY_SERVER, or valkey-server on the path. */
 import {spawnSync} from 'node:child_process'
 import {startRedisLike, type BenchServer} from '../processes.ts'
 
