@@ -75,7 +75,8 @@ function findsRoom(c: Context, isQueued: boolean): boolean {
   const {eviction} = c.engine
   // A queue takes memory, too.
   if (((command.bits & IS_DENY_OOM) !== 0 || isQueued) && !eviction.makeRoom()) return refuse(c, ERR_OUT_OF_MEMORY)
-  const isAdding = command.fullName === 'exec' ? session.queue.some((one) => mayAddData(one.command)) : mayAddData(command)
+  const isAdding =
+    command.fullName === 'exec' ? session.queue.some((one) => mayAddData(one.command)) : mayAddData(command)
   if (isQueued || !isAdding || !eviction.isOver || !eviction.isShared || !eviction.helpers!.parks(session)) return true
   c.verdict = PARKED
   return false

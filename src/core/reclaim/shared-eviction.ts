@@ -74,6 +74,8 @@ export class SharedEviction implements Helpers {
     this.#engine = engine
     this.#host = host
     engine.eviction.helpers = this
+    // A node that joins again gets a new cluster core. Writes may still wait for a round of the old one.
+    engine.parking.wakePaused()
   }
 
   get canHelp(): boolean {

@@ -124,7 +124,11 @@ const DATA_METRICS: readonly Metric[] = [
   counter('kv_keyspace_misses_total', 'Reads that did not find their key.', ({engine}) => engine.stats.keyspaceMisses),
   counter('kv_expired_keys_total', 'Keys whose time came.', ({engine}) => engine.effects.expiredKeys),
   counter('kv_expired_fields_total', 'Fields of maps whose time came.', ({engine}) => engine.effects.expiredFields),
-  counter('kv_evicted_keys_total', 'Keys that were evicted at the memory limit.', ({engine}) => engine.effects.evictedKeys),
+  counter(
+    'kv_evicted_keys_total',
+    'Keys that were evicted at the memory limit.',
+    ({engine}) => engine.effects.evictedKeys,
+  ),
   counter('kv_changes_total', 'Changes that were made here as master.', ({engine}) => engine.effects.changes),
   gauge(
     'kv_memory_used_bytes',

@@ -36,7 +36,11 @@ export class ClientTrouble {
   /** All clients together took too much memory, and this one took `bytes`. */
   evicted({address, name}: Session, bytes: number): void {
     const cure = 'raise maxmemory-clients, or exempt the client with CLIENT NO-EVICT ON'
-    this.#say('evicted', {client: address, name, bytes}, `clients take too much memory, so the largest was disconnected: ${cure}`)
+    this.#say(
+      'evicted',
+      {client: address, name, bytes},
+      `clients take too much memory, so the largest was disconnected: ${cure}`,
+    )
   }
 
   tooMany(maxClients: number): void {

@@ -91,7 +91,10 @@ export class Connection implements Recipient {
   /** What it keeps of its client's input, and of the output that the client has not read. */
   get bufferedBytes(): number {
     const parkedBytes = this.#parkedRequest?.buf.length ?? 0
-    return this.#backlog.reduce((sum, {length}) => sum + length, parkedBytes + this.#decoder.heldBytes + this.#output.owedBytes)
+    return this.#backlog.reduce(
+      (sum, {length}) => sum + length,
+      parkedBytes + this.#decoder.heldBytes + this.#output.owedBytes,
+    )
   }
 
   /** A request was taken, and is answered later. One that waits for a key has done nothing yet, and may do so for ever. */

@@ -19,7 +19,15 @@ class TaggedSimulation extends Simulation {
 }
 
 export class FullCluster {
-  readonly sim = new TaggedSimulation({seed: 1, seconds: 0, nodes: 3, replicas: 1, keys: 1, kinds: ['register'], clocks: 'exact'})
+  readonly sim = new TaggedSimulation({
+    seed: 1,
+    seconds: 0,
+    nodes: 3,
+    replicas: 1,
+    keys: 1,
+    kinds: ['register'],
+    clocks: 'exact',
+  })
   readonly stage = new Stage(this.sim)
   /** Hash tags. */
   readonly cache: string

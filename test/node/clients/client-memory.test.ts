@@ -1,4 +1,8 @@
-/** `maxmemory-clients`: which clients are disconnected when all together take too much memory. */
+/**
+ * `maxmemory-clients`: which clients are disconnected when all together take too much memory.
+ *
+ * @module-tag ci
+ */
 import {expect, test} from 'vitest'
 import {encodeCommand, type RawConnection} from '../../support/raw-connection.ts'
 import {waitFor} from '../../support/wait.ts'
@@ -51,7 +55,11 @@ test('unread replies, an incomplete request, watched keys and subscriptions all 
   }
   // What a client has given back does not count.
   const busy = await connect()
-  for (let i = 0; i < 30; i++) await pipeline(busy, [['SET', 'k', Buffer.alloc(100_000)], ['GET', 'k']])
+  for (let i = 0; i < 30; i++)
+    await pipeline(busy, [
+      ['SET', 'k', Buffer.alloc(100_000)],
+      ['GET', 'k'],
+    ])
   expect(await evicted()).toBe(inputs.length)
 })
 

@@ -49,7 +49,8 @@ function restoreOptions(c: Context): RestoreArguments | null {
     } else if (c.is(i, 'FREQ') && hasNext && options.idle < 0) {
       const frequency = c.int64(++i)
       if (frequency === null) return refuse(c, ERR_NOT_INTEGER)
-      if (frequency < 0n || frequency > FREQUENCY_MAX) return refuse(c, 'ERR Invalid FREQ value, must be >= 0 and <= 255')
+      if (frequency < 0n || frequency > FREQUENCY_MAX)
+        return refuse(c, 'ERR Invalid FREQ value, must be >= 0 and <= 255')
       options.frequency = Number(frequency)
     } else return refuse(c, ERR_SYNTAX)
   }
