@@ -34,7 +34,7 @@ import {raftOptionsOf} from './membership/raft-options.ts'
 import {BUSY_NOTICE, Stalls} from './membership/stalls.ts'
 import {makeLink, type LinkOwner} from './membership/link-host.ts'
 import {Links} from './membership/links.ts'
-import {LogDuty, memberLags, type MemberLag} from './log-duty.ts'
+import {LogDuty} from './log-duty.ts'
 import {Membership} from './membership/membership.ts'
 import {OwnDisk} from './recovery/own-disk.ts'
 import {MoveNotices} from './move-notices.ts'
@@ -95,7 +95,7 @@ export class Cluster {
     this.#host = host
     this.#now = now
     this.stalls = new Stalls(now)
-    const {effects, parking, roles} = engine
+    const {effects, parking} = engine
     const shared = {
       stalls: this.stalls,
       map: (): ClusterMap => this.map,
@@ -111,14 +111,14 @@ export class Cluster {
     this.links = new Links((id, incarnation) => makeLink(this, {host, ordered}, id, incarnation))
     this.relay = new PeerRelay(engine.pubsub, {...shared, links: this.links, selfId: self.id, host})
     this.eviction = new SharedEviction(engine, shared)
-    this.roles = roles
+    this.roles = engine.roles
     this.sets = new ReplicaSets(effects, shared.linkOf)
     this.gate = engine.openGate(this.sets, host)
     const replicaHost = {parking, fenced: (bucket: number): void => this.bucketRoles.fenced(bucket)}
     this.recorder = log ? new Recorder(effects, replicaHost, log.sink, log.positions) : null
     this.replica = this.recorder ?? new Replica(effects, replicaHost)
     this.disk = journal ? new OwnDisk(effects, journal, this.replica, this.sets) : null
-    const {replica, sets, gate} = this
+    const {roles, replica, sets, gate} = this
     const {id: selfId, incarnation} = self
     this.master = new Master({...shared, effects, parking, roles, replica, sets, gate, selfId, incarnation})
     this.bucketRoles = new BucketRoles({...shared, roles, replica, master: this.master})
@@ -317,11 +317,6 @@ export class Cluster {
     const isCopying = this.master.copier.work(budget)
     const isWriting = this.replica.work(budget)
     return this.master.logs.work(budget) || isCopying || isWriting
-  }
-
-  /** How far each data-log node is behind this node. */
-  logLags(): readonly MemberLag[] {
-    return memberLags(this.map, this.master.logs.lags(this.#now))
   }
 
   #begone(): void {

@@ -103,9 +103,16 @@ export interface MemberLag {
   readonly buckets: number
 }
 
-export function memberLags({members}: ClusterMap, lags: readonly LogLag[]): MemberLag[] {
-  return lags.flatMap(({slot, records, bytes, ms, buckets}) => {
-    const member = members[slot]
+interface LaggedCluster {
+  readonly map: ClusterMap
+  readonly now: number
+  readonly master: {readonly logs: {lags(now: number): readonly LogLag[]}}
+}
+
+/** How far each data-log node is behind this node. */
+export function memberLags({map, master, now}: LaggedCluster): MemberLag[] {
+  return master.logs.lags(now).flatMap(({slot, records, bytes, ms, buckets}) => {
+    const member = map.members[slot]
     if (!member?.log) return []
     const {id, log: mode, isLogOn: isOn} = member
     return [{id, mode, isOn, records, bytes, seconds: ms / 1000, buckets}]

@@ -1,4 +1,5 @@
 /** Metrics of a node's part in its cluster: the agreed map, Raft, copies, data logs. A node without a cluster is master of everything. */
+import {memberLags, type MemberLag} from '../../core/cluster/log-duty.ts'
 import {formatAddress} from '../../base/address.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {NO_NODE} from '../../core/cluster/map/layout.ts'
@@ -153,10 +154,8 @@ function perPeer(
     .map((member) => ({value: read(cluster.links.state(member.slot)), labels: {peer: formatAddress(member)}}))
 }
 
-type Lag = ReturnType<NonNullable<Sources['engine']['cluster']>['logLags']>[number]
-
-function perLog({engine, view}: Sources, read: (lag: Lag) => number): Point[] {
-  return (engine.cluster?.logLags() ?? []).map((lag) => {
+function perLog({engine, view}: Sources, read: (lag: MemberLag) => number): Point[] {
+  return (engine.cluster ? memberLags(engine.cluster) : []).map((lag) => {
     const member = view.map.member(lag.id)
     return {value: read(lag), labels: {log: member ? formatAddress(member) : lag.id}}
   })

@@ -5,6 +5,7 @@
  * `CLUSTER STATE PLAN` adds what a rebalance would do. It plays the planner forward on a copy of the map, one round a tick, since a round
  * looks at every bucket.
  */
+import {memberLags} from '../../cluster/log-duty.ts'
 import {levelOf} from '../../../base/feature-level.ts'
 import {zoneOf} from '../../../base/zone.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
@@ -97,7 +98,7 @@ export function describeCluster(engine: ClusterPort, asker = {isOfTlsPort: false
     underReplicated: formatBuckets(underReplicated),
     ...activity(map, underReplicated.length > 0),
     ...heavyOf(map),
-    logLags: cluster?.logLags() ?? [],
+    logLags: cluster ? memberLags(cluster) : [],
     waiting: {
       copies: cluster?.master.copier.count ?? 0,
       masters: cluster?.master.waitingCount ?? 0,
