@@ -25,6 +25,7 @@ import {isFromBrowser, onlyForSubscribers, unknownCommand, unknownSubcommand} fr
 import {LEVEL_DATABASES, ERR_NO_CLUSTER} from './database/databases.ts'
 import {admitAttempt} from './database/receipts.ts'
 import {enterDatabase} from './database/route.ts'
+import {declaresNoWrites} from './script/no-writes.ts'
 import {REFUSE, RUN} from './waiting/pause.ts'
 import {ROLE_SERVING} from './replication/roles.ts'
 import {MANY_BUCKETS, NO_BUCKET} from './session.ts'
@@ -134,7 +135,7 @@ function route(c: Context, command: Command): boolean {
   if (namesReceipt(command, c.request, bucket)) return refuse(c, ERR_RECEIPT_KEY)
   const {engine} = c
   const {parking} = engine
-  if (engine.roles.role[bucket] !== ROLE_SERVING && !parking.isParked(bucket) && !readsReplica(engine, c, command)) {
+  if (engine.roles.role[bucket] !== ROLE_SERVING && !parking.isParked(bucket) && !readsReplica(c)) {
     return refuse(c, movedError(engine, bucket, c.session))
   }
   // A command of a transaction is queued; it is EXEC that waits.
@@ -181,7 +182,9 @@ function isPaused(c: Context): boolean {
   const {pause, parking} = c.engine
   // Its time may have come since the last tick.
   if (pause.tick(c.now)) parking.wakePaused()
-  const verdict = pause.isOn ? pause.verdict(c.command, c.session) : RUN
+  const verdict = pause.isOn
+    ? pause.verdict(c.command, c.session, (queued) => declaresNoWrites(c.engine, queued ?? c))
+    : RUN
   if (verdict === RUN) return false
   if (verdict === REFUSE) reject(c, 'CLUSTERDOWN The cluster is down')
   else {

@@ -38,7 +38,10 @@ import {PubSub, TO_CLUSTER_PORT, TO_STANDALONE} from './pubsub/pubsub.ts'
 import {Tracking} from './tracking/tracking.ts'
 import {Pause} from './waiting/pause.ts'
 import {Waits} from './command/waits.ts'
-import {Slowlog} from './stats/slowlog.ts'
+import {CommandLog, LARGE_BYTES_DEFAULT, SLOW_US_DEFAULT} from './stats/slowlog.ts'
+import {PeerCalls} from './peer/calls.ts'
+import {serveCall} from './command/procedures.ts'
+import {ClusterSettings} from './command/config/config-cluster.ts'
 import {BucketStats} from './stats/bucket-stats.ts'
 import {LatencyMonitor} from './stats/latency.ts'
 import {admit, rejectUnknown} from './admission.ts'
@@ -105,7 +108,11 @@ export class Engine {
   readonly pause = new Pause()
   readonly pubsub: PubSub
   readonly tracking: Tracking
-  readonly slowlog = new Slowlog()
+  readonly slowlog = new CommandLog(SLOW_US_DEFAULT)
+  readonly largeRequests = new CommandLog(LARGE_BYTES_DEFAULT)
+  readonly largeReplies = new CommandLog(LARGE_BYTES_DEFAULT)
+  readonly calls: PeerCalls = new PeerCalls(this, (...call) => serveCall(this, ...call))
+  readonly settings: ClusterSettings = new ClusterSettings(this)
   readonly random: Prng
   readonly table = new CommandTable(ALL_COMMANDS)
   readonly stats = new EngineStats()
@@ -204,6 +211,11 @@ export class Engine {
   /** The command that was executed last; there must have been one. */
   get lastCommand(): Command {
     return this.#context.command
+  }
+
+  /** Another node counts the last command, and INFO commandstats adds up all nodes. */
+  uncountLast(): void {
+    if (this.lastCommand.calls > 0) this.lastCommand.calls--
   }
 
   /** The driver calls this before each input. `unixMs`: wall clock, whole ms. */
@@ -318,6 +330,7 @@ export class Engine {
     if (++this.#ticks % TRIM_TICKS === 0) trimReceipts(this)
     this.defrag.tick()
     this.waits.tick()
+    this.calls.tick()
     this.backups.tick()
     this.sentinel.tick()
     if (this.cluster) this.#locality.tick(this.cluster)
@@ -360,6 +373,7 @@ export class Engine {
     let left = budget
     left -= left * SHARE - this.parking.work(left * SHARE)
     if (this.blocking.isReady) this.blocking.serve()
+    this.calls.work()
     const owesAnswers = this.blocking.deliver()
     const isResting = this.#scripting?.work() ?? false
     left -= left * SHARE - this.expiry.work(this.now, left * SHARE)

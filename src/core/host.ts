@@ -140,10 +140,11 @@ export interface Host {
   facts(): HostFacts
   /** Processor time that the engine's thread has taken, ms; a made-up process takes none. */
   cpuMs(): number
-  /** A line that a script writes to the node's log. */
-  log(level: 'debug' | 'info' | 'warn', text: string): void
+  /** Writes a line to the node's log. Without a topic it is a script's. */
+  log(level: 'debug' | 'info' | 'warn', text: string, topic?: string): void
   /** Settings that only the host knows, for CONFIG GET and SET: null = unknown name; set returns an error text or null. */
   configGet(name: string): string | null
   configSet(name: string, value: string): string | null
+  configIsChangeable(name: string): boolean
   configNames(): readonly string[]
 }

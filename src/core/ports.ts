@@ -22,7 +22,8 @@ import type {PubSub} from './pubsub/pubsub.ts'
 import type {Gate} from './replication/gate.ts'
 import type {Roles} from './replication/roles.ts'
 import type {Session} from './session.ts'
-import type {Slowlog} from './stats/slowlog.ts'
+import type {CommandLog} from './stats/slowlog.ts'
+import type {PeerCalls} from './peer/calls.ts'
 import type {Tracking} from './tracking/tracking.ts'
 import type {SentinelWatch} from './command/sentinel/watch.ts'
 import type {Backups} from './backup/backups.ts'
@@ -48,11 +49,28 @@ export interface ClusterPort {
   readonly parking: Parking
   readonly blocking: Blocking
   readonly waits: Waits
+  readonly calls: PeerCalls
   readonly backups: Backups
   readonly users: Users
   readonly table: CommandTable
   readonly minReplicas: number
   readonly diskProblem: string
+}
+
+/** A setting's name in lower case, and a value. */
+export type Assignment = readonly [name: string, value: string]
+
+export interface SettingsChange {
+  readonly session: Session
+  /** This node has tried them. */
+  readonly assignments: readonly Assignment[]
+  /** Of a transaction, which has applied them here and has its reply: the values from before. Null: the session waits for the reply. */
+  readonly undo: readonly Assignment[] | null
+}
+
+/** Settings for the whole cluster: command/config/config-cluster.ts. */
+export interface SharedSettings {
+  change(change: SettingsChange): void
 }
 
 /** What INFO, CONFIG, CLIENT and their kin show and set. */
@@ -61,7 +79,10 @@ export interface ServerPort {
   readonly stats: EngineStats
   readonly bucketStats: BucketStats
   readonly latency: LatencyMonitor
-  readonly slowlog: Slowlog
+  readonly slowlog: CommandLog
+  readonly largeRequests: CommandLog
+  readonly largeReplies: CommandLog
+  readonly settings: SharedSettings
   readonly eviction: Eviction
   readonly expiry: Expiry
   readonly defrag: Defrag

@@ -42,6 +42,8 @@ export const REPLY_SKIP = 3
 
 export class Session implements Watcher {
   readonly id: number
+  /** The id that its client knows. Of a tunnelled session: the one that it has on the entry node. */
+  clientId: number
   /** `host:port` of the client, and of our end. */
   readonly address: string
   readonly localAddress: string
@@ -92,6 +94,8 @@ export class Session implements Watcher {
   closesAfterReply = false
 
   inTransaction = false
+  /** The entry node repeats what a transaction on another node did to the session. The replies are dropped, so none may come later. */
+  isReplaying = false
   /** A command could not be queued: EXEC will refuse. */
   isTransactionBad = false
   /** At EXEC memory was full and nothing could be evicted: the transaction's scripts may not add data. */
@@ -103,6 +107,9 @@ export class Session implements Watcher {
   transactionBucket = NO_BUCKET
   /** What the last SELECT in the queue will select, or NO_DATABASE. */
   queuedDatabase = NO_DATABASE
+
+  /** How long its blocked request has executed so far, without the waiting, us. */
+  blockedUs = 0
 
   /** What it was sent and has not read, and what waits to be sent, bytes: as of the last second. */
   owedBytes = 0
@@ -123,6 +130,7 @@ export class Session implements Watcher {
 
   constructor(id: number, address: string, localAddress: string, now: number, isAuthenticated: boolean) {
     this.id = id
+    this.clientId = id
     this.address = address
     this.localAddress = localAddress
     this.createdAt = now

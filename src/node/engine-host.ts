@@ -187,8 +187,8 @@ export class EngineHost implements Host {
     return (user + system) / 1000
   }
 
-  log(level: 'debug' | 'info' | 'warn', text: string): void {
-    this.#log[level]({text}, 'script')
+  log(level: 'debug' | 'info' | 'warn', text: string, topic = 'script'): void {
+    this.#log[level]({text}, topic)
   }
 
   facts(): HostFacts {
@@ -254,6 +254,10 @@ export class EngineHost implements Host {
 
   configSet(name: string, value: string): string | null {
     return this.#settings.set(name, value)
+  }
+
+  configIsChangeable(name: string): boolean {
+    return this.#settings.isChangeable(name)
   }
 
   configNames(): readonly string[] {

@@ -107,6 +107,10 @@ export class Settings {
     return [...this.#byName.keys()]
   }
 
+  isChangeable(name: string): boolean {
+    return typeof this.#byName.get(name)?.set === 'function'
+  }
+
   get(name: string): string | null {
     return this.#byName.get(name)?.get() ?? null
   }

@@ -266,6 +266,10 @@ export class Stage implements Host {
     return value === '0' ? 'argument must be between 1 and 4294967295 inclusive' : null
   }
 
+  configIsChangeable(name: string): boolean {
+    return this.configGet(name) !== null
+  }
+
   configNames(): readonly string[] {
     return ['maxclients']
   }

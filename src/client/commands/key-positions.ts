@@ -61,6 +61,7 @@ put('blmpop bzmpop', {...NONE, countAt: 2}, false, 1)
 put('eval evalsha fcall', {...NONE, countAt: 2}, false)
 put('eval_ro evalsha_ro fcall_ro', {...NONE, countAt: 2}, true)
 put('ping echo info dbsize time cluster command randomkey keys scan role lastsave pubsub listbuckets', NONE, true)
+put('commandlog', NONE, false)
 put('config latency slowlog client debug wait save bgsave bgrewriteaof flushall flushdb shutdown publish', NONE, false)
 put('requestmove dumpbucket bucketmoved script function', NONE, false)
 

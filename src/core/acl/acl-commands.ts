@@ -159,7 +159,7 @@ function dryrun(c: Context): void {
 function load(c: Context): void {
   const file = c.engine.host.usersFile
   if (file === null) return c.fail(NO_FILE)
-  const users = readUsers(file, c.engine.table)
+  const users = readUsers(file, c.engine.table, c.engine.users.grantsChannels)
   if (typeof users === 'string') return c.fail(`ERR ${file.path}: ${users}; no user was changed`)
   changeUsers(c, () => users)
 }

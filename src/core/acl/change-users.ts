@@ -45,7 +45,8 @@ export function changeUsers(c: Context, edit: Edit, answer?: (out: ReplyWriter) 
 export function editOf({users, table}: CommandPort, name: string, words: readonly string[]): Edit {
   return (all) => {
     const before = all.find((user) => user.name === name) ?? (name === DEFAULT_USER ? STORED_DEFAULT : undefined)
-    const rules = before ? UserRules.of(before, users.nodePassword) : new UserRules()
+    const {nodePassword, grantsChannels} = users
+    const rules = before ? UserRules.of(before, nodePassword, grantsChannels) : new UserRules(grantsChannels)
     return rules.applyAll(words, table) ?? [...all.filter((user) => user !== before), rules.stored(name)]
   }
 }

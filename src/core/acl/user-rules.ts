@@ -24,14 +24,29 @@ export class UserRules {
   /** For whoever asks: a payload of RESTORE is always checked. */
   isSanitized = true
   /** The first is the user's own; one of them must allow all of a request. */
-  selectors = [new SelectorRules()]
+  selectors: SelectorRules[]
+  #grantsChannels: boolean
+
+  /** `grantsChannels`: the user, and selectors that are added, begin with all channels. */
+  constructor(grantsChannels = false) {
+    this.#grantsChannels = grantsChannels
+    this.selectors = [this.#newSelector()]
+  }
+
+  #newSelector(): SelectorRules {
+    const selector = new SelectorRules()
+    if (this.#grantsChannels) selector.channels = null
+    return selector
+  }
 
   /** Names of commands are not looked at: another version may have written them. `nodePassword`: empty if there is none. */
-  static of({rules, hasNodePassword}: StoredUser, nodePassword: string): UserRules {
+  static of({rules, hasNodePassword}: StoredUser, nodePassword: string, grantsChannels = false): UserRules {
     const user = new UserRules()
     for (const rule of rules) user.#apply(rule, null)
     if (hasNodePassword) user.passwords = nodePassword === '' ? null : new Set([passwordHash(nodePassword)])
     user.hasNodePassword = hasNodePassword === true
+    // Only for rules that follow: the stored ones say everything themselves.
+    user.#grantsChannels = grantsChannels
     return user
   }
 
@@ -56,7 +71,7 @@ export class UserRules {
     if (word === 'on' || word === 'off') this.isOn = word === 'on'
     else if (/^(skip-)?sanitize-payload$/.test(word)) this.isSanitized = !word.startsWith('skip')
     else if (word === 'clearselectors') this.selectors.length = 1
-    else if (word === 'reset') Object.assign(this, new UserRules())
+    else if (word === 'reset') Object.assign(this, new UserRules(this.#grantsChannels))
     else if (/^([<>#!]|nopass$|resetpass$)/.test(word)) return this.#changePasswords(rule)
     else if (word.startsWith('(')) return this.#addSelector(rule.slice(1, -1), table)
     else if (word !== '') return this.selectors[0]!.apply(rule, table)
@@ -77,7 +92,7 @@ export class UserRules {
   }
 
   #addSelector(rules: string, table: CommandTable | null): string | null {
-    const selector = new SelectorRules()
+    const selector = this.#newSelector()
     for (const rule of rules.split(' ').filter(Boolean)) {
       const problem = rule.startsWith('(') ? SYNTAX : selector.apply(rule, table)
       if (problem !== null) return problem

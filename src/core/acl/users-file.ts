@@ -55,7 +55,11 @@ export function usersProblem(users: readonly StoredUser[], table: CommandTable):
 }
 
 /** A string says what is wrong, and where. */
-export function readUsers(file: UsersFile, table: CommandTable): readonly StoredUser[] | string {
+export function readUsers(
+  file: UsersFile,
+  table: CommandTable,
+  grantsChannels = false,
+): readonly StoredUser[] | string {
   const text = file.read()
   if (text instanceof Error) return text.message
   const users = new Map<string, StoredUser>()
@@ -64,7 +68,7 @@ export function readUsers(file: UsersFile, table: CommandTable): readonly Stored
     if (keyword === undefined || keyword.startsWith('#')) continue
     if (keyword !== 'user' || name === undefined)
       return `line ${index + 1} should start with user keyword followed by the username`
-    const rules = new UserRules()
+    const rules = new UserRules(grantsChannels)
     const problem = users.has(name)
       ? `Duplicate user '${name}' found`
       : (nameProblem(name) ?? rules.applyAll(words, table))
@@ -77,7 +81,7 @@ export function readUsers(file: UsersFile, table: CommandTable): readonly Stored
 
 /** The users that the file and the cluster define differently. A string says why the file cannot be read. */
 export function differingUsers(file: UsersFile, users: Users, table: CommandTable): readonly string[] | string {
-  const ofFile = readUsers(file, table)
+  const ofFile = readUsers(file, table, users.grantsChannels)
   if (typeof ofFile === 'string') return ofFile
   const rulesOf = (all: readonly StoredUser[]): Map<string, string> =>
     new Map([STORED_DEFAULT, ...all].map((one) => [one.name, UserRules.of(one, users.nodePassword).words.join(' ')]))

@@ -22,6 +22,8 @@ export class Users {
   /** Stands for one that this node does not know. */
   readonly nobody: User
   readonly denials = new DenialLog()
+  /** acl-pubsub-default is `allchannels`: a new user or selector begins with all channels. */
+  grantsChannels = false
   /** What another node gives as NODE_USER; null: only its certificate counts. */
   nodeProof: string | null = null
   readonly #table: CommandTable

@@ -11,6 +11,8 @@ import type {Eviction} from '../reclaim/eviction.ts'
 import type {Host} from '../host.ts'
 import type {Parking} from '../waiting/parking.ts'
 import type {Users} from '../acl/users.ts'
+import type {PeerCalls} from '../peer/calls.ts'
+import type {StoredSetting} from './catalog/catalog.ts'
 import type {PubSub} from '../pubsub/pubsub.ts'
 import type {Gate, GateHost} from '../replication/gate.ts'
 import type {ReplicaSets} from '../replication/replica-sets.ts'
@@ -32,6 +34,8 @@ export interface ClusterEngine {
   readonly tracking: Tracking
   readonly host: Host
   readonly users: Users
+  readonly calls: PeerCalls
+  readonly settings: {follow(settings: readonly StoredSetting[]): void}
   readonly diskProblem: string
   openGate(sets: ReplicaSets, host: GateHost): Gate
 }

@@ -95,7 +95,7 @@ export class Cluster {
     this.#host = host
     this.#now = now
     this.stalls = new Stalls(now)
-    const {effects, parking} = engine
+    const {effects, parking, calls} = engine
     const shared = {
       stalls: this.stalls,
       map: (): ClusterMap => this.map,
@@ -108,7 +108,7 @@ export class Cluster {
     }
     this.#notices = new MoveNotices(engine.host)
     const ordered: LinkOwner['ordered'] = (link, slot, type, body) => this.#inbox.receive(link, slot, type, body)
-    this.links = new Links((id, incarnation) => makeLink(this, {host, ordered}, id, incarnation))
+    this.links = new Links((id, incarnation) => makeLink(this, {host, calls, ordered}, id, incarnation))
     this.relay = new PeerRelay(engine.pubsub, {...shared, links: this.links, selfId: self.id, host})
     this.eviction = new SharedEviction(engine, shared)
     this.roles = engine.roles

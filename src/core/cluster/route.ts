@@ -4,15 +4,18 @@ import {BUCKET_COUNT} from '../../constants.ts'
 import {IS_READ_ONLY} from '../command/command.ts'
 import {ROLE_FOREIGN} from '../replication/roles.ts'
 import {COPY_WHOLE} from '../replication/copy-state.ts'
-import type {Command} from '../command/command.ts'
+import {declaresNoWrites} from '../script/no-writes.ts'
 import type {Context} from '../command/context.ts'
 import type {ClusterPort} from '../ports.ts'
 import type {Session} from '../session.ts'
 import type {MemberInfo} from './map/member.ts'
 
 /** True if the session said READONLY, the command only reads, and a whole copy of the bucket is here: it may be a little old. */
-export function readsReplica({cluster}: ClusterPort, {bucket, session}: Context, {bits}: Command): boolean {
-  if (cluster === null || !session.isReadonly || (bits & IS_READ_ONLY) === 0) return false
+export function readsReplica(c: Context): boolean {
+  const {engine, bucket, session, command} = c
+  const {cluster} = engine
+  if (cluster === null || !session.isReadonly) return false
+  if ((command.bits & IS_READ_ONLY) === 0 && !declaresNoWrites(engine, c)) return false
   return cluster.replica.copy[bucket] === COPY_WHOLE && !cluster.replica.isApplying(bucket)
 }
 

@@ -9,7 +9,6 @@ const BY_REASON: readonly (readonly [lacks: string, names: string])[] = [
   ['way to give a pending entry back beside XCLAIM', 'xnack'],
   ["replication in Redis' way", 'failover psync replconf replicaof slaveof sync'],
   ['moves of single keys between nodes', 'migrate restore-asking'],
-  ['a log of large requests', 'commandlog'],
 ]
 
 const LACKS: ReadonlyMap<string, string> = new Map(

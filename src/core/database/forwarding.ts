@@ -18,6 +18,8 @@ export interface Forwarding {
   isBlocked(session: Session): boolean
   /** It waits no longer, and is given this reply unless it was served meanwhile. */
   unblock(session: Session, write: (out: ReplyWriter) => void): void
+  /** A command that was answered later has changed the session: its masters must be told. */
+  changed(session: Session): void
   /** A tunnelled session's client is to forget these keys; null: all. */
   invalidate(session: Session, keys: readonly Buffer[] | null): void
   /**

@@ -24,6 +24,7 @@
  *   AWAITED      index f64, loose                                                  tell me when you have applied the agreed log so far
  *   APPLIED      index f64, loose                                                  I have, so far
  *   FSYNC, FSYNCED   is your log on the disk? Loose: core/replication/disk-syncs.ts
+ *   CALL, RESULT a remote procedure call, loose: core/peer/calls.ts
  *   the others   JSON or Raft's own bytes
  */
 import {BUCKET_COUNT, LOG_ENTRY_BYTES_MAX} from '../../constants.ts'
@@ -66,6 +67,9 @@ export const LEVEL_FSYNC = 7
 export const MESSAGE_EVICT = 32
 export const MESSAGE_EVICTED = 33
 export const LEVEL_SHARED_EVICTION = 7
+/** Since feature level 7. */
+export const MESSAGE_CALL = 48
+export const MESSAGE_RESULT = 49
 
 /** A newer epoch is known here. */
 export const REFUSED_STALE = 1

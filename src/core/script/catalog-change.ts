@@ -30,7 +30,9 @@ export function changeCatalog(c: Context, plan: Plan, answer: Answer = (out) => 
     scripting.catalog.apply(entry)
     followCatalog(c.engine, scripting.catalog)
   }
-  if (entry === null || cluster === null) return answer(c.out)
+  // Another client may have made the same change a moment ago, and some nodes may still lack it.
+  const isDone = entry === null && (cluster === null || !scripting.hasCatalog || hasSpread(c, cluster))
+  if (isDone || cluster === null) return answer(c.out)
   const session = c.session.inTransaction ? null : c.session
   scripting.changes.add(new CatalogChange(session, cluster, plan, answer))
   host.requestWork()
@@ -38,12 +40,16 @@ export function changeCatalog(c: Context, plan: Plan, answer: Answer = (out) => 
   else c.verdict = WAITING
 }
 
+function hasSpread({session}: Context, cluster: Cluster): boolean {
+  return session.inTransaction || cluster.catalogDuty.isEverywhere(cluster.appliedIndex)
+}
+
 /** Names a change among those of all nodes. */
 export function newToken({engine}: Context): string {
   return engine.nodeId.slice(0, 8) + (engine.chance() * 2 ** 32).toString(16)
 }
 
-class CatalogChange implements Wait {
+export class CatalogChange implements Wait {
   readonly session: Session | null
   readonly #cluster: Cluster
   readonly #plan: Plan

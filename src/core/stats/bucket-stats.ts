@@ -50,7 +50,7 @@ export class BucketStats {
 }
 
 /** Bytes of the request on the wire, as clients send it (an inline one: as they would). */
-function requestBytes({argc, off, len}: Request): number {
+export function requestBytes({argc, off, len}: Request): number {
   const last = argc - 1
   const bytes = off[last]! + len[last]! - off[0]! + FRAME_BYTES
   return argc < 10 && len[0]! < 10 ? bytes : bytes + `${argc}${len[0]}`.length - 2

@@ -1,5 +1,5 @@
 /**
- * SLOWLOG: what took long, newest first, as Redis keeps it: few entries, their arguments cut.
+ * The logs of COMMANDLOG: slow commands (SLOWLOG), large requests and large replies. Each keeps few entries, newest first, with their arguments cut.
  *
  * The core reads no clock: the driver times each chunk of input that it serves, and tells. So the time of an entry is the chunk's: of
  * one command when a client waits for each reply, of a whole pipeline when it does not; the command shown is then its last.
@@ -10,31 +10,32 @@ import type {Request} from '../../resp/request.ts'
 const ARGS_MAX = 32
 const ARG_BYTES_MAX = 128
 
-export interface SlowEntry {
-  /** Grows by one with each entry, never starts again. */
-  readonly id: number
-  /** Unix seconds. */
-  readonly time: number
-  /** Of the chunk in which the command was the last one, see above. */
-  readonly durationUs: number
-  readonly args: readonly Buffer[]
+export const SLOW_US_DEFAULT = 10_000
+export const LARGE_BYTES_DEFAULT = 1024 * 1024
+
+export interface LoggedCommand {
+  readonly unixMs: number
+  /** Microseconds or bytes. */
+  readonly value: number
+  /** As Latin-1. */
+  readonly args: readonly string[]
   readonly address: string
   readonly name: string
 }
 
-export class Slowlog {
-  /** Chunks that take longer are kept; negative: none. */
-  thresholdUs = 10_000
+export class CommandLog {
+  /** Commands that reach this value are logged; negative: none. */
+  threshold: number
+  /** Entries ever. The newest one has the id `added - 1`. */
+  added = 0
   #lengthMax = 128
-  #entries: SlowEntry[] = []
-  #nextId = 0
+  #entries: LoggedCommand[] = []
 
-  /** Entries ever. */
-  get added(): number {
-    return this.#nextId
+  constructor(threshold: number) {
+    this.threshold = threshold
   }
 
-  get entries(): readonly SlowEntry[] {
+  get entries(): readonly LoggedCommand[] {
     return this.#entries
   }
 
@@ -51,15 +52,15 @@ export class Slowlog {
     this.#entries = []
   }
 
-  isSlow(durationUs: number): boolean {
-    return durationUs >= this.thresholdUs && this.thresholdUs >= 0
+  takes(value: number): boolean {
+    return value >= this.threshold && this.threshold >= 0
   }
 
-  /** Keeps an entry of a chunk that was slow. `args`: as `shownArguments` gives them. */
-  add(session: Session, unixMs: number, durationUs: number, args: readonly Buffer[]): void {
-    const {address, name} = session
-    const time = Math.floor(unixMs / 1000)
-    this.#entries.unshift({id: this.#nextId++, time, durationUs: Math.round(durationUs), args, address, name})
+  /** `shown`: as `shownArguments` gives them. */
+  add({address, name}: Session, unixMs: number, value: number, shown: readonly Buffer[]): void {
+    const args = shown.map((arg) => arg.toString('latin1'))
+    this.added++
+    this.#entries.unshift({unixMs, value: Math.round(value), args, address, name})
     this.#entries.length = Math.min(this.#entries.length, this.#lengthMax)
   }
 }

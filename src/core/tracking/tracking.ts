@@ -13,6 +13,7 @@
 import {TRACKED_KEYS_MAX} from '../../constants.ts'
 import {keyBucket} from '../../base/crc16.ts'
 import {NO_TAG, prefixLength, tagOf} from '../../base/database-tag.ts'
+import {RemoteTarget} from './remote-target.ts'
 import {TrackedKeys} from './tracked-keys.ts'
 import {TrackingState} from './tracking-state.ts'
 import {NO_DATABASE} from '../database/indexes.ts'
@@ -30,6 +31,9 @@ import type {Request} from '../../resp/request.ts'
 const CHANNEL = Buffer.from('__redis__:invalidate')
 /** Keys that are told of at a time when there are too many. */
 const ROOM_STEP = 2000
+
+/** Writes an array of keys; null stands for all keys. */
+type WriteKeys = ((out: ReplyWriter) => void) | null
 
 interface TrackingPort {
   readonly host: Pick<Host, 'push'>
@@ -131,7 +135,7 @@ export class Tracking implements KeyListener {
     this.stop(session)
     if (!session.isRedirectTarget) return
     for (const other of this.#sessions.values()) {
-      if (other.tracking!.options.redirect === session) this.#tellBroken(other, other.tracking!, session.id)
+      if (other.tracking!.options.redirect === session) this.tellBroken(other, session.id)
     }
   }
 
@@ -259,38 +263,42 @@ export class Tracking implements KeyListener {
   #tell(session: Session, keys: readonly Buffer[] | null): void {
     const names =
       keys === null || session.database === NO_DATABASE ? keys : keys.map((key) => key.subarray(prefixLength(key)))
-    if (session.entryNode === '') this.#push(session, (out) => writeKeys(out, names))
+    if (session.entryNode === '') this.#push(session, names && ((out) => writeKeys(out, names)))
     else this.#databases.forwarding?.invalidate(session, names)
   }
 
   /** Passes on what the master of the session's database has told: an array in RESP, or null for all keys. */
   pass(session: Session, keys: Buffer | null): void {
-    if (session.tracking !== null) this.#push(session, (out) => (keys === null ? out.null() : out.raw(keys)))
+    if (session.tracking !== null) this.#push(session, keys && ((out) => out.raw(keys)))
   }
 
-  #push(session: Session, write: (out: ReplyWriter) => void): void {
+  /** As `pass`, to the target of a redirection from another node. */
+  deliver(target: Session, keys: Buffer | null): void {
+    this.#pushTo(target, keys && ((out) => out.raw(keys)))
+  }
+
+  #push(session: Session, write: WriteKeys): void {
     const {redirect} = session.tracking!.options
     if (redirect?.isGone) return
-    const target = redirect ?? session
-    if (target.proto === 3) {
-      return this.#host.push(target, (out) => {
-        out.push(2)
-        out.bulkString('invalidate')
-        write(out)
-      })
-    }
-    // Of RESP2 only one who is subscribed understands messages that nobody asked for.
-    if (redirect === null || redirect.subscriptions === null) return
-    this.#host.push(redirect, (out) => {
-      out.push(3)
-      out.bulkString('message')
-      out.bulkBuffer(CHANNEL)
-      write(out)
+    if (redirect instanceof RemoteTarget) redirect.send(write)
+    else if (redirect !== null || session.proto === 3) this.#pushTo(redirect ?? session, write)
+  }
+
+  #pushTo(target: Session, write: WriteKeys): void {
+    // Of RESP2 only a subscriber understands messages that it has not asked for.
+    if (target.proto === 2 && target.subscriptions === null) return
+    this.#host.push(target, (out) => {
+      out.push(target.proto === 3 ? 2 : 3)
+      out.bulkString(target.proto === 3 ? 'invalidate' : 'message')
+      if (target.proto === 2) out.bulkBuffer(CHANNEL)
+      if (write === null) out.null()
+      else write(out)
     })
   }
 
-  #tellBroken(session: Session, state: TrackingState<Session>, id: number): void {
-    state.isBroken = true
+  /** The client with this id, to which the session redirects, is gone. */
+  tellBroken(session: Session, id: number): void {
+    session.tracking!.isBroken = true
     if (session.proto !== 3) return
     this.#host.push(session, (out) => {
       out.push(2)

@@ -60,6 +60,8 @@ export class BlockedRequests implements BlockingPort {
     context.verdict = DONE
     context.hasFailed = false
     if (session.tracking !== null) tracking.current = session
+    // Only commands that return many elements can be slow enough to be worth two system calls.
+    const beganMs = command.countAt !== 0 || command.after !== '' ? this.#engine.host.cpuMs() : -1
     try {
       const run = command.run as Handler
       const denied = userOf(this.#engine, session).mayDoAll ? null : deniedNow(context)
@@ -72,6 +74,7 @@ export class BlockedRequests implements BlockingPort {
       out.clear()
       this.#engine.host.close(session)
     }
+    if (beganMs >= 0) session.blockedUs += (this.#engine.host.cpuMs() - beganMs) * 1000
     tracking.current = current
     return Buffer.from(out.buf.subarray(0, out.pos))
   }

@@ -339,6 +339,14 @@ export class Blocking {
     this.#answer(blocked, -1, true, null)
   }
 
+  /** Takes back the reply to a request that was served, if that has not left yet. */
+  takeReply(session: Session): {readonly blocked: BlockedRequest; readonly write: (out: ReplyWriter) => void} | null {
+    const answer = this.#answers.get(session)
+    if (!answer?.write || answer.isNothing) return null
+    this.#answers.delete(session)
+    return {blocked: answer.blocked, write: answer.write}
+  }
+
   /** The session is gone. */
   forget(session: Session): void {
     if (this.servesGone) return

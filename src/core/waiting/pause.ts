@@ -10,11 +10,13 @@
  */
 import {IS_ADMIN, IS_READ_ONLY, IS_WRITE, MAY_REPLICATE, RUNS_SCRIPT} from '../command/command.ts'
 import type {Command} from '../command/command.ts'
-import type {Session} from '../session.ts'
+import type {QueuedCommand, Session} from '../session.ts'
 
 export const RUN = 0
 export const WAIT = 1
 export const REFUSE = 2
+
+type IsRead = (queued: QueuedCommand | null) => boolean
 
 export class Pause {
   /** False: nothing waits. The only thing that the hot path asks. */
@@ -73,11 +75,11 @@ export class Pause {
     this.#update()
   }
 
-  /** What is to be done with this command of this session. */
-  verdict(command: Command, session: Session): typeof RUN | typeof WAIT | typeof REFUSE {
+  /** What is to be done with this command of this session. `isRead` tells which scripts only read; it is given null for the command itself. */
+  verdict(command: Command, session: Session, isRead: IsRead = () => false): typeof RUN | typeof WAIT | typeof REFUSE {
     if (session.inTransaction && command.spec.name !== 'exec') return RUN
     const isExec = command.spec.name === 'exec'
-    const bits = isExec ? queuedBits(session) : bitsOf(command)
+    const bits = isExec ? queuedBits(session, isRead) : bitsOf(command, isRead(null))
     if ((bits & IS_ADMIN) !== 0 && command.firstKey === 0) return RUN
     if ((bits & IS_WRITE) !== 0) {
       if (this.#isRefusing) return REFUSE
@@ -93,14 +95,15 @@ export class Pause {
   }
 }
 
-/** A script counts as a write, unless its command only reads. */
-function bitsOf({bits}: Command): number {
-  return (bits & (RUNS_SCRIPT | IS_READ_ONLY)) === RUNS_SCRIPT ? bits | IS_WRITE : bits
+/** A script counts as a write, unless it is known to be a read. */
+function bitsOf({bits}: Command, isRead: boolean): number {
+  if ((bits & (RUNS_SCRIPT | IS_READ_ONLY)) !== RUNS_SCRIPT) return bits
+  return bits | (isRead ? IS_READ_ONLY : IS_WRITE)
 }
 
 /** All that the commands of the session's transaction do. */
-function queuedBits(session: Session): number {
+function queuedBits(session: Session, isRead: IsRead): number {
   let bits = 0
-  for (const {command} of session.queue) bits |= bitsOf(command) & (IS_WRITE | IS_READ_ONLY | MAY_REPLICATE)
-  return bits
+  for (const queued of session.queue) bits |= bitsOf(queued.command, isRead(queued))
+  return bits & (IS_WRITE | IS_READ_ONLY | MAY_REPLICATE)
 }

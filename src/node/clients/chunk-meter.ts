@@ -1,13 +1,22 @@
 /**
  * What a chunk of a client's input took: for the slow log, the command's histogram, and the latency events. A few additions for each chunk,
  * not for each command. The time of a pipeline counts as its last command's in sums, and each command's share of it as the sample.
+ *
+ * The sizes of requests and replies, for COMMANDLOG, are those of single commands.
  */
+import {NO_DATABASE} from '../../core/database/indexes.ts'
+import {untagged} from '../../core/database/tagging.ts'
+import {requestBytes} from '../../core/stats/bucket-stats.ts'
 import {LatencyHistogram} from '../../core/stats/latency.ts'
 import {withoutSecrets, asSent} from '../../core/stats/monitor.ts'
 import {shownArguments} from '../../core/stats/slowlog.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {Session} from '../../core/session.ts'
+import type {BlockedRequest} from '../../core/waiting/blocking.ts'
 import type {Request} from '../../resp/request.ts'
+
+/** A request has no more bytes before its name and behind its last argument. */
+const FRAME_BYTES_MAX = 32
 
 /** `count`: commands that were executed, at least one; `last`: the request of the last one, null: it was answered later. */
 export function meterChunk(
@@ -20,13 +29,55 @@ export function meterChunk(
   const {slowlog, latency, now, lastCommand} = engine
   lastCommand.usec += tookUs
   if (latency.isTracking) (lastCommand.latency ??= new LatencyHistogram()).add(tookUs / count)
-  if (slowlog.isSlow(tookUs)) {
-    const args =
-      last === null ? [Buffer.from(session.lastCommand)] : shownArguments(withoutSecrets(asSent(engine.table, last)))
-    slowlog.add(session, now, tookUs, args)
-  }
+  // A command that blocks is logged when it is answered.
+  if (count === 1 && engine.blocking.has(session)) session.blockedUs = tookUs
+  else if (slowlog.takes(tookUs))
+    slowlog.add(session, now, tookUs, last === null ? [Buffer.from(session.lastCommand)] : shown(engine, last))
   if (latency.thresholdMs > 0 && tookUs >= latency.thresholdMs * 1000) {
     const isFast = count === 1 && lastCommand.spec.flags.includes('fast')
     latency.note(isFast ? 'fast-command' : 'command', now, tookUs / 1000)
   }
+}
+
+/** A request that is answered later: the one that is blocked, or the arguments of another. */
+export type LateRequest = BlockedRequest | Buffer[]
+
+/** The request was executed, and its reply has so many bytes. Hot path: few get past the first lines. */
+export function meterSizes(engine: Engine, session: Session, request: Request, replyBytes: number): void {
+  const {argc, off, len} = request
+  // Without a name it is a control request of a tunnel.
+  if (argc === 0 || len[0] === 0) return
+  if (engine.largeRequests.takes(off[argc - 1]! + len[argc - 1]! - off[0]! + FRAME_BYTES_MAX))
+    meterRequest(engine, session, request)
+  if (engine.largeReplies.takes(replyBytes) && replyBytes > 0)
+    engine.largeReplies.add(session, engine.now, replyBytes, shown(engine, request))
+}
+
+function meterRequest(engine: Engine, session: Session, request: Request): void {
+  const bytes = requestBytes(request)
+  // The entry node has logged what a tunnelled transaction queues.
+  if (engine.largeRequests.takes(bytes) && !(session.inTransaction && session.entryNode !== ''))
+    engine.largeRequests.add(session, engine.now, bytes, shown(engine, request))
+}
+
+export function lateRequest(engine: Engine, session: Session, request: Request): LateRequest {
+  return engine.blocking.of(session) ?? shown(engine, request)
+}
+
+export function meterLateReply(engine: Engine, session: Session, late: LateRequest, bytes: number): void {
+  const {slowlog, largeReplies, now} = engine
+  const {blockedUs} = session
+  session.blockedUs = 0
+  const isSlow = !Array.isArray(late) && slowlog.takes(blockedUs)
+  const isLarge = largeReplies.takes(bytes) && bytes > 0
+  if (!isSlow && !isLarge) return
+  const args = Array.isArray(late)
+    ? late
+    : shownArguments(session.database === NO_DATABASE ? late.request : untagged(late))
+  if (isSlow) slowlog.add(session, now, blockedUs, args)
+  if (isLarge) largeReplies.add(session, now, bytes, args)
+}
+
+function shown({table}: Engine, request: Request): Buffer[] {
+  return shownArguments(withoutSecrets(asSent(table, request)))
 }

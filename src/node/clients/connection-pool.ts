@@ -18,6 +18,8 @@ export interface Router {
   readonly isBlocked: boolean
   /** Calls `then` when none is owed any more. A request that waits for a key is called back, and gets none. */
   drain(then: () => void): void
+  /** The client has closed its side. What a blocking command pops for it from now on is put back. */
+  abandon?(): void
   /** What is sent for these pieces of a reply that comes later. Absent: they are sent as they are. */
   frame?(pieces: readonly Buffer[]): readonly Buffer[]
   close(): void

@@ -15,7 +15,7 @@
 import {NO_TLS} from '../../base/tls-words.ts'
 import {DONE, PARKED, WAITING} from '../../core/command/context.ts'
 import {LOOK_AHEAD_REQUESTS} from '../../core/look-ahead.ts'
-import {meterChunk} from './chunk-meter.ts'
+import {lateRequest, meterChunk, meterLateReply, meterSizes, type LateRequest} from './chunk-meter.ts'
 import {BAD, COMPLETE, NEED_MORE, RequestDecoder} from '../../resp/request-decoder.ts'
 import {ReplyTooLargeError, type ReplyWriter} from '../../resp/reply-writer.ts'
 import {Arrears} from './output-limits.ts'
@@ -60,6 +60,8 @@ export class Connection implements Recipient {
   #isKilled = false
   /** The request that was executed last in this turn. */
   #lastRequest: Request | null = null
+  /** The request that is WAITING, for the command logs. */
+  #late: LateRequest | null = null
   #commandsBefore = 0
   /** When it began to be served, monotonic ms, and what it has taken before in this turn. */
   #began = 0
@@ -155,6 +157,7 @@ export class Connection implements Recipient {
       writer.proto = this.session.proto
       if (!this.session.isAnswerMuted) write(writer)
       this.session.isAnswerMuted = false
+      this.#meterLate(writer.pos - this.#replyStart)
       this.#output.writeMessages()
       this.#resume()
       this.#finish()
@@ -166,18 +169,25 @@ export class Connection implements Recipient {
   /** Answers the request that was WAITING with these bytes, which are not copied. */
   completeWith(pieces: readonly Buffer[]): void {
     if (this.#isClosed || this.#isEnding) return
+    this.#meterLate(pieces.reduce((sum, {length}) => sum + length, 0))
     if (!this.session.isAnswerMuted) this.relayPieces(this.router?.frame?.(pieces) ?? pieces)
     this.complete(() => undefined)
   }
 
-  /** Sends whole replies that were made elsewhere. Not while any connection is served. */
+  #meterLate(replyBytes: number): void {
+    if (this.#late !== null) meterLateReply(this.#pool.engine, this.session, this.#late, replyBytes)
+    this.#late = null
+  }
+
+  /** Sends whole replies that were made elsewhere, and before them the messages that wait. Not while any connection is served. */
   relay(bytes: Buffer, from: number, to: number): void {
     if (this.#isClosed || this.#isEnding) return
     const {writer} = this.#pool.turn
-    if (this.#output.hasMessages) this.#output.addMessages()
+    if (this.#output.hasMessages && !this.#owesAnswer) this.#output.addMessages()
     this.#replyStart = writer.pos
     writer.rawRange(bytes, from, to - from)
-    this.#queue(null)
+    // The invalidations of a tracking client's own write come next, and must leave with this reply.
+    this.#queue(null, this.session.tracking === null)
   }
 
   /** The same for one that is too large to be copied. */
@@ -229,6 +239,7 @@ export class Connection implements Recipient {
 
   /** The client says no more, but reads: what waits for copies is sent before the end. */
   endWhenAnswered(): void {
+    this.router?.abandon?.()
     if (this.router?.isWaiting) return this.router.drain(() => this.endWhenAnswered())
     this.#pool.turn.flush()
     if (!this.#output.isHolding) return this.end()
@@ -408,8 +419,11 @@ export class Connection implements Recipient {
   #run(request: Request): number {
     const {engine, turn} = this.#pool
     const {router, session} = this
+    const start = turn.writer.pos
     const verdict =
       router === null ? engine.execute(session, request, turn.writer) : router.execute(request, turn.writer)
+    if (verdict !== PARKED && !router?.isWaiting) meterSizes(engine, session, request, turn.writer.pos - start)
+    if (verdict === WAITING) this.#late = lateRequest(engine, session, request)
     if (this.#output.hasMessages && verdict !== WAITING) this.#output.writeMessages()
     return verdict
   }
@@ -439,7 +453,7 @@ export class Connection implements Recipient {
     this.#queue(gate === null ? null : gate.seal(this.session, now))
   }
 
-  #queue(barrier: Barrier | null): void {
+  #queue(barrier: Barrier | null, mayFlush = true): void {
     const {turn} = this.#pool
     const start = this.#replyStart
     const isEmpty = turn.writer.pos === start
@@ -453,7 +467,7 @@ export class Connection implements Recipient {
         barrier.isHeld = false
         this.#isPassing = true
       }
-      turn.add(this, start, barrier)
+      turn.add(this, start, barrier, mayFlush)
     }
     // Behind the turn's replies: most of them need not be held then.
     if (barrier !== null) this.#pool.flushSoon()

@@ -1,4 +1,7 @@
 /** The clients of a node: takes their connections from the ports, reads them all into one buffer, and knows who is connected. */
+import {randomInt} from 'node:crypto'
+import {clientId} from '../../core/client-id.ts'
+import {NO_NODE} from '../../core/cluster/map/layout.ts'
 import {SHARED_READ_BYTES, TCP_KEEPALIVE_S} from '../../constants.ts'
 import type {Socket} from 'node:net'
 import type {TLSSocket} from 'node:tls'
@@ -70,6 +73,7 @@ export class ClientServer implements ConnectionPool {
   readonly #log: NodeLog
   readonly readBuffer = Buffer.allocUnsafeSlow(SHARED_READ_BYTES)
   #nextId = 1
+  readonly #idOffset = randomInt(2 ** 40)
   #idleTimer: NodeJS.Timeout | null = null
   readonly #idleTime = new IdleTime(IDLE_CHECK_MS)
 
@@ -201,9 +205,15 @@ export class ClientServer implements ConnectionPool {
   }
 
   newSession(address: string, localAddress: string, database: number): Session {
-    const session = new Session(this.#nextId++, address, localAddress, Date.now(), this.engine.users.isOpen)
+    const session = new Session(this.#newId(), address, localAddress, Date.now(), this.engine.users.isOpen)
     session.database = database
     return session
+  }
+
+  /** Before the node has a slot, chance keeps its ids apart from those of other such nodes. */
+  #newId(): number {
+    const slot = this.engine.cluster?.selfSlot ?? NO_NODE
+    return clientId(this.#nextId++ + (slot === NO_NODE ? this.#idOffset : 0), slot)
   }
 
   find(session: Session): Connection | undefined {

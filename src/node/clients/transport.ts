@@ -51,7 +51,11 @@ export abstract class SocketTransport extends Sender implements Transport {
   start(receiver: Receiver): void {
     const {socket} = this
     socket.on('data', (bytes: Buffer) => void (receiver.receive(bytes, bytes.length) || socket.pause()))
-    socket.on('error', () => socket.destroy())
+    // 'close' comes only at the end of the turn. Until then a client that has reset its connection could be given a job.
+    socket.on('error', () => {
+      socket.destroy()
+      receiver.onClose()
+    })
     socket.on('close', () => receiver.onClose())
     socket.on('end', () => receiver.endWhenAnswered())
     socket.resume()

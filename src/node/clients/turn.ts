@@ -33,12 +33,18 @@ export class Turn {
   /** Called before replies leave: barriers may open then. */
   beforeSend: () => void = () => undefined
 
-  /** What was written from `start` on belongs to the recipient, and waits for the barrier. Pieces are given in the order they were written. */
-  add(recipient: Recipient, start: number, barrier: Barrier | null = null): void {
-    this.#recipients[this.#count] = recipient
-    this.#barriers[this.#count] = barrier
-    this.#starts[this.#count++] = start
-    if (this.isFull) this.flush()
+  /**
+   * What was written from `start` on belongs to the recipient, and waits for the barrier. Pieces are given in the order they were written. Adjacent pieces of
+   * one recipient leave in one write if they have no barrier.
+   */
+  add(recipient: Recipient, start: number, barrier: Barrier | null = null, mayFlush = true): void {
+    const last = this.#count - 1
+    if (last < 0 || this.#recipients[last] !== recipient || barrier !== null || this.#barriers[last] !== null) {
+      this.#recipients[this.#count] = recipient
+      this.#barriers[this.#count] = barrier
+      this.#starts[this.#count++] = start
+    }
+    if (mayFlush && this.isFull) this.flush()
     else this.#schedule()
   }
 

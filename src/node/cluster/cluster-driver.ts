@@ -31,6 +31,7 @@ import {
   keptPast,
   keptPlace,
   keptReplicas,
+  keptSettings,
   whomToAsk,
   writeBootstrap,
   type Stored,
@@ -261,10 +262,11 @@ export class ClusterDriver implements ClusterHost {
   }
 
   async #found(brought: Brought | null): Promise<void> {
+    const settings = keptSettings(this.#stored.facts)
     this.#makeCluster(await writeBootstrap(this.#options.nodeId, this.#stored.storage)).found(
       randomBytes(20).toString('hex'),
       this.#options.replicas ?? keptReplicas(this.#stored.facts),
-      {...foundingWith(brought, this.#engine.users.stored), fsync: this.#options.fsync},
+      {...foundingWith(brought, this.#engine.users.stored), fsync: this.#options.fsync, settings},
     )
   }
 

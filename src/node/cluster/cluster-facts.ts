@@ -2,6 +2,7 @@
  * What a node writes down beside its agreed log, to find its cluster again: whose member it is and where the others are. It is known before the log can
  * say so, since of its own log a node does not know at first what is agreed on.
  */
+import {isSettingList, type StoredSetting} from '../../core/cluster/catalog/catalog.ts'
 import {LEVEL_FIRST} from '../../base/feature-level.ts'
 import {NO_PAST, type Past} from '../../core/cluster/map/lineage.ts'
 import {Raft} from '../../core/consensus/raft.ts'
@@ -50,22 +51,29 @@ export function keptUsers(facts: Facts): readonly StoredUser[] {
   return isUserList(kept) ? kept : []
 }
 
+/** The settings of the node's last cluster, if it ended with this node. */
+export function keptSettings(facts: Facts): readonly StoredSetting[] {
+  const kept = facts?.['settings']
+  return isSettingList(kept) ? kept : []
+}
+
 /** Who was given up before this was written. */
 export function keptPast(facts: Facts): Past {
   const {marks, givenUp} = facts ?? {}
   return Array.isArray(marks) && Array.isArray(givenUp) ? {marks, givenUp} : NO_PAST
 }
 
-/** The cluster has ended with this node: one that begins anew here makes as many copies, has the same users, and needs a password if this one did. Errors: none; these are wishes, not data. */
+/** The cluster has ended with this node: one that begins anew here makes as many copies, has the same users and settings, and needs a password if this one did. Errors: none; these are wishes, not data. */
 export async function keepWishes(
   openStore: () => Promise<Stored>,
-  {replicas, wantsPassword, catalog: {users}}: Pick<ClusterMap, 'replicas' | 'wantsPassword' | 'catalog'>,
+  {replicas, wantsPassword, catalog: {users, settings}}: Pick<ClusterMap, 'replicas' | 'wantsPassword' | 'catalog'>,
 ): Promise<void> {
-  if (replicas === REPLICAS_DEFAULT && !wantsPassword && users.length === 0) return
+  if (replicas === REPLICAS_DEFAULT && !wantsPassword && users.length + settings.length === 0) return
   try {
     const {storage} = await openStore()
+    const lists = {...(users.length > 0 && {users}), ...(settings.length > 0 && {settings})}
     await storage
-      .saveFacts({clusterId: '', replicas, ...(wantsPassword && {wantsPassword}), ...(users.length > 0 && {users})})
+      .saveFacts({clusterId: '', replicas, ...(wantsPassword && {wantsPassword}), ...lists})
       .finally(() => storage.close())
   } catch {
     // The disk is full, or gone: the node ends in good order all the same.

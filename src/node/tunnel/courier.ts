@@ -38,6 +38,7 @@ const SETTLED_MS = 1_000
 /** A node that has handed requests back is not sent them again at once. */
 const RETRY_MS_MIN = 2
 const RETRY_MS_MAX = 100
+const NOTHING = Buffer.alloc(0)
 const UNWATCH = controlRequest(CONTROL_UNWATCH)
 
 /** A request that nothing follows until it is answered. */
@@ -105,6 +106,10 @@ export class Courier implements LegOwner {
     this.#dispatch = dispatch
     this.#addressee = addressee
     this.#session = addressee.session
+  }
+
+  get awaitsPop(): boolean {
+    return this.solo?.kind === 'blocking'
   }
 
   /** Requests were added. */
@@ -281,7 +286,7 @@ export class Courier implements LegOwner {
   }
 
   note(leg: Leg, kind: number, body: Buffer): void {
-    if (kind === NOTE_INVALIDATE) this.#dispatch.engine.tracking.pass(this.#session, body.length === 0 ? null : body)
+    if (kind === NOTE_INVALIDATE) this.#invalidate(body.length === 0 ? null : body)
     else if (kind === NOTE_MESSAGE) {
       if (this.#session.isMonitor) this.#addressee.push((out) => out.raw(body))
     } else if (leg !== this.#carrying) return
@@ -298,6 +303,12 @@ export class Courier implements LegOwner {
     }
   }
 
+  /** Relaying nothing puts the message right behind the reply before it, so that the client reads both at once. */
+  #invalidate(keys: Buffer | null): void {
+    this.#dispatch.engine.tracking.pass(this.#session, keys)
+    this.#addressee.relay(NOTHING, 0, 0)
+  }
+
   lost(leg: Leg): void {
     if (leg === this.#carrying) this.#giveUpWrites(leg.stream.tunnel)
     this.#leave(leg)
@@ -310,7 +321,7 @@ export class Courier implements LegOwner {
     this.#lostCount = unanswered.sentCount
     this.#isInDoubt = this.receiptIn !== null
     this.#isSpent = this.#isInDoubt && spent > 0
-    const hasGivenUp = unanswered.giveUpWrites(this.#dispatch.engine.table, Number(this.#isInDoubt), spent)
+    const hasGivenUp = unanswered.giveUpWrites(this.#dispatch.engine, Number(this.#isInDoubt), spent)
     // It must not be answered as one whose watched keys have changed.
     if (hasGivenUp && this.solo !== null) this.solo = {...this.solo, kind: 'other'}
   }

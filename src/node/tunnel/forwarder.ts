@@ -11,6 +11,8 @@ import {REPLY_OFF, REPLY_ON} from '../../core/session.ts'
 import {endTransaction} from '../../core/transaction/queue.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {Courier} from './courier.ts'
+import {MAY_PUBLISH, MessageOrder} from './message-order.ts'
+import {putBackOf, putBackRequest, type PutBack} from './put-back.ts'
 import {mayWrite} from './unanswered.ts'
 import type {Command} from '../../core/command/command.ts'
 import type {Database} from '../../core/database/databases.ts'
@@ -27,13 +29,22 @@ const IS_SOLO = IS_BLOCKING | IS_TRANSACTION_CONTROL
 /** What these do in a transaction on another node is done to the session here, too. */
 const CHANGES_SESSION = /^(select|auth|hello|[ps]?(un)?subscribe|client\|(setname|setinfo|tracking|no-touch|no-evict))$/
 
+export interface ForwarderDispatch extends Dispatch {
+  /** Has the master of the database execute this write exactly once. */
+  putBack(database: number, args: readonly (string | Buffer)[]): void
+}
+
 export class Forwarder implements Router, Addressee {
   readonly session: Session
   readonly #connection: Connection
-  readonly #dispatch: Dispatch
+  readonly #dispatch: ForwarderDispatch
   readonly #engine: Engine
   readonly #listeners: Set<Forwarder>
   readonly #courier: Courier
+  readonly #order: MessageOrder
+  /** Undoes the last request that may block. */
+  #putBack: PutBack | null = null
+  #isAbandoned = false
   /** The unanswered requests fell under CLIENT REPLY OFF or SKIP. */
   #isMuted = false
   #isParked = false
@@ -43,13 +54,14 @@ export class Forwarder implements Router, Addressee {
   #heard: Leg | null = null
 
   /** `listeners`: those whose `listen` is called again and again. */
-  constructor(dispatch: Dispatch, connection: Connection, listeners: Set<Forwarder>) {
+  constructor(dispatch: ForwarderDispatch, connection: Connection, listeners: Set<Forwarder>) {
     this.session = connection.session
     this.#connection = connection
     this.#dispatch = dispatch
     this.#engine = dispatch.engine
     this.#listeners = listeners
     this.#courier = new Courier(dispatch, this)
+    this.#order = new MessageOrder(this.#engine, this.session, () => connection.wake())
   }
 
   get isWaiting(): boolean {
@@ -63,15 +75,26 @@ export class Forwarder implements Router, Addressee {
   execute(request: Request, out: ReplyWriter): number {
     const courier = this.#courier
     if (courier.unanswered.count > 0) return this.#follow(request)
+    const command = request.argc === 0 ? null : this.#engine.table.find(request)
+    if (command !== null && this.#waitsForMessages(command)) return PARKED
     const {session} = this
     const {watchesElsewhere} = session
     const isExcepted = session.tracking !== null && session.tracking.isExcepted
     const verdict = this.#engine.execute(session, request, out)
     if (verdict === ELSEWHERE) return this.#begin(request, isExcepted)
-    courier.state = ''
     if (watchesElsewhere && !session.watchesElsewhere) courier.unwatch()
-    if (session.tracking !== null || session.isMonitor) this.listen()
+    this.changed()
     return verdict
+  }
+
+  /** The session may have changed. */
+  changed(): void {
+    this.#courier.state = ''
+    if (this.session.tracking !== null || this.session.isMonitor) this.listen()
+  }
+
+  #waitsForMessages(command: Command): boolean {
+    return (command.bits & MAY_PUBLISH) !== 0 && this.#order.mustWait(command)
   }
 
   #begin(request: Request, isExcepted: boolean): number {
@@ -82,6 +105,7 @@ export class Forwarder implements Router, Addressee {
     const database = databases.of(session.database)
     courier.receiptIn = leavesReceipt(session, lastCommand, database) ? database : null
     let kind: Solo['kind'] = (bits & IS_BLOCKING) !== 0 ? 'blocking' : fullName === 'watch' ? 'watch' : 'other'
+    if (kind === 'blocking') this.#putBack = putBackOf(lastCommand, request)
     session.lastCommand = fullName
     courier.database = session.database
     if (session.inTransaction) kind = this.#takeTransaction()
@@ -98,6 +122,7 @@ export class Forwarder implements Router, Addressee {
     this.#courier.unanswered.addTransaction(queue.map(({request}) => request))
     this.#sessionChanges = queue.filter(({command}) => CHANGES_SESSION.test(command.fullName))
     endTransaction({session, effects})
+    this.#engine.uncountLast()
     if (tracking !== null) tracking.isExcepted = false
     return watchesElsewhere ? 'watched transaction' : 'transaction'
   }
@@ -122,7 +147,7 @@ export class Forwarder implements Router, Addressee {
       courier.unanswered.isFull ||
       this.session.replyMode !== (this.#isMuted ? REPLY_OFF : REPLY_ON) ||
       !isElsewhere(roles, databases.of(courier.database).bucket)
-    if (this.#isParked) return PARKED
+    if (this.#isParked || this.#waitsForMessages(command!)) return PARKED
     this.session.activeAt = now
     courier.unanswered.add(request)
     courier.plan()
@@ -143,6 +168,7 @@ export class Forwarder implements Router, Addressee {
     const waitedMs = Math.max(0, this.#engine.now - this.session.activeAt)
     this.#courier.database = this.session.database
     this.#courier.receiptIn = this.#engine.databases.of(this.session.database)
+    this.#putBack = putBackOf(blocked.command, blocked.request)
     this.#courier.unanswered.add(untagged(blocked))
     this.#start({kind: 'blocking', isExcepted: false, since: performance.now() - waitedMs})
     this.#connection.complete(() => undefined)
@@ -180,11 +206,30 @@ export class Forwarder implements Router, Addressee {
   }
 
   relay(bytes: Buffer, from: number, to: number): void {
+    if (this.#isAbandoned && this.isBlocked && this.#putsBack(this.#putBack, [bytes.subarray(from, to)])) return
     if (!this.#isMuted) this.#connection.relay(bytes, from, to)
   }
 
   relayPieces(pieces: readonly Buffer[]): void {
+    if (this.#isAbandoned && this.isBlocked && this.#putsBack(this.#putBack, pieces)) return
     if (!this.#isMuted) this.#connection.relayPieces(pieces)
+  }
+
+  abandon(): void {
+    this.#isAbandoned = true
+    // This node may be the master, and may have read the push just before the EOF.
+    const served = this.#engine.blocking.takeReply(this.session)
+    if (served === null) return
+    const out = new ReplyWriter()
+    served.write(out)
+    this.#putsBack(putBackOf(served.blocked.command, served.blocked.request), [out.take()])
+  }
+
+  /** True if the reply has elements that were popped for the client that has left. They go back instead. */
+  #putsBack(name: PutBack | null, reply: readonly Buffer[]): boolean {
+    const request = name && putBackRequest(name, Buffer.concat(reply))
+    if (request !== null) this.#dispatch.putBack(this.session.database, request)
+    return request !== null
   }
 
   push(write: (out: ReplyWriter) => void): void {
@@ -194,7 +239,12 @@ export class Forwarder implements Router, Addressee {
   executed(): void {
     if (this.#sessionChanges.length === 0) return
     const out = new ReplyWriter()
-    for (const {request} of this.#sessionChanges) this.#engine.execute(this.session, request, out)
+    this.session.isReplaying = true
+    for (const {request} of this.#sessionChanges) {
+      this.#engine.execute(this.session, request, out)
+      this.#engine.uncountLast()
+    }
+    this.session.isReplaying = false
     this.#courier.state = ''
     this.listen()
   }
@@ -219,7 +269,10 @@ export class Forwarder implements Router, Addressee {
 
   close(): void {
     this.#listeners.delete(this)
-    this.#courier.close()
+    this.abandon()
+    // The master may have popped something already: only its answer tells.
+    if (this.isBlocked && this.#putBack !== null) this.drain(() => this.#courier.close())
+    else this.#courier.close()
   }
 }
 

@@ -66,11 +66,12 @@ export class Guest implements Router, StreamReader {
     this.#isThrottled = this.#stream.unreadBytes > TUNNEL_SESSION_BYTES
     if (this.#isThrottled) return PARKED
     const start = out.pos
-    const {attempt} = session
+    const {attempt, inTransaction} = session
     const verdict = session.inTransaction
       ? this.#inTransaction(request, out)
       : this.#engine.execute(session, request, out)
-    // The entry node has answered MULTI and what was queued.
+    // The entry node has answered and counted MULTI, and has answered what was queued.
+    if (session.inTransaction && !inTransaction) this.#engine.uncountLast()
     if (session.inTransaction) out.rewind(start)
     else if (attempt !== null && verdict !== PARKED && !this.#engine.blocking.has(session)) session.attempt = null
     if (verdict === WAITING) this.#rephrase(out)
@@ -149,6 +150,7 @@ export class Guest implements Router, StreamReader {
     session.database = state.database
     session.proto = state.proto
     session.name = state.name
+    if (typeof state.id === 'number') session.clientId = state.id
     session.isNoTouch = state.isNoTouch
     session.isMonitor = state.isMonitor
     session.attempt = state.attempt

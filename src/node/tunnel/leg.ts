@@ -9,6 +9,8 @@ import type {Stream, StreamReader} from './stream.ts'
 export interface LegOwner extends Omit<ReplySink, 'note'> {
   note(leg: Leg, kind: number, body: Buffer): void
   lost(leg: Leg): void
+  /** The next reply may hold popped elements. */
+  readonly awaitsPop: boolean
 }
 
 export class Leg implements StreamReader, ReplySink {
@@ -18,6 +20,8 @@ export class Leg implements StreamReader, ReplySink {
   readonly #splitter = new ReplySplitter(this)
   /** The state that the master has; empty: not known. */
   #told = ''
+  /** Bytes that wait until this turn has read all sockets. */
+  readonly #deferred: Buffer[] = []
 
   constructor(stream: Stream, owner: LegOwner) {
     this.stream = stream
@@ -41,11 +45,18 @@ export class Leg implements StreamReader, ReplySink {
     this.stream.destroy()
   }
 
+  /** One turn reads its sockets in any order. If the client's EOF is among them, it must be seen before popped elements are relayed (put-back.ts). */
   data(bytes: Buffer, from: number, to: number): void {
-    this.#splitter.receive(bytes, from, to)
+    if (this.#deferred.length === 0 && !this.#owner?.awaitsPop) return this.#splitter.receive(bytes, from, to)
+    if (this.#deferred.push(bytes.subarray(from, to)) === 1) setImmediate(() => this.#readDeferred())
+  }
+
+  #readDeferred(): void {
+    for (const bytes of this.#deferred.splice(0)) this.#splitter.receive(bytes, 0, bytes.length)
   }
 
   closed(): void {
+    this.#readDeferred()
     this.#owner?.lost(this)
   }
 
@@ -64,12 +75,12 @@ export class Leg implements StreamReader, ReplySink {
 }
 
 export function stateOf(session: Session, isExcepted = false, attempt: Attempt | null = null): string {
-  const {database, proto, name, isNoTouch, isMonitor} = session
+  const {id, database, proto, name, isNoTouch, isMonitor} = session
   const tracking = session.tracking && {
     ...session.tracking.options,
     redirect: null,
     prefixes: session.tracking.prefixes,
   }
-  const state: SessionState = {database, proto, name, isNoTouch, isMonitor, tracking, isExcepted, attempt}
+  const state: SessionState = {id, database, proto, name, isNoTouch, isMonitor, tracking, isExcepted, attempt}
   return JSON.stringify(session.user === null ? state : {...state, user: session.user.name})
 }

@@ -36,6 +36,8 @@ export interface SessionState {
   readonly database: number
   readonly proto: 2 | 3
   readonly name: string
+  /** What CLIENT ID says. Entry nodes of 0.6 do not send it. */
+  readonly id?: number
   /** Absent: `default`. */
   readonly user?: string
   readonly isNoTouch: boolean

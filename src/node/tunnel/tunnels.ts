@@ -13,7 +13,7 @@ import {ERR_NO_MASTER} from '../../core/database/forwarding.ts'
 import {isElsewhere} from '../../core/database/route.ts'
 import {writeKeys} from '../../core/tracking/tracking.ts'
 import {Courier} from './courier.ts'
-import {Forwarder} from './forwarder.ts'
+import {Forwarder, type ForwarderDispatch} from './forwarder.ts'
 import {Guest} from './guest.ts'
 import {NOTE_INVALIDATE, writeNote} from './protocol.ts'
 import {TunnelPool} from './tunnel-pool.ts'
@@ -25,7 +25,6 @@ import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Connection, ConnectionPool} from '../clients/connection.ts'
 import type {NodeLog} from '../log.ts'
 import type {PeerNet} from '../peer/peer-net.ts'
-import type {Dispatch} from './courier.ts'
 import type {Carrier, Stream} from './stream.ts'
 import type {Tunnel} from './tunnel.ts'
 
@@ -35,11 +34,12 @@ const CONFIRM_MS = 100
 /** Couriers that send in one turn: after a failover all want to, and heartbeats must get through. */
 const TURN_COURIERS = 500
 
-export class Tunnels implements Forwarding, Dispatch {
+export class Tunnels implements Forwarding, ForwarderDispatch {
   readonly engine: Engine
   readonly name = randomBytes(8).toString('hex')
   readonly #connections: ConnectionPool
   readonly #pool: TunnelPool
+  readonly #log: NodeLog
   readonly #listeners = new Set<Forwarder>()
   readonly #soon: Courier[] = []
   readonly #later = new Set<Courier>()
@@ -49,6 +49,7 @@ export class Tunnels implements Forwarding, Dispatch {
   constructor(connections: ConnectionPool, log: NodeLog) {
     this.engine = connections.engine
     this.#connections = connections
+    this.#log = log
     this.#pool = new TunnelPool(this.engine.nodeId, this.#accept, log)
     this.engine.databases.forwarding = this
   }
@@ -137,11 +138,25 @@ export class Tunnels implements Forwarding, Dispatch {
     if (router instanceof Forwarder) router.unblock(write)
   }
 
+  changed(session: Session): void {
+    const router = this.#connections.find(session)?.router
+    if (router instanceof Forwarder) router.changed()
+  }
+
   invalidate(session: Session, keys: readonly Buffer[] | null): void {
     this.#connections.find(session)?.push((out) => writeNote(out, NOTE_INVALIDATE, () => keys && writeKeys(out, keys)))
   }
 
-  ask(database: number, args: readonly (string | Buffer)[], done: (reply: Buffer) => void): void {
+  putBack(database: number, args: readonly (string | Buffer)[]): void {
+    const courier = this.ask(database, args, (reply) => {
+      const text = reply.toString().trim()
+      if (!text.startsWith('-')) return
+      this.#log.warn({database, error: text.slice(1)}, 'cannot put back what was popped for a disconnected client')
+    })
+    courier.receiptIn = this.engine.databases.of(database)
+  }
+
+  ask(database: number, args: readonly (string | Buffer)[], done: (reply: Buffer) => void): Courier {
     let reply: readonly Buffer[] = []
     const session = this.#connections.newSession('node', '', database)
     session.user = this.engine.users.root
@@ -159,5 +174,6 @@ export class Tunnels implements Forwarding, Dispatch {
     courier.database = database
     courier.unanswered.addArguments(args)
     courier.plan()
+    return courier
   }
 }

@@ -10,7 +10,8 @@ import {COMPLETE, RequestDecoder} from '../../resp/request-decoder.ts'
 import {OWN_REQUEST_BYTES, type Request} from '../../resp/request.ts'
 import {CONTROL_UNKNOWN, controlRequest} from './protocol.ts'
 import {TUNNEL_SESSION_BYTES} from './limits.ts'
-import type {CommandTable} from '../../core/command/command-table.ts'
+import {declaresNoWrites} from '../../core/script/no-writes.ts'
+import type {Engine} from '../../core/engine.ts'
 import type {Stream} from './stream.ts'
 
 /** Unanswered requests that one tunnelled session may have. */
@@ -23,6 +24,8 @@ const EXEC = Buffer.from('*1\r\n$4\r\nEXEC\r\n')
 export const UNKNOWN = controlRequest(CONTROL_UNKNOWN)
 const EMPTY_ARGUMENT = Buffer.from('$0\r\n\r\n')
 const CRLF = Buffer.from('\r\n')
+
+type Commands = Pick<Engine, 'table' | 'scripting'>
 
 interface LargeArgument {
   /** Where its empty stand-in begins. */
@@ -127,13 +130,13 @@ export class Unanswered {
    * has done. True if any was replaced. `kept`: so many at the front stay as they are. `spent`: so many at the front must not run
    * again, and are replaced whatever they do.
    */
-  giveUpWrites(table: CommandTable, kept: number, spent = 0): boolean {
+  giveUpWrites(engine: Commands, kept: number, spent = 0): boolean {
     const {sentCount} = this
     const large = this.#largeByRequest()
     const all = this.take()
     const written = new Set<string | null>()
     for (let i = sentCount - 1; i >= kept; i--) {
-      const {isWrite, keys} = accessOf(all[i]!, table)
+      const {isWrite, keys} = accessOf(all[i]!, engine)
       const isOvertaken = written.size > 0 && keys.some((key) => key === null || written.has(key) || written.has(null))
       if (isWrite) for (const key of keys) written.add(key)
       if (isWrite || isOvertaken || i < spent) all[i] = UNKNOWN
@@ -159,18 +162,18 @@ export function mayWrite({bits}: Command): boolean {
 }
 
 /** Of the requests in these bytes. A key that is null stands for any. */
-function accessOf(bytes: Buffer, table: CommandTable): {isWrite: boolean; keys: (string | null)[]} {
+function accessOf(bytes: Buffer, engine: Commands): {isWrite: boolean; keys: (string | null)[]} {
   const decoder = new RequestDecoder()
   const keys: (string | null)[] = []
   let isWrite = false
   while (decoder.used < bytes.length && decoder.next(bytes, decoder.used, bytes.length) === COMPLETE) {
     const {request} = decoder
     const text = (i: number): string => bytes.toString('latin1', request.off[i], request.off[i]! + request.len[i]!)
-    const found = table.find(request)
+    const found = engine.table.find(request)
     const command = (request.argc > 1 && found?.subcommands?.get(text(1).toLowerCase())) || found
     if (!command) continue
     const {bits, spec} = command
-    isWrite ||= mayWrite(command) || (bits & MAY_REPLICATE) !== 0
+    isWrite ||= (mayWrite(command) && !declaresNoWrites(engine, {command, request})) || (bits & MAY_REPLICATE) !== 0
     const first = command.firstKeyOf(request)
     const last = Math.min(command.lastKeyOf(request), request.argc - 1)
     if (first === 0 || spec.formsKeys) keys.push(null)

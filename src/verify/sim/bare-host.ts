@@ -53,6 +53,10 @@ export class BareHost {
     return null
   }
 
+  configIsChangeable(): boolean {
+    return false
+  }
+
   configNames(): readonly string[] {
     return []
   }

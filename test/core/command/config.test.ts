@@ -258,7 +258,7 @@ describe('CONFIG', () => {
 describe('SLOWLOG', () => {
   const add = (stage: Stage, client: Client, us: number, ...args: Arg[]): void => {
     const {slowlog} = stage.engine
-    if (slowlog.isSlow(us)) slowlog.add(client.session, stage.now, us, shownArguments(requestOf(...args)))
+    if (slowlog.takes(us)) slowlog.add(client.session, stage.now, us, shownArguments(requestOf(...args)))
   }
 
   it('keeps what was slow, newest first, with who sent it', () => {
@@ -296,7 +296,7 @@ describe('SLOWLOG', () => {
     add(stage, client, 9, 'GET')
     expect(client.call('SLOWLOG', 'LEN')).toBe(0)
     client.call('CONFIG', 'SET', 'slowlog-log-slower-than', '-1')
-    expect(stage.engine.slowlog.isSlow(1e12)).toBe(false)
+    expect(stage.engine.slowlog.takes(1e12)).toBe(false)
   })
 
   it('cuts arguments as Redis does', () => {

@@ -135,6 +135,6 @@ describe('what a chunk of input took', () => {
       ['fast-command', START_MS / 1000, 12, 12],
       ['command', START_MS / 1000, 30, 30],
     ])
-    expect(stage.engine.slowlog.entries.map(({durationUs}) => durationUs)).toEqual([30_000, 20_000, 12_000])
+    expect(stage.engine.slowlog.entries.map(({value}) => value)).toEqual([30_000, 20_000, 12_000])
   })
 })

@@ -414,8 +414,9 @@ describe('one that goes wrong', () => {
     const victim = await deaf(node.address.port)
     victim.write(encodeCommand(['CLIENT', 'SETNAME', 'victim']))
     await waitFor('it is there', async () => (await admin.call('CLIENT', 'LIST')).includes('name=victim'))
+    const [, id] = /id=(\d+) .*name=victim/.exec(await admin.call('CLIENT', 'LIST'))!
     const requests = [
-      ['CLIENT', 'KILL', 'ID', '2'],
+      ['CLIENT', 'KILL', 'ID', id!],
       ['CLIENT', 'LIST'],
     ]
     const [killed, list] = await pipeline(admin, requests)

@@ -39,6 +39,6 @@ test('when the master is lost, it stays with the requests that are sent again', 
   for (let i = 0; i < 2; i++) unanswered.add(request(...SET))
   sent(unanswered)
   unanswered.add(request(...SET))
-  expect(unanswered.giveUpWrites(new TestEngine().engine.table, 1)).toBe(true)
+  expect(unanswered.giveUpWrites(new TestEngine().engine, 1)).toBe(true)
   expect(isSame(sent(unanswered), [encode(SET), UNKNOWN, encode(SET)])).toBe(true)
 })

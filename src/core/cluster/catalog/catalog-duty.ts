@@ -31,10 +31,12 @@ interface CatalogOwner {
   readonly journal: Journal | null
 }
 
-/** What the catalog says takes effect. Its users only once the map has this process: before that it may be one of the past. */
+/** What the catalog says takes effect. Its users and settings only once the map has this process: before that it may be one of the past. */
 export function followMap(engine: ClusterEngine, map: ClusterMap, self: MemberInfo): void {
   followCatalog(engine, map.catalog)
-  if (map.member(self.id)?.incarnation === self.incarnation) engine.users.follow(map.catalog.users, map.clusterId)
+  if (map.member(self.id)?.incarnation !== self.incarnation) return
+  engine.users.follow(map.catalog.users, map.clusterId)
+  engine.settings.follow(map.catalog.settings)
 }
 
 export class CatalogDuty {

@@ -1,5 +1,5 @@
 /**
- * The scripts, functions and users of a cluster, and what holds for its databases: a part of the agreed map, so that every node has them, a new or restarted one too. Its entries name the state that
+ * The scripts, functions, users and settings of a cluster, and what holds for its databases: a part of the agreed map, so that every node has them, a new or restarted one too. Its entries name the state that
  * they follow, since a proposal may come late or twice. They leave the map's revision alone: no client has to learn of them.
  */
 import {sha1} from '../../../base/sha1.ts'
@@ -15,6 +15,14 @@ import type {CatalogContent, StoredLibrary, StoredScript, StoredUser} from '../.
 
 /** By these a proposer knows that a change was its own, also when a snapshot has brought it. */
 const TOKENS_MAX = 256
+
+/** A value of CONFIG SET for all nodes. */
+export interface StoredSetting {
+  readonly name: string
+  readonly value: string
+  /** Of the change that set it: a value that is set again is applied again. */
+  readonly token: string
+}
 
 export type CatalogEntry =
   | {readonly type: 'scripts'; readonly flushes: number; readonly scripts: readonly StoredScript[]}
@@ -34,6 +42,13 @@ export type CatalogEntry =
       readonly added: readonly StoredUser[]
     }
   | {
+      readonly type: 'settings'
+      readonly version: number
+      readonly token: string
+      readonly removed: readonly string[]
+      readonly added: readonly StoredSetting[]
+    }
+  | {
       readonly type: 'swap-databases'
       readonly version: number
       readonly token: string
@@ -48,6 +63,8 @@ export type CatalogEntry =
 export interface CatalogSnapshot extends CatalogContent {
   readonly pins?: readonly (readonly [bucket: number, node: string])[]
   readonly databaseEvents?: number
+  /** From feature level 7 on. */
+  readonly settings?: readonly StoredSetting[]
   readonly flushes: number
   readonly version: number
   readonly tokens: readonly string[]
@@ -62,11 +79,17 @@ function isPin(value: unknown): boolean {
   return Array.isArray(value) && Number.isInteger(value[0]) && typeof value[1] === 'string'
 }
 
+export function isSettingList(value: unknown): value is readonly StoredSetting[] {
+  const isSetting = (one: Partial<StoredSetting> | null): boolean => isTextList([one?.name, one?.value, one?.token])
+  return Array.isArray(value) && value.every(isSetting)
+}
+
 export function isCatalogSnapshot(value: CatalogSnapshot): boolean {
   return (
     isCatalogContent(value) &&
     [value.flushes, value.version, value.databaseEvents ?? 0].every(Number.isSafeInteger) &&
     isTextList(value.tokens) &&
+    isSettingList(value.settings ?? []) &&
     (value.pins === undefined || (Array.isArray(value.pins) && value.pins.every(isPin)))
   )
 }
@@ -88,13 +111,15 @@ export class Catalog {
   libraries: readonly StoredLibrary[]
   /** The same. */
   users: readonly StoredUser[]
+  /** The same; the oldest first. They are not part of the content, so savefiles and backups do not have them. */
+  settings: readonly StoredSetting[]
   /** As in CatalogContent; another array after each change. */
   databaseTags: readonly number[]
   /** notify-keyspace-events of the standalone port, as bits of changes/events.ts. */
   databaseEvents: number
   /** By bucket, the id of the node on which its database stays wherever its clients are. */
   readonly pins: Map<number, string>
-  /** Changes of the libraries, users and databases. */
+  /** Changes of the libraries, users, settings and databases. */
   version: number
   tokens: readonly string[]
   /** Those of the scripts that came by EVAL. */
@@ -104,6 +129,7 @@ export class Catalog {
     const {scripts = [], libraries = [], flushes = 0, version = 0, tokens = []} = snapshot
     this.pins = new Map(snapshot.pins)
     this.users = snapshot.users ?? []
+    this.settings = snapshot.settings ?? []
     this.databaseTags = snapshot.databaseTags ?? []
     this.databaseEvents = snapshot.databaseEvents ?? 0
     for (const script of scripts) this.#add(script)
@@ -123,7 +149,7 @@ export class Catalog {
 
   /** Undefined: it was never used. */
   toSnapshot(): CatalogSnapshot | undefined {
-    const {content, flushes, version, tokens, databaseEvents, pins} = this
+    const {content, flushes, version, tokens, databaseEvents, pins, settings} = this
     return content || flushes + version + pins.size > 0
       ? {
           scripts: [],
@@ -134,6 +160,7 @@ export class Catalog {
           tokens,
           ...(pins.size > 0 && {pins: [...pins]}),
           ...(databaseEvents !== 0 && {databaseEvents}),
+          ...(settings.length > 0 && {settings}),
         }
       : undefined
   }
@@ -146,6 +173,7 @@ export class Catalog {
       if (entry.type === 'swap-databases') this.#swap(entry.first, entry.second)
       else if (entry.type === 'database-events') this.databaseEvents = entry.bits
       else if (entry.type === 'users') this.users = exchanged(this.users, entry)
+      else if (entry.type === 'settings') this.settings = exchanged(this.settings, entry)
       else this.libraries = exchanged(this.libraries, entry)
       this.tokens = [...this.tokens, entry.token].slice(-TOKENS_MAX)
       this.version++

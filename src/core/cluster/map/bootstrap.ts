@@ -3,7 +3,8 @@ import {levelOf} from '../../../base/feature-level.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
 import type {FsyncMode} from '../../../base/fsync-mode.ts'
 import type {CatalogContent} from '../../../record/catalog.ts'
-import type {MapEntry} from './entry.ts'
+import type {StoredSetting} from '../catalog/catalog.ts'
+import {levelNeeded, type MapEntry} from './entry.ts'
 import type {MemberInfo} from './member.ts'
 
 /** What a node that founds a cluster decides. */
@@ -13,10 +14,12 @@ export interface Founding {
   readonly level?: number | undefined
   readonly fsync?: FsyncMode | undefined
   readonly catalog?: CatalogContent | undefined
+  readonly settings?: readonly StoredSetting[]
 }
 
 export function genesisOf(clusterId: string, replicas: number, member: MemberInfo, founding: Founding): MapEntry {
-  const {buckets, level = levelOf(member.incarnation), fsync, catalog} = founding
+  const {buckets, level = levelOf(member.incarnation), fsync, catalog, settings = []} = founding
   const some = {...(buckets && {buckets: formatBuckets(buckets)}), ...(fsync && {fsync}), ...(catalog && {catalog})}
-  return {type: 'genesis', clusterId, replicas, member, ...some, level}
+  const kept = settings.length > 0 && level >= levelNeeded('settings') && {settings}
+  return {type: 'genesis', clusterId, replicas, member, ...some, ...kept, level}
 }

@@ -158,8 +158,9 @@ export class ClusterMap extends MapState {
     return null
   }
 
-  #genesis({clusterId, replicas, member, buckets, level = LEVEL_FIRST, fsync, catalog}: Entry<'genesis'>): null {
-    this.catalog = new Catalog(catalog)
+  #genesis(entry: Entry<'genesis'>): null {
+    const {clusterId, replicas, member, buckets, level = LEVEL_FIRST, fsync, catalog, settings = []} = entry
+    this.catalog = new Catalog({...catalog, settings})
     this.clusterId = clusterId
     this.replicas = replicas
     this.level = level

@@ -18,7 +18,7 @@ import {
   type CatalogContent,
 } from '../../../record/catalog.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
-import type {CatalogEntry} from '../catalog/catalog.ts'
+import {isSettingList, type CatalogEntry, type StoredSetting} from '../catalog/catalog.ts'
 import type {MemberInfo} from './member.ts'
 
 /** Buckets and the epoch that the proposer knows of them: if it is another by now, the proposal is void for them. */
@@ -51,6 +51,8 @@ export type MapEntry =
       readonly fsync?: FsyncMode
       /** What came with the content that it is founded with. */
       readonly catalog?: CatalogContent
+      /** Those of the cluster that ended in the same data dir. */
+      readonly settings?: readonly StoredSetting[]
     }
   | CatalogEntry
   | {readonly type: 'joined'; readonly member: MemberInfo}
@@ -195,6 +197,7 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
     level: (value) => value === undefined || isLevel(value),
     fsync: (value) => value === undefined || isFsync(value),
     catalog: (value) => value === undefined || isCatalogContent(value),
+    settings: (value) => value === undefined || isSettingList(value),
   },
   joined: {member: isMember},
   returned: {member: isMember, previous: isIncarnation, whole: isBuckets},
@@ -239,6 +242,7 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
   unpin: {},
   'database-events': {version: isCounter, token: isIncarnation, bits: isCounter},
   users: {version: isCounter, token: isIncarnation, removed: isTextList, added: isUserList},
+  settings: {version: isCounter, token: isIncarnation, removed: isTextList, added: isSettingList},
   libraries: {
     version: isCounter,
     token: isIncarnation,
@@ -265,6 +269,7 @@ const SINCE: Partial<Record<MapEntry['type'], number>> = {
   unpin: 5,
   'swap-databases': 5,
   users: 6,
+  settings: 7,
 }
 
 /** From this feature level on `recovered` says who has less. */
@@ -277,7 +282,9 @@ export function levelNeeded(type: MapEntry['type']): number {
 }
 
 export function isCatalogEntry(entry: MapEntry): entry is CatalogEntry {
-  return /^(scripts|scripts-flushed|libraries|users|swap-databases|database-events|pin|unpin)$/.test(entry.type)
+  return /^(scripts|scripts-flushed|libraries|users|settings|swap-databases|database-events|pin|unpin)$/.test(
+    entry.type,
+  )
 }
 
 /** The entry that a text is; null if it is none that a process of this level knows. */

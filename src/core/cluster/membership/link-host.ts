@@ -6,6 +6,7 @@ import {
   LEVEL_PARTS,
   MESSAGE_APPLIED,
   MESSAGE_AWAITED,
+  MESSAGE_CALL,
   MESSAGE_FSYNC,
   MESSAGE_FSYNCED,
   MESSAGE_EVICT,
@@ -13,6 +14,7 @@ import {
   MESSAGE_PROPOSE,
   MESSAGE_PUBLISH,
   MESSAGE_RAFT,
+  MESSAGE_RESULT,
   MESSAGE_SUBSCRIBERS,
 } from '../../peer/message.ts'
 import {parseEntry} from '../map/entry.ts'
@@ -20,6 +22,7 @@ import type {ClusterHost} from '../cluster-host.ts'
 import type {MemberInfo} from '../map/member.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Raft} from '../../consensus/raft.ts'
+import type {PeerCalls} from '../../peer/calls.ts'
 import type {PeerRelay} from '../../pubsub/relay.ts'
 import type {SharedEviction} from '../../reclaim/shared-eviction.ts'
 import type {Master} from '../../replication/master.ts'
@@ -53,6 +56,7 @@ interface LinkedCluster {
 
 export interface LinkOwner {
   readonly host: ClusterHost
+  readonly calls: PeerCalls
   /** A message of the stream, from the member at `slot`. */
   ordered(link: Link, slot: number, type: number, body: Buffer): void
 }
@@ -75,7 +79,10 @@ export function makeLink(cluster: LinkedCluster, owner: LinkOwner, id: string, i
       link.isDeaf = true
       host.event('peer-too-new', {peer: id, reason})
     },
-    loose: (type, body) => loose(cluster, link, type, body),
+    loose: (type, body) => {
+      if (type === MESSAGE_CALL || type === MESSAGE_RESULT) owner.calls.receive(link, type, body)
+      else loose(cluster, link, type, body)
+    },
     mark: () => (cluster.logsLate ? 0 : (cluster.recorder?.mark ?? cluster.journal?.ackMark ?? 0)),
     takesParts: () => cluster.map.level >= LEVEL_PARTS,
     broken: () => {

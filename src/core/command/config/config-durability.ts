@@ -6,6 +6,7 @@ import type {Context} from '../context.ts'
 import type {LiveSetting} from './setting-value.ts'
 
 export const APPEND_ONLY: LiveSetting = {
+  scope: 'agreed',
   get: ({engine: {cluster}}) => (cluster?.journal && cluster.map.syncMode !== 'no' ? 'yes' : 'no'),
   set: (c, value) => {
     const wanted = value.toLowerCase()
@@ -18,6 +19,7 @@ export const APPEND_ONLY: LiveSetting = {
 }
 
 export const APPEND_FSYNC: LiveSetting = {
+  scope: 'agreed',
   get: ({engine: {cluster}}) => cluster?.map.syncMode ?? 'no',
   set: (c, value) => {
     const mode = value.toLowerCase() as FsyncMode

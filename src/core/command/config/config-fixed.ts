@@ -65,7 +65,6 @@ const WITH_VALUES: readonly (readonly [why: string, values: Values])[] = [
     'who may connect is decided by the address (kv node start --host) and the users (ACL, CONFIG SET requirepass)',
     {'protected-mode': 'no'},
   ],
-  ['a new user has no channels: give it allchannels', {'acl-pubsub-default': 'resetchannels'}],
   ['nodes know each other by their secret (kv node start --secret-file)', {masterauth: '', masteruser: ''}],
   ['DEBUG has only what harms nobody', {'enable-debug-command': 'yes'}],
   ['there are no modules', {'enable-module-command': 'no'}],

@@ -12,6 +12,7 @@ import {SET_SETTINGS} from '../../types/set/set-settings.ts'
 import {SORTED_SET_SETTINGS} from '../../types/sorted-set/sorted-set-settings.ts'
 import {STREAM_SETTINGS} from '../../types/stream/stream-settings.ts'
 import {SCRIPT_SETTINGS} from '../../script/script-settings.ts'
+import {LOG_SETTINGS} from '../server/command-logs.ts'
 import {levelRefusal} from '../../cluster/route.ts'
 import {ownZone} from '../../cluster/view.ts'
 import {LEVEL_DATABASES} from '../../database/databases.ts'
@@ -29,6 +30,7 @@ export const LIVE: ReadonlyMap<string, LiveSetting> = new Map<string, LiveSettin
   [
     'notify-keyspace-events',
     {
+      scope: 'agreed',
       get: (c) => formatEvents(c.database === null ? c.effects.events.setting : c.effects.events.databaseSetting),
       set: (c, value) => {
         const bits = parseEvents(value)
@@ -40,20 +42,7 @@ export const LIVE: ReadonlyMap<string, LiveSetting> = new Map<string, LiveSettin
       },
     },
   ],
-  [
-    'slowlog-log-slower-than',
-    {
-      get: (c) => String(c.engine.slowlog.thresholdUs),
-      set: (c, value) => setInteger(value, (us) => (c.engine.slowlog.thresholdUs = us), -1),
-    },
-  ],
-  [
-    'slowlog-max-len',
-    {
-      get: (c) => String(c.engine.slowlog.lengthMax),
-      set: (c, value) => setInteger(value, (length) => (c.engine.slowlog.lengthMax = length), 0),
-    },
-  ],
+  ...LOG_SETTINGS,
   [
     'latency-monitor-threshold',
     {
@@ -106,6 +95,7 @@ export const LIVE: ReadonlyMap<string, LiveSetting> = new Map<string, LiveSettin
   [
     'availability-zone',
     {
+      scope: 'fixed',
       get: (c) => ownZone(c.engine) ?? '',
       set: (c, value) => (value === (ownZone(c.engine) ?? '') ? null : 'copies are placed by it: restart with --zone'),
     },
@@ -126,12 +116,25 @@ export const LIVE: ReadonlyMap<string, LiveSetting> = new Map<string, LiveSettin
   [
     'requirepass',
     {
+      scope: 'secret',
       get: (c) => c.engine.users.nodePassword,
       set: (c, value) => {
         const {users} = c.engine
         if (users.storedDefault && !users.storedDefault.hasNodePassword)
           return "the passwords of the user 'default' are set for the whole cluster: kv user set default resetpass --new-password-file FILE"
         users.nodePassword = value
+        return null
+      },
+    },
+  ],
+  [
+    'acl-pubsub-default',
+    {
+      get: (c) => (c.engine.users.grantsChannels ? 'allchannels' : 'resetchannels'),
+      set: (c, value) => {
+        if (!/^(all|reset)channels$/i.test(value))
+          return 'argument(s) must be one of the following: allchannels, resetchannels'
+        c.engine.users.grantsChannels = value.toLowerCase() === 'allchannels'
         return null
       },
     },

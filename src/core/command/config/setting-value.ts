@@ -1,11 +1,23 @@
 /** Values of CONFIG SET as Redis reads them, and its words for what is wrong with them. */
 import type {Context} from '../context.ts'
 
+/**
+ * What CONFIG SET on the standalone port does with a setting (config-cluster.ts):
+ *
+ *   stored   every node applies it, and the cluster keeps it
+ *   secret   every node that is not down applies it, and none writes it to disk
+ *   agreed   it has an entry of its own in the agreed log, so only the client's node sets it
+ *   fixed    it accepts only its current value, which may differ from node to node
+ */
+export type Scope = 'stored' | 'secret' | 'agreed' | 'fixed'
+
 /** A parameter that takes effect in the engine at once. */
 export interface LiveSetting {
   readonly get: (c: Context) => string
-  /** Returns what is wrong with the value, or null. */
+  /** Returns what is wrong with the value, or null. To check a value, a node sets it and at once sets the old one again. */
   readonly set: (c: Context, value: string) => string | null
+  /** Default: `stored`. */
+  readonly scope?: Scope
 }
 
 const KB = 1024

@@ -28,7 +28,7 @@ export function describeClient({engine, now}: Context, session: Session): string
   const multi = session.inTransaction ? session.queue.length : -1
   const [sub, psub, ssub] = session.subscriptions?.names.map((names) => names.size) ?? [0, 0, 0]
   return (
-    `id=${session.id} addr=${session.address} laddr=${session.localAddress} fd=${session.id} name=${session.name} ` +
+    `id=${session.clientId} addr=${session.address} laddr=${session.localAddress} fd=${session.id} name=${session.name} ` +
     `age=${seconds(session.createdAt)} idle=${seconds(session.activeAt)} flags=${flagsOf(session, isBlocked)} db=${Math.max(0, session.database)} ` +
     `sub=${sub} psub=${psub} ssub=${ssub} ` +
     `multi=${multi} qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=${session.queuedBytes} rbs=0 rbp=0 obl=0 oll=0 omem=${session.owedBytes} tot-mem=${session.owedBytes + session.queuedBytes} ` +

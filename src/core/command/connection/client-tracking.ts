@@ -1,23 +1,45 @@
 /** CLIENT TRACKING and what belongs to it: client-side caching, which is done in core/tracking/. */
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../context.ts'
 import {trackingProblem} from '../../tracking/tracking-state.ts'
+import {RemoteTarget, type Invalidations} from '../../tracking/remote-target.ts'
+import {askPeers, mayWait, procedure} from '../whole-cluster.ts'
+import {localClient, nodesOfClient} from './find-client.ts'
 import type {Context} from '../context.ts'
 import type {Session} from '../../session.ts'
 import type {TrackingOptions} from '../../tracking/tracking-state.ts'
 
 const NO_CLIENT = 'ERR The client ID you want redirect to does not exist'
 
+const EXISTS = procedure('client-exists', (c, id: number) => localClient(c, id) !== null)
+const INVALIDATE = procedure('invalidate', (c, {id, messages}: Invalidations) => {
+  const target = localClient(c, id)
+  if (target === null) return false
+  for (const keys of messages) c.engine.tracking.deliver(target, keys === null ? null : Buffer.from(keys, 'latin1'))
+  return true
+})
+
+export const TRACKING_PROCEDURES = [EXISTS, INVALIDATE]
+
 export function tracking(c: Context): void {
+  const {session, engine} = c
   const options = readOptions(c)
   if (options === null) return
-  if (c.is(2, 'OFF')) c.engine.tracking.stop(c.session)
-  else if (!c.is(2, 'ON')) return c.fail(ERR_SYNTAX)
-  else {
-    const problem = trackingProblem(c.session.tracking, options)
-    if (problem !== null) return c.fail(problem)
-    c.engine.tracking.start(c.session, options)
+  if (c.is(2, 'OFF')) {
+    engine.tracking.stop(session)
+    return c.out.ok()
   }
-  c.out.ok()
+  if (!c.is(2, 'ON')) return c.fail(ERR_SYNTAX)
+  const problem = trackingProblem(session.tracking, options)
+  if (problem !== null) return c.fail(problem)
+  // A transaction cannot ask another node. If the target is not there, the first invalidation breaks the redirection.
+  const {redirect} = options
+  const nodes = redirect instanceof RemoteTarget && mayWait(c) ? nodesOfClient(c, redirect.id) : []
+  askPeers(c, nodes, EXISTS, redirect?.id ?? 0, (results) => {
+    if (nodes.length > 0 && !results.includes(true)) return (out) => out.error(NO_CLIENT)
+    if (!session.isGone) engine.tracking.start(session, options)
+    engine.databases.forwarding?.changed(session)
+    return (out) => out.ok()
+  })
 }
 
 /** The options behind ON or OFF; null if an error was written. */
@@ -53,8 +75,11 @@ function refuse(c: Context, error: string): null {
 }
 
 function findSession(c: Context, id: number): Session | null {
-  for (const session of c.engine.host.sessions()) if (session.id === id) return session
-  return null
+  const nodes = nodesOfClient(c, id)
+  if (nodes.length === 0) return localClient(c, id)
+  const {session: source, engine} = c
+  const broken = (): void => engine.tracking.tellBroken(source, id)
+  return new RemoteTarget(id, {calls: engine.calls, nodes, procedure: INVALIDATE, source, broken})
 }
 
 export function caching(c: Context): void {

@@ -132,7 +132,7 @@ function replyHello(c: Context): void {
   out.bulkString('proto')
   out.integer(session.proto)
   out.bulkString('id')
-  out.integer(session.id)
+  out.integer(session.clientId)
   out.bulkString('mode')
   out.bulkString(modeName(c))
   if (!session.isOfSentinelPort) {

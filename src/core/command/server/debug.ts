@@ -63,7 +63,7 @@ function sleep(c: Context): void {
   engine.pause.begin(now + ms, false)
   c.command.usec += ms * 1000
   engine.latency.note('command', now, ms)
-  if (engine.slowlog.isSlow(ms * 1000)) {
+  if (engine.slowlog.takes(ms * 1000)) {
     engine.slowlog.add(session, now, ms * 1000, shownArguments(withoutSecrets(c.request)))
   }
   // EXEC answers for all of its commands at once.

@@ -1,5 +1,6 @@
 /** INFO stats, commandstats, errorstats and latencystats: what was counted since the start, or since CONFIG RESETSTAT. */
 import {REASONS, type Reason} from '../../acl/denial-log.ts'
+import {peersOf, procedure} from '../whole-cluster.ts'
 import type {Context} from '../context.ts'
 import type {Field} from './info-field.ts'
 
@@ -54,13 +55,39 @@ export function stats(c: Context): readonly Field[] {
   ]
 }
 
-export function commandstats(c: Context): readonly Field[] {
-  return c.engine.table.all
+type CommandCounts = readonly [name: string, calls: number, usec: number, rejected: number, failed: number]
+
+function countsOf({engine}: Context): CommandCounts[] {
+  return engine.table.all
     .filter(({calls, rejectedCalls}) => calls + rejectedCalls > 0)
-    .map(({fullName, calls, usec, rejectedCalls, failedCalls}) => [
-      `cmdstat_${fullName}`,
-      `calls=${calls},usec=${Math.round(usec)},usec_per_call=${(calls === 0 ? 0 : usec / calls).toFixed(2)},rejected_calls=${rejectedCalls},failed_calls=${failedCalls}`,
-    ])
+    .map(({fullName, calls, usec, rejectedCalls, failedCalls}) => [fullName, calls, usec, rejectedCalls, failedCalls])
+}
+
+/** Counts of the same command are added up. */
+function commandFields(counts: readonly CommandCounts[]): Field[] {
+  return [...Map.groupBy(counts, ([name]) => name)].map(([name, lines]) => {
+    const sum = (i: 1 | 2 | 3 | 4): number => lines.reduce((total, line) => total + line[i], 0)
+    const [calls, usec] = [sum(1), sum(2)]
+    const time = `usec=${Math.round(usec)},usec_per_call=${(calls === 0 ? 0 : usec / calls).toFixed(2)}`
+    return [`cmdstat_${name}`, `calls=${calls},${time},rejected_calls=${sum(3)},failed_calls=${sum(4)}`]
+  })
+}
+
+const COUNTS = procedure('command-counts', countsOf)
+export const RESET_STATS = procedure('reset-stats', resetStats)
+export const STATS_PROCEDURES = [COUNTS, RESET_STATS]
+
+export function commandstats(c: Context): readonly Field[] {
+  return commandFields(countsOf(c))
+}
+
+/** Calls `done` later with the sums over all nodes. False: there is no other node to ask, and it is not called. */
+export function clusterCommandstats(c: Context, done: (fields: readonly Field[]) => void): boolean {
+  const peers = peersOf(c)
+  if (peers.length === 0) return false
+  const own = countsOf(c)
+  c.engine.calls.call(peers, COUNTS, null, ({results}) => done(commandFields([...own, ...results.flat()])))
+  return true
 }
 
 export function errorstats(c: Context): readonly Field[] {
@@ -80,7 +107,7 @@ export function latencystats(c: Context): readonly Field[] {
 }
 
 /** What Redis resets. The most memory that was used, and figures of saves, are not among it. */
-export function resetStats(c: Context): void {
+function resetStats(c: Context): void {
   const {engine, effects} = c
   engine.stats.reset(engine.host.facts())
   effects.expiredKeys = 0

@@ -7,8 +7,10 @@ import {datalogFields} from '../cluster/datalog-fields.ts'
 import {aofFields, loadingFields} from './info-disk.ts'
 import {keyspace} from './info-keyspace.ts'
 import {memory, unacknowledgedBytes} from './info-memory.ts'
-import {commandstats, errorstats, latencystats, stats} from './info-stats.ts'
+import {clusterCommandstats, commandstats, errorstats, latencystats, stats} from './info-stats.ts'
 import {WAITING} from '../context.ts'
+import {mayWait} from '../whole-cluster.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context} from '../context.ts'
 import type {HostFacts} from '../../host.ts'
 import type {Field} from './info-field.ts'
@@ -164,28 +166,29 @@ export function replyInfo(c: Context, sections: readonly Section[]): void {
   const wanted = new Set(Array.from({length: c.argc - 1}, (_, i) => c.text(i + 1).toLowerCase()))
   const isAll = wanted.has('all') || wanted.has('everything')
   const isDefault = wanted.size === 0 || wanted.has('default')
-  const parts: string[] = []
-  for (const [name, title, section, isDefaultSection] of sections) {
-    if (!isAll && !wanted.has(name) && !(isDefault && isDefaultSection)) continue
-    if (section === keyspace && waitsForCensus(c, parts)) return
-    parts.push(sectionText(title, section(c)))
+  const chosen = sections.filter(([name, , , isInDefault]) => isAll || wanted.has(name) || (isDefault && isInDefault))
+  const parts = chosen.map(([, title, section]) => sectionText(title, section(c)))
+  const reply = (out: ReplyWriter): void => out.verbatim('txt', parts.join('\r\n'))
+  const {session, engine} = c
+  let owed = 0
+  for (const [i, [name, title]] of c.database !== null && mayWait(c) ? chosen.entries() : []) {
+    const done = (fields: readonly Field[]): void => {
+      parts[i] = sectionText(title, fields)
+      if (--owed === 0 && !session.isGone) engine.host.complete(session, reply)
+    }
+    if (asksOtherNodes(c, name, done)) owed++
   }
-  c.out.verbatim('txt', parts.join('\r\n'))
+  if (owed > 0) c.verdict = WAITING
+  else reply(c.out)
 }
 
 function sectionText(title: string, fields: readonly Field[]): string {
   return `# ${title}\r\n${fields.map(([field, value]) => `${field}:${value}\r\n`).join('')}`
 }
 
-/** True if the last section needs other nodes: the reply follows, with these sections before it. */
-function waitsForCensus(c: Context, parts: readonly string[]): boolean {
-  const {session} = c
-  const {census, host} = c.engine
-  const answer = (): void => {
-    const text = [...parts, sectionText('Keyspace', census.fields())].join('\r\n')
-    if (!session.isGone) host.complete(session, (out) => out.verbatim('txt', text))
-  }
-  if (c.database === null || session.inTransaction || !census.refresh(answer)) return false
-  c.verdict = WAITING
-  return true
+/** On the standalone port two sections cover the whole cluster. If true, `done` gets the section's fields later. */
+function asksOtherNodes(c: Context, section: string, done: (fields: readonly Field[]) => void): boolean {
+  const {census} = c.engine
+  if (section === 'keyspace') return census.refresh(() => done(census.fields()))
+  return section === 'commandstats' && clusterCommandstats(c, done)
 }

@@ -1,16 +1,14 @@
-/** SLOWLOG and MEMORY: looking into a running server. LATENCY is in latency.ts, DEBUG in debug.ts. */
+/** MEMORY: looking into a running server. SLOWLOG is in command-logs.ts, LATENCY in latency.ts, DEBUG in debug.ts. */
 import {DEBUG_COMMAND} from './debug.ts'
 import {helpReply} from '../help.ts'
 import {SAMPLES_DEFAULT} from '../../types/type.ts'
 import {LATENCY_COMMAND} from './latency.ts'
-import {subcommandSyntax} from '../unknown.ts'
+import {LOG_COMMANDS} from './command-logs.ts'
 import {withSubcommands} from '../handlers.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../context.ts'
-import {MEMORY_SPEC, SLOWLOG_SPEC} from './server-container-specs.ts'
+import {MEMORY_SPEC} from './server-container-specs.ts'
 import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
-
-const SLOW_ENTRIES_DEFAULT = 10
 
 function usage(c: Context): void {
   let samples = SAMPLES_DEFAULT
@@ -63,35 +61,9 @@ function purge(c: Context): void {
   c.out.ok()
 }
 
-function slowlogGet(c: Context): void {
-  if (c.argc > 3) return c.fail(subcommandSyntax(c))
-  const wanted = c.argc === 3 ? c.integer(2) : SLOW_ENTRIES_DEFAULT
-  if (!(wanted >= -1)) return c.fail('ERR count should be greater than or equal to -1')
-  const entries = wanted < 0 ? c.engine.slowlog.entries : c.engine.slowlog.entries.slice(0, wanted)
-  c.out.array(entries.length)
-  for (const entry of entries) {
-    c.out.array(6)
-    c.out.integer(entry.id)
-    c.out.integer(entry.time)
-    c.out.integer(entry.durationUs)
-    c.out.array(entry.args.length)
-    for (const arg of entry.args) c.out.bulkBuffer(arg)
-    c.out.bulkString(entry.address)
-    c.out.bulkString(entry.name)
-  }
-}
-
 export const MONITORING_COMMANDS: readonly CommandSpec[] = [
   LATENCY_COMMAND,
-  withSubcommands(SLOWLOG_SPEC, {
-    get: slowlogGet,
-    len: (c) => c.out.integer(c.engine.slowlog.entries.length),
-    reset: (c) => {
-      c.engine.slowlog.clear()
-      c.out.ok()
-    },
-    help: (c) => helpReply(c, SLOWLOG_SPEC),
-  }),
+  ...LOG_COMMANDS,
   withSubcommands(MEMORY_SPEC, {
     usage,
     stats: memoryStats,

@@ -206,50 +206,6 @@ export const LATENCY_SPEC: CommandSpec = {
   ],
 }
 
-export const SLOWLOG_SPEC: CommandSpec = {
-  name: 'slowlog',
-  arity: -2,
-  flags: [],
-  group: 'server',
-  since: '2.2.12',
-  summary: 'Slow commands.',
-  subcommands: [
-    {
-      name: 'get',
-      arity: -2,
-      flags: ['admin', 'loading', 'stale'],
-      group: 'server',
-      since: '2.2.12',
-      summary: 'Gives the latest slow commands.',
-      args: [{name: 'count', type: 'integer', optional: true}],
-    },
-    {
-      name: 'len',
-      arity: 2,
-      flags: ['admin', 'loading', 'stale'],
-      group: 'server',
-      since: '2.2.12',
-      summary: 'Counts the slow commands.',
-    },
-    {
-      name: 'reset',
-      arity: 2,
-      flags: ['admin', 'loading', 'stale'],
-      group: 'server',
-      since: '2.2.12',
-      summary: 'Forgets the slow commands.',
-    },
-    {
-      name: 'help',
-      arity: 2,
-      flags: ['loading', 'stale'],
-      group: 'server',
-      since: '6.2.0',
-      summary: 'Shows the subcommands.',
-    },
-  ],
-}
-
 export const MEMORY_SPEC: CommandSpec = {
   name: 'memory',
   arity: -2,

@@ -47,6 +47,12 @@ const EXAMPLES: Readonly<Record<MapEntry['type'], object>> = {
   scripts: {flushes: 0, scripts: [{source: 'return 1', isLoaded: true}]},
   'scripts-flushed': {flushes: 3},
   'swap-databases': {version: 0, token: 'abcdef0123', first: 0, second: 1},
+  settings: {
+    version: 0,
+    token: 'abcdef0123',
+    removed: ['timeout'],
+    added: [{name: 'timeout', value: '5', token: 'abcdef0123'}],
+  },
   'database-events': {version: 0, token: 'abcdef0123', bits: 5},
   pin: {node: NODE, buckets: '1'},
   unpin: {},

@@ -1,0 +1,29 @@
+/** Every procedure that other nodes may call (peer/calls.ts). */
+import {MESSAGE_PROCEDURES} from '../pubsub/delivery.ts'
+import {CONFIG_PROCEDURES} from './config/config-cluster.ts'
+import {CLIENT_PROCEDURES} from './connection/other-clients.ts'
+import {TRACKING_PROCEDURES} from './connection/client-tracking.ts'
+import {LOG_PROCEDURES} from './server/command-logs.ts'
+import {STATS_PROCEDURES} from './server/info-stats.ts'
+import {nodeContext, type NodeProcedure} from './whole-cluster.ts'
+import type {CommandPort} from './context.ts'
+
+const ALL: readonly NodeProcedure<never, unknown>[] = [
+  ...CLIENT_PROCEDURES,
+  ...CONFIG_PROCEDURES,
+  ...LOG_PROCEDURES,
+  ...MESSAGE_PROCEDURES,
+  ...STATS_PROCEDURES,
+  ...TRACKING_PROCEDURES,
+]
+const BY_NAME = new Map(ALL.map((one) => [one.name, one]))
+
+/** A procedure that this version does not know gets no answer. */
+export function serveCall(
+  engine: CommandPort,
+  name: string,
+  argument: unknown,
+  answer: (result: unknown) => void,
+): void {
+  BY_NAME.get(name)?.run(nodeContext(engine), argument as never, answer)
+}
