@@ -6,7 +6,7 @@ import {rawConnection, type Arg} from './raw-connection.ts'
 import {waitFor} from './wait.ts'
 import type {NodeOptions, RunningNode} from '../../src/node/options.ts'
 
-const OPTIONS: NodeOptions = {
+export const NODE_OPTIONS: NodeOptions = {
   host: HOST,
   port: 0,
   standalonePort: 0,
@@ -28,7 +28,8 @@ export class DatabaseNodes {
   /** Resolves when no bucket moves any more. */
   async start(count: number): Promise<void> {
     const {nodes} = this
-    while (nodes.length < count) nodes.push(await startNode({...OPTIONS, ...(nodes[0] && {join: [nodes[0].address]})}))
+    while (nodes.length < count)
+      nodes.push(await startNode({...NODE_OPTIONS, ...(nodes[0] && {join: [nodes[0].address]})}))
     for (const {address} of count > 1 ? nodes : []) {
       await waitFor('the cluster is at rest', async () => isAtRest(await callOnce(address.port, 'CLUSTER', 'STATE')), {
         timeoutMs: 60_000,

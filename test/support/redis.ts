@@ -14,6 +14,8 @@ const HOST = '127.0.0.1'
 export interface RedisOptions {
   /** More lines of redis.conf: `{'proto-max-bulk-len': '1mb'}`. */
   readonly config?: Readonly<Record<string, string>>
+  /** Another program than redis-server, such as Valkey's. */
+  readonly program?: string | undefined
 }
 
 export async function startRedis(options: RedisOptions = {}): Promise<TestServer> {
@@ -37,7 +39,7 @@ export async function startRedis(options: RedisOptions = {}): Promise<TestServer
     ...(value === '' ? [''] : value.split(' ')),
   ])
   // SORT ALPHA follows the locale.
-  const child = startChild('redis-server', args, {cwd: dir.path, env: {LC_ALL: 'C'}})
+  const child = startChild(options.program ?? 'redis-server', args, {cwd: dir.path, env: {LC_ALL: 'C'}})
 
   let stopping: Promise<void> | undefined
   const stop = (): Promise<void> =>

@@ -62,6 +62,11 @@ function scanned(reply: Reply, order: (elements: Reply) => Reply): Reply {
 /** Part of what `match` gives when it does not. */
 export const NO_MATCH = 'does not match:'
 
+/** All that is in a reply, with blanks between. */
+function flatText(reply: Reply): string {
+  return 'items' in reply ? reply.items.map(flatText).join(' ') : text(reply)
+}
+
 export const NORMALISERS: Readonly<Record<string, Normalise>> = {
   /** Only what kind of reply it is. */
   type: (reply) => (reply.type === 'null' ? reply.wire : reply.type),
@@ -131,7 +136,9 @@ export const NORMALISERS: Readonly<Record<string, Normalise>> = {
       .join(' | '),
   /** Whether the text matches a pattern (no spaces in it). */
   match: (reply, [pattern]) =>
-    new RegExp(pattern!, 's').test(text(reply)) ? `${reply.type} matches` : `${reply.type} ${NO_MATCH} ${text(reply)}`,
+    new RegExp(pattern!, 's').test(flatText(reply))
+      ? `${reply.type} matches`
+      : `${reply.type} ${NO_MATCH} ${flatText(reply)}`,
 }
 
 /** The comparable form of a raw reply, as latin1 text: its bytes, unless a normaliser is named. */

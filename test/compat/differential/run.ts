@@ -4,9 +4,15 @@
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {MalformedReply, parseReply} from '../../support/resp-split.ts'
-import {encodeCommand, rawConnection, type Chunker, type RawConnection} from '../../support/raw-connection.ts'
+import {
+  encodeCommand,
+  rawConnection,
+  withConnection,
+  type Chunker,
+  type RawConnection,
+} from '../../support/raw-connection.ts'
 import {seededRandom, type Random} from '../../support/random.ts'
-import type {TestServer} from '../../support/server.ts'
+import {portOf, type TestServer} from '../../support/server.ts'
 import {normalise, payload} from './normalise.ts'
 import type {CommandStep, RawStep, ScanStep, ScriptArg, Section, Step} from './script.ts'
 
@@ -18,6 +24,8 @@ export interface RunMode {
   /** Draws chunk sizes. */
   readonly seed: number
   readonly replyTimeoutMs?: number
+  /** After each batch, what its node has sent to other nodes arrives before the script goes on. */
+  readonly settles?: boolean
 }
 
 /** How an outcome begins when no reply came. */
@@ -51,7 +59,7 @@ class Runner {
 
   async open(number: number): Promise<RawConnection> {
     this.#connections.get(number)?.close()
-    const connection = await rawConnection(this.#server.port)
+    const connection = await rawConnection(portOf(this.#server, number))
     if (this.#mode.protocol === 3) await connection.call('HELLO', '3')
     this.#connections.set(number, connection)
     return connection
@@ -96,6 +104,9 @@ class Runner {
     for (const step of steps) outcomes.push(await this.#outcome(connection, step))
     // Whatever went missing, the next batch starts clean: late replies must not be taken for its own.
     if (outcomes.some((text) => text.includes(NO_REPLY)) && !connection.closed) await this.open(steps[0]!.connection)
+    // On the standalone port this command makes a round trip to every other node.
+    if (this.#mode.settles)
+      await withConnection(portOf(this.#server, steps[0]!.connection), (other) => other.call('SLOWLOG', 'LEN'))
     return outcomes
   }
 

@@ -18,8 +18,6 @@ const TAGS = ['', 'key:', '{0}', '{}', '{1']
 const KNOWN = KNOWN_DIFFERENCES.filter(({family}) => family !== 'sort')
 /** Families and sections that cannot be the same through another node. */
 const ONLY_ON_ONE_NODE = new Set([
-  // CONFIG SET holds for the node that takes it.
-  ...['hll-sparse-max-bytes', 'Trimming whole nodes', 'A trim with ~ after an exact one'],
   // There is a replica.
   'WAIT ROLE TIME',
   // FLUSHALL in a transaction is refused.
