@@ -9,6 +9,7 @@ import {afterAll, beforeAll, describe, expect, test, vi} from 'vitest'
 import {Settings} from '../../../src/node/settings.ts'
 import {PeerNet} from '../../../src/node/peer/peer-net.ts'
 import {DatabaseNodes, callOnce} from '../../support/database-nodes.ts'
+import {freePort} from '../../support/ports.ts'
 import {encodeCommand} from '../../support/raw-connection.ts'
 import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
@@ -200,6 +201,16 @@ test.each(['destroy', 'resetAndDestroy'] as const)(
     expect(await producer.call('BRPOP', 'jobs', 2)).toBe('*2\r\n$4\r\njobs\r\n$1\r\na\r\n')
   },
 )
+
+test('CLIENT LIST and KILL leave the clients of the sentinel port alone', {tags: ['ci']}, async () => {
+  const sentinelPort = await freePort()
+  const node = await liveNode({standalonePort: 0, sentinelPort})
+  const watcher = await connectTo(sentinelPort)
+  await watcher.call('CLIENT', 'SETNAME', 'watcher')
+  expect(await say(node, 'CLIENT LIST')).not.toContain('watcher')
+  await say(node, 'CLIENT KILL TYPE normal')
+  expect(await watcher.call('PING')).toBe('+PONG\r\n')
+})
 
 describe('the command logs', {tags: ['ci']}, () => {
   test('have a blocking command once it is answered, under its own name', async () => {

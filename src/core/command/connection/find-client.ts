@@ -7,7 +7,7 @@ import type {Session} from '../../session.ts'
 import type {Context} from '../context.ts'
 
 export function localClient({engine}: Context, id: number): Session | null {
-  for (const session of engine.host.sessions()) if (session.id === id) return session
+  for (const session of engine.host.sessions()) if (session.id === id && !session.isOfSentinelPort) return session
   return null
 }
 

@@ -28,11 +28,13 @@ function typeOf(session: Session): string {
   return session.subscriptions === null ? 'normal' : 'pubsub'
 }
 
+/** A sentinel is another server, so its clients never match. */
 function matching(engine: CommandPort, filter: Filter): Session[] {
   const {exceptId, address, localAddress, type, user, ageMin} = filter
   const ids = filter.ids && new Set(filter.ids)
   return [...engine.host.sessions()].filter(
     (session) =>
+      !session.isOfSentinelPort &&
       (ids === undefined || ids.has(session.id)) &&
       session.id !== exceptId &&
       (address === undefined || address === session.address) &&
