@@ -13,9 +13,7 @@
  *      databases: tunnels, their entries of the catalog, rosters of subscribers
  *   6  the entry `users`; users in savefiles (format 4), and in the sessions of tunnels
  *   7  large groups of records travel in parts; a busy node's watchdog tells its peers that it is alive;
- *      a full node asks the masters of its replicas to evict
- *   7  large groups of records travel in parts; a busy node's watchdog tells its peers that it is alive
- *      calls between nodes; the entry `settings`
+ *      a full node asks the masters of its replicas to evict; calls between nodes; the entry `settings`
  *
  * A process says in its incarnation how far it can go: the only thing that nodes of level 1 carry everywhere as it is, hello, join, map and snapshot. Theirs have 16
  * digits; later ones have four more, the level.
