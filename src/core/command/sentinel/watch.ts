@@ -36,7 +36,8 @@ export class SentinelWatch {
   #known: {readonly map: ClusterMap; readonly revision: number; readonly deployment: Deployment} | null = null
   /** What subscribers were told last. */
   #told = NO_DEPLOYMENT
-  #wasServing = false
+  /** Null: it has not served yet, so there is no outage whose end is worth an event. */
+  #wasServing: boolean | null = null
 
   constructor(node: WatchedNode, host: Host) {
     this.#node = node
@@ -90,7 +91,8 @@ export class SentinelWatch {
           this.#publish(channel, message)
       this.#tellStandalone(before, after)
     }
-    if (this.#wasServing === this.isServing || after.master === null || cluster.isGone) return
+    if (this.isServing) this.#wasServing ??= true
+    if (this.#wasServing !== !this.isServing || after.master === null || cluster.isGone) return
     this.#wasServing = this.isServing
     for (const name of this.names) this.#publish(this.isServing ? '-sdown' : '+sdown', masterText(name, after.master))
   }
