@@ -11,3 +11,8 @@ export function rounds(few: number, many: number): number {
 export function seeds(few: number, many: number): number[] {
   return Array.from({length: rounds(few, many)}, (_, i) => i + 1)
 }
+
+/** Every `nth` case, and all of them in the release tier. */
+export function everyNth<T>(nth: number, cases: readonly T[]): T[] {
+  return cases.filter((_, i) => IS_FULL_SIZE || i % nth === 0)
+}

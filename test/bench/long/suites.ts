@@ -27,7 +27,14 @@ const KEY_SUITES: readonly Suite[] = [
   {
     name: 'n keys of one bucket, on the cluster port',
     data: ['mset [{t}# v]'],
-    each: ['randomkey', 'scan 0', 'dbsize', 'cluster countkeysinslot 15891', 'cluster getkeysinslot 15891 10'],
+    each: [
+      'randomkey',
+      'scan 0',
+      'clusterscan 0-{t}-0',
+      'dbsize',
+      'cluster countkeysinslot 15891',
+      'cluster getkeysinslot 15891 10',
+    ],
     once: ['keys *', 'cluster getkeysinslot 15891 N', 'flushall'],
     isClusterPort: true,
   },
@@ -116,13 +123,13 @@ export const LINEAR_BY_DESIGN: Readonly<Record<string, string>> = {
 /** Commands without a case, by reason. A name without a bar stands for all subcommands that have no case. */
 export const WITHOUT_CASE: Readonly<Record<string, string>> = {
   'The cost depends on neither the data nor the number of arguments':
-    'ping echo quit goodbye auth hello select readonly readwrite asking time role wait lastsave monitor pfselftest pfdebug ' +
+    'ping echo quit goodbye auth hello select readonly readwrite asking time role wait waitaof lolwut lastsave monitor pfselftest pfdebug ' +
     'object|freq module memory|doctor memory|malloc-stats debug acl|whoami acl|cat acl|genpass command|count command|list ' +
     'config|set config|resetstat config|rewrite script|debug script|kill script|show function|kill function|stats',
   'The cost depends on the number of connections or nodes, which a limit bounds':
     'client cluster listbuckets bucketmoved dbsizes',
   'The cost depends on a log, a cache or a file that a limit bounds':
-    'slowlog latency acl|log acl|load acl|save script|load script|flush function',
+    'slowlog commandlog latency acl|log acl|load acl|save script|load script|flush function',
   'Other benchmarks measure it: bench:restart, bench:backup, bench:log and bench:cluster':
     'save bgsave bgrewriteaof shutdown datalog kvbackup requestmove dumpbucket',
   'Only nodes send it, as a part of MOVE and COPY': 'dbtake',

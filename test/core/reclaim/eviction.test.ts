@@ -9,7 +9,7 @@ import {checkKeyspace} from '../keyspace-check.ts'
 import {TestEngine, bucketOf, error} from '../support.ts'
 import {BUCKET_COUNT} from '../../../src/constants.ts'
 import {ROLE_FOREIGN} from '../../../src/core/replication/roles.ts'
-import {rounds} from '../../support/scale.ts'
+import {everyNth, rounds} from '../../support/scale.ts'
 import type {MaxMemoryPolicy} from '../../../src/core/reclaim/policy.ts'
 
 const OOM = error("OOM command not allowed when used memory > 'maxmemory'.")
@@ -78,7 +78,7 @@ test('noeviction: a transaction that needs room is refused whole', () => {
   expect(subject.run('exec')).toEqual(error('EXECABORT Transaction discarded because of previous errors.'))
 })
 
-test.each(['allkeys-lru', 'volatile-lru', 'volatile-ttl', 'allkeys-random', 'volatile-random'] as const)(
+test.each(everyNth(4, ['allkeys-lru', 'volatile-lru', 'volatile-ttl', 'allkeys-random', 'volatile-random'] as const))(
   '%s: memory stays below its limit whatever is written',
   (policy) => {
     const subject = makeEngine(policy, 1_000_000)

@@ -138,7 +138,7 @@ test.each(CASES)('%s, in %s scripts', (_name, way, [fill, make]) => {
     for (const words of RANDOM_KEYS.flatMap((name) => fill(random, name))) subject.run(...words)
     replay(copy, writer.frame())
     if (way === 'long') makeLong(subject)
-    for (let round = 0; round < 10; round++) {
+    for (let round = 0; round < rounds(3, 10); round++) {
       subject.sleep(10)
       const before = stateOf(subject)
       expect(run(CUT)).toEqual({error: expect.stringContaining('nothing of it was applied')})

@@ -1,7 +1,10 @@
 /**
  * Commands that take many turns of the loop: their result is that of one turn, and nobody sees a half of it.
+ *
+ * @module-tag scaled
  */
 import {expect, test} from 'vitest'
+import {everyNth} from '../../support/scale.ts'
 import {BUCKET_COUNT} from '../../../src/constants.ts'
 import {DONE, PARKED, WAITING} from '../../../src/core/command/context.ts'
 import {BucketImage} from '../../../src/core/keyspace/image.ts'
@@ -81,7 +84,7 @@ const jobs: [string, (payload: string) => Argument[]][] = [
   ['keys', () => ['keys', '*']],
 ]
 
-test.each(jobs)('%s: in many steps it ends as in one', (_name, wordsOf) => {
+test.each(everyNth(2, jobs))('%s: in many steps it ends as in one', (_name, wordsOf) => {
   const outcomes = [true, false].map((isAtOnce) => {
     const subject = makeEngine()
     subject.run('set', '{t}string', 'v', 'PX', 5000)
@@ -115,7 +118,7 @@ test.each(jobs)('%s: in many steps it ends as in one', (_name, wordsOf) => {
 })
 
 const ofBucket = jobs.filter(([name]) => name !== 'keys')
-test.each(ofBucket)(
+test.each(everyNth(3, ofBucket))(
   '%s: given up in the middle, as when another node is master, it has done nothing',
   (_name, wordsOf) => {
     const subject = makeEngine()

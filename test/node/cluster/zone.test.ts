@@ -1,4 +1,8 @@
-/** Clients that prefer a copy near them find a node's zone where Valkey has it. */
+/**
+ * Clients that prefer a copy near them find a node's zone where Valkey has it.
+ *
+ * @module-tag release
+ */
 import {expect, test} from 'vitest'
 import {waitFor} from '../../support/wait.ts'
 import {connectTo, HOST, liveNode} from '../live-node.ts'

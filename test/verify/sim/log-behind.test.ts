@@ -1,7 +1,7 @@
 /**
  * A stop or a kill right after a load or a change of the fsync mode loses nothing that was acknowledged.
  *
- * @module-tag scaled
+ * @module-tag release
  */
 import {expect, onTestFinished, test, vi} from 'vitest'
 import {Replica} from '../../../src/core/replication/replica.ts'

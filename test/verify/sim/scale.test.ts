@@ -1,4 +1,8 @@
-/** The scale run works, on the smallest cluster: its figures are there and plausible. */
+/**
+ * The scale run works, on the smallest cluster: its figures are there and plausible.
+ *
+ * @module-tag release
+ */
 import {expect, test} from 'vitest'
 import {BUCKET_COUNT} from '../../../src/constants.ts'
 import {measureScale} from '../../../src/verify/sim/scale/scale.ts'

@@ -1,4 +1,8 @@
-/** What operators want stands while the planner balances: it evens out the load with the other buckets. */
+/**
+ * What operators want stands while the planner balances: it evens out the load with the other buckets.
+ *
+ * @module-tag release
+ */
 import {describe, expect, test} from 'vitest'
 import {OperatorOrders, ORDERS_KEPT_MS} from '../../../../src/core/cluster/planner/operator-orders.ts'
 import {describeBalance, planMove} from '../../../../src/core/cluster/planner/planner.ts'

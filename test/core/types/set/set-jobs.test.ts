@@ -1,5 +1,10 @@
-/** Commands on large sets take many turns: what becomes of them if their node loses the bucket, or their client leaves. */
+/**
+ * Commands on large sets take many turns: what becomes of them if their node loses the bucket, or their client leaves.
+ *
+ * @module-tag scaled
+ */
 import {describe, expect, test} from 'vitest'
+import {everyNth} from '../../../support/scale.ts'
 import {RecordWriter} from '../../../../src/record/codec.ts'
 import {WAITING} from '../../../../src/core/command/context.ts'
 import {checkKeyspace, contents} from '../../keyspace-check.ts'
@@ -34,7 +39,7 @@ function started(): TestEngine {
   return subject
 }
 
-describe.each([...reads, ...writes])('%s %s', (...words) => {
+describe.each(everyNth(4, [...reads, ...writes]))('%s %s', (...words) => {
   test('given up in the middle, it has done nothing', () => {
     for (const work of [100, 2000, 4500]) {
       const subject = started()
