@@ -2,6 +2,7 @@
  * A stop or a kill right after a load or a change of the fsync mode loses nothing that was acknowledged.
  *
  * @module-tag release
+ * @module-tag scaled
  */
 import {expect, onTestFinished, test, vi} from 'vitest'
 import {Replica} from '../../../src/core/replication/replica.ts'

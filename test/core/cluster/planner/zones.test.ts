@@ -2,6 +2,7 @@
  * The copies of a bucket lie in different zones, the load is as even as that permits, and then the planner rests.
  *
  * @module-tag release
+ * @module-tag scaled
  */
 import {expect, test} from 'vitest'
 import {zoneOf} from '../../../../src/base/zone.ts'
