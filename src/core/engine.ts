@@ -29,6 +29,7 @@ import {Eviction} from './reclaim/eviction.ts'
 import {Expiry} from './reclaim/expiry.ts'
 import {Keyspace} from './keyspace/keyspace.ts'
 import {LookAhead} from './look-ahead.ts'
+import {countForwarded} from './stats/forwarded.ts'
 import {monitorLine, asSent} from './stats/monitor.ts'
 import {Parking, finishJob} from './waiting/parking.ts'
 import {Gate} from './replication/gate.ts'
@@ -213,9 +214,11 @@ export class Engine {
     return this.#context.command
   }
 
-  /** Another node counts the last command, and INFO commandstats adds up all nodes. */
+  /** The other end of the session's tunnel counts the last command. */
   uncountLast(): void {
-    if (this.lastCommand.calls > 0) this.lastCommand.calls--
+    if (this.lastCommand.calls === 0) return
+    this.lastCommand.calls--
+    countForwarded(this.lastCommand, this.#context.session, 'calls', -1)
   }
 
   /** The driver calls this before each input. `unixMs`: wall clock, whole ms. */
@@ -454,8 +457,11 @@ export class Engine {
     if (this.gate !== null && this.effects.held === null) this.#touch(this.gate, context, command)
     if (context.verdict === PARKED) return false
     command.calls++
+    countForwarded(command, context.session, 'calls')
     this.stats.commandsEver++
-    if (context.hasFailed) command.failedCalls++
+    if (!context.hasFailed) return true
+    command.failedCalls++
+    countForwarded(command, context.session, 'failedCalls')
     return true
   }
 

@@ -164,6 +164,12 @@ const OF_WHOLE_DATABASE = new Set([
 const ACROSS_DATABASES = new Set(['move', 'copy', 'swapdb', 'flushall'])
 const CONTROL = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset', 'goodbye'])
 
+export interface ForwardedCounts {
+  calls: number
+  failedCalls: number
+  usec: number
+}
+
 /** A spec made ready for execution: one shape for all commands, numbers instead of words. */
 export class Command {
   readonly spec: CommandSpec
@@ -192,6 +198,8 @@ export class Command {
   /** Time of the chunks in which it was the last command, us, and samples of what one call takes; null: there are none. */
   usec = 0
   latency: LatencyHistogram | null = null
+  /** The part of these counts that other nodes have forwarded, by their slots in the cluster map. */
+  forwarded: Map<number, ForwardedCounts> | null = null
 
   constructor(spec: CommandSpec, parent?: CommandSpec) {
     this.spec = spec

@@ -24,6 +24,7 @@ import {ERR_NO_CLUSTER} from '../database/databases.ts'
 import {NOT_ALL_HERE, isOnlyHere} from '../database/reach.ts'
 import {reachOf, NO_DATABASE} from '../database/indexes.ts'
 import {ERR_RECEIPT_KEY} from '../../base/receipt-key.ts'
+import {countForwarded} from '../stats/forwarded.ts'
 import type {Request} from '../../resp/request.ts'
 import type {CallServer} from './lua-calls.ts'
 import type {Command} from '../command/command.ts'
@@ -128,7 +129,10 @@ export class Calls implements CallServer {
   /** A short script was undone and will run again, so its commands do not count. */
   uncount(): void {
     const {stats} = this.#engine
-    for (let i = 0; i < this.#count; i++) this.#executed[i]!.calls--
+    for (const command of this.#executed.slice(0, this.#count)) {
+      command.calls--
+      countForwarded(command, this.context.session, 'calls', -1)
+    }
     stats.commandsEver -= this.#count
     stats.keyspaceHits = this.#hitsBefore
     stats.keyspaceMisses = this.#missesBefore

@@ -7,6 +7,7 @@
 import {NO_DATABASE} from '../../core/database/indexes.ts'
 import {untagged} from '../../core/database/tagging.ts'
 import {requestBytes} from '../../core/stats/bucket-stats.ts'
+import {countForwarded} from '../../core/stats/forwarded.ts'
 import {LatencyHistogram} from '../../core/stats/latency.ts'
 import {withoutSecrets, asSent} from '../../core/stats/monitor.ts'
 import {shownArguments} from '../../core/stats/slowlog.ts'
@@ -28,6 +29,7 @@ export function meterChunk(
 ): void {
   const {slowlog, latency, now, lastCommand} = engine
   lastCommand.usec += tookUs
+  countForwarded(lastCommand, session, 'usec', tookUs)
   if (latency.isTracking) (lastCommand.latency ??= new LatencyHistogram()).add(tookUs / count)
   // A command that blocks is logged when it is answered.
   if (count === 1 && engine.blocking.has(session)) session.blockedUs = tookUs

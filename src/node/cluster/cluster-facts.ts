@@ -63,7 +63,7 @@ export function keptPast(facts: Facts): Past {
   return Array.isArray(marks) && Array.isArray(givenUp) ? {marks, givenUp} : NO_PAST
 }
 
-/** The cluster has ended with this node: one that begins anew here makes as many copies, has the same users and settings, and needs a password if this one did. Errors: none; these are wishes, not data. */
+/** The cluster has ended with this node: one that starts again here makes as many copies, has the same users and settings, and needs a password if this one did. Errors: none; these are wishes, not data. */
 export async function keepWishes(
   openStore: () => Promise<Stored>,
   {replicas, wantsPassword, catalog: {users, settings}}: Pick<ClusterMap, 'replicas' | 'wantsPassword' | 'catalog'>,

@@ -65,15 +65,31 @@ function countsOf({engine}: Context): CommandCounts[] {
 
 /** Counts of the same command are added up. */
 function commandFields(counts: readonly CommandCounts[]): Field[] {
-  return [...Map.groupBy(counts, ([name]) => name)].map(([name, lines]) => {
+  return [...Map.groupBy(counts, ([name]) => name)].flatMap(([name, lines]): Field[] => {
     const sum = (i: 1 | 2 | 3 | 4): number => lines.reduce((total, line) => total + line[i], 0)
     const [calls, usec] = [sum(1), sum(2)]
+    if (calls + sum(3) <= 0) return []
     const time = `usec=${Math.round(usec)},usec_per_call=${(calls === 0 ? 0 : usec / calls).toFixed(2)}`
-    return [`cmdstat_${name}`, `calls=${calls},${time},rejected_calls=${sum(3)},failed_calls=${sum(4)}`]
+    return [[`cmdstat_${name}`, `calls=${calls},${time},rejected_calls=${sum(3)},failed_calls=${sum(4)}`]]
   })
 }
 
-const COUNTS = procedure('command-counts', countsOf)
+/** What was executed here for the clients of these nodes, times `sign`. */
+function forwardedBy({engine}: Context, isWanted: (slot: number) => boolean, sign: number): CommandCounts[] {
+  return engine.table.all.flatMap(({fullName, forwarded}) =>
+    [...(forwarded ?? [])]
+      .filter(([slot]) => isWanted(slot))
+      .map(([, {calls, usec, failedCalls}]): CommandCounts => [
+        fullName,
+        sign * calls,
+        sign * usec,
+        0,
+        sign * failedCalls,
+      ]),
+  )
+}
+
+const COUNTS = procedure('command-counts', (c, asker: number) => forwardedBy(c, (slot) => slot === asker, 1))
 export const RESET_STATS = procedure('reset-stats', resetStats)
 export const STATS_PROCEDURES = [COUNTS, RESET_STATS]
 
@@ -81,12 +97,13 @@ export function commandstats(c: Context): readonly Field[] {
   return commandFields(countsOf(c))
 }
 
-/** Calls `done` later with the sums over all nodes. False: there is no other node to ask, and it is not called. */
+/** Calls `done` later with the commands of this node's clients, wherever they were executed. False: there is no other node to ask, and it is not called. */
 export function clusterCommandstats(c: Context, done: (fields: readonly Field[]) => void): boolean {
   const peers = peersOf(c)
   if (peers.length === 0) return false
-  const own = countsOf(c)
-  c.engine.calls.call(peers, COUNTS, null, ({results}) => done(commandFields([...own, ...results.flat()])))
+  const {selfSlot} = c.engine.cluster!
+  const own = [...countsOf(c), ...forwardedBy(c, (slot) => slot !== selfSlot, -1)]
+  c.engine.calls.call(peers, COUNTS, selfSlot, ({results}) => done(commandFields([...own, ...results.flat()])))
   return true
 }
 
@@ -121,6 +138,6 @@ function resetStats(c: Context): void {
     command.rejectedCalls = 0
     command.failedCalls = 0
     command.usec = 0
-    command.latency = null
+    command.latency = command.forwarded = null
   }
 }

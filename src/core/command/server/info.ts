@@ -186,7 +186,7 @@ function sectionText(title: string, fields: readonly Field[]): string {
   return `# ${title}\r\n${fields.map(([field, value]) => `${field}:${value}\r\n`).join('')}`
 }
 
-/** On the standalone port two sections cover the whole cluster. If true, `done` gets the section's fields later. */
+/** On the standalone port two sections need other nodes. If true, `done` gets the section's fields later. */
 function asksOtherNodes(c: Context, section: string, done: (fields: readonly Field[]) => void): boolean {
   const {census} = c.engine
   if (section === 'keyspace') return census.refresh(() => done(census.fields()))
