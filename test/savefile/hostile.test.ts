@@ -1,4 +1,8 @@
-/** Hostile bytes into the savefile reader: never a crash, a hang or unbounded memory, and nothing but a good file is taken. */
+/**
+ * Hostile bytes into the savefile reader: never a crash, a hang or unbounded memory, and nothing but a good file is taken.
+ *
+ * @module-tag release
+ */
 import {crc32} from 'node:zlib'
 import {expect, test} from 'vitest'
 import {assert} from '../../src/base/assert.ts'

@@ -1,4 +1,8 @@
-/** Seeds of the simulator as `kv chaos` runs them: what their code throws is a violation of that seed, and what proves nothing is void. */
+/**
+ * Seeds of the simulator as `kv chaos` runs them: what their code throws is a violation of that seed, and what proves nothing is void.
+ *
+ * @module-tag release
+ */
 import {writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {pathToFileURL} from 'node:url'

@@ -1,4 +1,8 @@
-/** The quick part of `npm run fuzz:checker`: random small histories, judged by the on-line checkers and by trying every order. */
+/**
+ * The quick part of `npm run fuzz:checker`: random small histories, judged by the on-line checkers and by trying every order.
+ *
+ * @module-tag release
+ */
 import {expect, test} from 'vitest'
 import {fuzz, SUBJECTS} from './fuzz.ts'
 

@@ -1,6 +1,7 @@
 /**
  * Heavy buckets are placed by their bytes, the others level the nodes out, and then the planner rests.
  *
+ * @module-tag release
  * @module-tag scaled
  */
 import {expect, test} from 'vitest'
