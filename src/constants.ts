@@ -140,9 +140,9 @@ export const LOG_ENTRY_BYTES_MAX = 1024 * 1024 * 1024
 export const LOG_SEGMENT_BYTES = 64 * 1024 * 1024
 /** A segment begins with a table of all buckets; with smaller ones the log would be little else. */
 export const LOG_SEGMENT_BYTES_MIN = 1024 * 1024
-/** ... unless it is told otherwise, up to this: a compressed segment is read into memory whole. */
+/** ... unless it is told otherwise, up to this: kv 0.6 reads a compressed segment into memory whole. */
 export const LOG_SEGMENT_BYTES_MAX = 1024 * 1024 * 1024
-/** Entries of the data log that are written and synced together: each takes two of the 1024 pieces of one writev(2). */
+/** Entries of the data log that are written together. */
 export const LOG_GROUP_ENTRIES_MAX = 512
 /** Buckets whose content is hashed in one go. */
 export const COPYHASH_BUCKETS_MAX = 128
@@ -166,7 +166,6 @@ assert(CLUSTER_CHANGE_BYTES_MAX < RAFT_ENTRY_BYTES_MAX, "an operator's entry mus
 assert(PUBLISH_BYTES_MAX + 2 * RELAY_GATHER_BYTES < PEER_PACKET_BYTES_MAX, 'published messages must fit a packet')
 assert(BUCKET_COUNT % REBUILD_PARTITIONS === 0, 'each partition of a rebuilt log has as many buckets')
 assert(RECORD_BYTES_MAX + RECORD_BATCH_BYTES_MAX < LOG_ENTRY_BYTES_MAX, 'the largest record fits an entry of the log')
-assert(2 * LOG_GROUP_ENTRIES_MAX <= 1024, 'a group of entries is written with one call')
 
 /** The source of one script or library; compiling it must not hold up a node for long, hence the tokens. */
 export const SCRIPT_BYTES_MAX = 1024 * 1024

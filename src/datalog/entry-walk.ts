@@ -5,8 +5,8 @@ import type {LogLine} from '../record/log-entry.ts'
 import type {RecordCursor} from '../record/codec.ts'
 
 export interface EntryVisitor {
-  /** A record of RECORDS or IMAGE (`kind`). */
-  record(kind: number, bucket: number, epoch: number, seq: number): void
+  /** A record of RECORDS or IMAGE (`kind`), which stands for `count` changes from `seq` on. */
+  record(kind: number, bucket: number, epoch: number, seq: number, count: number): void
   /** A line of IMAGE_BEGIN, IMAGE_END or EPOCH. */
   line(kind: number, line: LogLine): void
 }
@@ -15,7 +15,9 @@ export interface EntryVisitor {
 export function walkEntry(kind: number, body: Buffer, cursor: RecordCursor, visitor: EntryVisitor): string | null {
   if (kind === LOG_NOTE) return null
   if (kind === LOG_RECORDS || kind === LOG_IMAGE) {
-    return walkFrames(body, cursor, ({bucket, epoch, seq}) => visitor.record(kind, bucket, epoch, seq))
+    return walkFrames(body, cursor, ({bucket, epoch, firstSeq, changes}) =>
+      visitor.record(kind, bucket, epoch, firstSeq, changes),
+    )
   }
   const lines = decodeLogLines(body)
   if (lines === null) return 'the entry does not consist of lines'

@@ -17,6 +17,7 @@ export class Group {
   readonly end: number[] = []
   readonly bucket: number[] = []
   readonly epoch: number[] = []
+  readonly firstSeq: number[] = []
   readonly seq: number[] = []
   /** Unix ms of its last record: when it was made. */
   time = 0
@@ -27,6 +28,7 @@ export class Group {
     this.end[i] = record.recordEnd
     this.bucket[i] = record.bucket
     this.epoch[i] = record.epoch
+    this.firstSeq[i] = record.firstSeq
     this.seq[i] = record.seq
     this.time = record.time
   }

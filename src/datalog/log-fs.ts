@@ -1,5 +1,5 @@
 /** The calls to the disk that a data log needs; tests put in ones that fail, forget or end the process. */
-import {writevSync} from 'node:fs'
+import {writeSync, writevSync} from 'node:fs'
 import * as fsp from 'node:fs/promises'
 import {nodeFileSystem, type FileSystem, makeFolder} from '../disk/durable-file.ts'
 import {QuickSync} from '../disk/quick-sync.ts'
@@ -15,9 +15,9 @@ const LOCK = 'log-lock'
 /** The open segment. */
 export interface SegmentFile {
   /** Appends all of the bytes, in order; they must not change until it resolves. */
-  append(buffers: readonly Buffer[]): Promise<void>
+  append(buffers: readonly Uint8Array[]): Promise<void>
   /** As `append`, at once. */
-  appendNow(buffers: readonly Buffer[]): void
+  appendNow(buffers: readonly Uint8Array[]): void
   /** fdatasync(2). */
   sync(): Promise<void>
   /** As `sync`, waited for on the spot if that is a matter of moments: null then. Errors: the disk's. */
@@ -80,16 +80,17 @@ async function rewrite(handle: fsp.FileHandle, from: number, to: number): Promis
 }
 
 /** writev(2) until all is written: it may take less than it is given. */
-async function appendAll(handle: fsp.FileHandle, buffers: readonly Buffer[]): Promise<void> {
+async function appendAll(handle: fsp.FileHandle, buffers: readonly Uint8Array[]): Promise<void> {
   for (let rest = buffers; rest.length > 0;) rest = restOf(rest, (await handle.writev(rest)).bytesWritten)
 }
 
-function appendAllNow(fd: number, buffers: readonly Buffer[]): void {
-  for (let rest = buffers; rest.length > 0;) rest = restOf(rest, writevSync(fd, rest))
+function appendAllNow(fd: number, buffers: readonly Uint8Array[]): void {
+  for (let rest = buffers; rest.length > 0;)
+    rest = restOf(rest, rest.length === 1 ? writeSync(fd, rest[0]!) : writevSync(fd, rest))
 }
 
 /** What is left when so many bytes of it were written. */
-function restOf(buffers: readonly Buffer[], bytesWritten: number): readonly Buffer[] {
+function restOf(buffers: readonly Uint8Array[], bytesWritten: number): readonly Uint8Array[] {
   let over = bytesWritten
   const next = buffers.findIndex((buffer) => (over -= buffer.length) < 0)
   if (next < 0) return []

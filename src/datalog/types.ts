@@ -46,11 +46,13 @@ export interface ReadOptions {
   readonly until?: number
   /** Go on after damage: it is told, and reading begins again at the next entry or segment that is whole. Else damage is thrown as KvError E_LOG_DAMAGED. */
   readonly onDamage?: (damage: LogDamage) => void
+  /** The body of an entry is valid only until the next is asked for, so that one buffer serves all. */
+  readonly reusesBuffer?: boolean
   /** At the end of the log, wait for more, until it is aborted. */
   readonly follow?: AbortSignal
 }
 
-/** Reads a folder's entries in order. Memory is bounded by one entry and one (decompressed) segment. */
+/** Reads a folder's entries in order. Memory is bounded by one entry and a few MB. */
 export interface LogReader {
   readonly identity: LogIdentity
   entries(options?: ReadOptions): AsyncIterable<LoggedEntry>
@@ -62,7 +64,7 @@ export interface LogWriter {
   readonly identity: LogIdentity
   /** What the log had when it was opened, and what was appended since: kept up to date by `append`. */
   readonly positions: LogPositions
-  /** Appends in order; the body is the writer's now. Returns the number of the append: 1, 2, 3 ... */
+  /** Appends in order; the body is copied unless it is large (LARGE_BODY_BYTES). Returns the number of the append: 1, 2, 3 ... */
   append(kind: number, body: Buffer, time: number): number
   /** The number of the last append that is durable (group commit: a sync begins as soon as the one before has ended). */
   readonly durable: number

@@ -24,12 +24,14 @@ import {
   OP_CLEAR,
   OP_MAX,
   OP_NAMES,
+  OP_PARTS,
   OP_SET_RANGE,
   PART_TYPE_KNOWN,
   PART_TYPES,
   RANGE_OFFSET_BYTES,
   isPartOp,
 } from './op.ts'
+import {countPairs} from './pairs.ts'
 
 export type RecordFaultCode = 'cut' | 'op' | 'flags' | 'bucket' | 'length' | 'expiry' | 'count' | 'type'
 
@@ -50,6 +52,8 @@ export class RecordCursor {
   bucket = 0
   epoch = 0
   seq = 0
+  /** The changes that the record stands for: one, or the pairs of PARTS. */
+  changes = 1
   /** Unix ms. */
   time = 0
   keyOff = 0
@@ -127,7 +131,7 @@ export class RecordCursor {
       return this.#fail('flags', off + 1, `a record of op ${OP_NAMES[op]} cannot have flags ${flags}`)
     }
     const type = flags >> TYPE_SHIFT
-    if (isPartOp(op) && (type === 0 || type > this.#typeMax)) return this.#failType(off, type)
+    if (type > this.#typeMax || (type === 0 && isPartOp(op))) return this.#failType(off, type)
     if (bucket >= BUCKET_COUNT) return this.#fail('bucket', off + 2, `there is no bucket ${bucket}`)
 
     this.recordOff = off
@@ -178,11 +182,18 @@ export class RecordCursor {
     this.valueOff = lengthsEnd + keyLen + fieldLen
     this.valueLen = valueLen
     if (this.op === OP_SET_RANGE && !this.#isRange()) return this.#fail('length', off, 'no string has such a range')
+    this.changes = this.op === OP_PARTS ? countPairs(this.buf, this.valueOff, recordEnd) : 1
+    if (this.changes === 0) return this.#fail('length', off, 'the parts of a record do not fit their lengths')
     this.recordEnd = recordEnd
     this.#next = recordEnd
     if (this.#left === 0) return this.#fail('count', off, 'more records than the batch says')
     if (this.#left > 0) this.#left--
     return true
+  }
+
+  /** The seq of the record's first change. It means nothing in a snapshot, whose records carry the bucket's position. */
+  get firstSeq(): number {
+    return this.seq - this.changes + 1
   }
 
   /** Of SET_RANGE: where in the string its bytes go. */

@@ -5,7 +5,7 @@
 import {FRAME_CONTINUED, FRAME_HEAD_BYTES, frameEnd} from './batch.ts'
 import type {RecordCursor} from './cursor.ts'
 
-/** Called for `count` consecutive records of one bucket. The cursor is at the first of them. */
+/** Called for `count` consecutive changes of one bucket. The cursor is at the record with the first of them. */
 export type SpanVisitor = (first: RecordCursor, count: number) => void
 
 export function bytesOf(rows: readonly Buffer[]): number {
@@ -37,19 +37,22 @@ export function runsOf(rows: readonly Buffer[]): Buffer[][] {
 /**
  * Visits the changes in a run. A bucket's seqs have no gaps. So if a frame of n records begins at seq s, and the next frame begins
  * at s + n of the same bucket, all n records belong to that bucket and one call covers them. Returns what is wrong, or null.
+ *
+ * A record of PARTS takes several seqs, and could hide records of another bucket. So a group over several buckets never has one
+ * (`RecordFeed.beginParts`).
  */
 export function walkSpans(run: readonly Buffer[], cursor: RecordCursor, visit: SpanVisitor): string | null {
   for (const [i, frame] of run.entries()) {
     const count = frame.readUInt32LE(8)
     const next = run[i + 1]
     const hasNext = next !== undefined && openFirst(cursor, next)
-    const {bucket, epoch, seq} = cursor
+    const {bucket, epoch, firstSeq} = cursor
     if (!openFirst(cursor, frame)) return cursor.fault?.words ?? 'a batch is empty'
-    if (hasNext && cursor.bucket === bucket && cursor.epoch === epoch && cursor.seq + count === seq) {
+    if (hasNext && cursor.bucket === bucket && cursor.epoch === epoch && cursor.firstSeq + count === firstSeq) {
       visit(cursor, count)
       continue
     }
-    do visit(cursor, 1)
+    do visit(cursor, cursor.changes)
     while (cursor.next())
     if (cursor.fault !== null) return cursor.fault.words
   }

@@ -18,9 +18,6 @@
  * equal records are equal bytes. Lengths are fixed u32, not varints: both took the same time in a trial, varints save 6
  * bytes, and fixed ones can be checked all at once.
  *
- * Measured 2026-11-22, Node 24.21, one core of an AMD EPYC, key 16 and value 64 bytes (`node test/record/bench.ts`):
- * encoding 95 ns a record with its share of the CRC, decoding 18 ns, 35 ns with the CRC.
- *
  * Records have no checksum of their own; batches do (batch.ts).
  */
 import {KEY_BYTES_MAX, RECORD_BYTES_MAX, VALUE_BYTES_MAX} from '../constants.ts'
@@ -34,6 +31,7 @@ import {
   OP_MAP_DELETE,
   OP_MAP_SET,
   OP_MAX,
+  OP_PARTS,
   OP_PART_CUT,
   OP_PART_DELETE,
   OP_PART_SET,
@@ -83,6 +81,7 @@ shape(OP_PART_SET, FLAG_FIELD | FLAG_VALUE, FLAG_EXPIRE_AT | FLAGS_OF_TYPE)
 shape(OP_PART_DELETE, FLAG_FIELD, FLAGS_OF_TYPE)
 shape(OP_PART_CUT, 0, FLAG_FIELD | FLAG_VALUE | FLAGS_OF_TYPE)
 shape(OP_SET_RANGE, FLAG_FIELD | FLAG_VALUE, 0)
+shape(OP_PARTS, FLAG_VALUE, FLAG_EXPIRE_AT | FLAGS_OF_TYPE)
 
 /**
  * What is wrong with bytes that came from outside: a value, never thrown. `offset` counts from the start of the buffer that

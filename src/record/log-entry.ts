@@ -10,11 +10,12 @@
  *
  * All lines are the same 15 bytes, little-endian: bucket u16, epoch u32, seq f64, code u8.
  *
- * A bucket is *whole* after IMAGE_END, until its next IMAGE_BEGIN. In RECORDS, a record of a bucket that has had an IMAGE_BEGIN has its epoch and its seq + 1
+ * A bucket is *whole* after IMAGE_END, until its next IMAGE_BEGIN. In RECORDS, a record of a bucket that has had an IMAGE_BEGIN has its epoch and begins at its seq + 1
  * (log-position.ts). The content of a bucket at any point of the log is: begin empty at the last IMAGE_BEGIN whose IMAGE_END is there, and apply all
  * records of the bucket in IMAGE and RECORDS from there on, in order.
  */
 import {BUCKET_COUNT} from '../constants.ts'
+import {bytesOf} from './frame-rows.ts'
 
 export const LOG_RECORDS = 1
 export const LOG_IMAGE = 2
@@ -22,6 +23,10 @@ export const LOG_IMAGE_BEGIN = 3
 export const LOG_IMAGE_END = 4
 export const LOG_EPOCH = 5
 export const LOG_NOTE = 6
+
+export function hasFrames(kind: number): boolean {
+  return kind === LOG_RECORDS || kind === LOG_IMAGE
+}
 
 /** Why an image begins. The first: the log knew nothing of the bucket. A gap: it knew something that its master could not go on from. */
 export const IMAGE_FIRST = 0
@@ -74,7 +79,16 @@ export function decodeLogLines(body: Buffer): LogLine[] | null {
   return lines
 }
 
-/** Where a data log is kept; the bytes of an entry are the sink's. */
+/** A sink copies a body up to this size, so that the caller can use the bytes again. A larger one must not change afterwards. */
+export const LARGE_BODY_BYTES = 8 * 1024 * 1024
+
+/** For a sink that cannot write the body at once. */
+export function keptRows(body: Buffer | readonly Buffer[]): readonly Buffer[] {
+  const rows = Buffer.isBuffer(body) ? [body] : body
+  return bytesOf(rows) > LARGE_BODY_BYTES ? rows : rows.map((row) => Buffer.from(row))
+}
+
+/** Where a data log is kept. */
 export interface LogSink {
   /** Writes an entry (LOG_*) behind all others; returns its number, from 1, by which it is said to be durable (`Cluster.logged`). */
   append(kind: number, body: Buffer): number

@@ -17,8 +17,9 @@
  * | PART_DELETE | type, key, part          | part is gone                                                        |
  * | PART_CUT    | type, key, [part], [end] | all parts from `part` up to but without `end` are gone; absent: from the first, to the last |
  * | SET_RANGE   | key, offset, value       | the string has these bytes from the offset on, with zeros before them where it was shorter; it is made, in place of a key of another type; its expiry stays |
+ * | PARTS       | type, key, pairs, [expireAt] | one MAP_SET (type 0) or PART_SET for each pair, in order; then EXPIRE_AT, if the record has an expiry |
  *
- * SET_RANGE exists from feature level 5 on.
+ * SET_RANGE exists from feature level 5 on, PARTS from level 7 on. As a change, PARTS takes one seq for each pair and carries the last of them.
  *
  * The ops of parts are for types whose keys consist of parts, in the order of their bytes: a list's are order labels, which leave room between two elements; a set's
  * and a sorted set's are members, the latter's values scores; a stream's are entries by id, and what it knows of groups and consumers. The end of the last part is a
@@ -38,8 +39,12 @@ export const OP_PART_SET = 10
 export const OP_PART_DELETE = 11
 export const OP_PART_CUT = 12
 export const OP_SET_RANGE = 13
+export const OP_PARTS = 14
 
-export const OP_MAX = OP_SET_RANGE
+export const OP_MAX = OP_PARTS
+
+/** The type in a record of PARTS whose pairs are a map's fields. */
+export const PARTS_OF_MAP = 0
 
 /** The offset of SET_RANGE stands in the place of a field: a u32, little-endian. */
 export const RANGE_OFFSET_BYTES = 4
@@ -64,6 +69,7 @@ export const OP_NAMES: readonly string[] = [
   'part-delete',
   'part-cut',
   'set-range',
+  'parts',
 ]
 
 /** Types of keys that consist of parts, by their number in a record. */

@@ -32,7 +32,7 @@ import {
   TYPE_MAX,
   TYPE_SHIFT,
 } from './layout.ts'
-import {OP_CLEAR, OP_PART_CUT, isPartOp} from './op.ts'
+import {OP_CLEAR, OP_PARTS, OP_PART_CUT, isPartOp} from './op.ts'
 
 const TWO_32 = 2 ** 32
 
@@ -45,7 +45,7 @@ function checkBytes(buf: Buffer, off: number, len: number, lenMax: number): void
 function flagsOf({op, type, at, partLen, valueLen}: Change): number {
   let flags = OP_SHAPE_MUST[op]!
   if (at !== NO_EXPIRY) flags |= OP_SHAPE_MAY[op]! & FLAG_EXPIRE_AT
-  if (!isPartOp(op)) return flags
+  if (!isPartOp(op)) return op === OP_PARTS ? flags | (type << TYPE_SHIFT) : flags
   assert(type > 0 && type <= TYPE_MAX, 'a type has four bits')
   if (op === OP_PART_CUT) flags |= (partLen > 0 ? FLAG_FIELD : 0) | (valueLen > 0 ? FLAG_VALUE : 0)
   return flags | (type << TYPE_SHIFT)

@@ -4,11 +4,12 @@
  *   header                                      footer
  *   off  size  field                            off  size  field
  *     0    6   'KVSAVE'                           0    3   'KVE'
- *     6    2   format   1 to 4                    3    1   version 1
+ *     6    2   format   1 to 5                    3    1   version 1
  *     8    1   kind     1 final, 2 snapshot       4    4   crc of bytes 8..55
  *     9    1   flags    1 lists its buckets,      8    8   records
  *                       2 of a stop, 4 its cluster
- *                       needed a password
+ *                       needed a password,
+ *                       8 it has users (format 5)
  *    10    2   feature level, 0 = the first      16    8   keys
  *    12    4   zero
  *    16    8   created, unix ms                  24    8   offset of the footer
@@ -31,6 +32,7 @@
  *
  * Format 3 is for files with scripts or functions: their catalog (record/catalog.ts) stands between the header and the first batch.
  * Format 4 is the same with users among it: an older kv, which would serve the data without them, refuses it.
+ * Format 5 is written from feature level 7 on, and may have records of PARTS. A catalog of 0 bytes is none.
  *
  * The header's 128 bytes and their CRC stay where they are in all later formats: that is how an older kv can say "newer"
  * instead of "damaged", and mean it.
@@ -39,13 +41,15 @@ import {crc32} from 'node:zlib'
 import {encodeCatalog, type CatalogContent} from '../record/catalog.ts'
 import type {NodeId} from '../base/brand.ts'
 import {assert} from '../base/assert.ts'
+import {LEVEL_PACKED_PARTS} from '../base/feature-level.ts'
 import {KV_VERSION, TIME_MS_MAX} from '../constants.ts'
 import type {Fault} from '../record/codec.ts'
 
 export const SAVEFILE_FORMAT = 1
-const SAVEFILE_FORMAT_MAX = 4
+const SAVEFILE_FORMAT_MAX = 5
 const FORMAT_WITH_CATALOG = 3
 const FORMAT_WITH_USERS = 4
+const FORMAT_WITH_PARTS = 5
 export const SAVEFILE_HEADER_BYTES = 128
 export const SAVEFILE_FOOTER_BYTES = 56
 
@@ -108,6 +112,7 @@ const HEADER_CRC_OFF = 124
 const FLAG_LISTS_BUCKETS = 1
 const FLAG_OF_STOP = 2
 const FLAG_NEEDS_PASSWORD = 4
+const FLAG_HAS_USERS = 8
 
 function fault(code: SavefileFaultCode, offset: number, words: string): Fault<SavefileFaultCode> {
   return {code, offset, words}
@@ -123,6 +128,12 @@ function writeUInt64(buf: Buffer, n: number, off: number): void {
   buf.writeUInt32LE(Math.floor(n / 2 ** 32), off + 4)
 }
 
+/** The oldest that can hold the file, so that as many versions as possible read it. */
+function formatOf({level = 0, catalog}: SavefileMeta): number {
+  if (level >= LEVEL_PACKED_PARTS) return FORMAT_WITH_PARTS
+  return catalog?.users ? FORMAT_WITH_USERS : catalog ? FORMAT_WITH_CATALOG : SAVEFILE_FORMAT
+}
+
 /** With the catalog behind it. */
 export function encodeHeader(meta: SavefileMeta): Buffer {
   assert(ID_DIGITS.test(meta.nodeId), 'a node id has 40 hex digits')
@@ -132,15 +143,14 @@ export function encodeHeader(meta: SavefileMeta): Buffer {
   const header = Buffer.alloc(SAVEFILE_HEADER_BYTES)
   MAGIC.copy(header, 0)
   const catalog = meta.catalog ? encodeCatalog(meta.catalog) : Buffer.alloc(0)
-  header.writeUInt16LE(
-    meta.catalog?.users ? FORMAT_WITH_USERS : meta.catalog ? FORMAT_WITH_CATALOG : SAVEFILE_FORMAT,
-    6,
-  )
+  const format = formatOf(meta)
+  header.writeUInt16LE(format, 6)
   header.writeUInt32LE(catalog.length, CATALOG_OFF)
   header.writeUInt32LE(crc32(catalog), CATALOG_OFF + 4)
   header.writeUInt8(KINDS.indexOf(meta.kind) + 1, 8)
   const flags = (meta.listsBuckets ? FLAG_LISTS_BUCKETS : 0) | (meta.isOfStop ? FLAG_OF_STOP : 0)
-  header.writeUInt8(flags | (meta.needsPassword ? FLAG_NEEDS_PASSWORD : 0), 9)
+  const users = format >= FORMAT_WITH_PARTS && meta.catalog?.users ? FLAG_HAS_USERS : 0
+  header.writeUInt8(flags | users | (meta.needsPassword ? FLAG_NEEDS_PASSWORD : 0), 9)
   header.writeUInt16LE(meta.level ?? 0, LEVEL_OFF)
   writeUInt64(header, meta.createdUnixMs, 16)
   header.write(meta.nodeId, 24, 'hex')
@@ -152,8 +162,9 @@ export function encodeHeader(meta: SavefileMeta): Buffer {
 
 /** What the good header at `off` says of the catalog behind it; null: there is none. */
 export function catalogOfHeader(buf: Buffer, off: number): {readonly bytes: number; readonly crc: number} | null {
-  if (buf.readUInt16LE(off + 6) < FORMAT_WITH_CATALOG) return null
-  return {bytes: buf.readUInt32LE(off + CATALOG_OFF), crc: buf.readUInt32LE(off + CATALOG_OFF + 4)}
+  const [format, bytes] = [buf.readUInt16LE(off + 6), buf.readUInt32LE(off + CATALOG_OFF)]
+  if (format < FORMAT_WITH_CATALOG || (format >= FORMAT_WITH_PARTS && bytes === 0)) return null
+  return {bytes, crc: buf.readUInt32LE(off + CATALOG_OFF + 4)}
 }
 
 /** What the file is, if it is not ours, by its first bytes; null if they may be ours (as far as there are any). */
@@ -196,7 +207,7 @@ export function decodeHeader(buf: Buffer, off: number): SavefileHeader | Fault<S
     ...((flags & FLAG_OF_STOP) !== 0 && {isOfStop: true}),
     ...((flags & FLAG_NEEDS_PASSWORD) !== 0 && {needsPassword: true}),
     ...(level !== 0 && {level}),
-    ...(format === FORMAT_WITH_USERS && {hasUsers: true}),
+    ...((format === FORMAT_WITH_USERS || (flags & FLAG_HAS_USERS) !== 0) && {hasUsers: true}),
   }
 }
 

@@ -110,7 +110,7 @@ export class MemoryDisk {
         return bytes.length
       },
       append: (buffers) => write('append', Buffer.concat(buffers)),
-      appendNow: (buffers) => add(Buffer.concat(buffers)),
+      appendNow: (buffers) => this.#callNow('append', path, () => add(Buffer.concat(buffers))),
       read: async (target, at, length, position) => inode.data.copy(target, at, position, position + length),
       stat: async () => ({size: inode.data.length, isFile: true}),
       sync: async () => this.#sync(path, inode),

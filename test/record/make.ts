@@ -18,7 +18,6 @@ import {
   OP_FIELD_PERSIST,
   OP_MAP_DELETE,
   OP_MAP_SET,
-  OP_MAX,
   OP_PART_CUT,
   OP_PART_SET,
   OP_SET,
@@ -62,7 +61,7 @@ export function makeRecord(given: Partial<PlainRecord> = {}): PlainRecord {
 /** Of any op that there is, or will be. */
 export const anyRecord: fc.Arbitrary<PlainRecord> = fc
   .record({
-    op: fc.integer({min: OP_SET, max: OP_MAX}),
+    op: fc.integer({min: OP_SET, max: OP_SET_RANGE}),
     type: fc.integer({min: 1, max: 15}),
     bucket: fc.integer({min: 0, max: 16383}),
     epoch: fc.oneof(fc.constantFrom(0, 1, 2 ** 31, EPOCH_MAX), fc.integer({min: 0, max: EPOCH_MAX})),

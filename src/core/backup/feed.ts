@@ -86,7 +86,8 @@ export class Feed {
   readonly #takeChange = (record: RecordCursor): void => {
     const {bucket} = record
     if (this.#state[bucket]! < COPYING) return
-    if (record.epoch !== this.#epoch[bucket] || record.seq !== ++this.#seq[bucket]!) return this.#drop(bucket)
+    if (record.epoch !== this.#epoch[bucket] || record.firstSeq !== this.#seq[bucket]! + 1) return this.#drop(bucket)
+    this.#seq[bucket] = record.seq
     this.#take(record)
   }
 

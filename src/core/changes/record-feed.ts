@@ -13,7 +13,7 @@
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {assert} from '../../base/assert.ts'
-import {RecordWriter} from '../../record/codec.ts'
+import {PartsPacker, RecordWriter} from '../../record/codec.ts'
 import type {Change} from '../../record/codec.ts'
 
 /** Keys share tickets with one in so many. Small enough to stay in the processor's cache. */
@@ -54,6 +54,11 @@ export class RecordFeed {
   readonly #ticketOfKeys = new Float64Array(KEY_SHARES)
   /** ... and all other records. */
   readonly #ticketOfRest = new Float64Array(BUCKET_COUNT)
+
+  /** Everybody who gets this node's records can read PARTS. */
+  packsParts = false
+  readonly packer = new PartsPacker()
+  #isPacking = false
 
   /** Where the bucket's records go now; during a long change not the listener itself. */
   readonly #writers: (RecordWriter | null)[] = new Array<RecordWriter | null>(BUCKET_COUNT).fill(null)
@@ -144,6 +149,21 @@ export class RecordFeed {
     if (--this.#groupDepth > 0) return
     this.#changedCount = 0
     while (this.#inGroup.length > 0) this.#inGroup.pop()!.endGroup()
+  }
+
+  /**
+   * As `beginGroup`, for changes of one key. The parts that they set become one record, unless the group is inside a larger one: that may have
+   * other buckets (record/frame-rows.ts), and a script may be stopped at any change.
+   */
+  beginParts(bucket: number): void {
+    this.#isPacking = this.packsParts && this.#groupDepth === 0 && !this.isBusy(bucket)
+    this.beginGroup()
+  }
+
+  endParts(): void {
+    this.packer.end()
+    this.#isPacking = false
+    this.endGroup()
   }
 
   /** The bucket's records form a group that `release` keeps or drops. No other bucket may change meanwhile: it may have the same listener. */
@@ -288,7 +308,8 @@ export class RecordFeed {
     change.epoch = this.epoch[bucket]!
     change.seq = this.seq[bucket]!
     change.time = this.time
-    writer.write(change)
+    if (this.#isPacking) this.packer.write(writer, change)
+    else writer.write(change)
   }
 
   /** As many changes whose records nobody wants to have. */

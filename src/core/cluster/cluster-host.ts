@@ -19,6 +19,7 @@ import type {ReplicaSets} from '../replication/replica-sets.ts'
 import type {Roles} from '../replication/roles.ts'
 import type {Tracking} from '../tracking/tracking.ts'
 import type {Session} from '../session.ts'
+import type {Pause} from '../waiting/pause.ts'
 import type {MemberInfo} from './map/member.ts'
 import type {LogSink, JournalSink} from '../../record/log-entry.ts'
 
@@ -27,6 +28,7 @@ export interface ClusterEngine {
   readonly effects: Effects
   readonly eviction: Eviction
   readonly parking: Parking
+  readonly pause: Pause
   readonly blocking: Blocking
   readonly roles: Roles
   readonly pubsub: PubSub

@@ -117,7 +117,7 @@ export class Cluster {
     const replicaHost = {parking, fenced: (bucket: number): void => this.bucketRoles.fenced(bucket)}
     this.recorder = log ? new Recorder(effects, replicaHost, log.sink, log.positions) : null
     this.replica = this.recorder ?? new Replica(effects, replicaHost)
-    this.disk = journal ? new OwnDisk(effects, journal, this.replica, this.sets) : null
+    this.disk = journal ? new OwnDisk(engine, journal, this.replica, this.sets) : null
     const {roles, replica, sets, gate} = this
     const {id: selfId, incarnation} = self
     this.master = new Master({...shared, effects, parking, roles, replica, sets, gate, selfId, incarnation})

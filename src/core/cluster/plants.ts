@@ -3,13 +3,14 @@
  * Each name is one of `verification.md`; what it breaks is said here.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
-import {OP_PART_DELETE, OP_PART_SET, OP_PERSIST, OP_SET} from '../../record/op.ts'
+import {PartsReader, type Change} from '../../record/codec.ts'
+import {OP_PARTS, OP_PART_DELETE, OP_PART_SET, OP_PERSIST, OP_SET} from '../../record/op.ts'
 import {PART_OF_LIST} from '../types/list/list-labels.ts'
 import {ENTRY, GROUPS, KIND_AT, OF_GROUP, OF_PENDING} from '../types/stream/part-name.ts'
 import {PART_OF_STREAM} from '../types/stream/part-value.ts'
 import {NO_NODE} from './map/cluster-map.ts'
 import {formatBuckets} from '../../base/bucket-ranges.ts'
-import type {Change} from '../../record/codec.ts'
+import type {Types} from '../types/registry.ts'
 import type {ClusterEngine} from './cluster-host.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {MemberInfo} from './map/member.ts'
@@ -71,6 +72,9 @@ export const PLANTS: Readonly<Record<string, string>> = {
   'outsider-serves': 'a copy that was out of the in-sync set comes back from its disk as if it had been in it',
   'renewal-drops':
     "a bucket's new image on a node's disk comes behind the changes that were made meanwhile, and hides them",
+  'unfinished-image-counts':
+    'a restart begins at a new snapshot that was never finished, and not at the last complete one',
+  'first-part-only': 'of a record with many parts only the first is applied',
   'pop-unrecorded': 'an element that is taken from a list stays there on the copies',
   'give-twice': 'an element that somebody waits for is given to the next one who waits, too',
   'half-transaction': 'other clients read a bucket while a long transaction or script has it',
@@ -84,10 +88,11 @@ export const PLANTS: Readonly<Record<string, string>> = {
 }
 
 /**
- * Switches the named bugs on. `lease-before-read` and `sleep-unnoticed` are in the driver, `forget-vote` in Raft, `failed-sync-counts` in the simulator's disks.
+ * Switches the named bugs on. `lease-before-read` and `sleep-unnoticed` are in the driver, `forget-vote` in Raft, `failed-sync-counts` and `unfinished-image-counts` in the simulator's disks.
  */
 export function plantBugs(names: ReadonlySet<string>, cluster: PlantedCluster, engine: ClusterEngine): void {
   plantQueueBugs(names, engine)
+  if (names.has('first-part-only')) applyFirstPartOnly(engine.effects.keyspace.types)
   engine.parking.showsHolds = names.has('half-transaction')
   engine.effects.undoesNothing = names.has('script-twice')
   const {gate, replica, master, sets} = cluster
@@ -116,6 +121,14 @@ export function plantBugs(names: ReadonlySet<string>, cluster: PlantedCluster, e
   cluster.fillsLost = names.has('lost-is-empty')
   if (names.has('drop-record')) sets.dropEvery = 50
   if (names.has('forget-epoch')) replica.learn = () => true
+}
+
+function applyFirstPartOnly(types: Types): void {
+  const apply = types.apply.bind(types)
+  types.apply = (change) => {
+    if (change.op === OP_PARTS) new PartsReader().open(change).next(change)
+    return apply(change)
+  }
 }
 
 /** `lost-is-empty`: what nobody has begins empty here. */

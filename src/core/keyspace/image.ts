@@ -14,7 +14,7 @@ import {OP_EXPIRE_AT} from '../../record/op.ts'
 import {expireAt, isLarge, tableOf} from './node.ts'
 import {LongValue} from './long-value.ts'
 import type {Effects} from '../changes/effects.ts'
-import type {RecordWriter} from '../../record/codec.ts'
+import type {PartsPacker, RecordWriter} from '../../record/codec.ts'
 
 /** A record counts as one, and once more for each so many bytes of its value: copying those takes as long. */
 const BYTES_PER_RECORD = 1024
@@ -44,6 +44,8 @@ export class BucketImage {
   #hasBegun = false
   readonly #open: OpenValue[] = []
   readonly #listens: boolean
+  /** Null: each part gets a record of its own. */
+  readonly #packer: PartsPacker | null
   /** A larger value is copied in pieces. */
   readonly #longBytes: number
   /** Values that are too large for one step. */
@@ -60,6 +62,7 @@ export class BucketImage {
   constructor(effects: Effects, bucket: number, writer: RecordWriter, listens = true, isSliced = listens) {
     this.#longBytes = listens ? VALUE_BYTES_MAX : isSliced ? effects.keyspace.longValueBytes : Infinity
     this.#listens = listens
+    this.#packer = effects.packsParts ? effects.packer : null
     this.#effects = effects
     this.bucket = bucket
     this.#change.bucket = bucket
@@ -87,7 +90,7 @@ export class BucketImage {
         continue
       }
       if (this.#open.length > 0) {
-        left -= this.#stepOpen(this.#open[this.#open.length - 1]!)
+        left -= this.#stepOpen(this.#open[this.#open.length - 1]!, left)
         continue
       }
       if (this.#isLastSlot) {
@@ -144,7 +147,7 @@ export class BucketImage {
     return cost
   }
 
-  #stepOpen(value: OpenValue): number {
+  #stepOpen(value: OpenValue, budget: number): number {
     const {keyspace} = this.#effects
     const {types} = keyspace
     const {key} = value
@@ -161,10 +164,13 @@ export class BucketImage {
       return 1
     }
     const {code, parts} = types.of(node)
-    let cost = 0.25
-    value.cursor = parts!.scan(node, value.cursor, this.#change, () => {
-      cost += this.#writePart(code)
-    })
+    let cost = 0
+    const visit = (): void => void (cost += this.#writePart(code))
+    do {
+      value.cursor = parts!.scan(node, value.cursor, this.#change, visit)
+      cost += 0.25
+    } while (value.cursor !== 0 && cost < budget && this.#values.length === 0)
+    this.#packer?.end()
     value.isWalked = value.cursor === 0
     return cost
   }
@@ -195,7 +201,7 @@ export class BucketImage {
 
   #writeExpiry(node: number): void {
     const at = expireAt(this.#effects.keyspace.memory, node)
-    if (at === NO_EXPIRY) return
+    if (this.#packer?.end(at) || at === NO_EXPIRY) return
     this.#change.op = OP_EXPIRE_AT
     this.#change.at = at
     this.#write()
@@ -207,6 +213,7 @@ export class BucketImage {
     change.epoch = epoch[this.bucket]!
     change.seq = seq[this.bucket]!
     change.time = time
-    this.#writer.write(change)
+    if (this.#packer === null) this.#writer.write(change)
+    else this.#packer.write(this.#writer, change)
   }
 }

@@ -118,10 +118,10 @@ export class Backlog {
         bytes += this.#cursor.recordEnd - this.#cursor.recordOff
         if (bytes > bytesMax) return null
         found.push([chunk, offset[number]!])
-        seq--
+        seq -= this.#cursor.changes
       }
     }
-    return seq > from ? null : found
+    return seq === Math.min(from, to) ? found : null
   }
 
   #indexOf(chunk: Chunk): RecordIndex {

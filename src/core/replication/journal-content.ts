@@ -1,6 +1,6 @@
 /**
  * What a journal (journal.ts) gives back: its entries, in order, are applied as they are read, once. Buckets whose last image was not finished are not whole, and
- * are not kept; but an image that was only to replace an old one changes nothing, finished or not.
+ * are not kept; but an image that was only to replace an old one changes nothing, finished or not. What stands before a bucket's last complete image is passed over.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {bucketsWhere} from '../../base/bucket-ranges.ts'
@@ -30,15 +30,17 @@ export class JournalContent {
   readonly #replay: Replay
   readonly #cursor = new RecordCursor()
   readonly #state = new Uint8Array(BUCKET_COUNT)
+  readonly #firstSegments: Float64Array
 
-  /** Fills the keyspace behind `effects`, which is empty. */
-  constructor(effects: Effects) {
+  /** Fills the keyspace behind `effects`, which is empty. `firstSegments`: for each bucket, where its last complete image begins. */
+  constructor(effects: Effects, firstSegments: Float64Array = new Float64Array(BUCKET_COUNT)) {
+    this.#firstSegments = firstSegments
     this.#effects = effects
     this.#replay = new Replay(effects)
   }
 
   /** Returns what is wrong with the entry, or null. What earlier entries have deleted is freed first: a log may hold a large bucket several times. */
-  take(kind: number, body: Buffer): string | null {
+  take(kind: number, body: Buffer, segment = 0): string | null {
     this.#effects.keyspace.collect(Number.MAX_SAFE_INTEGER)
     if (kind === LOG_RECORDS || kind === LOG_IMAGE) {
       const isImage = kind === LOG_IMAGE
@@ -50,7 +52,7 @@ export class JournalContent {
     }
     if (kind !== LOG_IMAGE_BEGIN && kind !== LOG_IMAGE_END && kind !== LOG_EPOCH) return null
     const lines = decodeLogLines(body)
-    for (const line of lines ?? []) this.#line(kind, line)
+    for (const line of lines ?? []) if (segment >= this.#firstSegments[line.bucket]!) this.#line(kind, line)
     return lines ? null : 'its lines cannot be read'
   }
 

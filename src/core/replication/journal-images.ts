@@ -1,4 +1,5 @@
 /** The snapshots that a node's own log (journal.ts) still has to write. A bucket that a long change holds is passed over, so that it delays no other. */
+import {RECORD_WRITER_KEEP_BYTES_MAX} from '../../constants.ts'
 import {RecordWriter} from '../../record/codec.ts'
 import {BucketImage} from '../keyspace/image.ts'
 import type {Effects} from '../changes/effects.ts'
@@ -8,10 +9,15 @@ const STEP_BUDGET = 200
 /** Renewals that begin together, so that one entry announces them all. */
 const RENEWALS_MAX = 256
 
+/** Snapshots are written so many times as fast as changes, in bytes, or the log would grow for as long as clients are busy ... */
+const PACE = 3
+/** ... but take at most so many times their budget in one turn. */
+const ROUNDS_MAX = 12
+
 export interface ImageLog {
   /** A renewal begins. */
   renews(bucket: number): void
-  /** The rows are the log's. */
+  /** As `LogSink.append`. */
   write(bucket: number, rows: readonly Buffer[]): void
   ended(bucket: number): void
 }
@@ -23,6 +29,8 @@ export class JournalImages {
   readonly #log: ImageLog
   readonly #images = new Map<number, BucketImage>()
   readonly #writer = new RecordWriter()
+  /** Bytes by which the snapshots lag behind the changes. */
+  #owedBytes = 0
 
   constructor(effects: Effects, log: ImageLog) {
     this.#effects = effects
@@ -35,6 +43,15 @@ export class JournalImages {
 
   get hasWork(): boolean {
     return this.#canStep || (this.stale.size > 0 && this.#images.size < RENEWALS_MAX)
+  }
+
+  get isBehind(): boolean {
+    return this.#owedBytes > 0
+  }
+
+  /** The log was given so many bytes of changes. */
+  noteChanges(bytes: number): void {
+    this.#owedBytes = this.isEmpty ? 0 : this.#owedBytes + PACE * bytes
   }
 
   get #canStep(): boolean {
@@ -60,8 +77,13 @@ export class JournalImages {
     this.stale.clear()
   }
 
-  /** Writes about `budget` records. */
+  /** Writes about `budget` records, and more while it is behind. */
   work(budget: number): void {
+    this.#round(budget)
+    for (let round = 1; round < ROUNDS_MAX && this.isBehind && this.hasWork; round++) this.#round(budget)
+  }
+
+  #round(budget: number): void {
     if (!this.#canStep) this.#beginRenewals()
     let left = budget
     for (const [bucket, image] of this.#images) {
@@ -70,7 +92,10 @@ export class JournalImages {
       const given = Math.min(left, STEP_BUDGET)
       const rest = image.step(given)
       left -= Math.max(1, given - Math.max(0, rest))
-      if (this.#writer.pendingBytes > 0) this.#log.write(bucket, this.#writer.frames())
+      const bytes = this.#writer.pendingBytes
+      this.#owedBytes = Math.max(0, this.#owedBytes - bytes)
+      if (bytes > 0)
+        this.#log.write(bucket, bytes > RECORD_WRITER_KEEP_BYTES_MAX ? this.#writer.frames() : [this.#writer.frame()])
       if (rest <= 0) continue
       this.#images.delete(bucket)
       this.#log.ended(bucket)

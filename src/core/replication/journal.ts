@@ -33,7 +33,8 @@ import {
   encodeLogLines,
 } from '../../record/log-entry.ts'
 import {LOG_WHOLE, type LogPositions} from '../../record/log-position.ts'
-import {ImageWindow} from './image-window.ts'
+import {AwaitedTurns} from './awaited-turns.ts'
+import {DiskWindow, PORTIONS_FOR_CHANGES, PORTIONS_FOR_IMAGES, PORTIONS_MAX} from './disk-window.ts'
 import {JournalImages} from './journal-images.ts'
 import {COPY_KEPT, COPY_SYNCING, COPY_WHOLE} from './copy-state.ts'
 import type {LogLine, JournalSink} from '../../record/log-entry.ts'
@@ -58,14 +59,14 @@ export class Journal {
   #lineKind = 0
   /** Number of the last entry. */
   #mark = 0
-  /** Number of the last end of an image. */
+  /** Number of the last end of an image, renewals aside; and whether such an end is among the lines. */
   #imageMark = 0
-  /** What must be durable before a master may send more of its images. */
+  #endsImage = false
+  /** What must be durable before a master may send more. */
   #receivedMark = 0
-  /** Turns with changes that are not durable. */
-  readonly #turns: {readonly ticket: number; readonly mark: number}[] = []
+  readonly #turns = new AwaitedTurns()
   readonly #images: JournalImages
-  readonly #window = new ImageWindow()
+  readonly window = new DiskWindow()
   /** Buckets whose image is not durable, with its mark when that is known. */
   readonly #unsaved = new Map<number, number>()
   /** Buckets of which masters were told less than they wait for: no copy is acknowledged until their images are durable. */
@@ -121,13 +122,13 @@ export class Journal {
     this.#lines = []
     this.#empty.clear()
     this.#images.clear()
-    this.#window.release(Number.POSITIVE_INFINITY)
+    this.window.release(Number.POSITIVE_INFINITY)
   }
 
   /** The disk works again, and has the log up to `positions`. */
   resume(positions: LogPositions, copies: Uint8Array): void {
     this.isBroken = false
-    this.#turns.length = 0
+    this.#turns.release(Number.POSITIVE_INFINITY)
     this.#unsaved.clear()
     this.#owed.clear()
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.#goOn(bucket, positions, copies[bucket]!)
@@ -194,7 +195,9 @@ export class Journal {
 
   /** ... and the disk can take more of them. */
   get hasWork(): boolean {
-    return this.#images.hasWork && this.#window.awaitedMark === 0
+    return (
+      this.#images.hasWork && this.window.awaitedMark(this.#images.isBehind ? PORTIONS_MAX : PORTIONS_FOR_IMAGES) === 0
+    )
   }
 
   /** Of these buckets there is only an old image, in files that are to go. Those that are not here any more need none. */
@@ -250,20 +253,21 @@ export class Journal {
     this.#owed.add(bucket)
   }
 
-  /** Records that a master sent, as they were applied; the bytes are ours. */
+  /** Records that a master sent, as they were applied. */
   received(kind: typeof LOG_RECORDS | typeof LOG_IMAGE, body: Buffer): void {
     if (this.#isWriting) this.#append(kind, body)
-    if (kind === LOG_IMAGE) this.#receivedMark = this.#window.awaitedMark
+    const awaited = this.window.awaitedMark(kind === LOG_IMAGE ? PORTIONS_FOR_IMAGES : PORTIONS_FOR_CHANGES)
+    this.#receivedMark = Math.max(this.#receivedMark, awaited)
   }
 
-  /** Records of this node as master; the bytes are copied. */
+  /** Records of this node as master. */
   changed(frames: Buffer, ticket: number): void {
     if (!this.isOn) return
-    if (!this.isBroken) this.#append(LOG_RECORDS, Buffer.from(frames))
+    if (!this.isBroken) this.#append(LOG_RECORDS, frames)
     this.#await(ticket)
   }
 
-  /** As `changed`, of rows that are kept and not copied. They become one entry. */
+  /** As `changed`, of rows that become one entry. */
   changedRows(rows: readonly Buffer[], ticket: number): void {
     if (!this.isOn) return
     if (!this.isBroken) this.#appendRows(LOG_RECORDS, rows)
@@ -280,13 +284,12 @@ export class Journal {
   #await(ticket: number): void {
     // Of a broken disk the first one says it all.
     const isAwaited = this.mode === 'always' && !this.acksEarly
-    if (isAwaited && (!this.isBroken || this.#turns.length === 0)) this.#turns.push({ticket, mark: this.#mark})
+    if (isAwaited && (!this.isBroken || this.#turns.isEmpty)) this.#turns.add(ticket, this.#mark)
   }
 
   /** The highest ticket up to which all changes of ours are as safe as the mode wants it. */
   get cleanTicket(): number {
-    const first = this.#turns[0]
-    return first ? first.ticket - 1 : Number.POSITIVE_INFINITY
+    return this.#turns.cleanTicket
   }
 
   /** Nothing of the bucket may be acknowledged: this disk could not give it back. */
@@ -311,10 +314,8 @@ export class Journal {
   /** Entries up to this one are durable. */
   logged(mark: number): void {
     if (this.isBroken) return
-    this.#window.release(mark)
-    let count = 0
-    while (count < this.#turns.length && this.#turns[count]!.mark <= mark) count++
-    if (count > 0) this.#turns.splice(0, count)
+    this.window.release(mark)
+    this.#turns.release(mark)
     for (const [bucket, end] of this.#unsaved) {
       if (end > mark) continue
       this.#unsaved.delete(bucket)
@@ -337,7 +338,8 @@ export class Journal {
     const lines = this.#lines
     this.#lines = []
     this.#mark = this.#sink.append(this.#lineKind, encodeLogLines(lines))
-    if (this.#lineKind !== LOG_IMAGE_END) return
+    if (this.#lineKind !== LOG_IMAGE_END || !this.#endsImage) return
+    this.#endsImage = false
     this.#imageMark = this.#mark
     for (const {bucket} of lines) if (this.#unsaved.has(bucket)) this.#unsaved.set(bucket, this.#mark)
     this.#sink.hurry()
@@ -352,7 +354,7 @@ export class Journal {
   }
 
   #appendImage(bucket: number, rows: readonly Buffer[]): void {
-    if (this.renewsLate && this.#state[bucket] === WHOLE) this.#late.push(joinRows(rows))
+    if (this.renewsLate && this.#state[bucket] === WHOLE) this.#late.push(Buffer.concat(rows))
     else this.#appendRows(LOG_IMAGE, rows)
   }
 
@@ -372,6 +374,7 @@ export class Journal {
     this.#empty.delete(bucket)
     for (const frames of this.#late.splice(0)) this.#append(LOG_IMAGE, frames)
     this.#line(LOG_IMAGE_END, bucket, 0, seq)
+    this.#endsImage ||= this.#state[bucket] !== WHOLE
     this.#state[bucket] = WHOLE
   }
 
@@ -387,7 +390,8 @@ export class Journal {
 
   #appended(kind: number, mark: number, bytes: number): void {
     this.#mark = mark
-    if (kind === LOG_IMAGE && this.#window.add(mark, bytes)) this.#sink.hurry()
+    if (kind === LOG_RECORDS) this.#images.noteChanges(bytes)
+    if (this.window.add(mark, bytes)) this.#sink.hurry()
   }
 
   /** At the position where the bucket is. */

@@ -98,7 +98,7 @@ export class Recorder extends Replica {
 
   override records(slot: number, body: Buffer): Verdict[] {
     return this.#take(LOG_RECORDS, body, (cursor) => {
-      const {bucket, epoch, seq} = cursor
+      const {bucket, epoch, firstSeq, seq} = cursor
       if (!this.admit(bucket, epoch, slot)) return REFUSED_STALE
       if (this.#isAdrift[bucket] === 1) return SILENT
       if (this.skipEvery > 0 && ++this.#seen % this.skipEvery === 0) {
@@ -106,7 +106,7 @@ export class Recorder extends Replica {
         this.positions.seq[bucket] = seq
         return SILENT
       }
-      if (this.positions.record(bucket, epoch, seq)) {
+      if (this.positions.record(bucket, epoch, firstSeq, seq)) {
         this.#renewals.take(cursor)
         return TAKEN
       }

@@ -189,9 +189,9 @@ export class Replica {
     const refused = new Map<number, Verdict>()
     let left = this.#countToApply(body)
     this.#take(LOG_RECORDS, body, (cursor) => {
-      const {bucket, epoch, seq} = cursor
+      const {bucket, epoch, firstSeq} = cursor
       if (refused.has(bucket) || left-- === 0) return false
-      const code = this.#judge(bucket, epoch, slot, seq)
+      const code = this.#judge(bucket, epoch, slot, firstSeq)
       if (code === 0) this.#apply(cursor)
       else refused.set(bucket, {bucket, epoch: this.fence[bucket]!, code})
       return code === 0

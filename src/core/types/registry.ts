@@ -3,15 +3,18 @@
  *
  * Hot path: `apply` calls strings and maps by name, so that V8 can put their code in its place.
  */
+import {PartsReader, type Change} from '../../record/codec.ts'
 import {
   OP_CLEAR,
   OP_DELETE,
   OP_EXPIRE_AT,
   OP_MAP_SET,
+  OP_PARTS,
   OP_PART_SET,
   OP_PERSIST,
   OP_SET,
   OP_SET_RANGE,
+  PARTS_OF_MAP,
 } from '../../record/op.ts'
 import {TYPE_LIST, TYPE_MAP, TYPE_STRING, isLarge, typeOf} from '../keyspace/node.ts'
 import {ListStore} from './list/list-store.ts'
@@ -27,7 +30,6 @@ import {StreamType} from './stream/stream-type.ts'
 import {StringStore} from './string/string-store.ts'
 import {scanParts} from './scan-parts.ts'
 import type {KeyType, PartVisitor} from './type.ts'
-import type {Change} from '../../record/codec.ts'
 import type {KeyStore} from '../keyspace/key-store.ts'
 
 /** Parts that are copied in one go. */
@@ -41,6 +43,7 @@ export class Types {
   readonly sets: SetStore
   readonly streams: StreamStore
   readonly #keyspace: KeyStore
+  readonly #parts = new PartsReader()
   /** By code. */
   readonly #all: readonly KeyType[]
 
@@ -94,10 +97,19 @@ export class Types {
     if (op === OP_SET) return this.strings.apply(change)
     if (op === OP_MAP_SET) return this.maps.apply(change)
     if (op === OP_SET_RANGE) return this.strings.applyRange(change)
+    if (op === OP_PARTS) return this.#applyParts(change)
     if (op >= OP_PART_SET) return this.#ofPart(change.type).apply(change)
     if (op === OP_DELETE || op === OP_EXPIRE_AT || op === OP_PERSIST || op === OP_CLEAR) {
       return this.#keyspace.apply(change)
     }
     return this.maps.apply(change)
+  }
+
+  /** It uses `change` for each part in turn. */
+  #applyParts(change: Change): number {
+    const built = change.node === 0 && change.type === PARTS_OF_MAP ? this.maps.build(change) : 0
+    if (built !== 0) return built
+    for (const parts = this.#parts.open(change); parts.next(change);) change.node = this.apply(change)
+    return change.node
   }
 }

@@ -1,9 +1,10 @@
 /**
- * Which commands must wait, and why. Three reasons that do not know of each other:
+ * Which commands must wait, and why. Four reasons that do not know of each other:
  *
  *   CLIENT PAUSE    data commands, or only writes and messages, until a time; a second pause can only make it longer and stricter
  *   hold            writes, while a node that stops saves its data; no client can end it
  *   backup          writes, for the few milliseconds of a cut (backup/backups.ts)
+ *   disk            writes, while the node's own log is too far ahead of its disk (replication/disk-window.ts)
  *
  * Meanwhile the data stands still: nothing expires (it is hidden) and nothing is evicted.
  * When the save is done, what still waits is refused: by then a write would be lost, and the client is better told.
@@ -26,6 +27,7 @@ export class Pause {
   #isForWritesOnly = false
   #isHeld = false
   #isHeldForBackup = false
+  #isHeldForDisk = false
   #isRefusing = false
 
   /** CLIENT PAUSE until this time, Unix ms. */
@@ -68,6 +70,11 @@ export class Pause {
     this.#update()
   }
 
+  holdForDisk(isHeld: boolean): void {
+    this.#isHeldForDisk = isHeld
+    this.#update()
+  }
+
   /** The node is about to be gone: no command waits any more. */
   refuse(): void {
     this.#isRefusing = true
@@ -91,7 +98,7 @@ export class Pause {
   }
 
   #update(): void {
-    this.isOn = this.#until !== 0 || this.#isHeld || this.#isHeldForBackup || this.#isRefusing
+    this.isOn = this.#until !== 0 || this.#isHeld || this.#isHeldForBackup || this.#isHeldForDisk || this.#isRefusing
   }
 }
 

@@ -77,8 +77,9 @@ export class LogChecker implements EntryVisitor {
     return true
   }
 
-  record(kind: number, bucket: number, epoch: number, seq: number): void {
-    if (kind !== LOG_RECORDS || this.#positions.record(bucket, epoch, seq)) return
+  record(kind: number, bucket: number, epoch: number, seq: number, count: number): void {
+    const lastSeq = seq + count - 1
+    if (kind !== LOG_RECORDS || this.#positions.record(bucket, epoch, seq, lastSeq)) return
     if (this.#positions.state[bucket] === LOG_NONE) return
     const at = this.#at(bucket)
     if (epoch < at.epoch || seq <= at.seq) {
@@ -87,7 +88,7 @@ export class LogChecker implements EntryVisitor {
     }
     const words = seq - 1 > at.seq ? 'records are missing' : `the change of its epoch to ${epoch} is missing`
     this.#goOn(bucket, {epoch, seq: seq - 1}, words)
-    this.#positions.seq[bucket] = seq
+    this.#positions.seq[bucket] = lastSeq
   }
 
   line(kind: number, line: LogLine): void {

@@ -26,7 +26,7 @@ import {
   readIdentity,
   type Block,
 } from '../segment/segment-format.ts'
-import {scanSegment} from '../segment/segment-scan.ts'
+import {scanBuffer, scanSegment} from '../segment/segment-scan.ts'
 import {decodeFoot, rangeOf} from '../segment/segment-table.ts'
 import type {LogDamage, LogIdentity, LoggedEntry, LogReader, ReadOptions} from '../types.ts'
 
@@ -84,7 +84,7 @@ async function identityOf(
 
 /** The first block of a segment, or null if that is no whole HEAD. */
 export async function readHead(source: SegmentSource): Promise<Block | null> {
-  let buf = await source.read(0, 64 * 1024)
+  let buf = await source.read(0, BLOCK_HEAD_BYTES)
   let verdict = readBlock(buf, 0, 0, source.name.number)
   if (verdict.kind === 'need') {
     buf = await source.read(0, Math.min(buf.length + verdict.bytes, source.name.isCompressed ? Infinity : source.bytes))
@@ -111,6 +111,8 @@ type Ending = {readonly kind: 'sealed'; readonly crc: number | null} | {readonly
 
 export class FolderReader implements LogReader {
   readonly identity: LogIdentity
+  /** For `reusesBuffer`. */
+  scratch: Buffer | undefined
   readonly #dir: string
   readonly #fs: LogFileSystem
   #isClosed = false
@@ -233,8 +235,9 @@ class SegmentReader {
     let at = Math.max(range.first, await this.#wantedFrom())
     let previous = at > 0 ? null : crc
     let isLastTry = false
+    const scratch = this.#options.reusesBuffer ? (this.#folder.scratch ??= scanBuffer()) : undefined
     for (;;) {
-      for await (const item of scanSegment(this.#source, at, previous)) {
+      for await (const item of scanSegment(this.#source, at, previous, scratch)) {
         if (item.kind === 'damage') {
           if (item.end >= this.#from) this.#tell(item.offset, item.words)
         } else if (item.kind === 'end') {

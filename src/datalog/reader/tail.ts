@@ -5,7 +5,7 @@
  * Hot path: a record that is not wanted costs its numbers being read, no object is made; those that are go to the sink at the cursor.
  */
 import {matchesGlobAt} from '../../base/glob.ts'
-import {RecordCursor, walkFrames} from '../../record/codec.ts'
+import {Change, PartsReader, RecordCursor, RecordWriter, walkFrames, walkSealed} from '../../record/codec.ts'
 import {
   decodeLogLines,
   IMAGE_GAP,
@@ -16,7 +16,7 @@ import {
   LOG_NOTE,
   LOG_RECORDS,
 } from '../../record/log-entry.ts'
-import {OP_NAMES} from '../../record/op.ts'
+import {OP_NAMES, OP_PARTS} from '../../record/op.ts'
 import {damaged} from '../groups.ts'
 import {NEVER} from '../rebuild/outline.ts'
 import {isReceiptKey} from '../../base/receipt-key.ts'
@@ -38,7 +38,10 @@ export const LINE_NAMES: Readonly<Record<number, string>> = {
 }
 
 /** Everything that `ops` of a filter may name. */
-export const TAIL_OPS: readonly string[] = [...OP_NAMES.slice(1), ...Object.values(LINE_NAMES)]
+export const TAIL_OPS: readonly string[] = [
+  ...OP_NAMES.filter((_, op) => op > 0 && op !== OP_PARTS),
+  ...Object.values(LINE_NAMES),
+]
 
 export interface TailFilter {
   readonly buckets?: ReadonlySet<number> | undefined
@@ -65,6 +68,8 @@ export class Tail {
   readonly #filter: TailFilter
   readonly #sink: TailSink
   readonly #cursor = new RecordCursor()
+  readonly #partCursor = new RecordCursor()
+  readonly #parts = new RecordWriter()
   readonly #isOpWanted: boolean[]
   readonly #since: number
   readonly #until: number
@@ -87,10 +92,29 @@ export class Tail {
 
   #takeRecords(entry: LoggedEntry, isImage: boolean): void {
     const {body, segment, offset} = entry
-    const fault = walkFrames(body, this.#cursor, (record) => {
+    const show = (record: RecordCursor): void => {
       if (this.#isWanted(record)) this.#sink.record(record, isImage, entry)
-    })
+    }
+    const fault = walkFrames(body, this.#cursor, (record) =>
+      record.op === OP_PARTS ? this.#expand(record, isImage, show) : show(record),
+    )
     if (fault !== null) throw damaged(segment, offset, fault)
+  }
+
+  /** Shows a record of PARTS as the records that it stands for. */
+  #expand(record: RecordCursor, isImage: boolean, show: (part: RecordCursor) => void): void {
+    const change = new Change()
+    change.read(record)
+    const parts = new PartsReader().open(change)
+    for (let seq = record.firstSeq; parts.next(change); seq++) {
+      if (!isImage) change.seq = Math.max(0, Math.min(seq, record.seq))
+      this.#parts.write(change)
+    }
+    let left = this.#parts.recordCount
+    walkSealed(this.#parts.frame(), this.#partCursor, (part) => {
+      part.isGroupEnd = record.isGroupEnd && (isImage || --left === 0)
+      show(part)
+    })
   }
 
   #isWanted(record: RecordCursor): boolean {

@@ -257,6 +257,7 @@ class ImageAppender {
     effects.epoch[bucket] = this.#outline.epoch[bucket]!
     effects.seq[bucket] = this.#outline.seq[bucket]!
     effects.time = this.#outline.lastTime
+    effects.packsParts = this.#writer.hasParts
     this.#lines(LOG_IMAGE_BEGIN, [bucket])
     const image = new BucketImage(effects, bucket, this.#records, false)
     while (image.step(RECORDS_PER_STEP) <= 0) await this.#put(APPEND_BYTES)

@@ -136,7 +136,7 @@ export class LogOutline {
     this.records += group.count
     for (let i = 0; i < group.count; i++) {
       const bucket = group.bucket[i]!
-      if (positions.record(bucket, group.epoch[i]!, group.seq[i]!)) {
+      if (positions.record(bucket, group.epoch[i]!, group.firstSeq[i]!, group.seq[i])) {
         this.#goTo(bucket)
         continue
       }

@@ -3,13 +3,14 @@
  * (record/frame-rows.ts), and the writer derives its CRC from those of its frames, in steps. On disk it is a block like any other.
  */
 import {setImmediate as nextTurn} from 'node:timers/promises'
-import {sumFrame} from '../../record/batch.ts'
-import {bytesOf, joinRows, runsOf} from '../../record/frame-rows.ts'
-import {LOG_IMAGE, LOG_RECORDS} from '../../record/log-entry.ts'
+import {crc32} from 'node:zlib'
+import {frameEnd, sumFrame} from '../../record/batch.ts'
+import {bytesOf, runsOf} from '../../record/frame-rows.ts'
+import {LARGE_BODY_BYTES, hasFrames} from '../../record/log-entry.ts'
 import type {SummedBody} from './segment-format.ts'
 
-/** A smaller entry can be written before the turn's replies leave. */
-export const LARGE_BODY_BYTES = 8 * 1024 * 1024
+/** To sum a smaller row takes less time than to derive its CRC. */
+const SUMMED_BYTES_MAX = 1024
 const SUM_STEP_FRAMES = 128
 
 export class LargeBody implements SummedBody {
@@ -32,9 +33,21 @@ export class LargeBody implements SummedBody {
   }
 }
 
-/** The body of an entry of this kind, as the writer keeps it. */
-export function bodyOf(kind: number, bytes: Buffer | readonly Buffer[]): Buffer | LargeBody {
-  if (Buffer.isBuffer(bytes)) return bytes.length > LARGE_BODY_BYTES ? bodyOf(kind, [bytes]) : bytes
-  const hasFrames = kind === LOG_RECORDS || kind === LOG_IMAGE
-  return hasFrames && bytesOf(bytes) > LARGE_BODY_BYTES ? new LargeBody(bytes) : joinRows(bytes)
+/** The body of an entry of this kind, as the writer takes it. */
+export function bodyOf(kind: number, rows: readonly Buffer[]): readonly Buffer[] | LargeBody {
+  return hasFrames(kind) && bytesOf(rows) > LARGE_BODY_BYTES ? new LargeBody(rows) : rows
+}
+
+/** Of a body that is not large. Frames have CRCs of their own, so their records are not read again. */
+export function sumOf(kind: number, rows: readonly Buffer[]): SummedBody {
+  let [length, crc] = [0, 0]
+  for (const row of rows) {
+    length += row.length
+    // Node begins again from 0 if it is given no bytes.
+    if (row.length === 0) continue
+    if (row.length <= SUMMED_BYTES_MAX || !hasFrames(kind)) crc = crc32(row, crc)
+    else
+      for (let at = 0; at < row.length; at = frameEnd(row, at)) crc = sumFrame(row.subarray(at, frameEnd(row, at)), crc)
+  }
+  return {length, crc}
 }

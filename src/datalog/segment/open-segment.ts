@@ -1,9 +1,8 @@
 /** The segment that a log's writer appends to, as the disk has it: blocks with offsets, chain and CRCs, each of which says what was durable before it. */
 import {join} from 'node:path'
 import {replaceFile} from '../../disk/durable-file.ts'
-import {LargeBody} from './large-body.ts'
 import {PLAIN_SUFFIX, segmentStem} from './segment-files.ts'
-import {BLOCK_HEAD, BLOCK_HEAD_BYTES, encodeBlockHead} from './segment-format.ts'
+import {BLOCK_HEAD, BLOCK_HEAD_BYTES, encodeBlockHead, type SummedBody} from './segment-format.ts'
 import type {FolderLock} from '../../disk/folder-lock.ts'
 import type {LogFileSystem, SegmentFile} from '../log-fs.ts'
 
@@ -26,8 +25,9 @@ export class OpenSegment {
   readonly #fs: LogFileSystem
   readonly #lock: FolderLock
   #file: SegmentFile | null = null
-  /** What was written, and what of that is durable. */
+  /** Bytes of the blocks that were made, of those that were written, and of those that are durable. */
   #size: number
+  #written: number
   #synced: number
   /** Of the last block. */
   #crc: number
@@ -37,7 +37,7 @@ export class OpenSegment {
     this.#fs = fs
     this.#lock = lock
     this.number = number
-    this.#size = this.#synced = size
+    this.#size = this.#written = this.#synced = size
     this.#crc = crc
     this.isMarked = isMarked
   }
@@ -61,42 +61,43 @@ export class OpenSegment {
     await replaceFile(path, bytes, this.#fs)
     await this.open(path)
     this.number = number
-    this.#size = this.#synced = bytes.length
+    this.#size = this.#written = this.#synced = bytes.length
     this.#crc = block.crc
     this.isMarked = true
   }
 
-  /** Adds the pieces of the next block; they must be written next. */
-  addBlock(pieces: Buffer[], kind: number, body: Buffer | LargeBody, time: number): void {
-    const at = {segment: this.number, offset: this.#size, previous: this.#crc, synced: this.#synced}
-    const block = encodeBlockHead({kind, time, ...at}, body)
-    pieces.push(block.head)
-    if (body instanceof LargeBody) for (const row of body.rows) pieces.push(row)
-    else if (body.length > 0) pieces.push(body)
+  /** The head of the next block, which must be written next. It is valid until the next call. */
+  nextHead(kind: number, body: Buffer | SummedBody, time: number): Buffer {
+    const place = {kind, time, segment: this.number, offset: this.#size, previous: this.#crc, synced: this.#synced}
+    const {head, crc} = encodeBlockHead(place, body)
     this.#size += BLOCK_HEAD_BYTES + body.length
-    this.#crc = block.crc
+    this.#crc = crc
     this.isMarked = false
+    return head
   }
 
-  async append(pieces: readonly Buffer[]): Promise<void> {
+  /** Writes all blocks that were made. */
+  async append(pieces: readonly Uint8Array[]): Promise<void> {
     await this.#lock.confirm()
     await this.#file!.append(pieces)
+    this.#written = this.#size
   }
 
   /** Only while the lock is sure. */
-  appendNow(pieces: readonly Buffer[]): void {
+  appendNow(pieces: readonly Uint8Array[]): void {
     this.#file!.appendNow(pieces)
+    this.#written = this.#size
   }
 
   async sync(): Promise<void> {
-    const size = this.#size
+    const size = this.#written
     await this.#file!.sync()
     this.#synced = size
   }
 
   /** Null: what was written is durable. A promise: that takes longer. */
   syncNow(): Promise<void> | null {
-    const size = this.#size
+    const size = this.#written
     const rest = this.#file!.syncNow()
     if (rest !== null) return rest.then(() => void (this.#synced = size))
     this.#synced = size
@@ -105,9 +106,7 @@ export class OpenSegment {
 
   /** Writes one block, durably. */
   async write(kind: number, body: Buffer, time: number): Promise<void> {
-    const pieces: Buffer[] = []
-    this.addBlock(pieces, kind, body, time)
-    await this.append(pieces)
+    await this.append([Buffer.concat([this.nextHead(kind, body, time), body])])
     await this.sync()
   }
 

@@ -1,15 +1,13 @@
 /** The segments of a folder, and the bytes of one of them, whether it is compressed or not. */
 import {join} from 'node:path'
-import {createZstdDecompress} from 'node:zlib'
 import {errnoCode, openToRead, type OpenFile} from '../../disk/durable-file.ts'
 import {BLOCK_FOOT, readBlock, readTrailer, SKIPPABLE_HEAD_BYTES, TRAILER_BYTES, type Block} from './segment-format.ts'
-import {LOG_READ_BYTES} from '../limits.ts'
+import {Unpacker} from './unpacker.ts'
 import type {LogFileSystem} from '../log-fs.ts'
 
 export const PLAIN_SUFFIX = '.kvlog'
 export const COMPRESSED_SUFFIX = '.kvlog.zst'
 const NUMBER_DIGITS = 10
-const ZSTD_CHUNK_BYTES_MIN = 4096
 const NAME = /^(\d{10})\.kvlog(\.zst)?$/
 const TEMP = /^\d{10}\.kvlog.*\.tmp-\d+$/
 
@@ -70,11 +68,6 @@ export async function openListed(dir: string, name: SegmentName, fs: LogFileSyst
   return null
 }
 
-/** For zlib: pieces of the output for a segment of this size. Fewer are quicker, but each is allocated whole. */
-export function zstdChunkBytes(size: number): number {
-  return Math.max(ZSTD_CHUNK_BYTES_MIN, Math.min(size, LOG_READ_BYTES))
-}
-
 /** The bytes of a segment as they were before it was compressed. */
 export class SegmentSource {
   readonly name: SegmentName
@@ -83,14 +76,18 @@ export class SegmentSource {
   /** As the end of the file has it; null: the segment is not sealed, or the FOOT is damaged. */
   readonly foot: Block | null
   readonly #file: OpenFile
-  /** Of a compressed one, when it was read. */
-  #plain: Buffer | null = null
+  /** Null: it is not compressed. */
+  readonly #unpacker: Unpacker | null
 
   private constructor(name: SegmentName, file: OpenFile, bytes: number, foot: Block | null) {
     this.name = name
     this.bytes = bytes
     this.foot = foot
     this.#file = file
+    const packedBytes = bytes - (foot === null ? 0 : SKIPPABLE_HEAD_BYTES + foot.end - foot.offset)
+    this.#unpacker = name.isCompressed
+      ? new Unpacker((offset, length) => readUpTo(file, offset, length), packedBytes, foot?.end ?? Infinity)
+      : null
   }
 
   /** Errors: what the file system throws. */
@@ -105,45 +102,21 @@ export class SegmentSource {
     }
   }
 
-  /** Up to `length` bytes of the segment from `offset` on; fewer only at its end. They stay as they are. */
-  async read(offset: number, length: number): Promise<Buffer> {
-    if (!this.name.isCompressed) {
-      const {size} = await this.#file.stat()
-      return readUpTo(this.#file, offset, Math.max(0, Math.min(length, size - offset)))
-    }
-    this.#plain ??= await this.#decompress()
-    return this.#plain.subarray(offset, offset + length)
+  /** Up to `length` bytes of the segment from `offset` on; fewer only at its end. They are put `into` that buffer if they fit. */
+  async read(offset: number, length: number, into?: Buffer): Promise<Buffer> {
+    if (this.#unpacker !== null) return this.#unpacker.read(offset, length, into)
+    const size = this.foot === null ? (await this.#file.stat()).size : this.bytes
+    return readUpTo(this.#file, offset, Math.max(0, Math.min(length, size - offset)), into)
   }
 
-  close(): Promise<void> {
-    return this.#file.close()
-  }
-
-  /** All of it that can be made out: behind damage there is nothing more. */
-  async #decompress(): Promise<Buffer> {
-    const footBytes = this.foot === null ? 0 : SKIPPABLE_HEAD_BYTES + this.foot.end - this.foot.offset
-    const packed = await readUpTo(this.#file, 0, this.bytes - footBytes)
-    const limit = this.foot?.end ?? Infinity
-    const stream = createZstdDecompress({chunkSize: zstdChunkBytes(limit)})
-    stream.end(packed)
-    const chunks: Buffer[] = []
-    let total = 0
-    try {
-      for await (const chunk of stream as AsyncIterable<Buffer>) {
-        chunks.push(chunk)
-        total += chunk.length
-        // Damage must not take more memory than the segment.
-        if (total > limit) break
-      }
-    } catch {
-      // What is missing is found by who reads the blocks.
-    }
-    return Buffer.concat(chunks)
+  async close(): Promise<void> {
+    await this.#unpacker?.close()
+    await this.#file.close()
   }
 }
 
-async function readUpTo(file: OpenFile, offset: number, length: number): Promise<Buffer> {
-  const buf = Buffer.allocUnsafeSlow(length)
+async function readUpTo(file: OpenFile, offset: number, length: number, into?: Buffer): Promise<Buffer> {
+  const buf = into && length <= into.length ? into : Buffer.allocUnsafeSlow(length)
   let done = 0
   while (done < length) {
     const got = await file.read(buf, done, length - done, offset + done)

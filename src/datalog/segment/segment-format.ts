@@ -27,10 +27,10 @@
  * flipped bit before it is damage. Cutting a tail loses only what was never acknowledged, or a last group whose only trace it was.
  *
  *   HEAD body, and the beginning of a FOOT's       FOOT, continued
- *     0    2   format   1 or 2                       80    6   created    time of HEAD
+ *     0    2   format   1 to 3                       80    6   created    time of HEAD
  *     2    2   zero                                  86    6   from       time of the first entry; of HEAD if there is none
  *     4   20   cluster id                            92    6   to         time of the last one
- *    24   20   node id                               98    2   zero
+ *    24   20   node id                               98    2   images     share of its entries' bytes, of 65535; before format 3 zero
  *    44   32   kv version, ASCII, zero-padded       100   40   blocks, records (of RECORDS), image records, images begun, gaps: f64 each
  *    76    4   rows                                 140        rows of 36 bytes
  *    80        rows of 24 bytes                      -16   16   trailer: offset of this FOOT u48, its bytes with its head u32, 'KVLEND'
@@ -57,8 +57,9 @@ import {LOG_NOTE, LOG_RECORDS} from '../../record/log-entry.ts'
 import type {LogIdentity} from '../types.ts'
 
 export const SEGMENT_FORMAT = 1
-/** As the first, but it may have records of parts (record/op.ts): this version reads it and writes none. */
-const SEGMENT_FORMAT_MAX = 2
+/** Written from feature level 7 on: it may have records of PARTS (record/op.ts). Format 2 is read as the first; no version writes it. */
+export const SEGMENT_FORMAT_WITH_PARTS = 3
+const SEGMENT_FORMAT_MAX = 3
 export const BLOCK_HEAD_BYTES = 44
 export const BLOCK_HEAD = 128
 export const BLOCK_MARK = 129
@@ -105,30 +106,38 @@ export type BlockVerdict =
   /** `end`: offset in the segment at which the next block must begin, if the head can be trusted; else null. */
   | {readonly kind: 'bad'; readonly words: string; readonly end: number | null}
 
-/** A body that was summed beforehand, in steps. */
+/** A body that was summed beforehand. */
 export interface SummedBody {
   readonly length: number
   /** CRC32 of its bytes, begun from 0. */
   readonly crc: number
 }
 
-/** The head of a block with this body, and its crc, which the next block names. */
+const head = Buffer.allocUnsafeSlow(BLOCK_HEAD_BYTES).fill(0)
+const headView = new DataView(head.buffer)
+const summedPart = head.subarray(0, HEAD_CRC_OFF)
+head.set(MAGIC, 0)
+
+export function writeUint48(view: DataView, at: number, value: number): void {
+  view.setUint32(at, value % 2 ** 32, true)
+  view.setUint16(at + 4, Math.floor(value / 2 ** 32), true)
+}
+
+/** The head of a block with this body, which is valid until the next call, and its crc, which the next block names. */
 export function encodeBlockHead(place: BlockPlace, body: Buffer | SummedBody): {head: Buffer; crc: number} {
   assert(place.time >= 0 && place.time <= TIME_MS_MAX, 'a time has 48 bits')
   assert(body.length <= LOG_ENTRY_BYTES_MAX, 'an entry must fit its limit')
-  const head = Buffer.alloc(BLOCK_HEAD_BYTES)
-  head.set(MAGIC, 0)
   head[4] = place.kind
-  head.writeUIntLE(place.time, 6, 6)
-  head.writeUInt32LE(body.length, 12)
-  head.writeUInt32LE(place.segment, 16)
-  head.writeUInt32LE(place.previous, 20)
-  head.writeUIntLE(place.offset, 24, 6)
-  head.writeUIntLE(place.synced, 30, 6)
-  const headCrc = crc32(head.subarray(0, HEAD_CRC_OFF))
+  writeUint48(headView, 6, place.time)
+  headView.setUint32(12, body.length, true)
+  headView.setUint32(16, place.segment, true)
+  headView.setUint32(20, place.previous, true)
+  writeUint48(headView, 24, place.offset)
+  writeUint48(headView, 30, place.synced)
+  const headCrc = crc32(summedPart)
   const crc = Buffer.isBuffer(body) ? crc32(body, headCrc) : joinCrc32(headCrc, body.crc, body.length)
-  head.writeUInt32LE(headCrc, HEAD_CRC_OFF)
-  head.writeUInt32LE(crc, HEAD_CRC_OFF + 4)
+  headView.setUint32(HEAD_CRC_OFF, headCrc, true)
+  headView.setUint32(HEAD_CRC_OFF + 4, crc, true)
   return {head, crc}
 }
 
@@ -192,9 +201,9 @@ export interface SegmentIdentity extends LogIdentity {
 }
 
 /** The first 80 bytes of HEAD and FOOT. */
-export function writeIdentity(body: Buffer, {clusterId, nodeId}: LogIdentity, rows: number): void {
+export function writeIdentity(body: Buffer, {clusterId, nodeId}: LogIdentity, format: number, rows: number): void {
   assert(ID_DIGITS.test(clusterId) && ID_DIGITS.test(nodeId), 'ids have 40 hex digits')
-  body.writeUInt16LE(SEGMENT_FORMAT, 0)
+  body.writeUInt16LE(format, 0)
   body.write(clusterId, 4, 'hex')
   body.write(nodeId, 24, 'hex')
   body.write(KV_VERSION, VERSION_OFF, 'latin1')

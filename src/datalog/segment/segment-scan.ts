@@ -15,11 +15,17 @@ export type Scanned =
 
 const NOTHING: Buffer = Buffer.alloc(0)
 
-/** `start`: offset of a block. `previous`: crc of the block before it, if that is known. */
+/** Large enough for nearly all blocks. Pages that are not used take no memory. */
+export function scanBuffer(): Buffer {
+  return Buffer.allocUnsafeSlow(2 * LOG_READ_BYTES)
+}
+
+/** `start`: offset of a block. `previous`: crc of the block before it, if that is known. `scratch`: from `scanBuffer`; with it a block is valid until the next. */
 export async function* scanSegment(
   source: SegmentSource,
   start: number,
   previous: number | null,
+  scratch?: Buffer,
 ): AsyncGenerator<Scanned, void> {
   let buf = NOTHING
   let base = start
@@ -42,7 +48,7 @@ export async function* scanSegment(
     }
     if (verdict.kind === 'need') {
       const left = buf.length - at
-      const more = await source.read(offset, Math.max(LOG_READ_BYTES, left + verdict.bytes))
+      const more = await source.read(offset, Math.max(LOG_READ_BYTES, left + verdict.bytes), scratch)
       if (more.length > left) {
         buf = more
         base = offset

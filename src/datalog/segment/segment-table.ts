@@ -6,10 +6,11 @@ import {assert} from '../../base/assert.ts'
 import {viewOf} from '../../base/bytes.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {RecordCursor, walkSealed} from '../../record/codec.ts'
-import {runsOf, walkSpans} from '../../record/frame-rows.ts'
+import {bytesOf, runsOf, walkSpans} from '../../record/frame-rows.ts'
 import {
   IMAGE_DROPPED,
   IMAGE_GAP,
+  hasFrames,
   LOG_IMAGE,
   LOG_IMAGE_BEGIN,
   LOG_IMAGE_END,
@@ -23,12 +24,18 @@ import {
   FOOT_ROWS_OFF,
   HEAD_ROW_BYTES,
   HEAD_ROWS_OFF,
+  SEGMENT_FORMAT,
+  SEGMENT_FORMAT_WITH_PARTS,
   TRAILER_BYTES,
   writeIdentity,
   writeTrailer,
+  writeUint48,
 } from './segment-format.ts'
 import type {LogLine} from '../../record/log-entry.ts'
 import type {LogIdentity} from '../types.ts'
+
+const IMAGE_SHARE_OFF = 98
+const SHARE_MAX = 0xffff
 
 /** What a segment holds. */
 export interface SegmentCounts {
@@ -36,7 +43,7 @@ export interface SegmentCounts {
   readonly blocks: number
   /** Of RECORDS: changes. */
   readonly records: number
-  /** Of IMAGE. */
+  /** Of IMAGE; a record of PARTS counts once for each part. */
   readonly imageRecords: number
   /** Lines of IMAGE_BEGIN. */
   readonly images: number
@@ -49,6 +56,8 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
   /** Segment in which the last complete image of each bucket begins, and of its last IMAGE_BEGIN; 0 = none. */
   readonly image = new Uint32Array(BUCKET_COUNT)
   readonly begun = new Uint32Array(BUCKET_COUNT)
+  /** Of the segment. It never falls within a log. */
+  format = SEGMENT_FORMAT
   /** Unix ms at which the segment was begun, and of its first and last entry. */
   created = 0
   from = 0
@@ -62,6 +71,10 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
   readonly #last = new Float64Array(BUCKET_COUNT)
   readonly #cursor = new RecordCursor()
   #segment = 0
+  #bytes = 0
+  #imageBytes = 0
+  /** Of the entry that is being taken. */
+  #kind = 0
   #offset = 0
   #misfit: string | null = null
 
@@ -69,46 +82,53 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
   begin(segment: number, created: number): void {
     this.#segment = segment
     this.created = this.from = this.to = created
-    this.blocks = this.records = this.imageRecords = this.images = this.gaps = 0
+    this.blocks = this.records = this.imageRecords = this.images = this.gaps = this.#bytes = this.#imageBytes = 0
     this.#first.fill(0)
     this.#last.fill(0)
   }
 
   /** Takes the entry that stands at `offset`. Returns why it cannot stand there, in words, or null; then the table is of no use any more. */
   take(kind: number, body: Buffer, offset: number, time: number): string | null {
-    this.#begin(offset, time)
+    this.#begin(kind, body.length, offset, time)
     return walkEntry(kind, body, this.#cursor, this) ?? this.#misfit
   }
 
-  /** As `take`, of an entry whose bytes are known to be good: this process wrote them, or has checked them. */
-  takeOwn(kind: number, body: Buffer | LargeBody, offset: number, time: number): string | null {
-    if (body instanceof LargeBody) return this.#takeLarge(kind, body.rows, offset, time)
-    if (kind !== LOG_RECORDS && kind !== LOG_IMAGE) return this.take(kind, body, offset, time)
-    this.#begin(offset, time)
-    const fault = walkSealed(body, this.#cursor, ({bucket, epoch, seq}) => this.record(kind, bucket, epoch, seq))
+  /** As `take`, of an entry whose bytes are known to be good: this process wrote them, or has checked them. Only frames come in several rows. */
+  takeOwn(kind: number, rows: readonly Buffer[] | LargeBody, offset: number, time: number): string | null {
+    if (rows instanceof LargeBody) return this.#takeLarge(kind, rows, offset, time)
+    if (!hasFrames(kind)) return this.take(kind, rows[0]!, offset, time)
+    this.#begin(kind, bytesOf(rows), offset, time)
+    let fault: string | null = null
+    for (const row of rows) fault ??= walkSealed(row, this.#cursor, this.#takeRecord)
     return fault ?? this.#misfit
   }
 
+  readonly #takeRecord = ({bucket, epoch, firstSeq, changes}: RecordCursor): void =>
+    this.record(this.#kind, bucket, epoch, firstSeq, changes)
+
   /** A group may have millions of records: most of its frames are counted by their heads. */
-  #takeLarge(kind: number, rows: readonly Buffer[], offset: number, time: number): string | null {
-    this.#begin(offset, time)
+  #takeLarge(kind: number, {rows, length}: LargeBody, offset: number, time: number): string | null {
+    this.#begin(kind, length, offset, time)
     let fault: string | null = null
     for (const run of runsOf(rows))
-      fault ??= walkSpans(run, this.#cursor, ({bucket, epoch, seq}, count) =>
-        this.record(kind, bucket, epoch, seq, count),
+      fault ??= walkSpans(run, this.#cursor, ({bucket, epoch, firstSeq}, count) =>
+        this.record(kind, bucket, epoch, firstSeq, count),
       )
     this.#cursor.close()
     return fault ?? this.#misfit
   }
 
-  #begin(offset: number, time: number): void {
+  #begin(kind: number, bytes: number, offset: number, time: number): void {
     if (this.blocks++ === 0) this.from = time
     this.to = time
+    this.#bytes += bytes
+    if (kind === LOG_IMAGE) this.#imageBytes += bytes
+    this.#kind = kind
     this.#offset = offset
     this.#misfit = null
   }
 
-  record(kind: number, bucket: number, epoch: number, seq: number, count = 1): void {
+  record(kind: number, bucket: number, epoch: number, seq: number, count: number): void {
     this.#touch(bucket)
     if (kind !== LOG_RECORDS) {
       this.imageRecords += count
@@ -144,6 +164,11 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     return needed
   }
 
+  /** For each bucket the segment from which on it can be rebuilt; Infinity if there is nothing of it. */
+  firstSegments(): Float64Array {
+    return Float64Array.from({length: BUCKET_COUNT}, (_, bucket) => this.#firstOf(bucket))
+  }
+
   /** Buckets whose present cannot be rebuilt without this segment or one before it. */
   neededBy(segment: number): number[] {
     const buckets: number[] = []
@@ -151,7 +176,6 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     return buckets
   }
 
-  /** The segment from which on the bucket can be rebuilt; Infinity if there is nothing of it. */
   #firstOf(bucket: number): number {
     if (this.positions.state[bucket] === LOG_NONE) return Infinity
     return this.image[bucket]! || this.begun[bucket]!
@@ -160,7 +184,7 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
   encodeHead(identity: LogIdentity): Buffer {
     const buckets = this.#buckets()
     const body = Buffer.alloc(HEAD_ROWS_OFF + buckets.length * HEAD_ROW_BYTES)
-    writeIdentity(body, identity, buckets.length)
+    writeIdentity(body, identity, this.format, buckets.length)
     const view = viewOf(body)
     buckets.forEach((bucket, i) => this.#writeRow(view, HEAD_ROWS_OFF + i * HEAD_ROW_BYTES, bucket))
     return body
@@ -170,10 +194,12 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
   encodeFoot(identity: LogIdentity, offset: number): Buffer {
     const buckets = this.#buckets()
     const body = Buffer.alloc(FOOT_ROWS_OFF + buckets.length * FOOT_ROW_BYTES + TRAILER_BYTES)
-    writeIdentity(body, identity, buckets.length)
+    writeIdentity(body, identity, this.format, buckets.length)
     body.writeUIntLE(this.created, 80, 6)
     body.writeUIntLE(this.from, 86, 6)
     body.writeUIntLE(this.to, 92, 6)
+    if (this.format >= SEGMENT_FORMAT_WITH_PARTS)
+      body.writeUInt16LE(Math.round((SHARE_MAX * this.#imageBytes) / (this.#bytes || 1)), IMAGE_SHARE_OFF)
     const counts = [this.blocks, this.records, this.imageRecords, this.images, this.gaps]
     counts.forEach((count, i) => body.writeDoubleLE(count, 100 + 8 * i))
     const view = viewOf(body)
@@ -189,6 +215,7 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
 
   /** Takes over what the rows of a HEAD or FOOT say. False: they are no such rows, and the table is of no use any more. */
   decodeRows(body: Buffer, isFoot: boolean): boolean {
+    this.format = body.readUInt16LE(0)
     return eachRow(body, isFoot, ({bucket, state, epoch, seq, image, begun}) => {
       this.positions.state[bucket] = state
       this.positions.epoch[bucket] = epoch
@@ -226,11 +253,6 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
   #position(bucket: number): string {
     return `${this.positions.epoch[bucket]}.${this.positions.seq[bucket]}`
   }
-}
-
-function writeUint48(view: DataView, at: number, value: number): void {
-  view.setUint32(at, value % 2 ** 32, true)
-  view.setUint16(at + 4, Math.floor(value / 2 ** 32), true)
 }
 
 /** What HEAD and FOOT say of a bucket. */
@@ -278,6 +300,12 @@ export function decodeFoot(body: Buffer): SegmentFoot | null {
   const [blocks, records, imageRecords, images, gaps] = counts as [number, number, number, number, number]
   const times = {created: body.readUIntLE(80, 6), from: body.readUIntLE(86, 6), to: body.readUIntLE(92, 6)}
   return {...times, blocks, records, imageRecords, images, gaps}
+}
+
+/** The share of images in a segment's bytes, 0 to 1. Older formats do not say it, so it is estimated from their records. */
+export function imageShareOf(body: Buffer, {records, imageRecords}: SegmentFoot): number {
+  if (body.readUInt16LE(0) >= SEGMENT_FORMAT_WITH_PARTS) return body.readUInt16LE(IMAGE_SHARE_OFF) / SHARE_MAX
+  return imageRecords / (records + imageRecords || 1)
 }
 
 /** From the first to the last block of a segment that speaks of one of the buckets: offsets; null: none does. */

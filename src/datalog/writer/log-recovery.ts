@@ -12,7 +12,7 @@ import {damaged, missing} from '../log-errors.ts'
 import {checkIdentity, readHead} from '../reader/log-reader.ts'
 import {listLeftovers, listSegments, SegmentSource, type SegmentName} from '../segment/segment-files.ts'
 import {BLOCK_FOOT, BLOCK_HEAD, BLOCK_MARK, type Block} from '../segment/segment-format.ts'
-import {scanSegment} from '../segment/segment-scan.ts'
+import {scanBuffer, scanSegment} from '../segment/segment-scan.ts'
 import {SegmentTable} from '../segment/segment-table.ts'
 import type {LogFileSystem} from '../log-fs.ts'
 import type {LogDamage, LogIdentity} from '../types.ts'
@@ -107,7 +107,7 @@ class OpenSegment {
     if ((await readHead(this.#source)) === null) throw refusal(name, 0, 'the head of the segment is damaged')
     let size = 0
     let torn: string | null = null
-    for await (const item of scanSegment(this.#source, 0, crcBefore)) {
+    for await (const item of scanSegment(this.#source, 0, crcBefore, scanBuffer())) {
       if (item.kind === 'damage') throw refusal(name, item.offset, item.words)
       if (item.kind === 'block') this.#take(item.block)
       else ({offset: size, torn} = item)

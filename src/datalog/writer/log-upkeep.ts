@@ -1,46 +1,44 @@
 /**
- * What happens to segments after they are sealed, beside the writing: they are compressed, and removed when they are too old or too many.
+ * What happens to segments after they are sealed, beside the writing: they are removed when they are too old or too many, and compressed.
+ * A failure here loses nothing: it is reported, and tried again after the next seal.
  *
- *   compress   <n>.kvlog  ->  temp, fsync, rename to <n>.kvlog.zst, fsync of the folder  ->  <n>.kvlog is removed
- *   retention  the oldest is removed first, one at a time, each made durable: a log is never left with a hole
- *
- * Killed at any moment, there is the plain segment, or the compressed one, or both; of both the next writer removes the plain one.
- * zstd works on threads of its own. A failure here loses nothing: it is told, and tried again after the next seal.
- *
- * A segment is removed only if the present can be rebuilt without it: for every bucket the segment in which its last complete image begins stays, and all
- * after it. Whoever keeps the log is told (`onNeeded`), so that new images can be had; the segment goes when a later one is sealed.
+ * The oldest is removed first, one at a time, each removal made durable: a log is never left with a hole. A segment is removed only if the present can be
+ * rebuilt without it: for every bucket the segment in which its last complete image begins stays, and all after it. Whoever keeps the log is told
+ * (`onNeeded`), so that new images can be had; the segment goes when a later one is sealed.
  */
-import {promisify} from 'node:util'
-import {zstdCompress} from 'node:zlib'
 import {AssertionError} from '../../base/assert.ts'
-import {DurableFile, errnoCode, openToRead} from '../../disk/durable-file.ts'
+import {errnoCode} from '../../disk/durable-file.ts'
 import {logError} from '../log-errors.ts'
-import {
-  COMPRESSED_SUFFIX,
-  listSegments,
-  PLAIN_SUFFIX,
-  segmentFiles,
-  SegmentSource,
-  zstdChunkBytes,
-  type SegmentName,
-} from '../segment/segment-files.ts'
-import {skippableHead} from '../segment/segment-format.ts'
-import {decodeFoot, type SegmentFoot} from '../segment/segment-table.ts'
+import {listSegments, segmentFiles, SegmentSource, type SegmentName} from '../segment/segment-files.ts'
+import {decodeFoot, imageShareOf} from '../segment/segment-table.ts'
+import {compressSegment} from './compress-segment.ts'
 import type {KvError} from '../../errors.ts'
 import type {LogFileSystem} from '../log-fs.ts'
 
 const DAY_MS = 86_400_000
-const compress = promisify(zstdCompress)
+const REST_MS_MAX = 1_000
+
+export interface CpuBudget {
+  /** Of one core, 0 to 1. */
+  readonly share: number
+  /** CPU time so far of the threads that compress, ms. */
+  usedMs(): number
+}
 
 export interface UpkeepOptions {
   /** Compress sealed segments with zstd. Default false. */
   readonly isCompressing?: boolean
+  /** Compression stays within it, begins with the newest segment, and leaves out those that are about to go or hardly shrink. Default: none. */
+  readonly budget?: CpuBudget
   /** Remove the oldest segments while all files together are larger. Default: keep all. */
   readonly keepBytes?: number
   /** Remove segments whose last entry is older than so many days. Default: keep all. */
   readonly keepDays?: number
-  /** Remove the segments up to this one, whatever their size and age. Default: none. */
-  readonly discardUpTo?: number
+  /**
+   * The log is only for a restart. Segments go as soon as the present can be rebuilt without them, and `keepBytes` counts what a restart reads: the bytes
+   * before compression. Default false.
+   */
+  readonly keepsNoHistory?: boolean
   /** Compression or removal failed; the log itself goes on. */
   readonly onTrouble?: (error: KvError) => void
   /** Segments up to this one are too old or too much, but the present cannot be rebuilt without them. */
@@ -57,13 +55,30 @@ export interface Standing {
   readonly now: number
 }
 
+interface SegmentFacts {
+  readonly fileBytes: number
+  readonly plainBytes: number
+  readonly imageBytes: number
+  /** Unix ms of its last entry; Infinity if that is not known. */
+  readonly to: number
+}
+
 export class LogUpkeep {
+  /** The last segment for which new images were asked; 0 once it is gone. */
+  awaited = 0
   readonly #dir: string
   readonly #fs: LogFileSystem
   readonly #options: UpkeepOptions
-  #next: Standing | null = null
+  /** Of sealed segments, by number: a FOOT can have 600 KB. */
+  readonly #facts = new Map<number, SegmentFacts>()
+  readonly #leftPlain = new Set<number>()
+  #standing: Standing = {open: 0, neededFrom: 0, now: 0}
+  #isDue = false
+  #removedUpTo = 0
   #running: Promise<void> | null = null
   #isStopped = false
+  /** Ends a rest of the compression early. */
+  #wake: () => void = () => undefined
 
   constructor(dir: string, fs: LogFileSystem, options: UpkeepOptions) {
     this.#dir = dir
@@ -75,123 +90,143 @@ export class LogUpkeep {
   begin(standing: Standing): void {
     const {isCompressing, keepBytes, keepDays} = this.#options
     if (this.#isStopped || (isCompressing !== true && keepBytes === undefined && keepDays === undefined)) return
-    this.#next = standing
+    this.#standing = standing
+    this.#isDue = true
+    this.#wake()
     this.#running ??= this.#run()
   }
 
-  /** Resolves when what is under way has ended; nothing else is begun. */
+  /** Resolves when what is under way has ended; nothing else is begun. A compression with a budget is given up. */
   async stop(): Promise<void> {
     this.#isStopped = true
+    this.#wake()
     await this.#running
   }
 
   async #run(): Promise<void> {
-    while (this.#next !== null && !this.#isStopped) {
-      const standing = this.#next
-      this.#next = null
-      try {
-        if (this.#options.isCompressing === true) await this.#compressAll(standing)
-        await this.#removeOld(standing)
-      } catch (error) {
-        if (error instanceof AssertionError) throw error
-        this.#options.onTrouble?.(logError(this.#dir, error))
-      }
+    const {isCompressing, budget} = this.#options
+    while (this.#isDue && !this.#isStopped) {
+      // Without a budget compression comes first: it may bring the files below their limit.
+      if (isCompressing && !budget) await this.#report(this.#compressAll())
+      await this.#report(this.#removeOld())
+      if (isCompressing && budget) await this.#report(this.#compressAll())
     }
     this.#running = null
   }
 
-  async #compressAll({open}: Standing): Promise<void> {
-    for (const name of await listSegments(this.#dir, this.#fs)) {
-      if (this.#isStopped) return
-      if (!name.isCompressed && name.number < open) await this.#compress(name)
-    }
-  }
-
-  async #compress(name: SegmentName): Promise<void> {
-    const source = await SegmentSource.open(name, this.#fs)
+  async #report(work: Promise<void>): Promise<void> {
     try {
-      const {foot, bytes} = source
-      // It stays as it is, for who reads it to tell.
-      if (foot === null) return
-      const all = await source.read(0, bytes)
-      const packed = await compress(all, {chunkSize: zstdChunkBytes(bytes)})
-      const target = name.file.slice(0, -PLAIN_SUFFIX.length) + COMPRESSED_SUFFIX
-      const file = await DurableFile.create(target, this.#fs)
-      await file.write(packed)
-      await file.write(skippableHead(foot.end - foot.offset))
-      await file.write(all.subarray(foot.offset))
-      await file.commit()
-    } finally {
-      await source.close()
+      await work
+    } catch (error) {
+      if (error instanceof AssertionError) throw error
+      this.#options.onTrouble?.(logError(this.#dir, error))
     }
-    await this.#fs.unlink(name.file)
-    await this.#fs.syncFolder(this.#dir)
   }
 
-  async #removeOld({open, neededFrom, now}: Standing): Promise<void> {
-    const {keepBytes = Infinity, keepDays = Infinity, discardUpTo = 0} = this.#options
-    if (keepBytes === Infinity && keepDays === Infinity && discardUpTo === 0) return
-    const names = await listSegments(this.#dir, this.#fs)
-    const sizes = await Promise.all(names.map(async ({file}) => this.#sizeOf(file)))
-    let total = sizes.reduce((sum, size) => sum + size, 0)
+  async #compressAll(): Promise<void> {
+    const {budget} = this.#options
+    const isWanted = ({number, isCompressed}: SegmentName): boolean =>
+      !isCompressed &&
+      number < this.#standing.open &&
+      !this.#leftPlain.has(number) &&
+      !(budget && number <= this.awaited)
+    while (!this.#isStopped) {
+      const name = (await listSegments(this.#dir, this.#fs)).filter(isWanted).at(budget ? -1 : 0)
+      if (name === undefined) return
+      const goOn = budget ? this.#pacer(name.number, budget) : async () => true
+      if (!(await compressSegment(this.#dir, name, {fs: this.#fs, isThrifty: budget !== undefined, goOn})))
+        this.#leftPlain.add(name.number)
+      this.#facts.delete(name.number)
+    }
+  }
+
+  /** Rests between the pieces of a segment. That can take minutes, so old segments are removed meanwhile: this one too, which ends its compression. */
+  #pacer(number: number, budget: CpuBudget): () => Promise<boolean> {
+    let [since, usedMs] = [performance.now(), budget.usedMs()]
+    return async () => {
+      const takenMs = performance.now() - since
+      // Other threads of the process count too, but for no more than one core.
+      const until = since + Math.min(takenMs, budget.usedMs() - usedMs) / budget.share
+      while (!this.#isStopped && number > this.#removedUpTo && (this.#isDue || until - performance.now() >= 1)) {
+        if (!this.#isDue) await this.#rest(until - performance.now())
+        else await this.#report(this.#removeOld())
+      }
+      ;[since, usedMs] = [performance.now(), budget.usedMs()]
+      return !this.#isStopped && number > this.#removedUpTo
+    }
+  }
+
+  #rest(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, Math.min(ms, REST_MS_MAX))
+      this.#wake = () => {
+        clearTimeout(timer)
+        resolve()
+      }
+    })
+  }
+
+  async #removeOld(): Promise<void> {
+    this.#isDue = false
+    const {open, neededFrom, now} = this.#standing
+    const {keepBytes = Infinity, keepDays = Infinity, keepsNoHistory = false} = this.#options
+    if (keepBytes === Infinity && keepDays === Infinity && !keepsNoHistory) return
+    const segments: (SegmentFacts & {readonly number: number})[] = []
+    for (const name of await listSegments(this.#dir, this.#fs)) segments.push({...(await this.#factsOf(name)), ...name})
+    const sizeOf = (facts: SegmentFacts): number => (keepsNoHistory ? facts.plainBytes : facts.fileBytes)
+    let total = segments.reduce((sum, facts) => sum + sizeOf(facts), 0)
     let [tooOld, tooMuch] = [0, 0]
-    for (const [i, name] of names.entries()) {
+    for (const segment of segments) {
+      const {number} = segment
       if (this.#isStopped) return
-      if (name.number >= open) break
-      const isOld = name.number <= discardUpTo || (await this.#isOlder(name, now - keepDays * DAY_MS))
-      if (!isOld && total <= keepBytes) break
-      if (name.number < neededFrom) await this.#remove(name.number)
-      else if (isOld) tooOld = name.number
-      else tooMuch = name.number
-      total -= sizes[i]!
+      const isOld = segment.to < now - keepDays * DAY_MS || (keepsNoHistory && number < neededFrom)
+      if (number >= open || (!isOld && total <= keepBytes)) break
+      if (number < neededFrom) await this.#remove(number)
+      else if (isOld) tooOld = number
+      else tooMuch = number
+      total -= sizeOf(segment)
     }
-    const needed = tooMuch > 0 && (await this.#isMostlyChanges(open)) ? tooMuch : tooOld
-    if (needed > 0) this.#options.onNeeded?.(needed)
-  }
-
-  /**
-   * New images take room, too. To make room they are worth it only if the log has at least as many changes as records of images: else a limit below the size of the
-   * data would have them written for ever. So, in the long run, a log writes at most twice what its cluster does.
-   */
-  async #isMostlyChanges(open: number): Promise<boolean> {
-    let [changes, images] = [0, 0]
-    for (const name of await listSegments(this.#dir, this.#fs)) {
-      const foot = name.number < open ? await this.#foot(name) : null
-      changes += foot?.records ?? 0
-      images += foot?.imageRecords ?? 0
-    }
-    return changes >= images
+    const kept = segments.filter(({number}) => number > this.#removedUpTo && number < open)
+    this.awaited = tooMuch > 0 && isMostlyChanges(kept) ? tooMuch : tooOld
+    if (this.awaited > 0) this.#options.onNeeded?.(this.awaited)
   }
 
   /** In both forms: a compression that failed may have left both. */
   async #remove(number: number): Promise<void> {
+    this.#removedUpTo = number
     for (const path of segmentFiles(this.#dir, number)) {
       await this.#fs.unlink(path).catch((error: unknown) => {
         if (errnoCode(error) !== 'ENOENT') throw error
       })
     }
     await this.#fs.syncFolder(this.#dir)
+    this.#facts.delete(number)
+    this.#leftPlain.delete(number)
   }
 
-  async #sizeOf(path: string): Promise<number> {
-    const file = await openToRead(path, this.#fs)
-    try {
-      return (await file.stat()).size
-    } finally {
-      await file.close()
-    }
-  }
-
-  async #isOlder(name: SegmentName, time: number): Promise<boolean> {
-    if (time === -Infinity) return false
-    const foot = await this.#foot(name)
-    return foot !== null && foot.to < time
-  }
-
-  /** Null: the segment is damaged. */
-  async #foot(name: SegmentName): Promise<SegmentFoot | null> {
+  async #factsOf(name: SegmentName): Promise<SegmentFacts> {
+    const known = this.#facts.get(name.number)
+    if (known) return known
     const source = await SegmentSource.open(name, this.#fs)
     await source.close()
-    return source.foot === null ? null : decodeFoot(source.foot.body)
+    const {foot: block, bytes: fileBytes} = source
+    const foot = block && decodeFoot(block.body)
+    if (!foot) return {fileBytes, plainBytes: fileBytes, imageBytes: 0, to: Infinity}
+    const facts = {
+      fileBytes,
+      plainBytes: block.end,
+      imageBytes: block.end * imageShareOf(block.body, foot),
+      to: foot.to,
+    }
+    this.#facts.set(name.number, facts)
+    return facts
   }
+}
+
+/**
+ * New images take room, too. To make room they are worth it only if the log has at least as many bytes of changes as of images: else a limit below the size of
+ * the data would have them written for ever. So, in the long run, a log writes at most twice what its cluster does.
+ */
+function isMostlyChanges(segments: readonly SegmentFacts[]): boolean {
+  return segments.reduce((sum, {plainBytes, imageBytes}) => sum + plainBytes - 2 * imageBytes, 0) >= 0
 }

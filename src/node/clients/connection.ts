@@ -108,6 +108,7 @@ export class Connection implements Recipient {
   receive(bytes: Buffer, length: number): boolean {
     if (this.#isEnding || this.#isKilled) return true
     this.#pool.bytesIn += length
+    this.#pool.turn.inputBytes += length
     this.#pool.clientMemory.note(this)
     if (this.isWaiting) {
       this.#backlog.push(Buffer.from(bytes.subarray(0, length)))

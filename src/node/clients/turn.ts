@@ -10,6 +10,8 @@ import type {Barrier} from '../../core/replication/gate.ts'
 
 /** When so much has gathered it is sent at once. */
 const FLUSH_BYTES = 256 * 1024
+/** The same after so many bytes of requests: their records then leave while they are in the processor's cache, and need no large buffer. */
+const FLUSH_INPUT_BYTES = 512 * 1024
 
 export interface Recipient {
   /** Sends bytes, or keeps a copy until the barrier opens; true if they are still being read from when it returns. */
@@ -28,6 +30,8 @@ export class Turn {
   #posted: Recipient[] = []
   /** Rises with each turn that had replies. */
   number = 0
+  /** Of requests, since replies were last sent. */
+  inputBytes = 0
   #count = 0
   #isScheduled = false
   /** Called before replies leave: barriers may open then. */
@@ -50,7 +54,7 @@ export class Turn {
 
   /** True if what has gathered should be sent before more is written. */
   get isFull(): boolean {
-    return this.writer.pos > FLUSH_BYTES
+    return this.writer.pos > FLUSH_BYTES || this.inputBytes > FLUSH_INPUT_BYTES
   }
 
   /** The recipient has messages; they are sent behind the replies of the turn. */
@@ -75,7 +79,7 @@ export class Turn {
   flush(): void {
     const {writer} = this
     const count = this.#count
-    this.#count = 0
+    this.#count = this.inputBytes = 0
     if (count > 0) this.beforeSend()
     const {buf, pos} = writer
     let isPinned = false

@@ -7,7 +7,7 @@
  * the first entry. One that comes back opens it at once: where the log is with each bucket is what it tells the masters.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
-import {LOG_NOTE} from '../../record/log-entry.ts'
+import {LOG_NOTE, keptRows} from '../../record/log-entry.ts'
 import {LogPositions} from '../../record/log-position.ts'
 import {KV_VERSION} from '../../constants.ts'
 import type {KvError} from '../../errors.ts'
@@ -27,6 +27,8 @@ const POLL_MS = 10
 export interface DataLogHost {
   /** 40 hex digits; empty while it is not known. */
   clusterId(): string
+  /** Records of PARTS may come. */
+  hasParts(): boolean
   /** Entries up to this one are on the disk. */
   durable(mark: number): void
   /** New images of these buckets are wanted, so that old segments can go. */
@@ -49,7 +51,7 @@ export class DataLog implements LogSink {
   #host: DataLogHost | null = null
   #writer: FolderWriter | null = null
   #opening: Promise<void> | null = null
-  readonly #waiting: {readonly kind: number; readonly body: Buffer; readonly time: number}[] = []
+  readonly #waiting: {readonly kind: number; readonly body: readonly Buffer[]; readonly time: number}[] = []
   #reader: Promise<LogReader> | null = null
   #clusterId = ''
   #count = 0
@@ -94,6 +96,7 @@ export class DataLog implements LogSink {
       identity: {clusterId, nodeId: this.#nodeId},
       segmentBytes,
       isDaily,
+      hasParts: () => this.#host?.hasParts() ?? false,
       isCompressing: isCompressed,
       ...(keepBytes !== undefined && {keepBytes}),
       ...(keepDays !== undefined && {keepDays}),
@@ -125,7 +128,7 @@ export class DataLog implements LogSink {
     const time = Date.now()
     if (this.#writer) this.#writer.append(kind, body, time)
     else {
-      this.#waiting.push({kind, body, time})
+      this.#waiting.push({kind, body: keptRows(body), time})
       this.#opening ??= this.#open(this.#host!.clusterId()).catch((error: KvError) => this.#failed(error))
     }
     return ++this.#count

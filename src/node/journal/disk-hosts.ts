@@ -24,6 +24,7 @@ export async function beginDisks(options: ClusterDriverOptions, owner: DiskOwner
   const {engine, incarnation} = owner
   const common = {
     clusterId: () => owner.cluster()?.map.clusterId ?? '',
+    hasParts: () => engine.effects.packsParts,
     durable: (mark: number) => owner.input((core, now) => core.logged(mark, now)),
   }
   await dataLog?.begin(owner.clusterId, {

@@ -20,19 +20,18 @@ import {openLogWriter, type FolderWriter} from '../../datalog/writer/log-writer.
 import {nodeLogFileSystem} from '../../datalog/log-fs.ts'
 import {listSegments} from '../../datalog/segment/segment-files.ts'
 import {errnoCode, replaceFile, makeFolder} from '../../disk/durable-file.ts'
-import {LOG_NOTE} from '../../record/log-entry.ts'
+import {LOG_NOTE, keptRows} from '../../record/log-entry.ts'
 import {damaged, logError} from '../../datalog/log-errors.ts'
 import {FolderMeter} from './folder-meter.ts'
 import {isDamage, notLoaded, systemWords} from './journal-errors.ts'
 import {rewriteJournal} from './journal-rewrite.ts'
+import {OWN_LOG, type JournalHost} from './journal-settings.ts'
 import {ReadingMeter} from './load-progress.ts'
 import {SaveTimes} from '../savefile/save-times.ts'
-import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {LoadingFacts, OwnLogFacts} from '../../core/host.ts'
 import {KvError} from '../../errors.ts'
 import {LOG_FOLDER} from '../../datalog/rebuild/open-content.ts'
-import type {LogPositions} from '../../record/log-position.ts'
 import type {NodeLog} from '../log.ts'
 import type {JournalSink} from '../../record/log-entry.ts'
 
@@ -53,26 +52,9 @@ export interface JournalPast {
   readonly clusterId: string
 }
 
-export interface JournalHost {
-  /** 40 hex digits; empty while it is not known. */
-  clusterId(): string
-  mode(): FsyncMode
-  /** Entries up to this one are on the disk. */
-  durable(mark: number): void
-  /** Nothing can be written any more; `problem`: the system's words. */
-  failed(problem: string): void
-  /** It can again, and the log is here. */
-  works(positions: LogPositions): void
-  /** How large the folder may be. */
-  keepBytes(): number
-  /** Old segments can go when these buckets have new images. */
-  renew(buckets: readonly number[]): void
-  note(body: Buffer): void
-}
-
 interface Waiting {
   readonly kind: number
-  readonly body: Buffer | readonly Buffer[]
+  readonly body: readonly Buffer[]
 }
 
 export class JournalFolder implements JournalSink {
@@ -99,8 +81,6 @@ export class JournalFolder implements JournalSink {
   #isUpkeepOk = true
   readonly #meter: FolderMeter
   readonly #rewrites = new SaveTimes()
-  /** Of the present writer: what a rewrite has replaced. */
-  #discardUpTo = 0
 
   constructor(dataDir: string, nodeId: string, log: NodeLog) {
     this.dir = join(dataDir, LOG_FOLDER)
@@ -128,13 +108,13 @@ export class JournalFolder implements JournalSink {
   async #read(engine: Engine, clusterId: string): Promise<void> {
     await this.#requireOwn()
     await this.#openFirst(clusterId)
-    const content = new JournalContent(engine.effects)
+    const content = new JournalContent(engine.effects, this.#writer?.firstSegments())
     const reader = await openLogReader(this.dir)
     const meter = await ReadingMeter.of(this.dir)
     this.loading = meter
-    for await (const {kind, body, segment, offset} of reader.entries()) {
+    for await (const {kind, body, segment, offset} of reader.entries({reusesBuffer: true})) {
       meter.at(segment, offset)
-      const words = content.take(kind, body)
+      const words = content.take(kind, body, segment)
       if (words !== null) throw damaged({segment, file: this.dir, offset, words})
     }
     this.whole = content.end()
@@ -177,8 +157,7 @@ export class JournalFolder implements JournalSink {
       if (host.mode() === 'no') return 'the cluster writes nothing to its disks any more'
       return this.#isUpkeepOk ? '' : 'old segments could not be removed'
     }
-    const discardUpTo = (segment: number): void => void (this.#discardUpTo = segment)
-    const rewritten = rewriteJournal(this.dir, writer, {...host, discardUpTo, problem}).then(() => this.#meter.look())
+    const rewritten = rewriteJournal(this.dir, writer, {...host, problem}).then(() => this.#meter.look())
     this.#rewrites.of(rewritten).then(
       () => this.#log.info({dir: this.dir, bytes: this.#meter.bytes}, 'the log was rewritten'),
       (error: unknown) => {
@@ -211,7 +190,7 @@ export class JournalFolder implements JournalSink {
   append(kind: number, body: Buffer | readonly Buffer[]): number {
     if (this.#writer) this.#writer.append(kind, body, Date.now())
     else if (this.#problem === '') {
-      this.#waiting.push({kind, body})
+      this.#waiting.push({kind, body: keptRows(body)})
       this.#opening ??= this.#openFirst(this.#host!.clusterId()).catch((error: unknown) => this.#failed(error, null))
     }
     return ++this.#count
@@ -273,19 +252,15 @@ export class JournalFolder implements JournalSink {
   async #open(clusterId: string): Promise<FolderWriter> {
     if (await makeFolder(this.dir)) await this.#writeLives()
     const host = (): JournalHost | null => this.#host
-    const discardUpTo = (): number => this.#discardUpTo
-    this.#discardUpTo = 0
     const proof = Promise.withResolvers<void>()
     // The core's number of an entry less the writer's.
     let offset = 0
     const writer: FolderWriter = await openLogWriter(this.dir, {
       identity: {clusterId, nodeId: this.#nodeId},
-      isDaily: false,
+      ...OWN_LOG,
+      hasParts: () => this.#host?.hasParts() ?? false,
       get keepBytes() {
         return host()?.keepBytes() ?? Infinity
-      },
-      get discardUpTo() {
-        return discardUpTo()
       },
       onNeeded: (segment) => this.#host?.renew(this.#writer?.neededBy(segment) ?? []),
       isLazy: () => this.#host?.mode() !== 'always',

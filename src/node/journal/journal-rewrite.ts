@@ -18,8 +18,6 @@ export interface RewriteHost {
   /** Appends a note; as all entries, by way of the core, which counts them. */
   note(body: Buffer): void
   renew(buckets: readonly number[]): void
-  /** Upkeep may remove the segments up to this one. */
-  discardUpTo(segment: number): void
   /** Why it cannot go on, or ''. */
   problem(): string
 }
@@ -46,7 +44,6 @@ export async function rewriteJournal(dir: string, writer: FolderWriter, host: Re
     host.renew(needed.slice(0, RENEWALS_MAX))
     await pause(LOOK_MS)
   }
-  host.discardUpTo(last)
   rotate('ends')
   while ((await listSegments(dir, nodeLogFileSystem)).some(({number}) => number <= last)) await pause(LOOK_MS)
 }

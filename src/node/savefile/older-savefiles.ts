@@ -14,9 +14,11 @@ import {BUCKET_COUNT, SAVEFILES_KEPT_MAX} from '../../constants.ts'
 import {describeErrno, errnoCode, linkTarget, nodeFileSystem} from '../../disk/durable-file.ts'
 import {KvError} from '../../errors.ts'
 import {RecordCursor} from '../../record/codec.ts'
-import {OP_CLEAR, OP_MAP_SET, OP_PART_SET, OP_SET, OP_SET_RANGE} from '../../record/op.ts'
+import {OP_CLEAR, OP_MAP_SET, OP_PARTS, OP_PART_SET, OP_SET, OP_SET_RANGE} from '../../record/op.ts'
 import {readSavefile, savefileHeader} from '../../savefile/savefile.ts'
 import type {NodeLog} from '../log.ts'
+
+const MAKES_KEY = new Set([OP_SET, OP_SET_RANGE, OP_MAP_SET, OP_PART_SET, OP_PARTS])
 
 /** What a savefile has, as far as that says whether another may take its place. */
 export class SavedBuckets {
@@ -31,7 +33,7 @@ export class SavedBuckets {
   /** The record is one of its own. */
   noteRecord({bucket, seq, op}: RecordCursor): void {
     const hasKeys = op !== OP_CLEAR && this.#hasKeys[bucket] === 1
-    this.note(bucket, seq, op === OP_SET || op === OP_SET_RANGE || op === OP_MAP_SET || op === OP_PART_SET || hasKeys)
+    this.note(bucket, seq, MAKES_KEY.has(op) || hasKeys)
   }
 
   /** Buckets with keys that this has, and `newer` does not go on with. */

@@ -108,7 +108,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
   }
 
   #openJournal(disk: SimJournal, mode: FsyncMode): JournalOptions {
-    const whole = disk.load(this.engine.effects)
+    const whole = disk.load(this.engine.effects, this.#o.plants.has('unfinished-image-counts'))
     const sink = disk.open({
       life: this.incarnation,
       mode,

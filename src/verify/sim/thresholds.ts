@@ -16,6 +16,7 @@ export function lowerThresholds(
   const {links} = cluster
   const linkOf = links.of.bind(links)
   cluster.sets.largeBytes = largeBytes
+  if (cluster.journal) cluster.journal.window.portionBytes = partBytes
   engine.keyspace.longValueBytes = longValueBytes
   for (const link of links.all) link.lanes.partBytes = partBytes
   links.of = (id, incarnation) => {

@@ -21,8 +21,8 @@ test('old files can go though buckets have moved away: those are not waited for,
   const table = new SegmentTable()
   table.begin(1, 0)
   const append = (kind: number, body: Buffer): number => {
-    expect(table.takeOwn(kind, body, 1, 0)).toBeNull()
-    return entries.push({kind, body})
+    expect(table.takeOwn(kind, [body], 1, 0)).toBeNull()
+    return entries.push({kind, body: Buffer.from(body)})
   }
   const journal = new Journal(engine.effects, {append, hurry: () => undefined}, [])
   journal.follow('everysec', new Uint8Array(BUCKET_COUNT))
@@ -53,7 +53,7 @@ test('the image of an empty bucket ends where it began, and not at all if a copy
   const {effects} = new Stage().engine
   const table = new SegmentTable()
   const append = (kind: number, body: Buffer): number => {
-    expect(table.takeOwn(kind, body, 1, 0)).toBeNull()
+    expect(table.takeOwn(kind, [body], 1, 0)).toBeNull()
     return table.blocks
   }
   const journal = new Journal(effects, {append, hurry: () => undefined}, [])
@@ -71,7 +71,7 @@ test('a change of the turn in which the log is switched on is in the image, and 
   const {effects} = stage.engine
   const table = new SegmentTable()
   const append = (kind: number, body: Buffer): number => {
-    expect(table.takeOwn(kind, body, 1, 0)).toBeNull()
+    expect(table.takeOwn(kind, [body], 1, 0)).toBeNull()
     return table.blocks
   }
   const bucket = keyBucket(Buffer.from('n'), 0, 1)

@@ -126,7 +126,10 @@ class Logged {
   readonly journal: Journal
 
   constructor(buckets = [BUCKET]) {
-    const sink = {append: (kind: number, body: Buffer) => this.entries.push({kind, body}), hurry: () => undefined}
+    const sink = {
+      append: (kind: number, body: Buffer) => this.entries.push({kind, body: Buffer.from(body)}),
+      hurry: () => undefined,
+    }
     this.journal = this.sets.journal = new Journal(this.subject.engine.effects, sink, [])
     this.journal.follow('everysec', new Uint8Array(BUCKET_COUNT))
     this.journal.flushChanges = () => this.sets.flush()

@@ -1,6 +1,6 @@
 /** A large entry is summed and written over several turns, and is an ordinary block on disk. */
 import {expect, test} from 'vitest'
-import {LARGE_BODY_BYTES} from '../../../src/datalog/segment/large-body.ts'
+import {LARGE_BODY_BYTES} from '../../../src/record/log-entry.ts'
 import {RecordWriter} from '../../../src/record/codec.ts'
 import {runsOf} from '../../../src/record/frame-rows.ts'
 import {LOG_IMAGE_BEGIN, LOG_NOTE, LOG_RECORDS, encodeLogLines} from '../../../src/record/log-entry.ts'

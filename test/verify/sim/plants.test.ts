@@ -76,6 +76,7 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
   'half-transaction': {isLong: true, kinds: ['transfer'], pace: 5, seconds: 5, faults: []},
   'script-twice': {isLong: true, kinds: ['counter'], seconds: 5, faults: []},
   'serve-gone': {kinds: ['queue'], seconds: 15, finds: /nobody has taken it/},
+  'first-part-only': {kinds: ['queue'], seconds: 5},
   'pop-unrecorded': {kinds: ['queue'], seconds: 15},
   'entry-unrecorded': {...BY_STREAMS, finds: /is lost/},
   'group-unrecorded': {...BY_STREAMS, finds: /delivered twice/},
@@ -90,6 +91,7 @@ const NOT_HUNTED: Readonly<Record<string, string>> = {
   'promote-half-applied': 'needs a failover while a large group is applied: found by large-groups.test.ts',
   'outsider-serves': 'needs the others to be late: found by a scenario (disks.scenario.ts)',
   'any-past': 'needs a master that comes back with what nobody acknowledged: found by a scenario (disks.scenario.ts)',
+  'unfinished-image-counts': 'needs a death during a renewal: found by a scenario (disks.scenario.ts)',
   'renewal-drops': 'the next write makes it good, and so does the next image: found by a scenario (disks.scenario.ts)',
 }
 

@@ -108,6 +108,7 @@ describe('the scenarios themselves', () => {
     ['lost-is-empty', knownBugs],
     ['outsider-serves', disks],
     ['renewal-drops', disks],
+    ['unfinished-image-counts', disks.slice(-1)],
     ['any-past', disks],
   ])('the planted bug %s is found by one of those that should', (plant, scenarios: readonly Scenario[]) => {
     const finder = scenarios.find((scenario) => {

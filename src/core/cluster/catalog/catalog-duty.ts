@@ -2,6 +2,7 @@
  * What a node does for the catalog beside agreeing on it: it writes the libraries, the users and the databases' tags into its log, and finds out when the other nodes have applied an entry.
  * A client that has loaded a script may call it on any node in the next moment, and Raft tells a proposer only of a majority.
  */
+import {LEVEL_PACKED_PARTS} from '../../../base/feature-level.ts'
 import {HEARTBEAT_MS} from '../../../constants.ts'
 import {encodeCatalog} from '../../../record/catalog.ts'
 import {followCatalog} from '../../database/follow.ts'
@@ -34,6 +35,7 @@ interface CatalogOwner {
 /** What the catalog says takes effect. Its users and settings only once the map has this process: before that it may be one of the past. */
 export function followMap(engine: ClusterEngine, map: ClusterMap, self: MemberInfo): void {
   followCatalog(engine, map.catalog)
+  engine.effects.packsParts = map.level >= LEVEL_PACKED_PARTS
   if (map.member(self.id)?.incarnation !== self.incarnation) return
   engine.users.follow(map.catalog.users, map.clusterId)
   engine.settings.follow(map.catalog.settings)

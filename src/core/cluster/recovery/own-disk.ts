@@ -11,12 +11,11 @@ import {Journal} from '../../replication/journal.ts'
 import {levelNeeded} from '../map/entry.ts'
 import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
 import type {LogPositions} from '../../../record/log-position.ts'
-import type {Effects} from '../../changes/effects.ts'
 import type {Position} from '../../peer/message.ts'
 import type {Master} from '../../replication/master.ts'
 import type {Replica} from '../../replication/replica.ts'
 import type {ReplicaSets} from '../../replication/replica-sets.ts'
-import type {JournalOptions} from '../cluster-host.ts'
+import type {ClusterEngine, JournalOptions} from '../cluster-host.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
 import type {Kept} from './recovery.ts'
@@ -36,9 +35,22 @@ export class OwnDisk {
   #failedAt = 0
   #proposedAt = Number.NEGATIVE_INFINITY
 
-  constructor(effects: Effects, {sink, whole, lives}: JournalOptions, replica: Replica, sets: ReplicaSets) {
+  constructor(
+    {effects, pause, parking, blocking}: ClusterEngine,
+    {sink, whole, lives}: JournalOptions,
+    replica: Replica,
+    sets: ReplicaSets,
+  ) {
     this.journal = new Journal(effects, sink, whole)
     this.journal.flushChanges = () => sets.flush()
+    this.journal.window.onFull = (isFull) => {
+      pause.holdForDisk(isFull)
+      if (isFull) return
+      parking.wakePaused()
+      blocking.lookAgain()
+    }
+    // The disk of an earlier cluster may have held writes.
+    this.journal.window.onFull(false)
     this.kept = {lives, whole: formatBuckets(whole)}
     this.#replica = replica
     this.#sets = sets

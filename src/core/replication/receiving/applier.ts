@@ -59,7 +59,7 @@ export class Applier {
     const bytes = record.recordEnd - record.recordOff
     queue.tail.copy(record)
     this.#accept(record.bucket, record.epoch, record.seq, queue, bytes)
-    this.#step(record.bucket, COST_PER_QUEUED * (1 + bytes / BYTES_PER_COST))
+    this.#step(record.bucket, COST_PER_QUEUED * (record.changes + bytes / BYTES_PER_COST))
   }
 
   /** The body must not change afterwards. */
@@ -116,7 +116,7 @@ export class Applier {
     queue.bytes -= cursor.recordEnd - cursor.recordOff
     if (cursor.op !== OP_SET || cursor.valueLen <= keyspace.longValueBytes) {
       this.#apply(cursor)
-      return 1 + cursor.valueLen / BYTES_PER_COST
+      return cursor.changes + cursor.valueLen / BYTES_PER_COST
     }
     const change = new Change()
     change.read(cursor)

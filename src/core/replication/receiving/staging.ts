@@ -81,9 +81,9 @@ export class Staging {
   }
 }
 
-function count(staged: Staged, {bucket, epoch, seq}: RecordCursor): void {
-  if (staged.records++ === 0) staged.firstSeq = seq
-  else assert(staged.type !== MESSAGE_RECORDS || seq === staged.lastSeq + 1, 'the seqs of a group have no gaps')
+function count(staged: Staged, {bucket, epoch, firstSeq, seq}: RecordCursor): void {
+  if (staged.records++ === 0) staged.firstSeq = firstSeq
+  else assert(staged.type !== MESSAGE_RECORDS || firstSeq === staged.lastSeq + 1, 'the seqs of a group have no gaps')
   assert(bucket === staged.bucket && epoch === staged.epoch, 'a large message is of one bucket and one epoch')
   staged.lastSeq = seq
 }

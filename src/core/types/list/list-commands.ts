@@ -23,9 +23,9 @@ function pushAll(c: Context, isLeft: boolean, isOnlyOld: boolean): void {
   if (isKeyTooLong(c, 1) || !openList(c)) return
   if (c.node === 0 && isOnlyOld) return c.out.integer(0)
   const {buf, off, len, argc} = c.request
-  if (argc > 3) c.effects.beginGroup()
+  if (argc > 3) c.effects.beginParts(c.bucket)
   for (let i = 2; i < argc; i++) push(c, 1, isLeft, buf, off[i]!, len[i]!)
-  if (argc > 3) c.effects.endGroup()
+  if (argc > 3) c.effects.endParts()
   c.notify(EVENT_LIST, isLeft ? 'lpush' : 'rpush')
   c.out.integer(c.types.lists.count(c.node))
 }

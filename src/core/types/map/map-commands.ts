@@ -69,9 +69,9 @@ function setPairs(c: Context): number {
     return isNew ? 1 : 0
   }
   let created = 0
-  c.effects.beginGroup()
+  c.effects.beginParts(c.bucket)
   for (let i = 2; i < argc; i += 2) if (setField(c, i, NO_EXPIRY)) created++
-  c.effects.endGroup()
+  c.effects.endParts()
   c.notify(EVENT_MAP, 'hset')
   return created
 }

@@ -1,10 +1,7 @@
 /**
  * Maps: keys whose value is a set of fields.
  *
- * A small map is packed in its key's node, in the order the fields came:
- *
- *   value = count u16 | { field length u8, value length u8, field, value } ...
- *
+ * A small map is packed in its key's node (map-packed.ts).
  * It becomes large when it has more than 128 fields, a field or value longer than 64 bytes, or a field that expires;
  * then each field is a node of its own in a table (dict.ts) and the key's node points at the table's descriptor. A large
  * map stays large. Thresholds and behaviour are those of Redis' listpack and hashtable encodings, and CONFIG SET moves them.
@@ -46,6 +43,7 @@ import {
 } from '../../keyspace/node.ts'
 import {DESCRIPTOR_BYTES} from '../../keyspace/dict.ts'
 import {KIND_FIXED, KIND_NODES} from '../../keyspace/memory.ts'
+import {PACKED_FIELD_HEADER, PACKED_HEADER, countPackable, readPackedField} from './map-packed.ts'
 import type {Dict} from '../../keyspace/dict.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 import type {PartVisitor} from '../type.ts'
@@ -56,8 +54,6 @@ export const PACKED_BYTES_MAX = 64
 /** More is not packed, whatever is set: every look at a field goes past all others, and a length is one byte. */
 const FIELDS_LIMIT = 512
 const BYTES_LIMIT = 255
-const PACKED_HEADER = 2
-const PACKED_FIELD_HEADER = 2
 
 export class MapStore {
   readonly #keyspace: KeyStore
@@ -150,6 +146,22 @@ export class MapStore {
     if (this.count(map) > 0) return map
     this.#keyspace.remove(change.bucket, map)
     return 0
+  }
+
+  /** Makes the missing key of a PARTS record with one allocation, and returns its node; 0 if the fields must be set one by one. */
+  build(change: Change): number {
+    const {value, valueOff, valueLen, at} = change
+    const count = countPackable(value, valueOff, valueOff + valueLen, this.#packedBytesMax)
+    if (count === 0 || count > this.#packedFieldsMax) return 0
+    const memory = this.#memory
+    const flags = flagsOfType(TYPE_MAP) | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
+    const map = this.#keyspace.makeNode(change, flags, PACKED_HEADER + valueLen)
+    if (at !== NO_EXPIRY) setExpireAt(memory, map, at)
+    const to = valueOffset(memory, map)
+    pageView(memory, map).setUint16(to, count, true)
+    writeBytes(memory, map, to + PACKED_HEADER, value, valueOff, valueLen)
+    this.#keyspace.enterNode(change.bucket, 0, map, change.hash)
+    return map
   }
 
   /** Field becomes value, with this expiry or none. `node` = 0 makes the map. The value must not be a view of this map. */
@@ -442,16 +454,4 @@ export class MapStore {
     part.setValue(bytes, valueOffset(memory, field), valueLength(memory, field))
     part.at = expireAt(memory, field)
   }
-}
-
-/** Makes `part` the record of the packed field that begins at `at`; returns where the next one begins. */
-function readPackedField(bytes: Buffer, at: number, part: Change): number {
-  const fieldLength = bytes[at]!
-  const length = bytes[at + 1]!
-  const field = at + PACKED_FIELD_HEADER
-  part.op = OP_MAP_SET
-  part.setPart(bytes, field, fieldLength)
-  part.setValue(bytes, field + fieldLength, length)
-  part.at = NO_EXPIRY
-  return field + fieldLength + length
 }

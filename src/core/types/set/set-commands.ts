@@ -27,13 +27,13 @@ function sadd(c: Context): void {
   if (areNamesTooLong(c, 2) || !openSet(c)) return
   const {argc} = c
   let added = 0
-  if (argc > 3) c.effects.beginGroup()
+  if (argc > 3) c.effects.beginParts(c.bucket)
   for (let i = 2; i < argc; i++) {
     if (hasMember(c, i)) continue
     addMember(c, 1, i)
     added++
   }
-  if (argc > 3) c.effects.endGroup()
+  if (argc > 3) c.effects.endParts()
   if (added > 0) c.notify(EVENT_SET, 'sadd')
   c.out.integer(added)
 }

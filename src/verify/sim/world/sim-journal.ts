@@ -15,11 +15,13 @@ import type {FsyncMode} from '../../../base/fsync-mode.ts'
 import {JournalContent} from '../../../core/replication/journal-content.ts'
 import {SegmentTable} from '../../../datalog/segment/segment-table.ts'
 import type {LogPositions} from '../../../record/log-position.ts'
-import {IMAGE_RENEWED, LOG_IMAGE_BEGIN, LOG_IMAGE_END, decodeLogLines} from '../../../record/log-entry.ts'
 import type {LogEntry, JournalSink} from '../../../record/log-entry.ts'
 import type {Schedule} from './schedule.ts'
 
 const LAZY_MS = 1_000
+const SEGMENT_ENTRIES = 64
+
+const segmentOf = (entry: number): number => 1 + Math.floor(entry / SEGMENT_ENTRIES)
 
 /** The process that writes. */
 export interface SimJournalUser {
@@ -61,29 +63,22 @@ export class SimJournal {
     this.#schedule = schedule
   }
 
-  /** Fills an empty engine with what is there; returns the buckets that are whole. */
-  load(effects: Effects): readonly number[] {
-    const content = new JournalContent(effects)
-    for (const {kind, body} of this.#entries.slice(this.#firstNeeded())) {
-      const problem = content.take(kind, body)
+  /** Fills an empty engine with what is there; returns the buckets that are whole. `skipsOldImages`: a planted bug. */
+  load(effects: Effects, skipsOldImages = false): readonly number[] {
+    const table = new SegmentTable()
+    this.#entries.forEach(({kind, body}, i) => {
+      if (i % SEGMENT_ENTRIES === 0) table.begin(segmentOf(i), 0)
+      table.takeOwn(kind, [body], 0, 0)
+    })
+    if (skipsOldImages) table.image.set(table.begun)
+    const content = new JournalContent(effects, table.firstSegments())
+    // As if all files were gone that may go.
+    const neededFrom = table.neededFrom(Infinity)
+    for (const [i, {kind, body}] of this.#entries.entries()) {
+      const problem = segmentOf(i) < neededFrom ? null : content.take(kind, body, segmentOf(i))
       if (problem !== null) throw new Error(problem)
     }
     return content.end()
-  }
-
-  /** As if all files were gone that may go: those before the last whole image of every bucket. */
-  #firstNeeded(): number {
-    const begun = new Map<number, number>()
-    const images = new Map<number, number>()
-    this.#entries.forEach(({kind, body}, i) => {
-      if (kind !== LOG_IMAGE_BEGIN && kind !== LOG_IMAGE_END) return
-      for (const {bucket, code} of decodeLogLines(body) ?? []) {
-        if (kind === LOG_IMAGE_END) images.set(bucket, begun.get(bucket) ?? 0)
-        else begun.set(bucket, i)
-        if (kind === LOG_IMAGE_BEGIN && code !== IMAGE_RENEWED) images.delete(bucket)
-      }
-    })
-    return Math.min(this.#entries.length, ...images.values())
   }
 
   /** A function that gives a bucket's content as the disk has it; null if it is not whole there. */

@@ -98,8 +98,8 @@ export class SimLog {
       }
       return
     }
-    this.#each(body, ({bucket, epoch, seq}) => {
-      if (this.positions.record(bucket, epoch, seq)) return
+    this.#each(body, ({bucket, epoch, firstSeq, seq}) => {
+      if (this.positions.record(bucket, epoch, firstSeq, seq)) return
       const at = `${this.positions.epoch[bucket]}.${this.positions.seq[bucket]}`
       this.#violated(`18: the log is silent about a gap: bucket ${bucket} is at ${at}, then ${epoch}.${seq}`)
     })

@@ -134,6 +134,21 @@ function* changedMeanwhile(stage: Stage): Script {
   yield stage.until('all images are there', () => !cluster.journal!.isBusy)
 }
 
+/** The log has an old snapshot, changes, and the beginning of a new one. */
+function* diesDuringRenewal(stage: Stage): Script {
+  const {bucket, source} = stage.cast()
+  const {journal} = stage.node(source).cluster
+  for (let i = 0; i < 200; i++) {
+    setKey(stage, source, bucket, String(i))
+    yield stage.wait(2)
+  }
+  journal!.renew([bucket])
+  journal!.work(4)
+  stage.lose(source, 'kill')()
+  yield stage.wait(100)
+  yield* served(stage)
+}
+
 /** It was away while others changed its buckets, and made copies of them. */
 function* getsWhatChanged(stage: Stage): Script {
   const node = everybody(stage).find((i) => i !== stage.leader)!
@@ -212,6 +227,11 @@ const SCENARIOS: readonly Scenario[] = [
     name: 'a bucket changes while its new image is made',
     options: {fsync: 'everysec', ballast: 100, workBudget: 4},
     script: changedMeanwhile,
+  },
+  {
+    name: 'a lone master dies while a new image is made',
+    options: {fsync: 'always', replicas: 0},
+    script: diesDuringRenewal,
   },
 ]
 

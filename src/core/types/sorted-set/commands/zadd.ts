@@ -70,13 +70,13 @@ function add(c: Context, first: number, options: number): void {
   if ((!isSingle && scores === null) || areNamesTooLong(c, first + 1, 2) || !openSet(c)) return
   if (scores === null) return addOne(c, first + 1, one, options)
   let [added, updated] = [0, 0]
-  c.effects.beginGroup()
+  c.effects.beginParts(c.bucket)
   for (const [n, score] of scores.entries()) {
     const result = put(c, first + 2 * n + 1, score, options)
     if (result === ADDED) added++
     else if (result === UPDATED) updated++
   }
-  c.effects.endGroup()
+  c.effects.endParts()
   if (added + updated > 0) c.notify(EVENT_SORTED_SET, 'zadd')
   c.out.integer((options & CH) !== 0 ? added + updated : added)
 }

@@ -1,0 +1,27 @@
+/** The turns whose replies wait for this node's own disk, under `--fsync always`. */
+
+export class AwaitedTurns {
+  /** Oldest first: the ticket of each, and its last entry in the log. */
+  readonly #turns: {readonly ticket: number; readonly mark: number}[] = []
+
+  get isEmpty(): boolean {
+    return this.#turns.length === 0
+  }
+
+  /** The highest ticket up to which no turn waits. */
+  get cleanTicket(): number {
+    const first = this.#turns[0]
+    return first ? first.ticket - 1 : Number.POSITIVE_INFINITY
+  }
+
+  add(ticket: number, mark: number): void {
+    this.#turns.push({ticket, mark})
+  }
+
+  /** Entries up to this one are durable. */
+  release(mark: number): void {
+    let count = 0
+    while (count < this.#turns.length && this.#turns[count]!.mark <= mark) count++
+    if (count > 0) this.#turns.splice(0, count)
+  }
+}

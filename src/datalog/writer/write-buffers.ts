@@ -1,0 +1,83 @@
+/**
+ * Where entries wait for the disk: two buffers that are used again and again. One is filled while the system reads from the other.
+ *
+ * They are resizable, because only such a buffer gives its pages back to the system at once. JavaScript reads them slowly, so bytes are only
+ * copied in and handed to the system.
+ */
+
+/** A buffer keeps this much when the writer is idle. */
+const BYTES_MIN = 256 * 1024
+/** A node holds writes back long before this (core/replication/disk-window.ts). */
+const BYTES_MAX = 128 * 1024 * 1024
+/** A buffer shrinks to what it needed during this time. */
+const SHRINK_MS = 500
+
+export class WriteBuffer {
+  used = 0
+  /** Entries in it that are not written yet. */
+  entries = 0
+  /** The most that was used since it last shrank. */
+  peak = 0
+  readonly #memory = new ArrayBuffer(0, {maxByteLength: BYTES_MAX})
+  readonly bytes = new Uint8Array(this.#memory)
+
+  get isLarge(): boolean {
+    return this.#memory.byteLength > BYTES_MIN
+  }
+
+  /** Takes room for one entry. Returns where it begins. */
+  reserve(length: number): number {
+    const at = this.used
+    this.used += length
+    this.entries++
+    this.peak = Math.max(this.peak, this.used)
+    if (this.used > this.#memory.byteLength) this.#resize(this.used)
+    return at
+  }
+
+  /** One of its entries is written. */
+  release(): void {
+    if (--this.entries === 0) this.used = 0
+  }
+
+  shrink(): void {
+    this.#resize(this.peak)
+    this.peak = this.used
+  }
+
+  #resize(bytes: number): void {
+    this.#memory.resize(Math.min(BYTES_MAX, Math.ceil((bytes + 1) / BYTES_MIN) * BYTES_MIN))
+  }
+}
+
+export class WriteBuffers {
+  #filling = new WriteBuffer()
+  #other = new WriteBuffer()
+  #timer: NodeJS.Timeout | null = null
+
+  /** A buffer that can take so many bytes. */
+  withRoom(length: number): WriteBuffer {
+    if (this.#filling.used + length > BYTES_MAX) this.#filling = new WriteBuffer()
+    if (this.#filling.used + length > BYTES_MIN) this.#planShrink()
+    return this.#filling
+  }
+
+  /** The system begins to read from the buffer that was being filled. */
+  swap(): void {
+    if (this.#other.entries === 0) [this.#filling, this.#other] = [this.#other, this.#filling]
+  }
+
+  close(): void {
+    if (this.#timer) clearTimeout(this.#timer)
+  }
+
+  #planShrink(): void {
+    this.#timer ??= setTimeout(() => {
+      this.#timer = null
+      for (const buffer of [this.#filling, this.#other]) {
+        buffer.shrink()
+        if (buffer.isLarge) this.#planShrink()
+      }
+    }, SHRINK_MS).unref()
+  }
+}

@@ -1,0 +1,345 @@
+/**
+ * Takes the entries of a log to its disk, in order.
+ *
+ *   add --> buffer --> one write(2) for all that waits --> one fdatasync(2) --> durable
+ *                `---> seal: fdatasync(2), FOOT, fdatasync(2); then the next segment is put in place
+ *
+ * Group commit: while one group is being synced, later entries gather and go together with the next. Offsets, chain and CRCs are made when a group is written,
+ * so that every block can say what was durable before it.
+ *
+ * A lazy queue syncs once a second, when somebody waits (`hurry`), and before a segment ends. It goes on writing during a sync, but then from another thread,
+ * because a write can block for as long as the sync does.
+ *
+ * A failure of the disk is final: after a failed fsync the kernel may have dropped the pages and would report success the next time. Nothing is acknowledged
+ * after it; the folder is good for a new start.
+ */
+import {AssertionError} from '../../base/assert.ts'
+import {LOG_GROUP_ENTRIES_MAX, LOG_LAZY_SYNC_MS} from '../../constants.ts'
+import {logError} from '../log-errors.ts'
+import {LargeBody, sumOf} from '../segment/large-body.ts'
+import {BLOCK_FOOT, BLOCK_HEAD_BYTES, BLOCK_MARK, type SummedBody} from '../segment/segment-format.ts'
+import {WriteBuffers, type WriteBuffer} from './write-buffers.ts'
+import type {FolderLock} from '../../disk/folder-lock.ts'
+import type {KvError} from '../../errors.ts'
+import type {OpenSegment} from '../segment/open-segment.ts'
+import type {LogWriterOptions} from './log-writer-options.ts'
+
+/** Bytes of the entries that are written together; a larger entry goes alone. */
+const GROUP_BYTES_MAX = 16 * 1024 * 1024
+/** A lazy queue waits so long for `writeNow`, which is cheaper than its own write in another thread. */
+const LAZY_WRITE_MS = 1
+/** After a write that held the loop for longer than this, none is made on the spot during ten times as long. */
+const SLOW_WRITE_MS = 50
+/** A call to the disk gets `hangMs` once more for each so many bytes that wait. */
+const HANG_BYTES = 32 * 1024 * 1024
+/** The time of a call is counted in ticks, so that a pause of the whole process counts as one. */
+const HANG_TICKS = 10
+
+/** A body that stands in a buffer, behind room for the head of its block. */
+interface BufferedBody extends SummedBody {
+  readonly buffer: WriteBuffer
+  readonly at: number
+}
+
+interface Entry {
+  readonly kind: number
+  readonly body: BufferedBody | LargeBody
+  readonly time: number
+  /** Of the last append up to here. */
+  readonly number: number
+}
+
+/** The end of a segment and the beginning of the next one. */
+export interface Seal {
+  readonly foot: Buffer
+  readonly head: Buffer
+  readonly time: number
+  /** Called when the next segment is in place. */
+  readonly done: () => void
+}
+
+interface Group {
+  readonly entries: readonly Entry[]
+  readonly pieces: readonly Uint8Array[]
+}
+
+export type QueueOptions = Pick<LogWriterOptions, 'isLazy' | 'hangMs' | 'onDurable' | 'onFailed'>
+
+export class WriteQueue {
+  /** The number of the last append that is durable. */
+  durable = 0
+  /** Bytes of entries that are not durable. */
+  pendingBytes = 0
+  readonly #dir: string
+  readonly #segment: OpenSegment
+  readonly #lock: FolderLock
+  readonly #options: QueueOptions
+  readonly #buffers = new WriteBuffers()
+  #waiting: (Entry | Seal)[] = []
+  /** The number of the last append that was written; entries that were written and are not durable, and their bytes. */
+  #written = 0
+  #unsyncedCount = 0
+  #unsyncedBytes = 0
+  /** Somebody waits for the appends up to this one. */
+  #awaited = 0
+  #isWriting = false
+  /** Until then `writeNow` does nothing, monotonic ms. */
+  #restsUntil = 0
+  #running: Promise<void> | null = null
+  #syncing: Promise<void> | null = null
+  #writeTimer: NodeJS.Timeout | null = null
+  #syncTimer: NodeJS.Timeout | null = null
+  #failure: KvError | null = null
+
+  constructor(dir: string, segment: OpenSegment, lock: FolderLock, options: QueueOptions) {
+    this.#dir = dir
+    this.#segment = segment
+    this.#lock = lock
+    this.#options = options
+  }
+
+  get #isLazy(): boolean {
+    return this.#options.isLazy?.() === true
+  }
+
+  /** Rows are copied. */
+  add(kind: number, rows: readonly Buffer[] | LargeBody, time: number, number: number): void {
+    if (this.#failure !== null) return
+    const body = rows instanceof LargeBody ? rows : this.#copy(kind, rows)
+    this.#waiting.push({kind, body, time, number})
+    this.pendingBytes += body.length
+    if (this.#isLazy) this.#writeTimer ??= setTimeout(this.#onWriteTimer, LAZY_WRITE_MS)
+    else this.#start()
+  }
+
+  #copy(kind: number, rows: readonly Buffer[]): BufferedBody {
+    const {length, crc} = sumOf(kind, rows)
+    const buffer = this.#buffers.withRoom(BLOCK_HEAD_BYTES + length)
+    const at = buffer.reserve(BLOCK_HEAD_BYTES + length)
+    let to = at + BLOCK_HEAD_BYTES
+    for (const row of rows) {
+      buffer.bytes.set(row, to)
+      to += row.length
+    }
+    return {length, crc, buffer, at}
+  }
+
+  readonly #onWriteTimer = (): void => {
+    this.#writeTimer = null
+    if (this.#waiting.length > 0) this.#start()
+  }
+
+  seal(seal: Seal): void {
+    if (this.#failure !== null) return
+    this.#waiting.push(seal)
+    this.#start()
+  }
+
+  /** Somebody waits for the appends up to this one to be durable. */
+  hurry(number: number): void {
+    this.#awaited = Math.max(this.#awaited, number)
+    this.#start()
+  }
+
+  /** Writes what waits, unless the disk is busy: then it follows. True if it had to be synced, and is durable; `onDurable` has said so then. */
+  writeNow(): boolean {
+    if (this.#waiting.length === 0) return false
+    const began = performance.now()
+    const isFree = !this.#isWriting && this.#syncing === null && began >= this.#restsUntil
+    const {durable} = this
+    if (isFree && this.#segment.isOpen && this.#lock.isSure()) this.#writeGroupNow(began)
+    if (this.#waiting.length > 0) this.#start()
+    if (this.durable === durable) return false
+    this.#options.onDurable?.(this.durable)
+    return true
+  }
+
+  #writeGroupNow(began: number): void {
+    const group = this.#take()
+    if (group.entries.length === 0) return
+    try {
+      this.#segment.appendNow(group.pieces)
+      const ended = performance.now()
+      if (ended - began > SLOW_WRITE_MS) this.#restsUntil = ended + 10 * (ended - began)
+      this.#noteWritten(group)
+      if (this.#isLazy) return this.#planSync()
+      const settle = this.#unsynced()
+      const rest = this.#segment.syncNow()
+      if (rest === null) settle()
+      else this.#syncBeside(rest, settle)
+    } catch (error) {
+      this.fail(error)
+    }
+  }
+
+  #start(): void {
+    if (this.#failure === null) this.#running ??= this.#run()
+  }
+
+  async #run(): Promise<void> {
+    // All appends of this moment go together.
+    await Promise.resolve()
+    while (this.#failure === null && this.#waiting.length > 0) {
+      if (this.#syncing !== null && !this.#isLazy) await this.#syncing
+      else await this.#writeNext()
+    }
+    this.#running = null
+    this.#planSync()
+  }
+
+  async #writeNext(): Promise<void> {
+    const first = this.#waiting[0]!
+    this.#isWriting = true
+    try {
+      if ('foot' in first) await this.#seal(this.#waiting.shift() as Seal)
+      else if (first.body instanceof LargeBody && !first.body.isSummed) await first.body.sum()
+      else {
+        const group = this.#take()
+        this.#buffers.swap()
+        await this.#timed(this.#segment.append(group.pieces))
+        this.#noteWritten(group)
+        this.#planSync()
+      }
+    } catch (error) {
+      this.fail(error)
+    }
+    this.#isWriting = false
+  }
+
+  /** The next group: entries up to the limits or the end of the segment. Neighbours in a buffer become one piece. */
+  #take(): Group {
+    const entries: Entry[] = []
+    const pieces: Uint8Array[] = []
+    let [bytes, from] = [0, -1]
+    for (const next of this.#waiting) {
+      if ('foot' in next || (next.body instanceof LargeBody && !next.body.isSummed)) break
+      bytes += next.body.length
+      if (entries.length === LOG_GROUP_ENTRIES_MAX || (bytes > GROUP_BYTES_MAX && entries.length > 0)) break
+      entries.push(next)
+    }
+    this.#waiting.splice(0, entries.length)
+    for (const [i, {kind, body, time}] of entries.entries()) {
+      const head = this.#segment.nextHead(kind, body, time)
+      if (body instanceof LargeBody) {
+        pieces.push(Buffer.from(head))
+        for (const row of body.rows) pieces.push(row)
+        continue
+      }
+      body.buffer.bytes.set(head, body.at)
+      if (from < 0) from = body.at
+      const after = entries[i + 1]?.body
+      if (after && !(after instanceof LargeBody) && after.buffer === body.buffer) continue
+      pieces.push(body.buffer.bytes.subarray(from, body.at + BLOCK_HEAD_BYTES + body.length))
+      from = -1
+    }
+    return {entries, pieces}
+  }
+
+  #noteWritten({entries}: Group): void {
+    for (const {body, number} of entries) {
+      if (!(body instanceof LargeBody)) body.buffer.release()
+      this.#unsyncedCount++
+      this.#unsyncedBytes += body.length
+      this.#written = number
+    }
+  }
+
+  /** Begins a sync if one is due, and else sees to it that one follows. */
+  #planSync(isDue = false): void {
+    if (this.#failure !== null || this.#syncing !== null || this.#unsyncedCount === 0) return
+    if (isDue || this.durable < this.#awaited || !this.#isLazy) {
+      const settle = this.#unsynced()
+      return this.#syncBeside(this.#segment.sync(), settle)
+    }
+    this.#syncTimer ??= setTimeout(() => {
+      this.#syncTimer = null
+      this.#awaited = Math.max(this.#awaited, this.#written)
+      this.#planSync(true)
+    }, LOG_LAZY_SYNC_MS)
+  }
+
+  #syncBeside(sync: Promise<void>, settle: () => void): void {
+    this.#syncing = this.#timed(sync)
+      .then(() => {
+        if (this.#failure !== null) return
+        settle()
+        this.#tellDurable()
+      })
+      .catch((error: unknown) => this.fail(error))
+      .finally(() => {
+        this.#syncing = null
+        this.#planSync()
+      })
+  }
+
+  /** What is written and not durable yet; the function that is returned notes that it is. */
+  #unsynced(): () => void {
+    const [number, count, bytes] = [this.#written, this.#unsyncedCount, this.#unsyncedBytes]
+    return () => {
+      this.#unsyncedCount -= count
+      this.#unsyncedBytes -= bytes
+      this.pendingBytes -= bytes
+      this.durable = number
+    }
+  }
+
+  /** Not from within: an error of the caller's is none of the disk. */
+  #tellDurable(): void {
+    const {durable} = this
+    const {onDurable} = this.#options
+    if (onDurable) queueMicrotask(() => onDurable(durable))
+  }
+
+  /** All that was written becomes durable, unless the disk fails. */
+  async #syncAll(): Promise<void> {
+    for (this.#planSync(true); this.#syncing !== null; this.#planSync(true)) await this.#syncing
+  }
+
+  /** FOOT vouches for all before it, so it is written when that is durable; and it is durable itself before there is another segment. */
+  async #seal({foot, head, time, done}: Seal): Promise<void> {
+    const segment = this.#segment
+    await this.#syncAll()
+    if (this.#failure === null) await this.#timed(segment.write(BLOCK_FOOT, foot, time))
+    if (this.#failure === null)
+      await this.#timed(segment.close().then(() => segment.begin(segment.number + 1, head, time)))
+    if (this.#failure === null) done()
+  }
+
+  /** A call that does not return counts as a failure. It is still waited for: its bytes must stay, and its file open. */
+  async #timed(call: Promise<void>): Promise<void> {
+    const {hangMs} = this.#options
+    if (hangMs === undefined) return call
+    const ticksMax = HANG_TICKS * (1 + Math.floor(this.pendingBytes / HANG_BYTES))
+    let ticks = 0
+    const timer = setInterval(() => {
+      if (++ticks === ticksMax)
+        this.fail(new Error(`the disk has not answered for ${(ticks * hangMs) / HANG_TICKS / 1000} s`))
+    }, hangMs / HANG_TICKS)
+    return call.finally(() => clearInterval(timer))
+  }
+
+  /** Nothing more is written or acknowledged. */
+  fail(error: unknown): void {
+    if (error instanceof AssertionError) throw error
+    if (this.#failure !== null) return
+    this.#failure = logError(this.#dir, error)
+    this.#waiting = []
+    this.#options.onFailed?.(this.#failure)
+  }
+
+  /** All that was added becomes durable, unless the disk fails. */
+  async drain(): Promise<void> {
+    this.#start()
+    while (this.#running !== null) await this.#running
+    await this.#syncAll()
+    for (const timer of [this.#writeTimer, this.#syncTimer]) if (timer) clearTimeout(timer)
+    this.#buffers.close()
+  }
+
+  /** After `drain`: says that all is durable, and closes the segment. */
+  async close(time: number): Promise<void> {
+    if (this.#failure === null && !this.#segment.isMarked)
+      await this.#segment.write(BLOCK_MARK, Buffer.alloc(0), time).catch((error: unknown) => this.fail(error))
+    await this.#segment.close().catch(() => undefined)
+  }
+}
