@@ -8,7 +8,7 @@ import {SERVED_MS} from './words.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Cast, Script, Stage, Step} from '../../../../src/verify/sim/stage.ts'
 
-const FIELDS = 3_000
+const FIELDS = 6_000
 const VALUE = Array.from({length: 30_000}, (_, i) => i).join(',')
 const HEALED_MS = 15_000
 
