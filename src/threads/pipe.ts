@@ -2,7 +2,7 @@
  * Shared memory through which the engine's thread and a script's thread exchange messages. They take turns, so one buffer serves both directions. A message that
  * does not fit travels in parts, and each part is answered by MORE.
  *
- * Hot path: each command of a long script is two messages. `npm run bench:long` measures it.
+ * Hot path: each command of a long script is two messages. `npm run bench -- long` measures it.
  */
 import type {Message} from '../core/script/thread-talk.ts'
 

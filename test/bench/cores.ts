@@ -1,13 +1,13 @@
 /**
- * What cluster clients get from `kv node start --cores N`: `npm run bench:cores -- [N,N,...] [rounds]`. The load is redis-benchmark, a thread for each core.
+ * What cluster clients get from `kv node start --cores N`. The load is redis-benchmark, a thread for each core.
  * Where it shares the machine's cores with the server, op/s cannot grow: the last column is the rate at which the busiest core would be fully used.
  */
 import {execFile} from 'node:child_process'
 import {availableParallelism} from 'node:os'
 import {promisify} from 'node:util'
 import {killMachines, settled, startMachine, type Machine} from '../e2e/support/machine.ts'
-import freshBuild from '../support/runner/fresh-build.ts'
 import {cpuUs, median} from './processes.ts'
+import type {PartOptions} from './options.ts'
 
 const REQUESTS = 2_000_000
 
@@ -40,11 +40,14 @@ async function measure(cores: number, replicas: number, rounds: number): Promise
   }
 }
 
-freshBuild()
-console.log(`${availableParallelism()} cores for server and load; 48 connections, pipelines of 16, values of 64 bytes`)
-print('cores', 'replicas', 'command', 'op/s', 'CPU us/op', 'op/s by CPU')
-for (const cores of (process.argv[2] ?? '1,2').split(',').map(Number)) {
-  for (const replicas of cores === 1 ? [0] : [0, 1]) {
-    await measure(cores, replicas, Number(process.argv[3] ?? 3)).finally(killMachines)
+export async function runCores({cores: most = 2, rounds = 3}: PartOptions): Promise<void> {
+  console.log(
+    `${availableParallelism()} cores for server and load; 48 connections, pipelines of 16, values of 64 bytes`,
+  )
+  print('cores', 'replicas', 'command', 'op/s', 'CPU us/op', 'op/s by CPU')
+  for (const cores of new Set([1, most])) {
+    for (const replicas of cores === 1 ? [0] : [0, 1]) {
+      await measure(cores, replicas, rounds).finally(killMachines)
+    }
   }
 }

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:eviction [-- lru|lfu] [--quick]`: the hit rate of a full cache on three nodes with one replica, beside one Valkey that holds the same
+ * The hit rate of a full cache on three nodes with one replica, beside one Valkey that holds the same
  * number of keys. It exits 1 if kv is more than 3 points behind, or refuses a write.
  *
  * A client reads keys by a Zipf distribution, and sets each key that it misses. Every tenth key is in database 1, and the others are in database 0. The
@@ -11,11 +11,12 @@ import {tagPrefix} from '../../src/base/database-tag.ts'
 import {Prng} from '../../src/base/prng.ts'
 import {moveDatabase} from '../e2e/support/moves.ts'
 import {encodeCommand, rawConnection, withConnection, type Arg, type RawConnection} from '../support/raw-connection.ts'
-import {requireValkey, startValkey} from './long/valkey.ts'
-import {runParts} from './parts.ts'
+import {sum} from './processes.ts'
+import {requirePeer} from './programs.ts'
+import {Server} from './server.ts'
 import {withNodes} from './standalone/nodes.ts'
 import type {NodeProcess, ProcessCluster} from '../e2e/support/processes.ts'
-import type {PartOptions} from './cluster/report.ts'
+import type {PartOptions} from './options.ts'
 
 const KEYS = 200_000
 const ZIPF_EXPONENT = 0.9
@@ -133,7 +134,7 @@ async function runKv(policy: string, seconds: number): Promise<Result> {
 
 /** Valkey's limit is corrected all the time, so that it holds this many keys. */
 async function runValkey(policy: string, seconds: number, keyCount: number): Promise<Result> {
-  const server = await startValkey()
+  const server = await Server.start(requirePeer('Valkey'))
   const admin = await rawConnection(server.port)
   const isLoaded = {value: false}
   try {
@@ -157,10 +158,6 @@ async function aimAt(admin: RawConnection, keyCount: number): Promise<void> {
   await admin.call('CONFIG', 'SET', 'maxmemory', usedBytes + (keyCount - keys) * (VALUE.length + 50))
 }
 
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, number) => total + number, 0)
-}
-
 function hitRate({hits, reads}: Result): number {
   return (100 * sum(hits)) / sum(reads)
 }
@@ -179,8 +176,5 @@ async function compare(policy: string, {isQuick}: PartOptions): Promise<void> {
   if (ours.refused > 0 || hitRate(theirs) - hitRate(ours) > POINTS_BEHIND_MAX) process.exitCode = 1
 }
 
-await runParts(
-  'bench:eviction',
-  {lru: (options) => compare('allkeys-lru', options), lfu: (options) => compare('allkeys-lfu', options)},
-  requireValkey,
-)
+export const runLru = (options: PartOptions): Promise<void> => compare('allkeys-lru', options)
+export const runLfu = (options: PartOptions): Promise<void> => compare('allkeys-lfu', options)

@@ -1,13 +1,14 @@
 /**
- * From a push until a blocked client has the element, with 1,000 clients in BLPOP on one key, beside redis-server: `node test/bench/hand-over.ts [rounds]`. One
- * element is under way at a time, and the client that got it blocks again.
+ * The time from a push until a blocked client has the element, with 1,000 clients in BLPOP on one key. One element is in flight at a time, and the client
+ * that got it blocks again.
  */
-import {spawnSync} from 'node:child_process'
 import {once} from 'node:events'
 import {connect, type Socket} from 'node:net'
 import {encodeCommand, withConnection} from '../support/raw-connection.ts'
 import {waitFor} from '../support/wait.ts'
-import {LOAD_CORE, median, startKv, startRedisLike} from './processes.ts'
+import {median} from './processes.ts'
+import {withRedisAndKv} from './server.ts'
+import type {PartOptions} from './options.ts'
 
 const CLIENTS = 1000
 const ELEMENTS = 20_000
@@ -50,10 +51,8 @@ async function sample(port: number): Promise<Float64Array> {
   return times.sort()
 }
 
-export async function runHandOverBench(rounds: number): Promise<void> {
-  const servers = [await startRedisLike('redis', 'redis-server'), await startKv()]
-  spawnSync('taskset', ['-acp', LOAD_CORE, `${process.pid}`])
-  try {
+export function runHandOver({rounds = 5}: PartOptions): Promise<void> {
+  return withRedisAndKv(async (servers) => {
     const samples = servers.map((): Float64Array[] => [])
     for (let round = 0; round <= rounds; round++) {
       for (const [i, {port}] of servers.entries()) samples[i]!.push(await sample(port))
@@ -63,9 +62,5 @@ export async function runHandOverBench(rounds: number): Promise<void> {
       const figures = `redis ${redis!.toFixed(0)} us, kv ${kv!.toFixed(0)} us, ratio ${(kv! / redis!).toFixed(2)}`
       console.log(`BLPOP hand-over, ${CLIENTS} clients, p${percent}: ${figures}`)
     }
-  } finally {
-    for (const server of servers) await server.stop()
-  }
+  })
 }
-
-if (import.meta.main) await runHandOverBench(Number(process.argv[2] ?? 5))

@@ -1,18 +1,18 @@
 /**
- * Tail latency with 5 M keys at half load beside redis-server, and the longest stall of our loop: `node test/bench/latency.ts
- * [keys] [rounds]`. Half load is half of what Redis can take; the rate is held whatever the server does, and latency
- * counts from when a request was due.
+ * Tail latency with 5 M keys at half of the load that Redis can take. The rate is held whatever the server does, and latency counts from when a request
+ * was due.
  */
-import {kvBench} from './load.ts'
-import {median, startKv, startRedisLike} from './processes.ts'
+import {kvBench} from './kv-bench.ts'
+import {median} from './processes.ts'
+import {withRedisAndKv} from './server.ts'
+import type {PartOptions} from './options.ts'
 
 const SECONDS = '10'
 /** p99.9 against Redis that we want. */
 const BAR = 1.5
 
-export async function runLatencyBench(keys: number, rounds: number): Promise<void> {
-  const servers = [await startRedisLike('redis', 'redis-server'), await startKv()]
-  try {
+export function runLatency({keys = 5_000_000, rounds = 3}: PartOptions): Promise<void> {
+  return withRedisAndKv(async (servers) => {
     const size = ['--keys', String(keys), '--value-size', '64', '--prefix', 'key:']
     for (const server of servers)
       kvBench(server.port, '--mix', 'get', '--requests', '1000', '--pipeline', '16', ...size)
@@ -53,9 +53,5 @@ export async function runLatencyBench(keys: number, rounds: number): Promise<voi
         `${server.name.padEnd(7)} ${figures.join(' ')} ${(median(of.p999) / base).toFixed(2).padStart(15)} ${i === 0 ? '' : BAR}`,
       )
     }
-  } finally {
-    for (const server of servers) await server.stop()
-  }
+  })
 }
-
-if (import.meta.main) await runLatencyBench(Number(process.argv[2] ?? 5_000_000), Number(process.argv[3] ?? 3))

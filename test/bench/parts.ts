@@ -1,37 +1,211 @@
-/**
- * The command line of a bench that has several parts: `[-- part...] [--quick] [--rounds N] [--size BYTES]`; without a name all parts, in their order. Whatever was started
- * ends with this process, also when it is interrupted: the exit hooks of the helpers kill their children by pid and remove their folders.
- */
-import {parseArgs} from 'node:util'
-import {parseBytes} from '../../src/cli/input/units.ts'
-import {machineLine, type PartOptions} from './cluster/report.ts'
+/** The parts of `npm run bench`. Each is imported when it runs, because some load large libraries. */
+import {UsageError, type Flag, type PartOptions, type PeerName} from './options.ts'
 
-type Part = (options: PartOptions) => Promise<void>
+export type RunPart = (options: PartOptions) => Promise<void>
 
-/** Runs the parts that were asked for. `prepare`: what all of them need, once. Ends the process with 2 on a wrong word. */
-export async function runParts(
-  name: string,
-  parts: Readonly<Record<string, Part>>,
-  prepare?: () => unknown,
-): Promise<void> {
-  // Without a listener a signal would end the process before its exit hooks.
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1))
-  const {values, positionals} = parseArgs({
-    allowPositionals: true,
-    options: {quick: {type: 'boolean', default: false}, rounds: {type: 'string'}, size: {type: 'string'}},
-  })
-  const rounds = values.rounds === undefined ? undefined : Number(values.rounds)
-  const bytes = values.size === undefined ? undefined : (parseBytes(values.size) ?? 0)
-  const unknown = positionals.filter((word) => !(word in parts))
-  if (unknown.length > 0 || bytes === 0 || (rounds !== undefined && !(Number.isInteger(rounds) && rounds > 0))) {
-    console.error(
-      `usage: npm run ${name} -- [${Object.keys(parts).join('|')}]... [--quick] [--rounds N] [--size BYTES]`,
-    )
-    process.exit(2)
-  }
-  await prepare?.()
-  console.log(machineLine())
-  for (const [word, run] of Object.entries(parts)) {
-    if (positionals.length === 0 || positionals.includes(word)) await run({isQuick: values.quick, rounds, bytes})
-  }
+export interface Part {
+  readonly about: string
+  readonly flags: readonly Flag[]
+  /** The peer that it cannot run without. */
+  readonly peer?: PeerName
+  readonly load: () => Promise<RunPart>
+}
+
+const TABLE_FLAGS = ['quick', 'rounds', 'only', 'peers', 'kv', 'before', 'out'] as const
+
+/** A name of two words belongs to a group. The first word alone runs the whole group. */
+export const PARTS: Readonly<Record<string, Part>> = {
+  table: {
+    about: 'kv as shipped beside Valkey and Redis: memory, disk, restart, CPU and moves (the default)',
+    flags: [...TABLE_FLAGS, 'keys'],
+    load: async () => (await import('./table/table.ts')).runTable,
+  },
+  overwrites: {
+    about: 'memory, disk and pauses during 30 minutes of overwrites at full speed',
+    flags: ['quick', 'minutes', 'peer-minutes', 'keys', 'peers', 'kv', 'before', 'out'],
+    load: async () => (await import('./overwrites.ts')).runOverwrites,
+  },
+  collections: {
+    about: 'memory for each element of lists, sets, sorted sets and streams, and CPU of their reads',
+    flags: TABLE_FLAGS,
+    load: async () => (await import('./collections.ts')).runCollections,
+  },
+  fsync: {
+    about: 'CPU and latency of a write with --fsync always',
+    flags: TABLE_FLAGS,
+    load: async () => (await import('./fsync.ts')).runFsync,
+  },
+  'lone-writer': {
+    about: 'CPU of three nodes for a replicated write from a single client',
+    flags: TABLE_FLAGS,
+    load: async () => (await import('./lone-writer.ts')).runLoneWriter,
+  },
+  latency: {
+    about: 'tail latency with 5 M keys at half load',
+    flags: ['rounds', 'keys'],
+    peer: 'Redis',
+    load: async () => (await import('./latency.ts')).runLatency,
+  },
+  'hand-over': {
+    about: 'the time from a push until one of 1,000 clients in BLPOP has the element',
+    flags: ['rounds'],
+    peer: 'Redis',
+    load: async () => (await import('./hand-over.ts')).runHandOver,
+  },
+  'scripts calls': {
+    about: 'CPU of a rate limiter and of a lock in Lua',
+    flags: ['rounds'],
+    peer: 'Redis',
+    load: async () => (await import('./scripts.ts')).runCalls,
+  },
+  'scripts queue': {
+    about: 'BullMQ jobs a second',
+    flags: ['rounds'],
+    peer: 'Redis',
+    load: async () => (await import('./scripts.ts')).runQueue,
+  },
+  'scripts limits': {
+    about: 'how long other clients wait beside scripts that never end',
+    flags: ['rounds'],
+    load: async () => (await import('./scripts.ts')).runLimits,
+  },
+  'long requests': {
+    about: 'long scripts, large transactions and values of 400 MB on three nodes',
+    flags: ['quick', 'rounds', 'size', 'only'],
+    peer: 'Valkey',
+    load: async () => (await import('./long/requests.ts')).runRequests,
+  },
+  'long growth': {
+    about: "how each command's cost grows with ten times the data",
+    flags: ['quick', 'only'],
+    peer: 'Valkey',
+    load: async () => (await import('./long/growth.ts')).runGrowth,
+  },
+  'eviction lru': {
+    about: 'the hit rate of a full cache with allkeys-lru',
+    flags: ['quick'],
+    peer: 'Valkey',
+    load: async () => (await import('./eviction.ts')).runLru,
+  },
+  'eviction lfu': {
+    about: 'the hit rate of a full cache with allkeys-lfu',
+    flags: ['quick'],
+    peer: 'Valkey',
+    load: async () => (await import('./eviction.ts')).runLfu,
+  },
+  'cluster failover': {
+    about: "the time from a master's kill until writes succeed again",
+    flags: ['quick', 'rounds'],
+    peer: 'Redis',
+    load: async () => (await import('./cluster/failover.ts')).runFailover,
+  },
+  'cluster hot-move': {
+    about: 'the move of a bucket that is written at full speed',
+    flags: ['quick', 'rounds'],
+    load: async () => (await import('./cluster/hot-move.ts')).runHotMove,
+  },
+  'cluster replication': {
+    about: 'what synchronous replication costs in throughput and latency',
+    flags: ['quick', 'rounds'],
+    peer: 'Redis',
+    load: async () => (await import('./cluster/replication.ts')).runReplication,
+  },
+  'cluster large-bucket': {
+    about: 'move, snapshot, restart and replay of one bucket with many keys',
+    flags: ['quick', 'size'],
+    load: async () => (await import('./cluster/large-bucket.ts')).runLargeBucket,
+  },
+  'cluster large-list': {
+    about: 'the same for one large list',
+    flags: ['quick', 'size'],
+    load: async () => (await import('./cluster/large-bucket.ts')).runLargeList,
+  },
+  'standalone hop': {
+    about: "CPU of the standalone port, on the database's master and one hop away",
+    flags: ['rounds'],
+    peer: 'Redis',
+    load: async () => (await import('./standalone/hop.ts')).runHop,
+  },
+  'standalone large': {
+    about: 'pauses while a large database moves and its master is killed',
+    flags: ['size'],
+    load: async () => (await import('./standalone/faults.ts')).runLarge,
+  },
+  'standalone crowd': {
+    about: 'the same with 10,000 clients',
+    flags: [],
+    load: async () => (await import('./standalone/faults.ts')).runCrowd,
+  },
+  'security users': {
+    about: 'CPU of a user with key patterns',
+    flags: ['rounds'],
+    peer: 'Redis',
+    load: async () => (await import('./security.ts')).runUsers,
+  },
+  'security tls': {
+    about: 'CPU of TLS',
+    flags: ['rounds'],
+    peer: 'Redis',
+    load: async () => (await import('./security.ts')).runTls,
+  },
+  'log cost': {
+    about: 'what a data-log node costs the masters',
+    flags: ['quick', 'rounds'],
+    load: async () => (await import('./log/cost.ts')).runCost,
+  },
+  'log sustained': {
+    about: 'how fast one data-log node writes',
+    flags: ['quick'],
+    load: async () => (await import('./log/sustained.ts')).runSustained,
+  },
+  'log content': {
+    about: 'compaction and replay of a data log',
+    flags: ['quick'],
+    load: async () => (await import('./log/content.ts')).runContent,
+  },
+  'log restart': {
+    about: 'the restart of a data-log node',
+    flags: ['quick', 'rounds'],
+    load: async () => (await import('./log/restart.ts')).runRestart,
+  },
+  return: {
+    about: 'the bytes that a node receives when it comes back with its disk',
+    flags: ['quick', 'keys'],
+    load: async () => (await import('./return.ts')).runReturn,
+  },
+  backup: {
+    about: 'time, size and longest pause of a backup, and the time of its restore',
+    flags: ['size'],
+    load: async () => (await import('./backup.ts')).runBackup,
+  },
+  cores: {
+    about: 'throughput of `kv node start --cores`',
+    flags: ['rounds', 'cores'],
+    load: async () => (await import('./cores.ts')).runCores,
+  },
+  client: {
+    about: 'the client library beside ioredis',
+    flags: ['quick', 'rounds'],
+    load: async () => (await import('./client/client.ts')).runClient,
+  },
+  start: {
+    about: 'how long commands of the CLI take',
+    flags: ['rounds'],
+    load: async () => (await import('./start.ts')).runStart,
+  },
+  checker: {
+    about: 'speed and memory of the history checker of `kv chaos`',
+    flags: ['quick', 'keys'],
+    load: async () => (await import('./checker/checker.ts')).runChecker,
+  },
+}
+
+/** The names of the parts that these words ask for: `long requests`, `standalone large crowd`, `eviction`. Errors: UsageError. */
+export function selectParts([first = 'table', ...rest]: readonly string[]): string[] {
+  const all = Object.keys(PARTS)
+  const group = all.filter((name) => name.split(' ')[0] === first)
+  const names = rest.length === 0 ? group : rest.map((word) => `${first} ${word}`)
+  const unknown = group.length === 0 ? first : names.find((name) => !all.includes(name))
+  if (unknown !== undefined) throw new UsageError(`There is no part "${unknown}". See \`npm run bench -- --list\`.`)
+  return names
 }

@@ -1,126 +1,55 @@
-/** Server processes for benchmarks: pinned to a core, measured from outside. */
-import {spawn, spawnSync} from 'node:child_process'
-import {readFileSync, mkdtempSync, rmSync} from 'node:fs'
-import {createServer, connect} from 'node:net'
-import {tmpdir} from 'node:os'
-import {join} from 'node:path'
-import {setTimeout as sleep} from 'node:timers/promises'
-import freshBuild from '../support/runner/fresh-build.ts'
-import type {ChildProcess} from 'node:child_process'
+/** Pins processes to cores, measures them from outside, and runs redis-benchmark. */
+import {spawnSync} from 'node:child_process'
+import {readFileSync, readdirSync} from 'node:fs'
+import {UsageError} from './options.ts'
 
 export const SERVER_CORE = '0'
 export const LOAD_CORE = '1'
+export const BOTH_CORES = `${SERVER_CORE},${LOAD_CORE}`
 const TICK_US = 10_000
+/** taskset's exit code for a program that does not exist. */
+const NOT_FOUND = 127
 
-export interface BenchServer {
-  readonly name: string
-  readonly port: number
-  readonly pid: number
-  stop(): Promise<void>
+/** By pid. */
+const endedThreadsUs = new Map<number, number>()
+
+/** The CPU time of a process so far, in microseconds: all its threads, and its children that have ended. */
+export function cpuUs(pid: number): number {
+  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
+  const ticks = stat
+    .slice(stat.lastIndexOf(')') + 2)
+    .split(' ')
+    .map(Number)
+  const threadsUs = sum(threadFiles(pid, 'schedstat').map((text) => Number.parseInt(text) / 1000))
+  // schedstat counts nanoseconds, but forgets a thread that has ended. The ticks keep it, but two of them may be rounded away.
+  const gapUs = (ticks[11]! + ticks[12]!) * TICK_US - threadsUs
+  if (gapUs > (endedThreadsUs.get(pid) ?? -Infinity) + 2 * TICK_US) endedThreadsUs.set(pid, gapUs)
+  return threadsUs + endedThreadsUs.get(pid)! + (ticks[13]! + ticks[14]!) * TICK_US
 }
 
-const NODE = process.execPath
-const KV_MAIN = join(import.meta.dirname, 'kv-server.ts')
-
-export async function freePort(): Promise<number> {
-  const server = createServer()
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  const address = server.address()
-  await new Promise((resolve) => server.close(resolve))
-  return typeof address === 'object' && address ? address.port : 0
-}
-
-/** redis-server or valkey-server, alone. `fsync`: with its append-only file, synced so; else nothing is on disk. */
-export async function startRedisLike(
-  name: string,
-  program: string,
-  fsync?: string,
-  flags: readonly string[] = [],
-): Promise<BenchServer> {
-  const port = await freePort()
-  const dir = mkdtempSync(join(tmpdir(), 'kv-bench-'))
-  const args = [
-    '-c',
-    SERVER_CORE,
-    program,
-    '--port',
-    String(port),
-    '--bind',
-    '127.0.0.1',
-    '--save',
-    '',
-    '--appendonly',
-    fsync === undefined ? 'no' : 'yes',
-    '--appendfsync',
-    fsync ?? 'no',
-    '--dir',
-    dir,
-    ...flags,
-  ]
-  return ready(name, port, spawn('taskset', args, {stdio: 'ignore'}), () => rmSync(dir, {recursive: true, force: true}))
-}
-
-/** A whole `kv` server process, as `kv node start` runs it. `portToJoin`: of a node of its cluster. */
-export async function startKv(name = 'kv', main = KV_MAIN, fsync?: string, portToJoin?: number): Promise<BenchServer> {
-  freshBuild()
-  const port = await freePort()
-  const dir = fsync === undefined ? null : mkdtempSync(join(tmpdir(), 'kv-bench-'))
-  const place = dir === null ? [] : [dir, fsync!, ...(portToJoin === undefined ? [] : [String(portToJoin)])]
-  return ready(
-    name,
-    port,
-    spawn('taskset', ['-c', SERVER_CORE, NODE, main, String(port), ...place], {stdio: ['ignore', 'ignore', 'inherit']}),
-    () => void (dir !== null && rmSync(dir, {recursive: true, force: true})),
-  )
-}
-
-async function ready(name: string, port: number, child: ChildProcess, clean: () => void): Promise<BenchServer> {
-  const abandon = (): void => {
-    child.kill('SIGKILL')
-    clean()
-  }
-  process.once('exit', abandon)
-  for (let tries = 0; !(await canConnect(port)); tries++) {
-    if (child.exitCode !== null || tries > 600) throw new Error(`${name} did not start`)
-    await sleep(50)
-  }
-  const stop = async (): Promise<void> => {
-    process.off('exit', abandon)
-    const ended = new Promise((resolve) => child.once('exit', resolve))
-    if (child.exitCode === null && child.signalCode === null) {
-      child.kill('SIGKILL')
-      await ended
+/** The file of this name in /proc for each thread of the process. */
+export function threadFiles(pid: number, name: string): string[] {
+  return readdirSync(`/proc/${pid}/task`).flatMap((thread) => {
+    try {
+      return [readFileSync(`/proc/${pid}/task/${thread}/${name}`, 'utf8')]
+    } catch {
+      // The thread has just ended.
+      return []
     }
-    clean()
-  }
-  return {name, port, pid: child.pid!, stop}
-}
-
-function canConnect(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(port, '127.0.0.1', () => {
-      socket.destroy()
-      resolve(true)
-    })
-    socket.on('error', () => resolve(false))
   })
 }
 
-/** CPU time of the process so far, user and system, microseconds. */
-export function cpuUs(pid: number): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  return (Number(fields[11]) + Number(fields[12])) * TICK_US
+/** Keeps all threads of a process on these cores. */
+export function pin(pid: number, cores: string): void {
+  const {status, stderr} = spawnSync('taskset', ['-acp', cores, String(pid)], {encoding: 'utf8'})
+  if (status !== 0) throw new Error(`taskset failed: ${stderr}`)
 }
 
-export function residentBytes(pid: number): number {
-  return Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) * 1024
-}
-
-export interface LoadResult {
-  readonly operationsPerSecond: number
-  readonly p50Ms: number
-  readonly p99Ms: number
+/** Keeps this process, and the processes that it starts, off the servers' core while `work` runs. */
+export async function onLoadCore<T>(work: () => Promise<T>): Promise<T> {
+  const allowed = /Cpus_allowed_list:\s*(\S+)/.exec(readFileSync('/proc/self/status', 'utf8'))![1]!
+  pin(process.pid, LOAD_CORE)
+  return work().finally(() => pin(process.pid, allowed))
 }
 
 /** redis-benchmark, pinned to the other core. `command`: words of a command, with __rand_int__ for a number below `keys`. */
@@ -130,27 +59,13 @@ export function redisBenchmark(
   pipeline: number,
   keys: number,
   command: readonly string[],
-): LoadResult {
-  const args = [
-    '-c',
-    LOAD_CORE,
-    'redis-benchmark',
-    '-p',
-    String(port),
-    '-c',
-    '50',
-    '-n',
-    String(requests),
-    '-r',
-    String(keys),
-    '-P',
-    String(pipeline),
-    '--csv',
-    ...command,
-  ]
-  const {stdout} = spawnSync('taskset', args, {encoding: 'utf8', timeout: 120_000})
-  const fields = (stdout.trim().split('\n').at(-1) ?? '').split(',').map((field) => Number(field.replaceAll('"', '')))
-  return {operationsPerSecond: fields[1] ?? 0, p50Ms: fields[4] ?? 0, p99Ms: fields[6] ?? 0}
+  clients = 50,
+): void {
+  const load = `-p ${port} -c ${clients} -n ${requests} -r ${keys} -P ${pipeline} --csv`.split(' ')
+  const args = ['-c', LOAD_CORE, 'redis-benchmark', ...load, ...command]
+  const {status, stderr} = spawnSync('taskset', args, {encoding: 'utf8', timeout: 120_000})
+  if (status === NOT_FOUND) throw new UsageError('redis-benchmark is missing. Install the package redis-tools.')
+  if (status !== 0) throw new Error(`redis-benchmark failed: ${stderr}`)
 }
 
 /** Of an even number the mean of the two in the middle: the larger one alone would be the worst of two rounds. NaN for none. */
@@ -158,4 +73,8 @@ export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b)
   const half = sorted.length / 2
   return ((sorted[Math.ceil(half) - 1] ?? Number.NaN) + (sorted[Math.floor(half)] ?? Number.NaN)) / 2
+}
+
+export function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0)
 }

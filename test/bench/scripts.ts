@@ -1,21 +1,15 @@
-/** Scripts beside redis-server, in one run: `npm run bench:scripts -- [rounds] [calls|queue|limits]`. */
-import {spawnSync} from 'node:child_process'
+/** Lua scripts beside Redis: CPU of short scripts, BullMQ, and scripts that never end. */
 import {Queue, Worker} from 'bullmq'
 import {sha1} from '../../src/base/sha1.ts'
 import {ENDLESS} from '../lua/endless.ts'
 import {encodeCommand, withConnection} from '../support/raw-connection.ts'
-import {
-  LOAD_CORE,
-  SERVER_CORE,
-  cpuUs,
-  median,
-  redisBenchmark,
-  residentBytes,
-  startKv,
-  startRedisLike,
-} from './processes.ts'
-import type {BenchServer} from './processes.ts'
+import {rssBytes} from '../support/process-memory.ts'
+import {BOTH_CORES, cpuUs, median, redisBenchmark} from './processes.ts'
+import {kvProgram} from './programs.ts'
+import {ask, withRedisAndKv, withServers, type Server} from './server.ts'
+import type {PartOptions} from './options.ts'
 
+const ROUNDS = 5
 const KEYS = 100_000
 /** V8 has compiled what a queue needs after about 15,000. */
 const JOBS = 20_000
@@ -52,9 +46,9 @@ const CALLS = [
 async function compare(
   name: string,
   bar: string,
-  servers: BenchServer[],
+  servers: readonly Server[],
   rounds: number,
-  measure: (server: BenchServer) => Promise<number>,
+  measure: (server: Server) => Promise<number>,
 ): Promise<void> {
   const samples = servers.map((): number[] => [])
   for (let round = 0; round <= rounds; round++) {
@@ -66,7 +60,7 @@ async function compare(
   )
 }
 
-async function calls(servers: BenchServer[], rounds: number): Promise<void> {
+async function calls(servers: readonly Server[], rounds: number): Promise<void> {
   for (const {name, source, words, keys, before} of CALLS) {
     for (const {port} of servers) await withConnection(port, (connection) => connection.call('SCRIPT', 'LOAD', source))
     for (const [pipeline, requests] of [
@@ -84,7 +78,7 @@ async function calls(servers: BenchServer[], rounds: number): Promise<void> {
 }
 
 /** From the first job that is added to the last that is done. */
-async function jobsPerSecond({port}: BenchServer): Promise<number> {
+async function jobsPerSecond({port}: Server): Promise<number> {
   const options = {connection: {host: '127.0.0.1', port}, prefix: '{bench}'}
   const queue = new Queue('jobs', options)
   const worker = new Worker('jobs', async () => 'done', {...options, concurrency: 50})
@@ -122,20 +116,16 @@ function stall(port: number, sources: readonly string[]): Promise<[number, numbe
   )
 }
 
-async function limits({port, pid}: BenchServer, rounds: number): Promise<void> {
-  // As a node runs: V8 compiles and collects on threads of its own.
-  spawnSync('taskset', ['-acp', `${SERVER_CORE},${LOAD_CORE}`, `${pid}`])
+async function limits({port, pid}: Server, rounds: number): Promise<void> {
   const show = async (name: string, sources: readonly string[], times: number): Promise<void> => {
     const samples: [number, number][] = []
     while (samples.length < times) samples.push(await stall(port, sources))
     const [took, waited] = [0, 1]
       .map((i) => samples.map((sample) => sample[i]!))
       .map((ms) => `${median(ms).toFixed(0)} (worst ${Math.max(...ms).toFixed(0)})`)
-    console.log(
-      `${name.padEnd(32)} ends after ${took} ms, others wait ${waited} ms, RSS ${residentBytes(pid) >> 20} MB`,
-    )
+    console.log(`${name.padEnd(32)} ends after ${took} ms, others wait ${waited} ms, RSS ${rssBytes(pid) >> 20} MB`)
   }
-  spawnSync('redis-cli', ['-p', `${port}`, 'CONFIG', 'SET', 'script-time-limit', '200'])
+  await ask(port, 'CONFIG', 'SET', 'script-time-limit', '200')
   for (const [name, [source]] of Object.entries(ENDLESS)) await show(name, [source], rounds)
   await show('50 loops in one pipeline', Array<string>(50).fill('while true do end'), 1)
   await show(
@@ -145,19 +135,15 @@ async function limits({port, pid}: BenchServer, rounds: number): Promise<void> {
   )
 }
 
-export async function runScriptsBench(rounds: number, part?: string): Promise<void> {
-  const servers = [await startRedisLike('redis', 'redis-server'), await startKv()]
-  spawnSync('taskset', ['-acp', LOAD_CORE, `${process.pid}`])
-  const parts = {
-    calls: () => calls(servers, rounds),
-    queue: () => compare('bullmq, jobs a second', '>= 0.8', servers, rounds, jobsPerSecond),
-    limits: () => limits(servers[1]!, rounds),
-  }
-  try {
-    for (const [name, run] of Object.entries(parts)) if ((part ?? name) === name) await run()
-  } finally {
-    for (const server of servers) await server.stop()
-  }
+export function runCalls({rounds = ROUNDS}: PartOptions): Promise<void> {
+  return withRedisAndKv((servers) => calls(servers, rounds))
 }
 
-if (import.meta.main) await runScriptsBench(Number(process.argv[2] ?? 5), process.argv[3])
+export function runQueue({rounds = ROUNDS}: PartOptions): Promise<void> {
+  return withRedisAndKv((servers) => compare('bullmq, jobs a second', '>= 0.8', servers, rounds, jobsPerSecond))
+}
+
+export function runLimits({rounds = ROUNDS}: PartOptions): Promise<void> {
+  // Both cores, as in production: V8 compiles and collects on threads of its own.
+  return withServers(async (start) => limits(await start(kvProgram(), {cores: BOTH_CORES}), rounds))
+}

@@ -1,57 +1,42 @@
-/**
- * What users and TLS cost: `npm run bench:security -- [rounds] [users|tls]`. CPU per operation; the servers take turns on one core, the load has the other.
- * Users are compared on one process, so that nothing but the login differs.
- */
-import {spawnSync} from 'node:child_process'
-import {join} from 'node:path'
+/** What users and TLS cost, in CPU for each operation. Users are compared on one process, so that only the login differs. */
 import {Authority, tlsFlags} from '../support/certificates.ts'
-import {startChild} from '../support/child.ts'
-import {callOnce} from '../support/database-nodes.ts'
-import freshBuild from '../support/runner/fresh-build.ts'
-import {REPO_ROOT} from '../support/paths.ts'
-import {waitFor} from '../support/wait.ts'
-import {printTable} from './cluster/report.ts'
-import {freePort, SERVER_CORE} from './processes.ts'
+import {freePort} from '../support/ports.ts'
+import {kvProgram, requirePeer} from './programs.ts'
+import {printTable} from './report.ts'
+import {ask, withServers, type Server} from './server.ts'
 import {cpuRows, type Way} from './ways.ts'
+import type {PartOptions} from './options.ts'
 
-const [rounds = '7', part] = process.argv.slice(2)
 const RULES = ['on', '>pw', '~session:*', '%R~stock:*', '~key:*', '+@all', '-@dangerous']
 
-freshBuild()
-const files = new Authority().node()
-const [kvPort, redisPort, redisTlsPort] = [await freePort(), await freePort(), await freePort()]
-const kv = startChild(join(REPO_ROOT, 'bin/kv'), ['node', 'start', '--port', `${kvPort}`, ...tlsFlags(files)])
-const redis = startChild('redis-server', [
-  ...['--port', `${redisPort}`, '--tls-port', `${redisTlsPort}`, '--bind', '127.0.0.1', '--save', ''],
-  ...['--tls-cert-file', files.cert, '--tls-key-file', files.key, '--tls-auth-clients', 'no'],
-])
-
-function table(title: string, ways: readonly Way[]): void {
-  printTable(title, ['', ...ways.map(({name}) => name)], cpuRows(ways, Number(rounds)))
+function wayTo({name, clusterPort, pid}: Server): Way {
+  return {name, port: clusterPort, pids: [pid]}
 }
 
-try {
-  for (const port of [kvPort, redisPort])
-    await waitFor('a server', () => callOnce(port, 'ACL', 'SETUSER', 'app', ...RULES).catch(() => false))
-  for (const {pid} of [kv, redis]) spawnSync('taskset', ['-acp', SERVER_CORE, `${pid}`])
-  const ours = {port: kvPort, pids: [kv.pid]}
-  const theirs = {port: redisPort, pids: [redis.pid]}
-  const login = ['--user', 'app', '-a', 'pw']
-  const tls = ['--tls', '--cacert', files.ca]
-  if (part !== 'tls') {
-    table('A user with three patterns of keys, of which the last fits; wanted: 1.05 of kv without', [
-      {name: 'kv', ...ours},
-      {name: 'kv, user', ...ours, flags: login},
-      {name: 'redis', ...theirs},
-      {name: 'redis, user', ...theirs, flags: login},
-    ])
-  }
-  if (part !== 'users') {
-    table('TLS; wanted: 1.1 of redis', [
-      {name: 'redis, TLS', ...theirs, port: redisTlsPort, flags: tls},
-      {name: 'kv, TLS', ...ours, flags: tls},
-    ])
-  }
-} finally {
-  await Promise.all([kv.stop(), redis.stop()])
+function table(title: string, ways: readonly Way[], rounds = 7): void {
+  printTable(title, ['', ...ways.map(({name}) => name)], cpuRows(ways, rounds))
+}
+
+export function runUsers({rounds}: PartOptions): Promise<void> {
+  return withServers(async (start) => {
+    const ways: Way[] = []
+    for (const program of [kvProgram(), requirePeer('Redis')]) {
+      const way = wayTo(await start(program))
+      await ask(way.port, 'ACL', 'SETUSER', 'app', ...RULES)
+      ways.push(way, {...way, name: `${way.name}, user`, flags: ['--user', 'app', '-a', 'pw']})
+    }
+    table('A user with three key patterns, of which the last matches; wanted: 1.05 of kv without', ways, rounds)
+  })
+}
+
+export function runTls({rounds}: PartOptions): Promise<void> {
+  return withServers(async (start) => {
+    const [files, port] = [new Authority().node(), await freePort()]
+    const keys = ['--tls-cert-file', files.cert, '--tls-key-file', files.key, '--tls-auth-clients', 'no']
+    const redis = await start(requirePeer('Redis'), {flags: ['--tls-port', `${port}`, ...keys]})
+    const kv = await start(kvProgram(), {flags: tlsFlags(files)})
+    const flags = ['--tls', '--cacert', files.ca]
+    const ways = [{...wayTo(redis), port}, wayTo(kv)].map((way) => ({...way, flags}))
+    table('TLS; wanted: 1.1 of Redis', ways, rounds)
+  })
 }

@@ -1,22 +1,10 @@
-/** `npm run bench:start [runs]`: how long commands take from Enter to the prompt, beside a bare Node.js; medians. Aims on a quiet machine: `--version` 250 ms, `buckets list` 400 ms. */
-import {execFileSync, spawnSync} from 'node:child_process'
-import {join} from 'node:path'
-import {machineLine} from './cluster/report.ts'
-import {startKvChild} from '../support/kv.ts'
-
-const RUNS = Number(process.argv[2] ?? 15)
-const KV = join(import.meta.dirname, '../../bin/kv')
-
-const server = await startKvChild()
-const node = `127.0.0.1:${server.port}`
-execFileSync(KV, ['exec', '-n', node, 'SET', 'a', '1'])
-const COMMANDS: readonly (readonly [string, string, readonly string[]])[] = [
-  ['node -e 0', process.execPath, ['-e', '0']],
-  ['kv --version', KV, ['--version']],
-  ['kv buckets list', KV, ['buckets', 'list', '-n', node]],
-  ['kv node list', KV, ['node', 'list', '-n', node]],
-  ['kv exec GET a', KV, ['exec', '-n', node, 'GET', 'a']],
-]
+/** How long commands take from Enter to the prompt, beside a bare Node.js; medians. Goals on a quiet machine: `--version` 250 ms, `buckets list` 400 ms. */
+import {spawnSync} from 'node:child_process'
+import {median, BOTH_CORES} from './processes.ts'
+import {kvProgram} from './programs.ts'
+import {printTable} from './report.ts'
+import {ask, withServers} from './server.ts'
+import type {PartOptions} from './options.ts'
 
 interface Times {
   readonly wallMs: number[]
@@ -41,20 +29,25 @@ function millis(text: string): number {
   return Number(minutes) * 60_000 + Number(seconds) * 1_000
 }
 
-function median(values: readonly number[]): string {
-  return `${Math.round([...values].sort((a, b) => a - b)[values.length >> 1]!)}`.padStart(6)
-}
-
-console.log(machineLine())
-const all = COMMANDS.map(([name, command, args]) => ({name, command, args, times: emptyTimes()}))
-// In turn, so that a busy moment of the machine is everybody's.
-for (let run = 0; run <= RUNS; run++) {
-  for (const {command, args, times} of all) once(command, args, run === 0 ? emptyTimes() : times)
-}
-console.log(`median of ${RUNS}`.padEnd(20), 'wall ms', ' CPU ms')
-for (const {name, times} of all) console.log(name.padEnd(20), median(times.wallMs), ' ', median(times.cpuMs))
-await server.stop()
-
-function emptyTimes(): Times {
-  return {wallMs: [], cpuMs: []}
+export function runStart({rounds = 15}: PartOptions): Promise<void> {
+  return withServers(async (start) => {
+    const kv = kvProgram()
+    const {clusterPort} = await start(kv, {cores: BOTH_CORES})
+    await ask(clusterPort, 'SET', 'a', '1')
+    const node = ['-n', `127.0.0.1:${clusterPort}`]
+    const commands: readonly (readonly [string, string, readonly string[]])[] = [
+      ['node -e 0', process.execPath, ['-e', '0']],
+      ['kv --version', kv.path, ['--version']],
+      ['kv buckets list', kv.path, ['buckets', 'list', ...node]],
+      ['kv node list', kv.path, ['node', 'list', ...node]],
+      ['kv exec GET a', kv.path, ['exec', ...node, 'GET', 'a']],
+    ]
+    const times = commands.map((): Times => ({wallMs: [], cpuMs: []}))
+    // In turns, so that a busy moment of the machine affects all of them. The first round is a warm-up.
+    for (let round = 0; round <= rounds; round++) {
+      for (const [i, [, command, args]] of commands.entries()) once(command, args, times[i]!)
+    }
+    const rows = times.map(({wallMs, cpuMs}, i) => [commands[i]![0], median(wallMs.slice(1)), median(cpuMs.slice(1))])
+    printTable(`Medians of ${rounds} rounds`, ['', 'wall ms', 'CPU ms'], rows)
+  })
 }

@@ -1,6 +1,6 @@
 /** Ways to the same work, measured side by side. */
 import {cpuUs, median, redisBenchmark} from './processes.ts'
-import type {Cell} from './cluster/report.ts'
+import type {Cell} from './report.ts'
 
 export const KEYS = 100_000
 const VALUE = 'v'.repeat(64)

@@ -1,6 +1,6 @@
 /**
  * The cost of a command grows with its own job, not with what else the node holds. The tests count calls and steps;
- * `npm run bench:long -- growth` measures CPU time.
+ * `npm run bench -- long growth` measures CPU time.
  */
 import {afterEach, describe, expect, test, vi} from 'vitest'
 import {UserRules} from '../../src/core/acl/user-rules.ts'

@@ -11,7 +11,7 @@
  * reply.
  *
  * What has arrived whole, which is nearly everything, is read in place by `#readQuick`, without a string or a frame for each header; whatever is
- * cut, rare or wrong falls through to the careful path, which knows all cases. `npm run bench:client` measures it.
+ * cut, rare or wrong falls through to the careful path, which knows all cases. `npm run bench -- client` measures it.
  *
  * Attributes (`|`) are auxiliary data that the protocol allows a client to ignore: they are checked and dropped. The
  * spec's streamed kinds (`$?`, `*?`) are refused: no server sends them.

@@ -1,5 +1,5 @@
 /**
- * Encodes requests one behind the other, so that those of one turn leave in one write. Hot path; `npm run bench:client` measures it.
+ * Encodes requests one behind the other, so that those of one turn leave in one write. Hot path; `npm run bench -- client` measures it.
  *
  * Bytes go into a slab and stay where they are: the socket may go on reading what `take` handed out, while later requests are written behind it. A slab
  * that is full is left to the garbage collector. Short strings are mostly ASCII: their characters are copied one by one, which is

@@ -1,5 +1,5 @@
 /**
- * One operation from the call to its end: which server, how often, how long. Hot path; `npm run bench:client` measures it.
+ * One operation from the call to its end: which server, how often, how long. Hot path; `npm run bench -- client` measures it.
  *
  *   start -> sent to the master as known -> reply --------------------------------------------------> succeed
  *     ^                                       |-> MOVED: at once, there

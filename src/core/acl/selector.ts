@@ -1,7 +1,7 @@
 /**
  * One set of rights, made ready to judge requests. The command is looked at first, then the database, keys and channels.
  *
- * Hot path: `check`, measured by `npm run bench:security`.
+ * Hot path: `check`, measured by `npm run bench -- security`.
  */
 import {matchesGlobAt} from '../../base/glob.ts'
 import {categoriesOf} from '../command/categories.ts'

@@ -3,7 +3,7 @@
  *
  *   | key | part | value | op, type, bucket, hash, node, at, and the three lengths |
  *
- * Hot path: `npm run bench:scripts`.
+ * Hot path: `npm run bench -- scripts`.
  */
 import {copyBytes} from '../../base/bytes.ts'
 import type {Change} from '../../record/codec.ts'

@@ -4,7 +4,7 @@
  * The figures of a bucket lie side by side, so that counting one operation touches one line of the cache, whichever bucket it is. They are
  * doubles: exact up to 2^53, and nobody has to look whether one is full. A bucket begins at zero where it goes and where it comes.
  *
- * Hot path: `count`, measured by `node test/bench/cpu.ts`.
+ * Hot path: `count`, measured by `npm run bench`.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import type {Request} from '../../resp/request.ts'

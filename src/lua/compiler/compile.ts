@@ -1,7 +1,7 @@
 /**
  * Compiles Lua 5.1 to a JavaScript function, in one pass.
  *
- * Why no library: the rate limiter of `npm run bench:scripts` with commands that do nothing, CPU for each call, in turns on one AMD EPYC, Node 24.
+ * Why no library: the rate limiter of `npm run bench -- scripts` with commands that do nothing, CPU for each call, in turns on one AMD EPYC, Node 24.
  * redis-server takes about 10 us for all of it, commands and socket included.
  *
  *   lua-redis-wasm 1.5   43 us   parses the script for each call

@@ -2,7 +2,7 @@
  * What carries the bytes of one session: TCP or a Unix socket, TLS, or a stream of a tunnel (tunnel/stream.ts). A connection knows no more of them than
  * `Transport`. `transportOf` is the only way to one with a socket, and gives the descriptor beneath only to what is not encrypted.
  *
- * Hot path: measured by `npm run bench` and `npm run bench:security`.
+ * Hot path: measured by `npm run bench` and `npm run bench -- security`.
  */
 import {writeSync} from 'node:fs'
 import {Socket} from 'node:net'

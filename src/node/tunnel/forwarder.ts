@@ -1,6 +1,6 @@
 /**
  * The entry node's end of a session of the standalone port. Requests go to the engine; one that it calls ELSEWHERE goes to the courier, and so do those for the
- * same database behind it. Any other waits until these are answered, so that replies and effects keep their order. Hot path: `npm run bench:standalone`.
+ * same database behind it. Any other waits until these are answered, so that replies and effects keep their order. Hot path: `npm run bench -- standalone`.
  */
 import {lackOf, userOf} from '../../core/acl/guard.ts'
 import {CROSSES_DATABASES, IS_BLOCKING, IS_TRANSACTION_CONTROL, USES_DATABASE} from '../../core/command/command.ts'

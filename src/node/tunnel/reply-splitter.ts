@@ -1,4 +1,4 @@
-/** Finds where the replies and notes of a stream end, without decoding them. Hot path: `npm run bench:standalone`. */
+/** Finds where the replies and notes of a stream end, without decoding them. Hot path: `npm run bench -- standalone`. */
 import {NOTE} from './protocol.ts'
 
 const LF = 10

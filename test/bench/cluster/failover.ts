@@ -3,7 +3,7 @@
  * of the victim has been written again, every key tried anew as soon as an attempt failed. Ours, Redis with its default node timeout (15 s),
  * and Redis with 1 s, take turns: one after the other is killed, restarted and waited for.
  *
- *   npm run bench:cluster -- failover [--rounds 10]
+ *   npm run bench -- cluster failover [--rounds 10]
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {ClusterClient} from '../../../src/client/routing/cluster-client.ts'
@@ -12,7 +12,9 @@ import {median} from '../processes.ts'
 import {keyIn} from './keys.ts'
 import {startOurCluster, stateOf, untilCalm} from './our-cluster.ts'
 import {RedisCluster, rangesOf} from './redis-cluster.ts'
-import {figure, printTable, verdict, type Cell, type PartOptions} from './report.ts'
+import {figure, printTable, verdict, type Cell} from '../report.ts'
+import {requirePeer} from '../programs.ts'
+import type {PartOptions} from '../options.ts'
 
 const HOST = '127.0.0.1'
 /** Keys of the victim that must be writable again, spread over its buckets. */
@@ -70,7 +72,7 @@ async function startOurs(rounds: number): Promise<Contender> {
 }
 
 async function startRedis(name: string, rounds: number, settings: readonly string[]): Promise<Contender> {
-  const cluster = await RedisCluster.start(settings)
+  const cluster = await RedisCluster.start(settings, 1, requirePeer('Redis').path)
   return {
     name,
     rounds,

@@ -2,15 +2,18 @@
  * Moving one bucket that is written as fast as the cluster takes it: does it complete, how long does it take, and what do the writers feel?
  * Each round moves it to the node that has no copy of it at that moment, by `kv buckets move`.
  *
- *   npm run bench:cluster -- hot-move [--rounds 5]
+ *   npm run bench -- cluster hot-move [--rounds 5]
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {keyBucket} from '../../../src/base/crc16.ts'
+import {runKv} from '../log/measured.ts'
 import {median} from '../processes.ts'
 import {fill, keyIn} from './keys.ts'
 import {startLoad, type LoadReport} from './load.ts'
-import {figure, printTable, verdict, type PartOptions} from './report.ts'
-import {startOurSide, type Route, type Side} from './sides.ts'
+import {figure, printTable, verdict} from '../report.ts'
+import type {PartOptions} from '../options.ts'
+import {startOurCluster} from './our-cluster.ts'
+import {rangesOf} from './redis-cluster.ts'
 
 const VALUE = 'v'.repeat(100)
 const KEYS = 20_000
@@ -27,8 +30,19 @@ interface Sample {
   readonly during: LoadReport
 }
 
-async function measure(side: Side, bucket: number): Promise<Sample> {
-  const route = await routeOf(side, bucket)
+/** Ports of two nodes. */
+interface Route {
+  readonly from: number
+  readonly to: number
+}
+
+function move(bucket: number, {from, to}: Route): Promise<unknown> {
+  const nodes = ['--node', `127.0.0.1:${from}`, '--to', `127.0.0.1:${to}`]
+  return runKv(['buckets', 'move', `${bucket}`, ...nodes, '--timeout', '5m', '--json'], 310_000)
+}
+
+async function measure(ports: readonly number[], bucket: number): Promise<Sample> {
+  const route = await routeOf(ports, bucket)
   const keys = Array.from({length: KEYS}, (_, number) => keyIn(bucket, number))
   const masters = [{port: route.from, keys}]
   const load = await startLoad({
@@ -40,7 +54,7 @@ async function measure(side: Side, bucket: number): Promise<Sample> {
     await sleep(PHASE_MS)
     const before = await load.take()
     const startedMs = performance.now()
-    const failure = await side.move(route).then(
+    const failure = await move(bucket, route).then(
       () => null,
       (error: unknown) => String(error),
     )
@@ -52,26 +66,27 @@ async function measure(side: Side, bucket: number): Promise<Sample> {
 }
 
 /** From the bucket's master to the node without a copy, once the copy that was too many after the last round is gone. */
-async function routeOf(side: Side, bucket: number): Promise<Route> {
+async function routeOf(ports: readonly number[], bucket: number): Promise<Route> {
   for (const untilMs = performance.now() + SETTLE_TIMEOUT_MS; performance.now() < untilMs; await sleep(50)) {
-    const line = (await side.ranges()).find(({first, last}) => first <= bucket && bucket <= last)
-    const to = side.ports.find((port) => line && port !== line.master && !line.replicas.includes(port))
-    if (line && to !== undefined && line.replicas.length === 1) return {buckets: [bucket], from: line.master, to}
+    const line = (await rangesOf(ports[0]!)).find(({first, last}) => first <= bucket && bucket <= last)
+    const to = ports.find((port) => line && port !== line.master && !line.replicas.includes(port))
+    if (line && to !== undefined && line.replicas.length === 1) return {from: line.master, to}
   }
   throw new Error(`bucket ${bucket} has no node to go to`)
 }
 
 /** Runs the part and prints its table. */
 export async function runHotMove({isQuick, rounds = 5}: PartOptions): Promise<void> {
-  const side = await startOurSide()
+  const cluster = await startOurCluster()
+  const {ports} = cluster
   const samples: Sample[] = []
   try {
     const name = Buffer.from('hot')
     const bucket = keyBucket(name, 0, name.length)
-    const {from} = await routeOf(side, bucket)
-    await fill(from, [bucket], KEYS, VALUE)
+    const {from} = await routeOf(ports, bucket)
+    await fill(from, [bucket], KEYS, () => VALUE)
     for (let number = 1; number <= (isQuick ? 1 : rounds); number++) {
-      const sample = await measure(side, bucket)
+      const sample = await measure(ports, bucket)
       samples.push(sample)
       const {seconds, before, during} = sample
       const problem = sample.failure ?? during.firstError
@@ -81,7 +96,7 @@ export async function runHotMove({isQuick, rounds = 5}: PartOptions): Promise<vo
       )
     }
   } finally {
-    await side.stop()
+    await cluster.stop()
   }
   const of = (pick: (sample: Sample) => number): number => median(samples.map(pick))
   const worst = (pick: (sample: Sample) => number): number => Math.max(...samples.map(pick))

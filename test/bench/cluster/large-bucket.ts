@@ -2,8 +2,8 @@
  * One large bucket through all that can happen to it: a move whose target stops half-way, new images in the node's log and in a data log, a restart, a
  * savefile, compaction, `--load` and replay. A client writes wherever the bucket is served, and all of it is read back wherever it has arrived.
  *
- *   npm run bench:cluster -- large-bucket [--size 256mb]     many keys under one hash tag
- *   npm run bench:cluster -- large-list [--size 256mb]       one list
+ *   npm run bench -- cluster large-bucket [--size 256mb]     many keys under one hash tag
+ *   npm run bench -- cluster large-list [--size 256mb]       one list
  *
  * It needs memory for twice the size, and five times the size on the disk.
  */
@@ -21,10 +21,11 @@ import {REPO_ROOT} from '../../support/kv.ts'
 import {freePort} from '../../support/ports.ts'
 import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
-import {residentBytes} from '../processes.ts'
+import {rssBytes} from '../../support/process-memory.ts'
 import {BUCKET, BULK_BYTES, LargeContent, LOAD_BYTES, type Shape} from './large-content.ts'
 import {stateOf} from './our-cluster.ts'
-import {figure, printTable, type Cell, type PartOptions} from './report.ts'
+import {figure, printTable, type Cell} from '../report.ts'
+import type {PartOptions} from '../options.ts'
 import type {NodeOptions} from '../../../src/node/options.ts'
 
 const MB = 1024 * 1024
@@ -77,9 +78,9 @@ class Journey {
     await waitFor('the bucket is heavy', async () => (await stateOf(source.port)).heavy, PATIENCE)
     const target = await this.#start({dataDir: this.#path('target')}, source)
     await waitFor('balance', async () => !(await stateOf(source.port)).isBalancing, PATIENCE)
-    const half = residentBytes(target.child!.pid) + this.#bytes / 2
+    const half = rssBytes(target.child!.pid) + this.#bytes / 2
     const interrupt = async (): Promise<void> => {
-      await waitFor('half is there', () => residentBytes(target.child!.pid) > half, PATIENCE)
+      await waitFor('half is there', () => rssBytes(target.child!.pid) > half, PATIENCE)
       target.signal('SIGSTOP')
       await sleep(BREAK_MS)
       target.signal('SIGCONT')
@@ -200,7 +201,7 @@ async function untilRenewed(dir: string): Promise<void> {
   await waitFor('a new image', async () => (await listSegments(dir, nodeLogFileSystem))[0]!.number > 1, PATIENCE)
 }
 
-/** As `residentBytes`, but 0 for a process that has just ended. */
+/** As `rssBytes`, but 0 for a process that has just ended. */
 function residentOrNone(pid: number): number {
   return 1024 * Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? 0)
 }

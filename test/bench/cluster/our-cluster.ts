@@ -21,10 +21,10 @@ export async function startOurCluster(replicas = 1): Promise<ProcessCluster> {
 }
 
 /** Resolves when all nodes are there, every bucket has its copies, and nothing is moved or about to be. Errors: not within two minutes. */
-export async function untilCalm(cluster: ProcessCluster): Promise<void> {
+export async function untilCalm({ports}: {readonly ports: readonly number[]}): Promise<void> {
   const isCalm = async (): Promise<boolean> => {
-    const state = await stateOf(cluster.ports[0]!)
-    const isWhole = state.members.length === NODES && state.members.every(({isDown}) => !isDown)
+    const state = await stateOf(ports[0]!)
+    const isWhole = state.members.length === ports.length && state.members.every(({isDown}) => !isDown)
     const hasAll = state.lost === '' && state.down === '' && state.underReplicated === ''
     return isWhole && hasAll && state.moves.length === 0 && !state.isBalancing
   }

@@ -1,9 +1,6 @@
 /**
  * Worker: writes and reads a fixed set of keys and times every request until it succeeded, following whatever the cluster says meanwhile
- * (MOVED; for Redis also ASK, and TRYAGAIN by waiting). Two kinds:
- *
- *   rate      so many requests a second over all keys, sent whether or not the ones before are answered: latency under light load
- *   pauseMs   each key written again so long after its last answer: the longest time that one key could not be written
+ * (MOVED, ASK, TRYAGAIN). It sends at a fixed rate, whether or not the earlier requests are answered.
  *
  * Latency counts from the moment a request is first handed to its connection. Timers fire a millisecond late, and that is ours.
  */
@@ -23,10 +20,8 @@ export interface ProbeOptions {
   readonly ports: readonly number[]
   readonly keys: readonly string[]
   readonly value: string
-  /** Requests a second over all keys, every second one a read; or null. */
-  readonly rate: number | null
-  /** Pause between the writes of one key, ms; if there is no rate. */
-  readonly pauseMs: number
+  /** Requests a second over all keys, every second one a read. */
+  readonly rate: number
 }
 
 /** Since the last time it was asked. Milliseconds. */
@@ -34,6 +29,7 @@ export interface ProbeReport {
   readonly count: number
   readonly p50: number
   readonly p99: number
+  readonly p999: number
   readonly max: number
   /** Requests that failed in a way that a client cannot follow: closed connections, other errors. They were tried again. */
   readonly failures: number
@@ -46,6 +42,7 @@ class Probe {
   readonly #options: ProbeOptions
   readonly #client: ClusterClient
   #histogram: RecordableHistogram = createHistogram()
+  readonly #sinceStart = createHistogram()
   #failures = 0
   #firstFailure: string | null = null
   #redirects = 0
@@ -59,22 +56,27 @@ class Probe {
 
   async start(): Promise<void> {
     await this.#client.refresh()
-    const {keys, rate, pauseMs} = this.#options
+    const {keys, rate} = this.#options
     for (const key of keys) await this.#request(key, false)
     this.take()
-    if (rate !== null) void this.#runAtRate(rate)
-    else for (const key of keys) void this.#runOn(key, pauseMs)
+    this.#sinceStart.reset()
+    void this.#runAtRate(rate)
   }
 
   take(): ProbeReport {
     const histogram = this.#histogram
     const [failures, firstFailure, redirects] = [this.#failures, this.#firstFailure, this.#redirects]
+    this.#sinceStart.add(histogram)
     this.#histogram = createHistogram()
     this.#failures = this.#redirects = 0
     this.#firstFailure = null
-    const [p50, p99] = [50, 99].map((part) => histogram.percentile(part) / NS_PER_MS)
+    const [p50, p99, p999] = [50, 99, 99.9].map((part) => histogram.percentile(part) / NS_PER_MS)
     const max = histogram.count === 0 ? 0 : histogram.max / NS_PER_MS
-    return {count: histogram.count, p50: p50!, p99: p99!, max, failures, firstFailure, redirects}
+    return {count: histogram.count, p50: p50!, p99: p99!, p999: p999!, max, failures, firstFailure, redirects}
+  }
+
+  p999InAll(): number {
+    return this.#sinceStart.percentile(99.9) / NS_PER_MS
   }
 
   async #runAtRate(rate: number): Promise<never> {
@@ -88,13 +90,6 @@ class Probe {
         if (this.#inFlight < IN_FLIGHT_MAX) void this.#request(keys[sent % keys.length]!, isRead)
       }
       await sleep(1)
-    }
-  }
-
-  async #runOn(key: string, pauseMs: number): Promise<never> {
-    for (;;) {
-      await this.#request(key, false)
-      await sleep(pauseMs)
     }
   }
 
@@ -144,6 +139,8 @@ class Probe {
 export interface ProbeHandle {
   /** What was measured since the last call. */
   take(): Promise<ProbeReport>
+  /** The p99.9 in ms of all that `take` has reported. */
+  p999InAll(): Promise<number>
   stop(): Promise<void>
 }
 
@@ -151,12 +148,16 @@ export interface ProbeHandle {
 export async function startProbe(options: ProbeOptions): Promise<ProbeHandle> {
   const worker = startWorker('probe.ts', options)
   await worker.ask('start')
-  return {take: () => worker.ask<ProbeReport>('take'), stop: () => worker.stop()}
+  return {
+    take: () => worker.ask<ProbeReport>('take'),
+    p999InAll: () => worker.ask<number>('p999InAll'),
+    stop: () => worker.stop(),
+  }
 }
 
 if (import.meta.main) {
   serve((options: ProbeOptions) => {
     const probe = new Probe(options)
-    return {start: () => probe.start(), take: () => probe.take()}
+    return {start: () => probe.start(), take: () => probe.take(), p999InAll: () => probe.p999InAll()}
   })
 }

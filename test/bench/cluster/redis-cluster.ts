@@ -18,13 +18,15 @@ const SETTLE_TIMEOUT_MS = 120_000
 /** A redis-server with a data folder of its own, in which it finds its part in the cluster again. */
 class RedisNode {
   readonly port: number
+  readonly #program: string
   readonly #words: readonly string[]
   #child: Child | null = null
 
-  constructor(port: number, busPort: number, dir: string, settings: readonly string[]) {
+  constructor(program: string, port: number, busPort: number, dir: string, settings: readonly string[]) {
     mkdirSync(dir)
     const place = ['--port', `${port}`, '--cluster-port', `${busPort}`, '--bind', HOST, '--dir', dir]
     const memoryOnly = ['--save', '', '--appendonly', 'no', '--cluster-enabled', 'yes']
+    this.#program = program
     this.port = port
     this.#words = [...place, ...memoryOnly, ...settings]
   }
@@ -38,7 +40,7 @@ class RedisNode {
   }
 
   async start(): Promise<void> {
-    const child = startChild('redis-server', this.#words)
+    const child = startChild(this.#program, this.#words)
     this.#child = child
     await waitFor(`redis-server ${this.port} answers`, async () => {
       if (child.process.exitCode !== null) throw new Error(`redis-server ended: ${child.stdout()}${child.stderr()}`)
@@ -56,11 +58,11 @@ export class RedisCluster {
   readonly nodes: RedisNode[] = []
 
   /** `settings`: words of the command line of each server, such as `--cluster-node-timeout 1000`; `replicas`: of each master. */
-  static async start(settings: readonly string[] = [], replicas = 1): Promise<RedisCluster> {
+  static async start(settings: readonly string[] = [], replicas = 1, program = 'redis-server'): Promise<RedisCluster> {
     const cluster = new RedisCluster()
     const folder = tempDir('redis').path
     for (let i = 0; i < MASTERS * (1 + replicas); i++) {
-      cluster.nodes.push(new RedisNode(await freePort(), await freePort(), join(folder, `n${i}`), settings))
+      cluster.nodes.push(new RedisNode(program, await freePort(), await freePort(), join(folder, `n${i}`), settings))
     }
     try {
       await Promise.all(cluster.nodes.map((node) => node.start()))
@@ -101,18 +103,13 @@ export class RedisCluster {
     })
   }
 
-  /** Node id of the server at this port, as redis-cli wants it. */
-  async idOf(port: number): Promise<string> {
-    return replyText(await askRedis(port, ['CLUSTER', 'MYID'])) ?? ''
-  }
-
   async stop(): Promise<void> {
     await Promise.all(this.nodes.filter(({isRunning}) => isRunning).map((node) => node.kill()))
   }
 }
 
 /** Runs redis-cli to its end; what it said. Errors: it failed, or took more than ten minutes. */
-export async function redisCli(...words: string[]): Promise<string> {
+async function redisCli(...words: string[]): Promise<string> {
   const {exit, stdout, stderr} = await run('redis-cli', words, {timeoutMs: 600_000})
   if (exit !== 0) throw new Error(`redis-cli ${words.slice(0, 2).join(' ')} failed: ${stdout.slice(-2000)}${stderr}`)
   return stdout

@@ -3,7 +3,7 @@
  * beside Redis without a promise and Redis where `WAIT 1` follows (each write, as one that wants ours' promise has to do it; and once for each
  * pipeline, which is the cheapest way to nearly the same). All clusters run all the time; one after the other gets the load.
  *
- *   npm run bench:cluster -- replication [--rounds 3]
+ *   npm run bench -- cluster replication [--rounds 3]
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {cpuUs, median} from '../processes.ts'
@@ -11,7 +11,9 @@ import {keyIn} from './keys.ts'
 import {startLoad, type LoadOptions, type LoadReport} from './load.ts'
 import {startOurCluster} from './our-cluster.ts'
 import {RedisCluster, rangesOf} from './redis-cluster.ts'
-import {figure, printTable, verdict, type Cell, type PartOptions} from './report.ts'
+import {figure, printTable, verdict, type Cell} from '../report.ts'
+import {requirePeer} from '../programs.ts'
+import type {PartOptions} from '../options.ts'
 
 const VALUE = 'v'.repeat(64)
 const CONNECTIONS = 48
@@ -45,7 +47,7 @@ async function startOurs(replicas: number): Promise<Cluster> {
 }
 
 async function startRedis(): Promise<Cluster> {
-  const cluster = await RedisCluster.start()
+  const cluster = await RedisCluster.start([], 1, requirePeer('Redis').path)
   return {ports: cluster.ports, pids: () => cluster.pids, stop: () => cluster.stop()}
 }
 

@@ -5,7 +5,8 @@
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {median} from '../processes.ts'
-import {figure, printTable, verdict, type Cell, type PartOptions} from '../cluster/report.ts'
+import {figure, printTable, verdict, type Cell} from '../report.ts'
+import type {PartOptions} from '../options.ts'
 import {lagOf, LoggedCluster} from './logged-cluster.ts'
 
 const WARM_UP_MS = 700

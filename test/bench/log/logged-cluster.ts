@@ -2,7 +2,6 @@
  * A small cluster with or without a data-log node. Data nodes are pinned to one core, the log node and the load to the other: what the master computes is
  * counted by the kernel for its process alone, whoever else is on the machine.
  */
-import {spawnSync} from 'node:child_process'
 import {join} from 'node:path'
 import {replyText} from '../../../src/client/protocol/reply.ts'
 import {BUCKET_COUNT, LOG_SEGMENT_BYTES} from '../../../src/constants.ts'
@@ -12,7 +11,7 @@ import {waitFor} from '../../support/wait.ts'
 import {keyIn} from '../cluster/keys.ts'
 import {startLoad, type LoadHandle} from '../cluster/load.ts'
 import {askRedis, rangesOf} from '../cluster/redis-cluster.ts'
-import {cpuUs, LOAD_CORE, SERVER_CORE} from '../processes.ts'
+import {cpuUs, LOAD_CORE, pin, SERVER_CORE} from '../processes.ts'
 
 const CALM_TIMEOUT_MS = 120_000
 const CONNECTIONS = 48
@@ -27,12 +26,6 @@ export interface Lag {
   readonly seconds: number
   /** Buckets that it does not follow yet. */
   readonly buckets: number
-}
-
-/** All threads of a process stay on this core. */
-export function pin(pid: number, core: string): void {
-  const {status, stderr} = spawnSync('taskset', ['-a', '-c', '-p', core, String(pid)], {encoding: 'utf8'})
-  if (status !== 0) throw new Error(`taskset failed: ${stderr}`)
 }
 
 /** Fields of a section of INFO. */

@@ -6,7 +6,8 @@ import {readdir, stat} from 'node:fs/promises'
 import {join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
 import {cpuUs} from '../processes.ts'
-import {printTable, verdict, type Cell, type PartOptions} from '../cluster/report.ts'
+import {printTable, verdict, type Cell} from '../report.ts'
+import type {PartOptions} from '../options.ts'
 import {infoOf, lagOf, LoggedCluster, untilLogged} from './logged-cluster.ts'
 
 const WARM_UP_MS = 1_000

@@ -1,19 +1,18 @@
 /**
  * The CPU time of every command at 100,000 and 1,000,000 elements or arguments, beside Valkey. It counts all threads of the server, and the background work
- * that a command leaves behind. Neither server writes to disk. KV_BENCH_ONLY is a regular expression that selects cases by "suite: line".
+ * that a command leaves behind. Neither server writes to disk. `--only` selects cases by "suite: line".
  */
-import {readFileSync, readdirSync} from 'node:fs'
 import {setTimeout as sleep} from 'node:timers/promises'
-import {NodeProcess} from '../../e2e/support/processes.ts'
-import {freePort} from '../../support/ports.ts'
 import {rawConnection, withConnection, type RawConnection} from '../../support/raw-connection.ts'
 import {waitFor} from '../../support/wait.ts'
-import {printTable, type Cell, type PartOptions} from '../cluster/report.ts'
+import {printTable, type Cell} from '../report.ts'
+import type {PartOptions} from '../options.ts'
 import {casesOf, dataOf, type Case} from './cases.ts'
 import {encodeAll, exchange} from './exchange.ts'
 import {LINEAR_BY_DESIGN, SUITES} from './suites.ts'
-import {startValkey} from './valkey.ts'
-import type {BenchServer} from '../processes.ts'
+import {cpuUs, BOTH_CORES, threadFiles} from '../processes.ts'
+import {kvProgram, requirePeer} from '../programs.ts'
+import {Server} from '../server.ts'
 import type {Suite} from './lines.ts'
 
 const SMALL = 100_000
@@ -33,19 +32,16 @@ const IDLE_POLLS_MAX = 500
 /** CPU ms, or why there is no figure. */
 type Cost = number | string
 
-async function startKv({isClusterPort}: Suite): Promise<BenchServer> {
-  const node = new NodeProcess(await freePort(), {standalonePort: 0})
-  await node.start([])
-  const port = isClusterPort ? node.port : node.standalonePort
-  return {name: 'kv', port, pid: node.child!.process.pid!, stop: () => node.kill()}
+function startKv(): Promise<Server> {
+  return Server.start(kvProgram(), {cores: BOTH_CORES})
 }
 
-function threadFiles(pid: number, name: string): string[] {
-  return readdirSync(`/proc/${pid}/task`).map((thread) => readFileSync(`/proc/${pid}/task/${thread}/${name}`, 'utf8'))
+function startValkey(): Promise<Server> {
+  return Server.start(requirePeer('Valkey'), {flags: ['--enable-debug-command', 'local']})
 }
 
 function cpuMs(pid: number): number {
-  return threadFiles(pid, 'schedstat').reduce((sum, text) => sum + Number.parseInt(text) / 1e6, 0)
+  return cpuUs(pid) / 1000
 }
 
 /** The server's CPU time when it has become idle. */
@@ -68,17 +64,19 @@ function untilFreed(port: number): Promise<unknown> {
 
 /** One server, and the connection that built its data: subscriptions and tracking belong to that. */
 class Side {
-  readonly #start: () => Promise<BenchServer>
-  #server: BenchServer | null = null
+  readonly #start: () => Promise<Server>
+  readonly #portName: 'port' | 'clusterPort'
+  #server: Server | null = null
   #connection: RawConnection | null = null
 
-  constructor(start: () => Promise<BenchServer>) {
+  constructor(start: () => Promise<Server>, {isClusterPort}: Suite) {
+    this.#portName = isClusterPort ? 'clusterPort' : 'port'
     this.#start = start
   }
 
   async measure(one: Case, data: readonly Buffer[], n: number, times: number): Promise<Cost> {
     try {
-      const {pid, port} = (this.#server ??= await this.#start())
+      const {pid, [this.#portName]: port} = (this.#server ??= await this.#start())
       const connection = this.#connection ?? (await this.#build(data))
       const dump = one.line.includes('DUMP') ? await this.#dump(connection) : Buffer.alloc(0)
       const pieces = encodeAll(one.requests(n, times, dump))
@@ -93,7 +91,7 @@ class Side {
   }
 
   async #build(data: readonly Buffer[]): Promise<RawConnection> {
-    const connection = (this.#connection = await rawConnection(this.#server!.port))
+    const connection = (this.#connection = await rawConnection(this.#server![this.#portName]))
     await exchange(connection, encodeAll([['FLUSHALL']]), TIMEOUT_MS)
     const {error} = await exchange(connection, data, TIMEOUT_MS)
     if (error !== null) throw new Error(`building the data: ${error}`)
@@ -118,12 +116,18 @@ class Side {
 }
 
 /** The cost of each selected case at size `n`, on each side. */
-async function measureAll(sides: readonly Side[], suite: Suite, n: number, times: number): Promise<Cost[][]> {
+async function measureAll(
+  sides: readonly Side[],
+  suite: Suite,
+  only: RegExp,
+  n: number,
+  times: number,
+): Promise<Cost[][]> {
   const data = encodeAll(dataOf(suite, n))
   const rows: Cost[][] = []
   for (const one of casesOf(suite)) {
     if (one.needsFreshData) for (const side of sides) side.dropData()
-    if (!isSelected(suite, one)) continue
+    if (!isSelected(suite, one, only)) continue
     const row: Cost[] = []
     for (const side of sides) row.push(await side.measure(one, data, n, times))
     rows.push(row)
@@ -131,8 +135,8 @@ async function measureAll(sides: readonly Side[], suite: Suite, n: number, times
   return rows
 }
 
-function isSelected({name}: Suite, {line}: Case): boolean {
-  return new RegExp(process.env['KV_BENCH_ONLY'] ?? '').test(`${name}: ${line}`)
+function isSelected({name}: Suite, {line}: Case, only: RegExp): boolean {
+  return only.test(`${name}: ${line}`)
 }
 
 interface Result {
@@ -158,17 +162,17 @@ function judge(one: Case, small: readonly Cost[], large: readonly Cost[]): Resul
 }
 
 /** Prints the suite's table; returns its problems. */
-async function runSuite(suite: Suite, cases: readonly Case[], n: number): Promise<string[]> {
+async function runSuite(suite: Suite, cases: readonly Case[], only: RegExp, n: number): Promise<string[]> {
   const times = Math.max(Math.ceil(n / 100), Math.min(100, Math.ceil(n / 10)))
-  const kv = new Side(() => startKv(suite))
-  const sides = [kv, new Side(startValkey)]
+  const kv = new Side(startKv, suite)
+  const sides = [kv, new Side(startValkey, suite)]
   const rows: Cell[][] = []
   const problems: string[] = []
   try {
     // The first pass lets V8 compile the commands. That cost would hide their growth.
-    await measureAll([kv], suite, Math.ceil(n / 2), Math.ceil(times / 2))
-    const small = await measureAll(sides, suite, n, times)
-    const large = await measureAll(sides, suite, n * FACTOR, times)
+    await measureAll([kv], suite, only, Math.ceil(n / 2), Math.ceil(times / 2))
+    const small = await measureAll(sides, suite, only, n, times)
+    const large = await measureAll(sides, suite, only, n * FACTOR, times)
     for (const [i, one] of cases.entries()) {
       const costs = large[i]!
       for (let tries = 0; tries < RETRIES && judge(one, small[i]!, costs).problem === STEEP; tries++) {
@@ -189,13 +193,13 @@ async function runSuite(suite: Suite, cases: readonly Case[], n: number): Promis
   return problems
 }
 
-export async function runGrowth({isQuick}: PartOptions): Promise<void> {
+export async function runGrowth({isQuick, only}: PartOptions): Promise<void> {
   const problems: string[] = []
   let count = 0
   for (const suite of SUITES) {
-    const cases = casesOf(suite).filter((one) => isSelected(suite, one))
+    const cases = casesOf(suite).filter((one) => isSelected(suite, one, only))
     const n = Math.ceil((isQuick ? QUICK_SMALL : SMALL) / (suite.divisor ?? 1))
-    if (cases.length > 0) problems.push(...(await runSuite(suite, cases, n)))
+    if (cases.length > 0) problems.push(...(await runSuite(suite, cases, only, n)))
     count += cases.length
   }
   console.log(`\n${count} cases; ${problems.length} failed or grew more than ${TOLERANCE} times as fast as in Valkey`)

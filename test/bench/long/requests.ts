@@ -7,11 +7,13 @@ import {Worker} from 'node:worker_threads'
 import {clusterWithRemoteMaster} from '../../e2e/support/remote-master.ts'
 import {rawConnection, withConnection, type Arg} from '../../support/raw-connection.ts'
 import {stateOf} from '../cluster/our-cluster.ts'
-import {printTable, verdict, type Cell, type PartOptions} from '../cluster/report.ts'
+import {printTable, verdict, type Cell} from '../report.ts'
+import type {PartOptions} from '../options.ts'
 import {median} from '../processes.ts'
+import {requirePeer} from '../programs.ts'
+import {Server} from '../server.ts'
 import {encodeAll, exchange} from './exchange.ts'
 import {dataRequests} from './lines.ts'
-import {startValkey} from './valkey.ts'
 
 const TIMEOUT_MS = 120_000
 const VALUE_BYTES = 400_000_000
@@ -117,7 +119,7 @@ async function placement(port: number): Promise<string> {
 /** The row of one request. It gets new servers, so that a failover does not spoil the next row. */
 async function compare(request: LongRequest, rounds: number): Promise<Cell[]> {
   const {cluster, entry, master} = await clusterWithRemoteMaster([0, 1])
-  const valkey = await startValkey('everysec')
+  const valkey = await Server.start(requirePeer('Valkey'), {hasLog: true})
   try {
     await withConnection(valkey.port, (admin) => admin.call('CONFIG', 'SET', 'auto-aof-rewrite-percentage', 0))
     const before = await placement(entry.port)
@@ -141,9 +143,8 @@ async function compare(request: LongRequest, rounds: number): Promise<Cell[]> {
   }
 }
 
-export async function runRequests({isQuick, rounds = isQuick ? 1 : ROUNDS, bytes}: PartOptions): Promise<void> {
+export async function runRequests({isQuick, rounds = isQuick ? 1 : ROUNDS, bytes, only}: PartOptions): Promise<void> {
   const divisor = isQuick ? QUICK_DIVISOR : 1
-  const only = new RegExp(process.env['KV_BENCH_ONLY'] ?? '')
   const rows: Cell[][] = []
   for (const request of longRequests(divisor, bytes ?? VALUE_BYTES / divisor))
     if (only.test(request.name)) rows.push(await compare(request, rounds))

@@ -130,7 +130,7 @@ export const WITHOUT_CASE: Readonly<Record<string, string>> = {
     'client cluster listbuckets bucketmoved dbsizes',
   'The cost depends on a log, a cache or a file that a limit bounds':
     'slowlog commandlog latency acl|log acl|load acl|save script|load script|flush function',
-  'Other benchmarks measure it: bench:restart, bench:backup, bench:log and bench:cluster':
+  'Other benchmarks measure it: table, backup, log and cluster':
     'save bgsave bgrewriteaof shutdown datalog kvbackup requestmove dumpbucket',
   'Only nodes send it, as a part of MOVE and COPY': 'dbtake',
   'It only starts the background defragmentation': 'memory|purge',

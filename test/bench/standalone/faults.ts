@@ -4,8 +4,9 @@ import {ERR_OUTCOME_UNKNOWN} from '../../../src/core/database/forwarding.ts'
 import {moveDatabase} from '../../e2e/support/moves.ts'
 import {encodeCommand, rawConnection, withConnection, type RawConnection} from '../../support/raw-connection.ts'
 import {sleep} from '../../support/wait.ts'
-import {printTable, type Cell, type PartOptions} from '../cluster/report.ts'
-import {residentBytes} from '../processes.ts'
+import {printTable, type Cell} from '../report.ts'
+import type {PartOptions} from '../options.ts'
+import {rssBytes} from '../../support/process-memory.ts'
 import {withNodes} from './nodes.ts'
 import type {NodeProcess} from '../../e2e/support/processes.ts'
 
@@ -76,7 +77,7 @@ function run(bytes: number, connections: number, restMs: number): Promise<void> 
         if (reply !== String(encodeCommand(pairs.map(([, value]) => value))))
           throw new Error(`wrong from ${pairs[0]![0]} on`)
       })
-      const title = `${formatBytes(bytes)}, read back whole; ${connections} clients through a node of ${formatBytes(residentBytes(entry.child!.pid))} RSS`
+      const title = `${formatBytes(bytes)}, read back whole; ${connections} clients through a node of ${formatBytes(rssBytes(entry.child!.pid))} RSS`
       printTable(title, ['', 'seconds', 'writes', 'outcome unknown', 'longest pause ms'], rows)
     } finally {
       for (const client of clients) client.close()

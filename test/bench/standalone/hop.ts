@@ -3,17 +3,21 @@ import {spawnSync} from 'node:child_process'
 import {writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {startChild} from '../../support/child.ts'
+import {freePort} from '../../support/ports.ts'
 import {withConnection} from '../../support/raw-connection.ts'
 import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
-import {printTable, type Cell, type PartOptions} from '../cluster/report.ts'
-import {kvBench} from '../load.ts'
-import {SERVER_CORE, freePort, startRedisLike, type BenchServer} from '../processes.ts'
+import {printTable, type Cell} from '../report.ts'
+import type {PartOptions} from '../options.ts'
+import {kvBench} from '../kv-bench.ts'
+import {pin, SERVER_CORE} from '../processes.ts'
+import {requirePeer} from '../programs.ts'
+import {Server} from '../server.ts'
 import {compare, cpuRows, KEYS, type Way} from '../ways.ts'
 import {withNodes} from './nodes.ts'
 
 /** Null: twemproxy is not installed. */
-async function startProxy(redis: BenchServer): Promise<BenchServer | null> {
+async function startProxy(redis: Server): Promise<Pick<Server, 'name' | 'port' | 'pid' | 'stop'> | null> {
   if (spawnSync('nutcracker', ['-V']).error) return null
   const folder = tempDir('proxy')
   const [port, file] = [await freePort(), join(folder.path, 'proxy.yml')]
@@ -46,8 +50,8 @@ function latencyRow(ways: readonly Way[], rounds: number): Cell[] {
   return [`p99 at ${rate}/s, ms`, ...compare(ways, 2 * rounds, (way) => run(way, '--rate', `${rate}`).latencyMs.p99)]
 }
 
-export async function runHop({rounds = 5}: Partial<PartOptions>): Promise<void> {
-  const redis = await startRedisLike('redis', 'redis-server')
+export async function runHop({rounds = 5}: PartOptions): Promise<void> {
+  const redis = await Server.start(requirePeer('Redis'))
   const proxy = await startProxy(redis)
   await withNodes(2, 0, async ({nodes: [master, entry]}) => {
     const [near, far] = [master!.child!.pid, entry!.child!.pid]
@@ -55,10 +59,10 @@ export async function runHop({rounds = 5}: Partial<PartOptions>): Promise<void> 
       {name: 'cluster port', port: master!.port, pids: [near]},
       {name: 'standalone port', port: master!.standalonePort, pids: [near]},
       {name: 'one hop', port: entry!.standalonePort, pids: [near, far]},
-      {...redis, pids: [redis.pid]},
+      {name: redis.name, port: redis.port, pids: [redis.pid]},
     ]
     const all = proxy ? [...ways, {...proxy, pids: [redis.pid, proxy.pid]}] : ways
-    for (const pid of all.flatMap(({pids}) => pids)) spawnSync('taskset', ['-acp', SERVER_CORE, `${pid}`])
+    for (const pid of all.flatMap(({pids}) => pids)) pin(pid, SERVER_CORE)
     const title = 'Ratios to the cluster port; wanted: standalone port 1.03, one hop 2.2, its p99 2'
     // The proxy does not answer what kv bench asks first.
     const rows = [...cpuRows(all, rounds), [...latencyRow(ways, rounds), ...(proxy ? [NaN] : [])]]

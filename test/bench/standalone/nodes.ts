@@ -2,7 +2,6 @@
 import {moveDatabase} from '../../e2e/support/moves.ts'
 import {NodeProcess, ProcessCluster} from '../../e2e/support/processes.ts'
 import {startChild, type Child} from '../../support/child.ts'
-import freshBuild from '../../support/runner/fresh-build.ts'
 import {REPO_ROOT} from '../../support/paths.ts'
 import {freePort} from '../../support/ports.ts'
 import type {NodeAddress} from '../../../src/node/options.ts'
@@ -21,7 +20,6 @@ export async function withNodes(
       return startChild(`${REPO_ROOT}bin/kv`, ['node', 'start', '--json', ...ports, ...place])
     }
   }
-  freshBuild()
   const cluster = new ProcessCluster()
   try {
     while (cluster.nodes.length < count) await cluster.adopt(new BuiltNode(await freePort(), {}))

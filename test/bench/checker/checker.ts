@@ -1,22 +1,15 @@
 /**
- * `npm run bench:checker -- --operations N`: how many operations the on-line checker judges in a second, over 10,000 keys and 20 clients, and whether its memory
+ * How many operations the on-line checker judges in a second, over 10,000 keys and 20 clients, and whether its memory
  * stays flat. Only the checker is timed, in seconds of CPU; its input is made between the batches. The last line is what it costs the clients' thread to hand over to
  * the checker's, as a run does.
  */
-import {parseArgs} from 'node:util'
 import {CheckerClient} from '../../../src/verify/chaos/clients/checker-client.ts'
 import {OnlineChecker} from '../../../src/verify/checker/online-checker.ts'
 import {MadeUpClients} from './clients.ts'
 import type {HistorySink, Operation} from '../../../src/verify/checker/history.ts'
+import type {PartOptions} from '../options.ts'
 
-const {values} = parseArgs({
-  options: {
-    operations: {type: 'string', default: '20000000'},
-    keys: {type: 'string', default: '10000'},
-    clients: {type: 'string', default: '20'},
-  },
-})
-const OPERATIONS = Number(values.operations)
+const CLIENTS = 20
 const BATCH = 10_000
 const BAR_PER_SECOND = 100_000
 /** Findings, or less than the bar: the bench says so by its exit code. */
@@ -54,14 +47,14 @@ function feed(clients: MadeUpClients, sink: HistorySink, count: number): number 
   return spentMs
 }
 
-function alone(): void {
-  const clients = new MadeUpClients(Number(values.clients), Number(values.keys), 1)
+function alone(operations: number, keys: number): void {
+  const clients = new MadeUpClients(CLIENTS, keys, 1)
   const checker = new OnlineChecker()
   row('operations', 'checked/s', 'heap MB', 'undecided', 'findings')
   const steps = 10
   const heaps: number[] = []
   for (let step = 1; step <= steps; step++) {
-    const count = OPERATIONS / steps
+    const count = operations / steps
     const spentMs = feed(clients, checker, count)
     const perSecond = Math.round((count / spentMs) * 1000)
     heaps.push(heapMb())
@@ -75,16 +68,19 @@ function alone(): void {
   row('heap since the second line', `${((last / second - 1) * 100).toFixed(1)} %`)
 }
 
-async function throughItsThread(): Promise<void> {
-  const clients = new MadeUpClients(Number(values.clients), Number(values.keys), 2)
+async function throughItsThread(operations: number, keys: number): Promise<void> {
+  const clients = new MadeUpClients(CLIENTS, keys, 2)
   const client = new CheckerClient()
-  const count = OPERATIONS / 20
+  const count = operations / 20
   const spentMs = feed(clients, client, count)
   const {totals} = await client.finish()
   isBad ||= totals.findings > 0
   row('handed to its thread', `${((spentMs / count) * 1000).toFixed(2)} us each`)
 }
 
-alone()
-await throughItsThread()
-if (isBad) process.exitCode = 1
+export async function runChecker({isQuick, keys = 10_000}: PartOptions): Promise<void> {
+  const operations = isQuick ? 1_000_000 : 20_000_000
+  alone(operations, keys)
+  await throughItsThread(operations, keys)
+  if (isBad) process.exitCode = 1
+}
