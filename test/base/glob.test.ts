@@ -4,7 +4,7 @@ import {seededRandom} from '../support/random.ts'
 
 const matches = (pattern: string, text: string): boolean => matchesGlob(Buffer.from(pattern), Buffer.from(text))
 
-test('glob: after many tries it says the same as a regular expression', () => {
+test('glob: after many tries it says the same as a regular expression', {tags: ['release']}, () => {
   const random = seededRandom(1)
   const elements = ['a', 'b', '?', '[ab]', '[^a]', '[a-c]', '*', '*']
   const asRegExp = new Map([

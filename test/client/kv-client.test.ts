@@ -156,7 +156,7 @@ describe('what is repeated, and what is not', () => {
     expect(error.message).toContain('CLUSTERDOWN')
   })
 
-  test('a failed server is not hammered, and the others go on', async () => {
+  test('a failed server is not hammered, and the others go on', {tags: ['release']}, async () => {
     const {a, b, script} = await pair()
     const kv = await client(a.address, {backoff: {baseMs: 50, maxMs: 400}})
     await kv.set(FOO, 'x')
@@ -206,7 +206,7 @@ describe('timeouts', () => {
     expect(error.message).toContain('INCRBY was not done within 300 ms')
   })
 
-  test('a process that was held up does not call a reply late that has come', async () => {
+  test('a process that was held up does not call a reply late that has come', {tags: ['release']}, async () => {
     const node = await startKvChild()
     try {
       const kv = await client(node, {replyTimeoutMs: 300})
@@ -223,7 +223,7 @@ describe('timeouts', () => {
     }
   })
 
-  test('a host that swallows packets costs the connect timeout, and no more', async () => {
+  test('a host that swallows packets costs the connect timeout, and no more', {tags: ['release']}, async () => {
     const deaf = await startDeafServer()
     try {
       const {a} = await pair()

@@ -120,7 +120,7 @@ class Hammer {
 }
 
 describe('client-side caching', () => {
-  test('what is kept is what is there, while buckets move and a node is killed', {tags: ['ci']}, async () => {
+  test('what is kept is what is there, while buckets move and a node is killed', async () => {
     nodes = await ProcessCluster.start(3, {replicas: 1})
     await nodes.settled(2)
     const hammer = new Hammer()
@@ -157,7 +157,7 @@ describe('client-side caching', () => {
     expect(reader.cache.size).toBe(0)
   })
 
-  test("node-redis' own cache", async () => {
+  test("node-redis' own cache", {tags: ['ci']}, async () => {
     nodes = await ProcessCluster.start(2, {replicas: 0})
     await nodes.settled(1)
     const options = {rootNodes: [{url: `redis://${HOST}:${nodes.ports[0]!}`}], RESP: 3 as const}

@@ -104,7 +104,7 @@ async function tokenOf({folder}: Run): Promise<string> {
 }
 
 describe('nothing survives it', () => {
-  test('when it is interrupted: it heals, reports and ends', {tags: ['ci']}, async () => {
+  test('when it is interrupted: it heals, reports and ends', async () => {
     const run = startChaos('--minutes', '5', '--every', '2s', '--nodes', '3', '--faults', 'kill,stop', ...LIGHT)
     const token = await tokenOf(run)
     await waitFor('faults begin', () => run.child.stderr().includes('running') || undefined, {timeoutMs: 90_000})

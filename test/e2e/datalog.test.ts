@@ -193,7 +193,7 @@ it('gives back every key, field and time, whatever happened to the cluster and t
 
 it(
   'gives back what all data nodes that die at once had acknowledged: with sync all of it, with async all but the lag',
-  {tags: ['ci'], timeout: 120_000},
+  {timeout: 120_000},
   async () => {
     const nodes = await clusterOf(3)
     const data = [...nodes.nodes]

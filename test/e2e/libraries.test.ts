@@ -1,7 +1,7 @@
 /**
  * Libraries that are built on scripts, as they come, on one node and on a cluster.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {createRequire} from 'node:module'
 import {Queue} from 'bullmq'
@@ -31,7 +31,10 @@ const PATIENCE = {timeoutMs: 120_000}
 
 const times = <T>(count: number, make: (i: number) => T): T[] => Array.from({length: count}, (_, i) => make(i))
 
-describe.each([1, 3])('with %i nodes', (count) => {
+describe('with 1 node', () => testsOf(1))
+describe('with 3 nodes', {tags: ['ci']}, () => testsOf(3))
+
+function testsOf(count: number): void {
   let cluster: ProcessCluster
   let client: ReturnType<typeof patientClient>
   beforeAll(async () => {
@@ -113,4 +116,4 @@ describe.each([1, 3])('with %i nodes', (count) => {
     ).toEqual([])
     expect(jobs.some(({stalledCounter}) => stalledCounter > 0)).toBe(true)
   })
-})
+}

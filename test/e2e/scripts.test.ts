@@ -1,7 +1,7 @@
 /**
  * Scripts and functions in a cluster of real processes: loaded once, known everywhere.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {expect, onTestFinished, test} from 'vitest'
 import {sha1} from '../../src/base/sha1.ts'

@@ -16,7 +16,7 @@ import {startChild} from '../support/child.ts'
 import {REPO_ROOT, startKv} from '../support/kv.ts'
 import {freePort} from '../support/ports.ts'
 import {rawConnection, withConnection} from '../support/raw-connection.ts'
-import {seeds} from '../support/scale.ts'
+import {everyNth, seeds} from '../support/scale.ts'
 import {tempDir} from '../support/temp.ts'
 import {sleep, waitFor} from '../support/wait.ts'
 
@@ -68,17 +68,29 @@ test.each(seeds(2, 10))('after --load, run %i', async (seed) => {
   await expectAll(port, dataDir, isUnfinished ? ['--load', backup] : [], count)
 })
 
-test.each(['SIGTERM after CONFIG SET', 'SIGKILL after kv cluster fsync'])('after a change of mode: %s', async (how) => {
-  const [port, dataDir] = [await freePort(), tempDir('loaded').path]
-  const node = new VersionedNode(port, KV, ['node', 'start', '--data-dir', dataDir, '--fsync', 'no', '--load', backup])
-  await node.start([])
-  const counted = countAt(port)
-  if (how.startsWith('SIGTERM')) {
-    await withConnection(port, (connection) => connection.call('CONFIG', 'SET', 'appendonly', 'yes'))
-    expect(await node.stop()).toBe(0)
-  } else {
-    expect((await kv(['cluster', 'fsync', 'everysec', '-n', `127.0.0.1:${port}`])).exit).toBe(0)
-    await node.kill()
-  }
-  await expectAll(port, dataDir, [], await counted)
-})
+test.each(everyNth(2, ['SIGKILL after kv cluster fsync', 'SIGTERM after CONFIG SET']))(
+  'after a change of mode: %s',
+  async (how) => {
+    const [port, dataDir] = [await freePort(), tempDir('loaded').path]
+    const node = new VersionedNode(port, KV, [
+      'node',
+      'start',
+      '--data-dir',
+      dataDir,
+      '--fsync',
+      'no',
+      '--load',
+      backup,
+    ])
+    await node.start([])
+    const counted = countAt(port)
+    if (how.startsWith('SIGTERM')) {
+      await withConnection(port, (connection) => connection.call('CONFIG', 'SET', 'appendonly', 'yes'))
+      expect(await node.stop()).toBe(0)
+    } else {
+      expect((await kv(['cluster', 'fsync', 'everysec', '-n', `127.0.0.1:${port}`])).exit).toBe(0)
+      await node.kill()
+    }
+    await expectAll(port, dataDir, [], await counted)
+  },
+)

@@ -228,28 +228,24 @@ describe('when the master dies', () => {
     expect(await pipeline(other, 'LLEN q')).toEqual([':1\r\n'])
   })
 
-  test(
-    'an element that was popped, and whose reply died with it, is given once, and its worker is spared errors',
-    {tags: ['ci']},
-    async () => {
-      const client = await connect()
-      await client.call('RPUSH', 'q', ...Array.from({length: 5_000}, (_, i) => i))
-      const got: string[] = []
-      const workers = Array.from({length: 100}, async () => {
-        const worker = await connect()
-        for (;;) {
-          const [reply] = await pipeline(worker, 'BLPOP q 0.1')
-          if (reply === '*-1\r\n') return
-          if (got.push(reply!) === 2_000) void master.kill()
-          await pipeline(worker, 'INCR begun', 'MULTI', 'INCR done', 'EXEC')
-        }
-      })
-      await Promise.all(workers)
-      expect(got.filter((reply) => reply.startsWith('-'))).toEqual([])
-      expect([got.length, new Set(got).size]).toEqual([5_000, 5_000])
-      expect(await client.call('MGET', 'begun', 'done')).toBe(`*2\r\n${bulk(5_000).repeat(2)}`)
-    },
-  )
+  test('an element that was popped, and whose reply died with it, is given once, and its worker is spared errors', async () => {
+    const client = await connect()
+    await client.call('RPUSH', 'q', ...Array.from({length: 5_000}, (_, i) => i))
+    const got: string[] = []
+    const workers = Array.from({length: 100}, async () => {
+      const worker = await connect()
+      for (;;) {
+        const [reply] = await pipeline(worker, 'BLPOP q 0.1')
+        if (reply === '*-1\r\n') return
+        if (got.push(reply!) === 2_000) void master.kill()
+        await pipeline(worker, 'INCR begun', 'MULTI', 'INCR done', 'EXEC')
+      }
+    })
+    await Promise.all(workers)
+    expect(got.filter((reply) => reply.startsWith('-'))).toEqual([])
+    expect([got.length, new Set(got).size]).toEqual([5_000, 5_000])
+    expect(await client.call('MGET', 'begun', 'done')).toBe(`*2\r\n${bulk(5_000).repeat(2)}`)
+  })
 
   test('and a majority with it, the node says CLUSTERDOWN and keeps the connection', async () => {
     const client = await connect()

@@ -186,7 +186,7 @@ describe('replies', () => {
     }
   })
 
-  it('of hundreds of megabytes are written, and the room is given back', () => {
+  it('of hundreds of megabytes are written, and the room is given back', {tags: ['release']}, () => {
     const out = new ReplyWriter()
     const value = Buffer.alloc(32 * 1024 * 1024, 'v')
     out.array(4)

@@ -152,7 +152,7 @@ describe('buckets that move', () => {
     expect(new Set([...loadOf(first), ...loadOf(second)].map(([, key]) => key)).size).toBe(20_000)
   })
 
-  test('a node that is gone is not asked for ever: its lanes go to who took over', async () => {
+  test('a node that is gone is not asked for ever: its lanes go to who took over', {tags: ['release']}, async () => {
     let isDead = false
     const [first, second] = await serveTwo(() => (isDead ? 0 : 8192))
     setTimeout(() => {

@@ -42,7 +42,7 @@ describe('a connection that hangs is replaced', () => {
   })
 })
 
-test('a connection is not given up because this process itself was held up', async () => {
+test('a connection is not given up because this process itself was held up', {tags: ['release']}, async () => {
   const node = closeLater(await startKvChild())
   const kv = await client({host: '127.0.0.1', port: node.port}, {replyTimeoutMs: 200})
   const id = await kv.send(['CLIENT', 'ID'])

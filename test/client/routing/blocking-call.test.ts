@@ -116,7 +116,7 @@ describe('what the node says while the call waits', () => {
   })
 })
 
-test('a node that was replaced and hangs is given up', async () => {
+test('a node that was replaced and hangs is given up', {tags: ['release']}, async () => {
   const both = await waitingPair(() => undefined)
   const kv = await client(both.a.address, {replyTimeoutMs: 300})
   const calls = [failure(kv.list(BAR).shift({waitMs: 0})), kv.list(BAR).shift({waitMs: 0, idempotent: true})] as const
@@ -149,7 +149,7 @@ test('who gives up later is told that an earlier try may have taken something', 
   expect(tries).toBeGreaterThan(1)
 })
 
-test('who gives up is told when the node never says what became of it', async () => {
+test('who gives up is told when the node never says what became of it', {tags: ['release']}, async () => {
   const {a} = await waitingPair(() => undefined)
   const kv = await client(a.address)
   const call = failure(kv.list(BAR).shift({waitMs: 0, signal: AbortSignal.timeout(100)}))

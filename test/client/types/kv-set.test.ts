@@ -213,7 +213,7 @@ test('the first of several that has something', async () => {
   expect(await kv.popFromSortedSets(['{p}none'])).toBeNull()
 })
 
-test('a scan finds keys of one type', async () => {
+test('a scan finds keys of one type', {tags: ['release']}, async () => {
   await kv.list('l').push('x')
   await kv.set('s').add('x')
   await kv.sortedSet('z').set('x', 1)

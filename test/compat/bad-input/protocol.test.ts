@@ -103,7 +103,7 @@ describe('requests that break the protocol', () => {
       })
   })
 
-  it('a thousand of them in a row: others are served, and nothing is left behind', async () => {
+  it('a thousand of them in a row: others are served, and nothing is left behind', {tags: ['release']}, async () => {
     const before = await fingerprint(subject.port)
     const service = await besideBystander(subject.port, async () => {
       for (let round = 0; round < 40; round++)

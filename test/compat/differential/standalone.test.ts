@@ -2,6 +2,7 @@
  * The standalone port beside a redis-server that is no cluster: on a single node, and through a node that is not the master of database 0.
  *
  * @module-tag release
+ * @module-tag scaled
  */
 import {afterAll, describe, expect, it} from 'vitest'
 import {DatabaseNodes} from '../../support/database-nodes.ts'
@@ -12,6 +13,7 @@ import {KNOWN_DIFFERENCES, judge} from './known-differences.ts'
 import {randomCommand} from './random-commands.ts'
 import {RANDOM_FAMILIES} from './random-families.ts'
 import {SEED, firstDifference} from './random-round.ts'
+import {everyNth, rounds} from '../../support/scale.ts'
 import type {TestServer} from '../../support/server.ts'
 
 const TAGS = ['', 'key:', '{0}', '{}', '{1']
@@ -58,7 +60,7 @@ function testsOf(count: number, protocol: 2 | 3): void {
     return judge(differences, family, protocol, KNOWN).surprises.map(describeDifference).join('\n\n')
   }
 
-  it.each(loadScripts('scripts').filter(({family}) => applies(family)))('$family', async ({family}) => {
+  it.each(everyNth(4, loadScripts('scripts')).filter(({family}) => applies(family)))('$family', async ({family}) => {
     expect(await surprises('scripts', family)).toBe('')
   })
 
@@ -67,7 +69,7 @@ function testsOf(count: number, protocol: 2 | 3): void {
   })
 
   it.each(Object.entries({all: randomCommand, ...RANDOM_FAMILIES}))('random commands: %s', async (family, make) => {
-    for (let round = 0; round < (family === 'all' ? 100 : 10); round++)
+    for (let round = 0; round < (family === 'all' ? rounds(20, 100) : rounds(3, 10)); round++)
       expect(await firstDifference(reference, subject, round, make, TAGS[round % TAGS.length])).toBe('')
   })
 }

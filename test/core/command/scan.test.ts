@@ -119,7 +119,7 @@ function tally(draws: number, draw: () => string[]): Map<string, number> {
   return counts
 }
 
-test('randomkey and hrandfield: every one comes up, none far more often than the others', () => {
+test('randomkey and hrandfield: every one comes up, none far more often than the others', {tags: ['release']}, () => {
   const subject = new TestEngine()
   for (let i = 0; i < 200; i++) subject.run('set', `k${i}`, 'v')
   for (let i = 0; i < 100; i++) subject.run('hset', '{a}packed', `f${i}`, 'v')

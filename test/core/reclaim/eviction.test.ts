@@ -171,23 +171,27 @@ test('volatile policies: many expiring fields do not hide the keys that can go',
   expect(subject.run('hlen', 'map')).toBe(3000)
 })
 
-test('eviction: a large map that goes, and a limit that is lowered, do not hold up a command', () => {
-  const subject = makeEngine('allkeys-lru', 100_000_000)
-  const {engine} = subject
-  for (let i = 0; i < 50_000; i += 1000) {
-    const pairs = Array.from({length: 1000}, (_, j) => [`f${i + j}`, VALUE]).flat()
-    subject.run('hset', 'map', ...pairs)
-  }
-  subject.advance(5000)
-  for (let i = 0; i < 20_000; i++) subject.run('set', `k${i}`, VALUE)
-  const nodes = engine.keyspace.keyCount
-  engine.eviction.maxBytes = engine.keyspace.memory.usedBytes - 8_000_000
-  expect(subject.run('set', 'one', 'more')).toBe('OK')
-  expect(nodes - engine.keyspace.keyCount).toBeLessThan(400)
-  expect(usedOver(subject)).toBeGreaterThan(0)
-  subject.settle()
-  expect(usedOver(subject)).toBeLessThanOrEqual(0)
-})
+test(
+  'eviction: a large map that goes, and a limit that is lowered, do not hold up a command',
+  {tags: ['release']},
+  () => {
+    const subject = makeEngine('allkeys-lru', 100_000_000)
+    const {engine} = subject
+    for (let i = 0; i < 50_000; i += 1000) {
+      const pairs = Array.from({length: 1000}, (_, j) => [`f${i + j}`, VALUE]).flat()
+      subject.run('hset', 'map', ...pairs)
+    }
+    subject.advance(5000)
+    for (let i = 0; i < 20_000; i++) subject.run('set', `k${i}`, VALUE)
+    const nodes = engine.keyspace.keyCount
+    engine.eviction.maxBytes = engine.keyspace.memory.usedBytes - 8_000_000
+    expect(subject.run('set', 'one', 'more')).toBe('OK')
+    expect(nodes - engine.keyspace.keyCount).toBeLessThan(400)
+    expect(usedOver(subject)).toBeGreaterThan(0)
+    subject.settle()
+    expect(usedOver(subject)).toBeLessThanOrEqual(0)
+  },
+)
 
 test('without a limit: writes are refused before page numbers run out, and go on when some are free again', () => {
   const subject = new TestEngine()

@@ -15,7 +15,7 @@ import {seededRandom, type Random} from '../../support/random.ts'
 import {emptyBytes} from '../keyspace-check.ts'
 import {groupSizes, replay} from '../records.ts'
 import {TestEngine, type Plain} from '../support.ts'
-import {rounds} from '../../support/scale.ts'
+import {everyNth, rounds} from '../../support/scale.ts'
 
 const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(1, 12))
 const KEY = RANDOM_KEYS[0]!
@@ -115,9 +115,11 @@ function makeLong(subject: TestEngine): void {
   subject.workBudget = 30
 }
 
-const CASES = ['short', 'long'].flatMap((way) =>
-  Object.entries(KINDS).map(([name, kind]) => [name, way, kind] as const),
-)
+const KIND_LIST = Object.entries(KINDS)
+const CASES = [
+  ...KIND_LIST.map(([name, kind]) => [name, 'short', kind] as const),
+  ...everyNth(4, KIND_LIST).map(([name, kind]) => [name, 'long', kind] as const),
+]
 
 test.each(CASES)('%s, in %s scripts', (_name, way, [fill, make]) => {
   for (let seed = 1; seed <= RUNS; seed++) {
@@ -168,7 +170,9 @@ test.each([
 ])('one that is cut in the middle of %s leaves nothing', (command) => {
   const subject = new TestEngine()
   const writer = new RecordWriter()
-  subject.run('RPUSH', KEY, ...Array.from({length: 40_000}, (_, i) => i))
+  // In pieces: 40,000 arguments at once nearly fill the stack.
+  for (let first = 0; first < 40_000; first += 10_000)
+    subject.run('RPUSH', KEY, ...Array.from({length: 10_000}, (_, i) => first + i))
   subject.run('CONFIG', 'SET', 'script-time-limit', 1)
   subject.engine.effects.listen(BUCKET, writer)
   const before = stateOf(subject)

@@ -30,7 +30,7 @@ test('XADD * counts on from a last id of any size', () => {
   expect(subject.run('xrange', 's', '-', '+')).toHaveLength(64)
 })
 
-test('the members of a very large set are drawn about equally often', () => {
+test('the members of a very large set are drawn about equally often', {tags: ['release']}, () => {
   const [members, each] = [15_000, 20]
   const subject = new TestEngine()
   subject.run('sadd', 's', ...Array.from({length: members}, (_, i) => i))
@@ -51,24 +51,28 @@ test('the record of a member has no expiry, whatever command came before', () =>
   expect(times).toEqual([NO_EXPIRY])
 })
 
-test('what is trimmed off a large list is freed in steps, while the list goes on and its blocks move', () => {
-  const subject = new TestEngine()
-  const {keyspace, defrag} = subject.engine
-  const element = (i: number): string => String(i).padEnd(3000, '.')
-  for (let i = 0; i < 2000; i++) {
-    subject.run('rpush', 'list', element(i))
-    subject.run('rpush', 'gaps', ...Array.from({length: 7}, () => element(i)))
-  }
-  subject.run('del', 'gaps')
-  subject.collect()
-  defrag.plan()
-  subject.run('ltrim', 'list', 0, 9)
-  expect(keyspace.hasGarbage).toBe(true)
-  subject.run('rpush', 'list', element(-1))
-  const pages = keyspace.memory.pagesInUse
-  while (defrag.isBusy) defrag.work(1000)
-  expect(keyspace.memory.pagesInUse).toBeLessThan(pages)
-  subject.collect()
-  expect(subject.run('lrange', 'list', 8, -1)).toEqual([8, 9, -1].map(element))
-  checkKeyspace(subject.engine)
-})
+test(
+  'what is trimmed off a large list is freed in steps, while the list goes on and its blocks move',
+  {tags: ['release']},
+  () => {
+    const subject = new TestEngine()
+    const {keyspace, defrag} = subject.engine
+    const element = (i: number): string => String(i).padEnd(3000, '.')
+    for (let i = 0; i < 2000; i++) {
+      subject.run('rpush', 'list', element(i))
+      subject.run('rpush', 'gaps', ...Array.from({length: 7}, () => element(i)))
+    }
+    subject.run('del', 'gaps')
+    subject.collect()
+    defrag.plan()
+    subject.run('ltrim', 'list', 0, 9)
+    expect(keyspace.hasGarbage).toBe(true)
+    subject.run('rpush', 'list', element(-1))
+    const pages = keyspace.memory.pagesInUse
+    while (defrag.isBusy) defrag.work(1000)
+    expect(keyspace.memory.pagesInUse).toBeLessThan(pages)
+    subject.collect()
+    expect(subject.run('lrange', 'list', 8, -1)).toEqual([8, 9, -1].map(element))
+    checkKeyspace(subject.engine)
+  },
+)

@@ -84,7 +84,7 @@ const jobs: [string, (payload: string) => Argument[]][] = [
   ['keys', () => ['keys', '*']],
 ]
 
-test.each(everyNth(2, jobs))('%s: in many steps it ends as in one', (_name, wordsOf) => {
+test.each(everyNth(4, jobs))('%s: in many steps it ends as in one', (_name, wordsOf) => {
   const outcomes = [true, false].map((isAtOnce) => {
     const subject = makeEngine()
     subject.run('set', '{t}string', 'v', 'PX', 5000)

@@ -107,6 +107,7 @@ function draw(random: Prng): Argument[] {
 
 test.each(seeds(1, 2))(
   'seed %i: jobs side by side in one bucket end as one after the other, in its copy too',
+  {tags: ['release']},
   (seed) => {
     const random = new Prng(seed)
     const [subject, serial, copy] = [makeEngine(), new TestEngine(), new TestEngine()]

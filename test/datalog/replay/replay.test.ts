@@ -1,7 +1,7 @@
 /**
  * Replays into a kv node, a Redis cluster and a Redis server: all of it arrives, once, or it is said what did not.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {existsSync, readdirSync} from 'node:fs'
 import {describe, expect, onTestFinished, test} from 'vitest'
@@ -45,7 +45,7 @@ function recorded(count = 120): Recorder {
 }
 
 describe('into kv', () => {
-  test('every key, value, field and time arrives, and the second time changes nothing', async () => {
+  test('every key, value, field and time arrives, and the second time changes nothing', {tags: ['ci']}, async () => {
     const {log, subject} = recorded()
     const {port} = (await liveNode()).address
     const report = await replayTo({log, port})
@@ -79,7 +79,7 @@ describe('into kv', () => {
     expect(report.verified.differing.count).toBe(0)
   })
 
-  test('a target with keys is refused, and not touched', async () => {
+  test('a target with keys is refused, and not touched', {tags: ['ci']}, async () => {
     const {log} = recorded(10)
     const {port} = (await liveNode()).address
     const connection = await connectTo(port)
@@ -162,7 +162,7 @@ describe('into Redis', () => {
     })
   })
 
-  test('a server without cluster mode', async () => {
+  test('a server without cluster mode', {tags: ['ci']}, async () => {
     const {log, subject} = recorded()
     const port = await plainRedis()
     const report = await replayTo({log, port})
@@ -216,7 +216,7 @@ describe('into Redis', () => {
 })
 
 describe('interrupted', () => {
-  test('it goes on where it was, and the end is the same', async () => {
+  test('it goes on where it was, and the end is the same', {tags: ['ci']}, async () => {
     const recorder = recorded(1200)
     const {log, subject} = recorder
     const {port} = (await liveNode()).address
@@ -348,38 +348,42 @@ describe('interrupted', () => {
   })
 })
 
-test('reading back finds what differs: a value, a field, a time, a type, a missing and a foreign key', async () => {
-  const {log} = recorded(50)
-  const {port} = (await liveNode()).address
-  const connection = await connectTo(port)
-  let isSpoilt = false
-  const report = await replayTo(
-    {log, port},
-    {
-      onProgress: ({phase, done, total}) => {
-        if (isSpoilt || phase !== 'write' || done < total) return
-        isSpoilt = true
-        void pipeline(connection, [
-          ['SET', 'k2', 'another'],
-          ['HSET', 'large', 'f7', 'another'],
-          ['PERSIST', 'k3'],
-          ['DEL', 'k4'],
-          ['HSET', 'fields', 'more', '1'],
-          ['SET', '{k6}foreign', '1'],
-          ['SET', 'map', 'a string'],
-        ])
+test(
+  'reading back finds what differs: a value, a field, a time, a type, a missing and a foreign key',
+  {tags: ['ci']},
+  async () => {
+    const {log} = recorded(50)
+    const {port} = (await liveNode()).address
+    const connection = await connectTo(port)
+    let isSpoilt = false
+    const report = await replayTo(
+      {log, port},
+      {
+        onProgress: ({phase, done, total}) => {
+          if (isSpoilt || phase !== 'write' || done < total) return
+          isSpoilt = true
+          void pipeline(connection, [
+            ['SET', 'k2', 'another'],
+            ['HSET', 'large', 'f7', 'another'],
+            ['PERSIST', 'k3'],
+            ['DEL', 'k4'],
+            ['HSET', 'fields', 'more', '1'],
+            ['SET', '{k6}foreign', '1'],
+            ['SET', 'map', 'a string'],
+          ])
+        },
       },
-    },
-  )
-  const names = report.verified.differing.names.map((text) => text.replace(/ \(bucket \d+\)/, '')).sort()
-  expect(names).toEqual([
-    expect.stringMatching(/^bucket \d+ has 2 keys, not 1: some are not from the log$/),
-    'fields: it has more fields',
-    'k2: it has another value',
-    'k3: it does not expire',
-    'k4: it is missing',
-    'large: its field f7 has another value',
-    'map: it is no map',
-  ])
-  expect(report.verified.differingBuckets).toHaveLength(7)
-})
+    )
+    const names = report.verified.differing.names.map((text) => text.replace(/ \(bucket \d+\)/, '')).sort()
+    expect(names).toEqual([
+      expect.stringMatching(/^bucket \d+ has 2 keys, not 1: some are not from the log$/),
+      'fields: it has more fields',
+      'k2: it has another value',
+      'k3: it does not expire',
+      'k4: it is missing',
+      'large: its field f7 has another value',
+      'map: it is no map',
+    ])
+    expect(report.verified.differingBuckets).toHaveLength(7)
+  },
+)

@@ -1,7 +1,7 @@
 /**
  * Job queues with a backlog, whose scripts run for a long time. The client's node is not the master of its database, and no node may fail over.
  *
- * @module-tag ci
+ * @module-tag release
  * @module-tag scaled
  */
 import {once} from 'node:events'
@@ -74,7 +74,7 @@ describe('BullMQ', () => {
     return (await redis.keys(queue.toKey('old*'))).length
   }
 
-  test(`trims ${JOBS} completed jobs when the next one completes`, async () => {
+  test(`trims ${JOBS} completed jobs when the next one completes`, {tags: ['ci']}, async () => {
     const {queue, redis} = open('trimmed')
     await complete(queue, 'old0', false)
     await multiply(queue, redis, 'completed')
@@ -118,7 +118,7 @@ describe("Laravel's queue", () => {
     })
   })
 
-  test('pops a job of 5 MB', async () => {
+  test('pops a job of 5 MB', {tags: ['ci']}, async () => {
     expect(await laravel('large', 5_000_000)).toEqual({
       before: {delayed: 0, ready: 1, reserved: 0},
       popped: {delayed: 0, ready: 0, reserved: 1},

@@ -1,7 +1,7 @@
 /**
  * A node that was away gets over the network what has changed, not all that it holds.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {expect, test} from 'vitest'
 import {waitFor} from '../../support/wait.ts'

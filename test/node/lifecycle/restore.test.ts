@@ -1,7 +1,7 @@
 /**
  * A restore is complete, or says what it lacks; protected data does not come back open; and what kv advises leads to the data.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {cpSync, existsSync, readFileSync, writeFileSync, globSync, rmSync} from 'node:fs'
 import {join} from 'node:path'
@@ -35,7 +35,7 @@ async function restored(options: Partial<NodeOptions>): Promise<string[]> {
   return [...new Set(replies)].sort()
 }
 
-describe('of two nodes without replicas, the first of which has given half of its buckets away', () => {
+describe('of two nodes without replicas, the first of which has given half of its buckets away', {tags: ['ci']}, () => {
   const NEW = '$3\r\nnew\r\n'
   const [first, second, early] = ['first', 'second', 'early'].map((name) => join(tempDir('nodes').path, name)) as [
     string,
@@ -92,7 +92,7 @@ describe('of two nodes without replicas, the first of which has given half of it
 })
 
 describe('protected data', () => {
-  test('comes back from a log with its users, whose passwords kv log tail does not show', async () => {
+  test('comes back from a log with its users, whose passwords kv log tail does not show', {tags: ['ci']}, async () => {
     const dataDir = tempDir('locked').path
     const node = await liveNode({dataDir})
     await send(
@@ -106,21 +106,25 @@ describe('protected data', () => {
     expect(stdout).not.toContain(passwordHash('pw'))
   })
 
-  test("needs a password again if it had the nodes' one, from a log, a savefile and a backup", async () => {
-    const dataDir = tempDir('locked').path
-    const passwordFile = join(dataDir, 'password')
-    writeFileSync(passwordFile, 'pw\n')
-    const node = await liveNode({dataDir, password: 'pw'})
-    const {port} = node.address
-    const {path} = await backUp(port, {}, {'password-file': passwordFile})
-    await send(port, [['AUTH', 'pw'], ['BGSAVE']])
-    await waitFor('it is saved', () => existsSync(join(dataDir, 'dump.save')))
-    await node.stop('for its log')
-    for (const load of [[dataDir], [join(dataDir, 'dump.save')], [path]])
-      expect((await refusalOf({load})).hint).toMatch(/--password-file FILE.*--allow-open/)
-    expect(await restored({load: [path], password: 'other'})).toEqual([NO_AUTH])
-    expect(await restored({load: [path], allowsOpen: true})).toEqual(['$-1\r\n'])
-  })
+  test(
+    "needs a password again if it had the nodes' one, from a log, a savefile and a backup",
+    {tags: ['ci']},
+    async () => {
+      const dataDir = tempDir('locked').path
+      const passwordFile = join(dataDir, 'password')
+      writeFileSync(passwordFile, 'pw\n')
+      const node = await liveNode({dataDir, password: 'pw'})
+      const {port} = node.address
+      const {path} = await backUp(port, {}, {'password-file': passwordFile})
+      await send(port, [['AUTH', 'pw'], ['BGSAVE']])
+      await waitFor('it is saved', () => existsSync(join(dataDir, 'dump.save')))
+      await node.stop('for its log')
+      for (const load of [[dataDir], [join(dataDir, 'dump.save')], [path]])
+        expect((await refusalOf({load})).hint).toMatch(/--password-file FILE.*--allow-open/)
+      expect(await restored({load: [path], password: 'other'})).toEqual([NO_AUTH])
+      expect(await restored({load: [path], allowsOpen: true})).toEqual(['$-1\r\n'])
+    },
+  )
 
   test('may be in an older log, which does not say', async () => {
     const {path} = tempDir('released')
@@ -172,7 +176,7 @@ describe('the advice of a node that cannot use its own log', () => {
     expect(await restored({load: [(facts as {dir: string}).dir]})).toEqual(['$1\r\nv\r\n'])
   })
 
-  test('restores the rest of a damaged one', async () => {
+  test('restores the rest of a damaged one', {tags: ['ci']}, async () => {
     const dataDir = await stoppedNode()
     // A second incarnation, so that the damage is not at the end.
     const again = await liveNode({dataDir})

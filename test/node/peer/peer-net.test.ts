@@ -168,7 +168,7 @@ describe('two nodes', () => {
     expect(a.refusals).toEqual([])
   })
 
-  test('replace a connection that only one of them has lost', async () => {
+  test('replace a connection that only one of them has lost', {tags: ['release']}, async () => {
     const [a, b] = [await startNode('a'), await startNode('b')]
     const relay = await Relay.start(b.port)
     a.net.setPeers([{...b.address, port: relay.port}])
@@ -335,7 +335,7 @@ describe('many nodes', () => {
     }
   })
 
-  test('under cuts at random lose nothing within a connection and end up connected', async () => {
+  test('under cuts at random lose nothing within a connection and end up connected', {tags: ['release']}, async () => {
     const random = seededRandom(3)
     const nodes = await Promise.all([...'abc'].map((letter) => startNode(letter)))
     const relays = await Promise.all(nodes.map(({port}) => Relay.start(port)))

@@ -1,7 +1,7 @@
 /**
  * Users are the cluster's: on every node at once, through tunnels, and after every kind of restart.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
@@ -50,7 +50,7 @@ function aclFile(text: string | Buffer): string {
   return path
 }
 
-test('a change holds on all nodes when it is answered, also for what a node passes on', async () => {
+test('a change holds on all nodes when it is answered, also for what a node passes on', {tags: ['ci']}, async () => {
   const cluster = new DatabaseNodes()
   onTestFinished(() => cluster.stop())
   await cluster.start(2)
@@ -71,27 +71,31 @@ test('a change holds on all nodes when it is answered, also for what a node pass
   await waitFor('both are closed', () => near.closed && far.closed)
 })
 
-test('an --acl-file that was edited between two starts gives a warning and a problem, until ACL LOAD', async () => {
-  const admin = 'user default on nopass ~* &* +@all\n'
-  const options = {
-    aclFile: aclFile(`${admin}user former on >two ~* +@all\n`),
-    dataDir: tempDir('users').path,
-    replicas: 0,
-  }
-  const warnings: string[] = []
-  const log = {...SILENT_LOG, warn: (facts: object, text: string) => void warnings.push(JSON.stringify(facts) + text)}
-  await (await liveNode(options, log)).stop('the file is edited')
-  expect(warnings).toEqual([])
-  writeFileSync(options.aclFile, admin)
-  const node = await liveNode(options, log)
-  expect(warnings).toEqual([expect.stringMatching(/"former".*--acl-file differs/)])
-  const flags = {node: `127.0.0.1:${node.address.port}`}
-  const kinds = async (): Promise<string[]> =>
-    (await withCluster(flags, (link) => checkCluster(link, flags))).problems.map(({kind}) => kind)
-  expect(await kinds()).toEqual(['acl-file'])
-  expect(await say(await connectTo(node), 'ACL LOAD')).toEqual([OK])
-  expect(await kinds()).toEqual([])
-})
+test(
+  'an --acl-file that was edited between two starts gives a warning and a problem, until ACL LOAD',
+  {tags: ['ci']},
+  async () => {
+    const admin = 'user default on nopass ~* &* +@all\n'
+    const options = {
+      aclFile: aclFile(`${admin}user former on >two ~* +@all\n`),
+      dataDir: tempDir('users').path,
+      replicas: 0,
+    }
+    const warnings: string[] = []
+    const log = {...SILENT_LOG, warn: (facts: object, text: string) => void warnings.push(JSON.stringify(facts) + text)}
+    await (await liveNode(options, log)).stop('the file is edited')
+    expect(warnings).toEqual([])
+    writeFileSync(options.aclFile, admin)
+    const node = await liveNode(options, log)
+    expect(warnings).toEqual([expect.stringMatching(/"former".*--acl-file differs/)])
+    const flags = {node: `127.0.0.1:${node.address.port}`}
+    const kinds = async (): Promise<string[]> =>
+      (await withCluster(flags, (link) => checkCluster(link, flags))).problems.map(({kind}) => kind)
+    expect(await kinds()).toEqual(['acl-file'])
+    expect(await say(await connectTo(node), 'ACL LOAD')).toEqual([OK])
+    expect(await kinds()).toEqual([])
+  },
+)
 
 test('changes that two nodes make at the same time are all kept', async () => {
   const first = await liveNode()
@@ -169,18 +173,22 @@ test('a node that is told to join has the users of that cluster at once, also fo
   expect(await early.call('PING')).toBe(NO_AUTH)
 })
 
-test('ACL SAVE of several clients at once is answered to each, and one that fails says why', async () => {
-  const path = aclFile('')
-  const node = await liveNode({aclFile: path})
-  const clients = await Promise.all([1, 2, 3].map(() => connectTo(node)))
-  expect(await Promise.all(clients.map((client) => client.call('ACL', 'SAVE')))).toEqual([OK, OK, OK])
-  expect(readFileSync(path, 'utf8')).toMatch(/^user default on /)
-  rmSync(path)
-  mkdirSync(path)
-  expect(await clients[0]!.call('ACL', 'SAVE')).toMatch(/cannot be written: it is not a file/)
-})
+test(
+  'ACL SAVE of several clients at once is answered to each, and one that fails says why',
+  {tags: ['ci']},
+  async () => {
+    const path = aclFile('')
+    const node = await liveNode({aclFile: path})
+    const clients = await Promise.all([1, 2, 3].map(() => connectTo(node)))
+    expect(await Promise.all(clients.map((client) => client.call('ACL', 'SAVE')))).toEqual([OK, OK, OK])
+    expect(readFileSync(path, 'utf8')).toMatch(/^user default on /)
+    rmSync(path)
+    mkdirSync(path)
+    expect(await clients[0]!.call('ACL', 'SAVE')).toMatch(/cannot be written: it is not a file/)
+  },
+)
 
-test('a file of users is read as people save it, or refused with its line', async () => {
+test('a file of users is read as people save it, or refused with its line', {tags: ['ci']}, async () => {
   const path = aclFile(Buffer.from(`\ufeff${LOCKED.replaceAll('\n', '\r\n')}`, 'utf16le'))
   const {address} = await liveNode({aclFile: path})
   await expectLocked(address.port)

@@ -1,7 +1,7 @@
 /**
  * TLS on every port of a node: what is on the wire, who is let in, and what is said to whom is not.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {X509Certificate} from 'node:crypto'
 import {once} from 'node:events'
@@ -105,30 +105,38 @@ describe('a recorder between clients and nodes, and between nodes', () => {
     expect(await recorded({})).toEqual([WORDS, ['a-known-key', 'a-known-value']])
   })
 
-  test.each([true, false])('finds none with it; only TLS: %s', async (isOnly) => {
-    expect(await recorded({tls: authority.node({isOnly})})).toEqual([[], []])
-  })
+  for (const isOnly of [true, false]) {
+    test(`finds none with it; only TLS: ${isOnly}`, {tags: isOnly ? [] : ['ci']}, async () => {
+      expect(await recorded({tls: authority.node({isOnly})})).toEqual([[], []])
+    })
+  }
 })
 
 describe('ports', () => {
-  test('each speaks both until it is told otherwise, and a client of --tls-port is told those of others', async () => {
-    const tls = authority.node({isOnly: false})
-    const first = await liveNode({tls, tlsPort: 0, adminPort: 0})
-    const second = await liveNode({tls, tlsPort: 0, join: [first.address]})
-    await waitFor('rest', async () => isAtRest(await callOnce(first.address.port, 'CLUSTER', 'STATE')))
-    const ports = async (address: Address, options: ConnectionOptions): Promise<number[]> =>
-      [...(await ask(address, options, 'CLUSTER', 'NODES'))!.matchAll(/:(\d+)@/g)].map(([, port]) => Number(port))
-    for (const options of [{}, trusting])
-      expect(await ports(first.address, options)).toEqual([first.address.port, second.address.port])
-    const own = {host: HOST, port: first.tlsPort!}
-    expect(await ports(own, trusting)).toEqual([first.tlsPort, second.tlsPort])
-    const moved = await Promise.all([...'abcdefgh'].map((key) => ask(own, trusting, 'GET', key).catch(String)))
-    expect(moved.find(Boolean)).toMatch(new RegExp(`MOVED \\d+ ${HOST}:${second.tlsPort}$`))
-    expect(await callOnce(own.port, 'PING')).toBe('-ERR this port speaks only TLS: connect with rediss:// or --tls\r\n')
-    expect((await fetch(`http://${HOST}:${first.admin!.port}/livez`)).status).toBe(200)
-  })
+  test(
+    'each speaks both until it is told otherwise, and a client of --tls-port is told those of others',
+    {tags: ['ci']},
+    async () => {
+      const tls = authority.node({isOnly: false})
+      const first = await liveNode({tls, tlsPort: 0, adminPort: 0})
+      const second = await liveNode({tls, tlsPort: 0, join: [first.address]})
+      await waitFor('rest', async () => isAtRest(await callOnce(first.address.port, 'CLUSTER', 'STATE')))
+      const ports = async (address: Address, options: ConnectionOptions): Promise<number[]> =>
+        [...(await ask(address, options, 'CLUSTER', 'NODES'))!.matchAll(/:(\d+)@/g)].map(([, port]) => Number(port))
+      for (const options of [{}, trusting])
+        expect(await ports(first.address, options)).toEqual([first.address.port, second.address.port])
+      const own = {host: HOST, port: first.tlsPort!}
+      expect(await ports(own, trusting)).toEqual([first.tlsPort, second.tlsPort])
+      const moved = await Promise.all([...'abcdefgh'].map((key) => ask(own, trusting, 'GET', key).catch(String)))
+      expect(moved.find(Boolean)).toMatch(new RegExp(`MOVED \\d+ ${HOST}:${second.tlsPort}$`))
+      expect(await callOnce(own.port, 'PING')).toBe(
+        '-ERR this port speaks only TLS: connect with rediss:// or --tls\r\n',
+      )
+      expect((await fetch(`http://${HOST}:${first.admin!.port}/livez`)).status).toBe(200)
+    },
+  )
 
-  test('plain text and TLS on the wrong one are told so at once, and the log says it', async () => {
+  test('plain text and TLS on the wrong one are told so at once, and the log says it', {tags: ['ci']}, async () => {
     const {log, lines} = keptLog()
     const secure = await liveNode({tls: authority.node(), adminPort: 0}, log)
     const open = await liveNode({}, log)
@@ -161,12 +169,12 @@ describe('ports', () => {
     }
   })
 
-  test('a socket that never speaks is closed by the idle timeout', {tags: ['release']}, async () => {
+  test('a socket that never speaks is closed by the idle timeout', async () => {
     const silent = await connectTo(await liveNode({tls: authority.node(), clientIdleTimeoutS: 1}))
     expect(await silent.untilClosed()).toHaveLength(0)
   })
 
-  test('silent sockets do not keep new clients out', {tags: ['release']}, async () => {
+  test('silent sockets do not keep new clients out', async () => {
     const node = await liveNode({tls: authority.node(), maxClients: 10})
     const oldest = await connectTo(node)
     for (let i = 1; i < BACKLOG; i++) await connectTo(node)
@@ -174,16 +182,20 @@ describe('ports', () => {
     expect(await oldest.untilClosed()).toHaveLength(0)
   })
 
-  test("the sentinel port speaks TLS, and a user's certificate does not replace its password", async () => {
-    const ports = {standalonePort: 0, sentinelPort: 0, sentinelPassword: 'watch'}
-    const node = await liveNode({tls: authority.node({isNameUser: true}), ...ports})
-    const {tls} = showing(authority.issue({name: 'default', purposes: ['client']}))
-    const socket = connectTls({host: HOST, port: node.sentinelPort!, ...(tls as object)})
-    const replies = await socket.end('PING\r\nAUTH watch\r\nPING\r\n').toArray()
-    expect(replies.join('')).toBe('-NOAUTH Authentication required.\r\n+OK\r\n+PONG\r\n')
-  })
+  test(
+    "the sentinel port speaks TLS, and a user's certificate does not replace its password",
+    {tags: ['ci']},
+    async () => {
+      const ports = {standalonePort: 0, sentinelPort: 0, sentinelPassword: 'watch'}
+      const node = await liveNode({tls: authority.node({isNameUser: true}), ...ports})
+      const {tls} = showing(authority.issue({name: 'default', purposes: ['client']}))
+      const socket = connectTls({host: HOST, port: node.sentinelPort!, ...(tls as object)})
+      const replies = await socket.end('PING\r\nAUTH watch\r\nPING\r\n').toArray()
+      expect(replies.join('')).toBe('-NOAUTH Authentication required.\r\n+OK\r\n+PONG\r\n')
+    },
+  )
 
-  test('a Unix socket is a standalone port, and that of a killed process is taken over', async () => {
+  test('a Unix socket is a standalone port, and that of a killed process is taken over', {tags: ['ci']}, async () => {
     const unixSocket = join(tempDir('socket').path, 'kv.sock')
     const other = startChild(nodeBinary(), [
       '-e',
@@ -202,7 +214,7 @@ describe('ports', () => {
   })
 })
 
-describe('certificates of clients', () => {
+describe('certificates of clients', {tags: ['ci']}, () => {
   const ada = authority.issue({name: 'ada', purposes: ['client']})
   const old = authority.issue({name: 'old', days: [-9, -1]})
   const foreign = new Authority('another').issue({name: 'ada'})
@@ -296,7 +308,7 @@ describe("a node's certificate", () => {
     expect(await ask((await liveNode({tls})).address, trusting, 'PING')).toBe('PONG')
   })
 
-  test('is refused by a client that trusts another authority, or wants another name', async () => {
+  test('is refused by a client that trusts another authority, or wants another name', {tags: ['ci']}, async () => {
     const {address} = await liveNode({tls: authority.node()})
     await expect(ask(address, {tls: {}}, 'PING')).rejects.toMatchObject({
       code: 'E_TLS',
@@ -307,7 +319,7 @@ describe("a node's certificate", () => {
     )
   })
 
-  test('must be trusted by the cluster that it joins, and be there if that wants one', async () => {
+  test('must be trusted by the cluster that it joins, and be there if that wants one', {tags: ['ci']}, async () => {
     const join = [(await liveNode({tls: authority.node()})).address]
     for (const options of [{}, {tls: new Authority('other').node()}])
       expect(await refusalOf({...options, join})).toMatchObject({
@@ -323,32 +335,36 @@ describe("a node's certificate", () => {
     await waitFor('rest', async () => isAtRest(await callOnce(third.address.port, 'CLUSTER', 'STATE')))
   })
 
-  test('is renewed while clients work and connect; half a renewal changes nothing, and is said', async () => {
-    const {log, lines} = keptLog()
-    const tls = authority.node({}, 'renewed')
-    const {address} = await liveNode({tls}, log)
-    const client = await connect(address, trusting)
-    let count = 0
-    const serial = async (): Promise<string> => {
-      expect(await client.send(['INCR', 'n'])).toBe(++count)
-      const socket = connectTls({...address, ...trusting.tls})
-      await once(socket, 'secureConnect')
-      const {serialNumber} = socket.getPeerX509Certificate()!
-      socket.destroy()
-      return serialNumber
-    }
-    const before = await serial()
-    const next = authority.node({}, 'next')
-    copyFileSync(next.cert, tls.cert)
-    await waitFor('it is said', async () => {
-      expect(await serial()).toBe(before)
-      return lines.some((line) => /old certificate stays in use.*does not go with/.test(line))
-    })
-    copyFileSync(next.key, tls.key)
-    await waitFor(
-      'the new one',
-      async () => (await serial()) === new X509Certificate(readFileSync(next.cert)).serialNumber,
-    )
-    await client.close()
-  })
+  test(
+    'is renewed while clients work and connect; half a renewal changes nothing, and is said',
+    {tags: ['ci']},
+    async () => {
+      const {log, lines} = keptLog()
+      const tls = authority.node({}, 'renewed')
+      const {address} = await liveNode({tls}, log)
+      const client = await connect(address, trusting)
+      let count = 0
+      const serial = async (): Promise<string> => {
+        expect(await client.send(['INCR', 'n'])).toBe(++count)
+        const socket = connectTls({...address, ...trusting.tls})
+        await once(socket, 'secureConnect')
+        const {serialNumber} = socket.getPeerX509Certificate()!
+        socket.destroy()
+        return serialNumber
+      }
+      const before = await serial()
+      const next = authority.node({}, 'next')
+      copyFileSync(next.cert, tls.cert)
+      await waitFor('it is said', async () => {
+        expect(await serial()).toBe(before)
+        return lines.some((line) => /old certificate stays in use.*does not go with/.test(line))
+      })
+      copyFileSync(next.key, tls.key)
+      await waitFor(
+        'the new one',
+        async () => (await serial()) === new X509Certificate(readFileSync(next.cert)).serialNumber,
+      )
+      await client.close()
+    },
+  )
 })

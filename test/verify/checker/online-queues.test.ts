@@ -102,7 +102,7 @@ test('no right history is called wrong, and hardly a wrong one passes: tried aga
   expect(missed).toBeLessThan(0.03 * bad)
 })
 
-test('a long queue is judged in linear time, and forgotten', () => {
+test('a long queue is judged in linear time, and forgotten', {tags: ['release']}, () => {
   const findings: Finding[] = []
   const checker = new QueueChecker((finding) => findings.push(finding))
   const random = new Prng(1)

@@ -5,7 +5,7 @@ import {OP_PART_SET} from '../../../../src/record/op.ts'
 import {PART_OF_LIST} from '../../../../src/core/types/list/list-labels.ts'
 import {TestEngine, bucketOf} from '../../support.ts'
 
-test('labels: thousands of elements inserted at one place change some neighbours each', () => {
+test('labels: thousands of elements inserted at one place change some neighbours each', {tags: ['release']}, () => {
   const subject = new TestEngine()
   const list = ['a', 'b']
   subject.run('rpush', 'l', ...list)

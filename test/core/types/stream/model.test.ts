@@ -68,7 +68,7 @@ test('streams: records replayed once or twice give the same state and the same s
   }
 })
 
-test('streams: an image that is written while they change gives what they are in the end', () => {
+test('streams: an image that is written while they change gives what they are in the end', {tags: ['release']}, () => {
   for (let seed = 1; seed <= RUNS; seed++) {
     const subject = new TestEngine(seed)
     const random = seededRandom(seed)
