@@ -12,8 +12,7 @@ import {fill, keyIn} from './keys.ts'
 import {startLoad, type LoadReport} from './load.ts'
 import {figure, printTable, verdict} from '../report.ts'
 import type {PartOptions} from '../options.ts'
-import {startOurCluster} from './our-cluster.ts'
-import {rangesOf} from './redis-cluster.ts'
+import {startOurCluster, stateOf} from './our-cluster.ts'
 
 const VALUE = 'v'.repeat(100)
 const KEYS = 20_000
@@ -68,9 +67,11 @@ async function measure(ports: readonly number[], bucket: number): Promise<Sample
 /** From the bucket's master to the node without a copy, once the copy that was too many after the last round is gone. */
 async function routeOf(ports: readonly number[], bucket: number): Promise<Route> {
   for (const untilMs = performance.now() + SETTLE_TIMEOUT_MS; performance.now() < untilMs; await sleep(50)) {
-    const line = (await rangesOf(ports[0]!)).find(({first, last}) => first <= bucket && bucket <= last)
-    const to = ports.find((port) => line && port !== line.master && !line.replicas.includes(port))
-    if (line && to !== undefined && line.replicas.length === 1) return {from: line.master, to}
+    const {members, ranges} = await stateOf(ports[0]!)
+    const [, , master, replicas] = ranges.find(([first, last]) => first <= bucket && bucket <= last)!
+    const from = members.find(({slot}) => slot === master)
+    const to = members.find(({slot}) => slot !== master && !replicas.includes(slot))
+    if (from && to && replicas.length === 1) return {from: from.port, to: to.port}
   }
   throw new Error(`bucket ${bucket} has no node to go to`)
 }
