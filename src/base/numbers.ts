@@ -36,3 +36,33 @@ export function parseInt64(bytes: Buffer, from: number, length: number): bigint 
   const value = BigInt(text)
   return value > INT64_MAX || value < INT64_MIN ? null : value
 }
+
+export function digitCount(value: number): number {
+  let digits = 1
+  for (let limit = 10; value >= limit; limit *= 10) digits++
+  return digits
+}
+
+/** Writes a safe integer from 0 up in so many digits, nine at a time in 32-bit arithmetic; returns where they end. */
+export function writeDigits(buf: Buffer, at: number, value: number, digits: number): number {
+  if (digits <= 9) return writeShort(buf, at, value | 0, digits)
+  const high = Math.floor(value / 1e9)
+  return writeShort(buf, writeShort(buf, at, high | 0, digits - 9), (value - high * 1e9) | 0, 9)
+}
+
+function writeShort(buf: Buffer, at: number, value: number, digits: number): number {
+  let left = value
+  for (let i = at + digits - 1; i >= at; i--) {
+    const rest = (left / 10) | 0
+    buf[i] = ZERO + (left - rest * 10)
+    left = rest
+  }
+  return at + digits
+}
+
+/** Writes any safe integer at the start of `buf`, without making a string; returns its length. */
+export function writeInteger(buf: Buffer, value: number): number {
+  const size = Math.abs(value)
+  if (value < 0) buf[0] = MINUS
+  return writeDigits(buf, value < 0 ? 1 : 0, size, digitCount(size))
+}

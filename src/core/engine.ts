@@ -242,9 +242,10 @@ export class Engine {
     const context = this.#context
     const start = out.pos
     out.proto = session.proto
-    context.session = session
+    // V8 keeps book of each pointer that is stored.
+    if (context.session !== session) context.session = session
     context.request = request
-    context.out = out
+    if (context.out !== out) context.out = out
     context.verdict = DONE
     context.hasFailed = false
     context.isConfirmed = false
@@ -439,7 +440,7 @@ export class Engine {
   readonly #runAdmitted = (): void => this.#run(this.#context, this.#context.command)
 
   #run(context: Context, command: Command): void {
-    context.session.lastCommand = command.fullName
+    if (context.session.lastCommand !== command.fullName) context.session.lastCommand = command.fullName
     const replyStart = context.out.pos
     if (!this.#perform(context, command)) return
     if (command.firstKey !== 0 && context.bucket >= 0) this.#countInBucket(context, replyStart)
@@ -448,7 +449,7 @@ export class Engine {
 
   /** False: it waits for a parked bucket, and comes again. */
   #perform(context: Context, command: Command): boolean {
-    context.command = command
+    if (context.command !== command) context.command = command
     context.hasFailed = false
     const run = command.run as Handler
     run(context)

@@ -38,7 +38,8 @@ export class LookAhead {
     const keys = database === null ? this.#aimAtKeys(requests, count) : this.#aimAtNames(requests, count, database)
     if (keys === 0) return
     let touched = 0
-    for (let i = 0; i < count; i++) touched += this.#stats.get(Math.max(0, requests[i]!.bucket), OPERATIONS)
+    for (let i = 0; database === null && i < count; i++)
+      touched += this.#stats.get(Math.max(0, requests[i]!.bucket), OPERATIONS)
     this.#prefetch.touched = touched | 0
     if ((this.#prefetch.run(keys) & FLAG_LARGE) !== 0) this.#prefetch.run(this.#aimAtParts(requests, count))
   }
@@ -88,9 +89,11 @@ export class LookAhead {
       for (let j = 0; j < length; j++) buf[from + j] = this.#covered[j]!
       request.bucket = bucket
       request.tag = tag
-      this.#prefetch.tables[keys] = table
-      this.#prefetch.hashes[keys] = request.hash
-      this.#places[i] = keys++
+      if (keys === 0 || this.#prefetch.hashes[keys - 1] !== request.hash) {
+        this.#prefetch.tables[keys] = table
+        this.#prefetch.hashes[keys++] = request.hash
+      }
+      this.#places[i] = keys - 1
     }
     return keys
   }

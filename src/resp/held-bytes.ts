@@ -71,7 +71,7 @@ function roomFor(size: number, announced: number): number {
   // A large request at least doubles its room, or one with many arguments would be copied once for each.
   if (size >= TRUSTED_BYTES) return Math.max(announced + SLACK_BYTES, Math.min(size * 2, REQUEST_BYTES_MAX))
   const isEndNear = size <= MOVE_NOW_BYTES_MAX && announced > size
-  return Math.max(BYTES_MIN, isEndNear ? Math.min(size * 2, announced) : size * 2)
+  return Math.max(BYTES_MIN, isEndNear ? Math.min(size * 2, announced + BYTES_MIN) : size * 2)
 }
 
 function allocate(bytes: number): Buffer | null {

@@ -7,6 +7,7 @@
  *
  * Hot path: measured by `npm run bench`.
  */
+import {digitCount, writeDigits} from '../base/numbers.ts'
 import {assert} from '../base/assert.ts'
 import {copyBytes, knownView} from '../base/bytes.ts'
 import {writeLatin1} from '../base/latin1.ts'
@@ -319,29 +320,6 @@ function allocate(bytes: number): Buffer {
 /** The text's low bytes are what is written: U+010A would become a line feed and break the protocol. */
 function oneLine(text: string): string {
   return text.replace(/[\r\n]/g, ' ').replace(/[^\0-\xff]/gu, '?')
-}
-
-function digitCount(value: number): number {
-  let digits = 1
-  for (let limit = 10; value >= limit; limit *= 10) digits++
-  return digits
-}
-
-/** Writes a safe integer in so many digits, nine at a time in 32-bit arithmetic; returns where they end. */
-function writeDigits(buf: Buffer, at: number, value: number, digits: number): number {
-  if (digits <= 9) return writeShort(buf, at, value | 0, digits)
-  const high = Math.floor(value / 1e9)
-  return writeShort(buf, writeShort(buf, at, high | 0, digits - 9), (value - high * 1e9) | 0, 9)
-}
-
-function writeShort(buf: Buffer, at: number, value: number, digits: number): number {
-  let left = value
-  for (let i = at + digits - 1; i >= at; i--) {
-    const rest = (left / 10) | 0
-    buf[i] = ZERO + (left - rest * 10)
-    left = rest
-  }
-  return at + digits
 }
 
 /** As Redis 7.2 writes a double: the shortest that reads back the same. */

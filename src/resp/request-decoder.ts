@@ -23,6 +23,9 @@ const DOLLAR = 36
 const MINUS = 45
 const ZERO = 48
 
+/** Behind the argument that is being read, so much is appended to a held request at first. */
+const HELD_PIECE_BYTES = 256
+
 export const NEED_MORE = 0
 export const COMPLETE = 1
 export const BAD = 2
@@ -67,16 +70,21 @@ export class RequestDecoder {
     return result
   }
 
-  /** Most requests are all there, with fewer than ten arguments of less than 1,000 bytes: each head is one word then. False: it is another. */
+  /** Most requests are all there, with fewer than 100 arguments of less than 1,000 bytes: each head is one word then. False: it is another. */
   #readShort(bytes: Buffer, from: number, end: number): boolean {
     if (from + 4 > end) return false
     const view = viewOf(bytes)
     const head = view.getInt32(from, true)
-    const argc = ((head >> 8) & 0xff) - ZERO
-    if ((head & 0xff00ff) !== (STAR | (CR << 16)) || argc >>> 0 > 9) return false
+    let argc = ((head >> 8) & 0xff) - ZERO
+    if ((head & 0xff) !== STAR || argc >>> 0 > 9) return false
+    let at = from + 4
+    if (((head >> 16) & 0xff) !== CR) {
+      if (argc === 0 || !isDigit((head >> 16) & 0xff) || head >>> 24 !== CR || this.isRestricted) return false
+      argc = argc * 10 + ((head >> 16) & 0xff) - ZERO
+      at++
+    }
     const {request} = this
     const {off, len} = request
-    let at = from + 4
     for (let i = 0; i < argc; i++) {
       if (at + 6 > end) return false
       const word = view.getInt32(at, true)
@@ -108,19 +116,25 @@ export class RequestDecoder {
 
   /** Continues a request whose beginning is held: appends, and gives back what lies behind its end. */
   #nextHeld(bytes: Buffer, from: number, end: number): number {
-    const before = this.#held.length
-    if (!this.#append(bytes, from, end)) return this.#fail('Protocol error: too big request')
-    const result = this.#read(this.#held.buf, 0, this.#held.length)
-    if (result === COMPLETE) {
-      this.#held.settle()
-      // What was appended behind the request still lies in `bytes`.
-      this.used = from + (this.used - before)
-      // The request is a view of the held buffer, and may be executed after the next one was read: leave it to it.
-      this.dropHeld()
-      return COMPLETE
+    // A read may bring many requests. To copy them all would make 128 KB of garbage for each read of a busy pipeline.
+    const missing = this.#bulk >= 0 ? this.#at + this.#bulk + 2 - this.#held.length : 0
+    for (let at = from, piece = missing + HELD_PIECE_BYTES; ; piece *= 4) {
+      const before = this.#held.length
+      const to = Math.min(end, at + piece)
+      if (!this.#append(bytes, at, to)) return this.#fail('Protocol error: too big request')
+      const result = this.#read(this.#held.buf, 0, this.#held.length)
+      if (result === COMPLETE) {
+        this.#held.settle()
+        // What was appended behind the request still lies in `bytes`.
+        this.used = at + (this.used - before)
+        // The request is a view of the held buffer, and may be executed after the next one was read: leave it to it.
+        this.dropHeld()
+        return COMPLETE
+      }
+      this.used = end
+      if (result === BAD || to === end) return result
+      at = to
     }
-    this.used = end
-    return result
   }
 
   /** Forgets the bytes of an incomplete request, for a caller that keeps them itself. */

@@ -15,7 +15,7 @@
  */
 import {SHARED_READ_BYTES} from '../../constants.ts'
 import {keyBucket} from '../../base/crc16.ts'
-import {Change, NO_EXPIRY, type LongFrame} from '../../record/codec.ts'
+import {Change, NO_EXPIRY, PartsReader, type LongFrame} from '../../record/codec.ts'
 import {OP_DELETE, OP_EXPIRE_AT, OP_PERSIST} from '../../record/op.ts'
 import {expireAt, keyLength, keyOffset, pageBytes} from '../keyspace/node.ts'
 import {EVENT_EVICTED, EVENT_EXPIRED, EVENT_NEW, KeyEvents} from './events.ts'
@@ -43,6 +43,7 @@ export class Effects extends RecordFeed {
   /** The bucket whose changes can still be taken back, or -1. */
   #tentative = -1
   #undo: UndoLog | null = null
+  readonly #parts = new PartsReader()
   /** The records of the hold that is taking a step, or null. */
   held: HeldRecords | null = null
   /** Planted bug `script-twice`. */
@@ -63,6 +64,22 @@ export class Effects extends RecordFeed {
     const node = this.#undo === null ? this.#types.apply(change) : this.#undo.apply(change)
     // The buffer of a large request ends with it.
     if (change.valueOff + change.valueLen > SHARED_READ_BYTES && change === this.change) change.letGo()
+    return node
+  }
+
+  /** As `apply` for each pair of a PARTS change whose key is missing. Returns 0, and has done nothing, unless it can make the map at once. */
+  applyNewMap(change: Change): number {
+    const node = this.#undo === null ? this.#types.maps.build(change) : 0
+    if (node === 0) return 0
+    const {bucket, hash} = change
+    this.beginParts(bucket)
+    for (const parts = this.#parts.open(change); parts.next(change);) {
+      const writer = this.nextOfKey(bucket, hash)
+      if (writer !== null) this.write(writer, change)
+    }
+    this.endParts()
+    if (this.watches.isActive) this.watches.touch(change.key, change.keyOff, change.keyLen)
+    this.noteNew(change)
     return node
   }
 

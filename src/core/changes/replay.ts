@@ -7,6 +7,9 @@ import {Change, RecordCursor} from '../../record/codec.ts'
 import {PREFETCH_MAX, Prefetch} from '../keyspace/prefetch.ts'
 import type {Effects} from './effects.ts'
 
+/** The index of a smaller bucket stays in the processor's cache while its image is applied. */
+const CACHED_KEYS_MAX = 20_000
+
 export class Replay {
   readonly #effects: Effects
   readonly #change = new Change()
@@ -25,8 +28,8 @@ export class Replay {
     const {keyspace, epoch, seq} = this.#effects
     const change = this.#change
     const {bucket, buf, keyOff, keyLen} = record
-    // The index of one bucket, as in an image, stays in the cache.
-    if (--this.#warm <= 0 && bucket !== change.bucket) this.#lookAhead(record)
+    if (--this.#warm <= 0 && (bucket !== change.bucket || keyspace.bucketCount(bucket) > CACHED_KEYS_MAX))
+      this.#lookAhead(record)
     epoch[bucket] = record.epoch
     seq[bucket] = record.seq
     change.read(record)

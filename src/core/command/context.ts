@@ -8,6 +8,7 @@ import type {Database, Databases} from '../database/databases.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import {KEY_BYTES_MAX} from '../../constants.ts'
 import {expireAt} from '../keyspace/node.ts'
+import {PREFETCH_MAX} from '../keyspace/prefetch.ts'
 import {EVENT_MISS} from '../changes/events.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {Keyspace} from '../keyspace/keyspace.ts'
@@ -121,18 +122,32 @@ export class Context {
   }
 
   /** The live node of the key that is argument `i`, or 0; a key whose time has come is deleted first. */
-  lookup(i: number): number {
-    const node = this.peek(i)
+  lookup(i: number, hash = this.#hashOf(i)): number {
+    const node = this.peek(i, hash)
     if (node !== 0 && !this.session.isNoTouch) this.keyspace.usage.touch(node)
     return node
   }
 
+  #hashOf(i: number): number {
+    const {request} = this
+    return i === 1 && request.bucket >= 0
+      ? request.hash
+      : this.keyspace.hash(request.buf, request.off[i]!, request.len[i]!)
+  }
+
+  /** The hash of argument `i`, for a command that looks up argument 1 and each `step`-th after it, in order. It warms the cache for the next ones. */
+  hashAhead(i: number, step: number): number {
+    const {prefetch} = this.keyspace
+    const place = ((i - 1) / step) % PREFETCH_MAX
+    if (place === 0) prefetch.runOnArguments(this.bucket, this.request, i, step)
+    return prefetch.hashes[place]!
+  }
+
   /** As `lookup`, but the key does not count as used. */
-  peek(i: number): number {
+  peek(i: number, hash = this.#hashOf(i)): number {
     const request = this.request
     const from = request.off[i]!
     const length = request.len[i]!
-    const hash = i === 1 && request.bucket >= 0 ? request.hash : this.keyspace.hash(request.buf, from, length)
     this.hash = hash
     const node = this.keyspace.find(this.bucket, hash, request.buf, from, length)
     if (node === 0) return 0
@@ -145,8 +160,8 @@ export class Context {
   }
 
   /** As `lookup`, counted as a hit or a miss. */
-  lookupRead(i: number): number {
-    const node = this.lookup(i)
+  lookupRead(i: number, hash = this.#hashOf(i)): number {
+    const node = this.lookup(i, hash)
     if (node === 0) this.#missed(i)
     else this.engine.stats.keyspaceHits++
     return node

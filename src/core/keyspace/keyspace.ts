@@ -1,6 +1,7 @@
 /** The keys of a node (key-store.ts) together with the types of their values, which are built on that store. */
 import {Types} from '../types/registry.ts'
 import {KeyStore} from './key-store.ts'
+import {Prefetch} from './prefetch.ts'
 import type {PartsOfType} from '../types/type.ts'
 
 /** Copying a smaller value in one go takes a few ms at most. */
@@ -8,6 +9,8 @@ const LONG_VALUE_BYTES = 4 * 1024 * 1024
 
 export class Keyspace extends KeyStore {
   readonly types: Types = new Types(this)
+  /** For commands with many keys. */
+  readonly prefetch: Prefetch = new Prefetch(this)
   /** A larger value is copied in steps. Tests lower it. */
   longValueBytes = LONG_VALUE_BYTES
   /**

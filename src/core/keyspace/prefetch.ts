@@ -5,7 +5,8 @@
  */
 import {GRANULE_MASK, PAGE_SHIFT} from './memory.ts'
 import {word} from './node.ts'
-import type {Keyspace} from './keyspace.ts'
+import type {Request} from '../../resp/request.ts'
+import type {KeyStore} from './key-store.ts'
 
 export const PREFETCH_MAX = 16
 const WORDS_PER_LINE = 16
@@ -20,10 +21,21 @@ export class Prefetch {
   readonly found = new Int32Array(PREFETCH_MAX)
   /** What was read, so that the reads are not optimized away. */
   touched = 0
-  readonly #keyspace: Keyspace
+  readonly #keyspace: KeyStore
 
-  constructor(keyspace: Keyspace) {
+  constructor(keyspace: KeyStore) {
     this.#keyspace = keyspace
+  }
+
+  /** Warms the cache for up to PREFETCH_MAX keys of a request: argument `first`, and each `step`-th after it. `hashes` has theirs then. */
+  runOnArguments(bucket: number, {buf, off, len, argc}: Request, first: number, step: number): void {
+    const table = this.#keyspace.table(bucket)
+    let count = 0
+    for (let i = first; i < argc && count < PREFETCH_MAX; i += step) {
+      this.tables[count] = table
+      this.hashes[count++] = this.#keyspace.hash(buf, off[i]!, len[i]!)
+    }
+    this.run(count)
   }
 
   /** Reads the lines and nodes of so many. Returns the first words of the nodes, which have their flags, all in one. */

@@ -64,7 +64,7 @@ export class Journal {
   #endsImage = false
   /** What must be durable before a master may send more. */
   #receivedMark = 0
-  readonly #turns = new AwaitedTurns()
+  readonly turns = new AwaitedTurns()
   readonly #images: JournalImages
   readonly window = new DiskWindow()
   /** Buckets whose image is not durable, with its mark when that is known. */
@@ -128,7 +128,7 @@ export class Journal {
   /** The disk works again, and has the log up to `positions`. */
   resume(positions: LogPositions, copies: Uint8Array): void {
     this.isBroken = false
-    this.#turns.release(Number.POSITIVE_INFINITY)
+    this.turns.release(Number.POSITIVE_INFINITY)
     this.#unsaved.clear()
     this.#owed.clear()
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.#goOn(bucket, positions, copies[bucket]!)
@@ -284,12 +284,7 @@ export class Journal {
   #await(ticket: number): void {
     // Of a broken disk the first one says it all.
     const isAwaited = this.mode === 'always' && !this.acksEarly
-    if (isAwaited && (!this.isBroken || this.#turns.isEmpty)) this.#turns.add(ticket, this.#mark)
-  }
-
-  /** The highest ticket up to which all changes of ours are as safe as the mode wants it. */
-  get cleanTicket(): number {
-    return this.#turns.cleanTicket
+    if (isAwaited && (!this.isBroken || this.turns.isEmpty)) this.turns.add(ticket, this.#mark)
   }
 
   /** Nothing of the bucket may be acknowledged: this disk could not give it back. */
@@ -315,7 +310,7 @@ export class Journal {
   logged(mark: number): void {
     if (this.isBroken) return
     this.window.release(mark)
-    this.#turns.release(mark)
+    this.turns.release(mark)
     for (const [bucket, end] of this.#unsaved) {
       if (end > mark) continue
       this.#unsaved.delete(bucket)

@@ -129,7 +129,7 @@ export class ReplicaSets {
     if (!set || (set.required.length === 0 && !isOnDisk)) return true
     if (ticket >= this.#effects.ticket && (set.writer.pendingBytes > 0 || this.#effects.isHeldBack(bucket)))
       return false
-    if (isOnDisk && (this.journal!.cleanTicket < ticket || this.journal!.isUnsaved(bucket))) return false
+    if (isOnDisk && (this.journal!.turns.cleanTicket < ticket || this.journal!.isUnsaved(bucket))) return false
     let missing = 0
     for (const slot of set.required) {
       const link = this.#linkOf(slot)

@@ -130,6 +130,7 @@ class PlainTransport extends SocketTransport {
   readonly #reader: {receiver: Receiver | null}
   /** What the door has looked at. */
   #first: Buffer | null
+  readonly #fd = handleOf(this.socket)?.fd ?? -1
 
   public constructor(accepted: Socket, pool: TransportPool) {
     const reader = {receiver: null as Receiver | null}
@@ -150,7 +151,8 @@ class PlainTransport extends SocketTransport {
 
   /** 0 where a full buffer or a broken connection forbids it: the stream will find out which it is. */
   protected writeNow(bytes: Buffer): number {
-    const fd = handleOf(this.socket)?.fd ?? -1
+    // A socket that is closed has no handle, and its descriptor may be another's by now.
+    const fd = handleOf(this.socket) === null ? -1 : this.#fd
     if (fd < 0) return 0
     try {
       return writeSync(fd, bytes, 0, bytes.length)

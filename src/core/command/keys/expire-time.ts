@@ -17,6 +17,13 @@ export function expireTime(
   isAbsolute: boolean,
   mustBePositive: boolean,
 ): number {
+  // Nearly all times need no bigint, which would take a tenth of a SET.
+  const value = c.integer(i)
+  const ms = value * unitMs + (isAbsolute ? 0 : c.now)
+  return value > 0 && ms <= EXPIRE_AT_MAX_MS ? ms : exactTime(c, i, unitMs, isAbsolute, mustBePositive)
+}
+
+function exactTime(c: Context, i: number, unitMs: number, isAbsolute: boolean, mustBePositive: boolean): number {
   const value = c.int64(i)
   if (value === null) {
     c.fail(ERR_NOT_INTEGER)

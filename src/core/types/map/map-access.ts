@@ -2,13 +2,18 @@
  * What the commands on maps share. A command opens its map once; then `c.node` is the map's node, which each change may
  * move or take away. Fields whose time has come are treated as missing, and deleted where a command comes across them.
  */
+import {copyBytes} from '../../../base/bytes.ts'
 import {KEY_BYTES_MAX} from '../../../constants.ts'
 import {EVENT_GENERIC, EVENT_MAP} from '../../changes/events.ts'
 import {ERR_TOO_LONG, ERR_WRONG_TYPE} from '../../command/context.ts'
-import {OP_MAP_SET} from '../../../record/op.ts'
-import {TYPE_MAP, typeOf} from '../../keyspace/node.ts'
+import {OP_MAP_SET, OP_PARTS, PARTS_OF_MAP} from '../../../record/op.ts'
+import {MORE, PAIRS_BYTES_MAX} from '../../../record/pairs.ts'
+import {NO_EXPIRY, TYPE_MAP, typeOf} from '../../keyspace/node.ts'
 import {deleteField as removeField, expireField} from './field-expiry.ts'
 import type {Context} from '../../command/context.ts'
+
+const pairs = Buffer.alloc(PAIRS_BYTES_MAX)
+const pairsView = new DataView(pairs.buffer)
 
 /** Sets `c.node` to the map that is key argument 1, 0 if there is none. False (and the error is written) for another type. */
 export function openMap(c: Context): boolean {
@@ -57,6 +62,28 @@ export function setField(c: Context, i: number, at: number): boolean {
   change.at = at
   c.node = c.effects.apply(change)
   return c.types.maps.replacedUntil <= c.now
+}
+
+/** Makes the missing map of all pairs from argument 2 on, in one allocation. False: they must be set one by one. */
+export function makeMap(c: Context): boolean {
+  const {buf, off, len, argc} = c.request
+  let used = 0
+  for (let i = 2; i < argc; i += 2) {
+    const [fieldLen, valueLen] = [len[i]!, len[i + 1]!]
+    if (fieldLen >= MORE || valueLen >= MORE || used + 2 + fieldLen + valueLen > pairs.length) return false
+    pairs[used++] = fieldLen
+    pairs[used++] = valueLen
+    copyBytes(pairs, pairsView, used, buf, off[i]!, fieldLen)
+    copyBytes(pairs, pairsView, used + fieldLen, buf, off[i + 1]!, valueLen)
+    used += fieldLen + valueLen
+  }
+  const change = c.changeOf(1, 0, OP_PARTS)
+  change.type = PARTS_OF_MAP
+  change.at = NO_EXPIRY
+  change.setValue(pairs, 0, used)
+  c.node = c.effects.applyNewMap(change)
+  change.letGo()
+  return c.node !== 0
 }
 
 /** Deletes the field that is argument `i`, which must be there. */

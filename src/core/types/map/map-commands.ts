@@ -10,6 +10,7 @@ import {
   areNamesTooLong,
   deleteField,
   findField,
+  makeMap,
   notifyDeleted,
   openMap,
   openMapToRead,
@@ -63,15 +64,14 @@ function setPairs(c: Context): number {
     return -1
   }
   if (areNamesTooLong(c, 2, 2) || !openMap(c)) return -1
-  if (argc === 4) {
-    const isNew = setField(c, 2, NO_EXPIRY)
-    c.notify(EVENT_MAP, 'hset')
-    return isNew ? 1 : 0
-  }
   let created = 0
-  c.effects.beginParts(c.bucket)
-  for (let i = 2; i < argc; i += 2) if (setField(c, i, NO_EXPIRY)) created++
-  c.effects.endParts()
+  if (argc === 4) created = setField(c, 2, NO_EXPIRY) ? 1 : 0
+  else if (c.node === 0 && makeMap(c)) created = argc / 2 - 1
+  else {
+    c.effects.beginParts(c.bucket)
+    for (let i = 2; i < argc; i += 2) if (setField(c, i, NO_EXPIRY)) created++
+    c.effects.endParts()
+  }
   c.notify(EVENT_MAP, 'hset')
   return created
 }

@@ -3,7 +3,6 @@
  *
  *   count u16 | { field length u8, value length u8, field, value } ...
  */
-import {equalBytes, viewOf} from '../../../base/bytes.ts'
 import {NO_EXPIRY, type Change} from '../../../record/codec.ts'
 import {OP_MAP_SET} from '../../../record/op.ts'
 import {MORE} from '../../../record/pairs.ts'
@@ -29,7 +28,6 @@ export function readPackedField(bytes: Buffer, at: number, part: Change): number
  */
 export function countPackable(pairs: Buffer, from: number, end: number, bytesMax: number): number {
   const lengthMax = Math.min(bytesMax, MORE - 1)
-  const view = viewOf(pairs)
   let count = 0
   // One bit for each name so far. Names are compared only if their bits are the same.
   let seen = 0
@@ -38,12 +36,20 @@ export function countPackable(pairs: Buffer, from: number, end: number, bytesMax
     if (length > lengthMax || pairs[at + 1]! > lengthMax) return 0
     const name = at + PACKED_FIELD_HEADER
     const bit = 1 << (length === 0 ? 0 : length + 7 * pairs[name]! + pairs[name + length - 1]!)
-    if ((seen & bit) !== 0) {
-      for (let other = from; other < at; other += PACKED_FIELD_HEADER + pairs[other]! + pairs[other + 1]!)
-        if (pairs[other] === length && equalBytes(view, other + PACKED_FIELD_HEADER, view, name, length)) return 0
-    }
+    if ((seen & bit) !== 0 && isRepeated(pairs, from, at)) return 0
     seen |= bit
     at = name + length + pairs[at + 1]!
   }
   return count
+}
+
+/** True if a pair from `from` on, before the one at `at`, has its name. */
+function isRepeated(pairs: Buffer, from: number, at: number): boolean {
+  const length = pairs[at]!
+  for (let other = from; other < at; other += PACKED_FIELD_HEADER + pairs[other]! + pairs[other + 1]!) {
+    let left = pairs[other] === length ? length : -1
+    while (left > 0 && pairs[other + 1 + left] === pairs[at + 1 + left]) left--
+    if (left === 0) return true
+  }
+  return false
 }

@@ -188,7 +188,7 @@ function getex(c: Context): void {
 function mget(c: Context): void {
   c.out.array(c.argc - 1)
   for (let i = 1; i < c.argc; i++) {
-    const node = c.lookupRead(i)
+    const node = c.lookupRead(i, c.hashAhead(i, 1))
     if (node === 0 || !isString(c, node)) c.out.null()
     else replyString(c, node)
   }
@@ -214,7 +214,7 @@ function msetnx(c: Context): void {
 function setPairs(c: Context): void {
   c.effects.beginGroup()
   for (let i = 1; i < c.argc; i += 2) {
-    setFromArgs(c, i, i + 1, c.lookup(i), NO_EXPIRY)
+    setFromArgs(c, i, i + 1, c.lookup(i, c.hashAhead(i, 2)), NO_EXPIRY)
     c.notify(EVENT_STRING, 'set', i)
   }
   c.effects.endGroup()

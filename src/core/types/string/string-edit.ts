@@ -2,7 +2,7 @@
 import {VALUE_BYTES_MAX} from '../../../constants.ts'
 import {NO_EXPIRY, expireAt, pageBytes, valueLength, valueOffset} from '../../keyspace/node.ts'
 import {ERR_NOT_FLOAT, ERR_NOT_INTEGER, ERR_SYNTAX, ERR_TOO_LONG, ERR_WRONG_TYPE} from '../../command/context.ts'
-import {INT64_MAX, INT64_MIN, parseInt64, parseSafeInteger} from '../../../base/numbers.ts'
+import {INT64_MAX, INT64_MIN, parseInt64, parseSafeInteger, writeInteger} from '../../../base/numbers.ts'
 import {addLongDoubles} from '../../../base/long-double.ts'
 import {EVENT_STRING} from '../../changes/events.ts'
 import {longestCommonSubsequence} from './lcs.ts'
@@ -116,20 +116,18 @@ function add(c: Context, by: bigint, byNumber: number): void {
   }
   const sum = small + byNumber
   if (Number.isSafeInteger(sum) && Number.isSafeInteger(byNumber)) {
-    setNumber(c, node, String(sum))
+    setNumber(c, node, writeInteger(c.scratch, sum))
     return c.out.integer(sum)
   }
   const total = (Number.isNaN(small) ? large : BigInt(small)) + by
   if (total > INT64_MAX || total < INT64_MIN) return c.fail(ERR_OVERFLOW)
-  setNumber(c, node, total.toString())
+  setNumber(c, node, c.scratch.write(total.toString(), 'latin1'))
   c.out.bigint(total)
 }
 
-/** The key becomes this text and keeps its expiry. */
-function setNumber(c: Context, node: number, text: string): void {
-  const value = c.scratch
-  const length = value.write(text, 0, 'latin1')
-  setBytes(c, node, value, length, expiryOf(c, node))
+/** The key becomes the first bytes of `c.scratch`, and keeps its expiry. */
+function setNumber(c: Context, node: number, length: number): void {
+  setBytes(c, node, c.scratch, length, expiryOf(c, node))
   c.notify(EVENT_STRING, 'incrby')
 }
 

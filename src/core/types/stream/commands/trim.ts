@@ -17,9 +17,9 @@ export const NODES_AT_ONCE = 100
 export interface Trim {
   by: 'none' | 'length' | 'id'
   isAbout: boolean
-  length: bigint
+  length: number
   id: Id
-  limit: bigint
+  limit: number
   /** Null: none was given, which means KEEPREF. */
   mode: ReferenceMode | null
 }
@@ -44,9 +44,9 @@ export function trimStream(c: Context, trim: Trim): number {
 /** How many entries are to go. With `~` they are whole nodes, which are full at a number of entries or of bytes. */
 function excessOf(c: Context, {by, isAbout, length, id, limit}: Trim, entries: number): number {
   const {streams} = c.types
-  const excess = by === 'length' ? Number(BigInt(entries) - length) : streams.countBelow(c.node, id)
+  const excess = by === 'length' ? entries - length : streams.countBelow(c.node, id)
   if (!isAbout || excess <= 0) return excess
-  const most = limit === 0n ? excess : Math.min(excess, Number(limit))
+  const most = limit === 0 ? excess : Math.min(excess, limit)
   // The last node goes whole, too, with few entries in it.
   if (most === entries) return most
   const step = streams.nodeEntries > 0 ? streams.nodeEntries : NODES_AT_ONCE

@@ -21,7 +21,7 @@ interface Options {
   idAt: number
 }
 
-const noTrim = (): Trim => ({by: 'none', isAbout: false, length: 0n, id: 0n, limit: 0n, mode: null})
+const noTrim = (): Trim => ({by: 'none', isAbout: false, length: 0, id: 0n, limit: 0, mode: null})
 const PLAIN: Options = {trim: noTrim(), isOnlyOld: false, idAt: 2}
 /** Of the entry that is being added. */
 const entry = new PartName()
@@ -33,17 +33,19 @@ function optionsOf(c: Context, isAdd: boolean): Options | null {
   let hasLimit = false
   for (let i = 2; i < c.argc; i++) {
     const hasMore = i + 1 < c.argc
-    if (hasMore && (c.is(i, 'MAXLEN') || c.is(i, 'MINID'))) {
+    if (isAdd && c.is(i, '*')) {
+      options.idAt = i
+      break
+    } else if (hasMore && (c.is(i, 'MAXLEN') || c.is(i, 'MINID'))) {
       if (trim.by !== 'none') return refuse(c, MAX_AND_MIN)
       trim.by = c.is(i, 'MAXLEN') ? 'length' : 'id'
-      const word = i + 2 < c.argc ? c.text(i + 1) : ''
-      trim.isAbout = word === '~'
-      i += word === '~' || word === '=' ? 2 : 1
+      trim.isAbout = i + 2 < c.argc && c.is(i + 1, '~')
+      i += trim.isAbout || (i + 2 < c.argc && c.is(i + 1, '=')) ? 2 : 1
       if (!readThreshold(c, i, trim)) return null
     } else if (hasMore && c.is(i, 'LIMIT')) {
-      const limit = c.int64(++i)
-      if (limit === null) return refuse(c, ERR_NOT_INTEGER)
-      if (limit < 0n) return refuse(c, 'ERR The LIMIT argument must be >= 0.')
+      const limit = c.index(++i)
+      if (Number.isNaN(limit)) return refuse(c, ERR_NOT_INTEGER)
+      if (limit < 0) return refuse(c, 'ERR The LIMIT argument must be >= 0.')
       trim.limit = limit
       hasLimit = true
     } else if (isAdd && c.is(i, 'NOMKSTREAM')) options.isOnlyOld = true
@@ -72,17 +74,16 @@ function readThreshold(c: Context, i: number, trim: Trim): boolean {
     trim.id = id ?? 0n
     return id !== null
   }
-  const length = c.int64(i)
-  trim.length = length ?? 0n
-  if (length === null) c.fail(ERR_NOT_INTEGER)
-  else if (length < 0n) c.fail('ERR The MAXLEN argument must be >= 0.')
-  return length !== null && length >= 0n
+  trim.length = c.index(i)
+  if (Number.isNaN(trim.length)) c.fail(ERR_NOT_INTEGER)
+  else if (trim.length < 0) c.fail('ERR The MAXLEN argument must be >= 0.')
+  return trim.length >= 0
 }
 
 /** LIMIT is for `~` only, which has one anyway. */
 function isLimitRight(c: Context, trim: Trim, isAdd: boolean, hasLimit: boolean): boolean {
   const error =
-    trim.limit > 0n && trim.by === 'none'
+    trim.limit > 0 && trim.by === 'none'
       ? 'ERR syntax error, LIMIT cannot be used without specifying a trimming strategy'
       : !isAdd && trim.by === 'none'
         ? 'ERR syntax error, XTRIM must be called with MAXLEN or MINID'
@@ -95,7 +96,7 @@ function isLimitRight(c: Context, trim: Trim, isAdd: boolean, hasLimit: boolean)
   }
   if (!hasLimit && trim.isAbout) {
     const limit = NODES_AT_ONCE * c.types.streams.nodeEntries
-    trim.limit = BigInt(limit <= 0 ? AT_ONCE_DEFAULT : Math.min(limit, AT_ONCE_MAX))
+    trim.limit = limit <= 0 ? AT_ONCE_DEFAULT : Math.min(limit, AT_ONCE_MAX)
   }
   return true
 }
