@@ -6,11 +6,15 @@
  */
 import {readFileSync} from 'node:fs'
 import {join} from 'node:path'
+import {isDeepStrictEqual} from 'node:util'
 import {afterEach, expect, test} from 'vitest'
 import {run, startChild} from '../support/child.ts'
 import {REPO_ROOT} from '../support/kv.ts'
 import {freePort} from '../support/ports.ts'
 import {tempDir} from '../support/temp.ts'
+import {waitFor} from '../support/wait.ts'
+import {send} from '../released/content.ts'
+import {TYPE_READS, TYPE_WRITES} from '../released/types.ts'
 import {unpackProgram, VersionedNode} from '../released/program.ts'
 import {ProcessCluster} from './support/processes.ts'
 import {StockLoad} from './support/stock-load.ts'
@@ -35,6 +39,36 @@ for (const release of RELEASES) {
   test(`a cluster of ${release} is upgraded under load`, options, () => upgrade(release))
 }
 
+/** The replies of whichever node is each key's master. */
+async function askMasters(nodes: readonly VersionedNode[], requests: readonly string[][]): Promise<string[]> {
+  const replies = await Promise.all(nodes.map(({port}) => send(port, requests)))
+  return requests.map((_, i) => replies.map((all) => all[i]!).find((reply) => !reply.startsWith('-MOVED')) ?? 'nobody')
+}
+
+/** Stores every type in the old version. In the end the new one writes snapshots of it in its own format, and restarts from them. */
+async function writeTypes(nodes: readonly VersionedNode[]): Promise<{checkAfterRestart(): Promise<void>}> {
+  const reads = [
+    ...TYPE_READS.filter(([name]) => !/^(DBSIZE|FCALL|FUNCTION)$/.test(name!)),
+    ['HMGET', 'hash', 'a', 'b'],
+  ]
+  await askMasters(nodes, [...TYPE_WRITES, ['HSET', 'hash', 'a', '1', 'b', '2']])
+  const wanted = await askMasters(nodes, reads)
+  expect(wanted.filter((reply) => /^(-|\*0|\$-1|nobody)/.test(reply))).toEqual([])
+  const checkAfterRestart = async (): Promise<void> => {
+    expect(await askMasters(nodes, reads)).toEqual(wanted)
+    for (const {port} of nodes) await send(port, [['BGREWRITEAOF']])
+    const isRewritten = async ({port}: VersionedNode): Promise<boolean> =>
+      (await send(port, [['INFO', 'persistence']]))[0]!.includes('aof_rewrite_in_progress:0')
+    for (const node of nodes) await waitFor('the log is rewritten', () => isRewritten(node))
+    await Promise.all(nodes.map((node) => node.kill()))
+    await Promise.all(nodes.map((node) => node.start(nodes.map(({port}) => port))))
+    await waitFor('all is back', async () => isDeepStrictEqual(await askMasters(nodes, reads), wanted), {
+      timeoutMs: 60_000,
+    })
+  }
+  return {checkAfterRestart}
+}
+
 async function upgrade(release: string): Promise<void> {
   const then = unpackProgram(release)
   const folder = tempDir('upgrade').path
@@ -50,6 +84,7 @@ async function upgrade(release: string): Promise<void> {
   await nodes.adopt(log)
   await nodes.settled(COPIES)
 
+  const types = release === LATEST ? await writeTypes(data) : null
   const report = join(folder, 'report')
   const flags = ['--faults', 'none', '--seconds', `${LOAD_SECONDS}`, '--rate', '1k', '--clients', '30', '--seed', '1']
   const attached = ['--attach', `127.0.0.1:${nodes.ports[0]}`, '--on-fault', 'true', '--report', report]
@@ -87,6 +122,7 @@ async function upgrade(release: string): Promise<void> {
   expect(await tester.exited, tester.stdout() + tester.stderr()).toBe(0)
   const record = JSON.parse(readFileSync(join(report, 'report.json'), 'utf8')) as RunRecord
   expect(record).toMatchObject({verdict: 'pass', reasons: []})
+  await types?.checkAfterRestart()
 
   if (rises) {
     const late = new VersionedNode(await freePort(), then, ['node', 'start', '--data-dir', join(folder, 'late')])

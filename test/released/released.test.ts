@@ -14,6 +14,7 @@ import {readContent, send} from './content.ts'
 import {TYPE_READS, TYPES_FIXTURE} from './types.ts'
 import {USER_LINES, USERS_FIXTURE} from './users.ts'
 import {LATEST, RELEASES} from './releases.ts'
+import {PARTS_FIXTURE, PARTS_READS} from './parts.ts'
 import {BACKUP_FIXTURE} from './backup.ts'
 import type {MapEntry} from '../../src/core/cluster/map/entry.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
@@ -37,6 +38,13 @@ test.each(['log', 'kv.save'])('every type that 0.5 stored is opened whole: %s', 
   unpack(TYPES_FIXTURE, path)
   node = await startKv({load: [join(path, name)], allowsOpen: true})
   expect(await send(node.port, TYPE_READS)).toEqual(JSON.parse(readFileSync(join(path, 'content.json'), 'utf8')))
+})
+
+test.each(['log', 'kv.save'])('records of many parts are opened whole: %s', async (name) => {
+  const {path} = tempDir('released')
+  unpack(PARTS_FIXTURE, path)
+  node = await startKv({load: [join(path, name)]})
+  expect(await send(node.port, PARTS_READS)).toEqual(JSON.parse(readFileSync(join(path, 'content.json'), 'utf8')))
 })
 
 test('a backup of format 1 is opened whole', async () => {

@@ -36,7 +36,7 @@ interface Life {
 }
 
 /** Writes the log until the call of that number, which kills. */
-async function liveUntil(killAt: number, deadShare = 0): Promise<Life> {
+async function liveUntil(killAt: number, deadShare = 0, options = OPTIONS): Promise<Life> {
   const disk = new MemoryDisk()
   const calls: string[] = []
   disk.deadShare = deadShare
@@ -46,9 +46,11 @@ async function liveUntil(killAt: number, deadShare = 0): Promise<Life> {
   }
   let durable = 0
   try {
-    const writer = await openWriter(disk.fs, {...OPTIONS, onDurable: (number) => (durable = number)})
+    const writer = await openWriter(disk.fs, {...options, onDurable: (number) => (durable = number)})
     for (const [i, {kind, body}] of ENTRIES.entries()) {
       writer.append(kind, body, T0 + i)
+      if (options.isLazy && i % 2 === 0) writer.writeNow()
+      if (options.isLazy && i % 3 === 2) writer.hurry()
       if (i % 3 === 2 && !disk.isDead) await Promise.race([untilDurable(writer, i + 1), untilDead(disk)])
     }
     await untilRemoved(disk)
@@ -149,6 +151,21 @@ test('the power fails at any call, and what was not synced is there in part, in 
       if ((await checkNext(disk.afterPowerCut(keep), durable)) !== null) cuts++
   }
   expect(cuts).toBeGreaterThan(20)
+})
+
+test("the same of a node's own log, which writes during its syncs and compresses within a budget", async () => {
+  const options = {...OPTIONS, isLazy: () => true, keepsNoHistory: true, budget: {share: 1, usedMs: () => 0}}
+  const {calls} = await liveUntil(Infinity, 0, options)
+  expect(calls).toContain('unlink')
+  for (let at = 1; at <= calls.length; at++) {
+    const {disk, durable} = await liveUntil(at, 1, options)
+    if (!disk.isDead) continue
+    await checkNext(
+      disk.afterPowerCut((unsynced) => Buffer.from(unsynced).fill(0, 0, at % 2 === 0 ? 0 : unsynced.length >> 1)),
+      durable,
+    )
+    await checkNext(disk.afterKill(), durable)
+  }
 })
 
 test('killed at any call, and the power fails when the next writer has said where the log is: it still is there', async () => {
