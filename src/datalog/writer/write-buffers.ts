@@ -45,6 +45,10 @@ export class WriteBuffer {
     this.peak = this.used
   }
 
+  free(): void {
+    this.#memory.resize(0)
+  }
+
   #resize(bytes: number): void {
     this.#memory.resize(Math.min(BYTES_MAX, Math.ceil((bytes + 1) / BYTES_MIN) * BYTES_MIN))
   }
@@ -67,8 +71,10 @@ export class WriteBuffers {
     if (this.#other.entries === 0) [this.#filling, this.#other] = [this.#other, this.#filling]
   }
 
+  /** Nothing reads from the buffers any more. */
   close(): void {
     if (this.#timer) clearTimeout(this.#timer)
+    for (const buffer of [this.#filling, this.#other]) buffer.free()
   }
 
   #planShrink(): void {

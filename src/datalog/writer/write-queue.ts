@@ -313,7 +313,7 @@ export class WriteQueue {
     let ticks = 0
     const timer = setInterval(() => {
       if (++ticks === ticksMax)
-        this.fail(new Error(`the disk has not answered for ${(ticks * hangMs) / HANG_TICKS / 1000} s`))
+        this.fail(new Error(`the disk has not answered for ${(ticks * hangMs) / HANG_TICKS / 1000} s (ETIMEDOUT)`))
     }, hangMs / HANG_TICKS)
     return call.finally(() => clearInterval(timer))
   }
