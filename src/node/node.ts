@@ -124,11 +124,11 @@ async function startWith(
   let keysLoaded: number
   try {
     const port = await takePorts(options, parts)
-    const loading = loadAll(engine, options, {...disks, driver, saver}, log)
-    const {loaded, content} = await openWhileLoading(server, engine, loading, isShut)
-    keysLoaded = engine.keyspace.keyCount
     const address = announced(options.announce ?? options.host, port)
-    await driver.prepare(address)
+    const loading = loadAll(engine, options, {...disks, driver, saver}, log)
+    const {loaded, content} = await driver.checkWhile(address, openWhileLoading(server, engine, loading, isShut))
+    keysLoaded = engine.keyspace.keyCount
+    await driver.prepare()
     const peerPort = await listenForPeers(driver, options, port, log)
     host.place(address, peerPort, driver.rejoin)
     ticker.start()

@@ -1,4 +1,5 @@
 /** What the commands that start a node do alike: keep it in the foreground, and say where it is, to a person or as events. */
+import {flushCompileCache} from 'node:module'
 import {BaseCommand} from '../framework/base-command.ts'
 import {makeLogger} from '../output/logger.ts'
 import {outliveReader} from '../output/closed-pipe.ts'
@@ -20,6 +21,8 @@ export abstract class NodeCommand extends BaseCommand {
     const isJson = this.jsonEnabled()
     // The node brings the whole engine, which no other command should load.
     const start = starter ?? (await import('../../node/node.ts')).startNode
+    // Node.js would write the compiled code only at a graceful exit, and a start after a crash is the one that must be fast.
+    flushCompileCache()
     const ui = {
       banner: (running: RunningNode) => {
         if (process.stdout.isTTY) this.print(banner(running))

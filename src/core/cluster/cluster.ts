@@ -14,8 +14,7 @@ import {levelOf} from '../../base/feature-level.ts'
 import {LEASE_MS} from '../../constants.ts'
 import {EMPTY_STATE} from '../consensus/durable-state.ts'
 import {Raft} from '../consensus/raft.ts'
-import {encodeMessage} from '../consensus/message-codec.ts'
-import {MESSAGE_PROPOSE, MESSAGE_RAFT} from '../peer/message.ts'
+import {MESSAGE_PROPOSE} from '../peer/message.ts'
 import {PeerRelay} from '../pubsub/relay.ts'
 import {DiskSyncs} from '../replication/disk-syncs.ts'
 import {SharedEviction} from '../reclaim/shared-eviction.ts'
@@ -75,6 +74,8 @@ export class Cluster {
   #selfSlot = NO_NODE
   #wasAdmitted = false
   #appliedIndex = 0
+  /** A starting node replays its Raft log. It acts only on the last map: the earlier ones would make it drop its peers. */
+  #isReplaying = false
   readonly #notices: MoveNotices
   readonly #older = new OlderPeers()
   readonly logDuty: LogDuty | null
@@ -151,11 +152,7 @@ export class Cluster {
 
   #makeRaft(options: ClusterOptions): Raft {
     return new Raft(raftOptionsOf(options), options.state ?? EMPTY_STATE, {
-      send: (to, message) => {
-        const link = this.links.connectedTo(to)
-        const said = link && this.#older.mayHear(link.incarnation, message, this.map, this.#appliedIndex)
-        if (said) link.sendLoose(MESSAGE_RAFT, encodeMessage(said))
-      },
+      send: (to, message) => this.#older.send(this.links.connectedTo(to), message, this.map, this.#appliedIndex),
       persist: (write) => this.#host.persist(write),
       apply: (entry) => this.#apply(entry),
       restore: (snapshot) => this.#restore(snapshot),
@@ -351,6 +348,7 @@ export class Cluster {
       // The catalog has changed: a client may wait for that.
       else this.#engine.host.requestWork()
     }
+    if (this.#isReplaying && entry.index === this.raft.commitIndex) this.#changed(null, 'snapshot', true)
     this.membership.applied()
   }
 
@@ -366,13 +364,16 @@ export class Cluster {
 
   /** The map changed: these buckets, or all (null). */
   #changed(buckets: readonly number[] | null, kind: MapEntry['type'] | 'snapshot', membersChanged: boolean): void {
-    const wasAdmitted = this.isAdmitted
+    const [wasAdmitted, wasReplaying] = [this.isAdmitted, this.#isReplaying]
     if (membersChanged) this.#membersChanged()
+    this.#isReplaying = kind !== 'snapshot' && !this.#wasAdmitted && this.#appliedIndex < this.raft.commitIndex
+    if (this.#isReplaying) return
+    const isEverything = buckets === null || wasReplaying || wasAdmitted !== this.isAdmitted
+    if (membersChanged || wasReplaying) this.#host.setPeers(this.links.peers(this.map, this.self.id))
     if (this.isAdmitted) this.disk?.follow(this.map, this.master)
-    const isEverything = buckets === null || wasAdmitted !== this.isAdmitted
     this.bucketRoles.changed(isEverything ? null : buckets, kind)
     if (membersChanged && !isEverything) this.bucketRoles.membersChanged()
-    this.#notices.note(this.map, buckets)
+    this.#notices.note(this.map, wasReplaying ? null : buckets)
     this.gate.progress(this.#now)
     this.#engine.host.requestWork()
   }
@@ -388,7 +389,6 @@ export class Cluster {
     if (this.#wasAdmitted && own === null) this.#begone()
     this.links.follow(this.map, this.self.id)
     this.master.membersChanged()
-    this.#host.setPeers(this.links.peers(this.map, this.self.id))
   }
 
   /** The clock goes on, never back. */

@@ -43,10 +43,10 @@ import {findPeers, findWaiting, isGivenUp, noneToJoin, notLetIn, type Asker, typ
 import {HeldSessions} from '../clients/held-sessions.ts'
 import {LateReaders} from './loading-peers.ts'
 import {logEvent} from './log-events.ts'
-import {requireOnly} from './duplicate-id-check.ts'
+import {requireOnlyWhile} from './duplicate-id-check.ts'
 import {leaveCluster, outlives, type Leaving} from './leave-cluster.ts'
 import {refillLost} from './refill-lost.ts'
-import {isAlone, untilAdmitted, untilServing} from '../lifecycle/until-serving.ts'
+import {isAlone, unlessAdmitted, untilAdmitted, untilServing} from '../lifecycle/until-serving.ts'
 import {HOLD_TICK_MS} from '../../record/backup-talk.ts'
 import type {ClusterEvent, ClusterHost, PeerAddress} from '../../core/cluster/cluster-host.ts'
 import type {MapEntry} from '../../core/cluster/map/entry.ts'
@@ -137,14 +137,18 @@ export class ClusterDriver implements ClusterHost {
     return this.#cluster
   }
 
-  /**
-   * Makes sure that no other process has its id, and opens the data log, if the node keeps one. Before it listens for peers: this takes a while, and a peer that
-   * connects while there is no cluster yet is not heard of again. `address`: where clients find it. Errors: E_DATA_DIR_IN_USE, E_JOIN, E_LOG and its kin.
-   */
-  async prepare(address: Address): Promise<void> {
+  /** Resolves as `loading` does, and makes sure meanwhile that no other process has this node's id. `address`: where clients find it. Errors: E_DATA_DIR_IN_USE. */
+  checkWhile<T>(address: Address, loading: Promise<T>): Promise<T> {
     const {nodeId: id, host: listensOn} = this.#options
     const self = {id, ...address, listensOn, access: this.#access}
-    if (this.past.isMember) await requireOnly(this.rejoin, keptPlace(this.#stored.facts), self)
+    return this.past.isMember ? requireOnlyWhile(loading, this.rejoin, keptPlace(this.#stored.facts), self) : loading
+  }
+
+  /**
+   * Opens the data log, if the node keeps one. Before it listens for peers: this takes a while, and a peer that connects while there is no cluster yet is not heard
+   * of again. Errors: E_JOIN, E_LOG and its kin.
+   */
+  async prepare(): Promise<void> {
     if (this.isFounder) requireData(this.#options)
     await beginDisks(this.#options, {
       engine: this.#engine,
@@ -224,7 +228,7 @@ export class ClusterDriver implements ClusterHost {
     else {
       this.#makeCluster(this.#stored.state).join()
       void this.#lookWhetherGivenUp()
-      await this.#findPeers()
+      await unlessAdmitted(this.#findPeers(), () => this.#cluster)
     }
     await this.#untilAdmitted(join.length > 0 || isFounder ? JOIN_TIMEOUT_MS : RETURN_TIMEOUT_MS)
     const why = this.cluster.joinProblem || this.#refusal

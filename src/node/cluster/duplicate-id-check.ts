@@ -8,9 +8,28 @@ import {ask, type Asker} from './find-peers.ts'
 
 /** Nodes that start together all look around, and answer nobody yet. */
 const TIMEOUT_MS = 400
+/** A check that ended longer ago is repeated. */
+const FRESH_MS = 500
 
-/** `others`: of its cluster, as it remembers them; `lastAt`: where it was itself, null: not known. Errors: E_DATA_DIR_IN_USE. */
-export async function requireOnly(others: readonly Address[], lastAt: Address | null, self: Asker): Promise<void> {
+/**
+ * Checks while the node loads its data, so that the timeout does not add to a short start. Resolves as `loading` does. `others`: of its cluster, as it
+ * remembers them; `lastAt`: where it was itself, null: not known. Errors: those of `loading`, E_DATA_DIR_IN_USE.
+ */
+export async function requireOnlyWhile<T>(
+  loading: Promise<T>,
+  others: readonly Address[],
+  lastAt: Address | null,
+  self: Asker,
+): Promise<T> {
+  const checking = requireOnly(others, lastAt, self).then(() => performance.now())
+  await Promise.allSettled([loading, checking])
+  const loaded = await loading
+  const checkedAt = await checking
+  if (performance.now() - checkedAt > FRESH_MS) await requireOnly(others, lastAt, self)
+  return loaded
+}
+
+async function requireOnly(others: readonly Address[], lastAt: Address | null, self: Asker): Promise<void> {
   const told = await Promise.all(others.map((address) => ask(address, self, TIMEOUT_MS)))
   const places = [lastAt, ...told.map((answer) => (answer instanceof Error ? null : answer.askerAt))]
   const elsewhere = new Map(

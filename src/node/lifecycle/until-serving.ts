@@ -37,6 +37,19 @@ export async function untilAdmitted(timeoutMs: number, admission: Admission): Pr
   }
 }
 
+/**
+ * Settles as the search for the cluster does, or resolves earlier when other members have admitted the node. Nodes that start together do not answer
+ * each other's search before their own has ended.
+ */
+export async function unlessAdmitted(search: Promise<void>, cluster: () => Cluster | null): Promise<void> {
+  const admitted = Promise.withResolvers<void>()
+  const timer = setInterval(() => {
+    const core = cluster()
+    if (core?.isAdmitted && !isAlone(core)) admitted.resolve()
+  }, POLL_MS)
+  await Promise.race([search, admitted.promise]).finally(() => clearInterval(timer))
+}
+
 /** Resolves when a node that is alone, or came back with what only it may have, serves all that is not lost, or after `timeoutMs`. */
 export async function untilServing(cluster: Cluster, timeoutMs: number): Promise<void> {
   const until = performance.now() + timeoutMs

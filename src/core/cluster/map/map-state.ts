@@ -116,11 +116,19 @@ export class MapState {
   /** Sets a bucket's in-sync copies: the master first, then the others ascending. */
   setCopies(bucket: number, master: number, others: readonly number[]): void {
     const start = bucket * COPIES_MAX
-    this.inSync.fill(NO_NODE, start, start + COPIES_MAX)
+    const {inSync} = this
     this.master[bucket] = master
-    let at = start
-    if (master !== NO_NODE) this.inSync[at++] = master
-    for (const slot of [...others].sort((a, b) => a - b)) if (slot !== master) this.inSync[at++] = slot
+    let end = start
+    if (master !== NO_NODE) inSync[end++] = master
+    const first = end
+    // An insertion sort in place: one entry may call this for every bucket.
+    for (const slot of others) {
+      if (slot === master) continue
+      let at = end++
+      for (; at > first && inSync[at - 1]! > slot; at--) inSync[at] = inSync[at - 1]!
+      inSync[at] = slot
+    }
+    while (end < start + COPIES_MAX) inSync[end++] = NO_NODE
   }
 
   copies(bucket: number): number[] {

@@ -46,13 +46,13 @@ function isAnywhere({inSync, syncing, target}: MapState, slot: number): boolean 
 
 /** True if the bucket's line changed. */
 function strikeCopy(map: MapState, bucket: number, slot: number, isGone: boolean, masters: number[]): boolean {
-  const others = map.copies(bucket).filter((copy) => copy !== slot)
-  const alive = others.filter((copy) => isAlive(map, copy))
-  if (alive.length === 0 && !isGone) return false
+  if (!isGone && !hasOtherAlive(map, bucket, slot)) return false
   if (map.master[bucket] !== slot) {
     map.removeCopy(bucket, slot)
     return true
   }
+  const others = map.copies(bucket).filter((copy) => copy !== slot)
+  const alive = others.filter((copy) => isAlive(map, copy))
   map.epoch[bucket]!++
   map.target[bucket] = NO_NODE
   if (others.length === 0) {
@@ -66,6 +66,13 @@ function strikeCopy(map: MapState, bucket: number, slot: number, isGone: boolean
   masters[heir]!++
   map.setCopies(bucket, heir, others)
   return true
+}
+
+function hasOtherAlive(map: MapState, bucket: number, slot: number): boolean {
+  const {inSync} = map
+  for (let i = bucket * COPIES_MAX; i < (bucket + 1) * COPIES_MAX && inSync[i] !== NO_NODE; i++)
+    if (inSync[i] !== slot && isAlive(map, inSync[i]!)) return true
+  return false
 }
 
 function isAlive(map: MapState, slot: number): boolean {

@@ -2,7 +2,7 @@
  * What the leader of the Raft group does besides leading it: grants leases, notices who is gone and who is back, admits those who join, chooses
  * voters, and carries the planner's orders into the log. All of it can be done by any leader at any time from the map alone; what it remembers
  * (who was heard of when, which leases run) begins anew with each leader, who therefore waits one full lease before it takes
- * anything away (rule R7).
+ * anything away (rule R7). It need not wait when every member has restarted, because a lease ends with its process (restarts.ts).
  *
  * It grants no lease to a member that is down, nor from the moment in which it proposes that: the heir of its buckets does not wait for the lease of one who
  * is down.
@@ -19,6 +19,7 @@ import {OperatorOrders} from '../planner/operator-orders.ts'
 import {plan} from '../planner/planner.ts'
 import {NEEDS_PASSWORD} from '../map/password.ts'
 import {entryOf, Recovery, type Kept} from '../recovery/recovery.ts'
+import {Restarts} from './restarts.ts'
 import {wantedVoters} from './voters.ts'
 import type {Stalls} from './stalls.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
@@ -75,6 +76,7 @@ export class Leader {
   readonly #endingAt = new Map<string, number>()
   /** When another incarnation of this id first asked to be let in. */
   readonly #knockedAt = new Map<string, number>()
+  readonly #restarts = new Restarts()
   readonly #fresh = new FreshMasters()
   readonly #orders = new OperatorOrders()
   readonly #formers = new FormerCopies()
@@ -117,8 +119,7 @@ export class Leader {
     if (!member) return {durationMs: 0, index, problem: 'removed'}
     if (member.incarnation !== incarnation) return {durationMs: 0, index, problem: 'unknown'}
     this.#heardAt.set(id, now)
-    if (member.isDown || (this.#endingAt.get(id) ?? 0) > this.#c.appliedIndex())
-      return {durationMs: 0, index, problem: 'down'}
+    if (member.isDown || this.#isEnding(id)) return {durationMs: 0, index, problem: 'down'}
     const durationMs = Math.min(LEASE_MS, raft.quorumAt + LEASE_MS - now)
     const isProven = raft.quorumAt > this.#sleptAt && durationMs > 0
     if (!this.#hasCaughtUp || !isProven) return {durationMs: 0, index, problem: 'no-quorum'}
@@ -150,8 +151,10 @@ export class Leader {
         const where = `${known.host}:${known.port}`
         return {status: 'refused', reason: `node ${info.id} runs already, at ${where}: was its data dir copied?`}
       }
-      // Its old process may still answer reads.
-      if (!this.isReady(now) || this.#mayHoldLease(info.id, now)) return {status: 'wait', reason: 'its old lease runs'}
+      this.#restarts.note(known, kept)
+      // Its old process may still answer reads. One that is down has no lease from any leader.
+      const mayServe = (!known.isDown && !this.isReady(now)) || this.#mayHoldLease(info.id, now)
+      if (mayServe) return {status: 'wait', reason: 'its old lease runs'}
     }
     const entry = entryOf(this.#c.map(), info, kept)
     // A dead one that the map takes for alive would be the heir.
@@ -245,7 +248,8 @@ export class Leader {
       if (isOurs && member.isDown && !member.isRecovering) this.#c.propose({type: 'up', node: id, incarnation})
       return
     }
-    if (member.isRecovering) return
+    // A member whose next process is being admitted was heard of, but that was not this process.
+    if (member.isRecovering || this.#isEnding(id)) return
     if (member.isDown && this.#silence(member, now) <= DOWN_MS && this.#heardAt.has(id))
       this.#c.propose({type: 'up', node: id, incarnation})
   }
@@ -256,16 +260,31 @@ export class Leader {
    * node is one of the dead: what its disk has may be less than what theirs have.
    */
   #declareDown(now: number): void {
-    if (!this.isReady(now)) return
     const members = this.#c.map().members.filter((member) => member !== null)
     const {selfId, incarnation: ours} = this.#c
     const up = members.filter(({id, isDown, incarnation}) => !isDown && (id !== selfId || incarnation !== ours))
+    if (!this.isReady(now)) return this.#declareRestarted(up)
     const silent = up.filter((member) => this.#isSilentFor(member, DOWN_MS, now))
     const [first, ...rest] = silent.filter(({id}) => !this.#mayHoldLease(id, now))
     if (!first) return
     const isOverdue = this.#isSilentFor(first, DOWN_MS + LEASE_MS, now)
     const isUnclear = up.some((member) => !silent.includes(member) && now - this.#aliveAt(member) > SUSPECT_MS)
     if (isUnclear && !isOverdue) return
+    this.#proposeDown(first, rest)
+  }
+
+  /** `up`: the processes that the map takes for alive, other than this one. If all of them have ended, no lease is left to wait for. */
+  #declareRestarted(up: readonly Member[]): void {
+    const {selfId} = this.#c
+    const hasEnded = (member: Member): boolean => !this.#heardAt.has(member.id) && this.#restarts.has(member)
+    const ended = up.filter((member) => member.id === selfId || hasEnded(member))
+    // A lone node is admitted without this entry. Nodes that hold no buckets may have kept running.
+    if (ended.length < 2 || up.some((member) => !member.isVoterOnly && !ended.includes(member))) return
+    if (ended.some(({id}) => this.#isEnding(id))) return
+    this.#proposeDown(ended[0]!, ended.slice(1))
+  }
+
+  #proposeDown(first: Member, rest: readonly Member[]): void {
     const also = rest.map(({id: node, incarnation}) => ({node, incarnation}))
     const {id: node, incarnation} = first
     this.#c.propose({type: 'down', node, incarnation, ...(also.length > 0 ? {also} : {})})
@@ -276,6 +295,10 @@ export class Leader {
 
   #noteEnding(id: string): void {
     this.#endingAt.set(id, this.#c.raft.lastIndex)
+  }
+
+  #isEnding(id: string): boolean {
+    return (this.#endingAt.get(id) ?? 0) > this.#c.appliedIndex()
   }
 
   #silence({id}: {readonly id: string}, now: number): number {

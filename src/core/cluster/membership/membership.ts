@@ -28,7 +28,7 @@ import type {Kept} from '../recovery/recovery.ts'
 import type {Raft} from '../../consensus/raft.ts'
 import type {Gate} from '../../replication/gate.ts'
 import type {Link} from '../../peer/link.ts'
-import type {MemberInfo} from '../map/member.ts'
+import type {Member, MemberInfo} from '../map/member.ts'
 
 /** How often a process that came back with its disk says what is on it. */
 const HELD_MS = 500
@@ -66,6 +66,7 @@ export class Membership {
   isLeaving = false
   #leaseAskedAt = Number.NEGATIVE_INFINITY
   #askedAt = Number.NEGATIVE_INFINITY
+  #chance = ''
   #heldAt = Number.NEGATIVE_INFINITY
   /** A lease that counts when the log is applied up to its index. */
   #pendingLease = {index: 0, until: Number.NEGATIVE_INFINITY}
@@ -229,10 +230,10 @@ export class Membership {
 
   #askForMembership(): void {
     const now = this.#c.now()
-    if (now - this.#askedAt < JOIN_MS) return
     const {self, links} = this.#c
     const {id: node, incarnation} = self
     const known = this.#c.map().member(node)
+    if (!this.#hasNewChance(known) && now - this.#askedAt < JOIN_MS) return
     if (this.#c.isAdmitted()) {
       if (known?.isLeaving === this.isLeaving) return
       this.#askedAt = now
@@ -251,6 +252,16 @@ export class Membership {
     }
     const {clusterId} = this.#c.map()
     for (const link of links.all) sendJson(link, MESSAGE_JOIN, {member: self, clusterId, hasPassword, kept})
+  }
+
+  /** True once after each event that may change the answer to JOIN: a new leader has caught up, or this node's last process was declared down. */
+  #hasNewChance(known: Member | null): boolean {
+    if (this.#c.isAdmitted()) return false
+    const {term, hasCommittedInTerm} = this.#c.raft()
+    const chance = hasCommittedInTerm ? `${term} ${known?.isDown}` : this.#chance
+    const isNew = chance !== this.#chance
+    this.#chance = chance
+    return isNew
   }
 }
 

@@ -4,6 +4,9 @@
  * to go on from (the simulator's seed 1028). So it never learns that the entry is committed; and after that it hears nothing more.
  */
 import {levelOf} from '../../../base/feature-level.ts'
+import {encodeMessage} from '../../consensus/message-codec.ts'
+import {MESSAGE_RAFT} from '../../peer/message.ts'
+import type {Link} from '../../peer/link.ts'
 import type {RaftMessage} from '../../consensus/types.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
@@ -17,8 +20,13 @@ export class OlderPeers {
     if (type === 'level') this.#raisedAt = index
   }
 
-  /** What this process may be sent of the message; null: nothing. `applied`: the last entry that `map` has. */
-  mayHear(incarnation: string, message: RaftMessage, map: ClusterMap, applied: number): RaftMessage | null {
+  /** Sends what the peer may hear of the message, if it is connected. `applied`: the last entry that `map` has. */
+  send(link: Link | null, message: RaftMessage, map: ClusterMap, applied: number): void {
+    const said = link && this.#mayHear(link.incarnation, message, map, applied)
+    if (said) link.sendLoose(MESSAGE_RAFT, encodeMessage(said))
+  }
+
+  #mayHear(incarnation: string, message: RaftMessage, map: ClusterMap, applied: number): RaftMessage | null {
     if (levelOf(incarnation) < map.level) return null
     const isOpen = applied < this.#raisedAt
     if (message.type !== 'append' || !isOpen || message.commit < this.#raisedAt) return message

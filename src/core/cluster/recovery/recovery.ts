@@ -9,6 +9,7 @@
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {LEVEL_BEHIND, levelNeeded} from '../map/entry.ts'
+import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
@@ -76,20 +77,17 @@ export class Recovery {
     const isBack = (member: Member | null): member is Member =>
       member?.isRecovering === true && isHeard(member) && this.#held.has(member.incarnation)
     const back = map.members.filter(isBack)
+    this.awaited = missingCopies(map, back)
+    if (back.length === 0 || (this.awaited.length > 0 && this.#isWorthWaiting(map, now - this.#since, now))) return null
     const heirs = new Map<number, number[]>(back.map(({slot}) => [slot, []]))
     const behind = new Map<number, number[]>(back.map(({slot}) => [slot, []]))
-    const missing = new Set<number>()
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
-      const copies = map.copies(bucket)
-      const candidates = copies.filter((slot) => heirs.has(slot))
+      const candidates = map.copies(bucket).filter((slot) => heirs.has(slot))
       if (candidates.length === 0) continue
-      for (const slot of copies) if (!heirs.has(slot)) missing.add(slot)
       const heir = this.#furthest(map, bucket, candidates)
       heirs.get(heir)!.push(bucket)
       for (const slot of candidates) if (this.#isBehind(map, bucket, slot, heir)) behind.get(slot)!.push(bucket)
     }
-    this.awaited = [...missing].map((slot) => map.members[slot]!)
-    if (back.length === 0 || (missing.size > 0 && this.#isWorthWaiting(map, now - this.#since, now))) return null
     const nodes = back.map(({id: node, incarnation}) => ({node, incarnation}))
     const linesOf = (buckets: ReadonlyMap<number, readonly number[]>): {node: string; buckets: string}[] =>
       back.map(({id: node, slot}) => ({node, buckets: formatBuckets(buckets.get(slot)!)}))
@@ -119,6 +117,21 @@ export class Recovery {
       map.plants.has('older-copy-serves') ? isFurther(place(b), place(a)) : isFurther(place(a), place(b))
     return slots.reduce((best, slot) => (isBetter(slot, best) ? slot : best))
   }
+}
+
+/** The members that share a bucket with one that is back, and are not back themselves. It runs with every tick of the wait, so it allocates little. */
+function missingCopies({inSync, members}: ClusterMap, back: readonly Member[]): Member[] {
+  if (back.length === 0) return []
+  const isBack = new Uint8Array(NO_NODE + 1)
+  const shares = new Uint8Array(NO_NODE + 1)
+  for (const {slot} of back) isBack[slot] = 1
+  for (let start = 0; start < inSync.length; start += COPIES_MAX) {
+    let end = start
+    let isTheirs = 0
+    while (end < start + COPIES_MAX && inSync[end] !== NO_NODE) isTheirs |= isBack[inSync[end++]!]!
+    for (let i = start; i < end; i++) shares[inSync[i]!]! |= isTheirs
+  }
+  return members.filter((member) => member !== null).filter(({slot}) => shares[slot] === 1 && isBack[slot] === 0)
 }
 
 function isFurther(a: Position | undefined, b: Position | undefined): boolean {
