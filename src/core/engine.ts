@@ -365,7 +365,7 @@ export class Engine {
     return (
       this.keyspace.hasGarbage ||
       this.parking.hasWork ||
-      this.defrag.isBusy ||
+      (this.defrag.isBusy && !this.cluster?.master.copier.isBusy) ||
       this.expiry.isBehind ||
       this.tracking.isOver
     )

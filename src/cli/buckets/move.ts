@@ -16,6 +16,8 @@ import type {ClusterLink} from '../connection/cluster-link.ts'
 import type {ClusterState, MemberState} from '../cluster/cluster-state.ts'
 
 const NOBODY = -1
+const PAUSE_MS_MIN = 25
+const PAUSE_MS_MAX = 500
 
 export interface Blocked {
   readonly buckets: string
@@ -144,7 +146,9 @@ export async function moveBuckets(options: MoveOptions): Promise<MoveResult> {
       throw new KvError(error.code, `${error.message} ${done}`, error.hint)
     }
   }
-  return untilState(link, {...options, standing}, async (state) => {
+  const beganMs = performance.now()
+  const pauseMs = (): number => pauseAfter(performance.now() - beganMs, total - left, left)
+  return untilState(link, {...options, standing, pauseMs}, async (state) => {
     if (total >= 0 && isAwaited(state, toId)) return undefined
     const plan = planNow(state)
     if (total < 0) {
@@ -163,6 +167,12 @@ export async function moveBuckets(options: MoveOptions): Promise<MoveResult> {
     for (const entry of ordersFor(state, plan)) await link.change(entry)
     return undefined
   })
+}
+
+/** Each look costs the node some milliseconds. So a long move is looked at seldom, but well before the buckets under way can have arrived. */
+export function pauseAfter(elapsedMs: number, done: number, left: number): number {
+  const expectedMs = elapsedMs * (done === 0 ? 1 : Math.min(left, PLAN_BUCKETS_MAX) / done)
+  return Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, Math.min(expectedMs, 2 * elapsedMs) / 4))
 }
 
 /** The node is down, but the cluster waits for it with the copy of a heavy bucket. */

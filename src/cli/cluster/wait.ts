@@ -14,6 +14,8 @@ export interface WatchOptions {
   readonly signal: AbortSignal
   /** How far it has come and how to go on, for the message of E_TIMEOUT and E_INTERRUPTED. */
   readonly standing: () => {readonly text: string; readonly hint: string}
+  /** The pause before the next look; absent: a tenth of a second. */
+  readonly pauseMs?: () => number
 }
 
 /**
@@ -36,7 +38,7 @@ export async function untilState<T>(
       if (!isPassing) throw error
     }
     if (performance.now() >= endMs) throw ending('E_TIMEOUT', options)
-    await sleep(POLL_MS, undefined, {signal: options.signal}).catch(() => undefined)
+    await sleep(options.pauseMs?.() ?? POLL_MS, undefined, {signal: options.signal}).catch(() => undefined)
   }
 }
 

@@ -1,7 +1,9 @@
 /**
- * Gives buckets to peers, one bucket after the other for each peer (a large one in turns), bounded by the bytes on their way:
+ * Gives buckets to peers, one bucket after the other for each peer (a large one in turns), at the pace of copy-pace.ts:
  *
  *   SYNC_BEGIN, then the image in steps between the bucket's live records, SYNC_END ... acknowledged -> in step
+ *
+ * SYNC_END costs the peer a sync of its disk, and the cluster an entry of the Raft log. So while more buckets follow, several end together.
  *
  * A peer that has some past of the bucket may get only what it lacks, in place of the image (catch-up.ts).
  *
@@ -15,6 +17,7 @@
 import {SYNC_WINDOW_BYTES} from '../../constants.ts'
 import {RecordWriter} from '../../record/codec.ts'
 import {BucketImage} from '../keyspace/image.ts'
+import {CopyPace} from './copy-pace.ts'
 import {hasPlace, type Asked, type CatchUp} from './catch-up.ts'
 import {
   MESSAGE_IMAGE,
@@ -36,6 +39,9 @@ import type {ReplicaSets} from './replica-sets.ts'
 const SYNC_TURN_BYTES = 16 * 1024 * 1024
 /** Records of an image between two looks at the window. */
 const STEP_BUDGET = 200
+/** The SYNC_END of a bucket waits for those of others for so long, or until so many have gathered. */
+export const SYNC_GATHER_MS = 500
+const SYNC_GATHER_BUCKETS = 128
 
 interface Copy extends Asked {
   readonly slot: number
@@ -74,7 +80,15 @@ export interface CopierContext {
   catchUp(slot: number): CatchUp | null
   /** There is something to send again. */
   requestWork(): void
+  /** A count that rises while clients use this node, as master or as replica. Absent: the pace is the same with and without clients. */
+  activity?(): number
   now(): number
+}
+
+/** Copies for one peer whose images were sent, and whose SYNC_END was not. */
+interface Ending {
+  readonly since: number
+  readonly copies: Copy[]
 }
 
 export class Copier {
@@ -86,8 +100,9 @@ export class Copier {
   /** Of those the ones that wait for acknowledgements. */
   readonly #sent = new Set<Copy>()
   readonly #writer = new RecordWriter()
-  /** Images go on while a peer has less than this unacknowledged. */
-  windowBytes = SYNC_WINDOW_BYTES
+  /** By slot. */
+  readonly #endings = new Map<number, Ending>()
+  readonly pace = new CopyPace()
   /** Planted bug `early-join`: the end of the image is taken for everything. */
   joinsEarly = false
 
@@ -154,6 +169,8 @@ export class Copier {
 
   /** What was sent to this peer is lost. Returns the buckets that it was to have. */
   restart(slot: number): readonly number[] {
+    const link = this.#context.linkOf(slot)
+    if (link) this.pace.forget(link)
     const lost = [...this.#copies.values()].filter((copy) => copy.slot === slot).map(({bucket}) => bucket)
     for (const bucket of lost) this.start(bucket, slot)
     return lost
@@ -161,7 +178,8 @@ export class Copier {
 
   /** Sends some; `budget`: records, about. True if there is more to do at once. */
   work(budget: number): boolean {
-    let left = budget
+    if (!this.#mayWork()) return false
+    let left = this.#context.activity ? this.pace.scale(budget) : budget
     let hasMore = false
     for (const [slot, queue] of this.#queues) {
       if (queue.length === 0) {
@@ -184,6 +202,8 @@ export class Copier {
    * must not be called in sync: the simulator's seed 56 lost a write there.
    */
   progress(): void {
+    if (this.#copies.size + this.#endings.size === 0) return
+    for (const [slot, ending] of this.#endings) if (this.#isDue(slot, ending)) this.#sendEnds(slot, ending)
     const counted: Copy[] = []
     for (const copy of this.#sent) {
       if (copy.position === 0) continue
@@ -196,7 +216,28 @@ export class Copier {
       }
     }
     if (counted.length > 0) this.#count(counted)
-    if (this.#hasRoom()) this.#context.requestWork()
+    if (this.#mayWork() && this.#hasRoom()) this.#context.requestWork()
+  }
+
+  #mayWork(): boolean {
+    return this.#queues.size > 0 && this.pace.mayWork(this.#context.activity?.() ?? 0, this.#context.now())
+  }
+
+  #isDue(slot: number, {since, copies}: Ending): boolean {
+    const isLast = (this.#queues.get(slot)?.length ?? 0) === 0
+    return isLast || copies.length >= SYNC_GATHER_BUCKETS || this.#context.now() - since >= SYNC_GATHER_MS
+  }
+
+  #sendEnds(slot: number, {copies}: Ending): void {
+    const link = this.#context.linkOf(slot)
+    this.#endings.delete(slot)
+    const wanted = copies.filter((copy) => this.#sent.has(copy))
+    if (!link || wanted.length === 0) return
+    this.#sets.flush()
+    for (const {bucket} of wanted)
+      link.appendFor(bucket, MESSAGE_SYNC_END, encodeEpochs([{bucket, epoch: this.#context.epochOf(bucket)}]))
+    link.flush(this.#context.now())
+    for (const copy of wanted) notePosition(copy, link)
   }
 
   /** The backlog has no part in this copy: the peer follows, or what it has of the bucket is no use, or cannot be. */
@@ -210,7 +251,7 @@ export class Copier {
     const isReady = (copy: Copy): boolean => copy.askedAt === null || hasPlace(copy) || this.#isDirect(copy)
     for (const [slot, queue] of this.#queues) {
       const link = this.#context.linkOf(slot)
-      if (!link?.isConnected || link.isBroken || link.unackedBytes >= this.windowBytes / 2) continue
+      if (!link?.isConnected || link.isBroken || !this.pace.hasRoom(link, 1 / 2)) continue
       if (queue.some((copy) => isReady(copy) && !link.lanes.sending.has(copy.bucket))) return true
     }
     return false
@@ -229,7 +270,7 @@ export class Copier {
   #send(link: Link, queue: Copy[], budget: number): number {
     let left = budget
     const ended: Copy[] = []
-    while (left > 0 && link.unackedBytes < this.windowBytes) {
+    while (left > 0 && this.pace.hasRoom(link)) {
       // While a long change is under way, or a large message is being sent: others first.
       const at = queue.findIndex(
         (copy) => this.#isDirect(copy) && !this.#effects.isBusy(copy.bucket) && !link.lanes.sending.has(copy.bucket),
@@ -238,22 +279,23 @@ export class Copier {
       if (!copy) break
       if (copy.isFollowing) this.#confirm(link, copy)
       else left = this.#step(link, copy, left)
-      if (copy.isSent) ended.push(...queue.splice(at, 1))
-      else if (copy.turnBytes >= SYNC_TURN_BYTES) {
+      if (copy.isSent) {
+        queue.splice(at, 1)
+        if (copy.isFollowing) ended.push(copy)
+      } else if (copy.turnBytes >= SYNC_TURN_BYTES) {
         copy.turnBytes = 0
         queue.push(...queue.splice(at, 1))
       }
       if (link.pendingBytes > SYNC_WINDOW_BYTES / 4) this.#flush(link, ended)
     }
-    this.#flush(link, ended)
+    if (left < budget || ended.length > 0) this.#flush(link, ended)
     return left
   }
 
   /** Gives the peer what it lacks of the buckets of which it has some past. */
   #resume(link: Link, queue: Copy[], catchUp: CatchUp): void {
     catchUp.ask(link, queue, this.#context.now(), (bucket) => this.#context.epochOf(bucket))
-    if (link.unackedBytes >= this.windowBytes || !queue.some(hasPlace) || this.#sets.backlog?.prepare() === false)
-      return
+    if (!this.pace.hasRoom(link) || !queue.some(hasPlace) || this.#sets.backlog?.prepare() === false) return
     this.#sets.flush()
     const given = new Set(catchUp.give(link, queue.filter(hasPlace), this.#context.appliedIndex()))
     queue.splice(0, queue.length, ...queue.filter((copy) => !given.has(copy)))
@@ -265,7 +307,9 @@ export class Copier {
   }
 
   #flush(link: Link, ended: Copy[]): void {
+    const bytes = link.pendingBytes
     link.flush(this.#context.now())
+    this.pace.sent(link, bytes)
     for (const copy of ended.splice(0)) notePosition(copy, link)
   }
 
@@ -302,7 +346,9 @@ export class Copier {
       link.give({bucket, type: MESSAGE_IMAGE, rows: this.#writer.frames(), largeEpoch: this.#effects.epoch[bucket]!})
     else if (this.#writer.pendingBytes > 0) link.appendFor(bucket, MESSAGE_IMAGE, this.#writer.frame())
     if (left > 0) {
-      link.appendFor(bucket, MESSAGE_SYNC_END, encodeEpochs([{bucket, epoch: this.#context.epochOf(bucket)}]))
+      const ending = this.#endings.get(copy.slot) ?? {since: this.#context.now(), copies: []}
+      ending.copies.push(copy)
+      this.#endings.set(copy.slot, ending)
       this.#ended(copy)
     }
     return budget - Math.max(1, given - Math.max(0, left))

@@ -55,6 +55,8 @@ export class Gate {
   readonly #gone = new Set<Session>()
   /** False: no barrier has anything unproven. */
   #hasUnproven = false
+  /** Chunks of replies that spoke of keys: it shows whether clients are active. */
+  sealCount = 0
   /** Monotonic ms until which reads may be answered. */
   leaseUntil = Number.NEGATIVE_INFINITY
   /** Called when the lease has run out at the moment of an answer: may renew it at once. */
@@ -126,6 +128,7 @@ export class Gate {
     const count = this.#touchedCount
     if (count === 0) return null
     this.#touchedCount = 0
+    this.sealCount++
     this.#cutOff()
     if (now >= this.leaseUntil && !this.isLeaseIgnored) this.renew(now)
     const hasLease = now < this.leaseUntil || this.isLeaseIgnored

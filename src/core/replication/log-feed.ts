@@ -213,7 +213,7 @@ export class LogFeed {
       this.#asks = []
     }
     for (const queue of [this.#queue, this.#renewals]) this.#startCopies(queue)
-    this.#copier.windowBytes = this.isOn ? SYNC_WINDOW_BYTES : LOG_WINDOW_BYTES
+    this.#copier.pace.windowBytes = this.isOn ? SYNC_WINDOW_BYTES : LOG_WINDOW_BYTES
     this.#copier.progress()
     if (link) link.lazyMs = this.isOn ? 0 : LOG_LAZY_MS
     // What came from the backlog carries no ticket: until it is on the disk there, the bucket is not followed (the simulator's seed 1383).

@@ -137,6 +137,7 @@ export class Master {
       pastOf: (bucket) => (context.map().syncMode === 'no' ? [] : replica.history.ends(bucket)),
       catchUp: (slot) => (this.#catchUp.isFor(context.map(), slot) ? this.#catchUp : null),
       requestWork: () => context.requestWork(),
+      activity: () => context.gate.sealCount + replica.messageCount,
       now: () => context.now(),
     })
     this.logs = new LogFeeds({
@@ -532,6 +533,7 @@ export class Master {
   }
 
   #sendLines(): void {
+    if (this.#asks.size + this.#notices.size === 0) return
     for (const [slot, positions] of this.#asks) askIfSame(this.#c.effects, this.#c.linkOf(slot), positions)
     for (const [slot, lines] of this.#notices) this.#c.linkOf(slot)?.append(MESSAGE_SERVING, encodeEpochs(lines))
     this.#asks = new Map()

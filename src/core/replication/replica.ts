@@ -54,6 +54,8 @@ export class Replica {
   /** Copies that masters began here with an image, and from what was here. */
   imageCount = 0
   resumeCount = 0
+  /** Messages with live records. */
+  messageCount = 0
   /** Entries of the agreed log below this index do not decide about the copy: it was begun by one who knew more. */
   readonly #keepFrom = new Float64Array(BUCKET_COUNT)
   readonly #effects: Effects
@@ -186,6 +188,7 @@ export class Replica {
 
   /** Applies a message of records; returns what was refused, a line for each bucket. */
   records(slot: number, body: Buffer): Verdict[] {
+    this.messageCount++
     const refused = new Map<number, Verdict>()
     let left = this.#countToApply(body)
     this.#take(LOG_RECORDS, body, (cursor) => {

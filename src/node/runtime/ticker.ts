@@ -26,6 +26,8 @@ export class Ticker {
   )
   readonly #onClockSet: (stepMs: number) => void
   #timer: NodeJS.Timeout | null = null
+  /** Ends a rest of the copying to peers. */
+  #restTimer: NodeJS.Timeout | null = null
   #isScheduled = false
   #isStopped = false
   readonly operations = new Rate()
@@ -49,6 +51,7 @@ export class Ticker {
   stop(): void {
     this.#isStopped = true
     if (this.#timer) clearInterval(this.#timer)
+    if (this.#restTimer) clearTimeout(this.#restTimer)
   }
 
   requestWork(): void {
@@ -66,7 +69,14 @@ export class Ticker {
     if (engine.work(WORK_BUDGET)) this.requestWork()
     const ended = this.#nodeClock.now()
     engine.latency.note('background-work', engine.now, ended - began)
+    const restMs = engine.cluster?.master.copier.pace.worked(began, ended) ?? 0
+    if (restMs > 0) this.#restTimer ??= setTimeout(this.#endRest, Math.ceil(restMs))
     engine.cluster?.flush(ended)
+  }
+
+  readonly #endRest = (): void => {
+    this.#restTimer = null
+    this.requestWork()
   }
 
   #tick(): void {

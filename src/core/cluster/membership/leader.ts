@@ -13,7 +13,7 @@ import {levelOf, tooOld} from '../../../base/feature-level.ts'
 import {CLOCK_DRIFT, HEARTBEAT_MS, LEASE_MS, PLAN_BUCKETS_MAX} from '../../../constants.ts'
 import {AwaitedCopies} from '../planner/awaited-copies.ts'
 import {FormerCopies} from '../planner/former-copies.ts'
-import {FreshMasters} from '../planner/fresh-masters.ts'
+import {FreshMasters, PLAN_DROP_AFTER_MS} from '../planner/fresh-masters.ts'
 import {GIVEN_UP} from '../map/lineage.ts'
 import {OperatorOrders} from '../planner/operator-orders.ts'
 import {plan} from '../planner/planner.ts'
@@ -86,6 +86,8 @@ export class Leader {
   #plannedIndex = 0
   /** The planner had nothing to do at this revision of the map. */
   #settledRevision = -1
+  /** At this revision it had only drops, which were too early. It looks at every bucket, so it is not asked again with each tick. */
+  #earlyRevision = -1
 
   /** `now`: when the node became leader, monotonic ms. */
   constructor(context: LeaderContext, now: number) {
@@ -188,7 +190,7 @@ export class Leader {
     if (this.#recover(now)) return
     this.#chooseVoters(now)
     this.#orders.tick(this.#c.map(), now)
-    if (this.#awaited.tick(this.#c.map(), now)) this.#settledRevision = -1
+    if (this.#awaited.tick(this.#c.map(), now)) this.#settledRevision = this.#earlyRevision = -1
     this.#plan(now)
   }
 
@@ -339,6 +341,7 @@ export class Leader {
     if (isOpen) return
     const {revision} = this.#c.map()
     if (!this.isReady(now) || revision === this.#settledRevision) return
+    if (revision === this.#earlyRevision && now - this.#plannedAt < PLAN_DROP_AFTER_MS) return
     this.#fresh.note(this.#c.map(), now)
     const map = this.#c.map()
     const [homes, formers] = [this.#orders.standing(map), this.#formers.standing(map)]
@@ -347,9 +350,9 @@ export class Leader {
       this.#settledRevision = revision
       return
     }
-    for (const wanted of entries) {
-      const entry = this.#fresh.without(wanted, now)
-      if (entry === null) continue
+    const due = entries.flatMap((wanted) => this.#fresh.without(wanted, now) ?? [])
+    this.#earlyRevision = due.length === 0 ? revision : -1
+    for (const entry of due) {
       if (entry.type === 'removed' && raft.config.voters.includes(entry.node)) {
         // It votes until another does: its vote may be needed for that.
         if (entry.node === this.#c.selfId) this.#handOn(raft.config.voters, now)

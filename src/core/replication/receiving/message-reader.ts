@@ -1,6 +1,6 @@
-/** Reads the records of a message from a master. */
+/** Reads the records of a message from a master. It skips the CRCs of the frames, because the connection has checked its own over the same bytes. */
 import {assert} from '../../../base/assert.ts'
-import {RecordCursor, RecordPicker, walkFrames, walkSealed} from '../../../record/codec.ts'
+import {RecordCursor, RecordPicker, walkSealed} from '../../../record/codec.ts'
 
 type Visitor = (cursor: RecordCursor) => void
 
@@ -18,10 +18,10 @@ export class MessageReader {
 
   /** Visits all records of a message, up to one that only a newer kv knows. */
   each(body: Buffer, visit: Visitor): void {
-    this.#judge(walkFrames(body, this.#cursor, visit))
+    this.eachBetween(body, 0, body.length, visit)
   }
 
-  /** As `each`, of the frames between two offsets, and without their CRCs. False if it met a record of a newer kv. */
+  /** As `each`, of the frames between two offsets. False if it met a record of a newer kv. */
   eachBetween(body: Buffer, from: number, to: number, visit: Visitor): boolean {
     const fault = walkSealed(body, this.#cursor, visit, from, to)
     this.#judge(fault)
