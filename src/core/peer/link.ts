@@ -164,7 +164,7 @@ export class Link {
     if (this.#writer.pendingBytes > 0) this.#seal(now)
     else if (this.#owesAck && this.isConnected) {
       this.#owesAck = false
-      const packet = Buffer.alloc(LINK_HEAD_BYTES)
+      const packet = Buffer.allocUnsafe(LINK_HEAD_BYTES)
       this.#stamp(packet, KIND_ACK, 0, 0)
       this.#host.sendPacket(packet)
     }

@@ -4,10 +4,10 @@
  *
  * Hot path: measured by `npm run bench` and `npm run bench -- security`.
  */
-import {writeSync} from 'node:fs'
 import {Socket} from 'node:net'
 import {linger} from './linger.ts'
 import {Sender} from './sender.ts'
+import {handleOf, readInto, writeDirectly} from '../runtime/raw-socket.ts'
 import {isEncrypted} from '../tls/door.ts'
 
 /** Its way out; sender.ts says what each does. */
@@ -91,35 +91,13 @@ class TlsTransport extends SocketTransport {
   }
 
   override start(receiver: Receiver): void {
-    const {socket} = this
-    const handle = handleOf(socket)
-    const fields = Object.getOwnPropertySymbols(socket)
-    const [buffer, callback] = ['kBuffer', 'kBufferCb'].map((name) =>
-      fields.find(({description}) => description === name),
-    )
-    if (buffer && callback && handle?.useUserBuffer && socket.readableLength === 0) {
-      const take = (length: number, bytes: Buffer): boolean => receiver.receive(bytes, length)
-      Object.assign(socket, {[buffer]: this.#readBuffer, [callback]: take})
-      handle.useUserBuffer(this.#readBuffer)
-    }
+    readInto(this.socket, this.#readBuffer, (length, bytes) => receiver.receive(bytes, length))
     super.start(receiver)
   }
 
   protected writeNow(): number {
     return 0
   }
-}
-
-/** Not public in Node: should a later one hide it, the stream serves. */
-interface Handle {
-  readonly fd?: number
-  reading: boolean
-  readStop(): void
-  useUserBuffer?(buffer: Buffer): void
-}
-
-function handleOf(socket: Socket): Handle | null {
-  return (socket as unknown as {_handle?: Handle | null})._handle ?? null
 }
 
 /**
@@ -149,16 +127,8 @@ class PlainTransport extends SocketTransport {
     if (first !== null && !receiver.receive(first, first.length)) this.socket.pause()
   }
 
-  /** 0 where a full buffer or a broken connection forbids it: the stream will find out which it is. */
   protected writeNow(bytes: Buffer): number {
-    // A socket that is closed has no handle, and its descriptor may be another's by now.
-    const fd = handleOf(this.socket) === null ? -1 : this.#fd
-    if (fd < 0) return 0
-    try {
-      return writeSync(fd, bytes, 0, bytes.length)
-    } catch {
-      return 0
-    }
+    return writeDirectly(this.socket, this.#fd, bytes, 0, bytes.length)
   }
 }
 

@@ -28,12 +28,15 @@ export class Turn {
   readonly #starts: number[] = []
   readonly #barriers: (Barrier | null)[] = []
   #posted: Recipient[] = []
-  /** Rises with each turn that had replies. */
+  /** Rises with each turn that had replies or called `onEnd`. */
   number = 0
   /** Of requests, since replies were last sent. */
   inputBytes = 0
   #count = 0
   #isScheduled = false
+  #isEndWanted = false
+  /** Called at the end of a turn in which `endSoon` was. Replies that it adds leave with that turn. */
+  onEnd: () => void = () => undefined
   /** Called before replies leave: barriers may open then. */
   beforeSend: () => void = () => undefined
 
@@ -63,6 +66,11 @@ export class Turn {
     this.#schedule()
   }
 
+  endSoon(): void {
+    this.#isEndWanted = true
+    this.#schedule()
+  }
+
   #schedule(): void {
     if (this.#isScheduled) return
     this.#isScheduled = true
@@ -70,9 +78,16 @@ export class Turn {
   }
 
   readonly #onTurn = (): void => {
-    this.#isScheduled = false
     this.number++
+    if (this.#isEndWanted) this.#end()
+    this.#isScheduled = false
+    if (this.#isEndWanted) this.#schedule()
     this.flush()
+  }
+
+  #end(): void {
+    this.#isEndWanted = false
+    this.onEnd()
   }
 
   /** Sends all pieces now. Not while a piece is being written. */

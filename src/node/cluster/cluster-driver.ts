@@ -40,12 +40,12 @@ import {beginDisks} from '../journal/disk-hosts.ts'
 import {DiskWatch} from './disk-watch.ts'
 import {requireData, type ClusterDriverOptions} from './driver-options.ts'
 import {findPeers, findWaiting, isGivenUp, noneToJoin, notLetIn, type Asker, type NoneFound} from './find-peers.ts'
-import {HeldSessions} from '../clients/held-sessions.ts'
 import {LateReaders} from './loading-peers.ts'
 import {logEvent} from './log-events.ts'
 import {requireOnlyWhile} from './duplicate-id-check.ts'
 import {leaveCluster, outlives, type Leaving} from './leave-cluster.ts'
 import {refillLost} from './refill-lost.ts'
+import {TurnEnd} from './turn-end.ts'
 import {isAlone, unlessAdmitted, untilAdmitted, untilServing} from '../lifecycle/until-serving.ts'
 import {HOLD_TICK_MS} from '../../record/backup-talk.ts'
 import type {ClusterEvent, ClusterHost, PeerAddress} from '../../core/cluster/cluster-host.ts'
@@ -80,8 +80,7 @@ export class ClusterDriver implements ClusterHost {
   #cluster: Cluster | null = null
   #self: MemberInfo | null = null
   #timer: NodeJS.Timeout | null = null
-  #isFlushPlanned = false
-  readonly #held = new HeldSessions()
+  readonly #turnEnd: TurnEnd
   readonly #lateReaders = new LateReaders()
   #peers: readonly PeerAddress[] = []
   #soughtAt = 0
@@ -120,15 +119,17 @@ export class ClusterDriver implements ClusterHost {
         log,
       },
       {
-        packet: (from, incarnation, bytes) => this.#input((c, now) => c.receive(from, incarnation, bytes, now)),
-        connected: (id, incarnation) => this.#input((c, now) => c.connected(id, incarnation, now)),
-        disconnected: (id) => this.#input((c) => c.disconnected(id)),
+        packet: (from, incarnation, bytes) => this.#turnEnd.receive(from, incarnation, bytes),
+        connected: (id, incarnation) => this.#afterPackets((c, now) => c.connected(id, incarnation, now)),
+        disconnected: (id) => this.#afterPackets((c) => c.disconnected(id)),
         refused: (_, reason, isAboutUs) => {
           if (isAboutUs) this.#refusal = reason
           if (reason === `${TURNED_AWAY}${GIVEN_UP}`) void this.#lookWhetherGivenUp()
         },
       },
     )
+    const {clock, journal} = options
+    this.#turnEnd = new TurnEnd({engine, clock, journal, net: this.#net, cluster: () => this.#cluster})
     this.#watchdog = options.hasWatchdog ? new Watchdog(() => this.#net.briefing(), log) : null
   }
 
@@ -205,10 +206,8 @@ export class ClusterDriver implements ClusterHost {
   async begin(server: ClientServer, address: Address, peerPort: number, brought: Brought | null): Promise<void> {
     const {nodeId: id, isVoterOnly, zone, core, join, dataLog, acceptsLoss} = this.#options
     const {standalonePort, sentinelPort, replicaPort, tlsPort} = server.ports
-    this.#held.server = server
+    this.#turnEnd.attach(server)
     server.tunnels.attach(this.#net)
-    server.flushSoon = () => this.flushSoon()
-    server.turn.beforeSend = () => this.#beforeReplies()
     this.#soughtAt = performance.now()
     const place = {...address, peerHost: address.host, peerPort, ...(dataLog && {log: dataLog.mode})}
     const own = {isVoterOnly, version: KV_VERSION, ...(zone !== undefined && {zone}), ...(core && {core})}
@@ -290,6 +289,7 @@ export class ClusterDriver implements ClusterHost {
   async #forgetCluster(): Promise<void> {
     this.#cluster?.abandon()
     this.#cluster = null
+    this.#turnEnd.forget()
     this.#net.setPeers([])
     this.#refusal = ''
     this.#factsKeeper.forget()
@@ -305,7 +305,7 @@ export class ClusterDriver implements ClusterHost {
     if (cluster.logDuty) return endDuty(cluster.logDuty, leaving.isHasty)
     const isOut = await leaveCluster(cluster, leaving)
     if (!isOut) return false
-    this.#held.server?.dismissStandalone()
+    this.#turnEnd.held.server?.dismissStandalone()
     await this.#saveFacts(true)
     // The others keep the line until this node knows that it is out.
     this.#net.setPeers([])
@@ -324,6 +324,7 @@ export class ClusterDriver implements ClusterHost {
     this.#isOut = true
     if (this.#timer) clearInterval(this.#timer)
     await Promise.all([this.#watchdog?.stop(), this.#net.close()])
+    this.#turnEnd.applyAll()
     await this.#options.dataLog?.close()
     await this.#options.journal?.close()
     if (!isEnded || this.#cluster?.journal?.isOn) return this.#stored.storage.close()
@@ -331,37 +332,11 @@ export class ClusterDriver implements ClusterHost {
     await keepWishes(() => this.#options.openStore(), this.cluster.map)
   }
 
-  /** Before replies leave: what they say is on its way to the disk, so that the death of this process does not lose it. */
-  #beforeReplies(): void {
-    const cluster = this.#cluster
-    if (!cluster?.journal?.isOn) return
-    if (cluster.journal.mode === 'always') return this.#flushSynced(cluster)
-    cluster.record()
-    this.#options.journal?.writeNow()
-  }
-
-  /** Peers write while this node's disk does; what is durable then, they and the clients hear at once. */
-  #flushSynced(cluster: Cluster): void {
-    cluster.flush(this.#options.clock.now())
-    if (this.#options.journal?.writeNow()) cluster.flush(this.#options.clock.now())
-  }
-
-  /** The turn of the loop brought something that peers or clients wait for. */
-  flushSoon(): void {
-    if (this.#isFlushPlanned) return
-    this.#isFlushPlanned = true
-    setImmediate(this.#flush)
-  }
-
-  readonly #flush = (): void => {
-    this.#isFlushPlanned = false
-    const cluster = this.#cluster
-    if (cluster?.journal?.mode === 'always') this.#flushSynced(cluster)
-    else cluster?.flush(this.#options.clock.now())
-    this.#held.flush()
-  }
-
   // ---- what the core asks for
+
+  flushSoon(): void {
+    this.#turnEnd.soon()
+  }
 
   /** What the peer has acknowledged was written to its connection, whole, or that connection is gone. */
   readonly keepsPackets = false
@@ -384,13 +359,13 @@ export class ClusterDriver implements ClusterHost {
   }
 
   release(session: Session): void {
-    this.#held.release(session)
-    this.flushSoon()
+    this.#turnEnd.held.release(session)
+    this.#turnEnd.released()
   }
 
   abort(session: Session): void {
-    this.#held.abort(session)
-    this.flushSoon()
+    this.#turnEnd.held.abort(session)
+    this.#turnEnd.released()
   }
 
   event(name: ClusterEvent, detail: Readonly<Record<string, unknown>>): void {
@@ -411,11 +386,15 @@ export class ClusterDriver implements ClusterHost {
     this.flushSoon()
   }
 
+  #afterPackets(run: (cluster: Cluster, now: number) => void): void {
+    this.#turnEnd.afterPackets(() => this.#input(run))
+  }
+
   #tick(): void {
     this.#input((cluster, now) => cluster.tick(now))
     this.#watchdog?.tick()
     this.#engine.backups.tick()
-    this.#held.server?.tunnels.tick()
+    this.#turnEnd.held.server?.tunnels.tick()
     // What was to be written down meanwhile is not there.
     if (this.#disk.look(this.#stored.storage.trouble) || this.#savedUsers !== this.#engine.users.stored)
       void this.#saveFacts(false)

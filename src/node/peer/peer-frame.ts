@@ -66,13 +66,13 @@ function bytesMaxOf(type: number): number {
 
 /**
  * Takes a whole frame; true to go on reading. The payload belongs to the receiver: nothing writes to it again. (To keep a few
- * bytes for long, copy them: they may be a part of a chunk of 64 KB.)
+ * bytes for long, copy them: they may be a part of a larger buffer.)
  */
 export type TakeFrame = (type: FrameType, payload: Buffer) => boolean
 
 /**
- * Cuts a stream into frames. A frame that lies in one chunk is not copied at all, one that lies across two is copied once,
- * one of many chunks twice at most. Memory follows what has arrived, never what was announced.
+ * Cuts a stream into frames. A frame is copied once, or twice at most if it is large and comes in
+ * many chunks. Memory follows what has arrived, never what was announced.
  */
 export class FrameReader {
   /** No packet is taken, however small, until this is set: who has not shown who it is cannot make us keep more than a control frame. */
@@ -97,16 +97,17 @@ export class FrameReader {
     return this.#partial.length
   }
 
-  /** Takes the next chunk, which must not change afterwards. Returns what is wrong with the stream, if anything is; it is then at its end. */
-  receive(chunk: Buffer): string | null {
+  /** Takes the first `length` bytes of a chunk, which the caller may use again afterwards. Returns what is wrong with the stream, if anything is; it is then at its end. */
+  receive(chunk: Buffer, length = chunk.length): string | null {
     let off = 0
-    while (off < chunk.length) {
-      if (this.#held === 0 && chunk.length - off >= PEER_FRAME_HEAD_BYTES) {
+    while (off < length) {
+      if (this.#held === 0 && length - off >= PEER_FRAME_HEAD_BYTES) {
         const fault = this.#readHead(chunk, off)
         if (fault !== null) return fault
         const end = off + this.#need
-        if (end <= chunk.length) {
-          const payload = chunk.subarray(off + PEER_FRAME_HEAD_BYTES, end)
+        if (end <= length) {
+          const payload = Buffer.allocUnsafe(this.#need - PEER_FRAME_HEAD_BYTES)
+          chunk.copy(payload, 0, off + PEER_FRAME_HEAD_BYTES, end)
           this.#crc = crc32(payload, this.#crc)
           const verdict = this.#finish(payload)
           if (verdict !== true) return verdict
@@ -114,7 +115,7 @@ export class FrameReader {
           continue
         }
       }
-      off = this.#gather(chunk, off)
+      off = this.#gather(chunk, off, length)
       const verdict = this.#advance()
       if (verdict !== true) return verdict
     }
@@ -139,8 +140,8 @@ export class FrameReader {
   }
 
   /** Copies what the frame still needs; returns where the next one begins. */
-  #gather(chunk: Buffer, off: number): number {
-    const taken = Math.min(this.#need - this.#held, chunk.length - off)
+  #gather(chunk: Buffer, off: number, length: number): number {
+    const taken = Math.min(this.#need - this.#held, length - off)
     const held = this.#held + taken
     if (this.#partial.length < held) this.#grow(held)
     chunk.copy(this.#partial, this.#held, off, off + taken)

@@ -14,6 +14,7 @@
  * can go to `ending` and to `closed`.
  */
 import type {Socket} from 'node:net'
+import {readInto} from '../runtime/raw-socket.ts'
 import {isEncrypted} from '../tls/door.ts'
 import {encodeFrame, FRAME, FrameReader, type FrameType} from './peer-frame.ts'
 import {decodeHello, encodeHello, judgeHello, judgeProof, makeProof, type Hello, type Role} from './peer-hello.ts'
@@ -27,6 +28,9 @@ const PEER_HELLO_TIMEOUT_MS = 3_000
 const PEER_GOODBYE_TIMEOUT_MS = 3_000
 /** A silent connection to a peer is probed after this, so that one whose other end vanished is noticed even if nothing is sent. */
 const PEER_KEEPALIVE_MS = 10_000
+
+/** All open links read into it. It holds the packets of one slice of a snapshot. */
+const READ_BUFFER = Buffer.allocUnsafeSlow(256 * 1024)
 
 /** Before the words of the one that did so. */
 export const TURNED_AWAY = 'it turned us away: '
@@ -114,7 +118,7 @@ export class Link {
     this.#timer = setTimeout(() => this.destroy(), PEER_HELLO_TIMEOUT_MS)
     socket.setNoDelay(true)
     socket.setKeepAlive(true, PEER_KEEPALIVE_MS)
-    socket.on('data', (bytes: Buffer) => this.#receive(bytes))
+    socket.on('data', (bytes: Buffer) => this.#receive(bytes, bytes.length))
     socket.on('error', (error) => {
       if (this.state === 'connecting') host.failed(this, error)
       socket.destroy()
@@ -130,10 +134,10 @@ export class Link {
     return this.#outbox.bytes
   }
 
-  /** Queues a packet; false if the connection is not open or too much waits already. */
-  send(bytes: Buffer): boolean {
+  /** Queues a packet; false if the connection is not open or too much waits already. `isCorked`: the caller will `flush`. */
+  send(bytes: Buffer, isCorked = false): boolean {
     if (this.state !== 'open' || this.#outbox.bytes + bytes.length > PEER_QUEUE_BYTES_MAX) return false
-    this.#outbox.push(FRAME.packet, bytes)
+    this.#outbox.push(FRAME.packet, bytes, isCorked)
     this.#host.stats.packetsOut++
     return true
   }
@@ -171,11 +175,12 @@ export class Link {
     this.#say(FRAME.hello, this.#ownHello)
   }
 
-  #receive(bytes: Buffer): void {
-    this.#host.stats.bytesIn += bytes.length
-    if (this.state === 'ending' || this.state === 'closed') return
-    const fault = this.#reader.receive(bytes)
+  #receive(bytes: Buffer, length: number): true {
+    this.#host.stats.bytesIn += length
+    if (this.state === 'ending' || this.state === 'closed') return true
+    const fault = this.#reader.receive(bytes, length)
     if (fault !== null) this.turnAway(`it sent ${fault}`)
+    return true
   }
 
   /** True to go on reading. */
@@ -252,6 +257,7 @@ export class Link {
     this.state = 'open'
     this.openedAt = performance.now()
     this.#reader.takesPackets = true
+    if (!this.isEncrypted) readInto(this.#socket, READ_BUFFER, (length, bytes) => this.#receive(bytes, length))
     this.#host.opened(this)
   }
 

@@ -66,7 +66,7 @@ export interface PeerNetOptions {
 
 /** Any of these may call back into the net. */
 export interface PeerNetEvents {
-  /** The bytes are the receiver's: nothing writes to them again. To keep a few of them for long, copy them (they may pin 64 KB). A notice of the peer's watchdog comes as BUSY_NOTICE. */
+  /** The bytes are the receiver's: nothing writes to them again. To keep a few of them for long, copy them (they may pin a larger buffer). A notice of the peer's watchdog comes as BUSY_NOTICE. */
   packet(from: string, incarnation: string, bytes: Buffer): void
   /** A connection is there. One that replaces another is preceded by `disconnected`. */
   connected(id: string, incarnation: string): void
@@ -98,6 +98,9 @@ export class PeerNet {
   readonly #open = new Map<string, Link>()
   /** Every link that has a socket. */
   readonly #links = new Set<Link>()
+  #isCorked = false
+  /** Those with packets that wait for `uncork`. */
+  readonly #corked: Link[] = []
   #closing: Promise<void> | null = null
   #onEmpty: (() => void) | null = null
   #lastStranger = ''
@@ -146,7 +149,20 @@ export class PeerNet {
    * peer has had them; one buffer may go to several peers. False: not connected, or its queue is full (PEER_QUEUE_BYTES_MAX); nothing was queued.
    */
   send(id: string, bytes: Buffer): boolean {
-    return this.#open.get(id)?.send(bytes) ?? false
+    const link = this.#open.get(id)
+    if (!link) return false
+    if (this.#isCorked && !this.#corked.includes(link)) this.#corked.push(link)
+    return link.send(bytes, this.#isCorked)
+  }
+
+  /** Packets leave with `uncork` from now on, which must follow in the same turn of the loop. That is earlier than its end, and saves a callback. */
+  cork(): void {
+    this.#isCorked = true
+  }
+
+  uncork(): void {
+    this.#isCorked = false
+    for (let link = this.#corked.pop(); link; link = this.#corked.pop()) link.flush()
   }
 
   /** Dials once, for a tunnel; null after `close`. */

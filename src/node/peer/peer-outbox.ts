@@ -1,20 +1,26 @@
 /**
  * What one peer has yet to be sent. All packets of one turn of the loop leave in one write: small ones are copied into a block,
  * one behind the other, large ones are sent from where they lie; the socket hands the pieces to the system together (writev).
+ * If all of them are in the block, as in most turns, they go straight to the descriptor.
  */
 import type {Socket} from 'node:net'
 import {assert} from '../../base/assert.ts'
+import {handleOf, writeDirectly} from '../runtime/raw-socket.ts'
+import {isEncrypted} from '../tls/door.ts'
 import {PEER_FRAME_HEAD_BYTES, writeFrameHead, type FrameType} from './peer-frame.ts'
 import {PEER_BLOCK_BYTES, PEER_COPY_BYTES_MAX} from './limits.ts'
 
 export class Outbox {
   readonly #socket: Socket
   readonly #onFlush: (bytes: number) => void
+  readonly #isPlain: boolean
+  /** Looked up at the first write: a socket that connects has none yet. */
+  #fd = -1
   #pieces: Buffer[] = []
   /** Gathered, not yet given to the socket. */
   #gathered = 0
   #block: Buffer | null = null
-  /** Of the block, `#sentTo .. #end` was written and is in no piece yet. Nothing is written twice: the socket may still read it. */
+  /** Of the block, `#sentTo .. #end` was written and is in no piece yet. What became a piece is never overwritten: the socket may still read it. */
   #sentTo = 0
   #end = 0
   #turn: NodeJS.Immediate | null = null
@@ -22,6 +28,7 @@ export class Outbox {
   /** `onFlush` is told of bytes that were given to the socket. */
   constructor(socket: Socket, onFlush: (bytes: number) => void) {
     this.#socket = socket
+    this.#isPlain = !isEncrypted(socket)
     this.#onFlush = onFlush
   }
 
@@ -30,8 +37,8 @@ export class Outbox {
     return this.#gathered + this.#socket.writableLength
   }
 
-  /** Queues a frame; it leaves when the turn ends. The payload must not change until the peer has it. */
-  push(type: FrameType, payload: Buffer): void {
+  /** Queues a frame; it leaves when the turn ends, unless the caller will `flush` (`isCorked`). The payload must not change until the peer has it. */
+  push(type: FrameType, payload: Buffer, isCorked = false): void {
     const size = PEER_FRAME_HEAD_BYTES + payload.length
     const isCopied = payload.length <= PEER_COPY_BYTES_MAX
     const room = this.#reserve(isCopied ? size : PEER_FRAME_HEAD_BYTES)
@@ -45,12 +52,13 @@ export class Outbox {
       this.#pieces.push(payload)
     }
     this.#gathered += size
-    this.#turn ??= setImmediate(this.#onTurn)
+    if (!isCorked) this.#turn ??= setImmediate(this.#onTurn)
   }
 
   /** Gives all that is queued to the socket. */
   flush(): void {
     this.#cancelTurn()
+    if (this.#gathered > 0 && this.#pieces.length === 0) this.#writeBlock()
     this.#cutPiece()
     if (this.#gathered === 0) return
     const pieces = this.#pieces
@@ -70,6 +78,18 @@ export class Outbox {
     this.#gathered = 0
     this.#block = null
     this.#sentTo = this.#end = 0
+  }
+
+  /** Writes what the system takes at once. */
+  #writeBlock(): void {
+    const socket = this.#socket
+    if (!this.#isPlain || socket.writableLength > 0 || socket.writableEnded) return
+    if (this.#fd < 0) this.#fd = handleOf(socket)?.fd ?? -1
+    const written = writeDirectly(socket, this.#fd, this.#block!, this.#sentTo, this.#gathered)
+    this.#gathered -= written
+    if (this.#gathered === 0) this.#end = this.#sentTo
+    else this.#sentTo += written
+    this.#onFlush(written)
   }
 
   readonly #onTurn = (): void => {

@@ -1,9 +1,10 @@
 /** What leaves in one turn leaves in one write, and nothing that was handed over is touched again. */
-import type {Socket} from 'node:net'
+import {once} from 'node:events'
+import {connect, createServer, type AddressInfo, type Socket} from 'node:net'
 import {Writable} from 'node:stream'
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {expect, test} from 'vitest'
-import {FRAME, FrameReader, PEER_FRAME_HEAD_BYTES} from '../../../src/node/peer/peer-frame.ts'
+import {encodeFrame, FRAME, FrameReader, PEER_FRAME_HEAD_BYTES} from '../../../src/node/peer/peer-frame.ts'
 import {Outbox} from '../../../src/node/peer/peer-outbox.ts'
 import {seededRandom} from '../../support/random.ts'
 import {PEER_COPY_BYTES_MAX} from '../../../src/node/peer/limits.ts'
@@ -103,4 +104,36 @@ test('any mix of packets and turns is read as it was sent, though the socket rea
   reader.takesPackets = true
   expect(reader.receive(Buffer.concat(sink.writes.flat()))).toBeNull()
   expect(read).toEqual(sent)
+})
+
+test('direct writes keep their order when the kernel takes only a part', async () => {
+  const server = createServer().listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const socket = connect((server.address() as AddressInfo).port, '127.0.0.1')
+  const [[accepted]] = (await Promise.all([once(server, 'connection'), once(socket, 'connect')])) as [[Socket], unknown]
+  const outbox = new Outbox(socket, () => undefined)
+  const packet = (i: number): Buffer => Buffer.alloc(PEER_COPY_BYTES_MAX - 7, String(i))
+  let count = 0
+  // The other end does not read yet, so its buffers fill.
+  while (outbox.bytes < 10 * PEER_COPY_BYTES_MAX) {
+    outbox.push(FRAME.packet, packet(count++), true)
+    outbox.flush()
+  }
+  socket.end()
+  server.close()
+  const matches: boolean[] = []
+  const reader = new FrameReader((_, payload) => matches.push(payload.equals(packet(matches.length))) > 0)
+  reader.takesPackets = true
+  for await (const chunk of accepted) expect(reader.receive(chunk as Buffer)).toBeNull()
+  expect(matches).toEqual(new Array(count).fill(true))
+})
+
+test('a payload stays as it is when the read buffer is used again', () => {
+  const payloads: Buffer[] = []
+  const reader = new FrameReader((_, payload) => payloads.push(payload) > 0)
+  reader.takesPackets = true
+  const buffer = Buffer.alloc(100)
+  for (const text of ['first', 'other'])
+    reader.receive(buffer, encodeFrame(FRAME.packet, Buffer.from(text)).copy(buffer))
+  expect(payloads.map(String)).toEqual(['first', 'other'])
 })

@@ -1,0 +1,140 @@
+/**
+ * The cluster's part in a turn of the event loop. It runs in one callback, after all sockets were read:
+ *
+ *   apply the peers' packets -> flush the core -> one write to each peer -> write the log -> replies leave (clients/turn.ts)
+ *
+ * So a master's replicas work while it writes its log, and a replica acknowledges before it writes its own. Packets wait for this callback because
+ * the log hands to the thread pool whatever is appended in one callback and not written in the same one, and that costs more than the write.
+ * With `--fsync always` they do not wait: a replica's sync belongs in the thread pool.
+ *
+ * Hot path: measured by `npm run bench`.
+ */
+import {SYNC_WINDOW_BYTES} from '../../constants.ts'
+import {HeldSessions} from '../clients/held-sessions.ts'
+import type {Cluster} from '../../core/cluster/cluster.ts'
+import type {Engine} from '../../core/engine.ts'
+import type {ClientServer} from '../clients/server.ts'
+import type {JournalFolder} from '../journal/journal-folder.ts'
+import type {PeerNet} from '../peer/peer-net.ts'
+import type {NodeClock} from './node-clock.ts'
+
+/** After so many bytes of packets the rest waits for the next turn, so that clients are served between the pieces of a snapshot ... */
+export const APPLY_STEP_BYTES = 64 * 1024
+/** ... unless more than this would wait. Sockets are read whatever waits here, so this bounds the memory. */
+export const APPLY_WAITING_BYTES_MAX = 2 * SYNC_WINDOW_BYTES
+
+export interface TurnEndParts {
+  readonly engine: Pick<Engine, 'setTime'>
+  readonly clock: Pick<NodeClock, 'now'>
+  readonly net: Pick<PeerNet, 'cork' | 'uncork'>
+  readonly journal: Pick<JournalFolder, 'writeNow'> | null
+  cluster(): Pick<Cluster, 'journal' | 'receive' | 'flush' | 'record'> | null
+}
+
+/** A packet, or the news that a connection has begun or ended. */
+type Arrival = {readonly from: string; readonly incarnation: string; readonly bytes: Buffer} | (() => void)
+
+export class TurnEnd {
+  readonly held = new HeldSessions()
+  readonly #parts: TurnEndParts
+  #arrivals: Arrival[] = []
+  #waitingBytes = 0
+  /** Sessions that are released now leave with this turn. */
+  #isFlushing = false
+
+  constructor(parts: TurnEndParts) {
+    this.#parts = parts
+  }
+
+  /** Before the cluster core begins. */
+  attach(server: ClientServer): void {
+    this.held.server = server
+    server.flushSoon = () => this.soon()
+    server.turn.onEnd = () => this.#end()
+    server.turn.beforeSend = () => this.#beforeReplies()
+  }
+
+  /** The turn brought something that peers or clients wait for. */
+  soon(): void {
+    this.held.server?.turn.endSoon()
+  }
+
+  /** A session was added to `held`. */
+  released(): void {
+    if (!this.#isFlushing) this.soon()
+  }
+
+  /** The bytes are ours. */
+  receive(from: string, incarnation: string, bytes: Buffer): void {
+    this.#arrivals.push({from, incarnation, bytes})
+    this.#waitingBytes += bytes.length
+    if (this.#parts.cluster()?.journal?.mode === 'always') this.applyAll()
+    this.soon()
+  }
+
+  /** Runs it after the packets that have come so far. The core may be at work, so they cannot be applied now. */
+  afterPackets(run: () => void): void {
+    if (this.#arrivals.length === 0) run()
+    else this.#arrivals.push(run)
+  }
+
+  /** Not from within the core. */
+  applyAll(): void {
+    this.#apply(Infinity)
+  }
+
+  /** The core that these packets were meant for is gone. */
+  forget(): void {
+    this.#arrivals = []
+    this.#waitingBytes = 0
+  }
+
+  #apply(stepBytes: number): void {
+    const {engine, clock} = this.#parts
+    for (let left = stepBytes; left > 0 || this.#waitingBytes > APPLY_WAITING_BYTES_MAX;) {
+      const arrival = this.#arrivals.shift()
+      if (!arrival) return
+      if (typeof arrival === 'function') {
+        arrival()
+        continue
+      }
+      const {from, incarnation, bytes} = arrival
+      this.#waitingBytes -= bytes.length
+      left -= bytes.length
+      engine.setTime(Date.now())
+      this.#parts.cluster()?.receive(from, incarnation, bytes, clock.now())
+    }
+  }
+
+  #end(): void {
+    this.#isFlushing = true
+    this.#parts.net.cork()
+    this.#apply(APPLY_STEP_BYTES)
+    this.#flush()
+    this.#isFlushing = false
+    this.held.flush()
+    if (this.#arrivals.length > 0) this.soon()
+  }
+
+  /** With `always` the log is durable when it is written, and peers and clients hear that at once. */
+  #flush(): void {
+    this.#send()
+    if (this.#parts.journal?.writeNow()) this.#send()
+  }
+
+  #send(): void {
+    const {net, clock} = this.#parts
+    net.cork()
+    this.#parts.cluster()?.flush(clock.now())
+    net.uncork()
+  }
+
+  /** Before replies leave: what they say is on its way to the disk, so that the death of this process does not lose it. */
+  #beforeReplies(): void {
+    const cluster = this.#parts.cluster()
+    if (!cluster?.journal?.isOn) return
+    if (cluster.journal.mode === 'always') return this.#flush()
+    cluster.record()
+    this.#parts.journal?.writeNow()
+  }
+}

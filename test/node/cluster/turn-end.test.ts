@@ -1,0 +1,72 @@
+/** The order of the work at the end of a turn, on which both speed and durability depend. */
+import {setImmediate as nextTurn} from 'node:timers/promises'
+import {expect, test} from 'vitest'
+import {Turn} from '../../../src/node/clients/turn.ts'
+import {APPLY_STEP_BYTES, APPLY_WAITING_BYTES_MAX, TurnEnd} from '../../../src/node/cluster/turn-end.ts'
+import type {FsyncMode} from '../../../src/base/fsync-mode.ts'
+import type {Journal} from '../../../src/core/replication/journal.ts'
+import type {ClientServer} from '../../../src/node/clients/server.ts'
+
+function make(mode: FsyncMode = 'everysec'): {end: TurnEnd; turn: Turn; steps: string[]} {
+  const steps: string[] = []
+  const note = (step: string) => (): void => void steps.push(step)
+  const journal = {mode, isOn: true} as Journal
+  const cluster = {journal, receive: note('apply'), flush: note('flush'), record: () => undefined}
+  const end = new TurnEnd({
+    engine: {setTime: () => undefined},
+    clock: {now: () => 0},
+    net: {cork: () => undefined, uncork: note('send')},
+    journal: {writeNow: () => steps.push('log') < 0},
+    cluster: () => cluster,
+  })
+  const turn = new Turn()
+  end.attach({turn} as ClientServer)
+  return {end, turn, steps}
+}
+
+const applied = (steps: readonly string[]): number => steps.filter((step) => step === 'apply').length
+
+test('a replica acknowledges and then writes its log, in the callback that applies the packets', async () => {
+  const {end, steps} = make()
+  end.receive('a', '1', Buffer.alloc(100))
+  end.receive('b', '1', Buffer.alloc(100))
+  expect(steps).toEqual([])
+  await nextTurn()
+  expect(steps).toEqual(['apply', 'apply', 'flush', 'send', 'log'])
+})
+
+test('a master sends to its replicas, then writes its log, and only then replies', async () => {
+  const {end, turn, steps} = make()
+  turn.writer.simple('OK')
+  turn.add({send: () => steps.push('reply') < 0, sent: () => undefined, sendPosted: () => undefined}, 0)
+  end.soon()
+  await nextTurn()
+  expect([...new Set(steps)]).toEqual(['flush', 'send', 'log', 'reply'])
+})
+
+test('large packets are applied one a turn, but what waits is bounded', async () => {
+  const {end, steps} = make()
+  const waitingMax = APPLY_WAITING_BYTES_MAX / APPLY_STEP_BYTES
+  for (let i = 0; i < waitingMax + 5; i++) end.receive('a', '1', Buffer.alloc(APPLY_STEP_BYTES))
+  await nextTurn()
+  expect(applied(steps)).toBe(5)
+  await nextTurn()
+  expect(applied(steps)).toBe(6)
+  end.applyAll()
+  expect(applied(steps)).toBe(waitingMax + 5)
+})
+
+test('with `always` a packet is applied when it arrives', () => {
+  const {end, steps} = make('always')
+  end.receive('a', '1', Buffer.alloc(100))
+  expect(steps).toEqual(['apply'])
+})
+
+test('the end of a connection is reported after its packets, and never applies them itself', async () => {
+  const {end, steps} = make()
+  end.receive('a', '1', Buffer.alloc(100))
+  end.afterPackets(() => steps.push('disconnected'))
+  expect(steps).toEqual([])
+  await nextTurn()
+  expect(steps.slice(0, 2)).toEqual(['apply', 'disconnected'])
+})
