@@ -3,9 +3,8 @@
  *
  *   apply the peers' packets -> flush the core -> one write to each peer -> write the log -> replies leave (clients/turn.ts)
  *
- * So a master's replicas work while it writes its log, and a replica acknowledges before it writes its own. Packets wait for this callback because
- * the log hands to the thread pool whatever is appended in one callback and not written in the same one, and that costs more than the write.
- * With `--fsync always` they do not wait: a replica's sync belongs in the thread pool.
+ * So a master's replicas work while it writes its log, and a replica acknowledges before it writes its own. Packets wait for this callback so that
+ * one turn applies only so much of them. With `--fsync always` they do not wait: the log then syncs them in the thread pool, and the loop goes on.
  *
  * Hot path: measured by `npm run bench`.
  */
