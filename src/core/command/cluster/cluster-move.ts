@@ -3,6 +3,7 @@
  * agreed on like everything else: its orders are proposed (planMove says which), again if they are lost, and who waits for it is answered
  * when the map shows the new master.
  */
+import {formatBuckets} from '../../../base/bucket-ranges.ts'
 import {BUCKET_COUNT, PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {planMove} from '../../cluster/planner/planner.ts'
@@ -166,6 +167,7 @@ class Arrival implements Wait {
 interface Wanted {
   readonly order: Order
   readonly until: number
+  isNew: boolean
 }
 
 /** All moves that were asked for here and are not done, by bucket; a later wish replaces an earlier one. */
@@ -181,17 +183,30 @@ class WantedMoves implements Wait {
 
   want(bucket: number, to: string): void {
     const until = this.#cluster.now + BUCKET_MOVE_TIMEOUT_MS
-    this.#wanted.set(bucket, {order: new Order(this.#cluster, bucket, to), until})
+    this.#wanted.set(bucket, {order: new Order(this.#cluster, bucket, to), until, isNew: true})
   }
 
   look(): (() => void) | null {
     const {now} = this.#cluster
     if (now - this.#proposedAt < PROPOSAL_RETRY_MS) return null
     this.#proposedAt = now
+    this.#claim()
     for (const [to, buckets] of this.#missing(now)) {
       for (const entry of planMove(this.#cluster.map, buckets, to).entries) this.#cluster.propose(entry)
     }
     return this.#wanted.size === 0 ? () => undefined : null
+  }
+
+  /** The planner may have given the same order first. The leader must still hear of ours, or its balancing may take the bucket away again. */
+  #claim(): void {
+    const fresh = [...this.#wanted].filter(([, {isNew}]) => isNew)
+    for (const [, wanted] of fresh) wanted.isNew = false
+    if (!this.#cluster.map.isBalancing) return
+    const given = fresh.filter(([, {order}]) => ['done', 'under way'].includes(order.look()))
+    for (const [node, list] of Map.groupBy(given, ([, {order}]) => order.to)) {
+      const buckets = formatBuckets(list.map(([bucket]) => bucket).sort((a, b) => a - b))
+      this.#cluster.propose({type: 'target', node, buckets})
+    }
   }
 
   /** Those that must be proposed, by their target; what is done, replaced or too old is forgotten. */
