@@ -39,6 +39,8 @@ export interface UpkeepOptions {
    * before compression. Default false.
    */
   readonly keepsNoHistory?: boolean
+  /** Nothing is removed or compressed before `release`, because the owner reads the files first. Default false. */
+  readonly isUpkeepHeld?: boolean
   /** Compression or removal failed; the log itself goes on. */
   readonly onTrouble?: (error: KvError) => void
   /** Segments up to this one are too old or too much, but the present cannot be rebuilt without them. */
@@ -74,6 +76,7 @@ export class LogUpkeep {
   readonly #leftPlain = new Set<number>()
   #standing: Standing = {open: 0, neededFrom: 0, now: 0}
   #isDue = false
+  #isHeld: boolean
   #removedUpTo = 0
   #running: Promise<void> | null = null
   #isStopped = false
@@ -84,6 +87,7 @@ export class LogUpkeep {
     this.#dir = dir
     this.#fs = fs
     this.#options = options
+    this.#isHeld = options.isUpkeepHeld ?? false
   }
 
   /** A segment was sealed, or the log was opened. */
@@ -93,7 +97,12 @@ export class LogUpkeep {
     this.#standing = standing
     this.#isDue = true
     this.#wake()
-    this.#running ??= this.#run()
+    if (!this.#isHeld) this.#running ??= this.#run()
+  }
+
+  release(): void {
+    this.#isHeld = false
+    if (this.#isDue) this.begin(this.#standing)
   }
 
   /** Resolves when what is under way has ended; nothing else is begun. A compression with a budget is given up. */

@@ -186,6 +186,11 @@ export class FolderWriter implements LogWriter {
     return this.#closing
   }
 
+  /** Ends `isUpkeepHeld`. */
+  releaseUpkeep(): void {
+    this.#upkeep.release()
+  }
+
   /** Another process writes it now. */
   giveUp(error: Error): void {
     this.#queue.fail(error)

@@ -26,8 +26,9 @@ import type {LogWriterOptions} from './log-writer-options.ts'
 
 /** Bytes of the entries that are written together; a larger entry goes alone. */
 const GROUP_BYTES_MAX = 16 * 1024 * 1024
-/** A lazy queue waits so long for `writeNow`, which is cheaper than its own write in another thread. */
-const LAZY_WRITE_MS = 1
+/** A lazy queue waits for `writeNow`, which is cheaper than its own write in another thread: so long, or until so much has gathered. */
+const LAZY_WRITE_MS = 20
+const LAZY_WRITE_BYTES = 256 * 1024
 /** After a write that held the loop for longer than this, none is made on the spot during ten times as long. */
 const SLOW_WRITE_MS = 50
 /** A call to the disk gets `hangMs` once more for each so many bytes that wait. */
@@ -108,7 +109,8 @@ export class WriteQueue {
     const body = rows instanceof LargeBody ? rows : this.#copy(kind, rows)
     this.#waiting.push({kind, body, time, number})
     this.pendingBytes += body.length
-    if (this.#isLazy) this.#writeTimer ??= setTimeout(this.#onWriteTimer, LAZY_WRITE_MS)
+    if (this.#isLazy && this.pendingBytes - this.#unsyncedBytes < LAZY_WRITE_BYTES)
+      this.#writeTimer ??= setTimeout(this.#onWriteTimer, LAZY_WRITE_MS)
     else this.#start()
   }
 

@@ -108,11 +108,12 @@ export class JournalFolder implements JournalSink {
   async #read(engine: Engine, clusterId: string): Promise<void> {
     await this.#requireOwn()
     await this.#openFirst(clusterId)
-    const content = new JournalContent(engine.effects, this.#writer?.firstSegments())
+    const firstSegments = this.#writer!.firstSegments()
+    const content = new JournalContent(engine.effects, firstSegments)
     const reader = await openLogReader(this.dir)
-    const meter = await ReadingMeter.of(this.dir)
+    const meter = await ReadingMeter.of(this.dir, Math.min(...firstSegments))
     this.loading = meter
-    for await (const {kind, body, segment, offset} of reader.entries({reusesBuffer: true})) {
+    for await (const {kind, body, segment, offset} of reader.entries({from: meter.start, reusesBuffer: true})) {
       meter.at(segment, offset)
       const words = content.take(kind, body, segment)
       if (words !== null) throw damaged({segment, file: this.dir, offset, words})
@@ -177,6 +178,7 @@ export class JournalFolder implements JournalSink {
 
   /** The cluster knows this life: no other one can come back. */
   async admitted(incarnation: string): Promise<void> {
+    this.#writer?.releaseUpkeep()
     const isKnown = this.lives.length === 1 || !(await this.#isThere())
     this.lives = [incarnation]
     if (isKnown) return
@@ -258,6 +260,7 @@ export class JournalFolder implements JournalSink {
     const writer: FolderWriter = await openLogWriter(this.dir, {
       identity: {clusterId, nodeId: this.#nodeId},
       ...OWN_LOG,
+      isUpkeepHeld: this.#host === null,
       hasParts: () => this.#host?.hasParts() ?? false,
       get keepBytes() {
         return host()?.keepBytes() ?? Infinity

@@ -3,6 +3,7 @@ import {stat} from 'node:fs/promises'
 import {nodeLogFileSystem} from '../../datalog/log-fs.ts'
 import {listSegments} from '../../datalog/segment/segment-files.ts'
 import type {LoadingFacts} from '../../core/host.ts'
+import type {LogPlace} from '../../datalog/types.ts'
 
 export class ReadingMeter implements LoadingFacts {
   readonly startedAt = Date.now()
@@ -19,11 +20,16 @@ export class ReadingMeter implements LoadingFacts {
     this.totalBytes = [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0)
   }
 
-  /** Errors: the disk's. */
-  static async of(dir: string): Promise<ReadingMeter> {
-    const names = await listSegments(dir, nodeLogFileSystem)
+  /** Of the segments from `first` on. Errors: the disk's. */
+  static async of(dir: string, first: number): Promise<ReadingMeter> {
+    const names = (await listSegments(dir, nodeLogFileSystem)).filter(({number}) => number >= first)
     const sizes = names.map(async ({number, file}) => [number, (await stat(file)).size] as const)
     return new ReadingMeter(new Map(await Promise.all(sizes)))
+  }
+
+  /** Where the reading begins. */
+  get start(): LogPlace {
+    return {segment: this.#sizes.keys().next().value ?? Infinity, offset: 0}
   }
 
   /** An entry at this place was read. */

@@ -125,6 +125,20 @@ test('the limit counts bytes before compression, and old segments go as soon as 
   await writer.close()
 })
 
+test('the files stay as they are while the node reads them', async () => {
+  const disk = new MemoryDisk()
+  const before = await openWriter(disk.fs, {segmentBytes: 1})
+  note(before, 'unneeded')
+  for (const kind of [LOG_IMAGE_BEGIN, LOG_IMAGE_END]) line(before, kind)
+  await before.close()
+  const writer = await openWriter(disk.fs, {isCompressing: true, keepsNoHistory: true, isUpkeepHeld: true})
+  for (let turn = 0; turn < 50; turn++) await nextTurn()
+  expect(namesOf(disk)).toEqual(['1.kvlog', '2.kvlog', '3.kvlog'])
+  writer.releaseUpkeep()
+  await waitFor('the upkeep has run', () => namesOf(disk).join() === '2.kvlog.zst,3.kvlog')
+  await writer.close()
+})
+
 test('format 3 begins with a segment of its own, and stays', async () => {
   const disk = new MemoryDisk()
   let hasParts = false
