@@ -22,7 +22,7 @@ const READ_MS = RETURN_EVERYSEC_MS + 4_000
 const {entries} = FolderReader.prototype
 vi.spyOn(FolderReader.prototype, 'entries').mockImplementation(async function* (this: FolderReader, options) {
   const all: LoggedEntry[] = []
-  for await (const entry of entries.call(this, options)) all.push(entry)
+  for await (const entry of entries.call(this, options)) all.push({...entry, body: Buffer.from(entry.body)})
   for (const entry of all) {
     await sleep(READ_MS / all.length)
     yield entry
