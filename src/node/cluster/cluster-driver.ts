@@ -147,7 +147,7 @@ export class ClusterDriver implements ClusterHost {
 
   /**
    * Opens the data log, if the node keeps one. Before it listens for peers: this takes a while, and a peer that connects while there is no cluster yet is not heard
-   * of again. Errors: E_JOIN, E_LOG and its kin.
+   * of again. Errors: E_JOIN, and the errors of a log (E_LOG*).
    */
   async prepare(): Promise<void> {
     if (this.isFounder) requireData(this.#options)

@@ -5,7 +5,7 @@
  *
  * It is the copy that is furthest. With `always` any in-sync copy has all that was ever acknowledged, and the others are waited for only to be spared a new
  * copy. With `everysec` the one that is missing may have up to a second more, so it is given longer; and as long as it reads its log, and comes further with it, it
- * is waited for. Who is back and has less than the furthest is in sync no more: it could be the next heir (the simulator's seed 30072).
+ * is waited for. Who is back and has less than the furthest is in sync no more: it could be promoted next (the simulator's seed 30072).
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {LEVEL_BEHIND, levelNeeded} from '../map/entry.ts'
@@ -79,20 +79,20 @@ export class Recovery {
     const back = map.members.filter(isBack)
     this.awaited = missingCopies(map, back)
     if (back.length === 0 || (this.awaited.length > 0 && this.#isWorthWaiting(map, now - this.#since, now))) return null
-    const heirs = new Map<number, number[]>(back.map(({slot}) => [slot, []]))
+    const promoted = new Map<number, number[]>(back.map(({slot}) => [slot, []]))
     const behind = new Map<number, number[]>(back.map(({slot}) => [slot, []]))
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
-      const candidates = map.copies(bucket).filter((slot) => heirs.has(slot))
+      const candidates = map.copies(bucket).filter((slot) => promoted.has(slot))
       if (candidates.length === 0) continue
-      const heir = this.#furthest(map, bucket, candidates)
-      heirs.get(heir)!.push(bucket)
-      for (const slot of candidates) if (this.#isBehind(map, bucket, slot, heir)) behind.get(slot)!.push(bucket)
+      const master = this.#furthest(map, bucket, candidates)
+      promoted.get(master)!.push(bucket)
+      for (const slot of candidates) if (this.#isBehind(map, bucket, slot, master)) behind.get(slot)!.push(bucket)
     }
     const nodes = back.map(({id: node, incarnation}) => ({node, incarnation}))
     const linesOf = (buckets: ReadonlyMap<number, readonly number[]>): {node: string; buckets: string}[] =>
       back.map(({id: node, slot}) => ({node, buckets: formatBuckets(buckets.get(slot)!)}))
     const less = map.level >= LEVEL_BEHIND && map.syncMode !== 'always' ? {behind: linesOf(behind)} : {}
-    return {type: 'recovered', revision: map.revision, nodes, masters: linesOf(heirs), ...less}
+    return {type: 'recovered', revision: map.revision, nodes, masters: linesOf(promoted), ...less}
   }
 
   #isWorthWaiting({syncMode}: ClusterMap, waitedMs: number, now: number): boolean {
@@ -106,8 +106,8 @@ export class Recovery {
     return this.#held.get(map.members[slot]!.incarnation)?.get(bucket)
   }
 
-  #isBehind(map: ClusterMap, bucket: number, slot: number, heir: number): boolean {
-    return isFurther(this.#placeOf(map, bucket, heir), this.#placeOf(map, bucket, slot))
+  #isBehind(map: ClusterMap, bucket: number, slot: number, master: number): boolean {
+    return isFurther(this.#placeOf(map, bucket, master), this.#placeOf(map, bucket, slot))
   }
 
   /** Of equals the first: the master that was. */
