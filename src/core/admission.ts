@@ -46,7 +46,7 @@ export function admit(c: Context, found: Command): boolean {
   const hasSubcommand = found.subcommands !== null && request.argc > 1
   const command = hasSubcommand ? found.subcommands.get(c.text(1).toLowerCase()) : found
   if (command === undefined) return reject(c, unknownSubcommand(c, found))
-  if (c.command !== command) c.command = command
+  c.command = command
   const {bits} = command
   if (!command.acceptsArity(request.argc) || command.run === null) {
     return refuseOrAbort(c, `ERR wrong number of arguments for '${command.fullName}' command`)

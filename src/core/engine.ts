@@ -242,10 +242,9 @@ export class Engine {
     const context = this.#context
     const start = out.pos
     out.proto = session.proto
-    // V8 keeps book of each pointer that is stored.
-    if (context.session !== session) context.session = session
+    context.session = session
     context.request = request
-    if (context.out !== out) context.out = out
+    context.out = out
     context.verdict = DONE
     context.hasFailed = false
     context.isConfirmed = false
@@ -440,7 +439,7 @@ export class Engine {
   readonly #runAdmitted = (): void => this.#run(this.#context, this.#context.command)
 
   #run(context: Context, command: Command): void {
-    if (context.session.lastCommand !== command.fullName) context.session.lastCommand = command.fullName
+    context.session.lastCommand = command.fullName
     const replyStart = context.out.pos
     if (!this.#perform(context, command)) return
     if (command.firstKey !== 0 && context.bucket >= 0) this.#countInBucket(context, replyStart)
@@ -449,7 +448,7 @@ export class Engine {
 
   /** False: it waits for a parked bucket, and comes again. */
   #perform(context: Context, command: Command): boolean {
-    if (context.command !== command) context.command = command
+    context.command = command
     context.hasFailed = false
     const run = command.run as Handler
     run(context)
