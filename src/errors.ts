@@ -45,6 +45,14 @@ export const ERROR_KINDS = {
     exitCode: EXIT.failed,
     when: 'A backup cannot be taken or written; or it is truncated, damaged or too new.',
   },
+  E_REDIS_FILE: {
+    exitCode: EXIT.failed,
+    when: 'An RDB or append-only file is truncated, damaged or too new, or cannot be read or written.',
+  },
+  E_UNSUPPORTED: {
+    exitCode: EXIT.failed,
+    when: 'The data has something that its destination cannot hold, such as a module type; nothing was written.',
+  },
   E_RAFT_STORE: {
     exitCode: EXIT.failed,
     when: 'What Raft keeps in the data dir is damaged, or cannot be read or written.',
@@ -88,7 +96,7 @@ export const ERROR_KINDS = {
   E_REFUSED: {exitCode: EXIT.refused, when: 'The action needs --yes.'},
   E_TARGET: {
     exitCode: EXIT.failed,
-    when: 'The target of a replay is not empty, or cannot take the data; nothing was written.',
+    when: 'The target of a replay or an import is not empty, or cannot take the data; nothing was written.',
   },
   E_REPLAY_STATE: {
     exitCode: EXIT.failed,

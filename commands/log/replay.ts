@@ -5,7 +5,6 @@ import {amountOf, accessFlags, wholeNumber} from '../../src/cli/framework/flags.
 import {bucketsOf, keyMatcher, requireFixedTime} from '../../src/cli/log/log-flags.ts'
 import {Progress} from '../../src/cli/output/progress.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
-import {refuseRedisFile} from '../../src/cli/log/redis-file.ts'
 import {replayExit, replayJson, replayLines, replayRemarks} from '../../src/cli/log/replay-report.ts'
 import {formatCount, formatRate} from '../../src/cli/input/units.ts'
 import {untilInterrupted} from '../../src/cli/cluster/wait.ts'
@@ -93,7 +92,6 @@ export default class LogReplay extends BaseCommand {
     const until = flags.until === undefined ? undefined : requireFixedTime('until', flags.until)
     const choice = {until, buckets: bucketsOf(flags.bucket)}
     const rate = amountOf('count', 'rate', flags.rate)
-    refuseRedisFile(args.source)
     const content = await openContent(args.source)
     const progress = new Progress()
     try {

@@ -6,7 +6,7 @@ import {nodeBanner} from '../../src/cli/node/banner.ts'
 import {NodeCommand} from '../../src/cli/node/node-command.ts'
 import {networkOptions, nodeFlags, type NodeFlags} from '../../src/cli/node/node-flags.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
-import {refuseRedisFile} from '../../src/cli/log/redis-file.ts'
+import {redisFileFlags, refuseRedisSaveFile} from '../../src/cli/transfer/redis-flags.ts'
 import {typedList} from '../../src/cli/input/pasted-text.ts'
 import {readPasswordLine} from '../../src/cli/input/secret-file.ts'
 import {CORES_MAX, DATABASES_MAX, REPLICAS_MAX} from '../../src/constants.ts'
@@ -136,8 +136,9 @@ export default class NodeStart extends NodeCommand {
       helpValue: 'path',
       multiple: true,
       description:
-        'Create a cluster from this backup, data log, data dir or savefile; of several, the newest copy of each bucket. With --join and --accept-loss: restore only what that cluster has lost.',
+        'Create a cluster from this backup, data log, data dir, savefile, RDB or append-only file; of several, the newest copy of each bucket. With --join and --accept-loss: restore only what that cluster has lost.',
     }),
+    ...redisFileFlags,
     'allow-open': Flags.boolean({
       dependsOn: ['load'],
       description: 'Serve the loaded data without a password, although it had one or an older log does not say.',
@@ -170,7 +171,7 @@ export default class NodeStart extends NodeCommand {
 
   async run(): Promise<void> {
     const {flags} = await this.parse(NodeStart)
-    for (const path of [...(flags.load ?? []), flags['save-file']]) refuseRedisFile(path)
+    refuseRedisSaveFile(flags['save-file'])
     const options = nodeOptions(flags)
     const starter = await starterOfCores(flags.cores, options.dataDir, flags['log-level'])
     if (options.saveFile !== undefined && !starter) await makeFolderOf(options.saveFile)
@@ -194,6 +195,8 @@ interface StartFlags extends NodeFlags {
   readonly 'save-file': string | undefined
   readonly load: string[] | undefined
   readonly 'allow-open': boolean
+  readonly 'cluster-keys': boolean
+  readonly 'skip-unsupported': boolean
   readonly 'standalone-port': number | undefined
   readonly 'unix-socket': string | undefined
   readonly databases: number | undefined
@@ -233,6 +236,8 @@ function nodeOptions(flags: StartFlags): NodeOptions {
     ...(flags['data-dir'] !== undefined && {dataDir: flags['data-dir']}),
     ...(flags['save-file'] !== undefined && {saveFile: flags['save-file']}),
     ...(flags.load !== undefined && {load: flags.load, allowsOpen: flags['allow-open']}),
+    ...(flags['cluster-keys'] && {hasClusterKeys: true}),
+    ...(flags['skip-unsupported'] && {skipsUnsupported: true}),
     ...(flags['standalone-port'] !== undefined && {standalonePort: flags['standalone-port']}),
     ...(flags['unix-socket'] !== undefined && {unixSocket: resolve(flags['unix-socket'])}),
     ...(flags.databases !== undefined && {databases: flags.databases}),

@@ -14,7 +14,7 @@
  *   6  the entry `users`; users in savefiles (format 4), and in the sessions of tunnels
  *   7  large groups of records travel in parts; a busy node's watchdog tells its peers that it is alive;
  *      a full node asks the masters of its replicas to evict; calls between nodes; the entry `settings`;
- *      the record PARTS, in savefiles of format 5 and logs of format 3
+ *      the record PARTS, in savefiles of format 5 and logs of format 3; DUMP and FUNCTION DUMP give Redis' payloads; the command KVLOAD
  *
  * A process says in its incarnation how far it can go: the only thing that nodes of level 1 carry everywhere as it is, hello, join, map and snapshot. Theirs have 16
  * digits; later ones have four more, the level.
@@ -28,6 +28,8 @@ export const FEATURE_LEVEL = 7
 
 /** From this level on, records of PARTS are written (record/op.ts). */
 export const LEVEL_PACKED_PARTS = 7
+/** From this level on, every node restores Redis' payloads, and takes what `kv import` sends. */
+export const LEVEL_RDB = 7
 
 const LIFE_DIGITS = 16
 const LEVEL_DIGITS = 4

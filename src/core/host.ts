@@ -107,6 +107,25 @@ export interface UsersFile {
   write(text: string, done: (error: Error | null) => void): void
 }
 
+/** Requests for another server, each of which is answered with one line. */
+export interface ServerCall {
+  readonly host: string
+  readonly port: number
+  /** A connection is used again only by calls with the same identity: it stays logged in. */
+  readonly identity: string
+  /** The longest silence. */
+  readonly timeoutMs: number
+  readonly bytes: readonly Buffer[]
+  readonly replies: number
+}
+
+export interface ServerReplies {
+  /** With their signs. */
+  readonly lines: readonly string[]
+  /** Why some are missing, in Redis' words; null if none is. */
+  readonly failure: 'connecting to the client' | 'reading to target instance' | null
+}
+
 export interface Host {
   /** Null: none was named. */
   readonly usersFile: UsersFile | null
@@ -134,6 +153,8 @@ export interface Host {
   save(session: Session | null, isBackground: boolean): string | null
   /** Begins to replace the files of the node's own log by new images. Returns an error text if it cannot. */
   rewriteLog(): string | null
+  /** For MIGRATE. `done` is called later, once. */
+  callServer(call: ServerCall, done: (replies: ServerReplies) => void): void
   sessions(): Iterable<Session>
   /** Closes the connection, after its replies are sent. */
   close(session: Session): void

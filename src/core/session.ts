@@ -87,6 +87,8 @@ export class Session implements Watcher {
   isNoEvict = false
   isNoTouch = false
   isMonitor = false
+  /** Its commands have run before, on another server. Keys and fields whose time has come are still there for them, until one of them deletes those. */
+  keepsExpired = false
   /** Asked for SMIGRATED pushes (CLIENT MAINT_NOTIFICATIONS ON). */
   wantsMaintenance = false
   capabilities: readonly string[] = []

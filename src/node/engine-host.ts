@@ -2,12 +2,13 @@
 import {randomBytes} from 'node:crypto'
 import {machine, release, totalmem, type} from 'node:os'
 import type {Address} from '../base/address.ts'
-import type {Host, HostFacts, ShutdownOptions, UsersFile} from '../core/host.ts'
+import type {Host, HostFacts, ServerCall, ServerReplies, ShutdownOptions, UsersFile} from '../core/host.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
 import type {Session} from '../core/session.ts'
 import {isBeyond} from './security/exposure.ts'
 import {SaveTimes} from './savefile/save-times.ts'
 import {Threads} from '../threads/threads.ts'
+import {ServerCalls} from './clients/server-calls.ts'
 import {Settings} from './settings.ts'
 import {NOTE_MESSAGE, writeNote} from './tunnel/protocol.ts'
 import {usersFileAt} from './security/users-file.ts'
@@ -50,6 +51,7 @@ export class EngineHost implements Host {
   #parts: HostParts | null = null
   #allSettings: Settings | null = null
   readonly #saveTimes = new SaveTimes()
+  readonly #serverCalls = new ServerCalls()
   readonly usersFile: UsersFile | null
   readonly scriptThreads = new Threads({
     requestWork: () => this.requestWork(),
@@ -165,6 +167,10 @@ export class EngineHost implements Host {
 
   rewriteLog(): string | null {
     return this.#live.journal!.rewrite()
+  }
+
+  callServer(call: ServerCall, done: (replies: ServerReplies) => void): void {
+    this.#serverCalls.call(call, done)
   }
 
   *sessions(): Iterable<Session> {

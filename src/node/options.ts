@@ -41,6 +41,9 @@ export interface NodeOptions {
   readonly saveFile?: string
   /** Backups, logs, data dirs or savefiles of one cluster, whose content the node begins with. They stay as they are. */
   readonly load?: readonly string[]
+  /** For files of Redis among those: keys keep their names; what kv cannot hold is left out. */
+  readonly hasClusterKeys?: boolean
+  readonly skipsUnsupported?: boolean
   /** That content may be served without a password, although it had one or does not say. */
   readonly allowsOpen?: boolean
   /** Limit for keys and values, bytes; 0 = none. */

@@ -12,18 +12,20 @@ const LENGTHS_BYTES_MAX = 4
 /** A larger pair gains little, and gets a record of its own. Its lengths would need a third byte from 16 KB on. */
 const PAIR_BYTES_MAX = 4096
 
+type ChangeWriter = Pick<RecordWriter, 'write'>
+
 /** Writes the changes of one key, and joins those that set parts. Hot path: it allocates nothing. */
 export class PartsPacker {
   readonly #pairs = Buffer.allocUnsafeSlow(PAIRS_BYTES_MAX)
   readonly #view = new DataView(this.#pairs.buffer)
   readonly #record = new Change()
   readonly #reader = new PartsReader()
-  #writer: RecordWriter | null = null
+  #writer: ChangeWriter | null = null
   #used = 0
   #count = 0
 
   /** As `writer.write(change)`, but the record may wait for `end`. Until then all changes are of one key, whose bytes stay, and for one writer. */
-  write(writer: RecordWriter, change: Change): void {
+  write(writer: ChangeWriter, change: Change): void {
     const {op, partLen, valueLen} = change
     const size = partLen + valueLen
     const isPair = (op === OP_MAP_SET || op === OP_PART_SET) && change.at === NO_EXPIRY && size <= PAIR_BYTES_MAX
@@ -39,7 +41,7 @@ export class PartsPacker {
     this.#used = at + size
   }
 
-  #begin(writer: RecordWriter, change: Change): void {
+  #begin(writer: ChangeWriter, change: Change): void {
     const record = this.#record
     this.#writer = writer
     record.type = change.op === OP_MAP_SET ? PARTS_OF_MAP : change.type

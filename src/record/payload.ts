@@ -1,19 +1,22 @@
 /**
- * What DUMP gives and RESTORE takes: frames of records (batch.ts), then
+ * kv's own form of a dumped value. RESTORE takes it beside Redis' form (rdb/payload.ts). Frames of records (batch.ts), then
  *
  *   2  version, 1
  *   4  CRC32 of all bytes before
  *
  * The records describe one value without its key: they have the empty key, bucket 0, epoch, seq and time 0, so equal
  * values are equal bytes. The CRC over everything finds what the CRCs of frames do not: missing or added frames.
- *
- * It is kv's own format, not Redis': so it shares one codec, and that codec's tests, with everything else that rests or travels.
  */
 import {crc32} from 'node:zlib'
 
 export const PAYLOAD_VERSION = 1
 export const PAYLOAD_FOOT_BYTES = 6
 const CRC_BYTES = 4
+
+/** No type of RDB has the number of the K with which a frame begins. */
+export function isRecordsPayload(payload: Buffer): boolean {
+  return payload.toString('latin1', 0, 3) === 'KVB'
+}
 
 /** CRC32 of the bytes that follow what `before` is the CRC of. */
 export function payloadCrc(bytes: Buffer, before: number): number {

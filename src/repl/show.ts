@@ -7,7 +7,7 @@ import {doubleText, formatReply, isScored} from '../cli/output/format-reply.ts'
 import {renderTable, type Column} from '../cli/output/table.ts'
 import {counted, formatCount} from '../cli/input/units.ts'
 import {streamTables, type StreamTable} from './stream-tables.ts'
-import {quoteBytes} from '../cli/input/command-line.ts'
+import {quoteBytes} from '../resp/quote.ts'
 import {isError, isList, isTagged, replyPairs, type Reply} from '../client/protocol/reply.ts'
 
 /** Of one value no more is shown on a screen; a file or a program gets it all. */

@@ -11,7 +11,7 @@ import {encodeCommand, type Arg} from '../support/raw-connection.ts'
 import {parseReply, replyEnd, type Reply} from '../support/resp-split.ts'
 import {copyRequest} from '../../src/resp/request.ts'
 import {Threads} from '../../src/threads/threads.ts'
-import type {Host, UsersFile, HostFacts, ShutdownOptions} from '../../src/core/host.ts'
+import type {Host, UsersFile, HostFacts, ServerCall, ServerReplies, ShutdownOptions} from '../../src/core/host.ts'
 import type {Request} from '../../src/resp/request.ts'
 
 export const START_MS = 1_790_000_000_000
@@ -116,6 +116,10 @@ export class Stage implements Host {
   constructor(password = '') {
     this.engine = new Engine({nodeId: 'ab'.repeat(20), seed: 7, now: START_MS}, this)
     this.engine.users.nodePassword = password
+  }
+
+  callServer(_call: ServerCall, done: (replies: ServerReplies) => void): void {
+    done({lines: [], failure: 'connecting to the client'})
   }
 
   connect(): Client {

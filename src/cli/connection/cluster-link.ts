@@ -74,7 +74,7 @@ export class ClusterLink {
   }
 
   /** For a request that may be sent twice. Errors: E_REPLY, and as `state`. */
-  async call(args: readonly string[]): Promise<Reply> {
+  async call(args: readonly (string | Buffer)[]): Promise<Reply> {
     const reply = await this.#send(args)
     if (isError(reply)) throw new ReplyError(reply.text)
     return reply
@@ -85,7 +85,7 @@ export class ClusterLink {
     this.#connection = undefined
   }
 
-  async #send(args: readonly string[]): Promise<Reply> {
+  async #send(args: readonly (string | Buffer)[]): Promise<Reply> {
     const last = this.#connection
     // It may have been closed while nobody asked anything; its node is tried once more then, as the first of all.
     const candidates = [...(last ? [last.address] : []), ...this.#seeds, ...this.#members]
@@ -107,14 +107,14 @@ export class ClusterLink {
   }
 
   /** Errors: also E_CONNECT of a node that still reads its data: another may know more. */
-  async #sendBy(attempt: Connection | Address, args: readonly string[]): Promise<Reply> {
+  async #sendBy(attempt: Connection | Address, args: readonly (string | Buffer)[]): Promise<Reply> {
     const reply = fromClusterPort(await this.#ask(attempt, args), this.address)
     if (!isError(reply) || !reply.text.startsWith('LOADING')) return reply
     const name = formatAddress(attempt instanceof Connection ? attempt.address : attempt)
     throw new StillReading('E_CONNECT', `${name} still reads its data from disk.`, 'Try again when it has.')
   }
 
-  async #ask(attempt: Connection | Address, args: readonly string[]): Promise<Reply> {
+  async #ask(attempt: Connection | Address, args: readonly (string | Buffer)[]): Promise<Reply> {
     if (!(attempt instanceof Connection)) {
       const ms = this.#timeoutMs
       const limits = ms === undefined ? {} : {connectTimeoutMs: ms, replyTimeoutMs: ms}

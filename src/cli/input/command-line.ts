@@ -7,6 +7,7 @@
  *
  * Pure. A line that ends within quotes or with a backslash is not wrong but unfinished: the next line goes on with it.
  */
+import {NAMED, quoteBytes} from '../../resp/quote.ts'
 
 export interface Word {
   readonly bytes: Buffer
@@ -43,7 +44,6 @@ export interface Piece {
 }
 
 const BLANK = /\s/
-const NAMED: Readonly<Record<string, string>> = {n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07'}
 const SCREEN: Destination = {kind: 'screen'}
 
 export function parseLine(text: string): Parsed {
@@ -173,26 +173,4 @@ export function quoteWord(bytes: Buffer): string {
   const text = bytes.toString()
   const isText = Buffer.from(text).equals(bytes)
   return isText && /^[^\s"'\\|>#\p{C}][^\s"'\\\p{C}]*$/u.test(text) ? text : quoteBytes(bytes)
-}
-
-/** In double quotes; text of any language stays what it is. */
-export function quoteBytes(bytes: Buffer): string {
-  const text = bytes.toString()
-  const isText = Buffer.from(text).equals(bytes)
-  let quoted = ''
-  for (const character of isText ? text : bytes.toString('latin1')) quoted += escapeCharacter(character, isText)
-  return `"${quoted}"`
-}
-
-function escapeCharacter(character: string, isText: boolean): string {
-  const code = character.codePointAt(0)!
-  if (character === '"' || character === '\\') return `\\${character}`
-  const name = Object.entries(NAMED).find(([, named]) => named === character)
-  if (name) return `\\${name[0]}`
-  const isShown = isText ? !/\p{C}/u.test(character) : code >= 32 && code < 127
-  return isShown ? character : [...Buffer.from(character, isText ? 'utf8' : 'latin1')].map(hex).join('')
-}
-
-function hex(byte: number): string {
-  return `\\x${byte.toString(16).padStart(2, '0')}`
 }

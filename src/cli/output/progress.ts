@@ -49,3 +49,11 @@ export class Progress {
     this.#isShown = false
   }
 }
+
+const BAR_CHARS = 20
+
+/** `[#####...............] 25 %` */
+export function progressBar(done: number, total: number): string {
+  const share = total > 0 ? Math.min(1, done / total) : 1
+  return `[${'#'.repeat(Math.floor(share * BAR_CHARS)).padEnd(BAR_CHARS, '.')}] ${Math.floor(share * 100)} %`
+}

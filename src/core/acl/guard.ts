@@ -66,16 +66,20 @@ export function noteDenial(c: Context, what: Omit<Denial, 'client' | 'at'>): voi
 }
 
 /** For a command that forms the names of keys itself, as SORT does: one selector must allow the command and reading all keys of the selected database. */
-export function readsAllKeys({engine, session, command}: Context, database = session.database): boolean {
-  const user = userOf(engine, session)
-  return user.mayDoAll || user.selectors.some((one) => one.readsAllKeysOf(database) && one.allowsCommand(command))
+export function readsAllKeys(c: Context): boolean {
+  return hasAllKeys(c, c.session.database, 'read')
 }
 
-/** For a command that returns the values of whole buckets. False if the request was refused. */
-export function requireAllKeys(c: Context): boolean {
-  if (readsAllKeys(c, NO_DATABASE)) return true
+function hasAllKeys({engine, session, command}: Context, database: number, use: 'read' | 'write'): boolean {
+  const user = userOf(engine, session)
+  return user.mayDoAll || user.selectors.some((one) => one.hasAllKeysOf(database, use) && one.allowsCommand(command))
+}
+
+/** For a command that returns or changes the values of whole buckets. False if the request was refused. */
+export function requireAllKeys(c: Context, use: 'read' | 'write' = 'read'): boolean {
+  if (hasAllKeys(c, NO_DATABASE, use)) return true
   const user = userOf(c.engine, c.session)
   noteDenial(c, {reason: 'key', object: '*', context: 'toplevel', user: user.name})
-  c.fail(`NOPERM User ${user.name} may not read all keys, which '${c.command.fullName}' does`)
+  c.fail(`NOPERM User ${user.name} may not ${use} all keys, which '${c.command.fullName}' does`)
   return false
 }

@@ -144,11 +144,10 @@ export class Selector {
   }
 
   /** NO_DATABASE is the cluster port, which reaches all databases. */
-  readsAllKeysOf(database: number): boolean {
+  hasAllKeysOf(database: number, use: 'read' | 'write'): boolean {
     const {keys, databases} = this.rules
-    return (
-      (databases === null || databases.includes(database)) && (keys === null || ((keys.get('*') ?? 0) & READ) !== 0)
-    )
+    const isAllowed = keys === null || ((keys.get('*') ?? 0) & (use === 'read' ? READ : WRITE)) !== 0
+    return isAllowed && (databases === null || databases.includes(database))
   }
 
   /** The keys of the request have no tag. `database`: the selected one; `count`: how many there are. */

@@ -5,6 +5,7 @@ import {BIT_COMMANDS} from '../types/string/bit-commands.ts'
 import {CLUSTER_COMMANDS} from './cluster/cluster.ts'
 import {DATALOG_COMMANDS} from './cluster/datalog.ts'
 import {CONNECTION_COMMANDS} from './connection/connection.ts'
+import {DUMP_COMMANDS} from './dump/dump-commands.ts'
 import {GEO_COMMANDS} from '../types/geo/geo-commands.ts'
 import {HYPERLOGLOG_COMMANDS} from '../types/hyperloglog/hyperloglog-commands.ts'
 import {KEY_COMMANDS} from './keys/key.ts'
@@ -26,6 +27,7 @@ import type {CommandSpec} from './command.ts'
 
 export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...KEY_COMMANDS,
+  ...DUMP_COMMANDS,
   ...DATABASE_COMMANDS,
   ...STRING_COMMANDS,
   ...BIT_COMMANDS,

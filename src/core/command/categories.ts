@@ -19,7 +19,7 @@ const OWN: ReadonlyMap<string, readonly string[]> = new Map(
   Object.entries({
     connection: 'asking readonly readwrite wait waitaof command',
     keyspace: 'dbsize clusterscan',
-    'keyspace dangerous': 'flushall flushdb swapdb keys restore',
+    'keyspace dangerous': 'flushall flushdb swapdb keys restore restore-asking migrate',
     'set sortedset list dangerous': 'sort sort_ro',
     dangerous: 'info',
     'admin dangerous': 'debug lastsave role',

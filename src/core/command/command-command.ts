@@ -42,7 +42,9 @@ function replyInfo(out: ReplyWriter, command: Command): void {
   out.integer(spec.arity)
   out.set(spec.flags.length)
   for (const flag of spec.flags) out.simple(flag)
-  const hasFixedKeys = command.after === '' && (command.countAt === 0 || command.firstKey < command.countAt)
+  const hasFixedKeys =
+    (command.after === '' || spec.keys?.listFrom !== undefined) &&
+    (command.countAt === 0 || command.firstKey < command.countAt)
   const keys = hasFixedKeys ? (spec.keys ?? spec.routedBy) : undefined
   for (const position of [keys?.first, keys?.last, keys?.step]) out.integer(position ?? 0)
   const categories = categoriesOf(command)
@@ -67,6 +69,9 @@ function replyKeySpecs(out: ReplyWriter, spec: CommandSpec): void {
   } else if (keys && each) {
     specs.push(...each.map((flags, n) => ({first: keys.first + n, last: keys.first + n, step: keys.step, flags})))
     if (keys.last < 0) specs.push({...keys, first: keys.first + each.length})
+  } else if (keys?.listFrom !== undefined) {
+    const {first, last, step, flags} = keys
+    specs.push({first, last, step, flags}, {...keys, first: -2, last: -1, flags: [...flags, 'incomplete']})
   } else if (keys) specs.push(keys)
   if (keys?.destination) {
     const {from, words} = keys.destination
@@ -105,7 +110,7 @@ function replyKeySpec(out: ReplyWriter, keys: KeySpec): void {
   out.bulkString('keystep')
   out.integer(keys.step)
   out.bulkString('limit')
-  out.integer(keys.after !== undefined && keys.last < 0 ? 2 : 0)
+  out.integer(keys.after !== undefined && keys.last < 0 && keys.listFrom === undefined ? 2 : 0)
 }
 
 function replyCountedKeys(out: ReplyWriter, {first, step}: KeySpec, countAt: number): void {

@@ -82,6 +82,8 @@ export interface KeySpec {
   readonly countAt?: number
   /** The keys stand behind this word, which is looked for from argument `first` on, and make up half of what follows it. */
   readonly after?: string
+  /** The word is an option from this argument on, and all behind it are keys. Without it the only key is at `first`. */
+  readonly listFrom?: number
   /** How many arguments follow the options before it: those may look like the word. */
   readonly operands?: ReadonlyMap<string, number>
   readonly destination?: DestinationSpec
@@ -226,14 +228,14 @@ export class Command {
   }
 
   #behindWord({argc, buf, off, len}: Request): number {
-    const {operands} = this.spec.keys!
-    for (let i = 1; i < argc; i++) {
+    const {operands, listFrom} = this.spec.keys!
+    for (let i = listFrom ?? 1; i < argc; i++) {
       if (operands ? len[i]! > OPTION_BYTES_MAX : len[i] !== this.after.length) continue
       const word = buf.toString('latin1', off[i], off[i]! + len[i]!).toUpperCase()
       if (word === this.after) return i + 1
       i += operands?.get(word) ?? 0
     }
-    return 0
+    return listFrom === undefined ? 0 : this.firstKey
   }
 
   /** Where the last key stands; 0: their count cannot be, and the command refuses it. */
@@ -242,6 +244,7 @@ export class Command {
     if (this.destination !== null) return destinationOf(request, this.destination) || this.firstKey
     if (this.after !== '') {
       const first = this.#behindWord(request)
+      if (this.spec.keys!.listFrom !== undefined) return first === this.firstKey ? first : argc - 1
       return first === 0 ? -1 : first + ((argc - first) >> 1) - 1
     }
     if (this.countAt === 0) return this.lastKey < 0 ? argc + this.lastKey : this.lastKey

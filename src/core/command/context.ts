@@ -104,6 +104,11 @@ export class Context {
     return this.request.argc
   }
 
+  /** Keys and fields that expire at this time or before are gone for the command. Unix ms. */
+  get expiredAt(): number {
+    return this.session.keepsExpired ? Number.NEGATIVE_INFINITY : this.now
+  }
+
   /** The one that the session has selected; null on the cluster port. */
   get database(): Database | null {
     const index = this.session.database
@@ -152,7 +157,7 @@ export class Context {
     const node = this.keyspace.find(this.bucket, hash, request.buf, from, length)
     if (node === 0) return 0
     const memory = this.keyspace.memory
-    if (expireAt(memory, node) <= this.now) {
+    if (expireAt(memory, node) <= this.now && !this.session.keepsExpired) {
       this.effects.expire(this.bucket, node)
       return 0
     }

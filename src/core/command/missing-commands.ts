@@ -8,7 +8,6 @@ const BY_REASON: readonly (readonly [lacks: string, names: string])[] = [
   ['idempotent producers of streams', 'xcfgset xidmprecord'],
   ['way to give a pending entry back beside XCLAIM', 'xnack'],
   ["replication in Redis' way", 'failover psync replconf replicaof slaveof sync'],
-  ['moves of single keys between nodes', 'migrate restore-asking'],
 ]
 
 const LACKS: ReadonlyMap<string, string> = new Map(

@@ -10,7 +10,8 @@
  */
 import {VALUE_BYTES_MAX} from '../../constants.ts'
 import {HeldKey} from '../command/held-key.ts'
-import {DumpJob} from '../command/keys/jobs-dump.ts'
+import {DumpJob} from '../command/dump/records-dump.ts'
+import {isReplicated} from '../command/dump/replicated.ts'
 import {EVENT_GENERIC} from '../changes/events.ts'
 import {NO_EXPIRY, expireAt} from '../keyspace/node.ts'
 import {ERR_IN_USE, ERR_OUTCOME_UNKNOWN} from './forwarding.ts'
@@ -65,12 +66,7 @@ export class TransferJob implements Job {
 
   get isIdle(): boolean {
     if (this.#isSent) return this.#to.mode === 'MOVE' && this.#result === null
-    const {cluster} = this.#engine
-    if (!this.#dump.isDone || cluster === null) return false
-    return (
-      !cluster.hasLease ||
-      (this.#ticket !== 0 && !cluster.sets.isAlone && !cluster.sets.isClean(this.bucket, this.#ticket))
-    )
+    return this.#dump.isDone && !isReplicated(this.#engine, this.bucket, this.#ticket)
   }
 
   step(budget: number): number {

@@ -4,7 +4,7 @@ import {park} from '../admission.ts'
 import {isKeyTooLong} from '../command/access.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX, ERR_TOO_LONG} from '../command/context.ts'
 import {EXPIRE_AT_MAX_MS} from '../command/keys/expire-time.ts'
-import {RestoreJob} from '../command/keys/jobs-restore.ts'
+import {startRestore} from '../command/dump/restore-job.ts'
 import {EVENT_GENERIC} from '../changes/events.ts'
 import {NO_EXPIRY} from '../keyspace/node.ts'
 import {ERR_NOT_INT32, ERR_NO_SUCH_DATABASE} from './databases.ts'
@@ -54,7 +54,7 @@ function transferHere(c: Context, source: number, {index, name, mode}: Destinati
   const {bucket, prefix} = engine.databases.of(index)
   const key = Buffer.concat([prefix, name])
   const target = keyspace.find(bucket, keyspace.hash(key, 0, key.length), key, 0, key.length)
-  const isThere = target !== 0 && !keyspace.isExpired(target, c.now)
+  const isThere = target !== 0 && !keyspace.isExpired(target, c.expiredAt)
   engine.gate?.touch(bucket, true)
   if (isThere && mode !== 'REPLACE') return false
   effects.beginGroup()
@@ -84,5 +84,5 @@ export function dbtake(c: Context): void {
   if (c.lookup(1) !== 0 && mode !== 'REPLACE') return c.out.integer(0)
   if (mode === 'LOOK') return c.out.ok()
   const until = at === 0 ? NO_EXPIRY : Math.min(at, EXPIRE_AT_MAX_MS)
-  c.engine.startJob(c, new RestoreJob(c, {until, idle: -1, event: eventOf(mode)}))
+  startRestore(c, {until, idle: -1, event: eventOf(mode)})
 }

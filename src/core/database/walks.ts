@@ -25,7 +25,7 @@ export function scanDatabase(c: Context, database: Database): void {
     if (keyspace.tags.of(node) !== database.tag) return
     const name = nameOf(keyspace, database, node)
     if (!isMatch(options.pattern, name, 0, name.length)) return
-    if (keyspace.isExpired(node, c.now)) expired.push(node)
+    if (keyspace.isExpired(node, c.expiredAt)) expired.push(node)
     else if (options.type === null || options.type === c.types.of(node).name) found.push(name)
   }
   do cursor = keyspace.dict.scan(keyspace.table(bucket), cursor, visit)

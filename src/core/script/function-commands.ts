@@ -1,8 +1,6 @@
-/** FCALL and FUNCTION. What FUNCTION DUMP gives is the catalog's JSON (record/catalog.ts) and its CRC32, little-endian. */
-import {crc32} from 'node:zlib'
+/** FCALL and FUNCTION. */
 import {matchesGlob} from '../../base/glob.ts'
 import {CATALOG_LIBRARY_BYTES_MAX} from '../../constants.ts'
-import {decodeCatalog, encodeCatalog} from '../../record/catalog.ts'
 import {storedBytes} from '../cluster/catalog/catalog.ts'
 import {levelNeeded} from '../cluster/map/entry.ts'
 import {levelRefusal} from '../cluster/route.ts'
@@ -11,16 +9,15 @@ import {helpReply} from '../command/help.ts'
 import {subcommandSyntax} from '../command/unknown.ts'
 import {inTurn, isFlushMode, keyCountOf, sourceArgument} from './access.ts'
 import {changeCatalog, newToken} from './catalog-change.ts'
+import {dumpLibraries, librariesToRestore} from '../command/dump/function-payload.ts'
 import {kill} from './kill.ts'
 import {FCALL_SPECS, FUNCTION_SPEC} from './script-specs.ts'
-import {NAME, Refusal, parseLibrary} from './shebang.ts'
+import {Refusal, parseLibrary} from './shebang.ts'
 import type {StoredLibrary} from '../../record/catalog.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {CatalogEntry} from '../cluster/catalog/catalog.ts'
 import type {CommandSpec} from '../command/command.ts'
 import type {Context} from '../command/context.ts'
-
-const CRC_BYTES = 4
 
 type Libraries = readonly StoredLibrary[]
 
@@ -118,24 +115,13 @@ function flush(c: Context): void {
   changeLibraries(c, [], () => [])
 }
 
-function dump(c: Context): void {
-  const json = encodeCatalog({libraries: c.engine.scripting.catalog.libraries, scripts: []})
-  const payload = Buffer.concat([json], json.length + CRC_BYTES)
-  payload.writeUInt32LE(crc32(json), json.length)
-  c.out.bulkBuffer(payload)
-}
-
-/** Sources are not run here: all of them might take longer than a node may be silent. One that fails says so when it is called. */
 function restore(c: Context): void {
   if (c.argc > 4) return c.fail(subcommandSyntax(c))
   const policy = c.argc === 3 ? 'APPEND' : ['APPEND', 'REPLACE', 'FLUSH'].find((word) => c.is(3, word))
   if (policy === undefined)
     return c.fail('ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.')
-  const length = c.request.len[2]! - CRC_BYTES
-  const payload = length > 0 && length <= 2 * CATALOG_LIBRARY_BYTES_MAX ? c.copy(2) : null
-  const json = payload?.subarray(0, length)
-  const added = json && crc32(json) === payload!.readUInt32LE(length) ? decodeCatalog(json)?.libraries : undefined
-  if (!added?.every(({name}) => NAME.test(name))) return c.fail('ERR DUMP payload version or checksum are wrong')
+  const added = librariesToRestore(c)
+  if (added === null) return
   const replaced = policy === 'REPLACE' ? added.map(({name}) => name) : []
   changeLibraries(c, added, (present) => (policy === 'FLUSH' ? [] : without(present, replaced)))
 }
@@ -202,7 +188,8 @@ function stats({engine, out}: Context): void {
 export const FUNCTION_COMMANDS: readonly CommandSpec[] = [
   ...withHandlers(FCALL_SPECS, {fcall: call, fcall_ro: call}),
   withSubcommands(FUNCTION_SPEC, {
-    ...{dump, kill, list, stats},
+    ...{kill, list, stats},
+    dump: (c) => c.out.bulkBuffer(dumpLibraries(c)),
     delete: inTurn(remove),
     flush: inTurn(flush),
     help: (c) => helpReply(c, FUNCTION_SPEC),

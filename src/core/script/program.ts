@@ -36,6 +36,7 @@ export interface ScriptRunner<Caller> extends Compiler {
   readonly running: RunningScripts
   readonly turns: {
     mustWait(caller: Caller): boolean
+    note(ms: number): void
     forget(session: Session): void
     work(): boolean
   }

@@ -71,7 +71,7 @@ export function withoutSecrets(request: Request): Request {
   return shown
 }
 
-/** Which arguments nobody else may read: those of AUTH, of HELLO's AUTH, the rules of a user, and the passwords that CONFIG is to set. */
+/** Which arguments nobody else may read: those of AUTH, of HELLO's and MIGRATE's AUTH, the rules of a user, and the passwords that CONFIG is to set. */
 function secretArguments(request: Request): ReadonlySet<number> {
   const hidden = new Set<number>()
   if (isWord(request, 0, 'auth')) for (let i = 1; i < request.argc; i++) hidden.add(i)
@@ -79,6 +79,10 @@ function secretArguments(request: Request): ReadonlySet<number> {
     for (let i = 3; i < request.argc; i++) hidden.add(i)
   if (isWord(request, 0, 'hello')) {
     for (let i = 2; i < request.argc; i++) if (isWord(request, i, 'auth')) hidden.add(i + 1).add(i + 2)
+  }
+  for (let i = 6; isWord(request, 0, 'migrate') && i < request.argc && !isWord(request, i, 'keys'); i++) {
+    if (isWord(request, i, 'auth')) hidden.add(++i)
+    else if (isWord(request, i, 'auth2')) hidden.add(++i).add(++i)
   }
   if (isWord(request, 0, 'config') && isWord(request, 1, 'set')) {
     for (let i = 2; i < request.argc; i += 2) {

@@ -1,15 +1,17 @@
-/** What is at a path that a person typed: a backup, a savefile, the folder of a log, or a data dir. All can be rebuilt. */
+/** What is at a path that a person typed: a backup, a savefile, the folder of a log, a data dir, or files of Redis. All can be rebuilt. */
 import {readdir, stat} from 'node:fs/promises'
 import {join} from 'node:path'
 import {backupHeader} from '../../backup/reader.ts'
 import {describeErrno} from '../../disk/durable-file.ts'
 import {KvError} from '../../errors.ts'
+import {isRedisPath} from '../../redis-files/locate.ts'
 import {savefileHeader} from '../../savefile/savefile.ts'
 import {nodeLogFileSystem} from '../log-fs.ts'
 import {openLogReader} from '../reader/log-reader.ts'
 import {listSegments} from '../segment/segment-files.ts'
 import {outlineLog} from './outline.ts'
-import {rebuildFile, surveyFile, type FileKind, type Survey} from './rebuild-file.ts'
+import {ownFile, rebuildFile, surveyFile, type FileKind, type FileReader, type Survey} from './rebuild-file.ts'
+import {redisFile, type RedisOptions} from './redis-file.ts'
 import {rebuildLog, requireContent, summaryOf, type Rebuilt, type RebuildOptions} from './rebuild.ts'
 
 /** In a data dir: the folder of the node's own log. */
@@ -17,7 +19,7 @@ export const LOG_FOLDER = 'log'
 
 export interface Content {
   readonly path: string
-  readonly kind: 'log' | FileKind
+  readonly kind: 'log' | FileKind | 'redis'
   /** Who wrote it, or when: another one at the same path has another. */
   readonly source: string
   /** Undefined: a savefile of kv 0.1, which does not say. */
@@ -33,10 +35,12 @@ export interface Content {
   close(): Promise<void>
 }
 
+async function isLog(dir: string): Promise<boolean> {
+  return (await listSegments(dir, nodeLogFileSystem).catch(() => [])).length > 0
+}
+
 /** A data dir stands for its log, and that of a node with several cores for the log of each. Any other path stands for itself. */
 export async function pathsIn(path: string): Promise<string[]> {
-  const isLog = async (dir: string): Promise<boolean> =>
-    (await listSegments(dir, nodeLogFileSystem).catch(() => [])).length > 0
   if (await isLog(path)) return [path]
   const cores = (await readdir(path).catch(() => [])).filter((name) => /^core-\d+$/.test(name)).sort()
   const logs: string[] = []
@@ -45,7 +49,8 @@ export async function pathsIn(path: string): Promise<string[]> {
 }
 
 /** Errors: E_USAGE if there is nothing, E_LOG and related codes, E_BACKUP. */
-export async function openContent(path: string): Promise<Content> {
+export async function openContent(path: string, redis: RedisOptions = {}): Promise<Content> {
+  if (isRedisPath(path) && !(await isLog(path))) return openRedis(path, redis)
   const found = await stat(path).catch((error: unknown) => {
     throw new KvError('E_USAGE', `There is no backup, data log or savefile at ${path}: ${describeErrno(error)}.`)
   })
@@ -59,12 +64,23 @@ export async function openContent(path: string): Promise<Content> {
     source: `${kind} ${found.size} ${found.mtimeMs}`,
     clusterId: header?.clusterId,
     mayHaveUsers: header?.hasUsers === true,
-    survey: () => surveyFile(kind, path),
+    ...readingsOf(kind, path, ownFile(kind, path)),
+  }
+}
+
+async function openRedis(path: string, options: RedisOptions): Promise<Content> {
+  const found = await stat(path).catch(() => null)
+  const source = `redis ${found?.size} ${found?.mtimeMs}`
+  const readings = readingsOf('file of Redis', path, redisFile(path, options))
+  return {path, kind: 'redis', source, clusterId: undefined, mayHaveUsers: false, ...readings}
+}
+
+function readingsOf(what: string, path: string, read: FileReader): Pick<Content, 'survey' | 'rebuild' | 'close'> {
+  return {
+    survey: () => surveyFile(read),
     rebuild: async (options) => {
-      if (options.until !== undefined) {
-        throw new KvError('E_USAGE', `${path} is a ${kind}: it holds one moment, so --until says nothing.`)
-      }
-      return rebuildFile(kind, path, options)
+      if (options.until === undefined) return rebuildFile(read, options)
+      throw new KvError('E_USAGE', `${path} is a ${what}: it holds one moment, so --until says nothing.`)
     },
     close: async () => undefined,
   }

@@ -17,11 +17,15 @@ export interface Survey {
 }
 
 /** Calls `visit` with a cursor before each run of records. Returns what the file says of itself. */
-async function readFile(
-  kind: FileKind,
-  path: string,
+export type FileReader = (
   visit: (cursor: RecordCursor) => Promise<void>,
-): Promise<{readonly time: number; readonly listsBuckets: boolean; readonly catalog: Origin['catalog']}> {
+) => Promise<{readonly time: number; readonly listsBuckets: boolean; readonly catalog: Origin['catalog']}>
+
+export function ownFile(kind: FileKind, path: string): FileReader {
+  return (visit) => readFile(kind, path, visit)
+}
+
+async function readFile(kind: FileKind, path: string, visit: Parameters<FileReader>[0]): ReturnType<FileReader> {
   if (kind === 'backup') {
     const {cutUnixMs, catalog} = await readBackup(path, visit)
     return {time: cutUnixMs, listsBuckets: false, catalog}
@@ -37,8 +41,7 @@ async function readFile(
 
 /** `files`: gets the records; null: they are only checked. */
 async function scan(
-  kind: FileKind,
-  path: string,
+  read: FileReader,
   {buckets, signal}: RebuildOptions,
   files: PartitionFiles | null,
 ): Promise<{readonly summary: RebuildSummary; readonly origin: Origin}> {
@@ -46,8 +49,8 @@ async function scan(
   const seq = new Float64Array(BUCKET_COUNT)
   let records = 0
   let applied = 0
-  const {time, listsBuckets, catalog} = await readFile(kind, path, async (cursor) => {
-    if (signal?.aborted) throw new KvError('E_INTERRUPTED', `Interrupted while the ${kind} was read.`)
+  const {time, listsBuckets, catalog} = await read(async (cursor) => {
+    if (signal?.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted while the file was read.')
     for (; cursor.next(); records++) {
       const {bucket} = cursor
       if (buckets?.has(bucket) === false) continue
@@ -65,15 +68,15 @@ async function scan(
 }
 
 /** Checks every byte of the file. Errors: E_SAVEFILE, E_BACKUP. */
-export function surveyFile(kind: FileKind, path: string): Promise<Survey> {
-  return scan(kind, path, {}, null)
+export function surveyFile(read: FileReader): Promise<Survey> {
+  return scan(read, {}, null)
 }
 
 /** Nothing is returned unless all of the file is good. Errors: E_SAVEFILE, E_BACKUP, E_TEMP_FILE, E_INTERRUPTED. */
-export async function rebuildFile(kind: FileKind, path: string, options: RebuildOptions = {}): Promise<Rebuilt> {
+export async function rebuildFile(read: FileReader, options: RebuildOptions = {}): Promise<Rebuilt> {
   const files = await PartitionFiles.create(options.tempFolder)
   try {
-    const {summary, origin} = await scan(kind, path, options, files)
+    const {summary, origin} = await scan(read, options, files)
     await files.seal()
     return new Rebuilt(summary, null, files, origin)
   } catch (error) {

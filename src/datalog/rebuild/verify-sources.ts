@@ -1,5 +1,6 @@
 /** `kv log verify`: is anything damaged, and how many buckets would `--load` get from these sources together? */
 import {stat} from 'node:fs/promises'
+import {isRedisPath} from '../../redis-files/locate.ts'
 import {verifyLog, type LogReport, type VerifyOptions} from '../reader/log-verify.ts'
 import {pathsIn, type Content} from './open-content.ts'
 import {chooseNewest, withSources, type Choice} from './sources.ts'
@@ -24,7 +25,7 @@ export async function verifySources(typed: readonly string[], options: VerifyOpt
   const logs = new Map<string, LogReport>()
   for (const path of paths) {
     const isFile = (await stat(path).catch(() => null))?.isFile()
-    if (!isFile) logs.set(path, await verifyLog(path, options))
+    if (!isFile && !isRedisPath(path)) logs.set(path, await verifyLog(path, options))
   }
   try {
     return await withSources(paths, (sources) => survey(sources, logs))

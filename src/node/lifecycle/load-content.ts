@@ -1,5 +1,5 @@
 /**
- * `--load`: a node that creates a cluster begins with the content of backups, logs or savefiles. With `--accept-loss` a node of an existing cluster restores from
+ * `--load`: a node that creates a cluster begins with the content of backups, logs, savefiles or files of Redis. With `--accept-loss` a node of an existing cluster restores from
  * them what that cluster has lost, and nothing else. The files stay as they are. A node that a supervisor restarts with the same flags must not bring old content
  * back unasked; hence the second flag.
  *
@@ -12,9 +12,11 @@ import {BUCKET_COUNT, REBUILD_PARTITIONS} from '../../constants.ts'
 import {Replay} from '../../core/changes/replay.ts'
 import {chooseNewest, withSources, type Choice} from '../../datalog/rebuild/sources.ts'
 import {KvError} from '../../errors.ts'
+import {isRedisPath} from '../../redis-files/locate.ts'
 import {savefileExists} from '../../savefile/savefile.ts'
 import {dropExpired} from '../savefile/saver.ts'
 import {refuseOpening} from '../security/loaded-access.ts'
+import {loadRedisFiles} from './load-redis.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {Rebuilt} from '../../datalog/rebuild/rebuild.ts'
 import type {CatalogContent} from '../../record/catalog.ts'
@@ -43,6 +45,7 @@ export async function loadContent(
   if (load === undefined) return null
   const path = load.join(' ')
   await refuseLoad(path, options, isFounder)
+  if (isOfRedis(options)) return {unknown: [], catalog: await loadRedisFiles(engine, options, log)}
   return withSources(load, async (sources) => {
     const all: Rebuilt[] = []
     try {
@@ -61,6 +64,16 @@ export async function loadContent(
       for (const rebuilt of all) await rebuilt.close()
     }
   })
+}
+
+/** True if the paths, or the flags beside them, say so. Errors: E_USAGE if only some paths do. */
+function isOfRedis({load = [], hasClusterKeys, skipsUnsupported}: NodeOptions): boolean {
+  const count = load.filter(isRedisPath).length
+  if (count > 0 && count < load.length) {
+    const hint = "Load kv's own files, then add the others with kv import."
+    throw new KvError('E_USAGE', '--load names files of kv and of Redis together, or one that does not exist.', hint)
+  }
+  return count > 0 || hasClusterKeys === true || skipsUnsupported === true
 }
 
 /** Returns how many keys had expired. */
@@ -108,7 +121,7 @@ async function refuseLoad(path: string, options: NodeOptions, isFounder: boolean
   const refuse = (why: string, hint: string): never => {
     throw new KvError('E_USAGE', `--load ${path} is for a node that founds a new cluster, but ${why}.`, hint)
   }
-  const hint = `Add --accept-loss to bring back what that cluster has lost. Or start it without --load, then bring the keys in with kv log replay.`
+  const hint = `Add --accept-loss to bring back what that cluster has lost. Or start it without --load, then bring the keys in with ${options.load!.some(isRedisPath) ? 'kv import' : 'kv log replay'}.`
   if (!options.acceptsLoss) {
     if ((options.join?.length ?? 0) > 0) refuse('this one joins one', hint)
     if (!isFounder) refuse('this one belongs to a cluster, as its data dir says', hint)

@@ -2,7 +2,7 @@
  * One process of the simulated cluster: the real engine and the real cluster core, on a made-up clock, network and disk. It can be killed (memory gone, what was
  * not synced on disk too), paused (nothing runs, the clock goes on), put to sleep (the clock stands still) and asked to leave.
  */
-import {BareHost} from './bare-host.ts'
+import {BareHost} from '../../threads/bare-host.ts'
 import {Cluster} from '../../core/cluster/cluster.ts'
 import {PARKED, WAITING} from '../../core/command/context.ts'
 import {Engine} from '../../core/engine.ts'

@@ -19,7 +19,7 @@ import {MemoryLog} from '../memory-log.ts'
 import {contentOf, logSteps, Recorder, takeLogStep, valueOf} from '../recorder.ts'
 import {setOf} from '../../record/make.ts'
 import {rounds} from '../../support/scale.ts'
-import {rebuildFile} from '../../../src/datalog/rebuild/rebuild-file.ts'
+import {ownFile, rebuildFile} from '../../../src/datalog/rebuild/rebuild-file.ts'
 import type {LogReader} from '../../../src/datalog/types.ts'
 import type {RebuildOptions} from '../../../src/datalog/rebuild/rebuild.ts'
 
@@ -296,7 +296,7 @@ test('a savefile gives its content back in the same way', async () => {
   }
   await file.append(writer.frame())
   await file.commit(3)
-  const rebuilt = await rebuildFile('savefile', path, {buckets: new Set([9000])})
+  const rebuilt = await rebuildFile(ownFile('savefile', path), {buckets: new Set([9000])})
   expect(rebuilt.summary).toMatchObject({known: [9000], records: 3, applied: 2})
   expect((await rebuilt.load(partitionOf(9000))).count(9000)).toBe(2)
   expect((await rebuilt.load(0)).count(7)).toBe(0)

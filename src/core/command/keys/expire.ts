@@ -16,11 +16,11 @@ function setExpiry(c: Context, unitMs: number, isAbsolute: boolean): void {
   if (Number.isNaN(at)) return
   const node = c.lookup(1)
   if (node === 0 || !isMet(options, expireAt(c.keyspace.memory, node), at)) return c.out.integer(0)
-  if (at <= c.now) {
+  if (at <= c.expiredAt) {
     c.effects.delete(c.bucket, node)
     c.effects.expiredKeys++
   } else c.effects.setExpiry(c.bucket, node, at)
-  c.notify(EVENT_GENERIC, at <= c.now ? 'del' : 'expire')
+  c.notify(EVENT_GENERIC, at <= c.expiredAt ? 'del' : 'expire')
   c.out.integer(1)
 }
 

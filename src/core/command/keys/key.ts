@@ -1,12 +1,11 @@
 /**
  * Keys of any type: deleting, counting, renaming. When they expire is in expire.ts, walks over all of them in scan.ts, copies in
- * copy.ts and dump.ts, what OBJECT says in object.ts.
+ * copy.ts, what OBJECT says in object.ts.
  */
 import {ERR_NO_SUCH_KEY, ERR_SYNTAX} from '../context.ts'
 import {OP_DELETE} from '../../../record/op.ts'
 import {isKeyTooLong} from '../access.ts'
 import {copy} from './copy.ts'
-import {dump, restore} from './dump.ts'
 import {expire, expireat, expiretime, persist, pexpire, pexpireat, pexpiretime, pttl, ttl} from './expire.ts'
 import {keys, scan} from './scan.ts'
 import {OBJECT_COMMANDS} from './object.ts'
@@ -110,8 +109,6 @@ export const KEY_COMMANDS: readonly CommandSpec[] = [
     keys,
     scan,
     randomkey,
-    dump,
-    restore,
     dbsize: (c) => c.out.integer(c.database === null ? servedKeys(c.engine) : c.keyspace.tags.keys[c.database.tag]!),
     flushall: flush,
     flushdb: flush,

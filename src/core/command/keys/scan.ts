@@ -34,7 +34,7 @@ export function scanBuckets(
   const expired: number[] = []
   const next = walk(c, cursor, end, options, (node) => {
     if (!isNamed(c, node, options) || c.keyspace.tags.isReceipt(node)) return
-    if (c.keyspace.isExpired(node, c.now)) expired.push(node)
+    if (c.keyspace.isExpired(node, c.expiredAt)) expired.push(node)
     else if (isOfType(c, node, options)) found.push(node)
   })
   c.out.array(2)

@@ -26,7 +26,7 @@ export class Pattern {
     this.isElement = c.is(i, '#')
     this.#engine = c.engine
     this.#bucket = c.bucket
-    this.#now = c.now
+    this.#now = c.expiredAt
     this.#touches = !c.session.isNoTouch
     this.#text = text
     this.#star = text.indexOf('*')

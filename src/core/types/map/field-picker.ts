@@ -23,7 +23,7 @@ export class FieldPicker {
     this.#bucket = c.bucket
     this.#key = c.copy(1)
     this.#hash = c.hash
-    this.#now = c.now
+    this.#now = c.expiredAt
   }
 
   readonly #chance = (): number => this.#engine.chance()

@@ -52,7 +52,7 @@ export class FieldsJob implements Job {
     this.bucket = c.bucket
     this.#engine = c.engine
     this.#table = tableOf(c.keyspace.memory, c.node)
-    this.#now = c.now
+    this.#now = c.expiredAt
     this.#options = options
     this.#reply = new LongReply(c.session.proto)
     this.#isCounting = options.wanted !== Infinity && c.types.maps.expiring(c.node) > 0

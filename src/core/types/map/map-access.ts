@@ -37,7 +37,7 @@ export function openMapToRead(c: Context): boolean {
 export function findField(c: Context, i: number): boolean {
   const {buf, off, len} = c.request
   if (c.node === 0 || !c.types.maps.get(c.node, buf, off[i]!, len[i]!)) return false
-  if (c.types.maps.expireAt > c.now) return true
+  if (c.types.maps.expireAt > c.expiredAt) return true
   c.node = expireField(c.effects, c.types.maps, c.bucket, c.node, buf, off[i]!, len[i]!)
   return false
 }
@@ -61,7 +61,7 @@ export function setField(c: Context, i: number, at: number): boolean {
   change.setValue(buf, off[i + 1]!, len[i + 1]!)
   change.at = at
   c.node = c.effects.apply(change)
-  return c.types.maps.replacedUntil <= c.now
+  return c.types.maps.replacedUntil <= c.expiredAt
 }
 
 /** Makes the missing map of all pairs from argument 2 on, in one allocation. False: they must be set one by one. */

@@ -77,7 +77,7 @@ export function hsetex(c: Context): void {
 
 /** True if something changed. */
 function setOne(c: Context, i: number, options: SetOptions): boolean {
-  if (options.at <= c.now) {
+  if (options.at <= c.expiredAt) {
     const isThere = findField(c, i)
     if (isThere) deleteField(c, i)
     return isThere
@@ -88,7 +88,7 @@ function setOne(c: Context, i: number, options: SetOptions): boolean {
 }
 
 function notifySet(c: Context, {at}: SetOptions): void {
-  if (at <= c.now) return notifyDeleted(c)
+  if (at <= c.expiredAt) return notifyDeleted(c)
   c.notify(EVENT_MAP, 'hset')
   if (at !== NO_EXPIRY) c.notify(EVENT_MAP, 'hexpire')
 }

@@ -89,7 +89,7 @@ function isConditionMet(c: Context, was: number, at: number): boolean {
 
 /** Makes the field that is argument `i`, which must be there, expire at `at` (NO_EXPIRY: never); what is past is deleted. */
 export function setFieldExpiry(c: Context, i: number, at: number): number {
-  if (at <= c.now) {
+  if (at <= c.expiredAt) {
     deleteField(c, i)
     return DELETED
   }

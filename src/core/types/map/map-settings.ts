@@ -1,4 +1,4 @@
-/** CONFIG: up to which size a map is packed. Redis has an older name for each. */
+/** CONFIG: up to which size a hash is packed (Redis has an older name for each), and how DUMP writes one whose fields expire. */
 import {setBytes, setInteger} from '../../command/config/setting-value.ts'
 import type {LiveSetting} from '../../command/config/setting-value.ts'
 
@@ -12,7 +12,18 @@ const PACKED_BYTES: LiveSetting = {
   set: (c, value) => setBytes(value, (bytes) => (c.types.maps.packedBytesMax = bytes)),
 }
 
+const DUMP_DIALECT: LiveSetting = {
+  get: (c) => c.types.maps.dumpDialect,
+  set: (c, value) => {
+    const dialect = value.toLowerCase()
+    if (dialect !== 'redis' && dialect !== 'valkey') return 'argument(s) must be one of the following: redis, valkey'
+    c.types.maps.dumpDialect = dialect
+    return null
+  },
+}
+
 export const MAP_SETTINGS: readonly (readonly [string, LiveSetting])[] = [
+  ['dump-field-expiry', DUMP_DIALECT],
   ['hash-max-listpack-entries', PACKED_FIELDS],
   ['hash-max-ziplist-entries', PACKED_FIELDS],
   ['hash-max-listpack-value', PACKED_BYTES],

@@ -56,6 +56,7 @@ const FIELDS_LIMIT = 512
 const BYTES_LIMIT = 255
 
 export class MapStore {
+  dumpDialect: 'redis' | 'valkey' = 'redis'
   readonly #keyspace: KeyStore
   readonly #memory: Memory
   readonly #dict: Dict

@@ -65,15 +65,15 @@ function liveCount(c: Context): number {
   if (c.types.maps.expiring(c.node) === 0) return count
   let live = 0
   c.types.maps.each(c.node, new Change(), ({at}) => {
-    if (at > c.now) live++
+    if (at > c.expiredAt) live++
   })
   return live
 }
 
 function eachLive(c: Context, write: FieldWriter): void {
-  const {out, now} = c
+  const {out, expiredAt} = c
   c.types.maps.each(c.node, new Change(), (field) => {
-    if (field.at > now) write(out, field)
+    if (field.at > expiredAt) write(out, field)
   })
 }
 

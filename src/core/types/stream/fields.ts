@@ -25,6 +25,18 @@ export function setFields(change: Change, {buf, off, len, argc}: Request, first:
   change.setValue(value, 0, size)
 }
 
+/** The value of an entry with these fields and values. */
+export function fieldsValue(strings: readonly Buffer[]): Buffer {
+  const size = strings.reduce((sum, {length}) => sum + sizeBytes(length) + length, sizeBytes(strings.length))
+  const value = Buffer.allocUnsafe(size)
+  let at = writeSize(value, 0, strings.length)
+  for (const one of strings) {
+    at = writeSize(value, at, one.length)
+    at += one.copy(value, at)
+  }
+  return value
+}
+
 /** Replies with the strings of the value that begins here. */
 export function replyFields(out: ReplyWriter, bytes: Buffer, from: number, view: DataView): void {
   const count = readSize(bytes, from)

@@ -166,7 +166,7 @@ function store(c: Context, options: Options, node: number, text: string, until: 
   const before = node === 0 ? NO_EXPIRY : expireAt(c.keyspace.memory, node)
   const hasTime = options.unit !== null && !(options.isOnlyFirst && before !== NO_EXPIRY)
   const at = hasTime ? until : options.isPersist ? NO_EXPIRY : before
-  if (hasTime && until <= c.now) {
+  if (hasTime && until <= c.expiredAt) {
     if (node === 0) return
     c.effects.delete(c.bucket, node)
     return c.notify(EVENT_GENERIC, 'del')

@@ -176,7 +176,7 @@ function getex(c: Context): void {
     if (Number.isNaN(at)) return
   }
   replyString(c, node)
-  if (unit !== null && at <= c.now) {
+  if (unit !== null && at <= c.expiredAt) {
     c.effects.delete(c.bucket, node)
     c.notify(EVENT_GENERIC, 'del')
   } else if (unit !== null || (isPersist && expireAt(c.keyspace.memory, node) !== NO_EXPIRY)) {

@@ -1,4 +1,4 @@
-/** DUMP as a job: a value as bytes, in the form of src/record/payload.ts. */
+/** Dumps a value in kv's own form (record/payload.ts): for MOVE and COPY between nodes, and for DUMP while the cluster may have nodes of kv 0.6. */
 import {Change, NO_EXPIRY, RecordWriter} from '../../../record/codec.ts'
 import {isLarge} from '../../keyspace/node.ts'
 import {payloadCrc, payloadFoot} from '../../../record/payload.ts'
@@ -35,7 +35,7 @@ export class DumpJob implements Job {
   constructor(c: Context) {
     this.bucket = c.bucket
     this.#engine = c.engine
-    this.#now = c.now
+    this.#now = c.expiredAt
     this.#reply = new LongReply(c.session.proto)
     this.#key = c.copy(1)
     this.#change.epoch = 0

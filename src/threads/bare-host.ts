@@ -1,7 +1,7 @@
-/** What a made-up process does not have of a real one: an operator, files to save to, settings. Tests of the engine have such a host, too. */
-import {Threads} from '../../threads/threads.ts'
-import type {HostFacts} from '../../core/host.ts'
-import type {Session} from '../../core/session.ts'
+/** The base of a host for an engine that is no node: in the simulator, in tests, and for the commands of an append-only file. Its scripts' threads run in lockstep. */
+import {Threads} from './threads.ts'
+import type {HostFacts, ServerCall, ServerReplies} from '../core/host.ts'
+import type {Session} from '../core/session.ts'
 
 export class BareHost {
   readonly usersFile = null
@@ -33,6 +33,10 @@ export class BareHost {
 
   rewriteLog(): string | null {
     return 'ERR not here'
+  }
+
+  callServer(_call: ServerCall, done: (replies: ServerReplies) => void): void {
+    done({lines: [], failure: 'connecting to the client'})
   }
 
   sessions(): Iterable<Session> {

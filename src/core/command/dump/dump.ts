@@ -1,16 +1,36 @@
-/** DUMP and RESTORE: their arguments; the work is done in jobs-dump.ts and jobs-restore.ts. */
+/** DUMP and RESTORE. DUMP gives Redis' form of a value. RESTORE also takes the form that kv 0.6 gave. */
+import {LEVEL_RDB} from '../../../base/feature-level.ts'
+import {levelRefusal} from '../../cluster/route.ts'
 import {NO_EXPIRY} from '../../keyspace/node.ts'
 import {FREQUENCY_MAX} from '../../keyspace/usage.ts'
-import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../context.ts'
-import {EXPIRE_AT_MAX_MS} from './expire-time.ts'
 import {isKeyTooLong} from '../access.ts'
-import {DumpJob} from './jobs-dump.ts'
-import {RestoreJob} from './jobs-restore.ts'
+import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../context.ts'
+import {startSteps} from '../generator-job.ts'
+import {HeldKey} from '../held-key.ts'
+import {EXPIRE_AT_MAX_MS} from '../keys/expire-time.ts'
+import {bytesIn, dumpRdb} from './rdb-dump.ts'
+import {DumpJob} from './records-dump.ts'
+import {startRestore} from './restore-job.ts'
 import type {Context} from '../context.ts'
 
+const CRLF = Buffer.from('\r\n')
+const BYTES_PER_COST = 4096
+
 export function dump(c: Context): void {
-  if (c.lookupRead(1) === 0) c.out.null()
-  else c.engine.startJob(c, new DumpJob(c))
+  if (c.lookupRead(1) === 0) return c.out.null()
+  if (levelRefusal(c.engine, LEVEL_RDB) !== null) return c.engine.startJob(c, new DumpJob(c))
+  const dumping = dumpRdb(new HeldKey(c, 1), c.expiredAt)
+  startSteps(c, {isReadOnly: true}, function* (out) {
+    const pieces = yield* dumping
+    if (pieces === null) return out.null()
+    out.raw(Buffer.from(`$${bytesIn(pieces)}\r\n`))
+    // Each piece is freed when it is copied.
+    for (let piece = pieces.shift(); piece !== undefined; piece = pieces.shift()) {
+      out.raw(piece)
+      yield piece.length / BYTES_PER_COST
+    }
+    out.raw(CRLF)
+  })
 }
 
 interface RestoreArguments {
@@ -32,7 +52,7 @@ export function restore(c: Context): void {
   let until = NO_EXPIRY
   if (ttl > 0n) until = Math.min(Number(ttl) + (options.isAbsolute ? 0 : c.now), EXPIRE_AT_MAX_MS)
   c.lookup(1)
-  c.engine.startJob(c, new RestoreJob(c, {until, idle: options.idle, frequency: options.frequency}))
+  startRestore(c, {until, idle: options.idle, frequency: options.frequency})
 }
 
 function restoreOptions(c: Context): RestoreArguments | null {

@@ -1,0 +1,67 @@
+/** `kv export`: the content of files, or of a backup that is taken for it, as an RDB file. */
+import {mkdtemp, rm} from 'node:fs/promises'
+import {tmpdir} from 'node:os'
+import {join} from 'node:path'
+import {bucketsWhere, formatBuckets} from '../../base/bucket-ranges.ts'
+import {exportRdb, type ExportOptions, type Exported} from '../../datalog/rebuild/export-rdb.ts'
+import {openContent, pathsIn} from '../../datalog/rebuild/open-content.ts'
+import {describeErrno} from '../../disk/durable-file.ts'
+import {KvError} from '../../errors.ts'
+import {takeBackup, type BackupOptions} from '../backup/take-backup.ts'
+import {counted} from '../input/units.ts'
+import type {RedisOptions} from '../../datalog/rebuild/redis-file.ts'
+
+const MAX_PAUSE_MS = 100
+const TIMEOUT_MS = 60_000
+
+export interface SourceOptions extends Omit<ExportOptions, 'now'>, RedisOptions {
+  readonly isOfCluster: boolean
+  /** Unix ms: of a log, its content at that time. */
+  readonly until?: number | undefined
+}
+
+export interface ExportResult extends Exported {
+  /** Unix ms. */
+  readonly asOf: number
+}
+
+/** Errors: E_USAGE if the source lacks buckets; those of `openContent`, `Content.rebuild` and `exportRdb`. */
+export async function exportFile(source: string, options: SourceOptions): Promise<ExportResult> {
+  const {until, signal} = options
+  const paths = await pathsIn(source)
+  const content = await openContent(paths[0]!, options)
+  const rebuilt = await content.rebuild({until, signal}).finally(() => content.close())
+  try {
+    const {known, lastTime} = rebuilt.summary
+    const has = new Set(known)
+    const missing = bucketsWhere((bucket) => !has.has(bucket))
+    if (missing.length > 0) {
+      throw new KvError(
+        'E_USAGE',
+        `${source} lacks ${counted(missing.length, 'bucket')} (${formatBuckets(missing).slice(0, 60)}), so an export would be incomplete.`,
+        'Export the running cluster, a backup or a data log. For the data dirs of all nodes, first start a node with --load.',
+      )
+    }
+    return {...(await exportRdb(rebuilt, {...options, now: Date.now()})), asOf: Math.min(until ?? Infinity, lastTime)}
+  } finally {
+    await rebuilt.close()
+  }
+}
+
+/** Errors: E_TEMP_FILE; those of `takeBackup` and `exportFile`. */
+export async function exportCluster(
+  backup: Pick<BackupOptions, 'link' | 'signal' | 'onProgress'>,
+  options: SourceOptions,
+): Promise<ExportResult> {
+  const folder = await mkdtemp(join(tmpdir(), 'kv-export-')).catch((error: unknown) => {
+    const text = `A temporary backup cannot be written in ${tmpdir()}: ${describeErrno(error)}.`
+    throw new KvError('E_TEMP_FILE', text, 'Name another folder in the variable TMPDIR.')
+  })
+  try {
+    const path = join(folder, 'backup')
+    await takeBackup({...backup, path, maxPauseMs: MAX_PAUSE_MS, timeoutMs: TIMEOUT_MS})
+    return await exportFile(path, options)
+  } finally {
+    await rm(folder, {recursive: true, force: true})
+  }
+}

@@ -1,0 +1,53 @@
+/** What the first reading of an import learns from the keys: the memory that each bucket will need, and which keys are too large for one request. */
+import {BUCKET_COUNT} from '../../constants.ts'
+import {LOAD_CHANGES_MAX} from '../../record/load-talk.ts'
+import {OP_EXPIRE_AT, OP_MAP_SET, OP_PARTS, OP_PART_SET, OP_SET, PART_TYPES} from '../../record/op.ts'
+import {countPairs} from '../../record/pairs.ts'
+import type {Change} from '../../record/codec.ts'
+import type {KeySink} from '../../redis-files/key-reader.ts'
+
+/** A request is full with half of what a node takes, so that one more key of as much still fits. */
+export const REQUEST_CHANGES = LOAD_CHANGES_MAX / 2 - 1
+export const REQUEST_BYTES = 512 * 1024
+/** The least that a key takes in memory beside its bytes. */
+const KEY_OVERHEAD_BYTES = 24
+
+export function changesIn({op, value, valueOff, valueLen}: Change): number {
+  return op === OP_PARTS ? countPairs(value, valueOff, valueOff + valueLen) : 1
+}
+
+export function bytesIn({op, partLen, valueLen}: Change): number {
+  return op === OP_EXPIRE_AT ? 0 : valueLen + (op === OP_MAP_SET || op === OP_PART_SET ? partLen : 0)
+}
+
+export class KeySizes implements KeySink {
+  /** By bucket; rather too low than too high. */
+  readonly bytes = new Float64Array(BUCKET_COUNT)
+  #large = new Set<number>()
+  #keys = 0
+  #keyChanges = 0
+  #keyBytes = 0
+
+  write(change: Change, isFirst: boolean): void {
+    if (isFirst) {
+      this.#keys++
+      this.#keyChanges = this.#keyBytes = 0
+      this.bytes[change.bucket]! += KEY_OVERHEAD_BYTES + change.keyLen
+    }
+    const changes = changesIn(change)
+    // A list's labels are in its records, but not in its memory.
+    const isList = change.op !== OP_SET && change.op !== OP_MAP_SET && PART_TYPES[change.type] === 'list'
+    this.bytes[change.bucket]! += Math.max(0, bytesIn(change) - (isList ? 8 * changes : 0))
+    this.#keyChanges += changes
+    this.#keyBytes += change.keyLen + bytesIn(change)
+    if (this.#keyChanges > REQUEST_CHANGES || this.#keyBytes > REQUEST_BYTES) this.#large.add(this.#keys)
+  }
+
+  /** After a reading: its large keys, by their places in it, from 1. */
+  takeLarge(): ReadonlySet<number> {
+    const large = this.#large
+    this.#large = new Set()
+    this.#keys = 0
+    return large
+  }
+}

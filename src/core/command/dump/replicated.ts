@@ -1,0 +1,8 @@
+/** A value may leave its node only when no failover can take it back. */
+import type {ClusterPort} from '../../ports.ts'
+
+/** True if this node holds its lease, and the replicas have the bucket's changes up to this ticket. */
+export function isReplicated({cluster}: ClusterPort, bucket: number, ticket: number): boolean {
+  if (cluster === null) return true
+  return cluster.hasLease && (ticket === 0 || cluster.sets.isAlone || cluster.sets.isClean(bucket, ticket))
+}

@@ -1,0 +1,200 @@
+/**
+ * Writes rebuilt content as an RDB file. RDB wants each count before what it counts and knows no deletes, so the keys come from a store that stands still, one
+ * partition of the buckets at a time.
+ *
+ * A key with the tag of a database goes into that database. Any other goes into database 0 under its own name, where it could meet a key of that database: so
+ * that partition comes first, and stays in memory.
+ */
+import {lstat} from 'node:fs/promises'
+import {keyBucket} from '../../base/crc16.ts'
+import {NO_TAG, prefixLength, tagBucket, tagOf, tagPrefix} from '../../base/database-tag.ts'
+import {KV_VERSION, REBUILD_PARTITIONS, REDIS_COMPAT_VERSION} from '../../constants.ts'
+import {ValueWriter} from '../../core/types/rdb/value-writer.ts'
+import {DurableFile, describeErrno, errnoCode} from '../../disk/durable-file.ts'
+import {KvError} from '../../errors.ts'
+import {Crc64} from '../../rdb/crc64.ts'
+import * as rdb from '../../rdb/format.ts'
+import {RdbOutput} from '../../rdb/output.ts'
+import {keyInWords} from '../../redis-files/findings.ts'
+import {BucketStore, NO_EXPIRY, type RebuiltKey} from './bucket-store.ts'
+import {bucketsOf, partitionOf} from './partition-files.ts'
+import type {Rebuilt} from './rebuild.ts'
+
+const WRITE_BYTES = 1024 * 1024
+
+export interface ExportOptions {
+  readonly path: string
+  /** Whose form hashes get whose fields expire. `drop`: the fields stay for ever. Absent: such a hash is an error. */
+  readonly fieldExpiry?: rdb.Dialect | 'drop' | undefined
+  /** All keys keep their stored names, in database 0. */
+  readonly isOfCluster: boolean
+  /** What has expired at this time is left out. Unix ms. */
+  readonly now: number
+  readonly signal?: AbortSignal | undefined
+  readonly onProgress?: (keys: number, bytes: number) => void
+}
+
+export interface Exported {
+  keys: number
+  bytes: number
+  /** Keys by their database. */
+  readonly databases: number[]
+  /** Keys of no database, which went into database 0. */
+  untagged: number
+  /** Hashes whose fields have lost their expiries. */
+  droppedExpiries: number
+  readonly libraries: number
+  /** As the file begins: REDIS0010. */
+  readonly format: string
+}
+
+/** Errors: E_REDIS_FILE if there is something at the path. */
+export async function requireNoFile(path: string): Promise<void> {
+  if (await lstat(path).catch(() => null)) throw exists(path)
+}
+
+function exists(path: string): KvError {
+  return new KvError('E_REDIS_FILE', `${path} exists, and an export replaces no file.`, 'Name another, or remove it.')
+}
+
+/** After an error there is no file. Errors: E_REDIS_FILE, E_UNSUPPORTED, E_TEMP_FILE, E_INTERRUPTED. */
+export async function exportRdb(content: Rebuilt, options: ExportOptions): Promise<Exported> {
+  const {path} = options
+  let file: DurableFile | undefined
+  try {
+    file = await DurableFile.create(path)
+    const exported = await new Export(content, options, file).run()
+    await file.commitNew(async () => undefined)
+    return exported
+  } catch (error) {
+    await file?.abort()
+    if (error instanceof KvError || !(error instanceof Error && 'errno' in error)) throw error
+    if (errnoCode(error) === 'EEXIST') throw exists(path)
+    throw new KvError('E_REDIS_FILE', `${path} cannot be written: ${describeErrno(error)}.`)
+  }
+}
+
+class Export {
+  readonly #content: Rebuilt
+  readonly #options: ExportOptions
+  readonly #file: DurableFile
+  readonly #out = new RdbOutput()
+  readonly #crc = new Crc64()
+  readonly #dialect: rdb.Dialect | null
+  readonly #tags: readonly number[]
+  /** Has database 0. */
+  readonly #first = new BucketStore()
+  readonly #result: Exported
+  #selected = -1
+
+  constructor(content: Rebuilt, options: ExportOptions, file: DurableFile) {
+    const {fieldExpiry} = options
+    this.#content = content
+    this.#options = options
+    this.#file = file
+    this.#dialect = fieldExpiry === undefined || fieldExpiry === 'drop' ? null : fieldExpiry
+    this.#tags = content.catalog?.databaseTags ?? []
+    const format = rdb.magicOf(this.#dialect === null ? rdb.VERSION_PORTABLE : rdb.versionOfDialect(this.#dialect))
+    const libraries = content.catalog?.libraries.length ?? 0
+    this.#result = {keys: 0, bytes: 0, databases: [], untagged: 0, droppedExpiries: 0, libraries, format}
+  }
+
+  async run(): Promise<Exported> {
+    this.#writeHead()
+    const first = partitionOf(tagBucket(this.#tags[0] ?? 0))
+    await this.#content.each(first, (record) => this.#first.apply(record))
+    await this.#writePartition(first, this.#first)
+    for (let partition = 0; partition < REBUILD_PARTITIONS; partition++)
+      if (partition !== first) await this.#writePartition(partition, await this.#content.load(partition))
+    this.#out.byte(rdb.OPCODE_EOF)
+    await this.#flush()
+    await this.#file.write(this.#crc.digest())
+    return {...this.#result, bytes: this.#file.size}
+  }
+
+  #writeHead(): void {
+    const out = this.#out
+    out.raw(Buffer.from(this.#result.format))
+    const ctime = Math.floor(this.#content.summary.lastTime / 1000)
+    for (const field of Object.entries({'redis-ver': REDIS_COMPAT_VERSION, 'kv-ver': KV_VERSION, ctime})) {
+      out.byte(rdb.OPCODE_AUX)
+      for (const text of field) out.string(Buffer.from(`${text}`))
+    }
+    for (const {source} of this.#content.catalog?.libraries ?? []) {
+      out.byte(rdb.OPCODE_FUNCTION)
+      out.string(Buffer.from(source, 'latin1'))
+    }
+  }
+
+  async #writePartition(partition: number, store: BucketStore): Promise<void> {
+    const {from, to} = bucketsOf(partition)
+    const options = {expiredAt: this.#options.now, dialect: this.#dialect}
+    for (let bucket = from; bucket < to; bucket++) {
+      for (const key of store.keys(bucket)) {
+        const writer = new ValueWriter(store.effects.keyspace, () => key.node, options)
+        for (const steps = writer.survey(); !steps.next().done;);
+        if (key.expireAt <= options.expiredAt || writer.count === 0) continue
+        this.#beginKey(key, writer)
+        for (const steps = writer.write(this.#out); !steps.next().done;)
+          if (this.#out.size >= WRITE_BYTES) await this.#flush()
+      }
+    }
+  }
+
+  #beginKey({key, expireAt}: RebuiltKey, writer: ValueWriter): void {
+    const [out, result] = [this.#out, this.#result]
+    const tag = this.#options.isOfCluster ? NO_TAG : tagOf(key, 0, key.length)
+    const db = tag === NO_TAG ? 0 : tag < this.#tags.length ? this.#tags.indexOf(tag) : tag
+    const name = tag === NO_TAG ? key : key.subarray(prefixLength(key))
+    if (tag === NO_TAG && !this.#options.isOfCluster) this.#noteUntagged(name)
+    if (writer.earliestExpiry !== NO_EXPIRY && this.#dialect === null) this.#noteFieldExpiry(name, db)
+    if (db !== this.#selected) {
+      out.byte(rdb.OPCODE_SELECT)
+      out.length((this.#selected = db))
+    }
+    if (expireAt !== NO_EXPIRY) {
+      out.byte(rdb.OPCODE_EXPIRE_MS)
+      out.int64(expireAt)
+    }
+    out.byte(writer.type)
+    out.string(name)
+    result.keys++
+    result.databases[db] = (result.databases[db] ?? 0) + 1
+  }
+
+  #noteUntagged(name: Buffer): void {
+    const {keyspace} = this.#first.effects
+    const twin = Buffer.concat([Buffer.from(tagPrefix(this.#tags[0] ?? 0)), name])
+    const node = keyspace.find(
+      keyBucket(twin, 0, twin.length),
+      keyspace.hash(twin, 0, twin.length),
+      twin,
+      0,
+      twin.length,
+    )
+    this.#result.untagged++
+    if (node === 0 || keyspace.isExpired(node, this.#options.now)) return
+    throw new KvError(
+      'E_UNSUPPORTED',
+      `Database 0 and the cluster port both have a key ${keyInWords(name, 0)}, and an RDB can hold only one.`,
+      'Delete one of them, or add --cluster-keys to write all keys under their stored names.',
+    )
+  }
+
+  #noteFieldExpiry(name: Buffer, db: number): void {
+    if (this.#options.fieldExpiry === 'drop') return void this.#result.droppedExpiries++
+    throw new KvError(
+      'E_UNSUPPORTED',
+      `Fields of the hash ${keyInWords(name, db)} expire, and no form of that is read by both Redis and Valkey.`,
+      'Add --field-expiry redis (7.4 or later) or valkey (9 or later). With --field-expiry drop all read the file, and the fields never expire.',
+    )
+  }
+
+  async #flush(): Promise<void> {
+    if (this.#options.signal?.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted. There is no file.')
+    const bytes = this.#out.take()
+    this.#crc.add(bytes)
+    await this.#file.write(bytes)
+    this.#options.onProgress?.(this.#result.keys, this.#file.size)
+  }
+}

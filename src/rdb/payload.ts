@@ -1,0 +1,55 @@
+/** The end of what DUMP and FUNCTION DUMP give: the RDB version, and the CRC-64 of everything before it. */
+import {SCRIPT_BYTES_MAX} from '../constants.ts'
+import {Crc64} from './crc64.ts'
+import {CRC_BYTES, OPCODE_FUNCTION, VERSION_PORTABLE, damaged, isKnownVersion} from './format.ts'
+import {RdbInput} from './input.ts'
+import {RdbOutput} from './output.ts'
+import {STEP_BYTES} from './value-sink.ts'
+
+const VERSION_BYTES = 2
+export const FOOT_BYTES = VERSION_BYTES + CRC_BYTES
+
+/** `crc`: of the bytes before the foot. */
+export function footOf(version: number, crc: Crc64): Buffer {
+  const bytes = Buffer.allocUnsafe(VERSION_BYTES)
+  bytes.writeUInt16LE(version)
+  return Buffer.concat([bytes, crc.add(bytes).digest()])
+}
+
+/** Yields the number of bytes that each step has checked. Returns the payload's version; 0 if that is unknown or the checksum is wrong. */
+export function* checkFoot(payload: Buffer): Generator<number, number, void> {
+  const end = payload.length - FOOT_BYTES
+  const version = end < 0 ? 0 : payload.readUInt16LE(end)
+  if (!isKnownVersion(version)) return 0
+  const crc = new Crc64()
+  for (let at = 0; at < end; at += STEP_BYTES) {
+    crc.add(payload, at, Math.min(end, at + STEP_BYTES))
+    yield Math.min(end - at, STEP_BYTES)
+  }
+  return footOf(version, crc).equals(payload.subarray(end)) ? version : 0
+}
+
+export function librariesPayload(sources: readonly Buffer[]): Buffer {
+  const out = new RdbOutput()
+  for (const source of sources) {
+    out.byte(OPCODE_FUNCTION)
+    out.string(source)
+  }
+  const body = out.take()
+  return Buffer.concat([body, footOf(VERSION_PORTABLE, new Crc64().add(body))])
+}
+
+/** The sources in a payload of FUNCTION DUMP; null if its foot is wrong. Throws an RdbError, also if they have more than `bytesMax`. */
+export function librariesIn(payload: Buffer, bytesMax: number): Buffer[] | null {
+  const check = checkFoot(payload)
+  let step = check.next()
+  while (!step.done) step = check.next()
+  if (step.value === 0) return null
+  const input = new RdbInput(payload.subarray(0, -FOOT_BYTES))
+  const sources: Buffer[] = []
+  for (let left = bytesMax; input.position < input.size; left -= input.value.len) {
+    if (input.byte() !== OPCODE_FUNCTION) damaged('given type is not a function')
+    sources.push(input.string(input.value, Math.min(left, SCRIPT_BYTES_MAX)).copy())
+  }
+  return sources
+}

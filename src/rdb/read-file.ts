@@ -1,0 +1,144 @@
+/** Reads an RDB file from its magic to its checksum, in steps and in the memory of its largest string. What follows the checksum stays unread. */
+import {KEY_BYTES_MAX, SCRIPT_BYTES_MAX} from '../constants.ts'
+import * as rdb from './format.ts'
+import {formOf} from './read-value.ts'
+import {skipKeyMetadata, skipModuleData, skipValue} from './skip.ts'
+import {STEP_BYTES, type Reading, type ValueSink} from './value-sink.ts'
+import type {RdbInput} from './input.ts'
+import type {Span} from './span.ts'
+
+/** The same object describes one key after the other. */
+export interface KeyHead {
+  db: number
+  readonly name: Span
+  /** As TYPE says it, or in words if kv has no such type. */
+  type: string
+  /** Unix ms, or Infinity. */
+  expireAt: number
+}
+
+export interface FileSink extends ValueSink {
+  /** The key's value comes between these two calls. */
+  beginKey(head: KeyHead): void
+  endKey(): void
+  /** Something that kv cannot hold was skipped: a key, or what belongs to none. */
+  unsupported(what: string, key: KeyHead | null): void
+  /** The source of a library of functions. */
+  library(source: Buffer): void
+  /** A fact about the server, such as `redis-ver` or `repl-offset`. `lua` is a cached script. */
+  aux(name: string, value: Buffer): void
+}
+
+export class RdbFileReader {
+  readonly #input: RdbInput
+  readonly #sink: FileSink
+  readonly #head: KeyHead
+  version = 0
+  /** The key that is being read, for messages; null between keys. */
+  key: KeyHead | null = null
+
+  constructor(input: RdbInput, sink: FileSink) {
+    this.#input = input
+    this.#sink = sink
+    this.#head = {db: 0, name: input.key, type: '', expireAt: Infinity}
+  }
+
+  /** A step is about 64 KB of the file. Throws an RdbError. */
+  *read(): Reading {
+    const input = this.#input
+    this.#readMagic()
+    let until = STEP_BYTES
+    for (let type = input.byte(); type !== rdb.OPCODE_EOF; type = input.byte()) {
+      if (type >= rdb.OPCODE_243) this.#readOpcode(type)
+      else {
+        const value = this.#beginKey(type)
+        while (value?.next().done === false) {
+          if (input.position < until) continue
+          until = input.position + STEP_BYTES
+          yield 1
+        }
+        this.#endKey()
+      }
+      if (input.position < until) continue
+      until = input.position + STEP_BYTES
+      yield 1
+    }
+    if (this.version >= rdb.VERSION_CHECKSUM) input.readChecksum()
+  }
+
+  #readMagic(): void {
+    const magic = this.#input.raw(this.#input.value, rdb.MAGIC_BYTES)
+    this.version = rdb.versionOfMagic(magic.view()) ?? rdb.damaged('it does not begin with REDIS or VALKEY')
+    if (rdb.isKnownVersion(this.version) && magic.text() === rdb.magicOf(this.version)) return
+    const known = `${rdb.magicOf(rdb.VERSION_REDIS_MAX)} (Redis 8.8) and ${rdb.magicOf(rdb.VERSION_VALKEY)} (Valkey 9)`
+    throw new rdb.RdbError('version', `its format is ${magic.text()}, and kv reads formats up to ${known}`)
+  }
+
+  /** Returns the steps of the value, if it has any. */
+  #beginKey(type: number): Reading | null {
+    const [input, head, sink] = [this.#input, this.#head, this.#sink]
+    input.string(head.name, KEY_BYTES_MAX)
+    this.key = head
+    const form = formOf(type, this.version)
+    if (form === undefined) {
+      head.type = skipValue(input, type, this.version)
+      sink.unsupported(head.type, head)
+      this.key = null
+      return null
+    }
+    head.type = form.type
+    sink.beginKey(head)
+    if (type !== rdb.TYPE_STRING) return form.read(input, sink, this.version)
+    // Most keys are strings, and a generator would cost as much as all the rest.
+    sink.string(input.string(input.value))
+    return null
+  }
+
+  #endKey(): void {
+    if (this.key !== null) this.#sink.endKey()
+    this.key = null
+    this.#head.expireAt = Infinity
+  }
+
+  #readOpcode(opcode: number): void {
+    const [input, head, sink] = [this.#input, this.#head, this.#sink]
+    switch (opcode) {
+      case rdb.OPCODE_EXPIRE_MS: {
+        const at = input.timeMs()
+        head.expireAt = at === -1 ? Infinity : at
+        return
+      }
+      case rdb.OPCODE_EXPIRE_S:
+        return void (head.expireAt = input.timeS() * 1000)
+      case rdb.OPCODE_SELECT:
+        return void (head.db = input.length())
+      case rdb.OPCODE_AUX:
+        return sink.aux(input.string(input.name).text(), input.string(input.value).copy())
+      case rdb.OPCODE_FUNCTION:
+        return sink.library(input.string(input.value, SCRIPT_BYTES_MAX).copy())
+      case rdb.OPCODE_MODULE_AUX:
+        return sink.unsupported(skipModuleData(input), null)
+      case rdb.OPCODE_FREQUENCY:
+        return void input.byte()
+      case rdb.OPCODE_IDLE:
+        return this.#skipLengths(1)
+      case rdb.OPCODE_RESIZE:
+        return this.#skipLengths(2)
+      case rdb.OPCODE_SLOT_INFO:
+        // Valkey says the same in such a field.
+        sink.aux('slot-info', Buffer.alloc(0))
+        return this.#skipLengths(3)
+      case rdb.OPCODE_243:
+        if (this.version < rdb.VERSION_VALKEY) return sink.unsupported(skipKeyMetadata(input), null)
+        // The name of a slot migration, and its ranges.
+        input.string(input.value)
+        return this.#skipLengths(2 * input.count())
+      default:
+        throw new rdb.RdbError('unsupported', 'it has functions in the form of a release candidate of Redis 7.0')
+    }
+  }
+
+  #skipLengths(count: number): void {
+    for (let left = count; left > 0; left--) this.#input.length()
+  }
+}

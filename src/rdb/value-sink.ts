@@ -1,0 +1,61 @@
+/** What a value consists of, whatever its encoding. A reader calls these in the value's order; spans are valid during the call only. */
+import type {Span} from './span.ts'
+
+/** An id of a stream: its ms in the upper 64 bits, its sequence number in the lower. */
+export type StreamId = bigint
+
+export interface StreamFacts {
+  readonly lastId: StreamId
+  /** The highest id that was deleted. */
+  readonly deletedId: StreamId
+  /** Entries that were ever added. */
+  readonly added: bigint
+}
+
+export interface StreamGroup {
+  readonly name: Buffer
+  readonly lastId: StreamId
+  /** -1: not known. */
+  readonly entriesRead: bigint
+}
+
+export interface StreamConsumer {
+  readonly name: Buffer
+  /** Unix ms; `active` is -1 if it never got an entry. */
+  readonly seen: number
+  readonly active: number
+}
+
+export interface PendingEntry {
+  readonly id: StreamId
+  /** Unix ms of the last delivery. */
+  readonly time: number
+  readonly deliveries: bigint
+}
+
+export interface ValueSink {
+  string(value: Span): void
+  /** Of a list. */
+  element(value: Span): void
+  /** Of a set. */
+  member(name: Span): void
+  /** Of a sorted set. */
+  scored(name: Span, score: number): void
+  /** Of a hash. `expireAt`: unix ms, or Infinity. */
+  field(name: Span, value: Span, expireAt: number): void
+  /** A stream has its entries, then its facts, then its groups. Each group is followed by its consumers, and each consumer by its pending entries. */
+  entry(id: StreamId, fieldsAndValues: readonly Buffer[]): void
+  streamFacts(facts: StreamFacts): void
+  group(group: StreamGroup): void
+  consumer(consumer: StreamConsumer): void
+  pending(entry: PendingEntry): void
+  /** The value is read, but without something that it had. `what` is a sentence. */
+  loss(what: string): void
+}
+
+/** Reading in steps. Each yields the number of elements that it has read. */
+export type Reading = Generator<number, void, void>
+
+/** A step has at most so many elements, or ends when it has passed so many bytes. */
+export const STEP_ELEMENTS = 128
+export const STEP_BYTES = 64 * 1024
