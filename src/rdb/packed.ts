@@ -93,7 +93,7 @@ export class PackedReader {
     else if (first < 0xf0) this.#string(span, ((first & 0x0f) << 8) | this.#byte())
     else if (first === 0xf0) this.#string(span, this.#buf.readUInt32LE(this.#take(4)))
     else this.#integer(span, LISTPACK_INTEGERS[first])
-    // For the longest length that fits its bytes, some versions write a zero byte first.
+    // For the longest length that fits two or more bytes, Redis 7.0 writes a zero byte first. Later servers do not.
     this.#take(backLengthBytes(this.#at - start) + (this.#buf[this.#at] === 0 ? 1 : 0))
   }
 

@@ -63,8 +63,7 @@ class Listpack {
 
   #endItem(start: number): void {
     const length = this.#items.size - start
-    // Redis 7.0 expects one byte more for the longest length of two or more bytes.
-    const bytes = backLengthBytes(length < 2 ** 7 ? length : length + 1)
+    const bytes = backLengthBytes(length)
     for (let i = bytes - 1; i >= 0; i--) this.#items.byte(((length >> (7 * i)) & 0x7f) | (i === bytes - 1 ? 0 : 0x80))
     this.#count++
   }

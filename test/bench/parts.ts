@@ -25,6 +25,12 @@ export const PARTS: Readonly<Record<string, Part>> = {
     flags: ['quick', 'minutes', 'peer-minutes', 'keys', 'peers', 'kv', 'before', 'out'],
     load: async () => (await import('./overwrites.ts')).runOverwrites,
   },
+  rdb: {
+    about: 'the time to load an RDB file of 2 GB',
+    flags: ['quick', 'rounds', 'size', 'only'],
+    peer: 'Valkey',
+    load: async () => (await import('./log/rdb.ts')).runRdb,
+  },
   collections: {
     about: 'memory for each element of lists, sets, sorted sets and streams, and CPU of their reads',
     flags: TABLE_FLAGS,

@@ -16,7 +16,8 @@ const FILES = FOLDER
   ? readdirSync(FOLDER, {recursive: true, encoding: 'utf8'}).filter((name) => /\.(rdb|aof)$/.test(name))
   : []
 
-test.skipIf(FILES.length === 0).each(FILES.length > 0 ? FILES : ['none'])('%s', async (name) => {
+test.for(FOLDER ? FILES : ['no files'])('%s', async (name, context) => {
+  if (!FOLDER) context.skip('KV_TESTS_RDB_FILES names no folder')
   const path = join(FOLDER!, name)
   const node = await nodeWithDatabases()
   const refusal = await importInto(node, path).then(

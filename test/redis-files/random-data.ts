@@ -23,8 +23,8 @@ const INTEGERS = [
   -(2 ** 31),
 ]
 const ODD_WORDS = ['', '007', '-0', '1.5', '9223372036854775807', '-9223372036854775808', '9223372036854775808']
-/** Around the limits of RDB's lengths and of a listpack's entries. */
-const LENGTHS = [20, 21, 63, 64, 65, 125, 126, 127, 4095, 4096, 16_377, 16_378, 16_379, 16_384]
+/** Around the limits of RDB's lengths and of a listpack's entries. Servers disagree on an entry of 16,378 bytes. */
+const LENGTHS = [20, 21, 63, 64, 65, 125, 126, 127, 4095, 4096, 16_377, 16_379, 16_384]
 const SCORES = ['0', '-1', '3.25', '1e300', '-1e-300', 'inf', '-inf', '9007199254740993', '0.1']
 
 export interface DataOptions {

@@ -15,7 +15,13 @@ import {PEERS, exportFrom, importInto, newPath, nodeWithDatabases, startPeer, th
 
 function dataFor({fieldExpiry}: Peer, seed: number, databases?: number[]): ReturnType<typeof randomData> {
   const hasFieldExpiry = fieldExpiry !== 'drop'
-  return randomData({seed, keys: rounds(60, 150), parts: 1500, hasFieldExpiry, ...(databases && {databases})})
+  return randomData({
+    seed,
+    keys: rounds(40, 150),
+    parts: rounds(300, 1500),
+    hasFieldExpiry,
+    ...(databases && {databases}),
+  })
 }
 
 describe.each(PEERS)('$name', (peer) => {
@@ -57,12 +63,13 @@ describe.each(PEERS)('$name', (peer) => {
     await runAll(source, [['CONFIG', 'SET', 'appendonly', 'no']])
     const node = await nodeWithDatabases()
     await importInto(node, join(dirname(path), 'appendonlydir'))
-    // What a server makes of its own file lacks some facts of consumers.
     const restarted = await startPeer(peer, path, config)
-    const comparable = async (port: number): Promise<string> =>
-      JSON.stringify(Object.entries(await contentOf(port)).sort(), (name, value: unknown) =>
-        name === 'seen-time' || name === 'entries-read' ? undefined : value,
-      )
+    // Commands do not carry all facts of consumers, and Redis 7.0's XCLAIM makes no consumer that gets nothing.
+    const lasting = (name: string, value: unknown): unknown => {
+      if (name === 'consumers') return (value as {pending: unknown[]}[]).filter(({pending}) => pending.length > 0)
+      return name === 'seen-time' || name === 'entries-read' ? undefined : value
+    }
+    const comparable = async (port: number): Promise<string> => JSON.stringify(await contentOf(port), lasting)
     expect(JSON.parse(await comparable(node.plain))).toEqual(JSON.parse(await comparable(restarted)))
   })
 

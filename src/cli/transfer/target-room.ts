@@ -26,7 +26,7 @@ async function ask(
   {access}: ClusterLink,
   requests: readonly (string | number)[][],
 ): Promise<Reply[]> {
-  const connection = await Connection.connect(address, access).catch(() => null)
+  const connection = await Connection.connect(address, {...access, resp: 2}).catch(() => null)
   if (connection === null) return []
   return Promise.all(requests.map((request) => connection.send(request)))
     .catch(() => [])

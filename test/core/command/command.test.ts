@@ -55,7 +55,7 @@ describe('COMMAND', () => {
     }
     const all = client().call('COMMAND') as Plain[][]
     const keysOf = ({routedBy, keys = routedBy}: CommandSpec): number[] =>
-      keys && keys.after === undefined && (keys.countAt === undefined || keys.first < keys.countAt)
+      keys && (keys.after === undefined || keys.listFrom) && (keys.countAt === undefined || keys.first < keys.countAt)
         ? [keys.first, keys.last, keys.step]
         : [0, 0, 0]
     expect(all.map((entry) => entry.slice(3, 6))).toEqual(ALL_COMMANDS.map(keysOf))
@@ -221,7 +221,12 @@ describe('COMMAND GETKEYS', () => {
       const count = Math.abs(spec.arity) - words.length + (spec.flags.includes('no_mandatory_keys') ? 1 : 0)
       const args = Array.from({length: count}, (_, i) => `arg${i + words.length}`)
       const farthest = spec.keys.last < 0 ? words.length + count + spec.keys.last : spec.keys.last
-      const {after, countAt, first} = spec.keys
+      const {after, countAt, first, listFrom} = spec.keys
+      if (listFrom !== undefined) {
+        expect(one.call('COMMAND', 'GETKEYS', ...words, ...args), name).toEqual([`arg${first}`])
+        expect(one.call('COMMAND', 'GETKEYS', ...words, ...args, after!, 'a', 'b'), name).toEqual(['a', 'b'])
+        continue
+      }
       if (after !== undefined) {
         args[first - words.length] = after
         expect(one.call('COMMAND', 'GETKEYS', ...words, ...args), name).toEqual([`arg${first + 1}`])
