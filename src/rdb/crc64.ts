@@ -1,66 +1,60 @@
-/** CRC-64 with Jones' polynomial, reflected and without a final XOR, as RDB has it. Eight bytes at a time, in halves of 32 bits. */
+/**
+ * CRC-64 with Jones' polynomial, reflected and without a final XOR, as RDB has it. It takes eight bytes at a time.
+ *
+ * Hot path: `npm run bench -- rdb`. V8 keeps a BigInt in a register only on its way from one typed array to another, so the sum lives in one.
+ */
 import {viewOf} from '../base/bytes.ts'
 import {CRC_BYTES} from './format.ts'
 
-const POLYNOMIAL_LOW = 0xac4bc9b5 | 0
-const POLYNOMIAL_HIGH = 0x95ac9329 | 0
-/** Numbers in the table for one byte position: a low and a high half for each value. */
-const ROW = 512
+const POLYNOMIAL = 0x95ac9329ac4bc9b5n
 
-function makeTable(): Int32Array {
-  const table = new Int32Array(8 * ROW)
+/** Row n has what each byte adds when n more bytes follow it. */
+function makeTable(): BigUint64Array {
+  const table = new BigUint64Array(8 * 256)
   for (let byte = 0; byte < 256; byte++) {
-    let [low, high] = [byte, 0]
-    for (let bit = 1; bit <= 64; bit++) {
-      const mask = -(low & 1)
-      low = ((low >>> 1) | (high << 31)) ^ (POLYNOMIAL_LOW & mask)
-      high = (high >>> 1) ^ (POLYNOMIAL_HIGH & mask)
-      if (bit % 8 === 0) table.set([low, high], (bit / 8 - 1) * ROW + 2 * byte)
-    }
+    let sum = BigInt(byte)
+    for (let bit = 0; bit < 8; bit++) sum = (sum >> 1n) ^ ((sum & 1n) * POLYNOMIAL)
+    table[byte] = sum
   }
+  for (let i = 256; i < table.length; i++) table[i] = (table[i - 256]! >> 8n) ^ table[Number(table[i - 256]! & 255n)]!
   return table
 }
 
 const TABLE = makeTable()
 
+function addWords(t: BigUint64Array, sum: DataView, words: DataView, from: number, end: number): void {
+  for (let at = from; at < end; at += 8) {
+    const low = sum.getInt32(0, true) ^ words.getInt32(at, true)
+    const high = sum.getInt32(4, true) ^ words.getInt32(at + 4, true)
+    sum.setBigUint64(
+      0,
+      t[1792 | (low & 255)]! ^
+        t[1536 | ((low >>> 8) & 255)]! ^
+        t[1280 | ((low >>> 16) & 255)]! ^
+        t[1024 | (low >>> 24)]! ^
+        t[768 | (high & 255)]! ^
+        t[512 | ((high >>> 8) & 255)]! ^
+        t[256 | ((high >>> 16) & 255)]! ^
+        t[high >>> 24]!,
+      true,
+    )
+  }
+}
+
 export class Crc64 {
-  readonly #halves = new Int32Array(2)
+  readonly #sum = new DataView(new ArrayBuffer(CRC_BYTES))
 
   add(bytes: Buffer, from = 0, end = bytes.length): this {
-    const t = TABLE
-    const view = viewOf(bytes)
-    let low = this.#halves[0]!
-    let high = this.#halves[1]!
-    let at = from
-    for (; at + 8 <= end; at += 8) {
-      const first = low ^ view.getInt32(at, true)
-      const second = high ^ view.getInt32(at + 4, true)
-      const a = 7 * ROW + ((first << 1) & 510)
-      const b = 6 * ROW + ((first >>> 7) & 510)
-      const c = 5 * ROW + ((first >>> 15) & 510)
-      const d = 4 * ROW + ((first >>> 23) & 510)
-      const e = 3 * ROW + ((second << 1) & 510)
-      const f = 2 * ROW + ((second >>> 7) & 510)
-      const g = ROW + ((second >>> 15) & 510)
-      const h = (second >>> 23) & 510
-      low = t[a]! ^ t[b]! ^ t[c]! ^ t[d]! ^ t[e]! ^ t[f]! ^ t[g]! ^ t[h]!
-      high = t[a + 1]! ^ t[b + 1]! ^ t[c + 1]! ^ t[d + 1]! ^ t[e + 1]! ^ t[f + 1]! ^ t[g + 1]! ^ t[h + 1]!
-    }
-    for (; at < end; at++) {
-      const i = ((low ^ bytes[at]!) << 1) & 510
-      low = ((low >>> 8) | (high << 24)) ^ t[i]!
-      high = (high >>> 8) ^ t[i + 1]!
-    }
-    this.#halves[0] = low
-    this.#halves[1] = high
+    const [sum, words, rest] = [this.#sum, viewOf(bytes), end - ((end - from) % 8)]
+    // In pieces, because V8 compiles a short function better than the middle of a long loop.
+    for (let at = from; at < rest; at += 4096) addWords(TABLE, sum, words, at, Math.min(at + 4096, rest))
+    for (let at = rest; at < end; at++)
+      sum.setBigUint64(0, (sum.getBigUint64(0, true) >> 8n) ^ TABLE[sum.getUint8(0) ^ bytes[at]!]!, true)
     return this
   }
 
   /** As it is stored: little-endian. */
   digest(): Buffer {
-    const bytes = Buffer.allocUnsafe(CRC_BYTES)
-    bytes.writeInt32LE(this.#halves[0]!, 0)
-    bytes.writeInt32LE(this.#halves[1]!, 4)
-    return bytes
+    return Buffer.from(this.#sum.buffer.slice(0))
   }
 }

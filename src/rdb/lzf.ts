@@ -8,7 +8,7 @@ import type {Span} from './span.ts'
 /** Three bytes can stand for 264. */
 export const LZF_RATIO_MAX = 88
 /** The output needs so much room behind its end, because bytes are copied in words. */
-const SLACK_BYTES = 4
+const SLACK_BYTES = 8
 
 /** Throws an RdbError unless `compressed` gives exactly `length` bytes. */
 export function inflateLzf(compressed: Span, into: Span, length: number): void {
@@ -21,20 +21,22 @@ export function inflateLzf(compressed: Span, into: Span, length: number): void {
   while (at < end) {
     const control = input[at++]!
     if (control < 32) {
-      const stop = to + control + 1
-      if (at + control >= end || stop > length) break
-      for (; to + 4 <= stop; to += 4, at += 4) target.setInt32(to, source.getInt32(at, true), true)
-      while (to < stop) output[to++] = input[at++]!
+      if (at + control >= end || to + control >= length) damaged('a compressed string has more literal bytes than fit')
+      if (at + control + 8 > input.length) for (let i = 0; i <= control; i++) output[to + i] = input[at + i]!
+      else for (let i = 0; i <= control; i += 8) target.setBigInt64(to + i, source.getBigInt64(at + i, true), true)
+      at += control + 1
+      to += control + 1
       continue
     }
     let count = control >> 5
-    if (count === 7) count += input[at++] ?? 0
-    const distance = ((control & 31) << 8) + (input[at++] ?? 0) + 1
+    if (at + (count === 7 ? 2 : 1) > end) damaged('a compressed string ends in the middle of a reference')
+    if (count === 7) count += input[at++]!
+    const distance = ((control & 31) << 8) + input[at++]! + 1
     const stop = to + count + 2
     if (distance > to || stop > length) damaged('a compressed string refers to bytes outside itself')
-    if (distance >= 4) for (; to < stop; to += 4) target.setInt32(to, target.getInt32(to - distance, true), true)
+    if (distance >= 8) for (; to < stop; to += 8) target.setBigInt64(to, target.getBigInt64(to - distance, true), true)
     else for (; to < stop; to++) output[to] = output[to - distance]!
     to = stop
   }
-  if (at !== end || to !== length) damaged('a compressed string does not have the length that it states')
+  if (to !== length) damaged('a compressed string does not have the length that it states')
 }
