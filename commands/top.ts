@@ -23,6 +23,8 @@ export default class Top extends BaseCommand {
 
     Without a terminal, or on one that cannot move its cursor, a block of lines comes every interval; with --json an
     object a line. --once stops after the first, which takes one interval.
+
+    It also works on a Redis or Valkey cluster.
   `
   static override examples = [
     '<%= config.bin %> top',
@@ -44,7 +46,7 @@ export default class Top extends BaseCommand {
   async run(): Promise<unknown> {
     const {flags} = await this.parse(Top)
     const intervalMs = Math.max(50, amountOf('milliseconds', 'interval', flags.interval))
-    const link = new ClusterLink(flags, LOOK_TIMEOUT_MS)
+    const link = new ClusterLink(flags, LOOK_TIMEOUT_MS).allowRedis()
     try {
       return await untilInterrupted((signal) => this.#show({link, intervalMs, signal}, flags.once))
     } finally {

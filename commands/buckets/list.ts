@@ -12,6 +12,8 @@ export default class BucketsList extends WatchCommand {
     have the same master and the same replicas. --json always has everything.
 
     If a node has a standalone port, the databases that have keys follow; with --wide all of them.
+
+    It also works on a Redis or Valkey cluster.
   `
   static override examples = [
     '<%= config.bin %> buckets list',
@@ -31,7 +33,7 @@ export default class BucketsList extends WatchCommand {
     const {args, flags} = await this.parse(BucketsList)
     const wanted = args.databases === undefined ? undefined : requireDatabases(args.databases)
     return this.show(flags, async (link) => {
-      const state = await link.state()
+      const state = await link.allowRedis().state()
       const databases = await listDatabases(state, link, wanted)
       const table = databases && databasesTable(state, databases, this.style, this.columns, flags.wide || !!wanted)
       if (wanted && table) return {text: table, document: {revision: state.revision, databases}}

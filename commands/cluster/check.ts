@@ -23,6 +23,9 @@ export default class ClusterCheck extends WatchCommand {
     All is well when every bucket is served and has all of its copies, so that any one node may stop. Exits 0 then, and 3
     if there is any problem; copies that are still being made are one. With --wait it looks again until all is well, for
     example after a node was started; if that is not so in time it lists the problems that are left and exits 124.
+
+    On a Redis or Valkey cluster it finds uncovered and half-migrated slots, failed nodes, masters without a replica, and
+    a master and its replica on one host.
   `
   static override examples = [
     '<%= config.bin %> cluster check',
@@ -43,9 +46,9 @@ export default class ClusterCheck extends WatchCommand {
   async run(): Promise<unknown> {
     const {flags} = await this.parse(ClusterCheck)
     if (!flags.wait)
-      return this.show(flags, async (link) => this.#viewOf(await onceUp(() => checkCluster(link, flags))))
+      return this.show(flags, async (link) => this.#viewOf(await onceUp(() => checkCluster(link.allowRedis(), flags))))
     const timeoutMs = amountOf('milliseconds', 'timeout', flags.timeout ?? TIMEOUT)
-    const {checked, late} = await withCluster(flags, (link) => whenWell(link, flags, timeoutMs))
+    const {checked, late} = await withCluster(flags, (link) => whenWell(link.allowRedis(), flags, timeoutMs))
     const document = this.showOnce(this.#viewOf(checked))
     if (!late) return document
     const failure = toFailure(late, {commandId: this.id})

@@ -13,6 +13,8 @@ export default class ClusterStatus extends WatchCommand {
 
     Exits 3 if clients cannot reach some of their data. What is wrong is listed with the command that mends it; kv cluster
     check also asks every node for itself.
+
+    It also works on a Redis or Valkey cluster.
   `
   static override examples = [
     '<%= config.bin %> cluster status',
@@ -27,7 +29,7 @@ export default class ClusterStatus extends WatchCommand {
   async run(): Promise<unknown> {
     const {flags} = await this.parse(ClusterStatus)
     return this.show(flags, async (link) => {
-      const state = await link.state()
+      const state = await link.allowRedis().state()
       const problems = problemsFor(state, flags, link.address)
       const health = healthOf(problems)
       const parts = [summaryLines(state, problems, this.style), membersTable(state, this.style, this.columns)]

@@ -20,6 +20,8 @@ export default class NodeList extends WatchCommand {
 
     A node that does not answer has dashes instead, and the command exits 7. One that the cluster knows to be down is not
     asked.
+
+    It also works on a Redis or Valkey cluster.
   `
   static override examples = [
     '<%= config.bin %> node list',
@@ -35,7 +37,7 @@ export default class NodeList extends WatchCommand {
   async run(): Promise<unknown> {
     const {flags} = await this.parse(NodeList)
     return this.show(flags, async (link) => {
-      const state = await link.state()
+      const state = await link.allowRedis().state()
       const rows = await listNodes(state, link.access, link.address)
       const silent = rows.flatMap(({error}) => (error ? [error.message] : []))
       const problems = hiddenProblems(problemsFor(state, flags, link.address))

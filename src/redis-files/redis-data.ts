@@ -104,10 +104,11 @@ export class RedisData {
     findings.libraries = engine.libraries
   }
 
+  /** What a server sends to a replica, or to `redis-cli --rdb -`, may end with a mark of 40 hex digits. */
   *#readAlone(reader: KeyReader): Steps {
     const base = this.#base
     const end = base ? yield* counted(readRdb(base, reader, !this.#wasRead)) : 0
-    if (!base || end === base.size) return
+    if (!base || /^([0-9a-f]{40})?$/.test(base.head(HEAD_BYTES, end).toString('latin1'))) return
     if (beginsWithCommand(base.head(HEAD_BYTES, end))) {
       const text = `${base.name} has commands behind an RDB that does not belong to an append-only file.`
       throw new KvError('E_REDIS_FILE', text, "Name the server's append-only folder, or the RDB alone.")

@@ -10,6 +10,7 @@ import {countOf, isAlone, memberById, memberName, parseState, shortId} from '../
 import {contactProblems} from './contact-check.ts'
 import {shellAddress} from '../output/shell-quote.ts'
 import {formatCount} from '../input/units.ts'
+import {redisProblems} from './redis-check.ts'
 import {zoneProblems} from './zone-check.ts'
 import type {ClusterState, MemberState} from '../cluster/cluster-state.ts'
 import type {Access} from '../../client/connection/access.ts'
@@ -23,6 +24,7 @@ const MORE_CHARS = 10
 
 /** Problems that one node's description shows, the worst first. */
 export function problemsOf(state: ClusterState, asked: Asked): Problem[] {
+  if (state.product) return redisProblems(state, asked)
   if (isAlone(state)) return []
   const contact = contactProblems(state, asked)
   if (state.revision === 0) return contact

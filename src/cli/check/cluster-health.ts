@@ -29,6 +29,7 @@ export async function checkCluster(link: ClusterLink, flags: ConnectFlags): Prom
 }
 
 async function checkState(state: ClusterState, link: ClusterLink, flags: ConnectFlags): Promise<Checked> {
+  if (state.product) return {state, problems: problemsFor(state, flags, link.address), notes: []}
   const witnesses = await askMembers(state, link.access)
   const others = disagreements(state, witnesses).map((problem) => withAccess(problem, flags))
   const problems = [...problemsFor(state, flags, link.address), ...others]

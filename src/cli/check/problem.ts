@@ -8,7 +8,7 @@ export interface Problem {
   readonly text: string
   /** Whole, as ranges; absent if it is not about buckets. */
   readonly buckets?: string
-  /** Fixes it, or is the first step. Begins with `kv`. */
+  /** Fixes it, or is the first step. Begins with `kv`, except for a Redis cluster. */
   readonly command: string
 }
 

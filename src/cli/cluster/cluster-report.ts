@@ -37,18 +37,26 @@ export function summaryLines(state: ClusterState, problems: readonly Problem[], 
   const [worst] = problems
   // Its first sentence: what keeps clients from their data, and what to do.
   const why = worst?.severity === 'outage' ? `: ${worst.text.split(/\.(?: |$)/)[0]}` : ''
-  const leader = memberById(state, state.leader)
   const facts: [string, string][] = [
     ['health', style.bold(colour(health)) + why],
-    ['cluster', isAlone(state) ? 'none: this node serves everything by itself' : state.clusterId],
-    ['leader', isAlone(state) ? '-' : leader ? memberName(leader) : style.red('none')],
-    ['level', levelText(state)],
-    ['map', `revision ${formatCount(state.revision)}, term ${formatCount(state.term)}`],
+    ...agreementFacts(state, style),
     ['buckets', `${formatCount(served)} of ${formatCount(BUCKET_COUNT)} served, ${copiesText(state)}`],
     ['under way', movesText(state)],
   ]
   if (state.heavy) facts.push(['heavy', heavyText(state.heavy)])
   return facts.map(([name, value]) => `${style.dim(name.padEnd(9))}  ${value}`).join('\n')
+}
+
+function agreementFacts(state: ClusterState, style: ChalkInstance): [string, string][] {
+  if (state.product)
+    return [['cluster', `${state.product}, epoch ${formatCount(state.revision)}; a bucket is a hash slot`]]
+  const leader = memberById(state, state.leader)
+  return [
+    ['cluster', isAlone(state) ? 'none: this node serves everything by itself' : state.clusterId],
+    ['leader', isAlone(state) ? '-' : leader ? memberName(leader) : style.red('none')],
+    ['level', levelText(state)],
+    ['map', `revision ${formatCount(state.revision)}, term ${formatCount(state.term)}`],
+  ]
 }
 
 /** The heaviest buckets: they are why nodes that are in balance have different numbers of buckets. */
@@ -117,7 +125,8 @@ export function memberCells(state: ClusterState, member: MemberState, style: Cha
 }
 
 /** Its part in the agreement, and whether it keeps data. */
-export function roleText(state: ClusterState, {role, isVoterOnly, log, isLogOn}: MemberState): string {
+export function roleText(state: ClusterState, {role, isVoterOnly, log, isLogOn, redis}: MemberState): string {
+  if (redis?.masterId) return `replica of ${shortId(redis.masterId)}`
   if (isAlone(state)) return 'alone'
   if (log !== undefined) return `${role}, log ${log}${log === 'sync' && !isLogOn ? ' (not in step)' : ''}`
   return isVoterOnly ? `${role}, no data` : role

@@ -16,6 +16,15 @@ const LOST = -1
 /** Enough of an id to tell nodes apart, for people. */
 const SHORT_ID_CHARS = 8
 
+/** What only a node of a Redis or Valkey cluster has. */
+export interface RedisMember {
+  readonly masterId: string | null
+  /** Why it did not answer; null if it did. */
+  readonly silence: string | null
+  /** Its table of slots differs from that of the asked node. */
+  readonly disagrees: boolean
+}
+
 export interface MemberState {
   /** 40 hex digits. */
   readonly id: string
@@ -37,7 +46,8 @@ export interface MemberState {
   readonly isLogOn?: boolean
   readonly isDown: boolean
   readonly isLeaving: boolean
-  readonly role: 'leader' | 'voter' | 'learner'
+  readonly role: 'leader' | 'voter' | 'learner' | 'master' | 'replica'
+  readonly redis?: RedisMember
   readonly isVoter: boolean
   /** Buckets of which it is master, has a copy in sync, is being given a copy. */
   readonly masters: number
@@ -74,6 +84,8 @@ export interface LogLagState {
 }
 
 export interface ClusterState {
+  /** Absent for kv. Otherwise the description was put together here (redis-state.ts). */
+  readonly product?: 'Redis' | 'Valkey'
   readonly version: number
   /** Empty: the node belongs to no cluster. */
   readonly clusterId: string

@@ -42,7 +42,7 @@ export function problemsFor(state: ClusterState, flags: ConnectFlags, address: A
 /** Its command is given the user, password file and certificates that it would not find in the environment or in a context. */
 export function withAccess(problem: Problem, flags: ConnectFlags): Problem {
   const {command} = problem
-  if (/^kv \w+ start /.test(command)) return problem
+  if (/^kv \w+ start /.test(command) || !command.startsWith('kv ')) return problem
   const {env} = process
   const namesContext = command.includes(' --context ')
   const namesNode = command.includes(' --node ') || (!namesContext && !!env['KV_NODE'])

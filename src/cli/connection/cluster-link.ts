@@ -9,6 +9,7 @@ import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {KvError, type ErrorCode} from '../../errors.ts'
 import {nodeAddresses, readAccess, type ConnectFlags} from './connect.ts'
 import {parseState, type ClusterState} from '../cluster/cluster-state.ts'
+import {askRedisCluster} from '../cluster/redis-state.ts'
 import {fromClusterPort} from './cluster-port.ts'
 import type {Access} from '../../client/connection/access.ts'
 
@@ -36,6 +37,7 @@ export class ClusterLink {
   readonly #timeoutMs: number | undefined
   #members: readonly Address[] = []
   #connection: Connection | undefined
+  #allowsRedis = false
 
   /** Connects with its first request. `timeoutMs`: for a connection, and for a reply; the usual ones if it is not said. Errors: E_USAGE. */
   constructor(flags: ConnectFlags, timeoutMs?: number) {
@@ -52,12 +54,36 @@ export class ClusterLink {
   /** Errors: E_CONNECT and its kin if no node answers, E_REPLY if what answers is no node of a cluster, E_PROTOCOL. */
   async state(options: {readonly withPlan?: boolean} = {}): Promise<ClusterState> {
     const reply = await this.#send(['CLUSTER', 'STATE', ...(options.withPlan ? ['PLAN'] : [])])
+    if (isError(reply) && /^ERR unknown subcommand/i.test(reply.text)) return this.#redisState()
     if (isError(reply)) {
       const lacksRight = reply.text.startsWith('NOPERM') ? 'Name a user who may: --user NAME.' : undefined
       const hint = reply.text.includes('unknown') ? 'Is that a kv node?' : lacksRight
       throw new ReplyError(`${formatAddress(this.address)} does not describe its cluster: ${reply.text}`, hint)
     }
     const state = parseState(replyText(reply) ?? '', this.address)
+    this.#members = state.members.filter(({isDown}) => !isDown).map(({host, port}) => ({host, port}))
+    return state
+  }
+
+  /** For a command that only looks: `state` then describes a Redis or Valkey cluster too. */
+  allowRedis(): this {
+    this.#allowsRedis = true
+    return this
+  }
+
+  async #redisState(): Promise<ClusterState> {
+    if (!this.#allowsRedis) {
+      const text = `${formatAddress(this.address)} is a node of a Redis or Valkey cluster, and this command needs kv.`
+      throw new ReplyError(
+        text,
+        'There kv only looks: with node list, cluster status, cluster check, buckets list and top.',
+      )
+    }
+    const state = await askRedisCluster(
+      replyText(await this.call(['CLUSTER', 'NODES'])) ?? '',
+      this.address,
+      this.access,
+    )
     this.#members = state.members.filter(({isDown}) => !isDown).map(({host, port}) => ({host, port}))
     return state
   }

@@ -72,7 +72,7 @@ export function reportLines({sources, missing, unfinished}: SourcesReport, style
   const lines = sources.map(({path, kind, log, buckets, lastTime}) => {
     const text = log
       ? logLines(log, isComplete, style)
-      : `The ${kind} is not damaged: it is of ${formatTime(lastTime)}.`
+      : `The ${kind === 'redis' ? 'file of Redis' : kind} is not damaged: it is of ${formatTime(lastTime)}.`
     return sources.length === 1 ? text : `${style.bold(path)}, ${counted(buckets, 'bucket')}\n${text}`
   })
   const subject = sources.length === 1 ? 'It restores' : 'Together they restore'

@@ -27,6 +27,10 @@ export function parseFigures(text: string): Figures {
   return new Map(lines.map((line) => [line.slice(0, line.indexOf(':')), line.slice(line.indexOf(':') + 1)]))
 }
 
+export function versionIn(figures: Figures): string | null {
+  return figures.get('kv_version') ?? figures.get('valkey_version') ?? figures.get('redis_version') ?? null
+}
+
 /** Keys of the buckets of which the node is master. */
 export function keysOf(figures: Figures): number {
   const match = /^keys=(\d+)/.exec(figures.get('db0') ?? '')

@@ -3,7 +3,7 @@ import type {ChalkInstance} from 'chalk'
 import {formatAddress} from '../../base/address.ts'
 import {MEMBER_COLUMNS, memberCells, roleText} from '../cluster/cluster-report.ts'
 import {addressOf, memberById, memberName} from '../cluster/cluster-state.ts'
-import {keysOf, type Figures, type NodeRow} from './info-fields.ts'
+import {keysOf, versionIn, type Figures, type NodeRow} from './info-fields.ts'
 import {renderTable, type Column} from '../output/table.ts'
 import {formatBytes, formatCount, formatUptime} from '../input/units.ts'
 import {hasNamedZones, zoneOfMember} from '../check/zone-check.ts'
@@ -60,7 +60,7 @@ export function nodeJson(state: ClusterState, {member, figures, error}: NodeRow)
       ...(member.core && {core: member.core}),
     },
     ...{role, isLeader: state.leader === id, isVoter, isVoterOnly, isDown, isLeaving, masters, copies, syncing},
-    version: figures?.get('kv_version') ?? null,
+    version: figures ? versionIn(figures) : null,
     keys: figures ? keysOf(figures) : null,
     usedMemoryBytes: figure('used_memory'),
     diskBytes: figures?.has('aof_current_size') ? figure('aof_current_size') : null,

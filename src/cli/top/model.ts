@@ -4,7 +4,7 @@
  */
 import {addressOf, countOf, memberById, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
 import {movesText, roleText} from '../cluster/cluster-report.ts'
-import {keysOf} from '../node/info-fields.ts'
+import {keysOf, versionIn} from '../node/info-fields.ts'
 import {logLag} from '../node/node-report.ts'
 import {formatCount} from '../input/units.ts'
 import type {Durations, NodeWords, Snapshot} from './snapshot.ts'
@@ -107,7 +107,7 @@ function figuresOf({figures}: NodeWords) {
     logLagBytes: logLag(figures, 'lag_bytes'),
     logLagSeconds: logLag(figures, 'lag_seconds'),
     uptimeSeconds: number('uptime_in_seconds'),
-    version: figures.get('kv_version') ?? null,
+    version: versionIn(figures),
   }
 }
 

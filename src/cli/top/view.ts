@@ -98,7 +98,7 @@ function headLines({model, width}: Frame): Line[] {
   const facts = [
     `${formatCount(nodes.length)} node${nodes.length === 1 ? '' : 's'}${ok}`,
     `${formatCount(ops)} ops/s`,
-    `leader ${leader ? addressOf(leader) : 'none'}`,
+    state?.product ?? `leader ${leader ? addressOf(leader) : 'none'}`,
   ]
   const lines: Line[] = [{text: facts.join(width < 40 ? ' ' : '   '), look: sick > 0 ? 'warn' : 'bold'}]
   if (moves !== 'nothing' && moves !== '') lines.push({text: `under way: ${moves}`, look: 'warn'})

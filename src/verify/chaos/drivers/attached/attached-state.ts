@@ -1,10 +1,10 @@
 /** What a cluster that somebody else runs says of itself: ours by CLUSTER STATE, any other by CLUSTER NODES. */
-import {parseAddress, type Address} from '../../../../base/address.ts'
+import {type Address} from '../../../../base/address.ts'
 import {Connection} from '../../../../client/connection/connection.ts'
 import {isError, replyText} from '../../../../client/protocol/reply.ts'
 import {parseState, type ClusterState} from '../../../../cli/cluster/cluster-state.ts'
 import {KvError} from '../../../../errors.ts'
-import {parseNodes, type NodeLine} from '../redis/redis-state.ts'
+import {parseNodes, type NodeLine} from '../../../../cli/cluster/redis-nodes.ts'
 import type {Access} from '../../../../client/connection/access.ts'
 
 const TIMEOUT_MS = 3_000
@@ -70,15 +70,15 @@ function kvNodes(state: ClusterState): AttachedNode[] {
 
 function redisNodes(text: string): AttachedNode[] {
   const lines = parseNodes(text)
-  const addressOf = ({where}: NodeLine): Address | null => parseAddress(where.split('@')[0] ?? '') ?? null
+  const addressOf = ({host, port}: NodeLine): Address | null => (host === '' || port === 0 ? null : {host, port})
   return lines.flatMap((line) => {
     const address = addressOf(line)
     if (!address) return []
     const isDown = isFailed(line)
-    const isMaster = line.masterId === '' && line.slotCount > 0
+    const isMaster = line.masterId === '' && line.slots.length > 0
     const replicas = lines.filter((other) => other.masterId === line.id && other.isConnected && !isFailed(other))
     const copySets = isMaster ? [[address, ...replicas.map(addressOf)]] : []
-    return [{address, isDown, isVoter: isMaster, served: isDown ? 0 : line.slotCount, copySets}]
+    return [{address, isDown, isVoter: isMaster, served: isDown ? 0 : line.slots.length, copySets}]
   })
 }
 

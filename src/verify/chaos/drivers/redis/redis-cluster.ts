@@ -121,10 +121,10 @@ export class RedisCluster implements FaultyCluster {
     const all = copiesOf(views)
     if (all.length === 0) return null
     const isSound = (name: string): boolean => views.some(({place, isOk}) => place.name === name && isOk)
-    const slots = all.reduce((sum, {master}) => sum + master.self.slotCount, 0)
+    const slots = all.reduce((sum, {master}) => sum + master.self.slots.length, 0)
     // Masters with slots of which somebody knows, and that do not answer, vote all the same.
     const silent = views[0]!.nodes.filter(
-      ({id, slotCount}) => slotCount > 0 && !all.some((one) => one.master.self.id === id),
+      ({id, slots}) => slots.length > 0 && !all.some((one) => one.master.self.id === id),
     )
     const sets = all.map(({copies}) => copies)
     return {
@@ -132,7 +132,7 @@ export class RedisCluster implements FaultyCluster {
       disturbed,
       leader: all[0]!.master.place.name,
       voters: [...all.map(({master}) => master.place.name), ...silent.map(() => '')],
-      copySets: slots + silent.reduce((sum, {slotCount}) => sum + slotCount, 0) < BUCKET_COUNT ? [...sets, []] : sets,
+      copySets: slots + silent.reduce((sum, one) => sum + one.slots.length, 0) < BUCKET_COUNT ? [...sets, []] : sets,
       hasLeftovers: views.some(({nodes}) => nodes.length !== this.places.length),
     }
   }
@@ -143,7 +143,7 @@ export class RedisCluster implements FaultyCluster {
     await this.#until(async () => {
       const views = await viewsOf(this.#up)
       // Its replica takes over first: of a master that was forgotten nobody could.
-      if (views.some(({nodes}) => nodes.some(({id, slotCount}) => id === formerId && slotCount > 0))) return false
+      if (views.some(({nodes}) => nodes.some(({id, slots}) => id === formerId && slots.length > 0))) return false
       // Once more each time: the old node is heard of through others until all have forgotten it.
       for (const other of this.#up) await other.tell('CLUSTER', 'FORGET', formerId)
       const self = views.find((view) => view.place === fresh)
