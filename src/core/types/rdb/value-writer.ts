@@ -3,7 +3,7 @@
  *
  * The value must not change meanwhile, since counts are written before what they count. Its node may move between steps.
  */
-import {Change, NO_EXPIRY} from '../../../record/codec.ts'
+import {NO_EXPIRY, type Change} from '../../../record/codec.ts'
 import * as rdb from '../../../rdb/format.ts'
 import {STEP_BYTES, STEP_ELEMENTS, type Reading} from '../../../rdb/value-sink.ts'
 import * as node from '../../keyspace/node.ts'
