@@ -19,6 +19,9 @@ export const PEER_PORT_OFFSET = 10_000
 /** Databases of the standalone port. The longest tag, `{1023}`, just fits over what stands before a key in a request. */
 export const DATABASES_DEFAULT = 16
 export const DATABASES_MAX = 1024
+
+/** Follows LOADING in the replies of a node that waits with --bootstrap-expect. */
+export const WAITS_FOR_CLUSTER = 'waiting to create or join a cluster'
 /** Keys that SWAPDB may move inside a transaction, in which it cannot wait for the cluster. */
 export const SWAPPED_KEYS_MAX = 100_000
 

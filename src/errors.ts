@@ -28,6 +28,10 @@ export interface ErrorKind {
 /** Every error code that `kv` can print. A test compares this table with the docs, both ways. */
 export const ERROR_KINDS = {
   E_USAGE: {exitCode: EXIT.usage, when: 'A flag or an argument is missing, unknown or malformed.'},
+  E_CONFIG: {
+    exitCode: EXIT.usage,
+    when: 'The configuration file cannot be read, has a mistake, or asks for a protection that kv cannot give.',
+  },
   E_PORT_IN_USE: {exitCode: EXIT.failed, when: 'Another process listens on the port.'},
   E_JOIN: {
     exitCode: EXIT.cannotConnect,

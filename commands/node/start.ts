@@ -1,10 +1,13 @@
 import {dirname, resolve} from 'node:path'
 import {Flags} from '@oclif/core'
+import {checkStart, configText, reportConfig} from '../../src/cli/config/check-config.ts'
+import {StartSources, unrelated} from '../../src/cli/config/start-sources.ts'
 import {starterOfCores} from '../../src/cli/cores/start.ts'
 import {amountOf, wholeNumber} from '../../src/cli/framework/flags.ts'
 import {nodeBanner} from '../../src/cli/node/banner.ts'
 import {NodeCommand} from '../../src/cli/node/node-command.ts'
 import {networkOptions, nodeFlags, type NodeFlags} from '../../src/cli/node/node-flags.ts'
+import {memoryLimit, requireConsistent, socketMode} from '../../src/cli/node/start-values.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {redisFileFlags, refuseRedisSaveFile} from '../../src/cli/transfer/redis-flags.ts'
 import {typedList} from '../../src/cli/input/pasted-text.ts'
@@ -13,6 +16,7 @@ import {CORES_MAX, DATABASES_MAX, REPLICAS_MAX} from '../../src/constants.ts'
 import {KvError} from '../../src/errors.ts'
 import {FSYNC_MODES, type FsyncMode} from '../../src/base/fsync-mode.ts'
 import {makeFolder} from '../../src/disk/durable-file.ts'
+import type {NodeLog} from '../../src/node/log.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
 
 const POLICIES = [
@@ -29,15 +33,23 @@ const POLICIES = [
 export default class NodeStart extends NodeCommand {
   static override summary = 'Start a node and keep it in the foreground.'
   static override description = prose`
-    Any Redis client can talk to it at once. Ctrl-C or SIGTERM stops it in good order: clients get the replies they wait
-    for, the savefile is written if there is one, and it exits 0. A second signal asks for haste.
+    Redis clients can connect as soon as it has started. Ctrl-C or SIGTERM stops it gracefully: it hands its buckets to other
+    nodes, sends the replies that it owes, writes its savefile if it has one, and exits 0. A second signal skips the handover.
 
-    On a terminal it shows where it listens; elsewhere it logs JSON lines to stderr. With --json it prints one event a
-    line to stdout: started, stopping, stopped.
+    Each flag is also an environment variable (--max-memory is KV_MAX_MEMORY) and a directive of the --config file. Flags win
+    over variables, and variables win over the file.
+
+    On a terminal it shows its addresses. Elsewhere it logs JSON lines to stderr. With --json it prints the events started,
+    stopping and stopped to stdout, one on each line.
   `
   static override examples = [
     '<%= config.bin %> node start',
-    {description: 'Keep the data over a crash:', command: '<%= config.bin %> node start --data-dir ./data'},
+    {description: 'With the file of a Redis server:', command: '<%= config.bin %> node start --config redis.conf'},
+    {
+      description: 'The same line on three machines, which form one cluster:',
+      command: '<%= config.bin %> node start --config kv.conf --bootstrap-expect 3 --join kv1,kv2,kv3',
+    },
+    {description: 'Keep the data after a crash:', command: '<%= config.bin %> node start --data-dir ./data'},
     {description: 'On four cores:', command: '<%= config.bin %> node start --cores 4 --data-dir ./data'},
     {
       description: 'Restore a backup, as the first node of a new cluster:',
@@ -48,7 +60,7 @@ export default class NodeStart extends NodeCommand {
       command: '<%= config.bin %> node start --data-dir ./new --load ./n1 ./n2 ./n3',
     },
     {
-      description: 'Only what a cluster has lost, back into it:',
+      description: 'Restore only the buckets that a running cluster has lost:',
       command: '<%= config.bin %> node start --port 0 --join 127.0.0.1:7379 --load ./log --accept-loss',
     },
     {
@@ -57,37 +69,52 @@ export default class NodeStart extends NodeCommand {
     },
   ]
   static override flags = {
+    config: Flags.string({helpValue: 'file', description: 'A configuration file in the syntax of redis.conf.'}),
+    'check-config': Flags.boolean({
+      description: 'Check the configuration, print each value with its origin, and exit without starting.',
+    }),
     'data-dir': Flags.string({
       helpValue: 'dir',
       description:
-        'Keeps all that the node has, and is made if missing. Without it a crash of all copies loses the data.',
+        'The folder for the data and identity of the node; created if missing. Without it, data is lost when all its copies crash.',
     }),
     cores: wholeNumber({
       min: 1,
       max: CORES_MAX,
-      description: 'Run this many nodes as one, on --port and the ports after it; default 1.',
+      description: 'Run this many nodes under one supervisor, on --port and the ports after it. Default: 1.',
     }),
     'standalone-port': wholeNumber({
       min: 0,
       max: 65_535,
       helpValue: 'port',
-      description: 'A second port, on which the cluster is one Redis server with databases; 0 picks a free one.',
+      description: 'A port on which the cluster looks like one Redis server with databases; 0 picks a free one.',
+    }),
+    'standalone-tls-port': wholeNumber({
+      min: 1,
+      max: 65_535,
+      helpValue: 'port',
+      dependsOn: ['standalone-port', 'tls-cert'],
+      description: 'A second standalone port that accepts only TLS.',
     }),
     'unix-socket': Flags.string({
       helpValue: 'path',
-      description: 'The same as that port for programs on this machine, of its user or group.',
+      description: 'A Unix socket that works like the standalone port.',
+    }),
+    'unix-socket-mode': Flags.string({
+      helpValue: 'octal',
+      description: 'The permissions of that socket. Default: 660, for the user and group of the node.',
     }),
     databases: wholeNumber({
       min: 1,
       max: DATABASES_MAX,
-      description: 'How many databases that port has; default 16. Give all nodes the same.',
+      description: 'The number of databases on the standalone port. Give all nodes the same. Default: 16.',
     }),
     'sentinel-port': wholeNumber({
       min: 0,
       max: 65_535,
       helpValue: 'port',
       dependsOn: ['standalone-port'],
-      description: 'A port on which this node is a Redis Sentinel, by convention 26379; 0 picks a free one.',
+      description: 'A port on which the node acts as a Redis Sentinel, usually 26379; 0 picks a free one.',
     }),
     'sentinel-password-file': Flags.string({
       helpValue: 'file',
@@ -108,30 +135,39 @@ export default class NodeStart extends NodeCommand {
     }),
     'sentinel-open': Flags.boolean({
       dependsOn: ['standalone-port'],
-      description: 'Answer SENTINEL on the standalone port without the password; data still needs it.',
+      description: 'Answer SENTINEL on the standalone port without a password. Other commands still need it.',
+    }),
+    'bootstrap-expect': wholeNumber({
+      min: 1,
+      helpValue: 'count',
+      description:
+        'For nodes that start together with the same --join: wait until one of them has a cluster, or create one when all of this many answer.',
     }),
     replicas: wholeNumber({
       min: 0,
       max: REPLICAS_MAX,
       description:
-        'Copies besides the master, in a cluster that this node founds; default 1, or as many as its last cluster had.',
+        'Replicas of each bucket, if this node creates the cluster. Default: 1, or the number that its last cluster had.',
     }),
     fsync: Flags.option({
       options: FSYNC_MODES,
       description:
-        'When a change is safe on the disks of a cluster that this node founds: before it is acknowledged, within a second (the default), or never.',
+        'When a write reaches the disks, if this node creates the cluster: before its reply, within a second (the default), or never.',
     })(),
     'min-replicas': wholeNumber({
       default: 0,
       min: 0,
       max: REPLICAS_MAX,
-      description: 'Refuse writes (NOREPLICAS) to buckets with fewer replicas in sync than this.',
+      description: 'Refuse writes (NOREPLICAS) to buckets that have fewer in-sync replicas than this.',
     }),
-    'voter-only': Flags.boolean({description: 'Vote on changes of the cluster, but hold no data.'}),
+    'voter-only': Flags.boolean({description: 'Vote in the cluster, but hold no data.'}),
     'accept-loss': Flags.boolean({
-      description: 'If the only copy of some buckets went with the last process of this node, go on with empty ones.',
+      description: 'If this node had the only copy of some buckets and lost it, continue with those buckets empty.',
     }),
-    'save-file': Flags.string({helpValue: 'file', description: 'Read at start if it exists, written on a stop.'}),
+    'save-file': Flags.string({
+      helpValue: 'file',
+      description: 'A savefile. The node loads it at startup if it exists, and writes it when it stops.',
+    }),
     load: Flags.string({
       helpValue: 'path',
       multiple: true,
@@ -147,7 +183,8 @@ export default class NodeStart extends NodeCommand {
       aliases: ['maxmemory'],
       default: '0',
       helpValue: 'size',
-      description: 'Limit for data (512mb, 2gb); 0 = none.',
+      description:
+        'The limit for keys and values: a size such as 2gb, or a share such as 60% of the memory of the container or machine. 0 means no limit.',
     }),
     'max-memory-policy': Flags.option({
       options: POLICIES,
@@ -155,31 +192,50 @@ export default class NodeStart extends NodeCommand {
       aliases: ['maxmemory-policy'],
       description: 'Which keys are evicted at the limit.',
     })(),
-    'max-clients': wholeNumber({default: 10_000, min: 1, description: 'Connections at a time.'}),
+    'max-clients': wholeNumber({default: 10_000, min: 1, description: 'The most client connections at a time.'}),
     'idle-timeout': Flags.string({
       default: '0',
       helpValue: 'time',
-      description: 'Close a client that was idle for this long; 0 = never.',
+      description: 'Close a connection that was idle for this long. 0 means never.',
     }),
     'tcp-keepalive': Flags.string({
       default: '5m',
       helpValue: 'time',
-      description: 'Ask a client that was silent for this long whether it is still there; 0 = never.',
+      description: 'Send TCP keepalive probes on a connection that was silent for this long. 0 means never.',
     }),
     ...nodeFlags,
   }
 
-  async run(): Promise<void> {
-    const {flags} = await this.parse(NodeStart)
+  async run(): Promise<unknown> {
+    const typed = await this.parse({flags: unrelated(NodeStart.flags), enableJsonFlag: true})
+    const names = new Set(typed.raw.flatMap((token) => (token.type === 'flag' ? [token.flag] : [])))
+    const sources = await StartSources.read(NodeStart.flags, names, typed.flags.config, process.env)
+    try {
+      return await this.#start(sources)
+    } catch (error) {
+      throw sources.explain(error, this.id)
+    }
+  }
+
+  async #start(sources: StartSources): Promise<unknown> {
+    const {flags} = await this.parse(NodeStart, [...sources.argv, ...this.argv])
     refuseRedisSaveFile(flags['save-file'])
-    const options = nodeOptions(flags)
+    const options = sources.complete(nodeOptions(flags))
     const starter = await starterOfCores(flags.cores, options.dataDir, flags['log-level'])
+    if (flags['check-config']) {
+      await checkStart(options, flags.cores ?? 1)
+      const report = reportConfig(sources, flags)
+      this.print(configText(report, this.style))
+      return report
+    }
     if (options.saveFile !== undefined && !starter) await makeFolderOf(options.saveFile)
-    await this.keepRunning(options, flags, (node) => nodeBanner(node, options, this.style), starter)
+    const logFirst = (log: NodeLog): void => sources.logNotes(log)
+    await this.keepRunning(options, flags, (node) => nodeBanner(node, options, this.style), {starter, logFirst})
+    return undefined
   }
 }
 
-/** Without it the node would run, and only find out at its end that it cannot save. Errors: E_USAGE. */
+/** Otherwise the node would find out only when it stops that it cannot save. Errors: E_USAGE. */
 async function makeFolderOf(saveFile: string): Promise<void> {
   try {
     await makeFolder(dirname(saveFile))
@@ -199,6 +255,9 @@ interface StartFlags extends NodeFlags {
   readonly 'skip-unsupported': boolean
   readonly 'standalone-port': number | undefined
   readonly 'unix-socket': string | undefined
+  readonly 'unix-socket-mode': string | undefined
+  readonly 'standalone-tls-port': number | undefined
+  readonly 'bootstrap-expect': number | undefined
   readonly databases: number | undefined
   readonly 'sentinel-port': number | undefined
   readonly 'sentinel-password-file': string | undefined
@@ -231,7 +290,7 @@ function sentinelOptions(flags: StartFlags): Partial<NodeOptions> {
 }
 
 function nodeOptions(flags: StartFlags): NodeOptions {
-  return {
+  return requireConsistent({
     ...networkOptions(flags),
     ...(flags['data-dir'] !== undefined && {dataDir: flags['data-dir']}),
     ...(flags['save-file'] !== undefined && {saveFile: flags['save-file']}),
@@ -240,6 +299,9 @@ function nodeOptions(flags: StartFlags): NodeOptions {
     ...(flags['skip-unsupported'] && {skipsUnsupported: true}),
     ...(flags['standalone-port'] !== undefined && {standalonePort: flags['standalone-port']}),
     ...(flags['unix-socket'] !== undefined && {unixSocket: resolve(flags['unix-socket'])}),
+    ...(flags['unix-socket-mode'] !== undefined && {unixSocketMode: socketMode(flags['unix-socket-mode'])}),
+    ...(flags['standalone-tls-port'] !== undefined && {standaloneTlsPort: flags['standalone-tls-port']}),
+    ...(flags['bootstrap-expect'] !== undefined && {bootstrapExpect: flags['bootstrap-expect']}),
     ...(flags.databases !== undefined && {databases: flags.databases}),
     ...(flags.replicas !== undefined && {replicas: flags.replicas}),
     ...(flags.fsync !== undefined && {fsync: flags.fsync}),
@@ -247,10 +309,10 @@ function nodeOptions(flags: StartFlags): NodeOptions {
     minReplicas: flags['min-replicas'],
     isVoterOnly: flags['voter-only'],
     acceptsLoss: flags['accept-loss'],
-    maxMemoryBytes: amountOf('bytes', 'max-memory', flags['max-memory']),
+    maxMemoryBytes: memoryLimit(flags['max-memory']),
     maxMemoryPolicy: flags['max-memory-policy'],
     maxClients: flags['max-clients'],
     clientIdleTimeoutS: Math.ceil(amountOf('milliseconds', 'idle-timeout', flags['idle-timeout']) / 1000),
     tcpKeepAliveS: Math.ceil(amountOf('milliseconds', 'tcp-keepalive', flags['tcp-keepalive']) / 1000),
-  }
+  })
 }

@@ -18,5 +18,5 @@ await build({
 })
 writeFileSync(
   entry,
-  "import {createRequire} from 'node:module'\nexport const {startNode} = createRequire(import.meta.url)('./node.cjs')\n",
+  "import {createRequire} from 'node:module'\nexport const {startNode, checkOptions, knownSettings} = createRequire(import.meta.url)('./node.cjs')\n",
 )

@@ -33,6 +33,7 @@ import {abortTransaction, queueCommand, usesAllBuckets} from './transaction/queu
 import {ERR_IN_USE} from './database/forwarding.ts'
 import {NO_DATABASE} from './database/indexes.ts'
 import {ERR_RECEIPT_KEY, isReceiptKey} from '../base/receipt-key.ts'
+import {WAITS_FOR_CLUSTER} from '../constants.ts'
 import {hasTags} from './keyspace/tag-counts.ts'
 import type {Command} from './command/command.ts'
 import type {Context} from './command/context.ts'
@@ -52,8 +53,7 @@ export function admit(c: Context, found: Command): boolean {
     return refuseOrAbort(c, `ERR wrong number of arguments for '${command.fullName}' command`)
   }
   if (!(session.isAuthenticated && userOf(engine, session).mayDoAll) && !isPermitted(c, command)) return false
-  if (engine.isLoading && !answersWhileLoading(command))
-    return refuse(c, 'LOADING Redis is loading the dataset in memory')
+  if (engine.isLoading && !passesLoading(c, command)) return false
   if (!route(c, command) || (engine.pause.isOn && isPaused(c))) return false
   const isQueued = session.inTransaction && (bits & IS_TRANSACTION_CONTROL) === 0
   if (engine.eviction.isOver && !findsRoom(c, isQueued)) return false
@@ -81,6 +81,14 @@ function findsRoom(c: Context, isQueued: boolean): boolean {
   if (isQueued || !isAdding || !eviction.isOver || !eviction.isShared || !eviction.helpers!.parks(session)) return true
   c.verdict = PARKED
   return false
+}
+
+/** False if the request was answered instead. Nodes that wait to create a cluster ask each other with CLUSTER PEERS. */
+function passesLoading(c: Context, command: Command): boolean {
+  const {bootstrap} = c.engine
+  if (answersWhileLoading(command)) return true
+  if (bootstrap === null) return refuse(c, 'LOADING Redis is loading the dataset in memory')
+  return command.fullName === 'cluster|peers' || refuse(c, `LOADING ${WAITS_FOR_CLUSTER}: ${bootstrap.reason}`)
 }
 
 export function mayAddData({bits}: Command): boolean {

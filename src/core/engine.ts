@@ -51,6 +51,7 @@ import {Scripting} from './script/scripting.ts'
 import {Census} from './database/census.ts'
 import type {Command} from './command/command.ts'
 import type {Handler} from './command/handlers.ts'
+import type {BootstrapWait} from './ports.ts'
 import type {Host} from './host.ts'
 import type {Job} from './waiting/parking.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
@@ -124,6 +125,7 @@ export class Engine {
   readonly users: Users = new Users(this.table, (changes) => revoke(this, changes))
   /** The node still reads its data from disk. */
   isReading = false
+  bootstrap: BootstrapWait | null = null
   readonly backups: Backups = new Backups(this)
   /** A write to a bucket with fewer in-sync copies beside the master's is refused; 0 = none is. */
   minReplicas = 0

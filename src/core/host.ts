@@ -102,6 +102,8 @@ export interface ShutdownOptions {
 /** What ACL LOAD reads and ACL SAVE writes. Its text has one character for each byte. */
 export interface UsersFile {
   readonly path: string
+  /** It holds the `user` directives of the configuration file as they were at the start, and cannot be written. */
+  readonly isDirectives?: boolean
   read(): string | Error
   /** `done` is called later, when the file is durable or has failed. Writes happen in order. */
   write(text: string, done: (error: Error | null) => void): void

@@ -57,6 +57,12 @@ export interface ClusterPort {
   readonly diskProblem: string
 }
 
+/** While a node waits with --bootstrap-expect: what it tells other nodes, and what it tells people. */
+export interface BootstrapWait {
+  readonly waiter: object
+  readonly reason: string
+}
+
 /** A setting's name in lower case, and a value. */
 export type Assignment = readonly [name: string, value: string]
 
@@ -66,10 +72,17 @@ export interface SettingsChange {
   readonly assignments: readonly Assignment[]
   /** Of a transaction, which has applied them here and has its reply: the values from before. Null: the session waits for the reply. */
   readonly undo: readonly Assignment[] | null
+  /** notify-keyspace-events is set for the cluster ports too, and not only for the databases. */
+  readonly isForAllPorts?: boolean
 }
 
 /** Settings for the whole cluster: command/config/config-cluster.ts. */
 export interface SharedSettings {
+  /** The values that the node was started with, for the settings that can change. */
+  readonly startValues: ReadonlyMap<string, string>
+  /** The flag, variable or line that gave a setting its start value. A default has none. */
+  readonly origins: ReadonlyMap<string, string>
+  readonly hasFile: boolean
   change(change: SettingsChange): void
 }
 
@@ -92,6 +105,7 @@ export interface ServerPort {
   readonly monitors: Set<Session>
   readonly idleSettings: Map<string, string>
   readonly isLoading: boolean
+  readonly bootstrap: BootstrapWait | null
   readonly sentinel: SentinelWatch
   minReplicas: number
   unpause(): void

@@ -5,13 +5,13 @@ import type {Address} from '../base/address.ts'
 import type {Host, HostFacts, ServerCall, ServerReplies, ShutdownOptions, UsersFile} from '../core/host.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
 import type {Session} from '../core/session.ts'
-import {isBeyond} from './security/exposure.ts'
+import {isExposed} from './security/exposure.ts'
 import {SaveTimes} from './savefile/save-times.ts'
 import {Threads} from '../threads/threads.ts'
 import {ServerCalls} from './clients/server-calls.ts'
 import {Settings} from './settings.ts'
 import {NOTE_MESSAGE, writeNote} from './tunnel/protocol.ts'
-import {usersFileAt} from './security/users-file.ts'
+import {usersFileOf} from './security/users-file.ts'
 import {threadCpuUsage} from '../threads/thread-cpu.ts'
 import {withoutPasswords} from '../record/catalog.ts'
 import type {ClientServer} from './clients/server.ts'
@@ -65,7 +65,7 @@ export class EngineHost implements Host {
   constructor(options: NodeOptions, log: NodeLog) {
     this.#options = options
     this.#log = log
-    this.usersFile = options.aclFile === undefined ? null : usersFileAt(options.aclFile)
+    this.usersFile = usersFileOf(options)
   }
 
   /** Somebody set the wall clock forward by so many ms, or back if below 0. */
@@ -212,7 +212,7 @@ export class EngineHost implements Host {
       sentinelPort: server.ports.sentinelPort,
       replicaPort: server.ports.replicaPort,
       peerPort: this.peerPort,
-      isReachable: isBeyond(this.#options.host),
+      isReachable: isExposed(this.#options),
       hasSecret: this.#options.secret !== undefined,
       ...(certificates && {tls: {isOnly: certificates.settings.isOnly, expiresAt: certificates.expiresAt}}),
       othersAt: this.#othersAt,

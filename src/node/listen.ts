@@ -21,6 +21,7 @@ export const CLIENT_PORT: Purpose = {name: 'port', flag: '--port'}
 export const STANDALONE_PORT: Purpose = {name: 'standalone port', flag: '--standalone-port', isShared: true}
 export const SENTINEL_PORT: Purpose = {name: 'sentinel port', flag: '--sentinel-port', isShared: true}
 export const REPLICA_PORT: Purpose = {name: 'replica port', flag: '--replica-port', isShared: true}
+export const STANDALONE_TLS_PORT: Purpose = {name: 'TLS port', flag: '--standalone-tls-port', isShared: true}
 export const TLS_PORT: Purpose = {name: 'TLS port', flag: '--tls-port'}
 
 /** Of the systems that kv runs on, the least. A longer one is cut without a word. */
@@ -48,11 +49,11 @@ export async function clearSocketPath(path: string): Promise<void> {
 }
 
 /** `isShared`: the cores of a machine all listen on it, and their supervisor has cleared it. Errors: E_PORT_IN_USE, E_ADDRESS, E_USAGE. */
-export async function listenOnPath(server: Server, path: string, isShared: boolean): Promise<void> {
+export async function listenOnPath(server: Server, path: string, isShared: boolean, mode = SOCKET_MODE): Promise<void> {
   if (!isShared) await clearSocketPath(path)
   try {
     await once(server.listen({path, exclusive: !isShared}), 'listening')
-    await chmod(path, SOCKET_MODE)
+    await chmod(path, mode)
   } catch (error) {
     const hint = 'name a path in a folder that exists, and that this user may write'
     throw new KvError('E_ADDRESS', `cannot listen on ${path}: ${describeErrno(error)}`, hint)

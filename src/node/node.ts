@@ -2,8 +2,8 @@
  * A running node: joins the engine with sockets, clock, disk. Nothing is decided here; this file says who knows whom and
  * in which order parts start.
  *
- *   data dir (lock, id) -> engine -> ports taken -> data read: the node's own log, --load or a savefile -> cluster -> what was loaded is in the log
- *   -> savefile marked used -> clients served
+ *   data dir (lock, id) -> engine -> configuration -> ports taken -> the wait of --bootstrap-expect -> data read: the node's own log, --load or a savefile
+ *   -> cluster -> what was loaded is in the log -> savefile marked used -> clients served
  *
  * The savefile is marked only when the port is ours: a start that fails must leave it for the next. While data is read clients and other nodes are told so and ask
  * elsewhere; who watches the admin port is told that the node starts.
@@ -19,14 +19,16 @@ import {Collector} from './runtime/garbage-collection.ts'
 import {controlOf, type Supervisor} from './lifecycle/core-control.ts'
 import {DataDir, newNodeId} from './lifecycle/data-dir.ts'
 import {EngineHost} from './engine-host.ts'
+import {awaitCluster, mustBootstrap} from './cluster/bootstrap.ts'
+import {applyConfiguration, warnOfOverrides} from './lifecycle/configuration.ts'
 import {ClusterDriver} from './cluster/cluster-driver.ts'
 import {DataLog} from './journal/data-log.ts'
 import {JournalFolder} from './journal/journal-folder.ts'
-import {KvError} from '../errors.ts'
+import {listenForPeers} from './cluster/peer-port.ts'
 import {announced, tryPort} from './listen.ts'
 import {loadContent, requireNoLoad} from './lifecycle/load-content.ts'
 import {outlives} from './cluster/leave-cluster.ts'
-import {DATABASES_DEFAULT, PEER_PORT_OFFSET} from '../constants.ts'
+import {DATABASES_DEFAULT} from '../constants.ts'
 import {SILENT_LOG} from './log.ts'
 import {driverOptionsOf, openStore} from './cluster/driver-options.ts'
 import {tuneRuntime} from './runtime/v8-flags.ts'
@@ -52,6 +54,8 @@ import {discardUnfinishedLoad, noteLoadBegins, noteLoadEnded} from './lifecycle/
 import type {ShutdownOptions} from '../core/host.ts'
 import type {NodeLog} from './log.ts'
 import type {NodeAddress, NodeOptions, RunningNode} from './options.ts'
+
+export {checkOptions, knownSettings} from './lifecycle/configuration.ts'
 
 /** In the folder of a data log: the data dir of the node that writes it. */
 const LOG_NODE_DIR = 'node'
@@ -123,8 +127,10 @@ async function startWith(
   })
   let keysLoaded: number
   try {
+    applyConfiguration(engine, options)
     const port = await takePorts(options, parts)
     const address = announced(options.announce ?? options.host, port)
+    if (!isShut && mustBootstrap(options, stored)) await awaitCluster(parts, options, stored, address, log)
     const loading = loadAll(engine, options, {...disks, driver, saver}, log)
     const {loaded, content} = await driver.checkWhile(address, openWhileLoading(server, engine, loading, isShut))
     keysLoaded = engine.keyspace.keyCount
@@ -137,17 +143,23 @@ async function startWith(
     await openWhenLate(server, engine, driver.begin(server, host.address, peerPort, brought), isShut)
     if (options.core?.isLate) await server.listenStandalone()
   } catch (error) {
-    server.abandon()
-    ticker.stop()
-    admin?.stop()
-    await driver.end(false)
+    await abandon(parts)
     throw error
   }
   serve(server, engine)
   phase.isServing = true
   warnOfUsersFile(engine, log)
+  warnOfOverrides(engine, log)
   noteServing(log, options, engine.users, {nodeId, port: server.ports.port, keys: engine.keyspace.keyCount})
   return {nodeId, keysLoaded, ...portsOf(options, parts), stop: (why) => shutdown.stop(why), stopped: shutdown.stopped}
+}
+
+/** The start has failed. */
+function abandon({server, ticker, admin, driver}: Parts): Promise<void> {
+  server.abandon()
+  ticker.stop()
+  admin?.stop()
+  return driver.end(false)
 }
 
 /** Resolves with the client port. The admin port of a core is its supervisor's. Errors: E_PORT_IN_USE, E_ADDRESS. */
@@ -318,28 +330,6 @@ function makeShutdown(log: NodeLog, parts: Parts): Shutdown {
     return shutdown.fail(message)
   })
   return shutdown
-}
-
-const PORT_MAX = 65_535
-
-/** The client port + 10,000, unless another was asked for; if that one is taken or is none, any other: peers are told which. */
-async function listenForPeers(
-  driver: ClusterDriver,
-  options: NodeOptions,
-  port: number,
-  log: NodeLog,
-): Promise<number> {
-  const usual = port + PEER_PORT_OFFSET
-  const isUsual = options.peerPort === undefined && options.port !== 0 && usual <= PORT_MAX
-  try {
-    return await driver.listen(options.peerPort ?? (isUsual ? usual : 0))
-  } catch (error) {
-    if (!isUsual || !(error instanceof KvError) || error.code !== 'E_PORT_IN_USE') throw error
-    const any = await driver.listen(0)
-    const cure = 'if a firewall lets only the usual one through, free that one or choose with --peer-port'
-    log.warn({usual, peerPort: any}, `the usual port for other nodes is in use, another was taken: ${cure}`)
-    return any
-  }
 }
 
 /** What the node's last life knew, and whom it therefore joins. `isShut`: nobody may connect before its cluster lets it in. Errors: E_RAFT_STORE, E_SAVEFILE, E_JOIN. */

@@ -7,12 +7,20 @@ import type {MaxMemoryPolicy} from '../core/reclaim/policy.ts'
 export interface NodeOptions {
   /** Address to listen on for clients; also what clients are told, unless `announce` is given. */
   readonly host: string
+  /** More addresses on which the ports for clients listen. */
+  readonly moreHosts?: readonly string[]
   /** Client port; 0 picks a free one. */
   readonly port: number
   /** Port for clients that know no cluster; 0 picks a free one, absent: there is none. */
   readonly standalonePort?: number
   /** The same as a Unix socket, by its whole path. */
   readonly unixSocket?: string
+  /** Its permission bits; default 0o660. */
+  readonly unixSocketMode?: number
+  /** A second standalone port, for TLS alone. */
+  readonly standaloneTlsPort?: number
+  /** What the configuration file adds, and where the values came from. */
+  readonly configuration?: Configuration
   /** Absent: it speaks no TLS. */
   readonly tls?: TlsSettings
   /** A second client port, for TLS alone; 0 picks a free one. */
@@ -60,6 +68,8 @@ export interface NodeOptions {
   readonly peerPort?: number
   /** Client addresses of nodes of a cluster to join; without it the node founds one, or returns to the one it was in. */
   readonly join?: readonly NodeAddress[]
+  /** A node that is no member waits for a cluster among `join`, or creates one once so many nodes wait (cluster/bootstrap-rule.ts). */
+  readonly bootstrapExpect?: number
   /** Copies besides the master, in a cluster that is founded; default 1. */
   readonly replicas?: number
   /** When changes are safe on disks, in a cluster that is founded; default `everysec`. */
@@ -88,6 +98,26 @@ export interface NodeOptions {
   readonly plants?: ReadonlySet<string>
   /** Where to dial peers instead of their own address (host:port), so that a tester can stand between (KV_PEER_VIA). */
   readonly peerVia?: ReadonlyMap<string, NodeAddress>
+}
+
+/** An origin is a text for people: `--max-memory`, `KV_MAX_MEMORY` or `/etc/kv.conf line 3`. */
+export interface Configuration {
+  readonly hasFile: boolean
+  /** Values for CONFIG SET, in the order in which they apply. */
+  readonly settings: readonly {readonly name: string; readonly value: string; readonly origin: string}[]
+  /** The origins of the other options, by their names in CONFIG GET. */
+  readonly origins: Readonly<Record<string, string>>
+  /** The `user` directives as lines of an ACL file, with hashes instead of passwords. */
+  readonly users: readonly {readonly line: string; readonly origin: string}[]
+  /** With it the node does not start if the user `default` needs no password. */
+  readonly refusalIfOpen?: {readonly message: string; readonly hint: string} | undefined
+}
+
+/** The names that CONFIG SET knows. */
+export interface KnownSettings {
+  readonly changeable: readonly string[]
+  /** They have no effect in kv. */
+  readonly fixed: readonly string[]
 }
 
 export interface TlsSettings {

@@ -51,6 +51,9 @@ export interface SettingsParts {
   readonly address: () => NodeAddress
 }
 
+/** The settings below that CONFIG SET can change and that no flag covers, so that a configuration file can name them before a node exists. */
+export const PROCESS_SETTINGS = ['client-output-buffer-limit', 'maxmemory-clients'] as const
+
 export class Settings {
   readonly #byName: ReadonlyMap<string, Setting>
 
@@ -94,7 +97,7 @@ export class Settings {
       ['tls-auth-clients', {get: () => options.tls?.authClients ?? 'no', set: atStart('--tls-auth-clients')}],
       ['unixsocket', {get: () => options.unixSocket ?? '', set: atStart('--unix-socket')}],
       ['aclfile', {get: () => options.aclFile ?? '', set: atStart('--acl-file')}],
-      ['bind', {get: () => options.host, set: atStart('--host')}],
+      ['bind', {get: () => [options.host, ...(options.moreHosts ?? [])].join(' '), set: atStart('--host')}],
       ['tcp-backlog', {get: () => String(BACKLOG), set: 'the limit of the system counts: net.core.somaxconn'}],
       ['cluster-announce-ip', {get: () => options.announce ?? '', set: atStart('--announce')}],
       ['dir', {get: () => options.dataDir ?? process.cwd(), set: atStart('--data-dir')}],

@@ -45,8 +45,8 @@ export const OWN_WORDS: readonly OwnWord[] = [
   {name: 'exit', syntax: '', summary: 'Leaves; so do quit and Ctrl-D.'},
 ]
 
-/** Commands of kv that make no sense in here; `exec` would hide the end of a transaction. */
-const NOT_HERE: ReadonlySet<string> = new Set(['exec', 'repl'])
+/** Commands of kv that make no sense in here, or that would hide a data command. `kv exec` and `kv config` work with `kv` before them. */
+const NOT_HERE: ReadonlySet<string> = new Set(['exec', 'repl', 'config get', 'config set'])
 
 export type Found =
   | {readonly kind: 'own'; readonly word: OwnWord; readonly length: 1}

@@ -102,8 +102,8 @@ export class Console {
     // Pasted from a manual.
     const isPasted = /^(\S*\/)?kv$/.test(words[0]!.text) && words.length > 1
     const typed = isPasted ? words.slice(1) : words
-    // Alone it is the end of a transaction.
-    if (isPasted && typed[0]!.text === 'exec') return this.#admin(typed, running)
+    // Without `kv` these are data commands.
+    if (isPasted && ['exec', 'config'].includes(typed[0]!.text)) return this.#admin(typed, running)
     const found = this.#o.catalogue.find(typed.map(({text}) => text))
     if (found?.kind === 'own') return this.#own(found.word.name, typed, running)
     if (found?.kind === 'admin') return this.#admin(typed, running)

@@ -23,6 +23,7 @@ interface Flag {
   readonly multiple?: boolean
   readonly hidden?: boolean
   readonly helpGroup?: string
+  readonly env?: string
 }
 
 interface ManifestCommand {
@@ -48,6 +49,7 @@ Made from the code by \`npm run docs\`; \`kv COMMAND --help\` shows the same. In
 - A *context* is a name for a cluster: \`kv context add prod --node 10.0.0.1:7379,10.0.0.2:7379\`, then \`kv context use prod\`, or \`--context prod\` for one command. What is typed (\`--node\`, then
   \`--context\`) goes before what is set (\`KV_NODE\`, then \`KV_CONTEXT\`).
 - Passwords come from \`--password-file\` or \`KV_PASSWORD\`, never from a flag's value, which every user of the machine can read.
+- Each flag of \`kv node start\` is also a variable and a directive of its [configuration file](configuration.md).
 - Sizes are those of redis.conf (\`512mb\`, \`2gb\`), times are \`250ms\`, \`5s\`, \`1h30m\`, \`2d\`, numbers may be \`100k\`.
 `
 
@@ -175,7 +177,8 @@ function flagDescription(flag: Flag): string {
   const text = flag.description ?? flag.summary ?? ''
   const {default: initial} = flag
   const isShown = initial !== undefined && initial !== false && initial !== '' && flag.type === 'option'
-  return isShown ? `${text} Default ${String(initial)}.` : text
+  const variable = isOfAccess(flag) && flag.env !== undefined ? ` \`${flag.env}\` does the same.` : ''
+  return (isShown ? `${text} Default ${String(initial)}.` : text) + variable
 }
 
 function unwrapped(text: string): string {

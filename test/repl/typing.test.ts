@@ -149,3 +149,11 @@ describe('help', () => {
     }
   })
 })
+
+test("config get and config set stay Redis' commands", () => {
+  expect(['get', 'set', 'unset'].map((verb) => catalogue.find(['config', verb])?.kind)).toEqual([
+    'data',
+    'data',
+    'admin',
+  ])
+})

@@ -11,6 +11,9 @@ import {delimiter, join} from 'node:path'
 import {beforeAll, beforeEach, TestRunner} from 'vitest'
 import {NEEDS} from './runner/left-out.ts'
 
+/** Debian's file. Only root may read it, so .ci/run makes a copy. */
+export const STOCK_REDIS_CONF = process.env['KV_TESTS_REDIS_CONF'] ?? '/etc/redis/redis.conf'
+
 /** What is no program on the path, and how one sees whether it is there. */
 const LIBRARIES: Readonly<Record<string, () => boolean>> = {
   'python3-redis': () => imports('redis'),
@@ -24,6 +27,7 @@ const LIBRARIES: Readonly<Record<string, () => boolean>> = {
   'ruby-redis': () => succeeds('ruby', '-e', 'require "redis"'),
   'php-redis': () => succeeds('php', '--ri', 'redis'),
   'the oldest Node.js, in KV_TESTS_OLDEST_NODE': () => existsSync(process.env['KV_TESTS_OLDEST_NODE'] ?? ''),
+  'the stock redis.conf': () => succeeds('test', '-r', STOCK_REDIS_CONF),
   Linux: () => process.platform === 'linux',
   'libhiredis-dev': () => existsSync('/usr/include/hiredis/hiredis.h') && hasProgram('gcc'),
 }

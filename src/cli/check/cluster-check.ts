@@ -207,13 +207,19 @@ export function lacksNotes(witnesses: readonly Witness[]): string[] {
 
 /** What the members' own words add: who cannot be reached from here, who belongs elsewhere, who sees another leader, whose clock is wrong. */
 export function disagreements(state: ClusterState, witnesses: readonly Witness[]): Problem[] {
-  const files = witnesses.flatMap(({member, state: own}) => (own?.hasOtherUsersFile ? [usersFileProblem(member)] : []))
+  const files = witnesses.flatMap(({member, state: own}) =>
+    own?.hasOtherUsersFile ? [usersFileProblem(member, own)] : [],
+  )
   if (isAlone(state)) return files
   const own = witnesses.flatMap((witness) => ownProblems(state, witness))
   return [...own, ...clockProblems(witnesses), ...files]
 }
 
-function usersFileProblem(member: MemberState): Problem {
+function usersFileProblem(member: MemberState, {hasUserDirectives}: ClusterState): Problem {
+  if (hasUserDirectives) {
+    const text = `The user directives of ${memberName(member)} differ from the cluster's users, and are not used. ACL LOAD makes them the cluster's only users. To keep the cluster's users, remove the directives and restart the node.`
+    return {kind: 'acl-file', severity: 'risk', text, command: `kv exec --node ${shellAddress(member)} ACL LIST`}
+  }
   const text = `The --acl-file of ${memberName(member)} differs from the cluster's users, and is not used. ACL SAVE writes the cluster's users to the file; ACL LOAD applies the file to the cluster.`
   return {kind: 'acl-file', severity: 'risk', text, command: `kv exec --node ${shellAddress(member)} ACL SAVE`}
 }

@@ -1,6 +1,8 @@
 /** All problems of a cluster, from one node's description and every node's own words: once, or until there are none. */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {askMembers, disagreements, lacksNotes} from './cluster-check.ts'
+import {settingsNotes} from './settings-check.ts'
+import {askSettings} from '../config/cluster-settings.ts'
 import {problemsFor, withAccess} from '../connection/cluster-flags.ts'
 import {Progress} from '../output/progress.ts'
 import {untilInterrupted, untilState} from '../cluster/wait.ts'
@@ -30,10 +32,10 @@ export async function checkCluster(link: ClusterLink, flags: ConnectFlags): Prom
 
 async function checkState(state: ClusterState, link: ClusterLink, flags: ConnectFlags): Promise<Checked> {
   if (state.product) return {state, problems: problemsFor(state, flags, link.address), notes: []}
-  const witnesses = await askMembers(state, link.access)
+  const [witnesses, settings] = await Promise.all([askMembers(state, link.access), askSettings(state, link)])
   const others = disagreements(state, witnesses).map((problem) => withAccess(problem, flags))
   const problems = [...problemsFor(state, flags, link.address), ...others]
-  return {state, problems, notes: lacksNotes(witnesses)}
+  return {state, problems, notes: [...lacksNotes(witnesses), ...settingsNotes(settings)]}
 }
 
 /** What was seen last, and E_TIMEOUT as `late` if it was not well in time. Errors: those of the first look, E_INTERRUPTED. */

@@ -112,6 +112,8 @@ export interface ClusterState {
   readonly hasUsers?: boolean
   /** The node's --acl-file differs from the cluster's users. */
   readonly hasOtherUsersFile?: boolean
+  /** Those other users are directives of its configuration file. */
+  readonly hasUserDirectives?: boolean
   /** What should keep others from the node that was asked, and does not, though other machines reach it: `password`, `secret`; absent: its version does not say. */
   readonly lacks?: readonly string[]
   /** Where others of its cluster are or were; only of a node that is not let in. */

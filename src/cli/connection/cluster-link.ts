@@ -6,6 +6,7 @@ import {formatAddress, type Address} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
+import {WAITS_FOR_CLUSTER} from '../../constants.ts'
 import {KvError, type ErrorCode} from '../../errors.ts'
 import {nodeAddresses, readAccess, type ConnectFlags} from './connect.ts'
 import {parseState, type ClusterState} from '../cluster/cluster-state.ts'
@@ -137,6 +138,10 @@ export class ClusterLink {
     const reply = fromClusterPort(await this.#ask(attempt, args), this.address)
     if (!isError(reply) || !reply.text.startsWith('LOADING')) return reply
     const name = formatAddress(attempt instanceof Connection ? attempt.address : attempt)
+    if (reply.text.includes(WAITS_FOR_CLUSTER)) {
+      const text = `${name} is ${reply.text.slice('LOADING '.length)}.`
+      throw new KvError('E_CONNECT', text, 'Start every node that its --join names.')
+    }
     throw new StillReading('E_CONNECT', `${name} still reads its data from disk.`, 'Try again when it has.')
   }
 

@@ -49,7 +49,7 @@ export function requireFitFlags(options: NodeOptions, count: number): void {
   for (const [flag, first] of ranges) {
     if (!first) continue
     const last = first + count - 1
-    const single = [standalonePort, sentinelPort, replicaPort, adminPort]
+    const single = [standalonePort, options.standaloneTlsPort, sentinelPort, replicaPort, adminPort]
     const others = [...single, ...ranges.flatMap(([other, its]) => (other === flag ? [] : [its]))]
     const taken = others.find((other = 0) => other >= first && other <= last)
     if (last <= PORT_MAX && taken === undefined) continue
@@ -109,7 +109,8 @@ export interface Launch {
 }
 
 export function optionsOf({options, seats}: Layout, seat: Seat, {via, turn, maxMemoryBytes}: Launch): NodeOptions {
-  const {load, standalonePort, sentinelPort, replicaPort, unixSocket, peerPort, join = [], ...common} = options
+  const {load, standalonePort, sentinelPort, replicaPort, unixSocket, peerPort, join = [], ...rest} = options
+  const {bootstrapExpect, standaloneTlsPort, ...common} = rest
   const {index, past} = seat
   const siblings = via.filter((other) => other !== seat).map((other) => addressOf(options, other))
   const known = [...siblings, ...join, ...(siblings.length > 0 && past.standing === 'member' ? past.others : [])]
@@ -123,9 +124,12 @@ export function optionsOf({options, seats}: Layout, seat: Seat, {via, turn, maxM
     // Beside --load the flag only allows that: another core would take it to give up what is lost.
     acceptsLoss: options.acceptsLoss === true && (load === undefined || loads),
     ...(loads && {load}),
+    // The first core stands for the machine, and the others join it.
+    ...(bootstrapExpect !== undefined && turn === 'first' && {bootstrapExpect}),
     ...(options.announce !== undefined && {announce: formatAddress(addressOf(options, seat))}),
     ...(peerPort === undefined ? options.port === 0 && {peerPort: 0} : {peerPort: peerPort + index}),
     ...(standalonePort !== undefined && !seat.isSurplus && {standalonePort}),
+    ...(standaloneTlsPort !== undefined && !seat.isSurplus && {standaloneTlsPort}),
     ...(sentinelPort !== undefined && !seat.isSurplus && {sentinelPort}),
     ...(replicaPort !== undefined && !seat.isSurplus && {replicaPort}),
     ...(unixSocket !== undefined && !seat.isSurplus && {unixSocket}),

@@ -24,6 +24,7 @@ import {isRunning, watchNodes, type Ending} from './demo-nodes.ts'
 import {isPortFree} from './free-port.ts'
 import {shellAddress} from '../output/shell-quote.ts'
 import {counted, formatCount} from '../input/units.ts'
+import {withoutNodeVariables} from '../config/variables.ts'
 import {launcher} from '../framework/launcher.ts'
 import type {NodeEvent} from '../node/run.ts'
 
@@ -259,8 +260,7 @@ async function startChild(
   if (!isDetached) args.push('--stop-with-parent')
   const log = logFile === undefined ? 'inherit' : openSync(logFile, 'a')
   const stdio = isDetached ? (['ignore', 'pipe', log] as const) : (['ignore', 'pipe', log, 'ipc'] as const)
-  // A password for another cluster is not meant for this one.
-  const env = {...process.env, KV_PASSWORD: ''}
+  const env = withoutNodeVariables(process.env)
   const child = spawn(process.execPath, args, {detached: true, stdio: [...stdio], env})
   const giveUp = (): void => end(child)
   signal.addEventListener('abort', giveUp)

@@ -54,7 +54,7 @@ function sentinelFact({address, sentinelPort: port}: RunningNode, {sentinelNames
 function tlsFact({tlsPort}: RunningNode, {tls}: NodeOptions): [string, string][] {
   if (!tls) return []
   const ports = tlsPort === undefined ? 'on every port' : `on ${tlsPort} and every other port`
-  return [['TLS', `${ports}; plain text is ${tls.isOnly ? 'refused' : 'taken too, until --tls-only'}`]]
+  return [['TLS', `${ports}; plain text is ${tls.isOnly ? 'refused' : 'accepted too, until --tls-only'}`]]
 }
 
 /** Where figures are read, if anywhere. */

@@ -1,22 +1,31 @@
-/** What the commands that start a node do alike: keep it in the foreground, and say where it is, to a person or as events. */
+/** The base of the commands that start a node. It keeps the node in the foreground and reports its address, to a person or as JSON events. */
 import {flushCompileCache} from 'node:module'
 import {BaseCommand} from '../framework/base-command.ts'
 import {makeLogger} from '../output/logger.ts'
 import {outliveReader} from '../output/closed-pipe.ts'
 import {runNode, type StartNode} from './run.ts'
 import type {NodeFlags} from './node-flags.ts'
+import type {NodeLog} from '../../node/log.ts'
 import type {NodeOptions, RunningNode} from '../../node/options.ts'
 
+interface Extras {
+  /** Replaces `startNode`. */
+  readonly starter?: StartNode | undefined
+  /** Writes to the log before the node starts. */
+  readonly logFirst?: (log: NodeLog) => void
+}
+
 export abstract class NodeCommand extends BaseCommand {
-  /** Resolves when the node has ended; its exit code is the process'. `banner`: what a person sees when it is ready. `starter`: instead of `startNode`. Errors: those of `startNode`. */
+  /** Resolves when the node has ended, and sets the exit code. `banner`: what a person sees when it is ready. Errors: those of `startNode`. */
   protected async keepRunning(
     node: NodeOptions,
     flags: Pick<NodeFlags, 'log-level' | 'stop-with-parent'>,
     banner: (node: RunningNode) => string,
-    starter?: StartNode,
+    {starter, logFirst}: Extras = {},
   ): Promise<void> {
     outliveReader()
     const log = await makeLogger(flags['log-level'])
+    logFirst?.(log)
     const isBoundToParent = flags['stop-with-parent']
     const isJson = this.jsonEnabled()
     // The node brings the whole engine, which no other command should load.

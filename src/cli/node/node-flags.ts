@@ -12,39 +12,49 @@ import {cleanTyped} from '../input/pasted-text.ts'
 import type {NodeOptions} from '../../node/options.ts'
 
 export const nodeFlags = {
-  host: Flags.string({default: '127.0.0.1', description: 'Address to listen on; 0.0.0.0 for every one.'}),
-  port: wholeNumber({default: DEFAULT_PORT, min: 0, max: 65_535, description: 'Client port; 0 picks a free one.'}),
+  host: Flags.string({
+    default: '127.0.0.1',
+    helpValue: 'host,...',
+    description: 'Addresses to listen on, or 0.0.0.0 for all. Other nodes use the first.',
+  }),
+  port: wholeNumber({
+    default: DEFAULT_PORT,
+    min: 0,
+    max: 65_535,
+    description: 'The port for cluster clients and for kv itself; 0 picks a free one.',
+  }),
   announce: Flags.string({
     helpValue: 'host[:port]',
-    description: 'What others are told to connect to, if not the address it listens on.',
+    description: 'The address that clients and other nodes connect to, if it differs from --host.',
   }),
   zone: Flags.string({
     helpValue: 'name',
-    description: 'What fails together with it (a rack, an availability zone): copies lie apart; default its host.',
+    description:
+      'The rack or availability zone of the node. kv puts the copies of a bucket in different zones. Default: its host.',
   }),
   join: Flags.string({
     helpValue: 'host:port,...',
-    description: 'Join the cluster of the first of these nodes that answers; not needed again with the same folder.',
+    description:
+      'Join the cluster of the first of these nodes that answers. A node remembers its cluster in its data dir.',
   }),
   'peer-port': wholeNumber({
     min: 1,
     max: 65_535,
-    description: 'Port for other nodes; default the client port + 10000.',
+    description: 'The port for other nodes. Default: --port + 10000.',
   }),
   'admin-port': wholeNumber({
     min: 0,
     max: 65_535,
-    description:
-      'Serve /metrics, /livez, /readyz and /cluster over HTTP on this port; 0 picks a free one, without it none.',
+    description: 'Serve /metrics, /livez, /readyz and /cluster over HTTP on this port; 0 picks a free one.',
   }),
   'admin-host': Flags.string({
     helpValue: 'host',
     dependsOn: ['admin-port'],
-    description: 'Address of the admin port; default 127.0.0.1. Who reaches it reads figures without a password.',
+    description: 'The address of the admin port, which needs no password. Default: 127.0.0.1.',
   }),
   'no-watchdog': Flags.boolean({
     description:
-      'Do not run the thread that tells other nodes when this one is busy: a stall of 0.8 s then causes a failover.',
+      'Turn off the thread that tells other nodes when this one is busy. A stall of 0.8 s then causes a failover.',
   }),
   ...securityFlags,
   'log-level': Flags.option({options: LOG_LEVELS, default: 'info' as const, description: 'How much to log.'})(),
@@ -71,6 +81,7 @@ export interface NodeFlags extends SecurityFlags {
 type NetworkOptions = Pick<
   NodeOptions,
   | 'host'
+  | 'moreHosts'
   | 'port'
   | 'announce'
   | 'zone'
@@ -83,10 +94,12 @@ type NetworkOptions = Pick<
   | 'hasWatchdog'
 >
 
-/** Where the node is, whom it joins, and whom it trusts. Errors: E_USAGE, and those of reading a file. */
+/** The node's addresses, the nodes that it joins, and its credentials. Errors: E_USAGE, and those of reading a file. */
 export function networkOptions(flags: NodeFlags): NetworkOptions & SecurityOptions {
+  const [host, ...moreHosts] = flags.host.split(',').map((text) => requireHost('host', text))
   return {
-    host: requireHost('host', flags.host),
+    host: host!,
+    ...(moreHosts.length > 0 && {moreHosts}),
     port: flags.port,
     ...(flags.announce !== undefined && {announce: announcedAddress(flags.announce)}),
     ...(flags.zone !== undefined && {zone: zoneName(flags.zone)}),
@@ -101,7 +114,7 @@ export function networkOptions(flags: NodeFlags): NetworkOptions & SecurityOptio
   }
 }
 
-/** Faults on purpose, for tests of the testers; loudly refused without the second variable. */
+/** Deliberate bugs, with which the testers are tested. They need a second variable, so that nobody turns them on by accident. */
 export function plantsOf(env: NodeJS.ProcessEnv): ReadonlySet<string> {
   const names = (env['KV_PLANT'] ?? '').split(',').filter(Boolean)
   if (names.length === 0) return new Set()
@@ -139,13 +152,13 @@ function zoneName(text: string): string {
   throw new KvError('E_USAGE', `The name of --zone ${why}.`, 'Write at most 64 characters, or leave --zone out.')
 }
 
-/** What the node takes apart itself. Errors: E_USAGE. */
+/** Checks the address; the node splits it into host and port. Errors: E_USAGE. */
 function announcedAddress(text: string): string {
   const typed = cleanTyped(text)
   if (parseAddress(typed, DEFAULT_PORT)) return typed
   throw new KvError(
     'E_USAGE',
-    `--announce ${text} is no address.`,
+    `--announce ${text} is not an address.`,
     'Write host or host:port, as others reach this node.',
   )
 }

@@ -8,6 +8,7 @@
  * stdout carries the banner for a person, or one event a line under `--json`, which is how a parent process learns the
  * port. The log goes to stderr. A reader that leaves (`kv node start | head -1`) must not take the node with it.
  */
+import {EXIT} from '../../errors.ts'
 import type {NodeLog} from '../../node/log.ts'
 import type {NodeExit, NodeOptions, RunningNode} from '../../node/options.ts'
 
@@ -67,7 +68,7 @@ export interface RunOptions {
 /** Resolves, when the node has stopped, to why and to the exit code. Errors: those of `startNode`. */
 export async function runNode(options: RunOptions): Promise<NodeExit> {
   const {ui, source} = options
-  const node = await options.start(options.node, ui.log)
+  const node = await options.start(options.node, ui.log).finally(exitWhileStarting(options))
   const unlisten = listenForStop(node, options)
   const {host, port} = node.address
   ui.event({
@@ -93,7 +94,19 @@ export async function runNode(options: RunOptions): Promise<NodeExit> {
   return exit
 }
 
-/** Returns what takes the listeners away again. */
+/**
+ * A start can wait for other nodes without a limit. Meanwhile a signal ends the process by default, but not process 1 of a container, and neither does the end of
+ * the parent. Returns a function that removes the listeners.
+ */
+function exitWhileStarting({source, isBoundToParent}: RunOptions): () => void {
+  const exit = (): void => process.exit(EXIT.interrupted)
+  const signals = process.pid === 1 ? (['SIGINT', 'SIGTERM'] as const) : []
+  const events = [...signals, ...(isBoundToParent && source === process ? (['disconnect'] as const) : [])]
+  for (const event of events) source.on(event, exit)
+  return () => events.forEach((event) => source.off(event, exit))
+}
+
+/** Returns a function that removes the listeners. */
 function listenForStop(node: RunningNode, {ui, source, isBoundToParent}: RunOptions): () => void {
   let last: {readonly cause: string; readonly atMs: number} | undefined
   const stop = (cause: string, isHasty = false): void => {

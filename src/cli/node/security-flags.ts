@@ -1,4 +1,4 @@
-/** The flags with which a node is told whom to trust, and what they mean to it. */
+/** The flags for a node's passwords, users and TLS. */
 import {resolve} from 'node:path'
 import {Flags} from '@oclif/core'
 import {KvError} from '../../errors.ts'
@@ -15,31 +15,33 @@ function file(description: string) {
 }
 
 export const securityFlags = {
-  'secret-file': file('What nodes must share to talk to each other; one line.'),
+  'secret-file': file('The cluster secret (first line), with which nodes authenticate each other.'),
   'password-file': file('The password of the user default (first line). KV_PASSWORD does the same.'),
-  'tls-cert': file('Its certificate, in PEM: every port speaks TLS then, too. Read again when it changes.'),
-  'tls-key': file('The key of that certificate.'),
-  'tls-ca': file('Who has signed the certificates of nodes, and those of clients.'),
+  'tls-cert': file(
+    'The certificate of the node, in PEM. Every port then also accepts TLS. The node reloads it when it changes.',
+  ),
+  'tls-key': file('The private key of that certificate.'),
+  'tls-ca': file('The CA that signed the certificates of nodes and clients.'),
   'tls-only': Flags.boolean({helpGroup, description: 'Refuse plain text on every port.'}),
   'tls-port': wholeNumber({
     min: 0,
     max: 65_535,
     helpValue: 'port',
     helpGroup,
-    description: 'A second client port, for TLS alone; 0 picks a free one.',
+    description: 'A second cluster port that accepts only TLS; 0 picks a free one.',
   }),
   'tls-auth-clients': Flags.option({
     options: AUTH_CLIENTS,
     helpGroup,
-    description: 'Whether clients of TLS must show a certificate; default no.',
+    description: 'Whether TLS clients need a certificate. Default: no.',
   })(),
   'tls-cert-user': Flags.boolean({
     helpGroup,
-    description: 'A client is the user that the common name of its certificate names, without a password.',
+    description: 'Log a client in as the user in the common name of its certificate.',
   }),
-  'acl-file': file('For ACL LOAD and SAVE. A cluster that this node founds begins with its users.'),
+  'acl-file': file('The file for ACL LOAD and ACL SAVE. A cluster that this node creates starts with its users.'),
   'rescue-password-file': file(
-    'When nobody can log in: with this password the user kv-rescue may do all on this node.',
+    'For when no user can log in: with this password, the user kv-rescue may do everything on this node.',
   ),
 }
 
@@ -89,10 +91,10 @@ function tlsSettings(flags: SecurityFlags): TlsSettings | null {
   )
   if (given === undefined) return null
   const missing = Object.entries({cert, key, ca}).flatMap(([name, path]) => (path ? [] : [`--tls-${name} FILE`]))
-  const self = ca === undefined ? ' A certificate that has signed itself is its own --tls-ca.' : ''
+  const self = ca === undefined ? ' A self-signed certificate is its own --tls-ca.' : ''
   throw new KvError(
     'E_USAGE',
-    `--${given[0]} needs a certificate, its key and its authority.`,
+    `--${given[0]} needs a certificate, its key and its CA.`,
     `Add ${missing.join(' ')}.${self}`,
   )
 }

@@ -47,6 +47,9 @@ const OTHERS: readonly (readonly [letter: string, bit: number])[] = [
 /** What `A` stands for; as in Redis it hides an `n` beside it when it is shown. */
 const ALL = CLASSES.reduce((bits, [, bit]) => bits | bit, 0) & ~EVENT_NEW
 
+/** In the catalog, from feature level 7 on: an operator has turned events off. There 0 means that the cluster has no setting. */
+export const EVENTS_OFF = 1 << 30
+
 /** The bits of a setting such as `KEA`; null if there is a letter that means nothing. */
 export function parseEvents(text: string): number | null {
   let bits = 0
@@ -75,6 +78,8 @@ function classesOf(bits: number): number {
 export class KeyEvents {
   #setting = 0
   #databaseSetting = 0
+  /** From the node's configuration. The databases use it while the cluster has no setting. */
+  startSetting = 0
   /** Classes of events that somebody is to be told; 0: none. */
   mask = 0
   /** Publishes to the subscribers of standalone ports, or to those of this node's cluster port. */

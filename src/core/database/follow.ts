@@ -1,5 +1,6 @@
 /** What the catalog says of databases takes effect on this node. */
 import {tagOf} from '../../base/database-tag.ts'
+import {EVENTS_OFF} from '../changes/events.ts'
 import {MANY_DATABASES} from './indexes.ts'
 import type {Catalog} from '../cluster/catalog/catalog.ts'
 import type {Databases} from './databases.ts'
@@ -16,7 +17,8 @@ interface Follower {
 
 export function followCatalog(engine: Follower, catalog: Catalog): void {
   const {databases} = engine
-  engine.effects.events.databaseSetting = catalog.databaseEvents
+  const {events} = engine.effects
+  events.databaseSetting = (catalog.databaseEvents || events.startSetting) & ~EVENTS_OFF
   const before = databases.tags
   const now = (databases.tags = catalog.databaseTags)
   if (before === now) return

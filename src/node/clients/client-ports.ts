@@ -1,7 +1,16 @@
 /** Where clients come in: the cluster port, the port for TLS alone, the standalone port, its Unix socket, and the two ports for Sentinel clients. */
 import {createServer, type Server, type Socket} from 'node:net'
 import {ONLY_TLS} from '../../base/tls-words.ts'
-import {CLIENT_PORT, listenOn, listenOnPath, REPLICA_PORT, SENTINEL_PORT, STANDALONE_PORT, TLS_PORT} from '../listen.ts'
+import {
+  CLIENT_PORT,
+  listenOn,
+  listenOnPath,
+  REPLICA_PORT,
+  SENTINEL_PORT,
+  STANDALONE_PORT,
+  STANDALONE_TLS_PORT,
+  TLS_PORT,
+} from '../listen.ts'
 import {Door} from '../tls/door.ts'
 import {NO_DATABASE} from '../../core/database/indexes.ts'
 import type {ClientTrouble} from './client-trouble.ts'
@@ -10,6 +19,7 @@ import type {NodeOptions} from '../options.ts'
 import type {Certificates} from '../tls/certificates.ts'
 
 export const BACKLOG = 511
+const SOCKET_OPTIONS = {pauseOnConnect: true, noDelay: true}
 
 export interface Entrance {
   /** The one that its clients begin in. */
@@ -30,7 +40,16 @@ export interface Reception {
 
 type Wanted = Pick<
   NodeOptions,
-  'host' | 'port' | 'standalonePort' | 'sentinelPort' | 'replicaPort' | 'tlsPort' | 'unixSocket'
+  | 'host'
+  | 'moreHosts'
+  | 'port'
+  | 'standalonePort'
+  | 'standaloneTlsPort'
+  | 'sentinelPort'
+  | 'replicaPort'
+  | 'tlsPort'
+  | 'unixSocket'
+  | 'unixSocketMode'
 >
 
 export class ClientPorts {
@@ -47,9 +66,12 @@ export class ClientPorts {
   readonly #cluster: Server
   readonly #tls: Server
   readonly #standalone: Server
+  readonly #standaloneTls: Server
   readonly #sentinel: Server
   readonly #replica: Server
   readonly #local: Server
+  /** For each server, those that listen on the other addresses and pass their connections to it. */
+  readonly #twins = new Map<Server, Server[]>()
   /** Clients that connected before `open`; null = it is open. */
   #early: Map<Socket, Door> | null = new Map()
 
@@ -65,6 +87,7 @@ export class ClientPorts {
     this.#cluster = this.#makeServer(certificates, {database: NO_DATABASE})
     this.#tls = optional(wanted.tlsPort, {database: NO_DATABASE, isOnlyTls: true})
     this.#standalone = optional(wanted.standalonePort, {database: 0})
+    this.#standaloneTls = optional(wanted.standaloneTlsPort, {database: 0, isOnlyTls: true})
     this.#sentinel = optional(wanted.sentinelPort, {database: NO_DATABASE, role: 'sentinel'})
     this.#replica = optional(wanted.replicaPort, {database: 0, role: 'replica'})
     this.#local = this.#makeServer(null, {database: 0, path: wanted.unixSocket ?? ''})
@@ -82,7 +105,7 @@ export class ClientPorts {
       refused: (address, why) => this.#trouble.refused(address, why),
     })
     this.#doors.push(door)
-    const server = createServer({pauseOnConnect: true, noDelay: true}, (socket) => {
+    const server = createServer(SOCKET_OPTIONS, (socket) => {
       if (this.#early === null) return door.take(socket)
       socket.on('error', () => socket.destroy())
       this.#early.set(socket, door)
@@ -95,21 +118,39 @@ export class ClientPorts {
 
   /** Takes the ports of cluster clients, again the same ones; they may connect but are not served before `open`. Errors: E_PORT_IN_USE, E_ADDRESS. */
   async listen(): Promise<void> {
-    const {host, port, tlsPort} = this.#wanted
-    this.port = await listenOn(this.#cluster, {host, port: this.port || port, backlog: BACKLOG}, CLIENT_PORT)
-    if (tlsPort !== undefined)
-      this.tlsPort = await listenOn(this.#tls, {host, port: this.tlsPort ?? tlsPort, backlog: BACKLOG}, TLS_PORT)
+    const {port, tlsPort} = this.#wanted
+    this.port = await this.#take(this.#cluster, this.port || port, CLIENT_PORT)
+    if (tlsPort !== undefined) this.tlsPort = await this.#take(this.#tls, this.tlsPort ?? tlsPort, TLS_PORT)
+  }
+
+  /** Listens on the same port of every address, and resolves with that port. */
+  async #take(server: Server, wanted: number, purpose: Purpose): Promise<number> {
+    const {host, moreHosts = []} = this.#wanted
+    const port = await listenOn(server, {host, port: wanted, backlog: BACKLOG}, purpose)
+    const twins: Server[] = []
+    this.#twins.set(server, twins)
+    for (const other of moreHosts) {
+      const twin = createServer(SOCKET_OPTIONS, (socket) => server.emit('connection', socket))
+      twins.push(twin.on('error', (error) => twin.listening && this.#trouble.notAccepted(error)))
+      await listenOn(twin, {host: other, port, backlog: BACKLOG, ipv6Only: other === '::'}, purpose)
+    }
+    return port
+  }
+
+  #close(...servers: Server[]): void {
+    for (const server of servers) for (const one of [server, ...(this.#twins.get(server) ?? [])]) one.close()
   }
 
   /** The same for clients that know no cluster. */
   async listenStandalone(isShared: boolean): Promise<void> {
-    const {host, unixSocket} = this.#wanted
+    const {standaloneTlsPort, unixSocket, unixSocketMode} = this.#wanted
     const take = async (server: Server, port: number | undefined, purpose: Purpose): Promise<number | undefined> =>
-      port === undefined ? undefined : listenOn(server, {host, port, backlog: BACKLOG}, purpose)
+      port === undefined ? undefined : this.#take(server, port, purpose)
     this.standalonePort = await take(this.#standalone, this.standalonePort, STANDALONE_PORT)
+    await take(this.#standaloneTls, standaloneTlsPort, STANDALONE_TLS_PORT)
     this.sentinelPort = await take(this.#sentinel, this.sentinelPort, SENTINEL_PORT)
     this.replicaPort = await take(this.#replica, this.replicaPort, REPLICA_PORT)
-    if (unixSocket !== undefined) await listenOnPath(this.#local, unixSocket, isShared)
+    if (unixSocket !== undefined) await listenOnPath(this.#local, unixSocket, isShared, unixSocketMode)
   }
 
   get isOpen(): boolean {
@@ -123,16 +164,12 @@ export class ClientPorts {
   }
 
   closeStandalone(): void {
-    this.#standalone.close()
-    this.#sentinel.close()
-    this.#replica.close()
-    this.#local.close()
+    this.#close(this.#standalone, this.#standaloneTls, this.#sentinel, this.#replica, this.#local)
   }
 
   /** New connections are refused from now on. */
   close(): void {
-    this.#cluster.close()
-    this.#tls.close()
+    this.#close(this.#cluster, this.#tls)
     this.closeStandalone()
     for (const door of this.#doors) door.close()
     for (const socket of this.#early?.keys() ?? []) socket.destroy()

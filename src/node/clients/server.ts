@@ -109,6 +109,7 @@ export class ClientServer implements ConnectionPool {
     if (this.clientsThatFit >= this.maxClients) return
     const wanted = this.maxClients
     this.maxClients = this.clientsThatFit
+    this.engine.settings.startValues.set('maxclients', String(this.maxClients))
     const cure = `raise it before the node starts: ulimit -n ${wanted + 1024}, or LimitNOFILE in its systemd unit`
     const why = 'this process may not open enough files for as many clients as were wanted'
     this.#log.warn({wanted, maxClients: this.maxClients}, `${why}: ${cure}`)

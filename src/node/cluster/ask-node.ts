@@ -5,11 +5,11 @@ import {Connection} from '../../client/connection/connection.ts'
 import {isError, type Reply} from '../../client/protocol/reply.ts'
 import {NotTls} from '../../client/connection/socket.ts'
 import {KvError} from '../../errors.ts'
-import type {Address} from '../../base/address.ts'
 import type {Access} from '../../client/connection/access.ts'
 import type {Users} from '../../core/acl/users.ts'
 import type {NodeOptions} from '../options.ts'
 import type {Certificates} from '../tls/certificates.ts'
+import type {Target} from './resolve-names.ts'
 
 const SAME_SECRET = 'start it with the --password-file and the --secret-file of the other nodes'
 
@@ -36,7 +36,7 @@ export function nodeProofOf({secret, password, tls}: NodeOptions): string | null
 
 /** Errors: those of `Connection.connect` and `send`. */
 export async function askNode(
-  address: Address,
+  address: Target,
   args: readonly string[],
   {users, certificates}: NodeAccess,
   timeoutMs: number,
@@ -67,12 +67,13 @@ export async function askNode(
 }
 
 async function connect(
-  address: Address,
+  address: Target,
   options: Parameters<typeof Connection.connect>[1],
   certificates: Certificates | null,
 ): Promise<Connection> {
   try {
-    return await Connection.connect(address, {...options, tls: certificates?.current})
+    const tls = certificates ? {...certificates.current, servername: address.name} : undefined
+    return await Connection.connect(address, {...options, tls})
   } catch (error) {
     if (error instanceof NotTls && !certificates!.settings.isOnly) return Connection.connect(address, options)
     if (!(error instanceof KvError) || error.code !== 'E_TLS') throw error

@@ -71,7 +71,7 @@ const INCARNATION_BYTES = 8
 
 export class ClusterDriver implements ClusterHost {
   readonly #engine: Engine
-  readonly #options: ClusterDriverOptions
+  #options: ClusterDriverOptions
   readonly #log: NodeLog
   #stored: Stored
   readonly #net: PeerNet
@@ -94,7 +94,7 @@ export class ClusterDriver implements ClusterHost {
   #outcast: KvError | null = null
   #hasBegun = false
   /** Where others of its cluster are or were, as far as it knows; none: it is alone. */
-  readonly rejoin: readonly Address[]
+  rejoin: readonly Address[]
 
   constructor(engine: Engine, options: ClusterDriverOptions, stored: Stored, log: NodeLog) {
     this.#engine = engine
@@ -136,6 +136,12 @@ export class ClusterDriver implements ClusterHost {
   get cluster(): Cluster {
     if (!this.#cluster) throw new Error('the cluster core has not begun')
     return this.#cluster
+  }
+
+  /** Replaces the option `join`, before the node loads its data. */
+  chooseJoin(join: readonly Address[]): void {
+    this.#options = {...this.#options, join}
+    this.rejoin = whomToAsk(join, this.#stored.facts)
   }
 
   /** Resolves as `loading` does, and makes sure meanwhile that no other process has this node's id. `address`: where clients find it. Errors: E_DATA_DIR_IN_USE. */

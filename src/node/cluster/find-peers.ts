@@ -6,6 +6,8 @@ import {GIVEN_UP} from '../../core/cluster/map/lineage.ts'
 import {NEEDS_PASSWORD} from '../../core/cluster/map/password.ts'
 import {KvError} from '../../errors.ts'
 import {askNode, type NodeAccess} from './ask-node.ts'
+import {isWaiter, type Waiter} from './bootstrap-rule.ts'
+import {resolveAll} from './resolve-names.ts'
 import type {PeerAddress} from '../peer/peer-net.ts'
 
 const TIMEOUT_MS = 2_000
@@ -26,6 +28,8 @@ export interface Answer extends Found {
   readonly waitsAt: PeerAddress | undefined
   /** Who asks was given up. */
   readonly knowsUsGone: boolean
+  /** It has --bootstrap-expect, and no cluster yet. */
+  readonly waiter: Waiter | undefined
 }
 
 export interface NoneFound {
@@ -57,7 +61,7 @@ export async function findPeers(addresses: readonly Address[], self: Asker): Pro
   const problems: string[] = []
   let isElsewhere = false
   let hint = ''
-  for (const address of addresses) {
+  for (const address of await resolveAll(addresses, self.listensOn)) {
     // We may not serve yet: asking ourselves would wait in vain.
     const isSelf = address.host === self.host && address.port === self.port
     const answer = isSelf ? null : await ask(address, self)
@@ -86,7 +90,8 @@ export async function findWaiting(addresses: readonly Address[], self: Asker): P
 
 /** All at once. */
 async function askOthers(addresses: readonly Address[], self: Asker): Promise<Answer[]> {
-  const others = addresses.filter(({host, port}) => host !== self.host || port !== self.port)
+  const targets = await resolveAll(addresses, self.listensOn)
+  const others = targets.filter(({host, port}) => host !== self.host || port !== self.port)
   const answers = await Promise.all(others.map((address) => ask(address, self)))
   return answers.filter((answer): answer is Answer => !(answer instanceof Error))
 }
@@ -173,7 +178,8 @@ function unmapped(address: string): string {
 
 /** What CLUSTER PEERS says (core/command/cluster/cluster-state.ts); null for what is nothing of the kind. */
 function parsePeers(text: string, asker: string): (Answer & {readonly ownHost: string}) | null {
-  let said: Partial<Record<'members' | 'clusterId' | 'isAdmitted' | 'self' | 'givenUp' | 'waitsAt', unknown>> | null
+  type Field = 'members' | 'clusterId' | 'isAdmitted' | 'self' | 'givenUp' | 'waitsAt' | 'waiter'
+  let said: Partial<Record<Field, unknown>> | null
   try {
     said = JSON.parse(text) as typeof said
   } catch {
@@ -193,6 +199,7 @@ function parsePeers(text: string, asker: string): (Answer & {readonly ownHost: s
     ownHost,
     knowsUsGone,
     waitsAt: peerIn(said.waitsAt)[0],
+    waiter: isWaiter(said.waiter) ? said.waiter : undefined,
     ...known,
   }
 }

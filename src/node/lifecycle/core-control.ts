@@ -35,7 +35,7 @@ export function controlOf(engine: Engine, shutdown: Shutdown, admin: Admin | nul
   return {
     status: () => statusOf(engine),
     admin: (path, query) => admin?.routes[path]?.(new URLSearchParams(query)) ?? null,
-    limitMemory: (bytes) => void (engine.eviction.maxBytes = bytes),
+    limitMemory: (bytes) => engine.settings.setStartValue('maxmemory', String(bytes)),
     stop: (cause, order) => void shutdown.join(cause, order),
   }
 }

@@ -9,12 +9,18 @@ export function isBeyond(host: string): boolean {
   return !isLoopback(host)
 }
 
+/** Other machines reach one of the node's addresses. */
+export function isExposed({host, moreHosts = []}: Pick<NodeOptions, 'host' | 'moreHosts'>): boolean {
+  return [host, ...moreHosts].some(isBeyond)
+}
+
 export function noteServing(
   log: NodeLog,
-  {host, password, secret, tls, dataDir, dataLog, isVoterOnly, core, sentinelPort, sentinelPassword}: NodeOptions,
+  options: NodeOptions,
   users: Users,
   facts: {readonly nodeId: string; readonly port: number; readonly keys: number},
 ): void {
+  const {host, password, secret, tls, dataDir, dataLog, isVoterOnly, core, sentinelPort, sentinelPassword} = options
   const {nodeId, port, keys} = facts
   log.info({nodeId, host, port, keys}, 'serving')
   const keepsData = core?.keepsData ?? dataDir !== undefined
@@ -22,7 +28,7 @@ export function noteServing(
     log.info({}, 'this node keeps nothing on disk: with --data-dir DIR it comes back from a crash with its data')
   if (password !== undefined && users.storedDefault && !users.storedDefault.hasNodePassword)
     log.info({}, "the passwords of the user 'default' are the cluster's, not this node's: see kv user list")
-  if (!isBeyond(host)) return
+  if (!isExposed(options)) return
   if (!tls?.isOnly)
     log.warn(
       {host, port},

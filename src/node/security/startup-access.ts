@@ -22,7 +22,7 @@ export async function bringsUsers({saveFile, load = []}: NodeOptions): Promise<b
 export function beginUsers({users, table, host}: Engine, options: NodeOptions, facts: Facts, log: NodeLog): void {
   users.nodePassword = options.password ?? ''
   users.nodeProof = nodeProofOf(options)
-  const ofFile = host.usersFile ? requireUsers(host.usersFile, table) : []
+  const ofFile = host.usersFile ? requireUsers(host.usersFile, table, options.configuration) : []
   const kept = keptUsers(facts)
   users.follow(kept.length > 0 ? kept : ofFile, null)
   if (options.rescuePassword === undefined) return
@@ -35,6 +35,10 @@ export function beginUsers({users, table, host}: Engine, options: NodeOptions, f
 export function warnOfUsersFile({users, table, host: {usersFile}}: Engine, log: NodeLog): void {
   const names = usersFile ? differingUsers(usersFile, users, table) : []
   if (names.length === 0) return
+  if (usersFile!.isDirectives) {
+    const cure = 'send ACL LOAD to this node to apply them, or remove them from the file'
+    return log.warn({users: names}, `the user directives differ from the cluster's users and are not used: ${cure}`)
+  }
   const cure = "send ACL LOAD to this node to apply the file, or ACL SAVE to write the cluster's users to it"
   log.warn(
     {file: usersFile!.path, users: names},

@@ -1,4 +1,4 @@
-/** The file of --acl-file. It is small and seldom read, so the engine waits for that; not for a write, which syncs. */
+/** The file of --acl-file, or the `user` directives of the configuration file. The file is small and seldom read, so the engine waits for that; not for a write, which syncs. */
 import {readFileSync, statSync} from 'node:fs'
 import {savedText, strangeWords} from '../../base/saved-text.ts'
 import {USERS_BYTES_MAX} from '../../constants.ts'
@@ -8,9 +8,24 @@ import {KvError} from '../../errors.ts'
 import type {CommandTable} from '../../core/command/command-table.ts'
 import type {UsersFile} from '../../core/host.ts'
 import type {StoredUser} from '../../record/catalog.ts'
+import type {Configuration, NodeOptions} from '../options.ts'
 
 /** With room for comments, and for UTF-16. */
 const FILE_BYTES_MAX = 4 * USERS_BYTES_MAX
+
+/** Null: the node was given no users. */
+export function usersFileOf({aclFile, configuration}: NodeOptions): UsersFile | null {
+  if (aclFile !== undefined) return usersFileAt(aclFile)
+  const lines = configuration?.users.map(({line}) => line) ?? []
+  if (lines.length === 0) return null
+  const refusal = new Error('kv does not write to its configuration file; move the users to an aclfile')
+  return {
+    path: 'the user directives',
+    isDirectives: true,
+    read: () => lines.join('\n'),
+    write: (_, done) => void setImmediate(done, refusal),
+  }
+}
 
 export function usersFileAt(path: string): UsersFile {
   let writes = Promise.resolve()
@@ -40,10 +55,21 @@ function read(path: string): string | Error {
   }
 }
 
-/** Errors: E_USAGE. */
-export function requireUsers(file: UsersFile, table: CommandTable): readonly StoredUser[] {
-  const users = readUsers(file, table)
+/** Errors: E_USAGE, E_CONFIG. */
+export function requireUsers(
+  file: UsersFile,
+  table: CommandTable,
+  configuration?: Configuration,
+): readonly StoredUser[] {
+  // The rules depend on this setting, and the node reads them before it applies its settings.
+  const channels = configuration?.settings.findLast(({name}) => name === 'acl-pubsub-default')
+  const users = readUsers(file, table, channels?.value.toLowerCase() === 'allchannels')
   if (typeof users !== 'string') return users
+  if (file.isDirectives) {
+    const [, line = 1, problem] = /^(?:line (\d+): )?(.*)$/s.exec(Buffer.from(users, 'latin1').toString())!
+    const {origin} = configuration!.users[Number(line) - 1]!
+    throw new KvError('E_CONFIG', `${origin}: ${problem}.`, 'A line is: user NAME on >PASSWORD ~* &* +@all.')
+  }
   const hint = 'A line is: user NAME on >PASSWORD ~* &* +@all. An empty file will do.'
   throw new KvError('E_USAGE', `--acl-file ${file.path}: ${Buffer.from(users, 'latin1').toString()}.`, hint)
 }

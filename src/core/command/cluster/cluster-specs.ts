@@ -180,6 +180,16 @@ export const CLUSTER_SPEC: CommandSpec = {
       args: [{name: 'plan', type: 'pure-token', token: 'PLAN', optional: true}],
     },
     {
+      name: 'settings',
+      arity: -2,
+      flags: ['admin', 'stale', 'no_multi'],
+      group: 'cluster',
+      since: '7.2.4',
+      summary:
+        "Lists this node's settings as JSON; with SET or UNSET, changes them on all nodes. Internal: for kv config.",
+      args: [{name: 'change', type: 'string', optional: true, multiple: true}],
+    },
+    {
       name: 'change',
       arity: 3,
       flags: ['admin', 'stale'],

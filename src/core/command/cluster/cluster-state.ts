@@ -33,10 +33,12 @@ const VERSION = 1
 const HEAVY_ROUNDS_MAX = 5
 
 export function peers(c: Context): void {
-  const {members} = viewOf(c.engine)
-  const {cluster} = c.engine
+  const {cluster, bootstrap} = c.engine
+  const members = bootstrap ? [] : viewOf(c.engine).members
   const waitsAt = cluster?.isAdmitted === false ? cluster.self : undefined
-  c.out.bulkString(JSON.stringify({...head(c.engine), members: members.map(memberJson), waitsAt}))
+  c.out.bulkString(
+    JSON.stringify({...head(c.engine), members: members.map(memberJson), waitsAt, waiter: bootstrap?.waiter}),
+  )
 }
 
 function head(engine: ClusterPort): object {
@@ -87,7 +89,7 @@ export function describeCluster(engine: ClusterPort, asker = {isOfTlsPort: false
     diskProblem: engine.diskProblem,
     ownDiskProblem: cluster?.disk?.problem ?? '',
     lacks: lacksOf(engine),
-    ...(hasOtherUsersFile(engine) && {hasOtherUsersFile: true}),
+    ...(hasOtherUsersFile(engine) && {hasOtherUsersFile: true, hasUserDirectives: engine.host.usersFile!.isDirectives}),
     // Its map may be empty, and name nobody who could help.
     ...(isWaiting(engine) && {waitsFor: engine.host.facts().othersAt ?? []}),
     members: describeBalance(map).map((balance) => {

@@ -14,6 +14,7 @@ import {change, countFailureReports, failover, forget, meet} from './cluster-cha
 import {bucketmoved, dumpbucket, listbuckets, requestmove} from './cluster-move.ts'
 import {recover} from './cluster-recover.ts'
 import {CLUSTERSCAN} from './cluster-scan.ts'
+import {settings} from '../config/config-operator.ts'
 import {peers, state} from './cluster-state.ts'
 import {info, links, myshardid, nodes, replicas, shards, slots} from './cluster-topology.ts'
 import {helpReply} from '../help.ts'
@@ -74,6 +75,7 @@ const CLUSTER_COMMAND: CommandSpec = withSubcommands(CLUSTER_SPEC, {
   'count-failure-reports': countFailureReports,
   peers,
   state,
+  settings,
   change,
   recover,
   copyhash,

@@ -8,9 +8,18 @@
  */
 import {FIXED, setFixed} from './config-fixed.ts'
 import {LIVE} from './config-live.ts'
+import {NO_DATABASE} from '../../database/indexes.ts'
+import {nodeContext} from '../whole-cluster.ts'
 import type {Assignment} from '../../ports.ts'
-import type {Context} from '../context.ts'
+import type {CommandPort, Context} from '../context.ts'
 import type {Scope} from './setting-value.ts'
+
+/** For settings as the cluster port has them, when no client has asked. */
+export function clusterPortContext(engine: CommandPort): Context {
+  const c = nodeContext(engine)
+  c.session.database = NO_DATABASE
+  return c
+}
 
 export function namesOf(c: Context): readonly string[] {
   const fixed = [...FIXED].filter(([, {value, isHidden}]) => value !== null && !isHidden).map(([name]) => name)

@@ -1,5 +1,6 @@
 /** CONFIG. config-table.ts has the settings. CONFIG SET changes this node on the cluster port, and all nodes on the standalone port (config-cluster.ts). */
 import {matchesGlob} from '../../../base/glob.ts'
+import {mainName} from '../../../record/settings-talk.ts'
 import {ERR_NO_MASTER} from '../../database/forwarding.ts'
 import {changeCatalog, newToken} from '../../script/catalog-change.ts'
 import {ERR_SYNTAX, WAITING} from '../context.ts'
@@ -14,10 +15,7 @@ import type {Assignment} from '../../ports.ts'
 import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
 
-/** Some parameters have two names, which cannot be set in one command. */
-function parameterOf(name: string): string {
-  return name.replace('ziplist', 'listpack').replace('min-slaves', 'min-replicas')
-}
+const ERR_NO_REWRITE = 'ERR kv does not rewrite its configuration file: the cluster stores what kv config set changes'
 
 function get(c: Context): void {
   const found = new Map<string, string>()
@@ -68,7 +66,7 @@ function setHere(c: Context, assignments: readonly Assignment[]): void {
   if (c.database === null || !assignments.some(([name]) => name === 'notify-keyspace-events')) return c.out.ok()
   // Any node may become the master of a database, so all must have its setting.
   const token = newToken(c)
-  changeCatalog(c, (catalog) => eventsEntry(catalog, assignments, token))
+  changeCatalog(c, (catalog) => eventsEntry(engine, catalog, assignments, token))
 }
 
 function setEverywhere(c: Context, wanted: readonly Assignment[]): void {
@@ -94,7 +92,7 @@ function wrongName(c: Context): string | null {
     if (!isSetting(c, name)) {
       return `ERR Unknown option or number of arguments for CONFIG SET - '${c.latin1(i)}'`
     }
-    const parameter = parameterOf(name)
+    const parameter = mainName(name)
     if (seen.has(parameter)) return failed(c.latin1(i), 'duplicate parameter')
     seen.add(parameter)
   }
@@ -105,6 +103,7 @@ export const CONFIG_COMMAND: CommandSpec = withSubcommands(CONFIG_SPEC, {
   get,
   set,
   resetstat: (c) => onAllNodes(c, RESET_STATS, undefined),
-  rewrite: (c) => c.fail('ERR The server is running without a config file'),
+  rewrite: (c) =>
+    c.fail(c.engine.settings.hasFile ? ERR_NO_REWRITE : 'ERR The server is running without a config file'),
   help: (c) => helpReply(c, CONFIG_SPEC),
 })

@@ -9,6 +9,7 @@ import {closeSync, mkdirSync, openSync} from 'node:fs'
 import {createInterface} from 'node:readline'
 import {join} from 'node:path'
 import {fileURLToPath} from 'node:url'
+import {withoutNodeVariables} from '../../../cli/config/variables.ts'
 import {KvError} from '../../../errors.ts'
 import {endProcess, forgetPlace, notePlace, processesOf, runVariable} from './leftovers.ts'
 
@@ -122,7 +123,7 @@ export class Processes {
       const child = spawn(command, args, {
         detached: true,
         // A password for another cluster is not meant for this one.
-        env: {...process.env, KV_PASSWORD: '', ...env, ...runVariable(this.token, name)},
+        env: {...withoutNodeVariables(process.env), ...env, ...runVariable(this.token, name)},
         stdio: ['ignore', 'pipe', log, ...(hasChannel ? (['ipc'] as const) : [])],
       })
       const running = new Running(child, () => {

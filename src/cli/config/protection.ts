@@ -1,0 +1,137 @@
+/**
+ * A node must not be less protected than Redis would be with the same file. Where kv cannot do what a directive asks for, the start stops. Where kv opens more than
+ * Redis does (the cluster port, the peer port), the file's protection has to cover that too.
+ */
+import {randomBytes} from 'node:crypto'
+import {isExposed} from '../../node/security/exposure.ts'
+import {configError, isYes, type Directive} from './config-file.ts'
+import {closesTcp} from './redis-network.ts'
+import type {Configuration, NodeOptions} from '../../node/options.ts'
+import type {FileValues} from './file-values.ts'
+
+interface Refusal {
+  readonly names: readonly string[]
+  /** `value`: the arguments in lower case. Absent: every such line is refused. */
+  readonly when?: (value: string, options: NodeOptions) => boolean
+  readonly text: string
+  readonly hint: string
+}
+
+const REFUSALS: readonly Refusal[] = [
+  {
+    names: ['sentinel'],
+    text: 'this file is for Redis Sentinel, and kv needs no separate Sentinel',
+    hint: 'Use the file of the Redis server, and add sentinel-port 26379 and sentinel-name NAME to it.',
+  },
+  {
+    names: ['rename-command'],
+    text: 'kv cannot rename or remove commands, so every client could use this one',
+    hint: 'Replace the line with a rule that denies the command, such as: user default on >PASSWORD ~* &* +@all -flushall',
+  },
+  {
+    names: ['enable-debug-command'],
+    when: (value) => value !== 'yes',
+    text: 'kv has no switch for DEBUG, so every client could use it',
+    hint: 'Replace the line with a rule that denies it, such as: user default on >PASSWORD ~* &* +@all -debug',
+  },
+  {
+    names: ['replicaof', 'slaveof'],
+    when: (value, {join}) => value !== 'no one' && value !== '' && join === undefined,
+    text: 'the node would not be a read-only replica, but an empty master that accepts writes',
+    hint: 'Replace the line with join HOST:PORT, the cluster port of another kv node. To copy a running Redis, use kv migrate.',
+  },
+  {
+    names: ['tls-protocols'],
+    when: (value, {tls}) => !!tls && value !== '' && !value.includes('tlsv1.2'),
+    text: 'kv accepts both TLS 1.2 and TLS 1.3',
+    hint: 'Remove the line if that is acceptable.',
+  },
+  {
+    names: ['tls-ciphers', 'tls-ciphersuites'],
+    when: (value, {tls}) => !!tls && value !== '',
+    text: 'kv would also accept ciphers that this line excludes',
+    hint: 'Remove the line. Node.js chooses the ciphers, and NODE_OPTIONS=--tls-cipher-list=LIST limits them.',
+  },
+  {
+    names: ['tls-replication', 'tls-cluster'],
+    when: (value, {tls}) => value === 'yes' && !tls?.isOnly,
+    text: 'while a node accepts plain text from clients, it also accepts it from other nodes',
+    hint: 'Turn plain text off with port 0 and tls-port, or remove the line. Nodes with certificates prefer TLS.',
+  },
+  {
+    names: ['tls-key-file-pass'],
+    when: (value, {tls}) => !!tls && value !== '',
+    text: 'kv cannot read an encrypted key',
+    hint: 'Decrypt the key with openssl pkey, let only the user of the node read it, and remove the line.',
+  },
+  {
+    names: ['unixsocketgroup'],
+    when: (value, {unixSocket}) => value !== '' && unixSocket !== undefined,
+    text: "the socket would belong to the node's own group",
+    hint: 'Run the node in that group, and remove the line.',
+  },
+]
+
+/** Stops at a directive that kv cannot honour. Errors: E_CONFIG. */
+export function refuseWeaker(values: FileValues, options: NodeOptions): void {
+  for (const {names, when, text, hint} of REFUSALS) {
+    for (const directive of names.flatMap((name) => values.last(name) ?? [])) {
+      const isRefused = when?.(directive.args.join(' ').toLowerCase(), options) ?? true
+      if (isRefused) throw configError(directive, `${directive.name}: ${text}`, hint)
+    }
+  }
+  const [user] = values.users
+  if (user && options.aclFile !== undefined)
+    throw configError(user, 'user directives and an aclfile cannot both define the users', 'Move them to that file.')
+}
+
+/** Why the node must not start if the user `default` needs no password. Only the node knows its users. Errors: E_CONFIG. */
+export function refusalIfOpen(values: FileValues, options: NodeOptions): Configuration['refusalIfOpen'] {
+  const refusal = (at: Pick<Directive, 'origin'>, text: string, hint: string): Configuration['refusalIfOpen'] => ({
+    message: configError(at, text).message,
+    hint,
+  })
+  if (values.password) {
+    const text = 'requirepass has no effect, because the user default has the rule nopass'
+    return refusal(values.password, text, 'Give that user a password instead of nopass, or remove requirepass.')
+  }
+  const closing = closesTcp(values)
+  if (closing) {
+    const text = 'the file turns TCP off, but a node always has a cluster port, which anybody on this machine could use'
+    return refusal(closing, text, 'Add requirepass or password-file.')
+  }
+  const mode = values.last('protected-mode')
+  const isProtected = mode ? isYes(mode) : values.last('bind') !== undefined
+  if (!isProtected || !isExposed(options)) return undefined
+  const text = 'other machines could use the node without a password, which protected mode forbids'
+  return refusal(mode ?? values.last('bind')!, text, 'Add requirepass or password-file, or write: protected-mode no')
+}
+
+/**
+ * Redis' password also guards replication. In kv the cluster secret does that: without one, anybody who reaches the peer port can join and copy the data. A node
+ * that joins no other gets a random secret, so a single Redis' file works unchanged. Returns the secret to use. Errors: E_CONFIG.
+ */
+export function guardPeerPort(values: FileValues, options: NodeOptions): string | undefined {
+  const guard =
+    values.password ?? values.users[0] ?? (options.aclFile === undefined ? undefined : values.last('aclfile'))
+  if (!guard || options.secret !== undefined || options.tls?.isOnly || !isExposed(options)) return options.secret
+  const hint = 'Add secret-file FILE on every node, with the same random line in each file.'
+  if (options.join !== undefined)
+    throw configError(
+      guard,
+      'the password does not protect the peer port, where anybody could join and copy the data',
+      hint,
+    )
+  values.note(guard, `no other node can join this one, because the password does not protect the peer port. ${hint}`)
+  return randomBytes(32).toString('hex')
+}
+
+/** Differences that lose no protection, but that would surprise somebody who knows Redis. */
+export function noteDifferences(values: FileValues, options: NodeOptions): void {
+  const [logFile, daemonize, module] = ['logfile', 'daemonize', 'loadmodule'].map((name) => values.last(name))
+  if (logFile?.args[0]) values.note(logFile, 'kv logs to stderr, not to this file.')
+  if (daemonize?.args[0]?.toLowerCase() === 'yes') values.note(daemonize, 'kv stays in the foreground.')
+  if (module) values.note(module, "kv loads no modules, so the module's commands do not exist.")
+  if (!values.last('bind', 'host') && !isExposed(options) && !closesTcp(values))
+    values.notes.push(`The file has no bind, so kv listens only on ${options.host}. For all addresses, write: bind *`)
+}

@@ -1,0 +1,90 @@
+/**
+ * The wait of a node with `--bootstrap-expect`, before it creates or joins a cluster. bootstrap-rule.ts has the rule.
+ *
+ * Nothing here times out. A node that cannot tell whether a cluster exists keeps asking, and its log and its replies say what it waits for.
+ */
+import {randomBytes} from 'node:crypto'
+import {setTimeout as sleep} from 'node:timers/promises'
+import {formatAddress, type Address} from '../../base/address.ts'
+import {WAITS_FOR_CLUSTER} from '../../constants.ts'
+import {BootstrapRule, type Sighting} from './bootstrap-rule.ts'
+import {hasLeft, keptAddresses, type Stored} from './cluster-facts.ts'
+import {ask, type Asker} from './find-peers.ts'
+import {resolveAll} from './resolve-names.ts'
+import type {Engine} from '../../core/engine.ts'
+import type {ClientServer} from '../clients/server.ts'
+import type {NodeLog} from '../log.ts'
+import type {NodeOptions} from '../options.ts'
+import type {Certificates} from '../tls/certificates.ts'
+import type {ClusterDriver} from './cluster-driver.ts'
+
+/** The pause between rounds starts short, and doubles while nothing changes. */
+const PAUSE_MS_MIN = 25
+const PAUSE_MS_MAX = 1_000
+/** A reason is logged when it has lasted this long, and then once a minute. */
+const QUIET_MS = 1_000
+const REPEAT_MS = 60_000
+
+/** False for a member, which returns to its own cluster. */
+export function mustBootstrap({bootstrapExpect, join = []}: NodeOptions, {state, facts}: Stored): boolean {
+  return bootstrapExpect !== undefined && join.length > 0 && (state === null || hasLeft(facts))
+}
+
+interface Parts {
+  readonly engine: Engine
+  readonly server: ClientServer
+  readonly driver: ClusterDriver
+  readonly certificates: Certificates | null
+}
+
+/** Resolves when the driver knows which nodes to join, or that it creates the cluster. Clients get LOADING from now until the node serves. */
+export async function awaitCluster(
+  {engine, server, driver, certificates}: Parts,
+  {bootstrapExpect, join = [], isVoterOnly, host}: NodeOptions,
+  {state, facts}: Stored,
+  announced: Address,
+  log: NodeLog,
+): Promise<void> {
+  const asker = {id: engine.nodeId, ...announced, listensOn: host, access: {users: engine.users, certificates}}
+  const canCreate = state === null && !isVoterOnly
+  const rule = new BootstrapRule({process: randomBytes(8).toString('hex'), expects: bootstrapExpect!, canCreate})
+  // The cluster that this node has left may live on nodes that --join does not name.
+  const addresses = [...new Map([...join, ...keptAddresses(facts)].map((one) => [formatAddress(one), one])).values()]
+  let [reason, pauseMs, logAtMs] = ['looking for the other nodes', PAUSE_MS_MIN, 0]
+  engine.isReading = true
+  engine.bootstrap = {waiter: rule.self, reason}
+  server.open()
+  for (;;) {
+    const targets = await resolveAll(addresses, host)
+    const decision = rule.decide(await Promise.all(targets.map((target) => look(target, asker))))
+    if (decision.action !== 'wait') {
+      engine.bootstrap = null
+      if (decision.action === 'join') return driver.chooseJoin([decision.member, ...join])
+      log.info({expected: bootstrapExpect}, 'no node has a cluster: this node creates it')
+      return driver.chooseJoin([])
+    }
+    if (decision.reason !== reason) {
+      reason = decision.reason
+      pauseMs = PAUSE_MS_MIN
+      logAtMs = performance.now() + QUIET_MS
+    } else if (performance.now() >= logAtMs) {
+      log.warn({}, `${WAITS_FOR_CLUSTER}: ${reason}`)
+      logAtMs = performance.now() + REPEAT_MS
+    }
+    engine.bootstrap = {waiter: rule.self, reason}
+    await sleep(pauseMs)
+    pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)
+  }
+}
+
+async function look(target: Address, asker: Asker): Promise<Sighting<Address>> {
+  const answer = await ask(target, asker)
+  const name = formatAddress(target)
+  if (answer instanceof Error) {
+    const {hint, code} = answer as Error & {hint?: string; code?: string}
+    const advice = hint && code !== 'E_CONNECT' ? ` (${hint})` : ''
+    return {problem: `${name}: ${answer.message.replace(/\.$/, '')}${advice}`}
+  }
+  if (answer.waiter) return {waiter: answer.waiter}
+  return answer.isAdmitted ? {member: target} : {problem: `${name} belongs to a cluster that has no majority now`}
+}

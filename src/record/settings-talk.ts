@@ -1,0 +1,28 @@
+/** What nodes and `kv config` must agree on: the names of settings, and the reply of CLUSTER SETTINGS. */
+
+/** One setting of one node. */
+export interface SettingReport {
+  readonly name: string
+  /** For a secret: whether there is one. */
+  readonly value: string
+  /** `cluster`: the cluster stores the value. `node`: CONFIG SET changed it on this node alone. `start`: it has an `origin`. */
+  readonly source: 'cluster' | 'node' | 'start' | 'default'
+  /** The flag, variable or line that gave the node a value at its start. */
+  readonly origin?: string
+  /** The value from `origin`, if the node now uses another. */
+  readonly overridden?: string
+  /** All nodes that hold data should have the same value. */
+  readonly isCommon: boolean
+}
+
+/** Some settings have two names, because Redis or Valkey renamed them. */
+const ALIASES: ReadonlyMap<string, string> = new Map([
+  ['lua-time-limit', 'busy-reply-threshold'],
+  ['commandlog-execution-slower-than', 'slowlog-log-slower-than'],
+  ['commandlog-slow-execution-max-len', 'slowlog-max-len'],
+])
+
+/** The same for both names of a setting. */
+export function mainName(name: string): string {
+  return ALIASES.get(name) ?? name.replace('ziplist', 'listpack').replace('min-slaves', 'min-replicas')
+}

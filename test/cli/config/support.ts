@@ -1,0 +1,51 @@
+/** Runs commands of `kv` in the test's own process, which takes milliseconds. */
+import {mkdirSync, writeFileSync} from 'node:fs'
+import {dirname, join} from 'node:path'
+import {Config} from '@oclif/core'
+import {onTestFinished, vi} from 'vitest'
+import {REPO_ROOT} from '../../support/paths.ts'
+import {tempDir} from '../../support/temp.ts'
+
+export interface Outcome {
+  readonly exit: number
+  readonly stdout: string
+  readonly stderr: string
+}
+
+type CommandClass = new (argv: string[], config: Config) => object
+
+let config: Promise<Config> | undefined
+
+export async function runHere(
+  command: CommandClass,
+  argv: readonly string[],
+  env: Record<string, string> = {},
+): Promise<Outcome> {
+  const loaded = await (config ??= Config.load(REPO_ROOT))
+  const output = {stdout: '', stderr: ''}
+  const spies = (['stdout', 'stderr'] as const).map((name) =>
+    vi.spyOn(process[name], 'write').mockImplementation((text) => Boolean((output[name] += String(text)))),
+  )
+  for (const name of Object.keys(process.env)) if (/^KV_(?!TEST)/.test(name)) vi.stubEnv(name, '')
+  for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value)
+  try {
+    await (new command([...argv], loaded) as {_run(): Promise<unknown>})._run()
+    return {exit: Number(process.exitCode ?? 0), ...output}
+  } finally {
+    process.exitCode = undefined
+    vi.unstubAllEnvs()
+    for (const spy of spies) spy.mockRestore()
+  }
+}
+
+/** A folder with these files. `@` in a text stands for the folder. */
+export function folderWith(files: Readonly<Record<string, string | Buffer>>): string {
+  const folder = tempDir('config')
+  onTestFinished(() => folder.remove())
+  for (const [name, content] of Object.entries(files)) {
+    const path = join(folder.path, name)
+    mkdirSync(dirname(path), {recursive: true})
+    writeFileSync(path, typeof content === 'string' ? content.replace(/(?<![+-])@/g, folder.path) : content)
+  }
+  return folder.path
+}
