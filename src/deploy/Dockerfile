@@ -1,12 +1,16 @@
-# docker build -f src/deploy/Dockerfile -t kv .          (from the root of the checkout)
-# mkdir keys && for f in password secret; do head -c 24 /dev/urandom | base64 > keys/$f; done          (the same for all nodes; user 1000 reads them)
-# docker run --stop-timeout 600 -v kv1:/data -v "$PWD/keys:/run/secrets:ro" -p 7379:7379 kv
+# From the root of the checkout:
+#
+#   docker build -f src/deploy/Dockerfile -t kv:0.7.0 .
+#   mkdir keys && for f in password secret; do openssl rand -hex 32 > keys/$f; done        # user 1000 must be able to read them
+#   docker run --stop-timeout 600 --memory 2g -e KV_MAX_MEMORY=60% -v kv1:/data -v "$PWD/keys:/run/secrets:ro" -p 6379:6379 kv:0.7.0
+#
+# KV_* variables add flags to the default command. With `node start --config FILE` the image runs from a configuration file instead.
 FROM node:24-slim AS build
 WORKDIR /kv
 COPY package.json package-lock.json ./
-# Without the workspace that brings a Node.js to a checkout: the image has one.
+# The workspace only supplies Node.js, which the image already has.
 RUN npm ci --ignore-scripts --workspaces=false
-# By name: node_modules and data dirs of the checkout stay outside.
+# Named one by one, so that node_modules and data dirs of the checkout stay out.
 COPY tsconfig.json tsconfig.build.json ./
 COPY bin ./bin
 COPY commands ./commands
@@ -23,8 +27,9 @@ COPY --from=build /kv/node_modules ./node_modules
 RUN mkdir /data && chown node:node /data && ln -s /kv/bin/run.js /usr/local/bin/kv
 USER node
 VOLUME /data
-EXPOSE 7379 17379 9121
-# The node is process 1 and gets SIGTERM itself: it hands its buckets over before it ends. Give it the time (--stop-timeout).
+# The standalone, cluster, peer, sentinel and admin ports.
+EXPOSE 6379 7379 17379 26379 9121
+# The node is process 1, so it gets SIGTERM and hands its buckets over. Give it time for that with --stop-timeout.
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["node", "/kv/bin/run.js"]
-CMD ["node", "start", "--host", "0.0.0.0", "--data-dir", "/data", "--save-file", "/data/kv.save", "--password-file", "/run/secrets/password", "--secret-file", "/run/secrets/secret"]
+CMD ["node", "start", "--host", "0.0.0.0", "--standalone-port", "6379", "--data-dir", "/data", "--save-file", "/data/kv.save", "--password-file", "/run/secrets/password", "--secret-file", "/run/secrets/secret"]

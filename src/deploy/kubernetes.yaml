@@ -1,4 +1,4 @@
-# Three nodes. What clients need, and what nodes need to know to be let in, is in a secret of yours:
+# Three nodes without Helm. The chart in helm/ adds TLS, users, Sentinel, zones and backups. Create the password and the cluster secret first:
 #   kubectl create secret generic kv --from-literal=password="$(openssl rand -base64 24)" --from-literal=secret="$(openssl rand -base64 24)"
 #   kubectl apply -f src/deploy/kubernetes.yaml
 apiVersion: v1
@@ -15,6 +15,17 @@ spec:
     - {name: client, port: 7379}
     - {name: peer, port: 17379}
     - {name: admin, port: 9121}
+---
+# For applications that expect one Redis server.
+apiVersion: v1
+kind: Service
+metadata:
+  name: kv-standalone
+  labels: {app: kv}
+spec:
+  selector: {app: kv}
+  ports:
+    - {name: standalone, port: 6379}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -33,8 +44,7 @@ metadata:
 spec:
   serviceName: kv
   replicas: 3
-  # All may start at once: after an outage of all none is ready before a majority is back, and would wait for the one before it for ever. At the first
-  # start kv-0 founds the cluster, and the others try until it is there. Updates go one by one all the same.
+  # No node is ready before the others run, so all must start at once. Updates still go one by one.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app: kv}
@@ -47,7 +57,7 @@ spec:
     spec:
       # SIGTERM hands the buckets over; until that is done the pod must not be killed.
       terminationGracePeriodSeconds: 600
-      # The node runs as user 1000, to whom a new volume does not belong.
+      # The image runs as user 1000, who must be able to write to a new volume.
       securityContext:
         {runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000, fsGroupChangePolicy: OnRootMismatch}
       affinity:
@@ -62,30 +72,27 @@ spec:
         - name: kv
           image: kv:0.7.0
           env:
-            - name: POD
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - name: POD_IP
+            - name: KV_ANNOUNCE
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
-            # The machine: pods on the same one are not to have all copies of a bucket.
-            - name: MACHINE
+            # Pods on one machine must not hold all copies of a bucket.
+            - name: KV_ZONE
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
-          # `exec`: the node is process 1, so that SIGTERM reaches it. kv-0 founds the cluster at its first start, unless another node answers
-          # (exit code 5 is that none does): then its disk is new, and the cluster is not.
-          command: ['sh', '-c']
-          args:
-            - >-
-              join="--join kv-0.kv:7379,kv-1.kv:7379,kv-2.kv:7379";
-              if [ "$POD" = kv-0 ] && [ ! -e /data/member ]; then
-              node /kv/bin/run.js cluster status --node kv-1.kv:7379,kv-2.kv:7379 --password-file /etc/kv/password >/dev/null 2>&1;
-              [ $? -ne 5 ] || join=; fi;
-              touch /data/member;
-              exec node /kv/bin/run.js node start --host 0.0.0.0 --announce "$POD_IP" --zone "$MACHINE" --data-dir /data/node --save-file /data/kv.save
-              --password-file /etc/kv/password --secret-file /etc/kv/secret --admin-host 0.0.0.0 --admin-port 9121 $join
+            - {name: KV_HOST, value: 0.0.0.0}
+            - {name: KV_STANDALONE_PORT, value: '6379'}
+            - {name: KV_ADMIN_HOST, value: 0.0.0.0}
+            - {name: KV_ADMIN_PORT, value: '9121'}
+            - {name: KV_DATA_DIR, value: /data/node}
+            - {name: KV_SAVE_FILE, value: /data/kv.save}
+            - {name: KV_MAX_MEMORY, value: 60%}
+            - {name: KV_PASSWORD_FILE, value: /etc/kv/password}
+            - {name: KV_SECRET_FILE, value: /etc/kv/secret}
+          args: [node, start, --bootstrap-expect, '3', --join, 'kv-0.kv:7379,kv-1.kv:7379,kv-2.kv:7379']
           ports:
+            - {name: standalone, containerPort: 6379}
             - {name: client, containerPort: 7379}
             - {name: peer, containerPort: 17379}
             - {name: admin, containerPort: 9121}
-          # The admin port answers once a savefile is loaded: of many GB that takes minutes, and nobody must kill the node meanwhile.
+          # A node may take an hour to load its data.
           startupProbe:
             httpGet: {path: /livez, port: admin}
             periodSeconds: 5

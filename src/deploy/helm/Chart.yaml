@@ -1,0 +1,7 @@
+apiVersion: v2
+name: kv
+description: A clustered in-memory store that Redis clients can use.
+type: application
+version: 0.7.0
+appVersion: 0.7.0
+kubeVersion: '>=1.27.0-0'

@@ -1,0 +1,79 @@
+# src/docs/deployment.md explains this chart.
+
+image:
+  # Build it with src/deploy/Dockerfile, and push it where your cluster can pull it.
+  repository: kv
+  # Default: the chart's appVersion.
+  tag: ''
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# The number of pods. Three or more survive the loss of any one.
+nodes: 3
+# Replicas of each bucket, and when a write reaches the disks. Both count only when the cluster is created.
+bucketReplicas: 1
+fsync: everysec
+
+resources:
+  requests: {cpu: '1', memory: 4Gi}
+  limits: {memory: 4Gi}
+# The limit for keys and values, as a share of the container's memory limit or as a size.
+maxMemory: 60%
+maxMemoryPolicy: noeviction
+
+# More directives, in redis.conf syntax. They come last, so they win.
+config: ''
+
+storage:
+  # Three and a half times the data of a node.
+  size: 10Gi
+  className: ''
+
+auth:
+  # A Secret of yours with the keys `password` (of the user default) and `secret` (for the nodes). Default: the name of the StatefulSet.
+  secretName: ''
+
+users:
+  # A Secret of yours with the key `users.acl`, in the format of Redis' aclfile. A new cluster starts with these users.
+  secretName: ''
+
+tls:
+  # A Secret of yours with the keys `tls.crt`, `tls.key` and `ca.crt`, as cert-manager writes it. With it all ports refuse plain text.
+  secretName: ''
+
+sentinel:
+  enabled: false
+  masterName: mymaster
+  # The key in the auth Secret that has the password of the sentinel port. With '' the port needs none.
+  passwordKey: password
+
+zones:
+  # A label of the Kubernetes nodes, such as topology.kubernetes.io/zone. Pods and the copies of each bucket are spread over its values.
+  # Reading it takes a ClusterRole. With '' each machine is a zone.
+  label: ''
+
+disruptionBudget:
+  enabled: true
+  maxUnavailable: 1
+
+backup:
+  enabled: false
+  schedule: '0 3 * * *'
+  # Older files are deleted after each backup that succeeds.
+  keep: 7
+  # The user that takes the backup, and the key in the auth Secret that has its password.
+  user: default
+  passwordKey: password
+  # A PersistentVolumeClaim of yours. With '' the chart creates one, which stays after `helm uninstall`.
+  claimName: ''
+  size: 20Gi
+  className: ''
+  resources: {}
+
+# A stopping node hands its buckets over first, which takes minutes for many GB.
+terminationGracePeriodSeconds: 600
+clusterDomain: cluster.local
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+priorityClassName: ''

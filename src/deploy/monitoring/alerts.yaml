@@ -1,0 +1,131 @@
+# Alert rules for Prometheus. They take each scrape job to be one cluster.
+groups:
+  - name: kv
+    rules:
+      - alert: KvBucketsUnavailable
+        expr: max by (job) (kv_cluster_buckets_served) < 16384
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: 'Clients of {{ $labels.job }} cannot reach some or all of their data.'
+          description: Run kv cluster check. It names the buckets and the fix.
+
+      - alert: KvNoLeader
+        expr: max by (job) (kv_raft_has_leader) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.job }} has no leader, and serves nothing.'
+          description: Start the voters that are down. kv cluster check names them.
+
+      - alert: KvNoNodeAnswers
+        expr: max by (job) (up) == 0 and on (job) max by (job) (max_over_time(kv_build_info[1d]))
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'No node of {{ $labels.job }} answers Prometheus.'
+          description: Check that the nodes run, and that their admin ports can be reached.
+
+      - alert: KvNodeNotServing
+        expr: kv_cluster_joined == 0 or kv_cluster_lease_held == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} runs, but serves nothing.'
+          description: It may be cut off from the leader. Its /readyz?verbose says why.
+
+      - alert: KvMemberDown
+        expr: max by (job) (kv_cluster_members_down) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A member of {{ $labels.job }} is down.'
+          description: Start it again, or remove it with kv node remove.
+
+      - alert: KvReplicasMissing
+        expr: max by (job) (kv_cluster_buckets_under_replicated) > 0 unless max by (job) (kv_moves_in_progress) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Buckets of {{ $labels.job }} lack replicas, and none are being made.'
+          description: The loss of one more node may lose data. Run kv cluster check.
+
+      - alert: KvDiskFailing
+        expr: kv_disk_ok == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} cannot write to its data dir.'
+          description: Free space or fix the disk. Do not restart the node, because its memory is newer than its disk.
+
+      # A cache is meant to be full, so a node that evicts is left out.
+      - alert: KvMemoryNearlyFull
+        expr: kv_memory_used_bytes / (kv_memory_max_bytes > 0) > 0.9 unless increase(kv_evicted_keys_total[1h]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} uses over 90% of its memory limit, and evicts nothing.'
+          description: It may soon refuse writes. Add memory or nodes, or delete keys.
+
+      - alert: KvClientsNearLimit
+        expr: kv_clients_connected / kv_clients_max > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has over 90% of the connections that it allows.'
+          description: Look for a leak with CLIENT LIST, or raise maxclients.
+
+      - alert: KvFileDescriptorsNearLimit
+        expr: process_open_fds / process_max_fds > 0.8 and on (job, instance) kv_build_info
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} uses over 80% of its file descriptors.'
+          description: Raise ulimit -n or LimitNOFILE, and restart the node.
+
+      - alert: KvNodeBusy
+        expr: rate(kv_event_loop_active_seconds_total[5m]) > 0.9
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The core of {{ $labels.instance }} is over 90% busy.'
+          description: kv buckets top shows the busy buckets. Add nodes or cores.
+
+      - alert: KvEventLoopSlow
+        expr: kv_event_loop_delay_seconds{quantile="0.99"} > 0.02
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Requests on {{ $labels.instance }} often wait more than 20 ms.'
+          description: LATENCY DOCTOR and SLOWLOG GET show the cause.
+
+      - alert: KvCertificateExpiring
+        expr: kv_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: 'The certificate of {{ $labels.instance }} expires within 14 days.'
+          description: Replace its files. The node reloads them without a restart.
+
+      - alert: KvAccessDenied
+        expr: sum by (job) (rate(kv_access_denied_total[5m])) > 0.1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.job }} keeps denying logins or commands.'
+          description: ACL LOG on each node names the users and the reasons.
+
+      - alert: KvDataLogLagging
+        expr: max by (job, log) (kv_log_lag_seconds) > 5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The data log {{ $labels.log }} is more than 5 s behind.'
+          description: Check the disk and the network of the data-log node.
+
+      - alert: KvDataLogGap
+        expr: increase(kv_log_gaps_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'The data log on {{ $labels.instance }} has missed changes.'
+          description: It took snapshots instead, so it cannot restore to a time inside the gap.

@@ -1,0 +1,97 @@
+/** The Compose file, the systemd unit and the Dockerfile: their own tools accept them, and their start lines run as processes. */
+import {writeFileSync} from 'node:fs'
+import {expect, test} from 'vitest'
+import {KV_VERSION} from '../../src/constants.ts'
+import {connectTo} from '../node/live-node.ts'
+import {run} from '../support/child.ts'
+import {nodeBinary, REPO_ROOT} from '../support/paths.ts'
+import {folderWith} from '../cli/config/support.ts'
+import {waitFor} from '../support/wait.ts'
+import {DEPLOY, deployed, Machines, type Started} from './start-lines.ts'
+
+interface Service {
+  readonly command: readonly string[]
+  readonly environment: Readonly<Record<string, string>>
+  readonly healthcheck: {readonly test: readonly string[]}
+  readonly secrets: readonly {readonly target: string}[]
+  readonly volumes: readonly {readonly target: string}[]
+  readonly ports: readonly {readonly target: number}[]
+}
+
+/** The nodes are one cluster that needs the password, and a key is the same through all of them. */
+async function expectOneCluster(nodes: readonly Started[]): Promise<void> {
+  for (const [i, {standalonePort}] of nodes.entries()) {
+    const connection = await connectTo(standalonePort)
+    expect(await connection.call('INCR', 'n')).toMatch(/^-NOAUTH/)
+    await connection.call('AUTH', 'the password')
+    expect(await connection.call('INCR', 'n')).toBe(`:${i + 1}\r\n`)
+  }
+}
+
+test('the files name this version', () => {
+  for (const name of ['compose.yaml', 'kubernetes.yaml', 'Dockerfile'])
+    expect(new Set(deployed(name).match(/kv:\d+\.\d+\.\d+/g))).toEqual(new Set([`kv:${KV_VERSION}`]))
+  expect(deployed('helm/Chart.yaml')).toContain(`\nappVersion: ${KV_VERSION}\n`)
+})
+
+test('the image is built from the sources, not from whatever is in the checkout', () => {
+  expect(deployed('Dockerfile')).not.toMatch(/^COPY \. /m)
+})
+
+test('the unit stops with one SIGTERM, waits for the handover, and keeps trying to start', () => {
+  const wanted = [
+    'KillSignal=SIGTERM',
+    'KillMode=mixed',
+    'TimeoutStopSec=600',
+    'Restart=on-failure',
+    'StartLimitIntervalSec=0',
+  ]
+  expect(deployed('kv@.service').split('\n')).toEqual(expect.arrayContaining(wanted))
+})
+
+test("Compose's services form a cluster", {tags: ['ci']}, async () => {
+  const config = ['--file', `${DEPLOY}/compose.yaml`, 'config', '--format', 'json']
+  const {stdout, stderr} = await run('docker-compose', config, {env: {KV_PASSWORD: 'the password', KV_SECRET: 's'}})
+  expect(stderr).toBe('')
+  const {services} = JSON.parse(stdout) as {services: Record<string, Service>}
+  const machines = await Machines.named(Object.keys(services))
+  const nodes = await machines.start(
+    Object.entries(services).map(([name, {command, environment, secrets, volumes, ports}]) => {
+      expect(environment).toMatchObject({
+        KV_ANNOUNCE: name,
+        KV_DATA_DIR: volumes[0]!.target,
+        KV_STANDALONE_PORT: String(ports[0]!.target),
+      })
+      return {args: command, env: environment, files: {[secrets[0]!.target]: 's'}}
+    }),
+  )
+  await expectOneCluster(nodes)
+  const [{adminPort, values}] = nodes as [Started]
+  const check = services['kv1']!.healthcheck.test.slice(2).map((word) =>
+    word.replace(`:${values['admin-port']}/`, `:${adminPort}/`),
+  )
+  expect(check.join()).toContain(`:${adminPort}/readyz`)
+  await waitFor('the health check passes', async () => (await run(nodeBinary(), check)).exit === 0, {intervalMs: 500})
+})
+
+test('systemd accepts the unit, and three machines with it form a cluster', {tags: ['ci']}, async () => {
+  const unit = deployed('kv@.service')
+  const path = `${folderWith({})}/kv@main.service`
+  writeFileSync(path, unit.replace('/usr/bin/kv', `${REPO_ROOT}bin/kv`))
+  const {exit, stdout, stderr} = await run('systemd-analyze', ['verify', '--man=no', '--generators=no', path])
+  expect([exit, `${stdout}${stderr}`.match(/^.*kv@.*$/gm)]).toEqual([0, null])
+  const line = /^ExecStart=\S+ (.*)$/m.exec(unit)![1]!
+  const args = line.replaceAll('%i', 'main').replaceAll('${CREDENTIALS_DIRECTORY}', '/run/credentials').split(' ')
+  const credentials = [...unit.matchAll(/^LoadCredential=(\w+):/gm)].map(
+    ([, name]) => [`/run/credentials/${name}`, `the ${name}`] as const,
+  )
+  const files = {'/etc/kv/main.conf': deployed('kv.conf'), ...Object.fromEntries(credentials)}
+  const hosts = ['10.0.0.1', '10.0.0.2', '10.0.0.3']
+  await expectOneCluster(await (await Machines.named(hosts)).start(hosts.map(() => ({args, env: {}, files}))))
+})
+
+test("the image's default command starts a node", {tags: ['release']}, async () => {
+  const args = JSON.parse(/^CMD (.*)$/m.exec(deployed('Dockerfile'))![1]!) as string[]
+  const files = {'/run/secrets/password': 'the password', '/run/secrets/secret': 's'}
+  await expectOneCluster(await (await Machines.named(['one'])).start([{args, env: {KV_MAX_MEMORY: '60%'}, files}]))
+})
