@@ -50,6 +50,6 @@ export function inspectFolder(values: FileValues, dataDir: string | undefined, i
   const found = (appendOnly && isYes(appendOnly) ? [...logs, dump] : [dump, ...logs]).find(existsSync)
   if (found === undefined || isLoading) return
   values.notes.push(
-    `${found} has data of Redis. kv leaves it unchanged and starts without it. To start with that data, add --load ${shellQuote(found)} to the first start in an empty data dir.`,
+    `${found} has data of Redis. kv leaves it unchanged and starts without it. To read it, give a node's first start --load ${shellQuote(found)}, or run kv import ${shellQuote(found)} later.`,
   )
 }
