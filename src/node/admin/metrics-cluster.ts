@@ -13,11 +13,11 @@ const gauge = (name: string, help: string, read: Metric['read'], labels?: string
 })
 
 export const CLUSTER_METRICS: readonly Metric[] = [
-  gauge('kv_cluster_joined', '1 if the node is a member, or needs to be none.', ({engine: {cluster}}) =>
-    flag(cluster === null || (cluster.isAdmitted && !cluster.isGone)),
+  gauge('kv_cluster_joined', '1 if the node is a member, or needs to be none.', ({engine: {cluster, isReading}}) =>
+    flag(cluster === null ? !isReading : cluster.isAdmitted && !cluster.isGone),
   ),
   gauge('kv_cluster_lease_held', '1 if it may answer reads: its lease from the leader holds.', ({engine}) =>
-    flag(engine.cluster?.hasLease ?? true),
+    flag(engine.cluster?.hasLease ?? !engine.isReading),
   ),
   gauge('kv_cluster_members', 'Members of the cluster.', ({view}) => view.members.length),
   gauge(
@@ -33,7 +33,7 @@ export const CLUSTER_METRICS: readonly Metric[] = [
   gauge(
     'kv_cluster_buckets_served',
     'Buckets of the cluster whose master lives; 16384 is all. 0 without a lease: this node cannot know.',
-    ({engine}) => servedCount(engine),
+    ({engine}) => (engine.cluster === null && engine.isReading ? 0 : servedCount(engine)),
   ),
   gauge(
     'kv_cluster_buckets_under_replicated',

@@ -92,6 +92,7 @@ test.each(IS_FULL_SIZE ? [1, 2] : [1])("a team's file applies on %i cores, and R
     '0',
     '--data-dir',
     `${folder}/b`,
+    `--unix-socket=${folder}/b.sock`,
   ])
   expect(again.exit).toBe(1)
   expect(again.stderr).toContain(

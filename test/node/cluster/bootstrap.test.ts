@@ -45,12 +45,17 @@ test('nodes wait for a name that does not resolve yet, say so, and then form one
     {host: 'a', port: await freePort()},
     {host: 'b', port: await freePort()},
   ]
-  const starts = join.map(({port}) => liveNode({port, peerPort: 0, join, bootstrapExpect: 2}))
+  const adminPorts = [await freePort(), await freePort()]
+  const starts = join.map(({port}, i) =>
+    liveNode({port, adminPort: adminPorts[i]!, peerPort: 0, join, bootstrapExpect: 2}),
+  )
   const reply = await waitFor('the first node says what it waits for', async () => {
     const text = await callOnce(join[0]!.port, 'SET', 'k', 'v').catch(() => '')
     return text.includes('found') && text
   })
   expect(reply).toMatch(/^-LOADING waiting to create or join a cluster: found 1 of 2 nodes; b:\d+: /)
+  const metrics = await (await fetch(`http://${HOST}:${adminPorts[0]}/metrics`)).text()
+  for (const name of ['joined', 'lease_held', 'buckets_served']) expect(metrics).toContain(`\nkv_cluster_${name} 0\n`)
   names['b'] = [HOST]
   await Promise.all(starts)
   const states = await Promise.all(join.map(({port}) => callOnce(port, 'CLUSTER', 'PEERS')))
