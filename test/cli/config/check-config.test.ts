@@ -1,4 +1,8 @@
-/** What `kv node start` makes of files, variables and flags, seen through --check-config. */
+/**
+ * What `kv node start` makes of files, variables and flags, seen through --check-config.
+ *
+ * @module-tag scaled
+ */
 import {readdirSync} from 'node:fs'
 import {describe, expect, test} from 'vitest'
 import NodeStart from '../../../commands/node/start.ts'
@@ -7,6 +11,7 @@ import {withoutNodeVariables} from '../../../src/cli/config/variables.ts'
 import {memoryLimit} from '../../../src/cli/node/start-values.ts'
 import {Authority} from '../../support/certificates.ts'
 import {SAVED_FORMS} from '../../support/saved-forms.ts'
+import {everyNth} from '../../support/scale.ts'
 import {folderWith, runHere} from './support.ts'
 import type {ConfigReport} from '../../../src/cli/config/check-config.ts'
 
@@ -50,7 +55,7 @@ const TLS_FLAGS = {'tls-cert': cert, 'tls-key': key, 'tls-ca': ca, 'tls-auth-cli
 const USUAL = {'standalone-port': '6379'}
 
 describe('syntax', () => {
-  test.each(SAVED_FORMS)('%s, with CRLF and upper case', async (_, save) => {
+  test.each(everyNth(3, SAVED_FORMS))('%s, with CRLF and upper case', async (_, save) => {
     const {given} = await check(
       save("# it's a comment\r\n\r\n  MAXMEMORY\t1GB\r\nMaxmemory-Policy ALLKEYS-LRU\r\nzone 'zoné 1'"),
     )
@@ -70,58 +75,71 @@ describe('syntax', () => {
     expect(origins).toMatchObject({'idle-timeout': '@/d/2.conf line 1', 'max-clients': '@/kv.conf line 6'})
   })
 
-  test.each([
-    ['\nmaxmemroy 1gb', '@/kv.conf line 2: unknown directive maxmemroy. Did you mean maxmemory?'],
-    ['constructor x', 'line 1: unknown directive constructor.'],
-    ['port=6379', 'line 1: this is not a directive. Write the name, a space and the value: port VALUE'],
-    ['--port 6379', 'line 1: this is not a directive.'],
-    ['config other.conf', 'line 1: unknown directive config.'],
-    ['maxmemory 1gb # one', 'line 1: maxmemory takes one value, and has 3. A comment needs a line of its own.'],
-    ['maxmemory', 'line 1: maxmemory takes one value, and has 0.'],
-    ['maxmemory lots', 'not "lots" (--max-memory comes from @/kv.conf line 1).'],
-    ['maxmemory-policy lru', '(--max-memory-policy comes from @/kv.conf line 1)'],
-    ['port 99999', '(--standalone-port comes from @/kv.conf line 1)'],
-    ['port 7379', '--port and --standalone-port are both 7379 (--standalone-port comes from @/kv.conf line 1).'],
-    ['port 1\nstandalone-port 2', 'line 1: port and standalone-port both set the standalone port. Add cluster-enabled'],
-    ['secret-file @/none', '(--secret-file comes from @/kv.conf line 1)'],
-    ['voter-only maybe', 'line 1: voter-only must be yes or no.'],
-    ['slowlog-max-len many', "line 1: slowlog-max-len: argument couldn't be parsed into an integer"],
-    ['client-output-buffer-limit normal 0', 'line 1: client-output-buffer-limit: Wrong number of arguments'],
-    ['\nuser a on\nuser b +nosuch', 'line 3: Error in ACL SETUSER modifier'],
-    ['zone "a', 'line 1: a quote is not closed'],
-    ['include @/none.conf', 'line 1: the included file @/none.conf cannot be read'],
-    ['include @/a.conf', '@/a.conf line 1: this include makes a loop: @/kv.conf includes @/a.conf includes @/kv.conf.'],
-    ['include @/*.conf', 'makes a loop'],
-    ['include /dev/zero', 'passes the limit of 4 MB'],
-    ['cores 2\nsave-file @/s', '--save-file does not go with --cores'],
-    ['bootstrap-expect 3\njoin 127.0.0.1:1', '--bootstrap-expect 3 would wait forever'],
-    ['bootstrap-expect 1\nload @/a.conf', '--load does not go with --bootstrap-expect'],
-  ])('%j is refused', async (text, error) => {
+  test.each(
+    everyNth<[string, string]>(3, [
+      ['\nmaxmemroy 1gb', '@/kv.conf line 2: unknown directive maxmemroy. Did you mean maxmemory?'],
+      ['constructor x', 'line 1: unknown directive constructor.'],
+      ['port=6379', 'line 1: this is not a directive. Write the name, a space and the value: port VALUE'],
+      ['--port 6379', 'line 1: this is not a directive.'],
+      ['config other.conf', 'line 1: unknown directive config.'],
+      ['maxmemory 1gb # one', 'line 1: maxmemory takes one value, and has 3. A comment needs a line of its own.'],
+      ['maxmemory', 'line 1: maxmemory takes one value, and has 0.'],
+      ['maxmemory lots', 'not "lots" (--max-memory comes from @/kv.conf line 1).'],
+      ['maxmemory-policy lru', '(--max-memory-policy comes from @/kv.conf line 1)'],
+      ['port 99999', '(--standalone-port comes from @/kv.conf line 1)'],
+      ['port 7379', '--port and --standalone-port are both 7379 (--standalone-port comes from @/kv.conf line 1).'],
+      [
+        'port 1\nstandalone-port 2',
+        'line 1: port and standalone-port both set the standalone port. Add cluster-enabled',
+      ],
+      ['secret-file @/none', '(--secret-file comes from @/kv.conf line 1)'],
+      ['voter-only maybe', 'line 1: voter-only must be yes or no.'],
+      ['slowlog-max-len many', "line 1: slowlog-max-len: argument couldn't be parsed into an integer"],
+      ['client-output-buffer-limit normal 0', 'line 1: client-output-buffer-limit: Wrong number of arguments'],
+      ['\nuser a on\nuser b +nosuch', 'line 3: Error in ACL SETUSER modifier'],
+      ['zone "a', 'line 1: a quote is not closed'],
+      ['include @/none.conf', 'line 1: the included file @/none.conf cannot be read'],
+      [
+        'include @/a.conf',
+        '@/a.conf line 1: this include makes a loop: @/kv.conf includes @/a.conf includes @/kv.conf.',
+      ],
+      ['include @/*.conf', 'makes a loop'],
+      ['include /dev/zero', 'passes the limit of 4 MB'],
+      ['cores 2\nsave-file @/s', '--save-file does not go with --cores'],
+      ['bootstrap-expect 3\njoin 127.0.0.1:1', '--bootstrap-expect 3 would wait forever'],
+      ['bootstrap-expect 1\nload @/a.conf', '--load does not go with --bootstrap-expect'],
+    ]),
+  )('%j is refused', async (text, error) => {
     expect((await check(text, {files: {'a.conf': 'include @/kv.conf'}})).error).toContain(error)
   })
 })
 
 describe("Redis' directives", () => {
-  test.each([
-    ['port 6380', {'standalone-port': '6380'}],
-    ['port 6380\ncluster-enabled yes\ncluster-port 0', {port: '6380'}],
-    ['cluster-enabled yes\nstandalone-port 6379\nsentinel-port 26379', {...USUAL, 'sentinel-port': '26379'}],
-    [`${TLS}port 0\ntls-port 6380`, {...TLS_FLAGS, 'standalone-port': '6380', 'tls-only': 'yes'}],
-    [`${TLS}tls-port 6380`, {...TLS_FLAGS, ...USUAL, 'standalone-tls-port': '6380'}],
-    [`${TLS}cluster-enabled yes\ntls-port 2\nport 1`, {...TLS_FLAGS, port: '1', 'tls-port': '2'}],
-    ['bind 127.0.0.1 10.1.2.3 -192.0.2.1\nprotected-mode no', {...USUAL, host: '10.1.2.3,127.0.0.1'}],
-    ['bind 127.0.0.1 *\nprotected-mode no', {...USUAL, host: '0.0.0.0'}],
-    ['cluster-announce-ip 10.1.2.3\ncluster-announce-port 9', {...USUAL, announce: '10.1.2.3:9'}],
-    ['dir @\nappendonly no\nsave 60 1', {...USUAL, 'data-dir': '@'}],
-    ['dir @\nappendonly yes\nappendfsync always\nsave ""', {...USUAL, 'data-dir': '@', fsync: 'always'}],
-    ['dir @\nappendonly yes\nappendfsync no', {...USUAL, 'data-dir': '@', fsync: 'everysec'}],
-    ['appendonly no\nappendfsync everysec\nsave ""', {...USUAL, fsync: 'no'}],
-    ['appendonly yes', {...USUAL, 'data-dir': process.cwd()}],
-    ['loglevel notice\nunixsocket ""\nrequirepass ""', {...USUAL, 'log-level': 'info'}],
-    ['join a:1 b:2\nno-watchdog\nvoter-only no', {...USUAL, join: 'a:1,b:2', 'no-watchdog': 'yes', 'voter-only': 'no'}],
-    ['latency-tracking-info-percentiles 50 99', {...USUAL, 'latency-tracking-info-percentiles': '50 99'}],
-    ['user default on nopass sanitize-payload ~* &* +@all\nreplicaof no one', USUAL],
-  ])('%j', async (text, given) => {
+  test.each(
+    everyNth<[string, object]>(3, [
+      ['port 6380', {'standalone-port': '6380'}],
+      ['port 6380\ncluster-enabled yes\ncluster-port 0', {port: '6380'}],
+      ['cluster-enabled yes\nstandalone-port 6379\nsentinel-port 26379', {...USUAL, 'sentinel-port': '26379'}],
+      [`${TLS}port 0\ntls-port 6380`, {...TLS_FLAGS, 'standalone-port': '6380', 'tls-only': 'yes'}],
+      [`${TLS}tls-port 6380`, {...TLS_FLAGS, ...USUAL, 'standalone-tls-port': '6380'}],
+      [`${TLS}cluster-enabled yes\ntls-port 2\nport 1`, {...TLS_FLAGS, port: '1', 'tls-port': '2'}],
+      ['bind 127.0.0.1 10.1.2.3 -192.0.2.1\nprotected-mode no', {...USUAL, host: '10.1.2.3,127.0.0.1'}],
+      ['bind 127.0.0.1 *\nprotected-mode no', {...USUAL, host: '0.0.0.0'}],
+      ['cluster-announce-ip 10.1.2.3\ncluster-announce-port 9', {...USUAL, announce: '10.1.2.3:9'}],
+      ['dir @\nappendonly no\nsave 60 1', {...USUAL, 'data-dir': '@'}],
+      ['dir @\nappendonly yes\nappendfsync always\nsave ""', {...USUAL, 'data-dir': '@', fsync: 'always'}],
+      ['dir @\nappendonly yes\nappendfsync no', {...USUAL, 'data-dir': '@', fsync: 'everysec'}],
+      ['appendonly no\nappendfsync everysec\nsave ""', {...USUAL, fsync: 'no'}],
+      ['appendonly yes', {...USUAL, 'data-dir': process.cwd()}],
+      ['loglevel notice\nunixsocket ""\nrequirepass ""', {...USUAL, 'log-level': 'info'}],
+      [
+        'join a:1 b:2\nno-watchdog\nvoter-only no',
+        {...USUAL, join: 'a:1,b:2', 'no-watchdog': 'yes', 'voter-only': 'no'},
+      ],
+      ['latency-tracking-info-percentiles 50 99', {...USUAL, 'latency-tracking-info-percentiles': '50 99'}],
+      ['user default on nopass sanitize-payload ~* &* +@all\nreplicaof no one', USUAL],
+    ]),
+  )('%j', async (text, given) => {
     expect(await check(text)).toEqual(expect.objectContaining({given, error: undefined}))
   })
 
