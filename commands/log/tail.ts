@@ -11,6 +11,7 @@ import {prose} from '../../src/cli/framework/help-text.ts'
 import {showTail} from '../../src/cli/log/show-tail.ts'
 import {typedList} from '../../src/cli/input/pasted-text.ts'
 import {untilInterrupted} from '../../src/cli/cluster/wait.ts'
+import {DATABASES_MAX} from '../../src/constants.ts'
 import {EXIT, KvError} from '../../src/errors.ts'
 import {lastSegments} from '../../src/datalog/segment/last-segments.ts'
 import {openLogReader} from '../../src/datalog/reader/log-reader.ts'
@@ -49,7 +50,11 @@ export default class LogTail extends BaseCommand {
     follow: Flags.boolean({char: 'f', exclusive: ['until'], description: 'Go on as the log grows.'}),
     lines: wholeNumber({char: 'n', min: 0, max: 1_000_000, description: 'Only the last so many lines.'}),
     bucket: Flags.string({helpValue: 'ranges', description: 'Only these buckets, such as 0-99,200.'}),
-    key: Flags.string({helpValue: 'glob', description: 'Only keys like this.'}),
+    db: wholeNumber({min: 0, max: DATABASES_MAX - 1, helpValue: 'number', description: 'Only this database.'}),
+    key: Flags.string({
+      helpValue: 'glob',
+      description: 'Only keys that match. A key of a database matches by its name there, or as {0}name.',
+    }),
     op: Flags.string({helpValue: 'op,...', description: `Only these: ${TAIL_OPS.join(', ')}.`}),
     since: Flags.string({
       helpValue: 'time',
@@ -66,6 +71,7 @@ export default class LogTail extends BaseCommand {
     const filter: TailFilter = {
       buckets: bucketsOf(flags.bucket),
       key: flags.key === undefined ? undefined : Buffer.from(flags.key),
+      db: flags.db,
       ops: requireOps(flags.op),
       since: timeOf('since', flags.since),
       until: timeOf('until', flags.until),

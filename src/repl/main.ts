@@ -65,7 +65,8 @@ export async function runConsole(options: RunConsole): Promise<boolean> {
       keepsGoing: options.keepsGoing,
       run: (text) => console.run(text, quiet.signal),
       refuse: (error) => void console.fail(error),
-      unfinished: (text) => void console.run(text, quiet.signal),
+      unfinished: (text) => console.run(text, quiet.signal),
+      failed: (line) => note(`The script ${options.keepsGoing ? 'failed' : 'stopped'} at line ${line}.`),
     })
   } finally {
     await session.close()

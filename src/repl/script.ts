@@ -17,17 +17,21 @@ export interface ScriptOptions {
   /** Says why a line is not run. */
   readonly refuse: (error: KvError) => void
   /** The input ended within a line. */
-  readonly unfinished: (text: string) => void
+  readonly unfinished: (text: string) => Promise<unknown>
+  /** After the error of a command: the number of its first line. */
+  readonly failed: (line: number) => void
 }
 
 /** Resolves to true if all went well. */
-export async function runScript({input, keepsGoing, run, refuse, unfinished}: ScriptOptions): Promise<boolean> {
+export async function runScript(options: ScriptOptions): Promise<boolean> {
+  const {input, keepsGoing, run, refuse, unfinished, failed} = options
   let typed = ''
   let strange: StrangeLine | undefined
   let isGood = true
-  let line = 0
+  let [line, firstLine] = [0, 0]
   for await (const bytes of linesOf(input)) {
     line++
+    if (typed === '') firstLine = line
     if (utf8Text(bytes) === null) strange ??= {line, byte: strangeByte(bytes)}
     const text = bytes.toString()
     typed = typed === '' ? text : `${typed}\n${text}`
@@ -40,10 +44,12 @@ export async function runScript({input, keepsGoing, run, refuse, unfinished}: Sc
     const outcome = wrong && kind !== 'nothing' ? 'failed' : await run(whole)
     if (outcome === 'leave') return isGood
     if (outcome === 'failed') isGood = false
+    if (outcome === 'failed' && !wrong) failed(firstLine)
     if (!isGood && !keepsGoing) return false
   }
   if (typed === '') return isGood
-  unfinished(typed)
+  await unfinished(typed)
+  failed(firstLine)
   return false
 }
 

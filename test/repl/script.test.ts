@@ -38,7 +38,7 @@ test('ends at the first line that fails; or goes on, and fails at the end', asyn
   const text = 'set e:a x\nincr e:a\nset e:b y\n'
   const ended = await script(text)
   expect([ended.exit, ended.stdout]).toEqual([1, 'OK\n'])
-  expect(ended.stderr).toMatch(/^kv: ERR value is not an integer/)
+  expect(ended.stderr).toMatch(/^kv: ERR value is not an integer.*\nThe script stopped at line 2\.\n$/)
   const kept = await script(text, '--keep-going')
   expect([kept.exit, kept.stdout]).toEqual([1, 'OK\nOK\n'])
 })
@@ -89,7 +89,7 @@ test('output goes to a file or a program; jq gets JSON', async () => {
   const nowhere = await script('get o:a > /nowhere/at/all\n')
   expect([nowhere.exit, nowhere.stderr]).toEqual([
     1,
-    'kv: /nowhere/at/all cannot be written: no such file or directory (ENOENT).\n',
+    'kv: /nowhere/at/all cannot be written: no such file or directory (ENOENT).\nThe script stopped at line 1.\n',
   ])
 })
 
@@ -120,7 +120,7 @@ test('dangerous commands want --yes', async () => {
   const refused = await script('flushall\n')
   expect([refused.exit, refused.stderr]).toEqual([
     1,
-    'kv: FLUSHALL deletes every key of the cluster. Start `./bin/kv repl` with --yes to do it.\n',
+    'kv: FLUSHALL deletes every key of the cluster. Start `./bin/kv repl` with --yes to do it.\nThe script stopped at line 1.\n',
   ])
   const done = await script('set d:a 1\nflushall\ndbsize\n', '--yes')
   expect([done.exit, done.stdout]).toEqual([0, 'OK\nOK\n0\n'])
@@ -182,7 +182,8 @@ test('a line in a legacy code page is refused, not stored as something else', as
 test('unknown and unfinished lines say what to type', async () => {
   const {exit, stderr} = await script('gett a\nbuckets mvoe\nbuckets\nget "a', '--keep-going')
   expect(exit).toBe(1)
-  expect(stderr.split('\n')).toEqual([
+  expect(stderr.match(/failed at line \d/g)).toEqual([1, 2, 3, 4].map((line) => `failed at line ${line}`))
+  expect(stderr.split('\n').filter((line) => !line.startsWith('The script'))).toEqual([
     'kv: There is no command "gett". Did you mean get?',
     'kv: There is no command "buckets mvoe". Did you mean buckets move?',
     expect.stringMatching(/^kv: There is no command "buckets"\. There are accept-loss, list/),

@@ -66,31 +66,34 @@ export function readContexts(path = contextsPath()): Contexts {
     throw new KvError('E_CONTEXT', `The contexts in ${path} cannot be read: ${message}.`, hint)
   }
   const contexts = parseContexts(text)
-  if (contexts) return contexts
-  const quoted = shellQuote(path)
+  if (typeof contexts !== 'string') return contexts
   throw new KvError(
     'E_CONTEXT',
-    `${path} is damaged: it holds no contexts.`,
-    `Mend it, or begin anew: mv ${quoted} ${shellQuote(`${path}.damaged`)}`,
+    `${path} cannot be used: ${contexts}.`,
+    `Fix it in an editor, or start without it: mv ${shellQuote(path)} ${shellQuote(`${path}.damaged`)}`,
   )
 }
 
-function parseContexts(text: string): Contexts | null {
+/** Text says what is wrong with the file. */
+function parseContexts(text: string): Contexts | string {
+  let value: {version?: unknown; current?: unknown; contexts?: unknown} | null
   try {
-    const value = JSON.parse(text) as {version?: unknown; current?: unknown; contexts?: unknown} | null
-    const {version, current, contexts} = value ?? {}
-    if (version !== VERSION || typeof contexts !== 'object' || contexts === null || Array.isArray(contexts)) return null
-    const entries = Object.entries(contexts as Readonly<Record<string, Context | null>>)
-    const isWhole = entries.every(
-      ([, one]) =>
-        typeof one?.node === 'string' &&
-        [one.user, one.passwordFile, one.ca, one.cert, one.certKey].every((text = '') => typeof text === 'string'),
-    )
-    if (!isWhole || (current !== null && typeof current !== 'string')) return null
-    return {current, byName: new Map(entries as [string, Context][])}
-  } catch {
-    return null
+    value = JSON.parse(text) as typeof value
+  } catch (error) {
+    return `it is not valid JSON (${(error as Error).message.replace(/\s+/g, ' ').replace(/\p{C}/gu, '?')})`
   }
+  const {version, current, contexts} = value ?? {}
+  if (typeof contexts !== 'object' || contexts === null || Array.isArray(contexts)) return 'it has no object "contexts"'
+  if (version !== VERSION) return `its "version" is not ${VERSION}`
+  const entries = Object.entries(contexts as Readonly<Record<string, Context | null>>)
+  const isComplete = (one: Context | null): boolean =>
+    typeof one?.node === 'string' &&
+    [one.user, one.passwordFile, one.ca, one.cert, one.certKey].every((field = '') => typeof field === 'string')
+  const [broken] = entries.find(([, one]) => !isComplete(one)) ?? []
+  if (broken !== undefined)
+    return `the context ${JSON.stringify(broken)} lacks "node", or has a value that is no string`
+  if (current !== null && typeof current !== 'string') return 'its "current" is neither a name nor null'
+  return {current, byName: new Map(entries as [string, Context][])}
 }
 
 /** In one step: whoever reads meanwhile sees the old file or the new one. Errors: E_CONTEXT. */

@@ -4,6 +4,7 @@
  *
  * Hot path: a record that is not wanted costs its numbers being read, no object is made; those that are go to the sink at the cursor.
  */
+import {NO_TAG, prefixLength, tagBucket, tagOf} from '../../base/database-tag.ts'
 import {matchesGlobAt} from '../../base/glob.ts'
 import {Change, PartsReader, RecordCursor, RecordWriter, walkFrames, walkSealed} from '../../record/codec.ts'
 import {
@@ -16,11 +17,11 @@ import {
   LOG_NOTE,
   LOG_RECORDS,
 } from '../../record/log-entry.ts'
-import {OP_NAMES, OP_PARTS} from '../../record/op.ts'
+import {OP_CLEAR, OP_NAMES, OP_PARTS} from '../../record/op.ts'
 import {damaged} from '../groups.ts'
 import {NEVER} from '../rebuild/outline.ts'
 import {isReceiptKey} from '../../base/receipt-key.ts'
-import {withoutPasswords} from '../../record/catalog.ts'
+import {decodeCatalog, isCatalogNote, withoutPasswords} from '../../record/catalog.ts'
 import type {LogLine} from '../../record/log-entry.ts'
 import type {LoggedEntry, LogPlace, ReadOptions} from '../types.ts'
 
@@ -45,8 +46,10 @@ export const TAIL_OPS: readonly string[] = [
 
 export interface TailFilter {
   readonly buckets?: ReadonlySet<number> | undefined
-  /** Glob. Lines and notes, which have no key, are not shown then unless `ops` names them. */
+  /** Glob, for the stored key or for its name in its database. Lines and notes, which have no key, are not shown then unless `ops` names them. */
   readonly key?: Buffer | undefined
+  /** The same for lines and notes. After SWAPDB it follows the database, from the note that tells of it. */
+  readonly db?: number | undefined
   /** Of TAIL_OPS. */
   readonly ops?: ReadonlySet<string> | undefined
   /** Unix ms at which the change was made (a line or note: was written). */
@@ -73,6 +76,8 @@ export class Tail {
   readonly #isOpWanted: boolean[]
   readonly #since: number
   readonly #until: number
+  /** Of the wanted database. */
+  #tag: number
 
   constructor(filter: TailFilter, sink: TailSink) {
     this.#filter = filter
@@ -80,10 +85,14 @@ export class Tail {
     this.#isOpWanted = OP_NAMES.map((name) => filter.ops?.has(name) ?? true)
     this.#since = filter.since ?? -NEVER
     this.#until = filter.until ?? NEVER
+    this.#tag = filter.db ?? NO_TAG
   }
 
   /** Shows what is wanted of an entry. Errors: E_LOG_DAMAGED. */
   take(entry: LoggedEntry): void {
+    const {db} = this.#filter
+    if (db !== undefined && isCatalogNote(entry.kind, entry.body))
+      this.#tag = decodeCatalog(entry.body)?.databaseTags?.[db] ?? db
     if (entry.kind === LOG_RECORDS) this.#takeRecords(entry, false)
     else if (entry.kind === LOG_IMAGE) {
       if (this.#filter.images) this.#takeRecords(entry, true)
@@ -118,17 +127,23 @@ export class Tail {
   }
 
   #isWanted(record: RecordCursor): boolean {
-    const {buckets, key} = this.#filter
+    const {buckets, key, db} = this.#filter
     if (!this.#isOpWanted[record.op] || record.time < this.#since || record.time > this.#until) return false
     if (buckets?.has(record.bucket) === false || isReceiptKey(record.buf, record.keyOff, record.keyLen)) return false
-    if (key === undefined) return true
-    return matchesGlobAt(key, 0, key.length, record.buf, record.keyOff, record.keyOff + record.keyLen, false)
+    if (key === undefined && db === undefined) return true
+    const {buf, keyOff, keyLen} = record
+    const tag = tagOf(buf, keyOff, keyLen)
+    if (db !== undefined && (record.op === OP_CLEAR ? record.bucket !== tagBucket(this.#tag) : tag !== this.#tag))
+      return false
+    const matches = (from: number): boolean => matchesGlobAt(key!, 0, key!.length, buf, from, keyOff + keyLen, false)
+    if (key === undefined || (db === undefined && matches(keyOff))) return true
+    return tag !== NO_TAG && matches(keyOff + prefixLength(buf, keyOff))
   }
 
   #isLineWanted({kind, time}: LoggedEntry): boolean {
-    const {ops, key} = this.#filter
+    const {ops, key, db} = this.#filter
     if (time < this.#since || time > this.#until) return false
-    return ops ? ops.has(LINE_NAMES[kind] ?? '') : key === undefined
+    return ops ? ops.has(LINE_NAMES[kind] ?? '') : key === undefined && db === undefined
   }
 
   #takeOther(entry: LoggedEntry): void {

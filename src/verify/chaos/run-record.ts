@@ -34,6 +34,8 @@ export interface Check {
   readonly result: 'ok' | 'wrong' | 'skipped' | 'missed'
   /** Figures, or what is wrong, or why it was not looked at. */
   readonly detail: string
+  /** It is right, but took longer than its target. That is no violation. */
+  readonly isSlow?: boolean
 }
 
 export interface RunRecord {

@@ -98,6 +98,7 @@ test('what is wrong is said, with what to type', async () => {
     expect(JSON.parse(damaged.stdout)).toMatchObject({
       error: {code: 'E_CONTEXT', hint: expect.stringContaining('mv ') as string},
     })
+    expect(damaged.stdout.includes('not valid JSON (') && damaged.stdout.includes('line 1')).toBe(text === '{')
     // A command that says where it goes does not look at it.
     expect((await run(['cluster', 'check', '-n', '127.0.0.1:1'])).exit).toBe(5)
   }

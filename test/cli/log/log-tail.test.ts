@@ -2,6 +2,7 @@
 import {describe, expect, onTestFinished, test} from 'vitest'
 import {JsonLines, PersonLines, shown} from '../../../src/cli/log/log-lines.ts'
 import {Tail, type TailFilter} from '../../../src/datalog/reader/tail.ts'
+import {encodeCatalog} from '../../../src/record/catalog.ts'
 import {RecordWriter} from '../../../src/record/codec.ts'
 import {
   IMAGE_FIRST,
@@ -23,6 +24,7 @@ import {setOf} from '../../record/make.ts'
 import {needsPrograms} from '../../support/programs.ts'
 
 const ALL: TailFilter = {images: true}
+const SWAPPED = {libraries: [], scripts: [], databaseTags: [1, 0]}
 
 function person(log: MemoryLog, filter: TailFilter = ALL): string[] {
   const lines: string[] = []
@@ -70,6 +72,21 @@ test('changes of lists, sets, sorted sets and streams say what changed', () => {
     ]),
   )
   expect(json(recorder.log)).toContainEqual(expect.objectContaining({type: 'stream', id: '1-2', fields: ['f', 'v']}))
+})
+
+test('keys of databases are found by their names, and --db follows SWAPDB', () => {
+  const keys = ['{0}user:1', '{1}user:2', 'user:3', '{0}other']
+  const recorder = new Recorder(keys)
+  recorder.follow()
+  for (const key of keys) recorder.subject.run('SET', key, 'v')
+  recorder.drain()
+  const found = (filter: Partial<TailFilter>): unknown[] =>
+    json(recorder.log, {images: false, ...filter}).map((line) => (line as {key: string}).key)
+  expect(found({key: Buffer.from('user:*')})).toEqual(keys.slice(0, 3))
+  expect(found({key: Buffer.from('{1}*')})).toEqual(['{1}user:2'])
+  expect(found({db: 0, key: Buffer.from('user:*')})).toEqual(['{0}user:1'])
+  recorder.log.list.unshift({...recorder.log.list[0]!, kind: LOG_NOTE, body: encodeCatalog(SWAPPED)})
+  expect(found({db: 1})).toEqual(['{0}user:1', '{0}other'])
 })
 
 /** A change of every kind, and everything that is no change. */

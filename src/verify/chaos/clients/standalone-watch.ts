@@ -114,7 +114,8 @@ export class StandaloneWatch {
     const worst = Math.max(...gaps)
     const target = `target ${ms(CHAOS_KILL_GAP_TARGET_MS)}${worst > CHAOS_KILL_GAP_TARGET_MS ? ': missed' : ''}`
     const figures = `median gap ${ms(median(gaps))}, worst ${ms(worst)}`
-    return {what, result: 'ok', detail: `${counted(gaps.length, 'kill')} without another fault, ${figures}, ${target}`}
+    const detail = `${counted(gaps.length, 'kill')} without another fault, ${figures}, ${target}`
+    return {what, result: 'ok', detail, ...(worst > CHAOS_KILL_GAP_TARGET_MS && {isSlow: true})}
   }
 
   #around(period: Period, aftermathMs: number): FaultRecord[] {

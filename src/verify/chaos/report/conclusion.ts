@@ -75,14 +75,14 @@ function clip(text: string): string {
   return text.length > REASON_CHARS ? `${text.slice(0, REASON_CHARS)}...` : text
 }
 
-function checkLine({what, result, detail}: Check, style: ChalkInstance): string {
+function checkLine({what, result, detail, isSlow}: Check, style: ChalkInstance): string {
   const marks = {
     ok: style.green('ok     '),
     wrong: style.red('WRONG  '),
     skipped: style.yellow('skipped'),
     missed: style.yellow('missed '),
   }
-  return `  ${marks[result]}  ${what}${detail === '' ? '' : `: ${detail}`}`
+  return `  ${isSlow ? style.yellow('slow   ') : marks[result]}  ${what}${detail === '' ? '' : `: ${detail}`}`
 }
 
 /** Per kind: how often, and how long the worst key was away. */

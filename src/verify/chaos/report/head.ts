@@ -105,15 +105,16 @@ function wasLookedAt({result}: Check): boolean {
   return result === 'ok' || result === 'wrong'
 }
 
-function checkItem({what, result, detail}: Check): Markup {
-  return markup`<li class="${result}">${what} <span class="${result === 'wrong' ? 'wrong-text' : 'soft'}">${detail}</span></li>`
+function checkItem({what, result, detail, isSlow}: Check): Markup {
+  return markup`<li class="${isSlow ? 'slow' : result}">${what} <span class="${result === 'wrong' ? 'wrong-text' : 'soft'}">${detail}</span></li>`
 }
 
-function notChecked({totals, checks, faults, verdict}: RunRecord): Markup[] {
+function notChecked({totals, checks, faults, verdict, leftOut}: RunRecord): Markup[] {
   const fired = new Set(faults.filter(({error}) => error === '').map(({kind}) => kind))
   const vain = [...new Set(faults.map(({kind}) => kind))].filter((kind) => !fired.has(kind))
   const unused = RULE_NAMES.filter((rule) => totals.operations[rule] === 0)
   const items = checks.filter((check) => !wasLookedAt(check)).map(({what, detail}) => `${what}: ${detail}`)
+  if (leftOut.length > 0) items.push(`Faults for which the run was too short: ${leftOut.join(', ')}`)
   if (unused.length > 0) items.push(`No operations on: ${unused.map(ruleText).join('; ')}`)
   if (vain.length > 0) items.push(`Faults that were tried and never worked: ${vain.join(', ')}`)
   if (totals.undecided > 0) {

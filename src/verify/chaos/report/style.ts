@@ -48,6 +48,7 @@ pre { margin: 6px 0 0; padding: 10px 14px; background: var(--card); border: 1px 
 .list li::before { position: absolute; left: 0; font-weight: 700; }
 .list li.ok::before { content: "\\2713"; color: var(--good); }
 .list li.wrong::before { content: "\\2717"; color: var(--bad); }
+.list li.slow::before { content: "!"; font-weight: bold; color: var(--void); }
 .list li.skipped::before { content: "\\2013"; color: var(--soft); }
 .scroll { overflow-x: auto; }
 /* A long history is shown from its end, which is where it went wrong. */

@@ -48,6 +48,7 @@ export async function healAll({driver, prefix}: Ending, patienceMs: number): Pro
   const writable: Check = {
     what: 'every bucket can be written after the faults',
     result: stuck.length === 0 ? 'ok' : 'wrong',
+    ...(stuck.length === 0 && tookMs > CHAOS_WRITABLE_TARGET_MS && {isSlow: true}),
     detail:
       stuck.length === 0
         ? `all ${formatCount(BUCKET_COUNT)} after ${seconds(tookMs)}, ${target}`

@@ -48,6 +48,13 @@ const nothing: RunRecord = makeRecord({
 })
 
 describe('the page', () => {
+  test('names the faults that were left out, and does not show a missed target as good', () => {
+    const checks = [{what: 'writable', result: 'ok', detail: 'target 2.0 s: missed', isSlow: true}] as const
+    const page = reportHtml(makeRecord({leftOut: ['pause', 'power'], checks}))
+    expect(page).toContain('too short: pause, power')
+    expect(page).toContain('<li class="slow">writable')
+  })
+
   test('is well formed, of a full run, a long one, a broken one and an empty one', () => {
     expect(elementsOf(reportHtml(makeRecord())).get('svg')).toBe(8)
     elementsOf(reportHtml(makeRecord({}, 360)))
