@@ -5,6 +5,7 @@ import {BUCKET_COUNT} from '../../constants.ts'
 import {NO_NODE} from '../../core/cluster/map/layout.ts'
 import {servedCount} from '../../core/cluster/bucket-health.ts'
 import {flag, sum, type Metric, type Sources} from './metric.ts'
+import type {Member} from '../../core/cluster/map/member.ts'
 import type {Point} from './metrics-text.ts'
 
 const gauge = (name: string, help: string, read: Metric['read'], labels?: string): Metric => ({
@@ -151,12 +152,18 @@ function perPeer(
   if (!cluster) return []
   return view.members
     .filter(({id}) => id !== engine.nodeId)
+    .sort(livingFirst)
     .map((member) => ({value: read(cluster.links.state(member.slot)), labels: {peer: formatAddress(member)}}))
 }
 
 function perLog({engine, view}: Sources, read: (lag: MemberLag) => number): Point[] {
-  return (engine.cluster ? memberLags(engine.cluster) : []).map((lag) => {
-    const member = view.map.member(lag.id)
-    return {value: read(lag), labels: {log: member ? formatAddress(member) : lag.id}}
-  })
+  return (engine.cluster ? memberLags(engine.cluster) : [])
+    .map((lag) => ({lag, member: view.map.member(lag.id)}))
+    .sort((a, b) => livingFirst(a.member, b.member))
+    .map(({lag, member}) => ({value: read(lag), labels: {log: member ? formatAddress(member) : lag.id}}))
+}
+
+/** A node with a new disk may have the address of a dead member. The first of two points with the same labels counts (metrics-text.ts). */
+function livingFirst(a: Member | null, b: Member | null): number {
+  return Number(a?.isDown ?? true) - Number(b?.isDown ?? true)
 }

@@ -19,20 +19,21 @@ export interface Family {
 
 export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
-/** Families without points are left out: what cannot be said here is not zero. */
+/** Families without points are left out: what cannot be said here is not zero. The format forbids a series twice, so only its first point is written. */
 export function metricsText(families: readonly Family[]): string {
   return families
     .filter(({points}) => points.length > 0)
     .map(({name, type, help, points}) => {
       const head = `# HELP ${name} ${help.replaceAll('\\', '\\\\').replaceAll('\n', '\\n')}\n# TYPE ${name} ${type}\n`
-      return head + points.map((point) => pointLine(name, point)).join('')
+      const series = Map.groupBy(points, (point) => seriesOf(name, point))
+      return head + [...series].map(([text, [first]]) => `${text} ${numberText(first!.value)}\n`).join('')
     })
     .join('')
 }
 
-function pointLine(name: string, {value, labels = {}, suffix}: Point): string {
+function seriesOf(name: string, {labels = {}, suffix}: Point): string {
   const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escaped(text)}"`)
-  return `${name}${suffix ?? ''}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${numberText(value)}\n`
+  return `${name}${suffix ?? ''}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`}`
 }
 
 function escaped(text: string): string {

@@ -37,6 +37,11 @@ test('text: labels and help are escaped, families without points left out', () =
   expect(text).toBe('# HELP kv_a One\\\\two\\nthree.\n# TYPE kv_a gauge\nkv_a{peer="a\\"b\\\\c\\nd"} 1.5\n')
 })
 
+test('text: a series is written once, with its first value', () => {
+  const points = [1, 0].map((value) => ({value, labels: {peer: 'same'}}))
+  expect(metricsText([{name: 'a', type: 'gauge', help: 'A.', points}])).toMatch(/gauge\na{peer="same"} 1\n$/)
+})
+
 test('a live node tells what it did', async () => {
   const node = await liveNode({adminPort: 0, maxMemoryBytes: 100_000_000})
   const connection = await connectTo(node)
