@@ -1,8 +1,16 @@
+import {resolve} from 'node:path'
 import {Args, Flags} from '@oclif/core'
-import {PAUSE_MS_MIN, takeBackup, type BackupProgress} from '../src/cli/backup/take-backup.ts'
+import {
+  PAUSE_MS_MIN,
+  takeBackup,
+  type BackupOptions,
+  type BackupProgress,
+  type BackupResult,
+} from '../src/cli/backup/take-backup.ts'
 import {untilInterrupted} from '../src/cli/cluster/wait.ts'
 import {clusterFlags} from '../src/cli/connection/cluster-flags.ts'
 import {withCluster} from '../src/cli/connection/cluster-link.ts'
+import {reportEvent} from '../src/cli/events/history.ts'
 import {BaseCommand} from '../src/cli/framework/base-command.ts'
 import {amountOf} from '../src/cli/framework/flags.ts'
 import {prose} from '../src/cli/framework/help-text.ts'
@@ -50,7 +58,7 @@ export default class Backup extends BaseCommand {
     const onProgress = (now: BackupProgress): void => progress.update(() => progressLine(now))
     const beganMs = performance.now()
     const {clusterId, cutUnixMs, keys, bytes, catalog, longestPauseMs} = await withCluster(flags, (link) =>
-      untilInterrupted((signal) => takeBackup({link, path, maxPauseMs, timeoutMs, signal, onProgress})),
+      untilInterrupted((signal) => backUpAndReport({link, path, maxPauseMs, timeoutMs, signal, onProgress})),
     ).finally(() => progress.done())
     const elapsedMs = Math.round(performance.now() - beganMs)
     const asOf = new Date(cutUnixMs).toISOString()
@@ -66,6 +74,19 @@ export default class Backup extends BaseCommand {
     this.print(`To restore it: kv node start --data-dir DIR --load ${shellQuote(path)}${password}`)
     return {file: path, clusterId, asOf, keys, users, libraries, bytes, elapsedMs, longestPauseMs}
   }
+}
+
+/** Takes the backup, and adds its outcome to the cluster's history. */
+async function backUpAndReport(options: BackupOptions): Promise<BackupResult> {
+  const beganMs = performance.now()
+  const report = (outcome: string): Promise<boolean> =>
+    reportEvent(options.link, 'backup', `Backup ${resolve(options.path)} ${outcome}`, performance.now() - beganMs)
+  const result = await takeBackup(options).catch(async (error: unknown) => {
+    if (error instanceof KvError && options.link.isConnected) await report(`failed: ${error.message}`)
+    throw error
+  })
+  await report(`was written: ${counted(result.keys, 'key')}, ${formatBytes(result.bytes)}`)
+  return result
 }
 
 function progressLine({phase, buckets, bytes}: BackupProgress): string {

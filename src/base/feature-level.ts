@@ -14,7 +14,8 @@
  *   6  the entry `users`; users in savefiles (format 4), and in the sessions of tunnels
  *   7  large groups of records travel in parts; a busy node's watchdog tells its peers that it is alive;
  *      a full node asks the masters of its replicas to evict; calls between nodes; the entry `settings`;
- *      the record PARTS, in savefiles of format 5 and logs of format 3; DUMP and FUNCTION DUMP give Redis' payloads; the command KVLOAD
+ *      the record PARTS, in savefiles of format 5 and logs of format 3; DUMP and FUNCTION DUMP give Redis' payloads; the command KVLOAD;
+ *      the entry `events`, stamps on entries, and the history in snapshots of the map
  *
  * A process says in its incarnation how far it can go: the only thing that nodes of level 1 carry everywhere as it is, hello, join, map and snapshot. Theirs have 16
  * digits; later ones have four more, the level.

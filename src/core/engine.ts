@@ -25,6 +25,7 @@ import {runWithReceipt, trimReceipts} from './database/receipts.ts'
 import {leaveDatabase} from './database/route.ts'
 import {Effects} from './changes/effects.ts'
 import {EngineStats} from './stats/engine-stats.ts'
+import {Events} from './events/events.ts'
 import {Eviction} from './reclaim/eviction.ts'
 import {Expiry} from './reclaim/expiry.ts'
 import {Keyspace} from './keyspace/keyspace.ts'
@@ -91,6 +92,7 @@ export class Engine {
   readonly host: Host
   readonly keyspace: Keyspace
   readonly effects: Effects
+  readonly events: Events
   readonly eviction: Eviction
   readonly expiry: Expiry
   readonly defrag: Defrag
@@ -157,6 +159,7 @@ export class Engine {
       !this.#isStill &&
       this.effects.takesChanges(bucket)
     this.parking = new Parking(host, this.effects)
+    this.events = new Events(this, options.now)
     this.waits = new Waits(host)
     this.roles = new Roles(this.parking)
     this.roles.onChanged = (bucket) => this.bucketStats.reset(bucket)
@@ -337,6 +340,7 @@ export class Engine {
     this.waits.tick()
     this.calls.tick()
     this.backups.tick()
+    this.events.tick()
     this.sentinel.tick()
     if (this.cluster) this.#locality.tick(this.cluster)
     this.#scripting?.tick(unixMs)

@@ -10,6 +10,7 @@ import type {CommandTable} from './command/command-table.ts'
 import type {Waits} from './command/waits.ts'
 import type {Effects} from './changes/effects.ts'
 import type {EngineStats} from './stats/engine-stats.ts'
+import type {Events} from './events/events.ts'
 import type {Eviction} from './reclaim/eviction.ts'
 import type {Expiry} from './reclaim/expiry.ts'
 import type {Host} from './host.ts'
@@ -51,6 +52,7 @@ export interface ClusterPort {
   readonly waits: Waits
   readonly calls: PeerCalls
   readonly backups: Backups
+  readonly events: Events
   readonly users: Users
   readonly table: CommandTable
   readonly minReplicas: number

@@ -52,6 +52,10 @@ export class ClusterLink {
     return this.#connection?.address ?? this.#seeds[0]!
   }
 
+  get isConnected(): boolean {
+    return this.#connection?.isOpen === true
+  }
+
   /** Errors: E_CONNECT and its kin if no node answers, E_REPLY if what answers is no node of a cluster, E_PROTOCOL. */
   async state(options: {readonly withPlan?: boolean} = {}): Promise<ClusterState> {
     const reply = await this.#send(['CLUSTER', 'STATE', ...(options.withPlan ? ['PLAN'] : [])])

@@ -8,6 +8,7 @@ import type {LogPositions} from '../../record/log-position.ts'
 import type {Blocking} from '../waiting/blocking.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {Eviction} from '../reclaim/eviction.ts'
+import type {Events} from '../events/events.ts'
 import type {Host} from '../host.ts'
 import type {Parking} from '../waiting/parking.ts'
 import type {Users} from '../acl/users.ts'
@@ -37,6 +38,7 @@ export interface ClusterEngine {
   readonly host: Host
   readonly users: Users
   readonly calls: PeerCalls
+  readonly events: Events
   readonly settings: {follow(settings: readonly StoredSetting[]): void}
   readonly diskProblem: string
   openGate(sets: ReplicaSets, host: GateHost): Gate

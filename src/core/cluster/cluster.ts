@@ -96,7 +96,7 @@ export class Cluster {
     this.#host = host
     this.#now = now
     this.stalls = new Stalls(now)
-    const {effects, parking, calls} = engine
+    const {effects, parking, calls, events} = engine
     const shared = {
       stalls: this.stalls,
       map: (): ClusterMap => this.map,
@@ -109,7 +109,7 @@ export class Cluster {
     }
     this.#notices = new MoveNotices(engine.host)
     const ordered: LinkOwner['ordered'] = (link, slot, type, body) => this.#inbox.receive(link, slot, type, body)
-    this.links = new Links((id, incarnation) => makeLink(this, {host, calls, ordered}, id, incarnation))
+    this.links = new Links((id, incarnation) => makeLink(this, {host, calls, events, ordered}, id, incarnation))
     this.relay = new PeerRelay(engine.pubsub, {...shared, links: this.links, selfId: self.id, host})
     this.eviction = new SharedEviction(engine, shared)
     this.roles = engine.roles
@@ -221,16 +221,16 @@ export class Cluster {
     return this.membership.problem
   }
 
-  /** Proposes an entry to the agreed log, here or at the leader; it may be lost. */
-  propose(entry: MapEntry): void {
-    const text = JSON.stringify(entry)
+  /** Proposes an entry to the agreed log, here or at the leader; it may be lost. `by`: the client that asks for it. */
+  propose(wanted: MapEntry, by?: string): void {
+    const entry = this.#engine.events.signed(wanted, by)
     if (this.raft.role === 'leader') {
       this.leader?.noteProposal(entry)
-      this.raft.propose(text, this.#now)
+      this.#append(entry)
       return this.#older.note(entry, this.raft.lastIndex)
     }
     const {leader} = this.raft
-    if (leader !== null) this.links.connectedTo(leader)?.sendLoose(MESSAGE_PROPOSE, Buffer.from(text))
+    if (leader !== null) this.links.connectedTo(leader)?.sendLoose(MESSAGE_PROPOSE, Buffer.from(JSON.stringify(entry)))
   }
 
   /** A connection with this incarnation of a node is there. */
@@ -316,6 +316,9 @@ export class Cluster {
     return this.master.logs.work(budget) || isCopying || isWriting
   }
 
+  readonly #append = (entry: MapEntry): void =>
+    void this.raft.propose(JSON.stringify(this.#engine.events.stamped(entry)), this.#now)
+
   #begone(): void {
     if (this.isGone) return
     this.#host.event('removed', {})
@@ -328,8 +331,7 @@ export class Cluster {
     if (role !== 'leader' || this.leader) return
     const {raft, stalls, self} = this
     const applied = {map: () => this.map, appliedIndex: () => this.#appliedIndex}
-    const propose = (entry: MapEntry): void => void raft.propose(JSON.stringify(entry), this.#now)
-    const context = {raft, stalls, selfId: self.id, incarnation: self.incarnation, ...applied, propose}
+    const context = {raft, stalls, selfId: self.id, incarnation: self.incarnation, ...applied, propose: this.#append}
     // Of a cluster that is being founded nobody ever had a lease.
     this.leader = new Leader(context, this.#genesis ? this.#now - 2 * LEASE_MS : this.#now)
   }
@@ -338,7 +340,7 @@ export class Cluster {
     this.#appliedIndex = entry.index
     if (entry.kind === 'data') {
       const change = parseEntry(entry.data, levelOf(this.self.incarnation))
-      const result = change && this.map.apply(change)
+      const result = change && this.#engine.events.apply(this.map, change)
       followMap(this.#engine, this.map, this.self)
       if (change && result?.changed) {
         this.#host.event('entry', {index: entry.index, change})

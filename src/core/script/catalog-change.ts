@@ -6,6 +6,7 @@ import {PROPOSAL_RETRY_MS} from '../../constants.ts'
 import {WAITING} from '../command/context.ts'
 import {Refusal} from './shebang.ts'
 import {followCatalog} from '../database/follow.ts'
+import {clientText} from '../events/wording.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Catalog, CatalogEntry} from '../cluster/catalog/catalog.ts'
 import type {Cluster} from '../cluster/cluster.ts'
@@ -34,7 +35,7 @@ export function changeCatalog(c: Context, plan: Plan, answer: Answer = (out) => 
   const isDone = entry === null && (cluster === null || !scripting.hasCatalog || hasSpread(c, cluster))
   if (isDone || cluster === null) return answer(c.out)
   const session = c.session.inTransaction ? null : c.session
-  scripting.changes.add(new CatalogChange(session, cluster, plan, answer))
+  scripting.changes.add(new CatalogChange(session, cluster, plan, answer, clientText(c.session)))
   host.requestWork()
   if (session === null) answer(c.out)
   else c.verdict = WAITING
@@ -54,17 +55,20 @@ export class CatalogChange implements Wait {
   readonly #cluster: Cluster
   readonly #plan: Plan
   readonly #answer: Answer
+  readonly #by: string
   readonly #until: number
   /** When it was proposed last, and after how many changes that would make a proposal void. */
   #proposed = {at: Number.NEGATIVE_INFINITY, after: -1}
   /** An index of the agreed log at which it was done; 0: it is not. */
   #index = 0
 
-  constructor(session: Session | null, cluster: Cluster, plan: Plan, answer: Answer) {
+  /** `by`: the client, for the cluster's history. */
+  constructor(session: Session | null, cluster: Cluster, plan: Plan, answer: Answer, by: string) {
     this.session = session
     this.#cluster = cluster
     this.#plan = plan
     this.#answer = answer
+    this.#by = by
     this.#until = cluster.now + CATALOG_CHANGE_MS_MAX
   }
 
@@ -88,7 +92,7 @@ export class CatalogChange implements Wait {
     if (entry === null) this.#index = appliedIndex
     else if (!isGone && (after !== this.#proposed.after || now - this.#proposed.at >= PROPOSAL_RETRY_MS)) {
       this.#proposed = {at: now, after}
-      this.#cluster.propose(entry)
+      this.#cluster.propose(entry, this.#by)
     }
   }
 }

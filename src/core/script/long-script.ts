@@ -7,6 +7,7 @@
 import {SCRIPT_CHANGES_BYTES_MAX, SCRIPT_MEMORY_BYTES_MAX} from '../../constants.ts'
 import {ReplyTooLargeError, ReplyWriter} from '../../resp/reply-writer.ts'
 import {Request} from '../../resp/request.ts'
+import {clientText} from '../events/wording.ts'
 import {HeldMessages} from '../pubsub/pubsub.ts'
 import {asSent} from '../stats/monitor.ts'
 import {shownArguments} from '../stats/slowlog.ts'
@@ -42,6 +43,7 @@ export class LongScript implements Job, RunningScript {
   readonly name: string
   readonly isFunction: boolean
   readonly command: readonly string[]
+  readonly by: string
   /** Unix ms. */
   readonly startedAt: number
   isOverdue = false
@@ -69,6 +71,7 @@ export class LongScript implements Job, RunningScript {
     this.name = name
     this.isFunction = isFunction
     this.command = shownArguments(asSent(c.engine.table, c.request)).map((bytes) => bytes.toString('latin1'))
+    this.by = clientText(c.session)
     // The context's clock stands still in a transaction.
     this.startedAt = c.effects.time
     this.#engine = c.engine

@@ -56,7 +56,7 @@ export class Runner implements ScriptRunner<Context> {
   constructor(engine: CommandPort, seed: number) {
     this.#engine = engine
     this.turns = new Turns(engine.host)
-    this.running = new RunningScripts(engine.host)
+    this.running = new RunningScripts(engine)
     this.#calls = new Calls(engine, false)
     this.#interpreter = new Interpreter(this.#calls, engine.host, seed)
   }

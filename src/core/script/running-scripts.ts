@@ -1,7 +1,12 @@
 /** The long scripts of a node, and what time does to them: after one threshold the clients of their buckets get BUSY, and after another they are killed. */
+import {durationText, nameText} from '../events/wording.ts'
+import type {Events} from '../events/events.ts'
 import type {Host} from '../host.ts'
 
 const BUSY_MS_DEFAULT = 5_000
+/** A script that takes this long is an event of the cluster's history. */
+const EVENT_MS = 1_000
+const OUTCOMES = {ended: 'ran for', killed: 'was killed after', busy: 'is still running after'} as const
 const STOPPING = 'ERR the node is stopping. The script was killed'
 
 /** A long script (long-script.ts). */
@@ -10,6 +15,8 @@ export interface RunningScript {
   readonly isFunction: boolean
   /** The request, shortened as in SLOWLOG. */
   readonly command: readonly string[]
+  /** The client that runs it. */
+  readonly by: string
   /** Unix ms. */
   readonly startedAt: number
   /** Clients of its buckets get BUSY. */
@@ -19,6 +26,13 @@ export interface RunningScript {
   refuseWith(error: string): void
   /** Undoes it. Its error begins with the reason. */
   kill(reason: string): void
+}
+
+interface ScriptsEngine {
+  readonly host: Pick<Host, 'log'>
+  readonly events: Pick<Events, 'report'>
+  /** `time`: Unix ms. */
+  readonly effects: {readonly time: number}
 }
 
 export function overTimeLimit(ms: number): string {
@@ -38,11 +52,11 @@ export class RunningScripts {
   isStopping = false
   /** Scripts that were killed or went past a limit. */
   #killedCount = 0
-  readonly #host: Pick<Host, 'log'>
+  readonly #engine: ScriptsEngine
   #scripts: RunningScript[] = []
 
-  constructor(host: Pick<Host, 'log'>) {
-    this.#host = host
+  constructor(engine: ScriptsEngine) {
+    this.#engine = engine
   }
 
   /** The oldest first. */
@@ -69,7 +83,16 @@ export class RunningScripts {
   #forgetEnded(): void {
     if (!this.#scripts.some(({isDone}) => isDone)) return
     this.#killedCount += this.#scripts.filter(({isDone, killedFor}) => isDone && killedFor !== null).length
+    for (const script of this.#scripts)
+      if (script.isDone) this.#report(script, script.killedFor === null ? 'ended' : 'killed')
     this.#scripts = this.#scripts.filter(({isDone}) => !isDone)
+  }
+
+  #report({name, isFunction, startedAt, by}: RunningScript, cause: keyof typeof OUTCOMES): void {
+    const durationMs = this.#engine.effects.time - startedAt
+    if (durationMs < EVENT_MS) return
+    const text = `${isFunction ? 'Function' : 'Script'} ${nameText(name)} ${OUTCOMES[cause]} ${durationText(durationMs)}`
+    this.#engine.events.report({kind: 'long-script', text, cause, durationMs, by})
   }
 
   /** `now`: Unix ms. */
@@ -85,7 +108,8 @@ export class RunningScripts {
   #declareBusy(script: RunningScript, takenMs: number): void {
     const command = script.isFunction ? 'FUNCTION KILL' : 'SCRIPT KILL'
     script.refuseWith(busyError(script.isFunction))
-    this.#host.log(
+    this.#report(script, 'busy')
+    this.#engine.host.log(
       'warn',
       `${script.name} has run for ${takenMs} ms. Clients of its bucket get BUSY. ${command} ends it`,
     )

@@ -1,6 +1,7 @@
 /** Metrics of a node's part in its cluster: the agreed map, Raft, copies, data logs. A node without a cluster is master of everything. */
 import {memberLags, type MemberLag} from '../../core/cluster/log-duty.ts'
 import {formatAddress} from '../../base/address.ts'
+import {EVENT_KINDS, type EventKind} from '../../base/cluster-event.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {NO_NODE} from '../../core/cluster/map/layout.ts'
 import {servedCount} from '../../core/cluster/bucket-health.ts'
@@ -69,6 +70,17 @@ export const CLUSTER_METRICS: readonly Metric[] = [
     },
     'role',
   ),
+  {
+    name: 'kv_events_total',
+    type: 'counter',
+    help: 'Events of the cluster since this node started, as `kv events` lists them. Every node counts all of them.',
+    labels: 'kind',
+    read: ({engine}) =>
+      Object.keys(EVENT_KINDS).map((kind) => ({
+        value: engine.events.counts.get(kind as EventKind) ?? 0,
+        labels: {kind},
+      })),
+  },
   gauge('kv_raft_term', 'Term of Raft.', ({engine}) => engine.cluster?.raft.term ?? null),
   gauge('kv_raft_is_leader', '1 if this node leads.', ({engine: {cluster}}) =>
     cluster ? flag(cluster.raft.leader === cluster.self.id) : null,

@@ -41,7 +41,7 @@ import {DiskWatch} from './disk-watch.ts'
 import {requireData, type ClusterDriverOptions} from './driver-options.ts'
 import {findPeers, findWaiting, isGivenUp, noneToJoin, notLetIn, type Asker, type NoneFound} from './find-peers.ts'
 import {LateReaders} from './loading-peers.ts'
-import {logEvent} from './log-events.ts'
+import {logEvent, logHistoryEvent} from './log-events.ts'
 import {requireOnlyWhile} from './duplicate-id-check.ts'
 import {leaveCluster, outlives, type Leaving} from './leave-cluster.ts'
 import {refillLost} from './refill-lost.ts'
@@ -105,6 +105,7 @@ export class ClusterDriver implements ClusterHost {
     this.#factsKeeper = new FactsKeeper(log)
     this.#savedUsers = engine.users.stored
     this.#disk = new DiskWatch(engine, log)
+    engine.events.onEvent = (event) => logHistoryEvent(log, event)
     this.#net = new PeerNet(
       {
         nodeId: options.nodeId,

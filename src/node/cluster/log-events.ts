@@ -1,4 +1,5 @@
 /** What the cluster core tells an operator, in the node's log. */
+import {EVENT_KINDS, eventLine, type TimedEvent} from '../../base/cluster-event.ts'
 import type {ClusterEvent} from '../../core/cluster/cluster-host.ts'
 import type {NodeLog} from '../log.ts'
 
@@ -14,4 +15,9 @@ export function logEvent(log: NodeLog, name: ClusterEvent, detail: Readonly<Reco
   if (name === 'entry' || name === 'entry-refused') log.debug(withoutCatalog(detail), name)
   else if (name === 'entry-unknown' || name === 'peer-too-new') log.error(detail, `cluster: ${name}: ${TOO_NEW}`)
   else log.info(detail, `cluster: ${name}`)
+}
+
+/** An event of the cluster's history. Its fields stand under `event`, apart from the logger's own `time`. */
+export function logHistoryEvent(log: NodeLog, event: TimedEvent): void {
+  log[EVENT_KINDS[event.kind] ? 'warn' : 'info']({event: {...event, text: undefined}}, eventLine(event))
 }

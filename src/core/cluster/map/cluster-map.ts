@@ -58,8 +58,9 @@ export class ClusterMap extends MapState {
       return this.#refuse('the cluster exists already, or not yet')
     const needed = levelNeeded(entry.type)
     if (needed > this.level) return this.#refuse(`${entry.type}: this needs feature level ${needed}`)
-    if (isCatalogEntry(entry)) {
-      this.catalog.apply(entry)
+    if (isCatalogEntry(entry) || entry.type === 'events') {
+      if (entry.type !== 'events') this.catalog.apply(entry)
+      else this.history.addReports(entry, (node, incarnation) => this.member(node)?.incarnation === incarnation)
       return {changed: false, error: null, buckets: [], membersChanged: false}
     }
     const error = this.#dispatch(entry)
@@ -76,7 +77,7 @@ export class ClusterMap extends MapState {
     return {changed: false, error, buckets: [], membersChanged: false}
   }
 
-  #dispatch(entry: Exclude<MapEntry, CatalogEntry>): string | null {
+  #dispatch(entry: Exclude<MapEntry, CatalogEntry | Entry<'events'>>): string | null {
     switch (entry.type) {
       case 'genesis':
         return this.#genesis(entry)
@@ -402,7 +403,7 @@ function setDown(member: Member): void {
   member.isLogOn = false
 }
 
-const MEMBER_ENTRIES: ReadonlySet<MapEntry['type']> = new Set([
+export const MEMBER_ENTRIES: ReadonlySet<MapEntry['type']> = new Set([
   'genesis',
   'joined',
   'returned',

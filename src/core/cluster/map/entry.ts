@@ -19,6 +19,7 @@ import {
 } from '../../../record/catalog.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import {isSettingList, type CatalogEntry, type StoredSetting} from '../catalog/catalog.ts'
+import {isEventList, type ReportsEntry} from '../../events/history.ts'
 import type {MemberInfo} from './member.ts'
 
 /** Buckets and the epoch that the proposer knows of them: if it is another by now, the proposal is void for them. */
@@ -55,6 +56,7 @@ export type MapEntry =
       readonly settings?: readonly StoredSetting[]
     }
   | CatalogEntry
+  | ReportsEntry
   | {readonly type: 'joined'; readonly member: MemberInfo}
   /** As `joined`, of a process that has on its disk what the life before it (`previous`) held: `whole` are the buckets of which that is so. See returning-members.ts. */
   | {readonly type: 'returned'; readonly member: MemberInfo; readonly previous: string; readonly whole: string}
@@ -234,6 +236,7 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
   balanced: {revision: isRevision},
   level: {level: isLevel},
   password: {isWanted: isBoolean},
+  events: {...NODE_INCARNATION, first: isRevision, reports: isEventList},
   weights: {node: isId, weights: isWeightList},
   scripts: {flushes: isCounter, scripts: isScriptList},
   'scripts-flushed': {flushes: isCounter},
@@ -269,6 +272,7 @@ const SINCE: Partial<Record<MapEntry['type'], number>> = {
   unpin: 5,
   'swap-databases': 5,
   users: 6,
+  events: 7,
   settings: 7,
 }
 

@@ -12,6 +12,7 @@
 import {LEVEL_FIRST} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {Catalog} from '../catalog/catalog.ts'
+import {History} from '../../events/history.ts'
 import {levelNeeded} from './entry.ts'
 import {COPIES_MAX, NO_NODE} from './layout.ts'
 import {NO_PAST} from './lineage.ts'
@@ -35,6 +36,7 @@ export class MapState {
   /** Of heavy buckets. */
   weights = NO_WEIGHTS
   catalog = new Catalog()
+  history = new History()
   /** +1 for each entry that changed something. */
   revision = 0
   /** Members came or went since the planner last found everything in balance. */

@@ -7,6 +7,7 @@ import {type FsyncMode} from '../../../base/fsync-mode.ts'
 import {checkMap} from './member-loss.ts'
 import {isWeightList, NO_WEIGHTS, withWeights, type Weight, type Weights} from './weights.ts'
 import {Catalog, isCatalogSnapshot, type CatalogSnapshot} from '../catalog/catalog.ts'
+import {History, isHistorySnapshot, type HistorySnapshot} from '../../events/history.ts'
 import type {Member} from './member.ts'
 import type {MapState} from './map-state.ts'
 
@@ -29,6 +30,8 @@ interface Snapshot {
   readonly weights?: readonly Weight[]
   /** Absent: there never was a script or function. */
   readonly catalog?: CatalogSnapshot | undefined
+  /** Absent: the cluster's feature level has no history. */
+  readonly history?: HistorySnapshot | undefined
   readonly revision: number
   readonly isBalancing: boolean
   readonly members: readonly (Member | null)[]
@@ -52,6 +55,7 @@ export function writeSnapshot(map: MapState): string {
     ...(map.marks.length > 0 && {marks: map.marks, givenUp: map.givenUp}),
     ...(map.weights.size > 0 && {weights: [...map.weights.values()]}),
     catalog: map.catalog.toSnapshot(),
+    history: map.history.toSnapshot(),
   }
   const snapshot: Snapshot = {clusterId, replicas, ...raised, revision, isBalancing, members, runs}
   return JSON.stringify(snapshot)
@@ -94,6 +98,8 @@ export function readSnapshot(map: MapState, text: string): void {
   map.weights = readWeights(snapshot)
   must(snapshot.catalog === undefined || isCatalogSnapshot(snapshot.catalog), 'its scripts')
   map.catalog = new Catalog(snapshot.catalog)
+  must(snapshot.history === undefined || isHistorySnapshot(snapshot.history), 'its history')
+  map.history = new History(snapshot.history)
   let next = 0
   for (const run of runs) next = readRun(map, run, next)
   must(next === BUCKET_COUNT, 'the number of its buckets')

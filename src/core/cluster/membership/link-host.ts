@@ -23,6 +23,7 @@ import type {MemberInfo} from '../map/member.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Raft} from '../../consensus/raft.ts'
 import type {PeerCalls} from '../../peer/calls.ts'
+import type {Events} from '../../events/events.ts'
 import type {PeerRelay} from '../../pubsub/relay.ts'
 import type {SharedEviction} from '../../reclaim/shared-eviction.ts'
 import type {Master} from '../../replication/master.ts'
@@ -57,6 +58,7 @@ interface LinkedCluster {
 export interface LinkOwner {
   readonly host: ClusterHost
   readonly calls: PeerCalls
+  readonly events: Events
   /** A message of the stream, from the member at `slot`. */
   ordered(link: Link, slot: number, type: number, body: Buffer): void
 }
@@ -80,6 +82,7 @@ export function makeLink(cluster: LinkedCluster, owner: LinkOwner, id: string, i
       host.event('peer-too-new', {peer: id, reason})
     },
     loose: (type, body) => {
+      if (type === MESSAGE_RAFT) owner.events.heard(id, incarnation)
       if (type === MESSAGE_CALL || type === MESSAGE_RESULT) owner.calls.receive(link, type, body)
       else loose(cluster, link, type, body)
     },

@@ -11,6 +11,7 @@ import {selfOf, viewOf} from '../../cluster/view.ts'
 import {memberArgument} from './cluster-topology.ts'
 import {ERR_SYNTAX, WAITING} from '../context.ts'
 import {formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
+import {clientText} from '../../events/wording.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
 import type {MapEntry} from '../../cluster/map/entry.ts'
 import type {Context} from '../context.ts'
@@ -51,7 +52,7 @@ export function change(c: Context): void {
   const problem = entryProblem(c, entry) ?? proposalProblem(cluster)
   if (problem !== null) return c.fail(problem)
   proposePins(c, cluster, entry)
-  cluster.propose(entry)
+  cluster.propose(entry, clientText(c.session))
   c.out.ok()
 }
 
@@ -96,7 +97,7 @@ export function forget(c: Context): void {
   assert(cluster !== null, 'a node without a cluster knows only itself')
   const problem = removalProblem(c, member) ?? proposalProblem(cluster)
   if (problem !== null) return c.fail(problem)
-  cluster.propose({type: 'removed', node: member.id})
+  cluster.propose({type: 'removed', node: member.id}, clientText(c.session))
   c.out.ok()
 }
 
@@ -116,7 +117,7 @@ export function failover(c: Context): void {
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
     if (view.map.master[bucket] === main && view.map.isInSync(bucket, self.slot)) buckets.push(bucket)
   }
-  cluster.propose({type: 'target', node: self.id, buckets: formatBuckets(buckets)})
+  cluster.propose({type: 'target', node: self.id, buckets: formatBuckets(buckets)}, clientText(c.session))
   c.out.ok()
 }
 

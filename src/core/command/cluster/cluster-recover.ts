@@ -21,7 +21,7 @@ export function recover(c: Context): void {
   if (c.argc !== 3 || c.request.len[2]! > CLUSTER_CHANGE_BYTES_MAX) return c.fail(ERR_SYNTAX)
   const entry = parseEntry(c.text(2))
   if (entry?.type !== 'given-up') return c.fail('ERR that does not say who is given up')
-  const problem = goOnWithout(cluster, entry)
+  const problem = goOnWithout(cluster, c.engine.events.stamped(entry, furthestMap(cluster)))
   if (problem !== null) return c.fail(`ERR ${problem}`)
   c.out.ok()
 }

@@ -222,6 +222,28 @@ export const CLUSTER_SPEC: CommandSpec = {
       ],
     },
     {
+      name: 'events',
+      arity: -2,
+      flags: ['admin', 'loading', 'stale', 'no_multi'],
+      group: 'cluster',
+      since: '7.2.4',
+      summary: 'Lists the history of the cluster as JSON. Internal: for kv events.',
+      args: [{name: 'after-id', type: 'integer', optional: true}],
+    },
+    {
+      name: 'report',
+      arity: -4,
+      flags: ['admin', 'stale', 'no_multi'],
+      group: 'cluster',
+      since: '7.2.4',
+      summary: 'Adds a backup or a migration to the history of the cluster. Internal: for kv backup.',
+      args: [
+        {name: 'kind', type: 'string'},
+        {name: 'text', type: 'string'},
+        {name: 'duration-ms', type: 'integer', optional: true},
+      ],
+    },
+    {
       name: 'help',
       arity: 2,
       flags: ['loading', 'stale'],

@@ -17,6 +17,7 @@ import {CLUSTERSCAN} from './cluster-scan.ts'
 import {settings} from '../config/config-operator.ts'
 import {peers, state} from './cluster-state.ts'
 import {info, links, myshardid, nodes, replicas, shards, slots} from './cluster-topology.ts'
+import {events, report} from '../../events/event-commands.ts'
 import {helpReply} from '../help.ts'
 import {slotStats} from './slot-stats.ts'
 import {withHandlers, withSubcommands} from '../handlers.ts'
@@ -79,6 +80,8 @@ const CLUSTER_COMMAND: CommandSpec = withSubcommands(CLUSTER_SPEC, {
   change,
   recover,
   copyhash,
+  events,
+  report,
   help: (c) => helpReply(c, CLUSTER_SPEC),
 })
 

@@ -12,6 +12,7 @@
 import {formatAddress} from '../../../base/address.ts'
 import {mainName} from '../../../record/settings-talk.ts'
 import {EVENTS_OFF, formatEvents, parseEvents} from '../../changes/events.ts'
+import {clientText} from '../../events/wording.ts'
 import {CatalogChange, newToken} from '../../script/catalog-change.ts'
 import {nodeContext, procedure} from '../whole-cluster.ts'
 import {applySettings, clusterPortContext, failed, namesOf, scopeOf, trySettings, valueOf} from './config-table.ts'
@@ -133,11 +134,13 @@ export class ClusterSettings implements SharedSettings {
     const {calls} = this.#engine
     const c = nodeContext(this.#engine)
     const shared = inScope(c, change.assignments, 'stored', 'secret')
+    const asClient = nodeContext(this.#engine)
+    asClient.session = change.session
     calls.call(shared.length > 0 ? calls.peers : [], CHECK, shared, ({results, silent: [silent]}) => {
       const error =
         results.find((result) => result !== null) ??
         (silent && failed(shared[0]![0], `node ${formatAddress(silent)} does not answer`)) ??
-        applySettings(c, inScope(c, change.assignments, 'agreed'))
+        applySettings(asClient, inScope(c, change.assignments, 'agreed'))
       if (error === null) return this.#agree(change, c)
       if (change.undo) this.#engine.host.log('warn', error, 'the settings of a transaction were set back')
       else this.#engine.stats.countError(error)
@@ -146,17 +149,19 @@ export class ClusterSettings implements SharedSettings {
   }
 
   #agree(change: SettingsChange, c: Context): void {
-    const {cluster, scripting, host, calls} = this.#engine
+    const {cluster, scripting, host, calls, events} = this.#engine
     const {assignments} = change
     const [stored, secrets] = [inScope(c, assignments, 'stored'), inScope(c, assignments, 'secret')]
     if (change.isForAllPorts) stored.push(...storedEvents(assignments))
+    const by = clientText(change.session)
     const [first, second] = [newToken(c), newToken(c)]
     const plan = (catalog: Catalog): CatalogEntry | null =>
       eventsEntry(this.#engine, catalog, assignments, first) ?? settingsEntry(catalog, stored, second)
-    const agreement = new CatalogChange(null, cluster!, plan, OK)
+    const agreement = new CatalogChange(null, cluster!, plan, OK, by)
     const agreed = (answer: Answer): void => {
       if (answer !== OK || secrets.length === 0) return this.#end(change, answer)
       applySettings(c, secrets)
+      events.report({kind: 'setting', text: `Changed ${secrets.map(([name]) => name).join(', ')} on all nodes`, by})
       calls.call(calls.peers, APPLY, secrets, () => this.#end(change, OK))
     }
     // It has no session, so that it goes on when the client disconnects.

@@ -2,6 +2,7 @@
 import {levelNeeded} from '../../cluster/map/entry.ts'
 import {FSYNC_MODES, type FsyncMode} from '../../../base/fsync-mode.ts'
 import {proposalProblem} from '../cluster/cluster-change.ts'
+import {clientText} from '../../events/wording.ts'
 import type {Context} from '../context.ts'
 import type {LiveSetting} from './setting-value.ts'
 
@@ -29,12 +30,12 @@ export const APPEND_FSYNC: LiveSetting = {
 }
 
 /** Proposes it; it holds when the map shows it, a moment later. */
-function agree({engine: {cluster}}: Context, mode: FsyncMode): string | null {
+function agree({engine: {cluster}, session}: Context, mode: FsyncMode): string | null {
   if (!cluster) return 'there is no cluster to agree on it'
   const level = levelNeeded('fsync')
   if (cluster.map.level < level) return `the cluster must be at feature level ${level} first: kv cluster upgrade`
   const problem = proposalProblem(cluster)
   if (problem !== null) return problem.replace(/^ERR /, '')
-  cluster.propose({type: 'fsync', mode})
+  cluster.propose({type: 'fsync', mode}, clientText(session))
   return null
 }

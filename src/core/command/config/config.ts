@@ -1,7 +1,10 @@
 /** CONFIG. config-table.ts has the settings. CONFIG SET changes this node on the cluster port, and all nodes on the standalone port (config-cluster.ts). */
+import {formatAddress} from '../../../base/address.ts'
 import {matchesGlob} from '../../../base/glob.ts'
 import {mainName} from '../../../record/settings-talk.ts'
 import {ERR_NO_MASTER} from '../../database/forwarding.ts'
+import {assignmentText} from '../../events/entry-events.ts'
+import {clientText} from '../../events/wording.ts'
 import {changeCatalog, newToken} from '../../script/catalog-change.ts'
 import {ERR_SYNTAX, WAITING} from '../context.ts'
 import {withSubcommands} from '../handlers.ts'
@@ -10,7 +13,7 @@ import {RESET_STATS} from '../server/info-stats.ts'
 import {CONFIG_SPEC} from '../server/server-container-specs.ts'
 import {onAllNodes} from '../whole-cluster.ts'
 import {eventsEntry, inScope} from './config-cluster.ts'
-import {applySettings, failed, isSetting, namesOf, trySettings, valueOf, valuesOf} from './config-table.ts'
+import {applySettings, failed, isSetting, namesOf, scopeOf, trySettings, valueOf, valuesOf} from './config-table.ts'
 import type {Assignment} from '../../ports.ts'
 import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
@@ -50,11 +53,23 @@ function set(c: Context): void {
   const assignments: Assignment[] = []
   for (let i = 2; i < c.argc; i += 2) assignments.push([c.text(i).toLowerCase(), c.text(i + 1)])
   const {engine} = c
-  if (c.database === null || inScope(c, assignments, 'stored', 'secret').length === 0) return setHere(c, assignments)
+  if (c.database === null || inScope(c, assignments, 'stored', 'secret').length === 0) return setOwn(c, assignments)
   if (engine.isLoading || engine.cluster?.isAdmitted === false) return c.fail(ERR_NO_MASTER)
   // Below the feature level each node has its own settings.
   if (engine.calls.isOn) setEverywhere(c, assignments)
-  else setHere(c, assignments)
+  else setOwn(c, assignments)
+}
+
+/** Sets them on this node alone, and reports those whose value has changed. Some clients repeat a CONFIG SET on each connection. */
+function setOwn(c: Context, assignments: readonly Assignment[]): void {
+  const before = valuesOf(c, inScope(c, assignments, 'stored', 'secret'))
+  setHere(c, assignments)
+  const changed = valuesOf(c, before).filter(([, value], i) => value !== before[i]![1])
+  const {cluster, events} = c.engine
+  if (changed.length === 0 || cluster === null) return
+  const words = changed.map(([name, value]) => (scopeOf(c, name) === 'secret' ? name : assignmentText(name, value)))
+  const text = `Set ${words.join(', ')} on ${formatAddress(cluster.self)}`
+  events.report({kind: 'setting', text, by: clientText(c.session)})
 }
 
 function setHere(c: Context, assignments: readonly Assignment[]): void {

@@ -43,6 +43,7 @@ const EXAMPLES: Readonly<Record<MapEntry['type'], object>> = {
   'given-up': {nodes: [NODE], older: [{node: NODE, buckets: '0-5'}], mark: '0badcafe'},
   fsync: {mode: 'always'},
   disk: {node: NODE, incarnation: START, isBad: true},
+  events: {node: nodeId(1), incarnation: '00000001', first: 1, reports: [{time: 1, kind: 'disk', text: 'full'}]},
   weights: {node: nodeId(1), weights: [{bucket: 7, bytes: 2 ** 33, usualBytes: 65_536}]},
   scripts: {flushes: 0, scripts: [{source: 'return 1', isLoaded: true}]},
   'scripts-flushed': {flushes: 3},

@@ -1,0 +1,73 @@
+import {Flags} from '@oclif/core'
+import {formatAddress} from '../src/base/address.ts'
+import {untilInterrupted} from '../src/cli/cluster/wait.ts'
+import {clusterFlags} from '../src/cli/connection/cluster-flags.ts'
+import {ClusterLink} from '../src/cli/connection/cluster-link.ts'
+import {eventRow, KIND_NAMES, requireKinds} from '../src/cli/events/event-text.ts'
+import {HistoryReader} from '../src/cli/events/history.ts'
+import {BaseCommand} from '../src/cli/framework/base-command.ts'
+import {prose} from '../src/cli/framework/help-text.ts'
+import {timeOf} from '../src/cli/log/log-flags.ts'
+import type {HistoryEvent} from '../src/base/cluster-event.ts'
+
+/** After this, another node is asked. */
+const ASK_TIMEOUT_MS = 3_000
+
+export default class Events extends BaseCommand {
+  static override summary = "Show the cluster's history: failovers, moves, changes and more."
+  static override description = prose`
+    Lists what happened, oldest first: nodes that joined, left or went down, failovers, moves, elections, lost buckets,
+    disk trouble, long scripts, backups, migrations, and changes of users and settings with the client that made them.
+
+    Every node has the same history, and keeps it in its data dir. The cluster keeps about the last 250 events of each
+    kind. Times are UTC. With --json, each event is one object on one line.
+  `
+  static override examples = [
+    '<%= config.bin %> events --since 12h',
+    {description: 'As they happen:', command: '<%= config.bin %> events --follow'},
+    {description: 'How long did failovers take?', command: '<%= config.bin %> events --kind failover --json'},
+  ]
+  static override flags = {
+    ...clusterFlags,
+    since: Flags.string({
+      helpValue: 'time',
+      description: 'Only events from then on: ISO (UTC), Unix ms, or 2h for so long ago.',
+    }),
+    kind: Flags.string({helpValue: 'kind,...', description: `Only these kinds: ${KIND_NAMES.join(', ')}.`}),
+    follow: Flags.boolean({char: 'f', description: 'Go on with new events, until Ctrl-C.'}),
+  }
+
+  async run(): Promise<void> {
+    const {flags} = await this.parse(Events)
+    const since = timeOf('since', flags.since) ?? 0
+    const kinds = flags.kind === undefined ? null : requireKinds(flags.kind)
+    const isWanted = ({time, kind}: HistoryEvent): boolean => time >= since && (kinds?.includes(kind) ?? true)
+    const link = new ClusterLink(flags, ASK_TIMEOUT_MS)
+    const reader = new HistoryReader(link)
+    try {
+      const events = (await reader.next()).filter(isWanted)
+      for (const event of events) this.#show(event)
+      if (!reader.isCurrent)
+        this.#warn(`${formatAddress(link.address)} is cut off from its cluster, and may lack the newest events.`)
+      if (flags.follow) await untilInterrupted((signal) => this.#follow(reader, isWanted, signal))
+      else if (events.length === 0 && !this.jsonEnabled()) this.note('No events.')
+    } finally {
+      link.close()
+    }
+  }
+
+  async #follow(reader: HistoryReader, isWanted: (event: HistoryEvent) => boolean, signal: AbortSignal): Promise<void> {
+    const onContact = (error: Error | null): void =>
+      this.#warn(error ? `No node answers; still trying. ${error.message}` : 'The cluster answers again.')
+    for await (const event of reader.follow(signal, onContact)) if (isWanted(event)) this.#show(event)
+  }
+
+  #show(event: HistoryEvent): void {
+    if (this.jsonEnabled()) this.emitJson(event)
+    else this.print(eventRow(event, this.style))
+  }
+
+  #warn(text: string): void {
+    this.note(`${this.errorStyle.yellow('kv:')} ${text}`)
+  }
+}

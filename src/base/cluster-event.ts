@@ -1,0 +1,74 @@
+/** An event of the cluster's history: what nodes store (core/events/) and what `kv events` and the dashboard show. */
+
+/** Each kind, and whether it means trouble. Trouble is logged as a warning. */
+export const EVENT_KINDS = {
+  'node-joined': false,
+  'node-left': false,
+  'node-down': true,
+  'node-returned': false,
+  failover: true,
+  move: false,
+  election: false,
+  'buckets-lost': true,
+  'buckets-restored': false,
+  disk: true,
+  'long-script': true,
+  backup: false,
+  migration: false,
+  user: false,
+  setting: false,
+} as const
+
+export type EventKind = keyof typeof EVENT_KINDS
+
+/** The kinds that a client may add, with CLUSTER REPORT. Only nodes report the others. */
+export const CLIENT_EVENT_KINDS = ['backup', 'migration'] as const satisfies readonly EventKind[]
+
+/** What happened. */
+export interface EventFacts {
+  readonly kind: EventKind
+  /** The whole event as a sentence, without `by`. */
+  readonly text: string
+  /** The node that it is about: its client address and its id. */
+  readonly node?: string
+  readonly nodeId?: string
+  /** One word for scripts; monitoring.md lists them. */
+  readonly cause?: string
+  readonly bucketCount?: number
+  /** As ranges. Absent if they would be long. */
+  readonly buckets?: string
+  /** How long it had lasted at the event's time. */
+  readonly durationMs?: number
+  /** The client that made the change: `user@host:port`. */
+  readonly by?: string
+}
+
+export interface TimedEvent extends EventFacts {
+  /** Unix ms, by the clock of the node that noticed it. */
+  readonly time: number
+}
+
+export interface HistoryEvent extends TimedEvent {
+  /** Rises by 1 with each event of a cluster. */
+  readonly id: number
+}
+
+/** The reply to CLUSTER EVENTS. */
+export interface HistoryPage {
+  readonly clusterId: string
+  /** False: the cluster's feature level has no history. */
+  readonly isKept: boolean
+  /** False: the node has no lease, so it may lack the newest events. */
+  readonly isCurrent: boolean
+  /** In the order of their ids. */
+  readonly events: readonly HistoryEvent[]
+}
+
+export function isEventKind(word: unknown): word is EventKind {
+  return typeof word === 'string' && Object.hasOwn(EVENT_KINDS, word)
+}
+
+/** The event in one line. */
+export function eventLine({text, by}: EventFacts): string {
+  return by === undefined ? text : `${text} (by ${by})`
+}

@@ -1,0 +1,24 @@
+/** Events for a terminal, and the kinds as people type them. */
+import type {ChalkInstance} from 'chalk'
+import {EVENT_KINDS, eventLine, isEventKind, type EventKind, type HistoryEvent} from '../../base/cluster-event.ts'
+import {printable} from '../../base/printable.ts'
+import {KvError} from '../../errors.ts'
+import {typedList} from '../input/pasted-text.ts'
+
+export const KIND_NAMES = Object.keys(EVENT_KINDS)
+const KIND_CHARS = Math.max(...KIND_NAMES.map((name) => name.length))
+
+/** The time is UTC, as `--since` reads it. */
+export function eventRow(event: HistoryEvent, style: ChalkInstance): string {
+  const kind = event.kind.padEnd(KIND_CHARS)
+  const time = style.dim(new Date(event.time).toISOString())
+  return `${time}  ${EVENT_KINDS[event.kind] ? style.yellow(kind) : kind}  ${printable(eventLine(event))}`
+}
+
+/** The kinds of `failover,node-down`. Errors: E_USAGE. */
+export function requireKinds(text: string): EventKind[] {
+  return typedList(text.toLowerCase()).map((word) => {
+    if (isEventKind(word)) return word
+    throw new KvError('E_USAGE', `There is no kind of event "${word}".`, `The kinds are ${KIND_NAMES.join(', ')}.`)
+  })
+}
