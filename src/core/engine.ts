@@ -45,6 +45,7 @@ import {PeerCalls} from './peer/calls.ts'
 import {serveCall} from './command/procedures.ts'
 import {ClusterSettings} from './command/config/config-cluster.ts'
 import {BucketStats} from './stats/bucket-stats.ts'
+import {HotKeys} from './stats/hot-keys.ts'
 import {LatencyMonitor} from './stats/latency.ts'
 import {admit, rejectUnknown} from './admission.ts'
 import {Defrag} from './keyspace/defrag.ts'
@@ -121,6 +122,7 @@ export class Engine {
   readonly table = new CommandTable(ALL_COMMANDS)
   readonly stats = new EngineStats()
   readonly bucketStats = new BucketStats()
+  readonly hotKeys = new HotKeys()
   readonly latency = new LatencyMonitor()
   /** Sessions that sent MONITOR. */
   readonly monitors = new Set<Session>()
@@ -341,6 +343,7 @@ export class Engine {
     this.calls.tick()
     this.backups.tick()
     this.events.tick()
+    this.hotKeys.tick(unixMs)
     this.sentinel.tick()
     if (this.cluster) this.#locality.tick(this.cluster)
     this.#scripting?.tick(unixMs)
@@ -471,7 +474,8 @@ export class Engine {
     return true
   }
 
-  #countInBucket({bucket, request, session, out}: Context, replyStart: number): void {
+  #countInBucket({bucket, request, session, out, command}: Context, replyStart: number): void {
+    if (this.hotKeys.isOn) this.hotKeys.count(command, request)
     this.bucketStats.count(bucket, request, session.replyMode === REPLY_ON ? out.pos - replyStart : 0)
   }
 

@@ -16,6 +16,7 @@ import type {Expiry} from './reclaim/expiry.ts'
 import type {Host} from './host.ts'
 import type {Defrag} from './keyspace/defrag.ts'
 import type {Keyspace} from './keyspace/keyspace.ts'
+import type {HotKeys} from './stats/hot-keys.ts'
 import type {LatencyMonitor} from './stats/latency.ts'
 import type {Parking} from './waiting/parking.ts'
 import type {Pause} from './waiting/pause.ts'
@@ -93,6 +94,7 @@ export interface ServerPort {
   readonly table: CommandTable
   readonly stats: EngineStats
   readonly bucketStats: BucketStats
+  readonly hotKeys: HotKeys
   readonly latency: LatencyMonitor
   readonly slowlog: CommandLog
   readonly largeRequests: CommandLog

@@ -46,7 +46,7 @@ export const OWN_WORDS: readonly OwnWord[] = [
 ]
 
 /** Commands of kv that make no sense in here, or that would hide a data command. `kv exec` and `kv config` work with `kv` before them. */
-const NOT_HERE: ReadonlySet<string> = new Set(['exec', 'repl', 'config get', 'config set'])
+const NOT_HERE: ReadonlySet<string> = new Set(['exec', 'keys', 'repl', 'config get', 'config set'])
 
 export type Found =
   | {readonly kind: 'own'; readonly word: OwnWord; readonly length: 1}

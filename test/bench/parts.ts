@@ -52,6 +52,11 @@ export const PARTS: Readonly<Record<string, Part>> = {
     peer: 'Redis',
     load: async () => (await import('./latency.ts')).runLatency,
   },
+  keys: {
+    about: "kv keys on 5 M keys: its total beside used_memory, and other clients' p99",
+    flags: ['rounds', 'keys'],
+    load: async () => (await import('./key-report.ts')).runKeyReport,
+  },
   'hand-over': {
     about: 'the time from a push until one of 1,000 clients in BLPOP has the element',
     flags: ['rounds'],

@@ -113,7 +113,7 @@ function numbered(
 }
 
 /** A bulk string in quotes, with everything that is not printable ASCII escaped. */
-function quoteBytes(bytes: Buffer): string {
+export function quoteBytes(bytes: Buffer): string {
   const named: Readonly<Record<number, string>> = {
     7: '\\a',
     8: '\\b',

@@ -27,7 +27,10 @@ test.each([
   expect(typeof client.call('SORT', 'pub:l', 'BY', '*', 'ALPHA')).toBe(Array.isArray(wanted) ? 'object' : 'string')
 })
 
-test.each(['DATALOG READ 1 0', 'KVBACKUP READ'])('%s is refused for a user who may read only some keys', (line) => {
-  expect(loggedIn(['~pub:*', '+@all']).call(...line.split(' '))).toMatch(/^-NOPERM .* may not read all keys/)
-  expect(loggedIn(['~*', 'db=0', '+@all']).call(...line.split(' '))).toMatch(/^-NOPERM/)
-})
+test.each(['DATALOG READ 1 0', 'KVBACKUP READ', 'CLUSTER KEYSTATS 0 {}', 'CLUSTER HOTKEYS 1 {}'])(
+  '%s is refused for a user who may read only some keys',
+  (line) => {
+    expect(loggedIn(['~pub:*', '+@all']).call(...line.split(' '))).toMatch(/^-NOPERM .* may not read all keys/)
+    expect(loggedIn(['~*', 'db=0', '+@all']).call(...line.split(' '))).toMatch(/^-NOPERM/)
+  },
+)

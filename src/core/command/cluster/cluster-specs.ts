@@ -244,6 +244,31 @@ export const CLUSTER_SPEC: CommandSpec = {
       ],
     },
     {
+      name: 'keystats',
+      arity: 4,
+      flags: ['admin', 'stale', 'no_multi', 'noscript'],
+      group: 'cluster',
+      since: '7.2.4',
+      complexity: 'O(N) where N is the number of keys in these buckets',
+      summary: 'Sums up the keys of some buckets as JSON, in the background. Internal: for kv keys.',
+      args: [
+        {name: 'buckets', type: 'string'},
+        {name: 'query', type: 'string'},
+      ],
+    },
+    {
+      name: 'hotkeys',
+      arity: 4,
+      flags: ['admin', 'stale', 'no_multi', 'noscript'],
+      group: 'cluster',
+      since: '7.2.4',
+      summary: 'Counts requests by key for a while, and lists the busiest keys as JSON. Internal: for kv keys.',
+      args: [
+        {name: 'milliseconds', type: 'integer'},
+        {name: 'query', type: 'string'},
+      ],
+    },
+    {
       name: 'help',
       arity: 2,
       flags: ['loading', 'stale'],

@@ -18,6 +18,7 @@ import {settings} from '../config/config-operator.ts'
 import {peers, state} from './cluster-state.ts'
 import {info, links, myshardid, nodes, replicas, shards, slots} from './cluster-topology.ts'
 import {events, report} from '../../events/event-commands.ts'
+import {hotkeys, keystats} from '../../stats/key-commands.ts'
 import {helpReply} from '../help.ts'
 import {slotStats} from './slot-stats.ts'
 import {withHandlers, withSubcommands} from '../handlers.ts'
@@ -82,6 +83,8 @@ const CLUSTER_COMMAND: CommandSpec = withSubcommands(CLUSTER_SPEC, {
   copyhash,
   events,
   report,
+  keystats,
+  hotkeys,
   help: (c) => helpReply(c, CLUSTER_SPEC),
 })
 
