@@ -5,6 +5,7 @@ import {Flags} from '@oclif/core'
 import {wholeNumber} from '../../src/cli/framework/flags.ts'
 import {formatAddress} from '../../src/base/address.ts'
 import {BaseCommand} from '../../src/cli/framework/base-command.ts'
+import {startDashboard} from '../../src/cli/dashboard/dashboard.ts'
 import {demoLines, demoUrl, logLine, startDemo, type Demo} from '../../src/cli/demo/demo.ts'
 import {isPortFree} from '../../src/cli/demo/free-port.ts'
 import {hasPerson} from '../../src/cli/input/prompts.ts'
@@ -103,7 +104,7 @@ export default class ClusterDemo extends BaseCommand {
     const lines = [...demoLines(demo.nodes[0]!.address, self)]
     if (logDir !== undefined) lines.push(logLine(demo.nodes.at(-1)!.address, self))
     if (isDetached) {
-      this.#show(demo, lines, replicas, true)
+      this.#show(demo, lines, replicas, `${self} dashboard --node ${shellAddress(demo.nodes[0]!.address)}`, true)
       const stops = demo.nodes.map(({address}) => `${self} node stop ${shellAddress(address)} --yes`)
       this.print(
         `It goes on without this terminal; its log is ${demo.logFile}. To end it:\n\n${indent(stops.join('\n'))}\n`,
@@ -112,9 +113,12 @@ export default class ClusterDemo extends BaseCommand {
     }
     const isTalking = hasPerson() && process.stdout.isTTY && !this.jsonEnabled()
     // Listens for signals before it says anything: whoever reads that may end it at once.
-    const over = this.#stay(demo, isTalking)
-    if (this.jsonEnabled()) this.logJson(demoJson(demo, lines, logDir))
-    this.#show(demo, lines, replicas)
+    const closing = new AbortController()
+    const over = this.#stay(demo, isTalking).finally(() => closing.abort())
+    const node = demo.nodes.map(({address}) => formatAddress(address)).join()
+    const {url} = await startDashboard({flags: {node}, port: undefined, isLazy: true, signal: closing.signal})
+    if (this.jsonEnabled()) this.logJson({...demoJson(demo, lines, logDir), dashboard: url})
+    this.#show(demo, lines, replicas, url)
     this.print(
       isTalking
         ? 'Or type here, for example `help`. Ctrl-D ends it all and leaves nothing behind.\n'
@@ -140,7 +144,7 @@ export default class ClusterDemo extends BaseCommand {
     }
   }
 
-  #show(demo: Demo, lines: readonly string[], replicas: number, isDetached = false): void {
+  #show(demo: Demo, lines: readonly string[], replicas: number, dashboard: string, isDetached = false): void {
     const count = demo.nodes.length === 1 ? 'One node' : `${demo.nodes.length} nodes`
     const time = (demo.readyMs / 1000).toFixed(1)
     this.print(`\n${this.style.bold(`${count}, all yours`)}, and ready after ${time} s.\n`)
@@ -162,6 +166,7 @@ export default class ClusterDemo extends BaseCommand {
     this.print(
       `To a client that knows no cluster, all of it is one Redis:\n\n  ${this.style.green(demoUrl(demo.nodes[0]!))}\n`,
     )
+    this.print(`Watch it in a browser:\n\n  ${this.style.green(dashboard)}\n`)
     const victim = demo.nodes[2]
     if (victim && victim.name !== 'log' && replicas > 0)
       this.print(`Then kill a node, and see that nothing is lost:\n\n  kill -9 ${victim.pid}\n`)

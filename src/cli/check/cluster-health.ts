@@ -31,11 +31,20 @@ export async function checkCluster(link: ClusterLink, flags: ConnectFlags): Prom
 }
 
 async function checkState(state: ClusterState, link: ClusterLink, flags: ConnectFlags): Promise<Checked> {
-  if (state.product) return {state, problems: problemsFor(state, flags, link.address), notes: []}
+  const {problems, notes} = await checkMembers(state, link, flags)
+  return {state, problems: [...problemsFor(state, flags, link.address), ...problems], notes}
+}
+
+/** The part of a check that asks every node. */
+export async function checkMembers(
+  state: ClusterState,
+  link: ClusterLink,
+  flags: ConnectFlags,
+): Promise<Omit<Checked, 'state'>> {
+  if (state.product) return {problems: [], notes: []}
   const [witnesses, settings] = await Promise.all([askMembers(state, link.access), askSettings(state, link)])
-  const others = disagreements(state, witnesses).map((problem) => withAccess(problem, flags))
-  const problems = [...problemsFor(state, flags, link.address), ...others]
-  return {state, problems, notes: [...lacksNotes(witnesses), ...settingsNotes(settings)]}
+  const problems = disagreements(state, witnesses).map((problem) => withAccess(problem, flags))
+  return {problems, notes: [...lacksNotes(witnesses), ...settingsNotes(settings)]}
 }
 
 /** What was seen last, and E_TIMEOUT as `late` if it was not well in time. Errors: those of the first look, E_INTERRUPTED. */

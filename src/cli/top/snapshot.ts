@@ -11,6 +11,8 @@ const ASK_TIMEOUT_MS = 1_000
 /** How many requests took no longer than so many us, by that bound. */
 export type Durations = ReadonlyMap<number, number>
 
+type CommandFilter = (command: string) => boolean
+
 export interface NodeWords {
   readonly figures: Figures
   readonly durations: Durations
@@ -30,10 +32,23 @@ export interface Snapshot {
 /** Keeps a connection to each node, so that a look costs a round trip. A node that went is tried again with the next look. */
 export class ClusterPoller {
   readonly #link: ClusterLink
+  readonly #isTimed: CommandFilter | undefined
   readonly #connections = new Map<string, Connection>()
 
-  constructor(link: ClusterLink) {
+  /** `isTimed`: says which commands count for the latency. */
+  constructor(link: ClusterLink, isTimed?: CommandFilter) {
     this.#link = link
+    this.#isTimed = isTimed
+  }
+
+  /** Sends a request on the connection of the last look. Null: that node does not answer. */
+  async send(id: string, args: readonly string[]): Promise<Reply> {
+    return (
+      (await this.#connections
+        .get(id)
+        ?.send(args)
+        .catch(() => null)) ?? null
+    )
   }
 
   close(): void {
@@ -65,7 +80,7 @@ export class ClusterPoller {
         connection.send(['LATENCY', 'HISTOGRAM']),
       ])
       if (isError(info)) return info.text
-      return {figures: parseFigures(replyText(info) ?? ''), durations: durationsOf(histogram)}
+      return {figures: parseFigures(replyText(info) ?? ''), durations: durationsOf(histogram, this.#isTimed)}
     } catch (error) {
       this.#connections.get(member.id)?.close()
       this.#connections.delete(member.id)
@@ -88,9 +103,10 @@ export class ClusterPoller {
 }
 
 /** All commands of LATENCY HISTOGRAM together; empty if the node does not know it. */
-export function durationsOf(reply: Reply): Durations {
+export function durationsOf(reply: Reply, isTimed: CommandFilter = () => true): Durations {
   const counts = new Map<number, number>()
-  for (const [, fields] of replyEntries(reply) ?? []) {
+  for (const [command, fields] of replyEntries(reply) ?? []) {
+    if (!isTimed(replyText(command) ?? '')) continue
     const entries = new Map((replyEntries(fields) ?? []).map(([name, value]) => [replyText(name), value]))
     let before = 0
     for (const [us, count] of replyEntries(entries.get('histogram_usec') ?? null) ?? []) {

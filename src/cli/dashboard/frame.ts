@@ -1,0 +1,86 @@
+/** What the dashboard's server sends to the page, once a second. Both sides import this file, so it uses nothing of Node.js. */
+import type {HistoryEvent} from '../../base/cluster-event.ts'
+
+/** The charts reach 15 minutes back. */
+export const SAMPLES_MAX = 900
+
+export interface FrameNode {
+  readonly id: string
+  readonly address: string
+  /** Its number in `ranges`. */
+  readonly slot: number
+  readonly role: string
+  /** `silent`: the cluster takes it to be up, but it does not answer the dashboard. */
+  readonly status: 'up' | 'leaving' | 'down' | 'silent'
+  readonly masters: number
+  readonly copies: number
+  /** Each of these is null if the node did not say. */
+  readonly requestsPerSecond: number | null
+  readonly p99Us: number | null
+  readonly memoryBytes: number | null
+  readonly memoryMaxBytes: number | null
+  readonly keys: number | null
+  readonly clients: number | null
+}
+
+export interface Verdict {
+  /** `unreachable`: no node answers, and the rest of the frame is the last that was seen. */
+  readonly health: 'healthy' | 'at risk' | 'unhealthy' | 'unreachable'
+  readonly problems: readonly {readonly text: string; readonly command: string}[]
+  readonly notes: readonly string[]
+}
+
+export interface Buckets {
+  /** First and last bucket, slot of the master (-1: lost), slots of the replicas. */
+  readonly ranges: readonly (readonly [number, number, number, readonly number[]])[]
+  readonly wantedCopies: number
+}
+
+export interface FrameMove {
+  readonly kind: 'copy' | 'master' | 'drop'
+  readonly from: string
+  readonly to: string
+  readonly count: number
+}
+
+export interface FrameDatabase {
+  readonly db: number
+  readonly master: string
+  readonly replicas: readonly string[]
+  readonly keys: number | null
+}
+
+export interface SlowRequest {
+  /** Unix ms. */
+  readonly time: number
+  readonly us: number
+  readonly node: string
+  readonly command: string
+  readonly client: string
+}
+
+/** The whole cluster at one moment. Null: unknown. */
+export interface Sample {
+  /** Unix ms. */
+  readonly time: number
+  readonly requestsPerSecond: number | null
+  /** Of the slowest node. */
+  readonly p50Us: number | null
+  readonly p99Us: number | null
+  readonly memoryBytes: number | null
+}
+
+export interface Frame {
+  readonly clusterId: string
+  readonly verdict: Verdict
+  readonly nodes: readonly FrameNode[]
+  readonly buckets: Buckets
+  readonly moves: readonly FrameMove[]
+  /** Null: no node has a standalone port. */
+  readonly databases: readonly FrameDatabase[] | null
+  /** Newest first, or why they cannot be read. */
+  readonly events: readonly HistoryEvent[] | string
+  readonly slowLog: readonly SlowRequest[] | string
+  /** Oldest first. The first frame of a stream has all, and each later one has only the newest. */
+  readonly samples: readonly Sample[]
+}

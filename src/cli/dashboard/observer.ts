@@ -1,0 +1,184 @@
+/**
+ * Watches a cluster for the dashboard, and makes a frame each second. However many pages are open, the cluster is asked once.
+ *
+ * Each look reads the cluster's state, the nodes' statistics and the new events. The *details* cost more, since they need new connections: the second half of
+ * `kv cluster check`, the databases and the slow log. They are read in the background every few seconds, and at once when a node's status changes.
+ */
+import {setTimeout as sleep} from 'node:timers/promises'
+import {KvError} from '../../errors.ts'
+import {checkMembers} from '../check/cluster-health.ts'
+import {healthOf, shownCommand} from '../cluster/cluster-report.ts'
+import {addressOf, memberById, type ClusterState} from '../cluster/cluster-state.ts'
+import {listDatabases} from '../cluster/databases.ts'
+import {problemsFor} from '../connection/cluster-flags.ts'
+import {ClusterLink} from '../connection/cluster-link.ts'
+import {HistoryReader} from '../events/history.ts'
+import {nextModel, type TopModel, type TopNode} from '../top/model.ts'
+import {ClusterPoller} from '../top/snapshot.ts'
+import {SAMPLES_MAX, type Frame, type FrameNode, type Sample, type Verdict} from './frame.ts'
+import {readSlowLog} from './slow-log.ts'
+import type {HistoryEvent} from '../../base/cluster-event.ts'
+import type {Problem} from '../check/problem.ts'
+import type {ConnectFlags} from '../connection/connect.ts'
+
+const LOOK_MS = 1_000
+const ASK_TIMEOUT_MS = 1_000
+const DETAILS_MS = 5_000
+/** After a change, a frame waits so long for new details. */
+const DETAILS_WAIT_MS = 250
+const EVENTS_MAX = 100
+/** The charts leave these out. Otherwise those of an idle cluster would show the dashboard itself. */
+const OWN_COMMANDS = /^(info|latency|slowlog|cluster|config|client|hello|auth|time|select|dbsize)(\||$)/
+
+interface Details extends Pick<Frame, 'databases' | 'slowLog'> {
+  readonly problems: readonly Problem[]
+  readonly notes: readonly string[]
+}
+
+export class Observer {
+  readonly #flags: ConnectFlags
+  readonly #link: ClusterLink
+  readonly #poller: ClusterPoller
+  readonly #history: HistoryReader
+  readonly #samples: Sample[] = []
+  #model: TopModel | null = null
+  #events: readonly HistoryEvent[] = []
+  #eventsProblem = ''
+  #details: Details = {problems: [], notes: [], databases: null, slowLog: []}
+  /** When the details were last asked for, and the statuses of the nodes at that time. */
+  #detailed = {atMs: Number.NEGATIVE_INFINITY, statuses: ''}
+
+  /** Errors: E_USAGE, E_TLS. */
+  constructor(flags: ConnectFlags) {
+    this.#flags = flags
+    this.#link = new ClusterLink(flags, ASK_TIMEOUT_MS)
+    this.#poller = new ClusterPoller(this.#link, (command) => !OWN_COMMANDS.test(command))
+    this.#history = new HistoryReader(this.#link)
+  }
+
+  get samples(): readonly Sample[] {
+    return this.#samples
+  }
+
+  /** A cluster that does not answer is shown as such, and asked again. */
+  async *frames(signal: AbortSignal): AsyncGenerator<Frame> {
+    try {
+      while (!signal.aborted) {
+        const next = sleep(LOOK_MS, undefined, {signal}).catch(() => undefined)
+        yield await this.#look()
+        await next
+      }
+    } finally {
+      this.#poller.close()
+      this.#link.close()
+    }
+  }
+
+  async #look(): Promise<Frame> {
+    const snapshot = await this.#poller.look().catch((error: unknown) => {
+      if (!(error instanceof KvError)) throw error
+      return {atMs: performance.now(), time: Date.now(), state: null, error: error.message, nodes: new Map()}
+    })
+    const model = nextModel(this.#model, snapshot)
+    if (snapshot.state?.clusterId && snapshot.state.clusterId !== this.#model?.state?.clusterId) this.#events = []
+    this.#model = model
+    if (snapshot.state) await Promise.all([this.#readEvents(), this.#renewDetails(snapshot.state, model.nodes)])
+    const sample = sampleOf(snapshot.time, model.nodes)
+    if (this.#samples.push(sample) > SAMPLES_MAX) this.#samples.shift()
+    const {state} = model
+    return {
+      clusterId: state?.clusterId ?? '',
+      verdict: snapshot.state
+        ? this.#verdictOf(snapshot.state)
+        : {health: 'unreachable', problems: [], notes: [snapshot.error!]},
+      nodes: model.nodes.map((node) => nodeOf(node, state!)),
+      buckets: {ranges: state?.ranges ?? [], wantedCopies: state?.wantedCopies ?? 1},
+      moves:
+        state?.moves.map(({kind, from, to, count}) => ({
+          kind,
+          from: nameIn(state, from),
+          to: nameIn(state, to),
+          count,
+        })) ?? [],
+      databases: this.#details.databases,
+      events: this.#eventsProblem || this.#events,
+      slowLog: this.#details.slowLog,
+      samples: [sample],
+    }
+  }
+
+  async #readEvents(): Promise<void> {
+    try {
+      const events = [...(await this.#history.next()).reverse(), ...this.#events]
+      this.#events = events.sort((a, b) => b.time - a.time).slice(0, EVENTS_MAX)
+      this.#eventsProblem = ''
+    } catch (error) {
+      if (!(error instanceof KvError)) throw error
+      if (error.code === 'E_REPLY') this.#eventsProblem = `${error.message} ${error.hint ?? ''}`
+    }
+  }
+
+  async #renewDetails(state: ClusterState, nodes: readonly TopNode[]): Promise<void> {
+    const statuses = nodes.map(({id, status}) => id + status).join() + state.leader
+    const isChanged = statuses !== this.#detailed.statuses
+    // A passing disagreement of the nodes must not stay on the page.
+    const ageMsMax = this.#details.problems.length > 0 ? 2 * LOOK_MS : DETAILS_MS
+    if (!isChanged && performance.now() - this.#detailed.atMs < ageMsMax) return
+    this.#detailed = {atMs: performance.now(), statuses}
+    const keep = (part: Partial<Details>): void => {
+      if (this.#detailed.statuses === statuses) this.#details = {...this.#details, ...part}
+    }
+    const reading = Promise.all([
+      checkMembers(state, this.#link, this.#flags).then(keep),
+      this.#readDatabases(state).then((databases) => keep({databases})),
+      readSlowLog(this.#poller, state.members).then((slowLog) => keep({slowLog})),
+    ])
+    await Promise.race([reading, sleep(isChanged ? DETAILS_WAIT_MS : 0)])
+  }
+
+  async #readDatabases(state: ClusterState): Promise<Frame['databases']> {
+    const rows = (await listDatabases(state, this.#link))?.filter(({db, keys}) => db === 0 || keys !== 0)
+    const name = (id: string | null): string => nameIn(state, id)
+    return (
+      rows?.map(({db, master, replicas, keys}) => ({db, master: name(master), replicas: replicas.map(name), keys})) ??
+      null
+    )
+  }
+
+  #verdictOf(state: ClusterState): Verdict {
+    const problems = [...problemsFor(state, this.#flags, this.#link.address), ...this.#details.problems]
+    const shown = problems.map(({text, command}) => ({text, command: shownCommand(command)}))
+    return {health: healthOf(problems), problems: shown, notes: this.#details.notes}
+  }
+}
+
+function nameIn(state: ClusterState, id: string | null): string {
+  const member = memberById(state, id)
+  return member ? addressOf(member) : 'none'
+}
+
+function requestsOf({opsPerSecond, commands}: TopNode): number | null {
+  if (opsPerSecond === null) return null
+  return commands.reduce((sum, {command, callsPerSecond}) => sum + (OWN_COMMANDS.test(command) ? 0 : callsPerSecond), 0)
+}
+
+function nodeOf(node: TopNode, state: ClusterState): FrameNode {
+  const {id, address, role, status, masters, copies, p99Us, memoryBytes, memoryMaxBytes, keys, clients} = node
+  const statistics = {requestsPerSecond: requestsOf(node), p99Us, memoryBytes, memoryMaxBytes, keys, clients}
+  return {id, address, slot: memberById(state, id)!.slot, role, status, masters, copies, ...statistics}
+}
+
+function sampleOf(time: number, nodes: readonly TopNode[]): Sample {
+  const over = (read: (node: TopNode) => number | null, join: (a: number, b: number) => number): number | null => {
+    const values = nodes.flatMap((node) => read(node) ?? [])
+    return values.length === 0 ? null : values.reduce((a, b) => join(a, b))
+  }
+  const add = (a: number, b: number): number => a + b
+  return {
+    time,
+    requestsPerSecond: over(requestsOf, add),
+    p50Us: over(({p50Us}) => p50Us, Math.max),
+    p99Us: over(({p99Us}) => p99Us, Math.max),
+    memoryBytes: over(({memoryBytes}) => memoryBytes, add),
+  }
+}

@@ -1,0 +1,112 @@
+/** The parts of the page that are text: the verdict and the tables. */
+import {BUCKET_COUNT} from '../../../constants.ts'
+import {counted, formatBytes, formatCount} from '../../input/units.ts'
+import {byId, element, show, table, type Column, type Content} from './dom.ts'
+import {known, latencyText, nodeColour, timeText, toneOf} from './format.ts'
+import type {HistoryEvent} from '../../../base/cluster-event.ts'
+import type {Frame, FrameDatabase, FrameMove, FrameNode, SlowRequest, Verdict} from '../frame.ts'
+
+const HEALTH: Readonly<Record<Verdict['health'], readonly [title: string, tone: string]>> = {
+  healthy: ['Healthy', 'good'],
+  'at risk': ['At risk', 'warn'],
+  unhealthy: ['Unhealthy', 'bad'],
+  unreachable: ['No node answers', 'bad'],
+}
+const STATUS: Readonly<Record<FrameNode['status'], readonly [text: string, tone: string]>> = {
+  up: ['up', 'good'],
+  leaving: ['leaving', 'warn'],
+  silent: ['no answer', 'bad'],
+  down: ['down', 'bad'],
+}
+const MOVE_KINDS: Readonly<Record<FrameMove['kind'], string>> = {copy: 'copy', master: 'new master', drop: 'drop'}
+/** Of `maxmemory`. */
+const NEARLY_FULL = 0.9
+
+const badge = (text: string, tone: string): Content => element('span', `badge ${tone}`, text)
+const muted = (text: string): Content => element('span', 'muted', text)
+
+const NODE_COLUMNS: readonly Column<FrameNode>[] = [
+  {title: 'Address', cell: ({slot, address}) => [swatch(slot), address]},
+  {title: 'Status', cell: ({status}) => badge(...STATUS[status])},
+  {title: 'Role', style: 'minor', cell: ({role}) => muted(role)},
+  {title: 'Master of', style: 'number wide', cell: ({masters}) => formatCount(masters)},
+  {title: 'Replica of', style: 'number minor', cell: ({masters, copies}) => formatCount(copies - masters)},
+  {title: 'Keys', style: 'number wide', cell: ({keys}) => known(keys, formatCount)},
+  {title: 'Clients', style: 'number minor', cell: ({clients}) => known(clients, formatCount)},
+  {title: 'Requests/s', style: 'number wide', cell: ({requestsPerSecond}) => known(requestsPerSecond, formatCount)},
+  {title: 'p99', style: 'number minor', cell: ({p99Us}) => known(p99Us, latencyText)},
+  {title: 'Memory', style: 'number', cell: memoryOf},
+]
+const DATABASE_COLUMNS: readonly Column<FrameDatabase>[] = [
+  {title: 'Name', cell: ({db}) => `db${db}`},
+  {title: 'Master', cell: ({master}) => master},
+  {title: 'Replicas', style: 'number', cell: ({replicas}) => String(replicas.length)},
+  {title: 'Keys', style: 'number', cell: ({keys}) => known(keys, formatCount)},
+]
+const MOVE_COLUMNS: readonly Column<FrameMove>[] = [
+  {title: 'From, to', style: 'text', cell: ({from, to}) => `${from} → ${to}`},
+  {title: 'What', cell: ({kind}) => muted(MOVE_KINDS[kind])},
+  {title: 'Buckets', style: 'number', cell: ({count}) => formatCount(count)},
+]
+const EVENT_COLUMNS: readonly Column<HistoryEvent>[] = [
+  {title: 'Time', cell: ({time}) => muted(timeText(time))},
+  {title: 'Kind', style: 'wide', cell: ({kind}) => badge(kind, toneOf(kind))},
+  {title: 'What happened', style: 'text', cell: ({text, by}) => (by ? [text, element('small', '', `by ${by}`)] : text)},
+]
+const SLOW_COLUMNS: readonly Column<SlowRequest>[] = [
+  {title: 'Time', cell: ({time}) => muted(timeText(time))},
+  {title: 'Took', style: 'number', cell: ({us}) => latencyText(us)},
+  {
+    title: 'Request',
+    style: 'text',
+    cell: ({command, client, node}) => [element('code', '', command), element('small', '', `${client} on ${node}`)],
+  },
+]
+
+export function showTables({nodes, databases, moves, events, slowLog}: Frame): void {
+  show('nodes', table(NODE_COLUMNS, nodes, 'No nodes are known.'))
+  show('databases', table(DATABASE_COLUMNS, databases ?? [], 'No node has a standalone port.'))
+  show('moves', table(MOVE_COLUMNS, moves, 'No bucket is moving.'))
+  show('events', table(EVENT_COLUMNS, events, 'No events yet.'))
+  show('slow-log', table(SLOW_COLUMNS, slowLog, 'No request was slow.'))
+}
+
+export function showVerdict({verdict: {health, problems, notes}, nodes, buckets}: Frame): void {
+  const copies = buckets.wantedCopies === 1 ? '1 copy' : `${buckets.wantedCopies} copies`
+  const summary = {
+    healthy: `${counted(nodes.length, 'node')}. All ${formatCount(BUCKET_COUNT)} buckets are served, with ${copies} of each.`,
+    'at risk': `${counted(problems.length, 'problem')}. The command below each one fixes it, or is the first step.`,
+    unhealthy:
+      'Clients cannot reach some of their data. The command below each problem fixes it, or is the first step.',
+    unreachable: 'The dashboard keeps trying. Below is what it saw last.',
+  }[health]
+  const items = problems.map(({text, command}) => element('li', '', text, element('code', '', command)))
+  const list = items.length > 0 ? [element('ol', '', ...items)] : []
+  showBanner(...HEALTH[health], summary, ...list, ...notes.map((note) => element('p', 'muted', note)))
+  document.body.classList.toggle('stale', health === 'unreachable')
+}
+
+export function showDisconnected(): void {
+  showBanner('Disconnected', 'warn', 'kv dashboard does not answer. This page goes on when it runs again.')
+  document.body.classList.add('stale')
+}
+
+function showBanner(title: string, tone: string, ...content: readonly Content[]): void {
+  document.title = `${title} · kv`
+  byId('verdict').className = `card ${tone}`
+  show('verdict', element('h2', '', title), ...content)
+}
+
+function swatch(slot: number): Content {
+  const made = element('span', 'swatch')
+  made.style.background = nodeColour(slot)
+  made.dataset['slot'] = String(slot)
+  return made
+}
+
+function memoryOf({memoryBytes, memoryMaxBytes}: FrameNode): Content | Content[] {
+  if (memoryBytes === null || !memoryMaxBytes) return known(memoryBytes, formatBytes)
+  const tone = memoryBytes >= NEARLY_FULL * memoryMaxBytes ? 'warn' : ''
+  const limit = element('span', 'muted wide', ` of ${formatBytes(memoryMaxBytes)}`)
+  return [element('span', `tinted ${tone}`, formatBytes(memoryBytes)), limit]
+}
