@@ -1,4 +1,7 @@
-/** The 16,384 buckets as a square of cells, row by row, each in its master's colour. A bucket that lacks a copy is pale, and one that no node serves is red. */
+/**
+ * The 16,384 buckets as cells in their masters' colours. A bucket that lacks a copy is pale, and one that no node serves is red. The planner gives out runs of 64
+ * buckets, so each run is a square tile, and the tiles go row by row.
+ */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {counted, formatCount} from '../../input/units.ts'
 import {byId, show, themeColour} from './dom.ts'
@@ -7,11 +10,15 @@ import type {Buckets, Frame, FrameNode} from '../frame.ts'
 
 type Range = Buckets['ranges'][number]
 
-const SIDE = Math.sqrt(BUCKET_COUNT)
+/** Cells along a side of a tile, and tiles along a side of the map. */
+const CELLS = 8
+const TILE_BUCKETS = CELLS ** 2
+const TILES = Math.sqrt(BUCKET_COUNT / TILE_BUCKETS)
 /** Pixels of the canvas, which the browser scales down. */
 const CELL = 5
-/** A gap follows each so many cells. */
-const BLOCK = 8
+const GAP = 4
+const TILE = CELLS * CELL + GAP
+const SIZE = TILES * TILE - GAP
 const PALE = 0.45
 const FADED = 0.12
 
@@ -25,11 +32,10 @@ export class BucketMap {
 
   constructor() {
     const canvas = this.#canvas
-    canvas.width = canvas.height = SIDE * CELL
+    canvas.width = canvas.height = SIZE
     canvas.addEventListener('pointermove', ({offsetX, offsetY}) => {
-      const cell = (pixels: number): number =>
-        Math.min(SIDE - 1, Math.max(0, Math.floor((pixels / canvas.clientWidth) * SIDE)))
-      this.#point(cell(offsetY) * SIDE + cell(offsetX), null)
+      const scale = SIZE / canvas.clientWidth
+      this.#point(bucketAt(offsetX * scale, offsetY * scale), null)
     })
     byId('nodes').addEventListener('pointerover', ({target}) => {
       const slot = (target as Element).closest('tr')?.querySelector<HTMLElement>('.swatch')?.dataset['slot']
@@ -52,23 +58,16 @@ export class BucketMap {
 
   #draw(): void {
     const context = this.#canvas.getContext('2d')!
-    const size = SIDE * CELL
     const red = themeColour('bad')
-    context.clearRect(0, 0, size, size)
+    context.clearRect(0, 0, SIZE, SIZE)
     for (const range of this.#buckets.ranges) {
       const [first, last, master] = range
       const isServed = this.#isServed(range)
       context.fillStyle = isServed ? nodeColour(master) : red
       const isOther = this.#slot !== null && this.#slot !== master
       context.globalAlpha = isOther ? FADED : isServed && this.#lacksCopy(range) ? PALE : 1
-      for (let at = first; at <= last; at += SIDE - (at % SIDE)) {
-        const cells = Math.min(last - at + 1, SIDE - (at % SIDE))
-        context.fillRect((at % SIDE) * CELL, Math.floor(at / SIDE) * CELL, cells * CELL, CELL)
-      }
-    }
-    for (let at = BLOCK * CELL; at < size; at += BLOCK * CELL) {
-      context.clearRect(at - 1, 0, 2, size)
-      context.clearRect(0, at - 1, size, 2)
+      for (let at = first; at <= last; at += CELLS - (at % CELLS))
+        context.fillRect(...placeOf(at), Math.min(last - at + 1, CELLS - (at % CELLS)) * CELL, CELL)
     }
     show('map-caption', this.#bucket === null ? this.#summary() : this.#describe(this.#bucket))
   }
@@ -90,7 +89,10 @@ export class BucketMap {
       ...(unserved > 0 ? [`Red: ${counted(unserved, 'bucket')} not served.`] : []),
       ...(lacking > 0 ? [`Pale: ${counted(lacking, 'bucket')} with too few copies.`] : []),
     ]
-    return parts.join(' ') || `${formatCount(BUCKET_COUNT)} hash slots, row by row. Point at one, or at a node.`
+    return (
+      parts.join(' ') ||
+      `${formatCount(BUCKET_COUNT)} hash slots, ${TILE_BUCKETS} to a tile. Point at one, or at a node.`
+    )
   }
 
   #describe(bucket: number): string {
@@ -98,4 +100,18 @@ export class BucketMap {
     const name = (slot: number): string => this.#nodes.get(slot)?.address ?? 'none'
     return `Bucket ${bucket}. Master: ${name(master)}. Replicas: ${replicas.map(name).join(', ') || 'none'}.`
   }
+}
+
+function placeOf(bucket: number): [x: number, y: number] {
+  const [tile, cell] = [Math.floor(bucket / TILE_BUCKETS), bucket % TILE_BUCKETS]
+  return [
+    (tile % TILES) * TILE + (cell % CELLS) * CELL,
+    Math.floor(tile / TILES) * TILE + Math.floor(cell / CELLS) * CELL,
+  ]
+}
+
+function bucketAt(x: number, y: number): number {
+  const within = (value: number, count: number): number => Math.max(0, Math.min(count - 1, Math.floor(value)))
+  const tile = within(y / TILE, TILES) * TILES + within(x / TILE, TILES)
+  return tile * TILE_BUCKETS + within((y % TILE) / CELL, CELLS) * CELLS + within((x % TILE) / CELL, CELLS)
 }

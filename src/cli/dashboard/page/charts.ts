@@ -16,6 +16,7 @@ interface ChartKind {
   readonly tick: (value: number) => string
   /** The steps between ticks, if they are not decimal. */
   readonly steps?: number[]
+  readonly isLogarithmic?: boolean
   /** The top of the axis while all values are smaller. */
   readonly topMin: number
   readonly remark: (sample: Sample) => string
@@ -28,7 +29,7 @@ const KINDS: readonly ChartKind[] = [
     remark: () => 'per second',
   },
   {
-    ...{title: 'Latency', colour: 'violet', format: latencyText, tick: latencyText, topMin: 10},
+    ...{title: 'Latency', colour: 'violet', format: latencyText, tick: latencyText, topMin: 100, isLogarithmic: true},
     series: [({p99Us}) => p99Us, ({p50Us}) => p50Us],
     remark: ({p50Us}) => (p50Us === null ? 'no requests' : `p99, and ${latencyText(p50Us)} p50`),
   },
@@ -41,6 +42,7 @@ const KINDS: readonly ChartKind[] = [
   },
 ]
 
+const LOGARITHMIC = 3 as uPlot.Scale.Distr
 const SPAN_S_MIN = 60
 const FONT = '11px system-ui, sans-serif'
 /** The pointer is on a mark within so many pixels. */
@@ -95,7 +97,7 @@ class Chart {
       const x = Math.round(plot.valToPos(time / 1_000, 'x', true))
       if (!(x >= bbox.left && x <= bbox.left + bbox.width)) continue
       context.fillStyle = themeColour(toneOf(kind) || 'muted')
-      context.globalAlpha = 0.45
+      context.globalAlpha = 0.35
       context.fillRect(x, bbox.top, pixel, bbox.height)
       context.globalAlpha = 1
       context.beginPath()
@@ -106,8 +108,21 @@ class Chart {
   }
 }
 
+/** At most five ticks of a logarithmic axis, from 1 on. */
+function powersOfTen(_plot: uPlot, _axis: number, _min: number, max: number): number[] {
+  const powers = Array.from({length: Math.floor(Math.log10(max)) + 1}, (_, power) => 10 ** power)
+  return powers.filter((_, i) => powers.length <= 5 || i % 2 === 0)
+}
+
 /** Colours are functions, so that the next frame follows a change between light and dark. */
-function optionsOf({colour, series, tick, steps, topMin}: ChartKind): Omit<uPlot.Options, 'width' | 'height'> {
+function optionsOf({
+  colour,
+  series,
+  tick,
+  steps,
+  topMin,
+  isLogarithmic,
+}: ChartKind): Omit<uPlot.Options, 'width' | 'height'> {
   const axis = {stroke: () => themeColour('muted'), font: FONT, ticks: {show: false}}
   return {
     padding: [10, 6, 0, 0],
@@ -115,7 +130,9 @@ function optionsOf({colour, series, tick, steps, topMin}: ChartKind): Omit<uPlot
     cursor: {y: false, drag: {x: false, y: false}, sync: {key: 'time'}, points: {show: false}},
     scales: {
       x: {range: (_plot, min, max) => [Math.min(min, max - SPAN_S_MIN), max]},
-      y: {range: (_plot, _min, max) => [0, Math.max(topMin, max * 1.15)]},
+      y: isLogarithmic
+        ? {distr: LOGARITHMIC, range: (_plot, _min, max) => [1, Math.max(topMin, max * 2)]}
+        : {range: (_plot, _min, max) => [0, Math.max(topMin, max * 1.15)]},
     },
     axes: [
       {
@@ -127,6 +144,7 @@ function optionsOf({colour, series, tick, steps, topMin}: ChartKind): Omit<uPlot
       },
       {
         ...{...axis, size: 54, space: 26, ...(steps && {incrs: steps})},
+        ...(isLogarithmic && {splits: powersOfTen, filter: (_plot, splits) => splits}),
         grid: {stroke: () => themeColour('line'), width: 1},
         values: (_plot, values) => values.map((value) => (value === 0 ? '0' : tick(value))),
       },

@@ -2,7 +2,7 @@
 import {EVENT_KINDS, type EventKind} from '../../../base/cluster-event.ts'
 
 /** None is red: that is the colour of buckets that are not served. */
-const NODE_COLOURS = ['#4c8df6', '#23b5a0', '#a07af0', '#e9b13c', '#7cbf4a', '#45c2e8', '#e283d0', '#8792a8']
+const NODE_COLOURS = ['#4c8df6', '#2fbfa8', '#efbb4e', '#a07af0', '#7cbf4a', '#45c2e8', '#e283d0', '#8792a8']
 const GOLDEN_RATIO = 0.618
 const COMPACT = new Intl.NumberFormat('en-US', {notation: 'compact', maximumSignificantDigits: 3})
 
