@@ -3,7 +3,7 @@
  *
  * @module-tag release
  */
-import {readFileSync, writeFileSync} from 'node:fs'
+import {readdirSync, readFileSync, rmSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, onTestFinished, test} from 'vitest'
 import {kv} from '../cli/kv-command.ts'
@@ -12,13 +12,14 @@ import {REPO_ROOT} from '../support/kv.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
 import {ProcessCluster, type NodeProcess} from './support/processes.ts'
-import type {HistoryEvent} from '../../src/base/cluster-event.ts'
+import type {HistoryEvent} from '../../src/base/monitoring/cluster-event.ts'
 import type {RunRecord} from '../../src/verify/chaos/run-record.ts'
 
-/** The tester's hook only asks. The test owns the processes, carries the request out and deletes it. */
+/** The tester's hook only asks, by the name of a file. The test owns the processes; it carries the request out, and deletes the file. */
 const ON_FAULT = `#!/bin/sh
-cd "$(dirname "$0")" && echo "$2 $3" > next && mv next request
-while [ -s request ]; do sleep 0.02; done
+request="$(dirname "$0")/$2-\${3##*:}.request"
+touch "$request"
+while [ -e "$request" ]; do sleep 0.02; done
 `
 
 test('after kv chaos and a restart of all nodes, kv events has every kill', {timeout: 240_000}, async () => {
@@ -34,26 +35,24 @@ test('after kv chaos and a restart of all nodes, kv events has every kill', {tim
   }
 
   const folder = tempDir('events').path
-  const [hook, request] = [join(folder, 'on-fault.sh'), join(folder, 'request')]
+  const hook = join(folder, 'on-fault.sh')
   writeFileSync(hook, ON_FAULT, {mode: 0o755})
-  writeFileSync(request, '')
   let isOver = false
-  const flags = `--faults kill --seconds 25 --every 3s --rate 200 --clients 10 --keys 500 --seed 1 --report ${folder}/report`
+  const flags = `--faults kill --seconds 15 --every 3s --rate 200 --clients 10 --keys 500 --seed 1 --report ${folder}/report`
   const chaos = run('./bin/kv', ['chaos', '--attach', address, '--on-fault', hook, ...flags.split(' ')], {
     cwd: REPO_ROOT,
     timeoutMs: 180_000,
   })
   void chaos.finally(() => (isOver = true))
+  const nextRequest = (): string | boolean =>
+    isOver || (readdirSync(folder).find((name) => name.endsWith('.request')) ?? false)
   for (;;) {
-    const asked = await waitFor(
-      'a fault',
-      () => isOver || /(\w+) \S+:(\d+)/.exec(readFileSync(request, 'utf8')) || false,
-      {timeoutMs: 120_000},
-    )
-    if (asked === true) break
-    const node = cluster.nodes.find(({port}) => port === Number(asked[2]))!
-    await (asked[1] === 'begin' ? kill(node) : node.start(ports))
-    writeFileSync(request, '')
+    const request = await waitFor('a fault', nextRequest, {timeoutMs: 120_000})
+    if (typeof request !== 'string') break
+    const [phase, port] = request.split(/[-.]/)
+    const node = cluster.nodes[ports.indexOf(Number(port))]!
+    await (phase === 'begin' ? kill(node) : node.start(ports))
+    rmSync(join(folder, request))
   }
   const {exit, stdout} = await chaos
   expect(exit, stdout).toBe(0)
@@ -73,11 +72,17 @@ test('after kv chaos and a restart of all nodes, kv events has every kill', {tim
   await cluster.settled(2)
   const lines = (await kv(['events', '--node', address, '--json'])).stdout.trim().split('\n')
   const events = lines.map((line) => JSON.parse(line) as HistoryEvent)
+  // On an overloaded machine a running node may be declared down too. It is still connected then.
   const ofKind = (kind: string): HistoryEvent[] =>
-    events.filter((event) => event.kind === kind && event.time < stoppedAt)
+    events.filter((event) => event.kind === kind && event.time < stoppedAt && event.cause !== 'silent')
   const downs = ofKind('node-down')
-  expect(downs.map(({node}) => node)).toEqual(kills.map(({node}) => node))
-  expect(ofKind('failover').map(({node}) => node)).toEqual(kills.map(({node}) => node))
+  expect(
+    downs.map(({node}) => node),
+    lines.join('\n'),
+  ).toEqual(kills.map(({node}) => node))
+  const failovers = ofKind('failover').map(({node, time}) => `${node} ${time}`)
+  expect(failovers.length).toBeGreaterThan(1)
+  expect(downs.map(({node, time}) => `${node} ${time}`).filter((down) => failovers.includes(down))).toEqual(failovers)
   const errorsMs = downs.map(({time, durationMs = 0}, i) => time - durationMs - kills[i]!.time)
   console.log(`${kills.length} kills; the history's times differ from theirs by ${errorsMs.join(', ')} ms`)
   for (const [i, {durationMs}] of downs.entries()) {

@@ -11,6 +11,7 @@ import {disks} from './scenarios/disks.scenario.ts'
 import {failover} from './scenarios/failover.scenario.ts'
 import {handoff} from './scenarios/handoff.scenario.ts'
 import {heavy} from './scenarios/heavy.scenario.ts'
+import {history} from './scenarios/history.scenario.ts'
 import {join} from './scenarios/join.scenario.ts'
 import {knownBugs} from './scenarios/known-bugs.scenario.ts'
 import {leave} from './scenarios/leave.scenario.ts'
@@ -29,6 +30,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   join,
   leave,
   restart,
+  history,
   stalls,
   busy,
   'two versions': versions,
