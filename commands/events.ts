@@ -8,7 +8,7 @@ import {HistoryReader} from '../src/cli/events/history.ts'
 import {BaseCommand} from '../src/cli/framework/base-command.ts'
 import {prose} from '../src/cli/framework/help-text.ts'
 import {timeOf} from '../src/cli/log/log-flags.ts'
-import type {HistoryEvent} from '../src/base/cluster-event.ts'
+import type {HistoryEvent} from '../src/base/monitoring/cluster-event.ts'
 
 /** After this, another node is asked. */
 const ASK_TIMEOUT_MS = 3_000

@@ -1,5 +1,5 @@
 import {Args, Flags} from '@oclif/core'
-import {DEPTH_MAX, SAMPLE_MS_MAX, TOP_MAX, type KeyQuery} from '../src/base/key-report.ts'
+import {DEPTH_MAX, SAMPLE_MS_MAX, TOP_MAX, type KeyQuery} from '../src/base/monitoring/key-report.ts'
 import {countOf} from '../src/cli/cluster/cluster-state.ts'
 import {untilInterrupted} from '../src/cli/cluster/wait.ts'
 import {clusterFlags} from '../src/cli/connection/cluster-flags.ts'
@@ -78,12 +78,14 @@ export default class Keys extends BaseCommand {
     const prefix = Buffer.from((flags.prefix ?? '').replace(/\*$/, '')).toString('latin1')
     const query = {prefix, db: flags.db ?? null, separators: flags.separator, depth: flags.depth, top: flags.top}
     const progress = new Progress()
+    const skipped: string[] = []
     const result = await untilInterrupted((signal) =>
       args.file === undefined
         ? ofCluster(flags, query, sampleMs, progress, signal)
-        : ofFile(args.file, query, progress, signal),
+        : ofFile(args.file, query, progress, signal, skipped),
     ).finally(() => progress.done())
     this.print(keysText(result, this.style, this.columns))
+    for (const line of skipped) this.note(`${this.errorStyle.yellow('kv:')} Not counted: ${line}.`)
     if (result.missingBuckets) {
       const missing = counted(countOf(result.missingBuckets), 'bucket')
       this.note(
@@ -113,10 +115,16 @@ async function ofCluster(
   return {...merger.totals, ...more}
 }
 
-async function ofFile(path: string, query: KeyQuery, progress: Progress, signal: AbortSignal): Promise<KeysResult> {
+async function ofFile(
+  path: string,
+  query: KeyQuery,
+  progress: Progress,
+  signal: AbortSignal,
+  skipped: string[],
+): Promise<KeysResult> {
   const {readFileKeys} = await import('../src/cli/keys/file-keys.ts')
   const merger = new KeyMerger(query.top)
   const onProgress = (): void => progress.update(() => `Reading ${path}: ${counted(merger.keyCount, 'key')}`)
-  await readFileKeys({path, query, merger, signal, onProgress})
+  await readFileKeys({path, query, merger, signal, onProgress, onSkipped: (line) => skipped.push(line)})
   return merger.totals
 }

@@ -2,7 +2,7 @@
 import {expect, test} from 'vitest'
 import {PREFIXES_MAX} from '../../src/core/keyspace/key-tally.ts'
 import {error, TestEngine} from './support.ts'
-import type {HotKeyReport, KeyQuery, KeyReport} from '../../src/base/key-report.ts'
+import type {HotKeyReport, KeyQuery, KeyReport} from '../../src/base/monitoring/key-report.ts'
 
 function query(some: Partial<KeyQuery> = {}): string {
   return JSON.stringify({prefix: '', db: null, separators: ':', depth: 1, top: 3, ...some})

@@ -1,5 +1,5 @@
 /** What the dashboard's server sends to the page, once a second. Both sides import this file, so it uses nothing of Node.js. */
-import type {HistoryEvent} from '../../base/cluster-event.ts'
+import type {HistoryEvent} from '../../base/monitoring/cluster-event.ts'
 
 /** The charts reach 15 minutes back. */
 export const SAMPLES_MAX = 900

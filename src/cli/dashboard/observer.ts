@@ -17,7 +17,7 @@ import {nextModel, type TopModel, type TopNode} from '../top/model.ts'
 import {ClusterPoller} from '../top/snapshot.ts'
 import {SAMPLES_MAX, type Frame, type FrameNode, type Sample, type Verdict} from './frame.ts'
 import {readSlowLog} from './slow-log.ts'
-import type {HistoryEvent} from '../../base/cluster-event.ts'
+import type {HistoryEvent} from '../../base/monitoring/cluster-event.ts'
 import type {Problem} from '../check/problem.ts'
 import type {ConnectFlags} from '../connection/connect.ts'
 

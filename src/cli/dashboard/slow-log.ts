@@ -1,5 +1,5 @@
 /** The slow logs of all nodes as one list. */
-import {printable} from '../../base/printable.ts'
+import {printable} from '../../base/monitoring/printable.ts'
 import {isError, isList, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {addressOf, type MemberState} from '../cluster/cluster-state.ts'
 import type {ClusterPoller} from '../top/snapshot.ts'

@@ -1,7 +1,13 @@
 /** Events for a terminal, and the kinds as people type them. */
 import type {ChalkInstance} from 'chalk'
-import {EVENT_KINDS, eventLine, isEventKind, type EventKind, type HistoryEvent} from '../../base/cluster-event.ts'
-import {printable} from '../../base/printable.ts'
+import {
+  EVENT_KINDS,
+  eventLine,
+  isEventKind,
+  type EventKind,
+  type HistoryEvent,
+} from '../../base/monitoring/cluster-event.ts'
+import {printable} from '../../base/monitoring/printable.ts'
 import {KvError} from '../../errors.ts'
 import {typedList} from '../input/pasted-text.ts'
 

@@ -5,7 +5,7 @@ import {ReplyError} from '../../client/errors.ts'
 import {replyText} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
 import {PASSING} from '../cluster/wait.ts'
-import type {CLIENT_EVENT_KINDS, HistoryEvent, HistoryPage} from '../../base/cluster-event.ts'
+import type {CLIENT_EVENT_KINDS, HistoryEvent, HistoryPage} from '../../base/monitoring/cluster-event.ts'
 import type {ClusterLink} from '../connection/cluster-link.ts'
 
 const FOLLOW_MS = 250

@@ -12,7 +12,7 @@ import {KvError} from '../../errors.ts'
 import {BucketTable, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
 import {PASSING} from '../cluster/wait.ts'
 import {hottestOf, type HotKey, type KeyMerger} from './key-totals.ts'
-import type {HotKeyReport, KeyQuery, KeyReport} from '../../base/key-report.ts'
+import type {HotKeyReport, KeyQuery, KeyReport} from '../../base/monitoring/key-report.ts'
 import type {ClusterLink} from '../connection/cluster-link.ts'
 
 const BUCKETS_PER_REQUEST = 256

@@ -3,7 +3,7 @@ import {keyReports} from '../../datalog/rebuild/content-keys.ts'
 import {openContent, pathsIn} from '../../datalog/rebuild/open-content.ts'
 import {KvError} from '../../errors.ts'
 import {shellQuote} from '../output/shell-quote.ts'
-import type {KeyQuery} from '../../base/key-report.ts'
+import type {KeyQuery} from '../../base/monitoring/key-report.ts'
 import type {KeyMerger} from './key-totals.ts'
 
 export interface FileKeysOptions {
@@ -12,15 +12,30 @@ export interface FileKeysOptions {
   readonly merger: KeyMerger
   readonly signal: AbortSignal
   readonly onProgress: () => void
+  /** Gets a line for each kind of key in a Redis file that kv cannot hold, such as those of modules. */
+  readonly onSkipped: (line: string) => void
 }
 
 /** Adds all keys to the merger. Errors: those of `openContent` and `Content.rebuild`. */
-export async function readFileKeys({path, query, merger, signal, onProgress}: FileKeysOptions): Promise<void> {
+export async function readFileKeys(options: FileKeysOptions): Promise<void> {
+  try {
+    await read(options)
+  } catch (error) {
+    // A file of no known kind is tried as a savefile, and that error's hint names a flag of `kv node start`.
+    if (!(error instanceof KvError) || error.code !== 'E_SAVEFILE') throw error
+    throw new KvError(error.code, error.message, 'Name a backup, an RDB file, a savefile or a data log.')
+  }
+}
+
+async function read({path, query, merger, signal, onProgress, onSkipped}: FileKeysOptions): Promise<void> {
   const [first, ...others] = await pathsIn(path)
   // Their replicas would be counted twice.
   if (others.length > 0)
     throw new KvError('E_USAGE', `${path} holds the logs of several cores.`, `Name one: kv keys ${shellQuote(first!)}`)
-  const content = await openContent(first!)
+  const content = await openContent(first!, {
+    skipsUnsupported: true,
+    onFindings: (found) => found.unsupportedLines().forEach(onSkipped),
+  })
   try {
     const rebuilt = await content.rebuild({signal, onProgress, mayBeEmpty: true})
     try {

@@ -1,6 +1,6 @@
 /** Joins the reports of many buckets and nodes into the result of `kv keys`. Its fields are those of `--json`. */
-import {emptySum} from '../../base/key-report.ts'
-import type {HotKeyReport, KeyReport, KeySum, LargeKey, NamedKey, PrefixSum} from '../../base/key-report.ts'
+import {emptySum} from '../../base/monitoring/key-report.ts'
+import type {HotKeyReport, KeyReport, KeySum, LargeKey, NamedKey, PrefixSum} from '../../base/monitoring/key-report.ts'
 
 export interface HotKey extends NamedKey {
   readonly requestsPerSecond: number

@@ -1,7 +1,7 @@
 /** The result of `kv keys` for a terminal and as JSON. */
 import {isUtf8} from 'node:buffer'
 import type {ChalkInstance} from 'chalk'
-import {NO_PREFIX, type KeySum, type NamedKey} from '../../base/key-report.ts'
+import {NO_PREFIX, type KeySum, type NamedKey} from '../../base/monitoring/key-report.ts'
 import {counted, formatBytes, formatCount} from '../input/units.ts'
 import {quoteBytes} from '../output/format-reply.ts'
 import {renderTable, type Column} from '../output/table.ts'

@@ -1,5 +1,5 @@
 /** CLUSTER EVENTS reads the history, and CLUSTER REPORT adds to it. Both are internal: `kv events`, `kv backup` and related commands send them. */
-import {CLIENT_EVENT_KINDS, type HistoryPage} from '../../base/cluster-event.ts'
+import {CLIENT_EVENT_KINDS, type HistoryPage} from '../../base/monitoring/cluster-event.ts'
 import {viewOf} from '../cluster/view.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../command/context.ts'
 import {LEVEL_EVENTS} from './stamp.ts'

@@ -10,8 +10,8 @@ import {
   type EventKind,
   type HistoryEvent,
   type TimedEvent,
-} from '../../base/cluster-event.ts'
-import {printable} from '../../base/printable.ts'
+} from '../../base/monitoring/cluster-event.ts'
+import {printable} from '../../base/monitoring/printable.ts'
 
 /** Of JSON. That is about 250 events. */
 export const KIND_BYTES_MAX = 64 * 1024

@@ -7,7 +7,7 @@ import {bucketsWhere} from '../../base/bucket-ranges.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {NO_NODE} from '../cluster/map/layout.ts'
 import {aboutBuckets, countText, durationText, listText} from './wording.ts'
-import type {EventFacts} from '../../base/cluster-event.ts'
+import type {EventFacts} from '../../base/monitoring/cluster-event.ts'
 import type {MapEntry} from '../cluster/map/entry.ts'
 import type {MapState} from '../cluster/map/map-state.ts'
 

@@ -3,7 +3,7 @@
  * The queue and the pace of proposals are limited, so that a flood of events cannot flood the Raft log.
  */
 import {PROPOSAL_RETRY_MS} from '../../constants.ts'
-import type {TimedEvent} from '../../base/cluster-event.ts'
+import type {TimedEvent} from '../../base/monitoring/cluster-event.ts'
 import type {ReportsEntry} from './history.ts'
 
 export const WAITING_PER_KIND_MAX = 32

@@ -2,7 +2,7 @@
 import {formatAddress} from '../../base/address.ts'
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {DEFAULT_USER} from '../../base/user-names.ts'
-import type {EventFacts} from '../../base/cluster-event.ts'
+import type {EventFacts} from '../../base/monitoring/cluster-event.ts'
 import type {MemberInfo} from '../cluster/map/member.ts'
 import type {Session} from '../session.ts'
 

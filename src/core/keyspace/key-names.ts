@@ -1,7 +1,7 @@
 /** Reads a stored key as `kv keys` shows it: its database, its name without the database's tag, and its prefix. */
 import {NO_TAG, prefixLength, tagOf} from '../../base/database-tag.ts'
 import {isReceiptKey} from '../../base/receipt-key.ts'
-import type {KeyQuery} from '../../base/key-report.ts'
+import type {KeyQuery} from '../../base/monitoring/key-report.ts'
 
 /** A longer name is cut, and ends with `...`. */
 const NAME_BYTES_MAX = 256

@@ -1,5 +1,5 @@
 /** Sums up keys by database, prefix and type, and keeps the largest. A node and the reader of files both use it. Its memory does not grow with the keys. */
-import {emptySum, type KeyQuery, type KeyReport, type KeySum, type LargeKey} from '../../base/key-report.ts'
+import {emptySum, type KeyQuery, type KeyReport, type KeySum, type LargeKey} from '../../base/monitoring/key-report.ts'
 import {KeyNames, type DatabaseOfTag} from './key-names.ts'
 import {expireAt, isLarge, keyLength, keyOffset, NO_EXPIRY, pageBytes} from './node.ts'
 import type {Keyspace} from './keyspace.ts'

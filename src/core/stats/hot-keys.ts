@@ -5,7 +5,7 @@
  * stays, and keeps its count.
  */
 import {Prng} from '../../base/prng.ts'
-import type {HotKeyReport, KeyQuery} from '../../base/key-report.ts'
+import type {HotKeyReport, KeyQuery} from '../../base/monitoring/key-report.ts'
 import type {Request} from '../../resp/request.ts'
 import type {Command} from '../command/command.ts'
 import type {KeyNames} from '../keyspace/key-names.ts'

@@ -1,6 +1,6 @@
-/** CLUSTER KEYSTATS and CLUSTER HOTKEYS, which `kv keys` sends to every master. Internal. Their queries and replies are JSON (base/key-report.ts). */
+/** CLUSTER KEYSTATS and CLUSTER HOTKEYS, which `kv keys` sends to every master. Internal. Their queries and replies are JSON (base/monitoring/key-report.ts). */
 import {parseBuckets} from '../../base/bucket-ranges.ts'
-import {isKeyQuery, SAMPLE_MS_MAX, type KeyQuery} from '../../base/key-report.ts'
+import {isKeyQuery, SAMPLE_MS_MAX, type KeyQuery} from '../../base/monitoring/key-report.ts'
 import {requireAllKeys} from '../acl/guard.ts'
 import {WAITING} from '../command/context.ts'
 import {startSteps} from '../command/generator-job.ts'

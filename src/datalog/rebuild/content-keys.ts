@@ -3,7 +3,7 @@ import {setImmediate as nextTurn} from 'node:timers/promises'
 import {REBUILD_PARTITIONS} from '../../constants.ts'
 import {KeyTally} from '../../core/keyspace/key-tally.ts'
 import {KvError} from '../../errors.ts'
-import type {KeyQuery, KeyReport} from '../../base/key-report.ts'
+import type {KeyQuery, KeyReport} from '../../base/monitoring/key-report.ts'
 import type {Rebuilt} from './rebuild.ts'
 
 /** A report for each partition. Errors: E_TEMP_FILE, E_INTERRUPTED. */

@@ -1,7 +1,7 @@
 /** Metrics of a node's part in its cluster: the agreed map, Raft, copies, data logs. A node without a cluster is master of everything. */
 import {memberLags, type MemberLag} from '../../core/cluster/log-duty.ts'
 import {formatAddress} from '../../base/address.ts'
-import {EVENT_KINDS, type EventKind} from '../../base/cluster-event.ts'
+import {EVENT_KINDS, type EventKind} from '../../base/monitoring/cluster-event.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {NO_NODE} from '../../core/cluster/map/layout.ts'
 import {servedCount} from '../../core/cluster/bucket-health.ts'

@@ -9,7 +9,7 @@ import {connectTo, HOST, liveNode} from '../../node/live-node.ts'
 import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
 import {kv, startKv} from '../kv-command.ts'
-import type {HistoryEvent} from '../../../src/base/cluster-event.ts'
+import type {HistoryEvent} from '../../../src/base/monitoring/cluster-event.ts'
 
 function parsed(lines: string): HistoryEvent[] {
   return lines.split('\n').slice(0, -1).map((line) => JSON.parse(line) as HistoryEvent) // prettier-ignore

@@ -7,7 +7,7 @@ import {Events} from '../../../src/core/events/events.ts'
 import {KIND_BYTES_MAX} from '../../../src/core/events/history.ts'
 import {WAITING_PER_KIND_MAX} from '../../../src/core/events/report-queue.ts'
 import {ALL, CLUSTER_ID, completions, makeMember, nodeId} from '../cluster/make.ts'
-import type {EventKind, HistoryEvent, TimedEvent} from '../../../src/base/cluster-event.ts'
+import type {EventKind, HistoryEvent, TimedEvent} from '../../../src/base/monitoring/cluster-event.ts'
 import type {MemberInfo} from '../../../src/core/cluster/map/member.ts'
 
 const START = 1_800_000_000_000

@@ -3,7 +3,7 @@ import uPlot from 'uplot'
 import {formatBytes, formatCount} from '../../input/units.ts'
 import {byId, element, themeColour} from './dom.ts'
 import {clockText, compact, known, latencyText, toneOf} from './format.ts'
-import type {HistoryEvent} from '../../../base/cluster-event.ts'
+import type {HistoryEvent} from '../../../base/monitoring/cluster-event.ts'
 import type {Sample} from '../frame.ts'
 
 interface ChartKind {

@@ -1,5 +1,5 @@
 /** Numbers, times and colours as the page shows them. */
-import {EVENT_KINDS, type EventKind} from '../../../base/cluster-event.ts'
+import {EVENT_KINDS, type EventKind} from '../../../base/monitoring/cluster-event.ts'
 
 /** None is red: that is the colour of buckets that are not served. */
 const NODE_COLOURS = ['#4c8df6', '#2fbfa8', '#efbb4e', '#a07af0', '#7cbf4a', '#45c2e8', '#e283d0', '#8792a8']

@@ -3,7 +3,7 @@ import {BUCKET_COUNT} from '../../../constants.ts'
 import {counted, formatBytes, formatCount} from '../../input/units.ts'
 import {byId, element, show, table, type Column, type Content} from './dom.ts'
 import {known, latencyText, nodeColour, timeText, toneOf} from './format.ts'
-import type {HistoryEvent} from '../../../base/cluster-event.ts'
+import type {HistoryEvent} from '../../../base/monitoring/cluster-event.ts'
 import type {Frame, FrameDatabase, FrameMove, FrameNode, SlowRequest, Verdict} from '../frame.ts'
 
 const HEALTH: Readonly<Record<Verdict['health'], readonly [title: string, tone: string]>> = {
