@@ -23,7 +23,13 @@ export class Browser {
   constructor(folder: string) {
     // Without --no-sandbox Chromium does not start as root.
     const asRoot = process.getuid?.() === 0 ? ['--no-sandbox'] : []
-    const flags = ['--headless', '--disable-gpu', '--disable-background-networking', '--remote-debugging-pipe']
+    const flags = [
+      '--headless',
+      '--disable-gpu',
+      '--hide-scrollbars',
+      '--disable-background-networking',
+      '--remote-debugging-pipe',
+    ]
     this.#process = spawn('chromium', [...asRoot, ...flags, `--user-data-dir=${folder}`], {
       stdio: ['ignore', 'ignore', 'ignore', 'pipe', 'pipe'],
     })

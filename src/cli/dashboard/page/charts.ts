@@ -125,7 +125,7 @@ function optionsOf({
 }: ChartKind): Omit<uPlot.Options, 'width' | 'height'> {
   const axis = {stroke: () => themeColour('muted'), font: FONT, ticks: {show: false}}
   return {
-    padding: [10, 6, 0, 0],
+    padding: [10, 26, 0, 0],
     legend: {show: false},
     cursor: {y: false, drag: {x: false, y: false}, sync: {key: 'time'}, points: {show: false}},
     scales: {

@@ -64,7 +64,9 @@ const SLOW_COLUMNS: readonly Column<SlowRequest>[] = [
 ]
 
 export function showTables({nodes, databases, moves, events, slowLog}: Frame): void {
-  show('nodes', table(NODE_COLUMNS, nodes, 'No nodes are known.'))
+  // In a long list, a node in trouble must not be out of sight.
+  const troubleFirst = nodes.toSorted((a, b) => Number(a.status === 'up') - Number(b.status === 'up'))
+  show('nodes', table(NODE_COLUMNS, troubleFirst, 'No nodes are known.'))
   show('databases', table(DATABASE_COLUMNS, databases ?? [], 'No node has a standalone port.'))
   show('moves', table(MOVE_COLUMNS, moves, 'No bucket is moving.'))
   show('events', table(EVENT_COLUMNS, events, 'No events yet.'))
