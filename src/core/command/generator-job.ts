@@ -4,6 +4,7 @@
  */
 import {LongReply} from './long-reply.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
+import type {JobPace} from '../waiting/job-pace.ts'
 import type {Job} from '../waiting/parking.ts'
 import type {Context} from './context.ts'
 
@@ -14,6 +15,8 @@ export interface JobAccess {
   readonly isReadOnly: boolean
   /** The job reads keys of its bucket that the command does not declare. */
   readonly holdsBucket?: boolean
+  /** The job rests between its steps. Not for a command that may run in a transaction or script. */
+  readonly pace?: JobPace
 }
 
 /** Runs the steps as the command's job; they write its reply to `out`. */
@@ -28,16 +31,23 @@ class GeneratorJob implements Job {
   isDone = false
   readonly #reply: LongReply
   readonly #steps: Steps
+  readonly #pace: JobPace | undefined
 
   constructor(c: Context, access: JobAccess, steps: (out: ReplyWriter) => Steps) {
     this.bucket = c.bucket
     this.isReadOnly = access.isReadOnly
     this.holdsBucket = access.holdsBucket ?? false
+    this.#pace = access.pace
     this.#reply = new LongReply(c.session.proto)
     this.#steps = steps(this.#reply.out)
   }
 
+  get isIdle(): boolean {
+    return this.#pace?.isResting ?? false
+  }
+
   step(budget: number): number {
+    if (this.#pace) this.#pace.hasWorked = true
     let left = budget
     do {
       const step = this.#steps.next()

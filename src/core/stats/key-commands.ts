@@ -10,8 +10,8 @@ import {COUNTS_MAX, KeyCount} from './hot-keys.ts'
 import type {Context} from '../command/context.ts'
 
 const QUERY_BYTES_MAX = 4_096
-/** A key counts as so many nodes of work, many more than it takes. So a slice of background work ends after about 64 keys, and clients hardly wait for it. */
-const KEY_COST = 12
+/** A key counts as so many nodes of work. So a slice of background work ends after about 200 keys, and clients hardly wait for it. */
+const KEY_COST = 4
 
 /** CLUSTER KEYSTATS ranges query. It fails with TRYAGAIN unless this node serves each bucket while it reads it. */
 export function keystats(c: Context): void {
@@ -19,9 +19,9 @@ export function keystats(c: Context): void {
   if (query === null) return
   const buckets = parseBuckets(c.text(2))
   if (buckets === null) return c.fail('ERR buckets are ranges such as 0-99,200')
-  const {roles} = c.engine
+  const {roles, parking} = c.engine
   const tally = new KeyTally(c.keyspace, query, databasesOf(c))
-  startSteps(c, {isReadOnly: true}, function* (out) {
+  startSteps(c, {isReadOnly: true, pace: parking.pace}, function* (out) {
     for (const bucket of buckets) {
       for (const keys of tally.add(bucket)) {
         if (!roles.isServing(bucket)) break

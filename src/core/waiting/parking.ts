@@ -14,6 +14,7 @@
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {IS_READ_ONLY, IS_WRITE} from '../command/command.ts'
+import {JobPace} from './job-pace.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Command} from '../command/command.ts'
 import type {Effects} from '../changes/effects.ts'
@@ -35,7 +36,7 @@ export interface Job {
   /** It reads keys that its command does not name: all keys of the bucket are parked. */
   readonly holdsBucket?: boolean
   readonly isDone: boolean
-  /** It waits for other nodes: it keeps its keys, and is not stepped. */
+  /** It waits for other nodes, or rests: it keeps its keys, and is not stepped. */
   readonly isIdle?: boolean
   /** Does about `budget` nodes of work, at least something; returns what is left of the budget. Not called when it is done. */
   step(budget: number): number
@@ -85,6 +86,7 @@ interface Running {
 }
 
 export class Parking {
+  readonly pace = new JobPace()
   readonly #host: Host
   readonly #effects: Effects
   /** Reasons to wait in each bucket: those of `#parked`, and jobs. */

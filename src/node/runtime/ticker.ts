@@ -14,6 +14,8 @@ const TICK_MS = 100
 const CLOCK_STEP_MS = 1_000
 /** Nodes per slice of background work. */
 const WORK_BUDGET = 1000
+/** Between two steps of a paced job. */
+const JOB_REST_MS = 1
 
 export class Ticker {
   readonly #engine: Engine
@@ -71,7 +73,19 @@ export class Ticker {
     engine.latency.note('background-work', engine.now, ended - began)
     const restMs = engine.cluster?.master.copier.pace.worked(began, ended) ?? 0
     if (restMs > 0) this.#restTimer ??= setTimeout(this.#endRest, Math.ceil(restMs))
+    if (engine.parking.pace.hasWorked) this.#restJobs()
     engine.cluster?.flush(ended)
+  }
+
+  #restJobs(): void {
+    const {pace} = this.#engine.parking
+    pace.hasWorked = false
+    if (pace.isResting) return
+    pace.isResting = true
+    setTimeout(() => {
+      pace.isResting = false
+      this.requestWork()
+    }, JOB_REST_MS)
   }
 
   readonly #endRest = (): void => {
