@@ -15,6 +15,7 @@ import {prose} from '../../src/cli/framework/help-text.ts'
 import {selfCommand, shellAddress} from '../../src/cli/output/shell-quote.ts'
 import {renderTable} from '../../src/cli/output/table.ts'
 import {formatCount} from '../../src/cli/input/units.ts'
+import {shortId} from '../../src/cli/cluster/cluster-state.ts'
 import {untilInterrupted} from '../../src/cli/cluster/wait.ts'
 import {BUCKET_COUNT, DEFAULT_PORT} from '../../src/constants.ts'
 
@@ -66,6 +67,7 @@ export default class ClusterDemo extends BaseCommand {
   async run(): Promise<unknown> {
     const {flags} = await this.parse(ClusterDemo)
     const port = flags.port ?? ((await isPortFree(DEFAULT_PORT)) ? DEFAULT_PORT : 0)
+    const taken = flags.port === undefined && port === 0 ? [DEFAULT_PORT] : []
     const logDir = flags['log-node'] ? await mkdtemp(join(tmpdir(), 'kv-demo-log-')) : undefined
     const dataDir = flags.detach ? undefined : await mkdtemp(join(tmpdir(), 'kv-demo-'))
     const progress = new Progress()
@@ -78,7 +80,9 @@ export default class ClusterDemo extends BaseCommand {
           ...(logDir !== undefined && {logDir}),
           ...(dataDir !== undefined && {dataDir}),
           onProgress: (text) => progress.update(() => text),
-          onLost: ({name, address}, how) => this.#tell(`${name} (${formatAddress(address)}) ${lossText(how)}.`),
+          onLost: ({nodeId, address}, how) =>
+            this.#tell(`${shortId(nodeId)} (${formatAddress(address)}) ${lossText(how)}.`),
+          onPortTaken: (port) => taken.push(port),
           onDark: () => this.#tell('Lights out: no node is left. Starting them again, with what is on their disks...'),
           onLight: (nodes, tookMs) => {
             const time = (tookMs / 1000).toFixed(1)
@@ -87,6 +91,8 @@ export default class ClusterDemo extends BaseCommand {
         }),
       )
       progress.done()
+      for (const one of taken.sort((a, b) => a - b))
+        this.note(`Another program uses port ${one}, so the demo takes a free one instead.`)
       return await this.#play(demo, logDir, flags)
     } finally {
       progress.done()
@@ -149,15 +155,14 @@ export default class ClusterDemo extends BaseCommand {
     const time = (demo.readyMs / 1000).toFixed(1)
     this.print(`\n${this.style.bold(`${count}, all yours`)}, and ready after ${time} s.\n`)
     const rows = demo.nodes.map((node) => [
-      node.name,
+      shortId(node.nodeId),
       this.style.green(formatAddress(node.address)),
-      node.nodeId.slice(0, 8),
-      `${formatCount(node.bucketCount)} of ${formatCount(BUCKET_COUNT)}`,
+      node.name === 'log' ? 'the data log' : `${formatCount(node.bucketCount)} of ${formatCount(BUCKET_COUNT)}`,
       String(node.pid),
       String(node.standalonePort ?? '-'),
       String(node.sentinelPort ?? '-'),
     ])
-    const titles = ['NODE', 'ADDRESS', 'ID', 'BUCKETS', 'PID', 'STANDALONE', 'SENTINEL'].map((title) => ({title}))
+    const titles = ['NODE', 'ADDRESS', 'BUCKETS', 'PID', 'STANDALONE', 'SENTINEL'].map((title) => ({title}))
     this.print(indent(renderTable(titles, rows, this.style.bold)))
     this.print(
       `\nSay hello from another terminal, in any of three languages${demo.nodes.at(-1)!.name === 'log' ? ', and watch it' : ''}:\n`,

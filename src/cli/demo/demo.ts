@@ -48,6 +48,8 @@ export interface DemoOptions {
   readonly onProgress?: (text: string) => void
   /** A node has ended that nobody here has stopped; `how`: its exit code, or the signal that killed it. */
   readonly onLost?: (node: DemoNode, how: Ending) => void
+  /** A node has taken a free port instead of this one. */
+  readonly onPortTaken?: (port: number) => void
   /** All were killed, and are being started again. */
   readonly onDark?: () => void
   /** They serve what they had; `nodes`: with their new processes. */
@@ -232,7 +234,12 @@ function startOne(
   if (others) args.push('--join', formatAddress(others))
   else args.push('--replicas', String(options.replicas))
   const nth = (first: number): number => first && first + index
-  return startWithPorts([nth(options.standalonePort), nth(options.sentinelPort)], args, options, logFile)
+  const wanted = [nth(options.standalonePort), nth(options.sentinelPort)] as const
+  return startWithPorts(wanted, args, options, logFile).then((started) => {
+    const got = [started.event.standalonePort, started.event.sentinelPort]
+    for (const one of wanted) if (one !== 0 && !got.includes(one)) options.onPortTaken?.(one)
+    return started
+  })
 }
 
 /** 6379 is often that of a Redis: then the node takes a free port, and only what it says of itself is shown. */

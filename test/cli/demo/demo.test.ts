@@ -104,7 +104,9 @@ describe('kv cluster demo', () => {
     const {child, demo} = await startDemo(await freePort())
     expect((await shell(demo.try[0]!)).stdout).toBe('OK\n')
     process.kill(demo.nodes[2]!.pid, 'SIGKILL')
-    await waitFor('it is told', () => child.stderr().includes(`n3 (${demo.nodes[2]!.address}) was killed (SIGKILL)`))
+    await waitFor('it is told', () =>
+      child.stderr().includes(`${demo.nodes[2]!.nodeId.slice(0, 8)} (${demo.nodes[2]!.address}) was killed (SIGKILL)`),
+    )
     await waitFor('the data is served', async () => (await shell(demo.try[1]!)).stdout === 'hello, world\n')
     child.process.kill('SIGINT')
     expect(await child.exited).toBe(0)
@@ -186,7 +188,7 @@ describe('kv cluster demo', () => {
     expect(await child.exited).toBe(0)
     const text = child.stdout()
     expect(text).toMatch(
-      /NODE +ADDRESS +ID +BUCKETS +PID +STANDALONE +SENTINEL\n +n1 +127\.0\.0\.1:\d+ +[0-9a-f]{8} +5,46\d of 16,384 +\d+/,
+      /NODE +ADDRESS +BUCKETS +PID +STANDALONE +SENTINEL\n +[0-9a-f]{8} +127\.0\.0\.1:\d+ +5,46\d of 16,384 +\d+/,
     )
     for (const line of demoLines({host: '127.0.0.1', port}, './bin/kv'))
       expect(text).toContain(`  ${line.replaceAll('\n', '\n  ')}\n`)
