@@ -32,6 +32,7 @@ interface DemoJson {
     readonly name: string
     readonly address: string
     readonly sentinelPort: number
+    readonly nodeId: string
     readonly pid: number
     readonly bucketCount: number
   }[]
