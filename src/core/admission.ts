@@ -1,5 +1,6 @@
 /**
- * Whether a request runs now: its arity, AUTH, its user's rights, its bucket, room, MULTI. One that does not is answered, queued or parked here.
+ * Decides whether a request runs now. It checks arity, AUTH, the user's permissions, the bucket, memory and MULTI. A request that does not run is answered,
+ * queued or parked here.
  *
  * Hot path: `admit`, measured by `npm run bench`.
  */

@@ -1,9 +1,9 @@
 /**
- * The engine: takes requests, answers them, and does a little background work when it is told to. The only file
- * that knows all parts. It is deterministic: time and randomness come in, effects go out through `Host`.
+ * The engine executes requests, and does a little background work when it is told to. It is the only file that knows all parts. It is deterministic: time and
+ * randomness come in, and effects go out through `Host`.
  *
  *   execute(session, request, out)   find the command -> admission.ts -> run -> reply bytes in `out`
- *   tick(now, unixMs)                expiry, room, what is due
+ *   tick(now, unixMs)                expiry, eviction, timers
  *   work(budget)                     freeing, defragmentation, jobs, in steps of about `budget` nodes
  *
  * Hot path: `execute`, measured by `npm run bench`.

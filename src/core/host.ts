@@ -1,6 +1,6 @@
 /**
- * What the engine asks of whoever drives it: the one narrow way out. `src/node` answers with sockets and disks, the simulator
- * with made-up ones. The engine calls these during `execute`, `work` and `tick`; none of them may call back into it.
+ * The engine's only interface to the outside. `src/node` implements it with sockets and disks, the simulator with simulated ones. The engine calls these
+ * functions during `execute`, `work` and `tick`, so none of them may call back into it.
  */
 import type {ReplyWriter} from '../resp/reply-writer.ts'
 import type {ScriptThreads} from './script/thread-talk.ts'

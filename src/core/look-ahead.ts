@@ -1,9 +1,7 @@
 /**
  * Warms the cache (keyspace/prefetch.ts) for pipelined requests that are about to be executed: for their keys, and for the members of large values.
  *
- * Bucket and hash of argument 1 are left in the request, so that they are not formed twice. Measured by `npm run bench`.
- *
- * It takes 20 to 30 % off a pipelined SET or GET.
+ * The bucket and hash of argument 1 stay in the request, so that they are not computed twice. Measured by `npm run bench`.
  */
 import {equalBytes, viewOf} from '../base/bytes.ts'
 import {keyBucket} from '../base/crc16.ts'

@@ -1,6 +1,6 @@
 /**
- * What the engine is to its commands and jobs: engine.ts joins all parts and knows all files, so none of them knows it. Who needs less asks for
- * less; what a part beside the commands needs of the engine stands where it is used.
+ * The engine's interfaces for commands and jobs. engine.ts imports all parts, so none of them may import it. Code that needs less uses a narrower interface.
+ * Parts other than commands declare what they need from the engine in their own files.
  */
 import type {Users} from './acl/users.ts'
 import type {Blocking} from './waiting/blocking.ts'

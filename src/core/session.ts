@@ -1,7 +1,4 @@
-/**
- * What the engine knows of one client connection. The driver (src/node) makes it, hands it in with each request and
- * tells the engine when it is gone.
- */
+/** The engine's state for one client connection. The driver (src/node) creates it, passes it with each request, and tells the engine when it closes. */
 import {NO_NODE} from './cluster/map/layout.ts'
 import {NO_DATABASE} from './database/indexes.ts'
 import type {User} from './acl/user.ts'

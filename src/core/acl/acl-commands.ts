@@ -1,4 +1,4 @@
-/** ACL: users, and what each may do. */
+/** The ACL command, which manages users and their permissions. */
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {USERS_BYTES_MAX} from '../../constants.ts'
 import {CATEGORIES, categoriesOf} from '../command/categories.ts'

@@ -1,4 +1,4 @@
-/** How ACL is called and documented. Who executes it is in acl-commands.ts. */
+/** The specs of ACL. The handlers are in acl-commands.ts. */
 import type {ArgumentSpec, CommandFlag, CommandSpec} from '../command/command.ts'
 
 const OPEN: readonly CommandFlag[] = ['noscript', 'loading', 'stale']

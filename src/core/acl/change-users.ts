@@ -1,4 +1,4 @@
-/** Changes of users, as entries of the cluster's catalog: a command is answered when its change holds on every living node. */
+/** Changes users through entries of the cluster's catalog. A command gets its reply when every live node has applied its change. */
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {levelNeeded} from '../cluster/map/entry.ts'
 import {levelRefusal} from '../cluster/route.ts'

@@ -1,4 +1,4 @@
-/** Whether a session's user may make a request, and what is said and written down if not. The words are those of Redis 7.2, and of Valkey for databases. */
+/** Checks whether a session's user may make a request, and reports and logs a denial. The texts are those of Redis 7.2, and of Valkey for databases. */
 import {describeClient} from '../command/connection/client-info.ts'
 import {ALLOWED, ARGUMENT_MASK, NO_CHANNEL, NO_COMMAND, NO_KEY} from './selector.ts'
 import {NO_DATABASE} from '../database/indexes.ts'

@@ -1,6 +1,7 @@
 /**
- * Nodes ask each other on the client port who is in the cluster and how far a log is read. They do that as `default`, with their own password, so that a
- * node with a wrong one does not get in. Once `default` is the cluster's to define, that may lead nowhere: then they are NODE_USER, which can ask only that.
+ * Nodes use the client port to ask each other for the cluster's members and for the progress of reading a log. They log in as `default` with their own
+ * password, which keeps out a node whose password is wrong. That may fail once the cluster defines `default`. They then log in as NODE_USER, which may ask only
+ * those questions.
  */
 import {passwordHash} from '../../base/password-hash.ts'
 import type {Context} from '../command/context.ts'

@@ -1,4 +1,4 @@
-/** What becomes of the sessions of users that have changed. Most go on, under the new rules. */
+/** Handles the sessions of users that have changed. Most sessions continue under the new rules. */
 import {PATTERN} from '../pubsub/subscriptions.ts'
 import {userOf} from './guard.ts'
 import type {Session} from '../session.ts'

@@ -1,5 +1,5 @@
 /**
- * One set of rights, made ready to judge requests. The command is looked at first, then the database, keys and channels.
+ * An ACL selector, compiled to check requests. It checks the command first, then the database, keys and channels.
  *
  * Hot path: `check`, measured by `npm run bench -- security`.
  */

@@ -1,4 +1,4 @@
-/** A user as it was written: what ACL SETUSER changes, ACL LIST shows, and the agreed map keeps. Strings have one character for each byte. */
+/** A user's rules, which ACL SETUSER changes, ACL LIST shows and the cluster map stores. Strings have one character for each byte. */
 import {passwordHash} from '../../base/password-hash.ts'
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {SelectorRules, SYNTAX} from './selector-rules.ts'

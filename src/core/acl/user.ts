@@ -1,4 +1,4 @@
-/** A user as sessions know it: the same object for as long as it exists, so that a change of its rules holds for them at once. */
+/** A user as sessions see it. It stays the same object while the user exists, so a change of its rules applies to all its sessions at once. */
 import {passwordHash} from '../../base/password-hash.ts'
 import {ALLOWED, Selector} from './selector.ts'
 import type {Command} from '../command/command.ts'

@@ -1,4 +1,4 @@
-/** Users as lines of text, as ACL LIST shows them and Redis' aclfile has them. Strings have one character for each byte. */
+/** Users as lines of text, in the format of ACL LIST and Redis' aclfile. Strings have one character for each byte. */
 import {DEFAULT_USER, NODE_USER, RESCUE_USER} from '../../base/user-names.ts'
 import {USERS_BYTES_MAX} from '../../constants.ts'
 import {BLANK, commandNamed} from './selector-rules.ts'

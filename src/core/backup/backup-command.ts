@@ -1,10 +1,10 @@
 /**
  * KVBACKUP, which `kv backup` sends to every master (cli/backup/take-backup.ts). Internal. The state belongs to the connection.
  *
- *   FOLLOW ranges   the node takes those of the buckets that it serves, and replies with them
- *   READ            the next page of its feed: a `PageHead`, then pieces of records
- *   HOLD ms         holds writes for at most so long, and reads
- *   RELEASE         ends the hold. Its reply, `Released`, leaves when the replicas have all that was read
+ *   FOLLOW ranges   the node follows those of the buckets that it serves, and replies with them
+ *   READ            returns the next page of its feed: a `PageHead`, then pieces of records
+ *   HOLD ms         pauses writes for at most that long, and reads
+ *   RELEASE         ends the pause. Its reply, `Released`, is sent when the replicas have everything that was read
  */
 import {formatBuckets, parseBuckets} from '../../base/bucket-ranges.ts'
 import {HOLD_MS_MAX, type PageHead, type Released} from '../../record/backup-talk.ts'

@@ -1,6 +1,6 @@
 /**
- * What one master gives to one backup: for each bucket a CLEAR, its snapshot in steps, and all of its changes from the CLEAR on, in order. The backup sets the
- * pace by reading.
+ * The stream from one master to one backup. For each bucket it has a CLEAR, the snapshot in steps, and every change since the CLEAR, in order. The backup sets
+ * the pace by reading.
  *
  *   NONE --follow--> QUEUED --its turn--> COPYING --the snapshot ends--> CURRENT
  *

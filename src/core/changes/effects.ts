@@ -1,17 +1,17 @@
 /**
- * The only way to change the keyspace of a serving node. A command says by name what shall be (src/record/change.ts); `apply` brings it about,
- * advances the bucket's seq, and, if someone listens to the bucket, writes the record.
+ * The only way to change the keyspace of a serving node. A command describes the result that it wants (src/record/change.ts). `apply` makes the change,
+ * advances the bucket's seq, and writes the record if the bucket has a listener.
  *
  *   command -> Effects -> Types -> Keyspace        the state
- *                      -> RecordWriter             replicas, images, the data log (only where one is set)
- *                      -> Watches                  WATCHed keys, and keys that clients have kept
- *                      -> KeyEvents                what expired, went or is new
+ *                      -> RecordWriter             replicas, snapshots, the data log (only if one is set)
+ *                      -> Watches                  WATCHed keys, and keys that clients have cached
+ *                      -> KeyEvents                keys that expired, were removed or are new
  *
  * Replaying the records through `Replay` gives the same state (test/core/replay.test.ts).
  * With no listener nothing is encoded: the hot path pays one addition and one load.
  *
- * The end of a map is recorded as DELETE, not as MAP_DELETE of its last field: a map that is made anew then begins without an expiry, also where records are
- * applied a second time.
+ * Deleting the last field of a hash is recorded as DELETE, not as MAP_DELETE. A hash that is created again then starts without an expiry, even if the records
+ * are applied twice.
  */
 import {SHARED_READ_BYTES} from '../../constants.ts'
 import {keyBucket} from '../../base/crc16.ts'

@@ -1,12 +1,13 @@
 /**
  * Keyspace notifications: what happened to which key, published to subscribers of this node (CONFIG SET notify-keyspace-events).
  *
- *   __keyspace@0__:<key>    says the event          __keyevent@0__:<event>    says the key
+ *   __keyspace@0__:<key>    carries the event          __keyevent@0__:<event>    carries the key
  *
- * Databases have a setting of their own, which the cluster agrees on. Their events have their index and the bare name, and reach the standalone port of all nodes.
+ * Databases have their own, cluster-wide setting. Their events carry the database index and the key without its tag, and reach the standalone port of all
+ * nodes.
  *
- * Commands name their events as Redis does (`Context.notify`); expiry, eviction and new keys are named where they happen (effects.ts). Only a
- * master executes commands, so copies say nothing. While nothing is asked for `mask` is 0, and that is all that a command looks at.
+ * Commands name their events as Redis does (`Context.notify`). Events for expiry, eviction and new keys come from effects.ts. Only a master executes commands,
+ * so replicas publish nothing. While notifications are off, `mask` is 0 and a command checks nothing else.
  */
 import {NO_TAG, prefixLength, tagOf} from '../../base/database-tag.ts'
 import {isReceiptKey} from '../../base/receipt-key.ts'

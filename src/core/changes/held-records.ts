@@ -1,6 +1,6 @@
 /**
- * The records of a hold (waiting/hold.ts). They are one group, and nobody gets any of them before the hold ends. Until then they gather in writers of their
- * own, one for each listener, and the buckets count as busy, so that no image of them is taken.
+ * The records of a hold (waiting/hold.ts). They form one group, and no listener gets any of them before the hold ends. Until then they collect in separate
+ * writers, one for each listener. The buckets count as busy meanwhile, so that no snapshot of them is taken.
  */
 import {RecordWriter} from '../../record/codec.ts'
 import type {RecordFeed} from './record-feed.ts'

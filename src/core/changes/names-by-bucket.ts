@@ -1,4 +1,4 @@
-/** Names that belong to buckets, as keys do: watched keys, sharded channels. Many buckets can leave at once, and each asks for its own only. */
+/** Indexes names by bucket: watched keys and sharded channels. Many buckets can leave the node at once, and each must find only its own names. */
 import {keyBucket} from '../../base/crc16.ts'
 
 export class NamesByBucket {

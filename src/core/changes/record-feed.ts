@@ -1,15 +1,15 @@
 /**
- * Who hears of changes, and in what order: the bucket's seq, its listener, and groups of records.
+ * Delivers changes to listeners in order. It keeps each bucket's seq and listener, and groups the records.
  *
- * A change that takes many turns of the loop (a job) must be one group, but the listener's writer cannot hold a group open
- * meanwhile: other buckets write to it, and it is sent every turn. So between `beginLong` and `endLong` the bucket's records
- * gather in a writer of their own, which hands its frames over as they are. Other changes of the bucket wait, so all records of it
- * are the job's. An image of the bucket waits: it would carry a seq from the middle.
+ * A job takes many turns of the event loop, and its changes must be one group. The listener's writer cannot keep a group open for that long, because other
+ * buckets write to it and it is sent every turn. So between `beginLong` and `endLong` the bucket's records collect in a separate writer, which hands its frames
+ * over unchanged. Other changes of the bucket wait, so all these records are the job's. A snapshot of the bucket waits too, or it would carry a seq from the
+ * middle of the job.
  *
  * A long transaction or script diverts the records of its buckets in the same way (held-records.ts). Jobs inside it are part of its group.
  *
- * A savefile wants the records of a bucket that replicas get, too. While it follows the bucket, those gather in a writer of their own as well, and `passOn` gives
- * them to both: before the listener's frames are taken, and before the savefile gets the next piece of its image.
+ * A savefile needs the same records as the replicas. While it follows a bucket, they also collect in a separate writer, and `passOn` gives them to both. It
+ * does so before the listener's frames are taken, and before the savefile gets the next piece of its snapshot.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {assert} from '../../base/assert.ts'

@@ -1,6 +1,6 @@
 /**
- * Applies records to a keyspace: the other half of Effects, which ends in the same `apply` (types/registry.ts). Used when a savefile is loaded,
- * and by whoever receives records. It decides nothing, emits nothing and may see the same record twice: the state is then the same.
+ * Applies records to a keyspace, when a savefile is loaded or records are received. It is the counterpart of Effects and ends in the same `apply`
+ * (types/registry.ts). Replay makes no decisions, emits nothing and is idempotent.
  */
 import {SHARED_READ_BYTES} from '../../constants.ts'
 import {Change, RecordCursor} from '../../record/codec.ts'

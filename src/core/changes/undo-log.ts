@@ -1,12 +1,12 @@
 /**
- * What it takes to put the keys of a bucket back as they were, for a script that is cut. `Effects` shows it each change before that is applied. The cost
- * is that of the change, not that of the value:
+ * Restores the keys of a bucket when a script is aborted. `Effects` shows it each change before applying it. The cost depends on the size of the change, not on
+ * the size of the value:
  *
  *   a small value                 its bytes are copied
- *   a large one that goes         leaves the index, and is freed only when the script has ended
- *   a large one that is changed   the records that undo the change: of the part, the range of bytes, or the expiry
+ *   a large one that is deleted   leaves the index, and is freed only when the script has ended
+ *   a large one that is changed   keeps the records that undo the change to the part, the range of bytes, or the expiry
  *
- * Hot path: a script that ends well pays for this, too, so entries are packed and their room is used again (undo-entries.ts).
+ * Hot path: a script that succeeds pays for this too, so entries are packed and their memory is reused (undo-entries.ts).
  */
 import {Change, NO_EXPIRY} from '../../record/codec.ts'
 import {

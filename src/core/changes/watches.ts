@@ -1,6 +1,6 @@
 /**
- * WATCHed keys (check-and-set): who watches which key, and who was overtaken. Kept by the key's bytes, on the JavaScript
- * heap: few keys are watched at a time. While none is, and nobody listens to all changes (tracking/), writers ask `isActive` and go on.
+ * WATCHed keys (check-and-set): which sessions watch each key, and for which of them a key has changed. Few keys are watched at a time, so they are kept by
+ * their bytes on the JavaScript heap. While no key is watched and tracking/ is not listening, writers only check `isActive`.
  */
 import {NamesByBucket} from './names-by-bucket.ts'
 import {isReceiptKey} from '../../base/receipt-key.ts'

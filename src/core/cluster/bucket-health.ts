@@ -1,6 +1,6 @@
 /**
- * What the buckets of a cluster lack: a master, a master that lives, copies. `kv cluster check`, `CLUSTER STATE` and `/readyz` must mean the
- * same by a cluster that is whole, so they ask here. Counted once for each revision of the map.
+ * Counts the buckets that lack a master, a live master or replicas. `kv cluster check`, `CLUSTER STATE` and `/readyz` all use it, so that they agree on when a
+ * cluster is healthy. It counts once for each revision of the cluster map.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {NO_NODE} from './map/layout.ts'

@@ -1,12 +1,12 @@
 /**
- * What the agreed map's line of each bucket means on this node: who answers for it (roles.ts), when its master half begins or ends to reign, when its copy
- * is dropped.
+ * Applies each bucket's line of the cluster map to this node: which node serves the bucket (roles.ts), when this node starts or stops being its master, and
+ * when this node drops its copy.
  *
- *   line: master = us, recovering -> DOWN: it is not decided who goes on with the bucket (returning-members.ts)
- *         master = us -> Master.reignOver        another, alive -> FOREIGN        another, down, or nobody -> DOWN
+ *   line: master = us, recovering -> DOWN: the leader has not chosen the bucket's master yet (returning-members.ts)
+ *         master = us -> Master.reignOver        another, alive -> FOREIGN        another that is down, or none -> DOWN
  *         handed over by us -> HANDING until the new master serves
  *         neither in sync nor being synced here -> the copy is dropped
- *   a peer knows a newer epoch than the map here -> WAITING, until the map says who is master in it
+ *   a peer knows a newer epoch than our map -> WAITING, until the map names the master of that epoch
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {ROLE_DOWN, ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING, ROLE_WAITING} from '../replication/roles.ts'

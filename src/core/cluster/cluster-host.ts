@@ -1,6 +1,6 @@
 /**
- * What a cluster core needs to begin, and what it asks of whoever drives it: `src/node` answers with sockets and disks, the simulator with made-up ones. The core
- * calls these in the middle of its work; none of them may call back into it.
+ * The options of a cluster core, and the interface that its driver implements: `src/node` with sockets and disks, the simulator with simulated ones. The core
+ * calls these functions in the middle of its work, so none of them may call back into it.
  */
 import type {Databases} from '../database/databases.ts'
 import type {RaftState, RaftWrite} from '../consensus/types.ts'

@@ -1,14 +1,14 @@
 /**
- * A node's part in its cluster: joins Raft, the map, the links and the two halves of replication, and says what each change of the map means for the
- * buckets here. Deterministic, as the engine: time, packets and what was made durable come in; packets, writes and words to sessions go
- * out through `ClusterHost`.
+ * A node's part in its cluster. It connects Raft, the cluster map, the links and both sides of replication, and applies each change of the map to the local
+ * buckets. Like the engine it is deterministic: time, packets and completed disk writes come in, and packets, writes and messages to sessions go out through
+ * `ClusterHost`.
  *
  *   packet -> link -> of the stream: inbox -> replica / master          loose: Raft, membership, proposals
  *   Raft commits an entry -> the map applies it -> `#changed`: members, links, roles of the buckets it changed
- *   tick -> membership (lease, join, leave), leader's duties, late peers
+ *   tick -> membership (lease, join, leave), leader's duties, lagging peers
  *   flush (end of each turn) -> the turn's records and answers leave, one packet for each peer
  *
- * Until the agreed map has this incarnation of the node in it, it serves nothing and executes nothing that peers send (rule R1).
+ * Until the cluster map lists this incarnation of the node, it serves nothing and executes nothing that peers send (rule R1).
  */
 import {levelOf} from '../../base/feature-level.ts'
 import {LEASE_MS} from '../../constants.ts'

@@ -1,10 +1,10 @@
 /**
- * What a synchronous data-log node does to be counted on: when it has been in step with every bucket for a while, it proposes that masters wait for it. It is
- * not counted on any more by the same kind of entry (a master proposes it when the log node is late, the log node itself before it stops), or when it is down.
+ * The duties of a data-log node. A synchronous one proposes that masters wait for it, once it has been in sync with every bucket for a while. Masters stop
+ * waiting when it is down, or after another entry of that kind. A master proposes that entry when the log node lags, and the log node does before it stops.
  *
- * Any data-log node asks masters for new images when old segments are to be removed.
+ * Every data-log node asks the masters for new snapshots when it needs to remove old segments.
  *
- * It asks only while its log has more changes than records of images: a size limit below that of the data would make it ask for ever.
+ * It asks only while its log has more changes than snapshot records. Otherwise a size limit below the size of the data would make it ask forever.
  */
 import {BUCKET_COUNT, PROPOSAL_RETRY_MS} from '../../constants.ts'
 import {MESSAGE_LOG_RENEW, encodeEpochs} from '../peer/message.ts'

@@ -1,6 +1,6 @@
 /**
- * Deliberate bugs (`KV_PLANT=<name>`, refused unless KV_ALLOW_PLANTS=1): what the checkers must find. A checker that never fails proves nothing.
- * Each name is one of `verification.md`; what it breaks is said here.
+ * Injected bugs that the checkers must find (`KV_PLANT=<name>`, refused unless KV_ALLOW_PLANTS=1). A checker that never fails proves nothing. This file says
+ * what each one breaks.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {PartsReader, type Change} from '../../record/codec.ts'

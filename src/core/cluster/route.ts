@@ -1,4 +1,4 @@
-/** Where a command with keys belongs, if not here: the answers that clients follow. */
+/** The redirections and errors for a command whose keys this node does not serve. */
 import {LEVEL_FIRST} from '../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {IS_READ_ONLY} from '../command/command.ts'

@@ -1,12 +1,12 @@
 /**
- * The cluster map as clients and operators are told of it: ranges instead of buckets, who has how much, what cannot be served. Made in
- * one pass over the map, once for each revision of it, so that `CLUSTER SLOTS` costs next to nothing however often it is asked for.
+ * The cluster map as clients and operators see it: ranges instead of buckets, each node's share, and the buckets that cannot be served. It is built in one
+ * pass, once for each revision of the map, so that frequent `CLUSTER SLOTS` calls cost almost nothing.
  *
  * In Redis a node is either a master or the replica of one master, and clients rely on that. In kv each bucket has its own master and replicas,
  * so most nodes are both. Clients are therefore shown one role for each node: a node that is master of any bucket is a master, and any other
  * is a replica of the master of which it holds most buckets. A shard is a master with those replicas.
  *
- * A node without a cluster is shown as what it is: a cluster of one.
+ * A node without a cluster is shown as a cluster of one.
  */
 import {namedZoneOf} from '../../base/zone.ts'
 import {assert} from '../../base/assert.ts'

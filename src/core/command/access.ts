@@ -1,4 +1,4 @@
-/** What several families ask of their arguments. */
+/** Argument helpers that several command families share. */
 import {KEY_BYTES_MAX} from '../../constants.ts'
 import {ERR_TOO_LONG} from './context.ts'
 import type {Context} from './context.ts'

@@ -1,4 +1,4 @@
-/** Every command of the server; one file a family. */
+/** Lists every command of the server. Each family has its own file. */
 import {ABSENT_COMMANDS} from './server/absent.ts'
 import {ACL_COMMAND} from '../acl/acl-commands.ts'
 import {BIT_COMMANDS} from '../types/string/bit-commands.ts'

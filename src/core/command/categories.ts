@@ -1,4 +1,4 @@
-/** Redis' categories of commands, by which users are given rights. Most follow from a command's group and flags. */
+/** Redis' ACL categories of commands. Most follow from a command's group and flags. */
 import type {Command, CommandGroup} from './command.ts'
 
 /** In the order of ACL CAT and COMMAND. */

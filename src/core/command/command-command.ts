@@ -1,4 +1,4 @@
-/** COMMAND: the table of commands, told to clients. */
+/** COMMAND, which describes the command table to clients. */
 import {matchesGlob} from '../../base/glob.ts'
 import {helpReply} from './help.ts'
 import {ERR_SYNTAX} from './context.ts'

@@ -1,5 +1,5 @@
 /**
- * Finds a command by its name's bytes in a request: an open hash table over the lower-cased name, no string made.
+ * Finds a command by the bytes of its name in a request. It uses an open hash table over the lower-cased name, and creates no string.
  * Hot path: measured by `npm run bench`.
  */
 import {knownView} from '../../base/bytes.ts'

@@ -1,7 +1,6 @@
 /**
- * Commands are data: a `CommandSpec` says how a command is called, which arguments are keys, what it does to them, how it
- * is documented, and who executes it. `COMMAND`, `COMMAND DOCS`, `COMMAND GETKEYS`, routing, arity checks and the REPL's
- * hints all read the same table.
+ * Commands are data. A `CommandSpec` says how a command is called, which arguments are keys, what it does to them, how it is documented, and which function
+ * executes it. `COMMAND`, `COMMAND DOCS`, `COMMAND GETKEYS`, routing, arity checks and the REPL's hints all read the same table.
  */
 import {LEVEL_FIRST} from '../../base/feature-level.ts'
 import {parseSafeInteger} from '../../base/numbers.ts'

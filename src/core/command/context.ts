@@ -1,8 +1,8 @@
 /**
- * What a command sees while it runs: its arguments in place, the keyspace to read, `effects` to write, `out` to answer.
- * One object serves all commands, one after the other; nothing in it outlives the call.
+ * What a running command works with: its arguments in place, the keyspace to read, `effects` to write, and `out` to reply. One object serves all commands in
+ * turn, so nothing in it outlives the call.
  *
- * The texts of errors that many commands share are here, once.
+ * The error texts that many commands share are also defined here.
  */
 import type {Database, Databases} from '../database/databases.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'

@@ -1,6 +1,6 @@
 /**
- * A job that is written as a generator: it yields what its last piece of work has cost, and other requests may run at each yield. It must not use the
- * command's context, which belongs to those by then. A job that is given up leaves through its `finally` blocks.
+ * A job written as a generator. It yields the cost of its last piece of work, and other requests may run at each yield. It must not use the command's context,
+ * which those requests reuse. A cancelled job runs its `finally` blocks.
  */
 import {LongReply} from './long-reply.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'

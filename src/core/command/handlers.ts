@@ -1,4 +1,4 @@
-/** Joins what is said of commands (command.ts) with the functions that execute them. */
+/** Joins the specs of commands (command.ts) with their handlers. */
 import {assert} from '../../base/assert.ts'
 import type {CommandSpec} from './command.ts'
 import type {Context} from './context.ts'

@@ -1,4 +1,4 @@
-/** What a request does to each of its keys, in the words of Redis' key specifications. */
+/** What a request does to each of its keys, as the flags of Redis' key specifications. */
 import type {KeyFlag, KeySpec} from './command.ts'
 import type {Request} from '../../resp/request.ts'
 

@@ -1,6 +1,6 @@
 /**
- * A reply that a job forms in steps. How many elements it has is known only at the end, and all of it may be larger than
- * what can be copied at once: so it is kept in pieces, and the head is put in front of them last.
+ * A reply that a job builds in steps. Its length is known only at the end, and it may be too large to copy at once. So it is kept in pieces, and the header is
+ * put in front of them last.
  */
 import {REPLY_BYTES_MAX} from '../../constants.ts'
 import {ReplyTooLargeError, ReplyWriter} from '../../resp/reply-writer.ts'

@@ -1,4 +1,4 @@
-/** Commands of Redis and Valkey that are not here, and what of theirs kv lacks: whoever sends one should not look for a mistake of their own. */
+/** The commands and features of Redis and Valkey that kv lacks. The error says so, so that users do not look for a mistake of their own. */
 
 const BY_REASON: readonly (readonly [lacks: string, names: string])[] = [
   [

@@ -1,6 +1,4 @@
-/**
- * What Redis says to a command that it does not know, to the letter: clients and their suites compare it. For one that Redis has, more follows.
- */
+/** Redis' exact error for an unknown command, because clients and their test suites compare it. For a command that Redis has, an explanation follows. */
 import {lackFor, lackOf} from './missing-commands.ts'
 import type {Command} from './command.ts'
 import type {Context} from './context.ts'

@@ -1,4 +1,4 @@
-/** How long a command waits that may wait for a key. */
+/** The timeout of a blocking command. */
 import {WAITING} from './context.ts'
 import {copyRequest} from '../../resp/request.ts'
 import type {Context} from './context.ts'

@@ -1,6 +1,6 @@
 /**
- * Requests whose answer depends on what the cluster agrees on: they are looked at with each tick of the engine, and answered when what was
- * asked for is so, cannot be any more, or takes too long. Proposals may be lost, so each look may propose again.
+ * Requests whose reply depends on a decision of the cluster. The engine checks them at each tick, and replies when the change has happened, has become
+ * impossible, or has timed out. Proposals may be lost, so each check may propose again.
  */
 import type {Host} from '../host.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'

@@ -1,6 +1,6 @@
 /**
- * What rests on disk, as data: the state to begin with, and what a write makes of it. The driver that stores writes and
- * reads them back, the simulator and the tests share this one reading of `RaftWrite`.
+ * Raft's state on disk, as data: the initial state, and how a write changes it. The storage driver, the simulator and the tests share this one interpretation
+ * of `RaftWrite`.
  */
 import {assert} from '../../base/assert.ts'
 import type {RaftState, RaftWrite} from './types.ts'

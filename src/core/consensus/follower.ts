@@ -1,7 +1,4 @@
-/**
- * A follower's answers: what a leader's entries and snapshots do to the log, and what may be said about it when. Raft has
- * already seen to terms and roles when it comes here.
- */
+/** A follower's handling of the leader's entries and snapshots: how they change the log, and when it may reply. raft.ts has already checked terms and roles. */
 import type {RaftLog} from './log.ts'
 import type {Output} from './output.ts'
 import type {AppendMessage, RaftMessage, SnapshotMessage} from './types.ts'

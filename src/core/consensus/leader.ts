@@ -1,9 +1,9 @@
 /**
- * What a node does only while it leads: sends its log to its peers, counts who has what, proves to itself that it still
- * leads, and hands over. One object per term of leadership, so that nothing of an old term survives into a new one.
+ * The leader's work: it sends its log to its peers, tracks their progress, confirms that it is still the leader, and transfers leadership. Each term of
+ * leadership gets a new object, so that no state of an old term survives.
  *
  *      every heartbeat:   round n  --append-->  peers  --appendReply, round n-->  quorumAt = start of round n
- *      a proposal:        append to log, one batch in flight to each peer; an answer frees the way for the next
+ *      a proposal:        append to log, one batch in flight to each peer; a reply lets the next one go
  */
 import {RAFT_APPEND_BYTES_MAX} from '../../constants.ts'
 import {Progress, Rounds} from './progress.ts'

@@ -1,7 +1,6 @@
 /**
- * Who takes part, over the length of the log. A configuration is in force from the moment that its entry is appended, not
- * from its commit (Ongaro, "Consensus: Bridging Theory and Practice", 4.1), so an entry that is truncated takes its
- * configuration with it, and the one before is in force again.
+ * Raft's configurations along the log. A configuration takes effect when its entry is appended, not when it is committed (Ongaro, "Consensus: Bridging Theory
+ * and Practice", 4.1). So when its entry is truncated, the previous configuration applies again.
  */
 import {assert} from '../../base/assert.ts'
 import type {RaftConfig} from './types.ts'

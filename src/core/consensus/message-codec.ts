@@ -1,6 +1,6 @@
 /**
- * Messages between Raft peers as bytes: JSON, because they are few and small and a captured one can be read. What comes
- * in is checked field by field, and copied field by field, so that the rest of Raft may trust its types.
+ * Encodes Raft messages as JSON, because they are few and small, and a captured one is readable. Incoming messages are validated and copied field by field, so
+ * that the rest of Raft can trust their types.
  */
 import {assert} from '../../base/assert.ts'
 import {RAFT_MESSAGE_BYTES_MAX} from '../../constants.ts'

@@ -1,7 +1,7 @@
 /**
- * The way from Raft to its host. During a call the state changes and messages gather; `settle` then hands out everything
- * in one fixed order: one durable write at most, the messages that need not wait for it, the role, what was committed.
- * Messages that a crash must not contradict stay here until their write is durable.
+ * Raft's output to its host. During a call the state changes and messages collect. `settle` then emits everything in a fixed order: at most one durable write,
+ * the messages that need not wait for it, the role, and the committed entries. Messages that must stay true after a crash are held here until their write is
+ * durable.
  */
 import {assert} from '../../base/assert.ts'
 import {WriteQueue} from './write-queue.ts'

@@ -3,9 +3,8 @@
  *
  *      1 ... match | ... unknown ... | next ... last
  *
- * While `next` is beyond `match + 1` the leader is looking for the place where the logs part; each refusal moves `next`
- * down. One batch or snapshot is in flight at a time. What passes meanwhile is heartbeats, which are empty and prove
- * nothing but that both sides live.
+ * While `next` is beyond `match + 1`, the leader is searching for the point where the logs diverge, and each refusal lowers `next`. One batch or snapshot is in
+ * flight at a time. Meanwhile only heartbeats are sent, which are empty and prove only that both sides are alive.
  */
 import type {RaftEntry} from './types.ts'
 

@@ -1,6 +1,4 @@
-/**
- * Majorities, as arithmetic on lists: imports nothing of Raft, so that each function can be held against a count by hand.
- */
+/** Majorities, as arithmetic on lists. It imports nothing from Raft, so that each function can be checked against a count by hand. */
 import {assert} from '../../base/assert.ts'
 
 /** How many of `count` voters are a majority. */

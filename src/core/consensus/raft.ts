@@ -1,6 +1,6 @@
 /**
- * Raft: agreement on a log of opaque entries among a few voters, as in Ongaro's thesis ("Consensus: Bridging Theory and Practice", 2014; numbers in comments are its
- * sections), in the shape of etcd's library: messages, ticks and completed writes come in, everything that is to happen leaves through the host.
+ * Raft: a few voters agree on a log of opaque entries. It follows Ongaro's thesis ("Consensus: Bridging Theory and Practice", 2014; numbers in comments are its
+ * sections). As in etcd's library, messages, ticks and completed writes come in, and all effects go out through the host.
  *
  *                 timeout               majority would vote          majority voted
  *      follower ----------> pre-candidate ----------> candidate ----------> leader
@@ -8,8 +8,8 @@
  *         +----------------------+------------------------+--------------------+
  *           a leader or a higher term is seen, the ballot is lost, no majority answers the leader
  *
- * Each call changes the state first and speaks afterwards (output.ts): one write at most, then the messages, of which
- * those that a crash must not contradict are held until the write is durable, then what was committed.
+ * Each call changes the state first and emits afterwards (output.ts): at most one write, then the messages, then the committed entries. Messages that must stay
+ * true after a crash are held until the write is durable.
  */
 import {assert, unreachable} from '../../base/assert.ts'
 import {crc16} from '../../base/crc16.ts'

@@ -1,6 +1,6 @@
 /**
- * The words of the agreement: what Raft remembers, what it says to its peers and what it asks of its host. Everything
- * here is plain data that survives JSON, so that a scenario can be read, sent, stored and compared as it stands.
+ * Raft's types: its state, its messages and the interface of its host. All of it is plain data that survives JSON, so that a scenario can be read, sent, stored
+ * and compared directly.
  */
 
 /** Who takes part. Voters elect and commit; learners get the log and count for nothing. Node ids, each once. */

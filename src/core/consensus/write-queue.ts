@@ -1,8 +1,7 @@
 /**
- * What is on its way to the disk, and the messages that must not leave before it arrives: a vote or an acknowledgement
- * that a crash can take back is a lie that elects two leaders.
+ * Pending disk writes, and the messages that must wait for them. A vote or acknowledgement that a crash can undo could elect two leaders.
  *
- * Writes complete in order. So one number says what is durable, and a message needs to know only the write it waits for.
+ * Writes complete in order. So one number says what is durable, and a message only needs the number of the write that it waits for.
  */
 import {assert} from '../../base/assert.ts'
 import type {RaftMessage} from './types.ts'

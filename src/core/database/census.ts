@@ -1,6 +1,6 @@
 /**
- * The sizes of all databases, for INFO. Each master is asked once in a round, and all clients that come during a round share the next: a crowd that connects
- * costs a few requests. A master that is late is not asked again until it has answered; meanwhile its last answer stands.
+ * Collects the sizes of all databases, for INFO. Each master is asked once per round, and all clients that arrive during a round share the next one, so many
+ * clients cost few requests. A slow master is not asked again until it has answered. Its last answer is used meanwhile.
  */
 import {FLAG_EXPIRES, expireAt, nodeFlags} from '../keyspace/node.ts'
 import type {Field} from '../command/server/info-field.ts'

@@ -1,6 +1,6 @@
 /**
- * Each process orders its tables by a hash of its own, and a client of a database does not learn that another node has become the master. So its cursors
- * name who gave them, and a walk with another's cursor begins anew: it may repeat elements, as SCAN may, but misses none.
+ * Cursors of databases. Each process orders its tables by its own hash, and a standalone client does not learn that the master has changed. So a cursor names
+ * the process that issued it, and a scan with another's cursor starts over. It may repeat elements, as SCAN may, but misses none.
  */
 import type {Context} from '../command/context.ts'
 

@@ -1,7 +1,7 @@
 /**
- * A master without a majority holds replies until it has a lease again, however long. A cluster client has other nodes to ask; one of a database has only this
- * one, and must be told. So soon nothing more is executed for it, and it waits for a master as on any node. What was executed and is never confirmed costs the
- * session its connection, or its stream of a tunnel.
+ * Handles standalone clients of a master that has lost its majority. Such a master holds replies until it has a lease again, however long that takes. A cluster
+ * client can ask other nodes, but a standalone client has only this one and must be told. So the node soon stops executing its requests, and the client waits
+ * for a master as on any other node. If an executed request is never confirmed, the session's connection or tunnel stream is closed.
  */
 import {NO_DATABASE} from './indexes.ts'
 import type {Cluster} from '../cluster/cluster.ts'

@@ -1,4 +1,4 @@
-/** The commands that only databases have, and the two with which nodes carry them out. */
+/** The commands that only databases have, and the two internal commands that nodes use to carry them out. */
 import {LEVEL_DATABASES} from './databases.ts'
 import {swapdb} from './swap.ts'
 import {dbtake, move} from './transfer.ts'

@@ -1,4 +1,4 @@
-/** The databases that clients of the standalone port select: which tag each has, and so which bucket. */
+/** The databases of the standalone port. Each has a tag, which determines its bucket. */
 import {tagBucket, tagPrefix} from '../../base/database-tag.ts'
 import {DATABASES_DEFAULT, DATABASES_MAX} from '../../constants.ts'
 import {NO_NODE} from '../cluster/map/layout.ts'

@@ -1,6 +1,6 @@
 /**
- * Empties databases, at once and as one group of records. The other keys of a database's bucket stay, in the way that takes fewer records: the bucket is
- * cleared and they are written anew, or the database's keys are deleted one by one.
+ * Empties databases atomically, as one group of records. The other keys in a database's bucket stay. It uses whichever way takes fewer records: clearing the
+ * bucket and rewriting those keys, or deleting the database's keys one by one.
  */
 import {tagOf} from '../../base/database-tag.ts'
 import {SAMPLES_DEFAULT} from '../types/type.ts'

@@ -1,4 +1,4 @@
-/** What the catalog says of databases takes effect on this node. */
+/** Applies the catalog's database settings to this node. */
 import {tagOf} from '../../base/database-tag.ts'
 import {EVENTS_OFF} from '../changes/events.ts'
 import {MANY_DATABASES} from './indexes.ts'

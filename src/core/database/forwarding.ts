@@ -1,4 +1,4 @@
-/** What the engine asks of whoever passes requests on to the masters of databases (node/tunnel/). */
+/** The interface through which the engine forwards requests to the masters of databases. node/tunnel/ implements it. */
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {BlockedRequest} from '../waiting/blocking.ts'
 import type {Session} from '../session.ts'

@@ -1,12 +1,12 @@
 /**
- * MOVE and COPY between databases that may have different masters. The job runs on the source's, and holds the key:
+ * MOVE and COPY between databases that may have different masters. The job runs on the source's master, and holds the key:
  *
- *   dump -> the source's copies have that value -> DBTAKE -> the destination's copies have it -> delete
+ *   dump -> the source's replicas have that value -> DBTAKE -> the destination's replicas have it -> delete
  *
- * So a crash may leave the key in both databases, never in neither. COPY lets go of the key before DBTAKE.
+ * So a crash may leave the key in both databases, but never in neither. COPY releases the key before DBTAKE.
  *
- * A MOVE that holds its key never waits for another key or for a handoff, which might be waiting for it: there DBTAKE says TRYAGAIN. The job then ends, and
- * its client waits for the destination while it holds nothing, and begins anew.
+ * While a MOVE holds its key it never waits for another key or for a handoff, because that could deadlock. DBTAKE replies TRYAGAIN in those cases. The job then
+ * ends, and its client waits for the destination without holding anything, and starts over.
  */
 import {VALUE_BYTES_MAX} from '../../constants.ts'
 import {HeldKey} from '../command/held-key.ts'

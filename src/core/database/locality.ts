@@ -1,6 +1,6 @@
 /**
- * A master sends a database to the node through which nearly all of its requests have come for a while, if the cluster is calm: that saves them a hop.
- * One that an operator has put here stays. A heavy one goes only where it has a copy already, since nobody knows that another node has the room.
+ * Moves a database to the node through which nearly all its recent requests have come, which saves them a hop. The master does this only while the cluster is
+ * stable. A database that an operator has placed stays. A heavy one moves only to a node that already has a replica, because another node may lack the memory.
  */
 import {NO_NODE} from '../cluster/map/layout.ts'
 import {planMove} from '../cluster/planner/planner.ts'

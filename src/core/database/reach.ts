@@ -1,6 +1,7 @@
 /**
- * Which databases a request changes beside the selected one, and when several may change in one step. Each fails over by itself, so their copies could keep
- * one half of that step: a key that has left one database, and not come to the other. So it takes databases whose only copies are on this node.
+ * Finds the databases that a request changes besides the selected one, and decides whether it may change several atomically. Each database fails over
+ * separately, so replicas could keep half of the change: a key that has left one database and not reached the other. So it is allowed only if this node has the
+ * only copies of those databases.
  */
 import {ROLE_DOWN, ROLE_FOREIGN} from '../replication/roles.ts'
 import type {ClusterPort} from '../ports.ts'

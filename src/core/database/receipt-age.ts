@@ -1,4 +1,4 @@
-/** How long a receipt (receipts.ts) keeps its reply. An entry node that runs asks for it within seconds. */
+/** How long a receipt (receipts.ts) keeps its reply. A running entry node asks for it within seconds. */
 import {RECEIPT_MS} from '../../constants.ts'
 
 const FRESH_MS = 60_000

@@ -1,10 +1,10 @@
 /**
- * Requests that happen once although they are sent to one master after the other (`Session.attempt`). A master may pop a job and die before its reply leaves:
- * an error would lose that job, and so would a second pop. So the reply is replicated with the change, and a master that finds this *receipt* answers from it.
- * A receipt is a string, `<request> <reply>`, under a name that no client can use (base/receipt-key.ts).
+ * Makes a request run only once, although it may be sent to several masters in turn (`Session.attempt`). A master may pop a job and die before it replies. An
+ * error would lose that job, and so would a second pop. So the reply is replicated with the change, and a master that finds this *receipt* answers from it. A
+ * receipt is a string, `<request> <reply>`, under a name that no client can use (base/receipt-key.ts).
  *
- * A connection has at most one receipt in a database, and it goes when the entry node has the reply. If that node never says so, the reply goes after a minute.
- * The request's number stays for a day, so that a node that was frozen cannot run the write twice.
+ * A connection has at most one receipt in a database, which is deleted when the entry node has the reply. If that node never confirms, the reply is deleted
+ * after a minute. The request's number stays for a day, so that a node that was frozen cannot run the write twice.
  */
 import {RECEIPT_MS, VALUE_BYTES_MAX} from '../../constants.ts'
 import {OP_SET} from '../../record/op.ts'

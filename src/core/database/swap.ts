@@ -1,6 +1,6 @@
 /**
- * SWAPDB: the cluster agrees that two databases exchange their tags, and no key moves. A transaction or script cannot wait for that, and its other writes
- * must not survive without the swap; there the keys themselves change places, in its group of records.
+ * SWAPDB: two databases exchange their tags through Raft, and no key moves. A transaction or script cannot wait for Raft, and its other writes must not survive
+ * without the swap. So there the keys themselves are swapped, within its group of records.
  */
 import {KEY_BYTES_MAX} from '../../constants.ts'
 import {levelRefusal} from '../cluster/route.ts'

@@ -1,4 +1,4 @@
-/** SCAN of a database: it goes over its bucket, and gives the names of the keys that have its tag. */
+/** SCAN of a database. It walks the database's bucket and returns the keys that have its tag. */
 import {isMatch, scanCursor, scanOptions} from '../command/keys/scan-options.ts'
 import {keyLength, keyOffset, pageBytes} from '../keyspace/node.ts'
 import {signedCursor} from './cursor.ts'

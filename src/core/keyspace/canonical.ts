@@ -1,12 +1,12 @@
 /**
- * The canonical image of a bucket: the same bytes for the same contents, however they came about and wherever they lie in
- * memory. Two copies of a bucket are equal if their images are; a hash of the image is a hash of the state.
+ * The canonical snapshot of a bucket: the same contents give the same bytes, whatever their history or layout in memory. Two copies of a bucket are equal if
+ * these snapshots are, so a hash of the snapshot is a hash of the state.
  *
  *   for each key, by its bytes:    u32 length, key, type (TYPE_* of node.ts), expiry (float64, Unix ms, Infinity = none), then
  *     a string                     u32 length, value
- *     what has parts               u32 count, then for each part, by its bytes: u32 length, part, expiry, u32 length, value
+ *     a value with parts           u32 count, then for each part, by its bytes: u32 length, part, expiry, u32 length, value
  *
- * Whole and at once: for tests and checks, not for large buckets on a serving node.
+ * It is built in one step, so use it for tests and checks, not for large buckets on a serving node.
  */
 import {Change} from '../../record/codec.ts'
 import {expireAt, keyLength, keyOffset, pageBytes} from './node.ts'

@@ -1,9 +1,8 @@
 /**
- * Gives memory back after deletes. A page whose blocks are mostly free is emptied: its live nodes move to other pages of
- * their class and every link to them is set anew. Then pages move out of the emptiest extent, and the extent goes.
+ * Returns memory to the system after deletes. It empties pages that are mostly free, by moving their live nodes to other pages of the same class and updating
+ * every link to them. Then it moves the pages out of the emptiest extent, and frees that extent.
  *
- * All in small steps, and only when there is enough to win: while less than a tenth of the pages' bytes is unused,
- * nothing moves.
+ * It works in small steps, and only while at least a tenth of the pages' bytes is unused.
  */
 import {KIND_NODES, PAGE_SHIFT} from './memory.ts'
 import {

@@ -1,13 +1,13 @@
 /**
- * A hash table of nodes, outside the heap. One is the index of a bucket, one the fields of a large map.
+ * A hash table of nodes, outside the heap. It serves as the index of a bucket, or holds the fields of a large hash.
  *
- * A slot leads to a line (line.ts) of up to 12 nodes; more of them go on in another. All but a slot's last line are full.
+ * A slot points to a line (line.ts) of up to 12 nodes, and further nodes continue in another line. All but a slot's last line are full.
  *
  *   descriptor (fixed block)
  *   word 0  nodes in the table
  *   word 1  the block of slots, or the directory (pointer, 0 = no slot yet)
  *   word 2  level      word 3  split      word 4  pointers the directory can hold
- *   word 5  the node of the map it belongs to; 0 for a bucket
+ *   word 5  the node of the hash it belongs to; 0 for a bucket
  *   word 6  nodes that have an expiry
  *   word 7  lines
  *   words 8-15  the slots, as long as there are at most 8
@@ -15,8 +15,8 @@
  * It grows and shrinks a slot at a time by linear hashing (Litwin 1980), so no operation ever waits for a rehash. Slot s < split has been split and
  * uses level + 1 bits of the hash, the others use level bits. Above 1,024 slots there is a directory of blocks of 1,024.
  *
- * `scan` walks slots in the order of the reversed hash, each with its own number of bits: a node that is there
- * from the first call to the last is reported, whatever splits or merges happen between (as Redis' SCAN).
+ * `scan` walks slots in the order of the reversed hash, each with its own number of bits. As with Redis' SCAN, a node that exists from the first call to the
+ * last is reported, whatever splits or merges happen meanwhile.
  */
 import {assert} from '../../base/assert.ts'
 import {viewOf} from '../../base/bytes.ts'

@@ -1,10 +1,10 @@
 /**
- * The image of a bucket: records that build it anew, written in steps while commands go on changing it.
+ * Writes the snapshot of a bucket (`Image` in the code): the records that rebuild it. It works in steps, while commands keep changing the bucket.
  *
- * From the first step to the last the bucket's own records go to the same writer, between those of the image. All are absolute,
- * so their order decides: a key that changes before it is visited is written as it then is, one that changes
- * after is followed by its record, one that is deleted before it is visited is not written at all. When `step` says that it is done,
- * what was written gives exactly the state of that moment. While a job holds the bucket the image waits (record-feed.ts).
+ * From the first step to the last, the bucket's live records go to the same writer, interleaved with those of the snapshot. All records are absolute, so the
+ * last one wins. A key that changes before it is visited is written in its new state. One that changes afterwards is followed by its record. One that is
+ * deleted before it is visited is not written. When `step` reports the end, the output gives exactly the state at that moment. The snapshot waits while a job
+ * holds the bucket (record-feed.ts).
  *
  * Large values are copied over several steps (long-value.ts), so that no step is long.
  */

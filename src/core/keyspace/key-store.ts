@@ -1,8 +1,8 @@
 /**
- * The keys of a node: for each bucket an index (dict.ts) over nodes (node.ts) in memory of our own (memory.ts).
+ * The keys of a node: for each bucket an index (dict.ts) of nodes (node.ts) in kv's own memory (memory.ts).
  *
- * This class knows keys and when they expire; what their values are is up to the types (../types/). It changes what it is told to change and
- * decides nothing: it emits no record and does not look at the clock. `Effects` is its only writer while a node serves.
+ * This class knows keys and their expiry, and leaves the values to the types (../types/). It makes no decisions, emits no record and does not read the clock.
+ * `Effects` is its only writer while a node serves.
  *
  * A pointer to a node stays valid until the next call that changes that key; writers return the new one.
  *

@@ -1,6 +1,6 @@
 /**
- * A line of a table's index: 64 bytes, as the processor reads them at once, with up to 12 nodes and a byte of the hash of each, its tag. So a key
- * is found without a look at other nodes.
+ * A line of a table's index is 64 bytes, one CPU cache line. It holds up to 12 nodes and a tag for each, which is one byte of its hash. So a lookup finds a key
+ * without reading other nodes.
  *
  *   words 0-11   nodes (pointers, 0 = none), from the first place on
  *   words 12-14  their tags, 0 = none

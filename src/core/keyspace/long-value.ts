@@ -1,8 +1,7 @@
 /**
- * A value of an image that is too large to be written in one turn: it is copied piece by piece into a frame of its own.
+ * Writes a value that is too large for one turn into a snapshot. The value is copied piece by piece into its own frame.
  *
- * Clients may change it meanwhile. Half of one value and half of another would be neither, so the key is watched as a client would watch
- * it (WATCH), and after a change the copy is begun anew.
+ * Clients may change it meanwhile, which would leave a mix of two values. So the key is watched, as with WATCH, and the copy starts over after a change.
  */
 import {Change, LongFrame, RecordWriter} from '../../record/codec.ts'
 import {typeOf} from './node.ts'

@@ -14,7 +14,7 @@
  *
  * The first byte of a freed block is 0; a live node never has 0 there. That is how defrag tells them apart.
  *
- * The buffers are plain ones. Resizable ones would give pages back at once, but every access through them was measured 7 times slower.
+ * The buffers are not resizable. Resizable ones would return pages at once, but every access through them is about 7 times slower.
  *
  * Hot path: measured by `npm run bench`.
  */

@@ -1,9 +1,9 @@
 /**
- * A node is one block that holds one key with its value, or one part of a large value: a map's field.
+ * A node is one block that holds one key with its value, or one part of a large value, such as a field of a hash.
  *
  *   byte 0     flags                                                    0 = the block is free
  *   byte 1-3   key: when or how often it was used (usage.ts); part: the table it belongs to, its lower 24 bits
- *   byte 4, 5  length of the key, of the value; LONG, 0: both stand further down
+ *   byte 4, 5  length of the key, of the value; LONG, 0: both are stored further down
  *   byte 6     only of a part: the table's upper 8 bits
  *   --- only with an expiry:
  *   word 2, 3  neighbours in the expiry wheel

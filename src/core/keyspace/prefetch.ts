@@ -1,7 +1,7 @@
 /**
- * Warms the cache for several look-ups. Most of a look-up's time is waiting for memory: the table's descriptor, a line of its index, the node, each found
- * through the one before. The processor can wait for many at once if it is asked in short loops, one per step (Valkey 8 prefetches in the same way; Chen et
- * al., "Improving Hash Join Performance through Prefetching", 2004, call it group prefetching). Nothing is decided here: it only reads.
+ * Warms the CPU cache for several lookups. A lookup mostly waits for memory: the table's descriptor, a line of its index, and the node, each found through the
+ * one before. The processor can overlap many such loads if they are issued in short loops, one loop per step. Valkey 8 prefetches in the same way, and Chen et
+ * al. ("Improving Hash Join Performance through Prefetching", 2004) call it group prefetching. This code only reads.
  */
 import {GRANULE_MASK, PAGE_SHIFT} from './memory.ts'
 import {word} from './node.ts'

@@ -1,7 +1,6 @@
 /**
- * How many keys each database has. Its bucket may hold other keys, too: *strangers*. Those of a large database are noted by their hashes, so that FLUSHDB
- * finds what must stay without going over millions of keys that need not. Receipts (core/database/receipts.ts) are strangers that no client sees; they are
- * noted by name.
+ * Counts the keys of each database. Its bucket may also hold other keys, called *strangers*. For a large database their hashes are noted, so that FLUSHDB finds
+ * the keys to keep without visiting millions of others. Receipts (core/database/receipts.ts) are strangers that no client sees, and are noted by name.
  *
  * Hot path: a key that comes to or leaves a bucket without a database costs one load.
  */

@@ -2,18 +2,18 @@
  * A reliable, ordered stream to one incarnation of one peer, over packets that may be lost, doubled or swapped, and connections that come
  * and go. Go-back-N, as in any textbook (Tanenbaum, Computer Networks, 3.4.2), with two additions:
  *
- *   - The acknowledgement of a packet says that the peer has *executed* it: it is the acknowledgement of replication. A data-log node has
- *     executed what is durable (`mark`, `release`).
- *   - An acknowledgement takes effect only after what the peer said before it (`ackAfter`): a refusal of a record is always
- *     known before the cumulative acknowledgement that would cover that record.
+ *   - Acknowledging a packet means that the peer has *executed* it, so this is also the acknowledgement of replication. For a data-log node,
+ *     executed means durable (`mark`, `release`).
+ *   - An acknowledgement takes effect only after the peer's earlier messages (`ackAfter`). So the refusal of a record always
+ *     arrives before the cumulative acknowledgement that would cover that record.
  *
  *   kind u8, more u8, zero u16, session u32, ackSession u32, fromTag u32, toTag u32, seq f64, ack f64, ackAfter f64, messages
  *
- * Messages are appended during a turn and leave as one packet at its end (`flush`). Loose messages (Raft, leases) have their own
- * packets: no order, no second try. If the peer falls too far behind, the stream breaks: the unsent is forgotten, and nothing is sent until the
- * owner calls `restart`, when nothing depends on the peer any more. A new session begins then with seq 1.
+ * Messages are appended during a turn and sent as one packet at its end (`flush`). Loose messages (Raft, leases) have their own packets, which are neither
+ * ordered nor retried. If the peer falls too far behind, the stream breaks and unsent messages are discarded. Nothing is sent until the owner calls `restart`,
+ * once nothing depends on the peer any more. A new session then begins with seq 1.
  *
- * What goes to an asynchronous data log waits up to `lazyMs` for company, and counts as its lag. Large messages wait in lanes.ts.
+ * Messages to an asynchronous data log are batched for up to `lazyMs`, and count as its lag. Large messages wait in lanes.ts.
  */
 import {assert} from '../../base/assert.ts'
 import {LINK_BUFFER_BYTES_MAX} from '../../constants.ts'

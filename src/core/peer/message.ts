@@ -1,28 +1,28 @@
 /**
- * What nodes say to each other. Messages of the stream (link.ts) arrive in order, each once; loose ones may be lost. Little-endian. Who cannot
- * read a body gets null and treats it as damage.
+ * The messages between nodes, little-endian. Stream messages (link.ts) arrive in order and exactly once. Loose messages may be lost. A decoder returns null for
+ * a body that it cannot read, and the caller treats that as corruption.
  *
  *   RECORDS      frames (record/batch.ts) of whole groups
  *   IMAGE        frames of a bucket that is being copied
- *   SYNC_BEGIN   bucket u16, epoch u32, index f64, positionEpoch u32, seq f64      a copy of the bucket begins; forget what you have
+ *   SYNC_BEGIN   bucket u16, epoch u32, index f64, positionEpoch u32, seq f64      a copy of the bucket begins; discard what you have
  *   SYNC_END     bucket u16, epoch u32                                             you have everything
- *   AGREE        lines of bucket u16, epoch u32, positionEpoch u32, seq f64         a new master asks: are you where I am?
+ *   AGREE        lines of bucket u16, epoch u32, positionEpoch u32, seq f64         a new master asks: are you at my position?
  *   AGREED       lines of bucket u16, epoch u32, isSame u8
  *   REFUSED      lines of bucket u16, epoch u32, reason u8                          your records were not applied
  *   SERVING      lines of bucket u16, epoch u32                                     I answer clients now
- *   LOG_AT       lines as AGREE's                                                  the data log is not there, but here: can you go on from it?
- *   LOG_RENEW    lines of bucket u16, epoch u32                                     the data log misses nothing, but wants a new image
- *   HELD         lines as AGREE's, loose                                           to the leader: how far the copies are that came back with my disk
- *   WHERE        lines of bucket u16, epoch u32                                     you are to have a copy: have you something of it already?
- *   PLACES       lines as AGREE's                                                  this; positionEpoch 0: nothing that could be gone on with
- *   SYNC_RESUME  index f64, lines as AGREE's                                       copies go on from these places, where you are: what you lack follows, then SYNC_END
- *   PAST         lines as AGREE's, the last first                                  of a copy that begins: where earlier epochs of the bucket ended
+ *   LOG_AT       lines as AGREE's                                                  the data log is at this other position: can you resume from it?
+ *   LOG_RENEW    lines of bucket u16, epoch u32                                     the data log is complete, but wants a new snapshot
+ *   HELD         lines as AGREE's, loose                                           to the leader: the positions of the copies that I loaded from disk
+ *   WHERE        lines of bucket u16, epoch u32                                     you will get a copy: do you have part of it already?
+ *   PLACES       lines as AGREE's                                                  my positions; positionEpoch 0: nothing to resume from
+ *   SYNC_RESUME  index f64, lines as AGREE's                                       copies resume from these positions: the missing records follow, then SYNC_END
+ *   PAST         lines as AGREE's, the last first                                  for a new copy: where the bucket's earlier epochs ended
  *   PART         bucket u16, epoch u32, type u8, totalBytes u32, offset u32, bytes  a piece of a large RECORDS or IMAGE of one bucket (lanes.ts)
  *   EVICT, EVICTED   a full node asks a master to evict, and the answer: core/reclaim/eviction-messages.ts
  *   PUBLISH      what was published, loose: core/pubsub/relay.ts
  *   SUBSCRIBERS  how many each channel has, loose: core/pubsub/roster.ts
- *   AWAITED      index f64, loose                                                  tell me when you have applied the agreed log so far
- *   APPLIED      index f64, loose                                                  I have, so far
+ *   AWAITED      index f64, loose                                                  tell me when you have applied the Raft log up to this index
+ *   APPLIED      index f64, loose                                                  I have applied it up to this index
  *   FSYNC, FSYNCED   is your log on the disk? Loose: core/replication/disk-syncs.ts
  *   CALL, RESULT a remote procedure call, loose: core/peer/calls.ts
  *   the others   JSON or Raft's own bytes

@@ -1,11 +1,11 @@
 /**
- * The packets that a link makes of its messages, and their memory. A packet is kept until the peer has executed it, and where a disk is waited for that takes
- * milliseconds: buffers of their own would grow old in great numbers and be freed by full collections, several a second. So packets lie one behind the other
- * in slabs, and a slab is used again when the last packet in it is given back.
+ * Builds a link's packets from its messages, and manages their memory. A packet is kept until the peer has executed it, which takes milliseconds if it waits
+ * for a disk. Separate buffers would reach the old generation in large numbers and cause several full collections a second. So packets are stored consecutively
+ * in slabs, and a slab is reused when its last packet is released.
  *
  *   append, append, ... --> open packet --take--> kept by the link --give--> slab free again
  *
- * Messages of more than LINK_PACKET_BYTES_MAX in one turn are cut into parts anywhere, and put together again by the receiver.
+ * If one turn's messages exceed LINK_PACKET_BYTES_MAX, they are split at arbitrary points, and the receiver reassembles them.
  */
 import {assert} from '../../base/assert.ts'
 import {LINK_PACKET_BYTES_MAX} from '../../constants.ts'

@@ -1,4 +1,4 @@
-/** SUBSCRIBE PUBLISH PUBSUB and their kin. What they do is in core/pubsub/. */
+/** SUBSCRIBE, PUBLISH, PUBSUB and related commands. pubsub.ts does the work. */
 import {PUBLISH_BYTES_MAX} from '../../constants.ts'
 import {matchesGlob} from '../../base/glob.ts'
 import {CHANNEL, PATTERN, SHARD} from './subscriptions.ts'

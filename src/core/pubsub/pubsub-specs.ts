@@ -1,4 +1,4 @@
-/** How the commands of publish and subscribe are called and documented. Who executes them is in pubsub.ts. */
+/** The specs of the commands of publish and subscribe. The handlers are in pubsub-commands.ts. */
 import type {CommandFlag, CommandSpec, KeySpec} from '../command/command.ts'
 
 const SUBSCRIBER: readonly CommandFlag[] = ['pubsub', 'noscript', 'loading', 'stale']

@@ -1,11 +1,11 @@
 /**
- * Publish and subscribe. A message reaches whoever is subscribed at that moment, at most once; nothing is kept.
+ * Publish and subscribe. A message reaches the current subscribers at most once, and is not stored.
  *
  *   PUBLISH  -> subscribers here -> relay.ts -> every other node that serves clients -> subscribers there
  *   SPUBLISH -> subscribers here: both sides ask the master of the channel's bucket
  *
- * A bucket that gets another master takes its sharded channels with it: subscribers are told (`sunsubscribe`), and subscribe again there.
- * Until then a message may be missed, as in Redis.
+ * When a bucket gets another master, its sharded channels move with it. Subscribers get `sunsubscribe` and subscribe again at the new master. They may miss
+ * messages until then, as in Redis.
  *
  * The standalone port has sharded channels of its own, which belong to no bucket and are relayed as the others are.
  */

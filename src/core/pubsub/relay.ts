@@ -1,7 +1,6 @@
 /**
- * Messages on their way between nodes. What is published in a turn gathers and leaves with it, as one loose packet to each peer (peer/link.ts): no
- * second try, nothing kept, and nothing that would hold up the stream of changes. A peer for which much waits already, because it is slow
- * or its connection is, is passed over: its subscribers miss these messages.
+ * Relays published messages between nodes. The messages of a turn are sent at its end, as one loose packet to each peer (peer/link.ts). They are not retried or
+ * stored, and never delay replication. A peer that is slow and already has much output pending is skipped, so its subscribers miss these messages.
  *
  *   PUBLISH   any number of: channelLength u32, messageLength u32, channel, message
  *
@@ -9,7 +8,7 @@
  *
  * Nodes that hold no buckets (voters, data logs) have no subscribers and are sent nothing, unless they have a standalone port.
  *
- * Channel and message together may have 32 MB, where Redis' own limit for a subscriber's output ends: a larger packet would keep heartbeats waiting.
+ * Channel and message together may have 32 MB, which is Redis' limit for a subscriber's output. A larger packet would delay heartbeats.
  */
 import {RELAY_GATHER_BYTES, RELAY_QUEUE_BYTES_MAX} from '../../constants.ts'
 import {MESSAGE_PUBLISH} from '../peer/message.ts'

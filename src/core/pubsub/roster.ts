@@ -1,11 +1,11 @@
 /**
- * How many subscribers the other nodes have, for PUBLISH and PUBSUB on the standalone port. Asking would cost each PUBLISH a round trip, and a script cannot
- * wait; so each node tells what has changed, in the turn that confirms the subscription. A cluster without a standalone port tells nothing.
+ * Tracks the subscriber counts of the other nodes, for PUBLISH and PUBSUB on the standalone port. Asking would cost each PUBLISH a round trip, and a script
+ * cannot wait. So each node reports its changes in the turn that confirms the subscription. A cluster without a standalone port sends no reports.
  *
- *   SUBSCRIBERS   number u32, then any number of: kind u8, count u32, nameLength u32, name        number 0: forget what I have told
- *                 no bytes at all: I have missed one, begin anew
+ *   SUBSCRIBERS   number u32, then any number of: kind u8, count u32, nameLength u32, name        number 0: discard my earlier reports
+ *                 an empty body: I have missed a report, start over
  *
- * The packets are loose. One without names goes out now and then, so that the loss of the last one shows, too.
+ * The packets are loose. One without names is sent periodically, so that the loss of the last packet is detected too.
  */
 import {matchesGlob} from '../../base/glob.ts'
 import {RELAY_GATHER_BYTES, RELAY_QUEUE_BYTES_MAX} from '../../constants.ts'

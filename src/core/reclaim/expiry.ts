@@ -1,9 +1,8 @@
 /**
- * Active expiry: deletes what is due, in steps. A key or part of one that is read before its turn comes is deleted then;
- * either way the master decides and a delete record says so. No parked key is deleted: a job is at work on it.
- * Nor is anything while writes are paused.
+ * Active expiry: deletes expired keys in steps. A key or part that is read first is deleted at that read. Either way the master decides, and writes a delete
+ * record. Parked keys are not deleted, because a job is working on them. Nothing is deleted while writes are paused.
  *
- * Keys expire by the wall clock, as in Redis: a time to live is an absolute time in copies, savefiles and logs. Nothing else depends on that clock.
+ * Keys expire by the wall clock, as in Redis. Replicas, savefiles and logs store an absolute time. Nothing else depends on that clock.
  */
 import {TYPE_PART, isLarge, keyLength, keyOffset, ownerOf, pageBytes, typeOf} from '../keyspace/node.ts'
 import type {Effects} from '../changes/effects.ts'

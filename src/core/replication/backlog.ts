@@ -1,8 +1,8 @@
 /**
- * The last records of all buckets that are here, as they were sent or received: what a data-log node, or a node that comes back with its disk, missed while it was away, if
- * that is not too much. A copy keeps them as well: when their master dies it is the one that is asked. They lie in chunks that are used again, the oldest first.
+ * Keeps the latest records of all local buckets, as they were sent or received. A data-log node or a restarted node catches up from them, if it has not missed
+ * too much. Replicas keep a backlog too, because they are asked once the master dies. The records are in chunks, and the oldest chunk is reused first.
  *
- * Writing is one copy of bytes. Where the records of a bucket lie (record-index.ts) is found out when somebody asks.
+ * Writing costs one copy of the bytes. The index of each bucket's records (record-index.ts) is built on demand.
  */
 import {RecordCursor, RecordPicker} from '../../record/codec.ts'
 import {bytesOf} from '../../record/frame-rows.ts'

@@ -1,12 +1,13 @@
 /**
- * A node that came back with its disk has most of what its new copies are to have. So the copier (copier.ts) asks a process that is not the first one of its node:
+ * Lets a node that restarted with its disk catch up, since it already has most of the data. The copier (copier.ts) asks any process that is not its node's
+ * first incarnation:
  *
- *   WHERE (many buckets) ... PLACES      where it is with each of them
- *   on our history (history.ts), and the backlog has what it lacks:  SYNC_RESUME, those records, then live ones; SYNC_END: as after an image
- *   else, and if no answer comes:                                    an image
+ *   WHERE (many buckets) ... PLACES      its position in each of them
+ *   it is on our history (history.ts), and the backlog has the rest:  SYNC_RESUME, those records, then live ones; SYNC_END as after a snapshot
+ *   otherwise, or if it does not answer:                              a snapshot
  *
- * The records are given as of the present epoch, so that they pass there as live ones do: who is at (epoch, seq) has what this master had at that seq, be it from a
- * time before it was master.
+ * The records are sent with the current epoch, so that the peer accepts them like live ones. A node at (epoch, seq) has what this master had at that seq, even
+ * if that was before it became master.
  */
 import {SYNC_WINDOW_BYTES} from '../../constants.ts'
 import {

@@ -1,18 +1,18 @@
 /**
- * Gives buckets to peers, one bucket after the other for each peer (a large one in turns), at the pace of copy-pace.ts:
+ * Copies buckets to peers, at the pace of copy-pace.ts. Each peer gets one bucket after another, and a large bucket takes turns with the others:
  *
- *   SYNC_BEGIN, then the image in steps between the bucket's live records, SYNC_END ... acknowledged -> in step
+ *   SYNC_BEGIN, then the snapshot in steps between the bucket's live records, SYNC_END ... acknowledged -> in sync
  *
  * SYNC_END costs the peer a sync of its disk, and the cluster an entry of the Raft log. So while more buckets follow, several end together.
  *
- * A peer that has some past of the bucket may get only what it lacks, in place of the image (catch-up.ts).
+ * A peer that has older data of the bucket may get only what it lacks, instead of the snapshot (catch-up.ts).
  *
- * All travel in one stream, so that their order is the order in which things were. Whatever goes wrong (a gap, a lost stream, another
- * peer wanted) the copy is begun anew; nobody counts on it before the map says so.
+ * Everything travels in one stream, so it arrives in the order in which it happened. After any failure (a gap, a lost stream, a change of peer) the copy starts
+ * over. Nothing relies on it before the cluster map lists it.
  *
- * A connection that breaks is not that: the link keeps what is unacknowledged, and the image waits for the window. So a copy goes on for as long as the map
- * wants it and the link has room for the live records. A replica of a heavy bucket that fell out of sync is *following* in the same way. It needs no image:
- * when it has caught up, SYNC_RESUME makes it check that it is where the master is, and SYNC_END follows.
+ * A broken connection is not such a failure: the link keeps unacknowledged packets, and the snapshot waits for the window. So copying continues while the map
+ * wants it and the link has room for the live records. A replica of a heavy bucket that fell out of sync keeps *following* in the same way, and needs no
+ * snapshot. When it has caught up, SYNC_RESUME makes it check that it is at the master's position, and SYNC_END follows.
  */
 import {SYNC_WINDOW_BYTES} from '../../constants.ts'
 import {RecordWriter} from '../../record/codec.ts'

@@ -1,10 +1,10 @@
 /**
- * What a node's own log was given and has not made durable. Memory is faster than a disk, and what waits is a second copy, so the amount is limited.
- * It is counted in portions, each of which is synced when it is full. One large entry is one portion, so that it delays no other client.
+ * Limits the data that a node's own log has accepted but not yet made durable. Memory is faster than a disk, and the pending data is a second copy. It is
+ * counted in portions, and each is synced when it is full. One large entry counts as one portion, so that it delays no other client.
  *
  *   4 portions wait   snapshots wait, here and at the masters that send them
- *   6                 clients' writes wait, and acknowledgements to masters; reads go on
- *   8                 snapshots wait even if they lag behind the changes, which could else starve them
+ *   6                 clients' writes and acknowledgements to masters wait; reads continue
+ *   8                 snapshots wait even if they lag behind the changes, which could otherwise starve them
  */
 
 export const PORTION_BYTES = 8 * 1024 * 1024

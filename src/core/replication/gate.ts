@@ -1,14 +1,14 @@
 /**
- * What may be told to clients, and when. A reply leaves only when everything it speaks of is acknowledged by every in-sync copy (rules
- * R3 and R6) and, checked after the value was read, while the lease holds (R7).
+ * Decides when a reply may be sent. Every in-sync replica must have acknowledged all data that the reply depends on (rules R3 and R6). The lease must also be
+ * valid, which is checked after the value was read (R7).
  *
- *   execute ... touch(bucket)      the reply speaks of these keys of this bucket, or of all of it
+ *   execute ... touch(bucket)      the reply depends on these keys of this bucket, or on all of it
  *   end of the chunk: seal         nothing unacknowledged, lease good -> the replies go out as they are;
  *                                  else a barrier: the connection keeps them, and those behind them
  *   acknowledgements, leases       open barriers, in any order; a connection sends from the front
  *
- * A record that was refused by a copy (there is a newer epoch) may or may not survive: the sessions that wait for it are cut off, so that their
- * clients know that they do not know.
+ * A record that a replica refused, because there is a newer epoch, may or may not survive. The sessions that wait for it are disconnected, so that their
+ * clients know that the outcome is unknown.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import type {Command} from '../command/command.ts'

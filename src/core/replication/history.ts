@@ -1,10 +1,10 @@
 /**
- * Which past each bucket here has: where its last epochs ended. An epoch belongs to one life of one process, so a place (epoch, seq) names one state of the bucket, and a
- * copy that is at such a place lacks only what follows if the epoch is one of ours and had not ended before:
+ * Records where the recent epochs of each local bucket ended. An epoch belongs to one incarnation, so a position (epoch, seq) identifies one state of the
+ * bucket. A copy is on our history if its epoch is one of ours and had not ended before its seq. Such a copy lacks only the later changes:
  *
  *   here    epoch 5 up to seq 100, then 6 up to 200        (5, 90) and (6, 150) are on it; (5, 105) is not: its last five changes never were acknowledged
  *
- * What is older than the ends that are kept counts as another past.
+ * A position that is older than the recorded epochs counts as a different history.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import type {Effects} from '../changes/effects.ts'

@@ -1,6 +1,6 @@
 /**
- * What peers say in the stream (peer/message.ts), handed to the half that it is for; and what is answered. A refusal is appended before the
- * acknowledgement of the packet that is refused can leave: link.ts then keeps the two in order.
+ * Dispatches the stream messages of peers (peer/message.ts) to the master or replica side, and sends the answers. A refusal is appended before the refused
+ * packet can be acknowledged, and link.ts keeps the two in that order.
  */
 import {assert} from '../../base/assert.ts'
 import {

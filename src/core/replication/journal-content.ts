@@ -1,6 +1,6 @@
 /**
- * What a journal (journal.ts) gives back: its entries, in order, are applied as they are read, once. Buckets whose last image was not finished are not whole, and
- * are not kept; but an image that was only to replace an old one changes nothing, finished or not. What stands before a bucket's last complete image is passed over.
+ * Loads a node's own log (journal.ts). Its entries are applied once, in order, as they are read. A bucket whose last snapshot is unfinished is incomplete, and
+ * is discarded. A snapshot that only renews an older one changes nothing, finished or not. Entries before a bucket's last complete snapshot are skipped.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {bucketsWhere} from '../../base/bucket-ranges.ts'

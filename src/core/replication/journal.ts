@@ -1,22 +1,22 @@
 /**
- * What this node holds, on its own disk: the log of a data log (record/log-entry.ts), of the buckets that are here, as master and as copy.
+ * A node's own log, of the buckets that it holds as master or replica. It has the format of a data log (record/log-entry.ts).
  *
- *   as master   the turn's records, as they go to the copies          as copy   what the master sends, as it is applied
- *   a bucket that is here and not in the log yet: IMAGE_BEGIN at once, so that no record stands before it; then its image in steps, with the changes between them;
- *   IMAGE_END
- *   old files can go when their buckets have new images (`renew`): made in the same way. Until one ends, the old image and the changes since hold
+ *   as master   the turn's records, as they go to the replicas          as replica   what the master sends, as it is applied
+ *   a bucket that is not in the log yet: IMAGE_BEGIN at once, so that no record precedes it; then its snapshot in steps, interleaved with its
+ *   changes; IMAGE_END
+ *   old files can be deleted once their buckets have new snapshots (`renew`). Until such a snapshot ends, the old one and the later changes apply
  *
  * What must be durable before what, by the mode of the cluster (ClusterMap.syncMode):
  *
- *   always     the change on this disk, before it is acknowledged: by a master to its client, by a copy to its master
- *   everysec   the whole image of a bucket, before this node counts as a copy; changes follow within a second
+ *   always     the change is on this disk before it is acknowledged, by a master to its client or by a replica to its master
+ *   everysec   a bucket's complete snapshot is on disk before this node counts as a copy; changes follow within a second
  *   no         nothing is written
  *
- * The sink numbers what it is given and says by these numbers what is durable (`Cluster.logged`).
+ * The sink numbers its input, and reports by these numbers what is durable (`Cluster.logged`).
  *
- * While the disk fails (`fail`) nothing is written, and nothing gathers in memory. With `always` nothing is acknowledged that is not durable already; with
- * `everysec` this node goes on as one without a disk. When it works again (`resume`) the log is compared with what is here, bucket by bucket: where it is at
- * the same place it goes on, else it gets a new image.
+ * While the disk fails (`fail`), nothing is written or buffered. With `always`, only what is already durable is acknowledged. With `everysec`, the node
+ * continues as if it had no disk. When the disk works again (`resume`), each bucket's position in the log is compared with memory. The log continues if they
+ * are equal, and otherwise gets a new snapshot.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {bytesOf, joinRows} from '../../record/frame-rows.ts'

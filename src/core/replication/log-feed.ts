@@ -1,16 +1,17 @@
 /**
- * What a master gives to one data-log node: of each of its buckets an image if one is wanted, and then every record.
+ * A master's stream to one data-log node: for each of its buckets a snapshot if one is needed, and then every record.
  *
- *   OFF --we become master, or the log node is there--> ASKED --it is where we are--> FOLLOWING
- *                                                        --it is elsewhere--> COPYING --the image is durable there--> FOLLOWING
+ *   OFF --we become master, or the log node appears---> ASKED --it is at our position--> FOLLOWING
+ *                                                        --it is elsewhere--> COPYING --the snapshot is durable there--> FOLLOWING
  *                                                        --it is behind, and the backlog has the rest, sent with a second question--> RESUMED
  *   RESUMED --the answer to the first question--> ASKED_AGAIN --yes--> SETTLING --what came from the backlog is durable there--> FOLLOWING
  *                                                             --no--> COPYING
  *
- * A log node that misses nothing may still want a new image, so that old segments can go. It gets it while it follows, after all buckets that miss something.
+ * A log node that misses nothing may still want a new snapshot, so that it can delete old segments. It gets it while it follows, after all buckets that miss
+ * something.
  *
- * The bucket's records follow the question in the same stream, so that none is missing when the answer is yes. If the log node cannot keep up, its link
- * breaks (peer/link.ts), and all begins anew: what it missed is in the images.
+ * The bucket's records follow the question in the same stream, so none is missing if the answer is yes. If the log node cannot keep up, its link breaks
+ * (peer/link.ts) and the feed starts over. The snapshots then contain what it missed.
  */
 import {ACK_TIMEOUT_MS, BUCKET_COUNT, PROPOSAL_RETRY_MS, SYNC_WINDOW_BYTES} from '../../constants.ts'
 import {MESSAGE_AGREE, MESSAGE_RECORDS, encodePositions} from '../peer/message.ts'

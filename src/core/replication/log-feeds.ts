@@ -1,9 +1,9 @@
 /**
- * The data-log nodes that a master gives its records to, one feed (log-feed.ts) each. An asynchronous one only receives (replica-sets.ts); a synchronous one
- * that is counted on (`Member.isLogOn`, agreed) holds up replies as a copy in sync does, and while it does not follow a bucket yet, nothing of that
- * bucket counts as acknowledged. One that is late is not counted on any more, by agreement as well.
+ * A master's feeds (log-feed.ts), one for each data-log node. An asynchronous log node only receives (replica-sets.ts). A synchronous one that is counted on
+ * (`Member.isLogOn` in the cluster map) holds up replies like an in-sync replica. Until it follows a bucket, no change of that bucket counts as acknowledged.
+ * If it lags, a Raft entry stops masters from waiting for it.
  *
- * A data-log node that stops stays a member: its place in the map is why masters keep a backlog for it. Nodes with disks of their own are another reason.
+ * A data-log node that stops stays a member, so masters keep a backlog for it. They also keep one for nodes that have their own logs.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {Backlog} from './backlog.ts'

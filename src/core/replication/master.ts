@@ -1,19 +1,19 @@
 /**
- * The giving half: the life of each bucket of which the agreed map says that this node is master.
+ * The master's side of replication: the states of each bucket whose master, by the cluster map, is this node.
  *
- *   map: master = us, new epoch --> WAITING: ask the other in-sync copies whether they are where we are (rule R5)
- *        all agreed, or were taken out of the map --> SERVING
- *   map: syncing = peer --> the copier gives it a copy; in step --> counted from now on (R4), and proposed as in-sync
+ *   map: master = us, new epoch --> WAITING: ask the other in-sync copies whether they are at our position (rule R5)
+ *        all agreed, or were removed from the map --> SERVING
+ *   map: syncing = peer --> the copier sends it a copy; caught up --> counted from now on (R4), and proposed as in-sync
  *   map: target = peer, in sync --> HANDING: park, drain, propose the move; decided --> MOVED, or SERVING again
- *   a copy is late, refuses, differs --> proposed out-of-sync; counted until the map says so (R3)
- *   map: master = another, or a peer knows a newer epoch --> resigned at once
+ *   a replica lags, refuses or differs --> proposed as out-of-sync; counted until the map has removed it (R3)
+ *   map: master = another, or a peer knows a newer epoch --> resign at once
  *
  * The peers that hold up replies are always at least those of the committed map: a peer that is being added counts before it is proposed, one
  * that is being removed counts until the removal is committed.
  *
- * A new copy is proposed only when all that was sent before has been executed there: changes that were acknowledged without it, while its image was under
- * way, may still be on their way to it. A copy that differs from a new master's is not reconciled record by record but copied anew; with one replica that
- * never happens at a failover.
+ * A new replica is proposed only when it has executed everything sent so far. Changes that were acknowledged without it, during its snapshot, may still be on
+ * their way to it. A replica that differs from a new master is copied from scratch, not reconciled record by record. With one replica that never happens at a
+ * failover.
  */
 import {bucketsWhere, formatBuckets} from '../../base/bucket-ranges.ts'
 import {ACK_TIMEOUT_MS, BUCKET_COUNT, CLOCK_DRIFT, LEASE_MS, PROPOSAL_RETRY_MS} from '../../constants.ts'

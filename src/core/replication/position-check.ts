@@ -1,6 +1,6 @@
 /**
- * Asks a peer that has these buckets whether it is where we are (AGREE). Its yes may speak of records that no disk of its has yet: so all that is there counts as
- * changed now, and as acknowledged with the question, which is when the peer's disk has what it must (the simulator's seed 20035).
+ * Asks a peer whether it is at our position in these buckets (AGREE). Its yes may cover records that are not on its disk yet. So all existing data counts as
+ * changed now, and as acknowledged together with the question. By then the peer's disk has what it must have.
  */
 import {MESSAGE_AGREE, encodePositions} from '../peer/message.ts'
 import type {Effects} from '../changes/effects.ts'

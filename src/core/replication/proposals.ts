@@ -1,8 +1,7 @@
 /**
- * Changes of the map that this node, as master, wants: gathered by kind and peer, proposed as one entry for many buckets, and
- * proposed again until the map shows that they came true or have become pointless. Of one kind and peer one entry is under way at a time: what
- * comes meanwhile gathers for the next, so that a thousand buckets cost some dozens of entries, each with its fsync, and not a thousand.
- * A proposal may be lost or come late; its conditions (epoch, master, incarnation) make a late one harmless.
+ * Proposes the changes of the cluster map that this node wants as a master. They are grouped by kind and peer, with one entry for many buckets, and repeated
+ * until the map shows them or they become pointless. Only one entry per kind and peer is in flight, and later changes collect for the next. So a thousand
+ * buckets cost a few dozen entries and fsyncs. A proposal may be lost or arrive late, and its conditions (epoch, master, incarnation) make a late one harmless.
  */
 import {PROPOSAL_RETRY_MS} from '../../constants.ts'
 import {formatBuckets} from '../../base/bucket-ranges.ts'

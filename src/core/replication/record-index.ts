@@ -1,4 +1,4 @@
-/** Where the records of each bucket lie in a row of frames that grows: each leads to the one of its bucket before it. */
+/** Indexes the records of each bucket in a growing sequence of frames. Each record links to the previous one of its bucket. */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {assert} from '../../base/assert.ts'
 import {RecordCursor, walkSealed} from '../../record/codec.ts'

@@ -1,15 +1,16 @@
 /**
- * The receiving half of a data-log node: what a replica would apply is written down, for every bucket of the cluster (record/log-entry.ts).
+ * The receiving side of a data-log node. It writes down what a replica would apply, for every bucket of the cluster (record/log-entry.ts).
  *
- *   nothing known --SYNC_BEGIN--> begun --SYNC_END--> whole        a gap, or a master that is elsewhere --> nothing that goes on: an image is wanted
+ *   unknown --SYNC_BEGIN--> begun --SYNC_END--> complete        a gap, or a master at another position --> cannot continue: needs a snapshot
  *
- * A master asks (AGREE) where the log is with each of its buckets, and sends its records behind the question. If the log is where it is, it follows; else
- * the log refuses once and then keeps silent about that bucket until the image begins. Fences are the replica's: a deposed master writes nothing here.
+ * A master asks for the log's position in each of its buckets (AGREE), and sends its records right after the question. If the positions match, the log follows.
+ * Otherwise it refuses once, and then ignores that bucket until the snapshot begins. It uses the same fences as a replica, so a deposed master writes nothing
+ * here.
  *
- * If old segments are to go, the log asks for new images of buckets of which it misses nothing. Such an image is written as it comes, between the
- * changes; until it ends the old one holds. Below LEVEL_OPEN_RENEWALS it is held back until it is whole (renewals.ts).
+ * To delete old segments, the log asks for new snapshots of buckets that it has completely. Such a snapshot is written as it arrives, interleaved with the
+ * changes, and the old one stays valid until it ends. Below LEVEL_OPEN_RENEWALS it is buffered until it is complete (renewals.ts).
  *
- * What is written is acknowledged to the master when it is durable: the sink numbers what it is given, and `Link` waits for the number.
+ * The master gets its acknowledgement when the data is durable. The sink numbers its input, and `Link` waits for the number.
  */
 import {assert} from '../../base/assert.ts'
 import {LEVEL_FIRST} from '../../base/feature-level.ts'

@@ -1,7 +1,7 @@
 /**
- * New images of buckets of which a data log misses nothing, in a cluster whose log an early version of kv may still have to read. Each is held back until it is whole, with the changes that came while it did, and then written in
- * one go, where the log is by then. So at every moment the log has all that was acknowledged: an image that was begun and not finished, because the process died
- * or the master did, would stand in the way of the changes behind it for that version.
+ * Buffers the snapshots that renew buckets in a data log, while an early version of kv may still have to read that log. Each is held until it is complete, with
+ * the changes that arrived meanwhile, and is then appended in one piece. So the log always has every acknowledged change. For that version, a snapshot left
+ * unfinished by the death of this process or the master would hide the changes after it.
  */
 import {RecordPicker} from '../../record/codec.ts'
 import type {RecordCursor} from '../../record/codec.ts'

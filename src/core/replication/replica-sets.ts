@@ -3,9 +3,8 @@
  *
  *   effects -> the set's writer ... flush -> one RECORDS message for each peer of the set, stamped with the turn's ticket
  *
- * `required` peers hold up replies until they have executed the records (rule R3); `receiving` ones are being given a copy
- * and only get them. When everything with a ticket up to t was executed by the required peers of a bucket, its changes up
- * to t are acknowledged: that is all the bookkeeping there is for one bucket.
+ * `required` peers hold up replies until they have executed the records (rule R3). `receiving` peers are still being copied, and only get the records. When a
+ * bucket's required peers have executed everything up to ticket t, its changes up to t are acknowledged. A bucket needs no other bookkeeping.
  *
  * A large group is sorted out of the turn's records and goes to its bucket's lane of each link (peer/lanes.ts), and so do the
  * bucket's later records while that lane is sending.

@@ -1,17 +1,17 @@
 /**
- * The receiving half: what masters send is applied here, if it may be.
+ * The replica's side of replication: it checks what masters send, and applies it.
  *
- * For each bucket `fence` is the highest epoch that this node has heard of, from the agreed map or from a message, and `source` who is
- * master in it. What comes from below the fence is refused and the refused one told (rule R2): so a deposed master can complete nothing,
- * whatever its clock says. What comes from above raises the fence.
+ * For each bucket, `fence` is the highest epoch that this node has seen in the cluster map or in a message, and `source` is the master of that epoch. A message
+ * from a lower epoch is refused and its sender is told (rule R2), so a deposed master can complete nothing, whatever its clock says. A message from a higher
+ * epoch raises the fence.
  *
- *   copy:  NONE --SYNC_BEGIN--> SYNCING --SYNC_END--> WHOLE        dropped by the map, begun anew --> NONE
- *          WHOLE --a gap, or a new master is elsewhere--> KEPT     becomes master, or a newer master is where it is --> WHOLE
- *          KEPT --the map has gone on without it--> STALE --SYNC_RESUME--> SYNCING        the cluster is in balance without it --> NONE
+ *   copy:  NONE --SYNC_BEGIN--> SYNCING --SYNC_END--> WHOLE        dropped by the map, or started over --> NONE
+ *          WHOLE --a gap, or a new master is elsewhere--> KEPT     becomes master, or a newer master is at its position --> WHOLE
+ *          KEPT --the map has moved on without it--> STALE --SYNC_RESUME--> SYNCING        the cluster is balanced without it --> NONE
  *
- * Records of a bucket must follow each other without a gap. A copy that has one takes nothing more, but it is kept until the map says that it is
- * out: it has everything that was acknowledged with it, and may be the last that has. What came back with this node's disk is such a copy, too. While
- * buckets are still given out its master may want it here again; then it may get only what it lacks (catch-up.ts).
+ * A bucket's records must arrive without a gap. After a gap the copy accepts nothing more, but it is kept until the map removes it: it has every change that it
+ * acknowledged, and may be the last copy that does. A copy loaded from this node's disk is treated the same way. While buckets are still being assigned, its
+ * master may want it here again, and may then send only what it lacks (catch-up.ts).
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import type {RecordCursor} from '../../record/codec.ts'

@@ -1,11 +1,11 @@
 /**
- * What this node answers for each bucket. The engine looks here before it executes a command with a key.
+ * This node's role for each bucket. The engine checks it before it executes a command with a key.
  *
  *   FOREIGN   another node is master: MOVED
- *   WAITING   this node is to be master but is not ready, or knows that it is not any more but not who is: parked
+ *   WAITING   this node will be master but is not ready, or it was deposed and does not know the new master: parked
  *   SERVING   master
  *   HANDING   being handed to another node: parked
- *   DOWN      nobody can serve it, or it took too long: CLUSTERDOWN
+ *   DOWN      no node can serve it, or the wait took too long: CLUSTERDOWN
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import type {Parking} from '../waiting/parking.ts'

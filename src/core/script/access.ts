@@ -1,4 +1,4 @@
-/** What the commands for scripts and those for functions share. */
+/** Helpers that the commands for scripts and for functions share. */
 import {SCRIPT_BYTES_MAX} from '../../constants.ts'
 import {ERR_NOT_INTEGER} from '../command/context.ts'
 import {Refusal} from './shebang.ts'

@@ -1,6 +1,6 @@
 /**
- * Executes the commands of a script, as those of a transaction: in the caller's session, and all in one bucket. From the first write on, the bucket's changes
- * can be taken back (core/changes/undo-log.ts). Hot path: `npm run bench -- scripts`.
+ * Executes the commands of a script like those of a transaction: in the caller's session, and all in one bucket. From the first write on, the bucket's changes
+ * can be undone (core/changes/undo-log.ts). Hot path: `npm run bench -- scripts`.
  */
 import {endSlice, spend, spendBytes} from '../../lua/runtime/budget.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'

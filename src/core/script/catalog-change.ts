@@ -1,6 +1,6 @@
 /**
- * A command that changes the catalog. It proposes an entry until the catalog shows the change, and is answered when all living nodes have applied that.
- * In a transaction it is answered at once, and the change follows.
+ * Runs a command that changes the catalog. It proposes an entry until the catalog shows the change, and replies when all live nodes have applied it. In a
+ * transaction it replies at once, and the change follows.
  */
 import {PROPOSAL_RETRY_MS} from '../../constants.ts'
 import {WAITING} from '../command/context.ts'

@@ -1,4 +1,4 @@
-/** A command's reply as the Lua value that Redis makes of it. The bytes are this engine's own, so nothing is checked. Hot path: `npm run bench -- scripts`. */
+/** Converts a command's reply to a Lua value, as Redis does. This engine wrote the bytes, so they are not validated. Hot path: `npm run bench -- scripts`. */
 import {allocate, spend} from '../../lua/runtime/budget.ts'
 import {parseNumber} from '../../lua/runtime/number.ts'
 import {Table} from '../../lua/runtime/table.ts'

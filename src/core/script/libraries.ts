@@ -1,6 +1,4 @@
-/**
- * Libraries of functions, ready to be called. The catalog has their sources; a node runs one when a function of it is first called, which registers them all.
- */
+/** Loaded libraries of functions. The catalog has their sources. A node runs a library when one of its functions is first called, which registers them all. */
 import {library} from '../../lua/lib/arguments.ts'
 import {LimitError, allocate, endBudget, joinedSteps} from '../../lua/runtime/budget.ts'
 import {toText} from '../../lua/runtime/number.ts'

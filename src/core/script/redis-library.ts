@@ -1,4 +1,4 @@
-/** The table `redis` of scripts, and what else Redis changes of Lua's globals. */
+/** The Lua table `redis`, and Redis' other changes to Lua's globals. */
 import {sha1} from '../../base/sha1.ts'
 import {REDIS_COMPAT_VERSION} from '../../constants.ts'
 import {anyAt, library, untilZero} from '../../lua/lib/arguments.ts'

@@ -1,4 +1,4 @@
-/** The long scripts of a node, and what time does to them: after one threshold the clients of their buckets get BUSY, and after another they are killed. */
+/** Tracks a node's long scripts and their timeouts. After one threshold the clients of their buckets get BUSY, and after another the scripts are killed. */
 import {durationText, nameText} from '../events/wording.ts'
 import type {Events} from '../events/events.ts'
 import type {Host} from '../host.ts'

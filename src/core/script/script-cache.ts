@@ -1,4 +1,4 @@
-/** Compiled scripts by SHA-1. When there are too many, those go that have not run for longest (second chance); the catalog may still have their source. */
+/** Compiled scripts by SHA-1. When the cache is full, the least recently run are evicted (second chance). The catalog may still have their source. */
 import type {Program} from './program.ts'
 
 /** Scripts that a node keeps compiled, and the bytes of their sources. */

@@ -1,4 +1,4 @@
-/** What CONFIG and INFO say of scripts. */
+/** The settings and statistics of scripts, for CONFIG and INFO. */
 import {setInteger} from '../command/config/setting-value.ts'
 import type {LiveSetting} from '../command/config/setting-value.ts'
 import type {Context} from '../command/context.ts'

@@ -1,4 +1,4 @@
-/** What is said of the commands for scripts and functions. None has Redis' tip to send it to all nodes: one is enough here. */
+/** The specs of the commands for scripts and functions. None has Redis' tip to send it to all nodes, because one node is enough in kv. */
 import type {ArgumentSpec, CommandFlag, CommandSpec} from '../command/command.ts'
 
 const RUNS: readonly CommandFlag[] = ['noscript', 'stale', 'skip_monitor', 'no_mandatory_keys', 'movablekeys']

@@ -1,6 +1,6 @@
 /**
- * A node's scripts and functions: which it knows, and how one that came by EVAL gets to the others. That happens in the background and a few at a time, so
- * that a client which never repeats a script cannot flood the agreed log.
+ * A node's scripts and functions. It also shares scripts that arrived by EVAL with the other nodes. It does that in the background and a few at a time, so that
+ * a client that never repeats a script cannot flood the Raft log.
  */
 import {Catalog} from '../cluster/catalog/catalog.ts'
 import {levelNeeded} from '../cluster/map/entry.ts'

@@ -1,6 +1,6 @@
 /**
- * What the engine (long-script.ts) and the thread of a long script (thread-run.ts) say to each other. They take turns: each message is answered by one.
- * Only Lua runs in the thread. The engine executes its commands.
+ * The messages between the engine (long-script.ts) and the thread of a long script (thread-run.ts). Each message gets exactly one answer. Only Lua runs in the
+ * thread, and the engine executes its commands.
  */
 import {tagPrefix} from '../../base/database-tag.ts'
 import {DATABASES_MAX} from '../../constants.ts'

@@ -1,8 +1,8 @@
 /**
- * What clients did to each bucket: operations, bytes of requests, bytes of replies. For CLUSTER SLOT-STATS and `kv buckets top`.
+ * Counts operations, request bytes and reply bytes for each bucket, for CLUSTER SLOT-STATS and `kv buckets top`.
  *
- * The figures of a bucket lie side by side, so that counting one operation touches one line of the cache, whichever bucket it is. They are
- * doubles: exact up to 2^53, and nobody has to look whether one is full. A bucket begins at zero where it goes and where it comes.
+ * A bucket's counters are adjacent, so counting an operation touches one cache line. They are doubles, which are exact up to 2^53 and need no overflow check.
+ * When a bucket moves, its counters are reset on both nodes.
  *
  * Hot path: `count`, measured by `npm run bench`.
  */

@@ -1,7 +1,7 @@
 /**
- * How long things take. The core reads no clock: the driver times what it does, a chunk of a client's input, a slice of background work, a
- * turn of the loop, and tells. So what is known of a command is known by sample, one for each chunk (see slowlog.ts): its own time where
- * a client waits for each reply, its share of the pipeline's where it does not.
+ * Latency statistics. The core reads no clock, so the driver times each chunk of a client's input, each slice of background work and each turn of the loop.
+ * Commands are therefore sampled, one per chunk (see slowlog.ts). The sample is the command's own time if the client waits for each reply, and its share of the
+ * pipeline's time otherwise.
  *
  *   LatencyHistogram   of one command: LATENCY HISTOGRAM, INFO latencystats
  *   LatencyMonitor     events that took longer than `latency-monitor-threshold`: LATENCY LATEST, HISTORY, DOCTOR

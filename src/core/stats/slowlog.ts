@@ -1,8 +1,8 @@
 /**
- * The logs of COMMANDLOG: slow commands (SLOWLOG), large requests and large replies. Each keeps few entries, newest first, with their arguments cut.
+ * The logs of COMMANDLOG: slow commands (SLOWLOG), large requests and large replies. Each keeps a few entries, newest first, with truncated arguments.
  *
- * The core reads no clock: the driver times each chunk of input that it serves, and tells. So the time of an entry is the chunk's: of
- * one command when a client waits for each reply, of a whole pipeline when it does not; the command shown is then its last.
+ * The core reads no clock, so the driver times each chunk of input, and an entry has the time of its chunk. That is one command if the client waits for each
+ * reply. For a pipeline it is the whole pipeline, and the entry shows its last command.
  */
 import type {Session} from '../session.ts'
 import type {Request} from '../../resp/request.ts'

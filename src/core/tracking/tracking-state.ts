@@ -1,4 +1,4 @@
-/** What one session asked for with CLIENT TRACKING; sessions that did not have none of these. */
+/** A session's CLIENT TRACKING options. Sessions without tracking have no such object. */
 
 /** `Target` is a session. It is a parameter because session.ts imports this file. */
 export interface TrackingOptions<Target = unknown> {

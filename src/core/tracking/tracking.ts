@@ -1,14 +1,14 @@
 /**
- * Client-side caching (CLIENT TRACKING): who may have kept which key, and who is told when it changes.
+ * Client-side caching (CLIENT TRACKING): tracks which clients may have cached each key, and sends invalidations when it changes.
  *
  *   a command read keys -> remember: key -> sessions (tracked-keys.ts)
- *   Effects changed a key (watches.ts) -> touched: those sessions are told once, and forgotten
- *   a bucket ceases to be served here -> all of its keys are told: what changes them happens elsewhere
- *   the lease ran out -> everything is told: somebody else may be master by now
+ *   Effects changed a key (watches.ts) -> touched: those sessions get one invalidation, and are forgotten
+ *   a bucket is no longer served here -> all its keys are invalidated, because another node changes them now
+ *   the lease ran out -> everything is invalidated, because another node may be master by now
  *
- * A session that broadcasts (BCAST) has no keys here: it is told of each change of its prefixes, and to forget everything when a bucket leaves.
- * To forget too much costs a read; to keep what changed is the bug that must not be. So an invalidation is sent when the change is
- * made, not when it is acknowledged, and it never overtakes the reply with the value (node/clients/output.ts).
+ * A broadcasting session (BCAST) has no keys here. It gets an invalidation for each change under its prefixes, and a full one when a bucket leaves. An extra
+ * invalidation costs a read, but a missed one leaves stale data. So an invalidation is sent when the change is made, not when it is acknowledged, and it never
+ * overtakes the reply with the value (node/clients/output.ts).
  */
 import {TRACKED_KEYS_MAX} from '../../constants.ts'
 import {keyBucket} from '../../base/crc16.ts'

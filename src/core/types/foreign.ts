@@ -1,8 +1,8 @@
 /**
- * How a value is made on another server, any Redis or Valkey, and compared with what that has: a type knows which commands do it, not how they get
- * there. What it says is a dialogue: it yields a request and is given the reply, until it has its result.
+ * Writes a value to another Redis or Valkey server, and compares it with the value there. A type knows which commands to use, but not how they are sent. It is
+ * written as a dialogue: it yields a request and receives the reply, until it has its result.
  *
- * All of it are absolute effects: a value that is written again, whole or from the middle on, ends the same.
+ * All these writes are idempotent: writing a value again, from the start or from the middle, gives the same result.
  */
 
 /** Requests about one key, each when the one before was answered: a redirect must not bring them out of order. */

@@ -1,7 +1,7 @@
 /**
- * Takes many parts out of a large value, but not all: SPOP, ZPOPMIN, ZREMRANGEBYSCORE and their kin. They go where they lie, in steps, so that time and
- * records grow with what goes and not with what stays. Nothing sees the value meanwhile: its key is parked, and images wait for the long change. A job that
- * is given up puts the parts back from its undo log.
+ * Removes many parts of a large value, but not all: SPOP, ZPOPMIN, ZREMRANGEBYSCORE and related commands. It deletes in place and in steps, so time and records
+ * grow with what is removed, not with what stays. Nothing sees the value meanwhile: its key is parked, and snapshots wait. A cancelled job restores the parts
+ * from its undo log.
  */
 import {Change, RecordCursor, RecordWriter, walkSealed} from '../../record/codec.ts'
 import {OP_PART_DELETE} from '../../record/op.ts'

@@ -1,7 +1,7 @@
 /**
- * All types of values, and which of them a record is for. A new type is listed here with its store, and in ../command/all.ts with its commands.
+ * Lists all value types, and finds the type of a record. Register a new type's store here, and its commands in ../command/all.ts.
  *
- * Hot path: `apply` calls strings and maps by name, so that V8 can put their code in its place.
+ * Hot path: `apply` calls strings and hashes directly, so that V8 can inline them.
  */
 import {PartsReader, type Change} from '../../record/codec.ts'
 import {

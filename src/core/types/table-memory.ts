@@ -1,4 +1,4 @@
-/** What MEMORY USAGE says of values whose parts are nodes of a table. */
+/** Computes MEMORY USAGE for values whose parts are nodes of a table. */
 import {DESCRIPTOR_BYTES} from '../keyspace/dict.ts'
 import {isLarge, tableOf} from '../keyspace/node.ts'
 import type {KeyStore} from '../keyspace/key-store.ts'

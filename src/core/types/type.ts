@@ -1,10 +1,9 @@
 /**
- * What every type of value answers. The image of a bucket, expiry, defragmentation, DUMP, COPY, savefiles, logs, replay, TYPE, SCAN, OBJECT and
- * MEMORY ask this and know no type; registry.ts has the list.
+ * The interface of every value type. Snapshots, expiry, defragmentation, DUMP, COPY, savefiles, logs, replay, TYPE, SCAN, OBJECT and MEMORY use only this
+ * interface. registry.ts lists the types.
  *
- * A value is one piece (a string), or consists of parts, each with a name: then `parts` says how they are gone over, built and let go. Small values
- * of parts are packed in the key's own node. In a large one (`isLarge`) each part is a node of its own, and what is done to all of them is
- * done in steps.
+ * A value is either one piece (a string) or consists of named parts. For the latter, `parts` says how to iterate, build and free them. A small value packs its
+ * parts in the key's own node. In a large one (`isLarge`) each part is a separate node, and work on all parts is done in steps.
  */
 import type {Change} from '../../record/codec.ts'
 import type {ForeignType} from './foreign.ts'

@@ -1,4 +1,4 @@
-/** What the engine does for requests that wait for keys (blocking.ts): looks at keys and buckets, and executes the requests again. */
+/** The engine's side of blocked requests (blocking.ts). It checks their keys and buckets, and executes the requests again. */
 import {Context, DONE} from '../command/context.ts'
 import {TYPE_PART, typeOf} from '../keyspace/node.ts'
 import {ROLE_DOWN, ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING} from '../replication/roles.ts'

@@ -1,15 +1,15 @@
 /**
- * Requests that wait for a key to have something for them: BLPOP and related commands, of every type.
+ * Requests that block until a key has data for them: BLPOP and related commands, of every type.
  *
  *   the command finds nothing -> `wait`       it is answered later, and its keys are watched as WATCH does
- *   a key changes             -> `isReady`    by a command, a transaction, a job; whoever did it has ended before `serve` is called
- *   `serve`                                   those who wait for the key are executed again, in the order they came, while it has something for them
- *   `deliver`                                 their replies leave: not while another client is served, since both write to the same place
+ *   a key changes             -> `isReady`    the command, transaction or job that changed it ends before `serve` is called
+ *   `serve`                                   the blocked requests are executed again, in arrival order, while the key has data for them
+ *   `deliver`                                 sends their replies, but not while another client is served, since both use the same buffer
  *
- * An element is popped when the request is executed again, so nobody comes in between; the gate holds the reply as that of any write. That nothing came is what a read would say,
- * and is held as such: another node may have been the master all the while.
+ * An element is popped when the request is executed again, so no other client comes in between. The gate holds the reply like that of any write. An empty reply
+ * is held like that of a read, because another node may have been the master all along.
  *
- * Who waits leaves with its client, when its time is over, by CLIENT UNBLOCK, or when its bucket has another master: then it is sent on.
+ * A request stops blocking when its client disconnects, on timeout or on CLIENT UNBLOCK. If its bucket gets another master, it is redirected.
  */
 import {TYPE_PART} from '../keyspace/node.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'

@@ -1,15 +1,15 @@
 /**
- * A transaction or script that takes too long for one turn of the loop. It goes on in steps and changes its buckets in place. Meanwhile every other request for
- * those buckets waits, and the node serves all others.
+ * A transaction or script that takes too long for one turn of the loop. It continues in steps and changes its buckets in place. Meanwhile every other request
+ * for those buckets waits, and the node serves all other buckets.
  *
- * For its commands the clock stands still and SWAPDB has not happened, as if they all ran at the moment when it began. Its records are one group, which leaves
- * when it ends (changes/held-records.ts).
+ * Its commands see a frozen clock and no later SWAPDB, as if they all ran at the moment when it began. Its records are one group, which is sent when it ends
+ * (changes/held-records.ts).
  *
- * If the node loses one of the buckets, the hold ends at once, because half of it must never pass for a copy:
+ * If the node loses one of the buckets, the hold ends at once, because a half-applied state must never count as a valid copy:
  *
- *   a script                        is undone, and its client is sent on
- *   a transaction that only reads   is dropped, and its client is sent on
- *   any other transaction           runs to its end. Its client is cut off: a reply would acknowledge what no replica has
+ *   a script                        is undone, and its client is redirected
+ *   a transaction that only reads   is dropped, and its client is redirected
+ *   any other transaction           runs to its end. Its client is disconnected, because a reply would acknowledge changes that no replica has
  */
 import {ReplyTooLargeError} from '../../resp/reply-writer.ts'
 import {HeldRecords} from '../changes/held-records.ts'

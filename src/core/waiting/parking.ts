@@ -1,14 +1,13 @@
 /**
- * Requests that wait, in the order they came, and the jobs they wait for.
+ * Parked requests, in arrival order, and the jobs that they wait for.
  *
- * A job is a command too long for one turn of the loop (copying a map of a million fields): it runs in steps, and meanwhile the keys of its command are
- * parked, so that no client sees a half-done change. A request for a parked key is not executed; its session waits and is woken when the job ends. Expiry and
- * eviction leave a parked key alone. A whole bucket is parked while it changes its master.
+ * A job is a command that is too long for one turn of the loop, such as copying a hash of a million fields. It runs in steps, and its keys are parked
+ * meanwhile, so that no client sees a half-done change. A request for a parked key waits until the job ends. Expiry and eviction skip parked keys. A whole
+ * bucket is parked while it changes its master.
  *
  * The records of a job are one group with consecutive seqs (record-feed.ts). While a job writes them, other changes of its bucket wait too; reads do not.
  *
- * A job ends with the mastership under which it began. A node that loses the bucket gives the job up: nothing of it was applied, so its client can be sent
- * on.
+ * A node that stops being the bucket's master cancels the job. Nothing of it was applied, so its client can be redirected.
  *
  * A hold (hold.ts) is a job that changes its buckets in place. Everything else in those buckets waits for it, other jobs too.
  */

@@ -1,13 +1,13 @@
 /**
- * Which commands must wait, and why. Four reasons that do not know of each other:
+ * Decides which commands are paused. There are four independent reasons:
  *
  *   CLIENT PAUSE    data commands, or only writes and messages, until a time; a second pause can only make it longer and stricter
  *   hold            writes, while a node that stops saves its data; no client can end it
  *   backup          writes, for the few milliseconds of a cut (backup/backups.ts)
  *   disk            writes, while the node's own log is too far ahead of its disk (replication/disk-window.ts)
  *
- * Meanwhile the data stands still: nothing expires (it is hidden) and nothing is evicted.
- * When the save is done, what still waits is refused: by then a write would be lost, and the client is better told.
+ * The data does not change meanwhile: expired keys are hidden but not deleted, and nothing is evicted. When the final save is done, waiting requests are
+ * refused, because a write would be lost by then.
  */
 import {IS_ADMIN, IS_READ_ONLY, IS_WRITE, MAY_REPLICATE, RUNS_SCRIPT} from '../command/command.ts'
 import type {Command} from '../command/command.ts'

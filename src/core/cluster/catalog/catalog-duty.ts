@@ -1,6 +1,6 @@
 /**
- * What a node does for the catalog beside agreeing on it: it writes the libraries, the users and the databases' tags into its log, and finds out when the other nodes have applied an entry.
- * A client that has loaded a script may call it on any node in the next moment, and Raft tells a proposer only of a majority.
+ * A node's work for the catalog outside Raft. It writes the libraries, users and database tags to its log, and finds out when the other nodes have applied an
+ * entry. That is needed because a client may call a script on any node right after loading it, and Raft only confirms a majority.
  */
 import {LEVEL_PACKED_PARTS} from '../../../base/feature-level.ts'
 import {HEARTBEAT_MS} from '../../../constants.ts'

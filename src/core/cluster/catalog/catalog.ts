@@ -1,6 +1,7 @@
 /**
- * The scripts, functions, users and settings of a cluster, and what holds for its databases: a part of the agreed map, so that every node has them, a new or restarted one too. Its entries name the state that
- * they follow, since a proposal may come late or twice. They leave the map's revision alone: no client has to learn of them.
+ * The cluster's scripts, functions, users, settings and database configuration. The catalog is part of the cluster map, so every node has it, including a new
+ * or restarted one. A proposal may arrive late or twice, so each entry names the state that it follows. Entries do not change the map's revision, because
+ * clients need not learn of them.
  */
 import {sha1} from '../../../base/sha1.ts'
 import {

@@ -1,4 +1,4 @@
-/** The first entry of a cluster's agreed log. */
+/** The first entry of a cluster's Raft log. */
 import {levelOf} from '../../../base/feature-level.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
 import type {FsyncMode} from '../../../base/fsync-mode.ts'

@@ -1,11 +1,11 @@
 /**
- * The cluster map (map-state.ts) as a deterministic state machine over the agreed log: every node applies the same entries in the same order and has the
- * same map. An entry whose condition no longer holds is refused, bucket by bucket where it names many: proposals may come late, twice or never.
+ * The cluster map (map-state.ts) as a deterministic state machine: every node applies the same Raft entries in the same order and gets the same map. Proposals
+ * may arrive late, twice or never, so an entry whose condition no longer holds is refused, bucket by bucket if it names several.
  *
  * member-loss.ts says how failed nodes leave their buckets; snapshot.ts writes the map as text.
  *
- * `syncing` and `target` are wishes: the master carries them out. They are agreed like the rest, so that none is lost with the leader or master that was at
- * it, and one entry cancels them.
+ * `syncing` and `target` are orders that the master carries out. They go through Raft like the rest, so they survive the loss of the leader or master that was
+ * working on them, and one entry cancels them.
  */
 import {LEVEL_FIRST, levelOf, tooOld} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT, MEMBERS_MAX} from '../../../constants.ts'

@@ -1,8 +1,8 @@
 /**
- * Entries of the agreed log, as JSON: one change of the cluster map each, with the conditions under which it holds. What each does is in
- * cluster-map.ts. They come from disk and from peers, so every field is checked before one is believed.
+ * Entries of the Raft log, as JSON. Each is one change of the cluster map, with the conditions under which it applies (cluster-map.ts). They come from disk and
+ * from peers, so every field is validated.
  *
- * All nodes must take the same entries for whole, those of older versions too: a check of a type that they know may never become stricter, and what they do
+ * All nodes must accept the same entries, including nodes of older versions. So the check of a type that they know may never become stricter, and what they do
  * not know is listed in `SINCE`.
  */
 import {LEVEL_FIRST, LEVEL_MAX} from '../../../base/feature-level.ts'

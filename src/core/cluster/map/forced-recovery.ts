@@ -1,11 +1,11 @@
 /**
- * What the map becomes when members are given up for good, and with them the majority (survivor.ts).
+ * Changes the cluster map when members are given up permanently and the majority is lost with them (survivor.ts).
  *
- *   a survivor has a copy in sync   it goes on with that
- *   none has, but some disk has one that was struck from the set before   it goes on with that, older as it is: a person has decided so
- *   nobody has any   the bucket is lost (rule R8)
+ *   a survivor has an in-sync copy                          the bucket continues with that copy
+ *   none has, but a disk has a copy that fell out of sync   the bucket continues with that older copy, as the operator has decided
+ *   no node has a copy                                      the bucket is lost (rule R8)
  *
- * Every epoch leaps further than the lost members can have come without the survivors' knowledge: nothing that was said or written in their name counts any more.
+ * Every epoch jumps beyond any that the lost members can have reached unknown to the survivors. So nothing that they sent or wrote is valid any more.
  */
 import {BUCKET_COUNT, EPOCH_MAX} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from './layout.ts'

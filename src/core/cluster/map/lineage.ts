@@ -1,10 +1,12 @@
 /**
- * Which past a node shares. When most voters are gone for good a person may let the others go on without them (survivor.ts). Those that were given up can come back
- * with their old disks, and may have a majority among themselves: so each recovery gives the cluster a new name between nodes, which its old members do not know.
+ * Tells which history of the cluster a node belongs to. When most voters are lost for good, an operator may let the others continue without them (survivor.ts).
+ * The members that were given up can return with their old disks and form a majority among themselves. So each recovery gives the cluster a new internal name,
+ * which those members do not know.
  *
- *   X   as it was founded   --recovery-->   X.1.ab12cd34   --recovery-->   X.2.09fe87ba
+ *   X   as it was created   --recovery-->   X.1.ab12cd34   --recovery-->   X.2.09fe87ba
  *
- * A member that was away during a recovery and was not given up comes back under the old name. Who knows of more recoveries judges the other.
+ * A member that was away during a recovery, but was not given up, returns under the old name. Of two nodes, the one that knows of more recoveries decides
+ * whether to accept the other.
  */
 
 export interface Past {

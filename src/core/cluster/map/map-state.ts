@@ -1,11 +1,11 @@
 /**
- * The content of the cluster map: the members, and for each bucket `{epoch, master, inSync[], syncing, target}`. Only entries of the agreed log change it
+ * The content of the cluster map: the members, and for each bucket `{epoch, master, inSync[], syncing, target}`. Only entries of the Raft log change it
  * (cluster-map.ts).
  *
  *   epoch    +1 whenever the master changes         master   a slot; NO_NODE = the bucket is lost
  *   inSync   the copies that have every acknowledged change; the master first, then the others ascending
  *   syncing  the member that is being given a copy  target   the member that becomes master once it is in sync
- *   assignment   which order to make that copy: the revision that it led to, 0 = none; a copy made for an older one does not count
+ *   assignment   identifies the order to make that copy: the revision that it led to, 0 = none. A copy made for an older order does not count
  *
  * A slot is a member's small number, kept as long as it is a member.
  */

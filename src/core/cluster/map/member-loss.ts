@@ -1,13 +1,13 @@
 /**
- * What becomes of a node's buckets when the node is gone. Two cases: it is *down* (it may come back with all it has), or its memory is
- * *gone* (another incarnation came, or it was removed).
+ * Reassigns the buckets of a node that has failed. There are two cases. A node that is *down* may return with all its data. A node is *gone* if its memory is
+ * lost: a new incarnation has joined, or the node was removed.
  *
- *   others in sync and alive:  one of them becomes master, of those with the fewest buckets; the node is no copy any more
- *   others in sync, all down:  down: it stays, so that whoever returns first serves; gone: the first of them is master, when it returns
- *   nobody else:               down: it stays master, and the bucket waits for it; gone: the bucket is lost (rule R8)
+ *   other in-sync copies are alive:      the one with the fewest buckets becomes master, and the node loses its copy
+ *   other in-sync copies are all down:   down: it stays, so the first node to return serves; gone: the first of them is master when it returns
+ *   there is no other copy:              down: it stays master, and the bucket waits for it; gone: the bucket is lost (rule R8)
  *
- * A copy of a heavy bucket (weights.ts) is too dear to be thrown away for a broken link. A node that is only down stays the one that is being given it,
- * and a replica becomes that: nobody counts on it, but the master's stream to it goes on (replication/copier.ts) until the leader gives up (awaited-copies.ts).
+ * A copy of a heavy bucket (weights.ts) is too expensive to discard because of a broken link. So a node that is only down stays in `syncing`, and an in-sync
+ * replica moves there. Writes do not wait for it, but the master keeps streaming to it (replication/copier.ts) until the leader gives up (awaited-copies.ts).
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from './layout.ts'

@@ -1,9 +1,10 @@
 /**
- * The agreed map remembers that clients need a password, not which: a node that was started without one must not serve the data of the others to everybody.
+ * The cluster map records that clients need a password, but not the password itself. This keeps a node that was started without one from serving the cluster's
+ * data to everybody.
  *
- *   a node with a password is let in, or is given one   --> wanted          a node is told to do without one   --> not wanted
+ *   a node with a password is admitted, or a member gets one   --> wanted          a node is told to run without one   --> not wanted
  *
- * Who is in already stays, so that a password can be given to one node after the other, or taken from them.
+ * Existing members stay, so that operators can add or remove the password one node at a time.
  */
 import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {levelNeeded} from './entry.ts'

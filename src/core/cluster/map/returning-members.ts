@@ -1,14 +1,14 @@
 /**
- * Processes that come back with what their last life held, on disk.
+ * Handles processes that restart with the data of their previous incarnation on disk.
  *
- *   `returned`    a copy in memory is newer than one on a disk: where one lives, the returned process is no copy any more. Where none does it keeps its
- *                 seat, but stays *recovering*: down, until those that may have more had their time to come back
- *   `recovered`   the leader has heard from all that are back how far they are (recovery.ts), and says who goes on with each of their buckets
+ *   `returned`    A copy in memory is newer than one on disk, so the process loses its copy if a live one exists. Otherwise it stays in the in-sync
+ *                 set as *recovering*: it counts as down until the nodes that may have more data have had time to return.
+ *   `recovered`   The leader has the positions of all nodes that returned (recovery.ts), and names the master of each of their buckets.
  *
- * A process of which the map knows another life than the disk is of comes back with something older, and joins as if it had nothing.
+ * If the disk is not from the incarnation that the map knows, its data is outdated, and the process joins as if it had none.
  *
- * An epoch belongs to one life of one process: each bucket goes on in a new one. Else the second life of a master could give the numbers of
- * changes that nobody has acknowledged to others, while a data log keeps the first.
+ * An epoch belongs to one incarnation, so each bucket continues in a new epoch. Otherwise a restarted master could reuse the seqs of unacknowledged changes,
+ * while a data log still has the original changes.
  */
 import {levelOf, tooOld} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'

@@ -1,8 +1,8 @@
 /**
- * Heavy buckets in the cluster map: those that hold far more than the others, as their masters have found (weigher.ts). The weights are agreed like the rest
- * of the map, so that every leader plans with the same ones (heavy-buckets.ts) and every node knows which copies are worth waiting for (member-loss.ts).
+ * Heavy buckets in the cluster map: those that their masters have found to be far larger than the others (weigher.ts). The weights go through Raft, so that
+ * every leader plans with the same ones (heavy-buckets.ts) and every node knows which copies are worth waiting for (member-loss.ts).
  *
- * A new weight moves nothing by itself. It counts when buckets are given out the next time.
+ * A new weight moves nothing by itself. It takes effect the next time that buckets are assigned.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 

@@ -1,11 +1,9 @@
 /**
- * What the leader of the Raft group does besides leading it: grants leases, notices who is gone and who is back, admits those who join, chooses
- * voters, and carries the planner's orders into the log. All of it can be done by any leader at any time from the map alone; what it remembers
- * (who was heard of when, which leases run) begins anew with each leader, who therefore waits one full lease before it takes
- * anything away (rule R7). It need not wait when every member has restarted, because a lease ends with its process (restarts.ts).
+ * The Raft leader's duties to the cluster. It grants leases, detects nodes that fail or return, admits new ones, chooses voters, and proposes the planner's
+ * orders. Any leader can do all this from the cluster map alone. A new leader does not know when nodes were last heard or which leases are running, so it waits
+ * one full lease before it takes anything away (rule R7). It need not wait if every member has restarted, because a lease ends with its process (restarts.ts).
  *
- * It grants no lease to a member that is down, nor from the moment in which it proposes that: the heir of its buckets does not wait for the lease of one who
- * is down.
+ * It grants no lease to a member that is down, or that it has proposed as down, because the promoted replicas do not wait for that member's lease.
  *
  * A member whose watchdog reports that it is busy is declared down later (stalls.ts). It gets no lease for that.
  */

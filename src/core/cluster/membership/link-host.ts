@@ -1,4 +1,4 @@
-/** What a link to a peer asks of this node's part in the cluster, and who is told of what comes through it. */
+/** Connects a peer link to this node's cluster core: it gives the link what it needs, and dispatches what arrives. */
 import {levelOf} from '../../../base/feature-level.ts'
 import {decodeMessage} from '../../consensus/message-codec.ts'
 import {Link} from '../../peer/link.ts'

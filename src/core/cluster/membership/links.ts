@@ -1,6 +1,6 @@
 /**
- * Who this node can talk to: one link (peer/link.ts) for each incarnation of a peer that is connected or in the map. A peer that was started anew has two for
- * a while: the new one may ask to be let in, the old one is still counted on until the map has struck it.
+ * This node's links (peer/link.ts): one for each incarnation of a peer that is connected or in the cluster map. A restarted peer has two for a while. The new
+ * incarnation may ask to join, and the old one still counts until the map has removed it.
  */
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {PeerAddress} from '../cluster-host.ts'

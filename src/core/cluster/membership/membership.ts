@@ -1,10 +1,10 @@
 /**
- * What a node asks of its cluster, and the leader's answers: to be let in, to be relieved, and every heartbeat a lease. All of it travels as loose
- * messages, which may be lost: what is wanted is asked for again until the agreed map, or a lease, shows that it was granted.
+ * A node's requests to the leader, and the answers: to join, to leave, and for a lease at every heartbeat. They travel as loose messages, which may be lost. So
+ * a node repeats each request until the cluster map or a lease shows that it was granted.
  *
  *   JOIN (id, incarnation, addresses, password or none, what is on the disk)   -> JOIN_REPLY, and the entry `joined` or `returned`
- *   HELD (how far the copies are that came back with the disk)                  -> the entry `recovered`
- *   LEASE (when it was asked for)       -> GRANT (how long from then on; once the log is applied up to its index)
+ *   HELD (the positions of the copies that were loaded from disk)               -> the entry `recovered`
+ *   LEASE (when it was requested)       -> GRANT (its duration from then; valid once the log is applied up to its index)
  */
 import {CLOCK_DRIFT, HEARTBEAT_MS} from '../../../constants.ts'
 import {

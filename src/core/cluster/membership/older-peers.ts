@@ -1,7 +1,7 @@
 /**
- * What Raft may tell processes that do not reach the feature level. One that was a member until a moment ago, or whose node has just gone back to an older version, may
- * still be connected when the level rises. It would pass over the entry as if it were not there, and might leave a snapshot of that on its disk, for a newer process
- * to go on from (the simulator's seed 1028). So it never learns that the entry is committed; and after that it hears nothing more.
+ * Limits what Raft tells processes that do not support the feature level. A former member, or a node that was just downgraded, may still be connected when the
+ * level rises. It would skip the entry, and might write a snapshot without it, from which a newer process could later start. So it is never told that the entry
+ * is committed, and it gets no messages after that.
  */
 import {levelOf} from '../../../base/feature-level.ts'
 import {encodeMessage} from '../../consensus/message-codec.ts'

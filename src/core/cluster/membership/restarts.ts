@@ -1,6 +1,6 @@
 /**
- * The processes in the cluster map that a leader knows to have ended. A data dir is locked for one process at a time. So a process that asks to be
- * admitted, and whose data dir lists the one in the map among its earlier users, proves that this one has ended, and its lease with it.
+ * Tracks the processes in the cluster map that the leader knows have ended. Only one process at a time can lock a data dir. So if a process asks to join, and
+ * its data dir lists the process in the map as an earlier user, then that earlier process and its lease have ended.
  */
 import type {Member} from '../map/member.ts'
 import type {Kept} from '../recovery/recovery.ts'

@@ -4,9 +4,8 @@
  * Stalls of this node. After one, the timers run before the sockets are read, so every peer looks silent and every wait looks overdue.
  * Timeouts therefore count only the time in which this node was running. A lease never does: it runs out in real time.
  *
- * Stalls of peers. A stalled peer's watchdog (node/watchdog/) sends notices. A notice only postpones timeouts, and each
- * timeout limits by how much. It grants no lease and acknowledges nothing. Like a request for a lease, it is believed
- * in one point: the process and its memory still exist.
+ * Stalls of peers. A stalled peer's watchdog (node/watchdog/) sends notices. A notice only postpones timeouts, and each timeout limits by how much. It grants
+ * no lease and acknowledges nothing. Like a request for a lease, it proves only that the process and its memory still exist.
  */
 import {DATABASE_PATIENCE_MS, HEARTBEAT_MS} from '../../../constants.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'

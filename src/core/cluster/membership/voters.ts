@@ -1,6 +1,6 @@
 /**
- * Who of the members should vote, in a pure function that any leader can call: an odd number of those that live and stay, in different zones as far as there are
- * any, present voters before new ones.
+ * Chooses the voters, as a pure function that any leader can call. It picks an odd number of live members that are not leaving, spreads them over the zones,
+ * and prefers current voters to new ones.
  */
 import {zoneOf} from '../../../base/zone.ts'
 import {VOTERS_MAX} from '../../../constants.ts'

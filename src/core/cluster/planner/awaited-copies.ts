@@ -1,8 +1,8 @@
 /**
- * How long the leader waits for a node that is down and has a copy of a heavy bucket, or a part of one (member-loss.ts). If only its link broke, the copy goes
- * on from where it was. If it is dead, the wait delays a new copy; so the leader waits about as long as that one would take, and loses at most half the time.
+ * Decides how long the leader waits for a node that is down and has a full or partial copy of a heavy bucket (member-loss.ts). If only its link broke, the copy
+ * resumes. If the node is dead, waiting delays a new copy. So the leader waits about as long as a new copy would take, which at most doubles the time.
  *
- * The times are the leader's own memory: a new leader waits anew.
+ * Only the leader's memory has these times, so a new leader starts waiting again.
  */
 import type {ClusterMap} from '../map/cluster-map.ts'
 

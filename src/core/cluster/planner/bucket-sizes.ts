@@ -1,8 +1,8 @@
 /**
  * Estimates how much memory buckets take, in small steps, so that no command has to count anything.
  *
- * A sample would miss the one queue among a million small keys. So every key is looked at, but of a bucket with many keys only a portion at a time: its
- * size is then the large keys that were found, and the mean of the small ones for all the rest.
+ * A sample would miss one large queue among a million small keys. So every key is visited, but in a bucket with many keys only a portion at a time. The
+ * estimate is then the size of the large keys found, plus the mean size of the small keys for all the rest.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {SAMPLES_DEFAULT} from '../../types/type.ts'

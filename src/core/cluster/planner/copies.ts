@@ -1,9 +1,9 @@
 /**
- * The planner's orders about copies: which are cancelled, dropped, made anew, moved for balance.
+ * The planner's orders about copies: which to cancel, drop, create, or move for balance.
  *
- * A copy moves in three steps that the map alone remembers: the poorest node is assigned one; when it is in sync the bucket has one too
- * many; then one is dropped. Which one is decided by the same rule whenever it is asked: as a forecast while the copy is on its way
- * (so that the giver's load is known), and in earnest when it is there.
+ * A copy moves in three steps, whose only state is the cluster map. The node with the fewest copies is assigned one. Once that is in sync, the bucket has one
+ * too many. Then one is dropped. The same rule chooses it twice: as a forecast while the new copy is being made, so that the giving node's load is known, and
+ * for real when it is done.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from '../map/layout.ts'

@@ -1,7 +1,7 @@
 /**
- * Copies that can only be evened out over a third node. Where zones differ in size it may be that whoever has too many shares each of its buckets with the zone of
- * the one that has too few. Then A gives one bucket to B, and B another one to C: there is always such a B, for a bucket without a copy in C's zone lies in zones of
- * which A's buckets cannot have all.
+ * Balances copies through a third node. If zones differ in size, every bucket of the node with too many (A) may already have a copy in the zone of the node
+ * with too few (C). Then A gives one bucket to B, and B gives another to C. Such a B always exists: a bucket without a copy in C's zone is in a set of zones
+ * that A's buckets cannot all cover.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {NO_NODE} from '../map/layout.ts'

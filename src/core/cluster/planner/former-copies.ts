@@ -1,6 +1,6 @@
 /**
- * What members that came back with their disks had there (the entry `returned`), as a hint for the planner: a copy that a node had is made again with what has changed since,
- * any other with all that it holds. The leader's own memory, no part of the map: a new leader has none of it, and copies that are made anew cost time, nothing else.
+ * Remembers which buckets restarted members had on disk (the entry `returned`), as a hint for the planner. Such a copy needs only the changes since, while any
+ * other needs all the data. This is in the leader's memory, not in the cluster map. A new leader starts without it, which only costs time.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'

@@ -1,7 +1,6 @@
 /**
- * Buckets whose master is new. The old master and the other copies have yet to tell the new one that they are where it is (rule R5); one that the planner
- * takes out of the map before it has answered may still hold a lease, and the bucket would have to wait for the end of that. So what is too
- * many is dropped a little later.
+ * Tracks buckets whose master is new. The old master and the replicas must still confirm that they are at its position (rule R5). If the planner removed one of
+ * them before it answered, it might still hold a lease, and the bucket would have to wait until that ends. So surplus copies are dropped a little later.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {parseBuckets, formatBuckets} from '../../../base/bucket-ranges.ts'

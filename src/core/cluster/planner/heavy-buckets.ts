@@ -5,7 +5,7 @@
  *   a copy moves     only if the other buckets cannot level two nodes out, and one at a time
  *   a master moves   to a replica with a smaller burden of masters: that copies nothing
  *
- * Why it ends: a bucket goes from one node to another only if their burdens differ by more than its weight, so the sum of the squares of all burdens falls.
+ * Why it terminates: a bucket moves only between nodes whose burdens differ by more than its weight, so the sum of the squares of all burdens falls.
  */
 import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
 import type {Orders} from './orders.ts'

@@ -1,4 +1,4 @@
-/** What an operator may ask of the planner: to move masters by hand, and who has how much. */
+/** The planner's functions for operators: moving masters by hand, and reporting each node's load. */
 import {assert} from '../../../base/assert.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from '../map/layout.ts'

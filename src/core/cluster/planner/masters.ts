@@ -1,9 +1,9 @@
 /**
- * The planner's orders about masters: away from leaving nodes, and evenly spread. A master can only go where a copy is in sync, so
- * even numbers are a question of flow: node A can give to B if it is master of a bucket that B holds. Most of it is done
- * directly. What is left, once all copies are where they shall be, goes along shortest paths (A gives to B, B gives to C) from who has too many to
- * who may have more, found by breadth-first search as in Edmonds and Karp ("Theoretical Improvements in Algorithmic Efficiency for Network Flow
- * Problems", 1972). While copies are evenly spread an even spread of masters exists, and then such paths lead to it.
+ * The planner's orders about masters: move them off leaving nodes, and spread them evenly. A master can only move to an in-sync replica, so this is a flow
+ * problem: node A can give to B if it is master of a bucket that B holds. Most moves are direct. Once all copies are in place, the rest follow shortest paths
+ * (A gives to B, B gives to C) from a node with too many to a node with room. The paths are found by breadth-first search, as in Edmonds and Karp ("Theoretical
+ * Improvements in Algorithmic Efficiency for Network Flow Problems", 1972). If the copies are evenly spread, an even spread of masters exists, and such paths
+ * lead to it.
  */
 import {assert} from '../../../base/assert.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'

@@ -1,6 +1,6 @@
 /**
- * What heavy buckets (weights.ts) weigh on each node, for the planner's survey, and how many other buckets a node shall have fewer for that. The unit is
- * one usual bucket. As all counts of the survey these look ahead.
+ * The weight of heavy buckets (weights.ts) on each node, for the planner's survey, and how many fewer ordinary buckets the node should get for it. The unit is
+ * one ordinary bucket. Like all counts of the survey, these include moves in progress.
  */
 import {NO_NODE} from '../map/layout.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'

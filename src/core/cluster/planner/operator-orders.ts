@@ -1,10 +1,10 @@
 /**
- * Where operators want buckets while the leader balances. The planner sees in the map that a node has more than its share, not that somebody has just asked for that:
- * it would take buckets away as fast as `kv buckets move` brings them, and neither would end. So the leader remembers who shall be master of a bucket, and
- * evens out the load with the others.
+ * Remembers where operators want buckets while the leader balances. The map shows that a node has more than its share, but not that an operator asked for it.
+ * The planner would take buckets away as fast as `kv buckets move` brings them, and neither would finish. So the leader remembers the requested master of each
+ * bucket, and balances with the other buckets.
  *
- * That is the leader's own memory, no part of the map. A new leader has none of it: whoever waits for an order gives it again (cli/buckets/move.ts,
- * command/cluster/cluster-move.ts). It ends a moment after the balancing, or with a newer order.
+ * This is in the leader's memory, not in the cluster map. A new leader starts without it, so a caller that waits for an order repeats it (cli/buckets/move.ts,
+ * command/cluster/cluster-move.ts). An order expires shortly after the balancing ends, or when a newer one replaces it.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {NO_NODE} from '../map/layout.ts'

@@ -1,4 +1,4 @@
-/** Orders as the planner gives them, bucket by bucket, gathered into as few entries as there are kinds of orders and nodes. */
+/** Collects the planner's orders for single buckets into few entries: one for each kind of order and node. */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'

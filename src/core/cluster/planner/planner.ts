@@ -1,20 +1,20 @@
 /**
- * The planner: from the cluster map as it is to the entries that bring it nearer to what it should be. A pure function that the Raft leader calls
- * again and again; all that is going on stands in the map, so any leader can go on where another ended.
+ * The planner computes the entries that bring the cluster map closer to its goal. It is a pure function that the Raft leader calls repeatedly. All work in
+ * progress is in the map, so any leader can continue where another stopped.
  *
  *   goal      each bucket has min(replicas + 1, usable nodes) copies, all on usable nodes (neither down, leaving nor voter-only);
- *             in different zones as far as there are any (zones.ts); each usable node has as many copies and masters as the others, or one
- *             more, where zones permit, but fewer for the heavy buckets that it has (heavy-buckets.ts); who is leaving has nothing
- *   always    orders for leaving nodes are taken back; what is too many is dropped; missing copies are made, and those that share a zone moved apart;
- *             leaving nodes give up their masters, then their copies (which are replaced first); who has left everything is removed
- *   balance   copies, then masters: only while the map says so, so that what an operator moved by hand stays there; and around what an
- *             operator moves meanwhile (operator-orders.ts)
+ *             in different zones where possible (zones.ts); each usable node has as many copies and masters as the others, or one
+ *             more, where zones permit, but fewer if it has heavy buckets (heavy-buckets.ts); a leaving node has nothing
+ *   always    orders for leaving nodes are cancelled; surplus copies are dropped; missing copies are made, and those that share a zone moved apart;
+ *             leaving nodes give up their masters, then their copies (which are replaced first); a leaving node that is empty is removed
+ *   balance   copies, then masters. Only while the map asks for it, so that what an operator moved by hand stays in place. Buckets that an
+ *             operator moves meanwhile are left alone (operator-orders.ts)
  *
  * A bucket whose only copy is on a node that is down is left alone: nothing can be done without its data.
  *
- * Why it ends: an order is given only for what is neither there nor under way, and counts look ahead (survey.ts). A copy moves
- * only from who has too many to who has too few, and what is too many is taken from who has too many, so the sum of all that is too many
- * falls with each batch. Masters follow, and change no copies. What lies apart never comes closer again.
+ * Why it terminates: an order is given only for what is neither done nor in progress, and the counts include moves in progress (survey.ts). A copy moves only
+ * from a node with too many to one with too few, and a surplus copy is taken from a node with too many. So the total surplus falls with each batch. Masters
+ * move afterwards, and change no copies. Copies in different zones never move back into one.
  *
  * copies.ts and masters.ts give the orders, manual-moves.ts those of an operator.
  */

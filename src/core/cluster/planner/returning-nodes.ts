@@ -1,6 +1,6 @@
 /**
- * The planner's preference for copies that cost little: a node that came back with its disk gets those buckets of which it has some past (former-copies.ts), as
- * long as it has too few copies. How many it gets is not decided here.
+ * Makes the planner prefer cheap copies. While a node that restarted with its disk has too few copies, it gets the buckets of which it has older data
+ * (former-copies.ts). This file does not decide how many it gets.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {NO_NODE} from '../map/layout.ts'

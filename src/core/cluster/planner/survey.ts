@@ -1,10 +1,9 @@
 /**
- * What the planner knows of a map: counts of each node and each bucket, in typed arrays, taken in one pass. They look ahead: a
- * copy under way counts as a copy, a target as the master. While orders are given the counts are kept up to date, so that nothing is
- * ordered twice.
+ * The planner's counts for each node and each bucket, in typed arrays, taken in one pass over the cluster map. They include moves in progress: a copy that is
+ * being made counts as a copy, and a target as the master. Each order updates the counts, so that nothing is ordered twice.
  *
- * One pass counts, and says which of the planner's other passes are needed: it runs up to forty times a second while buckets move, and most of them look for
- * what is rare.
+ * The same pass finds out which of the planner's other passes are needed. The planner runs up to forty times a second while buckets move, and most of its
+ * passes look for rare cases.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from '../map/layout.ts'

@@ -1,8 +1,8 @@
 /**
- * A master weighs its buckets, round after round (bucket-sizes.ts), and proposes the entry `weights` when the map is wrong about a heavy one.
+ * A master estimates the sizes of its buckets in rounds (bucket-sizes.ts), and proposes the entry `weights` when the map is wrong about a heavy one.
  *
- * The map follows slowly, so that a queue that fills and drains keeps the weight of its peaks: a weight rises when the bucket has grown by a quarter, and
- * falls when it has stayed below half for a while. While the leader balances only new heavy buckets are reported: its goal must stand still.
+ * The map follows slowly, so that a queue that fills and drains keeps the weight of its peaks. A weight rises when the bucket has grown by a quarter, and falls
+ * when it has stayed below half for a while. While the leader balances, only new heavy buckets are reported, so that its goal stays fixed.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {BucketSizes} from './bucket-sizes.ts'

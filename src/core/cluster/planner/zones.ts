@@ -1,12 +1,12 @@
 /**
- * Zones for the planner: what a copy may do to keep the copies of each bucket apart (base/zone.ts), and how many copies each node shall have then.
+ * The planner's rules for zones (base/zone.ts): where a copy may go so that each bucket's copies stay apart, and how many copies each node should then have.
  *
- *   rule     the copies of a bucket lie in as many zones as there are copies, or zones with usable nodes
- *   to come  a copy goes where the bucket has none yet, as long as there is such a zone
- *   to go    of copies that share a zone one goes first
+ *   rule     a bucket's copies are in as many zones as there are copies, or zones with usable nodes
+ *   adding   a new copy goes to a zone where the bucket has none, if there is one
+ *   dropping a copy that shares its zone with another is dropped first
  *
- * So what is apart stays so, each step that is made for the rule brings a bucket nearer to it, and none is ever taken back. Where the rule leaves no choice an
- * even load gives way: of two zones with one node and three, the one node has a copy of every bucket.
+ * So copies that are apart stay apart, each step brings a bucket closer to the rule, and no step is undone. The rule takes priority over an even load: with one
+ * node in one zone and three in another, the single node has a copy of every bucket.
  */
 import {zoneOf} from '../../../base/zone.ts'
 import {COPIES_MAX, NO_NODE} from '../map/layout.ts'

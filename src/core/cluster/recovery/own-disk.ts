@@ -1,10 +1,10 @@
 /**
- * The disk on which this node keeps what it holds (replication/journal.ts), as a part of its cluster: when it is written, what came back with it, and what becomes of
- * the node's buckets while it fails.
+ * Manages this node's own log (replication/journal.ts) for the cluster: when it is written, what was loaded from it, and what happens to the node's buckets
+ * while the disk fails.
  *
- *   fails   the journal writes nothing --> after a moment the map is to say so (`disk`): the planner gives the buckets to others, as those of a node that leaves
- *           meanwhile, and where there are no others: writes that would be on no disk in time are refused, reads go on
- *   works   the journal catches up --> all is on the disk: the map is to say so, and buckets come back
+ *   fails   the log writes nothing --> shortly after, the node proposes `disk`: the planner moves its buckets away, as for a leaving node
+ *           meanwhile, or if there is no other node: writes that would reach no disk in time are refused, and reads continue
+ *   works   the log catches up --> everything is on disk: the node reports that in the map, and buckets come back
  */
 import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {Journal} from '../../replication/journal.ts'

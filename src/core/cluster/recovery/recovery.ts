@@ -1,11 +1,11 @@
 /**
- * After processes came back with what they have on their disks (returning-members.ts): the leader's choice of who goes on with each bucket.
+ * The leader's choice of each bucket's master, after processes have restarted with data on disk (returning-members.ts).
  *
- *   each that is recovering says how far its copies are (HELD) ... all copies of all buckets are back, or had their time --> `recovered`
+ *   each recovering node reports its positions (HELD) ... all copies of all buckets are back, or the wait is over --> `recovered`
  *
- * It is the copy that is furthest. With `always` any in-sync copy has all that was ever acknowledged, and the others are waited for only to be spared a new
- * copy. With `everysec` the one that is missing may have up to a second more, so it is given longer; and as long as it reads its log, and comes further with it, it
- * is waited for. Who is back and has less than the furthest is in sync no more: it could be promoted next (the simulator's seed 30072).
+ * The most advanced copy wins. With `always`, any in-sync copy has every acknowledged change, and the leader waits for the others only to avoid copying them
+ * again. With `everysec`, a missing node may have up to a second more, so the leader waits longer. It also waits while a node is making progress reading its
+ * log. A returned copy that is behind the winner leaves the in-sync set, because it could otherwise be promoted next.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {LEVEL_BEHIND, levelNeeded} from '../map/entry.ts'

@@ -1,11 +1,12 @@
 /**
- * The way out when the disks of most voters are gone for good (`kv cluster recover`): a person decides that the members that are left go on without the others.
- * Nobody can agree on that. So one survivor is told it, the one whose log is furthest, and all that its log has counts as agreed on:
+ * Recovers a cluster after the disks of most voters are lost for good (`kv cluster recover`). An operator decides that the remaining members continue alone.
+ * Raft cannot agree on that, so the command tells the survivor with the most advanced log, and that whole log counts as committed:
  *
- *   its log ........ | config: it votes alone, the other survivors learn | `given-up` |     --> it elects itself; the others follow, ask to be let in, get a vote
+ *   its log ........ | config: it votes alone, the other survivors learn | `given-up` |     --> it elects itself; the others follow, rejoin, get a vote
  *
- * The two entries come to it as if from a leader of a much later term, in one message: so Raft's own rules hold, they are written down in one step, and no lost
- * voter can have voted or led in that term. Every other survivor's log is a part of this one, or ends with what was never agreed on (Ongaro, 3.6.3), and is replaced.
+ * It receives the two entries in one message, as if from a leader of a much later term. So Raft's own rules hold, both are written atomically, and no lost
+ * voter can have voted or led in that term. Every other survivor's log is a prefix of this one, or ends with entries that were never committed (Ongaro, 3.6.3),
+ * which are replaced.
  */
 import {levelOf} from '../../../base/feature-level.ts'
 import {ClusterMap} from '../map/cluster-map.ts'

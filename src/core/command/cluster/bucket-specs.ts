@@ -1,4 +1,4 @@
-/** How the commands that move buckets are called. Who executes them is in cluster.ts. */
+/** The specs of the commands that move buckets. The handlers are in cluster.ts. */
 import type {ArgumentSpec, CommandSpec} from '../command.ts'
 
 const BUCKET: ArgumentSpec = {name: 'bucket', type: 'integer'}

@@ -1,7 +1,7 @@
 /**
- * What operators change about the cluster: CHANGE, FORGET, FAILOVER, MEET. Each becomes an entry that is proposed to the agreed log, here or
- * at the leader. `+OK` says that it was proposed, no more: it may be lost, or its condition may not hold any more when its turn comes.
- * Who wants to be sure looks at the map and asks again; asking twice does no harm.
+ * The CLUSTER subcommands with which operators change the cluster: CHANGE, FORGET, FAILOVER, MEET. Each proposes an entry to the Raft log, here or at the
+ * leader. `+OK` means only that it was proposed: the entry may be lost, or its condition may no longer hold when it is applied. To be sure, a caller checks the
+ * map and repeats the command, which is idempotent.
  */
 import {assert} from '../../../base/assert.ts'
 import {BUCKET_COUNT, CLUSTER_CHANGE_BYTES_MAX} from '../../../constants.ts'

@@ -1,7 +1,7 @@
 /**
- * `CLUSTER COPYHASH first last`: what this node's own copies of these buckets hold, as master or as replica, so that a tester can compare copies while nobody
- * writes. Internal, JSON: `[[bucket, epoch, seq, hash], ...]`, ascending. Equal hashes mean equal keys, values and expiries, however they lie in memory. Each
- * bucket is written out whole, so a range is bounded, and nobody should ask a node that serves large buckets.
+ * `CLUSTER COPYHASH first last` hashes this node's copies of these buckets, as master or as replica, so that a tester can compare copies while no client
+ * writes. It is internal and returns JSON: `[[bucket, epoch, seq, hash], ...]`, ascending. Equal hashes mean equal keys, values and expiries, whatever their
+ * layout in memory. Each bucket is serialized in one step, so the range is limited. Do not use it on a node with large buckets.
  */
 import {crc32} from 'node:zlib'
 import {BUCKET_COUNT, COPYHASH_BUCKETS_MAX} from '../../../constants.ts'

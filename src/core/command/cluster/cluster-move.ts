@@ -1,7 +1,6 @@
 /**
- * The commands by which buckets are listed and moved, as the founding note has them: LISTBUCKETS, REQUESTMOVE, DUMPBUCKET, BUCKETMOVED. A move is
- * agreed on like everything else: its orders are proposed (planMove says which), again if they are lost, and who waits for it is answered
- * when the map shows the new master.
+ * The commands that list and move buckets: LISTBUCKETS, REQUESTMOVE, DUMPBUCKET, BUCKETMOVED. A move goes through Raft: its orders (from planMove) are
+ * proposed, and proposed again if they are lost. A waiting client gets its reply when the map shows the new master.
  */
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
 import {BUCKET_COUNT, PROPOSAL_RETRY_MS} from '../../../constants.ts'

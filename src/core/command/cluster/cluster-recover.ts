@@ -1,6 +1,6 @@
 /**
- * CLUSTER RECOVER: what a node has of a cluster that has lost its majority, for `kv cluster recover` to choose from, and the order to go on without the others
- * (cluster/recovery/survivor.ts). Internal.
+ * CLUSTER RECOVER, an internal command for a cluster that has lost its majority. It reports a node's state, so that `kv cluster recover` can choose a survivor,
+ * and it tells that node to continue without the lost members (cluster/recovery/survivor.ts).
  */
 import {CLUSTER_CHANGE_BYTES_MAX} from '../../../constants.ts'
 import {levelNeeded, parseEntry} from '../../cluster/map/entry.ts'

@@ -1,7 +1,7 @@
 /**
- * Master or replica? Redis has one answer for a node; here each bucket has its own. A node that is master of any bucket is called a
- * master, and its replicas are all who have copies of its buckets; one that only has copies is called the replica of whom it has most from.
- * Offsets count this node's changes: a reply leaves only when every in-sync copy has what it speaks of, so no copy is behind it.
+ * Gives a node one role, as Redis has, although in kv each bucket has its own master. A node that is master of any bucket is called a master, and its replicas
+ * are all nodes with copies of its buckets. Any other node is called a replica of the master from which it has the most buckets. Offsets count this node's
+ * changes. A reply is sent only when every in-sync replica has its changes, so no replica is shown as behind.
  */
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {selfOf, viewOf} from '../../cluster/view.ts'

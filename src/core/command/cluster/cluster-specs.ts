@@ -1,4 +1,4 @@
-/** How CLUSTER is called and documented. Who executes it is in cluster.ts. */
+/** The specs of CLUSTER. The handlers are in cluster.ts. */
 import type {CommandSpec} from '../command.ts'
 
 export const CLUSTER_SPEC: CommandSpec = {

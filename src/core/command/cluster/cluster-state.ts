@@ -1,9 +1,8 @@
 /**
- * The cluster as its own tools are told of it, as JSON: `CLUSTER PEERS`, what a node that wants to join asks first, and `CLUSTER STATE`, what
- * `kv cluster status` and its kin are made from. Both are internal: their fields may grow with `version`.
+ * The cluster's state as JSON, for kv's own tools. A joining node first asks `CLUSTER PEERS`. `kv cluster status` and related commands use `CLUSTER STATE`.
+ * Both are internal, and may gain fields with `version`.
  *
- * `CLUSTER STATE PLAN` adds what a rebalance would do. It plays the planner forward on a copy of the map, one round a tick, since a round
- * looks at every bucket.
+ * `CLUSTER STATE PLAN` adds what a rebalance would do. It runs the planner on a copy of the map, one round per tick, because a round visits every bucket.
  */
 import {memberLags} from '../../cluster/log-duty.ts'
 import {levelOf} from '../../../base/feature-level.ts'

@@ -1,7 +1,6 @@
 /**
- * CLUSTER: who answers which subcommand, and those that tell of the keys in one bucket. What clients are told of the cluster is in
- * cluster-topology.ts, what our own tools are told in cluster-state.ts, what operators change in cluster-change.ts, the moving of buckets in
- * cluster-move.ts, figures of buckets in slot-stats.ts.
+ * Dispatches the subcommands of CLUSTER, and implements those about the keys of one bucket. The others are in cluster-topology.ts (for clients),
+ * cluster-state.ts (for kv's tools), cluster-change.ts (changes by operators), cluster-move.ts (moving buckets) and slot-stats.ts (bucket statistics).
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {keyBucket} from '../../../base/crc16.ts'

@@ -1,6 +1,6 @@
 /**
- * DATALOG READ segment offset [COUNT bytes]: entries of the data log that this node keeps, from that place on, as they are in its files. How `kv log tail` looks at a
- * log on another machine. Internal: for kv's own tools.
+ * DATALOG READ segment offset [COUNT bytes] returns the entries of this node's data log from that position on, as they are in its files. It is internal: `kv
+ * log tail` uses it to read a log on another machine.
  *
  *   reply: [segment, offset of the next READ, number of the last segment, then one array for each entry: segment, offset, time, kind, body]
  */

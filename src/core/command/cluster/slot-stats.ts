@@ -1,6 +1,6 @@
 /**
- * CLUSTER SLOT-STATS: figures of the buckets that are here, in the words of Valkey 8. `cpu-usec` is missing: it would need two looks at a
- * clock for each command. `operations` is ours, and comes last. Bytes are those of clients; what goes to replicas is not counted.
+ * CLUSTER SLOT-STATS: statistics of this node's buckets, with the field names of Valkey 8. `cpu-usec` is missing, because it would need two clock reads for
+ * each command. kv adds `operations` as the last field. The byte counts cover clients, not replication.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {BYTES_IN, BYTES_OUT, OPERATIONS} from '../../stats/bucket-stats.ts'

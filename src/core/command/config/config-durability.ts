@@ -1,4 +1,4 @@
-/** What Redis calls its append-only file: the logs in the data dirs of a cluster. Their mode is agreed on, so it is every node's. */
+/** Maps Redis' append-only settings to the logs in the nodes' data dirs. Their mode is cluster-wide. */
 import {levelNeeded} from '../../cluster/map/entry.ts'
 import {FSYNC_MODES, type FsyncMode} from '../../../base/fsync-mode.ts'
 import {proposalProblem} from '../cluster/cluster-change.ts'

@@ -1,6 +1,6 @@
 /**
- * Parameters of Redis that cannot be changed here. Those with a value have what is true of kv, and may be set to just that: test suites, frameworks and
- * scripts do. Those without are about what kv does not have. Each says why, because whoever sets one expects an effect.
+ * Redis parameters that cannot be changed in kv. Those with a value describe what kv does, and accept only that value, because test suites, frameworks and
+ * scripts set them. Those without a value concern features that kv lacks. Each gives a reason, because a user who sets one expects an effect.
  */
 import {BULK_BYTES_MAX, LEASE_MS, REQUEST_BYTES_MAX} from '../../../constants.ts'
 import {SAMPLES} from '../../reclaim/candidates.ts'

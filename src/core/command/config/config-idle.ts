@@ -1,6 +1,6 @@
 /**
- * Parameters of Redis for ways of packing values that kv does not have. Nothing depends on them, so that each may be set to any
- * number: scripts and test suites that set them for all types go on. What was set is remembered, since they set it back.
+ * Redis parameters for encodings that kv does not have. They have no effect and accept any number, so that scripts and test suites that set them keep working.
+ * The value is remembered, because such scripts restore it afterwards.
  */
 import type {Context} from '../context.ts'
 import type {LiveSetting} from './setting-value.ts'

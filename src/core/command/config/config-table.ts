@@ -2,7 +2,7 @@
  * All settings by their Redis names, as this node has them. Where each is defined:
  *
  *   config-live.ts         takes effect in the engine
- *   config-idle.ts         may be anything: it is about ways of packing that kv does not have
+ *   config-idle.ts         accepts any value: it concerns encodings that kv does not have
  *   node/settings.ts       takes effect in the process, or is given when it starts
  *   config-fixed.ts        cannot be changed here, and why
  */

@@ -1,4 +1,4 @@
-/** Values of CONFIG SET as Redis reads them, and its words for what is wrong with them. */
+/** Parses the values of CONFIG SET as Redis does, with Redis' error texts. */
 import type {Context} from '../context.ts'
 
 /**

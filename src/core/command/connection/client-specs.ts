@@ -1,4 +1,4 @@
-/** How CLIENT is called and documented. Who executes it is in client.ts. */
+/** The specs of CLIENT. The handlers are in client.ts. */
 import type {CommandSpec} from '../command.ts'
 
 export const CLIENT_SPEC: CommandSpec = {

@@ -1,4 +1,4 @@
-/** CLIENT TRACKING and what belongs to it: client-side caching, which is done in core/tracking/. */
+/** CLIENT TRACKING and related subcommands. Client-side caching itself is in core/tracking/. */
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../context.ts'
 import {trackingProblem} from '../../tracking/tracking-state.ts'
 import {RemoteTarget, type Invalidations} from '../../tracking/remote-target.ts'

@@ -1,4 +1,4 @@
-/** Printable ASCII without blanks: what Redis takes as the name of a client or library. */
+/** Checks the name of a client or library. Redis accepts printable ASCII without spaces. */
 export function isClientName(name: string): boolean {
   return /^[!-~]*$/.test(name)
 }

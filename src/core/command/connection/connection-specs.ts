@@ -1,4 +1,4 @@
-/** How the connection commands are called and documented. Who executes them is in connection.ts. */
+/** The specs of the connection commands. The handlers are in connection.ts. */
 import type {CommandFlag, CommandSpec} from '../command.ts'
 
 const FAST: readonly CommandFlag[] = ['noscript', 'loading', 'stale', 'fast', 'allow_busy']

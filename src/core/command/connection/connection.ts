@@ -1,4 +1,4 @@
-/** What a connection says about itself: HELLO, AUTH, PING, QUIT, GOODBYE, RESET, SELECT ... CLIENT is in client.ts. */
+/** Commands about the connection: HELLO, AUTH, PING, QUIT, GOODBYE, RESET, SELECT ... CLIENT is in client.ts. */
 import {REDIS_COMPAT_VERSION, KV_VERSION} from '../../../constants.ts'
 import {passwordHash} from '../../../base/password-hash.ts'
 import {DEFAULT_USER, NODE_USER} from '../../../base/user-names.ts'

@@ -1,6 +1,6 @@
 /**
- * What FUNCTION DUMP gives and FUNCTION RESTORE takes: Redis' form, which has only the sources. Below feature level 7 FUNCTION DUMP gives the form of kv 0.6:
- * the catalog's JSON (record/catalog.ts) and its CRC32, little-endian.
+ * The payload of FUNCTION DUMP and FUNCTION RESTORE, in Redis' format, which has only the sources. Below feature level 7 FUNCTION DUMP returns the format of kv
+ * 0.6: the catalog's JSON (record/catalog.ts) and its CRC32, little-endian.
  */
 import {crc32} from 'node:zlib'
 import {LEVEL_RDB} from '../../../base/feature-level.ts'

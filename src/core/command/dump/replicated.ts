@@ -1,4 +1,4 @@
-/** A value may leave its node only when no failover can take it back. */
+/** Waits until a value is replicated. A value may leave its node only when no failover can roll it back. */
 import type {ClusterPort} from '../../ports.ts'
 
 /** True if this node holds its lease, and the replicas have the bucket's changes up to this ticket. */

@@ -1,4 +1,4 @@
-/** COPY: the value and expiry of a key, once more under another name. */
+/** COPY: copies the value and expiry of a key to another name. */
 import {ERR_SYNTAX, ERR_NOT_INTEGER} from '../context.ts'
 import {Change, NO_EXPIRY} from '../../../record/codec.ts'
 import {expireAt} from '../../keyspace/node.ts'

@@ -1,4 +1,4 @@
-/** When keys expire: EXPIRE, TTL, PERSIST and their kin. */
+/** Key expiry: EXPIRE, TTL, PERSIST and related commands. */
 import {NO_EXPIRY, expireAt} from '../../keyspace/node.ts'
 import {EVENT_GENERIC} from '../../changes/events.ts'
 import {expireTime} from './expire-time.ts'

@@ -1,6 +1,6 @@
 /**
- * Jobs that write a large value under another key: COPY and RENAME. Their records are written while they walk its parts; the
- * change itself comes at once, in the last step. So whoever looks in between (SCAN, an image) sees what was before.
+ * Jobs that write a large value under another key: COPY and RENAME. They write their records while they walk the value's parts, but change the keyspace
+ * atomically in the last step. Until then SCAN and snapshots see the old state.
  */
 import {EVENT_GENERIC} from '../../changes/events.ts'
 import {Change, NO_EXPIRY} from '../../../record/codec.ts'

@@ -1,4 +1,4 @@
-/** How the commands that work on keys of any type are called and documented. Who executes them is in key.ts and its neighbours. */
+/** The specs of the commands that work on keys of any type. The handlers are in key.ts and its neighbours. */
 import type {ArgumentSpec, CommandFlag, CommandSpec, KeyFlag, KeySpec} from '../command.ts'
 
 const KEY: ArgumentSpec = {name: 'key', type: 'key'}

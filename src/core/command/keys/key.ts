@@ -1,7 +1,4 @@
-/**
- * Keys of any type: deleting, counting, renaming. When they expire is in expire.ts, walks over all of them in scan.ts, copies in
- * copy.ts, what OBJECT says in object.ts.
- */
+/** Commands that delete, count and rename keys of any type. Expiry is in expire.ts, SCAN and KEYS in scan.ts, COPY in copy.ts, and OBJECT in object.ts. */
 import {ERR_NO_SUCH_KEY, ERR_SYNTAX} from '../context.ts'
 import {OP_DELETE} from '../../../record/op.ts'
 import {isKeyTooLong} from '../access.ts'

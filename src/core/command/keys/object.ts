@@ -1,4 +1,4 @@
-/** OBJECT: how a value is kept, in the words of Redis. Looking does not count as using the key. */
+/** OBJECT: describes how a value is stored, in Redis' terms. It does not count as an access to the key. */
 import {pageBytes, valueLength, valueOffset} from '../../keyspace/node.ts'
 import {withHandlers} from '../handlers.ts'
 import {OBJECT_SPECS} from './key-specs.ts'

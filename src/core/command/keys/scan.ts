@@ -1,7 +1,6 @@
 /**
- * SCAN and KEYS: walks over all keys of the node, bucket by bucket, in each in the order of its table's cursor (dict.ts). So the cursor of SCAN is
- * the cursor in the bucket's table * 16,384 + the bucket, 0 the start and the end, and a key that is there from the first call to the
- * last is reported, whatever comes and goes between.
+ * SCAN and KEYS walk all keys of the node, bucket by bucket, each in the order of its table's cursor (dict.ts). The cursor of SCAN is the table's cursor *
+ * 16,384 + the bucket, and 0 is both the start and the end. A key that exists from the first call to the last is always returned, whatever else changes.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {keyLength, keyOffset, pageBytes} from '../../keyspace/node.ts'

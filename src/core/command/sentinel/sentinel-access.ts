@@ -1,6 +1,7 @@
 /**
- * Who may use the standalone port as a sentinel. Many applications have a password for the master and none for sentinels, and here the two are one port: with --sentinel-open
- * a client may say without the password what client libraries say to a sentinel. None of that reaches a key, or a channel of the application.
+ * Controls access to the standalone port as a sentinel. Many applications have a password for the master and none for sentinels, but here both are one port.
+ * With --sentinel-open, a client without the password may send the commands that client libraries send to a sentinel. None of those reaches a key or an
+ * application's channel.
  */
 import {SENTINEL} from './sentinel.ts'
 import {NO_DATABASE} from '../../database/indexes.ts'

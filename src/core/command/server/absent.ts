@@ -1,4 +1,4 @@
-/** MODULE, as far as a server without modules can answer: dashboards ask when they connect. What would bring one is refused with the reason. */
+/** MODULE, for a server without modules. Dashboards call it when they connect. Subcommands that would load a module are refused with the reason. */
 import {helpReply} from '../help.ts'
 import {withSubcommands} from '../handlers.ts'
 import type {CommandSpec} from '../command.ts'

@@ -1,4 +1,4 @@
-/** What is said of SLOWLOG and COMMANDLOG. */
+/** The specs of SLOWLOG and COMMANDLOG. */
 import type {ArgumentSpec, CommandSpec} from '../command.ts'
 
 export const SLOWLOG_SPEC: CommandSpec = {

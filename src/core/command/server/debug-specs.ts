@@ -1,4 +1,4 @@
-/** How DEBUG is called and documented. Who executes it is in debug.ts. */
+/** The specs of DEBUG. The handlers are in debug.ts. */
 import type {ArgumentSpec, CommandSpec} from '../command.ts'
 
 function debugSpec(name: string, summary: string, ...args: readonly ArgumentSpec[]): CommandSpec {

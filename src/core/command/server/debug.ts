@@ -1,4 +1,4 @@
-/** DEBUG: what tests of clients and servers need, as far as it harms nobody. */
+/** DEBUG: the harmless subcommands that test suites of clients and servers need. */
 import {NO_EXPIRY, expireAt, isLarge, valueLength} from '../../keyspace/node.ts'
 import {withoutSecrets} from '../../stats/monitor.ts'
 import {shownArguments} from '../../stats/slowlog.ts'

@@ -1,6 +1,6 @@
 /**
- * INFO persistence: a node that keeps what it holds on its disk is to Redis' tools a server with appendonly yes. What they call a rewrite are new images of buckets,
- * made so that old files can go.
+ * INFO persistence. To Redis' tools, a node with its own log looks like a server with `appendonly yes`. What they call a rewrite is writing new snapshots of
+ * buckets, so that old files can be deleted.
  */
 import type {Context} from '../context.ts'
 import type {Field} from './info-field.ts'

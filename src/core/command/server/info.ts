@@ -1,4 +1,4 @@
-/** INFO: the node's figures as text, section by section. redis_exporter and every dashboard parse these names. A figure that is not known is absent. */
+/** INFO: the node's statistics as text, section by section. redis_exporter and dashboards parse these names. An unknown value is left out. */
 import {KV_VERSION, REDIS_COMPAT_VERSION} from '../../../constants.ts'
 import {isWaiting} from '../../cluster/bucket-health.ts'
 import {ownZone} from '../../cluster/view.ts'

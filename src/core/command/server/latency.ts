@@ -1,4 +1,4 @@
-/** LATENCY: what took long, by event and by command. How it comes to be known is in ../latency.ts. */
+/** LATENCY: reports delays by event and by command. core/stats/latency.ts measures them. */
 import {ADVICE} from '../../stats/latency.ts'
 import {helpReply} from '../help.ts'
 import {latencyGraph} from './latency-graph.ts'

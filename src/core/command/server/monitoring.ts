@@ -1,4 +1,4 @@
-/** MEMORY: looking into a running server. SLOWLOG is in command-logs.ts, LATENCY in latency.ts, DEBUG in debug.ts. */
+/** MEMORY: inspects a running server. SLOWLOG is in command-logs.ts, LATENCY in latency.ts, DEBUG in debug.ts. */
 import {DEBUG_COMMAND} from './debug.ts'
 import {helpReply} from '../help.ts'
 import {SAMPLES_DEFAULT} from '../../types/type.ts'

@@ -1,4 +1,4 @@
-/** How the server commands with subcommands are called and documented. */
+/** The specs of the server commands with subcommands. */
 import type {CommandSpec} from '../command.ts'
 
 export const COMMAND_SPEC: CommandSpec = {

@@ -1,4 +1,4 @@
-/** How the server commands are called and documented. Who executes them is in server.ts. */
+/** The specs of the server commands. The handlers are in server.ts. */
 import type {CommandSpec} from '../command.ts'
 
 export const SERVER_SPECS: readonly CommandSpec[] = [

@@ -1,4 +1,4 @@
-/** A pattern of BY or GET: its first `*` stands for the element, `->field` behind that names a field of a map, and `#` alone is the element itself. */
+/** A pattern of BY or GET. Its first `*` stands for the element, a following `->field` names a field of a hash, and `#` alone is the element itself. */
 import {keyBucket} from '../../../base/crc16.ts'
 import {KEY_BYTES_MAX} from '../../../constants.ts'
 import {EVENT_MISS} from '../../changes/events.ts'

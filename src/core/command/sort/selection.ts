@@ -1,4 +1,4 @@
-/** The elements that SORT gives, in their order: copied from a list, set or sorted set, weighed, sorted and cut to LIMIT. */
+/** The elements that SORT returns, in order. They are copied from a list, set or sorted set, weighted, sorted and cut to LIMIT. */
 import {TYPE_LIST, TYPE_SET, typeOf} from '../../keyspace/node.ts'
 import {limitOf} from '../../types/sorted-set/score.ts'
 import {mergeSort} from './merge-sort.ts'

@@ -1,4 +1,4 @@
-/** How SORT and SORT_RO are called and documented. */
+/** The specs of SORT and SORT_RO. */
 import type {ArgumentSpec, CommandSpec, KeySpec} from '../command.ts'
 
 /** Below it other nodes know no records of lists. */

@@ -1,4 +1,4 @@
-/** SORT and SORT_RO. The keys that BY and GET form must lie in the bucket of the sorted key, as in a cluster of Valkey 8. */
+/** SORT and SORT_RO. The keys that BY and GET form must be in the bucket of the sorted key, as in a Valkey 8 cluster. */
 import {SORT_STORED_BYTES_MAX, SORT_STORED_ELEMENTS_MAX} from '../../../constants.ts'
 import {TYPE_LIST, TYPE_SET, TYPE_SORTED_SET, typeOf} from '../../keyspace/node.ts'
 import {isKeyTooLong} from '../access.ts'

@@ -1,4 +1,4 @@
-/** The result of SORT takes the place of a key's value, as a list. Other clients see nothing of it before the last step. */
+/** Stores the result of SORT as a list, replacing a key's value. Other clients see none of it before the last step. */
 import {NO_EXPIRY} from '../../../record/codec.ts'
 import {OP_DELETE, OP_PART_SET} from '../../../record/op.ts'
 import {EVENT_GENERIC, EVENT_LIST} from '../../changes/events.ts'

@@ -1,4 +1,4 @@
-/** How the geo commands are called and documented. */
+/** The specs of the geo commands. */
 import {KEY, MEMBER, spec} from '../sorted-set/commands/spec.ts'
 import type {ArgumentSpec, CommandSpec} from '../../command/command.ts'
 

@@ -1,4 +1,4 @@
-/** Reads GEOSEARCH, GEORADIUS and their kin. The sorted set is open (`c.node`); a reader that returns null has written the error. */
+/** Parses GEOSEARCH, GEORADIUS and related commands. The sorted set is open (`c.node`). A reader that returns null has written the error. */
 import {refuse} from '../../command/access.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../command/context.ts'
 import {findMember} from '../sorted-set/commands/access.ts'

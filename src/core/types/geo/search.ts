@@ -1,4 +1,4 @@
-/** Finds the members in an area, orders them, and gives or stores them, all in steps. Until then a member is only its rank and its distance. */
+/** Finds the members in an area, sorts them, and returns or stores them, all in steps. Until the end it keeps only each member's rank and distance. */
 import {isKeyTooLong} from '../../command/access.ts'
 import {startSteps} from '../../command/generator-job.ts'
 import {HeldKey} from '../../command/held-key.ts'

@@ -1,4 +1,4 @@
-/** What the commands on HyperLogLogs share. */
+/** Helpers that the HyperLogLog commands share. */
 import {ERR_WRONG_TYPE} from '../../command/context.ts'
 import {isString, stringBytes} from '../string/string-access.ts'
 import {SPARSE_BYTES_MAX, hasHeader} from './format.ts'

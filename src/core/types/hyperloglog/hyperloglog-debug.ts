@@ -1,4 +1,4 @@
-/** PFDEBUG and PFSELFTEST: what test suites ask of HyperLogLogs. */
+/** PFDEBUG and PFSELFTEST, which test suites use. */
 import {OP_SET_RANGE} from '../../../record/op.ts'
 import {startSteps} from '../../command/generator-job.ts'
 import {applyEdit} from '../string/string-patch.ts'

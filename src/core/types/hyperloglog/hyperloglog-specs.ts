@@ -1,4 +1,4 @@
-/** How the commands on HyperLogLogs are called and documented. */
+/** The specs of the commands on HyperLogLogs. */
 import type {ArgumentSpec, CommandSpec} from '../../command/command.ts'
 
 const KEY: ArgumentSpec = {name: 'key', type: 'key'}

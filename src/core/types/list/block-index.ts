@@ -1,7 +1,7 @@
 /**
- * Which blocks a large list has, in order: for each its node, the label of its first element and how many it has. Arrays with
- * room at both ends, so that a queue costs the same at either; an element is found by its label in a binary search, by its position by adding up counts
- * from the nearer end, which for 5 M elements takes some us.
+ * The ordered index of a large list's blocks. For each it has the node, the label of its first element, and the number of elements. The arrays have spare room
+ * at both ends, so a queue costs the same in either direction. A label is found by binary search. A position is found by adding up counts from the nearer end,
+ * which takes microseconds for 5 M elements.
  */
 const ROOM_MIN = 8
 

@@ -1,4 +1,4 @@
-/** Changes blocks where they lie, in a list's own node or in nodes of its table, and gives them others when they grow or shrink. */
+/** Changes blocks in place, in a list's own node or in the nodes of its table, and reallocates them when they grow or shrink. */
 import {Block, BLOCK_HEAD_BYTES, STEP, elementBytes, writeBlockHead, writeElement} from './list-block.ts'
 import {TYPE_LIST, valueLength, valueOffset, writeBytes} from '../../keyspace/node.ts'
 import {PackedBlocks} from '../packed-blocks.ts'

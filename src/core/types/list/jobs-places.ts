@@ -1,4 +1,4 @@
-/** LPOS: the places of the elements that have a value. */
+/** LPOS: finds the positions of the elements that have a value. */
 import {viewOf} from '../../../base/bytes.ts'
 import {ListWalk, isValue} from './list-walk.ts'
 import type {Context} from '../../command/context.ts'

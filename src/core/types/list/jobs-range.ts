@@ -1,4 +1,4 @@
-/** Gives many elements of a list, and takes them away in the last step if they were popped: LRANGE, and pops with a count. */
+/** Returns many elements of a list: LRANGE, and pops with a count. A pop removes them in the last step. */
 import {EVENT_GENERIC, EVENT_LIST} from '../../changes/events.ts'
 import {OP_PART_CUT} from '../../../record/op.ts'
 import {LongReply} from '../../command/long-reply.ts'

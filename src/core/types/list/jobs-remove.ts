@@ -1,6 +1,6 @@
 /**
- * LREM. First the elements are found; a few are then deleted one by one. Where they are many, a list without them is built beside the old one, in
- * steps, and takes its place in the last: nobody sees half of it.
+ * LREM. It finds the elements first. A few are deleted one by one. For many, it builds a new list without them in steps, and swaps it in atomically in the last
+ * step.
  */
 import {viewOf} from '../../../base/bytes.ts'
 import {Change, NO_EXPIRY} from '../../../record/codec.ts'

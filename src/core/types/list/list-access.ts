@@ -1,6 +1,6 @@
 /**
- * What the commands on lists share. A command opens its list; then `c.node` is the list's node, which each change may move or take away. An element is
- * changed by its label: `c.types.lists.cursor` finds it.
+ * Helpers that the list commands share. After a command opens its list, `c.node` is the list's node, which any change may move or delete. An element is changed
+ * by its label, which `c.types.lists.cursor` finds.
  */
 import {ERR_WRONG_TYPE} from '../../command/context.ts'
 import {EVENT_GENERIC, EVENT_LIST} from '../../changes/events.ts'

@@ -4,10 +4,10 @@
  *   first label float64 | count u16, its upper bit: there are jumps | element ...
  *   element = head varint: length * 2 + is it a jump | label float64, only of a jump | value | size of all that, a varint that is read backwards
  *
- * Each element has a label, which orders it (list-labels.ts). What is pushed has the label of its neighbour and one STEP, so most labels need not be
- * written: only that of a *jump*, which does not follow the element before it so. The first element is none, since the block's head has its label.
+ * Each element has a label, which orders it (list-labels.ts). A pushed element's label is one STEP from its neighbour's, so most labels are not stored. Only a
+ * *jump*, whose label does not follow from the previous element, stores one. The first element is never a jump, because the block's head has its label.
  *
- * A `Block` stands at one element of a block and reads it in place. It is valid until the list changes.
+ * A `Block` points at one element of a block and reads it in place. It is valid until the list changes.
  */
 import {
   pageBytes,

@@ -1,6 +1,6 @@
 /**
- * Lists: pushing, popping, and elements by their place. Searching for values is in list-search.ts, moving elements between lists, and waiting for
- * some, in list-move.ts.
+ * List commands that push, pop, and access elements by index. Searching for values is in list-search.ts. Moves between lists and blocking commands are in
+ * list-move.ts.
  *
  * Hot path: LPUSH RPUSH LPOP RPOP, which allocate nothing.
  */

@@ -1,4 +1,4 @@
-/** Goes over the elements of a list, from block to block. Valid until the list changes. */
+/** Iterates over the elements of a list, block by block. It is valid until the list changes. */
 import {Block} from './list-block.ts'
 import {isLarge} from '../../keyspace/node.ts'
 import type {Memory} from '../../keyspace/memory.ts'

@@ -1,9 +1,9 @@
 /**
- * Order labels: the names of a list's elements in records. They are 8 bytes whose order is that of the list, and say nothing of an index, so that an
- * element keeps its label whatever happens around it.
+ * Order labels identify a list's elements in records. A label is 8 bytes that sort in list order. It is independent of the index, so an element keeps its label
+ * when others are added or removed.
  *
- * A label is a whole number below 2^53. The first element of a list gets the middle one, and each push goes on by a STEP: at 100,000 pushes a second
- * to one side, and a list that never is empty, they last for 44 years.
+ * A label is an integer below 2^53. A list's first element gets the middle one, and each push moves by a STEP. At 100,000 pushes a second to one end of a list
+ * that is never empty, the labels last 44 years.
  */
 export const LABEL_BYTES = 8
 /** Lists among PART_TYPES of records. */

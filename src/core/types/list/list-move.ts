@@ -1,4 +1,4 @@
-/** Lists: elements that go from one to another, or to the first who waits. LMOVE RPOPLPUSH LMPOP BLPOP BRPOP BLMOVE BRPOPLPUSH BLMPOP. */
+/** List commands that move elements between lists, or block for one: LMOVE RPOPLPUSH LMPOP BLPOP BRPOP BLMOVE BRPOPLPUSH BLMPOP. */
 import {EVENT_LIST} from '../../changes/events.ts'
 import {ERR_SYNTAX} from '../../command/context.ts'
 import {TYPE_LIST} from '../../keyspace/node.ts'

@@ -1,4 +1,4 @@
-/** How the commands on lists are called and documented. Who executes them is in list-commands.ts and its neighbours. */
+/** The specs of the commands on lists. The handlers are in list-commands.ts and its neighbours. */
 import type {ArgumentSpec, CommandFlag, CommandSpec, KeyFlag, KeySpec} from '../../command/command.ts'
 
 /** Feature level from which on nodes know lists. */

@@ -1,8 +1,8 @@
 /**
- * Lists. A small one is one block (list-block.ts) in its key's node; above 8 KB it is large: blocks of up to 4 KB, which are the parts of its
- * table, and an index (block-index.ts) that has their order. One that has shrunk to half of that is small again, as in Redis.
+ * Stores lists. A small list is one block (list-block.ts) in its key's node. Above 8 KB it is large: its table holds blocks of up to 4 KB, and an index
+ * (block-index.ts) has their order. A list that shrinks to half that size becomes small again, as in Redis.
  *
- * `cursor` reads: it stands at one element, and is valid until the list changes.
+ * `cursor` is for reading. It points at one element, and is valid until the list changes.
  */
 import {BLOCK_BYTES_MAX} from '../packed-blocks.ts'
 import {BlockWriter} from './block-writer.ts'

@@ -1,4 +1,4 @@
-/** What a list answers as every type does: the elements are its parts, and are gone over in their order. How it is kept is in list-store.ts. */
+/** The `KeyType` of lists. The elements are the parts, and are visited in order. The storage is in list-store.ts. */
 import {DESCRIPTOR_BYTES} from '../../keyspace/dict.ts'
 import {hashBytes} from '../../keyspace/hash.ts'
 import {NO_EXPIRY, TYPE_LIST, isLarge, tableOf} from '../../keyspace/node.ts'

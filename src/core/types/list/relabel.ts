@@ -1,7 +1,6 @@
 /**
- * A label for an element that comes between two others. Where theirs leave no room, some neighbours get others: as few as lie in a stretch that is
- * sparse enough, so that a million elements inserted at one place relabel only some each time. (Order maintenance: Bender, Cole, Demaine, Farach-Colton,
- * Zito, 2002.)
+ * Finds a label for an element that is inserted between two others. If their labels leave no room, it relabels the smallest range of neighbours that is sparse
+ * enough. So a million inserts at one place each relabel only a few elements. (Order maintenance: Bender, Cole, Demaine, Farach-Colton, Zito, 2002.)
  */
 import {NO_EXPIRY} from '../../../record/codec.ts'
 import {OP_PART_DELETE, OP_PART_SET} from '../../../record/op.ts'

@@ -1,4 +1,4 @@
-/** What becomes of a map when a field goes, by a command or because its time has come. */
+/** Updates a hash when a field is removed, by a command or by expiry. */
 import {EVENT_GENERIC, EVENT_MAP} from '../../changes/events.ts'
 import {OP_MAP_DELETE} from '../../../record/op.ts'
 import type {ExpiryEffects} from '../expiry-effects.ts'

@@ -1,4 +1,4 @@
-/** Picks random fields of a map, each with nearly the same chance; those whose time has come are deleted, not given. */
+/** Picks random fields of a hash, each with nearly the same probability. Expired fields are deleted, not returned. */
 import {Change} from '../../../record/codec.ts'
 import {isLarge} from '../../keyspace/node.ts'
 import {expireField} from './field-expiry.ts'

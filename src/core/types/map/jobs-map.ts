@@ -1,4 +1,4 @@
-/** Jobs that read a large map: giving all its fields, some of them, or random ones again and again. */
+/** Jobs that read a large hash: they return all its fields, some of them, or random ones with repeats. */
 import {Change} from '../../../record/codec.ts'
 import {expireMap} from './field-expiry.ts'
 import {tableOf} from '../../keyspace/node.ts'

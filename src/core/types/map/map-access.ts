@@ -1,6 +1,6 @@
 /**
- * What the commands on maps share. A command opens its map once; then `c.node` is the map's node, which each change may
- * move or take away. Fields whose time has come are treated as missing, and deleted where a command comes across them.
+ * Helpers that the hash commands share. After a command opens its hash, `c.node` is the hash's node, which any change may move or delete. Expired fields are
+ * treated as missing, and a command that finds one deletes it.
  */
 import {copyBytes} from '../../../base/bytes.ts'
 import {KEY_BYTES_MAX} from '../../../constants.ts'

@@ -1,6 +1,5 @@
 /**
- * Maps: reading and writing single fields. Numbers are in map-number.ts, walks over whole maps in map-walk.ts, expiry of fields in
- * map-expire.ts.
+ * Hash commands that read and write single fields. Numbers are in map-number.ts, reads of whole hashes in map-walk.ts, and field expiry in map-expire.ts.
  *
  * Hot path: HGET and HSET, measured by `npm run bench`; they allocate nothing.
  */

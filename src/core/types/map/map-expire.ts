@@ -1,6 +1,6 @@
 /**
- * When fields of maps expire: HEXPIRE, HTTL, HPERSIST and their kin, as in Redis 7.4 and 8. The reply has one number a field:
- * -2 no such field, -1 it does not expire, 0 the condition was not met, 1 done, 2 deleted because the time is past.
+ * Expiry of hash fields: HEXPIRE, HTTL, HPERSIST and related commands, as in Redis 7.4 and 8. The reply has one number per field: -2 no such field, -1 it does
+ * not expire, 0 the condition was not met, 1 done, 2 deleted because the time is past.
  */
 import {NO_EXPIRY} from '../../keyspace/node.ts'
 import {ERR_NOT_INTEGER} from '../../command/context.ts'

@@ -1,8 +1,8 @@
 /**
- * A map on another server: `DEL key`, `HSET key field value ...`, `HPEXPIREAT key ms FIELDS ...` for each time, `PEXPIREAT key ms`.
+ * A hash on another server: `DEL key`, `HSET key field value ...`, `HPEXPIREAT key ms FIELDS ...` for each time, `PEXPIREAT key ms`.
  *
- * What has expired is not written. A field that expires cannot be said to a server without HPEXPIREAT: it is left out, because without its
- * time it would live for ever, and it is counted and named.
+ * Expired fields are not written. If the server lacks HPEXPIREAT, fields with an expiry are left out, because they would never expire there. They are counted
+ * and reported by name.
  */
 import {REPLAY_CHUNK_BYTES_MAX, REPLAY_CHUNK_FIELDS_MAX} from '../../../constants.ts'
 import {NO_EXPIRY} from '../../keyspace/node.ts'

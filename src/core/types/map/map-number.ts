@@ -1,4 +1,4 @@
-/** Fields of maps that are numbers. */
+/** Hash fields that are numbers. */
 import {NO_EXPIRY} from '../../keyspace/node.ts'
 import {ERR_NOT_FLOAT, ERR_NOT_INTEGER} from '../../command/context.ts'
 import {EVENT_MAP} from '../../changes/events.ts'

@@ -1,5 +1,5 @@
 /**
- * The bytes of a packed map. Its fields stand in the order in which they came:
+ * The layout of a packed hash. Its fields are in insertion order:
  *
  *   count u16 | { field length u8, value length u8, field, value } ...
  */

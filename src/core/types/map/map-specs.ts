@@ -1,4 +1,4 @@
-/** How the commands on maps (Redis hashes) are called and documented. Who executes them is in map.ts and its neighbours. */
+/** The specs of the hash commands. The handlers are in map-commands.ts and its neighbours. */
 import type {ArgumentSpec, CommandFlag, CommandSpec, KeyFlag} from '../../command/command.ts'
 
 const KEY: ArgumentSpec = {name: 'key', type: 'key'}

@@ -1,15 +1,13 @@
 /**
- * Maps: keys whose value is a set of fields.
+ * Stores hashes (`map` in the code): keys whose value is a set of fields.
  *
- * A small map is packed in its key's node (map-packed.ts).
- * It becomes large when it has more than 128 fields, a field or value longer than 64 bytes, or a field that expires;
- * then each field is a node of its own in a table (dict.ts) and the key's node points at the table's descriptor. A large
- * map stays large. Thresholds and behaviour are those of Redis' listpack and hashtable encodings, and CONFIG SET moves them.
+ * A small hash is packed in its key's node (map-packed.ts). It becomes large when it has more than 128 fields, a field or value longer than 64 bytes, or a
+ * field that expires. Then each field is a separate node in a table (dict.ts), and the key's node points at the table's descriptor. A large hash stays large.
+ * Thresholds and behaviour are those of Redis' listpack and hashtable encodings, and CONFIG SET changes them.
  *
- * A lookup leaves its answer in `bytes, offset, length, expireAt` and allocates nothing. Writers return
- * the map's node, which may have moved.
+ * A lookup leaves its answer in `bytes, offset, length, expireAt` and allocates nothing. Writers return the hash's node, which may have moved.
  *
- * With a field that expires it becomes large at once, so that the expiry wheel can hold that field's own node.
+ * A field with an expiry makes the hash large at once, so that the expiry wheel can link that field's own node.
  */
 import {equalBytes, viewOf} from '../../../base/bytes.ts'
 import {Change} from '../../../record/codec.ts'

@@ -1,4 +1,4 @@
-/** What a map answers as every type does: the fields are its parts. How it is kept is in map-store.ts. */
+/** The `KeyType` of hashes. The fields are the parts. The storage is in map-store.ts. */
 import {Change} from '../../../record/codec.ts'
 import {hashBytes} from '../../keyspace/hash.ts'
 import {TYPE_MAP, isLarge, tableOf} from '../../keyspace/node.ts'

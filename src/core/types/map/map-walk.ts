@@ -1,4 +1,4 @@
-/** Maps: giving many fields at once. HGETALL HKEYS HVALS HSCAN. */
+/** Hash commands that return many fields: HGETALL HKEYS HVALS HSCAN. */
 import {openMapToRead} from './map-access.ts'
 import {isMatch, scanCursor, scanOptions} from '../../command/keys/scan-options.ts'
 import {FieldsJob} from './jobs-map.ts'

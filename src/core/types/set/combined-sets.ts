@@ -1,8 +1,8 @@
 /**
- * Goes over the members of a union, an intersection or a difference of sets, each once, in steps: no key of the bucket changes meanwhile, but nodes may move.
+ * Iterates over the members of a union, intersection or difference of sets, each once, in steps. No key of the bucket changes meanwhile, but nodes may move.
  *
- * Of an intersection the smallest set is walked, of a difference the first, and each member is looked up in the others. A union walks all of them, and keeps what
- * it has seen in a large set that is in no index.
+ * An intersection walks the smallest set and a difference walks the first, and each member is looked up in the others. A union walks all sets, and remembers
+ * the members that it has seen in a large set outside the index.
  *
  * A difference with many small sets walks those first and keeps the members that they exclude. Then each member of the first set takes one lookup.
  */

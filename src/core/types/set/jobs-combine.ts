@@ -1,4 +1,4 @@
-/** Jobs over several sets: giving what they have together, counting it, storing it. */
+/** Jobs that combine several sets, and return, count or store the result. */
 import {Change} from '../../../record/codec.ts'
 import {EVENT_GENERIC, EVENT_SET} from '../../changes/events.ts'
 import {LongReply} from '../../command/long-reply.ts'

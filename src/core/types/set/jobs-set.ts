@@ -1,4 +1,4 @@
-/** Jobs that give many members of a large set: all, random ones that differ, or random ones again and again. */
+/** Jobs that return many members of a large set: all of them, distinct random ones, or random ones with repeats. */
 import {Change} from '../../../record/codec.ts'
 import {EVENT_GENERIC, EVENT_SET} from '../../changes/events.ts'
 import {tableOf} from '../../keyspace/node.ts'

@@ -1,4 +1,4 @@
-/** What the commands on sets share. A command opens its set once; then `c.node` is the set's node, which each change may move or take away. */
+/** Helpers that the set commands share. After a command opens its set, `c.node` is the set's node, which any change may move or delete. */
 import {KEY_BYTES_MAX} from '../../../constants.ts'
 import {EVENT_GENERIC} from '../../changes/events.ts'
 import {ERR_TOO_LONG, ERR_WRONG_TYPE} from '../../command/context.ts'

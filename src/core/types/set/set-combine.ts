@@ -1,4 +1,4 @@
-/** Sets: unions, intersections and differences, given, counted or stored. What takes long is a job (jobs-combine.ts). */
+/** Set commands that return, count or store unions, intersections and differences. Long ones run as jobs (jobs-combine.ts). */
 import {isKeyTooLong} from '../../command/access.ts'
 import {ERR_SYNTAX} from '../../command/context.ts'
 import {CombinedSets, DIFFERENCE, INTERSECTION, UNION} from './combined-sets.ts'

@@ -1,6 +1,6 @@
 /**
- * Integers as members of a packed set: 2, 4 or 8 bytes each, sorted, all of one width. A member is one only if its text is just what the integer is written as, so
- * that the text can be made anew.
+ * Integers as members of a packed set: 2, 4 or 8 bytes each, sorted, all of one width. A member counts as an integer only if its text is in canonical form, so
+ * that the text can be reproduced.
  */
 import {parseInt64, parseSafeInteger} from '../../../base/numbers.ts'
 

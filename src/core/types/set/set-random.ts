@@ -1,8 +1,8 @@
 /**
- * Members that are given or taken without being named: SMEMBERS, SPOP, SRANDMEMBER.
+ * Commands that return or remove members without naming them: SMEMBERS, SPOP, SRANDMEMBER.
  *
- * Different random members are found as in map-random.ts: of a small set, or where many are wanted, each member is taken with the chance that leaves exactly
- * enough (Knuth, algorithm S); else random ones until enough differ. What takes long is a job (jobs-set.ts).
+ * Distinct random members are chosen as in map-random.ts. For a small set or a large count it uses selection sampling (Knuth, algorithm S). Otherwise it draws
+ * random members until it has enough distinct ones. Long requests run as jobs (jobs-set.ts).
  */
 import {REQUEST_ARGS_MAX} from '../../../constants.ts'
 import {INT64_MAX} from '../../../base/numbers.ts'

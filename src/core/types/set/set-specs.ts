@@ -1,4 +1,4 @@
-/** How the commands on sets are called and documented. Who executes them is in set-commands.ts and its neighbours. */
+/** The specs of the commands on sets. The handlers are in set-commands.ts and its neighbours. */
 import type {ArgumentSpec, CommandFlag, CommandSpec, KeyFlag, KeySpec} from '../../command/command.ts'
 
 const KEY: ArgumentSpec = {name: 'key', type: 'key'}

@@ -1,5 +1,5 @@
 /**
- * Sets: keys whose value is a number of different members.
+ * Stores sets: keys whose value is a collection of distinct members.
  *
  * A small set is packed in its key's node (set-packed.ts). A large one has a node for each member in a table (dict.ts), to whose descriptor the key's node
  * points; it stays large. Writers return the set's node, which may have moved.

@@ -1,4 +1,4 @@
-/** What a set answers as every type does: the members are its parts. How it is kept is in set-store.ts. */
+/** The `KeyType` of sets. The members are the parts. The storage is in set-store.ts. */
 import {Change} from '../../../record/codec.ts'
 import {hashBytes} from '../../keyspace/hash.ts'
 import {TYPE_SET, isLarge, tableOf} from '../../keyspace/node.ts'

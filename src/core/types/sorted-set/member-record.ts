@@ -1,4 +1,4 @@
-/** A member as a record has it: the part is its name, the value its score, a float64. */
+/** A member in a record: the part is its name, and the value is its score as a float64. */
 import {NO_EXPIRY} from '../../../record/codec.ts'
 import {OP_PART_SET} from '../../../record/op.ts'
 import type {Change} from '../../../record/codec.ts'

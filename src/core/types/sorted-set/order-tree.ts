@@ -1,8 +1,9 @@
 /**
- * The order of a large sorted set: a B+ tree whose inner blocks count what lies below them, so that a member's rank and the member of a rank are
- * found in a few steps. The members are nodes that others own; their scores are kept beside them here.
+ * The order of a large sorted set. It is a B+ tree whose inner blocks count the members below them, so it finds a member's rank or a rank's member in a few
+ * steps. The tree does not own the members' nodes, and keeps each score beside its pointer.
  *
- * A block does not know its neighbours or what is above it: whoever goes on beyond a leaf asks for the next rank. What changes goes up the way that it came down.
+ * A block has no links to its neighbours or parent. To continue past a leaf, a caller looks up the next rank. An update goes back up the path that it came
+ * down.
  *
  * Hot path: ZADD and ZRANGE, measured by `npm run bench`.
  */

@@ -1,4 +1,4 @@
-/** What a sorted set answers as every type does: the members are its parts. How it is kept is in sorted-set-store.ts. */
+/** The `KeyType` of sorted sets. The members are the parts. The storage is in sorted-set-store.ts. */
 import {Change} from '../../../record/codec.ts'
 import {hashBytes} from '../../keyspace/hash.ts'
 import {TYPE_SORTED_SET, isLarge, tableOf} from '../../keyspace/node.ts'

@@ -1,9 +1,9 @@
 /**
- * The blocks of an order tree (order-tree.ts). A leaf has members in their order, an inner block the blocks below it; an entry of that begins with a copy of the
- * first member below, so that a search looks at no other block before it goes there.
+ * The blocks of an order tree (order-tree.ts). A leaf holds members in order, and an inner block holds its children. Each inner entry begins with a copy of its
+ * child's first member, so a search chooses a child without reading other blocks.
  *
  *   word 0  entries      word 1  level, 0 = a leaf
- *   then the entries: a score (float64) and a node; in an inner block also a block, and how many members lie below it
+ *   then the entries: a score (float64) and a node; in an inner block also a child, and the number of members below it
  */
 import {GRANULE_MASK, KIND_FIXED, PAGE_SHIFT} from '../../keyspace/memory.ts'
 import {pageView, setWord, word} from '../../keyspace/node.ts'

@@ -1,6 +1,6 @@
 /**
- * Which blocks a large stream has, in order: for each its id in the stream's table, a name that none of its parts is lower than, and how many it has.
- * Arrays with room at both ends: entries come at one and go at the other.
+ * The ordered index of a large stream's blocks. For each it has the id in the stream's table, a lower bound of its parts' names, and the number of parts. The
+ * arrays have spare room at both ends, because entries are added at one end and removed at the other.
  */
 import {NAME_BYTES_MAX} from './part-name.ts'
 import type {PartName} from './part-name.ts'

@@ -1,12 +1,12 @@
 /**
- * A block has parts of a stream in their order. It is the value of a node of its own, or of a small stream's key behind the head (head.ts).
+ * A block holds parts of a stream, in order. It is the value of its own node, or follows the head (head.ts) in the key of a small stream.
  *
  *   base length u8 | base | { shared u8, length u8, value length (size.ts), rest of the name, value } ...
  *
- * A name begins with as many bytes of the base as it has in common with it (`shared`), which are left out. The base is some name and stays the same
- * while parts come and go, so that none of them depends on its neighbours.
+ * A name omits the prefix that it has in common with the base (`shared` bytes). The base stays the same while parts are added and removed, so no part depends
+ * on its neighbours.
  *
- * This class stands at one part, or behind the last. It is valid until memory changes.
+ * This class points at one part, or past the last. It is valid until memory changes.
  */
 import {pageBytes, pageView, valueLength, valueOffset} from '../../keyspace/node.ts'
 import {PartName} from './part-name.ts'

@@ -1,11 +1,11 @@
 /**
- * The head of a stream: what its key's own node has, small or large.
+ * The head of a stream, which is in its key's node whether the stream is small or large.
  *
  *   table i32, 0 = the parts are packed behind the head | entries u32 | parts u32 | parts that follow from others u32
  *   last id 16 | highest id that was deleted 16 | entries that were ever added u64
  *   highest id of an entry that was ever here 16 | groups u32
  *
- * The second line is what is recorded of the stream itself, as the value of its part HEAD.
+ * The second line is what records store of the stream itself, as the value of its part HEAD.
  */
 import {viewOf} from '../../../base/bytes.ts'
 import {pageView, valueOffset} from '../../keyspace/node.ts'

@@ -1,4 +1,4 @@
-/** Blocks of a stream's parts: the one in its own node lies behind its head. */
+/** The blocks of a stream's parts. The block in the stream's own node follows its head. */
 import {TYPE_STREAM, pageBytes, valueOffset, writeBytes} from '../../keyspace/node.ts'
 import {PackedBlocks} from '../packed-blocks.ts'
 import {partBytes, writePart} from './block.ts'

@@ -1,4 +1,4 @@
-/** Stands at one part of a stream and goes to its neighbours. Valid until the stream changes, or memory does. */
+/** A cursor over the parts of a stream. It is valid until the stream or memory changes. */
 import {isLarge} from '../../keyspace/node.ts'
 import {Block} from './block.ts'
 import {HEAD_BYTES} from './head.ts'

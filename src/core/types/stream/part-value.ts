@@ -1,4 +1,4 @@
-/** What the parts of a stream say, as values (stream-store.ts describes them). */
+/** Encodes the values of a stream's parts. stream-store.ts describes them. */
 import {viewOf} from '../../../base/bytes.ts'
 import {areFields} from './fields.ts'
 import {readId, writeWideId} from './id.ts'

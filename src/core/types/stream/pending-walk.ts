@@ -1,4 +1,4 @@
-/** Goes over what is pending of a group, or of one of its consumers, some at a time: the stream's node may move in between. */
+/** Iterates in batches over the pending entries of a group or consumer. The stream's node may move between batches. */
 import {CONSUMER_PENDING_ID_AT, PartName} from './part-name.ts'
 import {readId} from './id.ts'
 import {pendingAt} from './part-value.ts'

@@ -1,9 +1,9 @@
 /**
- * A stream on another server: `DEL key`, `XADD key id field value ...` for each entry, `XSETID`, then its groups: `XGROUP CREATE`, their consumers, and what is
- * pending with `XCLAIM ... FORCE JUSTID`, `PEXPIREAT key ms`.
+ * A stream on another server: `DEL key`, `XADD key id field value ...` for each entry, `XSETID`, then its groups: `XGROUP CREATE`, their consumers, and the
+ * pending entries with `XCLAIM ... FORCE JUSTID`, `PEXPIREAT key ms`.
  *
- * A request whose reply was lost is sent again: that the entry or group is there already is what was wanted. XCLAIM takes only entries that are there, so one that
- * is gone and still pending gets a placeholder until the groups are written.
+ * A request whose reply was lost is sent again, so an error that the entry or group already exists counts as success. XCLAIM accepts only existing entries, so
+ * a deleted entry that is still pending gets a placeholder until the groups are written.
  */
 import {REPLAY_CHUNK_BYTES_MAX, REPLAY_CHUNK_FIELDS_MAX} from '../../../constants.ts'
 import {NO_EXPIRY} from '../../keyspace/node.ts'

@@ -1,4 +1,4 @@
-/** CONFIG: entries and bytes of a node of Redis' streams, of which a trim with `~` takes out whole ones. */
+/** CONFIG: the entries and bytes of a node in Redis' streams. A trim with `~` removes only whole nodes. */
 import {setBytes, setInteger} from '../../command/config/setting-value.ts'
 import type {LiveSetting} from '../../command/config/setting-value.ts'
 

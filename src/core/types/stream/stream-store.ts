@@ -1,9 +1,9 @@
 /**
- * What the parts of a stream mean (part-name.ts), and what follows from each change: how many entries and groups there are, the last id, and a consumer's own list of
- * what is pending.
+ * Interprets the parts of a stream (part-name.ts), and updates what each change implies: the counts of entries and groups, the last id, and each consumer's
+ * list of pending entries.
  *
  *   HEAD                last id, highest deleted id, entries ever added (head.ts)
- *   an entry            its fields (fields.ts). One above the last id is a new one: it becomes that, and is counted as added
+ *   an entry            its fields (fields.ts). An id above the last id is a new entry: it becomes the last id, and is counted as added
  *   a group             entries read i64, last id 16, name
  *   a consumer          seen and active, Unix ms, i64 each, name
  *   a pending entry     consumer u32, time of its delivery u48, deliveries (a number of as many bytes as it needs)

@@ -1,4 +1,4 @@
-/** What a stream answers as every type does. Its parts are in part-name.ts; how they are kept is in part-store.ts. */
+/** The `KeyType` of streams. Their parts are described in part-name.ts, and stored by part-store.ts. */
 import {Change, NO_EXPIRY} from '../../../record/codec.ts'
 import {OP_PART_CUT, OP_PART_SET} from '../../../record/op.ts'
 import {DESCRIPTOR_BYTES} from '../../keyspace/dict.ts'

@@ -1,4 +1,4 @@
-/** Strings as rows of bits: SETBIT GETBIT BITCOUNT BITPOS BITOP. Numbers of some bits are in bit-field.ts. */
+/** Bitmap commands: SETBIT GETBIT BITCOUNT BITPOS BITOP. BITFIELD is in bit-field.ts. */
 import {VALUE_BYTES_MAX} from '../../../constants.ts'
 import {isKeyTooLong} from '../../command/access.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX, ERR_WRONG_TYPE} from '../../command/context.ts'

@@ -1,4 +1,4 @@
-/** How the commands on bits are called and documented. Who executes them is in bit-commands.ts and bit-field.ts. */
+/** The specs of the commands on bits. The handlers are in bit-commands.ts and bit-field.ts. */
 import type {ArgumentSpec, CommandFlag, CommandSpec, KeyFlag, KeySpec} from '../../command/command.ts'
 
 const KEY: ArgumentSpec = {name: 'key', type: 'key'}

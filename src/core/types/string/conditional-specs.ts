@@ -1,4 +1,4 @@
-/** How the string commands that newer servers have are called and documented. */
+/** The specs of the string commands that newer servers have. */
 import {EXPIRATION_KEEP, EXPIRATION_PERSIST, KEY, NX, PAIRS, XX} from './string-specs.ts'
 import type {ArgumentSpec, CommandSpec} from '../../command/command.ts'
 

@@ -1,4 +1,4 @@
-/** Strings: deleting one if it is what it should be, which releases a lock, and setting several with one expiry. DELIFEQ DELEX MSETEX. */
+/** String commands that delete on a condition, as when releasing a lock, or set several keys with one expiry: DELIFEQ DELEX MSETEX. */
 import {isKeyTooLong} from '../../command/access.ts'
 import {ERR_SYNTAX, ERR_WRONG_TYPE} from '../../command/context.ts'
 import {expireTime, nextExpiryUnit, type ExpiryUnit} from '../../command/keys/expire-time.ts'

@@ -1,4 +1,4 @@
-/** INCREX: adds to the number that a key holds, within bounds, and sets when it expires; what a rate limiter does, in one step. */
+/** INCREX: adds to a key's number within bounds, and sets its expiry. It does a rate limiter's work in one step. */
 import {INT64_MAX, INT64_MIN, parseInt64} from '../../../base/numbers.ts'
 import {addLongDoubles} from '../../../base/long-double.ts'
 import {isKeyTooLong} from '../../command/access.ts'

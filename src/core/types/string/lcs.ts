@@ -1,4 +1,4 @@
-/** Longest common subsequence by dynamic programming (Wagner, Fischer 1974), walked back from the end as Redis does, so that ties fall alike. */
+/** Longest common subsequence by dynamic programming (Wagner, Fischer 1974). It backtracks from the end as Redis does, so ties resolve the same way. */
 import type {Steps} from '../../command/generator-job.ts'
 
 /** So many cells of the table are one node of work. */

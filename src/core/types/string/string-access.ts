@@ -1,4 +1,4 @@
-/** What the commands on strings share. */
+/** Helpers that the string commands share. */
 import {OP_SET} from '../../../record/op.ts'
 import {TYPE_STRING, pageBytes, pageView, typeOf, valueLength, valueOffset} from '../../keyspace/node.ts'
 import type {Context} from '../../command/context.ts'

@@ -1,4 +1,4 @@
-/** How the string commands are called and documented. Who executes them is in string.ts. */
+/** The specs of the string commands. The handlers are in string-commands.ts and its neighbours. */
 import type {ArgumentSpec, CommandSpec} from '../../command/command.ts'
 
 export const KEY: ArgumentSpec = {name: 'key', type: 'key'}

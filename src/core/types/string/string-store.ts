@@ -1,6 +1,4 @@
-/**
- * Strings: the value lies behind the key in the key's own node. Hot path: `apply`, measured by `npm run bench`.
- */
+/** Stores strings. The value follows the key in the key's own node. Hot path: `apply`, measured by `npm run bench`. */
 import {VALUE_BYTES_MAX} from '../../../constants.ts'
 import {OP_SET} from '../../../record/op.ts'
 import {parseInt64} from '../../../base/numbers.ts'

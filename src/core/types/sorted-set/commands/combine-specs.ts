@@ -1,4 +1,4 @@
-/** How the commands on several sorted sets are called and documented. */
+/** The specs of the commands on several sorted sets. */
 import {KEY, WITHSCORES, spec} from './spec.ts'
 import type {ArgumentSpec, CommandSpec, KeyFlag, KeySpec} from '../../../command/command.ts'
 

@@ -1,6 +1,6 @@
 /**
- * Several keys together: union, intersection and difference. Sets may stand among sorted sets; each of their members has the score 1. What is asked
- * of a key is what every type answers (type.ts), so that nothing here knows how a set is kept.
+ * Union, intersection and difference of sorted sets. Plain sets may be among the inputs, and their members have the score 1. It reads keys only through the
+ * common type interface (type.ts), so it does not know how a set is stored.
  */
 import {copyBytes, viewOf} from '../../../../base/bytes.ts'
 import {Change} from '../../../../record/codec.ts'

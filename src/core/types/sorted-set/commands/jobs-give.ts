@@ -1,4 +1,4 @@
-/** What several sorted sets have together is made as a set of its own, in steps, and given to the client. */
+/** Combines several sorted sets into a temporary set, in steps, and returns it to the client. */
 import {NO_EXPIRY} from '../../../../record/codec.ts'
 import {LongReply} from '../../../command/long-reply.ts'
 import {beginMembers, replyMember} from './access.ts'

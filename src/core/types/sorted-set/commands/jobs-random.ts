@@ -1,4 +1,4 @@
-/** Giving random members of a sorted set, in steps. */
+/** Returns random members of a sorted set, in steps. */
 import {LongReply} from '../../../command/long-reply.ts'
 import {beginMembers, countOf, replyMember} from './access.ts'
 import {KeyOfSet} from './sources.ts'

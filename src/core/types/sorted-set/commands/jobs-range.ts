@@ -1,4 +1,4 @@
-/** Giving many members of a large sorted set, in steps. */
+/** Returns many members of a large sorted set, in steps. */
 import {LongReply} from '../../../command/long-reply.ts'
 import {beginMembers, replyMember} from './access.ts'
 import {KeyOfSet} from './sources.ts'

@@ -1,4 +1,4 @@
-/** Taking many members out of a large sorted set, in steps: one by one, or, where most go, what stays is made a new set (jobs-store.ts). */
+/** Removes many members of a large sorted set, in steps. It deletes them one by one, or builds a new set from the rest if most are removed (jobs-store.ts). */
 import {EVENT_SORTED_SET} from '../../../changes/events.ts'
 import {TakeJob} from '../../jobs-take.ts'
 import {expireAt} from '../../../keyspace/node.ts'

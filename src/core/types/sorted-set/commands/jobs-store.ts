@@ -1,6 +1,6 @@
 /**
- * A sorted set takes the place of a key's value: ZRANGESTORE, ZUNIONSTORE and related commands, and what is left of a large set when a large part of it goes.
- * It is made beside what is there, in steps, and nothing is seen of it before the last one.
+ * Replaces a key's value with a new sorted set: for ZRANGESTORE, ZUNIONSTORE and related commands, and for the rest of a large set that loses most members. The
+ * new set is built separately, in steps, and becomes visible in the last step.
  */
 import {EVENT_GENERIC, EVENT_SORTED_SET} from '../../../changes/events.ts'
 import {NO_EXPIRY} from '../../../../record/codec.ts'

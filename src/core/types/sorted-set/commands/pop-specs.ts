@@ -1,4 +1,4 @@
-/** How the commands that take members out of the first of several sorted sets are called and documented, those that wait among them. */
+/** The specs of the commands that pop from the first of several sorted sets, including the blocking ones. */
 import {KEY, spec} from './spec.ts'
 import type {ArgumentSpec, CommandFlag, CommandSpec, KeyFlag, KeySpec} from '../../../command/command.ts'
 

@@ -1,4 +1,4 @@
-/** Which members a command means: by rank, score or name. Whatever it is asked by, a range is one of ranks in the end. */
+/** The range of members that a command selects by rank, score or name. Every range is converted to ranks. */
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../../command/context.ts'
 import {Bound} from '../bound.ts'
 import {countOf} from './access.ts'

@@ -1,4 +1,4 @@
-/** A sorted set that a job makes beside what is there: in no index, and always a large one. */
+/** A temporary sorted set that a job builds. It is in no index, and always has the large encoding. */
 import {Change} from '../../../../record/codec.ts'
 import type {Context} from '../../../command/context.ts'
 import type {Keyspace} from '../../../keyspace/keyspace.ts'

@@ -1,4 +1,4 @@
-/** How the commands on one sorted set are called and documented; those on several are in combine-specs.ts. Who executes them is in sorted-set-commands.ts. */
+/** The specs of the commands on one sorted set; those on several are in combine-specs.ts. The handlers are in sorted-set-commands.ts. */
 import {COMBINE_SPECS} from './combine-specs.ts'
 import {POP_SPECS} from './pop-specs.ts'
 import {BY_MEMBER, KEY, MEMBER, RANGE_COST, READ, READ_SLOW, WITHSCORES, WRITE, WRITE_GROWS, spec} from './spec.ts'

@@ -1,4 +1,4 @@
-/** What a new sorted set is made from, in steps: ranges of another one, here, or several keys together (combine.ts). */
+/** The sources from which a new sorted set is built in steps: ranges of another set (here), or a combination of keys (combine.ts). */
 import type {Context} from '../../../command/context.ts'
 import type {Keyspace} from '../../../keyspace/keyspace.ts'
 import type {MemberVisitor} from '../member-record.ts'

@@ -1,5 +1,5 @@
 /**
- * Sorted sets: giving members a score. ZADD ZINCRBY.
+ * Sorted set commands that set scores: ZADD ZINCRBY.
  *
  * Hot path: ZADD of one member, measured by `npm run bench`.
  */

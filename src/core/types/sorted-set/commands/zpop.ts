@@ -1,4 +1,4 @@
-/** Sorted sets: taking out the members with the lowest or highest scores, or waiting for some. ZPOPMIN ZPOPMAX ZMPOP BZPOPMIN BZPOPMAX BZMPOP. */
+/** Sorted set commands that pop the lowest or highest scores, blocking or not: ZPOPMIN ZPOPMAX ZMPOP BZPOPMIN BZPOPMAX BZMPOP. */
 import {INT64_MAX} from '../../../../base/numbers.ts'
 import {ERR_SYNTAX} from '../../../command/context.ts'
 import {waitForKeys, waitUntil} from '../../../command/wait-for-keys.ts'

@@ -1,4 +1,4 @@
-/** ZRANDMEMBER: random members, each with the same chance. A positive count gives different ones, a negative one any. */
+/** ZRANDMEMBER: random members, each with the same probability. A positive count returns distinct members, and a negative count allows repeats. */
 import {INT64_MAX} from '../../../../base/numbers.ts'
 import {REQUEST_ARGS_MAX} from '../../../../constants.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../../command/context.ts'

@@ -1,4 +1,4 @@
-/** Sorted sets: giving ranges of members. ZRANGE with its older forms, and ZRANGESTORE. What takes long is a job. */
+/** Sorted set commands for ranges: ZRANGE with its older forms, and ZRANGESTORE. Long ones run as jobs. */
 import {isKeyTooLong} from '../../../command/access.ts'
 import {isLarge} from '../../../keyspace/node.ts'
 import {beginMembers, openSetToRead, replyMember} from './access.ts'

@@ -1,4 +1,4 @@
-/** Sorted sets: what single members have, and how many there are. ZSCORE ZMSCORE ZCARD ZCOUNT ZLEXCOUNT ZRANK ZREVRANK ZSCAN. */
+/** Sorted set commands that read scores, ranks and counts: ZSCORE ZMSCORE ZCARD ZCOUNT ZLEXCOUNT ZRANK ZREVRANK ZSCAN. */
 import {ERR_SYNTAX} from '../../../command/context.ts'
 import {isMatch, scanCursor, scanOptions} from '../../../command/keys/scan-options.ts'
 import {countOf, findMember, openSetToRead} from './access.ts'

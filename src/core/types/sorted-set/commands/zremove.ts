@@ -1,4 +1,4 @@
-/** Sorted sets: deleting members. ZREM, ZREMRANGEBYRANK and its kin. */
+/** Sorted set commands that delete members: ZREM, ZREMRANGEBYRANK and related commands. */
 import {countOf, deleteMember, findMember, notifyDeleted, openSet} from './access.ts'
 import {removeJob} from './jobs-remove.ts'
 import {BY_LEX, BY_RANK, BY_SCORE, ranksOf, readLimits} from './range.ts'

@@ -1,6 +1,6 @@
 /**
- * What the commands on streams share. A command opens its stream; then `c.node` is the stream's node, which each change may move. What is
- * changed is the stream that was looked up last; `key`: the argument that names it.
+ * Helpers that the stream commands share. After a command opens its stream, `c.node` is the stream's node, which any change may move. Changes apply to the
+ * stream that was looked up last, and `key` is the argument that names it.
  */
 import {NO_EXPIRY} from '../../../../record/codec.ts'
 import {OP_PART_CUT, OP_PART_DELETE, OP_PART_SET} from '../../../../record/op.ts'

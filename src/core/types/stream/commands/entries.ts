@@ -1,4 +1,4 @@
-/** Gives entries of a stream: some at once, and very many, or large ones, by a job that goes on from where it was. */
+/** Returns entries of a stream. A few are returned at once, and many or large ones by a job. */
 import {ReplyWriter} from '../../../../resp/reply-writer.ts'
 import {replyFields} from '../fields.ts'
 import {ENTRY, ENTRY_ID_AT, PartName} from '../part-name.ts'

@@ -1,8 +1,8 @@
 /**
- * What XREADGROUP gives one consumer of one stream: entries that its group was not given yet, or once more those that are pending of it.
- * With CLAIM, entries that have been pending for long enough come before the new ones.
+ * The entries that XREADGROUP delivers to one consumer of one stream: those that are new to its group, or its own pending entries again. With CLAIM, entries
+ * that have been pending for long enough come before the new ones.
  *
- * Each entry that is given is a change, and all of them come true at once. So the command runs in one turn, however large its COUNT.
+ * Each delivery is a change, and all of them apply atomically. So the command runs in one turn, however large its COUNT.
  */
 import {consumerArgument, openStream, setConsumer, setGroup, setPending} from './access.ts'
 import {EntryWalk, beginScratch, giveScratch, replyClaimedAt, replyEntryAt, scratch} from './entries.ts'

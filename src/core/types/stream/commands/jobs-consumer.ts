@@ -1,6 +1,6 @@
 /**
- * XGROUP DELCONSUMER: what is pending of the consumer goes first, some at a time, then the consumer. Should the node lose the bucket in between, less is pending
- * for the one who is sent on with the command: what it wants comes true all the same.
+ * XGROUP DELCONSUMER. It deletes the consumer's pending entries in batches, and then the consumer. If the node loses the bucket midway, the redirected command
+ * finds fewer pending entries, and still reaches the same end state.
  */
 import {Change} from '../../../../record/codec.ts'
 import {EVENT_STREAM} from '../../../changes/events.ts'

@@ -1,4 +1,4 @@
-/** Gives very many entries: XRANGE XREVRANGE XREAD. The keys are parked meanwhile, so the streams stay as they are; their nodes may move. */
+/** Returns very many entries: XRANGE XREVRANGE XREAD. The keys are parked meanwhile, so the streams do not change, but their nodes may move. */
 import {LongReply} from '../../../command/long-reply.ts'
 import {EntryWalk} from './entries.ts'
 import type {Context} from '../../../command/context.ts'

@@ -1,4 +1,4 @@
-/** XINFO STREAM key FULL: the stream with its entries, groups, consumers and what is pending, which may be very much. */
+/** XINFO STREAM key FULL: the stream with its entries, groups, consumers and pending entries. The reply may be very large. */
 import {LongReply} from '../../../command/long-reply.ts'
 import {ITEM_COST, byName} from './by-name.ts'
 import {EntryWalk} from './entries.ts'

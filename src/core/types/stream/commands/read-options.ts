@@ -1,4 +1,4 @@
-/** What XREAD and XREADGROUP are asked for: COUNT, BLOCK, GROUP, NOACK, CLAIM, then streams and where to begin in each. */
+/** Parses the options of XREAD and XREADGROUP: COUNT, BLOCK, GROUP, NOACK, CLAIM, then the streams and their start ids. */
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../../command/context.ts'
 import {ID_MAX, formatId} from '../id.ts'
 import {idArgument, noGroup, openStreamToRead} from './access.ts'

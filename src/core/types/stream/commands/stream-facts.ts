@@ -1,4 +1,4 @@
-/** What XINFO says of a stream and of where a group is in it. */
+/** The values that XINFO reports about a stream and a group's position in it. */
 import {isLarge} from '../../../keyspace/node.ts'
 import {replyId} from '../id.ts'
 import {NOT_KNOWN} from '../part-value.ts'

@@ -1,4 +1,4 @@
-/** How the commands on streams are called and documented. Who executes them is in stream-commands.ts. */
+/** The specs of the commands on streams. The handlers are in stream-commands.ts. */
 import type {ArgumentSpec, CommandFlag, CommandSpec, KeyFlag, KeySpec} from '../../../command/command.ts'
 
 /** Below it other nodes know no records of streams. */

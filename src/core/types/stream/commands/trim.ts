@@ -1,4 +1,4 @@
-/** What XADD and XTRIM take from the beginning of a stream. */
+/** Trims the beginning of a stream, for XADD and XTRIM. */
 import {cutEntries, deleteEntry, deletePending} from './access.ts'
 import {ID_MAX, readId} from '../id.ts'
 import {ENTRY, ENTRY_ID_AT, PartName} from '../part-name.ts'

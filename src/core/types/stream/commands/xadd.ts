@@ -1,4 +1,4 @@
-/** Entries that come and go: XADD XTRIM XDEL XSETID. */
+/** Commands that add and remove entries: XADD XTRIM XDEL XSETID. */
 import {ERR_NOT_INTEGER, ERR_NO_SUCH_KEY, ERR_SYNTAX} from '../../../command/context.ts'
 import {EVENT_STREAM} from '../../../changes/events.ts'
 import {isKeyTooLong} from '../../../command/access.ts'

@@ -1,4 +1,4 @@
-/** Deletes that mind what is pending: XDELEX XACKDEL. */
+/** Deletes that take pending entries into account: XDELEX XACKDEL. */
 import {ERR_SYNTAX} from '../../../command/context.ts'
 import {EVENT_STREAM} from '../../../changes/events.ts'
 import {deleteEntry, deletePending, idArgument, openStream} from './access.ts'

@@ -1,4 +1,4 @@
-/** XINFO: what there is of a stream, its groups and their consumers. */
+/** XINFO: describes a stream, its groups and their consumers. */
 import {ERR_NOT_INTEGER, ERR_NO_SUCH_KEY} from '../../../command/context.ts'
 import {startSteps} from '../../../command/generator-job.ts'
 import {HeldKey} from '../../../command/held-key.ts'

@@ -1,4 +1,4 @@
-/** What was given to consumers and not acknowledged yet: XACK XPENDING XCLAIM XAUTOCLAIM. */
+/** Commands for entries that were delivered but not yet acknowledged: XACK XPENDING XCLAIM XAUTOCLAIM. */
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../../command/context.ts'
 import {
   asGroup,

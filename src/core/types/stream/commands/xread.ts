@@ -1,4 +1,4 @@
-/** Entries behind an id, of several streams, now or when they come: XREAD XREADGROUP. */
+/** Reads the entries after an id from several streams, blocking or not: XREAD XREADGROUP. */
 import {TYPE_STREAM} from '../../../keyspace/node.ts'
 import {waitForKeys} from '../../../command/wait-for-keys.ts'
 import {asGroup, openStream} from './access.ts'
