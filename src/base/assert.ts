@@ -1,4 +1,4 @@
-/** A broken invariant: our bug, never the user's. */
+/** Asserts an invariant. A failure is a bug in kv, never a user's mistake. */
 export class AssertionError extends Error {
   override readonly name = 'AssertionError'
 }

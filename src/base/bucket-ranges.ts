@@ -1,4 +1,4 @@
-/** Buckets as people and entries write them: `0-99,200,300-400`, ascending, without overlap. */
+/** Bucket ranges as users and Raft entries write them: `0-99,200,300-400`, ascending, without overlap. */
 import {BUCKET_COUNT} from '../constants.ts'
 
 /** `buckets`: ascending, each once. */

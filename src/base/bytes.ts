@@ -1,7 +1,7 @@
 /**
- * Copies and compares bytes several at a time. A plain loop takes 2 ns for each byte and a call into the runtime 80 ns whatever the length; most keys and values lie
- * between. Words at any offset can only be read through a DataView: what is long-lived keeps one beside its buffer, and of all others the last one is remembered,
- * since many calls in a row are about the same bytes (those that a socket was read into).
+ * Copies and compares bytes several at a time. A plain loop takes 2 ns per byte, and a call into the runtime takes 80 ns whatever the length. Most keys and
+ * values are too long for the first and too short for the second. Reading unaligned words needs a DataView. Long-lived buffers keep their own, and for all
+ * others the last view is cached, because consecutive calls often use the same buffer (a socket's read buffer).
  *
  * Hot path: measured by `npm run bench`.
  */

@@ -1,4 +1,4 @@
-/** Of a node that is one of the cores of `kv node start --cores`. */
+/** The position of a node among the cores of `kv node start --cores`. */
 export interface CorePlace {
   /** The same for all of them: host:port of the first. */
   readonly of: string

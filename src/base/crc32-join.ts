@@ -1,6 +1,6 @@
 /**
- * The CRC32 of two pieces as one, from those of each: so that no byte is summed twice, and a sum can be begun before it is known what stands in front.
- * To append n zero bytes multiplies a CRC by x^8n, modulo the polynomial. That takes one multiplication for each byte of n.
+ * Combines the CRC32s of two pieces into the CRC32 of both. So no byte is summed twice, and a sum can start before the bytes in front of it are known.
+ * Appending n zero bytes multiplies a CRC by x^8n, modulo the polynomial. That takes one multiplication for each byte of n.
  */
 
 /** The polynomial of CRC32, its highest power (x^32) left out. As in the CRC itself the highest bit is x^0. */

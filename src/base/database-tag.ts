@@ -1,4 +1,4 @@
-/** A database is a hash tag: its key `foo` is stored as `{0}foo`, so all of its keys lie in one bucket. */
+/** A database is a hash tag: its key `foo` is stored as `{0}foo`, so all its keys are in one bucket. */
 import {DATABASES_MAX} from '../constants.ts'
 import {keyBucket} from './crc16.ts'
 

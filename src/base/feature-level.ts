@@ -1,24 +1,25 @@
 /**
- * Feature levels: how nodes of two versions work side by side. A cluster has agreed on one level (core/cluster/map/cluster-map.ts). What a level brings
- * (records, entries of the agreed log, messages, contents of files, new meanings of old entries) is used only when the cluster is at that level, and it gets there
- * only by `kv cluster upgrade`, when every member can: an older process could not come back after it.
+ * Feature levels let nodes of two versions work side by side. A cluster has one level (core/cluster/map/cluster-map.ts). A level's features (records, Raft
+ * entries, messages, file contents, new meanings of old entries) are used only when the cluster is at that level. Only `kv cluster upgrade` raises it, and only
+ * when every member supports the new level, because an older process cannot rejoin afterwards.
  *
- *   1  commit 41c8c0f
+ *   1  release 0.1
  *   2  the entries `level` and `password`; records of parts (record/op.ts); format 2 of savefiles, data logs and Raft's files
- *   3  the entries `returned`, `recovered`, `fsync` and `disk`: nodes keep their data on disk, and come back with it; `given-up`: they go on without most voters
- *   4  `recovered` says whose copies have less
+ *   3  the entries `returned`, `recovered`, `fsync` and `disk`: nodes keep their data on disk, and restart with it;
+ *      `given-up`: a cluster continues without most of its voters
+ *   4  `recovered` names the copies that are behind
  *   5  lists, sets, sorted sets and streams; records of a range of a string;
- *      the entry `weights`, and copies of heavy buckets that outlast `down` and `out-of-sync`; data logs write new images as they come;
- *      scripts and functions in the agreed map, in savefiles (format 3) and in data logs;
+ *      the entry `weights`, and copies of heavy buckets that outlast `down` and `out-of-sync`; data logs write new snapshots as they arrive;
+ *      scripts and functions in the cluster map, in savefiles (format 3) and in data logs;
  *      databases: tunnels, their entries of the catalog, rosters of subscribers
- *   6  the entry `users`; users in savefiles (format 4), and in the sessions of tunnels
+ *   6  release 0.6: the entry `users`; users in savefiles (format 4), and in the sessions of tunnels
  *   7  large groups of records travel in parts; a busy node's watchdog tells its peers that it is alive;
  *      a full node asks the masters of its replicas to evict; calls between nodes; the entry `settings`;
  *      the record PARTS, in savefiles of format 5 and logs of format 3; DUMP and FUNCTION DUMP give Redis' payloads; the command KVLOAD;
  *      the entry `events`, stamps on entries, and the history in snapshots of the map
  *
- * A process says in its incarnation how far it can go: the only thing that nodes of level 1 carry everywhere as it is, hello, join, map and snapshot. Theirs have 16
- * digits; later ones have four more, the level.
+ * A process announces its highest level in its incarnation, because that is the only field that level 1 nodes pass on unchanged everywhere: hello, join, map
+ * and snapshot. Their incarnations have 16 digits. Later ones have four more, which are the level.
  */
 import {assert} from './assert.ts'
 

@@ -1,3 +1,3 @@
-/** When a change is safe on the disks of a cluster: before it is acknowledged, within a second, or never. */
+/** When a change reaches the disks of a cluster: before it is acknowledged, within a second, or never. */
 export const FSYNC_MODES = ['always', 'everysec', 'no'] as const
 export type FsyncMode = (typeof FSYNC_MODES)[number]

@@ -1,7 +1,7 @@
 /**
- * Patterns of KEYS, SCAN MATCH, CONFIG GET: `*`, `?`, `[abc]`, `[^a-z]`, `\x`, on bytes, as Redis' stringmatchlen. One place to go
- * back to (the last `*`) is enough, so a hostile pattern costs pattern length times text length, not an exponential. What a set
- * said of a byte is remembered when it is asked again and again, so that its own length does not count.
+ * Matches the patterns of KEYS, SCAN MATCH and CONFIG GET on bytes, like Redis' stringmatchlen: `*`, `?`, `[abc]`, `[^a-z]`, `\x`. It backtracks only to the
+ * last `*`, so a hostile pattern costs pattern length times text length, not exponential time. A set that is tested often caches its result for each byte, so
+ * its own length does not add to the cost.
  */
 
 const STAR = 42

@@ -1,4 +1,4 @@
-/** Numbers as Redis reads them: strict decimal, no sign but `-`, no blanks, no leading zeros. */
+/** Parses numbers as Redis does: strict decimal, no sign but `-`, no spaces, no leading zeros. */
 
 const MINUS = 45
 const ZERO = 48

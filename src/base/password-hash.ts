@@ -1,4 +1,4 @@
-/** How the passwords of users are kept: as Redis does, so that its files and its clients' `#hash` rules fit. */
+/** Hashes users' passwords as Redis does, so that its ACL files and `#hash` rules work. */
 import {hash} from 'node:crypto'
 
 /** 64 hex digits. A string is taken as UTF-8. */

@@ -1,4 +1,4 @@
-/** The name of a script. */
+/** The SHA-1 that names a script. */
 import {hash} from 'node:crypto'
 
 /** 40 hex digits. A string is taken as bytes, in Latin-1. */

@@ -1,4 +1,4 @@
-/** "Did you mean": the known word nearest to what was typed, if any is near enough to be a slip of the fingers. */
+/** "Did you mean": finds the known word nearest to the input, if it is near enough to be a typo. */
 
 /** The nearest of `known`, or undefined if more than a third of the word would have to change. */
 export function nearest(word: string, known: readonly string[]): string | undefined {

@@ -1,4 +1,4 @@
-/** Names of users that mean something to every node. */
+/** User names that have a special meaning on every node. */
 
 /** Who has not said who they are. */
 export const DEFAULT_USER = 'default'

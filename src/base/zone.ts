@@ -1,6 +1,6 @@
 /**
- * Zones: a machine, a rack, an availability zone, or whatever else fails as a whole. The planner puts the copies of a bucket, and the leader the voters, into
- * different ones.
+ * A zone is a machine, a rack, an availability zone, or anything else that fails as a whole. The planner spreads each bucket's copies over zones, and the
+ * leader spreads the voters.
  */
 const ZONE_CHARS_MAX = 64
 

@@ -1,8 +1,9 @@
 /**
- * What can go wrong between a client and a node, and the one question a caller must be able to answer afterwards: did
- * it happen? `outcome` says so, whatever the code: `none` = the node surely did not carry the request out, so it may be
- * sent again; `done` = it surely did, and what failed came after that (an answer of another shape than the method knows); `maybe` = the bytes had left, so it may have been carried out, now or later, and sending it again may do
- * it twice.
+ * The errors between a client and a node. Whatever the code, `outcome` tells the caller whether the request ran:
+ *
+ *   none    it certainly did not run, so it may be sent again
+ *   done    it certainly ran, and something failed afterwards, such as a reply of an unexpected shape
+ *   maybe   it was sent, and may have run or may still run. Sending it again may run it twice
  */
 import {KvError, type ErrorCode} from '../errors.ts'
 

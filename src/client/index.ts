@@ -8,8 +8,8 @@
  *     await client.map('product:1').set({name: 'lamp', price: 30})
  *     await client.close()
  *
- * Times are milliseconds unless a name says otherwise (`ex` of `set` is seconds, as in Redis). Values are text unless a method or an option says buffer. Every error is a
- * `ClientError` with a stable `code` and an `outcome`: `none` (it surely did not happen), `done` (it surely did), `maybe` (nobody can tell).
+ * Times are milliseconds unless a name says otherwise (`ex` of `set` is seconds, as in Redis). Values are text unless a method or an option says buffer. Every
+ * error is a `ClientError` with a stable `code` and an `outcome`: `none` (it did not run), `done` (it ran) or `maybe` (unknown).
  */
 export {connect, KvClient, type PopOptions, type SendOptions, type SetAndGetOptions} from './kv-client.ts'
 export {KvList} from './types/kv-list.ts'

@@ -1,4 +1,4 @@
-/** The client as its users see it: one method for each thing they want. How an operation finds its node, and what happens when it does not, is in operation.ts. */
+/** The client's public class, with one method for each operation. operation.ts routes and retries the operations. */
 import {typedCommand} from './commands/command.ts'
 import * as commands from './commands/commands.ts'
 import {ClientError} from './errors.ts'

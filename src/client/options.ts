@@ -1,4 +1,4 @@
-/** What a caller can set, its defaults, and what is wrong with a value. */
+/** The client's options, their defaults and their validation. */
 import {parseAddress, type Address} from '../base/address.ts'
 import {DEFAULT_PORT} from '../constants.ts'
 import {ClientError} from './errors.ts'

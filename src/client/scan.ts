@@ -1,17 +1,17 @@
 /**
- * All keys of the cluster, each once, whatever moves and fails meanwhile.
+ * Lists every key of the cluster exactly once, despite moves and failures.
  *
- * It goes bucket by bucket, not node by node. A node's own cursor skips the buckets that it does not serve at that moment: what moves to a node that has been walked, or is in the
- * middle of a handoff, would be missed without a word. And each key once for a whole cluster would mean to remember all keys; for one bucket it is few.
+ * It goes bucket by bucket, not node by node. A node's own cursor skips the buckets that it does not serve at that moment, so it would silently miss a bucket
+ * that moves to an already scanned node or is in a handoff. Also, removing duplicates then needs only one bucket's keys in memory, not the whole cluster's.
  *
- * The cursor of a kv node is `cursor in the bucket's table * 16,384 + bucket`, so that a walk can begin at any bucket. It ends when the cursor names another one. That the bucket was
- * really served when the node looked is proved by a key of that bucket (a probe; it need not exist) in the same transaction: EXEC waits for a handoff, and says MOVED
- * afterwards. If another connection answers than the time before, the bucket begins anew, and what has come is left out.
+ * A kv node's cursor is `cursor in the bucket's table * 16,384 + bucket`, so a scan can begin at any bucket, and ends when the cursor names another. A key of
+ * that bucket (a probe, which need not exist) in the same transaction proves that the node served the bucket: EXEC waits for a handoff and then replies MOVED.
+ * If a different connection answers than last time, the bucket starts over, and keys that were already returned are skipped.
  *
  *   MULTI, EXISTS probe, CLUSTER COUNTKEYSINSLOT b, EXEC     256 buckets at a time: which have keys?
  *   MULTI, EXISTS probe, SCAN cursor COUNT n, EXEC           those that do, many at a time
  *
- * An empty cluster costs 65,536 small commands, measured: 0.1 to 0.3 s of CPU on each side; 100,000 keys cost 0.6 s here and 1.2 s there.
+ * Scanning an empty cluster still costs 65,536 small commands.
  */
 import {BUCKET_COUNT} from '../constants.ts'
 import {keyBucket} from '../base/crc16.ts'

@@ -1,4 +1,4 @@
-/** Goes through what an entry speaks of, record by record or line by line. Whoever writes, indexes or checks a log does it here. */
+/** Iterates over the records or lines of a log entry. The code that writes, indexes and checks logs all uses it. */
 import {walkFrames} from '../record/codec.ts'
 import {decodeLogLines, LOG_IMAGE, LOG_NOTE, LOG_RECORDS} from '../record/log-entry.ts'
 import type {LogLine} from '../record/log-entry.ts'

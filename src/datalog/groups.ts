@@ -1,8 +1,8 @@
 /**
- * The groups of an entry's records. A group (the records of one command or transaction) is applied whole or not at all, and it may
- * be cut over several frames of the entry; so its records are gathered until its last one is there, and then handed out at once.
+ * Assembles the groups of an entry's records. A group (the records of one command or transaction) is applied atomically, and may span several frames of the
+ * entry. So its records are collected until the last one arrives, and then handed out together.
  *
- * Hot path: one `Group` is used again for all groups, with plain numbers, because a log has millions of them.
+ * Hot path: one `Group` of plain numbers is reused for all groups, because a log has millions of them.
  */
 import {KvError} from '../errors.ts'
 import {RecordCursor, walkFrames} from '../record/codec.ts'

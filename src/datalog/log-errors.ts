@@ -1,4 +1,4 @@
-/** What can be wrong with a data log as a whole, as errors for a person: each with what to do about it. */
+/** Error messages for problems with a data log as a whole. Each says what to do. */
 import {KvError} from '../errors.ts'
 import {describeErrno} from '../disk/durable-file.ts'
 import {FolderLost, type FolderInUse} from '../disk/folder-lock.ts'

@@ -1,4 +1,4 @@
-/** The calls to the disk that a data log needs; tests put in ones that fail, forget or end the process. */
+/** The file system calls that a data log needs. Tests replace them with ones that fail, lose data or end the process. */
 import {writeSync, writevSync} from 'node:fs'
 import * as fsp from 'node:fs/promises'
 import {nodeFileSystem, type FileSystem, makeFolder} from '../disk/durable-file.ts'

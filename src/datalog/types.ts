@@ -1,4 +1,4 @@
-/** What the parts of the data log agree on: who writes segments, who reads them, and who makes something of what is read. */
+/** The types that the data log's writer, readers and their consumers share. */
 import type {LogEntry} from '../record/log-entry.ts'
 import type {LogPositions} from '../record/log-position.ts'
 

@@ -3,8 +3,8 @@
  *
  *   <path>.tmp-<pid>  write ... write, fsync, close  ->  rename to <path>  ->  fsync of the folder
  *
- * A crash before the rename leaves the old file as it was and a temp that the next writer removes; after it, the new
- * file is there whole. Failures are thrown as node gives them (`errno`, `code`): the caller knows what the file is for.
+ * A crash before the rename leaves the old file unchanged, and a temp file that the next writer removes. After the rename the new file is complete. Failures
+ * are thrown as Node.js reports them (`errno`, `code`), because only the caller knows what the file is for.
  */
 import {constants} from 'node:fs'
 import * as fsp from 'node:fs/promises'

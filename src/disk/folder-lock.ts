@@ -1,18 +1,17 @@
 /**
  * A lock that keeps a second process out of a folder.
  *
- *   <name>/<pid>-<start>-<random>   whose lock it is; the start is the process's, so that a pid that is used again is not taken for it.
- *                                   The file says in which pids these count (boot, pid namespace, host). Its time is renewed every second.
+ *   <name>/<pid>-<start>-<random>   the owner. <start> is the process's start time, so that a reused pid is not mistaken for the owner.
+ *                                   The file names the pid's scope (boot, pid namespace, host). Its time is renewed every second.
  *
- * The lock is a folder, for two things that no file gives: renaming a folder over another succeeds only if that one is empty
- * or not there, so exactly one of several starters wins; and the entry of an owner that crashed can be removed by its name, so
- * that a slow starter cannot remove the lock of a fast one that took it over before.
+ * The lock is a folder, for two reasons. Renaming a folder over another succeeds only if that one is empty or missing, so exactly one of several starters wins.
+ * And a crashed owner's entry can be removed by its name, so a slow starter cannot remove the lock that a faster one has already taken over.
  *
- * Who sees the same processes as the owner asks the system whether that one lives, and need not wait. In another container or on another machine the same
- * number means another process or none: there the lock is watched, and taken over when it was not renewed for a while. An owner that was paused for so long
- * learns of it before it writes again (`confirm`), or within a second (`lost`). To renew only the time takes no room on a full disk.
+ * A process in the owner's pid scope asks the system whether the owner is alive, and need not wait. In another container or on another machine the pid means
+ * nothing. There the process watches the lock, and takes it over if it is not renewed for a while. An owner that was paused for that long finds out before it
+ * writes again (`confirm`), or within a second (`lost`). Renewing only the time works on a full disk too.
  *
- * Locks of versions that renew nothing say nothing of their place, and are judged by their pid as those versions do.
+ * Locks of older versions are not renewed and name no scope. They are judged by their pid, as those versions do.
  */
 import {randomBytes} from 'node:crypto'
 import {mkdir, readdir, readFile, readlink, rename, rm, rmdir, stat, unlink, utimes, writeFile} from 'node:fs/promises'

@@ -1,4 +1,4 @@
-/** A file of certificates or of a key, however an editor or another system saved it. */
+/** Reads a file of certificates or a key, however an editor or another system saved it. */
 import {X509Certificate} from 'node:crypto'
 import {readFileSync, statSync} from 'node:fs'
 import {savedText} from '../base/saved-text.ts'

@@ -1,6 +1,6 @@
 /**
- * fdatasync(2) in a thread of its own, for which the caller waits on the spot, but only for a moment. A fast disk has a group of changes sooner than the loop
- * could turn and be told of it; a slow one holds up nobody but those who wait for it, and while it is slow the caller does not even wait for that moment.
+ * Runs fdatasync(2) in a separate thread, while the caller blocks for a short moment. A fast disk finishes sooner than the event loop could turn and deliver
+ * the result. A slow disk delays only the requests that wait for it, and while it is slow the caller does not block at all.
  *
  * One file is synced at a time.
  */

@@ -1,4 +1,4 @@
-/** What quick-sync.ts and its thread say to each other, in memory that both have. */
+/** The shared memory through which quick-sync.ts and its thread communicate. */
 
 /** Number of the last sync that was asked for, and of the last that is over. */
 export const ASKED = 0

@@ -1,4 +1,4 @@
-/** What the engine asks for, answered with the real world: sockets, the clock's heartbeat, the process, the savefile. */
+/** Implements the engine's `Host` with real sockets, the ticker, the process and the savefile. */
 import {randomBytes} from 'node:crypto'
 import {machine, release, totalmem, type} from 'node:os'
 import type {Address} from '../base/address.ts'

@@ -1,4 +1,4 @@
-/** Takes a port, for clients or for peers, and says in words what was in the way. */
+/** Listens on a port for clients or peers, and explains why if that fails. */
 import {once} from 'node:events'
 import {chmod, lstat, rm} from 'node:fs/promises'
 import {connect, createServer} from 'node:net'

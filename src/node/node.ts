@@ -1,12 +1,12 @@
 /**
- * A running node: joins the engine with sockets, clock, disk. Nothing is decided here; this file says who knows whom and
- * in which order parts start.
+ * A running node: connects the engine to sockets, the clock and the disk. This file makes no decisions. It wires the parts together, and starts them in this
+ * order:
  *
  *   data dir (lock, id) -> engine -> configuration -> ports taken -> the wait of --bootstrap-expect -> data read: the node's own log, --load or a savefile
  *   -> cluster -> what was loaded is in the log -> savefile marked used -> clients served
  *
- * The savefile is marked only when the port is ours: a start that fails must leave it for the next. While data is read clients and other nodes are told so and ask
- * elsewhere; who watches the admin port is told that the node starts.
+ * The savefile is marked only after the port is open, so that a failed start leaves it for the next one. While data is loading, clients and other nodes are
+ * told so and try elsewhere, and the admin port reports that the node is starting.
  */
 import {randomBytes} from 'node:crypto'
 import {join} from 'node:path'

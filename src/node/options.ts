@@ -1,4 +1,4 @@
-/** What a node is started with, and what the one who started it can do with it. `startNode` in `node.ts` takes and returns these. */
+/** The options that `startNode` (node.ts) takes, and the handle that it returns. */
 
 import type {CorePlace} from '../base/core-place.ts'
 import type {FsyncMode} from '../base/fsync-mode.ts'

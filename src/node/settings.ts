@@ -1,4 +1,6 @@
-/** What CONFIG GET and SET know of a running node, by the names of Redis. Settings of the data are in src/core/command/config/config-live.ts. */
+/**
+ * The settings of the running process, under their Redis names, for CONFIG GET and SET. The engine's settings are in src/core/command/config/config-live.ts.
+ */
 import {basename} from 'node:path'
 import {setInteger} from '../core/command/config/setting-value.ts'
 import {BACKLOG} from './clients/client-ports.ts'

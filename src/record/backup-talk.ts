@@ -1,4 +1,4 @@
-/** What a node answers to KVBACKUP (core/backup/backup-command.ts), as JSON. */
+/** A node's replies to KVBACKUP (core/backup/backup-command.ts), as JSON. */
 import type {RecordedCatalog} from './catalog.ts'
 
 /** A node looks this often for holds whose time is over. */

@@ -1,13 +1,12 @@
 /**
- * Gathers encoded records in one reused buffer and cuts them into frames. `RecordWriter` puts the bytes of records in; this
- * decides where frames begin and end. Between two calls of `take()` the buffer holds a row of frames, the last one open:
+ * Collects encoded records in one reused buffer and cuts them into frames. `RecordWriter` writes the records, and this class decides where frames begin and
+ * end. Between two calls of `take()` the buffer holds a sequence of frames, of which the last is open:
  *
  *   | head | records ..... | head | records .... | group so far ... |
  *   0     sealed           start                 group      last    end
  *
- * A record that would push the open frame over the limit first closes it. In the middle of a group the frame is cut before
- * the group, and the group moves up by one head; only a group that fills the frame alone is cut where it stands
- * (`continued`).
+ * A record that would push the open frame over the limit closes it first. In the middle of a group, the frame is cut before the group, and the group shifts by
+ * the size of one head. Only a group that fills the frame alone is split (`continued`).
  */
 import {RECORD_BATCH_BYTES_MAX, RECORD_BYTES_MAX, RECORD_WRITER_KEEP_BYTES_MAX} from '../constants.ts'
 import {assert} from '../base/assert.ts'

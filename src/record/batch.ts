@@ -13,16 +13,15 @@
  *    24    4   crc         CRC32 of the records, seeded with headCrc: the CRC32 of bytes 0..19 and the records as one
  *    28        records
  *
- * The head has a CRC of its own so that its length can be trusted before the records are there: a reader of a file can tell
- * a batch that was cut at the end (torn tail) from one whose length was damaged in the middle, and a reader of a socket does
- * not wait for half a gigabyte because of one flipped bit.
+ * The head has its own CRC, so that its length can be trusted before the records arrive. A file reader can then tell a torn tail from a damaged length, and a
+ * socket reader does not wait for half a gigabyte because of one flipped bit.
  *
- * Chained frames name the frame before them. The name is a field and not the seed of the CRC: each frame can be checked
- * alone (a log read from the middle), and "damaged" and "out of place" are different verdicts.
+ * A chained frame names the frame before it. That name is a field, not the seed of the CRC. So each frame can be checked alone, as when a log is read from the
+ * middle, and "damaged" can be told from "out of place".
  *
- * Groups: a batch holds whole groups. Only a group that alone exceeds the batch limit is cut: its frames say `continued`
- * (the last record's group goes on in the next frame) and `continuation` (the first record's group began in an earlier
- * one), so that a reader knows without parsing a record that a group is incomplete.
+ * A batch holds complete groups. Only a group that alone exceeds the batch limit is split. Its frames are flagged `continued` (the last record's group
+ * continues in the next frame) and `continuation` (the first record's group began in an earlier one). So a reader knows that a group is incomplete without
+ * parsing any record.
  */
 import {crc32} from 'node:zlib'
 import {joinCrc32} from '../base/crc32-join.ts'

@@ -1,6 +1,6 @@
 /**
- * Scripts, libraries of functions and users as they are stored: JSON in which a string has one character for each byte. The agreed map, savefiles, and data logs
- * all hold them so. From feature level 5 on.
+ * The stored form of scripts, function libraries and users: JSON in which a string has one character for each byte. The cluster map, savefiles and data logs
+ * all use it, from feature level 5 on.
  */
 import {DATABASES_MAX} from '../constants.ts'
 import {LOG_NOTE} from './log-entry.ts'

@@ -1,10 +1,10 @@
 /**
- * One change of one key, by name: what a record says (op.ts). A serving node fills it and applies it, `RecordWriter` writes it down, and
- * replay fills it from a record and applies it in the same way.
+ * One change of one key, as an object with the fields of a record (op.ts). A serving node fills and applies it, and `RecordWriter` encodes it. Replay fills it
+ * from a record and applies it in the same way.
  *
- * Hot path: objects of this class are used again and again, so that a change allocates nothing. Each belongs to whoever fills it, and nobody
- * else runs between its first field and the end of `apply`. Only what the op uses is read; the rest may be anything. The constructor gives each
- * field the kind of value that it keeps (small integer, double, Buffer), so that V8 never makes the class anew: `npm run bench`.
+ * Hot path: these objects are reused, so that a change allocates nothing. The code that fills one owns it, and nothing else runs until `apply` ends. Only the
+ * fields that the op uses are read, and the others may hold anything. The constructor gives each field its final kind of value (small integer, double, Buffer),
+ * so that V8 never changes the hidden class: `npm run bench`.
  */
 import {NO_EXPIRY} from './layout.ts'
 import type {RecordCursor} from './cursor.ts'

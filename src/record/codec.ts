@@ -1,6 +1,6 @@
 /**
- * The one door to the record codec. What lies where: layout.ts (bytes of a record), batch.ts (bytes of a frame), op.ts (what
- * a record does). Writing: `Change`, `RecordWriter`. Reading: `readFrame`, then `FrameChain` and `checkFrame`, then `RecordCursor`; or `walkFrames`, which is all of these.
+ * The entry point of the record codec. layout.ts describes a record's bytes, batch.ts a frame's bytes, and op.ts what a record does. To write, use `Change` and
+ * `RecordWriter`. To read, use `readFrame`, then `FrameChain` and `checkFrame`, then `RecordCursor`. `walkFrames` does all of these.
  */
 export {
   FRAME_HEAD_BYTES,

@@ -2,8 +2,8 @@
  * Reads records in place. Hot path: one cursor is reused for all batches, its numeric fields describe the current record,
  * and no object is made per record. The layout is in layout.ts.
  *
- * The bytes may be hostile even where a CRC was right. Every length is checked against its limit and against the end
- * before it is used; a fault ends the reading and is a value (`fault`), never thrown.
+ * The bytes may be hostile even if their CRC is correct. Every length is checked against its limit and against the end before it is used. A fault ends the
+ * reading and is stored in `fault`, never thrown.
  */
 import {BUCKET_COUNT, KEY_BYTES_MAX, VALUE_BYTES_MAX} from '../constants.ts'
 import {assert} from '../base/assert.ts'

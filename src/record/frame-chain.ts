@@ -1,6 +1,6 @@
 /**
- * Judging whole frames: are its records well-formed, and does it follow the frame before it? `readFrame` has already said
- * that the bytes are those that were written; this says that they make sense. Both come before anything is applied.
+ * Validates complete frames: whether a frame's records are well-formed, and whether it follows the previous frame. `readFrame` has already checked that the
+ * bytes are those that were written. Both checks run before anything is applied.
  */
 import type {Frame, FrameFaultCode} from './batch.ts'
 import type {RecordCursor} from './cursor.ts'

@@ -1,6 +1,6 @@
 /**
- * Goes through the records of a body that consists of whole frames and whole groups: a message between nodes, an entry of the data log. Whoever must not
- * apply anything before all of it is known to be well-formed uses `checkFrame` instead.
+ * Iterates over the records of a body that consists of complete frames and groups, such as a message between nodes or a log entry. A caller that must validate
+ * everything before it applies anything uses `checkFrame` instead.
  */
 import {FRAME_HEAD_BYTES, frameEnd, readFrame} from './batch.ts'
 import type {RecordCursor} from './cursor.ts'

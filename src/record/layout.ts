@@ -1,5 +1,5 @@
 /**
- * How one record lies in memory, on the wire and on disk. Little-endian, packed, no padding:
+ * The layout of one record in memory, on the wire and on disk. Little-endian, packed, no padding:
  *
  *   off  size  field
  *     0    1   op          OP_* of op.ts
@@ -14,9 +14,8 @@
  *   [      8   expireAt ]  if flag expireAt: unix ms, two's complement; any safe integer, the past too
  *              key, then field (or part), then value (or end of a cut): raw bytes
  *
- * There is one way to write a record: which of field, value and expireAt are there follows from the op (`OP_SHAPE_*`), so
- * equal records are equal bytes. Lengths are fixed u32, not varints: both took the same time in a trial, varints save 6
- * bytes, and fixed ones can be checked all at once.
+ * A record has only one encoding: the op (`OP_SHAPE_*`) determines which of field, value and expireAt are present, so equal records are equal bytes. Lengths
+ * are fixed u32, not varints. Varints would save 6 bytes and no time, and fixed lengths can be checked all at once.
  *
  * Records have no checksum of their own; batches do (batch.ts).
  */

@@ -1,18 +1,18 @@
 /**
- * What a data log consists of, in the order in which a data-log node heard of it. An entry is a kind and a body:
+ * The entries of a data log, which are stored in the order in which the node received them. An entry is a kind and a body:
  *
- *   RECORDS      frames (batch.ts) of whole groups: changes, of any buckets, as their masters sent them
- *   IMAGE        frames of whole groups that are part of the images of buckets
- *   IMAGE_BEGIN  lines: the bucket begins anew here, empty, at this position; what stands before is not continued. Why: `code`
- *   IMAGE_END    lines: the image, together with the RECORDS of the bucket since its begin, is whole
- *   EPOCH        lines: the bucket goes on from this seq in this epoch, under a new master that has the same content
- *   NOTE         JSON of the process that writes: when it began, which incarnation, which version; or the libraries and users from here on (catalog.ts)
+ *   RECORDS      frames (batch.ts) of complete groups: changes of any buckets, as their masters sent them
+ *   IMAGE        frames of complete groups that are part of buckets' snapshots
+ *   IMAGE_BEGIN  lines: the bucket starts over here, empty, at this position; earlier entries are not continued. `code` gives the reason
+ *   IMAGE_END    lines: the snapshot is complete, together with the bucket's RECORDS since it began
+ *   EPOCH        lines: the bucket continues from this seq in this epoch, under a new master that has the same content
+ *   NOTE         JSON about the writing process (start time, incarnation, version), or the libraries and users from here on (catalog.ts)
  *
  * All lines are the same 15 bytes, little-endian: bucket u16, epoch u32, seq f64, code u8.
  *
- * A bucket is *whole* after IMAGE_END, until its next IMAGE_BEGIN. In RECORDS, a record of a bucket that has had an IMAGE_BEGIN has its epoch and begins at its seq + 1
- * (log-position.ts). The content of a bucket at any point of the log is: begin empty at the last IMAGE_BEGIN whose IMAGE_END is there, and apply all
- * records of the bucket in IMAGE and RECORDS from there on, in order.
+ * A bucket is complete (*whole* in the code) from IMAGE_END until its next IMAGE_BEGIN. Once a bucket has had an IMAGE_BEGIN, each of its records in RECORDS
+ * has its epoch and begins at its seq + 1 (log-position.ts). To get a bucket's content at any point of the log, start empty at the last IMAGE_BEGIN that has an
+ * IMAGE_END, and apply all its later records from IMAGE and RECORDS in order.
  */
 import {BUCKET_COUNT} from '../constants.ts'
 import {bytesOf} from './frame-rows.ts'

@@ -1,6 +1,6 @@
 /**
- * How far a data log is, for each bucket: the position that its entries (log-entry.ts) lead to, and whether they follow each other without a gap. Whoever
- * writes a log, reads one, or checks one keeps such a table; it can be written down and read again.
+ * A data log's position in each bucket: where its entries (log-entry.ts) lead, and whether they follow each other without a gap. Writers, readers and checkers
+ * all keep this table. It can be stored and loaded.
  */
 import {BUCKET_COUNT} from '../constants.ts'
 import {IMAGE_DROPPED, IMAGE_RENEWED, LOG_EPOCH, LOG_IMAGE_BEGIN, LOG_IMAGE_END} from './log-entry.ts'

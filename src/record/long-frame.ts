@@ -1,6 +1,6 @@
 /**
- * A frame with one record whose value is too large to be copied and summed in one go: it is put together in steps. The value is the last
- * thing in a record (layout.ts), so what stands before it can come last: it names the seq of the moment at which the value is whole.
+ * Builds a frame in steps, for one record whose value is too large to copy and checksum at once. The value is the last field of a record (layout.ts), so the
+ * fields before it can be filled in last. They carry the seq of the moment when the value is complete.
  */
 import {crc32} from 'node:zlib'
 import {assert} from '../base/assert.ts'

@@ -1,13 +1,13 @@
 /**
- * The ops of a record. Each is an absolute effect on one key (or one field of a map): applying a record twice changes
- * nothing, and no op depends on the value it finds. Commands never travel, their effects do.
+ * The ops of a record. Each is an absolute effect on one key, or on one field of a hash. Applying a record twice changes nothing, and no op depends on the
+ * value that it finds. Only effects are replicated, never commands.
  *
  * | op          | uses                     | effect                                                              |
  * |-------------|--------------------------|---------------------------------------------------------------------|
  * | SET         | key, value, [expireAt]   | key becomes this string; its expiry becomes expireAt, or none       |
  * | DELETE      | key                      | key is gone                                                         |
- * | MAP_SET     | key, field, value, [expireAt] | field of the map (made if missing) becomes value with that expiry, or none; the key's own expiry stays |
- * | MAP_DELETE  | key, field               | field is gone; a map without fields is gone                         |
+ * | MAP_SET     | key, field, value, [expireAt] | sets the field and its expiry, or none; creates the hash if missing; the key's own expiry stays |
+ * | MAP_DELETE  | key, field               | field is gone; a hash without fields is gone                        |
  * | EXPIRE_AT   | key, expireAt            | key expires then                                                    |
  * | PERSIST     | key                      | key does not expire                                                 |
  * | FIELD_EXPIRE_AT | key, field, expireAt | field expires then                                                  |
@@ -16,14 +16,14 @@
  * | PART_SET    | type, key, part, value, [expireAt] | part of a key of this type becomes value; the key is made, in place of one of another type; its own expiry stays |
  * | PART_DELETE | type, key, part          | part is gone                                                        |
  * | PART_CUT    | type, key, [part], [end] | all parts from `part` up to but without `end` are gone; absent: from the first, to the last |
- * | SET_RANGE   | key, offset, value       | the string has these bytes from the offset on, with zeros before them where it was shorter; it is made, in place of a key of another type; its expiry stays |
+ * | SET_RANGE   | key, offset, value       | writes the bytes at the offset, padding with zeros; replaces a missing or non-string key; the expiry stays |
  * | PARTS       | type, key, pairs, [expireAt] | one MAP_SET (type 0) or PART_SET for each pair, in order; then EXPIRE_AT, if the record has an expiry |
  *
  * SET_RANGE exists from feature level 5 on, PARTS from level 7 on. As a change, PARTS takes one seq for each pair and carries the last of them.
  *
- * The ops of parts are for types whose keys consist of parts, in the order of their bytes: a list's are order labels, which leave room between two elements; a set's
- * and a sorted set's are members, the latter's values scores; a stream's are entries by id, and what it knows of groups and consumers. The end of the last part is a
- * DELETE of the key. They exist from feature level 2 on, so that files of that level can hold every type that is to come.
+ * The PART ops are for types whose values consist of parts, ordered by their bytes. A list's parts are order labels, which leave room between two elements. The
+ * parts of a set or sorted set are members, and a sorted set's values are scores. A stream's parts are entries by id, and its groups and consumers. Removing
+ * the last part is a DELETE of the key. These ops exist from feature level 2 on, so that files of that level can hold every later type.
  */
 
 export const OP_SET = 1

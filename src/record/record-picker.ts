@@ -1,4 +1,7 @@
-/** Copies some of the records of rows of frames: what was a group stays one. Groups are of one bucket, so who picks by bucket and seq picks whole ones. */
+/**
+ * Copies selected records out of rows of frames, and keeps groups together. A group belongs to one bucket, so selecting by bucket and seq yields complete
+ * groups.
+ */
 import {RecordWriter} from './writer.ts'
 import type {RecordCursor} from './cursor.ts'
 

@@ -1,4 +1,4 @@
-/** What nodes and `kv config` must agree on: the names of settings, and the reply of CLUSTER SETTINGS. */
+/** The definitions that nodes and `kv config` share: the names of settings, and the reply of CLUSTER SETTINGS. */
 
 /** One setting of one node. */
 export interface SettingReport {

@@ -1,9 +1,8 @@
 /**
- * Writes records. Hot path: every write command ends here, so a record is built from the fields of a change that is used again and again
- * (change.ts), with no object and no view per record. `node test/record/bench.ts` measures it. The bytes are described in layout.ts, batches
- * and groups in batch-builder.ts.
+ * Encodes records. Hot path: every write command ends here, so a record is built from the fields of a reused change (change.ts), with no object or view per
+ * record. `node test/record/bench.ts` measures it. layout.ts describes the bytes, and batch-builder.ts the batches and groups.
  *
- * What does not hold (a range outside its buffer, a number outside its field) is our bug and throws AssertionError.
+ * Invalid input, such as a range outside its buffer or a number too large for its field, is a bug in kv and throws AssertionError.
  */
 import {
   BUCKET_COUNT,

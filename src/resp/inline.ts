@@ -1,7 +1,7 @@
 /**
- * Inline requests: a line of words as one types them into telnet. Words may be quoted; "..." knows \n \r \t \b \a \xHH and \c,
- * '...' knows \'. As Redis' sdssplitargs, its oddity included: a vertical tab or form feed parts words only where blanks are
- * skipped. A zero byte, at which Redis stops to see the line, is a byte like others.
+ * Parses inline requests: a line of words, as typed into telnet. Words may be quoted. "..." supports \n \r \t \b \a \xHH and \c, and '...' supports \'. It
+ * follows Redis' sdssplitargs, including the oddity that a vertical tab or form feed separates words only where spaces are skipped. Unlike in Redis, a zero
+ * byte does not end the line.
  */
 import type {Request} from './request.ts'
 

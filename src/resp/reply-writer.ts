@@ -1,7 +1,6 @@
 /**
- * Writes replies of RESP2 and RESP3 into one growing buffer that is used again and again: no object and no string
- * per reply. What RESP2 lacks is written as RESP2 clients know it (a map as a flat array, a double as a bulk string ...),
- * so commands say what they mean once.
+ * Writes RESP2 and RESP3 replies into one growing, reused buffer, with no object or string per reply. Types that RESP2 lacks are written as its clients expect
+ * (a map as a flat array, a double as a bulk string ...), so a command needs only one code path.
  *
  * `count`-taking methods announce elements; the caller then writes that many (for `map`, that many pairs).
  *

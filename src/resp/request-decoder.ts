@@ -1,9 +1,8 @@
 /**
- * Reads requests of one connection, in place and piece by piece.
+ * Decodes the requests of one connection, incrementally and in place.
  *
- * `next` looks at bytes from outside (the read buffer that all connections share). A complete request is described by
- * `request.buf / off / len / argc` with no copy. An incomplete one is kept in a buffer of the connection's own, at offset 0, together
- * with how far it was read, so that no byte is looked at twice however the request is cut.
+ * `next` reads from the buffer that all connections share. A complete request is described by `request.buf / off / len / argc`, without a copy. An incomplete
+ * one is kept at offset 0 of the connection's own buffer, with the position reached, so that no byte is read twice however the request is split.
  *
  * Texts of protocol errors are Redis' own (networking.c). Everything is bounded: see constants.ts.
  *

@@ -1,5 +1,5 @@
 /**
- * The bytes of a savefile: all data of a node in one file. Little-endian:
+ * The format of a savefile, which holds all data of a node. Little-endian:
  *
  *   header                                      footer
  *   off  size  field                            off  size  field
@@ -22,20 +22,19 @@
  *   104   20   zero
  *   124    4   CRC32 of bytes 0..123
  *
- * The batches are frames of src/record/batch.ts, chained: the first names the header's CRC, each the one before it, the
- * footer the last. So a batch that is missing, doubled, swapped or of another savefile is found, however good its own CRC.
+ * The batches are chained frames of src/record/batch.ts: the first names the header's CRC, each later one the previous batch, and the footer the last. So a
+ * batch that is missing, duplicated, swapped or from another savefile is detected, even if its own CRC is correct.
  *
- * A file that lists its buckets begins each of them, empty ones too, with a CLEAR in the epoch of the node's copy. A bucket without one was lost, or another
- * node's: nothing is known of it. Files without that flag, of an older kv, count as the content of all buckets.
+ * A file that lists its buckets begins each of them, even an empty one, with a CLEAR in the epoch of the node's copy. A bucket without a CLEAR was lost or
+ * belonged to another node, and its content is unknown. Files of an older kv lack that flag, and count as the content of all buckets.
  *
- * Format 2 is for files that have records of parts (record/op.ts), which the first cannot hold: this version reads it and writes none.
+ * Format 2 is for files with records of parts (record/op.ts), which format 1 cannot hold. This version reads it but does not write it.
  *
- * Format 3 is for files with scripts or functions: their catalog (record/catalog.ts) stands between the header and the first batch.
- * Format 4 is the same with users among it: an older kv, which would serve the data without them, refuses it.
- * Format 5 is written from feature level 7 on, and may have records of PARTS. A catalog of 0 bytes is none.
+ * Format 3 is for files with scripts or functions. Their catalog (record/catalog.ts) is between the header and the first batch.
+ * Format 4 adds users to the catalog. An older kv, which would serve the data without them, refuses it.
+ * Format 5 is written from feature level 7 on, and may have PARTS records. A catalog of 0 bytes means that there is none.
  *
- * The header's 128 bytes and their CRC stay where they are in all later formats: that is how an older kv can say "newer"
- * instead of "damaged", and mean it.
+ * The header's 128 bytes and their CRC keep their position in all later formats, so that an older kv can reliably report "newer" instead of "damaged".
  */
 import {crc32} from 'node:zlib'
 import {encodeCatalog, type CatalogContent} from '../record/catalog.ts'

@@ -1,6 +1,6 @@
 /**
- * The savefile: written beside the old one and put in its place in one step (disk/durable-file.ts), read only after all of it
- * was checked. The bytes are described in format.ts, what makes a file good in scan.ts.
+ * Writes and reads savefiles. A new file is written beside the old one and replaces it atomically (disk/durable-file.ts). A file is loaded only after all of it
+ * has been checked. format.ts describes the bytes, and scan.ts validates them.
  *
  * Writing:  open -> append(frames) ... -> commit | abort
  * Loading:  verifySavefile(path), then readSavefile(path, apply), then markUsed(path); or the first two as loadSavefile.

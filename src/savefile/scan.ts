@@ -1,5 +1,5 @@
 /**
- * Judges a savefile piece by piece: a state machine without I/O, given a window of the file's bytes at a time.
+ * Validates a savefile incrementally. It is a state machine without I/O, which gets one window of the file's bytes at a time.
  *
  *   header --> batches --> done
  *      \          \

@@ -1,4 +1,6 @@
-/** The base of a host for an engine that is no node: in the simulator, in tests, and for the commands of an append-only file. Its scripts' threads run in lockstep. */
+/**
+ * A base host for an engine that is not part of a node: in the simulator, in tests, and for replaying an append-only file. Its script threads run in lockstep.
+ */
 import {Threads} from './threads.ts'
 import type {HostFacts, ServerCall, ServerReplies} from '../core/host.ts'
 import type {Session} from '../core/session.ts'

@@ -1,4 +1,4 @@
-/** The CPU time of the thread that asks, and of the others. */
+/** The CPU time of the calling thread, and of the others. */
 
 /** Node.js has `threadCpuUsage` from 22.19 and 23.9 on. Older versions count the whole process, so a script there may move to a thread sooner. */
 export function threadCpuUsage(): NodeJS.CpuUsage {

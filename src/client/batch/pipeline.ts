@@ -1,7 +1,7 @@
 /**
- * A batch of commands. Calls of one turn leave together anyway (connection/connection.ts), so a pipeline needs no wire of its own: it begins all its commands at once, each
- * goes to its node, and each is redirected and repeated by the rules of every operation. What it adds is one promise for all, and that a
- * failure of one does not hide the answers of the others.
+ * A batch of commands. Calls made in one turn are sent together anyway (connection/connection.ts), so a pipeline needs no connection of its own. It starts all
+ * its commands at once, and each is routed, redirected and retried like any operation. It adds one promise for all of them, and one failure does not hide the
+ * other replies.
  */
 import {typedCommand, type Command} from '../commands/command.ts'
 import * as commands from '../commands/commands.ts'

@@ -1,14 +1,14 @@
 /**
- * Runs a transaction: on a connection of its own, because WATCH belongs to a connection.
+ * Runs a transaction on a dedicated connection, because WATCH belongs to a connection.
  *
  *   WATCH keys -> body (reads at once, writes gathered) -> MULTI, writes, EXEC in one write -> replies: done
- *     ^                                                                               |-> null: somebody was faster
+ *     ^                                                                               |-> null: a watched key changed
  *     |                                                                               |-> MOVED, CLUSTERDOWN ...: nothing was applied
  *     |                                                                               |-> another error: fail (none)
  *     |                                                                               '-> no answer: fail (maybe), never again
  *     '---- pause, and the body once more <--- connection lost before EXEC: nothing was applied
  *
- * A connection that answered goes back to its pool, with UNWATCH ahead of whatever comes next if EXEC did not end the watch.
+ * A connection that answered goes back to its pool. If EXEC did not end the watch, UNWATCH precedes its next request.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {KvError} from '../../errors.ts'

@@ -1,4 +1,4 @@
-/** What the body of a transaction has in its hands: reads that are made at once, and writes that are gathered for the end. */
+/** The object that a transaction's body works with. Its reads run at once, and its writes are queued for the end. */
 import {MANY_BUCKETS, nameOf, typedCommand, usage, type Command} from '../commands/command.ts'
 import * as commands from '../commands/commands.ts'
 import {checkArguments} from '../protocol/request-writer.ts'

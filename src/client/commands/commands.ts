@@ -1,4 +1,4 @@
-/** The commands behind the library's methods: arguments in, typed answer out. Pure; who sends them is the caller's affair. */
+/** The commands behind the library's methods: arguments in, typed answer out. They are pure, and the caller sends them. */
 import {usage, type Command} from './command.ts'
 import {bucketOf, type Key} from '../routing/key-bucket.ts'
 import {warnOfNearMisses} from '../known-options.ts'

@@ -1,6 +1,6 @@
 /**
- * Where the keys of a command stand that a caller types (`send`), whether it only reads, and which argument says how long it waits. A command that is not in here is
- * taken for a write with one key, its first argument: wrong about a read costs a retry, wrong about a write could cost data.
+ * Describes the commands that a caller passes to `send`: where their keys are, whether they only read, and which argument is their timeout. An unknown command
+ * is treated as a write whose first argument is its key. Mistaking a read for a write costs a retry, but the opposite could cost data.
  */
 import {streamPlaces} from './stream-request.ts'
 

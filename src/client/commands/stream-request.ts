@@ -1,8 +1,8 @@
 /**
- * XREAD and XREADGROUP: where their keys and their time stand, and what `$` means.
+ * XREAD and XREADGROUP: the positions of their keys and timeout, and the meaning of `$`.
  *
- * `$` is the last id at the moment when a node gets the request. Sent again after a move or a failover, it would skip what was added in between. So the client asks
- * for the last id once, and waits behind that.
+ * `$` is the last id at the moment when a node gets the request. If it were sent again after a move or failover, it would skip the entries added in between. So
+ * the client asks for the last id once, and waits for entries after it.
  */
 
 export interface StreamPlaces {

@@ -1,4 +1,4 @@
-/** What it takes to be let in by a node, beside its address. */
+/** What a client needs to connect to a node, besides its address. */
 
 /** Each is text in PEM, or the bytes of such a file. */
 export interface TlsOptions {

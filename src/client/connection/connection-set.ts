@@ -1,6 +1,6 @@
 /**
- * Every connection of one client, whoever uses it: the shared ones, those of transactions and subscriptions, those that are given up and wait for a last answer, and
- * those that are not open yet. So the end of the client leaves none behind.
+ * Tracks every connection of one client, so that closing the client leaves none open. That includes shared connections, those of transactions and
+ * subscriptions, abandoned ones that await a last reply, and those that are still opening.
  */
 import {Connection, type ConnectionOptions} from './connection.ts'
 import type {Address} from '../../base/address.ts'

@@ -3,16 +3,15 @@
  *
  *   connect --TCP--> --HELLO 3 (or AUTH)--> open --goodbye/close/peer closes/protocol error--> closed
  *
- * Nothing is ever sent twice and nothing is queued for later: when the connection ends, each request that was not
- * answered fails with a code that says whether it may have happened (see errors.ts). A request counts as sent from the
- * moment its bytes are handed to the socket, because from then on nobody can tell. Requests of one turn of the event
- * loop leave in one write, and so do those of callers that go on when a reply has come: `nextTick` runs when they have all had their say.
+ * Nothing is sent twice or queued for later. When the connection ends, each unanswered request fails with a code that says whether it may have run (errors.ts).
+ * A request counts as sent once its bytes are handed to the socket, because its outcome is unknown from then on. Requests of one turn of the event loop leave
+ * in one write. So do those of callers that resume after a reply, because `nextTick` runs after all of them.
  *
- * The caller bounds what is in flight: a request waits in memory until the socket takes it. A reply that is late fails
- * its request but not the connection: order still tells whose it is when it comes. Time counts from the write. When the timer finds a request
- * late, what the socket has is read first; and if this process itself was held up, that time is not the server's.
+ * The caller bounds what is in flight: a request waits in memory until the socket takes it. A late reply fails its request but not the connection, because the
+ * order still identifies it when it arrives. The timeout counts from the write. Before a request times out, the socket is read once more, and time in which
+ * this process was stalled does not count against the server.
  *
- * SUBSCRIBE and its kin are answered by pushes in RESP3, one for each channel; `subscribe` waits for these.
+ * In RESP3, SUBSCRIBE and related commands are answered by pushes, one for each channel. `subscribe` waits for these.
  */
 import type {Socket} from 'node:net'
 import {formatAddress, type Address} from '../../base/address.ts'

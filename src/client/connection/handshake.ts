@@ -1,4 +1,4 @@
-/** What is said first on a connection: `HELLO 3`, with the user and the password if there are any, the way back to RESP2, and SELECT. */
+/** The handshake of a connection: `HELLO 3` with the user and password if there are any, the fallback to RESP2, and SELECT. */
 import {CERTIFICATE_WANTED, ONLY_TLS} from '../../base/tls-words.ts'
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {KvError} from '../../errors.ts'

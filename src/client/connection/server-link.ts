@@ -1,12 +1,12 @@
 /**
- * One server as the client knows it: the one connection to it, and whether it may be tried.
+ * The client's state for one server: its one connection, and whether it may be tried.
  *
  *   idle --connect--> opening --> open --lost, closed by the server, silent--> failed (until `#retryAtMs`) --connect--> opening
  *                        '---no answer---------------------------------------> failed
  *
- * Until its time has come, a failed server is not tried at all: whoever wants it is refused at once and looks elsewhere or waits. Each failure
- * in a row doubles the time; a connection that lasted wipes the past away. A server that has been silent for a whole reply timeout gets no
- * more requests on that connection, but who waits there goes on waiting: it may be slow, and answer yet.
+ * A failed server is not tried until its retry time. Callers are refused at once, and try another server or wait. Each consecutive failure doubles the delay,
+ * and a connection that lasts resets it. If a server is silent for a whole reply timeout, that connection gets no new requests. Pending requests keep waiting,
+ * because the server may only be slow.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {KvError} from '../../errors.ts'

@@ -1,4 +1,7 @@
-/** `redis://user:password@host:port/db`, `rediss://` for TLS and `unix:///path?db=3`, as hosts of databases and configuration files have them. */
+/**
+ * Parses server URLs as hosting providers and configuration files write them: `redis://user:password@host:port/db`, `rediss://` for TLS, and
+ * `unix:///path?db=3`.
+ */
 import {parseAddress, type Address} from '../../base/address.ts'
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {DEFAULT_PORT} from '../../constants.ts'

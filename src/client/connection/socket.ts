@@ -1,4 +1,4 @@
-/** Opens the connection, by TCP, TLS or a Unix socket, in bounded time, and says in words why it could not. */
+/** Opens a TCP, TLS or Unix socket within a timeout, and explains why if that fails. */
 import {createConnection, type OnReadOpts, type Socket} from 'node:net'
 import {formatAddress, isSocketPath, type Address} from '../../base/address.ts'
 import {ClientError} from '../errors.ts'

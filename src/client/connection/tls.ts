@@ -1,4 +1,4 @@
-/** The side of TLS that connects: for clients, and for nodes that dial each other. */
+/** The connecting side of TLS, for clients and for nodes that dial each other. */
 import {isIP, type Socket, type TcpNetConnectOpts} from 'node:net'
 import {checkServerIdentity, connect, createSecureContext, type PeerCertificate, type SecureContext} from 'node:tls'
 import {ClientError} from '../errors.ts'

@@ -5,13 +5,12 @@
  *                       |-> `$ = !` length -> #readBlob -> ...  --------^   ^
  *                       '-> `* % ~ > |` count -> frame on #stack -- full ---'
  *
- * It trusts nothing: depth, counts, line length, blob length and the bytes of one unfinished reply are bounded, memory
- * grows only with bytes that have really arrived (a header that announces 512 MB allocates nothing), and the first byte
- * out of place throws E_PROTOCOL, after which the decoder stays shut, because in RESP there is no way to find the next
- * reply.
+ * It trusts no input. Depth, counts, line length, blob length and the size of an unfinished reply are bounded. Memory grows only with bytes that have arrived,
+ * so a header that announces 512 MB allocates nothing. The first invalid byte throws E_PROTOCOL and closes the decoder for good, because RESP has no way to
+ * find the next reply.
  *
- * What has arrived whole, which is nearly everything, is read in place by `#readQuick`, without a string or a frame for each header; whatever is
- * cut, rare or wrong falls through to the careful path, which knows all cases. `npm run bench -- client` measures it.
+ * Nearly all replies arrive complete, and `#readQuick` reads those in place, without a string or frame for each header. Anything split, rare or invalid falls
+ * through to the slow path, which handles all cases. `npm run bench -- client` measures it.
  *
  * Attributes (`|`) are auxiliary data that the protocol allows a client to ignore: they are checked and dropped. The
  * spec's streamed kinds (`$?`, `*?`) are refused: no server sends them.

@@ -1,4 +1,4 @@
-/** Requests on the wire: always an array of bulk strings, which every server takes and any bytes fit in. */
+/** Encodes a request as an array of bulk strings, which every server accepts and which can hold any bytes. */
 
 /** One argument of a request. Strings are sent as UTF-8, numbers in decimal. */
 export type Argument = string | number | bigint | Uint8Array

@@ -1,9 +1,9 @@
 /**
- * Encodes requests one behind the other, so that those of one turn leave in one write. Hot path; `npm run bench -- client` measures it.
+ * Encodes requests back to back, so that those of one turn leave in one write. Hot path; `npm run bench -- client` measures it.
  *
- * Bytes go into a slab and stay where they are: the socket may go on reading what `take` handed out, while later requests are written behind it. A slab
- * that is full is left to the garbage collector. Short strings are mostly ASCII: their characters are copied one by one, which is
- * faster than a call into C++, and only one that proves to be something else is encoded properly.
+ * Bytes go into a slab and never move, so the socket can keep reading what `take` returned while later requests are appended. A full slab is left to the
+ * garbage collector. Short strings are mostly ASCII, so their characters are copied one by one, which is faster than a call into C++. A string that turns out
+ * not to be ASCII is then encoded properly.
  */
 import type {Argument} from './encoder.ts'
 import {ClientError} from '../errors.ts'

@@ -1,10 +1,10 @@
 /**
- * Listening to channels. Messages are not kept by the server for who is away, so a lost connection means that some may be missing; the reader is told so.
+ * A subscription to channels. The server keeps no messages for a disconnected client, so some may be missed when a connection is lost. The reader is told so.
  *
  *   line: connect -> SUBSCRIBE confirmed -> listening --lost, hung, SUNSUBSCRIBE by the node--> backoff -> connect -> confirmed, `gap` -> listening
  *
- * Sharded channels belong to the master of their bucket: there is one line for each bucket, and it follows the bucket. All others are heard on any node: one line.
- * What the reader does not fetch waits in memory, up to a limit; of more the oldest are dropped, and that is a gap as well.
+ * Sharded channels belong to their bucket's master, so each bucket has its own connection (`line`), which follows the bucket. All other channels work on any
+ * node and share one. Unread messages wait in memory up to a limit. Beyond it the oldest are dropped, which is also reported as a gap.
  */
 import {usage} from '../commands/command.ts'
 import {bucketOf} from '../routing/key-bucket.ts'

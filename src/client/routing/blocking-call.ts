@@ -1,16 +1,16 @@
 /**
- * A call that waits at a node until a key has something for it: BLPOP, XREAD and their kin.
+ * A call that blocks at a node until a key has data for it: BLPOP, XREAD and related commands.
  *
- *   asked without waiting, on the connection that all share -> something: succeed
- *     '-> nothing: BLPOP, with what is left of the time, on a connection that is its own meanwhile
+ *   try without blocking, on the shared connection -> data: succeed
+ *     '-> nothing: BLPOP with the remaining time, on a dedicated connection
  *     ^     |-> something, or nothing and the time is over ---------------------> succeed
- *     |     |-> MOVED, CLUSTERDOWN, unblocked by somebody: nothing was taken, so again, where the key is now
+ *     |     |-> MOVED, CLUSTERDOWN, unblocked by another client: nothing was taken, so retry at the key's current node
  *     |     |-> another error --------------------------------------------------> fail (none)
  *     |     '-> lost: something may have been taken on the way; again only if it reads or is idempotent, else -> fail (maybe)
  *     '-- pause, or a change of the map <-'
  *
- * `timeoutMs` does not end the wait, only the time in which no node can be asked. Who gives up has the node end the wait (CLIENT UNBLOCK) and hears on its own connection what it came
- * to: if something was taken in the same moment the call succeeds with it, so that nothing is lost.
+ * `timeoutMs` does not limit the wait, only the time in which no node can be reached. To cancel, the client sends CLIENT UNBLOCK and reads the result on the
+ * blocked connection. If data was taken at the same moment, the call succeeds with it, so nothing is lost.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {nameOf, pinnedArgs, type Command, type Wait} from '../commands/command.ts'

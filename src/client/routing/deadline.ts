@@ -1,6 +1,6 @@
 /**
- * What ends a call of several steps before it is done: its time is over, the caller's signal was aborted, or the client is closed. Each step hears of it through one signal, whose reason is
- * the error to throw. (A plain operation is one step, and watched by its connection; see operation.ts.)
+ * Ends a call of several steps early: on timeout, when the caller's signal aborts, or when the client closes. All steps share one signal, whose reason is the
+ * error to throw. A plain operation is one step, which its connection times (operation.ts).
  */
 import {ClientError, type Outcome} from '../errors.ts'
 import type {KvError} from '../../errors.ts'

@@ -1,4 +1,4 @@
-/** The bucket of a key as callers have it: text or bytes. */
+/** The bucket of a key that is given as text or bytes. */
 import {crc16Step, keyBucket} from '../../base/crc16.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {ClientError} from '../errors.ts'

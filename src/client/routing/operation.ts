@@ -1,18 +1,18 @@
 /**
- * One operation from the call to its end: which server, how often, how long. Hot path; `npm run bench -- client` measures it.
+ * Routes, retries and times one operation. Hot path; `npm run bench -- client` measures it.
  *
  *   start -> sent to the master as known -> reply --------------------------------------------------> succeed
  *     ^                                       |-> MOVED: at once, there
  *     |                                       |-> CLUSTERDOWN, LOADING ...: nothing was done, so later
  *     |                                       |-> any other error ----------------------------------> fail (none)
- *     |                                       '-> lost or late: nobody knows; again only if that does no harm, else -> fail (maybe)
+ *     |                                       '-> lost or late: outcome unknown; retry only if harmless, else ------> fail (maybe)
  *     '---- wait: backoff, or a change of the map, whichever is first <--- no connection to be had: nothing was done
  *                 '-> the time of the operation is over ---------------------------------------------> fail (none or maybe)
  *
- * The time begins with the write, not with the call: they differ by less than a turn, and no clock is read for each operation. As long as a
- * request is on its way its connection's timer is enough (`patienceMs`); a timer of its own has only who waits.
+ * The timeout starts at the write, not at the call. They differ by less than a turn, and this saves a clock read per operation. While a request is in flight,
+ * its connection's timer is enough (`patienceMs`). Only a waiting operation has its own timer.
  *
- * Nothing is repeated on a guess: only what the node refused before anything was applied, what never left, and reads.
+ * Only three kinds of request are retried: those that the node refused before applying anything, those that were never sent, and reads.
  */
 import {givenUp} from './deadline.ts'
 import {ClientError, isOutcomeUnknown, ReplyError} from '../errors.ts'

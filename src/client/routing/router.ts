@@ -1,4 +1,4 @@
-/** What all operations of a client share: the servers, the settings, and the list of those that wait for the cluster. */
+/** The state that all operations of a client share: the servers, the settings, and the operations that wait for the cluster. */
 import {crossSlot, MANY_BUCKETS, nameOf, type Command} from '../commands/command.ts'
 import {ClientError} from '../errors.ts'
 import {Operation} from './operation.ts'

@@ -1,4 +1,4 @@
-/** Who serves which bucket, as `CLUSTER SLOTS` tells it. Pure: reply in, map out. */
+/** Parses the reply of `CLUSTER SLOTS` into a map from buckets to servers. */
 import {formatAddress, parseAddress, type Address} from '../../base/address.ts'
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {BUCKET_COUNT} from '../../constants.ts'

@@ -1,4 +1,6 @@
-/** From any address to those at which a database can be selected: a standalone server stands for itself, a cluster port of kv names its cluster's. */
+/**
+ * Finds the addresses at which a database can be selected. A standalone server is its own answer, and a kv cluster port names its cluster's standalone ports.
+ */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {tagBucket} from '../../base/database-tag.ts'
 import {Connection, type ConnectionOptions} from '../connection/connection.ts'

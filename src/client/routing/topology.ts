@@ -1,13 +1,13 @@
 /**
- * Which server has which bucket, as the client knows it at the moment, and the links to them.
+ * The client's current map from buckets to servers, and its links to them.
  *
- * It learns from three sides: `CLUSTER SLOTS` of any node that answers (at the start, and whenever something went wrong), `MOVED`, which corrects one
- * bucket, and `SMIGRATED` pushes, which surviving nodes send after a move or a failover. Whoever waits for the cluster is told of every change. What is
- * known may be old; nothing depends on it but speed, because a node that is asked in vain says `MOVED`.
+ * It has three sources: `CLUSTER SLOTS` from any node that answers (at the start and after errors), `MOVED`, which corrects one bucket, and `SMIGRATED` pushes,
+ * which live nodes send after a move or failover. Waiting operations are told of every change. A stale map only costs time, because the wrong node replies
+ * `MOVED`.
  *
- * A node that hangs takes the question for the map and does not answer: after a moment the next one is asked as well, and the first answer counts.
+ * A hung node may accept the request for the map and never answer. So after a moment the next node is asked too, and the first answer wins.
  *
- * Of several standalone ports each says that it has everything. One is used until it fails or says CLUSTERDOWN, so that calls keep their order.
+ * Each standalone port claims all buckets. The client uses one until it fails or replies CLUSTERDOWN, so that calls stay in order.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {ConnectionSet} from '../connection/connection-set.ts'

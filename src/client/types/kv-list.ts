@@ -1,4 +1,4 @@
-/** One list of the cluster: a key whose value is a sequence of values. */
+/** A handle for one list: a key whose value is a sequence of values. */
 import * as commands from '../commands/list-commands.ts'
 import {KvValue} from './kv-value.ts'
 import {asValues, type Value} from '../commands/commands.ts'

@@ -1,4 +1,4 @@
-/** One map of the cluster: a key whose value is a set of fields. */
+/** A handle for one hash, as `client.map()` returns it: a key whose value is a set of fields. */
 import * as commands from '../commands/commands.ts'
 import {iterateMap, iterateMapBuffers, type IterateOptions} from './value-scan.ts'
 import type {Entries, Value} from '../commands/commands.ts'

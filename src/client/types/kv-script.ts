@@ -1,4 +1,4 @@
-/** A Lua script: called by its SHA-1, and sent as a whole when a node does not know that. */
+/** A Lua script. It is called by its SHA-1, and its source is sent if a node does not know it. */
 import {sha1} from '../../base/sha1.ts'
 import {typedCommand} from '../commands/command.ts'
 import {ClientError, ReplyError} from '../errors.ts'

@@ -1,4 +1,4 @@
-/** One set of the cluster: a key whose value is a number of different members. */
+/** A handle for one set: a key whose value is a collection of distinct members. */
 import * as commands from '../commands/set-commands.ts'
 import {asKeys} from '../routing/key-bucket.ts'
 import {asValues, type Value} from '../commands/commands.ts'

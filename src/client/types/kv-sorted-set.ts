@@ -1,4 +1,4 @@
-/** One sorted set of the cluster: a key whose value is a number of different members, each with a score. */
+/** A handle for one sorted set: a key whose value is a collection of distinct members, each with a score. */
 import * as commands from '../commands/sorted-set-commands.ts'
 import {asKeys, type Key} from '../routing/key-bucket.ts'
 import {KvValue} from './kv-value.ts'

@@ -1,4 +1,4 @@
-/** One stream of the cluster: a key whose value is a log of entries. */
+/** A handle for one stream: a key whose value is a log of entries. */
 import * as commands from '../commands/stream-commands.ts'
 import {KvStreamGroup} from './kv-stream-group.ts'
 import {KvValue} from './kv-value.ts'

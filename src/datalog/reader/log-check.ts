@@ -1,7 +1,7 @@
 /**
- * Do the entries of a log follow each other? Goes on after every misfit from what the log says next, so that each hole is told once, with the records that
- * are missing in it. Behind damage that is how one learns what was lost: no record of a bucket is skipped unseen, because the next one has a wrong number; the
- * table at the end of the segment tells of those after which none came.
+ * Checks that the entries of a log follow each other. After a mismatch it continues from the log's next position, so each gap is reported once, with the
+ * records that it lacks. This also shows what damage has destroyed. A missing record is detected by the number of its bucket's next record or, if none follows,
+ * by the table at the end of the segment.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {LOG_IMAGE_BEGIN, LOG_IMAGE_END, LOG_RECORDS} from '../../record/log-entry.ts'

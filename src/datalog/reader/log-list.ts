@@ -1,4 +1,4 @@
-/** What segments a log has: from their footers; only the open one is read. */
+/** Lists the segments of a log from their footers. Only the open segment is read in full. */
 import {errnoCode} from '../../disk/durable-file.ts'
 import {logError, noLog} from '../log-errors.ts'
 import {nodeLogFileSystem, type LogFileSystem} from '../log-fs.ts'

@@ -1,8 +1,8 @@
 /**
- * Reads the entries of a folder in order. Takes no lock and changes nothing: the writer may be running, and compress or remove segments meanwhile. What it has
- * not finished writing is not read; with `follow` it is waited for.
+ * Reads the entries of a folder in order. It takes no lock and changes nothing, so the writer may be running, and may compress or remove segments meanwhile. An
+ * entry that is still being written is not read. With `follow` the reader waits for it.
  *
- * Segments are looked up again each time one is opened: since the last look it may have been compressed, or another one begun.
+ * The segments are listed again each time one is opened, because it may have been compressed since, or a new one may have begun.
  */
 import {join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'

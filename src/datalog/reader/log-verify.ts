@@ -1,6 +1,6 @@
 /**
- * Reads all of a log and says what is wrong with it: bytes that are no blocks, blocks, segments and records that are missing or do not follow. Takes no lock; of
- * a running writer's last segment only what is finished counts.
+ * Reads a whole log and reports its problems: bytes that are not valid blocks, and blocks, segments or records that are missing or out of order. It takes no
+ * lock. In the last segment of a running writer, it checks only what is completely written.
  */
 import {join} from 'node:path'
 import {errnoCode} from '../../disk/durable-file.ts'

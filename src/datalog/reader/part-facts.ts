@@ -1,4 +1,4 @@
-/** What a record of a list, set, sorted set or stream says, by name, for `kv log tail`: its part and its value are in a form that only the type knows. */
+/** Decodes a record of a list, set, sorted set or stream into named fields, for `kv log tail`. Its part and value are in a format that only the type knows. */
 import {viewOf} from '../../base/bytes.ts'
 import {PART_OF_LIST, readLabel} from '../../core/types/list/list-labels.ts'
 import {PART_TYPE as PART_OF_SORTED_SET, scoreIn} from '../../core/types/sorted-set/member-record.ts'

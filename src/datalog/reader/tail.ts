@@ -1,8 +1,7 @@
 /**
- * What is shown of a log: the records and lines of its entries that somebody asked for, in order. Where the entries come from is behind
- * `TailSource`: a folder now; a running data-log node could be another.
+ * Selects the records and lines of a log that `kv log tail` shows, in order. The entries come from a `TailSource`.
  *
- * Hot path: a record that is not wanted costs its numbers being read, no object is made; those that are go to the sink at the cursor.
+ * Hot path: an unwanted record costs only reading its numbers, and creates no object. Wanted records go to the sink at the cursor.
  */
 import {NO_TAG, prefixLength, tagBucket, tagOf} from '../../base/database-tag.ts'
 import {matchesGlobAt} from '../../base/glob.ts'

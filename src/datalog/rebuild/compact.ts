@@ -1,18 +1,17 @@
 /**
- * Compaction: of a log that nobody writes, only the last state of each key is kept.
+ * Compacts a log that has no writer, keeping only the last state of each key.
  *
  *   segments 1 .. n           S ..
  *   | old entries          |  | NOTE, for each bucket IMAGE_BEGIN (compacted), its keys, IMAGE_END | what comes later
  *                          `- sealed here
  *
- * The images are appended like any others, in new segments; when all of them are durable and were read back, the segments before S are
- * removed, the oldest first. So at every moment the folder is a log with the same content, and a kill, a full disk or a power cut leaves
- * one too: an image that was not finished does not count, and a log may begin with any segment. A temporary copy that takes the
- * place of the folder would need two renames, and between them there would be no log. What a run that fails has
- * appended it removes; of one that was killed, the next one does.
+ * The snapshots are appended like any others, in new segments. When all are durable and have been read back, the segments before S are removed, oldest first.
+ * So the folder is always a valid log with the same content, even after a kill, a full disk or a power cut: an unfinished snapshot is ignored, and a log may
+ * begin with any segment. Replacing the folder with a temporary copy would need two renames, with no log between them. A run that fails removes what it
+ * appended. After a kill, the next run does that.
  *
- * An image has the position that its bucket has in the log, so what is appended later goes on from it. An image begins empty: deletes need no
- * trace of their own, and an older image that could bring a deleted key back is gone with its segment. What a bucket was in between is given up.
+ * A snapshot has its bucket's position in the log, so later entries continue from it. A snapshot starts empty, so deletes need no tombstones, and any older
+ * snapshot that could bring a key back is removed with its segment. The history in between is lost.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {join} from 'node:path'

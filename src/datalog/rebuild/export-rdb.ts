@@ -1,9 +1,9 @@
 /**
- * Writes rebuilt content as an RDB file. RDB wants each count before what it counts and knows no deletes, so the keys come from a store that stands still, one
+ * Writes rebuilt content as an RDB file. RDB puts each count before the items and has no deletes, so the keys come from a store that does not change, one
  * partition of the buckets at a time.
  *
- * A key with the tag of a database goes into that database. Any other goes into database 0 under its own name, where it could meet a key of that database: so
- * that partition comes first, and stays in memory.
+ * A key with a database's tag goes into that database. Any other key goes into database 0 under its own name, where it could collide with a key of that
+ * database. So the partition of database 0 comes first, and stays in memory.
  */
 import {lstat} from 'node:fs/promises'
 import {keyBucket} from '../../base/crc16.ts'

@@ -1,4 +1,4 @@
-/** What is at a path that a person typed: a backup, a savefile, the folder of a log, a data dir, or files of Redis. All can be rebuilt. */
+/** Opens the content at a path that a user gave: a backup, a savefile, a log's folder, a data dir, or Redis' files. All of them can be rebuilt. */
 import {readdir, stat} from 'node:fs/promises'
 import {join} from 'node:path'
 import {backupHeader} from '../../backup/reader.ts'

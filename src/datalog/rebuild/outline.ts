@@ -1,14 +1,14 @@
 /**
- * The first look at a log: for each bucket, between which entries its content stands. An image counts once its IMAGE_END is there; the
- * bucket's content is that image and the records after it.
+ * The first pass over a log. For each bucket it finds the range of entries that holds its content. A snapshot counts once its IMAGE_END is present, and the
+ * bucket's content is that snapshot plus the records after it.
  *
  *   entry     0        1..7       8         9...        20        21...            end
  *           BEGIN  image, records END     records      BEGIN   image (no END)
  *           ^ begin               ^ whole              ^ stop
  *
- * The content stops where a next image begins, even if that one was never finished: what stands after it follows a state that the log does
- * not have, and mixed with what stands before it would be a state that never was. Such a bucket is `unfinished`: older than the log's
- * end, but whole. Each record is held against the position before it, so that nothing missing goes unnoticed.
+ * The content stops where the next snapshot begins, even if that one was never finished. Later records follow a state that the log does not have, and mixing
+ * them with earlier ones would give a state that never existed. Such a bucket is `unfinished`: consistent, but older than the log's end. Each record is checked
+ * against the previous position, so that no gap goes unnoticed.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {

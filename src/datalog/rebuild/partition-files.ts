@@ -1,9 +1,9 @@
 /**
- * Records on their way from a log, where all buckets are mixed, to a memory that holds only some: spread over temporary files by bucket,
- * as they are, back to back. A file can be read as often as needed; no more than one write buffer for each and one read buffer is
- * in memory. A group is whole when its records come here, and buckets are apart, so the order within a file is all that counts.
+ * Splits a log's records by bucket into temporary files, because the log mixes all buckets and memory holds only some. Records are stored unchanged, back to
+ * back. A file can be read any number of times. Memory holds one write buffer per file and one read buffer. Only complete groups arrive here, and buckets are
+ * independent, so only the order within a file matters.
  *
- * What these files hold is made again from the log when it is needed, so nothing is synced, and they are gone with `close`.
+ * The files can always be rebuilt from the log, so they are not synced, and `close` deletes them.
  */
 import {mkdtemp, open, rm, unlink} from 'node:fs/promises'
 import {tmpdir} from 'node:os'

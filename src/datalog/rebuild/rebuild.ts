@@ -1,13 +1,13 @@
 /**
  * The content of a log at a point: its end, or a time. The log is read twice in bounded memory:
  *
- *   1. outline.ts        between which entries does each bucket's content stand?
- *   2. partition-files   the records between them, spread over files by bucket
- *      bucket-store      one partition after the other in memory, as often as it is asked for
+ *   1. outline.ts        finds the range of entries that holds each bucket's content
+ *   2. partition-files   splits the records of those ranges into files by bucket
+ *      bucket-store      loads one partition at a time, as often as the caller asks
  *
- * `until` cuts between groups: a bucket's content ends before its first group that was made later, and nothing after that group is
- * taken, whatever its own time says (the clocks of two masters may differ); so it is always a state that the bucket has been in. An image
- * counts from the moment at which it was whole in the log; what came with it is taken with it.
+ * `until` cuts between groups. A bucket's content ends before its first group with a later time. No later group is taken, whatever its time, because the clocks
+ * of two masters may differ. So the result is always a state that the bucket really had. A snapshot counts from the moment when it was complete in the log,
+ * together with the records that came with it.
  */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {BUCKET_COUNT, REBUILD_PARTITIONS} from '../../constants.ts'

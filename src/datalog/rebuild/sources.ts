@@ -1,4 +1,4 @@
-/** Several backups, logs and savefiles of one cluster as one content: of each bucket the newest copy. */
+/** Merges several backups, logs and savefiles of one cluster, taking the newest copy of each bucket. */
 import {bucketsWhere} from '../../base/bucket-ranges.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'

@@ -1,6 +1,6 @@
 /**
- * One key from a rebuilt bucket to a target and back: what is sent to make it, and whether what the target says is what was sent. Which commands do
- * that its type knows (core/types/foreign.ts); here they are sent. Other keys are on their way meanwhile.
+ * Writes one key of a rebuilt bucket to a target, and reads it back to compare. The key's type knows the commands (core/types/foreign.ts), and this file sends
+ * them. Other keys are in flight at the same time.
  */
 import {OTHER_TYPE} from '../../core/types/foreign.ts'
 import {NO_EXPIRY} from '../rebuild/bucket-store.ts'

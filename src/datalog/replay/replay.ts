@@ -1,11 +1,10 @@
 /**
- * Replay: the content of a log or savefile, key by key, into a running cluster or server.
+ * Replays the content of a log or savefile into a running cluster or server, key by key.
  *
- *   what an earlier run left (replay-state) -> rebuild -> is the target fit? -> write, one partition after the other -> read all back
+ *   load an earlier run's state (resume-state.ts) -> rebuild -> check the target -> write, one partition at a time -> read everything back
  *
- * After each partition it is written down that it is done. Ending it at any moment, by Ctrl-C, kill -9 or a target that goes away, costs
- * no more than writing one partition again. At the end every key is read back and compared, byte by byte and with its times, and in a
- * target that was empty the keys of each bucket are counted, so that nothing is there that should not be.
+ * Progress is saved after each partition. So an interruption by Ctrl-C, kill -9 or a lost target costs at most writing one partition again. At the end every
+ * key is read back and compared byte by byte, with its expiry times. If the target was empty, the keys of each bucket are also counted, to detect extra keys.
  */
 import {KvError} from '../../errors.ts'
 import {ReplyError} from '../../client/errors.ts'

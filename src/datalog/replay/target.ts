@@ -1,9 +1,9 @@
 /**
- * Where a replay writes to: one of our clusters, or any Redis or Valkey, with or without cluster mode. It is asked first what it can do; then
- * ordinary commands are sent, many at a time, to the master of each key.
+ * The target of a replay: a kv cluster, or any Redis or Valkey, with or without cluster mode. The replay first asks what the target supports. It then pipelines
+ * ordinary commands to the master of each key.
  *
- * Everything that a replay sends may be sent twice, so a lost connection, a failover or a move of a bucket is waited out and the request
- * sent again, for a while; after that the caller hears of it.
+ * Everything that a replay sends is idempotent. So after a lost connection, a failover or a bucket move it retries for a while, and only then reports the
+ * error.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'

@@ -1,7 +1,4 @@
-/**
- * Bounds what a replay has on its way, in keys and bytes, and keeps its pace. The first piece of work that fails ends it: what is on its
- * way is waited for, nothing new begins.
- */
+/** Limits the keys and bytes that a replay has in flight, and its rate. The first failure ends it: work in flight is awaited, and nothing new starts. */
 import {setTimeout as sleep} from 'node:timers/promises'
 
 /** Keys that a replay has on their way at a time. */

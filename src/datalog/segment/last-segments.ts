@@ -1,4 +1,4 @@
-/** Where the last two segments of a log begin: the last one may hold next to nothing yet. */
+/** Finds where the last two segments of a log begin. The last one alone may be almost empty. */
 import {nodeLogFileSystem} from '../log-fs.ts'
 import {listSegments} from './segment-files.ts'
 import type {LogPlace} from '../types.ts'

@@ -1,53 +1,53 @@
 /**
- * The bytes of a data log: a folder of segments, numbered from 1 (or from where an earlier log ended) without a gap.
+ * The format of a data log: a folder of segments, numbered without a gap from 1, or from where an earlier log ended.
  *
  *   0000000001.kvlog.zst    sealed and compressed
- *   0000000002.kvlog        sealed: its last block is a FOOT, nothing is ever changed in it again
+ *   0000000002.kvlog        sealed: its last block is a FOOT, and it never changes again
  *   0000000003.kvlog        open: entries are appended to it
- *   0000000003.kvlog.torn-812   what a crash left behind byte 812 and was cut off
+ *   0000000003.kvlog.torn-812   the torn tail that a crash left after byte 812, which was cut off
  *   log-lock/               see disk/folder-lock.ts
  *
- * A segment is a row of blocks: HEAD, then one for each entry (its kind is LOG_* of record/log-entry.ts), with MARKs between them, at last FOOT.
+ * A segment is a sequence of blocks: HEAD, then one for each entry (its kind is LOG_* of record/log-entry.ts), with MARKs between them, and finally FOOT.
  * All numbers are little-endian; u48 is 6 bytes.
  *
  *   block                                                                  off  size
  *     0    4   'KVLB'                                                       20    4   previous  crc of the block before; of HEAD: of the last one of the
  *     4    1   kind      LOG_*; 128 HEAD, 129 MARK, 130 FOOT                               segment before, 0 if there is none
  *     5    1   zero                                                         24    6   offset    of this block in its segment
- *     6    6   time      unix ms; never falls within a log                  30    6   synced    what lies before this offset was durable when this was written
+ *     6    6   time      unix ms; never falls within a log                  30    6   synced    all before this offset was durable when this was written
  *    12    4   length    bytes of the body                                  36    4   headCrc   CRC32 of bytes 0..35
  *    16    4   segment   its number                                         40    4   crc       CRC32 of the body, seeded with headCrc
  *                                                                           44        body
  *
- * A block says where it stands, so that it can be found again behind damage: a head with a right CRC, at the offset and in the segment that it names, is no
- * value of a client that happens to look like one. The chain (`previous`) tells a block that is whole but not the one that was written here.
+ * A block records its own position, so that a reader can find it again after damage. A head with a correct CRC, at the offset and in the segment that it names,
+ * cannot be a client's value that happens to look like one. The chain (`previous`) detects a block that is intact but is not the one that was written here.
  *
- * `synced` tells a torn tail from damage. What was being written when the power failed may be there in any part, in any order; but what a later block says was
- * durable before it must be whole. Whoever closes a log in good order writes a MARK, a block without a body, that says so of everything: from then on every
- * flipped bit before it is damage. Cutting a tail loses only what was never acknowledged, or a last group whose only trace it was.
+ * `synced` tells a torn tail from damage. After a power failure, any part of the writes in progress may be on disk, in any order. But whatever a later block
+ * calls durable must be intact. A graceful close writes a MARK, a block without a body that calls everything durable, so any flipped bit before it is damage.
+ * Cutting a tail loses only data that was never acknowledged, or a last group that left no other trace.
  *
  *   HEAD body, and the beginning of a FOOT's       FOOT, continued
  *     0    2   format   1 to 3                       80    6   created    time of HEAD
  *     2    2   zero                                  86    6   from       time of the first entry; of HEAD if there is none
  *     4   20   cluster id                            92    6   to         time of the last one
- *    24   20   node id                               98    2   images     share of its entries' bytes, of 65535; before format 3 zero
- *    44   32   kv version, ASCII, zero-padded       100   40   blocks, records (of RECORDS), image records, images begun, gaps: f64 each
+ *    24   20   node id                               98    2   images     snapshots' share of entry bytes, of 65535; before format 3 zero
+ *    44   32   kv version, ASCII, zero-padded       100   40   blocks, records (of RECORDS), snapshot records, snapshots begun, gaps: f64 each
  *    76    4   rows                                 140        rows of 36 bytes
  *    80        rows of 24 bytes                      -16   16   trailer: offset of this FOOT u48, its bytes with its head u32, 'KVLEND'
  *
- *   row, ascending by bucket: what the log had at this place (segment-table.ts)
- *     0    2   bucket                                16    4   image   segment in which the last complete image of it begins; 0 = none
+ *   row, ascending by bucket: the log's state at this point (segment-table.ts)
+ *     0    2   bucket                                16    4   image   segment in which its last complete snapshot begins; 0 = none
  *     2    1   state    LOG_NONE.. of LogPositions   20    4   begun   segment of the last IMAGE_BEGIN; 0 = none
- *     3    1   zero                                [ 24    6   first   offset of the first block of this segment that speaks of it; 0 = none
+ *     3    1   zero                                [ 24    6   first   offset of the first block of this segment that concerns it; 0 = none
  *     4    4   epoch                                 30    6   last    ... of the last one ]
  *     8    8   seq f64
  *
- * With the table in HEAD, a restart reads one segment; with the ranges in FOOT, a reader passes over what is of no use to it.
+ * The table in HEAD lets a restart read only one segment. The ranges in FOOT let a reader skip what it does not need.
  *
- * A compressed segment is a zstd frame of all of its bytes, then a copy of FOOT in a skippable frame (0x184D2A50, length u32), so that the file ends as a
- * plain one does. `zstd -d` makes the plain file of it.
+ * A compressed segment is one zstd frame of all its bytes, then a copy of FOOT in a skippable frame (0x184D2A50, length u32), so that the file ends like a
+ * plain one. `zstd -d` restores the plain file.
  *
- * The head of a block and bytes 0..75 of HEAD and FOOT stay where they are in all later formats: that is how an older kv can say "newer", not "damaged".
+ * The head of a block and bytes 0..75 of HEAD and FOOT keep their layout in all later formats, so that an older kv can report "newer" instead of "damaged".
  */
 import {crc32} from 'node:zlib'
 import {assert} from '../../base/assert.ts'

@@ -1,6 +1,6 @@
 /**
- * Goes through the blocks of a segment, around damage, and says where it ends. What cannot be read at the end of a segment that is not sealed is a torn tail,
- * unless a later block says that it was durable (segment-format.ts, `synced`): then it is damage, as anywhere else.
+ * Scans the blocks of a segment, skips damage, and finds where the segment ends. Unreadable bytes at the end of an unsealed segment are a torn tail, unless a
+ * later block calls them durable (`synced` in segment-format.ts). Then they are damage, as anywhere else.
  */
 import {BLOCK_FOOT, BLOCK_HEAD_BYTES, findBlockHead, readBlock, syncedOf, type Block} from './segment-format.ts'
 import {LOG_READ_BYTES} from '../limits.ts'

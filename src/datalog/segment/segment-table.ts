@@ -1,6 +1,6 @@
 /**
- * What a log has at some place, by bucket: the position, the segments in which its images begin, and where the present segment speaks of it. The writer keeps
- * one; it is written down in HEAD and FOOT (segment-format.ts has the bytes).
+ * A log's state at some point, by bucket: its position, the segments in which its snapshots begin, and its range of blocks in the current segment. The writer
+ * keeps this table and stores it in HEAD and FOOT (segment-format.ts).
  */
 import {assert} from '../../base/assert.ts'
 import {viewOf} from '../../base/bytes.ts'

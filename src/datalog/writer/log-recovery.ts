@@ -1,11 +1,11 @@
 /**
- * What a folder holds when a writer opens it: where the next entry goes, and what the log has. Only the end is read, whatever the size of the log: the FOOT of
- * the last segment, or, if that one is open, all of it and the FOOT of the one before.
+ * Recovers a log's state when a writer opens its folder: where the next entry goes, and what the log contains. However large the log is, only its end is read.
+ * That is the FOOT of the last segment or, if that segment is open, all of it and the previous FOOT.
  *
- * A torn tail is put aside in a file of its own, then cut: the next block must not stand behind it. All other damage is refused.
+ * A torn tail is saved to a separate file and then cut off, because no block may follow it. All other damage is refused.
  *
- * What is found counts from now on, and masters are told so; but the process that wrote it may have died before it was synced, or because that failed. So the
- * last segment and the folder are made durable before anything is built on them.
+ * The recovered state is reported to the masters. But the process that wrote it may have died before its sync, or because the sync failed. So the last segment
+ * and the folder are made durable before they are used.
  */
 import {replaceFile} from '../../disk/durable-file.ts'
 import {damaged, missing} from '../log-errors.ts'

@@ -1,10 +1,10 @@
 /**
- * What happens to segments after they are sealed, beside the writing: they are removed when they are too old or too many, and compressed.
- * A failure here loses nothing: it is reported, and tried again after the next seal.
+ * Maintains sealed segments in the background. It compresses them, and removes them when they are too old or too many. A failure here loses nothing: it is
+ * reported, and retried after the next seal.
  *
- * The oldest is removed first, one at a time, each removal made durable: a log is never left with a hole. A segment is removed only if the present can be
- * rebuilt without it: for every bucket the segment in which its last complete image begins stays, and all after it. Whoever keeps the log is told
- * (`onNeeded`), so that new images can be had; the segment goes when a later one is sealed.
+ * Segments are removed oldest first, and each removal is made durable before the next, so a log never has a hole. A segment is removed only if the current
+ * state can be rebuilt without it. So for every bucket, the segment in which its last complete snapshot begins stays, with all later ones. The log's owner is
+ * told (`onNeeded`), so that it can get new snapshots. The segment is then removed when a later one is sealed.
  */
 import {AssertionError} from '../../base/assert.ts'
 import {errnoCode} from '../../disk/durable-file.ts'

@@ -1,4 +1,4 @@
-/** What the writer of a log (log-writer.ts) is given, and what it tells its owner. */
+/** The options and callbacks of a log's writer (log-writer.ts). */
 import type {KvError} from '../../errors.ts'
 import type {LogFileSystem} from '../log-fs.ts'
 import type {LogCut} from './log-recovery.ts'

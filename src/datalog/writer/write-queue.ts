@@ -4,14 +4,14 @@
  *   add --> buffer --> one write(2) for all that waits --> one fdatasync(2) --> durable
  *                `---> seal: fdatasync(2), FOOT, fdatasync(2); then the next segment is put in place
  *
- * Group commit: while one group is being synced, later entries gather and go together with the next. Offsets, chain and CRCs are made when a group is written,
- * so that every block can say what was durable before it.
+ * Group commit: while one group is being synced, later entries collect for the next. Offsets, chain and CRCs are computed when a group is written, so that
+ * every block can record what was durable before it.
  *
- * A lazy queue syncs once a second, when somebody waits (`hurry`), and before a segment ends. It goes on writing during a sync, but then from another thread,
- * because a write can block for as long as the sync does.
+ * A lazy queue syncs once a second, when a caller waits (`hurry`), and before a segment ends. It keeps writing during a sync, but from another thread, because
+ * a write can block for as long as the sync does.
  *
- * A failure of the disk is final: after a failed fsync the kernel may have dropped the pages and would report success the next time. Nothing is acknowledged
- * after it; the folder is good for a new start.
+ * A disk failure is final: after a failed fsync the kernel may have dropped the pages, and would report success the next time. Nothing is acknowledged after
+ * it. The folder can still be opened again.
  */
 import {AssertionError} from '../../base/assert.ts'
 import {LOG_GROUP_ENTRIES_MAX, LOG_LAZY_SYNC_MS} from '../../constants.ts'

@@ -1,12 +1,11 @@
 /**
- * The admin port: a small HTTP server for those who watch a node, not for its clients. It only reads. Everything is bounded: header bytes,
- * connections, and the time that a client may take to ask or to read.
+ * The admin port: a small, read-only HTTP server for monitoring. It limits header bytes, connections, and the time that a client may take to send or read.
  *
- *   /metrics   text of Prometheus      /livez     the event loop turns
- *   /cluster   JSON of CLUSTER STATE   /readyz    may clients be sent here? 503 if not; ?verbose has each check
+ *   /metrics   Prometheus text         /livez     the event loop is running
+ *   /cluster   JSON of CLUSTER STATE   /readyz    may clients be sent here? 503 if not; ?verbose lists each check
  *
- * It is HTTP of its own, not commands on the client port: it must answer where the password is not known and while clients are held.
- * Where clients must show a certificate, so must whoever reads figures; the probes of an orchestrator have none, and learn only yes or no.
+ * It is separate from the client port, because it must answer without the password and while clients are paused. If clients need a certificate, reading
+ * statistics needs one too. An orchestrator's probes have none, and get only yes or no.
  */
 import {createServer} from 'node:http'
 import type {IncomingMessage, Server, ServerResponse} from 'node:http'

@@ -1,4 +1,4 @@
-/** What the admin port of a node answers: joins the engine's figures with the server that gives them out. */
+/** Connects the admin port's server to the engine's statistics. */
 import {describeCluster} from '../../core/command/cluster/cluster-state.ts'
 import {viewOf} from '../../core/cluster/view.ts'
 import {AdminServer, textAnswer, type Answer} from './admin-server.ts'

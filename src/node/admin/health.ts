@@ -1,9 +1,9 @@
 /**
- * Whether a node may be sent clients: what a load balancer or an orchestrator asks, each reason a line.
+ * Readiness: whether a load balancer or orchestrator may send clients to this node, with one line for each reason.
  *
- * An orchestrator does two things with the answer. In a rolling restart it stops the next node as soon as this one is ready: so a process is not
- * ready before the cluster has all its copies again, or the next stop could take the last copy of a bucket. And it sends no clients to who is not ready: so a node that
- * was ready once stays so while it serves, whatever became of others. If the death of one node made all of them unready, it would be an outage.
+ * An orchestrator uses the answer in two ways. In a rolling restart it stops the next node as soon as this one is ready. So a process is not ready until the
+ * cluster has all its copies again, or the next stop could take a bucket's last copy. It also sends no clients to an unready node. So a node that has been
+ * ready stays ready while it serves, whatever happens to the others. Otherwise one failure would make all nodes unready and cause an outage.
  */
 import {isWhole, needsOf} from '../../core/cluster/bucket-health.ts'
 import {viewOf} from '../../core/cluster/view.ts'

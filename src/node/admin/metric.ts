@@ -1,4 +1,4 @@
-/** What a metric is made of, and what all lists of them share. */
+/** The definition of a metric, and helpers that all lists of metrics share. */
 import type {ClusterView} from '../../core/cluster/view.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {HostFacts} from '../../core/host.ts'

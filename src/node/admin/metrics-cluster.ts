@@ -1,4 +1,4 @@
-/** Metrics of a node's part in its cluster: the agreed map, Raft, copies, data logs. A node without a cluster is master of everything. */
+/** Cluster metrics: the cluster map, Raft, copies and data logs. A node without a cluster is master of everything. */
 import {memberLags, type MemberLag} from '../../core/cluster/log-duty.ts'
 import {formatAddress} from '../../base/address.ts'
 import {EVENT_KINDS, type EventKind} from '../../base/monitoring/cluster-event.ts'

@@ -1,4 +1,4 @@
-/** Metrics of the disk on which a node keeps what it holds; absent where it keeps nothing. */
+/** Metrics of a node's own log and its disk. They are absent if the node keeps no log. */
 import {flag, type Metric, type Sources} from './metric.ts'
 import type {OwnDisk} from '../../core/cluster/recovery/own-disk.ts'
 

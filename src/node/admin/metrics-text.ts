@@ -1,4 +1,4 @@
-/** Metrics as text, format 0.0.4: what Prometheus and all who speak its language read. */
+/** Formats metrics in Prometheus' text format 0.0.4. */
 
 export type Labels = Readonly<Record<string, string>>
 

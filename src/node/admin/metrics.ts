@@ -1,8 +1,8 @@
 /**
- * Every metric of a node, as data: name, type, meaning, and where its number is. src/docs/metrics.md is made from this list, and a test
- * holds them together. Names follow Prometheus' rules: `kv_`, base units (seconds, bytes), `_total` for what only grows.
+ * Lists every metric of a node: its name, type, meaning and source. src/docs/metrics.md is generated from this list, and a test keeps them in sync. Names
+ * follow Prometheus' rules: the prefix `kv_`, base units (seconds, bytes), and `_total` for counters.
  *
- * Labels have few values: commands, members, kinds. None is a client's word: no keys, no names.
+ * Labels have few values: commands, members, kinds. No label contains client input such as keys or names.
  */
 import {formatAddress} from '../../base/address.ts'
 import {KV_VERSION} from '../../constants.ts'

@@ -1,4 +1,4 @@
-/** What the process knows of itself: how late the event loop is, how busy, and what the garbage collector took. Runs only with an admin port. */
+/** Measures the process: event loop lag, event loop utilization and garbage collection time. It runs only if the node has an admin port. */
 import {readdirSync, readFileSync} from 'node:fs'
 import {constants, monitorEventLoopDelay, performance, PerformanceObserver} from 'node:perf_hooks'
 import type {PerformanceEntry} from 'node:perf_hooks'

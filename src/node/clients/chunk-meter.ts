@@ -1,6 +1,6 @@
 /**
- * What a chunk of a client's input took: for the slow log, the command's histogram, and the latency events. A few additions for each chunk,
- * not for each command. The time of a pipeline counts as its last command's in sums, and each command's share of it as the sample.
+ * Records how long a chunk of a client's input took, for the slow log, the command's histogram and the latency events. That costs a few additions per chunk,
+ * not per command. In sums, a pipeline's time counts for its last command. The histogram's sample is the average time per command.
  *
  * The sizes of requests and replies, for COMMANDLOG, are those of single commands.
  */

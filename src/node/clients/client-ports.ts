@@ -1,4 +1,4 @@
-/** Where clients come in: the cluster port, the port for TLS alone, the standalone port, its Unix socket, and the two ports for Sentinel clients. */
+/** The ports for clients: the cluster port, the TLS-only port, the standalone port, its Unix socket, and the two ports for Sentinel clients. */
 import {createServer, type Server, type Socket} from 'node:net'
 import {ONLY_TLS} from '../../base/tls-words.ts'
 import {

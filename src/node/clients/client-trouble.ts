@@ -1,6 +1,6 @@
 /**
- * Says in the log what keeps clients out or costs them their connection, and what to do. The first time at once; one trouble may meet
- * thousands, so then at most once in a while, with how many it met since.
+ * Logs why clients are refused or disconnected, and what to do about it. The first case is logged at once. One cause may hit thousands of clients, so later
+ * cases are logged at intervals, with their count.
  */
 import type {Session} from '../../core/session.ts'
 import type {NodeLog} from '../log.ts'

@@ -1,4 +1,4 @@
-/** What all client connections of a node share. */
+/** The state that all client connections of a node share. */
 import type {Engine} from '../../core/engine.ts'
 import type {Session} from '../../core/session.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'

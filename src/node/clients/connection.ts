@@ -3,12 +3,12 @@
  *
  *   chunk -> decoder -> engine.execute -> the turn's replies -> one write a turn
  *
- * All connections read into one buffer and reply into one (turn.ts): both are used up within the turn of the loop. Only what must outlive the turn is kept by
- * the connection: an incomplete request (in the decoder), input that came while a request waits (`#backlog`), and what may not be sent yet or was not taken
- * by the socket at once (in `#output`, bounded).
+ * All connections read into one buffer and reply into another (turn.ts), and both are emptied within the turn of the loop. A connection keeps only what must
+ * outlive the turn: an incomplete request (in the decoder), input that arrived while a request waits (`#backlog`), and replies that may not be sent yet or that
+ * the socket did not take (`#output`, bounded).
  *
- * A connection ends in one of two ways: `destroy` cuts it, `end` sends what is owed first. A client that has all of that and does not close its side is cut
- * a little later, and so is one that reads no more.
+ * A connection ends in one of two ways: `destroy` closes it at once, and `end` sends pending replies first. After `end`, a client that does not close its side,
+ * or stops reading, is disconnected a little later.
  *
  * Hot path: measured by `npm run bench`.
  */

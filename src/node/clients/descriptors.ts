@@ -1,4 +1,6 @@
-/** How many files, sockets among them, this process may still open. Beyond that a client is cut off without a word, so there is room for fewer. */
+/**
+ * Finds how many more file descriptors this process may open. Beyond that limit a client is disconnected without a message, so the node admits fewer clients.
+ */
 import {readdirSync, readFileSync} from 'node:fs'
 
 /** For the disk, other nodes, and those who are told why they are turned away. */

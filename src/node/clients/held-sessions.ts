@@ -1,4 +1,7 @@
-/** Client connections whose replies the cluster core lets go, or never will: dealt with at the end of a turn, never in the middle of another connection's replies. */
+/**
+ * Client connections whose held replies the cluster core has released or abandoned. They are handled at the end of a turn, never in the middle of another
+ * connection's replies.
+ */
 import type {Session} from '../../core/session.ts'
 import type {ClientServer} from './server.ts'
 

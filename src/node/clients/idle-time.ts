@@ -1,4 +1,4 @@
-/** For how long clients have asked for nothing (CONFIG SET timeout). By the monotonic clock: somebody may set the other one, and nobody is idle because of that. */
+/** Tracks how long clients have been idle (CONFIG SET timeout). It uses the monotonic clock, so that setting the wall clock makes no client idle. */
 import type {Session} from '../../core/session.ts'
 
 export class IdleTime {

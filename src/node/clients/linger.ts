@@ -1,4 +1,4 @@
-/** The last moments of a connection whose end was sent. */
+/** Keeps a connection open briefly after the node has closed its side. */
 import type {Socket} from 'node:net'
 
 /** How long it may go on without progress, ms. */

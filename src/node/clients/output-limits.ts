@@ -1,6 +1,7 @@
 /**
- * How far behind with reading a client may be before it is cut off (`client-output-buffer-limit`): what it does not fetch takes memory here. Classes, words and the figures
- * of `pubsub` are Redis'. A subscriber gets what others say, as fast as they say it, so its limit is smaller; `normal` clients ask for what they get.
+ * `client-output-buffer-limit`: how much unread output a client may have before it is disconnected, because that output takes memory here. The classes, the
+ * syntax and the `pubsub` values are Redis'. A subscriber cannot control how fast messages arrive, so its limit is smaller. `normal` clients get only what they
+ * ask for.
  */
 import {
   UNREAD_MESSAGE_BYTES_MAX,

@@ -1,13 +1,13 @@
 /**
- * What one client is sent, in the order in which it was said: replies, and messages that nobody asked for (`push`). Nothing overtakes
- * anything: "forget this key" must not come before the value that it is about, nor a message before the word that one is subscribed.
+ * The ordered output of one client: replies and pushes (`push`). Nothing is reordered. An invalidation must not arrive before the value that it concerns, nor a
+ * message before the confirmation of the subscription.
  *
  *   reply   -> the turn's piece -> sent at the end of the turn
- *                               -> held, if it still waits for disks, copies or a lease then (core/replication/gate.ts)
- *           -> held, behind one that is
+ *                               -> held, if it still waits for disks, replicas or a lease then (core/replication/gate.ts)
+ *           -> held, behind a held reply
  *   message -> held, behind held replies
- *           -> kept while the session is being served or owes an answer: it follows the reply, as part of the same piece
- *           -> posted: sent behind the turn's pieces, or before the session's next one
+ *           -> kept while the session is being served or awaits a reply: it follows that reply, in the same piece
+ *           -> posted: sent after the turn's pieces, or before the session's next one
  *
  * A session's own message follows the reply to its PUBLISH, as since Redis 7.2.
  */

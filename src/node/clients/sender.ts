@@ -1,9 +1,9 @@
 /**
- * Bytes out to one client. What the transport cannot write at once, and all that comes behind it, goes through the socket's stream;
- * from then on replies gather in an outbox until the stream has taken everything.
+ * Sends bytes to one client. What the transport cannot write at once goes through the socket's stream, and so does everything after it. Replies then collect in
+ * an outbox until the stream has drained.
  *
- * The outbox copies replies together: a client that sends PING by PING and reads nothing must not pin a buffer, a request
- * object and a callback for each seven bytes that it is owed.
+ * The outbox copies replies into shared buffers. Otherwise a client that sends PINGs and reads nothing would pin a buffer, a request object and a callback for
+ * every seven bytes of reply.
  *
  * Hot path: measured by `npm run bench`.
  */

@@ -1,4 +1,4 @@
-/** The clients of a node: takes their connections from the ports, reads them all into one buffer, and knows who is connected. */
+/** Accepts client connections from the node's ports, reads them all into one buffer, and tracks the connected clients. */
 import {randomInt} from 'node:crypto'
 import {clientId} from '../../core/client-id.ts'
 import {NO_NODE} from '../../core/cluster/map/layout.ts'

@@ -1,6 +1,6 @@
 /**
- * What carries the bytes of one session: TCP or a Unix socket, TLS, or a stream of a tunnel (tunnel/stream.ts). A connection knows no more of them than
- * `Transport`. `transportOf` is the only way to one with a socket, and gives the descriptor beneath only to what is not encrypted.
+ * Carries the bytes of one session over TCP, a Unix socket, TLS, or a stream of a tunnel (tunnel/stream.ts). A connection sees only the `Transport` interface.
+ * `transportOf` is the only way to make one from a socket, and it uses the raw descriptor only if the socket is not encrypted.
  *
  * Hot path: measured by `npm run bench` and `npm run bench -- security`.
  */

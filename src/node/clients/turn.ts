@@ -1,7 +1,6 @@
 /**
- * Replies of one turn of the loop. All connections that were read in the turn write into one buffer, one piece behind the other; when
- * the loop has read them all, each piece is sent. Reading first and writing then costs less than doing both in turn (as
- * Redis does before it sleeps), and one buffer serves everybody.
+ * The replies of one turn of the loop. All connections that were read in the turn append their pieces to one buffer. When the loop has read them all, each
+ * piece is sent. Doing all reads before all writes, as Redis does before it sleeps, costs less than alternating.
  *
  * Hot path: measured by `npm run bench`.
  */

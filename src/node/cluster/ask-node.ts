@@ -1,4 +1,4 @@
-/** One question to another node, on its client port. core/acl/node-talk.ts says as whom. */
+/** Sends one request to another node's client port. core/acl/node-talk.ts chooses the user. */
 import {createHmac} from 'node:crypto'
 import {NODE_USER} from '../../base/user-names.ts'
 import {Connection} from '../../client/connection/connection.ts'

@@ -1,13 +1,13 @@
 /**
- * Gives the cluster core the real world: peers over TCP, the disk of Raft, the clock, and the client connections whose replies it holds back.
+ * Connects the cluster core to the outside: peers over TCP, Raft's disk, the clock, and the client connections whose replies the core holds.
  *
  *   packets, ticks, durable writes --> Cluster --> packets, writes, sessions to release
  *
- * What the core wants done to client connections is done at the end of a turn, never in the middle of another connection's replies.
+ * The core's actions on client connections run at the end of a turn, never in the middle of another connection's replies.
  *
- * How a node begins: with nothing stored and nobody to join it founds a cluster of one; with `join` it asks the named nodes who their
- * peers are and asks those to be let in; with something stored it comes back to the cluster it was in. A lone, empty one can be told
- * to join another cluster while it runs (`meet`): it begins anew then, without a new process.
+ * A node with no stored state and no node to join creates a cluster of one. With `join`, it asks the named nodes for their peers, and asks those to admit it.
+ * With stored state, it returns to its cluster. A single, empty node can be told to join another cluster while it runs (`meet`), and then starts over in the
+ * same process.
  */
 import {randomBytes} from 'node:crypto'
 import {LEVEL_FIRST, makeIncarnation} from '../../base/feature-level.ts'

@@ -1,6 +1,6 @@
 /**
- * What a node writes down beside its agreed log, to find its cluster again: whose member it is and where the others are. It is known before the log can
- * say so, since of its own log a node does not know at first what is agreed on.
+ * The facts that a node stores beside its Raft log to find its cluster again: the cluster's id and the other members' addresses. The log cannot supply them at
+ * startup, because the node does not yet know which entries are committed.
  */
 import {isSettingList, type StoredSetting} from '../../core/cluster/catalog/catalog.ts'
 import {LEVEL_FIRST} from '../../base/feature-level.ts'

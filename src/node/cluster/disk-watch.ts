@@ -1,4 +1,4 @@
-/** Says whether this node can write what its cluster agrees on: in its log, and to whoever asks the engine (CLUSTER STATE, /readyz). */
+/** Reports whether this node can write its Raft log, both in the node's log and through the engine (CLUSTER STATE, /readyz). */
 import type {Engine} from '../../core/engine.ts'
 import type {KvError} from '../../errors.ts'
 import type {NodeLog} from '../log.ts'

@@ -1,4 +1,4 @@
-/** What the cluster driver of a node is told at its start, and where it keeps what it agreed on. */
+/** The options of a node's cluster driver, and the choice of its Raft store. */
 import type {Address} from '../../base/address.ts'
 import type {CorePlace} from '../../base/core-place.ts'
 import {FEATURE_LEVEL, tooOld} from '../../base/feature-level.ts'

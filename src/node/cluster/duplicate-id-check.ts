@@ -1,6 +1,6 @@
 /**
- * Before a node goes on with what it agreed to, it makes sure that it is the only one with its id. A copy of a data dir is locked, if at all, for the process that
- * has the original; started elsewhere, it would vote and acknowledge in the name of a node that lives.
+ * Checks that no other node has this node's id, before it resumes from its Raft state. The lock in a copied data dir does not protect the copy. A node started
+ * from it would vote and acknowledge in the name of a live node.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {KvError} from '../../errors.ts'

@@ -1,4 +1,4 @@
-/** What a node that joins asks first, on the client port of the nodes that it was told of: are you a kv node, and who is with you? */
+/** A joining node's first step. It asks the given addresses, on their client port, whether they are kv nodes and which peers they have. */
 import {formatAddress, type Address} from '../../base/address.ts'
 import type {Connection} from '../../client/connection/connection.ts'
 import {isError, replyText} from '../../client/protocol/reply.ts'

@@ -1,15 +1,16 @@
 /**
- * How a node that stops leaves its cluster: it asks to be relieved, and waits until others have all of its buckets and the map does not have it any more.
+ * Takes a stopping node out of its cluster. The node asks to leave, and waits until other nodes have all its buckets and the map no longer lists it.
  *
- *   others stay            -> it is struck from the map, and hangs up
- *   all leave at once      -> all but one are struck; that one keeps everything and ends as the last node does (shutdown.ts)
- *   only voters, data logs -> nobody could take its buckets: it is the last one as well
+ *   other nodes stay       -> it is removed from the map, and disconnects
+ *   all leave at once      -> all but one are removed; that one keeps everything and stops as the last node (shutdown.ts)
+ *   only voters, data logs -> no node could take its buckets, so it is the last node too
  *
- * Of nodes that all leave, the one with the most copies stays to the end: they rarely ask in the same moment, and what the first has given away by then would
- * have to be copied back. It keeps its line to those who are out until they hang up: nobody else could tell them.
+ * If all nodes leave, the one with the most copies stays to the end. They rarely ask at the same moment, and whatever the first has given away by then would
+ * have to be copied back. The last node stays connected to the removed ones until they disconnect, because no other node could tell them.
  *
- * The last node ends its cluster. Its next start founds a new one, with the savefile as its content; but if data logs or voters are left whose votes it does
- * not need, it keeps the agreed log beside its savefile, and the same cluster goes on: a data log is of one cluster, and its epochs go on.
+ * The last node ends its cluster, and its next start creates a new one from the savefile. The exception is when data logs or voters remain whose votes it does
+ * not need. It then keeps the Raft log beside its savefile and the same cluster continues, because a data log belongs to one cluster and its epochs must
+ * continue.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {holdsNothing} from '../../core/cluster/bucket-health.ts'

@@ -1,7 +1,7 @@
 /**
- * After all copies of a bucket died, the leader waits for those that may have newer data (core/cluster/recovery/recovery.ts). A node that reads a large log is no part of its
- * cluster yet and cannot ask to be waited for. But its client port answers, and says how far it is: so the leader asks there, and as long as a node comes further it
- * is not given up.
+ * Polls nodes that are still loading their log. After all copies of a bucket have failed, the leader waits for those that may have newer data
+ * (core/cluster/recovery/recovery.ts). A node that is reading a large log has not rejoined yet and cannot ask the leader to wait. But its client port reports
+ * its progress, so the leader asks there, and waits while the node makes progress.
  */
 import {isError, replyText} from '../../client/protocol/reply.ts'
 import {askNode, type NodeAccess} from './ask-node.ts'

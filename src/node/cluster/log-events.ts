@@ -1,4 +1,4 @@
-/** What the cluster core tells an operator, in the node's log. */
+/** Writes the cluster core's events to the node's log. */
 import {EVENT_KINDS, eventLine, type TimedEvent} from '../../base/monitoring/cluster-event.ts'
 import type {ClusterEvent} from '../../core/cluster/cluster-host.ts'
 import type {NodeLog} from '../log.ts'

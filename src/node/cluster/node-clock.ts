@@ -1,16 +1,16 @@
 /**
- * The clock that the cluster core is given: monotonic, with a watch for time that it did not count.
+ * The cluster core's clock. It is monotonic, and detects time that the monotonic clock missed.
  *
- * Linux does not count the sleep of a machine in its monotonic clock, and Node.js reads no clock that does. A node that woke would go on with a lease
- * that ended long ago, and answer what has been overwritten since. The wall clock goes on in a sleep, so one that is ahead all at once tells of it.
+ * Linux does not count a machine's suspend in its monotonic clock, and Node.js reads no clock that does. A node that woke up would use a lease that ended long
+ * ago, and serve stale data. The wall clock keeps running during a suspend, so a sudden jump forward reveals one.
  *
- *   wall clock ahead     the machine slept, or somebody set the clock: nobody can tell. The time counts as passed; for a clock that was set that costs
- *                        one request for a new lease
- *   wall clock back      it may have been set in the moment of waking, and hide a sleep: the time since the machine was started is asked, too
- *   neither              with each tick that time is asked all the same: it is too dear for every reply
+ *   wall clock ahead     a suspend or a change of the clock, which look the same. The time counts as passed. If the clock was only set, that
+ *                        costs one request for a new lease
+ *   wall clock back      it may have been set on waking, which would hide a suspend, so the machine's uptime is checked too
+ *   neither              the uptime is still checked at each tick; it is too expensive to check for every reply
  *
- * Only what this node was granted ends sooner (`Membership.slept`). What it owes to others it waits for by the monotonic clock, which is never ahead of real
- * time: a leader whose wall clock was set forward must not take a running lease for one that is over.
+ * Only this node's own lease ends sooner (`Membership.slept`). For leases that it granted, it waits by the monotonic clock, which is never ahead of real time.
+ * A leader whose wall clock was set forward must not treat a running lease as expired.
  */
 import {uptime} from 'node:os'
 import {assert} from '../../base/assert.ts'

@@ -1,4 +1,4 @@
-/** A node that starts with the content of lost buckets, or whose operator accepts that they are empty, asks for them until it has them. */
+/** Claims lost buckets for a node that starts with their content, or whose operator accepts that they are empty. It repeats the request until it has them. */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {NO_NODE} from '../../core/cluster/map/layout.ts'

@@ -1,10 +1,10 @@
 /**
- * The data log of a node: what the core's recorder hears goes to the files of a folder (src/datalog), and what is durable there is told to the core.
+ * The data log of a data-log node. It writes what the core's recorder receives to a folder (src/datalog), and tells the core what is durable.
  *
  *   core -> append -> [queue until the cluster's id is known] -> LogWriter -> durable(number) -> core -> acknowledgements to masters
  *
- * A node that joins for the first time does not know yet of which cluster it keeps the log; nothing is heard before it is admitted, so the folder is opened with
- * the first entry. One that comes back opens it at once: where the log is with each bucket is what it tells the masters.
+ * A node that joins for the first time does not know its cluster's id yet. It receives nothing before it is admitted, so it opens the folder with the first
+ * entry. A restarted node opens it at once, because it must tell the masters the log's position in each bucket.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {LOG_NOTE, keptRows} from '../../record/log-entry.ts'

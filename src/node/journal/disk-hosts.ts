@@ -1,4 +1,4 @@
-/** What the logs of a node (data-log.ts, journal-folder.ts) ask of its cluster core, and tell it. */
+/** The interfaces between a node's logs (data-log.ts, journal-folder.ts) and its cluster core. */
 import type {Cluster} from '../../core/cluster/cluster.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {ClusterDriverOptions} from '../cluster/driver-options.ts'

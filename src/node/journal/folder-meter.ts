@@ -1,4 +1,4 @@
-/** How large a folder of a log is, for INFO and the metrics: looked at now and then, since nobody who asks can wait for the disk. */
+/** Measures the size of a log's folder for INFO and the metrics. It does so periodically, because those callers cannot wait for the disk. */
 import {readdir, stat} from 'node:fs/promises'
 import {join} from 'node:path'
 

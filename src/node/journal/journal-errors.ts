@@ -1,4 +1,4 @@
-/** What a person is told when a node's own log cannot be read or written. */
+/** Error messages for when a node's own log cannot be read or written. */
 import {describeErrno} from '../../disk/durable-file.ts'
 import {KvError} from '../../errors.ts'
 

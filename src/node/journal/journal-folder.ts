@@ -1,14 +1,14 @@
 /**
- * What a node with a data dir holds, in the folder `log` there: the same files as a data log's, written by the same code (src/datalog), and good for all that can
- * be done with one.
+ * A node's own log, in the folder `log` of its data dir. It has the same files as a data log and is written by the same code (src/datalog), so every tool for
+ * data logs works on it.
  *
- *   start   log/lives.json gets this life -> the log is read into the empty engine -> the cluster is asked whether that counts (core/cluster/map/returning-members.ts)
+ *   start   this incarnation is added to log/lives.json -> the log is read into the empty engine -> the cluster decides whether that data
+ *           is valid (core/cluster/map/returning-members.ts)
  *   then    core -> append -> writeNow before the turn's replies leave -> synced, at once or within a second -> the core is told
+ *   fails   nothing is appended or buffered -> the folder is reopened once a second, until a write is durable -> the core gets the log's
+ *           position and continues from it (core/replication/journal.ts). Damaged data is moved aside, since everything is still in memory
  *
- *   fails   nothing more is appended, nothing gathers -> the folder is opened again, once a second, until something is durable there -> the core is told how far the
- *           log is, and goes on from there (core/replication/journal.ts). What is found damaged then is put aside: all of it is in memory
- *
- * The log of a cluster that this node is no member of any more is put aside, not removed: nobody knows whether that cluster still has the data.
+ * If the node is no longer a member of the log's cluster, the log is moved aside, not deleted, because that cluster may no longer have the data.
  */
 import {readFile, rename, rm, stat, statfs} from 'node:fs/promises'
 import {dirname, join} from 'node:path'

@@ -1,9 +1,9 @@
 /**
- * BGREWRITEAOF: the upkeep of a node's log, on an operator's word instead of by its size.
+ * BGREWRITEAOF: rewrites a node's log at an operator's request, instead of when it has grown too large.
  *
- *   a new segment begins -> every bucket gets a new image -> that segment is sealed, which makes them durable -> upkeep removes the older ones
+ *   a new segment begins -> every bucket gets a new snapshot -> that segment is sealed, which makes them durable -> upkeep removes the older ones
  *
- * Until the last step the old files hold, so a crash or a failure at any point loses nothing.
+ * The old files stay valid until the last step, so a crash or failure at any point loses nothing.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {nodeLogFileSystem} from '../../datalog/log-fs.ts'

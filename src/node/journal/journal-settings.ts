@@ -1,4 +1,4 @@
-/** How a node's own log differs from a data log, and what it asks of its node. */
+/** The settings in which a node's own log differs from a data log, and what it needs from its node. */
 import {otherThreadsCpuMs} from '../../threads/thread-cpu.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {LogWriterOptions} from '../../datalog/writer/log-writer-options.ts'

@@ -1,4 +1,4 @@
-/** A node as one of the cores of `kv node start --cores`: what it and their supervisor (cli/cores/) ask of each other. */
+/** The messages between a node that is one core of `kv node start --cores` and its supervisor (cli/cores/). */
 import type {Engine} from '../../core/engine.ts'
 import type {ShutdownOptions} from '../../core/host.ts'
 import type {Answer} from '../admin/admin-server.ts'

@@ -1,5 +1,5 @@
 /**
- * The data dir: the node's id, kept for as long as the folder lives, and a lock that keeps a second node out.
+ * The data dir. It holds the node's id, which lasts as long as the folder, and a lock that keeps a second node out.
  *
  *   node.json                     {"nodeId": "<40 hex>", "isMember": true}
  *   lock/                         see disk/folder-lock.ts
@@ -8,9 +8,9 @@
  *   loading.json                  see unfinished-load.ts
  *   dump.save                     what SAVE and BGSAVE write without --save-file
  *
- * Raft counts on a voter that forgets nothing. One whose Raft folder is gone though it was a member would vote with an empty log, and could make a leader of a
- * node that missed what others had agreed on without it. So it is another node from then on: it takes a new id. A node that was the last of its cluster has no Raft
- * folder either, and forgets it knowingly (`isMember` is false). Where an older version has left no word of that, a folder that was moved aside says it.
+ * Raft requires that a voter forgets nothing. A member that lost its Raft folder would vote with an empty log, and could elect a node that lacks committed
+ * entries. So such a node takes a new id. The last node of a cluster has no Raft folder either, but drops it on purpose (`isMember` is false). Older versions
+ * did not write that field, and there a folder that was moved aside shows it.
  */
 import {randomBytes} from 'node:crypto'
 import {access, readdir, readFile} from 'node:fs/promises'

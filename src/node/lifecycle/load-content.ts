@@ -1,7 +1,7 @@
 /**
- * `--load`: a node that creates a cluster begins with the content of backups, logs, savefiles or files of Redis. With `--accept-loss` a node of an existing cluster restores from
- * them what that cluster has lost, and nothing else. The files stay as they are. A node that a supervisor restarts with the same flags must not bring old content
- * back unasked; hence the second flag.
+ * `--load`: a node that creates a cluster starts with the content of backups, logs, savefiles or Redis' files. With `--accept-loss`, a node of an existing
+ * cluster restores only the buckets that the cluster has lost. That takes a second flag so that a node that a supervisor restarts with the same flags does not
+ * bring back old content. The files are not changed.
  *
  * Records go from temporary files straight into the engine, bucket by bucket, so nothing is in memory twice.
  */

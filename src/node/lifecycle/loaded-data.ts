@@ -1,4 +1,4 @@
-/** What a node comes with at its start, from a savefile or a data log. It is there before the node is a part of its cluster, which decides what counts. */
+/** The data that a node loads at startup, from a savefile or a data log. It is loaded before the node joins its cluster, which then decides what is kept. */
 import {bucketsWhere} from '../../base/bucket-ranges.ts'
 import {FEATURE_LEVEL, LEVEL_FIRST} from '../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../constants.ts'

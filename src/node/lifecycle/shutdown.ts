@@ -1,19 +1,18 @@
 /**
- * The one shutdown event. Whatever asks for the end (a signal, SHUTDOWN, `stop()`), it fires once; the parts then end in order,
- * each in its own time:
+ * Shuts a node down. The shutdown runs once, whatever triggers it (a signal, SHUTDOWN, `stop()`). The parts then stop in this order:
  *
- *   give buckets to other nodes -> tell clients for a while where they are -> close clients -> statistics -> lock
+ *   hand buckets to other nodes -> redirect clients for a while -> close clients -> statistics -> lock
  *
  * or, if this is the last node:
  *
- *   serve what has arrived -> refuse new clients, hold writes -> finish jobs -> complete the log -> save -> refuse the held
+ *   serve what has arrived -> refuse new clients, pause writes -> finish jobs -> complete the log -> save -> refuse the paused writes
  *   -> close clients -> statistics -> lock
  *
- * Reads are served to the last. A save that fails calls the stop off: the node opens up again and loses nothing. A second
- * signal forces the stop: nothing more is waited for or saved, and the reason says what was lost. A stop that leaves an incomplete log exits with 1.
+ * Reads are served until the end. If the save fails, the shutdown is cancelled: the node accepts clients again and loses nothing. A second signal forces the
+ * stop without further waiting or saving, and the reason says what was lost. A stop that leaves an incomplete log exits with 1.
  *
- * A cluster without a majority serves nothing, and has all data in memory. So a node that finds nobody to take its buckets for 2 s saves all its copies,
- * those of others' buckets too, as a snapshot that no start takes by itself: only the cluster knows whether somebody has newer data.
+ * A cluster without a majority serves nothing, but has all its data in memory. So a node that finds no node to take its buckets for 2 s saves all its copies,
+ * including its replicas, as a snapshot. No start loads that file automatically, because only the cluster knows whether another node has newer data.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {KvError} from '../../errors.ts'

@@ -1,8 +1,8 @@
 /**
- * The end of a node's start: a founder, and a lone node that comes back, serves at once; one that joins is given its buckets later.
+ * The last step of a node's start. A node that creates a cluster, or restarts as its only member, serves at once. A node that joins gets its buckets later.
  *
- * Clients that connect meanwhile are kept waiting, because it takes a moment, and then none of them sees an error. But a node whose cluster has no majority waits
- * for a person: who connects to it must hear that, and its `CLUSTER STATE` says what it waits for.
+ * Clients that connect meanwhile are kept waiting, because that is brief and spares them an error. But a node whose cluster has no majority waits for an
+ * operator. Its clients must be told so, and its `CLUSTER STATE` says what it waits for.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {NO_NODE} from '../../core/cluster/map/layout.ts'

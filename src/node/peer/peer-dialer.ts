@@ -1,6 +1,6 @@
 /**
- * When to dial one peer. The node with the smaller id dials, again and again with a growing pause; the other one leaves it a
- * second each time and then dials too, for the case that only its own calls come through.
+ * Decides when to dial one peer. The node with the smaller id dials, and retries with a growing pause. The other node waits a second longer each time and then
+ * dials too, in case only its own connections get through.
  */
 import {PEER_BACKOFF_MS_MIN} from '../../constants.ts'
 import {PEER_BACKOFF_MS_MAX} from './limits.ts'

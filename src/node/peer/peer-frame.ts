@@ -7,9 +7,8 @@
  *    8  u32 LE  CRC32(bytes 0..4, payload)
  *   12  payload
  *
- * The head has a check of its own: a damaged length would else make the reader wait for bytes that never come, and swallow
- * what does come. The layout of the head and of the hello's first bytes stays the same in every version of the protocol, so
- * that an older node can still be told why it is turned away.
+ * The head has its own check. Otherwise a damaged length would make the reader wait for bytes that never come, and swallow later frames. The layout of the head
+ * and of the hello's first bytes is the same in every protocol version, so that an older node can still be told why it is refused.
  */
 import {crc32} from 'node:zlib'
 import {assert} from '../../base/assert.ts'

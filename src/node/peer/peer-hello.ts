@@ -1,12 +1,11 @@
 /**
- * Who a peer is, and the proof that it knows the cluster's secret. Both sides say hello at once; whoever likes the other's
- * hello answers with a proof:
+ * Identifies a peer and authenticates it with the cluster secret. Both sides send a hello at once, and each answers an acceptable hello with a proof:
  *
  *   hello   "kv-peer" | u8 version | nonce 32 | node id 20 | cluster id, incarnation: u8 length, UTF-8
- *   proof   HMAC-SHA256(secret, role | my hello | your hello), or nothing where no secret is set
+ *   proof   HMAC-SHA256(secret, role | my hello | your hello), or nothing if no secret is set
  *
- * The secret never travels. Each side's nonce is in both proofs, so none can be replayed, and the role (who dialled) tells
- * the two proofs apart, so none can be sent back to its author. The proof says who is there, it does not hide what is said: TLS does.
+ * The secret is never sent. Both nonces are in both proofs, so a proof cannot be replayed. The role (which side dialled) makes the two proofs differ, so a
+ * proof cannot be reflected to its author. The proof only authenticates. Encryption needs TLS.
  */
 import {createHmac, randomBytes, timingSafeEqual} from 'node:crypto'
 import {assert} from '../../base/assert.ts'

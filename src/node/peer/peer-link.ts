@@ -1,17 +1,17 @@
 /**
- * One connection between two nodes, from the first byte to the last. Who dialled matters only for the proof; who has the
- * smaller node id decides whether the connection is opened, so that of two that come up at once both keep the same one:
+ * The life cycle of one connection between two nodes. Which side dialled matters only for the proof. The node with the smaller id decides whether the
+ * connection opens, so that both keep the same one if two come up at once:
  *
  *   connecting -> greeting -> proving -> deciding -> open -> ending -> closed
  *                 hello       proof      the smaller  packets,  what comes in is
  *                 both ways   both ways  id: open or  goodbye   dropped until the
  *                                        duplicate              socket is shut
  *
- * A dialler that says `tunnel` before its proof wants a connection beside that one, for sessions (node/tunnel/): the acceptor opens it.
- * The same holds for `watchdog`, and the notices of a busy node (node/watchdog/).
+ * A dialler that sends `tunnel` before its proof wants an additional connection for sessions (node/tunnel/), which the acceptor opens. `watchdog` does the same
+ * for the notices of a busy node (node/watchdog/).
  *
- * Any frame that has no place in the state, and any damaged one, ends the connection with a refusal that says why. Each state
- * can go to `ending` and to `closed`.
+ * A damaged frame, or one that is invalid in the current state, ends the connection with a refusal that says why. Every state can go to `ending` and to
+ * `closed`.
  */
 import type {Socket} from 'node:net'
 import {readInto} from '../runtime/raw-socket.ts'

@@ -1,19 +1,19 @@
 /**
- * The links of a node to its peers: one connection per pair of nodes, with TLS if both have a certificate, which carries packets whose meaning is not known here.
+ * A node's connections to its peers: one per pair of nodes, with TLS if both have a certificate. They carry opaque packets.
  *
- * Within a connection packets arrive in order and once; when it breaks, what was under way may be lost, and the layer above
- * repairs that. A peer is its node id and incarnation: a process that was started anew takes the place of its old connection
- * at once.
+ * Within a connection, packets arrive in order and once. When it breaks, packets in flight may be lost, and the layer above repairs that. A peer is identified
+ * by its node id and incarnation, so a restarted process replaces its old connection at once.
  *
- * Which connection stays, of two between the same two processes? The node with the smaller id decides, the other follows:
- * - both dialled at once: the one that came up first stays, the other is a duplicate;
- * - one comes while another has been there for longer: its dialler has lost that other one, or it would not dial, so the new
- *   one takes its place. (A node dials only whom it has no connection with.)
+ * If two processes have two connections, the node with the smaller id decides which one stays:
+ * - If both dialled at once, the one that came up first stays.
+ * - If a new one arrives beside an older one, the new one replaces it. A node dials only a peer that it has no connection to, so the
+ *   dialler must have lost the older one.
  *
- * Who is dialled shows a certificate for its address. Who dials proves the secret, if there is one; else its certificate must be a node's.
+ * The accepting node presents a certificate for its address. The connecting node authenticates with the cluster secret, or with a node's certificate if there
+ * is no secret.
  *
- * Queues are bounded by what `send` refuses, memory for what comes in by what has arrived, strangers by the hello's timeout
- * and PEER_SOCKETS_MAX.
+ * `send` refuses packets to bound the queues. Memory for input grows only with the bytes that have arrived. The hello's timeout and PEER_SOCKETS_MAX bound
+ * unauthenticated connections.
  */
 import {createServer, type Server, type Socket} from 'node:net'
 import {assert} from '../../base/assert.ts'

@@ -1,7 +1,6 @@
 /**
- * What one peer has yet to be sent. All packets of one turn of the loop leave in one write: small ones are copied into a block,
- * one behind the other, large ones are sent from where they lie; the socket hands the pieces to the system together (writev).
- * If all of them are in the block, as in most turns, they go straight to the descriptor.
+ * The pending output to one peer. All packets of one turn of the loop leave in one write. Small packets are copied into a block, large ones are sent in place,
+ * and the socket passes all pieces to the system together (writev). If all packets are in the block, as in most turns, it goes straight to the descriptor.
  */
 import type {Socket} from 'node:net'
 import {assert} from '../../base/assert.ts'

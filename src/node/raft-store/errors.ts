@@ -1,4 +1,4 @@
-/** What can be wrong with what Raft keeps, as errors for a person. */
+/** Error messages for problems with Raft's files. */
 import {dirname} from 'node:path'
 import {describeErrno} from '../../disk/durable-file.ts'
 import {KvError} from '../../errors.ts'

@@ -1,18 +1,18 @@
 /**
- * The bytes of Raft's files and what they amount to; no I/O here.
+ * The format of Raft's files, and the state that they add up to. This file does no I/O.
  *
- *   log        frame, frame, ...   one for each group of writes. The first may be a base: all that counts beside the snapshot
+ *   log        frame, frame, ...   one for each group of writes. The first may be a base: all state that is not in the snapshot
  *   snapshot   frame               the last write that carried a snapshot, without its entries
- *   facts      frame               small things kept beside: the cluster's id, addresses. Of format 2 once the cluster has left the first feature level: a kv that
- *                                  does not know of levels refuses the folder then, and can do no harm with the rest
+ *   facts      frame               the cluster's id and addresses. It has format 2 once the cluster is above feature level 1, so that a kv that
+ *                                  does not know levels refuses the folder and cannot damage the other files
  *   frame      1E "kr" version | u32 LE length | u32 LE CRC32(bytes 0..7) | u32 LE CRC32(bytes 0..7, payload) | payload: JSON
  *
- * Groups are numbered. After a snapshot was put in place the log is written anew and begins with a base that names the
- * snapshot's number. Death in between is seen: the snapshot then has a higher number than anything in the log, and comes last.
+ * Groups are numbered. After a snapshot is in place, the log is rewritten and begins with a base that names the snapshot's number. A crash between the two
+ * steps is detected: the snapshot then has a higher number than anything in the log, and is applied last.
  *
- * What death leaves at the end of the log is a frame that is not all there, or one with sectors of zeros that were never written.
- * It was not synced, so nobody was told of it, and it is cut off. All other damage is refused: to go on without what was
- * synced could be a second vote in one term. As there is one frame per sync, a frame that is followed by another was synced.
+ * A crash can leave an incomplete frame at the end of the log, or one with unwritten sectors of zeros. That frame was never synced or acknowledged, so it is
+ * cut off. All other damage is refused, because continuing without synced data could mean voting twice in one term. There is one frame per sync, so any frame
+ * that is followed by another was synced.
  */
 import {crc32} from 'node:zlib'
 import {assert} from '../../base/assert.ts'

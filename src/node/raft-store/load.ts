@@ -1,4 +1,4 @@
-/** What a node finds of Raft's files at its start. */
+/** Reads Raft's files at startup. */
 import {readFile} from 'node:fs/promises'
 import {join} from 'node:path'
 import {errnoCode, replaceFile, type FileSystem} from '../../disk/durable-file.ts'

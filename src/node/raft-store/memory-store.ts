@@ -1,4 +1,4 @@
-/** What Raft must remember, for a node that keeps nothing on disk. */
+/** Raft's store for a node that keeps nothing on disk. */
 import {closedError} from './errors.ts'
 import type {RaftStorage, RaftStoreFacts} from './raft-store.ts'
 import type {RaftWrite} from '../../core/consensus/types.ts'

@@ -1,19 +1,18 @@
 /**
- * What a node must still know of Raft after a crash, before it may speak again: its term, its vote, its log. Kept in the folder
- * `raft` of the data dir; format.ts describes the bytes.
+ * Stores the Raft state that must survive a crash: the term, the vote and the log. It is in the folder `raft` of the data dir, in the format of format.ts.
  *
- * Group commit: while one group of writes is being synced later ones gather, and go together with the next: one write(2), one
- * fdatasync. A write with a snapshot goes alone: the snapshot is replaced, then the log is written anew with what counts
- * beside it. Death in between may cost the entries of that write; nobody was told that it is done.
+ * Group commit: while one group of writes is being synced, later writes collect, and go out together with one write(2) and one fdatasync. A write with a
+ * snapshot goes alone: the snapshot is replaced, then the log is rewritten with the remaining state. A crash in between may lose that write's entries, which
+ * were not acknowledged yet.
  *
  *   write --> queue --> group --> append, fdatasync ----------------> done, in order
  *                        `-> replace snapshot, replace log -'
  *
- * A disk that is full or fails for a while takes no vote for good. What could not be written is tried again until it is, and nobody is told that it is done before.
- * Never by a second fsync: after one that failed the system takes pages for written that are not. All that counts is written to a new file.
+ * A full or failing disk does not cost the node its vote permanently. A failed write is retried until it succeeds, and is not acknowledged before. The retry
+ * writes all state to a new file and never repeats the fsync, because after a failed fsync the system treats unwritten pages as written.
  *
- * What a start finds may be in the page cache only, if the last process died before its sync or by a failed one. So the log is written anew, and synced,
- * before anything is built on it.
+ * What a start reads may be only in the page cache, if the last process died before its sync or because the sync failed. So the log is rewritten and synced
+ * before it is used.
  */
 import * as fsp from 'node:fs/promises'
 import {dirname, join} from 'node:path'

@@ -1,6 +1,6 @@
 /**
- * Buffers that the keyspace or the connections let go are returned to the system by a garbage collection only, and one may be long in coming:
- * the JavaScript heap is small and quiet. So it is asked for when enough has gathered. It takes a few ms.
+ * Triggers a garbage collection when the keyspace and the connections have released enough buffers. Only a collection returns them to the system, and the
+ * JavaScript heap is so small and quiet that one may otherwise be far off. It takes a few ms.
  */
 import {collectGarbage} from '../../threads/collect.ts'
 

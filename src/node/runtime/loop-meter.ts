@@ -1,4 +1,4 @@
-/** What the event loop does, as the runtime counts it: for INFO. */
+/** The runtime's statistics of the event loop, for INFO. */
 import {Rate} from './rate.ts'
 
 export class LoopMeter {

@@ -1,4 +1,4 @@
-/** How fast something that is counted grows, over the last second: for INFO. */
+/** The rate of a counter over the last second, for INFO. */
 /** A little less than a second: a timer of that length may come early. */
 const SAMPLE_MS = 950
 

@@ -1,4 +1,4 @@
-/** What a node asks of V8. Measured by `npm run bench`. */
+/** The V8 flags that a node sets. Measured by `npm run bench`. */
 import {setFlagsFromString} from 'node:v8'
 
 const FLAGS = [

@@ -1,12 +1,12 @@
 /**
- * No savefile takes the place of one that has keys which it lacks. A node whose memory went with its last process saves little or nothing when it stops in good
- * order, and the file that lies there may have all that is left.
+ * Keeps a new savefile from replacing one with keys that it lacks. A node that lost its memory in a restart saves little or nothing when it stops gracefully,
+ * and the existing file may have the only remaining data.
  *
- *   a save    kv.save, kv.save.used --> does the new content go on with all buckets of the old?   yes: the old one may go
+ *   a save    kv.save, kv.save.used --> does the new content continue all buckets of the old?     yes: the old one may be deleted
  *   a start   kv.save.used          -'                                                            no:  it becomes kv.save.kept-<its time>
  *
- * "Goes on": the bucket is there and has as many changes or more. Where this node knows that buckets began anew, empty, that number says nothing, and whatever it
- * has not written since is kept. Each savefile names the `.used` whose content it goes on with, so that an ordinary start need not read that one.
+ * A bucket *continues* if it is present and has at least as many changes. If this node knows that buckets restarted empty, that count means nothing, and any
+ * file that it has not written since is kept. Each savefile names the `.used` file that it continues, so that an ordinary start need not read that file.
  */
 import * as fsp from 'node:fs/promises'
 import {basename, dirname, join} from 'node:path'

@@ -1,14 +1,14 @@
 /**
- * Savefile in and out: walks the buckets' images in slices between turns of the loop, and loads a file at start.
+ * Writes and loads savefiles. It writes the buckets' snapshots in slices between turns of the loop, and loads a file at startup.
  *
- * A file holds, bucket by bucket, the image and what changed while it was taken: each bucket is whole and as of one moment.
- * At the orderly stop nothing changes any more, so the file is the state of the node.
+ * For each bucket, a file holds the snapshot and the changes made while it was taken, so each bucket is complete and consistent. At a graceful stop nothing
+ * changes any more, so the file is the exact state of the node.
  *
- * A savefile is final only where a cluster ends. While others live, or are down with buckets that only they have, a stop writes a snapshot and the node stays
- * a member: a final file would let it found a second cluster.
+ * A savefile is final only when a cluster ends. While other nodes are alive, or are down with buckets that only they have, a stop writes a snapshot and the
+ * node stays a member. A final file would let it create a second cluster.
  *
- * A final file counts as used when the cluster has agreed to what was in it, which needs a majority. Until then a stop writes none. Only the file of that
- * last stop is taken by itself: one of SAVE would bring back what was changed since.
+ * A final file counts as used once the cluster has accepted its content, which needs a majority. Until then a stop writes no file. Only a final file is loaded
+ * automatically, because one from SAVE would undo the changes made since.
  */
 import {setImmediate as nextTurn, setTimeout as sleep} from 'node:timers/promises'
 import {LEVEL_FIRST} from '../../base/feature-level.ts'

@@ -1,4 +1,4 @@
-/** Whether a node that starts takes its --save-file, and whom it then joins. */
+/** Decides whether a starting node loads its --save-file, and which nodes it then joins. */
 import {KvError} from '../../errors.ts'
 import {type LoadResult, type Saver} from './saver.ts'
 import {findPeers} from '../cluster/find-peers.ts'

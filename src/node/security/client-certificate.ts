@@ -1,4 +1,4 @@
-/** What the certificate of a client means: whether it may come in, and as whom. */
+/** Checks a client's certificate: whether the client may connect, and as which user. */
 import {CERTIFICATE_WANTED} from '../../base/tls-words.ts'
 import {isOfNode} from '../tls/certificate-checks.ts'
 import type {X509Certificate} from 'node:crypto'

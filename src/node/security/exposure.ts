@@ -1,4 +1,7 @@
-/** Who can reach this node beyond its machine, and what keeps them from its data, and whether that is on a disk. It serves all the same; whoever runs it is told. */
+/**
+ * Warns the operator at startup. It reports whether other machines can reach this node, what protects its data, and whether that data is on disk. The node
+ * serves either way.
+ */
 import {isLoopback} from '../cluster/find-peers.ts'
 import type {Users} from '../../core/acl/users.ts'
 import type {NodeLog} from '../log.ts'

@@ -1,4 +1,7 @@
-/** Data that was protected never comes back open by accident. Users come with the data, but the password that nodes are started with is in no file. */
+/**
+ * Keeps protected data from being served without protection by accident. Users are stored with the data, but the password that nodes are started with is in no
+ * file.
+ */
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {STORED_DEFAULT, UserRules} from '../../core/acl/user-rules.ts'
 import {KvError} from '../../errors.ts'

@@ -1,6 +1,6 @@
 /**
- * A node that was started without the password that clients of its cluster need must not serve them. The cluster does not let it in (core/cluster/map/password.ts); here
- * its process ends, in words, and until then it listens to nobody.
+ * Stops a node that was started without the password that its cluster's clients need. The cluster refuses to admit it (core/cluster/map/password.ts). This file
+ * ends the process with an explanation, and the node serves no client until then.
  */
 import {NEEDS_PASSWORD} from '../../core/cluster/map/password.ts'
 import {keptPassword, type Facts} from '../cluster/cluster-facts.ts'

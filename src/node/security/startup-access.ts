@@ -1,4 +1,4 @@
-/** Who may do what on a node that starts, before its cluster has told it. */
+/** The users and permissions of a starting node, until it gets them from its cluster. */
 import {RESCUE_USER} from '../../base/user-names.ts'
 import {nodeProofOf} from '../cluster/ask-node.ts'
 import {keptUsers, type Facts} from '../cluster/cluster-facts.ts'

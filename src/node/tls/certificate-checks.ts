@@ -1,4 +1,4 @@
-/** What would make others refuse a node's certificate, found before they do. */
+/** Checks a node's own certificate for problems that would make clients or peers refuse it. */
 import {createPrivateKey, X509Certificate} from 'node:crypto'
 import {isIP} from 'node:net'
 import {KvError} from '../../errors.ts'

@@ -1,8 +1,8 @@
 /**
- * A node's certificate, its key and the authorities that it trusts, as their files have them now. New ones count for new connections; those that are open
- * go on. Files that do not fit together, as while they are replaced one by one, change nothing.
+ * A node's certificate, key and trusted CAs, reloaded when their files change. New files apply to new connections, and open connections continue. Files that do
+ * not match, as while they are replaced one by one, are ignored.
  *
- * The files are polled: a watch misses a link that is led elsewhere, which is how Kubernetes and certbot renew.
+ * The files are polled, because a watch misses a symlink that is repointed, which is how Kubernetes and certbot renew.
  */
 import {stat} from 'node:fs/promises'
 import {secureContextOf} from '../../client/connection/tls.ts'

@@ -1,7 +1,7 @@
 /**
- * What every port does with a connection before its own protocol begins. A node with a certificate speaks TLS on all of its ports, and tells a handshake
- * from plain text by the first byte. So addresses stay what they were while a cluster and its clients change over, one after the other; then plain text is
- * refused (--tls-only), in words that its sender can read.
+ * Detects TLS on a new connection, before the port's own protocol begins. A node with a certificate accepts TLS on all its ports, and tells a handshake from
+ * plain text by the first byte. So addresses stay the same while a cluster and its clients switch over one by one. Afterwards --tls-only refuses plain text,
+ * with an error that the sender can read.
  */
 import {createServer, type Server, type TLSSocket} from 'node:tls'
 import {TLS_HANDSHAKE_BYTE} from '../../base/tls-words.ts'

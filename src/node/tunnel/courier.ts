@@ -1,15 +1,15 @@
 /**
- * Takes a session's requests to the master of their database, whoever that is by then, and brings the replies back.
+ * Forwards a session's requests to the current master of their database, and brings the replies back.
  *
- *   handed back      nothing more was executed there: all that is unanswered goes to the next master
- *   the leg is lost  what was not sent, and reads, go to the next master; writes under way get an error, but for one that leaves a
- *                    receipt (core/database/receipts.ts): that is sent again, and happens once
- *   a second leg     the request may be what ends its masters, so it does not run again. A read gets an error, too. For a write with a
+ *   handed back      the master executed nothing further: all unanswered requests go to the next master
+ *   the leg is lost  unsent requests and reads go to the next master. Writes in flight get an error, except one that leaves a
+ *                    receipt (core/database/receipts.ts): that is sent again, and runs once
+ *   a second leg     the request may be what kills its masters, so it does not run again. A read gets an error, too. For a write with a
  *   is lost          receipt the next master only looks that up; without one the client gets CLUSTERDOWN. Blocked clients keep waiting.
  *                    The same applies to the first leg if its master was declared down for being busy too long
  *   no master        after DATABASE_PATIENCE_MS: CLUSTERDOWN
  *
- * With a leg go its watches, which count as changed, and what was tracked, which the client is told to forget.
+ * When a leg is lost, its watched keys count as changed, and the client's cache of its tracked keys is invalidated.
  */
 import {DATABASE_PATIENCE_MS} from '../../constants.ts'
 import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../core/database/forwarding.ts'

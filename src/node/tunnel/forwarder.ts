@@ -1,6 +1,7 @@
 /**
- * The entry node's end of a session of the standalone port. Requests go to the engine; one that it calls ELSEWHERE goes to the courier, and so do those for the
- * same database behind it. Any other waits until these are answered, so that replies and effects keep their order. Hot path: `npm run bench -- standalone`.
+ * The entry node's side of a standalone session. Requests go to the engine. If the engine answers ELSEWHERE, the request goes to the courier, and so do the
+ * following ones for the same database. Any other request waits until those are answered, so that replies and effects stay in order. Hot path: `npm run bench
+ * -- standalone`.
  */
 import {lackOf, userOf} from '../../core/acl/guard.ts'
 import {CROSSES_DATABASES, IS_BLOCKING, IS_TRANSACTION_CONTROL, USES_DATABASE} from '../../core/command/command.ts'

@@ -1,4 +1,4 @@
-/** The master's end of a tunnelled session: an ordinary connection over a stream, which hands back what it cannot do instead of saying MOVED. */
+/** The master's side of a tunnelled session: an ordinary connection over a stream. It hands a request back instead of replying MOVED. */
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {DATABASES_MAX} from '../../constants.ts'
 import {NO_NODE} from '../../core/cluster/map/layout.ts'

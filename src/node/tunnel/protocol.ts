@@ -1,9 +1,9 @@
 /**
- * What is said in one stream of a tunnel. The entry node, to which the client is connected, sends requests in RESP and the master answers each, in order.
- * Between them stand two things that no client can say or hear:
+ * The protocol of one tunnel stream. The entry node, to which the client is connected, sends requests in RESP, and the master answers each in order. Two more
+ * kinds of message exist, which clients can neither send nor see:
  *
  *   to the master   a control request: its name is empty, then a kind and perhaps a text
- *   from it         a note: as a bulk string, but with `&`; its first byte is its kind
+ *   from it         a note: like a bulk string, but with `&`; its first byte is its kind
  */
 import type {Attempt} from '../../core/session.ts'
 import type {TrackingOptions} from '../../core/tracking/tracking-state.ts'

@@ -1,10 +1,10 @@
 /**
- * Many streams of bytes over one line between two nodes. Its packets hold frames:
+ * Multiplexes many byte streams over one connection between two nodes. Its packets hold frames:
  *
  *   u32 LE stream | u8 type | u24 LE length | payload
  *
- * Only the node that dialled opens streams. No more than a window is under way; what has no room waits in its stream, and such streams take turns, so that a
- * large reply does not hold up the others. Hot path: `npm run bench -- standalone`.
+ * Only the node that dialled opens streams. At most one window of data is in flight. The rest waits in its stream, and waiting streams take turns, so that a
+ * large reply does not delay the others. Hot path: `npm run bench -- standalone`.
  */
 import {SHARED_READ_BYTES} from '../../constants.ts'
 import {BUSY_MS_MAX} from '../../core/cluster/membership/stalls.ts'

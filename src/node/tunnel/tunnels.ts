@@ -1,11 +1,11 @@
 /**
- * Every node takes every command of the standalone port, and passes on what is for a database that it does not serve:
+ * Every node accepts every command on the standalone port, and forwards those for a database that it does not serve:
  *
  *   entry node   client -> Connection -> Forwarder -> Courier -> Leg -> Stream -+
  *                                                                               | Tunnel
  *   master       engine <- Guest <- Connection <----------------------- Stream -+
  *
- * This file joins them, and is what the engine knows of them.
+ * This file connects these parts, and is their interface to the engine.
  */
 import {randomBytes} from 'node:crypto'
 import {lookAtLease} from '../../core/database/cut-off.ts'

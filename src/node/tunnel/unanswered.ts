@@ -1,6 +1,6 @@
 /**
- * The requests of a session that were passed on, or are to be, and have no reply yet: kept as the bytes that are sent, so that another master can be sent
- * them again. A transaction counts as one. Hot path: `npm run bench -- standalone`.
+ * A session's forwarded or queued requests that have no reply yet. They are kept as encoded bytes, so that they can be sent again to another master. A
+ * transaction counts as one request. Hot path: `npm run bench -- standalone`.
  *
  * A large argument is not copied. It stays in the buffer that it was read into, and an empty argument takes its place among the bytes.
  */
