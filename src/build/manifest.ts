@@ -1,7 +1,6 @@
 /**
- * Run by `npm run build`: writes `.oclif.manifest.json`, from which oclif knows every command's flags and help without
- * importing the commands, and from the same manifest the shells' completion files. oclif looks for the manifest next to
- * package.json only; it is written last, so that a build is whole where it is.
+ * Run by `npm run build`. It writes `.oclif.manifest.json`, which gives oclif every command's flags and help without importing the commands, and generates the
+ * shell completion files from it. oclif looks for the manifest only next to package.json. It is written last, so its presence means that the build is complete.
  */
 import {Plugin} from '@oclif/core'
 import {mkdirSync, writeFileSync} from 'node:fs'

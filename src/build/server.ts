@@ -1,6 +1,6 @@
 /**
- * Run by `npm run build`: joins the compiled files of a node into one. V8 reads what one module imports from another, constants too, anew at each use; within one
- * function scope, which a CommonJS file is, it folds them. That takes a tenth off the engine's time, and a node starts without opening some hundred files.
+ * Run by `npm run build`. It bundles the compiled files of a node into one. V8 reloads an imported binding at each use, even a constant, but folds it within
+ * one function scope, such as a CommonJS file. That saves a tenth of the engine's time, and a node starts without opening hundreds of files.
  */
 import {writeFileSync} from 'node:fs'
 import {fileURLToPath} from 'node:url'

@@ -1,7 +1,6 @@
 /**
- * Where bin/run.js hands over. `run` of oclif rather than its `execute`: that one ends the process ten seconds after
- * the command, whether or not `| less` has read everything. The process ends by itself when nothing is left to do, with
- * `process.exitCode`.
+ * The entry point that bin/run.js calls. It uses oclif's `run`, because `execute` ends the process ten seconds after the command, even if `| less` has not read
+ * everything. The process exits by itself with `process.exitCode` when nothing is left to do.
  */
 import {fileURLToPath} from 'node:url'
 import {KV_VERSION} from '../constants.ts'

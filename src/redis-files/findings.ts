@@ -1,4 +1,4 @@
-/** What a reading of Redis' data has found, and the refusal of what kv cannot hold. */
+/** The findings from reading Redis' data, and the error for data that kv cannot hold. */
 import {KvError} from '../errors.ts'
 import {quoteBytes} from '../resp/quote.ts'
 

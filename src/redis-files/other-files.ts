@@ -1,4 +1,4 @@
-/** What a file is that was taken for one of Redis, as far as its first bytes tell. */
+/** Identifies a file that turned out not to be from Redis, by its first bytes. */
 import {KvError} from '../errors.ts'
 
 const FETCH = 'This fetches an RDB from a running server: redis-cli -h HOST --rdb FILE'

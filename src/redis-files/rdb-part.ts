@@ -1,4 +1,4 @@
-/** Reads the RDB with which a file begins, and turns what is wrong with it into an error for a person. */
+/** Reads the RDB at the start of a file, and turns its faults into error messages. */
 import {KvError} from '../errors.ts'
 import {RdbError, type RdbFault} from '../rdb/format.ts'
 import {RdbInput, type ByteSource} from '../rdb/input.ts'

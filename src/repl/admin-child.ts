@@ -1,9 +1,9 @@
 /**
- * A command of kv, typed into the console: this very program once more, so that it is the same in here as in the shell.
- * It asks the console's node unless told otherwise; secrets go by the environment, as ever.
+ * Runs a kv command that was typed into the console as a child process, so that it behaves as in the shell. It uses the console's node unless told otherwise.
+ * Secrets are passed in the environment.
  *
- * That costs a quarter of a second and gives the shell's prompts, colours, exit codes and Ctrl-C. Meanwhile the terminal is in its ordinary mode and the
- * console reads nothing. Questions of the console's own are read by a child as well, because node:repl would take the answer as a line.
+ * That costs a quarter of a second, and gives the same prompts, colours, exit codes and Ctrl-C as the shell. Meanwhile the terminal is in normal mode and the
+ * console reads nothing. A child also reads the answers to the console's own questions, because node:repl would take them as commands.
  */
 import {spawn} from 'node:child_process'
 import {launcher} from '../cli/framework/launcher.ts'

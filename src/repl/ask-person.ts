@@ -1,6 +1,6 @@
 /**
- * A question to the person at the terminal, while the console has given it back. The answer is read by a child process, as a
- * command of kv would read it: the console's own reader of keys sits on this process' standard input, and would take it as well.
+ * Asks the user a question while the console has released the terminal. A child process reads the answer, because the console's key reader is attached to this
+ * process' standard input and would read it too.
  */
 import {spawn} from 'node:child_process'
 

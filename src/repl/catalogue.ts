@@ -3,7 +3,7 @@
  * and the data commands of the cluster. Where a name is both (`cluster`), the longer one wins: `cluster status` is kv's,
  * `cluster info` the data command. Pure.
  *
- * `watch` is two things: `watch 1 node list` repeats a command, `watch balance` is Redis'. Seconds and a known command make the first.
+ * `watch` has two meanings: `watch 1 node list` repeats a command, and `watch balance` is Redis' WATCH. It is the first if seconds and a known command follow.
  */
 import {parseDurationMs} from '../cli/input/units.ts'
 import type {CommandDocs, Docs} from './command-docs.ts'

@@ -1,12 +1,10 @@
 /**
- * The console's place in the cluster: one node that is asked (its *home*), and the others, to which requests go by their key.
- * If the home goes away, another one takes its place. What surely did not happen is tried again for a while; what may have
- * happened is told to the person and never repeated.
+ * The console's connections to the cluster. One node is its *home*, and requests with keys go to the node that has them. If the home fails, another node
+ * replaces it. A request that certainly did not run is retried for a while. One that may have run is reported to the user and never repeated.
  *
- * MULTI, WATCH and what follows them live in one connection of their own, to the node that has the keys: MULTI is sent
- * with the first command that has one.
+ * MULTI, WATCH and the commands after them use a dedicated connection to the node that has the keys. MULTI is sent with the first command that has a key.
  *
- * On a standalone port all requests go to the home. After SELECT every connection is made anew, so that all have that database.
+ * On a standalone port all requests go to the home. After SELECT every connection is reopened, so that all use that database.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../base/address.ts'

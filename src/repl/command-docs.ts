@@ -1,7 +1,6 @@
 /**
- * What the cluster's own table says of its data commands (`COMMAND` and `COMMAND DOCS`): names, arguments, which
- * argument is the key. So hints and completion are right for whatever server is at the other end. Pure: replies in,
- * catalogue out.
+ * Builds the catalogue of data commands from the server's `COMMAND` and `COMMAND DOCS`: names, arguments and key positions. So hints and completion fit
+ * whichever server is connected. It is pure.
  */
 import {isList, replyEntries, replyText, type Reply} from '../client/protocol/reply.ts'
 

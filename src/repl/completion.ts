@@ -1,6 +1,6 @@
 /**
- * What Tab offers: commands and subcommands, flags and their values, nodes, tokens (`NX`), keys and fields that are
- * there. Where the words come from is handed in, so that all of this can be tested without a terminal or a cluster.
+ * Tab completion: commands and subcommands, flags and their values, nodes, tokens (`NX`), and existing keys and fields. The sources of the words are passed in,
+ * so that it can be tested without a terminal or a cluster.
  */
 import {isNamed} from './hints.ts'
 import {nextArgument, openTokens} from './syntax.ts'

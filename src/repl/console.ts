@@ -1,6 +1,6 @@
 /**
- * Carries out one line of the console, typed by a person or read from a script: its own words, commands of kv (each a
- * child process of this very program, so that it behaves as in the shell and Ctrl-C ends it alone), and data commands.
+ * Executes one console line, typed by a user or read from a script: a built-in word, a kv command or a data command. A kv command runs as a child process, so
+ * that it behaves as in the shell and Ctrl-C ends only that command.
  *
  *   line -> command-line.ts -> catalogue.ts -> own word | admin-child.ts | cluster-session.ts -> show.ts -> output.ts
  */

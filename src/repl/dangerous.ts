@@ -1,4 +1,4 @@
-/** Data commands that nobody should type by mistake: what they do, for the question before. Commands of kv ask for themselves. */
+/** Describes the dangerous data commands, for the confirmation prompt. kv's own commands ask for themselves. */
 
 const DANGEROUS: Readonly<Record<string, string>> = {
   FLUSHALL: 'FLUSHALL deletes every key of the cluster.',

@@ -1,4 +1,4 @@
-/** What is shown, dim, behind the cursor while a command is typed: the arguments that are still to come. Pure. */
+/** The dim hint after the cursor while a command is typed, which shows the remaining arguments. It is pure. */
 import {piecesOf} from '../cli/input/command-line.ts'
 import {remainingSyntax} from './syntax.ts'
 import type {AdminCommand, Catalogue} from './catalogue.ts'

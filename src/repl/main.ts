@@ -1,4 +1,4 @@
-/** The console, from the first connection to the last line: who it talks to, what can be typed, and whether a person or a script types it. */
+/** Starts and runs the console: it connects, builds the catalogue of commands, and reads from a terminal or a script. */
 import type {ChalkInstance} from 'chalk'
 import {formatAddress, type Address} from '../base/address.ts'
 import {accessEnv, type AccessFlags} from '../cli/connection/connect.ts'

@@ -1,4 +1,4 @@
-/** The members of the cluster, as the console's home sees them; asked for again now and then. */
+/** The members of the cluster as the console's home node sees them, refreshed periodically. */
 import {parseAddress, type Address} from '../base/address.ts'
 import {addressOf, parseState, shortId, type MemberState} from '../cli/cluster/cluster-state.ts'
 import {replyText} from '../client/protocol/reply.ts'

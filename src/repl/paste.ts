@@ -1,7 +1,6 @@
 /**
- * Bracketed paste: the terminal says where a paste begins and ends, so that its line ends are no Enter. What was pasted
- * stands in the line as one block until Enter, as in a shell. It sits before node:repl, which would take each line as
- * typed, and each tab for a question.
+ * Bracketed paste. The terminal marks the start and end of a paste, so that its newlines do not count as Enter. The pasted text stays in the line as one block
+ * until Enter, as in a shell. This runs before node:repl, which would execute each line and treat each tab as a completion request.
  */
 import type {REPLServer} from 'node:repl'
 import type {Key} from 'node:readline'

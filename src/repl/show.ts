@@ -1,6 +1,6 @@
 /**
- * Replies as a person wants to see them: maps, members with their scores and streams as tables, the rest as redis-cli shows it, text of any language as text, and
- * never more than a screen can stand. What is cut off is said, with what shows it whole. Pure.
+ * Formats replies for a person. Hashes, members with scores, and streams become tables, and the rest looks as in redis-cli. Text in any language is shown as
+ * text. Output that is too long for a screen is cut, with a note on how to see all of it. It is pure.
  */
 import type {ChalkInstance} from 'chalk'
 import {doubleText, formatReply, isScored} from '../cli/output/format-reply.ts'

@@ -1,4 +1,4 @@
-/** What Tab offers of what is in the cluster right now: nodes, keys, fields. */
+/** Fetches Tab completions from the live cluster: nodes, keys and fields. */
 import {isList, type Reply} from '../client/protocol/reply.ts'
 import type {Address} from '../base/address.ts'
 import type {ClusterSession} from './cluster-session.ts'

@@ -1,9 +1,8 @@
 /**
- * The console on a terminal: node:repl for editing, history, Ctrl-R and Tab, with hints drawn behind the cursor. It shows
- * and reads; what is typed is carried out by whoever is handed in.
+ * The console on a terminal. It uses node:repl for editing, history, Ctrl-R and Tab, and draws hints after the cursor. It only displays and reads, and a
+ * callback executes the lines.
  *
- * While a command runs the terminal is given back: it is in its ordinary mode, so that Ctrl-C is a signal for us and
- * for a child process alike, and a child may ask questions.
+ * While a command runs, the terminal is back in normal mode. So Ctrl-C is a signal for both this process and a child, and a child may prompt the user.
  */
 import {start, Recoverable, type REPLServer} from 'node:repl'
 import {emitKeypressEvents, type Key} from 'node:readline'

@@ -1,4 +1,4 @@
-/** One master as a backup sees it: a connection, and the buckets that this master has agreed to give (core/backup/backup-command.ts). */
+/** A backup's view of one master: a connection, and the buckets that this master has agreed to send (core/backup/backup-command.ts). */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {formatBuckets, parseBuckets} from '../../base/bucket-ranges.ts'
 import {Connection} from '../../client/connection/connection.ts'

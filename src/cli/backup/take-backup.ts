@@ -5,9 +5,9 @@
  *
  * A bucket whose master changes is assigned again, and begins again in the file.
  *
- * Reading alone gives no consistent state: the file could have a later write on one master and lack an earlier one on another. So for the *cut* all masters hold
- * their writes, give their last changes, and are released only when all have. The cut counts if every hold has lasted and nothing has changed during it. Otherwise
- * writes flow for a while, and it is tried again.
+ * Reading alone gives no consistent state: the file could have a later write from one master and lack an earlier one from another. So for the *cut*, all
+ * masters pause their writes and send their last changes, and are released only when all have done so. The cut is valid if every pause lasted and nothing
+ * changed during it. Otherwise writes resume for a while, and the cut is retried.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {BackupWriter} from '../../backup/writer.ts'

@@ -1,7 +1,6 @@
 /**
- * One run of the load generator: finds the masters, loads what the reads will ask for, then measures. Each lane talks
- * to one master and asks only for keys that live there, so no request is redirected. While buckets move, requests that
- * came to the wrong node are followed by a client of the whole cluster, whose map then tells the lanes where to go.
+ * One run of the load generator. It finds the masters, loads the keys that the reads will ask for, and then measures. Each lane talks to one master and uses
+ * only its keys, so no request is redirected. While buckets move, a cluster client follows the redirected requests, and its map tells the lanes where to go.
  */
 import type {Address} from '../../base/address.ts'
 import {ClusterClient} from '../../client/routing/cluster-client.ts'

@@ -1,13 +1,11 @@
 /**
- * One connection of a load generator. Hot path (`kv bench` itself is its benchmark): requests are copied from templates
- * into one buffer, replies are counted and not built, and the socket reads into one buffer for ever.
+ * One connection of the load generator. Hot path (`kv bench` itself is its benchmark): requests are copied from templates into one buffer, replies are counted
+ * but not built, and the socket always reads into the same buffer.
  *
- * For each request in flight a ring holds when it was due and which operation it is; replies come in order, so n
- * replies end the n oldest. "Due" rather than "sent": under a fixed rate a request that waits for its turn is already
- * late (no coordinated omission).
+ * A ring holds the due time and the operation of each request in flight. Replies arrive in order, so n replies end the n oldest. It uses "due" rather than
+ * "sent", because at a fixed rate a request that waits for its turn is already late (no coordinated omission).
  *
- * A bucket may have moved: a request that was turned away with `MOVED` is followed to where it belongs, and its latency
- * is that of the whole way.
+ * A request that gets `MOVED` is sent to the new master, and its latency covers both trips.
  */
 import type {Socket} from 'node:net'
 import type {Address} from '../../base/address.ts'

@@ -1,6 +1,6 @@
 /**
- * Which master each lane talks to, and which elements it asks that one for. Maps in, answers out: while buckets move and
- * nodes come and go, lanes follow, and as few of them as possible change their connection.
+ * Decides which master each lane talks to, and which elements it requests. It is a pure function of the cluster map. When buckets move or nodes change, the
+ * lanes follow, and as few as possible change their connection.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {keyBucket} from '../../base/crc16.ts'

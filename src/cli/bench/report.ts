@@ -1,4 +1,4 @@
-/** What a run is told as: a table for a person, an object with stable names for a program. */
+/** Formats a run's results: a table for a person, or an object with stable names for a program. */
 import type {ChalkInstance} from 'chalk'
 import {formatAddress} from '../../base/address.ts'
 import {renderTable, type Column} from '../output/table.ts'

@@ -1,4 +1,4 @@
-/** What a run measures: how many, how long, and what went wrong. One histogram for each operation of the mix. */
+/** A run's statistics: counts, latencies and errors. Each operation of the mix has its own histogram. */
 import {createHistogram, type RecordableHistogram} from 'node:perf_hooks'
 import {isError, type Reply} from '../../client/protocol/reply.ts'
 

@@ -1,10 +1,10 @@
 /**
- * Moving masters by hand. The cluster does the work; here the orders are given, some at a time, and given again if they were lost: a node
- * that has no copy of a bucket is assigned one, and whoever shall be master is made its target. What is ordered arrives even if we
- * stop in the middle, and what is not yet ordered stays where it is, so there is nothing to undo.
+ * Moves masters by hand. The cluster does the work, and this file issues the orders in batches and repeats lost ones. A node without a copy of the bucket is
+ * assigned one, and the intended master becomes the bucket's target. If the command stops midway, ordered moves still complete and the other buckets stay, so
+ * there is nothing to undo.
  *
- * While the cluster is being balanced its leader takes buckets from a node that has more than its share, unless it knows that somebody wants them there
- * (core/cluster/planner/operator-orders.ts). It is told so of buckets that are there already, too, and each new leader once more.
+ * During a rebalance, the leader takes buckets from a node that has more than its share, unless it knows that an operator wants them there
+ * (core/cluster/planner/operator-orders.ts). So it is also told about buckets that are already in place, and each new leader is told again.
  */
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {COPIES_MAX, PLAN_BUCKETS_MAX} from '../../constants.ts'

@@ -1,4 +1,6 @@
-/** Asks the cluster to spread masters and copies evenly, and waits until it has. The leader plans; who stops waiting stops nothing. */
+/**
+ * Asks the cluster to spread masters and copies evenly, and waits until it has. The leader does the planning, so ending the wait does not stop the rebalance.
+ */
 import {isAlone} from '../cluster/cluster-state.ts'
 import {formatCount} from '../input/units.ts'
 import {untilState} from '../cluster/wait.ts'

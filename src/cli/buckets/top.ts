@@ -1,6 +1,6 @@
 /**
- * Which buckets are busy: CLUSTER SLOT-STATS of every node, twice, and what it grew by in between. A bucket's operations are those of all
- * its copies together (READONLY clients read from replicas), its keys are its master's.
+ * Finds the busy buckets. It reads CLUSTER SLOT-STATS from every node twice and takes the difference. A bucket's operations are summed over all its copies,
+ * because READONLY clients read from replicas. Its key count is its master's.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import type {ChalkInstance} from 'chalk'

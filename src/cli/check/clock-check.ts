@@ -1,6 +1,6 @@
 /**
- * Do the nodes' wall clocks agree? Keys expire by that of their master: if another takes over whose clock is ahead, they are gone that much earlier. As etcd, which
- * warns of the same difference.
+ * Checks that the nodes' wall clocks agree. Keys expire by their master's clock, so they expire early if a node whose clock is ahead takes over. etcd warns of
+ * the same difference.
  */
 import {memberName, type MemberState} from '../cluster/cluster-state.ts'
 import {shellAddress} from '../output/shell-quote.ts'

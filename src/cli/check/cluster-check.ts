@@ -1,6 +1,6 @@
 /**
- * What is wrong with a cluster, from its own description and from what each of its nodes says of itself; each problem with the command that
- * mends it. An `outage` keeps clients from some of their data now; a `risk` does not yet.
+ * Finds a cluster's problems, from the cluster's state and from each node's report on itself. Each problem comes with the command that fixes it. An `outage`
+ * keeps clients from some of their data now, and a `risk` does not yet.
  */
 import {Connection} from '../../client/connection/connection.ts'
 import {isError, replyText} from '../../client/protocol/reply.ts'

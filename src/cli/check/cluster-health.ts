@@ -1,4 +1,4 @@
-/** All problems of a cluster, from one node's description and every node's own words: once, or until there are none. */
+/** Collects all problems of a cluster, from one node's view of it and from every node's own report. It checks once, or until there are none. */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {askMembers, disagreements, lacksNotes} from './cluster-check.ts'
 import {settingsNotes} from './settings-check.ts'

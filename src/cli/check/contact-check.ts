@@ -1,4 +1,7 @@
-/** Is the node that was asked in touch with its cluster? If not: what it waits for, and which node to start. Of the rest of the cluster it knows nothing then. */
+/**
+ * Checks whether the queried node is in contact with its cluster. If not, it reports what the node waits for and which node to start. The node then knows
+ * nothing about the rest of the cluster.
+ */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {addressOf, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
 import {shellAddress} from '../output/shell-quote.ts'

@@ -1,4 +1,4 @@
-/** What is wrong with a Redis or Valkey cluster. kv changes nothing there, so each command is one of that server's own. */
+/** Finds the problems of a Redis or Valkey cluster. kv changes nothing there, so each suggested command is one of that server's own. */
 import {addressOf, countOf, memberById, memberName} from '../cluster/cluster-state.ts'
 import {counted} from '../input/units.ts'
 import {shellAddress, shellQuote} from '../output/shell-quote.ts'

@@ -1,4 +1,4 @@
-/** Buckets whose copies fail together, though the cluster has nodes in several zones: how many, why, and what helps. */
+/** Finds buckets whose copies share a zone although the cluster has several zones, and reports how many, why, and what helps. */
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {isAlone} from '../cluster/cluster-state.ts'
 import {shellAddress, shellQuote} from '../output/shell-quote.ts'

@@ -1,4 +1,4 @@
-/** A cluster as tables and lines for people. The same facts as documents for programs are the state itself. */
+/** Formats a cluster as tables and lines for people. Programs get the state itself. */
 import type {ChalkInstance} from 'chalk'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {formatBuckets} from '../../base/bucket-ranges.ts'

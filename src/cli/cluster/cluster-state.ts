@@ -1,6 +1,6 @@
 /**
- * What `CLUSTER STATE` of a node says, checked and given names: the one document that all commands about the cluster are made from. Buckets
- * come as ranges; slots are the members' small numbers in it.
+ * Parses and validates a node's `CLUSTER STATE`, the document that all cluster commands work from. Buckets come as ranges, and a slot is a member's small
+ * number.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {parseBuckets} from '../../base/bucket-ranges.ts'

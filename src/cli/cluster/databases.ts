@@ -1,4 +1,4 @@
-/** The databases of a cluster for operators: where each lies, how many keys it has, and `db0` as a name of its bucket. */
+/** A cluster's databases for operators: where each is, how many keys it has, and `db0` as a name for its bucket. */
 import type {ChalkInstance} from 'chalk'
 import type {Address} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'

@@ -1,4 +1,4 @@
-/** When changes are safe on the disks of a cluster: what it does now, and how that is changed. */
+/** Shows and changes a cluster's fsync mode. */
 import {KvError} from '../../errors.ts'
 import {untilState} from './wait.ts'
 import {askMembers} from '../check/cluster-check.ts'

@@ -1,4 +1,4 @@
-/** Telling a running node to join a cluster: CLUSTER MEET, which is answered when it is a member, and then a look at the cluster. */
+/** Tells a running node to join a cluster. It sends CLUSTER MEET, which replies once the node is a member, and then reads the cluster's state. */
 import {lookup} from 'node:dns/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'

@@ -1,4 +1,4 @@
-/** Who is left of a cluster without a majority: asked of every member that any of them knows, each for itself. */
+/** Finds the remaining members of a cluster without a majority. It asks each member that any of them knows for its own state. */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {isError, replyText} from '../../client/protocol/reply.ts'

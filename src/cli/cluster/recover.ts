@@ -1,6 +1,6 @@
 /**
- * `kv cluster recover`: which members go on, which are given up, and what that costs. Decided here from what the survivors say, and carried out by the one whose log
- * is furthest (core/cluster/recovery/survivor.ts).
+ * `kv cluster recover`: decides which members continue, which are given up, and what that loses. It decides from the survivors' reports, and the survivor with
+ * the most advanced log carries it out (core/cluster/recovery/survivor.ts).
  */
 import {randomBytes} from 'node:crypto'
 import {formatAddress} from '../../base/address.ts'

@@ -1,4 +1,4 @@
-/** What a node of a Redis or Valkey cluster says in CLUSTER NODES. */
+/** Parses CLUSTER NODES from a Redis or Valkey cluster. */
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import type {Address} from '../../base/address.ts'
 

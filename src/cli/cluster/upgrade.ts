@@ -1,6 +1,6 @@
 /**
- * The feature level of a cluster, as operators see it: who reaches which, and how it is raised. It never rises by itself, because that ends the way back to an older
- * version (base/feature-level.ts).
+ * Shows the cluster's feature level and the level that each node supports, and raises it. The level never rises automatically, because that prevents a
+ * downgrade (base/feature-level.ts).
  */
 import {LEVEL_FIRST, levelOf} from '../../base/feature-level.ts'
 import {KvError} from '../../errors.ts'

@@ -1,4 +1,4 @@
-/** Looking at a cluster again and again until it is as it shall be. Nodes may come and go meanwhile; time and Ctrl-C end it. */
+/** Polls a cluster until it reaches the wanted state. Nodes may fail or join meanwhile. A timeout or Ctrl-C ends the wait. */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {KvError, type ErrorCode} from '../../errors.ts'
 import type {ClusterLink} from '../connection/cluster-link.ts'

@@ -1,6 +1,6 @@
 /**
- * Names that only this moment knows: `kv __names contexts`, `kv __names nodes`, one a line. The completion files ask for them
- * when Tab is pressed where one may stand, so it is quick, and silent about everything that goes wrong.
+ * Lists the names that completion can only know at run time, one per line: `kv __names contexts`, `kv __names nodes`. The completion files call it when Tab is
+ * pressed, so it is quick and ignores all errors.
  */
 import {formatAddress} from '../../base/address.ts'
 import {nodeAddresses} from '../input/addresses.ts'

@@ -1,4 +1,4 @@
-/** Flags of the commands that look after a cluster, and how the next command would be typed. */
+/** The flags of the commands that manage a cluster, and how to repeat them in a suggested next command. */
 import {Flags} from '@oclif/core'
 import type {Address} from '../../base/address.ts'
 import {DEFAULT_PORT} from '../../constants.ts'

@@ -1,6 +1,6 @@
 /**
- * How the commands that look after a cluster talk to it: through any one node, and through another when that one goes away. All that is asked
- * here may be asked twice, so a request whose reply was lost is simply sent again, elsewhere.
+ * The connection of the commands that manage a cluster. It uses any one node, and switches to another when that one fails. All its requests are idempotent, so
+ * one whose reply was lost is sent again to another node.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'

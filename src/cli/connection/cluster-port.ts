@@ -1,4 +1,4 @@
-/** Commands that look after a cluster need its cluster port: a standalone port hides the cluster. */
+/** Commands that manage a cluster need its cluster port, because a standalone port hides the cluster. */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {saysStandalone} from '../../client/routing/slot-map.ts'
 import {DEFAULT_PORT} from '../../constants.ts'

@@ -1,4 +1,4 @@
-/** From flags to a connection: the address, who we are, whom we trust, and errors that name what was typed. */
+/** Opens a connection from the flags: address, credentials and trusted CAs. Its errors quote what the user typed. */
 import {secureContextOf} from '../../client/connection/tls.ts'
 import {readPem, type PemKind} from '../../disk/pem-file.ts'
 import {KvError} from '../../errors.ts'

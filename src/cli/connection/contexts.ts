@@ -1,8 +1,8 @@
 /**
- * Contexts: names for clusters, so that nobody types addresses. They are kept in one file of the user's, readable by nobody else. Passwords and
- * keys are not in it, only the names of the files that hold them.
+ * Contexts are names for clusters, so that users need not type addresses. They are stored in one file that only the user can read. It has no passwords or keys,
+ * only the names of the files that hold them.
  *
- * Which node a command asks: --node, --context, KV_NODE, KV_CONTEXT, the current context, 127.0.0.1:7379: what is typed goes before what is set.
+ * A command picks its node in this order: --node, --context, KV_NODE, KV_CONTEXT, the current context, 127.0.0.1:7379.
  */
 import {chmodSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync} from 'node:fs'
 import {dirname, join, resolve} from 'node:path'

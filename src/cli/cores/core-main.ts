@@ -1,4 +1,4 @@
-/** The process of one core. It obeys only its supervisor; node:cluster ends it at once when that is gone. */
+/** The process of one core. It takes orders only from its supervisor, and node:cluster ends it at once when the supervisor is gone. */
 import {rmSync} from 'node:fs'
 import {KvError} from '../../errors.ts'
 import {startNode} from '../../node/node.ts'

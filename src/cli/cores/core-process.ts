@@ -1,4 +1,4 @@
-/** One life of one core, as its supervisor sees it. */
+/** One process of one core, as its supervisor sees it. */
 import cluster, {type Worker} from 'node:cluster'
 import {extname} from 'node:path'
 import {fileURLToPath} from 'node:url'

@@ -1,4 +1,4 @@
-/** What the supervisor does with the folders of cores that do not run. */
+/** The supervisor's handling of the folders of cores that are not running. */
 import {existsSync} from 'node:fs'
 import {mkdtemp, rename, rm} from 'node:fs/promises'
 import {tmpdir} from 'node:os'

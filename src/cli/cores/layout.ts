@@ -1,4 +1,4 @@
-/** Which cores there are, with which ports and folders, and what each is started with. */
+/** The list of cores, with each one's ports, folder and start options. */
 import {createServer, type Server} from 'node:net'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {KvError} from '../../errors.ts'

@@ -1,4 +1,4 @@
-/** What the supervisor and its cores say over their IPC channels. */
+/** The IPC messages between the supervisor and its cores. */
 import type {ErrorCode} from '../../errors.ts'
 import type {Answer} from '../../node/admin/admin-server.ts'
 import type {CoreStatus} from '../../node/lifecycle/core-control.ts'

@@ -1,12 +1,12 @@
 /**
- * Several nodes as one. Each core is a process, and a member of the cluster like any other; this process holds no data. It accepts the connections of the
- * standalone port and deals them out (node:cluster), so no request passes through it.
+ * Runs several nodes as one. Each core is a process and an ordinary member of the cluster. This process holds no data. It accepts the standalone port's
+ * connections and hands them to the cores (node:cluster), so no request passes through it.
  *
  *   start   the cores that are members, all at once, since they need each other's votes; if there are none, the first
  *           --> the others join them --> those beyond --cores leave
  *   stop    another node could take the buckets: all leave
- *           none could: all stay members and end in place, and the next start goes on with their disks
- *           none could, and their data dirs have no keys (--fsync no): all but one leave, and that one ends the cluster. Else its buckets would count as lost
+ *           none could: all stay members and stop in place, and the next start resumes from their disks
+ *           none could, and they keep no data on disk (--fsync no): all but one leave, and that one ends the cluster, or its buckets would count as lost
  */
 import {rm} from 'node:fs/promises'
 import {setTimeout as sleep} from 'node:timers/promises'

@@ -1,6 +1,6 @@
 /**
- * The nodes of a demo from their first moment to their last. One that is killed stays dead, and the others show what that costs: nothing. When the last one is killed,
- * as by a power cut, all of them are started again with what is on their disks.
+ * Supervises the nodes of a demo. A killed node stays dead, to show that the others lose nothing. When the last one is killed, as in a power cut, all are
+ * restarted from their disks.
  */
 import {once} from 'node:events'
 import type {ChildProcess} from 'node:child_process'

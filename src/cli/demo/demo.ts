@@ -1,11 +1,9 @@
 /**
- * A throw-away cluster for a first look: starts nodes as child processes of this very program, waits until clients can
- * use them, and takes them away again.
+ * A throwaway cluster for trying kv. It starts nodes as child processes of this program, waits until clients can use them, and removes them afterwards.
  *
- * Each child is the leader of a process group of its own, because Ctrl-C in a terminal reaches every process of the
- * group: the child would get one signal from the terminal and one from us, and two mean haste. Instead it is bound to
- * us by an IPC channel, so that it also stops when we die without a word. A detached demo has no such channel and logs
- * to a file.
+ * Each child leads its own process group, because Ctrl-C in a terminal reaches every process of the group. The child would get one signal from the terminal and
+ * one from us, and a second signal forces the stop. An IPC channel ties the child to us instead, so that it also stops if we are killed. A detached demo has no
+ * such channel, and logs to a file.
  */
 import {spawn, type ChildProcess} from 'node:child_process'
 import {openSync, rmSync} from 'node:fs'

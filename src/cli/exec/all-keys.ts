@@ -1,6 +1,6 @@
 /**
- * Data commands about all keys. Each master knows its own share only, so they are asked one after the other and what they
- * say is made one answer: numbers are added, lists joined.
+ * Data commands that cover all keys. Each master has only its own share, so the masters are asked in turn and their replies are merged: numbers are added, and
+ * lists joined.
  *
  * SCAN goes through the masters in the order of their addresses. Its cursor is the one of the node * 1,000 + the number
  * of that node, so that it stays one number, with 0 for the beginning and the end.

@@ -1,6 +1,4 @@
-/**
- * Data commands that have no single reply: a client that sends one request and waits for one reply would wait for ever.
- */
+/** Data commands that have no single reply. A client that sends one request and waits for one reply would wait forever. */
 import {KvError} from '../../errors.ts'
 
 const ENDLESS = new Set([

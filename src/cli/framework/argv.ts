@@ -1,9 +1,8 @@
 /**
- * What is put right in a command line before oclif reads it.
+ * Adjusts a command line before oclif parses it.
  *
- * What `kv exec` is given belongs to the data command, also what looks like a flag: `kv exec SET k --help` must store
- * `--help`. oclif looks for `--help` anywhere and reorders repeated arguments, unless they stand behind `--`; so one is
- * put there.
+ * The arguments of `kv exec` belong to the data command, even those that look like flags: `kv exec SET k --help` must store `--help`. oclif looks for `--help`
+ * anywhere and reorders repeated arguments, unless they follow `--`. So a `--` is inserted.
  */
 
 /** `kv help node start` is `kv node start --help`. */

@@ -1,4 +1,4 @@
-/** Called by oclif for a command that does not exist: says so, with the nearest that does. */
+/** oclif calls this for a command that does not exist. It reports that, and suggests the nearest command. */
 import type {Hook} from '@oclif/core'
 import {KvError} from '../../errors.ts'
 import {flagFor} from './misplaced-arguments.ts'

@@ -1,4 +1,4 @@
-/** Which command somebody meant who typed one that does not exist: a slip, two words in the wrong order, a topic left out, another program's word. */
+/** Suggests a command for one that does not exist. It handles typos, two swapped words, a missing topic, and other programs' names for the same thing. */
 import {shellQuote} from '../output/shell-quote.ts'
 import {nearest} from '../../base/suggest.ts'
 

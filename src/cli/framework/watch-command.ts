@@ -1,9 +1,9 @@
 /**
- * The commands that show a cluster once, or with `--watch` again and again. A command says only what it sees in one look (a `View`); here it is
- * printed, redrawn in place on a terminal, written as blocks of lines elsewhere, or as an object a line under `--json`.
+ * The base of the commands that show a cluster once, or repeatedly with `--watch`. A command only produces one `View` at a time, and this class prints it:
+ * redrawn in place on a terminal, as blocks of lines elsewhere, or as one object per line under `--json`.
  *
- * While it watches, nodes may come and go: another one is asked (ClusterLink), and if none answers that is shown and asked again. Only
- * the first look's error ends it: then it is more likely the address than the cluster. Ctrl-C is how it ends, so the exit code is 0.
+ * If a node fails during a watch, another is asked (ClusterLink). If none answers, that is shown and the watch continues. Only an error on the first attempt
+ * ends it, because then the address is probably wrong. Ctrl-C is the normal way to end it, so the exit code is 0.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {Flags} from '@oclif/core'

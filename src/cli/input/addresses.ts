@@ -1,4 +1,4 @@
-/** Addresses as they are typed, and pasted from where other programs show or keep them. */
+/** Parses addresses as users type them, or paste them from other programs. */
 import {formatAddress, parseAddress, type Address} from '../../base/address.ts'
 import {DEFAULT_PORT} from '../../constants.ts'
 import {isUrl, parseServerUrl} from '../../client/connection/server-url.ts'

@@ -1,11 +1,10 @@
 /**
- * One line of the console, taken apart: words, and where the output goes. Quotes are redis-cli's: in "..." backslashes
- * escape (`\n`, `\xff`, `\"`), in '...' only `\'`. A lone unquoted `|`, `>` or `>>` ends the words; behind `|` the rest
- * of the line belongs to the shell, as it stands.
+ * Splits one console line into words and an output redirection. Quoting follows redis-cli: in "..." backslashes escape (`\n`, `\xff`, `\"`), and in '...' only
+ * `\'` does. A lone unquoted `|`, `>` or `>>` ends the words. After `|`, the rest of the line goes to the shell unchanged.
  *
  *   set note "two\nlines"          hgetall user:1 | jq .          buckets list > buckets.txt
  *
- * Pure. A line that ends within quotes or with a backslash is not wrong but unfinished: the next line goes on with it.
+ * It is pure. A line that ends inside quotes or with a backslash is not an error, and continues on the next line.
  */
 import {NAMED, quoteBytes} from '../../resp/quote.ts'
 

@@ -1,4 +1,4 @@
-/** A question before something that cannot be undone. Only ever asked of a person at a terminal; anybody else must say --yes. */
+/** Asks for confirmation before something that cannot be undone. It asks only at a terminal. Anywhere else the command needs --yes. */
 import {createInterface} from 'node:readline/promises'
 import {KvError} from '../../errors.ts'
 

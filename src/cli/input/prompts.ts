@@ -1,6 +1,6 @@
 /**
- * Questions to a person who left out what a command needs. They are only ever asked at a terminal; anybody else is told what is
- * missing. What was answered is shown as the command that does the same without questions.
+ * Prompts for values that a command needs and the user left out. It prompts only at a terminal, and elsewhere reports what is missing. Afterwards it shows the
+ * equivalent command without prompts.
  */
 import {KvError} from '../../errors.ts'
 import {addressOf, requireBuckets, shortId, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'

@@ -1,4 +1,4 @@
-/** Where people type passwords, so that those are not kept or shown. */
+/** Finds the passwords in a typed command, so that they are not stored or shown. */
 
 const COMMAND =
   /^(auth\b|hello\b.*\bauth\b|config\s+set\b.*\b(requirepass|masterauth)\b|acl\s+(setuser\b|dryrun\b.*\bauth\b)|migrate\b.*\bauth2?\b|user\s+set\b.*\s[<>#!])/i

@@ -3,8 +3,8 @@
  *
  *   2026-11-22T10:00:00.123Z  7365 3.51 map-set "user:1" "name" "ada"  expires 2026-11-22T11:00:00.000Z
  *
- * or one JSON object for a machine. Hot path of `kv log tail` into a pipe, so plain text is recognised by one regular expression
- * and only the rest is looked at byte by byte. What a value holds can never move the cursor of a terminal or begin a line of its own.
+ * or one JSON object for a program. This is the hot path of `kv log tail` into a pipe, so one regular expression recognises plain text, and only other values
+ * are escaped byte by byte. A value can never move a terminal's cursor or start a new line.
  */
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {isPartOp, partFacts, type Fact} from '../../datalog/reader/part-facts.ts'

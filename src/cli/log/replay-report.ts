@@ -1,4 +1,4 @@
-/** What `kv log replay` says of a replay that ran through, for a person and for a machine, and with which exit code it ends. */
+/** The summary of a completed `kv log replay`, for a person and for a program, and its exit code. */
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {EXIT} from '../../errors.ts'
 import type {Named, ReplayReport} from '../../datalog/replay/result.ts'

@@ -1,4 +1,4 @@
-/** `kv log tail`: first what is there, or the last lines of it, then what comes. */
+/** `kv log tail`: prints the existing entries, or the last of them, and then follows new ones. */
 import {Tail, placeAfter, type TailFilter, type TailSink, type TailSource} from '../../datalog/reader/tail.ts'
 import type {LineOutput} from '../output/line-output.ts'
 import type {LogDamage, LogPlace, ReadOptions} from '../../datalog/types.ts'

@@ -1,4 +1,4 @@
-/** What a node says of itself in INFO: its figures by name. */
+/** Parses a node's INFO into fields by name. */
 import {Connection} from '../../client/connection/connection.ts'
 import {replyText} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'

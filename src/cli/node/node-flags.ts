@@ -1,4 +1,4 @@
-/** The flags that all commands have which start a node, and what they mean to it. */
+/** The flags that all commands that start a node share, and the node options that they set. */
 import {Flags} from '@oclif/core'
 import {formatAddress, parseAddress, type Address} from '../../base/address.ts'
 import {isZone} from '../../base/zone.ts'

@@ -1,4 +1,4 @@
-/** Taking out what is gone: a node that will not come back, and buckets whose last copy went with it. */
+/** Removes what is lost for good: a node that will not return, and the buckets whose last copy it had. */
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {KvError} from '../../errors.ts'
 import {BucketTable, memberById, memberName} from '../cluster/cluster-state.ts'

@@ -1,12 +1,12 @@
 /**
- * A node in the foreground: starts it, says where it is, hands it the signals, and ends with its exit code.
+ * Runs a node in the foreground: starts it, prints its address, forwards signals, and exits with its exit code.
  *
- *   start --> ready --SIGINT/SIGTERM/SIGHUP--> stopping --second signal--> in haste --> stopped
+ *   start --> ready --SIGINT/SIGTERM/SIGHUP--> stopping --second signal--> forced --> stopped
  *
- * `timeout` and other wrappers send a signal to the process and to its group, so it comes twice at once: that is one wish, not haste.
+ * `timeout` and other wrappers signal both the process and its group, so one signal arrives twice at once. That counts as one, and does not force the stop.
  *
- * stdout carries the banner for a person, or one event a line under `--json`, which is how a parent process learns the
- * port. The log goes to stderr. A reader that leaves (`kv node start | head -1`) must not take the node with it.
+ * stdout carries the banner for a person, or one event per line under `--json`, which is how a parent process learns the port. The log goes to stderr. A reader
+ * that closes the pipe (`kv node start | head -1`) must not end the node.
  */
 import {EXIT} from '../../errors.ts'
 import type {NodeLog} from '../../node/log.ts'

@@ -1,7 +1,6 @@
 /**
- * Stopping a node from afar: look at what would be lost, ask for it with SHUTDOWN, then wait until it is really gone.
- * Gone means that both ended: the connection we asked on and the port. A node keeps the first until its savefile is
- * written. A node with others to give its buckets to leaves them its data and writes no savefile.
+ * Stops a node remotely. It checks what would be lost, sends SHUTDOWN, and waits until both its own connection and the node's port have closed. A node keeps
+ * that connection open until its savefile is written. A node that can hand its buckets to others writes no savefile.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'

@@ -1,6 +1,6 @@
 /**
- * Replies as redis-cli prints them, so that eyes and scripts that know it feel at home: spread out with types and
- * indexes for a terminal, raw bytes for a pipe, plain values for JSON.
+ * Formats replies as redis-cli does, for users and scripts that know it: with types and indexes for a terminal, as raw bytes for a pipe, and as plain values
+ * for JSON.
  */
 import {isList, isTagged, replyPairs, replyText, type DoubleReply, type Reply} from '../../client/protocol/reply.ts'
 

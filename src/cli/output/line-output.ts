@@ -1,6 +1,6 @@
 /**
- * Many lines to stdout: gathered into large writes, and no faster than the reader takes them. Lines that come alone (`tail -f`) leave at
- * the end of the turn of the loop in which they came.
+ * Writes many lines to stdout in large batches, no faster than the reader takes them. Single lines (`tail -f`) are flushed at the end of their turn of the
+ * loop.
  */
 import {once} from 'node:events'
 import type {Writable} from 'node:stream'

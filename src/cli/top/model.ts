@@ -1,6 +1,6 @@
 /**
- * What `kv top` knows, from one look to the next. Pure: a snapshot goes in, what can be shown comes out. Rates are what grew between two
- * looks; a counter that fell (CONFIG RESETSTAT, a node that was started anew) begins at zero. Events are what differs.
+ * The state of `kv top` across polls. It is pure: a snapshot goes in, and the data to show comes out. Rates are the growth between two polls. A counter that
+ * fell (CONFIG RESETSTAT, a restarted node) starts from zero. Events are the differences between polls.
  */
 import {addressOf, countOf, memberById, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
 import {movesText, roleText} from '../cluster/cluster-report.ts'

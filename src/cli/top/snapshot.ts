@@ -1,4 +1,4 @@
-/** What `kv top` sees at one moment: the cluster as one node describes it, and what each node says of itself. */
+/** One poll of `kv top`: the cluster as one node describes it, and each node's report on itself. */
 import {Connection} from '../../client/connection/connection.ts'
 import {isError, replyEntries, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'

@@ -1,6 +1,6 @@
 /**
- * The terminal of `kv top`: takes it over, writes frames without flicker, hands over keys, and gives it back as it was, whatever ends the
- * process: a key, a signal, an error that nobody caught.
+ * The terminal of `kv top`. It takes the terminal over, draws frames without flicker, and reports key presses. It restores the terminal however the process
+ * ends: by a key, a signal or an uncaught error.
  */
 import {emitKeypressEvents} from 'node:readline'
 import type {ReadStream, WriteStream} from 'node:tty'

@@ -1,4 +1,4 @@
-/** What `kv import` and `kv export` tell of the keys. */
+/** The summary of keys that `kv import` and `kv export` print. */
 import {counted, formatCount} from '../input/units.ts'
 
 /** `counts`: keys by database, with holes. */

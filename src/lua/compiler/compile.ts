@@ -1,15 +1,11 @@
 /**
  * Compiles Lua 5.1 to a JavaScript function, in one pass.
  *
- * Why no library: the rate limiter of `npm run bench -- scripts` with commands that do nothing, CPU for each call, in turns on one AMD EPYC, Node 24.
- * redis-server takes about 10 us for all of it, commands and socket included.
+ * Why no library: lua-redis-wasm parses the script on each call, and fengari is Lua 5.3 and has none of Redis' libraries. Both cost several times as much CPU
+ * per call as this compiler (`npm run bench -- scripts` measures it).
  *
- *   lua-redis-wasm 1.5   43 us   parses the script for each call
- *   fengari 0.1.5        13 us   compiled once; it is Lua 5.3, and has none of Redis' libraries
- *   this compiler         2 us
- *
- * Why a script cannot get out: the code is put together from fixed pieces, numbered variables, numbers and JSON literals (code.ts). It never reads a
- * property by a name that the script gave: fields live in `Table`. It is given the functions below and its table of globals, and nothing else.
+ * Why a script cannot escape: the code is built from fixed fragments, numbered variables, numbers and JSON literals (code.ts). It never reads a property by a
+ * name from the script, because fields live in `Table`. It gets only the functions below and its table of globals.
  */
 import {SCRIPT_BYTES_MAX} from '../../constants.ts'
 import {spend} from '../runtime/budget.ts'

@@ -1,4 +1,4 @@
-/** Parses expressions, by precedence climbing, and gives their code at once. */
+/** Parses expressions by precedence climbing, and emits their code in the same pass. */
 import {parseNumber} from '../runtime/number.ts'
 import {TAIL} from '../runtime/stack.ts'
 import {NIL, binary, commas, indexed, listOf, named, oneValue, site, stringConstant, unary} from './code.ts'

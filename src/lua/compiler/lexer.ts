@@ -1,4 +1,4 @@
-/** The tokens of Lua 5.1, one at a time. Errors have the words of its own compiler. */
+/** Splits Lua 5.1 into tokens. Errors have the same texts as in Lua's own compiler. */
 import {LUA_TOKENS_MAX} from '../../constants.ts'
 import {spend} from '../runtime/budget.ts'
 import {isDigit, isSpace, parseNumber} from '../runtime/number.ts'

@@ -1,4 +1,4 @@
-/** Which local a name means. Each gets a JavaScript variable of its own, `v<number>`: no name of a script becomes one of the compiled code. */
+/** Resolves names to locals. Each local gets its own JavaScript variable, `v<number>`, so no name from a script appears in the compiled code. */
 import type {Lexer} from './lexer.ts'
 
 const LOCALS_MAX = 200

@@ -1,4 +1,4 @@
-/** Arguments of library functions, counted from 0, with Lua's words for those that are wrong. */
+/** Checks the arguments of library functions, counted from 0, with Lua's error texts. */
 import {touch} from '../runtime/budget.ts'
 import {toInt64, toNumber, toText} from '../runtime/number.ts'
 import {READONLY} from '../runtime/operators.ts'

@@ -1,4 +1,4 @@
-/** The basic functions, but for those that reach files, the console or the environment of a function. */
+/** Lua's basic functions, except those that reach files, the console or a function's environment. */
 import {CompileError, compile} from '../compiler/compile.ts'
 import {joined, spend} from '../runtime/budget.ts'
 import {callBack, metamethod, metatableOf} from '../runtime/calls.ts'

@@ -1,4 +1,4 @@
-/** Coroutines, on generators: the compiler makes those of the functions of a script that names this library. */
+/** Coroutines, built on generators. If a script names this library, the compiler turns its functions into generators. */
 import {spend} from '../runtime/budget.ts'
 import {resumable, resumableBody} from '../runtime/calls.ts'
 import {toText} from '../runtime/number.ts'

@@ -1,4 +1,4 @@
-/** What a script can set of cjson. */
+/** The cjson settings that a script can change. */
 import {Opaque} from '../runtime/value.ts'
 
 /** `cjson.null`. */

@@ -1,6 +1,6 @@
 /**
- * What the running script may still do. Compiled code and library functions count steps; memory counts as steps, too, so one budget bounds both. After each
- * slice of steps the embedder's meter is told, and may end the script. A thread runs one script at a time, to its end, so this state is the module's.
+ * The budget of the running script. Compiled code and library functions count steps. Memory also counts as steps, so one budget bounds both. After each slice
+ * of steps the embedder's meter is called, and may end the script. A thread runs one script at a time to completion, so this is module state.
  */
 import {LUA_STRING_BYTES_MAX} from '../../constants.ts'
 

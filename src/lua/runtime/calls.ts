@@ -1,4 +1,4 @@
-/** Calls: of what is no function, from library functions, in tail position, and in coroutines. */
+/** Special kinds of call: of a value that is not a function, from library functions, in tail position, and in coroutines. */
 import {spend} from './budget.ts'
 import {LuaError, NATIVE, SHALLOW_VALUES_MAX, at, enter, fail, operandName, stack} from './stack.ts'
 import {Table} from './table.ts'

@@ -1,5 +1,5 @@
 /**
- * What compiled code calls for Lua's operators. Hot path: each does the common case itself, so that V8 puts it in the caller's place, and leaves coercion,
+ * The functions that compiled code calls for Lua's operators. Hot path: each handles the common case itself, so that V8 inlines it, and leaves coercion,
  * metamethods and errors to another function. That is why all take the caller's depth and site (stack.ts).
  */
 import {concatenated, spend, touch} from './budget.ts'

@@ -1,6 +1,6 @@
 /**
- * Where the running script is, for the words of its errors. Lua's calls are JavaScript's; each compiled function knows its depth, and notes a site before
- * it calls or fails. A site is a literal of the compiled code, taken apart only for an error: `line|name of an operand|name of another`.
+ * Tracks where the running script is, for its error messages. Lua calls are JavaScript calls. Each compiled function knows its depth, and records a site before
+ * it calls or fails. A site is a literal in the compiled code, parsed only for an error: `line|name of an operand|name of another`.
  */
 import {LUA_CALL_DEPTH_MAX} from '../../constants.ts'
 import {spend} from './budget.ts'

@@ -1,6 +1,6 @@
 /**
- * The order in which Lua 5.1 goes over the fields of a table. The language leaves it open, but it shows in what scripts store and return
- * (`cjson.encode`), so it is worked out when a traversal begins: the keys are put into a scatter table with Brent's variation, as Lua's would have been.
+ * Reproduces the order in which Lua 5.1 iterates over a table. The language leaves it unspecified, but it shows in what scripts store and return
+ * (`cjson.encode`). So when a traversal begins, the keys are put into a scatter table with Brent's variation, as Lua would have done.
  */
 import {spend} from './budget.ts'
 

@@ -1,6 +1,6 @@
 /**
- * A table: the values of 1..n in an array, and all other keys in the order in which they came. A key whose value becomes nil keeps its slot until room is
- * wanted, so that a traversal may clear fields. Hot path: most tables of scripts have a few fields and live for one call, so those are searched, not hashed.
+ * A Lua table: the values of 1..n in an array, and all other keys in insertion order. A key that is set to nil keeps its slot until room is needed, so that a
+ * traversal may clear fields. Hot path: most tables have a few fields and live for one call, so those are searched linearly, not hashed.
  */
 import {endSlice, spend, touch} from './budget.ts'
 import {successors} from './table-order.ts'

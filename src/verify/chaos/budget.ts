@@ -1,14 +1,14 @@
 /**
- * The fault budget: what may be done to a cluster without taking from it what it never promised to survive. A loss of data that the budget allowed is the
- * cluster's fault; without a budget it would be the tester's.
+ * The fault budget limits faults to those that the cluster promises to survive. Data loss within the budget is the cluster's fault. Without a budget it would
+ * be the tester's.
  *
- * The promise is that no acknowledged write is lost while one in-sync copy of its bucket keeps its memory, and that the map is agreed on by a majority of
- * voters. So a process may lose its memory when each bucket of which it holds a copy has another in-sync copy at a place that is *calm*: up, not
- * disturbed, and able to talk to every other calm place. The last matters: a copy that cannot be heard is about to be taken out of the in-sync set, and
- * the entry that does so may be agreed on in the moment in which the other copy dies. The same holds for a while after a disturbance has ended, and
- * the victim must be calm itself, since a paused or cut-off master may have such an entry under way.
+ * The promise is that no acknowledged write is lost while one in-sync copy of its bucket keeps its memory and a majority of voters agrees on the map. So a
+ * process may lose its memory if each of its buckets has another in-sync copy at a *calm* place: one that is up, undisturbed, and connected to every other calm
+ * place. The connection matters, because an unreachable copy is about to be removed from the in-sync set, and that entry may commit just as the other copy
+ * dies. The same applies for a while after a disturbance ends. The victim must be calm too, because a paused or partitioned master may have such an entry in
+ * flight.
  *
- * Pure: the driver gathers the facts, here they are judged.
+ * It is pure: the driver gathers the facts, and this file judges them.
  */
 
 export interface BudgetFacts {

@@ -1,4 +1,4 @@
-/** The tester's clock: monotonic ms since the run began, which every report speaks of. */
+/** The tester's clock: monotonic ms since the run began. All reports use it. */
 import type {Clock} from '../workload/types.ts'
 
 /** A timer that is still to come does not keep the process alive. */

@@ -1,4 +1,4 @@
-/** What a reader of the report wants to know besides figures: joins, failovers, faults, odd answers. Bounded: the rest is counted. */
+/** The events in the report: joins, failovers, faults and unexpected replies. The list is bounded, and further events are only counted. */
 import type {Clock} from '../workload/types.ts'
 
 /** Events that a report tells; the rest is counted. */

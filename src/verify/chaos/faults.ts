@@ -1,7 +1,4 @@
-/**
- * What each fault is, for people and for the drivers: the one table from which help texts, reports, the check of "enough nodes" and the fault budget are
- * made. How a fault is done is the driver's business.
- */
+/** The table of faults. Help texts, reports, the check for enough nodes and the fault budget all come from it. The drivers implement the faults. */
 import type {FaultKind} from './driver.ts'
 
 export interface FaultTraits {

@@ -1,4 +1,4 @@
-/** What `kv chaos` does once its flags are read: a session with processes, or seeds of the simulator; and what is said about it. */
+/** The body of `kv chaos` after its flags are parsed. It runs a session with processes or seeds of the simulator, and prints the result. */
 import type {ChalkInstance} from 'chalk'
 import {operationCount} from '../checker/totals.ts'
 import {Progress} from '../../cli/output/progress.ts'

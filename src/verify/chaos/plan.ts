@@ -1,4 +1,4 @@
-/** From flags to a plan: what is to be run, with words for everything that makes no sense, before anything is started. */
+/** Turns the flags into a plan of what to run, and rejects invalid combinations before anything starts. */
 import {parseAddress, type Address} from '../../base/address.ts'
 import {resolve} from 'node:path'
 import {isUrl} from '../../client/connection/server-url.ts'

@@ -1,4 +1,4 @@
-/** What a run of the tester leaves: report.json as it is, and what report.html shows. */
+/** The record of a tester's run. report.json stores it, and report.html displays it. */
 import type {CheckerTotals, Finding} from '../checker/history.ts'
 import type {FaultKind, FaultRecord} from './driver.ts'
 

@@ -1,4 +1,4 @@
-/** What a run is told: read from the flags, with words for everything that makes no sense. */
+/** A run's settings, parsed from the flags, with an error message for each invalid value. */
 import {nearest} from '../../base/suggest.ts'
 import {typedList} from '../../cli/input/pasted-text.ts'
 import {KvError} from '../../errors.ts'

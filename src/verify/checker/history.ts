@@ -1,6 +1,6 @@
 /**
- * What clients did, as checkers see it: one operation on one key, with the moments between which it took effect, if it did. Moments are stamps of one counter,
- * which every beginning and every end takes one of; no two are the same.
+ * The clients' history as checkers see it. Each item is one operation on one key, with the interval in which it took effect, if it did. Times are stamps from
+ * one counter: every start and every end takes one, so no two are equal.
  *
  *   register   read, write, swap       unique values; a read may find nothing (null) only before all writes. Checked by zones
  *   ledger     read, write             a register that is written once

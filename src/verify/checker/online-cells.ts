@@ -1,18 +1,18 @@
 /**
- * Are registers linearizable that are deleted and that expire? Nothing is not a unique value, so it takes a search: Lowe's just-in-time linearization (Testing for
- * Linearizability, 2017, section 5), which needs only what is under way, and so runs on line.
+ * Checks the linearizability of registers that can be deleted and can expire. "No value" is not unique, so this takes a search. It uses Lowe's just-in-time
+ * linearization (Testing for Linearizability, 2017, section 5), which needs only the open operations and so runs online.
  *
- * It goes through beginnings and ends in their order, up to the floor, and keeps all *ways* in which the operations may have happened so far: which of the open
- * ones have, and what is there. At the end of an operation, each way in which it has not happened is continued by all orders of open operations that end with it; a way
- * that cannot be continued is dropped. When no way is left the history is wrong. When nothing is open a way is just a value.
+ * It processes starts and ends in order, up to the floor. It keeps all *ways* in which the operations may have happened so far: which open operations have
+ * taken effect, and the current value. When an operation ends, each way in which it has not happened is extended by all orders of open operations that end with
+ * it. A way that cannot be extended is dropped, and if none is left the history is wrong. When no operation is open, a way is just a value.
  *
- * *Unknown operations* never end, and are let happen as late as possible, because before that they change nothing that anybody sees. An unknown write is opened when
- * somebody who reads its value (or the known end of its time) begins, and closed when the first such read has ended. Whoever reads nothing where something was may owe that
- * to an unknown deletion, or to an unknown write that expired before anybody saw it. A way spends one of these, but which one stays open: a way notes only *when* it spent,
- * and each spending must find one that had begun (the earliest for the earliest). A write that is seen after all cannot have been spent. The unknown expiry of the very value
- * that is there costs nothing, for the value does not come back. No value has two expiries.
+ * *Unknown operations* never end. They take effect as late as possible, because until then no client sees them. An unknown write is opened at the start of a
+ * read of its value (or of its known expiry), and closed when the first such read ends. A read that finds nothing where a value was can be explained by an
+ * unknown delete, or by an unknown write that expired unseen. A way spends one of these without choosing which: it notes only *when* it spent one, and each
+ * spending must match one that had started (the earliest for the earliest). A write that is seen later cannot have been spent. An unknown expiry of the current
+ * value costs nothing, because the value does not come back. No value has two expiries.
  *
- * With too many ways, or too many open operations, it gives up until nothing is open, and then takes all values that may be there; the key counts as undecided.
+ * With too many ways or open operations, it gives up until none is open, and then resumes with all possible values. The key then counts as undecided.
  */
 import {by, saysNothing, show, Trail} from './trail.ts'
 import {CHECKER_TRAIL_MAX} from './limits.ts'

@@ -1,8 +1,8 @@
 /**
- * Judges a history while it happens: each operation goes to the checker of its rule, which keeps for each key what may still matter and forgets the rest. How much
- * that is depends on the number of keys, on what is under way, and on unknown writes (which may show themselves for ever), not on the length of the run.
+ * Checks a history while it happens. Each operation goes to the checker for its rule, which keeps only what may still matter for each key. Memory use depends
+ * on the number of keys, open operations and unknown writes (which may show up at any later time), not on the length of the run.
  *
- * The order in which operations are taken does not matter; only the floor says what cannot come any more. All that is wrong is found at the latest when the floor has passed it.
+ * Operations may arrive in any order, and only the floor says what can no longer arrive. Every violation is found by the time the floor has passed it.
  */
 import {assert} from '../../base/assert.ts'
 import {CellChecker} from './online-cells.ts'

@@ -1,14 +1,14 @@
 /**
- * Are counters linearizable, whose every increment adds one and answers the new number? On line, in memory that does not grow with the run.
+ * Checks the linearizability of counters, where each increment adds one and returns the new number. It runs online, in memory that does not grow with the run.
  *
- * The number itself is the order: all that answered 5 lies between what answered 4 and what answered 6. So nothing that answered more may have ended before
- * something that answered less began, no two increments answer the same, and nobody reads a number before its increment began. A number up to the highest one that no increment answered was made by an unknown
- * increment, which must have begun before anything at or above that number ended. Those deadlines grow with the number, so it is enough to give each number any
- * unknown increment that began in time, the lowest number first. An increment that answered no number is taken as unknown.
+ * The number itself gives the order: every operation that returned 5 is between those that returned 4 and 6. So no operation may end before one with a lower
+ * result starts, no two increments return the same number, and no read sees a number before its increment starts. A number up to the highest that no increment
+ * returned came from an unknown increment, which must have started before any operation at or above that number ended. Those deadlines grow with the number, so
+ * it is enough to give each number, lowest first, any unknown increment that started in time. An increment that returned no number counts as unknown.
  *
- * What was answered before the floor is *settled*: nothing that is still to come may answer less. The numbers up to it are given their unknown increments, and forgotten; of
- * the unknown increments before the floor that are left, each may fill any later gap, so only their count is kept. At the end everything is settled: with that the last number
- * lies between the acknowledged increments and those plus the unknown ones.
+ * A result from before the floor is *settled*: no future operation may return less. The numbers up to it get their unknown increments and are forgotten. Each
+ * remaining unknown increment from before the floor may fill any later gap, so only their count is kept. At the end everything is settled, so the final number
+ * is at least the acknowledged increments, and at most those plus the unknown ones.
  */
 import {by, saysNothing, show, Trail} from './trail.ts'
 import {CHECKER_TRAIL_MAX} from './limits.ts'

@@ -1,19 +1,19 @@
 /**
- * Is every job taken exactly once, or still there? On line, by looking at each operation once: no search. Jobs are unique values; clients push and take them, and now and then
- * read all that is there.
+ * Checks that every job is taken exactly once or is still in its queue. It runs online and examines each operation once, without a search. Jobs are unique
+ * values. Clients push and take them, and sometimes read the whole queue.
  *
- * Whoever is told something proves that jobs are *gone* by then:
+ * Some replies prove that jobs are *gone* by then:
  *
- *   a read, or a take that found nothing    all that had been pushed before it began, but for what it shows
- *   a take of b, where the order counts     all that had been pushed before the push of b began
- *   a look for a job that is not there      this one
+ *   a read, or a take that found nothing    all jobs pushed before it began, except those that it shows
+ *   a take of b, if the queue is ordered    all jobs pushed before the push of b began
+ *   a lookup that does not find a job       that job
  *
- * Answers are judged in the order of their ends, and only when the floor has passed them: then all that began earlier is known. A job that is gone was taken by somebody who
- * began before the proof ended. If that is nobody, a take whose answer was lost must have done it, which excuses one job each; if there is none left, the job is lost.
- * Proofs come in the order of their ends, so a lost take that may excuse a job now may excuse any later one: only when its client was gone (`goneAt`) makes a difference, and the one that
- * was gone first is spent first. A job that was excused may still show itself in the own list of a client (`keep`), once.
+ * Replies are judged in the order of their ends, once the floor has passed them and all earlier operations are known. A job that is gone must have been taken
+ * by an operation that began before the proof ended. If there is none, a take whose reply was lost must have done it. Each lost take excuses one job, and if
+ * none is left the job is lost. Proofs arrive in the order of their ends, so a lost take that can excuse a job now can also excuse any later one. Lost takes
+ * differ only in when their client was gone (`goneAt`), and the earliest is spent first. An excused job may still appear once in a client's own list (`keep`).
  *
- * A job is forgotten when it was taken before everything that is under way; whoever sees it after that sees what nobody pushed.
+ * A job is forgotten once it was taken before all open operations began. Seeing it after that counts as seeing a job that was never pushed.
  *
  * Only a queue's first wrong answer is reported, but lost and doubled jobs are counted to the end. A job that was missed and comes back is not lost.
  */

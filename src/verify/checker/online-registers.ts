@@ -1,18 +1,18 @@
 /**
- * Are registers linearizable? On line, in memory that does not grow with the run, for values that are written once.
+ * Checks the linearizability of registers whose values are each written once. It runs online, in memory that does not grow with the run.
  *
- * All operations with one value form a *cluster*. f is the end of its first completed operation, s the latest start among them (Gibbons and Korach, Testing Shared
- * Memories, 1997: the zone of the value is what lies between). A cluster must come before another if it ended, for somebody, before the other was begun by somebody:
- * f(a) < s(b). Linearizable iff no read ends before its write begins and no two clusters must each come before the other. That is the rule of zones in one line: two forward
- * zones that overlap, or a backward one inside a forward one, are exactly the pairs with f(a) < s(b) and f(b) < s(a).
+ * All operations with one value form a *cluster*. f is the end of its first completed operation, and s is the latest start among them (Gibbons and Korach,
+ * Testing Shared Memories, 1997: the value's zone is the interval between them). Cluster a must precede cluster b if one of a's operations ended before one of
+ * b's began: f(a) < s(b). A history is linearizable iff no read ends before its write begins, and no two clusters must each precede the other. That is the rule
+ * of zones in one line: two overlapping forward zones, or a backward zone inside a forward one, are exactly the pairs with f(a) < s(b) and f(b) < s(a).
  *
- * A *swap* (compare and set) ties the cluster that it found to the one that it made: nothing comes in between. Tied clusters form a chain, which is one cluster
- * to all others (the smallest f, the largest s); within it the order is fixed, so no f may lie before the s of an earlier one. No value is replaced by two swaps.
- * An unknown swap has happened as soon as somebody saw its value.
+ * A *swap* (compare and set) ties the cluster that it found to the one that it created, with nothing in between. Tied clusters form a chain, which counts as
+ * one cluster for all others (the smallest f, the largest s). The order within a chain is fixed, so no f may be before the s of an earlier member. No value is
+ * replaced by two swaps. An unknown swap has happened once a client has seen its value.
  *
- * *Forgetting.* Nothing that is still to come starts before the floor. If f(u) < floor and s(u) > f(v), then whoever sees v from now on contradicts u: v is forgotten, and
- * a later read of it is a read of what nobody wrote. All such v go at once: one that is gone can no more be the reason for another. An unknown write that nobody saw has no f:
- * it stays for ever, because it may show itself for ever.
+ * *Forgetting.* No future operation starts before the floor. If f(u) < floor and s(u) > f(v), then any later sight of v contradicts u. So v is forgotten, and a
+ * later read of it counts as a read of a value that was never written. All such v are dropped together, because a forgotten value can no longer justify
+ * dropping another. An unknown write that no client saw has no f. It is kept forever, because it may show up at any time.
  */
 import {assert} from '../../base/assert.ts'
 import {by, saysNothing, show, Trail} from './trail.ts'

@@ -1,6 +1,6 @@
 /**
- * Streams with consumer groups, on line and without a search. What an operation did is noted as it comes. What its answer proves is judged in the order of ends,
- * when the floor has passed it: then all that began earlier is noted. The rules are in stream-entries.ts and stream-groups.ts.
+ * Checks streams with consumer groups, online and without a search. An operation's effect is noted when it arrives. Its reply is judged in the order of ends,
+ * once the floor has passed it and all earlier operations are noted. The rules are in stream-entries.ts and stream-groups.ts.
  */
 import {StreamEntries} from './stream-entries.ts'
 import {StreamGroup} from './stream-groups.ts'

@@ -1,4 +1,4 @@
-/** Figures of several checkers, or of none. */
+/** Sums the statistics of any number of checkers. */
 import type {CheckerTotals, JobCounts} from './history.ts'
 
 export const NO_JOBS: JobCounts = {pushed: 0, taken: 0, excused: 0, lost: 0, doubled: 0}

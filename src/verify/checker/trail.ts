@@ -1,6 +1,6 @@
 /**
- * The last operations of a key, for people who look at a finding: a small ring, so that it costs the same after six hours as after a minute. A key about which
- * something was found is not checked any further: what follows from a wrong state would only repeat it.
+ * Keeps a key's last operations, to show with a finding. It is a small ring, so its cost does not grow with the run. A key with a finding is not checked
+ * further, because later errors would only repeat the first.
  */
 import {assert} from '../../base/assert.ts'
 import type {Finding, Operation, Rule} from './history.ts'

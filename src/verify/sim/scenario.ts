@@ -1,7 +1,7 @@
 /**
- * Scenarios: named, deterministic runs in which something happens exactly when a step is reached. First the cluster comes to rest; then the script runs while
- * clients work; then everything comes back and the cluster must heal, as in any simulation; invariants, the history checker and the scenario's own
- * demand judge. A step that is never reached is a violation, too: a scenario in which nothing happened proves nothing.
+ * Scenarios are named, deterministic runs in which a fault hits exactly when a step is reached. First the cluster settles, and then the script runs while
+ * clients work. Finally all faults end and the cluster must heal, as in any simulation. The invariants, the history checker and the scenario's own check judge
+ * the run. A step that is never reached is also a violation, because such a scenario proves nothing.
  */
 import {Simulation} from './simulation.ts'
 import {Stage} from './stage.ts'

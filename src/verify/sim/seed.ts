@@ -1,4 +1,4 @@
-/** One seed of the simulator: what it decides, and what came of its run. */
+/** One seed of the simulator: the setup that it determines, and the result of its run. */
 import {KINDS, type Kind} from '../workload/kinds.ts'
 import {Simulation, type SimulationResult} from './simulation.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'

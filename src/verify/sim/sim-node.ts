@@ -1,6 +1,6 @@
 /**
- * One process of the simulated cluster: the real engine and the real cluster core, on a made-up clock, network and disk. It can be killed (memory gone, what was
- * not synced on disk too), paused (nothing runs, the clock goes on), put to sleep (the clock stands still) and asked to leave.
+ * One process of the simulated cluster: the real engine and cluster core, on a simulated clock, network and disk. It can be killed (it loses its memory and
+ * unsynced data), paused (nothing runs, the clock continues), suspended (the clock stops too) and asked to leave.
  */
 import {BareHost} from '../../threads/bare-host.ts'
 import {Cluster} from '../../core/cluster/cluster.ts'

@@ -1,7 +1,7 @@
 /**
- * What a scenario sees of a simulated cluster and does to it. Nodes are named by their number, which they keep over restarts and when their disk is
- * wiped; processes and slots come and go. A scenario's script is a generator: it yields the *step* that it waits for, and goes on in the very moment in
- * which the step is reached, between two events.
+ * The interface through which a scenario observes and controls a simulated cluster. Nodes are named by their number, which survives restarts and wiped disks,
+ * unlike processes and slots. A scenario's script is a generator. It yields the *step* that it waits for, and resumes exactly when that step is reached,
+ * between two events.
  */
 import {NO_NODE} from '../../core/cluster/map/cluster-map.ts'
 import {checkMap} from '../../core/cluster/map/member-loss.ts'

@@ -1,7 +1,4 @@
-/**
- * One operation of one client: what is asked, and what the answers are to the checker. Who does what and when is decided in workload.ts. Nothing here is sent
- * twice, whatever becomes of it.
- */
+/** One operation of one client: its request, and what its replies mean to the checker. workload.ts schedules the operations. Nothing is ever sent twice. */
 import {ClockWatch} from '../../base/clock-watch.ts'
 import {FIELDS} from './kinds.ts'
 import {Queues} from './queues.ts'

@@ -1,8 +1,9 @@
 /**
- * Work with queues: jobs are pushed into lists, sets and sorted sets, and taken from them, at once or when one comes; or moved into a list of the client's own, from which it
- * takes them when they are done.
+ * The queue workload. Clients push jobs into lists, sets and sorted sets, and take them, blocking or not. A client may also move a job into its own list, and
+ * remove it from there when it is done.
  *
- * A take whose answer was lost may excuse any job that is missed later. So its queue is left as it is, and another one takes its place: `stored` has all that may hold jobs.
+ * A take whose reply was lost could excuse any job that goes missing later. So its queue is retired and replaced by a new one. `stored` lists all queues that
+ * may hold jobs.
  */
 import {dialectOf, valuesOf} from './dialects.ts'
 import {isOk} from './sender.ts'

@@ -1,11 +1,11 @@
 /**
- * The history as it comes to be: gives out the stamps, knows what is in flight, and tells the checker up to where it may forget.
+ * Records the history. It issues the stamps, tracks the operations in flight, and tells the checker how much it may forget.
  *
  *   begin --> (in flight: holds the floor at its start) --> end --> taken by the sink --> let go
  *
  * A value with a time to live holds the floor as well, until its end is on record.
  *
- * When a value's time can be over first is stamped by clock, before any answer that is seen after it, not by a timer: a late timer would make a right answer
+ * The earliest time at which a value can expire is stamped by the clock, before any reply that is seen after it. A timer could be late, and make a right answer
  * look wrong.
  */
 import {assert} from '../../base/assert.ts'

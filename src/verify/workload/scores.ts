@@ -1,5 +1,6 @@
 /**
- * Work with sorted sets: the score of a member is a value that is written, read and deleted, and that of one member a counter. Who reads all of them must see them in their order.
+ * The sorted set workload. Each member's score is a value that is written, read and deleted, and one member's score is a counter. A read of all members must
+ * return them in order.
  */
 import {FIELDS} from './kinds.ts'
 import {isOk} from './sender.ts'

@@ -1,4 +1,4 @@
-/** Operations that are scripts. They are sent as a whole each time, so that no NOSCRIPT makes two operations of one. */
+/** Operations that are scripts. The source is sent each time, so that NOSCRIPT never turns one operation into two. */
 import type {Request} from './types.ts'
 
 const COMPARE_AND_SET = `

@@ -1,4 +1,4 @@
-/** Sends one operation, and takes down how it ended. Nothing is sent twice, whatever becomes of it. */
+/** Sends one operation and records its outcome. Nothing is ever sent twice. */
 import type {Operation} from '../checker/history.ts'
 import type {Kind} from './kinds.ts'
 import type {Begun, Recorder, Span} from './recorder.ts'

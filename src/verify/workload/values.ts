@@ -1,6 +1,6 @@
 /**
- * Values that are written once in a run: a number, and what fills them up to their size. The checker keeps the number alone; what is read must be filled as it was
- * written, else all of it is kept, and the checker finds a value that nobody wrote.
+ * Values that are unique within a run: a number, plus padding up to their size. The checker keeps only the number. If a value is read with the wrong padding it
+ * is kept in full, and the checker reports a value that was never written.
  */
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz0123456789'

@@ -1,7 +1,6 @@
 /**
- * What clients do to a cluster that is being tested, simulated or real: each has one operation in flight and never repeats one. Who is next, with which
- * key and which operation, is drawn from one generator; with virtual time one seed therefore decides it all. The history goes to a sink
- * (checker/history.ts) as it comes to be; nothing of it is kept here.
+ * The clients' workload on a simulated or real cluster. Each client has one operation in flight and never repeats one. One generator draws the next client, key
+ * and operation, so with virtual time one seed decides everything. The history streams to a sink (checker/history.ts), and none of it is kept here.
  */
 import {keyBucket} from '../../base/crc16.ts'
 import {ALL_KINDS, HANDED_ON, LATER_KINDS} from './kinds.ts'

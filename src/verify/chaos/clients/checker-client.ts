@@ -1,7 +1,8 @@
 /**
- * The run's end of the checker, which works in a thread of its own (checker-worker.ts). Operations go there in batches: one at a time would cost more than to check them.
+ * The run's side of the checker, which has its own thread (checker-worker.ts). Operations are sent in batches, because sending them singly would cost more than
+ * checking them.
  *
- * What the thread has not come to yet waits in its queue. How many that are is counted (`behind`): the run lets no client begin another operation while they are too many.
+ * Unchecked operations wait in the thread's queue. `behind` counts them, and no client starts a new operation while there are too many.
  */
 import {Worker} from 'node:worker_threads'
 import {NO_TOTALS} from '../../checker/totals.ts'

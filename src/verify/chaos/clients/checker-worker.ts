@@ -1,6 +1,6 @@
 /**
- * The thread in which the checker of a run works, so that it takes no time from the clients. It answers each batch of operations with what is known then; what was
- * found in it is in that answer, so nobody has to ask. checker-client.ts is the other end. An exception ends the thread: a run whose checker is gone is void.
+ * The checker's thread, which keeps checking from slowing the clients. It answers each batch of operations with its current findings, so the run need not poll.
+ * checker-client.ts is the other side. An exception ends the thread, and makes the run inconclusive.
  */
 import {getHeapStatistics} from 'node:v8'
 import {parentPort} from 'node:worker_threads'

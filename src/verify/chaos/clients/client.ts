@@ -2,15 +2,15 @@
  * The tester's own client: one logical process, one operation in flight, nothing ever sent twice. Stock clients repeat requests silently, and a repeated INCR
  * would look like a bug of the cluster, or hide one.
  *
- *   route (what MOVED or an answer taught, by bucket; else anybody) -> connect -> send -> ok
- *      refused, or no answer to the call, or MOVED: nothing was done, so another node is tried, a few times -> failed
+ *   route (learned per bucket from MOVED or a reply; else any node) -> connect -> send -> ok
+ *      refused, connect timed out, or MOVED: nothing ran, so try another node, a few times                 -> failed
  *      an error that servers give before they apply anything                                               -> failed
  *      no reply in time, the connection ends, an error that says nothing                                   -> unknown, and the connection is cut
  *
- * It gives up after 2 s, longer than a failover. One client in four goes on asking a node that did not answer, so that reads are under way when a paused
- * master comes back.
+ * It gives up after 2 s, which is longer than a failover. One client in four keeps asking a node that did not answer, so that reads are in flight when a paused
+ * master resumes.
  *
- * On standalone ports it stays with any node for each database, selects that before a request where it must, and follows no MOVED.
+ * On standalone ports it sticks to an arbitrary node for each database, sends SELECT when needed, and follows no MOVED.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../../base/address.ts'

@@ -1,6 +1,6 @@
 /**
- * Where the keys of the workload lie with `--standalone`. The workload writes hash tags for keys that it uses together. Here the tag only chooses the
- * database, and is taken out of the name: `{pair:1}a` is sent as `(pair:1)a`, which a cluster port would refuse beside `(pair:1)b`.
+ * Places the workload's keys in databases, for `--standalone`. The workload gives hash tags to keys that it uses together. Here the tag only chooses the
+ * database, and is removed from the name: `{pair:1}a` is sent as `(pair:1)a`, which a cluster port would refuse together with `(pair:1)b`.
  */
 import {tagBucket, tagPrefix} from '../../../base/database-tag.ts'
 import {bucketOf} from '../../../client/routing/key-bucket.ts'

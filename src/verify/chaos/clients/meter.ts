@@ -1,6 +1,7 @@
 /**
- * What clients saw, second by second, and when a key could not be used. An outage goes from the first attempt that came to nothing, or had to wait, to the next
- * good answer; only of keys that are tried again and again is it known how long that was. A lost node takes hundreds of keys away at once: outages that begin together are one, for which the worst key stands.
+ * Records what clients saw in each second, and when a key was unavailable. An outage lasts from the first attempt that failed or had to wait until the next
+ * good reply. Its length is known only for keys that are tried repeatedly. A lost node makes hundreds of keys unavailable at once, so outages that begin
+ * together count as one, with the length of the worst key.
  */
 import {CHAOS_OUTAGE_MS} from '../limits.ts'
 import type {Ended} from '../../workload/sender.ts'

@@ -1,4 +1,4 @@
-/** What faults need of a cluster of processes, whatever they are. */
+/** The interface that faults need from a cluster of processes of any kind. */
 import {KvError} from '../../../errors.ts'
 import {pause} from '../deadline.ts'
 import type {DriverOptions} from '../driver.ts'

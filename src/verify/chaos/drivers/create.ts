@@ -1,4 +1,4 @@
-/** Which driver for which system. */
+/** Chooses the driver for the system under test. */
 import {AttachedDriver, type AttachedDriverOptions} from './attached/attached-driver.ts'
 import {KvDriver} from './kv/kv-driver.ts'
 import {RedisDriver} from './redis/redis-driver.ts'

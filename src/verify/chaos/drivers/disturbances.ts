@@ -1,4 +1,4 @@
-/** Links on which something lies, or lay so shortly ago that the cluster may not be done with it: what the fault budget must know of. */
+/** Tracks the links that have a fault, or had one so recently that the cluster may still be reacting to it. The fault budget needs this. */
 import type {LinkEffect, LinkName, Network} from './proxy.ts'
 
 export class Disturbances {

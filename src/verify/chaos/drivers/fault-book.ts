@@ -1,6 +1,6 @@
 /**
- * The faults of a run: begun one after the other, ended each by itself after its time, or all at once by `heal`. A driver says how a fault begins and how it is
- * undone; here it is written down, timed, and waited for.
+ * Tracks the faults of a run. They begin one after another, and each ends after its time, or all end at once with `heal`. A driver says how a fault begins and
+ * ends, and this file records, times and awaits it.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import type {FaultKind, FaultRecord} from '../driver.ts'

@@ -1,7 +1,7 @@
 /**
- * A process of its own that outlives the tester by a moment: `node guardian.ts TOKEN`. It holds the other end of a pipe from the tester and does nothing.
- * When the pipe closes, by an orderly end or because somebody killed the tester with -9, it ends every process that runs with the run's token, also
- * one that is stopped by SIGSTOP and could not notice anything by itself. Then it looks once more, for what was being started at that moment.
+ * A separate process that cleans up after the tester: `node guardian.ts TOKEN`. It waits on a pipe from the tester. When the pipe closes, on a normal exit or
+ * after kill -9, it kills every process that has the run's token. That includes processes stopped by SIGSTOP, which could notice nothing themselves. It then
+ * checks once more, for processes that were just starting.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {endProcess, processesOf} from './leftovers.ts'

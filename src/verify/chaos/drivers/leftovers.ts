@@ -1,9 +1,8 @@
 /**
- * Finds the processes of a run, also of one whose tester is long gone. Every process that the tester starts has KV_CHAOS_RUN in its environment, a token that
- * no other run has, and the run's folder has a file for each of its places from before the start of the process until after its end. So a process is
- * ours if its environment says so, whatever number it has: numbers are given again.
+ * Finds the processes of a run, even if its tester is long gone. Every process that the tester starts has the run's unique token in KV_CHAOS_RUN. The run's
+ * folder has a file for each place, from before its process starts until after it ends. A process is identified by its environment, because pids are reused.
  *
- * Linux only, where /proc tells a process's environment; elsewhere nothing is found, and nothing is killed.
+ * This works only on Linux, where /proc shows a process' environment. Elsewhere nothing is found or killed.
  */
 import {mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'

@@ -1,4 +1,4 @@
-/** The faults of links: who is cut off from whom, held back, or slow. Any of them may overlap with any other. */
+/** The faults of links: nodes that are partitioned, held back or slowed. Any of them may overlap. */
 import {drawSome, drawTime, FAULT_MS_MAX, FAULT_MS_MIN, linksBetween, linksTo, pick} from './draws.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {FaultKind} from '../driver.ts'

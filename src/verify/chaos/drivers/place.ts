@@ -1,6 +1,6 @@
 /**
- * One place of a cluster of processes: what is started, stopped, killed and paused there, always at the same address. How a process of its kind is started, and
- * when it is ready, its subclasses know.
+ * One place in a cluster of processes: a fixed address at which a process is started, stopped, killed and paused. Subclasses know how to start their kind of
+ * process, and when it is ready.
  */
 import {rmSync} from 'node:fs'
 import {join} from 'node:path'

@@ -1,6 +1,6 @@
 /**
- * Ports for processes that come and go during a run: they must be free again when a process returns, so they lie below those that the kernel gives to
- * outgoing connections, and each is given out once.
+ * Ports for processes that restart during a run. A port must still be free when its process returns, so ports are below the kernel's range for outgoing
+ * connections, and each is assigned once.
  */
 import {isPortFree} from '../../../cli/demo/free-port.ts'
 import {KvError} from '../../../errors.ts'

@@ -1,19 +1,18 @@
 /**
- * The network between the nodes, in the tester's hands. Each node dials each of its peers through a listener of ours, which dials the peer, so that every
- * byte between two nodes passes here:
+ * The network between the nodes, under the tester's control. Each node reaches each peer through one of our listeners, so every byte between two nodes passes
+ * through here:
  *
- *   n1 --dials--> [listener n1>n2] --dials--> n2        bytes to n2 run over the link n1>n2, those that come back over n2>n1, whoever dialled
+ *   n1 --dials--> [listener n1>n2] --dials--> n2        bytes to n2 use the link n1>n2, and bytes back use n2>n1, whichever side dialled
  *
- * A link is one direction between two nodes. Effects are laid on links and taken off again, and several may lie on one:
+ * A link is one direction between two nodes. Effects are added to links and removed again, and a link may have several:
  *
  *   cut      nothing comes through, as when packets are dropped; afterwards the connections are broken
  *   late     the same, but afterwards everything that was on its way is delivered
- *   slow     every byte comes so much later
+ *   slow     every byte is delayed by a given time
  *   dribble  a few bytes at a time
  *
- * Nothing is read from a sender beyond PIPE_BYTES_MAX of what its receiver has not taken, so memory is bounded and senders feel it as they would feel a
- * slow network. The end of a connection is a message like any other: over a held link nobody hears of it. A call is put through when both directions are
- * free, as a SYN and its answer would be.
+ * It stops reading from a sender when the receiver is PIPE_BYTES_MAX behind, so memory is bounded and the sender sees a slow network. A close travels like any
+ * other message, so it does not cross a held link. A connect succeeds only when both directions are free, like a SYN and its answer.
  */
 import {once} from 'node:events'
 import {connect, createServer, type Server, type Socket} from 'node:net'

@@ -1,4 +1,4 @@
-/** What a person is told at the end: the verdict, why, what was done and looked at, and where the rest is. */
+/** The closing summary: the verdict and its reason, what was done and checked, and where the full report is. */
 import type {ChalkInstance} from 'chalk'
 import {NO_JOBS, operationCount} from '../../checker/totals.ts'
 import {renderTable} from '../../../cli/output/table.ts'

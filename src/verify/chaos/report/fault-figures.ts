@@ -1,6 +1,6 @@
 /**
- * What the faults of a run come to: how often each kind fired, how long some key could not be used after it, and what else was under way meanwhile. Bugs live where two things
- * happen at once, so a run that never had two is worth less; the table of phases shows that.
+ * Statistics of a run's faults: how often each kind fired, how long keys were unavailable afterwards, and what else was happening. Bugs hide where two things
+ * happen at once, so a run without overlaps is worth less. The table of phases shows the overlaps.
  */
 import {median} from './figures.ts'
 import type {FaultKind, FaultRecord} from '../driver.ts'

@@ -1,6 +1,6 @@
 /**
- * HTML and SVG as template literals in which whatever is put in is escaped: keys and values come from outside, and a report is opened in a browser.
- * Only what was made by `markup` itself is put in as it is.
+ * Template literals for HTML and SVG that escape every inserted value, because keys and values come from outside and a report is opened in a browser. Only the
+ * results of `markup` itself are inserted unescaped.
  */
 
 export class Markup {

@@ -1,6 +1,6 @@
 /**
- * What a run leaves for people and for programs: report.html, one file that needs nothing else, and report.json, the record as it is. Both are made from the record alone, so a report can be
- * made again later from its JSON.
+ * Renders a run's reports: report.html, which is self-contained, and report.json, which is the raw record. Both come from the record alone, so a report can be
+ * regenerated from its JSON.
  */
 import {head, scope} from './head.ts'
 import {markup, Markup} from './markup.ts'

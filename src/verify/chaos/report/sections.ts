@@ -1,4 +1,4 @@
-/** What stands below the head: charts with the faults behind them, tables, findings, and the lists for whoever wants to know exactly. */
+/** The sections below the report's head: charts with the faults in the background, tables, findings and detailed lists. */
 import {chart, lanes} from './chart.ts'
 import {faultFigures, GROUP_NAMES, groupOf, PHASES} from './fault-figures.ts'
 import {clock, count, duration, plural} from './figures.ts'

@@ -1,6 +1,6 @@
 /**
- * The history of one key as a picture: a lane for each client, a bar for each operation from its beginning to its end, those that contradict each other in red. Beginnings and
- * ends are set in their order, equally far apart: what matters is what came before what, and the last write may be minutes older than the read that missed it.
+ * Draws the history of one key, with a lane for each client and a bar for each operation. Contradicting operations are red. Starts and ends are evenly spaced
+ * in their order, because only the order matters, and the last write may be minutes older than the read that missed it.
  */
 import {markup} from './markup.ts'
 import type {Finding, Operation} from '../../checker/history.ts'

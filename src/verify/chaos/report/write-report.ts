@@ -1,4 +1,4 @@
-/** Puts report.json and report.html into a folder, each whole or not at all: a run that is killed while it writes must not leave half a report that looks like one. */
+/** Writes report.json and report.html into a folder, each atomically, so that a killed run leaves no partial report. */
 import {mkdir, rename, writeFile} from 'node:fs/promises'
 import {join} from 'node:path'
 import {reportHtml, reportJson} from './report.ts'

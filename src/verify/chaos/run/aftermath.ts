@@ -1,6 +1,6 @@
 /**
- * What only a cluster of kv can show at the end, when nobody writes any more: that its nodes end one after the other in good order, that the data log alone gives
- * everything back, and that the last node's savefile does.
+ * The final checks that apply only to kv, after all writes have stopped. The nodes must stop gracefully one after another, and the data log alone and the last
+ * node's savefile must each restore everything.
  *
  *   content -> all lose their power, start all: same content? -> the same right after a change of the fsync mode? -> a backup, restored in a node that loses its
  *   power at once: same content? -> stop all, the last one saves -> log into a fresh cluster: same content? -> last node again, alone: same content?

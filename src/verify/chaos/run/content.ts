@@ -1,4 +1,4 @@
-/** What a cluster holds under the keys of the tester, read by an ordinary client; and how two of those differ. */
+/** Reads the tester's keys from a cluster with an ordinary client, and compares two such readings. */
 import {ClusterClient} from '../../../client/routing/cluster-client.ts'
 import {isError, isList, replyText, type Reply} from '../../../client/protocol/reply.ts'
 import {pause} from '../deadline.ts'

@@ -1,4 +1,4 @@
-/** What is kept when an answer was wrong: what each node has under the key, and what each thinks of the cluster. Taken before the processes are stopped. */
+/** Collects evidence after a wrong answer, before the processes are stopped: each node's value of the key, and its view of the cluster. */
 import {Connection} from '../../../client/connection/connection.ts'
 import {isError, isList, replyText, type Reply} from '../../../client/protocol/reply.ts'
 import {storedKey} from '../clients/databases.ts'

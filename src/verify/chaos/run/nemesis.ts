@@ -1,10 +1,10 @@
 /**
- * Who decides which fault comes when. First each kind comes once, in the order in which they are given; then in random order, each once before any comes
- * again. What the budget does not allow now is tried again. Now and then two begin at once, and since faults last longer than the time between two of
- * them, they overlap in combinations that nobody has thought of.
+ * Schedules the faults. First each kind fires once, in the given order. After that they fire in random order, each once before any repeats. A fault that the
+ * budget does not allow yet is retried. Sometimes two start at once, and faults last longer than the interval between them, so they overlap in unplanned
+ * combinations.
  *
- * What takes a memory needs a calm cluster. So as long as a kind has not come, those that have do not come again; but not for ever, since it may be one that
- * cannot come. When it gets late they come faster.
+ * A fault that destroys a node's memory needs a calm cluster. So while some kind has not fired yet, the others do not repeat. That wait is limited, because the
+ * kind may be impossible. Near the end of the run, faults fire faster.
  */
 import type {Prng} from '../../../base/prng.ts'
 import type {Clock} from '../../workload/types.ts'

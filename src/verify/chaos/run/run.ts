@@ -5,7 +5,7 @@
  *                            |  |--a wrong answer: faults stop, evidence is taken, processes are frozen --^
  *                            |--Ctrl-C, or the checker died: heal -----------------------------------------^
  *
- * The cluster is the driver's, the history the judge's; here is only who does what when. Whoever calls this ends the driver, whatever comes of it.
+ * The driver owns the cluster and the judge owns the history, so this file only sequences the steps. The caller must close the driver, whatever the result.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {ClockWatch} from '../../../base/clock-watch.ts'

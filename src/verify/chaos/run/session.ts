@@ -1,8 +1,8 @@
 /**
- * `kv chaos` against real processes, from the look at what an earlier run left to the report on the disk. Whatever happens, nothing that was started survives it:
- * Ctrl-C once heals, stops and still reports; twice ends at once.
+ * `kv chaos` against real processes, from checking for an earlier run's leftovers to writing the report. No process that it starts outlives it. One Ctrl-C
+ * heals, stops and still reports. A second one exits at once.
  *
- *   folder/report.json, report.html     what came of it
+ *   folder/report.json, report.html     the results
  *   folder/cluster/                     data dirs and logs of the nodes; kept if something was wrong
  */
 import {mkdir, rm} from 'node:fs/promises'

@@ -1,4 +1,4 @@
-/** One thread of `kv chaos --driver sim`: it is sent seeds, and sends back what came of each. */
+/** One thread of `kv chaos --driver sim`. It receives seeds and returns the result of each. */
 import {parentPort} from 'node:worker_threads'
 import {runSeed} from '../../sim/seed.ts'
 import {assert} from '../../../base/assert.ts'

@@ -1,4 +1,4 @@
-/** Of a simulation: what disks give is what nodes hold. */
+/** Checks that the disks of a simulation have the same data as the nodes' memory. */
 import {canonicalImage} from '../../../core/keyspace/canonical.ts'
 import {ROLE_SERVING} from '../../../core/replication/roles.ts'
 import {LOG_WHOLE} from '../../../record/log-position.ts'

@@ -1,4 +1,4 @@
-/** For whoever looks for the cause of a violation: where every process stands, and every bucket of the workload. */
+/** Describes the state of every process and every bucket of the workload, to help find the cause of a violation. */
 import type {SimCluster} from '../sim-cluster.ts'
 
 /** Into the trace. */

@@ -1,4 +1,4 @@
-/** What must hold after every event of a simulation, for the buckets that the workload uses; the numbers are those of verification.md. */
+/** The invariants that must hold after every event of a simulation, for the buckets that the workload uses. docs/internals/invariants.md describes them. */
 import {canonicalImage} from '../../../core/keyspace/canonical.ts'
 import {NO_NODE} from '../../../core/cluster/map/cluster-map.ts'
 import {ROLE_SERVING} from '../../../core/replication/roles.ts'

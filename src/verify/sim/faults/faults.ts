@@ -1,6 +1,6 @@
 /**
- * What goes wrong in a simulation, and how often: each seed draws its own rates. Faults overlap. The budget: a process that would take the last living
- * copy of a bucket with it is not killed, since then the loss would be the user's.
+ * Chooses the faults of a simulation. Each seed draws its own rates, and faults overlap. The budget forbids killing a process with the last live copy of a
+ * bucket, because that loss would not be kv's fault.
  */
 import {BUCKET_COUNT, LEASE_MS} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from '../../../core/cluster/map/cluster-map.ts'

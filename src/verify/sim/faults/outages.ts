@@ -1,6 +1,6 @@
 /**
- * How a node is lost, and how it comes back: what seeds (faults.ts) and scenarios (stage.ts) do to a cluster is the same. Each of these happens at once
- * and returns what ends it, to be called when the node shall be back; a second call does nothing.
+ * Takes a node down and brings it back, in the same way for seeds (faults.ts) and scenarios (stage.ts). Each function acts at once, and returns a function that
+ * ends the outage. Calling that twice does nothing.
  */
 import type {Prng} from '../../../base/prng.ts'
 import type {SimNode} from '../sim-node.ts'

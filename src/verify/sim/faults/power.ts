@@ -1,9 +1,8 @@
 /**
- * The power goes: any nodes, all of them too, end in one moment, and with some of them what their disks had not synced. The budget is what the cluster's mode of
- * writing promises:
+ * A power cut: any number of nodes stop at once, and some lose what their disks had not synced. The budget is what the cluster's fsync mode promises:
  *
  *   always     every disk loses what it had not synced
- *   everysec   of each bucket one copy's disk loses nothing: all together they may lose up to a second, and nobody could say then whether it was more
+ *   everysec   one disk of each bucket loses nothing. If all lost data, a checker could not tell the permitted second from a larger loss
  */
 import {kill, cutPower} from './outages.ts'
 import {COPY_WHOLE} from '../../../core/replication/copy-state.ts'

@@ -1,7 +1,6 @@
 /**
- * Which version of kv each process is. In a mixed cluster some know only the first feature level: every start draws one, as in a rolling upgrade with nodes that go
- * back and forth, while an operator asks for the next level again and again. Once the cluster is there, an older process finds no peer that talks to it, and is
- * replaced.
+ * Assigns a version of kv to each process. In a mixed cluster some know only the first feature level. Every start draws a version, as in a rolling upgrade with
+ * rollbacks, while an operator keeps asking for the next level. Once the cluster reaches it, no peer talks to an older process, and that process is replaced.
  */
 import {FEATURE_LEVEL, LEVEL_FIRST, levelOf, makeIncarnation} from '../../../base/feature-level.ts'
 import type {Prng} from '../../../base/prng.ts'

@@ -1,9 +1,9 @@
 /**
- * How the cluster map behaves as nodes become many: clusters of 3 to 100 simulated nodes with all 16,384 buckets in play. Of each it is measured how long (in virtual time,
- * with a network of 0.3 ms) it takes to form, to balance when a node joins, to let one leave, and to heal when one dies; what agreeing on that costs in bytes of
- * Raft; how large the map is; and what CLUSTER SLOTS costs in real time.
+ * Measures how the cluster map scales, on clusters of 3 to 100 simulated nodes with all 16,384 buckets. For each size it measures the virtual time (with a
+ * network delay of 0.3 ms) to form, to balance after a join, to let a node leave, and to heal after a crash. It also measures the Raft bytes that this takes,
+ * the size of the map, and the real time of CLUSTER SLOTS.
  *
- * One node after the other is begun, as fast as the former one is let in: that is how an operator would, and forming does not depend on chance.
+ * Each node starts as soon as the previous one is admitted. That is what an operator would do, and it keeps forming independent of chance.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {ClusterMap, NO_NODE} from '../../../core/cluster/map/cluster-map.ts'

@@ -1,4 +1,4 @@
-/** The made-up disks: a write takes a while, and one that was not finished when its process died is lost. What is there survives. */
+/** The simulated disks. A write takes time, and is lost if its process dies before it finishes. Finished writes survive. */
 import {EMPTY_STATE, applyWrite} from '../../../core/consensus/durable-state.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {RaftState, RaftWrite} from '../../../core/consensus/types.ts'

@@ -1,6 +1,6 @@
 /**
- * The made-up network: packets between processes that are delayed, lost, doubled and swapped, and directed pairs that are cut. A pair counts as connected until a cut has lasted for a while, as with TCP; cut links
- * may hold what was sent and deliver it late ("blackhole, then deliver"), which is the harshest.
+ * The simulated network. It delays, drops, duplicates and reorders packets, and cuts directed pairs of processes. As with TCP, a pair counts as connected until
+ * a cut has lasted a while. A cut link may also hold packets and deliver them late ("blackhole, then deliver"), which is the harshest case.
  */
 import type {Prng} from '../../../base/prng.ts'
 import type {Schedule} from './schedule.ts'

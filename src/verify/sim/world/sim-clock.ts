@@ -1,4 +1,4 @@
-/** The monotonic clock of a simulated process: faster or slower than virtual time, and it stands still while its machine sleeps. */
+/** The monotonic clock of a simulated process. It runs faster or slower than virtual time, and stops while its machine is suspended. */
 import type {Schedule} from './schedule.ts'
 
 export class SimClock {

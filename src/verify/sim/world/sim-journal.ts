@@ -1,11 +1,11 @@
 /**
- * The made-up disk on which a simulated node keeps what it holds. What a process has written survives its death; what was not synced does not survive a
- * power cut. With `everysec` a sync comes within a second, or when somebody waits for it.
+ * The simulated disk of a node's own log. Written data survives the death of the process, but only synced data survives a power cut. With `everysec`, a sync
+ * happens within a second, or when a caller waits for it.
  *
- * It can fail (`fail`): what was not synced may be there or not when it works again, as after a failed fsync, and nothing is written meanwhile.
+ * It can fail (`fail`). Nothing is written meanwhile, and unsynced data may or may not be present afterwards, as after a failed fsync.
  *
- * Planted bug `failed-sync-counts`: the process takes no notice of a sync that failed. The system gives back what it should have written as long as it has power, and never
- * tries again to write it: what comes later stands behind a hole.
+ * The injected bug `failed-sync-counts` makes the process ignore a failed sync. The system keeps returning the unwritten data while it has power, and never
+ * retries the write. Later data then follows a hole.
  */
 import {Engine} from '../../../core/engine.ts'
 import {canonicalImage} from '../../../core/keyspace/canonical.ts'

@@ -1,7 +1,7 @@
 /**
- * The made-up disk of a data-log node, and the proof of what is on it. An entry is durable some time after it was appended, in order; what is not when the process dies
- * is lost. What is durable is judged as it comes: each record must follow the one before it or an image (a gap is never silent), and at the end the content of
- * every bucket is built from the log alone and compared with what its master has.
+ * The simulated disk of a data-log node, and the checks of its content. Entries become durable in order, some time after they are appended, and the others are
+ * lost when the process dies. Each durable record must follow the previous one or a snapshot, so a gap is never silent. At the end, every bucket is rebuilt
+ * from the log alone and compared with its master.
  */
 import {assert} from '../../../base/assert.ts'
 import {canonicalImage} from '../../../core/keyspace/canonical.ts'

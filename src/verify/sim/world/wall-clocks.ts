@@ -1,10 +1,10 @@
 /**
- * The wall clocks of a simulated cluster: keys expire by them, and nothing else may depend on them. The seed decides what is the matter with them:
+ * The wall clocks of a simulated cluster. Keys expire by them, and nothing else may depend on them. The seed chooses their behaviour:
  *
- *   exact      they go with virtual time
- *   forward    somebody sets all of them forward now and then, sometimes by an hour: lives end early
- *   back       the same backwards: lives end late
- *   apart      each node's differs from the others': a life ends earlier or later under another master
+ *   exact      they follow virtual time
+ *   forward    all are set forward now and then, sometimes by an hour: keys expire early
+ *   back       the same backwards: keys expire late
+ *   apart      each node's clock differs: a key expires earlier or later under another master
  */
 import {Prng} from '../../../base/prng.ts'
 import type {Schedule} from './schedule.ts'

@@ -1,4 +1,4 @@
-/** What a packet on the simulated network is, for whoever counts or waits for some: read from its head, as link.ts writes it. */
+/** Classifies a packet on the simulated network by its head, as link.ts writes it, for code that counts or waits for packets. */
 import {COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
 import {LINK_HEAD_BYTES} from '../../../core/peer/packet-writer.ts'
 import {Request} from '../../../resp/request.ts'

@@ -1,10 +1,10 @@
 /**
- * The driver of a cluster that somebody else runs. It looks at it as any client does, and the user's own command does the faults:
+ * The driver for an existing cluster that the tester did not start. It observes the cluster as a client, and the user's own command injects the faults:
  *
  *   CMD stop|kill|pause begin|end HOST:PORT
  *
- * `begin` makes it so and returns, `end` undoes it and returns; an exit code other than 0 says that it could not. Of its processes nothing is known, so the
- * fault budget goes by what the cluster says of its copies.
+ * `begin` starts the fault and returns, and `end` undoes it and returns. A non-zero exit code means that it failed. The tester knows nothing about the
+ * processes, so the fault budget relies on what the cluster reports about its copies.
  */
 import {spawn} from 'node:child_process'
 import {once} from 'node:events'

@@ -1,4 +1,4 @@
-/** What a cluster that somebody else runs says of itself: ours by CLUSTER STATE, any other by CLUSTER NODES. */
+/** Reads the state of a cluster that the tester did not start: with CLUSTER STATE for kv, and CLUSTER NODES for any other. */
 import {type Address} from '../../../../base/address.ts'
 import {Connection} from '../../../../client/connection/connection.ts'
 import {isError, replyText} from '../../../../client/protocol/reply.ts'

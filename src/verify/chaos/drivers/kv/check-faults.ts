@@ -1,6 +1,6 @@
 /**
- * Crashes one after the other, as fast as `kv cluster check` allows: what it says is what operators and their scripts go by. The budget is not asked before the
- * second crash; so nothing else may be done to the cluster meanwhile, or a loss would be the tester's.
+ * Crashes nodes one after another, as fast as `kv cluster check` allows, because operators and their scripts rely on that command. The second crash does not
+ * consult the budget. So no other fault may be active meanwhile, or a loss would be the tester's fault.
  */
 import {formatAddress} from '../../../../base/address.ts'
 import {checkCluster} from '../../../../cli/check/cluster-health.ts'

@@ -1,4 +1,4 @@
-/** Is a cluster of kv processes healthy? Every node that should run is asked, and each must say the same. */
+/** Checks that a cluster of kv processes is healthy. It asks every node that should be running, and all must agree. */
 import {countOf, type ClusterState} from '../../../../cli/cluster/cluster-state.ts'
 import {newestOf, statesOf} from './kv-states.ts'
 import type {KvCluster} from './kv-cluster.ts'

@@ -1,7 +1,7 @@
 /**
- * A cluster of real kv processes on this machine, with the tester's network between them: all places are known from the start, those of nodes that join later
- * too, so every link has its proxy before the first process runs. What faults need to know and do is here; which, when and how long is in
- * kv-faults.ts.
+ * A cluster of real kv processes on this machine, connected through the tester's proxies. All places are known from the start, including those of nodes that
+ * join later, so every link has its proxy before the first process runs. This file has the operations that faults need. kv-faults.ts decides which to use, when
+ * and for how long.
  */
 import {join} from 'node:path'
 import {formatAddress, type Address} from '../../../../base/address.ts'

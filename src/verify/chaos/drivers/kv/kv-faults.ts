@@ -1,4 +1,4 @@
-/** How each fault is done to a cluster of kv processes: those of processes and links, as to any cluster, and what only kv can do. */
+/** Injects each fault into a cluster of kv processes: the general faults of processes and links, and those that only kv supports. */
 import {whyNotAway} from '../../budget.ts'
 import {planRestartAfterCheck} from './check-faults.ts'
 import {freeData} from '../cluster.ts'

@@ -1,4 +1,4 @@
-/** A place of a cluster of kv processes. The node says itself, on stdout, when it serves, or why it does not. */
+/** A place in a cluster of kv processes. The node reports on stdout when it serves, or why it does not. */
 import {mkdirSync} from 'node:fs'
 import {join} from 'node:path'
 import {formatAddress, type Address} from '../../../../base/address.ts'

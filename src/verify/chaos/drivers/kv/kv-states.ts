@@ -1,4 +1,4 @@
-/** What the nodes of a cluster of kv processes say about it: asked node by node, since some may be wrong, late or silent. */
+/** Collects the cluster's state from each kv process separately, because some may be wrong, slow or silent. */
 import {Connection} from '../../../../client/connection/connection.ts'
 import {isError, replyText} from '../../../../client/protocol/reply.ts'
 import {parseState, type ClusterState} from '../../../../cli/cluster/cluster-state.ts'

@@ -1,4 +1,4 @@
-/** The faults of a node's world that need no process to die and no link to break: its machine sleeps, its thread is busy, its disk is full (preload.ts). */
+/** Faults of a node's machine that kill no process and break no link: a suspend, a busy thread, a full disk (preload.ts). */
 import {LEASE_MS} from '../../../../constants.ts'
 import {whyNotAway} from '../../budget.ts'
 import {pause} from '../../deadline.ts'

@@ -1,6 +1,6 @@
 /**
- * What a power cut does to the files of a node that is dead: what was synced stays (sync-notes.ts), and of the rest any sectors may have been written, or the file
- * may not have grown yet.
+ * Simulates a power cut on the files of a dead node. Synced data stays (sync-notes.ts). Of the rest, any sectors may have been written, or the file may not
+ * have grown yet.
  *
  *   synced |------------|
  *   before |------------|-----------|
@@ -8,7 +8,7 @@
  *          |------------|-----|            it ends anywhere
  *          |------------|--00--0-0-|       some sectors were not written
  *
- * What was renamed or removed stays so, also if the folder was not synced.
+ * Renames and removals are kept, even if the folder was not synced.
  */
 import {closeSync, ftruncateSync, lstatSync, openSync, readdirSync, readSync, writeSync} from 'node:fs'
 import {join} from 'node:path'

@@ -1,9 +1,9 @@
 /**
- * The power goes: several nodes, or all of them, are killed in one moment, lose what they had not synced (power-loss.ts), and are started again. No budget of copies is
- * asked, since their disks have them; but nothing else may be the matter meanwhile, and a copy that is being made would not count.
+ * A power cut: several or all nodes are killed at once, lose what they had not synced (power-loss.ts), and restart. The budget of copies is not consulted,
+ * because the disks have the data. But no other fault may be active meanwhile, and a copy that is still being made would not count.
  *
  *   always     clients work to the last moment, and nothing that was acknowledged may be missing
- *   everysec   where all copies of a bucket go they may lose their last second. So clients rest for so long before: then nothing may be missing here either
+ *   everysec   a bucket that loses all its copies may lose its last second. So clients pause for that long first, and then nothing may be missing
  */
 import {formatBytes} from '../../../../cli/input/units.ts'
 import {LOG_LAZY_SYNC_MS} from '../../../../constants.ts'

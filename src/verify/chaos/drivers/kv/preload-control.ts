@@ -1,4 +1,4 @@
-/** The tester's side of preload.ts: what the process of one place is told about its clock, its thread and its disk, and what it says of its files. */
+/** The tester's side of preload.ts. It controls one process' clock, thread and disk, and reads its notes on synced files. */
 import {mkdirSync, renameSync, rmSync, writeFileSync} from 'node:fs'
 import {join, resolve} from 'node:path'
 import {losePower} from './power-loss.ts'

@@ -1,11 +1,11 @@
 /**
- * Runs inside a node that the tester started, in each of its threads, before the node's own code (`--import`): makes the world of that process worse at the tester's word. The node itself
- * has no such switch, and nothing is needed but Node.js. What the tester says stands in files of one folder (preload-control.ts):
+ * Runs in each thread of a node that the tester started, before the node's own code (`--import`), and injects faults at the tester's request. So the node needs
+ * no such switch, and nothing but Node.js is required. The tester communicates through files in one folder (preload-control.ts):
  *
  *   slept       ms that the monotonic clock of this process has not counted, as if its machine had slept
- *   disk-full   while it is there nothing more fits on the disk
- *   busy        while it is there the main thread computes, and its event loop does not turn
- *   synced      the other way round: how much of each file is surely on the disk, for when the tester cuts the power (sync-notes.ts)
+ *   disk-full   while this file exists, the disk is full
+ *   busy        while this file exists, the main thread computes and its event loop is blocked
+ *   synced      written by the node: how much of each file is certainly on disk, for when the tester cuts the power (sync-notes.ts)
  */
 import fs, {existsSync, fstatSync, readFileSync, rmSync} from 'node:fs'
 import fsp, {open, type FileHandle} from 'node:fs/promises'

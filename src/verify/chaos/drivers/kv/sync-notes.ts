@@ -1,6 +1,6 @@
 /**
- * How much of each file is surely on the disk. A node that the tester started notes it with every sync (preload.ts); when it is dead the tester reads it, since a
- * killed process leaves in its files also what a power cut would take (power-loss.ts).
+ * Records how much of each file is certainly on disk. A node that the tester started notes it at every sync (preload.ts). The tester reads the notes after the
+ * node is dead, because a killed process also leaves the data that a power cut would lose (power-loss.ts).
  *
  * A file of slots for each thread: inode, bytes, when. Each slot is written in one call, so that a kill leaves the old one or the new one.
  */

@@ -1,6 +1,6 @@
 /**
- * A Redis Cluster of real redis-server processes, made and mended with the commands that an operator has. Where links are to be cut, a proxy stands in front of
- * each node's two ports; nodes announce the proxies, and who calls is known by the address that the call comes from. Clients pass through unharmed.
+ * A Redis Cluster of real redis-server processes, created and repaired with an operator's commands. If links are to be cut, each node's two ports get a proxy.
+ * Nodes announce the proxies, and the source address identifies the caller. Clients' connections are not disturbed.
  */
 import {BUCKET_COUNT} from '../../../../constants.ts'
 import {KvError} from '../../../../errors.ts'

@@ -1,6 +1,6 @@
 /**
- * A place of a Redis Cluster: one redis-server (or valkey-server) with Redis' defaults, except for where it listens and, if asked for, the node timeout. It calls
- * from an IP address of its own, 127.0.1.n, so that a proxy in front of another node knows who calls.
+ * A place in a Redis Cluster: one redis-server (or valkey-server) with Redis' defaults, except for its address and, on request, the node timeout. It connects
+ * from its own IP address, 127.0.1.n, so that another node's proxy can identify it.
  */
 import {mkdirSync} from 'node:fs'
 import {resolve} from 'node:path'

@@ -1,4 +1,4 @@
-/** What the nodes of a Redis Cluster say of it: each of itself, put together. */
+/** The state of a Redis Cluster, merged from each node's report on itself. */
 import {parseNodes, type NodeLine} from '../../../../cli/cluster/redis-nodes.ts'
 import {BUCKET_COUNT} from '../../../../constants.ts'
 import type {RedisPlace} from './redis-place.ts'
