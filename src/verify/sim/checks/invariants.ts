@@ -1,4 +1,4 @@
-/** The invariants that must hold after every event of a simulation, for the buckets that the workload uses. docs/internals/invariants.md describes them. */
+/** The invariants that must hold after every event of a simulation, for the buckets that the workload uses. */
 import {canonicalImage} from '../../../core/keyspace/canonical.ts'
 import {NO_NODE} from '../../../core/cluster/map/cluster-map.ts'
 import {ROLE_SERVING} from '../../../core/replication/roles.ts'
@@ -53,7 +53,7 @@ export class Invariants {
     this.compareMaps()
   }
 
-  /** 13: one leader in a term; terms never go back while a process lives, nor, what a leader led in, over restarts. */
+  /** One leader in a term; terms never go back while a process lives, nor, what a leader led in, over restarts. */
   #checkRaft(node: SimNode): void {
     const {id, cluster} = node
     const {raft} = cluster
@@ -68,7 +68,7 @@ export class Invariants {
     this.#leaders.set(term, leader)
   }
 
-  /** 1: at most one node serves a bucket in an epoch, and 7: none below an epoch in which it served. */
+  /** At most one node serves a bucket in an epoch, and none below an epoch in which it served. */
   #checkReigns(node: SimNode): void {
     const {id, incarnation, cluster} = node
     let served = this.#served.get(node)
@@ -90,7 +90,7 @@ export class Invariants {
     }
   }
 
-  /** 18: while a synchronous data-log node is counted on, what counts as acknowledged is on its disk. */
+  /** While a synchronous data-log node is counted on, what counts as acknowledged is on its disk. */
   #checkLogs({cluster, engine}: SimNode): void {
     const {epoch, ticketOf} = engine.effects
     for (const member of cluster.map.members) {
@@ -122,7 +122,7 @@ export class Invariants {
     }
   }
 
-  /** 16: the same entries make the same map, whatever version of kv applies them. */
+  /** The same entries make the same map, whatever version of kv applies them. */
   compareMaps(): void {
     const maps = new Map<number, string>()
     for (const {id, cluster} of this.#nodes()) {
@@ -133,7 +133,7 @@ export class Invariants {
     }
   }
 
-  /** 8: the same position means the same state, on every copy. */
+  /** The same position means the same state, on every copy. */
   compareCopies(): void {
     if (!this.comparesCopies) return
     for (const bucket of this.#buckets) {
