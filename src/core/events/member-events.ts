@@ -89,9 +89,10 @@ export class MemberEvents {
     const {cause, durationMs} = failure
     const why = cause === undefined ? '' : `: ${CAUSES[cause as keyof typeof CAUSES]}`
     const when = durationMs === undefined ? '' : `. Its last answer came ${durationText(durationMs)} ago`
-    const isDown = this.#map.member(member.id)!.isDown
+    const {isDown, isRecovering} = this.#map.member(member.id)!
     const waiting = isDown ? bucketsWhere((bucket) => this.#map.master[bucket] === member.slot) : []
-    const outage = waiting.length === 0 ? '' : `. No replica can take over ${countText(waiting.length, 'bucket')}`
+    const state = isRecovering ? 'Its new process is recovering' : 'No replica can take over'
+    const outage = waiting.length === 0 ? '' : `. ${state} ${countText(waiting.length, 'bucket')}`
     return {
       kind: 'node-down',
       text: `${formatAddress(member)} went down${why}${when}${outage}`,

@@ -105,7 +105,7 @@ export class ClusterDriver implements ClusterHost {
     this.#factsKeeper = new FactsKeeper(log)
     this.#savedUsers = engine.users.stored
     this.#disk = new DiskWatch(engine, log)
-    engine.events.onEvent = (event) => logHistoryEvent(log, event)
+    engine.events.onEvent = (event) => logHistoryEvent(log, event, options.nodeId)
     this.#net = new PeerNet(
       {
         nodeId: options.nodeId,

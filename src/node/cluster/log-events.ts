@@ -17,7 +17,14 @@ export function logEvent(log: NodeLog, name: ClusterEvent, detail: Readonly<Reco
   else log.info(detail, `cluster: ${name}`)
 }
 
-/** An event of the cluster's history. Its fields stand under `event`, apart from the logger's own `time`. */
-export function logHistoryEvent(log: NodeLog, event: TimedEvent): void {
-  log[EVENT_KINDS[event.kind] ? 'warn' : 'info']({event: {...event, text: undefined}}, eventLine(event))
+/**
+ * An event of the cluster's history. Its fields stand under `event`, apart from the logger's own `time`. Every restart ends a process, so a node does not
+ * warn about the end of its own last one. The other nodes do.
+ */
+export function logHistoryEvent(log: NodeLog, event: TimedEvent, selfId: string): void {
+  const isOwnRestart = event.kind === 'node-down' && event.cause === 'restarted' && event.nodeId === selfId
+  log[EVENT_KINDS[event.kind] && !isOwnRestart ? 'warn' : 'info'](
+    {event: {...event, text: undefined}},
+    eventLine(event),
+  )
 }

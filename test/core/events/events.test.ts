@@ -131,6 +131,14 @@ test('buckets without a replica wait for their master, are lost with it, and can
   ])
 })
 
+test('buckets that wait for a restarted master are not reported as an outage', () => {
+  const leader = new Leader(7, 90)
+  const entry = {type: 'returned', member: member(1, 2), previous: member(1).incarnation, whole: '0-99'} as const
+  const [died] = leader.gain(() => leader.propose(entry))
+  expect(died).toMatchObject({kind: 'node-down', cause: 'restarted', buckets: '90-99'})
+  expect(died!.text).toMatch(/Its new process is recovering 10 buckets$/)
+})
+
 test('a move of many entries is one event, when it has ended', () => {
   const leader = new Leader()
   const during = leader.gain(() => {

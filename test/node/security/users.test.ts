@@ -87,8 +87,7 @@ test(
     expect(warnings).toEqual([])
     writeFileSync(options.aclFile, admin)
     const node = await liveNode(options, log)
-    const ofUsers = warnings.filter((line) => !line.startsWith('{"event":'))
-    expect(ofUsers).toEqual([expect.stringMatching(/"former".*--acl-file differs/)])
+    expect(warnings).toEqual([expect.stringMatching(/"former".*--acl-file differs/)])
     const flags = {node: `127.0.0.1:${node.address.port}`}
     const kinds = async (): Promise<string[]> =>
       (await withCluster(flags, (link) => checkCluster(link, flags))).problems.map(({kind}) => kind)
