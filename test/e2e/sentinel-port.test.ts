@@ -31,9 +31,10 @@ function program(command: string, file: string, {ports}: SentinelSetup): RoundTr
 }
 
 function ioredis({ports}: SentinelSetup): RoundTrip {
-  const sentinels = [{host: '127.0.0.1', port: ports[0]!}]
   const [master, replica] = (['master', 'slave'] as const).map((role) => {
-    const client = new Redis({sentinels: [...sentinels], name, password, role, db: 1}).on('error', () => {})
+    // ioredis learns of the other sentinels only when it asks for a master.
+    const sentinels = ports.slice(0, role === 'master' ? 1 : undefined).map((port) => ({host: '127.0.0.1', port}))
+    const client = new Redis({sentinels, name, password, role, db: 1}).on('error', () => {})
     onTestFinished(() => client.disconnect())
     return client
   })
