@@ -445,7 +445,7 @@ export class Connection implements Recipient {
       const bytes = this.#backlog.shift()!
       this.#serve(bytes, 0, bytes.length)
     }
-    if (!this.isWaiting) this.transport.resume()
+    if (!this.isWaiting || this.#looksForEnd) this.transport.resume()
   }
 
   /** Hands over the replies written since the last time. `now`: monotonic ms, read after their commands were executed. */

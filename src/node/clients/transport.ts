@@ -84,6 +84,9 @@ export abstract class SocketTransport extends Sender implements Transport {
 /** Node takes `onread` only for a TLS socket that connects; one that was accepted is given the same two fields by hand, where they are found. */
 class TlsTransport extends SocketTransport {
   readonly #readBuffer: Buffer
+  #isPaused = false
+  /** TLS reports the client's end while reading is paused, when earlier requests still wait. The receiver hears of it after `resume`, as with TCP. */
+  #heldEnd: (() => void) | null = null
 
   public constructor(socket: Socket, pool: TransportPool) {
     super(socket, pool)
@@ -91,8 +94,20 @@ class TlsTransport extends SocketTransport {
   }
 
   override start(receiver: Receiver): void {
-    readInto(this.socket, this.#readBuffer, (length, bytes) => receiver.receive(bytes, length))
-    super.start(receiver)
+    const receive = (bytes: Buffer, length: number): boolean => !(this.#isPaused = !receiver.receive(bytes, length))
+    const endWhenAnswered = (): void => {
+      if (this.#isPaused) this.#heldEnd = endWhenAnswered
+      else receiver.endWhenAnswered()
+    }
+    readInto(this.socket, this.#readBuffer, (length, bytes) => receive(bytes, length))
+    super.start({receive, endWhenAnswered, onClose: () => receiver.onClose()})
+  }
+
+  override resume(): void {
+    if (this.#heldEnd !== null) setImmediate(this.#heldEnd)
+    this.#heldEnd = null
+    this.#isPaused = false
+    super.resume()
   }
 
   protected writeNow(): number {

@@ -195,6 +195,18 @@ describe('ports', () => {
     },
   )
 
+  test(
+    'a client that closes its side gets the replies to requests that had to wait, and blocks no longer',
+    {tags: ['ci']},
+    async () => {
+      const {address} = await liveNode({tls: authority.node({isOnly: false})})
+      for (const socket of [connectPlainly(address), connectTls({...address, ...trusting.tls})]) {
+        const replies = await socket.end('CLIENT PAUSE 100 WRITE\r\nSET a 1\r\nGET a\r\nBLPOP jobs 0\r\n').toArray()
+        expect(replies.join('')).toBe('+OK\r\n+OK\r\n$1\r\n1\r\n')
+      }
+    },
+  )
+
   test('a Unix socket is a standalone port, and that of a killed process is taken over', {tags: ['ci']}, async () => {
     const unixSocket = join(tempDir('socket').path, 'kv.sock')
     const other = startChild(nodeBinary(), [
