@@ -24,22 +24,27 @@ import {HOLD_MS_MAX} from '../src/record/backup-talk.ts'
 export default class Backup extends BaseCommand {
   static override summary = 'Write a consistent backup of a running cluster to one file.'
   static override description = prose`
-    The file has all keys as of one moment, with users, functions, scripts and databases. Clients keep working; at the
-    end their writes wait for a few milliseconds. Moves and failovers during the backup only make it take longer.
+    The file holds all keys as of one moment, with users, functions, scripts and databases. Clients keep working; their
+    writes pause for a few milliseconds at the end. Bucket moves and failovers during the backup only make it take
+    longer.
 
-    The file is compressed, read back before it gets its name, and readable only by you. It never replaces another.
-    To restore it: kv node start --load FILE.
+    The file is compressed, verified before it gets its final name, and readable only by you. It never overwrites an
+    existing file. To restore it: kv node start --load FILE.
   `
   static override examples = [
     '<%= config.bin %> backup kv.backup',
-    {description: 'Of another cluster:', command: '<%= config.bin %> backup --context prod /backups/monday'},
+    {description: 'Back up another cluster:', command: '<%= config.bin %> backup --context prod /backups/monday'},
   ]
   static override args = {
-    file: Args.string({required: true, ignoreStdin: true, description: 'Where the backup goes; it must not exist.'}),
+    file: Args.string({required: true, ignoreStdin: true, description: 'The file to write; it must not exist.'}),
   }
   static override flags = {
     ...clusterFlags,
-    'max-pause': Flags.string({default: '100ms', helpValue: 'time', description: 'Hold no write for this long.'}),
+    'max-pause': Flags.string({
+      default: '100ms',
+      helpValue: 'time',
+      description: 'The limit on how long writes are paused.',
+    }),
     timeout: Flags.string({
       default: '60s',
       helpValue: 'time',

@@ -13,18 +13,19 @@ import {sha1} from '../src/base/sha1.ts'
 import {readScript} from '../src/cli/exec/script-file.ts'
 
 export default class Bench extends BaseCommand {
-  static override summary = 'Put a load on the cluster and measure latencies.'
+  static override summary = 'Generate load and measure latency.'
   static override description = prose`
-    Works against kv and any Redis or Valkey, single or cluster. It reads and writes keys that begin with the prefix,
-    and leaves them there; what the mix reads is written first, so that reads find something.
+    Works against kv and any Redis or Valkey, standalone or cluster. It reads and writes keys that start with the
+    prefix, and does not delete them afterwards. It first writes the keys that the mix reads, so that reads hit.
 
-    Without --rate each client sends its pipeline, waits for all replies, and sends the next: that finds the highest
-    throughput. With --rate requests are due at fixed times whatever the server does, and latency counts from the
-    moment a request was due, so a stall shows in every request that it delayed.
+    Without --rate, each client sends its pipeline, waits for all replies, and sends the next. This finds the highest
+    throughput. With --rate, requests are scheduled at fixed times regardless of the server, and latency counts from
+    the scheduled time, so a stall shows in every request that it delayed.
 
-    It follows buckets that move and nodes that come and go, so it can run while a cluster is changed.
+    It follows bucket moves and membership changes, so it can run while you change the cluster.
 
-    With --script each request runs a Lua script by its SHA-1, on one key. Its ARGV is the value, or what --arg says.
+    With --script, each request runs a Lua script by its SHA-1, on one key. ARGV is the value, or the arguments from
+    --arg.
   `
   static override examples = [
     '<%= config.bin %> bench',
@@ -41,7 +42,7 @@ export default class Bench extends BaseCommand {
     mix: Flags.string({
       default: 'get:9,set:1',
       description:
-        'Of get, set, hget, hset, incr, lpush, rpop, zincrby, zrange, script, with weights; or queue, leaderboard.',
+        'Weighted operations (get, set, hget, hset, incr, lpush, rpop, zincrby, zrange, script), or queue, or leaderboard.',
     }),
     script: Flags.string({helpValue: 'file', description: 'Run this Lua script: alone, or as "script" of --mix.'}),
     arg: Flags.string({
@@ -51,21 +52,27 @@ export default class Bench extends BaseCommand {
       description: 'An argument of the script.',
     }),
     clients: wholeNumber({char: 'c', default: 50, min: 1, max: 10_000, description: 'Connections.'}),
-    pipeline: wholeNumber({char: 'P', default: 1, min: 1, max: 10_000, description: 'Requests in flight on each.'}),
-    'value-size': Flags.string({default: '64', helpValue: 'size', description: 'Bytes of a value.'}),
+    pipeline: wholeNumber({
+      char: 'P',
+      default: 1,
+      min: 1,
+      max: 10_000,
+      description: 'Requests in flight per connection.',
+    }),
+    'value-size': Flags.string({default: '64', helpValue: 'size', description: 'Value size in bytes.'}),
     keys: Flags.string({
       default: '100k',
       helpValue: 'number',
-      description: 'Strings, fields or counters to choose from.',
+      description: 'Number of distinct strings, fields or counters.',
     }),
-    requests: Flags.string({helpValue: 'number', description: 'End after this many requests.'}),
+    requests: Flags.string({helpValue: 'number', description: 'Stop after this many requests.'}),
     seconds: Flags.string({
       helpValue: 'time',
-      description: 'End after this time; 10 s if --requests is not given either.',
+      description: 'Stop after this time. Default: 10 s, unless --requests is given.',
     }),
-    rate: Flags.string({helpValue: 'number', description: 'Requests per second, instead of as fast as it goes.'}),
-    prefix: Flags.string({default: 'kv-bench:', description: 'What its keys begin with.'}),
-    load: Flags.boolean({default: true, allowNo: true, description: 'Write first what the mix reads.'}),
+    rate: Flags.string({helpValue: 'number', description: 'Requests per second. Default: as fast as possible.'}),
+    prefix: Flags.string({default: 'kv-bench:', description: 'Prefix of the keys.'}),
+    load: Flags.boolean({default: true, allowNo: true, description: 'First write the keys that the mix reads.'}),
   }
 
   async run(): Promise<unknown> {

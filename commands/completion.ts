@@ -7,11 +7,13 @@ import {FILE_NAMES, INSTALL_HINTS} from '../src/cli/completion/scripts.ts'
 import {prose} from '../src/cli/framework/help-text.ts'
 
 export default class Completion extends BaseCommand {
-  static override summary = 'Print what a shell needs to complete commands of kv with Tab.'
+  static override summary = 'Print a shell completion script.'
   static override description = prose`
-    A script for bash, zsh or fish that knows all commands, their flags, and the values of flags that have a fixed choice.
-    For names of contexts and nodes it asks kv.
-    It was made when kv was built, so make it anew after an update. On a terminal it says how to install it.
+    Prints a script for bash, zsh or fish that completes commands, flags and fixed flag values. For context and node
+    names, the script calls kv.
+
+    The script is generated when kv is built, so install it again after an update. On a terminal, the command explains
+    how to install it.
   `
   static override examples = [
     '<%= config.bin %> completion bash',

@@ -20,20 +20,21 @@ import type {Argument} from '../src/client/protocol/encoder.ts'
 export default class Exec extends BaseCommand {
   static override summary = 'Send one data command to the cluster.'
   static override description = prose`
-    It goes to the node you name, and from there wherever the key lives. DBSIZE, KEYS, SCAN, RANDOMKEY, FLUSHALL and
-    FLUSHDB are about the keys of the whole cluster, and SAVE and BGSAVE go to every master; the console asks one node: on NODE DBSIZE.
+    Sends the command to the node you name, and follows redirects to the node that has the key. DBSIZE, KEYS, SCAN,
+    RANDOMKEY, FLUSHALL and FLUSHDB cover the whole cluster, and SAVE and BGSAVE go to every master. To ask a single
+    node, use the console: on NODE DBSIZE.
 
-    Flags of kv come before the data command. Everything after it is sent as data. If that includes one of the flags
+    Put kv's flags before the data command. Everything after it is sent as data. If that includes one of the flags
     below, kv warns, or asks on a terminal; a -- before the data command turns that off.
 
-    On a terminal the reply is shown with types, as redis-cli does, and streams as tables; into a pipe go the bare
-    bytes. An error reply goes to stderr and exits 1.
+    On a terminal, replies are shown with their types, as in redis-cli, and streams as tables. A pipe gets the raw
+    bytes. An error reply goes to stderr, and the command exits 1.
 
-    With -x the last argument is read from stdin, every byte of it; use it for values that are large, secret or not
-    text. A lone "-" is an ordinary argument. --exact gives a value back like that: without the line end that a pipe or
-    a file gets behind each reply.
+    -x reads the last argument from stdin, byte for byte. Use it for large, secret or binary values. A lone "-" is an
+    ordinary argument. --exact prints a value byte for byte, without the newline that a pipe or file otherwise gets
+    after each reply.
 
-    With --eval a Lua script is run in place of a command. Its keys follow, then a lone comma, then its arguments.
+    --eval runs a Lua script instead of a command. List its keys, then a lone comma, then its arguments.
   `
   static override usage = 'exec [-n host:port] [-x] [--json] COMMAND [ARG...]'
   static override examples = [
@@ -60,12 +61,15 @@ export default class Exec extends BaseCommand {
     ...databaseFlags,
     eval: Flags.string({helpValue: 'file', description: 'Run the Lua script in this file.'}),
     stdin: Flags.boolean({char: 'x', description: 'Read the last argument from stdin.'}),
-    raw: Flags.boolean({allowNo: true, description: 'Bare bytes, or types; the default is types on a terminal only.'}),
-    exact: Flags.boolean({exclusive: ['json'], description: 'Bare bytes, and no line end behind them.'}),
+    raw: Flags.boolean({
+      allowNo: true,
+      description: 'Print raw bytes instead of typed replies. Default: raw, except on a terminal.',
+    }),
+    exact: Flags.boolean({exclusive: ['json'], description: 'Print raw bytes with no trailing newline.'}),
     timeout: Flags.string({
       default: '10s',
       helpValue: 'time',
-      description: 'Longest wait for the reply; 0 = no limit.',
+      description: 'How long to wait for the reply; 0 = no limit.',
     }),
   }
 
@@ -103,7 +107,7 @@ export default class Exec extends BaseCommand {
     process.stdout.write(flags.exact ? text : Buffer.concat([text, Buffer.from('\n')]))
     // Who looks at pictures sees it at once, who unpacks archives too late.
     if (isRaw && !flags.exact && process.stderr.isTTY && Buffer.isBuffer(reply) && utf8Text(reply) === null)
-      this.note('A line end was put behind these bytes; --exact leaves it out.')
+      this.note('A newline was added after these bytes; --exact leaves it out.')
     return undefined
   }
 

@@ -10,11 +10,12 @@ import {EXIT} from '../src/errors.ts'
 export default class Repl extends BaseCommand {
   static override summary = 'Open an interactive console.'
   static override description = prose`
-    Data commands and commands of kv in one place, with hints while you type, Tab, history (also Ctrl-R), and pipes: get a,
-    hgetall user:1 | jq ., buckets list, watch 1 node list, help set. Data commands go to whichever node has the key.
+    Runs data commands and kv commands, with inline hints, Tab completion, history (including Ctrl-R) and pipes. For
+    example: get a, hgetall user:1 | jq ., buckets list, watch 1 node list, help set. Data commands go to the node that
+    has the key.
 
-    Without a terminal it reads lines from stdin and answers each, without a prompt, until the first that fails (exit code 1).
-    Dangerous commands ask once, and are refused in a script without --yes.
+    Without a terminal, it reads commands from stdin, prints no prompt, and stops at the first one that fails (exit
+    code 1). Dangerous commands ask for confirmation once; in a script they are refused without --yes.
   `
   static override examples = [
     '<%= config.bin %> repl',
@@ -25,7 +26,7 @@ export default class Repl extends BaseCommand {
     ...clusterFlags,
     ...databaseFlags,
     'keep-going': Flags.boolean({
-      description: 'In a script: go on after a line that failed; the exit code is 1 all the same.',
+      description: 'In a script, continue after a failed line. The exit code is still 1.',
     }),
     yes: Flags.boolean({char: 'y', description: 'Do not ask before dangerous commands.'}),
   }

@@ -14,15 +14,15 @@ const LOOK_TIMEOUT_MS = 1_000
 export default class Top extends BaseCommand {
   static override summary = 'Watch the nodes of the cluster live.'
   static override description = prose`
-    Requests a second and how long they took, memory, clients, and how far copies and data logs are behind, for every
-    node; what moves, and what happened last. Type ? for the keys: s sorts, / filters, enter looks into a node, b shows the
-    busiest buckets, q quits.
+    Shows for every node its requests per second, latency, memory, clients, and the lag of replicas and data logs. It
+    also shows bucket moves and recent events. Press ? for the keys: s sorts, / filters, enter shows a node's details,
+    b shows the busiest buckets, q quits.
 
-    A node that dies or hangs is shown as such, and so is a cluster of which no node answers any more. Times are upper
-    bounds, right to a factor of two.
+    The view marks nodes that die or hang, and says when no node answers. Latencies are upper bounds, accurate to a
+    factor of two.
 
-    Without a terminal, or on one that cannot move its cursor, a block of lines comes every interval; with --json an
-    object a line. --once stops after the first, which takes one interval.
+    Without a terminal, or on one that cannot move its cursor, it prints a block of lines per interval, or with --json
+    one object per line. --once exits after the first sample, which takes one interval.
 
     It also works on a Redis or Valkey cluster.
   `
@@ -39,8 +39,8 @@ export default class Top extends BaseCommand {
   ]
   static override flags = {
     ...clusterFlags,
-    interval: Flags.string({default: '1s', helpValue: 'time', description: 'Time between two looks.'}),
-    once: Flags.boolean({description: 'Show one measurement and end.'}),
+    interval: Flags.string({default: '1s', helpValue: 'time', description: 'Time between samples.'}),
+    once: Flags.boolean({description: 'Print one sample and exit.'}),
   }
 
   async run(): Promise<unknown> {

@@ -13,12 +13,12 @@ import {formatCount} from '../../src/cli/input/units.ts'
 import {untilInterrupted} from '../../src/cli/cluster/wait.ts'
 
 export default class BucketsAcceptLoss extends BaseCommand {
-  static override summary = 'Let buckets whose last copy is gone begin anew, empty.'
+  static override summary = 'Give up the data of lost buckets, and serve them again empty.'
   static override description = prose`
-    A bucket is lost when no process that had all its data runs any more. It is not served as if it were empty: clients
-    get CLUSTERDOWN until somebody decides. This decides that the data is gone. Only buckets that are lost are touched.
+    A bucket is lost when no running process has all its data. kv does not serve it as if it were empty: clients get
+    CLUSTERDOWN until you decide. This command declares the data gone. It affects only lost buckets.
 
-    If a node that had the data still runs somewhere, or there is a savefile or a log to take it from, use that instead.
+    If a node with the data is still running somewhere, or a savefile or log has the data, restore from that instead.
   `
   static override examples = [
     '<%= config.bin %> buckets accept-loss 0-99,200',
@@ -31,10 +31,10 @@ export default class BucketsAcceptLoss extends BaseCommand {
     ...clusterFlags,
     to: Flags.string({
       helpValue: 'node',
-      description: 'Who shall have them; without it the node with the fewest buckets.',
+      description: 'The node that gets them. Default: the node with the fewest buckets.',
     }),
-    yes: Flags.boolean({char: 'y', description: 'Do not ask.'}),
-    timeout: Flags.string({default: '30s', helpValue: 'time', description: 'Longest wait until they are served.'}),
+    yes: Flags.boolean({char: 'y', description: 'Do not ask for confirmation.'}),
+    timeout: Flags.string({default: '30s', helpValue: 'time', description: 'How long to wait until they are served.'}),
   }
 
   async run(): Promise<unknown> {
@@ -51,9 +51,9 @@ export default class BucketsAcceptLoss extends BaseCommand {
       const to = flags.to === undefined ? heirOf(state) : requireTarget(state, findMember(state, flags.to).id)
       const count = buckets.length === 1 ? '1 bucket' : `${formatCount(buckets.length)} buckets`
       const text = formatBuckets(buckets)
-      await confirm({text: `The data of ${count} is given up for good.`, isGiven: flags.yes})
+      await confirm({text: `The data of ${count} will be lost permanently.`, isGiven: flags.yes})
       await untilInterrupted((signal) => acceptLoss(link, {buckets, text, nodeId: to.id}, {timeoutMs, signal}))
-      this.print(`${count} began anew on ${memberName(to)}, empty.`)
+      this.print(`${count} started again on ${memberName(to)}, empty.`)
       return {accepted: buckets.length, buckets: text, to: to.id}
     })
   }

@@ -8,10 +8,10 @@ import {WatchCommand, watchFlags} from '../../src/cli/framework/watch-command.ts
 export default class BucketsList extends WatchCommand {
   static override summary = 'Show which node has which buckets.'
   static override description = prose`
-    One line for each node, with the buckets of which it is master. With --wide one line for each range of buckets that
-    have the same master and the same replicas. --json always has everything.
+    Prints one line per node, with the buckets it is master of. --wide prints one line per range of buckets with the
+    same master and replicas. --json always includes everything.
 
-    If a node has a standalone port, the databases that have keys follow; with --wide all of them.
+    If a node has a standalone port, the output also lists the databases that have keys, or all databases with --wide.
 
     It also works on a Redis or Valkey cluster.
   `

@@ -17,13 +17,13 @@ import {EXIT} from '../../src/errors.ts'
 import type {ClusterState} from '../../src/cli/cluster/cluster-state.ts'
 
 export default class BucketsMove extends BaseCommand {
-  static override summary = 'Make a node master of buckets, while clients go on.'
+  static override summary = 'Move buckets to another master while clients keep working.'
   static override description = prose`
-    A node that has no copy of a bucket gets one first; then the bucket is handed over within milliseconds, and clients
-    are sent to the new master. It waits until all are there.
+    If the node has no replica of a bucket, it gets one first. The handover then takes milliseconds, and clients are
+    redirected to the new master. The command waits until all buckets have moved.
 
-    Ctrl-C or --timeout may come at any moment: what is under way still arrives, the rest stays where it is, and the same
-    command goes on from there. Exits 7 if some buckets cannot go there, and says why.
+    Ctrl-C and --timeout are safe at any time: moves in progress finish, the other buckets stay where they are, and
+    running the same command again resumes. If some buckets cannot be moved, the command says why and exits 7.
   `
   static override examples = [
     '<%= config.bin %> buckets move 0-99,200 --to 10.0.0.3:7379',
@@ -33,17 +33,21 @@ export default class BucketsMove extends BaseCommand {
   static override args = {
     ranges: Args.string({
       ignoreStdin: true,
-      description: 'Buckets, such as 0-99,200, or databases, such as db0. At a terminal you are asked.',
+      description: 'Buckets, such as 0-99,200, or databases, such as db0. On a terminal, kv prompts for them.',
     }),
   }
   static override flags = {
     ...clusterFlags,
     to: Flags.string({
       helpValue: 'node',
-      description: 'The node: host:port, id, or the beginning of an id; must be given, or you are asked.',
+      description: 'The new master: host:port, id or id prefix. Required; on a terminal, kv prompts for it.',
     }),
     'dry-run': Flags.boolean({description: 'Show what would be moved, and move nothing.'}),
-    timeout: Flags.string({default: '10m', helpValue: 'time', description: 'Longest wait until all are there.'}),
+    timeout: Flags.string({
+      default: '10m',
+      helpValue: 'time',
+      description: 'How long to wait for all buckets to move.',
+    }),
   }
 
   async run(): Promise<unknown> {

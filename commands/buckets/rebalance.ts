@@ -11,10 +11,10 @@ import {untilInterrupted} from '../../src/cli/cluster/wait.ts'
 import {KvError} from '../../src/errors.ts'
 
 export default class BucketsRebalance extends BaseCommand {
-  static override summary = 'Spread masters and copies evenly over the nodes.'
+  static override summary = 'Spread masters and replicas evenly over the nodes.'
   static override description = prose`
-    The cluster does this by itself when nodes come and go; this asks for it after buckets were moved by hand. Clients go
-    on meanwhile. It waits for the end; the cluster goes on also if this is stopped.
+    The cluster rebalances by itself when nodes join or leave. Use this command after you have moved buckets by hand.
+    Clients keep working. The command waits until the rebalance is done; if you interrupt it, the rebalance continues.
   `
   static override examples = [
     '<%= config.bin %> buckets rebalance',
@@ -23,8 +23,12 @@ export default class BucketsRebalance extends BaseCommand {
   static override flags = {
     ...clusterFlags,
     'dry-run': Flags.boolean({description: 'Show what would be moved, and move nothing.'}),
-    wait: Flags.boolean({allowNo: true, default: true, description: 'Wait for the end, or only until it has begun.'}),
-    timeout: Flags.string({default: '30m', helpValue: 'time', description: 'Longest wait.'}),
+    wait: Flags.boolean({
+      allowNo: true,
+      default: true,
+      description: 'Wait until the rebalance is done, not only until it has started.',
+    }),
+    timeout: Flags.string({default: '30m', helpValue: 'time', description: 'How long to wait.'}),
   }
 
   async run(): Promise<unknown> {
@@ -34,7 +38,7 @@ export default class BucketsRebalance extends BaseCommand {
       if (flags['dry-run']) return this.#showPlan(link)
       const startedMs = performance.now()
       const {state, revisions} = await this.#rebalance(link, timeoutMs, flags.wait)
-      this.print(flags.wait ? 'Balanced.\n' : 'Under way; look with kv cluster status.\n')
+      this.print(flags.wait ? 'Balanced.\n' : 'In progress; see kv cluster status.\n')
       this.print(membersTable(state, this.style, this.columns))
       const members = state.members.map(({id, masters, copies}) => ({id, masters, copies}))
       return {balanced: !state.isBalancing, revisions, members, elapsedMs: Math.round(performance.now() - startedMs)}

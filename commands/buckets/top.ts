@@ -13,11 +13,12 @@ import {EXIT} from '../../src/errors.ts'
 export default class BucketsTop extends BaseCommand {
   static override summary = 'Show the busiest buckets of the cluster.'
   static override description = prose`
-    Asks every node twice for the figures of its buckets, an interval apart, and lists those that clients used most in
-    between, or that have most keys: with their master and one of their keys, so that a hot key has a name. Bytes are
-    those of requests (in) and replies (out).
+    Samples the bucket statistics of every node twice, one interval apart, and lists the buckets with the most traffic
+    in between, or with the most keys. Each line shows the master and one key of the bucket, to help you identify a hot
+    key. Bytes are request bytes (in) and reply bytes (out).
 
-    Buckets with nothing are left out. If a node does not answer its buckets are missing, and it exits 7.
+    Buckets with nothing to report are left out. If a node does not answer, its buckets are missing and the command
+    exits 7.
   `
   static override examples = [
     '<%= config.bin %> buckets top',
@@ -29,9 +30,9 @@ export default class BucketsTop extends BaseCommand {
   ]
   static override flags = {
     ...clusterFlags,
-    by: Flags.option({options: TOP_METRICS, default: 'ops' as const, description: 'What counts as busy.'})(),
-    limit: wholeNumber({default: 10, min: 1, max: BUCKET_COUNT, description: 'Longest list.'}),
-    interval: Flags.string({default: '1s', helpValue: 'time', description: 'Time between the two looks.'}),
+    by: Flags.option({options: TOP_METRICS, default: 'ops' as const, description: 'What to rank buckets by.'})(),
+    limit: wholeNumber({default: 10, min: 1, max: BUCKET_COUNT, description: 'Maximum number of lines.'}),
+    interval: Flags.string({default: '1s', helpValue: 'time', description: 'Time between the two samples.'}),
   }
 
   async run(): Promise<unknown> {

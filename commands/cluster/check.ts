@@ -15,22 +15,24 @@ import {EXIT} from '../../src/errors.ts'
 const TIMEOUT = '60s'
 
 export default class ClusterCheck extends WatchCommand {
-  static override summary = 'List what is wrong with the cluster, and how to mend it.'
+  static override summary = 'List what is wrong with the cluster, and how to fix it.'
   static override description = prose`
-    Looks at the cluster from one node, then asks every node for itself, and lists the problems, those first that keep
-    clients from their data. Below each stands the command that mends it or is the first step. It changes nothing.
+    Reads the cluster's state from one node, then queries every node, and lists the problems. Those that keep clients
+    from their data come first. Below each problem is the command that fixes it, or the first step. The check changes
+    nothing.
 
-    All is well when every bucket is served and has all of its copies, so that any one node may stop. Exits 0 then, and 3
-    if there is any problem; copies that are still being made are one. With --wait it looks again until all is well, for
-    example after a node was started; if that is not so in time it lists the problems that are left and exits 124.
+    The cluster is healthy when every bucket is served and has all its copies, so that any one node can stop. The
+    command then exits 0. It exits 3 if there is any problem, including replicas that are still being created. With
+    --wait it repeats the check until the cluster is healthy, for example after you start a node. On timeout it lists
+    the remaining problems and exits 124.
 
-    On a Redis or Valkey cluster it finds uncovered and half-migrated slots, failed nodes, masters without a replica, and
-    a master and its replica on one host.
+    On a Redis or Valkey cluster it finds uncovered and half-migrated slots, failed nodes, masters without a replica,
+    and a master that shares a host with its replica.
   `
   static override examples = [
     '<%= config.bin %> cluster check',
     {description: 'In a script:', command: '<%= config.bin %> cluster check --json || notify-someone'},
-    {description: 'Until copies are restored:', command: '<%= config.bin %> cluster check --wait --timeout 5m'},
+    {description: 'Wait until replicas are restored:', command: '<%= config.bin %> cluster check --wait --timeout 5m'},
   ]
   static override flags = {
     ...clusterFlags,
@@ -39,7 +41,7 @@ export default class ClusterCheck extends WatchCommand {
     timeout: Flags.string({
       helpValue: 'time',
       dependsOn: ['wait'],
-      description: `Longest wait with --wait; ${TIMEOUT} without it.`,
+      description: `How long --wait waits. Default: ${TIMEOUT}.`,
     }),
   }
 

@@ -26,12 +26,14 @@ const SENTINEL_PORT = 26_379
 export default class ClusterDemo extends BaseCommand {
   static override summary = 'Start a throw-away cluster to play with.'
   static override description = prose`
-    Starts nodes as child processes, waits until they have shared the buckets and clients can use them, shows three lines
-    to paste into another terminal, and opens the console (kv repl); without a terminal it stays until Ctrl-C. A node may
-    be stopped or killed: the others go on with its data. If all are killed at once, as by a power cut, they are started
-    again with what is on their disks: folders that go when the demo ends.
+    Starts nodes as child processes and waits until they have shared out the buckets and are ready for clients. It then
+    prints three lines to paste into another terminal, and opens the console (kv repl). Without a terminal it runs
+    until Ctrl-C.
 
-    With --detach it returns at once and the nodes go on, in memory only; stop each with kv node stop.
+    You can stop or kill a node, and the others keep serving its data. If you kill all nodes at once, as in a power
+    cut, the demo restarts them from their data dirs. These folders are deleted when the demo ends.
+
+    With --detach the command returns at once and the nodes keep running, in memory only. Stop each with kv node stop.
   `
   static override examples = [
     '<%= config.bin %> cluster demo',
@@ -41,13 +43,13 @@ export default class ClusterDemo extends BaseCommand {
     port: wholeNumber({
       min: 1,
       max: 65_535,
-      description: `Port to use; without it ${DEFAULT_PORT}, or a free one if that is taken.`,
+      description: `Port to use. Default: ${DEFAULT_PORT}, or a free one if that is taken.`,
     }),
     'standalone-port': wholeNumber({
       min: 0,
       max: 65_535,
       helpValue: 'port',
-      description: `First port for clients that know no cluster; ${REDIS_PORT} unless --port is given. Free ones stand in for those that are taken.`,
+      description: `First port for non-cluster clients; ${REDIS_PORT} unless --port is given. Ports that are in use are replaced by free ones.`,
     }),
     'sentinel-port': wholeNumber({
       min: 0,
@@ -56,9 +58,9 @@ export default class ClusterDemo extends BaseCommand {
       description: `The same for Sentinel clients, with the master name mymaster; ${SENTINEL_PORT} unless --port is given.`,
     }),
     nodes: wholeNumber({default: 3, min: 1, max: 20, description: 'How many nodes.'}),
-    replicas: wholeNumber({default: 1, min: 0, max: 4, description: 'Copies of each bucket besides its master.'}),
-    'log-node': Flags.boolean({description: 'A data-log node as well, which writes every change to files.'}),
-    detach: Flags.boolean({char: 'd', description: 'Return at once and leave it running.'}),
+    replicas: wholeNumber({default: 1, min: 0, max: 4, description: 'Replicas per bucket.'}),
+    'log-node': Flags.boolean({description: 'Add a data-log node, which writes every change to files.'}),
+    detach: Flags.boolean({char: 'd', description: 'Return at once and leave the cluster running.'}),
   }
 
   /** Shows a line to whoever is there; the console puts it above its prompt. */

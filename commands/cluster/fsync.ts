@@ -21,11 +21,15 @@ export default class ClusterFsync extends BaseCommand {
     {description: 'Lose nothing in a power cut:', command: '<%= config.bin %> cluster fsync always'},
   ]
   static override args = {
-    mode: Args.string({ignoreStdin: true, options: FSYNC_MODES, description: 'Without it the present one is shown.'}),
+    mode: Args.string({
+      ignoreStdin: true,
+      options: FSYNC_MODES,
+      description: 'The new mode. Omit it to show the current one.',
+    }),
   }
   static override flags = {
     ...clusterFlags,
-    timeout: Flags.string({default: '10m', helpValue: 'time', description: 'Longest wait.'}),
+    timeout: Flags.string({default: '10m', helpValue: 'time', description: 'How long to wait.'}),
   }
 
   async run(): Promise<unknown> {

@@ -8,26 +8,26 @@ import {joinCluster, joinedText} from '../../src/cli/cluster/join.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 
 export default class ClusterJoin extends BaseCommand {
-  static override summary = 'Let a running node join a cluster.'
+  static override summary = 'Add a running node to a cluster.'
   static override description = prose`
-    The node must be alone and empty: what it holds would be in nobody's buckets. The cluster is named by any one of its
-    nodes; all learn of the new one, and give it its share of the buckets.
+    The node must be alone and empty, because its keys would have no place in the cluster's buckets. Name the cluster
+    by any of its nodes. All members learn of the new node and give it its share of the buckets.
 
-    A node that is started with kv node start --join joins by itself.
+    A node started with kv node start --join joins by itself.
   `
   static override examples = ['<%= config.bin %> cluster join 127.0.0.1:7382 --to 127.0.0.1:7379']
   static override args = {
     address: Args.string({
       ignoreStdin: true,
-      description: 'The node that shall join, as host:port. At a terminal you are asked.',
+      description: 'The node to add, as host:port. On a terminal, kv prompts for it.',
     }),
   }
   static override flags = {
     to: Flags.string({
       helpValue: 'host:port',
-      description: 'Any node of the cluster; must be given, or you are asked.',
+      description: 'Any node of the cluster. Required; on a terminal, kv prompts for it.',
     }),
-    timeout: Flags.string({default: '30s', helpValue: 'time', description: 'Longest wait until it is a member.'}),
+    timeout: Flags.string({default: '30s', helpValue: 'time', description: 'How long to wait until it is a member.'}),
     ...accessFlags,
   }
 
@@ -51,8 +51,8 @@ export default class ClusterJoin extends BaseCommand {
 const EXAMPLE = 'kv cluster join 127.0.0.1:7382 --to 127.0.0.1:7379'
 
 async function askNode(): Promise<string> {
-  requirePerson('The node that shall join', EXAMPLE)
-  return askText('Which node shall join (host:port)? It must run, be alone and empty:', '', addressProblem)
+  requirePerson('The node to add', EXAMPLE)
+  return askText('Which node do you want to add (host:port)? It must be running, alone and empty:', '', addressProblem)
 }
 
 async function askCluster(): Promise<string> {

@@ -20,17 +20,18 @@ import {untilInterrupted} from '../../src/cli/cluster/wait.ts'
 import {KvError} from '../../src/errors.ts'
 
 export default class ClusterRecover extends BaseCommand {
-  static override summary = 'Go on without most of the nodes, when their disks are gone for good.'
+  static override summary = 'Recover a cluster that has permanently lost its majority.'
   static override description = prose`
-    A cluster serves nothing while half of its voters or more are away. If their machines still have their disks, start
-    them: nothing is lost then. This is for disks that are gone. The nodes that are left keep their ids and their data, and
-    go on as a cluster of their own; those that do not answer are given up.
+    A cluster serves nothing while half or more of its voters are down. If their disks still exist, start those nodes
+    instead, and nothing is lost. Use this command only when the disks are gone. The surviving nodes keep their ids and
+    data and continue as a cluster of their own. Nodes that do not answer are removed.
 
-    Start every node that still has its data dir, then run this against one of them. It says first who is given up, and
-    which buckets are lost or may be old, and asks; a script says --yes. It refuses while there is a majority, or while a
-    node that it would give up is still reached by another.
+    Start every node that still has its data dir, then run this command against one of them. It lists the nodes it will
+    remove and the buckets that are lost or may be stale, and asks for confirmation; in a script, use --yes. It refuses
+    if the cluster has a majority, or if another node can still reach a node that it would remove.
 
-    It cannot see who is only cut off. Make sure that those that it gives up are down: they could go on as the old cluster.
+    The command cannot tell a dead node from a partitioned one. Make sure that the nodes it removes are down, or they
+    could continue as the old cluster.
   `
   static override examples = [
     '<%= config.bin %> cluster recover --node 10.0.0.7:7379',
@@ -38,12 +39,12 @@ export default class ClusterRecover extends BaseCommand {
   ]
   static override flags = {
     ...clusterFlags,
-    'dry-run': Flags.boolean({description: 'Say what would happen, and change nothing.'}),
-    yes: Flags.boolean({char: 'y', description: 'Do not ask.'}),
+    'dry-run': Flags.boolean({description: 'Show what would happen, and change nothing.'}),
+    yes: Flags.boolean({char: 'y', description: 'Do not ask for confirmation.'}),
     timeout: Flags.string({
       default: '60s',
       helpValue: 'time',
-      description: 'Longest wait until the nodes serve again.',
+      description: 'How long to wait until the nodes serve again.',
     }),
   }
 
@@ -56,16 +57,16 @@ export default class ClusterRecover extends BaseCommand {
     const document = documentOf(plan)
     for (const line of planLines(plan)) this.print(line)
     if (flags['dry-run']) return {...document, recovered: false}
-    await confirm({text: 'This cannot be taken back.', isGiven: flags.yes})
+    await confirm({text: 'This cannot be undone.', isGiven: flags.yes})
     // Somebody may have come back while a person thought about it.
     if (!flags.yes && JSON.stringify(documentOf(await look())) !== JSON.stringify(document))
-      throw new KvError('E_REFUSED', 'It is not as it was any more; nothing was done.', 'Run this again.')
+      throw new KvError('E_REFUSED', 'The cluster has changed in the meantime; nothing was done.', 'Run this again.')
     await orderRecovery(plan, access)
     const node = formatAddress(plan.from.address)
     const state = await withCluster({...flags, node}, (link) =>
       untilInterrupted((signal) => untilRecovered(link, plan, {timeoutMs, signal})),
     )
-    this.print('\nThe cluster goes on. What it lacks:')
+    this.print('\nThe cluster is running again. Remaining problems:')
     this.print(problemLines(problemsFor(state, {...flags, node}, plan.from.address), this.style))
     return {...document, recovered: true}
   }

@@ -6,13 +6,14 @@ import {WatchCommand, watchFlags} from '../../src/cli/framework/watch-command.ts
 import {EXIT} from '../../src/errors.ts'
 
 export default class ClusterStatus extends WatchCommand {
-  static override summary = 'Show how the cluster is.'
+  static override summary = 'Show the status of the cluster.'
   static override description = prose`
-    Health, leader, members, and what is under way, as one node of the cluster knows it. Any node will do: they agree on
-    all of it, except for the column LINK, which is that node's own. If a node has a standalone port, databases are shown, too.
+    Shows health, the leader, the members and operations in progress, as one node sees them. You can ask any node: they
+    agree on everything except the LINK column, which shows that node's own connections. If a node has a standalone
+    port, databases are shown too.
 
-    Exits 3 if clients cannot reach some of their data. What is wrong is listed with the command that mends it; kv cluster
-    check also asks every node for itself.
+    Exits 3 if clients cannot reach some of their data. Each problem is listed with the command that fixes it. kv
+    cluster check goes further, and queries every node.
 
     It also works on a Redis or Valkey cluster.
   `

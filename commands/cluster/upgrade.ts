@@ -10,23 +10,24 @@ import {requireCluster} from '../../src/cli/buckets/rebalance.ts'
 import {untilInterrupted} from '../../src/cli/cluster/wait.ts'
 
 export default class ClusterUpgrade extends BaseCommand {
-  static override summary = 'Let the cluster use what its new version brings.'
+  static override summary = 'Enable the features of a new version in the cluster.'
   static override description = prose`
-    After every node, data logs too, was started with a new version of kv, this raises the feature level of the cluster:
-    until then its nodes do nothing that the old version does not understand, and any of them can go back to it. Afterwards
-    the old version cannot join the cluster any more, nor open what it stores.
+    Raises the cluster's feature level. Run it after you have restarted every node, including data-log nodes, with the
+    new version of kv. Until then the nodes do nothing that the old version cannot understand, so you can roll any of
+    them back. Afterwards the old version can neither join the cluster nor open its files.
 
-    It asks first; a script says --yes. If a node is still too old, it names that node and changes nothing.
+    The command asks for confirmation; in a script, use --yes. If a node is still too old, it names that node and
+    changes nothing.
   `
   static override examples = [
     '<%= config.bin %> cluster upgrade',
-    {description: 'Who holds it back?', command: '<%= config.bin %> cluster upgrade --dry-run'},
+    {description: 'See which nodes are too old:', command: '<%= config.bin %> cluster upgrade --dry-run'},
   ]
   static override flags = {
     ...clusterFlags,
-    'dry-run': Flags.boolean({description: 'Say what would happen, and change nothing.'}),
-    yes: Flags.boolean({char: 'y', description: 'Do not ask.'}),
-    timeout: Flags.string({default: '30s', helpValue: 'time', description: 'Longest wait.'}),
+    'dry-run': Flags.boolean({description: 'Show what would happen, and change nothing.'}),
+    yes: Flags.boolean({char: 'y', description: 'Do not ask for confirmation.'}),
+    timeout: Flags.string({default: '30s', helpValue: 'time', description: 'How long to wait.'}),
   }
 
   async run(): Promise<unknown> {

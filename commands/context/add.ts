@@ -5,12 +5,13 @@ import {accessFlags, contextArg} from '../../src/cli/framework/flags.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 
 export default class ContextAdd extends BaseCommand {
-  static override summary = 'Give a cluster a name, to be used instead of addresses.'
+  static override summary = 'Save a cluster under a name, to use instead of addresses.'
   static override description = prose`
-    The name stands for one or several nodes of the cluster and how to get in: the user, the file of the password, TLS. One
-    that exists already is replaced. The first one is the current one, which every command uses that names no node.
+    A context stores one or more nodes of a cluster and how to connect: the user, the password file and TLS settings.
+    It replaces an existing context of the same name. The first context becomes the current one, which commands use
+    when you name no node.
 
-    Contexts are kept in contexts.json in the folder kv of XDG_CONFIG_HOME, by default ~/.config.
+    Contexts are stored in kv/contexts.json under XDG_CONFIG_HOME (default ~/.config).
   `
   static override examples = [
     '<%= config.bin %> context add prod --node 10.0.0.1:7379,10.0.0.2:7379 --password-file ~/.kv-prod',
@@ -23,7 +24,7 @@ export default class ContextAdd extends BaseCommand {
       char: 'n',
       required: true,
       helpValue: 'host:port,...',
-      description: 'Any node of the cluster; of several, with commas, the first that answers.',
+      description: 'Any node of the cluster. Given a comma-separated list, kv uses the first that answers.',
     }),
     ...accessFlags,
   }

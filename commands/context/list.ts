@@ -7,8 +7,7 @@ import {renderTable} from '../../src/cli/output/table.ts'
 export default class ContextList extends BaseCommand {
   static override summary = 'Show the contexts, and which is the current one.'
   static override description = prose`
-    A star marks the current context, which decides where a command goes that has neither --node nor --context, if neither
-    KV_NODE nor KV_CONTEXT is set.
+    A star marks the current context. Commands use it unless --node, --context, KV_NODE or KV_CONTEXT is set.
   `
   static override examples = ['<%= config.bin %> context list']
 
@@ -32,7 +31,7 @@ export default class ContextList extends BaseCommand {
       {title: 'TLS'},
     ]
     if (rows.length > 0) this.print(renderTable(columns, rows, this.style.bold))
-    else this.note(personalHint('There are no contexts. Make one: `kv context add NAME --node host:port`.'))
+    else this.note(personalHint('There are no contexts. Create one: `kv context add NAME --node host:port`.'))
     const contexts = [...byName].map(([name, {node, passwordFile, ...more}]) => ({
       name,
       node,

@@ -4,10 +4,10 @@ import {contextArg} from '../../src/cli/framework/flags.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 
 export default class ContextRemove extends BaseCommand {
-  static override summary = 'Forget a context.'
+  static override summary = 'Remove a context.'
   static override description = prose`
-    Only the name goes; nothing happens to the cluster. If it was the current context there is none afterwards, and
-    commands go to 127.0.0.1:7379 again.
+    Removes only the name; the cluster is not affected. If it was the current context, no context is current
+    afterwards, and commands connect to 127.0.0.1:7379 again.
   `
   static override examples = ['<%= config.bin %> context remove test']
   static override args = contextArg

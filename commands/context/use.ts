@@ -6,8 +6,8 @@ import {prose} from '../../src/cli/framework/help-text.ts'
 export default class ContextUse extends BaseCommand {
   static override summary = 'Make a context the current one.'
   static override description = prose`
-    From then on every command that names no node goes to this cluster. --node, --context, KV_NODE and KV_CONTEXT still go
-    before it.
+    Commands that name no node then connect to this cluster. --node, --context, KV_NODE and KV_CONTEXT still take
+    precedence.
   `
   static override examples = ['<%= config.bin %> context use prod']
   static override args = contextArg
@@ -16,7 +16,7 @@ export default class ContextUse extends BaseCommand {
     const {args} = await this.parse(ContextUse)
     const {node} = useContext(args.name)
     this.print(`${args.name} is the current context now: ${node}.`)
-    if (process.env['KV_NODE']) this.note(`KV_NODE is set to ${process.env['KV_NODE']}, and goes before it.`)
+    if (process.env['KV_NODE']) this.note(`KV_NODE is set to ${process.env['KV_NODE']}, and takes precedence.`)
     return {current: args.name, node}
   }
 }

@@ -12,12 +12,13 @@ import {formatBuckets} from '../../src/base/bucket-ranges.ts'
 export default class LogCompact extends BaseCommand {
   static override summary = 'Keep only the last state of each key in a data log.'
   static override description = prose`
-    Images of all buckets, as they are at the end of the log, are appended in new segments; then the older segments are
-    removed. A log node can go on from there. What was in between is given up: --until of a replay and the lines of
-    kv log tail begin anew.
+    Appends a snapshot of every bucket, as of the end of the log, in new segments, and then deletes the older segments.
+    A log node can continue from the result. The history is lost: kv log replay --until and kv log tail cannot go back
+    past this point.
 
-    It may be killed at any time: the log has the same content then, and the same command removes what was half done. It
-    needs room for the new segments beside the old ones. A log that a running node writes is refused.
+    It is safe to kill the command at any time. The log keeps the same data, and the next run cleans up the partial
+    work. The disk needs room for both the old and the new segments. The command refuses a log that a running node is
+    writing.
   `
   static override examples = ['<%= config.bin %> log compact ./log']
   static override args = {
@@ -40,7 +41,7 @@ export default class LogCompact extends BaseCommand {
       const {before, after, buckets, keys, recordsBefore, recordsAfter, unfinished} = report
       if (unfinished.length > 0) {
         this.note(
-          `${formatCount(unfinished.length)} buckets have the state before an image that was never finished: ${shortRanges(formatBuckets(unfinished))}.`,
+          `${formatCount(unfinished.length)} buckets keep an older state, because their last snapshot was never finished: ${shortRanges(formatBuckets(unfinished))}.`,
         )
       }
       this.print(`${sizeText(before)} before, ${sizeText(after)} after.`)

@@ -7,9 +7,10 @@ import {listLog} from '../../src/datalog/reader/log-list.ts'
 export default class LogList extends BaseCommand {
   static override summary = 'Show the segments of a data log.'
   static override description = prose`
-    One line for each segment, the oldest first: its size on the disk, the times of its first and last entry, and how many
-    changes (records) and images of buckets it holds. A gap is an image that had to be taken because changes were lost on
-    their way to the log. The last segment is open while the log is written. It may be running: nothing is locked.
+    Prints one line per segment, oldest first: its size on disk, the times of its first and last entry, and how many
+    changes (records) and bucket snapshots it holds. A gap is a snapshot that was needed because changes were lost on
+    their way to the log. The last segment is open while the log is being written. The command takes no lock, so it
+    works on a running log.
   `
   static override examples = ['<%= config.bin %> log list /var/lib/kv-log']
   static override args = {

@@ -18,32 +18,32 @@ import {replay, type ReplayMode, type ReplayOptions} from '../../src/datalog/rep
 const MODES = ['into-empty', 'overwrite', 'if-newer'] as const
 
 export default class LogReplay extends BaseCommand {
-  static override summary = 'Bring the content of a backup, log or savefile into a cluster or server.'
+  static override summary = 'Write the data of a backup, log or savefile to a cluster or server.'
   static override description = prose`
-    The content at the end of the log, or at --until, is written key by key with ordinary commands, into a kv cluster or
-    any Redis or Valkey (6.2 or later), with or without cluster mode. Transactions are whole; what has expired is left
-    out. Then all of it is read back and compared.
+    Writes the data as of the end of the log, or of --until, key by key with ordinary commands. The target is a kv
+    cluster or any Redis or Valkey (6.2 or later), with or without cluster mode. Transactions are never cut in half,
+    and expired data is skipped. The command then reads everything back and compares it.
 
-    Ctrl-C, a crash or a target that goes away may come at any moment: the same command goes on from there. How far it
-    has come is kept in a small file beside the log, which the message names. Replay is idempotent.
+    Replay is idempotent. After Ctrl-C, a crash or a failure of the target, run the same command again to resume.
+    Progress is kept in a small file next to the log; the message names it.
 
-    The target must be empty, or --mode overwrite says that keys of the log replace those of the target; it keeps its
-    others. No server tells when a key was last written, so --mode if-newer is refused. Fields of maps that expire are left out,
-    and named, if the target cannot express that (Redis before 7.4, Valkey before 9).
+    The target must be empty, unless you give --mode overwrite: keys from the log then replace those in the target, and
+    its other keys stay. --mode if-newer is refused, because no server reports when a key was last written. If the
+    target cannot expire hash fields (Redis before 7.4, Valkey before 9), fields with an expiry are skipped and listed.
 
-    With --db the keys of that database go, without their tag, into the same database of a standalone server, or into the
-    one that --to redis://host:port/5 names.
+    With --db, the keys of that database are written without their tag to the same database of a standalone server, or
+    to the one that --to redis://host:port/5 names.
 
-    Exits 0 if everything is there, 7 if something could not be brought over, 8 if what was read back differs.
+    Exits 0 if everything was written, 7 if something could not be written, and 8 if the data read back differs.
   `
   static override examples = [
     '<%= config.bin %> log replay ./log --to 127.0.0.1:7379',
     {
-      description: 'As it was before the mistake, only the users:',
+      description: 'Only the user keys, as they were before a mistake:',
       command: "<%= config.bin %> log replay ./log --to 10.0.0.3:7379 --until 2026-11-22T09:59:00Z --key 'user:*'",
     },
     {
-      description: 'A savefile into a Redis cluster; what would happen:',
+      description: 'A dry run of a savefile into a Redis cluster:',
       command: '<%= config.bin %> log replay ./data/kv.save --to 10.0.0.5:6379,10.0.0.6:6379 --dry-run',
     },
   ]
@@ -58,14 +58,14 @@ export default class LogReplay extends BaseCommand {
     to: Flags.string({
       required: true,
       helpValue: 'host:port,...',
-      description: 'The target; of several nodes the first that answers.',
+      description: 'The target. If you list several nodes, kv uses the first that answers.',
     }),
     mode: Flags.option({
       options: MODES,
       default: 'into-empty' as const,
-      description: 'What to do about keys that the target has.',
+      description: 'What to do with keys that already exist in the target.',
     })(),
-    until: Flags.string({helpValue: 'time', description: 'The content at this time: ISO (UTC) or Unix ms.'}),
+    until: Flags.string({helpValue: 'time', description: 'Replay up to this time: ISO (UTC) or Unix ms.'}),
     bucket: Flags.string({
       aliases: ['only'],
       helpValue: 'ranges',
@@ -78,10 +78,10 @@ export default class LogReplay extends BaseCommand {
       helpValue: 'number',
       description: 'Only this database, with keys as its clients name them.',
     }),
-    key: Flags.string({helpValue: 'glob', description: 'Only keys like this.'}),
-    rate: Flags.string({default: '0', helpValue: 'keys/s', description: 'No more keys a second; 0 = no limit.'}),
+    key: Flags.string({helpValue: 'glob', description: 'Only keys that match this pattern.'}),
+    rate: Flags.string({default: '0', helpValue: 'keys/s', description: 'Maximum keys per second; 0 = no limit.'}),
     'dry-run': Flags.boolean({description: 'Count what would be written, and write nothing.'}),
-    salvage: Flags.boolean({description: 'Go on after damage in the log; what is missing is named.'}),
+    salvage: Flags.boolean({description: 'Continue past damage in the log, and report what is missing.'}),
     ...accessFlags,
   }
 
@@ -143,7 +143,7 @@ function requireMode(mode: (typeof MODES)[number]): ReplayMode {
   if (mode !== 'if-newer') return mode
   throw new KvError(
     'E_USAGE',
-    'No server tells when a key was last written, so "newer" cannot be decided; nothing was written.',
+    'No server reports when a key was last written, so "newer" cannot be decided; nothing was written.',
     'Use --mode overwrite, with --key or --bucket to choose, or an empty target.',
   )
 }

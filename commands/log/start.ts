@@ -11,16 +11,17 @@ import type {DataLogOptions, NodeOptions} from '../../src/node/options.ts'
 export default class LogStart extends NodeCommand {
   static override summary = 'Start a data-log node: it writes every change of the cluster to files.'
   static override description = prose`
-    The node joins the cluster, votes, and holds no buckets. For each bucket it writes an image, and then every
-    acknowledged change, to a series of files in its folder. Started again with the same folder it goes on from what it
-    has; what it missed meanwhile comes as new images.
+    The node joins the cluster and votes, but holds no buckets. For each bucket it writes a snapshot, and then every
+    acknowledged change, to a series of files in its folder. After a restart with the same folder it continues the log,
+    and gets new snapshots to cover what it missed.
 
-    With --log-ack sync a write is acknowledged only when it is on the log's disk, too, once the log is in step. If the
-    log node dies or is late for a second, the cluster agrees to go on without it, kv cluster check says so, and it
-    counts again when it is back in step.
+    With --log-ack sync, once the log is in sync, a write is acknowledged only after it is also on the log's disk. If
+    the log node dies or lags for a second, the cluster continues without it, and kv cluster check reports that. Writes
+    wait for the log again when it has caught up.
 
-    With --keep-days and --keep-bytes old files go as soon as nothing needs them: the masters give new images for it. What
-    was changed before the oldest file that is left cannot be replayed any more.
+    With --keep-days and --keep-bytes, the node deletes old files as soon as they are no longer needed, and asks the
+    masters for new snapshots to make that possible. Changes from before the oldest remaining file can no longer be
+    replayed.
   `
   static override examples = [
     '<%= config.bin %> log start --join 10.0.0.7:7379 --dir /var/lib/kv/log',
@@ -29,29 +30,29 @@ export default class LogStart extends NodeCommand {
       command: '<%= config.bin %> log start --join 10.0.0.7:7379 --dir ./log --log-ack sync',
     },
     {
-      description: 'Compressed, and without old files that nothing needs:',
+      description: 'Compress files, and delete old ones:',
       command: '<%= config.bin %> log start --join 10.0.0.7:7379 --dir ./log --keep-days 7 --compress',
     },
   ]
   static override flags = {
-    dir: Flags.string({required: true, helpValue: 'dir', description: 'Folder of the log; made if missing.'}),
+    dir: Flags.string({required: true, helpValue: 'dir', description: 'Folder of the log; created if missing.'}),
     'log-ack': Flags.option({
       options: ['async', 'sync'] as const,
       default: 'async' as const,
       description: 'Whether writes wait for the disk of the log.',
     })(),
-    'segment-size': Flags.string({default: '64mb', helpValue: 'size', description: 'A new file after so much.'}),
+    'segment-size': Flags.string({default: '64mb', helpValue: 'size', description: 'Start a new file at this size.'}),
     rotate: Flags.option({
       options: ['never', 'daily'] as const,
       default: 'never' as const,
-      description: 'A new file each day (UTC) as well.',
+      description: 'Also start a new file each day (UTC).',
     })(),
-    compress: Flags.boolean({description: 'Compress files that are finished (zstd).'}),
+    compress: Flags.boolean({description: 'Compress finished files (zstd).'}),
     'keep-bytes': Flags.string({
       helpValue: 'size',
-      description: 'Delete old files beyond this, if nothing needs them.',
+      description: 'Delete old files above this total size, once they are no longer needed.',
     }),
-    'keep-days': wholeNumber({min: 1, description: 'Delete files older than this, if nothing needs them.'}),
+    'keep-days': wholeNumber({min: 1, description: 'Delete files older than this, once they are no longer needed.'}),
     ...nodeFlags,
   }
 

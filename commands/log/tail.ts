@@ -19,23 +19,25 @@ import {TAIL_OPS, type TailFilter, type TailSource} from '../../src/datalog/read
 import type {LogPlace} from '../../src/datalog/types.ts'
 
 export default class LogTail extends BaseCommand {
-  static override summary = 'Show the changes in a data log, one a line.'
+  static override summary = 'Show the changes in a data log, one per line.'
   static override description = prose`
-    Each line has the time of the change, its bucket, epoch.seq, what was done, the key, the field, the value and when it
-    expires. Long values are cut and strange bytes escaped; with --json all of it comes, one object a line, bytes
-    that are no UTF-8 as base64.
+    Each line shows the time of the change, its bucket, epoch.seq, the operation, the key, the field, the value and the
+    expiry. Long values are truncated and unprintable bytes are escaped. --json prints everything, one object per line,
+    with base64 for bytes that are not UTF-8.
 
-    Lists, sets, sorted sets and streams change by part-set, part-delete and part-cut, each with the type and what changed.
-    An element of a list has a label, which gives its order; groups and consumers have numbers beside their names.
+    Changes to lists, sets, sorted sets and streams appear as part-set, part-delete and part-cut, with the type and
+    what changed. A list element has a label that determines its order. Groups and consumers have a number next to
+    their name.
 
-    With -f it goes on as the log grows, beginning with the last ten lines (or --lines, or --since). The log may be
-    written meanwhile; nothing is locked.
+    With -f the command prints the last ten lines (see --lines and --since) and then follows the log. It takes no lock,
+    so it works on a running log.
 
-    Images of buckets are hidden unless --images asks for them; an image that was needed because of a gap is always told.
+    Bucket snapshots are hidden unless you add --images. A snapshot that was needed because of a gap is always
+    reported.
   `
   static override examples = [
     '<%= config.bin %> log tail ./log -f',
-    {description: 'Of a data-log node:', command: '<%= config.bin %> log tail 10.0.0.9:7379 -f'},
+    {description: 'From a data-log node:', command: '<%= config.bin %> log tail 10.0.0.9:7379 -f'},
     "<%= config.bin %> log tail ./log --key 'user:*' --since 2026-11-22T09:00:00Z",
     {description: 'Who deletes?', command: '<%= config.bin %> log tail ./log --op delete,clear --json | jq .key'},
   ]
@@ -47,22 +49,22 @@ export default class LogTail extends BaseCommand {
     }),
   }
   static override flags = {
-    follow: Flags.boolean({char: 'f', exclusive: ['until'], description: 'Go on as the log grows.'}),
-    lines: wholeNumber({char: 'n', min: 0, max: 1_000_000, description: 'Only the last so many lines.'}),
+    follow: Flags.boolean({char: 'f', exclusive: ['until'], description: 'Follow the log as it grows.'}),
+    lines: wholeNumber({char: 'n', min: 0, max: 1_000_000, description: 'Show only this many lines from the end.'}),
     bucket: Flags.string({helpValue: 'ranges', description: 'Only these buckets, such as 0-99,200.'}),
     db: wholeNumber({min: 0, max: DATABASES_MAX - 1, helpValue: 'number', description: 'Only this database.'}),
     key: Flags.string({
       helpValue: 'glob',
       description: 'Only keys that match. A key of a database matches by its name there, or as {0}name.',
     }),
-    op: Flags.string({helpValue: 'op,...', description: `Only these: ${TAIL_OPS.join(', ')}.`}),
+    op: Flags.string({helpValue: 'op,...', description: `Only these operations: ${TAIL_OPS.join(', ')}.`}),
     since: Flags.string({
       helpValue: 'time',
-      description: 'Changes made from then on: ISO (UTC), Unix ms, or 2h for so long ago.',
+      description: 'Only changes since this time: ISO (UTC), Unix ms, or an age such as 2h.',
     }),
-    until: Flags.string({helpValue: 'time', description: 'Changes made until then.'}),
-    images: Flags.boolean({description: 'Images of buckets too, marked as such.'}),
-    salvage: Flags.boolean({description: 'Go on after damage in the log (of a folder).'}),
+    until: Flags.string({helpValue: 'time', description: 'Only changes up to this time.'}),
+    images: Flags.boolean({description: 'Also show bucket snapshots, marked as such.'}),
+    salvage: Flags.boolean({description: 'Continue past damage in the log (folders only).'}),
     ...accessFlags,
   }
 

@@ -10,12 +10,12 @@ import {verifySources} from '../../src/datalog/rebuild/verify-sources.ts'
 export default class LogVerify extends BaseCommand {
   static override summary = 'Check a backup, log or savefile, and say what it can restore.'
   static override description = prose`
-    Reads every byte. In a log it checks that no change of any bucket is missing, and names the damaged bytes and the
-    missing changes (epoch.seq, by bucket). Then it counts the buckets that --load would get from all the paths together.
-    It changes nothing; a log may be running.
+    Reads every byte. For a log, it checks that no change to any bucket is missing, and reports damaged bytes and
+    missing changes (epoch.seq, by bucket). It then counts the buckets that --load would restore from all the paths
+    together. It changes nothing, and works on a running log.
 
-    Exits 0 if all buckets can be restored, 3 if a log is damaged or buckets are missing, 1 if a path cannot be read or a
-    backup or savefile is damaged.
+    Exits 0 if all buckets can be restored, 3 if a log is damaged or buckets are missing, and 1 if a path cannot be
+    read or a backup or savefile is damaged.
   `
   static override examples = [
     '<%= config.bin %> log verify /var/lib/kv-log',

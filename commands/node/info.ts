@@ -10,23 +10,23 @@ import {prose} from '../../src/cli/framework/help-text.ts'
 import {KvError} from '../../src/errors.ts'
 
 export default class NodeInfo extends BaseCommand {
-  static override summary = 'Show the figures of one node.'
+  static override summary = 'Show the statistics of one node.'
   static override description = prose`
-    Its part in the cluster and what it says of itself in INFO. The node is named by its address, its id, or the
-    beginning of its id; an address is asked directly, also if the rest of the cluster does not answer. Without a name it
-    is the node that every command asks: --node, KV_NODE or that of the context.
+    Shows the node's role in the cluster and its INFO statistics. Name the node by address, id or id prefix. An address
+    is contacted directly, so this works even if the rest of the cluster does not answer. The default is the node from
+    --node, KV_NODE or the context.
   `
   static override examples = [
     '<%= config.bin %> node info 127.0.0.1:7379',
     {
-      description: 'By the beginning of its id, through another node:',
+      description: 'By id prefix, through another node:',
       command: '<%= config.bin %> node info ab12 -n 10.0.0.7:7379',
     },
   ]
   static override args = {
     node: Args.string({
       ignoreStdin: true,
-      description: 'The node: host:port, id, or the beginning of an id; without it the one that is asked.',
+      description: 'The node: host:port, id or id prefix. Default: the node that kv connects to.',
     }),
   }
   static override flags = clusterFlags

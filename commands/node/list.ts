@@ -11,15 +11,15 @@ import {EXIT} from '../../src/errors.ts'
 export default class NodeList extends WatchCommand {
   static override summary = 'Show all nodes of the cluster in one table.'
   static override description = prose`
-    Every member, whichever node is asked, with its part in the cluster and its own figures: keys of the buckets of which
-    it is master, memory of its data, requests a second, clients. A terminal shows the columns that it has room for, the
-    most important ones; --wide, a pipe and --json have them all.
+    Lists every member with its role and statistics: keys in the buckets it is master of, data memory, requests per
+    second and clients. A terminal shows the most important columns that fit; --wide, a pipe and --json show all of
+    them.
 
-    Nodes that are all up may still lose data if one stops now: while buckets have too few copies, or none, it says so
-    below the table and what to type.
+    Stopping a node can lose data even when all nodes are up. If buckets have too few copies, or none, a note below the
+    table says so and names the command to run.
 
-    A node that does not answer has dashes instead, and the command exits 7. One that the cluster knows to be down is not
-    asked.
+    A node that does not answer is shown with dashes, and the command exits 7. Nodes that the cluster knows to be down
+    are not queried.
 
     It also works on a Redis or Valkey cluster.
   `
@@ -31,7 +31,7 @@ export default class NodeList extends WatchCommand {
   static override flags = {
     ...clusterFlags,
     ...watchFlags,
-    wide: Flags.boolean({description: 'All columns, also on a terminal that is too narrow for them.'}),
+    wide: Flags.boolean({description: 'Show all columns, even if the terminal is too narrow.'}),
   }
 
   async run(): Promise<unknown> {

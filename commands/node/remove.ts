@@ -10,12 +10,12 @@ import {removalText, removeNode} from '../../src/cli/node/remove.ts'
 import {untilInterrupted} from '../../src/cli/cluster/wait.ts'
 
 export default class NodeRemove extends BaseCommand {
-  static override summary = 'Forget a node that is gone for good.'
+  static override summary = 'Remove a permanently failed node from the cluster.'
   static override description = prose`
-    Takes a node that is down out of the cluster map, from any other node. If it had the only copy of buckets, their data
-    is lost with it; that is said first, and needs a yes or --yes.
+    Removes a node that is down from the cluster map. Run it against any other node. If the node had the only copy of
+    some buckets, their data is lost: the command warns you first and needs confirmation or --yes.
 
-    A node that is up is stopped instead, with kv node stop: it then leaves by itself, and nothing is lost.
+    For a running node, use kv node stop instead. The node then leaves the cluster by itself, and nothing is lost.
   `
   static override examples = [
     '<%= config.bin %> node remove ab12cd34',
@@ -25,13 +25,17 @@ export default class NodeRemove extends BaseCommand {
     node: Args.string({
       required: true,
       ignoreStdin: true,
-      description: 'The node: id, the beginning of an id, or host:port.',
+      description: 'The node: id, id prefix or host:port.',
     }),
   }
   static override flags = {
     ...clusterFlags,
-    yes: Flags.boolean({char: 'y', description: 'Do not ask.'}),
-    timeout: Flags.string({default: '30s', helpValue: 'time', description: 'Longest wait until it is forgotten.'}),
+    yes: Flags.boolean({char: 'y', description: 'Do not ask for confirmation.'}),
+    timeout: Flags.string({
+      default: '30s',
+      helpValue: 'time',
+      description: 'How long to wait for the node to be removed.',
+    }),
   }
 
   async run(): Promise<unknown> {

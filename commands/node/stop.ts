@@ -13,30 +13,30 @@ import {stopNode, type StopResult} from '../../src/cli/node/stop.ts'
 import {counted} from '../../src/cli/input/units.ts'
 
 export default class NodeStop extends BaseCommand {
-  static override summary = 'Stop a node in good order.'
+  static override summary = 'Stop a node gracefully.'
   static override description = prose`
-    Asks the node to stop and waits until it has: clients get the replies they wait for, and its buckets go to the
-    other nodes of its cluster. The last node keeps them in its data dir, and writes its savefile, if it has one.
-    The cores of one \`kv node start --cores\` stop together, whichever of them is named.
+    Asks the node to stop and waits until it has. Clients get their pending replies, and the node hands its buckets to
+    the other nodes. The last node of a cluster keeps them in its data dir, and writes its savefile if it has one. The
+    cores of one \`kv node start --cores\` stop together, whichever one you name.
 
-    A last node that holds keys and has neither would take them with it; then this refuses (exit code 6) unless
-    --yes is given.
+    If the last node holds keys and has neither a data dir nor a savefile, stopping it loses the keys. The command then
+    refuses (exit code 6) unless you add --yes.
   `
   static override examples = [
     '<%= config.bin %> node stop 127.0.0.1:7379',
-    {description: 'By the beginning of its id:', command: '<%= config.bin %> node stop ab12 -n 10.0.0.7:7379'},
-    {description: 'Its data may go:', command: '<%= config.bin %> node stop 127.0.0.1:7379 --yes'},
+    {description: 'By id prefix:', command: '<%= config.bin %> node stop ab12 -n 10.0.0.7:7379'},
+    {description: 'Even if its data is lost:', command: '<%= config.bin %> node stop 127.0.0.1:7379 --yes'},
   ]
   static override args = {
     node: Args.string({
       ignoreStdin: true,
-      description: 'The node: host:port, id, or the beginning of an id. At a terminal you are asked if it is missing.',
+      description: 'The node: host:port, id or id prefix. On a terminal, kv prompts for it if it is missing.',
     }),
   }
   static override flags = {
     ...clusterFlags,
     yes: Flags.boolean({char: 'y', description: 'Stop it even if its data is lost.'}),
-    timeout: Flags.string({default: '60s', helpValue: 'time', description: 'Longest wait until it has stopped.'}),
+    timeout: Flags.string({default: '60s', helpValue: 'time', description: 'How long to wait for the node to stop.'}),
   }
 
   async run(): Promise<unknown> {
@@ -64,7 +64,7 @@ export default class NodeStop extends BaseCommand {
     requirePerson('The node', 'kv node stop 127.0.0.1:7379')
     const state = await withCluster(flags, (link) => link.state())
     const node = await askChoice(
-      'Which node shall stop?',
+      'Which node do you want to stop?',
       nodeChoices(state, () => true),
     )
     const others = state.members.filter((member) => !member.isDown && addressOf(member) !== node).length

@@ -9,18 +9,22 @@ import {deleteUser, requireUser} from '../../src/cli/cluster/users.ts'
 export default class UserDelete extends BaseCommand {
   static override summary = 'Delete a user, and close its connections on all nodes.'
   static override description = prose`
-    It needs a yes or --yes. To keep out new connections and leave those that are open, turn the user off: kv user set NAME off.
+    Needs confirmation or --yes. To refuse new connections but keep the open ones, disable the user instead: kv user
+    set NAME off.
   `
   static override examples = ['<%= config.bin %> user delete shop']
   static override args = {name: Args.string({required: true, ignoreStdin: true, description: 'The user.'})}
-  static override flags = {yes: Flags.boolean({char: 'y', description: 'Do not ask.'}), ...clusterFlags}
+  static override flags = {
+    yes: Flags.boolean({char: 'y', description: 'Do not ask for confirmation.'}),
+    ...clusterFlags,
+  }
 
   async run(): Promise<unknown> {
     const {args, flags} = await this.parse(UserDelete)
     await withCluster(flags, async (link) => {
       await requireUser(link, args.name)
       await confirm({
-        text: `All connections of ${args.name} will be closed, and its passwords are gone.`,
+        text: `All connections of ${args.name} will be closed, and its passwords deleted.`,
         isGiven: flags.yes,
       })
       await deleteUser(link, args.name)

@@ -5,9 +5,9 @@ import {prose} from '../../src/cli/framework/help-text.ts'
 import {listUsers, usersTable} from '../../src/cli/cluster/users.ts'
 
 export default class UserList extends BaseCommand {
-  static override summary = 'Show the users of a cluster, and what each may do.'
+  static override summary = 'Show the users of a cluster and their permissions.'
   static override description = prose`
-    All nodes have the same users. Of passwords it shows only how many there are; ACL LIST has their hashes.
+    All nodes have the same users. The table shows only how many passwords a user has; ACL LIST shows their hashes.
   `
   static override examples = ['<%= config.bin %> user list']
   static override flags = clusterFlags

@@ -7,19 +7,25 @@ import {personalHint} from '../../src/cli/output/shell-quote.ts'
 import {setUser, userNote, usersTable} from '../../src/cli/cluster/users.ts'
 
 export default class UserSet extends BaseCommand {
-  static override summary = 'Make a user, or change it, on all nodes at once.'
+  static override summary = 'Create or change a user on all nodes.'
   static override description = prose`
-    The rules are those of Redis' ACL SETUSER, applied from left to right to what the user has; a new one is off and may do
-    nothing. on, off, reset; +get, -flushall, +config|get, +@read, -@dangerous, allcommands; ~shop:*, %R~stock:* (to read),
-    %W~log:* (to write), allkeys; &news.*, allchannels; db=1,2; and in brackets a second set of rights. Quote them for the shell.
+    The rules are those of Redis' ACL SETUSER, applied from left to right to the user's current permissions. A new user
+    is off and has no permissions.
 
-    A change is refused if nobody could change users after it.
+    Rules: on, off, reset; +get, -flushall, +config|get, +@read, -@dangerous, allcommands; ~shop:*, %R~stock:* (read),
+    %W~log:* (write), allkeys; &news.*, allchannels; db=1,2; and a selector (a second set of permissions) in
+    parentheses. Quote them for the shell.
+
+    kv refuses a change that would leave no user able to manage users.
   `
   static override examples = [
     "<%= config.bin %> user set shop on '~shop:*' +@all -@dangerous --generate-password",
-    {description: 'Nobody gets in without a name:', command: '<%= config.bin %> user set default off'},
     {
-      description: 'A second password, while applications change over:',
+      description: 'Require every client to log in with a user name:',
+      command: '<%= config.bin %> user set default off',
+    },
+    {
+      description: 'Add a second password while applications switch over:',
       command: '<%= config.bin %> user set shop --new-password-file new.txt',
     },
   ]
@@ -29,8 +35,8 @@ export default class UserSet extends BaseCommand {
   }
   static override flags = {
     'new-password-file': Flags.string({helpValue: 'file', description: 'Add the password in this file (first line).'}),
-    'generate-password': Flags.boolean({description: 'Add a random password, and print it this once.'}),
-    'old-password-file': Flags.string({helpValue: 'file', description: 'Take away the password in this file.'}),
+    'generate-password': Flags.boolean({description: 'Add a random password, and print it once.'}),
+    'old-password-file': Flags.string({helpValue: 'file', description: 'Remove the password in this file.'}),
     ...clusterFlags,
   }
 

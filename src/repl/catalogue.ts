@@ -36,13 +36,13 @@ export interface OwnWord {
 }
 
 export const OWN_WORDS: readonly OwnWord[] = [
-  {name: 'help', syntax: '[command]', summary: 'Shows what can be typed, or how one command is used.'},
+  {name: 'help', syntax: '[command]', summary: 'Lists the commands, or explains one.'},
   {name: 'watch', syntax: 'seconds command', summary: 'Repeats a command until Ctrl-C.'},
-  {name: 'use', syntax: 'node', summary: 'Makes another node the one that is asked.'},
+  {name: 'use', syntax: 'node', summary: 'Connects to another node.'},
   {name: 'on', syntax: 'node|all command', summary: 'Sends a data command to one node, or to every master.'},
-  {name: 'exact', syntax: 'command', summary: 'Gives a value without a line end: exact get photo > photo.jpg'},
+  {name: 'exact', syntax: 'command', summary: 'Prints a value without a trailing newline: exact get photo > photo.jpg'},
   {name: 'clear', syntax: '', summary: 'Clears the screen.'},
-  {name: 'exit', syntax: '', summary: 'Leaves; so do quit and Ctrl-D.'},
+  {name: 'exit', syntax: '', summary: 'Exits the console, as do quit and Ctrl-D.'},
 ]
 
 /** Commands of kv that make no sense in here, or that would hide a data command. `kv exec` and `kv config` work with `kv` before them. */

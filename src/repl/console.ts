@@ -55,7 +55,7 @@ const MISUSED = /^ERR (wrong number of arguments|syntax error)/
 const COLUMNS_DEFAULT = 80
 const CLEAR_SCREEN = '\x1b[H\x1b[2J\x1b[3J'
 const WATCH_MS_MIN = 100
-const EXACT_NOTE = 'A line end was put behind these bytes; `exact` before the command leaves it out.'
+const EXACT_NOTE = 'A newline was added after these bytes; `exact` before the command leaves it out.'
 
 interface Running {
   readonly out: Output

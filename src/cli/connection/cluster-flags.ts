@@ -22,7 +22,7 @@ export const clusterFlags = {
     env: 'KV_NODE',
     default: DEFAULT_NODE,
     helpValue: 'host:port,...',
-    description: 'Any node of the cluster; of several, with commas, the first that answers.',
+    description: 'Any node of the cluster. Given a comma-separated list, kv uses the first that answers.',
   }),
 }
 

@@ -62,16 +62,21 @@ export const accessFlags = {
   tls: Flags.boolean({
     env: 'KV_TLS',
     helpGroup: 'ACCESS',
-    description: 'Speak TLS, as with --ca or a rediss:// address.',
+    description: 'Connect with TLS. --ca and a rediss:// address imply it.',
   }),
   ca: Flags.string({
     env: 'KV_CA',
     helpValue: 'file',
     helpGroup: 'ACCESS',
-    description: "Who has signed the nodes' certificates; default the public authorities.",
+    description: "The CA that signed the nodes' certificates. Default: the public CAs.",
   }),
-  cert: Flags.string({env: 'KV_CERT', helpValue: 'file', helpGroup: 'ACCESS', description: 'A certificate to show.'}),
-  'cert-key': Flags.string({env: 'KV_CERT_KEY', helpValue: 'file', helpGroup: 'ACCESS', description: 'Its key.'}),
+  cert: Flags.string({env: 'KV_CERT', helpValue: 'file', helpGroup: 'ACCESS', description: 'The client certificate.'}),
+  'cert-key': Flags.string({
+    env: 'KV_CERT_KEY',
+    helpValue: 'file',
+    helpGroup: 'ACCESS',
+    description: 'The private key of that certificate.',
+  }),
 }
 
 /** How a command reaches the cluster: any node will do. */
@@ -86,7 +91,7 @@ export const connectFlags = {
   context: Flags.string({
     env: 'KV_CONTEXT',
     helpValue: 'name',
-    description: 'Named cluster to ask if no node is named (kv context list).',
+    description: 'The context to use if no node is named (see kv context list).',
   }),
   ...accessFlags,
 }

@@ -24,12 +24,12 @@ const INTERVAL_MS_MIN = 50
 const INTERVAL = '2s'
 
 export const watchFlags = {
-  watch: Flags.boolean({char: 'w', description: 'Show it again and again, until Ctrl-C.'}),
+  watch: Flags.boolean({char: 'w', description: 'Refresh the output until Ctrl-C.'}),
   interval: Flags.string({
     helpValue: 'time',
     // No default of oclif's: it would count as typed, and ask for --watch each time.
     dependsOn: ['watch'],
-    description: `Time between two looks with --watch; ${INTERVAL} without it.`,
+    description: `Time between refreshes with --watch. Default: ${INTERVAL}.`,
   }),
 }
 

@@ -228,14 +228,14 @@ function helpBody(): Line[] {
 
 const HELP = [
   'up, down   choose a node',
-  'enter      look into it',
+  'enter      show its details',
   'b          the busiest buckets',
   's          sort by the next column',
   '/          filter by address, id, role',
   'esc        back; no filter',
   'q          quit',
   '',
-  'P50, P99   requests took no longer',
-  'BEHIND     sent to copies, not yet there',
+  'P50, P99   upper bounds of latency',
+  'BEHIND     bytes that replicas lag by',
   'LOG        lag of the data log',
 ]
