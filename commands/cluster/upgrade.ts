@@ -41,10 +41,10 @@ export default class ClusterUpgrade extends BaseCommand {
       const {now: before, newest: level} = levels
       const isRaised = level > before
       const what = `feature level ${level}`
-      if (!isRaised) this.print(`The cluster is at ${what} already, the highest that its nodes reach.`)
-      else if (flags['dry-run']) this.print(`Every node reaches ${what}; the cluster is at ${before}.`)
+      if (!isRaised) this.print(`The cluster is at ${what} already, the highest that its nodes support.`)
+      else if (flags['dry-run']) this.print(`Every node supports ${what}; the cluster is at ${before}.`)
       else {
-        const text = `The cluster goes to ${what}: versions of kv that do not reach it cannot come back after that.`
+        const text = `This raises the cluster to ${what}. Versions of kv that do not support it can no longer join.`
         await confirm({text, isGiven: flags.yes})
         await untilInterrupted((signal) => raiseLevel({link, level, timeoutMs, signal}))
         this.print(`The cluster is at ${what}.`)

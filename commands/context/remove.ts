@@ -15,7 +15,7 @@ export default class ContextRemove extends BaseCommand {
   async run(): Promise<unknown> {
     const {args} = await this.parse(ContextRemove)
     const {current} = removeContext(args.name)
-    this.print(`${args.name} is forgotten${current === null ? '; no context is the current one' : ''}.`)
+    this.print(`${args.name} was removed${current === null ? '; no context is the current one' : ''}.`)
     return {removed: args.name, current}
   }
 }

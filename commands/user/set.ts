@@ -45,7 +45,7 @@ export default class UserSet extends BaseCommand {
     const rules = argv.slice(1) as string[]
     const {user, password} = await withCluster(flags, (link) => setUser(link, args.name, rules, flags))
     this.print(user ? usersTable([user], this.style.bold) : `${args.name} is changed.`)
-    if (password !== undefined) this.print(`\nIts password, which is shown this once: ${password}`)
+    if (password !== undefined) this.print(`\nIts password (shown only once): ${password}`)
     const note = user && userNote(user)
     if (note && !this.jsonEnabled()) this.note(personalHint(note))
     return {name: args.name, ...user, password}

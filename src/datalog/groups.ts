@@ -59,6 +59,6 @@ export function damaged(segment: number, offset: number, words: string): KvError
   return new KvError(
     'E_LOG_DAMAGED',
     `The log is damaged: segment ${segment}, byte ${offset}: ${words}.`,
-    'See what is missing with `kv log verify`; --salvage goes on without it.',
+    'See what is missing with `kv log verify`; --salvage continues without it.',
   )
 }

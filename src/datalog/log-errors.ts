@@ -5,7 +5,7 @@ import {FolderLost, type FolderInUse} from '../disk/folder-lock.ts'
 import type {LogDamage} from './types.ts'
 
 /** For who wants to write: nothing is appended behind damage. */
-const GO_ON = 'a log node can begin anew in another folder'
+const GO_ON = 'a log node can start from scratch in another folder'
 
 /** Passes errors of ours on and puts the others into words. */
 export function logError(dir: string, error: unknown): KvError {
@@ -14,7 +14,7 @@ export function logError(dir: string, error: unknown): KvError {
   return new KvError(
     'E_LOG',
     `the data log ${dir} cannot be read or written: ${describeErrno(error)}`,
-    'check the room on its disk and the rights of the user that runs kv',
+    'check the free space on its disk and the permissions of the user that runs kv',
   )
 }
 
@@ -32,7 +32,7 @@ export function logInUse(dir: string, {pid, owner}: FolderInUse): KvError {
 
 /** For who wrote it. */
 export function logLost(dir: string, error: FolderLost): KvError {
-  const hint = 'stop one of the two for good; what this one had not written comes back as new images'
+  const hint = 'stop one of the two permanently; new snapshots will cover what this one had not written'
   return new KvError('E_LOG_IN_USE', `the data log ${dir} is not this process's any more: ${error.message}`, hint)
 }
 
@@ -65,7 +65,7 @@ export function removedMeanwhile(what: string): KvError {
 export function foreign(file: string, found: string, wanted: string): KvError {
   return new KvError(
     'E_LOG_FOREIGN',
-    `${file} is of cluster ${found}, not of ${wanted}`,
+    `${file} belongs to cluster ${found}, not to ${wanted}`,
     'keep the logs of two clusters in two folders',
   )
 }

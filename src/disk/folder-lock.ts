@@ -58,7 +58,7 @@ export class FolderLost extends Error {
 
   constructor(path: string) {
     super(
-      `another process took ${path} over while this one was paused or its disk hung: it must not write there any more (or somebody removed its lock)`,
+      `another process took ${path} over while this one was paused or its disk hung: it must not write there any more (or its lock was removed)`,
     )
   }
 }
@@ -202,7 +202,7 @@ async function isRenewed(file: string, host: string, {note}: LockNotices): Promi
   const silentMs = Date.now() - first
   const watchMs = silentMs >= SILENT_MS ? WATCH_MS : SILENT_MS
   note?.(
-    `its lock is of a process on ${host} that cannot be seen from here: watching for up to ${watchMs / 1000} s whether it lives`,
+    `its lock is of a process on ${host} that cannot be seen from here: watching for up to ${watchMs / 1000} s to see whether it is alive`,
   )
   for (const until = performance.now() + watchMs; performance.now() < until;) {
     await sleep(POLL_MS)

@@ -30,7 +30,7 @@ export function readPem(flag: string, path: string, kind: PemKind): string[] {
   )
   if (blocks.length === 0) throw refuse(`has no ${kind} in PEM`, hintFor(kind, bytes, text))
   if (blocks.some(([block]) => /ENCRYPTED/.test(block)))
-    throw refuse('has a passphrase', `Take that off: openssl pkey -in ${path} -out plain.key`)
+    throw refuse('has a passphrase', `Remove the passphrase: openssl pkey -in ${path} -out plain.key`)
   const pems = blocks.map(([, label, body]) => `-----BEGIN ${label}-----\n${lines(body!)}\n-----END ${label}-----\n`)
   try {
     if (kind === 'certificate') for (const pem of pems) new X509Certificate(pem)

@@ -362,7 +362,7 @@ async function saveWhenFree(saver: Saver, {cluster}: Engine): Promise<void> {
 
 /** The others may be gone for good: whoever ends this node then shall not lose what only it has. Errors: none. */
 async function saveStranded(saver: Saver | null, log: NodeLog): Promise<void> {
-  const what = 'no leader to give the buckets away: waiting for one; asked again, this node stops without'
+  const what = 'waiting for a leader to hand over the buckets; a second stop request skips the handover'
   if (!saver?.maySave) return log.warn({}, what)
   await saver.idle()
   await saver.saveCopies().then(

@@ -258,7 +258,7 @@ export class ClusterSession {
       const hadBegun = transaction.hasBegun
       this.#endTransaction()
       await this.look()
-      const text = `The key is at ${formatAddress(moved.to)}, and a transaction lives at one node: nothing was done.`
+      const text = `The key is at ${formatAddress(moved.to)}, and a transaction runs on one node: nothing was done.`
       throw new KvError('E_REPLY', text, hadBegun ? 'Begin it again with MULTI.' : 'Type it again.')
     }
     if (name === 'MULTI' && !isError(reply)) transaction.hasBegun = true

@@ -4,11 +4,11 @@ const DANGEROUS: Readonly<Record<string, string>> = {
   FLUSHALL: 'FLUSHALL deletes every key of the cluster.',
   FLUSHDB: 'FLUSHDB deletes every key of the cluster.',
   SHUTDOWN: 'SHUTDOWN stops the node.',
-  'CLUSTER FORGET': 'CLUSTER FORGET takes a node and its copies out of the cluster.',
+  'CLUSTER FORGET': 'CLUSTER FORGET removes a node and its copies of buckets from the cluster.',
   'CLUSTER FAILOVER': 'CLUSTER FAILOVER gives the buckets another master.',
-  'CLUSTER CHANGE': 'CLUSTER CHANGE writes into the agreed cluster map.',
-  'CONFIG REWRITE': 'CONFIG REWRITE changes the configuration for good.',
-  'DEBUG SLEEP': 'DEBUG SLEEP lets all clients of the node wait.',
+  'CLUSTER CHANGE': 'CLUSTER CHANGE changes the cluster map directly.',
+  'CONFIG REWRITE': 'CONFIG REWRITE changes the configuration permanently.',
+  'DEBUG SLEEP': 'DEBUG SLEEP blocks all clients of the node.',
 }
 
 /** A sentence, or undefined if it is harmless. `db`: the database that is selected. */

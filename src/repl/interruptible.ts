@@ -5,7 +5,7 @@ import {KvError} from '../errors.ts'
 export async function interruptible<T>(answer: Promise<T>, signal: AbortSignal): Promise<T> {
   const interrupted = Promise.withResolvers<never>()
   const stop = (): void =>
-    interrupted.reject(new KvError('E_INTERRUPTED', 'Interrupted. What was sent may still be carried out.'))
+    interrupted.reject(new KvError('E_INTERRUPTED', 'Interrupted. The command may still be executed.'))
   if (signal.aborted) stop()
   signal.addEventListener('abort', stop, {once: true})
   try {

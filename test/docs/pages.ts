@@ -39,15 +39,14 @@ interface ManifestCommand {
 
 const HEAD = `# Commands
 
-Made from the code by \`npm run docs\`; \`kv COMMAND --help\` shows the same. In every command:
+Generated from the code by \`npm run docs\`; \`kv COMMAND --help\` shows the same. In every command:
 
-- stdout is data, stderr is progress, warnings and errors. There is no colour and no animation where no person looks: in a pipe, under \`NO_COLOR\`, under \`TERM=dumb\`. Nothing asks a question
-  without a terminal.
-- \`--json\` prints one document, or one object a line where there is a stream. Names of fields stay. An error is \`{"error": {"code", "exitCode", "message", "hint"}}\` ([codes](errors.md)).
-- \`--node host:port\` or \`KV_NODE\` names a node, any one of the cluster; without them it is 127.0.0.1:7379. The commands that look after a cluster take several, with commas between them, and ask
-  the first that answers.
-- A *context* is a name for a cluster: \`kv context add prod --node 10.0.0.1:7379,10.0.0.2:7379\`, then \`kv context use prod\`, or \`--context prod\` for one command. What is typed (\`--node\`, then
-  \`--context\`) goes before what is set (\`KV_NODE\`, then \`KV_CONTEXT\`).
+- stdout is data, stderr is progress, warnings and errors. There is no colour or animation in a pipe, or under \`NO_COLOR\` or \`TERM=dumb\`. kv never prompts without a terminal.
+- \`--json\` prints one document, or one object per line for a stream. Field names are stable. An error is \`{"error": {"code", "exitCode", "message", "hint"}}\` ([codes](errors.md)).
+- \`--node host:port\` or \`KV_NODE\` names any node of the cluster; the default is 127.0.0.1:7379. Commands that manage a cluster accept a comma-separated list, and use
+  the first node that answers.
+- A *context* is a name for a cluster: \`kv context add prod --node 10.0.0.1:7379,10.0.0.2:7379\`, then \`kv context use prod\`, or \`--context prod\` for one command. Flags (\`--node\`, then
+  \`--context\`) take precedence over variables (\`KV_NODE\`, then \`KV_CONTEXT\`).
 - Passwords come from \`--password-file\` or \`KV_PASSWORD\`, never from a flag's value, which every user of the machine can read.
 - Each flag of \`kv node start\` is also a variable and a directive of its [configuration file](configuration.md).
 - Sizes are those of redis.conf (\`512mb\`, \`2gb\`), times are \`250ms\`, \`5s\`, \`1h30m\`, \`2d\`, numbers may be \`100k\`.
@@ -62,7 +61,7 @@ const EXIT_MEANINGS: Readonly<Record<keyof typeof EXIT, string>> = {
   notFound: 'not found',
   cannotConnect: 'cannot connect',
   refused: 'refused; it needs `--yes`',
-  partial: 'some of it was done, some failed',
+  partial: 'partly done, partly failed',
   violation: 'a consistency check was violated',
   timeout: 'it took too long',
   unknownCommand: 'there is no such command',
@@ -75,7 +74,7 @@ export function errorsPage(): string {
   const codes = Object.entries(ERROR_KINDS).map(([code, {exitCode, when}]) => `| \`${code}\` | ${exitCode} | ${when} |`)
   return `# Exit codes and error codes
 
-Made from the code by \`npm run docs\`.
+Generated from the code by \`npm run docs\`.
 
 | exit code | meaning |
 |---|---|

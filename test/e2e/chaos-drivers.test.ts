@@ -257,6 +257,6 @@ test(
 test('what is missing for a driver is said at once', () => {
   expect(() => createDriver('attached', options())).toThrow('no cluster to attach to')
   const attach = {host: '127.0.0.1', port: 1}
-  expect(() => createDriver('attached', options({attach}))).toThrow('Nobody could stop and start')
+  expect(() => createDriver('attached', options({attach}))).toThrow('no way to stop and start')
   expect(() => createDriver('redis', options({server: '/nowhere/redis-server'}))).toThrow('There is no program')
 })

@@ -208,6 +208,6 @@ describe('a report that cannot be written does not take the verdict with it:', (
     await tokenOf(run)
     run.child.process.kill('SIGINT')
     expect(await within(run.child.exited, 30_000, 'it ends')).toBe(130)
-    expect(run.child.stdout()).toMatch(/^VOID[^]*^No report: /m)
+    expect(run.child.stdout()).toMatch(/^INCONCLUSIVE[^]*^No report: /m)
   })
 })

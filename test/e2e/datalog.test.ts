@@ -138,7 +138,7 @@ function judgeCut(contents: Contents, whole: Contents, round: number): void {
 }
 
 async function judgeWhole(dir: string, whole: Contents): Promise<void> {
-  expect(await kvLog('verify', dir)).toMatchObject({exit: 0, stdout: expect.stringContaining('The log is whole')})
+  expect(await kvLog('verify', dir)).toMatchObject({exit: 0, stdout: expect.stringContaining('The log is complete')})
   // Less would be no test.
   const {totals} = JSON.parse((await kvLog('list', dir, '--json')).stdout) as {totals: Record<string, number>}
   expect(totals['segments']).toBeGreaterThan(1)

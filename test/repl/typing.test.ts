@@ -137,7 +137,7 @@ describe('help', () => {
       /^EXPIRE key seconds \[NX \| XX \| GT \| LT\]\n\S.*\.\ngroup generic, since 1.0.0/,
     )
     expect(helpText(catalogue, ['buckets'], style)).toContain('buckets rebalance')
-    expect(helpText(catalogue, ['hash'], style)).toMatch(/^ {2}hgetall +Gives /m)
+    expect(helpText(catalogue, ['hash'], style)).toMatch(/^ {2}hgetall +Returns /m)
     expect(helpText(catalogue, ['nonsense'], style)).toBeUndefined()
   })
 

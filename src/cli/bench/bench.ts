@@ -107,7 +107,7 @@ async function load(bench: Bench, name: OperationName): Promise<void> {
       watch.onProgress({phase: 'load', elapsedMs, stats, total: plan.space.size})
     },
   })
-  if (outcome.isHung) throw new KvError('E_TIMEOUT', 'The node fell silent while the keys were loaded.')
+  if (outcome.isHung) throw new KvError('E_TIMEOUT', 'The node stopped answering while the keys were loaded.')
   if (stats.firstError !== undefined) {
     throw new KvError('E_REPLY', `The keys could not be loaded: ${stats.firstError}.`)
   }

@@ -43,7 +43,7 @@ export async function whatAndWhere(
   if (!flags['dry-run']) {
     const {moving, blocked} = planBuckets(state, requireNamedBuckets(ranges, state), findMember(state, to).id)
     for (const {buckets, reason} of blocked) note(`Cannot move: ${shortRanges(buckets)}, ${reason}.`)
-    await askWhether(`Move ${counted(moving.length, 'bucket')} to ${to}? Clients go on meanwhile.`)
+    await askWhether(`Move ${counted(moving.length, 'bucket')} to ${to}? Clients keep working.`)
   }
   note(sameCommand(['buckets', 'move', ranges, '--to', to]))
   return {ranges, to}

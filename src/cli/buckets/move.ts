@@ -95,7 +95,7 @@ export function requireTarget(state: ClusterState, id: string): MemberState {
 /** Why the bucket cannot go there now. */
 function obstacleOf(state: ClusterState, table: BucketTable, bucket: number, to: MemberState): string | undefined {
   const master = memberAt(state, table.master[bucket]!)
-  if (!master) return 'lost: nobody has it'
+  if (!master) return 'lost: no node has it'
   if (master.isDown) return `its master ${memberName(master)} is down`
   const needsCopy = !table.isInSync(bucket, to.slot) && table.syncing[bucket] !== to.slot
   return needsCopy && table.copyCount(bucket) >= COPIES_MAX ? 'no room for another copy' : undefined
@@ -134,8 +134,8 @@ export async function moveBuckets(options: MoveOptions): Promise<MoveResult> {
   let left = 0
   let toldAbout: string | null = null
   const standing = (): {text: string; hint: string} => ({
-    text: `${formatCount(total - left)} of ${formatCount(total)} buckets have moved. Those under way will still arrive.`,
-    hint: 'Run the same command again to go on.',
+    text: `${formatCount(total - left)} of ${formatCount(total)} buckets have moved. Moves in progress will finish.`,
+    hint: 'Run the same command again to resume.',
   })
   const planNow = (state: ClusterState): MovePlan => {
     try {

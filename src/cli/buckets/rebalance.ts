@@ -30,8 +30,8 @@ export async function rebalance(options: RebalanceOptions): Promise<RebalanceRes
   requireCluster(first)
   let last = first
   const standing = (): {text: string; hint: string} => ({
-    text: `${formatCount(underWay(last))} buckets are under way, and the cluster goes on by itself.`,
-    hint: 'Look with `kv cluster status`, or run this again to wait for the end.',
+    text: `${formatCount(underWay(last))} buckets are still moving, and the rebalance continues.`,
+    hint: 'Check with `kv cluster status`, or run this again to wait for the end.',
   })
   return untilState(link, {...options, standing}, async (state) => {
     last = state

@@ -153,7 +153,7 @@ export class BucketSampler {
     for (let first = 0; first < BUCKET_COUNT; first += STEP) {
       const range = [String(first), String(Math.min(first + STEP, BUCKET_COUNT) - 1)]
       const reply = await connection.send(['CLUSTER', 'SLOT-STATS', 'SLOTSRANGE', ...range])
-      if (isError(reply)) throw new ReplyError(`${addressOf(member)} gives no figures of its buckets: ${reply.text}`)
+      if (isError(reply)) throw new ReplyError(`${addressOf(member)} returned no bucket statistics: ${reply.text}`)
       for (const row of isList(reply) ? reply : []) this.#addRow(sample, member, row)
     }
   }
@@ -163,7 +163,10 @@ export class BucketSampler {
     const entries = fields === undefined ? undefined : replyEntries(fields)
     const bucket = Number(slot)
     if (!entries || !(bucket >= 0 && bucket < BUCKET_COUNT)) {
-      throw new KvError('E_PROTOCOL', `${addressOf(member)} gives figures of its buckets that this kv does not know.`)
+      throw new KvError(
+        'E_PROTOCOL',
+        `${addressOf(member)} returned bucket statistics that this version of kv cannot read.`,
+      )
     }
     const figures = new Map(entries.map(([name, value]) => [replyText(name), Number(value)]))
     const figure = (name: string): number => figures.get(name) ?? 0

@@ -51,7 +51,7 @@ export function clockProblems(members: readonly Clocked[]): Problem[] {
     if (Math.abs(apartMs) - errorMs - middle.errorMs <= APART_MS_MAX) return []
     const [way, when] = apartMs > 0 ? ['ahead of', 'earlier'] : ['behind', 'later']
     const far = `${(Math.abs(apartMs) / 1000).toFixed(1)} s`
-    const text = `The clock of ${memberName(member)} is ${far} ${way} that of ${memberName(middle.member)}: keys expire that much ${when} there. Set it right.`
+    const text = `The clock of ${memberName(member)} is ${far} ${way} that of ${memberName(middle.member)}: keys expire that much ${when} there. Correct it.`
     return [{kind: 'clock', severity: 'risk', text, command: `kv exec --node ${shellAddress(member)} TIME`}]
   })
 }

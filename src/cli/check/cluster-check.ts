@@ -48,7 +48,7 @@ function lostProblem({lost, members}: ClusterState, nodeFlag: string): Problem {
   const load = (file: string): string =>
     `kv node start --port 0 --join ${shellAddress(alive)} --load ${file} --accept-loss`
   if (!log) {
-    const text = `${what} A backup or savefile that has them brings them back, with \`${load('FILE')}\`. Otherwise they can only begin empty.`
+    const text = `${what} A backup or savefile that has them brings them back, with \`${load('FILE')}\`. Otherwise they can only start empty.`
     return {...problem, text, command: `kv buckets accept-loss ${lost}${nodeFlag}`}
   }
   const text = `${what} The data log of ${memberName(log)} has them: start one more node with its folder (here ./log) or a copy of it.`
@@ -62,9 +62,13 @@ function copiesProblem({underReplicated, wantedCopies, isBalancing, moves}: Clus
   const what = `${bucketText(underReplicated)} ${isOne ? 'has' : 'have'} ${few}`
   const problem = {kind: 'under-replicated', severity: 'risk', buckets: underReplicated} as const
   if (!isBalancing && moves.length === 0) {
-    return {...problem, text: `${capital(what)}, and none is being made.`, command: `kv buckets rebalance${nodeFlag}`}
+    return {
+      ...problem,
+      text: `${capital(what)}, and no replica is being created.`,
+      command: `kv buckets rebalance${nodeFlag}`,
+    }
   }
-  const text = `Copies are being made: ${what}. Do not stop a node now, wait for them.`
+  const text = `Replicas are being created: ${what}. Do not stop a node now, wait for them.`
   return {...problem, text, command: `kv cluster check --wait${nodeFlag}`}
 }
 
@@ -82,7 +86,7 @@ function bucketProblems(state: ClusterState, {nodeFlag}: Asked): Problem[] {
     problems.push({
       kind: 'down',
       severity: 'outage',
-      text: `The only copy of ${bucketText(down)} is on nodes that are down: ${names}. They wait for its return; if that will not be, their data is lost.`,
+      text: `The only copy of ${bucketText(down)} is on nodes that are down: ${names}. They are not served until those nodes return. If they never do, the data is lost.`,
       buckets: down,
       command: `kv node remove ${shortId(owners[0]?.id ?? '')}${nodeFlag}`,
     })
@@ -98,14 +102,14 @@ function memberProblems(state: ClusterState, {nodeFlag}: Asked): Problem[] {
       problems.push({
         kind: 'node-down',
         severity: 'risk',
-        text: `${memberName(member)} is down. Start it again, or forget it.`,
+        text: `${memberName(member)} is down. Start it again, or remove it.`,
         command: `kv node remove ${shortId(member.id)}${nodeFlag}`,
       })
     } else if (member.log === 'sync' && !member.isLogOn) {
       problems.push({
         kind: 'log-not-in-step',
         severity: 'risk',
-        text: `The data log of ${memberName(member)} is not in step: writes are acknowledged without it.`,
+        text: `The data log of ${memberName(member)} is not in sync: writes are acknowledged without it.`,
         command: `kv node info ${shellAddress(member)}${nodeFlag}`,
       })
     } else if (!member.isDown && !member.isConnected) {
@@ -125,7 +129,7 @@ function redundancyProblems(state: ClusterState, {address}: Asked): Problem[] {
   const wanted = state.replicas + 1
   if (usable.length >= wanted) return []
   const nodes = usable.length === 1 ? 'is 1 node' : `are ${usable.length} nodes`
-  const text = `${wanted} copies of each bucket are wished for, but there ${nodes} to keep them.`
+  const text = `${wanted} copies of each bucket are configured, but there ${nodes} to keep them.`
   return [
     {kind: 'too-few-nodes', severity: 'risk', text, command: `kv node start --port 0 --join ${shellAddress(address)}`},
   ]
@@ -191,8 +195,8 @@ async function askMember(member: MemberState, access: Access): Promise<Witness> 
 }
 
 const LACKS: readonly (readonly [what: string, danger: string, flag: string])[] = [
-  ['password', 'Whoever reaches them can read and change all data', '--password-file FILE'],
-  ['secret', 'Whoever reaches their ports for peers can join, and gets copies of the data', '--secret-file FILE'],
+  ['password', 'Anyone who can reach them can read and change all data', '--password-file FILE'],
+  ['secret', 'Anyone who can reach their peer ports can join and get a copy of the data', '--secret-file FILE'],
 ]
 
 /** Nodes that other machines reach, and that let in everybody: the cluster is well, and its data is not safe. */
@@ -226,14 +230,14 @@ function usersFileProblem(member: MemberState, {hasUserDirectives}: ClusterState
 
 /** It serves its buckets, and nobody else notices. */
 function diskProblem(member: MemberState, why: string): Problem {
-  const text = `${memberName(member)} cannot write what the cluster agrees on, so it has no vote, and the next crash may stop everything: ${why}.`
+  const text = `${memberName(member)} cannot write its Raft log, so it has no vote, and the next crash may stop everything: ${why}.`
   return {kind: 'disk', severity: 'risk', text, command: `kv node info ${shellAddress(member)}`}
 }
 
 /** It reads on, and others take over what they can. */
 function ownDiskProblem(member: MemberState, why: string): Problem {
   const name = memberName(member)
-  const text = `${name} cannot write what it holds to its disk: ${why}. Other nodes take its buckets; where there are none it refuses writes. It goes on by itself when the disk works.`
+  const text = `${name} cannot write its data to disk: ${why}. Other nodes take its buckets; where there are none it refuses writes. It recovers by itself when the disk works again.`
   return {kind: 'own-disk', severity: 'risk', text, command: `kv node info ${shellAddress(member)}`}
 }
 
@@ -242,14 +246,14 @@ function ownProblems(state: ClusterState, {member, state: own, error}: Witness):
   const command = `kv cluster check --node ${shellAddress(member)}`
   const risk = (kind: string, text: string): Problem => ({kind, severity: 'risk', text, command})
   if (error)
-    return [risk('no-answer', `${name} does not answer here, though the cluster takes it to be up: ${error.message}`)]
+    return [risk('no-answer', `${name} does not answer here, though the cluster considers it up: ${error.message}`)]
   if (!own || own.self !== member.id) {
     return [risk('wrong-node', `At the address of ${name} another node answers.`)]
   }
   if (own.clusterId !== state.clusterId) return [risk('other-cluster', `${name} belongs to another cluster.`)]
   if (own.diskProblem) return [diskProblem(member, own.diskProblem)]
   if (own.ownDiskProblem) return [ownDiskProblem(member, own.ownDiskProblem)]
-  if (!own.isAdmitted) return [risk('not-admitted', `${name} serves nothing: it is not let in at the moment.`)]
+  if (!own.isAdmitted) return [risk('not-admitted', `${name} serves nothing: the cluster has not admitted it.`)]
   if (own.leader !== null && own.leader !== state.leader && own.term >= state.term) {
     const leader = memberById(own, own.leader)
     return [risk('other-leader', `${name} follows another leader, ${leader ? memberName(leader) : own.leader}.`)]

@@ -57,7 +57,7 @@ export async function whenWell(
   const progress = new Progress()
   const standing = (): {text: string; hint: string} => ({
     text: countText(seen[0]?.problems ?? []),
-    hint: 'Look again with `kv cluster check`.',
+    hint: 'Check again with `kv cluster check`.',
   })
   try {
     const checked = await untilInterrupted((signal) =>

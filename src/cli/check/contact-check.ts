@@ -34,7 +34,7 @@ function outsideProblem(state: ClusterState, asked: Asked): Problem {
     const text = `${name} is not a member of a cluster yet${why}.`
     return {kind, severity: 'outage', text, command: `kv cluster status --node ${shellAddress(asked.address)}`}
   }
-  const why = joinProblem === '' ? 'it was removed, or is being let in again' : joinProblem
+  const why = joinProblem === '' ? 'it was removed, or is rejoining' : joinProblem
   return {kind, severity: 'outage', text: `${name} serves nothing: ${why}.`, command: elsewhere(state, asked.address)}
 }
 
@@ -47,7 +47,7 @@ function leaderProblem(state: ClusterState, {address, nodeFlag}: Asked): Problem
   const problem = {kind: 'no-leader', severity: 'outage'} as const
   const count = `No leader, ${reached} of ${voters.length} voters`
   if (reached * 2 > voters.length || away.length === 0) {
-    const text = `${count}: they are choosing one, which takes about a second.`
+    const text = `${count}: they are electing one, which takes about a second.`
     return {...problem, text, command: `kv cluster check --wait${nodeFlag}`}
   }
   const text = `${count}: start ${listed(away.map(addressOf))}. ${name} reaches no more, and nothing is served before more than half of them run. ${goneText(address)}`
@@ -56,7 +56,7 @@ function leaderProblem(state: ClusterState, {address, nodeFlag}: Asked): Problem
 
 /** There is a way out without them. */
 function goneText(address: Address): string {
-  return `If their disks are gone for good: \`kv cluster recover --node ${shellAddress(address)}\`.`
+  return `If their disks are permanently lost: \`kv cluster recover --node ${shellAddress(address)}\`.`
 }
 
 /** As it was started before, which only its machine knows: with its data dir it is the same voter. */

@@ -37,10 +37,10 @@ export function zoneProblems(state: ClusterState, {address, nodeFlag}: Asked): P
     return [{...problem, text, command: `kv node start --port 0 --join ${shellAddress(address)}${named}`}]
   }
   if (state.isBalancing || state.moves.length > 0) {
-    const text = `${what}: copies in others are being made. Wait for them.`
+    const text = `${what}: replicas in other zones are being created. Wait for them.`
     return [{...problem, text, command: `kv cluster check --wait${nodeFlag}`}]
   }
-  return [{...problem, text: `${what}, and nothing is on its way.`, command: `kv buckets rebalance${nodeFlag}`}]
+  return [{...problem, text: `${what}, and no move is in progress.`, command: `kv buckets rebalance${nodeFlag}`}]
 }
 
 /** Buckets with several copies, all of them in one zone. */

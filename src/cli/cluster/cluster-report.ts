@@ -69,7 +69,8 @@ function heavyText(heavy: NonNullable<ClusterState['heavy']>): string {
 function levelText(state: ClusterState): string {
   const {now, newest, late} = levelsOf(state)
   if (newest === now) return `${now}`
-  const who = late.length === 0 ? 'every node reaches' : `${late.length} of ${state.members.length} nodes do not reach`
+  const who =
+    late.length === 0 ? 'every node supports' : `${late.length} of ${state.members.length} nodes do not support`
   return `${now}; ${who} ${newest}`
 }
 
@@ -85,14 +86,14 @@ function copiesText({replicas, wantedCopies, underReplicated}: ClusterState): st
   const copies = wantedCopies === 1 ? '1 copy' : `${wantedCopies} copies`
   const few = countOf(underReplicated)
   if (few > 0) return `${formatCount(few)} with fewer than ${copies}`
-  return wantedCopies < wished ? `${copies} of each where ${wished} are wished for` : `${copies} of each`
+  return wantedCopies < wished ? `${copies} of each where ${wished} are configured` : `${copies} of each`
 }
 
 /** What the map says is on its way. */
 export function movesText({moves, isBalancing}: ClusterState): string {
   const count = (kind: string): number => moves.reduce((sum, move) => sum + (move.kind === kind ? move.count : 0), 0)
   const parts: string[] = []
-  if (count('copy') > 0) parts.push(`${formatCount(count('copy'))} copies being made`)
+  if (count('copy') > 0) parts.push(`${formatCount(count('copy'))} replicas being created`)
   if (count('master') > 0) parts.push(`${formatCount(count('master'))} masters being handed over`)
   if (isBalancing) parts.push('balancing')
   return parts.length === 0 ? 'nothing' : parts.join(', ')
@@ -128,7 +129,7 @@ export function memberCells(state: ClusterState, member: MemberState, style: Cha
 export function roleText(state: ClusterState, {role, isVoterOnly, log, isLogOn, redis}: MemberState): string {
   if (redis?.masterId) return `replica of ${shortId(redis.masterId)}`
   if (isAlone(state)) return 'alone'
-  if (log !== undefined) return `${role}, log ${log}${log === 'sync' && !isLogOn ? ' (not in step)' : ''}`
+  if (log !== undefined) return `${role}, log ${log}${log === 'sync' && !isLogOn ? ' (not in sync)' : ''}`
   return isVoterOnly ? `${role}, no data` : role
 }
 

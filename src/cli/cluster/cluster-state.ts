@@ -150,7 +150,7 @@ export function parseState(text: string, from: Address): ClusterState {
     return {...rest, ...underWay}
   }
   const name = formatAddress(from)
-  throw new KvError('E_PROTOCOL', `${name} describes its cluster in a way that this kv does not know.`)
+  throw new KvError('E_PROTOCOL', `${name} describes its cluster in a format that this version of kv cannot read.`)
 }
 
 /** The node is no part of a cluster and never was: it serves everything itself. */
@@ -220,7 +220,7 @@ export function requireBuckets(text: string): number[] {
     if (!some)
       throw new KvError(
         'E_USAGE',
-        `"${part}" is no range of buckets.`,
+        `"${part}" is not a range of buckets.`,
         'Write for example 0-99,1200; the last is 16383.',
       )
     for (const bucket of some) buckets.add(bucket)

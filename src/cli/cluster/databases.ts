@@ -31,7 +31,7 @@ export function requireDatabases(text: string): number[] {
   return typedList(text).map((name) => {
     const db = Number(NAME.exec(name)?.[1])
     if (db < DATABASES_MAX) return db
-    throw new KvError('E_USAGE', `"${name}" is no database.`, 'Write for example db0, or db0,db3.')
+    throw new KvError('E_USAGE', `"${name}" is not a database.`, 'Write for example db0, or db0,db3.')
   })
 }
 

@@ -42,7 +42,7 @@ export function setFsync({link, mode, timeoutMs, signal}: FsyncOptions): Promise
       behind.length === 0
         ? `The cluster has not agreed on ${mode}.`
         : `The mode is ${mode}, but the log is not complete on ${behind.join(', ')}.`,
-    hint: 'Look with `kv cluster check`, then run this again.',
+    hint: 'Check with `kv cluster check`, then run this again.',
   })
   return untilState(link, {timeoutMs, signal, standing}, async (state) => {
     if ((state.fsync ?? 'no') !== mode) return void (await link.change({type: 'fsync', mode}))

@@ -56,7 +56,7 @@ export async function joinCluster({address, to, access, timeoutMs}: JoinOptions)
 export function joinedText({members, lacking, wasMember}: JoinResult, {address}: Pick<JoinOptions, 'address'>): string {
   if (members === null) return `${formatAddress(address)} has joined, and has the users of its cluster now.`
   if (wasMember) return `${formatAddress(address)} is in that cluster already, one of ${members} nodes.`
-  const given = lacking > 0 ? `; ${formatCount(lacking)} buckets get a copy more` : ''
+  const given = lacking > 0 ? `; ${formatCount(lacking)} buckets get another replica` : ''
   return `${formatAddress(address)} is one of ${members} nodes now, and is given its share of the buckets${given}.`
 }
 
@@ -64,7 +64,7 @@ async function resolveHost(host: string): Promise<string> {
   try {
     return (await lookup(host)).address
   } catch {
-    throw new KvError('E_ADDRESS', `There is no machine of the name ${host}.`)
+    throw new KvError('E_ADDRESS', `The host name ${host} is unknown.`)
   }
 }
 
@@ -72,7 +72,7 @@ function refusal(text: string, address: Address): KvError {
   const why = text.replace(/^ERR /, '').replace(/\.$/, '')
   const isUnknown = why.startsWith('unknown')
   const name = formatAddress(address)
-  if (isUnknown) return new KvError('E_JOIN', `${name} is no kv node: ${why}`)
+  if (isUnknown) return new KvError('E_JOIN', `${name} is not a kv node: ${why}`)
   const hints: Record<string, string> = {
     keys: 'Move its data first, or start an empty node with `kv node start --join`.',
     password: `${name} itself needs the password of that cluster: start it with --password-file.`,

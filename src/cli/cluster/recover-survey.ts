@@ -81,10 +81,10 @@ async function ask(address: Address, access: Access): Promise<Survivor> {
     const reply = fromClusterPort(await connection.send(['CLUSTER', 'RECOVER']), address)
     const name = formatAddress(address)
     if (isError(reply))
-      throw new KvError('E_REPLY', `${name} is there, but does not say what it has: ${reply.text}`, hintOf(reply.text))
+      throw new KvError('E_REPLY', `${name} is up, but does not report its state: ${reply.text}`, hintOf(reply.text))
     const said = JSON.parse(replyText(reply) ?? 'null') as (Survivor & {readonly version: number}) | null
     if (said?.version === VERSION) return {...said, address}
-    throw new KvError('E_PROTOCOL', `${name} describes its cluster in a way that this kv does not know.`)
+    throw new KvError('E_PROTOCOL', `${name} describes its cluster in a format that this version of kv cannot read.`)
   } finally {
     connection.close()
   }
@@ -92,6 +92,6 @@ async function ask(address: Address, access: Access): Promise<Survivor> {
 
 function hintOf(text: string): string {
   return text.startsWith('LOADING')
-    ? 'It reads its data: wait until it has, then run this again.'
+    ? 'It is loading its data: wait until it has finished, then run this again.'
     : 'See `kv cluster check`.'
 }

@@ -71,14 +71,17 @@ function requireNeed(survivors: readonly Survivor[], from: Survivor, givenUp: re
   const refuse = (text: string, hint: string): never => {
     throw new KvError('E_REPLY', `${text}; nothing was done.`, hint)
   }
-  const check = 'What is wrong then, says `kv cluster check`.'
+  const check = '`kv cluster check` shows what is wrong.'
   if (survivors.some(({leader}) => leader !== null)) refuse('The cluster has a leader and needs no recovery', check)
-  if (from.members.length === 0) refuse('This node has nothing of a cluster', 'Ask one that has its old data dir.')
+  if (from.members.length === 0) refuse('This node has no cluster state', 'Ask one that has its old data dir.')
   const voters = from.members.filter(({isVoter}) => isVoter)
   const away = voters.filter(({id}) => givenUp.some((member) => member.id === id))
   const reached = voters.length - away.length
   if (reached * 2 > voters.length)
-    refuse(`${reached} of ${voters.length} voters are there, more than half: they will agree by themselves`, check)
+    refuse(
+      `${reached} of ${voters.length} voters are up, which is a majority: they will elect a leader by themselves`,
+      check,
+    )
   const connected = givenUp.find(({id}) =>
     survivors.some(({members}) => members.some((member) => member.id === id && member.isConnected)),
   )
@@ -90,7 +93,7 @@ function requireNeed(survivors: readonly Survivor[], from: Survivor, givenUp: re
   if (!from.canRecover)
     throw new KvError(
       'E_LEVEL',
-      'The cluster is at a feature level that knows of no recovery; nothing was done.',
+      'The cluster is at a feature level that does not support recovery; nothing was done.',
       'Restore it as a new cluster from a data log, or from the savefiles of all its nodes: `kv node start --load FILE...`.',
     )
 }
@@ -103,15 +106,14 @@ export function nameOf(member: Left): string {
 export function planLines({from, survivors, givenUp, kept, older, lost}: RecoveryPlan): string[] {
   const names = (members: readonly Left[]): string => members.map(nameOf).join(', ')
   const lines = [
-    `Goes on:   ${names(survivors)}${survivors.length > 1 ? `, by what ${formatAddress(from.address)} knows` : ''}`,
-    `Given up:  ${names(givenUp)}. With an old disk none of them can come back, only as a new node`,
+    `Survivors: ${names(survivors)}${survivors.length > 1 ? `, by what ${formatAddress(from.address)} knows` : ''}`,
+    `Removed:   ${names(givenUp)}. They can rejoin only as new nodes, not with their old disks`,
   ]
   if (kept !== '')
-    lines.push(`Kept:      ${bucketsText(kept)}. What changed after the survivors last heard of the others is gone`)
-  if (older !== '')
     lines.push(
-      `Old:       ${bucketsText(older)}. Others went on with them, and are gone: they are as they were before that`,
+      `Kept:      ${bucketsText(kept)}. Changes made after the survivors lost contact with the others are lost`,
     )
+  if (older !== '') lines.push(`Stale:     ${bucketsText(older)}. Only the removed nodes had their latest changes`)
   if (lost !== '') lines.push(`Lost:      ${bucketsText(lost)}. No survivor has them`)
   return lines
 }
@@ -141,8 +143,8 @@ export function untilRecovered(
   options: Omit<WatchOptions, 'standing'>,
 ): Promise<ClusterState> {
   const standing = (): {text: string; hint: string} => ({
-    text: 'the cluster goes on, but not all that is left of it serves yet.',
-    hint: 'Look with `kv cluster check --wait`.',
+    text: 'the cluster has recovered, but not all surviving nodes serve yet.',
+    hint: 'Check with `kv cluster check --wait`.',
   })
   return untilState(link, {...options, standing}, async (state) => {
     const isUp = ({id}: Left): boolean => state.members.some((member) => member.id === id && !member.isDown)

@@ -33,7 +33,7 @@ export function requireLevel({newest, late}: Levels): void {
   if (late.length === 0) return
   const names = late.map(lateName)
   const hint = late.every(({isDown}) => isDown)
-    ? 'Start them with the new version; `kv node remove` forgets one that is gone for good.'
+    ? 'Start them with the new version; `kv node remove` removes one that will not come back.'
     : 'Stop each with `kv node stop`, install the new version there, start it, and wait for `kv cluster check --wait` before the next.'
   throw new KvError('E_LEVEL', `Feature level ${newest} needs a newer kv on: ${names.join('; ')}.`, hint)
 }
@@ -43,7 +43,7 @@ export function levelNote(state: ClusterState): string | null {
   const {now, newest, late} = levelsOf(state)
   if (newest === now) return null
   if (late.length === 0)
-    return `Every node reaches feature level ${newest}, the cluster is at ${now}: \`kv cluster upgrade\` lets it use what is new.`
+    return `Every node supports feature level ${newest}, the cluster is at ${now}: \`kv cluster upgrade\` enables the new features.`
   return `Feature level ${newest} waits for a newer kv on ${late.map(lateName).join('; ')}.`
 }
 
@@ -62,7 +62,7 @@ export interface RaiseOptions {
 export function raiseLevel({link, level, timeoutMs, signal}: RaiseOptions): Promise<ClusterState> {
   const standing = (): {text: string; hint: string} => ({
     text: `The cluster has not agreed on feature level ${level}.`,
-    hint: 'Look with `kv cluster check`, then run this again.',
+    hint: 'Check with `kv cluster check`, then run this again.',
   })
   return untilState(link, {timeoutMs, signal, standing}, async (state) => {
     const levels = levelsOf(state)

@@ -61,7 +61,7 @@ export class ClusterLink {
     const reply = await this.#send(['CLUSTER', 'STATE', ...(options.withPlan ? ['PLAN'] : [])])
     if (isError(reply) && /^ERR unknown subcommand/i.test(reply.text)) return this.#redisState()
     if (isError(reply)) {
-      const lacksRight = reply.text.startsWith('NOPERM') ? 'Name a user who may: --user NAME.' : undefined
+      const lacksRight = reply.text.startsWith('NOPERM') ? 'Name a user with that permission: --user NAME.' : undefined
       const hint = reply.text.includes('unknown') ? 'Is that a kv node?' : lacksRight
       throw new ReplyError(`${formatAddress(this.address)} does not describe its cluster: ${reply.text}`, hint)
     }
@@ -81,7 +81,7 @@ export class ClusterLink {
       const text = `${formatAddress(this.address)} is a node of a Redis or Valkey cluster, and this command needs kv.`
       throw new ReplyError(
         text,
-        'There kv only looks: with node list, cluster status, cluster check, buckets list and top.',
+        'On such a cluster kv supports only node list, cluster status, cluster check, buckets list and top.',
       )
     }
     const state = await askRedisCluster(
@@ -146,7 +146,7 @@ export class ClusterLink {
       const text = `${name} is ${reply.text.slice('LOADING '.length)}.`
       throw new KvError('E_CONNECT', text, 'Start every node that its --join names.')
     }
-    throw new StillReading('E_CONNECT', `${name} still reads its data from disk.`, 'Try again when it has.')
+    throw new StillReading('E_CONNECT', `${name} still reads its data from disk.`, 'Try again when it has finished.')
   }
 
   async #ask(attempt: Connection | Address, args: readonly (string | Buffer)[]): Promise<Reply> {

@@ -111,7 +111,7 @@ function writeContexts({current, byName}: Contexts, path = contextsPath()): void
     throw new KvError(
       'E_CONTEXT',
       `The contexts in ${path} cannot be written (${code}).`,
-      'Set XDG_CONFIG_HOME to a folder that you may write (its whole path).',
+      'Set XDG_CONFIG_HOME to the absolute path of a folder that you can write to.',
     )
   }
 }
@@ -121,8 +121,8 @@ export function addContext(name: string, flags: ConnectFlags): Contexts {
   if (!NAME.test(name)) {
     throw new KvError(
       'E_USAGE',
-      `"${name}" is no name for a context.`,
-      'Use letters, digits, and . _ - behind the first.',
+      `"${name}" is not a valid context name.`,
+      'Use letters and digits, and . _ - after the first character.',
     )
   }
   const {node, user} = flags
@@ -168,7 +168,7 @@ function requireContext({byName}: Contexts, name: string): Context {
   const names = [...byName.keys()].join(', ')
   const hint =
     byName.size === 0
-      ? `Make it: \`kv context add ${NAME.test(name) ? name : 'NAME'} --node host:port\`.`
+      ? `Create it: \`kv context add ${NAME.test(name) ? name : 'NAME'} --node host:port\`.`
       : `There are: ${names}.`
   throw new KvError('E_NOT_FOUND', `There is no context "${name}".`, hint)
 }

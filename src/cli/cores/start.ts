@@ -13,7 +13,7 @@ export async function starterOfCores(
   const before = 1 + Math.max(0, ...(dataDir === undefined ? [] : await coresIn(dataDir)))
   if (before === 1 && (count ?? 1) === 1) return undefined
   if (count === undefined) {
-    const text = `The data dir ${dataDir} is of ${before} cores, and one node would have only a part of it.`
+    const text = `The data dir ${dataDir} was written by ${before} cores, and a single node would load only part of it.`
     throw new KvError('E_USAGE', text, `Add --cores ${before}, or --cores 1 to gather the data on one.`)
   }
   const {startCores} = await import('./supervisor.ts')

@@ -140,7 +140,7 @@ class Supervisor {
   async #untilAdmitted(): Promise<void> {
     const isRunning = (): boolean => [...this.#cores.values()].every(({isServing}) => isServing)
     for (let looks = 0; isRunning() && !(await this.#statuses()).every((one) => one?.isAdmitted); looks++) {
-      if (looks === 0) this.#log.warn({}, 'the start goes on when the cluster has a majority: start its other nodes')
+      if (looks === 0) this.#log.warn({}, 'startup continues when the cluster has a majority: start its other nodes')
       await sleep(POLL_MS)
     }
   }

@@ -52,5 +52,5 @@ export function requireHost(flag: string, text: string): string {
   }
   const address = parseAddress(typed, DEFAULT_PORT)
   if (address) return address.host
-  throw new KvError('E_USAGE', `--${flag} "${text}" is no address.`, everywhere)
+  throw new KvError('E_USAGE', `--${flag} "${text}" is not an address.`, everywhere)
 }

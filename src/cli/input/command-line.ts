@@ -92,13 +92,13 @@ function redirected(words: readonly Word[], mark: string, rest: string): Parsed 
   if (words.length === 0) return {kind: 'wrong', problem: `There is no command before ${mark}.`}
   const target = rest.trim()
   if (mark === '|') {
-    if (target === '') return {kind: 'wrong', problem: 'Behind | goes a program, for example | jq .'}
+    if (target === '') return {kind: 'wrong', problem: 'Put a program after |, for example | jq .'}
     return {kind: 'statement', statement: {words, to: {kind: 'program', command: target}}}
   }
   const piece = target === '' ? undefined : readPiece(target, 0)
   if (piece?.isOpen) return {kind: 'unfinished'}
   if (!piece || piece.word.text === '' || piece.to !== target.length)
-    return {kind: 'wrong', problem: `Behind ${mark} goes the name of one file; quote a ${mark} that is a value.`}
+    return {kind: 'wrong', problem: `Put one file name after ${mark}; quote a ${mark} that is a value.`}
   return {
     kind: 'statement',
     statement: {words, to: {kind: 'file', path: piece.word.text, isAppended: mark === '>>'}},
@@ -140,7 +140,7 @@ function readQuoted(text: string, from: number, quote: '"' | "'"): Piece {
   const isOpen = at >= text.length
   const to = isOpen ? text.length : at + 1
   const isGlued = !isOpen && to < text.length && !BLANK.test(text[to]!)
-  const problem = isGlued ? `Behind the closing ${quote} goes a blank.` : ''
+  const problem = isGlued ? `Put a space after the closing ${quote}.` : ''
   return {word: wordOf(Buffer.concat(bytes), true), from, to, quote, isOpen, problem}
 }
 

@@ -19,7 +19,7 @@ export function requireTime(flag: string, text: string): number {
   if (time !== undefined) return time
   throw new KvError(
     'E_USAGE',
-    `--${flag} wants a time such as 2026-11-22T10:00:00Z, 2h (so long ago) or Unix milliseconds, not "${text}".`,
+    `--${flag} wants a time such as 2026-11-22T10:00:00Z, 2h (an age) or Unix milliseconds, not "${text}".`,
   )
 }
 
@@ -27,8 +27,8 @@ export function requireTime(flag: string, text: string): number {
 export function requireFixedTime(flag: string, text: string): number {
   const time = requireTime(flag, text)
   if (fixedTime(flag, text) !== undefined) return time
-  const hint = `Write --${flag} ${new Date(time).toISOString()}, so that the same command can go on after an interruption.`
-  throw new KvError('E_USAGE', `"${text}" ago is another time whenever it is typed.`, hint)
+  const hint = `Write --${flag} ${new Date(time).toISOString()}, so that the same command can resume after an interruption.`
+  throw new KvError('E_USAGE', `"${text}" ago means a different time on every run.`, hint)
 }
 
 function agoOf(text: string): number | undefined {

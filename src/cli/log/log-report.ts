@@ -15,7 +15,7 @@ const COLUMNS: readonly Column[] = [
   {title: 'FROM'},
   {title: 'TO'},
   {title: 'RECORDS', align: 'right'},
-  {title: 'IMAGES', align: 'right'},
+  {title: 'SNAPSHOTS', align: 'right'},
   {title: 'GAPS', align: 'right'},
   {title: 'STATE'},
 ]
@@ -54,14 +54,14 @@ export function totalsOf(segments: readonly SegmentInfo[]): {
   }
 }
 
-/** `3 segments, 1.2 MB, 5,000 records, 16,384 images, no gaps`. */
+/** `3 segments, 1.2 MB, 5,000 records, 16,384 snapshots, no gaps`. */
 export function totalsLine(totals: ReturnType<typeof totalsOf>): string {
   const {segments, bytes, records, images, gaps} = totals
   return [
     counted(segments, 'segment'),
     formatBytes(bytes),
     counted(records, 'record'),
-    counted(images, 'image'),
+    counted(images, 'snapshot'),
     gaps === 0 ? 'no gaps' : counted(gaps, 'gap'),
   ].join(', ')
 }
@@ -72,7 +72,7 @@ export function reportLines({sources, missing, unfinished}: SourcesReport, style
   const lines = sources.map(({path, kind, log, buckets, lastTime}) => {
     const text = log
       ? logLines(log, isComplete, style)
-      : `The ${kind === 'redis' ? 'file of Redis' : kind} is not damaged: it is of ${formatTime(lastTime)}.`
+      : `The ${kind === 'redis' ? 'file of Redis' : kind} is not damaged: it was written at ${formatTime(lastTime)}.`
     return sources.length === 1 ? text : `${style.bold(path)}, ${counted(buckets, 'bucket')}\n${text}`
   })
   const subject = sources.length === 1 ? 'It restores' : 'Together they restore'
@@ -120,7 +120,7 @@ function logLines(
       `${torn.file} ends at byte ${torn.offset} with an entry that is not finished: being written, or cut by a crash.`,
     )
   }
-  const good = isComplete ? style.green('The log is whole') : 'The log is not damaged'
+  const good = isComplete ? style.green('The log is complete') : 'The log is not damaged'
   const verdict = isOk ? good : style.red(counted(findingCount, 'finding'))
   lines.push(`${verdict}: ${totalsLine(totals)}.`)
   return lines.join('\n')

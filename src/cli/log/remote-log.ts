@@ -74,7 +74,10 @@ function parsePage(reply: Reply, address: Address): Page {
   const items = Array.isArray(reply) ? (reply as readonly Reply[]) : []
   const [segment, offset, lastSegment, ...rest] = items
   if (typeof segment !== 'number' || typeof offset !== 'number' || typeof lastSegment !== 'number') {
-    throw new KvError('E_PROTOCOL', `${formatAddress(address)} does not read its log in a way that this kv knows.`)
+    throw new KvError(
+      'E_PROTOCOL',
+      `${formatAddress(address)} sends its log in a format that this version of kv cannot read.`,
+    )
   }
   const entries = rest.map((item) => {
     const [at, from, time, kind, body] = item as readonly [number, number, number, number, Buffer]

@@ -24,7 +24,7 @@ export function replayLines(report: ReplayReport): string[] {
     [streams, 'stream'],
   ]
   const others = more.map(([count, noun]) => (count > 0 ? `, ${counted(count, noun)}` : '')).join('')
-  const kinds = `${counted(strings, 'string')}, ${counted(maps, 'map')} with ${counted(fields, 'field')}${others}`
+  const kinds = `${counted(strings, 'string')}, ${formatCount(maps)} ${maps === 1 ? 'hash' : 'hashes'} with ${counted(fields, 'field')}${others}`
   const verb = isDryRun ? 'would be written' : 'written'
   const lines = [
     `${counted(written.keys, 'key')} ${verb}: ${kinds}, ${formatBytes(written.bytes)}, ${formatCount(written.expiring)} with an expiry.`,
@@ -54,19 +54,19 @@ export function replayRemarks({summary, refused, leftOut, verified, swapped}: Re
       `After SWAPDB database ${db} has the tag {${tag}}, so the target has it as database ${tag}: swap it there, or replay with --db ${db}.`,
   )
   const {unknown, unfinished, gaps, damages} = summary
-  if (damages > 0) remarks.push(`The log is damaged in ${formatCount(damages)} places; what stood there is missing.`)
+  if (damages > 0) remarks.push(`The log is damaged in ${formatCount(damages)} places; the changes there are missing.`)
   const ofBuckets = (list: readonly number[], words: string): void => {
     if (list.length > 0) remarks.push(`${formatCount(list.length)} buckets ${words}: ${formatBuckets(list)}`)
   }
-  ofBuckets(unknown, 'have no whole image at that point of the log, so nothing is known of them')
-  ofBuckets(unfinished, 'are older than that point: a newer image of them was begun and not finished')
+  ofBuckets(unknown, 'have no complete snapshot at that point of the log, so their data is unknown')
+  ofBuckets(unfinished, 'are older than that point: a newer snapshot of them was never finished')
   ofBuckets(gaps, 'lack records that are damaged or missing')
   const named = ({count, names}: Named, words: string): void => {
     if (count === 0) return
     remarks.push(`${formatCount(count)} ${words}:`, ...names.map((line) => `  ${line}`))
     if (count > names.length) remarks.push(`  and ${formatCount(count - names.length)} more`)
   }
-  named(leftOut, 'fields have an expiry, which the target has no words for; they were left out')
+  named(leftOut, 'fields have an expiry, which the target does not support; they were left out')
   named(refused, 'keys were refused by the target')
   named(verified.differing, 'differences between the log and the target')
   if (verified.differing.count > 0) remarks.push('With --mode overwrite all keys of the log are written again.')

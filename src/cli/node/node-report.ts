@@ -93,7 +93,7 @@ export function nodeFacts(state: ClusterState, member: MemberState, figures: Fig
     ['up', formatUptime(numberOf(figures, 'uptime_in_seconds'))],
     ['role', roleText(state, member)],
     ['leader', leader ? memberName(leader) : '-'],
-    ['buckets', `master of ${formatCount(member.masters)}, copies of ${formatCount(member.copies)}`],
+    ['buckets', `master of ${formatCount(member.masters)}, replica of ${formatCount(member.copies)}`],
     ['keys', formatCount(keysOf(figures))],
     ['memory', `${formatBytes(numberOf(figures, 'used_memory'))} (${limit})`],
     ['process', `${formatBytes(numberOf(figures, 'used_memory_rss'))} resident`],
@@ -121,7 +121,7 @@ function diskText(figures: Figures): string {
 }
 
 function lagText(figures: Figures): string {
-  const copies = `copies ${formatBytes(numberOf(figures, 'kv_unacknowledged_bytes'))}`
+  const copies = `replicas ${formatBytes(numberOf(figures, 'kv_unacknowledged_bytes'))}`
   const bytes = logLag(figures, 'lag_bytes')
   if (bytes === null) return copies
   return `${copies}, data log ${formatBytes(bytes)} (${logLag(figures, 'lag_seconds')!.toFixed(1)} s)`

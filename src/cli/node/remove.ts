@@ -19,9 +19,9 @@ export function removalText(member: MemberState): string {
     )
   }
   const {masters} = member
-  if (masters === 0) return `Nothing is lost when ${name} is forgotten.`
+  if (masters === 0) return `Nothing is lost when ${name} is removed.`
   const what = masters === 1 ? '1 bucket' : `${formatCount(masters)} buckets`
-  return `${name} has the only copy of ${what}: if it is forgotten, their data is lost for good.`
+  return `${name} has the only copy of ${what}: if you remove it, their data is lost permanently.`
 }
 
 /** Resolves when the cluster has forgotten the node. Errors: E_TIMEOUT, E_INTERRUPTED, E_REPLY. */
@@ -31,8 +31,8 @@ export async function removeNode(
   options: Omit<WatchOptions, 'standing'>,
 ): Promise<void> {
   const standing = (): {text: string; hint: string} => ({
-    text: 'the node is still in the map.',
-    hint: 'Look with `kv cluster status`; run the same command again to go on.',
+    text: 'the node is still a member.',
+    hint: 'Check with `kv cluster status`; run the same command again to resume.',
   })
   await untilState(link, {...options, standing}, async (state) => {
     if (!memberById(state, id)) return true
@@ -51,7 +51,7 @@ export function lostAmong({lost}: ClusterState, buckets: readonly number[]): num
 export function heirOf({members}: ClusterState): MemberState {
   const usable = members.filter(({isDown, isLeaving, isVoterOnly}) => !isDown && !isLeaving && !isVoterOnly)
   const [first, ...others] = usable
-  if (!first) throw new KvError('E_REPLY', 'No node is there that could have buckets.')
+  if (!first) throw new KvError('E_REPLY', 'No running node can hold buckets.')
   return others.reduce((best, member) => (member.masters < best.masters ? member : best), first)
 }
 
@@ -63,7 +63,7 @@ export async function acceptLoss(
 ): Promise<void> {
   const standing = (): {text: string; hint: string} => ({
     text: 'some of the buckets still have no master.',
-    hint: 'Look with `kv cluster status`; run the same command again to go on.',
+    hint: 'Check with `kv cluster status`; run the same command again to resume.',
   })
   await untilState(link, {...options, standing}, async (state) => {
     const table = new BucketTable(state)

@@ -85,7 +85,7 @@ function stillLogging(address: Address): KvError {
 /** What usually is the matter: it has stopped already. */
 function explainAbsence(error: unknown): never {
   if (!(error instanceof KvError) || error.code !== 'E_CONNECT') throw error
-  throw new KvError('E_CONNECT', error.message, 'Has it stopped already? `kv node list` shows who is in the cluster.')
+  throw new KvError('E_CONNECT', error.message, 'Has it stopped already? `kv node list` shows the members.')
 }
 
 /** A node that obeys does not answer: it closes the connection when it is done. */
@@ -116,7 +116,7 @@ async function portClosed(address: Address, deadlineMs: number): Promise<void> {
 /** It gives its buckets away, or waits for a leader who can. */
 function stillThere(address: Address): KvError {
   const text = `${formatAddress(address)} was asked to stop, and has not yet.`
-  const look = `It goes on by itself. See what keeps it: \`kv cluster check -n ${shellAddress(address)}\`.`
+  const look = `It will still stop. To see what delays it: \`kv cluster check -n ${shellAddress(address)}\`.`
   return new KvError('E_TIMEOUT', text, look)
 }
 
@@ -127,7 +127,7 @@ function lossRefusal(address: Address, keys: number, figures: Figures): KvError 
       ? 'cannot write its log: stopping it loses their last changes'
       : 'keeps neither a log nor a savefile: stopping it loses them'
   const text = `${formatAddress(address)} holds ${what} and ${why}.`
-  return new KvError('E_REFUSED', text, 'Add --yes to stop it all the same.')
+  return new KvError('E_REFUSED', text, 'Add --yes to stop it anyway.')
 }
 
 /** `heirs`: nodes that can take its buckets; none if it has none (a voter, a data log), or knows of no cluster. `siblings`: cores that stop with it. */

@@ -220,7 +220,7 @@ class Run {
     const failed = answers.find((answer) => answer instanceof ReplyError)
     if (failed === undefined) return answers
     const text = `The transaction was applied, but one command of it failed: ${failed.message}`
-    throw new ClientError('E_PARTIAL', 'done', text, 'There is no way back: read what is there now.')
+    throw new ClientError('E_PARTIAL', 'done', text, 'There is no rollback: read the current values.')
   }
 
   /** A request that changes nothing that is stored. */

@@ -93,7 +93,7 @@ function pairsOf(scores: Scores): Iterable<readonly [Key, number]> {
 
 function scoreText(score: number): string {
   if (typeof score !== 'number' || Number.isNaN(score))
-    throw usage(`A score is ${String(score)}.`, 'Give a number; Infinity and -Infinity are some.')
+    throw usage(`A score is ${String(score)}.`, 'Give a number; Infinity and -Infinity are allowed.')
   return String(score).replace('Infinity', 'inf')
 }
 

@@ -279,7 +279,7 @@ export class Connection {
     // Nor was it asked for by a request that has not left yet.
     if (!pending || pending.sentMs === 0) {
       const said = isError(reply) ? `: ${reply.text}` : ''
-      this.#finish(`${formatAddress(this.address)} sent a reply that nobody asked for${said}`, 'E_PROTOCOL')
+      this.#finish(`${formatAddress(this.address)} sent an unexpected reply${said}`, 'E_PROTOCOL')
       return
     }
     const {next} = pending

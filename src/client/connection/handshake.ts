@@ -63,8 +63,8 @@ function refusal(reply: Pick<ErrorReply, 'text'>, user?: string): KvError {
   const hint = 'Give the password with --password-file FILE or in KV_PASSWORD, and with --user NAME whose it is.'
   if (reply.text.startsWith('NOAUTH')) return new KvError('E_AUTH', 'The node wants a password.', hint)
   if (reply.text.startsWith('WRONGPASS')) {
-    const whose = user === undefined ? '' : ` for the user ${user}, or that is off or not there`
-    const rescue = 'If nobody can log in any more, start one node with --rescue-password-file FILE.'
+    const whose = user === undefined ? '' : ` for the user ${user}, or that user is disabled or does not exist`
+    const rescue = 'If no user can log in any more, start one node with --rescue-password-file FILE.'
     return new KvError('E_AUTH', `The node does not accept this password${whose}.`, `${hint} ${rescue}`)
   }
   if (reply.text.startsWith(`ERR ${ONLY_TLS}`))

@@ -91,7 +91,7 @@ function decoded(text: string): string {
   try {
     return decodeURIComponent(text)
   } catch {
-    throw usage('The password in the address has a % that stands for nothing.', 'Write %25 for it.')
+    throw usage('The password in the address has an invalid % escape.', 'Write %25 for it.')
   }
 }
 

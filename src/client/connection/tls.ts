@@ -66,7 +66,7 @@ export function tlsProblem({code = '', reason, host, cert, message}: TlsError): 
   const why = untrustedBecause(code)
   if (why !== null) {
     const hint = /SIGNED|ISSUER|SIGNATURE/.test(code)
-      ? 'Name the certificate of its authority: --ca FILE, or the option tls.ca.'
+      ? 'Name the certificate of its CA: --ca FILE, or the option tls.ca.'
       : 'Replace the files of its --tls-cert and --tls-key: it reads them by itself. Is the clock here right?'
     return problem(`its certificate ${why}`, hint)
   }
@@ -78,7 +78,6 @@ export function untrustedBecause(code: string): string | null {
   if (code === 'CERT_HAS_EXPIRED') return 'has expired'
   if (code === 'CERT_NOT_YET_VALID') return 'is not valid yet'
   if (code === 'INVALID_PURPOSE') return 'is made for another purpose (extendedKeyUsage)'
-  if (/SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY)|CERT_SIGNATURE/.test(code))
-    return 'is not signed by an authority that is trusted here'
+  if (/SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY)|CERT_SIGNATURE/.test(code)) return 'is not signed by a trusted CA'
   return /^(CERT_|INVALID_CA|PATH_LENGTH)/.test(code) ? `is not trusted (${code})` : null
 }

@@ -199,7 +199,7 @@ export class ReplyDecoder {
     if (count < 0) return this.#emit(null)
     if (this.#stack.length >= REPLY_DEPTH_MAX)
       throw protocolError(`more than ${REPLY_DEPTH_MAX} aggregates inside each other`)
-    if (kind === 'push' && this.#stack.length > 0) throw protocolError('a push stands inside a reply')
+    if (kind === 'push' && this.#stack.length > 0) throw protocolError('a push message is inside a reply')
     const missing = kind === 'map' || kind === 'attribute' ? count * 2 : count
     this.#stack.push({kind, items: [], missing})
     if (missing === 0) this.#closeFull()
@@ -268,7 +268,7 @@ function checkType(type: string): void {
 
 function parseSimple(type: string, rest: Buffer): Reply {
   checkType(type)
-  if (rest.includes(CR)) throw protocolError('a carriage return stands inside a line')
+  if (rest.includes(CR)) throw protocolError('a carriage return is inside a line')
   const text = type === '+' || type === '-' ? rest.toString() : rest.toString('latin1')
   switch (type) {
     case '+':

@@ -152,7 +152,7 @@ export class Subscription implements AsyncIterableIterator<SubscriptionEvent>, A
 
   #take(): SubscriptionEvent | undefined {
     if (this.#dropped > 0) {
-      const detail = `${this.#dropped} messages were dropped because nobody read them`
+      const detail = `${this.#dropped} messages were dropped because they were not read`
       this.#dropped = 0
       return {type: 'gap', reason: 'overflow', detail}
     }

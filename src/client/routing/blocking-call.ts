@@ -30,8 +30,7 @@ import type {Routes} from './routes.ts'
 /** Longer than this is for ever: timers do not count further. */
 const FOR_EVER_MS = 2 ** 30
 const UNBLOCK_PAUSE_MS = 10
-const LOST_HINT =
-  'Something may have been taken for it on the way. With `idempotent: true` the call waits on all the same.'
+const LOST_HINT = 'Something may have been taken for it on the way. With `idempotent: true` the call keeps waiting.'
 const nothing = (): void => undefined
 
 /** Nothing was taken, or it does no harm: there may be another try. */

@@ -18,20 +18,20 @@ function sub(
 export const ACL_SPEC: CommandSpec = {
   ...sub('acl', -2, [], 'Users, and what each may do. They are the same on all nodes.'),
   subcommands: [
-    sub('setuser', -3, ADMIN, 'Makes a user, or changes it by these rules.', [
+    sub('setuser', -3, ADMIN, 'Creates or changes a user with these rules.', [
       USER,
       {name: 'rule', type: 'string', optional: true, multiple: true},
     ]),
-    sub('getuser', 3, ADMIN, 'Gives the rules of a user.', [USER]),
+    sub('getuser', 3, ADMIN, 'Returns the rules of a user.', [USER]),
     sub('deluser', -3, ADMIN, 'Deletes users and closes their connections.', [{...USER, multiple: true}]),
-    sub('list', 2, ADMIN, 'Gives each user with its rules, as a line.'),
-    sub('users', 2, ADMIN, 'Gives the names of all users.'),
-    sub('whoami', 2, OPEN, 'Gives the user of this connection.'),
-    sub('cat', -2, OPEN, 'Gives the categories, or the commands of one.', [
+    sub('list', 2, ADMIN, 'Returns each user with its rules, as a line.'),
+    sub('users', 2, ADMIN, 'Returns the names of all users.'),
+    sub('whoami', 2, OPEN, 'Returns the user of this connection.'),
+    sub('cat', -2, OPEN, 'Returns the categories, or the commands of one.', [
       {name: 'category', type: 'string', optional: true},
     ]),
-    sub('genpass', -2, OPEN, 'Gives a random password.', [{name: 'bits', type: 'integer', optional: true}]),
-    sub('log', -2, ADMIN, 'Gives what this node has denied last, or forgets it.', [
+    sub('genpass', -2, OPEN, 'Returns a random password.', [{name: 'bits', type: 'integer', optional: true}]),
+    sub('log', -2, ADMIN, 'Returns what this node has denied last, or forgets it.', [
       {
         name: 'operation',
         type: 'oneof',
@@ -49,6 +49,6 @@ export const ACL_SPEC: CommandSpec = {
     ]),
     sub('load', 2, ADMIN, "Replaces the cluster's users by those in this node's --acl-file."),
     sub('save', 2, [...ADMIN, 'no_multi'], "Writes the cluster's users into this node's --acl-file."),
-    sub('help', 2, ['loading', 'stale'], 'Gives this text.'),
+    sub('help', 2, ['loading', 'stale'], 'Returns this text.'),
   ],
 }

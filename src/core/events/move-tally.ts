@@ -68,7 +68,7 @@ function eventOf({beganAt, lastAt, buckets, to, isBalancing, by}: Move): EventFa
   if (moved + copied === 0) return null
   const parts = [
     ...(moved > 0 ? [`${countText(moved, 'bucket')} moved to ${listText([...to])}`] : []),
-    ...(copied > 0 ? [`${countText(copied, 'bucket')} got a new copy`] : []),
+    ...(copied > 0 ? [`${countText(copied, 'bucket')} got a new replica`] : []),
   ]
   const durationMs = Math.round(lastAt - beganAt)
   return {

@@ -15,7 +15,7 @@ export const PUBSUB_SPECS: readonly CommandSpec[] = [
     group: 'pubsub',
     since: '2.0.0',
     complexity: 'O(N) where N is the number of channels',
-    summary: 'Listens to channels.',
+    summary: 'Subscribes to channels.',
     args: [{name: 'channel', type: 'string', multiple: true}],
   },
   {
@@ -25,7 +25,7 @@ export const PUBSUB_SPECS: readonly CommandSpec[] = [
     group: 'pubsub',
     since: '2.0.0',
     complexity: 'O(N) where N is the number of channels',
-    summary: 'Listens to these channels no more, or to none.',
+    summary: 'Unsubscribes from these channels, or from all.',
     args: [{name: 'channel', type: 'string', optional: true, multiple: true}],
   },
   {
@@ -35,7 +35,7 @@ export const PUBSUB_SPECS: readonly CommandSpec[] = [
     group: 'pubsub',
     since: '2.0.0',
     complexity: 'O(N) where N is the number of patterns',
-    summary: 'Listens to all channels whose names match the patterns.',
+    summary: 'Subscribes to all channels whose names match the patterns.',
     args: [{name: 'pattern', type: 'pattern', multiple: true}],
   },
   {
@@ -45,7 +45,7 @@ export const PUBSUB_SPECS: readonly CommandSpec[] = [
     group: 'pubsub',
     since: '2.0.0',
     complexity: 'O(N) where N is the number of patterns',
-    summary: 'Listens to these patterns no more, or to none.',
+    summary: 'Unsubscribes from these patterns, or from all.',
     args: [{name: 'pattern', type: 'pattern', optional: true, multiple: true}],
   },
   {
@@ -56,7 +56,7 @@ export const PUBSUB_SPECS: readonly CommandSpec[] = [
     group: 'pubsub',
     since: '7.0.0',
     complexity: 'O(N) where N is the number of channels',
-    summary: 'Listens to sharded channels, at the master of their bucket.',
+    summary: 'Subscribes to sharded channels, at the master of their bucket.',
     args: [{name: 'shardchannel', type: 'string', multiple: true}],
   },
   {
@@ -67,7 +67,7 @@ export const PUBSUB_SPECS: readonly CommandSpec[] = [
     group: 'pubsub',
     since: '7.0.0',
     complexity: 'O(N) where N is the number of channels',
-    summary: 'Listens to these sharded channels no more, or to none.',
+    summary: 'Unsubscribes from these sharded channels, or from all.',
     args: [{name: 'shardchannel', type: 'string', optional: true, multiple: true}],
   },
   {
@@ -77,7 +77,7 @@ export const PUBSUB_SPECS: readonly CommandSpec[] = [
     group: 'pubsub',
     since: '2.0.0',
     complexity: 'O(N+M) where N is the number of subscribers and M the number of patterns',
-    summary: 'Sends a message to the listeners of a channel at every node; answers how many there are at this one.',
+    summary: 'Sends a message to the subscribers of a channel at every node; answers how many there are at this one.',
     args: [
       {name: 'channel', type: 'string'},
       {name: 'message', type: 'string'},
@@ -91,7 +91,7 @@ export const PUBSUB_SPECS: readonly CommandSpec[] = [
     group: 'pubsub',
     since: '7.0.0',
     complexity: 'O(N) where N is the number of subscribers',
-    summary: 'Sends a message to the listeners of a sharded channel, at the master of its bucket.',
+    summary: 'Sends a message to the subscribers of a sharded channel, at the master of its bucket.',
     args: [
       {name: 'shardchannel', type: 'string'},
       {name: 'message', type: 'string'},
@@ -105,7 +105,7 @@ export const PUBSUB_SPEC: CommandSpec = {
   flags: [],
   group: 'pubsub',
   since: '2.8.0',
-  summary: 'Who is subscribed to what, at this node.',
+  summary: 'Describes the subscriptions on this node.',
   subcommands: [
     {
       name: 'channels',
@@ -113,7 +113,7 @@ export const PUBSUB_SPEC: CommandSpec = {
       flags: LOOKING,
       group: 'pubsub',
       since: '2.8.0',
-      summary: 'Lists the channels that have listeners.',
+      summary: 'Lists the channels that have subscribers.',
       args: [{name: 'pattern', type: 'pattern', optional: true}],
     },
     {
@@ -122,7 +122,7 @@ export const PUBSUB_SPEC: CommandSpec = {
       flags: LOOKING,
       group: 'pubsub',
       since: '2.8.0',
-      summary: 'Counts the listeners of channels.',
+      summary: 'Counts the subscribers of channels.',
       args: [{name: 'channel', type: 'string', optional: true, multiple: true}],
     },
     {
@@ -131,7 +131,7 @@ export const PUBSUB_SPEC: CommandSpec = {
       flags: LOOKING,
       group: 'pubsub',
       since: '2.8.0',
-      summary: 'Counts the patterns that have listeners.',
+      summary: 'Counts the patterns that have subscribers.',
     },
     {
       name: 'shardchannels',
@@ -139,7 +139,7 @@ export const PUBSUB_SPEC: CommandSpec = {
       flags: LOOKING,
       group: 'pubsub',
       since: '7.0.0',
-      summary: 'Lists the sharded channels that have listeners.',
+      summary: 'Lists the sharded channels that have subscribers.',
       args: [{name: 'pattern', type: 'pattern', optional: true}],
     },
     {
@@ -148,7 +148,7 @@ export const PUBSUB_SPEC: CommandSpec = {
       flags: LOOKING,
       group: 'pubsub',
       since: '7.0.0',
-      summary: 'Counts the listeners of sharded channels.',
+      summary: 'Counts the subscribers of sharded channels.',
       args: [{name: 'shardchannel', type: 'string', optional: true, multiple: true}],
     },
     {

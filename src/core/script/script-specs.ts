@@ -83,20 +83,20 @@ export const SCRIPT_SPEC = container('script', '2.6.0', 'The scripts that the cl
   ['exists', -3, ['noscript'], 'Says which of these scripts are known.', {...text('sha1'), multiple: true}],
   ['flush', -2, ['noscript'], 'Forgets all scripts, on every node.', FLUSH_MODE],
   KILL,
-  ['load', 3, ['noscript', 'stale'], 'Makes a script known to every node, and gives its SHA-1.', text('script')],
-  ['show', 3, ['noscript'], 'Gives the source of a script.', text('sha1')],
+  ['load', 3, ['noscript', 'stale'], 'Makes a script known to every node, and returns its SHA-1.', text('script')],
+  ['show', 3, ['noscript'], 'Returns the source of a script.', text('sha1')],
 ])
 
 export const FUNCTION_SPEC = container('function', '7.0.0', 'The libraries of functions that the cluster has.', [
   ['delete', 3, ['write', 'noscript'], 'Deletes a library, on every node.', text('library-name')],
-  ['dump', 2, ['noscript'], 'Gives all libraries, for FUNCTION RESTORE.'],
+  ['dump', 2, ['noscript'], 'Returns all libraries, for FUNCTION RESTORE.'],
   ['flush', -2, ['write', 'noscript'], 'Deletes all libraries, on every node.', FLUSH_MODE],
   KILL,
   [
     'list',
     -2,
     ['noscript'],
-    'Gives libraries and their functions.',
+    'Returns libraries and their functions.',
     {...text('library-name-pattern'), token: 'LIBRARYNAME', optional: true},
     {...word('WITHCODE'), optional: true},
   ],

@@ -149,10 +149,10 @@ export class LatencyMonitor {
 /** What each event means, for LATENCY DOCTOR. */
 export const ADVICE: Readonly<Record<string, string>> = {
   command:
-    'Commands took long. SLOWLOG GET shows which: large maps read whole, KEYS, FLUSHALL, or long pipelines, whose time counts as one.',
+    'Commands took long. SLOWLOG GET shows which: large hashes read in full, KEYS, FLUSHALL, or long pipelines, whose time counts as one.',
   'fast-command':
     'Commands that are always quick took long: the process did not get its core, or very long values were sent.',
   'background-work': 'Expiry, eviction, freeing or copying of buckets held the loop up.',
-  'loop-stall': 'The event loop was held up by anything at all: look which other event has the same times.',
+  'loop-stall': 'The event loop was delayed, for any reason: see which other event has the same times.',
   gc: 'The garbage collector of the JavaScript heap stopped the process. Data is not kept there: many clients or long pipelines are.',
 }

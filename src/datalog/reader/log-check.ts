@@ -95,12 +95,12 @@ export class LogChecker implements EntryVisitor {
     const {bucket, epoch, seq} = line
     if (this.#positions.line(kind, line)) {
       const isImageCut = kind === LOG_IMAGE_END && this.#isTainted[bucket] === 1
-      if (isImageCut) this.#misfit(bucket, `a part of its image may be missing, that ends at ${point(line)}`)
+      if (isImageCut) this.#misfit(bucket, `a part of its snapshot may be missing; the snapshot ends at ${point(line)}`)
       if (kind === LOG_IMAGE_BEGIN || kind === LOG_IMAGE_END) this.#isTainted[bucket] = 0
       return
     }
     const at = this.#at(bucket)
-    const what = kind === LOG_IMAGE_END ? 'the end of its image' : 'the change of its epoch'
+    const what = kind === LOG_IMAGE_END ? 'the end of its snapshot' : 'the change of its epoch'
     const words = `${what} at ${point({epoch, seq})} does not follow ${this.#standing(bucket)}`
     if (seq > at.seq && this.#positions.state[bucket] !== LOG_NONE) this.#goOn(bucket, {epoch, seq}, words)
     else this.#misfit(bucket, words)

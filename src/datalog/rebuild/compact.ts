@@ -306,14 +306,14 @@ async function checkImages(
   for (const bucket of summary.known) {
     const isThere = check.stateOf(bucket) === BUCKET_WHOLE
     if (isThere && check.epoch[bucket] === epoch[bucket] && check.seq[bucket] === seq[bucket]) continue
-    throw damaged(first, 0, `the image of bucket ${bucket} is not what was written`)
+    throw damaged(first, 0, `the snapshot of bucket ${bucket} is not what was written`)
   }
 }
 
 function interrupted(): KvError {
   return new KvError(
     'E_INTERRUPTED',
-    'Interrupted: the log has the same content as before.',
+    'Interrupted: the log has the same data as before.',
     'Run the same command again.',
   )
 }

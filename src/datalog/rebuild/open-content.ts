@@ -80,7 +80,7 @@ function readingsOf(what: string, path: string, read: FileReader): Pick<Content,
     survey: () => surveyFile(read),
     rebuild: async (options) => {
       if (options.until === undefined) return rebuildFile(read, options)
-      throw new KvError('E_USAGE', `${path} is a ${what}: it holds one moment, so --until says nothing.`)
+      throw new KvError('E_USAGE', `${path} is a ${what}: it holds one moment, so --until does not apply.`)
     },
     close: async () => undefined,
   }

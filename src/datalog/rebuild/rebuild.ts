@@ -278,10 +278,13 @@ export function requireContent({summary, outline}: Rebuilt, path: string, until?
   const first = outline?.firstWholeTime ?? NEVER
   if (until !== undefined && first !== NEVER && until < first) {
     const [wanted, begin] = [new Date(until).toISOString(), new Date(first).toISOString()]
-    throw new KvError('E_USAGE', `The log ${path} has no content at ${wanted}: its first image was whole at ${begin}.`)
+    throw new KvError(
+      'E_USAGE',
+      `The log ${path} has no data at ${wanted}: its first snapshot was complete at ${begin}.`,
+    )
   }
   const whose = outline === null || first === NEVER ? '' : ' of these buckets'
-  throw new KvError('E_USAGE', `The log ${path} has no whole image${whose}: there is no content in it.`)
+  throw new KvError('E_USAGE', `The log ${path} has no complete snapshot${whose}, so it holds no data.`)
 }
 
 /** The numbers of partitions that have any of these buckets. */

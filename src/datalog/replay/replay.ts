@@ -101,8 +101,8 @@ function refuseChanged(path: string, earlier: ReplayProgress | null, {end}: Rebu
   if (end?.segment === earlier.end.segment && end.offset === earlier.end.offset) return
   throw new KvError(
     'E_REPLAY_STATE',
-    `The log was compacted or cut since the replay began that ${path} tells of.`,
-    'Remove that file to begin anew (with --mode overwrite).',
+    `The log was compacted or cut since the start of the replay recorded in ${path}.`,
+    'Remove that file to start again (with --mode overwrite).',
   )
 }
 
@@ -219,8 +219,8 @@ class Run {
   #goOnWith(error: unknown): unknown {
     if (!(error instanceof KvError) || error.code === 'E_REPLAY_STATE') return error
     const {keys} = this.#report.written
-    const text = `${error.message} The replay stopped after ${counted(keys)} of this run; how far it has come is in ${this.#path}.`
-    const hint = [error.hint, 'Run the same command again to go on.'].filter(Boolean).join(' ')
+    const text = `${error.message} The replay stopped after ${counted(keys)} of this run; its progress is in ${this.#path}.`
+    const hint = [error.hint, 'Run the same command again to resume.'].filter(Boolean).join(' ')
     return new KvError(error.code, text, hint)
   }
 

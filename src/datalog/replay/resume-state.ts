@@ -58,7 +58,7 @@ export async function readProgress(path: string): Promise<ReplayProgress | null>
     throw unusable(path, `cannot be read: ${describeErrno(error)}`)
   }
   const progress = parse(text)
-  if (progress === null) throw unusable(path, 'is none of this version of kv, or damaged')
+  if (progress === null) throw unusable(path, 'is damaged, or from another version of kv')
   return progress
 }
 
@@ -100,7 +100,7 @@ export async function removeProgress(path: string): Promise<void> {
 function unusable(path: string, words: string): KvError {
   return new KvError(
     'E_REPLAY_STATE',
-    `The file ${path}, which keeps how far the replay has come, ${words}.`,
-    'Make room for it, or remove it to begin anew (with --mode overwrite). In a read-only folder: replay a link to the log that lies elsewhere.',
+    `The file ${path}, which records the progress of the replay, ${words}.`,
+    'Make room for it, or remove it to start again (with --mode overwrite). In a read-only folder: link to the log from a writable folder, and replay the link.',
   )
 }

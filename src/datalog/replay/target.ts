@@ -136,7 +136,7 @@ async function ask(client: ClusterClient): Promise<TargetFacts> {
     throw new KvError(
       'E_TARGET',
       `The target does not serve ${unserved} of the ${BUCKET_COUNT} buckets (hash slots) now.`,
-      'Mend it first: `kv cluster check` for a kv cluster, `redis-cli --cluster check` for a Redis cluster.',
+      'Fix it first: `kv cluster check` for a kv cluster, `redis-cli --cluster check` for a Redis cluster.',
     )
   }
   const sizes = await Promise.all(masters.map(async (master) => Number(await callAt(client, master, ['DBSIZE']))))

@@ -82,7 +82,7 @@ export async function* scanSegment(
 async function* endBehindFoot(source: SegmentSource, foot: Block): AsyncGenerator<Scanned, void> {
   const rest = await source.read(foot.end, LOG_READ_BYTES)
   const end = foot.end + rest.length
-  if (rest.length > 0) yield {kind: 'damage', offset: foot.end, end, words: 'something stands behind the footer'}
+  if (rest.length > 0) yield {kind: 'damage', offset: foot.end, end, words: 'there is data after the footer'}
   yield {kind: 'end', offset: foot.end, isSealed: true, torn: null}
 }
 

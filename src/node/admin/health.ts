@@ -71,8 +71,8 @@ export class Readiness {
     const problem = cluster?.disk?.problem ?? ''
     if (!cluster || problem === '') return []
     const isNeeded = !cluster.isAdmitted || cluster.map.isUsable(cluster.selfSlot)
-    const text = `what this node holds cannot be written to its disk: ${problem}`
-    return [check('own-disk', isNeeded, `${text}; writes are refused, reads go on`, `${text}; others take over`)]
+    const text = `this node cannot write its data to disk: ${problem}`
+    return [check('own-disk', isNeeded, `${text}; writes are refused, reads still work`, `${text}; others take over`)]
   }
 
   #copiesCheck(): Check {

@@ -15,8 +15,10 @@ const gauge = (name: string, help: string, read: Metric['read'], labels?: string
 })
 
 export const CLUSTER_METRICS: readonly Metric[] = [
-  gauge('kv_cluster_joined', '1 if the node is a member, or needs to be none.', ({engine: {cluster, isReading}}) =>
-    flag(cluster === null ? !isReading : cluster.isAdmitted && !cluster.isGone),
+  gauge(
+    'kv_cluster_joined',
+    '1 if the node is a member of its cluster, or does not need to be.',
+    ({engine: {cluster, isReading}}) => flag(cluster === null ? !isReading : cluster.isAdmitted && !cluster.isGone),
   ),
   gauge('kv_cluster_lease_held', '1 if it may answer reads: its lease from the leader holds.', ({engine}) =>
     flag(engine.cluster?.hasLease ?? !engine.isReading),
@@ -24,17 +26,17 @@ export const CLUSTER_METRICS: readonly Metric[] = [
   gauge('kv_cluster_members', 'Members of the cluster.', ({view}) => view.members.length),
   gauge(
     'kv_cluster_members_down',
-    'Members that are taken to be down.',
+    'Members that are considered down.',
     ({view}) => view.members.filter(({isDown}) => isDown).length,
   ),
   gauge(
     'kv_cluster_map_revision',
-    'Revision of the agreed map, as far as this node knows it.',
+    'Revision of the cluster map, as far as this node knows it.',
     ({view}) => view.revision,
   ),
   gauge(
     'kv_cluster_buckets_served',
-    'Buckets of the cluster whose master lives; 16384 is all. 0 without a lease: this node cannot know.',
+    'Buckets of the cluster whose master is up; 16384 is all. 0 without a lease: this node cannot know.',
     ({engine}) => (engine.cluster === null && engine.isReading ? 0 : servedCount(engine)),
   ),
   gauge(
@@ -44,7 +46,7 @@ export const CLUSTER_METRICS: readonly Metric[] = [
   ),
   gauge(
     'kv_moves_in_progress',
-    'Buckets of the cluster that are on their way: copies being made, masters handed over.',
+    'Buckets of the cluster that are moving: replicas being created, masters being handed over.',
     ({view: {map}}) => [
       {value: countOf(map.syncing), labels: {kind: 'copy'}},
       {value: countOf(map.target), labels: {kind: 'master'}},
@@ -53,12 +55,12 @@ export const CLUSTER_METRICS: readonly Metric[] = [
   ),
   gauge(
     'kv_copies_sending',
-    'Images of buckets that this node sends at the moment.',
+    'Bucket snapshots that this node is sending.',
     ({engine}) => engine.cluster?.master.copier.count ?? 0,
   ),
   gauge(
     'kv_buckets',
-    'Buckets of this node: of which it is master, of which it has a copy.',
+    'Buckets of which this node is master or replica.',
     (s) => {
       const slot = selfSlot(s)
       const masters = s.view.masters[slot] ?? 0
@@ -82,7 +84,7 @@ export const CLUSTER_METRICS: readonly Metric[] = [
       })),
   },
   gauge('kv_raft_term', 'Term of Raft.', ({engine}) => engine.cluster?.raft.term ?? null),
-  gauge('kv_raft_is_leader', '1 if this node leads.', ({engine: {cluster}}) =>
+  gauge('kv_raft_is_leader', '1 if this node is the leader.', ({engine: {cluster}}) =>
     cluster ? flag(cluster.raft.leader === cluster.self.id) : null,
   ),
   gauge('kv_raft_has_leader', '1 if it knows of a leader.', ({engine: {cluster}}) =>
@@ -96,7 +98,7 @@ export const CLUSTER_METRICS: readonly Metric[] = [
   ),
   gauge(
     'kv_peer_unacknowledged_bytes',
-    'Sent to this member and not yet acknowledged: how far its copies are behind.',
+    'Sent to this member and not yet acknowledged: how far its replicas lag.',
     (s) => perPeer(s, ({unackedBytes}) => unackedBytes),
     'peer',
   ),
@@ -123,7 +125,7 @@ export const CLUSTER_METRICS: readonly Metric[] = [
   {
     name: 'kv_log_gaps_total',
     type: 'counter',
-    help: 'Gaps in the data log of this node: changes that it missed, healed by images.',
+    help: 'Gaps in the data log of this node: changes that it missed, repaired by snapshots.',
     read: ({engine}) => engine.cluster?.recorder?.gaps ?? null,
   },
   gauge(

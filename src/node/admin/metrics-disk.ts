@@ -11,19 +11,15 @@ function diskOf({engine}: Sources): OwnDisk | null {
 }
 
 export const DISK_METRICS: readonly Metric[] = [
-  gauge('kv_disk_ok', '0 while what the node holds cannot be written to its disk.', (sources) => {
+  gauge('kv_disk_ok', '0 while the node cannot write its data to disk.', (sources) => {
     const disk = diskOf(sources)
     return disk && flag(disk.problem === '')
   }),
-  gauge(
-    'kv_disk_complete',
-    '1 if all that the node holds is on its disk, but for changes of the last moment.',
-    (sources) => {
-      const disk = diskOf(sources)
-      return disk && flag(disk.journal.isComplete)
-    },
-  ),
-  gauge('kv_disk_log_bytes', 'Size of the files in which the node keeps what it holds.', (sources) =>
+  gauge('kv_disk_complete', "1 if all the node's data is on disk, except the most recent changes.", (sources) => {
+    const disk = diskOf(sources)
+    return disk && flag(disk.journal.isComplete)
+  }),
+  gauge('kv_disk_log_bytes', "Size of the node's data files.", (sources) =>
     diskOf(sources) ? (sources.facts.ownLog?.bytes ?? null) : null,
   ),
   gauge('kv_disk_pending_bytes', 'Changes that are not durable on its disk yet.', (sources) =>

@@ -33,13 +33,13 @@ const counter = (name: string, help: string, read: Metric['read'], labels?: stri
 const NODE_METRICS: readonly Metric[] = [
   gauge(
     'kv_build_info',
-    'Always 1; what runs is in the labels.',
+    'Always 1; the labels describe the software.',
     () => [{value: 1, labels: {version: KV_VERSION, node: process.version}}],
     'version, node',
   ),
   gauge(
     'kv_node_info',
-    'Always 1; who it is.',
+    'Always 1; the labels identify the node.',
     ({engine, facts}) => [{value: 1, labels: {node_id: engine.nodeId, address: formatAddress(facts)}}],
     'node_id, address',
   ),
@@ -47,7 +47,7 @@ const NODE_METRICS: readonly Metric[] = [
 
 const CLIENT_METRICS: readonly Metric[] = [
   gauge('kv_clients_connected', 'Clients that are connected.', ({clients}) => clients),
-  gauge('kv_clients_max', 'Clients that may be connected.', ({facts}) => facts.maxClients),
+  gauge('kv_clients_max', 'Maximum number of clients.', ({facts}) => facts.maxClients),
   gauge(
     'kv_requests_waiting',
     'Requests that wait for a bucket, a job or the end of a pause.',
@@ -56,12 +56,12 @@ const CLIENT_METRICS: readonly Metric[] = [
   counter('kv_connections_received_total', 'Clients that connected.', ({facts}) => facts.connectionsReceived),
   counter(
     'kv_connections_rejected_total',
-    'Clients that were turned away: too many.',
+    'Connections rejected at the client limit.',
     ({facts}) => facts.connectionsRejected,
   ),
   counter(
     'kv_connections_too_slow_total',
-    'Clients that were cut off: too far behind with reading.',
+    'Clients disconnected for reading their replies too slowly.',
     ({facts}) => facts.connectionsTooSlow,
   ),
   counter(
@@ -77,7 +77,7 @@ const CLIENT_METRICS: readonly Metric[] = [
   ),
   gauge(
     'kv_tls_certificate_expiry_timestamp_seconds',
-    "When the node's certificate, or one that it depends on, ends; absent without TLS.",
+    "When the node's certificate, or one that it depends on, expires; absent without TLS.",
     ({facts}) => (facts.tls ? facts.tls.expiresAt / 1000 : null),
   ),
   counter('kv_network_received_bytes_total', 'Bytes that came from clients.', ({facts}) => facts.bytesIn),
@@ -104,15 +104,15 @@ const COMMAND_METRICS: readonly Metric[] = [
     (s) => perCommand(s, ({usec}) => usec * US),
     'command',
   ),
-  counter('kv_error_replies_total', 'Errors that clients were answered.', ({engine}) => engine.stats.errorReplies),
+  counter('kv_error_replies_total', 'Error replies sent to clients.', ({engine}) => engine.stats.errorReplies),
   {
     name: 'kv_request_duration_seconds',
     type: 'histogram',
-    help: 'What a request took inside the node; one sample for each chunk that a client sent.',
+    help: 'Request latency inside the node; one sample per socket read.',
     labels: 'le',
     read: requestDurations,
   },
-  counter('kv_slowlog_entries_total', 'Entries that the slow log was given.', ({engine}) => engine.slowlog.added),
+  counter('kv_slowlog_entries_total', 'Entries added to the slow log.', ({engine}) => engine.slowlog.added),
 ]
 
 const DATA_METRICS: readonly Metric[] = [
@@ -122,8 +122,8 @@ const DATA_METRICS: readonly Metric[] = [
   ),
   counter('kv_keyspace_hits_total', 'Reads that found their key.', ({engine}) => engine.stats.keyspaceHits),
   counter('kv_keyspace_misses_total', 'Reads that did not find their key.', ({engine}) => engine.stats.keyspaceMisses),
-  counter('kv_expired_keys_total', 'Keys whose time came.', ({engine}) => engine.effects.expiredKeys),
-  counter('kv_expired_fields_total', 'Fields of maps whose time came.', ({engine}) => engine.effects.expiredFields),
+  counter('kv_expired_keys_total', 'Keys that expired.', ({engine}) => engine.effects.expiredKeys),
+  counter('kv_expired_fields_total', 'Hash fields that expired.', ({engine}) => engine.effects.expiredFields),
   counter(
     'kv_evicted_keys_total',
     'Keys that were evicted at the memory limit.',
@@ -137,7 +137,7 @@ const DATA_METRICS: readonly Metric[] = [
   ),
   gauge(
     'kv_memory_allocated_bytes',
-    'Memory that is kept for keys and values.',
+    'Memory reserved for keys and values.',
     ({engine}) => engine.keyspace.memory.stats().extentBytes,
   ),
   gauge('kv_memory_max_bytes', 'Limit for keys and values; 0: none.', ({engine}) => engine.eviction.maxBytes),
@@ -164,7 +164,7 @@ const SAVEFILE_METRICS: readonly Metric[] = [
 const LOOP_METRICS: readonly Metric[] = [
   gauge(
     'kv_event_loop_delay_seconds',
-    'How late the event loop was, in the last whole minute.',
+    'Event loop delay in the last full minute.',
     ({meter}) => {
       const {p50, p99, max} = meter.loopDelay
       return [['0.5', p50] as const, ['0.99', p99] as const, ['1', max] as const].map(([quantile, value]) => ({

@@ -29,7 +29,7 @@ export class ClientTrouble {
     this.#say(
       'slow',
       {client: address, name, unreadBytes: bytes},
-      `a client does not read what it is sent, and was cut off: ${cure}`,
+      `a client does not read its replies, and was disconnected: ${cure}`,
     )
   }
 
@@ -45,19 +45,19 @@ export class ClientTrouble {
 
   tooMany(maxClients: number): void {
     const cure = 'close some, or allow more: --max-clients, CONFIG SET maxclients'
-    this.#say('many', {maxClients}, `a client was turned away, since there are as many as may be: ${cure}`)
+    this.#say('many', {maxClients}, `a client was rejected, because the client limit is reached: ${cure}`)
   }
 
   /** It did not come as the port wants it. */
   refused(address: string, why: string): void {
-    this.#say(why, {client: address}, `a client was turned away: ${why}`)
+    this.#say(why, {client: address}, `a client was rejected: ${why}`)
   }
 
   /** A connection could not be accepted. */
   notAccepted({code, message}: NodeJS.ErrnoException): void {
     if (code === 'EMFILE' || code === 'ENFILE') {
       const cure = 'raise the limit before the node starts: ulimit -n 65536, or LimitNOFILE=65536 in its systemd unit'
-      this.#say(code, {code}, `a client was turned away, since this process may open no more files: ${cure}`)
+      this.#say(code, {code}, `a client was rejected, because this process is at its limit of open files: ${cure}`)
     } else this.#say(String(code), {code}, `a client could not be accepted: ${message}`)
   }
 

@@ -78,7 +78,7 @@ async function connect(
     if (error instanceof NotTls && !certificates!.settings.isOnly) return Connection.connect(address, options)
     if (!(error instanceof KvError) || error.code !== 'E_TLS') throw error
     const hint =
-      'all nodes need --tls-cert, --tls-key and --tls-ca of one authority, before one of them gets --tls-only'
+      'all nodes need --tls-cert, --tls-key and --tls-ca from the same CA, before one of them gets --tls-only'
     throw new KvError('E_TLS', error.message, hint)
   }
 }

@@ -160,7 +160,7 @@ export class FactsKeeper {
       await storage.saveFacts(facts)
     } catch (error) {
       if (this.#saved === text) this.#saved = ''
-      this.#log.warn({error: String(error)}, 'where the peers are was not written down')
+      this.#log.warn({error: String(error)}, 'the addresses of the peers could not be saved')
     }
   }
 

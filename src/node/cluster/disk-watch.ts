@@ -19,11 +19,11 @@ export class DiskWatch {
     const wasWell = this.#engine.diskProblem === ''
     if (wasWell === (trouble === null)) return false
     this.#engine.diskProblem = trouble === null ? '' : `${trouble.message}; ${trouble.hint}`
-    if (trouble === null) this.#log.info({}, 'the agreed log can be written again: this node votes')
+    if (trouble === null) this.#log.info({}, 'the Raft log can be written again: this node votes')
     else
       this.#log.error(
         {error: trouble.message, hint: trouble.hint},
-        'the agreed log cannot be written: no vote until it can',
+        'the Raft log cannot be written: this node does not vote until it can',
       )
     return !wasWell
   }
@@ -32,7 +32,7 @@ export class DiskWatch {
   fail(error: Error): void {
     if (this.failure) return
     this.failure = error
-    const words = 'the agreed log cannot be written: this node takes no part in agreement any more'
+    const words = 'the Raft log cannot be written: this node no longer takes part in consensus'
     this.#log.error({error: error.message}, words)
   }
 }

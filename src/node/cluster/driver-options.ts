@@ -56,7 +56,9 @@ export interface ClusterDriverOptions {
 /** Errors: E_JOIN: a node that holds no data cannot found a cluster. */
 export function requireData({isVoterOnly, dataLog}: ClusterDriverOptions): void {
   if (!isVoterOnly) return
-  const what = dataLog ? 'a data log is of a cluster' : 'a node that only votes has no data to found a cluster with'
+  const what = dataLog
+    ? 'a data log is of a cluster'
+    : 'a node that only votes holds no data, so it cannot create a cluster'
   throw new KvError('E_JOIN', what, 'name a node of the cluster with --join host:port')
 }
 

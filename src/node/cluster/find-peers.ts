@@ -109,7 +109,7 @@ export function noneToJoin({problems, isElsewhere, hint}: NoneFound): KvError {
 }
 
 const GIVEN_UP_HINT =
-  'what its data dir has is of before that. Start it with another --data-dir and --join host:port: it gets its data from the others'
+  'its data dir is older than that. Start it with another --data-dir and --join host:port: it gets its data from the others'
 
 /**
  * Has its cluster gone on without this node, as a person decided (core/cluster/recovery/survivor.ts)? Not if others that it knows are in a cluster with it: then that one is
@@ -127,7 +127,7 @@ export function notLetIn(why: string): KvError {
   const hint = reason.includes('secret')
     ? 'nodes of one cluster need the same --secret-file'
     : /certificate|TLS/.test(reason)
-      ? 'nodes of one cluster need certificates of one authority: --tls-cert, --tls-key, --tls-ca'
+      ? 'nodes of one cluster need certificates from the same CA: --tls-cert, --tls-key, --tls-ca'
       : reason === NEEDS_PASSWORD
         ? 'start it with --password-file; a cluster forgets its password with CONFIG SET requirepass "" on a node that runs'
         : 'see `kv cluster status` on a node of that cluster'
@@ -161,7 +161,11 @@ export function requireReach(
 ): void {
   if (local === remote || isLoopback(remote)) return
   const problem = (whose: string, host: string, fix: string): KvError =>
-    new KvError('E_ADDRESS', `${whose} is known to others as ${host}, which is no way to another machine.`, fix)
+    new KvError(
+      'E_ADDRESS',
+      `${whose} is known to others as ${host}, which cannot be reached from another machine.`,
+      fix,
+    )
   const flag = isLoopback(self.listensOn) ? '--host' : '--announce'
   if (isLoopback(self.host)) throw problem('this node', self.host, `start it with ${flag} ${unmapped(local)}`)
   if (isLoopback(itsHost)) throw problem('it', itsHost, `start ${formatAddress(asked)} with --announce ${asked.host}`)

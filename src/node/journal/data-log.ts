@@ -120,7 +120,7 @@ export class DataLog implements LogSink {
   #renew(segment: number): void {
     const buckets = this.#writer?.neededBy(segment) ?? []
     if (buckets.length === 0) return
-    this.#log.debug({segment, buckets: buckets.length}, 'new images are asked for, so that old segments can be removed')
+    this.#log.debug({segment, buckets: buckets.length}, 'requesting new snapshots, so that old segments can be removed')
     this.#host?.renew(buckets)
   }
 

@@ -155,7 +155,7 @@ export class JournalFolder implements JournalSink {
     this.#isUpkeepOk = true
     const problem = (): string => {
       if (writer !== this.#writer) return this.#problem || 'the disk has failed meanwhile'
-      if (host.mode() === 'no') return 'the cluster writes nothing to its disks any more'
+      if (host.mode() === 'no') return 'the cluster no longer writes to disk'
       return this.#isUpkeepOk ? '' : 'old segments could not be removed'
     }
     const rewritten = rewriteJournal(this.dir, writer, {...host, problem}).then(() => this.#meter.look())
@@ -302,7 +302,7 @@ export class JournalFolder implements JournalSink {
     this.#waiting = []
     this.#problem = systemWords(error)
     const {message, hint} = logError(this.dir, error)
-    this.#log.error({dir: this.dir, error: message, hint}, 'what this node holds cannot be written to its disk')
+    this.#log.error({dir: this.dir, error: message, hint}, 'this node cannot write its data to disk')
     this.#host?.failed(this.#problem)
     this.#mending = this.#mend(writer)
   }

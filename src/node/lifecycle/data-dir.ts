@@ -97,7 +97,7 @@ async function identify(path: string, log: NodeLog): Promise<NodeFile> {
   const fresh = {nodeId: newNodeId(), isMember: false}
   await writeNodeFile(path, fresh)
   if (found) {
-    const words = `the folder ${RAFT} is gone, and with it what this node agreed to as a member of its cluster: it is a new node from now on`
+    const words = `the folder ${RAFT} is missing, and with it this node's Raft state: it is a new node from now on`
     const cure = `if it does not find its cluster, name one of its nodes with --join; then: kv node remove ${found.nodeId}`
     log.warn({path, was: found.nodeId, nodeId: fresh.nodeId}, `${words}; ${cure}`)
   }

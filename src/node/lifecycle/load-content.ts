@@ -110,7 +110,7 @@ export function requireNoLoad({load}: NodeOptions): void {
   const path = load.join(' ')
   throw new KvError(
     'E_USAGE',
-    `This node has data of its own, as its data dir says, and --load ${path} would mix it with other content.`,
+    `This node has data of its own, as its data dir says, and --load ${path} would mix it with other data.`,
     `Start it without --load. What its cluster has lost comes back with a node that has nothing: kv node start --port 0 --join HOST:PORT --load ${path} --accept-loss`,
   )
 }
@@ -119,7 +119,7 @@ export function requireNoLoad({load}: NodeOptions): void {
 async function refuseLoad(path: string, options: NodeOptions, isFounder: boolean): Promise<void> {
   const {saveFile} = options
   const refuse = (why: string, hint: string): never => {
-    throw new KvError('E_USAGE', `--load ${path} is for a node that founds a new cluster, but ${why}.`, hint)
+    throw new KvError('E_USAGE', `--load ${path} is for a node that creates a new cluster, but ${why}.`, hint)
   }
   const hint = `Add --accept-loss to bring back what that cluster has lost. Or start it without --load, then bring the keys in with ${options.load!.some(isRedisPath) ? 'kv import' : 'kv log replay'}.`
   if (!options.acceptsLoss) {
@@ -142,7 +142,7 @@ function refuseMissing(path: string, missing: readonly number[]): void {
     missing.length < BUCKET_COUNT ? ' If they are gone, add --accept-loss to begin with these buckets empty.' : ''
   throw new KvError(
     'E_USAGE',
-    `${path} has no whole image of ${missing.length} buckets (${which}): nothing is known of them.`,
+    `${path} has no whole image of ${missing.length} buckets (${which}), so their data is unknown.`,
     `A node's log or savefile has only that node's buckets. Name those of the other nodes too: --load ${path} PATH...${rest}`,
   )
 }

@@ -236,7 +236,7 @@ export class Shutdown {
       throw new KvError(
         'E_SAVEFILE',
         `not stopped, because the savefile was not written: ${message}`,
-        'mend that and stop again; a second signal while it stops gives the data up',
+        'fix that and stop again; a second signal during the stop discards the data',
       )
     }
   }

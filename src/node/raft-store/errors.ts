@@ -24,11 +24,11 @@ export function unusable(folder: string, error: unknown, cure = 'then start the 
   if (error instanceof KvError) return error
   return new KvError(
     'E_RAFT_STORE',
-    `what Raft keeps in ${folder} cannot be read or written: ${describeErrno(error)}`,
-    `check the room on its disk and the rights of the user that runs kv; ${cure}`,
+    `the Raft state in ${folder} cannot be read or written: ${describeErrno(error)}`,
+    `check the free space on its disk and the permissions of the user that runs kv; ${cure}`,
   )
 }
 
 export function closedError(): KvError {
-  return new KvError('E_RAFT_STORE', 'what Raft keeps was closed: the node is stopping')
+  return new KvError('E_RAFT_STORE', 'the Raft store is closed: the node is stopping')
 }

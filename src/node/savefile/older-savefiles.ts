@@ -115,12 +115,12 @@ export class OlderSavefiles {
     if (buckets === null)
       return this.#log.warn(
         {kept, bytes},
-        'a file that lay in the place of the savefile is damaged or none of kv: it is kept under this name; delete it if nobody needs it',
+        "the file at the savefile's path is damaged or not a kv savefile: it is kept under this name; delete it if you do not need it",
       )
     const lost = `if they are lost, bring them back with one more node: kv node start --port 0 --join ${to} --load ${kept} --accept-loss`
     const served = `if they are served without its keys: kv log replay ${kept} --to ${to} --mode overwrite`
     const words = `an older savefile has keys in ${buckets} buckets that the new one lacks: it is kept under this name`
-    this.#log.warn({kept, buckets, bytes}, `${words}; ${lost}; ${served}; delete it if nobody needs it`)
+    this.#log.warn({kept, buckets, bytes}, `${words}; ${lost}; ${served}; delete it if you do not need it`)
   }
 
   /** Of too many the oldest goes whose buckets are all in newer ones. One that has the only keys of a bucket stays, and is named. */
@@ -138,13 +138,13 @@ export class OlderSavefiles {
     const oldest = spare.at(-1)
     if (oldest === undefined) {
       const words =
-        'so many older savefiles are kept, and each has keys of buckets that no newer one has: look through them, and delete what nobody needs'
+        'many older savefiles are kept, and each has keys of buckets that no newer one has: review them, and delete those you do not need'
       return this.#log.warn({count: names.length, folder: dirname(base)}, words)
     }
     await fsp.unlink(oldest)
     this.#log.warn(
       {removed: oldest},
-      `more than ${SAVEFILES_KEPT_MAX} older savefiles were kept: the oldest whose buckets newer ones have, too, is removed`,
+      `more than ${SAVEFILES_KEPT_MAX} older savefiles were kept: deleting the oldest one whose buckets are all in newer files`,
     )
   }
 }
@@ -186,7 +186,7 @@ async function keepAs(file: string, wanted: string): Promise<string> {
     throw new KvError(
       'E_SAVEFILE',
       `${file} has keys that the new savefile lacks, and cannot be kept as ${wanted}: ${describeErrno(error)}`,
-      `check the disk and the rights of ${dirname(file)}; or move that file away yourself`,
+      `check the disk and the permissions of ${dirname(file)}; or move that file away yourself`,
     )
   }
 }

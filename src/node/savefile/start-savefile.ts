@@ -27,12 +27,12 @@ export async function whomToJoin(
   if (isFinal)
     throw new KvError(
       'E_SAVEFILE',
-      `the savefile ${saveFile} has the content of a cluster that ended with this node; with --join it would not be loaded`,
+      `the savefile ${saveFile} has the data of a cluster whose last node was this one; with --join it would not be loaded`,
       `load it in a cluster of its own, without --join; or bring it into that cluster with kv log replay, then move it away`,
     )
   throw new KvError(
     'E_SAVEFILE',
-    `the savefile ${saveFile} has what a node had when it stopped and its cluster went on; this node is new there and would not load it`,
+    `the savefile ${saveFile} is from a node that stopped while its cluster kept running; this node is a new member and would not load it`,
     `start it with the --data-dir it had then; or move the file away, and if kv cluster check names lost buckets, add --load with its new name and --accept-loss`,
   )
 }

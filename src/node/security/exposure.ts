@@ -35,21 +35,21 @@ export function noteServing(
   if (!tls?.isOnly)
     log.warn(
       {host, port},
-      `plain text is taken: whoever is on the way can read data and passwords. Start every node with ${tls ? '' : '--tls-cert, and then with '}--tls-only`,
+      `plain text is accepted: anyone on the network path can read data and passwords. Start every node with ${tls ? '' : '--tls-cert, and then with '}--tls-only`,
     )
   if (users.isOpen)
     log.warn(
       {host, port},
-      'no password: whoever reaches this port can read and change all data. Start every node with --password-file FILE',
+      'no password: anyone who can reach this port can read and change all data. Start every node with --password-file FILE',
     )
   if (sentinelPort !== undefined && sentinelPassword === undefined)
     log.warn(
       {host},
-      'the sentinel port has no password: whoever reaches it can list the nodes and start a failover. Start every node with --sentinel-password-file FILE',
+      'the sentinel port has no password: anyone who can reach it can list the nodes and start a failover. Start every node with --sentinel-password-file FILE',
     )
   if (secret === undefined && !tls?.isOnly)
     log.warn(
       {host},
-      'no secret: whoever reaches the port for peers can join, and gets copies of the data. Start every node with --secret-file FILE',
+      'no secret: anyone who can reach the peer port can join and get a copy of the data. Start every node with --secret-file FILE',
     )
 }

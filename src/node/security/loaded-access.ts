@@ -27,7 +27,7 @@ export function refuseOpening({users}: Engine, options: NodeOptions, {path, cata
   throw new KvError(
     'E_USAGE',
     `${why}. This node would serve the data to everybody.`,
-    'Add --password-file FILE, or --acl-file FILE with its users. If it shall be open, add --allow-open.',
+    'Add --password-file FILE, or --acl-file FILE with its users. To allow that, add --allow-open.',
   )
 }
 

@@ -95,7 +95,7 @@ export class Certificates {
     if (this.expiresAt - now > TLS_EXPIRY_WARNING_MS || now - this.#warnedAt < DAY_MS) return
     this.#warnedAt = now
     const fields = {file: cert, expires: new Date(this.expiresAt).toISOString()}
-    const what = now > this.expiresAt ? 'has expired, and nobody can connect' : 'expires soon'
+    const what = now > this.expiresAt ? 'has expired, so no client can connect' : 'expires soon'
     this.#log.warn(fields, `the certificate ${what}: replace its files, which are read without a restart`)
   }
 

@@ -26,7 +26,7 @@ test('copies in one zone are a risk: wait while others are made, or ask for them
   expect(closeness(zoned('a', 'a', 'b'), {isBalancing: true})).toEqual([
     {
       ...problem,
-      text: '16,384 buckets have all copies in one zone: copies in others are being made. Wait for them.',
+      text: '16,384 buckets have all copies in one zone: replicas in other zones are being created. Wait for them.',
       command: 'kv cluster check --wait',
     },
   ])

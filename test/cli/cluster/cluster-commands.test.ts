@@ -63,7 +63,7 @@ test('kv node list and info: figures of those that answer, 7 if one does not', a
   const info = await run('node', 'info', 'abab', '--json')
   expect(JSON.parse(info.stdout)).toMatchObject({id: SELF_ID, isLeader: true, keys: 0, info: {redis_mode: 'cluster'}})
   expect(JSON.parse(info.stdout)).toMatchObject({unacknowledgedBytes: 0, logLagBytes: null, slowlogEntries: 0})
-  expect((await run('node', 'info', 'abab')).stdout).toMatch(/^behind +copies 0 B\nslow log +empty\n/m)
+  expect((await run('node', 'info', 'abab')).stdout).toMatch(/^behind +replicas 0 B\nslow log +empty\n/m)
   expect(await run('node', 'info', 'ffff')).toMatchObject({exit: 4, stdout: ''})
 })
 
@@ -91,7 +91,7 @@ test('kv node remove asks a person at a terminal, and takes only yes', async () 
   expect((await typed('y')).stdout).toContain('Nothing was done.')
   expect(fake.changes).toEqual([])
   const {stdout} = await typed('yes')
-  expect(stdout).toContain('Nothing is lost when 10.0.0.1:7000 (00000000) is forgotten. Type yes to do it: ')
+  expect(stdout).toContain('Nothing is lost when 10.0.0.1:7000 (00000000) is removed. Type yes to do it: ')
   expect(fake.changes).toEqual([{type: 'removed', node: idOf(1)}])
 })
 
@@ -102,9 +102,7 @@ test('Ctrl-C during kv buckets move: exit 130, and how to go on', async () => {
   await waitFor('the move is ordered', () => fake.changes.length >= 2)
   child.process.kill('SIGINT')
   expect(await child.exited).toBe(130)
-  expect(child.stderr()).toContain(
-    'Stopped: 0 of 10 buckets have moved. Those under way will still arrive. Run the same',
-  )
+  expect(child.stderr()).toContain('Stopped: 0 of 10 buckets have moved. Moves in progress will finish. Run the same')
 })
 
 test('kv buckets list, move and rebalance --dry-run', async () => {

@@ -51,7 +51,7 @@ describe('what is wrong', () => {
     ])
     fake.stage.copy(1, '0-16382')
     fake.stage.apply({type: 'assign', node: idOf(1), buckets: '16383'})
-    const text = 'Copies are being made: bucket (16383) has one copy. Do not stop a node now, wait for them.'
+    const text = 'Replicas are being created: bucket (16383) has one copy. Do not stop a node now, wait for them.'
     expect(await problems()).toMatchObject([{...making, buckets: '16383', text}])
     fake.stage.carryOut()
     expect(await problems()).toEqual([])
@@ -220,7 +220,7 @@ describe('reading', () => {
   test('another version of the state is refused', () => {
     const from = {host: 'h', port: 1}
     for (const text of ['', '[]', '{"version":1}', '{"version":2,"members":[],"ranges":[],"moves":[]}']) {
-      expect(() => parseState(text, from)).toThrow(/that this kv does not know/)
+      expect(() => parseState(text, from)).toThrow(/that this version of kv cannot read/)
     }
   })
 
@@ -330,8 +330,8 @@ describe('moving buckets', () => {
     fake.isMoving = false
     await expect(move('0-9', 1, {timeoutMs: 300})).rejects.toMatchObject({
       code: 'E_TIMEOUT',
-      message: 'Not done in time: 0 of 10 buckets have moved. Those under way will still arrive.',
-      hint: 'Run the same command again to go on.',
+      message: 'Not done in time: 0 of 10 buckets have moved. Moves in progress will finish.',
+      hint: 'Run the same command again to resume.',
     })
     const abort = new AbortController()
     fake.onLook = () => abort.abort()

@@ -73,7 +73,7 @@ test('commands reach the cores of a node by TLS, with a certificate as their use
   const at = `127.0.0.1:${node.port}`
   for (const [flags, words] of [
     [`-n ${at}`, /only TLS.*--tls --ca FILE/],
-    [`-n rediss://${at}`, /not signed by an authority.*--ca FILE/],
+    [`-n rediss://${at}`, /not signed by a trusted CA.*--ca FILE/],
     [`-n ${at} --ca ${ada.ca}`, /wants a client certificate.*--cert FILE/],
     [`-n ${at} --ca ${ada.ca} --cert ${ada.cert} --cert-key ${tls.key}`, /key is not that of the certificate/],
   ] as const)

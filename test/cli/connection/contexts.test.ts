@@ -70,7 +70,7 @@ test('list, use, remove; the file is the user own, and whole', async () => {
   expect((await run(['context', 'list'])).stdout).toMatch(
     /^ +NAME +NODE .*\n +a +10\.0\.0\.1 .*\n\* +b +10\.0\.0\.2:7379 +- +- +no\n$/,
   )
-  expect((await run(['context', 'remove', 'b'])).stdout).toBe('b is forgotten; no context is the current one.\n')
+  expect((await run(['context', 'remove', 'b'])).stdout).toBe('b was removed; no context is the current one.\n')
   expect(JSON.parse(readFileSync(file, 'utf8'))).toMatchObject({version: 1, current: null, contexts: {a: {}}})
 }, 60_000)
 
@@ -79,7 +79,7 @@ test('what is wrong is said, with what to type', async () => {
   const missing = await run(['node', 'list', '--context', 'prod'])
   expect(missing).toMatchObject({exit: 4, stdout: ''})
   expect(missing.stderr).toBe(
-    'kv: There is no context "prod". Make it: `./bin/kv context add prod --node host:port`.\n',
+    'kv: There is no context "prod". Create it: `./bin/kv context add prod --node host:port`.\n',
   )
   await run(['context', 'add', 'prod', '--node', '127.0.0.1:1'])
   expect((await run(['context', 'use', 'test'])).stderr).toContain('There are: prod.')

@@ -30,7 +30,7 @@ describe('what is not there', () => {
 
   test.each([
     [['node', 'stop'], 'The node is missing.'],
-    [['cluster', 'join'], 'The node that shall join is missing.'],
+    [['cluster', 'join'], 'The node to add is missing.'],
     [['cluster', 'join', '127.0.0.1:1'], '--to, any node of the cluster, is missing.'],
     [['buckets', 'move'], 'The list of buckets is missing.'],
     [['buckets', 'move', '0-9'], '--to, the node that gets them, is missing.'],

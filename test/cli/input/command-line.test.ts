@@ -42,11 +42,11 @@ describe('words', () => {
   })
 
   test.each([
-    ['set a "b"c', 'Behind the closing " goes a blank.'],
+    ['set a "b"c', 'Put a space after the closing ".'],
     ['> file', 'There is no command before >.'],
-    ['get a |', 'Behind | goes a program'],
-    ['get a > ', 'Behind > goes the name of one file'],
-    ['get a > b c', 'Behind > goes the name of one file'],
+    ['get a |', 'Put a program after |'],
+    ['get a > ', 'Put one file name after >'],
+    ['get a > b c', 'Put one file name after >'],
   ])('%s is wrong, and says why', (text, problem) => {
     expect(parseLine(text)).toMatchObject({kind: 'wrong', problem: expect.stringContaining(problem)})
   })

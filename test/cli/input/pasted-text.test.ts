@@ -96,7 +96,7 @@ describe('addresses', () => {
 test('buckets: any dash, blanks, and no separators of thousands', () => {
   expect(requireBuckets('3\u20134, 7 - 8; 1..2,')).toEqual([1, 2, 3, 4, 7, 8])
   for (const text of ['1,000-1,100', '1,500-1,600', '2,100-2,200'])
-    expect(refusal(() => requireBuckets(text))).toContain('is no range')
+    expect(refusal(() => requireBuckets(text))).toContain('is not a range')
 })
 
 test('lists end with a comma, names of contexts with a blank', () => {

@@ -29,7 +29,7 @@ test('buckets move asks for buckets and node, says what it will do, and how it i
   screen.press('BSpace', 'Enter')
   await screen.until(/To which node\?[^]*127\.0\.0\.1:\d+ +[0-9a-f]{8}/)
   screen.press('Down', 'Enter')
-  const asked = await screen.until(/Move \d+ buckets? to 127\.0\.0\.1:\d+\? Clients go on meanwhile/)
+  const asked = await screen.until(/Move \d+ buckets? to 127\.0\.0\.1:\d+\? Clients keep working/)
   const [, to] = /to (127\.0\.0\.1:\d+)\? Clients/.exec(asked)!
   screen.type('y')
   screen.press('Enter')
@@ -45,7 +45,7 @@ test('buckets move asks for buckets and node, says what it will do, and how it i
 test('node stop offers the nodes, and an answer of no stops nothing', async () => {
   await cluster.settled(2)
   const screen = kv('node', 'stop')
-  await screen.until(/Which node shall stop\?/)
+  await screen.until(/Which node do you want to stop\?/)
   screen.press('Enter')
   await screen.until(/Stop 127\.0\.0\.1:\d+\? Its buckets go to the other 2 nodes/)
   screen.type('n')
@@ -58,11 +58,11 @@ test('node stop offers the nodes, and an answer of no stops nothing', async () =
 test('cluster join asks for both ends; Ctrl-C does nothing', async () => {
   const alone = await startKvChild()
   const interrupted = kv('cluster', 'join')
-  await interrupted.until(/Which node shall join/)
+  await interrupted.until(/Which node do you want to add/)
   interrupted.press('C-c')
   expect(await interrupted.exitCode()).toBe(130)
   const screen = kv('cluster', 'join')
-  await screen.until(/Which node shall join/)
+  await screen.until(/Which node do you want to add/)
   screen.type(`127.0.0.1:${alone.port}`)
   screen.press('Enter')
   await screen.until(/Any node of the cluster/)

@@ -34,10 +34,10 @@ test('log list: one line a segment, totals at the end', async () => {
   const {exit, stdout, stderr} = await kv(['log', 'list', dir])
   expect({exit, stderr}).toEqual({exit: 0, stderr: ''})
   const lines = stdout.trimEnd().split('\n')
-  expect(lines[0]).toMatch(/^SEGMENT +SIZE +FROM +TO +RECORDS +IMAGES +GAPS +STATE$/)
+  expect(lines[0]).toMatch(/^SEGMENT +SIZE +FROM +TO +RECORDS +SNAPSHOTS +GAPS +STATE$/)
   expect(lines[1]).toMatch(/^ +1 +2\.\d+ KB +2026-11-22 12:00:00Z +2026-11-22 12:00:\d\dZ +\d+ +1 +0 +sealed$/)
   expect(lines.at(-2)).toMatch(/ +1 +1 +open$/)
-  expect(lines.at(-1)).toMatch(/^\d segments, \d+\.\d+ KB, 60 records, 2 images, 1 gap$/)
+  expect(lines.at(-1)).toMatch(/^\d segments, \d+\.\d+ KB, 60 records, 2 snapshots, 1 gap$/)
   const {stdout: json} = await kv(['log', 'list', dir, '--json'])
   expect(JSON.parse(json)).toMatchObject({
     clusterId: identity.clusterId,
@@ -48,7 +48,7 @@ test('log list: one line a segment, totals at the end', async () => {
 test('log verify: 3 for a log without damage that lacks buckets', async () => {
   const {exit, stdout} = await kv(['log', 'verify', dir])
   expect(exit).toBe(3)
-  expect(stdout).toMatch(/^The log is not damaged: \d segments, .*, 60 records, 2 images, 1 gap\.\n/)
+  expect(stdout).toMatch(/^The log is not damaged: \d segments, .*, 60 records, 2 snapshots, 1 gap\.\n/)
   expect(stdout).toMatch(/It restores only \d of 16,384 buckets/)
 })
 

@@ -37,7 +37,7 @@ describe('kv log replay', () => {
     const args = ['log', 'replay', dir, '--to', `127.0.0.1:${port}`, '--only', known(recorder)]
     const first = await kv(args)
     expect(first).toMatchObject({exit: 0, stderr: ''})
-    expect(first.stdout).toMatch(/^21 keys written: 20 strings, 1 map with 2 fields, .*\nRead back: 21 keys/s)
+    expect(first.stdout).toMatch(/^21 keys written: 20 strings, 1 hash with 2 fields, .*\nRead back: 21 keys/s)
     expect(await dumpServer(port)).toEqual(await dumpEngine(recorder.subject))
     const second = await kv([...args, '--json'])
     expect(second.exit).toBe(1)
@@ -51,7 +51,7 @@ describe('kv log replay', () => {
     const {port} = (await liveNode()).address
     const done = await kv(['log', 'replay', dir, '--to', `127.0.0.1:${port}`, '--json'])
     expect(done.exit).toBe(7)
-    expect(done.stderr).toContain('buckets have no whole image at that point of the log')
+    expect(done.stderr).toContain('buckets have no complete snapshot at that point of the log')
     expect(JSON.parse(done.stdout)).toMatchObject({written: {keys: 2}, verified: {keys: 2, differing: {count: 0}}})
   })
 
@@ -88,7 +88,7 @@ describe('kv log replay', () => {
     await waitFor('some keys are there', async () => (await dumpServer(redis.port, false)).length > 50)
     child.process.kill('SIGINT')
     expect(await child.exited).toBe(130)
-    expect(child.stderr()).toMatch(/log\.replay-[0-9a-f]{10}\.json\. Run the same command again to go on/)
+    expect(child.stderr()).toMatch(/log\.replay-[0-9a-f]{10}\.json\. Run the same command again to resume/)
     const again = await kv([...args, '--json'])
     expect(again.exit).toBe(0)
     expect(JSON.parse(again.stdout)).toMatchObject({resumed: true, verified: {keys: 401, differing: {count: 0}}})
@@ -111,10 +111,10 @@ describe('kv log replay', () => {
     const {dir} = await logOf(1)
     const to = ['--to', '127.0.0.1:1']
     const cases: [string[], number, string][] = [
-      [['log', 'replay', dir, ...to, '--mode', 'if-newer'], 2, 'No server tells when a key was last written'],
+      [['log', 'replay', dir, ...to, '--mode', 'if-newer'], 2, 'No server reports when a key was last written'],
       [['log', 'replay', '/nowhere', ...to], 2, 'There is no backup, data log or savefile at /nowhere'],
       [['log', 'replay', dir, ...to, '--until', 'yesterday'], 2, '--until wants a time such as'],
-      [['log', 'replay', dir, ...to, '--bucket', '16384'], 2, '"16384" is no range of buckets'],
+      [['log', 'replay', dir, ...to, '--bucket', '16384'], 2, '"16384" is not a range of buckets'],
       [['log', 'replay', dir, ...to], 5, '127.0.0.1:1'],
     ]
     for (const [args, code, words] of cases) {
@@ -150,7 +150,9 @@ describe('kv log replay', () => {
     const {port} = (await liveNode()).address
     const done = await kv(['log', 'replay', dir, '--to', `127.0.0.1:${port}`, '--until', '2020-01-01'])
     expect(done.exit).toBe(2)
-    expect(done.stderr).toContain('has no content at 2020-01-01T00:00:00.000Z: its first image was whole at 2027-01-15')
+    expect(done.stderr).toContain(
+      'has no data at 2020-01-01T00:00:00.000Z: its first snapshot was complete at 2027-01-15',
+    )
   })
 })
 

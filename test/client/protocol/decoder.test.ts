@@ -144,7 +144,7 @@ describe('hostile bytes', () => {
     ['no null', '_x\r\n', 'is no value'],
     ['no big number', '(12a\r\n', 'is no value'],
     ['a verbatim string without format', '=3\r\nabc\r\n', 'has no format'],
-    ['a push inside an array', '*1\r\n>1\r\n+a\r\n', 'a push stands inside'],
+    ['a push inside an array', '*1\r\n>1\r\n+a\r\n', 'a push message is inside'],
     ['a streamed string', '$?\r\n', 'is no length'],
   ])('%s is refused, however it is cut', (_name, wire, message) => {
     const bytes = Buffer.from(wire, 'latin1')

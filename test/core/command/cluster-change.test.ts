@@ -74,7 +74,7 @@ describe('CLUSTER CHANGE', () => {
     [
       'another process by now',
       {type: 'leaving', node: idOf(1), incarnation: 'd1'.repeat(8), isLeaving: true},
-      'ERR that node has been started anew since',
+      'ERR that node has restarted since',
     ],
     ['too long', ' '.repeat(CLUSTER_CHANGE_BYTES_MAX + 1), 'ERR the entry is too long'],
   ])('refuses %s, and changes nothing', (_name, entry, error) => {
@@ -271,7 +271,7 @@ describe('DUMPBUCKET', () => {
     const client = stage.stage.connect()
     client.send('DUMPBUCKET', '5', '10.0.0.1', '7000')
     stage.run(BUCKET_MOVE_TIMEOUT_MS + 500)
-    expect(client.replies()).toEqual(['-ERR bucket 5 is not here after 60 s; its move goes on'])
+    expect(client.replies()).toEqual(['-ERR bucket 5 is not here after 60 s; its move continues'])
     expect(stage.cluster.map.target[5]).toBe(0)
   })
 

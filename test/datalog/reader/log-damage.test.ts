@@ -217,7 +217,7 @@ test('verify tells of an image of which a part is lost', async () => {
   const {findings} = await verifyLog(DIR, {fs: MemoryDisk.of({[path]: bytes}).fs})
   expect(findings.map(({bucket, words}) => [bucket ?? null, words])).toEqual([
     [null, expect.stringMatching(/CRC/)],
-    [bucket, 'a part of its image may be missing, that ends at 1.0'],
+    [bucket, 'a part of its snapshot may be missing; the snapshot ends at 1.0'],
   ])
 })
 

@@ -236,7 +236,7 @@ describe('interrupted', () => {
     )
     const error = await stopped.catch((caught: unknown) => caught as KvError)
     expect(error).toBeInstanceOf(KvError)
-    expect(error).toMatchObject({code: 'E_INTERRUPTED', hint: 'Run the same command again to go on.'})
+    expect(error).toMatchObject({code: 'E_INTERRUPTED', hint: 'Run the same command again to resume.'})
     const [state] = readdirSync(folder)
     expect((error as KvError).message).toContain(`${folder}/${state}`)
     // What comes now is not part of what was begun.
@@ -293,8 +293,8 @@ describe('interrupted', () => {
       },
     ).catch((caught: unknown) => caught as KvError)
     expect(error).toMatchObject({
-      message: expect.stringContaining(`how far it has come is in ${folder}/log.replay-`),
-      hint: expect.stringContaining('Run the same command again to go on.'),
+      message: expect.stringContaining(`its progress is in ${folder}/log.replay-`),
+      hint: expect.stringContaining('Run the same command again to resume.'),
     })
     await redis.exited
     await redisAt(port)

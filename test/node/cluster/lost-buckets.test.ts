@@ -132,7 +132,7 @@ describe('a savefile is final only if the cluster ends with it', () => {
     ;(await connectTo(node.port)).write(encodeCommand(['SHUTDOWN', 'NOW']))
     expect(await node.exited).toBe(0)
     expect(await verifySavefile(saveFile)).toMatchObject({kind: 'snapshot', isOfStop: true})
-    const refused = {code: 'E_SAVEFILE', message: expect.stringContaining('its cluster went on') as string}
+    const refused = {code: 'E_SAVEFILE', message: expect.stringContaining('its cluster kept running') as string}
     expect(await refusalOf({saveFile, join: [{host: HOST, port: other.port}]})).toMatchObject(refused)
     // It is a part of that cluster: it must not begin one of its own only because nobody else is up yet.
     await killed(other)

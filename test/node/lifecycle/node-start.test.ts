@@ -233,7 +233,7 @@ describe('too few file descriptors', () => {
     expect(await clients[0]!.call('CONFIG', 'SET', 'maxclients', '5000')).toContain(`try with ${max}`)
     const log = readFileSync(join(folder, '0.log'), 'utf8')
     expect(log).toMatch(/may not open enough files for as many clients as were wanted: .* ulimit -n/)
-    expect(log).toMatch(/a client was turned away, .* --max-clients/)
+    expect(log).toMatch(/a client was rejected, .* --max-clients/)
   })
 })
 

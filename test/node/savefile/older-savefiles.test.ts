@@ -154,7 +154,7 @@ describe('older savefiles that are kept', () => {
     const {log, said} = warnings()
     await new OlderSavefiles(log, () => 'host:1').beforeSave(place.saveFile, nothing)
     expect(keptOf(place)).toHaveLength(1)
-    expect(said[0]!.message).toMatch(/damaged or none of kv/)
+    expect(said[0]!.message).toMatch(/damaged or not a kv savefile/)
   })
 
   test('are not more than so many, unless each has the only keys of a bucket', async () => {
@@ -167,7 +167,7 @@ describe('older savefiles that are kept', () => {
     }
     for (let bucket = 0; bucket <= SAVEFILES_KEPT_MAX; bucket++) await save(bucket, 1)
     expect(keptOf(place)).toHaveLength(SAVEFILES_KEPT_MAX + 1)
-    expect(said.at(-1)!.message).toMatch(/look through them/)
+    expect(said.at(-1)!.message).toMatch(/review them/)
     const [first] = keptOf(place)
     await save(0, 2)
     expect(keptOf(place)).toHaveLength(SAVEFILES_KEPT_MAX + 1)

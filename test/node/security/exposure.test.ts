@@ -20,7 +20,7 @@ test('what is missing is named with its flag, and only where others can come', (
   expect(warnings({host: '127.0.0.1'})).toEqual([])
   expect(warnings({host: '0.0.0.0', password: 'pw', tls: {isOnly: true} as TlsSettings})).toEqual([])
   expect(warnings({host: '0.0.0.0'})).toEqual([
-    expect.stringMatching(/^plain text is taken: .*--tls-cert, and then with --tls-only$/),
+    expect.stringMatching(/^plain text is accepted: .*--tls-cert, and then with --tls-only$/),
     expect.stringMatching(/^no password: .*--password-file FILE$/),
     expect.stringMatching(/^no secret: .*--secret-file FILE$/),
   ])

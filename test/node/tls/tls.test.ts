@@ -145,7 +145,7 @@ describe('ports', () => {
       hint: expect.stringContaining('--tls'),
     })
     await expect(ask(open.address, trusting, 'PING')).rejects.toThrow('it does not speak TLS')
-    expect(lines.filter((line) => line.includes('turned away'))).toHaveLength(2)
+    expect(lines.filter((line) => line.includes('was rejected'))).toHaveLength(2)
     expect(await (await fetch(`http://${HOST}:${secure.admin!.port}/livez`)).text()).toContain('https://')
   })
 
@@ -239,7 +239,7 @@ describe('certificates of clients', {tags: ['ci']}, () => {
     })
     await expect(ask(address, trusting, 'PING')).rejects.toThrow('none was shown')
     await expect(ask(address, showing(old), 'PING')).rejects.toThrow('has expired')
-    await expect(ask(address, showing(foreign), 'PING')).rejects.toThrow('not signed by an authority')
+    await expect(ask(address, showing(foreign), 'PING')).rejects.toThrow('not signed by a trusted CA')
     await expect(ask(address, showing(ada), 'PING')).rejects.toMatchObject({code: 'E_AUTH'})
     await ask(address, {...showing(ada), password: 'pw'}, 'ACL', 'SETUSER', 'ada', 'on', '+acl|whoami')
     expect(await ask(address, showing(ada), 'ACL', 'WHOAMI')).toBe('ada')

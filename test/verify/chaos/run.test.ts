@@ -127,7 +127,7 @@ describe.concurrent('a run', () => {
 
   test('is void if a fault never came about', async () => {
     const {record} = await runTrial({prepare: (driver) => (driver.forbidden = ['pause']), patienceMs: 15_000})
-    expect(record).toMatchObject({verdict: 'void', reasons: ['never came about: pause']})
+    expect(record).toMatchObject({verdict: 'void', reasons: ['never happened: pause']})
   })
 
   test('goes on beyond its time until each fault has come', async () => {
@@ -187,7 +187,7 @@ describe.concurrent('a run', () => {
     const checks: Trial['checks'] = async (abort) => {
       abort.abort()
       await sleep(10)
-      return [{what: 'the last node has the same content', result: 'wrong', detail: 'it was interrupted'}]
+      return [{what: 'the last node has the same data', result: 'wrong', detail: 'it was interrupted'}]
     }
     const {record} = await runTrial({settings: {faults: []}, checks})
     expect(record.verdict, record.reasons.join()).toBe('void')
@@ -229,7 +229,7 @@ describe.concurrent('a run', () => {
   test('does not wait for ever for a checker that does not end', async () => {
     const meddle: Trial['meddle'] = (_, judge) => (judge.finish = () => new Promise(() => undefined))
     const {record} = await runTrial({settings: {faults: []}, meddle, patienceMs: 200})
-    expect(record).toMatchObject({verdict: 'void', reasons: ['the checker was not through 0.2 s after the end']})
+    expect(record).toMatchObject({verdict: 'void', reasons: ['the checker had not finished 0.2 s after the end']})
   })
 
   test('is void if the end cannot be looked at', async () => {

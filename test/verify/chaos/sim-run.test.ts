@@ -66,7 +66,7 @@ test('a violation stays one though it cannot be repeated for its trace', async (
 })
 
 test.each([
-  ['whose faults never come', 'result.faults = {}', /^no fault came about$/],
+  ['whose faults never come', 'result.faults = {}', /^no fault happened$/],
   ['that answer nothing', 'result.checked.ok = 0', /^only 0 operations were answered$/],
   ['that prove nothing themselves', `result.violations = ['at 1.0 ms: void: nothing']`, /^seed \d, at 1\.0 ms: void/],
   ['whose thread ends', `throw new Error('out of memory')`, /^the thread that ran seed \d ended: out of memory$/],
@@ -80,6 +80,6 @@ test.each([
 test('a seed that never ends is void, and ends the run', async () => {
   expect(await recordOf('for (;;);', 500)).toMatchObject({
     verdict: 'void',
-    reasons: expect.arrayContaining([expect.stringMatching(/^seed \d was not through after 0\.5 s$/)]),
+    reasons: expect.arrayContaining([expect.stringMatching(/^seed \d had not finished after 0\.5 s$/)]),
   })
 })

@@ -77,7 +77,7 @@ function entryProblem(c: Context, entry: MapEntry): string | null {
   const member = map.member(entry.node)
   if (member === null) return `ERR Unknown node ${entry.node}`
   if (entry.type === 'leaving' && entry.incarnation !== member.incarnation) {
-    return 'ERR that node has been started anew since'
+    return 'ERR that node has restarted since'
   }
   return entry.type === 'removed' ? removalProblem(c, member) : null
 }

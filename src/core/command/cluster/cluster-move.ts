@@ -93,7 +93,7 @@ export function dumpbucket(c: Context): void {
 }
 
 function elsewhere(master: Member | null | undefined, bucket: number): string {
-  if (!master) return `ERR bucket ${bucket} is lost: nobody has it`
+  if (!master) return `ERR bucket ${bucket} is lost: no node has it`
   return `ERR that node is not the master of bucket ${bucket}: ${master.host}:${master.port} is`
 }
 
@@ -159,7 +159,7 @@ class Arrival implements Wait {
     if (error !== null) return (out) => out.error(`ERR ${error}`)
     if (cluster.now < this.#until) return null
     const seconds = BUCKET_MOVE_TIMEOUT_MS / 1000
-    return (out) => out.error(`ERR bucket ${bucket} is not here after ${seconds} s; its move goes on`)
+    return (out) => out.error(`ERR bucket ${bucket} is not here after ${seconds} s; its move continues`)
   }
 }
 

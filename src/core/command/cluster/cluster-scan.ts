@@ -111,7 +111,7 @@ export const CLUSTERSCAN: CommandSpec = {
   group: 'cluster',
   since: '9.1.0',
   complexity: 'O(N) where N is the number of keys returned',
-  summary: 'Goes over the keys of the whole cluster, some with each call.',
+  summary: 'Iterates over the keys of the whole cluster, some with each call.',
   tips: ['nondeterministic_output', 'request_policy:special', 'response_policy:special'],
   args: [
     {name: 'cursor', type: 'string'},

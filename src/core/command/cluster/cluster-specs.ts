@@ -47,7 +47,7 @@ export const CLUSTER_SPEC: CommandSpec = {
       flags: ['loading', 'stale'],
       group: 'cluster',
       since: '3.0.0',
-      summary: 'Gives the id of this node.',
+      summary: 'Returns the id of this node.',
     },
     {
       name: 'myshardid',
@@ -55,7 +55,7 @@ export const CLUSTER_SPEC: CommandSpec = {
       flags: ['loading', 'stale'],
       group: 'cluster',
       since: '7.2.0',
-      summary: 'Gives the id of the shard of this node.',
+      summary: 'Returns the id of the shard of this node.',
     },
     {
       name: 'keyslot',
@@ -63,7 +63,7 @@ export const CLUSTER_SPEC: CommandSpec = {
       flags: ['loading', 'stale'],
       group: 'cluster',
       since: '3.0.0',
-      summary: 'Gives the slot of a key.',
+      summary: 'Returns the slot of a key.',
       args: [{name: 'key', type: 'string'}],
     },
     {
@@ -119,7 +119,7 @@ export const CLUSTER_SPEC: CommandSpec = {
       flags: ['loading', 'stale'],
       group: 'cluster',
       since: '8.0.0',
-      summary: 'Gives figures for slots.',
+      summary: 'Returns statistics for slots.',
       args: [{name: 'arguments', type: 'string', multiple: true}],
     },
     {
@@ -195,7 +195,7 @@ export const CLUSTER_SPEC: CommandSpec = {
       flags: ['admin', 'stale'],
       group: 'cluster',
       since: '7.2.4',
-      summary: 'Proposes an entry of the cluster map, as JSON. Internal: for kv buckets move and its kin.',
+      summary: 'Proposes an entry of the cluster map, as JSON. Internal: for kv buckets move and related commands.',
       args: [{name: 'entry', type: 'string'}],
     },
     {
@@ -205,7 +205,7 @@ export const CLUSTER_SPEC: CommandSpec = {
       group: 'cluster',
       since: '7.2.4',
       summary:
-        'Says what this node has of a cluster without a majority, as JSON; with an entry, goes on without the others. Internal: for kv cluster recover.',
+        "Returns this node's state in a cluster without a majority, as JSON; with an entry, continues without the other nodes. Internal: for kv cluster recover.",
       args: [{name: 'entry', type: 'string', optional: true}],
     },
     {
@@ -215,7 +215,7 @@ export const CLUSTER_SPEC: CommandSpec = {
       group: 'cluster',
       since: '7.2.4',
       complexity: 'O(N) where N is the number of bytes in these buckets',
-      summary: 'Gives epoch, seq and a hash of the content of the copies that are here. Internal: for kv chaos.',
+      summary: "Gives epoch, seq and a digest of the data of this node's buckets. Internal: for kv chaos.",
       args: [
         {name: 'first', type: 'integer'},
         {name: 'last', type: 'integer'},

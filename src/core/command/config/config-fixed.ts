@@ -32,7 +32,7 @@ const WITH_VALUES: readonly (readonly [why: string, values: Values])[] = [
   ],
   ['a master that is silent for so long is replaced; all nodes must agree on it', {'cluster-node-timeout': LEASE_MS}],
   [
-    'the cluster decides where copies go and who takes over',
+    'the cluster decides where replicas go and which one is promoted',
     {
       ...{'cluster-allow-replica-migration': 'yes', 'cluster-replica-no-failover': 'no'},
       ...{'cluster-slave-no-failover': 'no', 'cluster-preferred-endpoint-type': 'ip'},
@@ -56,9 +56,9 @@ const WITH_VALUES: readonly (readonly [why: string, values: Values])[] = [
   ['one thread serves all clients: add nodes instead', {'io-threads': 1, 'io-threads-do-reads': 'no'}],
   ['nodes join a cluster, which decides what each has copies of: kv node start --join', {replicaof: '', slaveof: ''}],
   ['only masters write', {'replica-read-only': 'yes', 'slave-read-only': 'yes'}],
-  ['masters evict, and copies follow them', {'replica-ignore-maxmemory': 'yes', 'slave-ignore-maxmemory': 'yes'}],
+  ['masters evict, and replicas follow them', {'replica-ignore-maxmemory': 'yes', 'slave-ignore-maxmemory': 'yes'}],
   [
-    'a client that sent READONLY is answered from the copy',
+    'a client that sent READONLY is answered by the replica',
     {'replica-serve-stale-data': 'yes', 'slave-serve-stale-data': 'yes'},
   ],
   [
@@ -66,7 +66,7 @@ const WITH_VALUES: readonly (readonly [why: string, values: Values])[] = [
     {'protected-mode': 'no'},
   ],
   ['nodes know each other by their secret (kv node start --secret-file)', {masterauth: '', masteruser: ''}],
-  ['DEBUG has only what harms nobody', {'enable-debug-command': 'yes'}],
+  ['DEBUG has only harmless subcommands', {'enable-debug-command': 'yes'}],
   ['there are no modules', {'enable-module-command': 'no'}],
   ['sharded channels of a bucket are served while the bucket is', {'cluster-allow-pubsubshard-when-down': 'no'}],
   ['there are no settings that only some may change', {'enable-protected-configs': 'no'}],
@@ -77,14 +77,14 @@ const WITH_VALUES: readonly (readonly [why: string, values: Values])[] = [
 ]
 
 /** Whole seconds that a copy in sync may be behind. */
-const LAG_LIMIT = {value: '1', why: 'a copy that is in sync has every change', isLimit: true}
+const LAG_LIMIT = {value: '1', why: 'a replica that is in sync has every change', isLimit: true}
 
 /** Redis can be made slow there. */
 const NO_DELAY = {value: '0', why: 'savefiles are written and read as fast as it goes', isHidden: true}
 
 const WITHOUT: readonly (readonly [why: string, names: string])[] = [
   [
-    'there is no append-only file; copies on other nodes and a data log (kv log start) keep every change',
+    'there is no append-only file; replicas on other nodes and a data log (kv log start) keep every change',
     'appendfilename appenddirname no-appendfsync-on-rewrite auto-aof-rewrite-min-size aof-load-truncated ' +
       'aof-rewrite-incremental-fsync aof-timestamp-enabled aof-disable-auto-gc',
   ],
@@ -95,7 +95,7 @@ const WITHOUT: readonly (readonly [why: string, names: string])[] = [
       'active-defrag-cycle-min active-defrag-cycle-max active-defrag-max-scan-fields',
   ],
   [
-    "copies are kept by kv's own replication, which has nothing to adjust: kv cluster status shows it",
+    "replicas are kept by kv's own replication, which has nothing to adjust: kv cluster status shows it",
     'repl-timeout repl-backlog-size repl-backlog-ttl repl-disable-tcp-nodelay repl-diskless-sync ' +
       'repl-diskless-sync-delay repl-diskless-sync-max-replicas repl-diskless-sync-period repl-diskless-load ' +
       'repl-ping-replica-period repl-ping-slave-period replica-announced replica-announce-ip replica-announce-port ' +
@@ -126,9 +126,9 @@ const WITHOUT: readonly (readonly [why: string, names: string])[] = [
   ['new connections are accepted as they come', 'max-new-connections-per-cycle max-new-tls-connections-per-cycle'],
   ["there is no crash report with a client's arguments", 'hide-user-data-from-log'],
   ['savefiles are written in small steps anyway', 'rdb-save-incremental-fsync'],
-  ['SIGTERM and SIGINT stop the node in good order', 'shutdown-on-sigterm shutdown-on-sigint'],
+  ['SIGTERM and SIGINT stop the node gracefully', 'shutdown-on-sigterm shutdown-on-sigint'],
   ["there is no jemalloc: MEMORY DOCTOR describes kv's memory", 'jemalloc-bg-thread'],
-  ['a payload of RESTORE is always checked whole', 'sanitize-dump-payload'],
+  ['a payload of RESTORE is always checked in full', 'sanitize-dump-payload'],
 ]
 
 export const FIXED: ReadonlyMap<string, FixedSetting> = new Map<string, FixedSetting>([

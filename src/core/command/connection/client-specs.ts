@@ -7,7 +7,7 @@ export const CLIENT_SPEC: CommandSpec = {
   flags: [],
   group: 'connection',
   since: '2.4.0',
-  summary: 'What is known of connections.',
+  summary: 'Inspects and manages connections.',
   subcommands: [
     {
       name: 'id',
@@ -15,7 +15,7 @@ export const CLIENT_SPEC: CommandSpec = {
       flags: ['noscript', 'loading', 'stale'],
       group: 'connection',
       since: '5.0.0',
-      summary: 'Gives the id of this connection.',
+      summary: 'Returns the id of this connection.',
     },
     {
       name: 'info',
@@ -58,7 +58,7 @@ export const CLIENT_SPEC: CommandSpec = {
       flags: ['noscript', 'loading', 'stale'],
       group: 'connection',
       since: '2.6.9',
-      summary: 'Gives the name of this connection.',
+      summary: 'Returns the name of this connection.',
     },
     {
       name: 'setinfo',
@@ -88,7 +88,7 @@ export const CLIENT_SPEC: CommandSpec = {
       flags: ['admin', 'noscript', 'loading', 'stale'],
       group: 'connection',
       since: '3.0.0',
-      summary: 'Lets data commands wait for a time.',
+      summary: 'Pauses data commands for a time.',
       args: [
         {name: 'timeout', type: 'integer'},
         {name: 'mode', type: 'string', optional: true},
@@ -108,7 +108,7 @@ export const CLIENT_SPEC: CommandSpec = {
       flags: ['admin', 'noscript', 'loading', 'stale'],
       group: 'connection',
       since: '5.0.0',
-      summary: 'Ends the wait of a client that waits for a key.',
+      summary: 'Unblocks a blocked client.',
       args: [{name: 'client-id', type: 'integer'}],
     },
     {
@@ -151,7 +151,7 @@ export const CLIENT_SPEC: CommandSpec = {
       flags: ['noscript', 'loading', 'stale'],
       group: 'connection',
       since: '6.0.0',
-      summary: 'Gives the client that invalidations go to.',
+      summary: 'Returns the client that invalidations go to.',
     },
     {
       name: 'no-evict',

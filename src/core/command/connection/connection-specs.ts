@@ -41,7 +41,7 @@ export const CONNECTION_SPECS: readonly CommandSpec[] = [
     group: 'connection',
     since: '7.2.4',
     complexity: 'O(1)',
-    summary: 'Ends the session in order: answers OK, then the server closes the connection.',
+    summary: 'Ends the session gracefully: answers OK, then the server closes the connection.',
   },
   {
     name: 'auth',
@@ -103,7 +103,7 @@ export const CONNECTION_SPECS: readonly CommandSpec[] = [
     group: 'connection',
     since: '6.2.0',
     complexity: 'O(1)',
-    summary: 'Makes the connection as it was when it was new.',
+    summary: 'Resets the connection to its initial state.',
   },
   {
     name: 'readonly',

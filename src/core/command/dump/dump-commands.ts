@@ -19,7 +19,7 @@ const RESTORE: CommandSpec = {
   group: 'generic',
   since: '2.6.0',
   complexity: 'O(N) where N is the size of the value.',
-  summary: 'Makes a key from what DUMP of kv, Redis or Valkey gave.',
+  summary: 'Creates a key from a DUMP payload of kv, Redis or Valkey.',
   args: [
     ...[KEY, integer('ttl'), text('serialized-value'), option('REPLACE'), option('ABSTTL')],
     {...integer('seconds'), token: 'IDLETIME', optional: true},
@@ -37,7 +37,7 @@ export const DUMP_COMMANDS: readonly CommandSpec[] = [
     group: 'generic',
     since: '2.6.0',
     complexity: 'O(N) where N is the size of the value.',
-    summary: 'Gives the value of a key in a form that RESTORE of kv, Redis or Valkey takes.',
+    summary: 'Returns the value of a key in a form that RESTORE of kv, Redis or Valkey takes.',
     tips: ['nondeterministic_output'],
     args: [KEY],
     run: dump,

@@ -119,8 +119,8 @@ function flushSpec(name: string, summary: string): CommandSpec {
 export const OBJECT_SPECS: readonly CommandSpec[] = [
   objectSpec('encoding', '2.2.3', 'Says how the value of a key is kept.'),
   objectSpec('freq', '4.0.0', 'Refused: access frequencies are not tracked.'),
-  objectSpec('idletime', '2.2.3', 'Gives the seconds since a key was last used.'),
-  objectSpec('refcount', '2.2.3', 'Gives the number of references to the value of a key.'),
+  objectSpec('idletime', '2.2.3', 'Returns the seconds since a key was last used.'),
+  objectSpec('refcount', '2.2.3', 'Returns the number of references to the value of a key.'),
   {
     name: 'help',
     arity: 2,
@@ -128,7 +128,7 @@ export const OBJECT_SPECS: readonly CommandSpec[] = [
     group: 'generic',
     since: '6.2.0',
     complexity: 'O(1)',
-    summary: 'Gives helpful text about the subcommands.',
+    summary: 'Returns helpful text about the subcommands.',
   },
 ]
 
@@ -151,10 +151,10 @@ export const KEY_SPECS: readonly CommandSpec[] = [
     {name: 'unix-time-milliseconds', type: 'unix-time'},
     'Makes a key expire at a Unix time in milliseconds.',
   ),
-  timeSpec('ttl', '1.0.0', 'Gives the seconds until a key expires.', NONDETERMINISTIC),
-  timeSpec('pttl', '2.6.0', 'Gives the milliseconds until a key expires.', NONDETERMINISTIC),
-  timeSpec('expiretime', '7.0.0', 'Gives the Unix time in seconds at which a key expires.', []),
-  timeSpec('pexpiretime', '7.0.0', 'Gives the Unix time in milliseconds at which a key expires.', []),
+  timeSpec('ttl', '1.0.0', 'Returns the seconds until a key expires.', NONDETERMINISTIC),
+  timeSpec('pttl', '2.6.0', 'Returns the milliseconds until a key expires.', NONDETERMINISTIC),
+  timeSpec('expiretime', '7.0.0', 'Returns the Unix time in seconds at which a key expires.', []),
+  timeSpec('pexpiretime', '7.0.0', 'Returns the Unix time in milliseconds at which a key expires.', []),
   {
     name: 'persist',
     arity: 2,
@@ -163,7 +163,7 @@ export const KEY_SPECS: readonly CommandSpec[] = [
     group: 'generic',
     since: '2.2.0',
     complexity: 'O(1)',
-    summary: 'Takes the expiry of a key away.',
+    summary: 'Removes the expiry of a key.',
     args: [KEY],
   },
   {
@@ -184,8 +184,8 @@ export const KEY_SPECS: readonly CommandSpec[] = [
     keys: twoKeys(['RW', 'access', 'delete'], ['OW', 'update']),
     group: 'generic',
     since: '1.0.0',
-    complexity: 'O(1), and O(N) for a map of N fields that is replicated.',
-    summary: 'Gives a key another name, which it takes from whoever had it.',
+    complexity: 'O(1), and O(N) for a hash of N fields that is replicated.',
+    summary: 'Renames a key, replacing any key of the new name.',
     args: [KEY, NEW_KEY],
   },
   {
@@ -195,8 +195,8 @@ export const KEY_SPECS: readonly CommandSpec[] = [
     keys: twoKeys(['RW', 'access', 'delete'], ['OW', 'insert']),
     group: 'generic',
     since: '1.0.0',
-    complexity: 'O(1), and O(N) for a map of N fields that is replicated.',
-    summary: 'Gives a key another name if no key has it.',
+    complexity: 'O(1), and O(N) for a hash of N fields that is replicated.',
+    summary: 'Renames a key if no key has it.',
     args: [KEY, NEW_KEY],
   },
   {
@@ -206,7 +206,7 @@ export const KEY_SPECS: readonly CommandSpec[] = [
     keys: twoKeys(['RO', 'access'], ['OW', 'update']),
     group: 'generic',
     since: '6.2.0',
-    complexity: 'O(N) for a map of N fields, O(1) for a string.',
+    complexity: 'O(N) for a hash of N fields, O(1) for a string.',
     summary: 'Copies the value and expiry of a key to another key.',
     args: [
       {name: 'source', type: 'key'},
@@ -222,7 +222,7 @@ export const KEY_SPECS: readonly CommandSpec[] = [
     group: 'generic',
     since: '1.0.0',
     complexity: 'O(N) where N is the number of keys on the node.',
-    summary: 'Gives all names of keys that match a pattern.',
+    summary: 'Returns all names of keys that match a pattern.',
     tips: ['request_policy:all_shards', 'nondeterministic_output_order'],
     args: [{name: 'pattern', type: 'pattern'}],
   },
@@ -233,7 +233,7 @@ export const KEY_SPECS: readonly CommandSpec[] = [
     group: 'generic',
     since: '2.8.0',
     complexity: 'O(1) for every call; O(N) for a whole iteration over N keys.',
-    summary: 'Gives some names of keys and a cursor for the next call.',
+    summary: 'Returns some names of keys and a cursor for the next call.',
     tips: ['nondeterministic_output', 'request_policy:special'],
     args: [
       {name: 'cursor', type: 'integer'},
@@ -249,7 +249,7 @@ export const KEY_SPECS: readonly CommandSpec[] = [
     group: 'generic',
     since: '1.0.0',
     complexity: 'O(1)',
-    summary: 'Gives the name of a random key.',
+    summary: 'Returns the name of a random key.',
     tips: ['request_policy:all_shards', 'nondeterministic_output'],
   },
   {

@@ -111,7 +111,7 @@ function refused(names: readonly string[], why: string): CommandSpec[] {
 }
 
 const ANSWERED: readonly CommandSpec[] = [
-  spec('get-master-addr-by-name', 3, 'Gives the host and port of the master.', masterAddress),
+  spec('get-master-addr-by-name', 3, 'Returns the host and port of the master.', masterAddress),
   spec('master', 3, 'Describes the master.', named(master)),
   spec('masters', 2, 'Describes the master under the name mymaster and those of --sentinel-name.', masters),
   spec('replicas', 3, 'Lists the replicas.', named(writeReplicas)),
@@ -121,8 +121,8 @@ const ANSWERED: readonly CommandSpec[] = [
   spec('failover', 3, 'Moves database 0 to another node, which becomes the master.', named(startFailover)),
   spec('reset', 3, 'Counts the master names that match a pattern. There is no stale state to clear.', reset),
   spec('flushconfig', 2, 'Accepted and does nothing: the state is always stored.', (c) => c.out.ok()),
-  spec('pending-scripts', 2, 'Gives an empty list: kv runs no notification scripts.', (c) => c.out.array(0)),
-  spec('myid', 2, 'Gives the id of this sentinel.', (c) => c.out.bulkString(ownId(c))),
+  spec('pending-scripts', 2, 'Returns an empty list: kv runs no notification scripts.', (c) => c.out.array(0)),
+  spec('myid', 2, 'Returns the id of this sentinel.', (c) => c.out.bulkString(ownId(c))),
   spec('help', 2, 'Shows the subcommands.', help),
 ]
 

@@ -26,7 +26,7 @@ const MODULE_SPEC: CommandSpec = {
       flags: ['admin', 'noscript'],
       group: 'server',
       since: '4.0.0',
-      summary: 'Gives an empty list.',
+      summary: 'Returns an empty list.',
     },
     HELP,
   ],

@@ -15,7 +15,7 @@ export const SLOWLOG_SPEC: CommandSpec = {
       flags: ['admin', 'loading', 'stale'],
       group: 'server',
       since: '2.2.12',
-      summary: 'Gives the latest slow commands.',
+      summary: 'Returns the latest slow commands.',
       args: [{name: 'count', type: 'integer', optional: true}],
     },
     {
@@ -65,7 +65,7 @@ export const COMMANDLOG_SPEC: CommandSpec = {
       name: 'get',
       arity: 4,
       tips: [ALL_NODES, 'nondeterministic_output'],
-      summary: 'Gives the latest entries of a log.',
+      summary: 'Returns the latest entries of a log.',
       args: [{name: 'count', type: 'integer'}, TYPE],
     },
     {

@@ -30,8 +30,12 @@ export const DEBUG_SPEC: CommandSpec = {
     },
     debugSpec('jmap', 'Accepted and does nothing.'),
     debugSpec('object', 'Describes how a key is kept.', {name: 'key', type: 'string'}),
-    debugSpec('digest-value', 'Gives a digest of what each key holds.', {name: 'key', type: 'string', multiple: true}),
-    debugSpec('protocol', 'Gives a reply of this type, as the protocol has it.', {name: 'type', type: 'string'}),
+    debugSpec('digest-value', 'Returns a digest of what each key holds.', {
+      name: 'key',
+      type: 'string',
+      multiple: true,
+    }),
+    debugSpec('protocol', 'Returns a reply of this type, as the protocol has it.', {name: 'type', type: 'string'}),
     debugSpec('set-active-expire', 'Turns active expiry on or off.', {name: 'enabled', type: 'integer'}),
     debugSpec('set-disable-deny-scripts', 'Lets scripts call DEBUG, or no longer.', {name: 'enabled', type: 'integer'}),
     debugSpec('pause-cron', 'Accepted and does nothing: limits are kept all the time.', {

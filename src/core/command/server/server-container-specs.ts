@@ -93,7 +93,7 @@ export const CONFIG_SPEC: CommandSpec = {
       flags: ['admin', 'noscript', 'loading', 'stale'],
       group: 'server',
       since: '2.0.0',
-      summary: 'Gives settings by pattern.',
+      summary: 'Returns settings by pattern.',
       args: [{name: 'parameter', type: 'string', multiple: true}],
     },
     {
@@ -149,7 +149,7 @@ export const LATENCY_SPEC: CommandSpec = {
       flags: ['admin', 'noscript', 'loading', 'stale'],
       group: 'server',
       since: '2.8.13',
-      summary: 'Gives the latest event of each kind.',
+      summary: 'Returns the latest event of each kind.',
     },
     {
       name: 'history',
@@ -157,7 +157,7 @@ export const LATENCY_SPEC: CommandSpec = {
       flags: ['admin', 'noscript', 'loading', 'stale'],
       group: 'server',
       since: '2.8.13',
-      summary: 'Gives the events of a kind.',
+      summary: 'Returns the events of a kind.',
       args: [{name: 'event', type: 'string'}],
     },
     {
@@ -192,7 +192,7 @@ export const LATENCY_SPEC: CommandSpec = {
       flags: ['admin', 'noscript', 'loading', 'stale'],
       group: 'server',
       since: '7.0.0',
-      summary: 'Gives latencies by command.',
+      summary: 'Returns latencies by command.',
       args: [{name: 'command', type: 'string', multiple: true, optional: true}],
     },
     {
@@ -221,21 +221,21 @@ export const MEMORY_SPEC: CommandSpec = {
       keys: {first: 2, last: 2, step: 1, flags: ['RO']},
       group: 'server',
       since: '4.0.0',
-      summary: 'Gives the bytes that a key takes.',
+      summary: 'Returns the bytes that a key takes.',
       args: [
         {name: 'key', type: 'key'},
         {name: 'count', type: 'integer', token: 'SAMPLES', optional: true},
       ],
     },
-    {name: 'stats', arity: 2, flags: [], group: 'server', since: '4.0.0', summary: 'Gives figures of memory.'},
-    {name: 'doctor', arity: 2, flags: [], group: 'server', since: '4.0.0', summary: 'Says what the figures mean.'},
+    {name: 'stats', arity: 2, flags: [], group: 'server', since: '4.0.0', summary: 'Returns memory statistics.'},
+    {name: 'doctor', arity: 2, flags: [], group: 'server', since: '4.0.0', summary: 'Explains the memory statistics.'},
     {
       name: 'purge',
       arity: 2,
       flags: [],
       group: 'server',
       since: '4.0.0',
-      summary: 'Gives memory back to the system as far as it goes.',
+      summary: 'Returns memory back to the system as far as it goes.',
     },
     {
       name: 'malloc-stats',
@@ -243,7 +243,7 @@ export const MEMORY_SPEC: CommandSpec = {
       flags: [],
       group: 'server',
       since: '4.0.0',
-      summary: 'Gives figures of the allocator.',
+      summary: 'Returns allocator statistics.',
     },
     {
       name: 'help',

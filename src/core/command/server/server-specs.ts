@@ -17,7 +17,7 @@ export const SERVER_SPECS: readonly CommandSpec[] = [
     flags: ['loading', 'stale', 'fast'],
     group: 'server',
     since: '2.6.0',
-    summary: 'Gives the time: Unix seconds and microseconds.',
+    summary: 'Returns the time: Unix seconds and microseconds.',
   },
   {
     name: 'role',
@@ -93,7 +93,7 @@ export const SERVER_SPECS: readonly CommandSpec[] = [
     flags: ['loading', 'stale', 'fast'],
     group: 'server',
     since: '1.0.0',
-    summary: 'Gives the Unix time of the last save.',
+    summary: 'Returns the Unix time of the last save.',
   },
   {
     name: 'shutdown',
@@ -101,7 +101,7 @@ export const SERVER_SPECS: readonly CommandSpec[] = [
     flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi', 'allow_busy'],
     group: 'server',
     since: '1.0.0',
-    summary: 'Stops this node in order.',
+    summary: 'Stops this node gracefully.',
     args: [
       {name: 'save-selector', type: 'string', optional: true},
       {name: 'now', type: 'pure-token', token: 'NOW', optional: true},

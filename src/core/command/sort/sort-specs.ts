@@ -40,7 +40,7 @@ export const SORT_SPECS: readonly CommandSpec[] = [
     keys: {...KEYS, destination: {from: 2, words: ['STORE'], operands: OPERANDS}},
     level: LEVEL,
     since: '1.0.0',
-    summary: 'Gives or stores the elements of a list, set or sorted set in order.',
+    summary: 'Returns or stores the elements of a list, set or sorted set in order.',
     args: [...ARGS, {name: 'destination', type: 'key', token: 'STORE', optional: true}],
   },
   {
@@ -49,7 +49,7 @@ export const SORT_SPECS: readonly CommandSpec[] = [
     flags: ['readonly', 'movablekeys'],
     keys: KEYS,
     since: '7.0.0',
-    summary: 'Gives the elements of a list, set or sorted set in order.',
+    summary: 'Returns the elements of a list, set or sorted set in order.',
     args: ARGS,
   },
 ]

@@ -60,20 +60,20 @@ function byRadius(name: string, what: string, centre: readonly ArgumentSpec[]): 
 }
 
 export const GEO_SPECS: readonly CommandSpec[] = [
-  writer('geoadd', -5, '3.2.0', 'Gives members of a sorted set a position on the earth.', [
+  writer('geoadd', -5, '3.2.0', 'Returns members of a sorted set a position on the earth.', [
     optional(oneOf('condition', word('NX'), word('XX'))),
     optional(word('CH')),
     {...block('data', ...POSITION, MEMBER), multiple: true},
   ]),
-  reader('geopos', -2, '3.2.0', 'Gives the longitude and latitude of members.', [MEMBERS]),
-  reader('geohash', -2, '3.2.0', 'Gives the positions of members as geohashes.', [MEMBERS]),
-  reader('geodist', -4, '3.2.0', 'Gives the distance between two members.', [
+  reader('geopos', -2, '3.2.0', 'Returns the longitude and latitude of members.', [MEMBERS]),
+  reader('geohash', -2, '3.2.0', 'Returns the positions of members as geohashes.', [MEMBERS]),
+  reader('geodist', -4, '3.2.0', 'Returns the distance between two members.', [
     {...MEMBER, name: 'member1'},
     {...MEMBER, name: 'member2'},
     optional(UNIT),
   ]),
   {
-    ...reader('geosearch', -7, '6.2.0', 'Gives the members in a circle, box or polygon.', [
+    ...reader('geosearch', -7, '6.2.0', 'Returns the members in a circle, box or polygon.', [
       ...AREA,
       ORDER,
       COUNT,

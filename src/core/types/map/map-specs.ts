@@ -41,7 +41,7 @@ const READ_SLOW: readonly CommandFlag[] = ['readonly']
 const WRITE: readonly CommandFlag[] = ['write', 'fast']
 const WRITE_GROWS: readonly CommandFlag[] = ['write', 'denyoom', 'fast']
 const EACH_FIELD = 'O(N) where N is the number of fields given.'
-const WHOLE_MAP = 'O(N) where N is the number of fields of the map.'
+const WHOLE_MAP = 'O(N) where N is the number of fields of the hash.'
 const UNORDERED = ['nondeterministic_output_order']
 const RANDOM = ['nondeterministic_output']
 
@@ -86,25 +86,34 @@ function timeSpec(name: string, summary: string, tips: readonly string[]): Comma
 }
 
 const BASIC_SPECS: readonly CommandSpec[] = [
-  spec('hset', -4, WRITE_GROWS, ['RW', 'update'], '2.0.0', 'Sets fields of a map.', [PAIRS], {
+  spec('hset', -4, WRITE_GROWS, ['RW', 'update'], '2.0.0', 'Sets fields of a hash.', [PAIRS], {
     complexity: EACH_FIELD,
   }),
-  spec('hmset', -4, WRITE_GROWS, ['RW', 'update'], '2.0.0', 'Sets fields of a map; the old form of HSET.', [PAIRS], {
+  spec('hmset', -4, WRITE_GROWS, ['RW', 'update'], '2.0.0', 'Sets fields of a hash; the old form of HSET.', [PAIRS], {
     complexity: EACH_FIELD,
   }),
-  spec('hsetnx', 4, WRITE_GROWS, ['RW', 'insert'], '2.0.0', 'Sets a field of a map if it does not exist.', [
+  spec('hsetnx', 4, WRITE_GROWS, ['RW', 'insert'], '2.0.0', 'Sets a field of a hash if it does not exist.', [
     FIELD,
     VALUE,
   ]),
-  spec('hget', 3, READ, ['RO', 'access'], '2.0.0', 'Gives the value of a field.', [FIELD]),
-  spec('hmget', -3, READ, ['RO', 'access'], '2.0.0', 'Gives the values of several fields.', [FIELDS], {
+  spec('hget', 3, READ, ['RO', 'access'], '2.0.0', 'Returns the value of a field.', [FIELD]),
+  spec('hmget', -3, READ, ['RO', 'access'], '2.0.0', 'Returns the values of several fields.', [FIELDS], {
     complexity: EACH_FIELD,
   }),
-  spec('hdel', -3, WRITE, ['RW', 'delete'], '2.0.0', 'Deletes fields; the map goes with its last one.', [FIELDS], {
-    complexity: EACH_FIELD,
-  }),
-  spec('hlen', 2, READ, ['RO'], '2.0.0', 'Counts the fields of a map.', []),
-  spec('hstrlen', 3, READ, ['RO'], '3.2.0', 'Gives the length of the value of a field, in bytes.', [FIELD]),
+  spec(
+    'hdel',
+    -3,
+    WRITE,
+    ['RW', 'delete'],
+    '2.0.0',
+    'Deletes fields; deleting the last one deletes the hash.',
+    [FIELDS],
+    {
+      complexity: EACH_FIELD,
+    },
+  ),
+  spec('hlen', 2, READ, ['RO'], '2.0.0', 'Counts the fields of a hash.', []),
+  spec('hstrlen', 3, READ, ['RO'], '3.2.0', 'Returns the length of the value of a field, in bytes.', [FIELD]),
   spec('hexists', 3, READ, ['RO'], '2.0.0', 'Says whether a field exists.', [FIELD]),
   spec('hincrby', 4, WRITE_GROWS, ['RW', 'access', 'update'], '2.0.0', 'Adds to the integer of a field.', [
     FIELD,
@@ -117,15 +126,15 @@ const BASIC_SPECS: readonly CommandSpec[] = [
 ]
 
 const WALK_SPECS: readonly CommandSpec[] = [
-  spec('hgetall', 2, READ_SLOW, ['RO', 'access'], '2.0.0', 'Gives all fields and values of a map.', [], {
+  spec('hgetall', 2, READ_SLOW, ['RO', 'access'], '2.0.0', 'Returns all fields and values of a hash.', [], {
     complexity: WHOLE_MAP,
     tips: UNORDERED,
   }),
-  spec('hkeys', 2, READ_SLOW, ['RO', 'access'], '2.0.0', 'Gives the names of all fields of a map.', [], {
+  spec('hkeys', 2, READ_SLOW, ['RO', 'access'], '2.0.0', 'Returns the names of all fields of a hash.', [], {
     complexity: WHOLE_MAP,
     tips: UNORDERED,
   }),
-  spec('hvals', 2, READ_SLOW, ['RO', 'access'], '2.0.0', 'Gives the values of all fields of a map.', [], {
+  spec('hvals', 2, READ_SLOW, ['RO', 'access'], '2.0.0', 'Returns the values of all fields of a hash.', [], {
     complexity: WHOLE_MAP,
     tips: UNORDERED,
   }),
@@ -135,7 +144,7 @@ const WALK_SPECS: readonly CommandSpec[] = [
     READ_SLOW,
     ['RO', 'access'],
     '6.2.0',
-    'Gives random fields of a map.',
+    'Returns random fields of a hash.',
     [
       {
         name: 'options',
@@ -155,7 +164,7 @@ const WALK_SPECS: readonly CommandSpec[] = [
     READ_SLOW,
     ['RO', 'access'],
     '2.8.0',
-    'Gives some fields of a map and a cursor for the next call.',
+    'Returns some fields of a hash and a cursor for the next call.',
     [
       {name: 'cursor', type: 'integer'},
       {name: 'pattern', type: 'pattern', token: 'MATCH', optional: true},
@@ -179,11 +188,11 @@ const EXPIRY_SPECS: readonly CommandSpec[] = [
     {name: 'unix-time-milliseconds', type: 'unix-time'},
     'Makes fields expire at a Unix time in milliseconds.',
   ),
-  timeSpec('httl', 'Gives the seconds until fields expire.', RANDOM),
-  timeSpec('hpttl', 'Gives the milliseconds until fields expire.', RANDOM),
-  timeSpec('hexpiretime', 'Gives the Unix times in seconds at which fields expire.', []),
-  timeSpec('hpexpiretime', 'Gives the Unix times in milliseconds at which fields expire.', []),
-  spec('hpersist', -5, WRITE, ['RW', 'update'], '7.4.0', 'Takes the expiry of fields away.', [COUNTED_FIELDS], {
+  timeSpec('httl', 'Returns the seconds until fields expire.', RANDOM),
+  timeSpec('hpttl', 'Returns the milliseconds until fields expire.', RANDOM),
+  timeSpec('hexpiretime', 'Returns the Unix times in seconds at which fields expire.', []),
+  timeSpec('hpexpiretime', 'Returns the Unix times in milliseconds at which fields expire.', []),
+  spec('hpersist', -5, WRITE, ['RW', 'update'], '7.4.0', 'Removes the expiry of fields.', [COUNTED_FIELDS], {
     complexity: EACH_FIELD,
   }),
   spec(
@@ -192,7 +201,7 @@ const EXPIRY_SPECS: readonly CommandSpec[] = [
     WRITE,
     ['RW', 'access', 'update'],
     '8.0.0',
-    'Gives the values of fields and sets or removes their expiry.',
+    'Returns the values of fields and sets or removes their expiry.',
     [
       {
         name: 'expiration',
@@ -246,7 +255,7 @@ const EXPIRY_SPECS: readonly CommandSpec[] = [
     WRITE,
     ['RW', 'access', 'delete'],
     '8.0.0',
-    'Gives the values of fields and deletes them.',
+    'Returns the values of fields and deletes them.',
     [COUNTED_FIELDS],
     {complexity: EACH_FIELD},
   ),

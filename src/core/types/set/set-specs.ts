@@ -74,7 +74,7 @@ const SINGLE_SPECS: readonly CommandSpec[] = [
     },
   ),
   spec('scard', 2, READ, ONE_KEY(['RO']), '1.0.0', 'Counts the members of a set.', [KEY]),
-  spec('smembers', 2, READ_SLOW, ONE_KEY(['RO', 'access']), '1.0.0', 'Gives all members of a set.', [KEY], {
+  spec('smembers', 2, READ_SLOW, ONE_KEY(['RO', 'access']), '1.0.0', 'Returns all members of a set.', [KEY], {
     complexity: WHOLE_SET,
     tips: UNORDERED,
   }),
@@ -84,7 +84,7 @@ const SINGLE_SPECS: readonly CommandSpec[] = [
     WRITE,
     ONE_KEY(['RW', 'access', 'delete']),
     '1.0.0',
-    'Gives random members of a set and removes them.',
+    'Returns random members of a set and removes them.',
     [KEY, COUNT],
     {complexity: 'O(N) where N is the count; of more than 1,000, the number of members.', tips: RANDOM},
   ),
@@ -94,7 +94,7 @@ const SINGLE_SPECS: readonly CommandSpec[] = [
     READ_SLOW,
     ONE_KEY(['RO', 'access']),
     '1.0.0',
-    'Gives random members of a set; with a negative count some may come more than once.',
+    'Returns random members of a set; with a negative count some may come more than once.',
     [KEY, COUNT],
     {complexity: 'O(N) where N is the count.', tips: RANDOM},
   ),
@@ -122,7 +122,7 @@ const SINGLE_SPECS: readonly CommandSpec[] = [
     READ_SLOW,
     ONE_KEY(['RO', 'access']),
     '2.8.0',
-    'Goes over the members of a set, some with each call.',
+    'Iterates over the members of a set, some with each call.',
     [
       KEY,
       {name: 'cursor', type: 'integer'},
@@ -134,45 +134,31 @@ const SINGLE_SPECS: readonly CommandSpec[] = [
 ]
 
 const SEVERAL_SPECS: readonly CommandSpec[] = [
-  spec('sunion', -2, READ_SLOW, ALL_KEYS, '1.0.0', 'Gives what is in any of the sets.', [KEYS], {
+  spec('sunion', -2, READ_SLOW, ALL_KEYS, '1.0.0', 'Returns what is in any of the sets.', [KEYS], {
     complexity: ALL_SETS,
     tips: UNORDERED,
   }),
-  spec('sinter', -2, READ_SLOW, ALL_KEYS, '1.0.0', 'Gives what is in all of the sets.', [KEYS], {
+  spec('sinter', -2, READ_SLOW, ALL_KEYS, '1.0.0', 'Returns what is in all of the sets.', [KEYS], {
     complexity: SMALLEST,
     tips: UNORDERED,
   }),
-  spec('sdiff', -2, READ_SLOW, ALL_KEYS, '1.0.0', 'Gives what is in the first set and in no other.', [KEYS], {
+  spec('sdiff', -2, READ_SLOW, ALL_KEYS, '1.0.0', 'Returns what is in the first set and in no other.', [KEYS], {
     complexity: ALL_SETS,
     tips: UNORDERED,
   }),
-  spec(
-    'sunionstore',
-    -3,
-    STORE,
-    STORED_KEYS,
-    '1.0.0',
-    'Makes a key the set of what is in any of the sets.',
-    [DESTINATION, KEYS],
-    {complexity: ALL_SETS},
-  ),
-  spec(
-    'sinterstore',
-    -3,
-    STORE,
-    STORED_KEYS,
-    '1.0.0',
-    'Makes a key the set of what is in all of the sets.',
-    [DESTINATION, KEYS],
-    {complexity: SMALLEST},
-  ),
+  spec('sunionstore', -3, STORE, STORED_KEYS, '1.0.0', 'Stores the union of sets.', [DESTINATION, KEYS], {
+    complexity: ALL_SETS,
+  }),
+  spec('sinterstore', -3, STORE, STORED_KEYS, '1.0.0', 'Stores the intersection of sets.', [DESTINATION, KEYS], {
+    complexity: SMALLEST,
+  }),
   spec(
     'sdiffstore',
     -3,
     STORE,
     STORED_KEYS,
     '1.0.0',
-    'Makes a key the set of what is in the first set and in no other.',
+    'Stores the difference between the first set and the others.',
     [DESTINATION, KEYS],
     {complexity: ALL_SETS},
   ),

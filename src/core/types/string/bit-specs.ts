@@ -68,7 +68,7 @@ export const BIT_SPECS: readonly CommandSpec[] = [
     OFFSET,
     {name: 'value', type: 'integer'},
   ]),
-  spec('getbit', 3, ['readonly', 'fast'], ['RO', 'access'], '2.2.0', 'Gives a bit of a string.', [OFFSET]),
+  spec('getbit', 3, ['readonly', 'fast'], ['RO', 'access'], '2.2.0', 'Returns a bit of a string.', [OFFSET]),
   spec(
     'bitcount',
     -2,
@@ -122,7 +122,7 @@ export const BIT_SPECS: readonly CommandSpec[] = [
     keys: {first: 2, last: -1, step: 1, flags: ['RO', 'access'], flagsOfEach: [['OW', 'update']]},
     group: 'bitmap',
     since: '2.6.0',
-    summary: 'Makes a key what the bits of others give together.',
+    summary: 'Stores the result of a bitwise operation on strings.',
     complexity: 'O(N) where N is the length of all strings.',
     args: [
       {

@@ -38,7 +38,7 @@ export const STRING_SPECS: readonly CommandSpec[] = [
     group: 'string',
     since: '1.0.0',
     complexity: 'O(1)',
-    summary: 'Gives the string of a key.',
+    summary: 'Returns the string of a key.',
     args: [KEY],
   },
   {
@@ -55,7 +55,7 @@ export const STRING_SPECS: readonly CommandSpec[] = [
     group: 'string',
     since: '1.0.0',
     complexity: 'O(1)',
-    summary: 'Makes a key this string, whatever it held; can depend on what is there and set when it expires.',
+    summary: 'Sets a key to a string, replacing any value; can be conditional and set an expiry.',
     args: [
       KEY,
       {name: 'value', type: 'string'},
@@ -84,7 +84,7 @@ export const STRING_SPECS: readonly CommandSpec[] = [
     group: 'string',
     since: '1.0.0',
     complexity: 'O(1)',
-    summary: 'Makes a key this string if it does not exist.',
+    summary: 'Sets a key to a string if it does not exist.',
     args: [KEY, {name: 'value', type: 'string'}],
   },
   {
@@ -95,7 +95,7 @@ export const STRING_SPECS: readonly CommandSpec[] = [
     group: 'string',
     since: '2.0.0',
     complexity: 'O(1)',
-    summary: 'Makes a key this string that expires in seconds.',
+    summary: 'Sets a key to a string that expires in seconds.',
     args: [KEY, {name: 'seconds', type: 'integer'}, {name: 'value', type: 'string'}],
   },
   {
@@ -106,7 +106,7 @@ export const STRING_SPECS: readonly CommandSpec[] = [
     group: 'string',
     since: '2.6.0',
     complexity: 'O(1)',
-    summary: 'Makes a key this string that expires in milliseconds.',
+    summary: 'Sets a key to a string that expires in milliseconds.',
     args: [KEY, {name: 'milliseconds', type: 'integer'}, {name: 'value', type: 'string'}],
   },
   {
@@ -117,7 +117,7 @@ export const STRING_SPECS: readonly CommandSpec[] = [
     group: 'string',
     since: '1.0.0',
     complexity: 'O(1)',
-    summary: 'Gives the old string of a key and sets a new one.',
+    summary: 'Returns the old string of a key and sets a new one.',
     args: [KEY, {name: 'value', type: 'string'}],
   },
   {
@@ -128,7 +128,7 @@ export const STRING_SPECS: readonly CommandSpec[] = [
     group: 'string',
     since: '6.2.0',
     complexity: 'O(1)',
-    summary: 'Gives the string of a key and deletes the key.',
+    summary: 'Returns the string of a key and deletes the key.',
     args: [KEY],
   },
   {
@@ -139,7 +139,7 @@ export const STRING_SPECS: readonly CommandSpec[] = [
     group: 'string',
     since: '6.2.0',
     complexity: 'O(1)',
-    summary: 'Gives the string of a key and sets or removes its expiry.',
+    summary: 'Returns the string of a key and sets or removes its expiry.',
     args: [KEY, EXPIRATION_PERSIST],
   },
   {
@@ -150,7 +150,7 @@ export const STRING_SPECS: readonly CommandSpec[] = [
     group: 'string',
     since: '1.0.0',
     complexity: 'O(N) where N is the number of keys to retrieve.',
-    summary: 'Gives the strings of several keys.',
+    summary: 'Returns the strings of several keys.',
     args: [{name: 'key', type: 'key', multiple: true}],
   },
   {
@@ -194,7 +194,7 @@ export const STRING_SPECS: readonly CommandSpec[] = [
     group: 'string',
     since: '2.2.0',
     complexity: 'O(1)',
-    summary: 'Gives the length of a string, in bytes.',
+    summary: 'Returns the length of a string, in bytes.',
     args: [KEY],
   },
   {
@@ -205,7 +205,7 @@ export const STRING_SPECS: readonly CommandSpec[] = [
     group: 'string',
     since: '2.4.0',
     complexity: 'O(N) where N is the length of the part',
-    summary: 'Gives a part of a string.',
+    summary: 'Returns a part of a string.',
     args: [KEY, {name: 'start', type: 'integer'}, {name: 'end', type: 'integer'}],
   },
   {
@@ -216,7 +216,7 @@ export const STRING_SPECS: readonly CommandSpec[] = [
     group: 'string',
     since: '1.0.0',
     complexity: 'O(N) where N is the length of the part',
-    summary: 'Gives a part of a string; the old name of GETRANGE.',
+    summary: 'Returns a part of a string; the old name of GETRANGE.',
     args: [KEY, {name: 'start', type: 'integer'}, {name: 'end', type: 'integer'}],
   },
   {

@@ -15,7 +15,7 @@ const REASON_CHARS = 240
 const HEADLINES: Readonly<Record<Verdict, string>> = {
   pass: 'PASS',
   violation: 'VIOLATION',
-  void: 'VOID: this run proves nothing',
+  void: 'INCONCLUSIVE: this run proves nothing',
 }
 
 /** What a run of this length cannot show, said before it begins; empty if it has time for all. */

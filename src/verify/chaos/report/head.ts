@@ -2,19 +2,19 @@
 import {count, duration, plural} from './figures.ts'
 import {markup} from './markup.ts'
 import type {Rule} from '../../checker/history.ts'
-import type {Check, RunRecord} from '../run-record.ts'
+import type {Check, RunRecord, Verdict} from '../run-record.ts'
 import type {Markup} from './markup.ts'
 
 /** What the checker looks at, for people. */
 const RULES: Readonly<Record<Rule, {readonly what: string; readonly claim: string}>> = {
   register: {
-    what: 'registers, fields of maps, compare-and-set',
+    what: 'registers, hash fields, compare-and-set',
     claim: 'linearizable; each value is replaced by at most one compare-and-set',
   },
   ledger: {what: 'ledger: keys written once', claim: 'still there whenever they were read'},
   cell: {what: 'keys that are deleted and expire', claim: 'linearizable, nothing comes back'},
   counter: {what: 'counters', claim: 'each increment counted once, no number twice'},
-  pair: {what: 'transactions over two keys', claim: 'seen whole or not at all'},
+  pair: {what: 'transactions over two keys', claim: 'atomic'},
   queue: {what: 'queues', claim: 'each job taken once or still there, in order'},
   stream: {
     what: 'streams with consumer groups',
@@ -36,6 +36,10 @@ export function firedCount({faults}: RunRecord): number {
   return faults.filter(({error}) => error === '').length
 }
 
+export function verdictText(verdict: Verdict): string {
+  return verdict === 'void' ? 'inconclusive' : verdict
+}
+
 export function head(record: RunRecord): Markup {
   const {verdict, reasons, totals, settings, checks} = record
   const faults = firedCount(record)
@@ -43,7 +47,7 @@ export function head(record: RunRecord): Markup {
   const title = `${plural(totals.findings, 'violation')} in ${count(checkedCount(record))} checked operations under ${plural(faults, 'fault')}`
   const asked = Object.entries(settings).map(([name, value]) => `${name} ${String(value)}`)
   return markup`<header>
-<span class="verdict ${verdict}">${verdict}</span>
+<span class="verdict ${verdict}">${verdictText(verdict)}</span>
 <h1>${title}${wrong === 0 ? '' : `, ${plural(wrong, 'check')} wrong at the end`}</h1>
 <p class="soft">${record.systemVersion} tested by kv ${record.kvVersion} for ${duration(record.durationMs)}, begun ${startText(record.startedAt)}. ${record.machine}. Seed ${record.seed}.</p>
 ${reasonList(verdict, reasons)}
@@ -75,8 +79,8 @@ function cards(record: RunRecord): Markup {
     [count(checkedCount(record)), 'operations checked', false],
     [count(rate), 'of them in a second', false],
     [count(firedCount(record)), 'faults fired', false],
-    [outages.length === 0 ? 'none' : duration(worst), 'longest that a key could not be used', false],
-    [duration(latencies[latencies.length >> 1] ?? 0), '99th percentile, middle of all seconds', false],
+    [outages.length === 0 ? 'none' : duration(worst), 'longest unavailability of a key', false],
+    [duration(latencies[latencies.length >> 1] ?? 0), '99th percentile, median over all seconds', false],
   ]
   return markup`<div class="cards">${figures.map(([figure, name, isWrong]) => {
     return markup`<div class="card ${isWrong ? 'wrong' : ''}"><b>${figure}</b><span>${name}</span></div>`

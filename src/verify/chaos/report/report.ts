@@ -2,7 +2,7 @@
  * Renders a run's reports: report.html, which is self-contained, and report.json, which is the raw record. Both come from the record alone, so a report can be
  * regenerated from its JSON.
  */
-import {head, scope} from './head.ts'
+import {head, scope, verdictText} from './head.ts'
 import {markup, Markup} from './markup.ts'
 import {faultTables, findings, logs, memory, operations, overTime} from './sections.ts'
 import {STYLE} from './style.ts'
@@ -17,7 +17,7 @@ export function reportHtml(record: RunRecord): string {
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
-<title>kv chaos: ${record.verdict}, seed ${record.seed}</title>
+<title>kv chaos: ${verdictText(record.verdict)}, seed ${record.seed}</title>
 <style>${style}</style>
 </head>
 <body><main>
@@ -26,7 +26,7 @@ ${scope(record)}
 ${findings(record)}
 ${overTime(record)}
 ${faultTables(record)}
-<h2>Figures</h2>
+<h2>Statistics</h2>
 <div class="columns">
 ${operations(record)}
 ${memory(record)}

@@ -83,7 +83,7 @@ export function faultTables(record: RunRecord): Markup {
   const figures = faultFigures(record)
   if (figures.length === 0) return markup`<h2>Faults</h2><p class="note">No fault was made.</p>`
   return markup`<h2>Faults</h2>
-<p class="note">Unavailability: the longest time in which no operation on some key succeeded, in a fault or within 5 s of its end. Of faults at the same time each is given the whole.</p>
+<p class="note">Unavailability: the longest time in which no operation on some key succeeded, in a fault or within 5 s of its end. Overlapping faults are each charged the full time.</p>
 <div class="columns">
 <section class="panel"><h3>What each cost</h3><div class="scroll"><table>
 <tr><th>fault</th><th class="number">fired</th><th class="number">in vain</th><th class="number">median</th><th class="number">worst</th></tr>
@@ -165,7 +165,7 @@ export function findings({findings: all, totals}: RunRecord): Markup | null {
   const more =
     rest > 0 ? markup`<p class="note">${plural(rest, 'more violation')} on other keys: see report.json.</p>` : null
   return markup`<h2>Violations</h2>
-<p class="note">Beginnings and ends are drawn in their order, equally far apart. Red: what contradicts each other; blue: writes; grey: reads; pale to the right edge: nobody knows whether it happened; dashed: it certainly did not.</p>
+<p class="note">Beginnings and ends are drawn in their order, equally far apart. Red: what contradicts each other; blue: writes; grey: reads; pale to the right edge: the outcome is unknown; dashed: it certainly did not.</p>
 ${shown.map(findingPanel)}
 ${more}`
 }

@@ -46,7 +46,7 @@ export async function checkAftermath(
   let content: Content | undefined
   let last = ''
   const revived = await checked(
-    'all nodes, without power at once, have the same content from their disks',
+    'all nodes, without power at once, recover the same data from their disks',
     async () => {
       if (options.fsync === 'no') return null
       const before = await read(driver.addresses())
@@ -55,20 +55,20 @@ export async function checkAftermath(
     },
   )
   const ahead = signal.aborted ? [] : await checkMemoryAheadOfLog(driver, options, read, signal)
-  const stopping = await checked('nodes that are stopped one after the other end in good order', async () => {
+  const stopping = await checked('nodes that are stopped one after the other stop gracefully', async () => {
     content = await read(driver.addresses())
     last = await driver.stopAll()
     return `the last one was ${last}`
   })
   if (!content || stopping.result !== 'ok' || signal.aborted) return [revived, ...ahead, stopping]
   const expected = content
-  const replayed = await checked('a fresh cluster has the same content after a replay of the data log', async () => {
+  const replayed = await checked('a fresh cluster has the same data after a replay of the data log', async () => {
     if (logFolder === null) return null
     return withReplay(logFolder, {...options, tls}, signal, async (addresses) =>
       compare(await read(addresses), expected),
     )
   })
-  const restarted = await checked('the last node has the same content after a restart from its savefile', async () =>
+  const restarted = await checked('the last node has the same data after a restart from its savefile', async () =>
     compare(await read([await driver.startLast(last)]), expected),
   )
   return [revived, ...ahead, stopping, replayed, restarted]
@@ -116,7 +116,7 @@ export async function checked(what: string, look: () => Promise<string | null>):
   try {
     const detail = await look()
     return detail === null
-      ? {what, result: 'skipped', detail: 'there is nothing to look at'}
+      ? {what, result: 'skipped', detail: 'there is nothing to check'}
       : {what, result: 'ok', detail}
   } catch (error) {
     return {what, result: COULD_NOT_LOOK.has(errnoCode(error)) ? 'missed' : 'wrong', detail: (error as Error).message}

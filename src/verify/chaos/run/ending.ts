@@ -61,7 +61,7 @@ export async function healAll({driver, prefix}: Ending, patienceMs: number): Pro
     detail: left.length === 0 ? `after ${seconds(performance.now() - beganMs)}` : left.slice(0, NAMES_MAX).join('; '),
   }
   if (isOver) return [writable, healed]
-  const late = `some still go on after ${seconds(patienceMs)}`
+  const late = `some are still active after ${seconds(patienceMs)}`
   return [writable, healed, {what: 'all faults end when they are told to', result: 'missed', detail: late}]
 }
 

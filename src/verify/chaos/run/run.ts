@@ -326,7 +326,7 @@ export class ChaosRun {
     try {
       const judged = judge.finish()
       if (await endsWithin(this.#patienceMs, judged)) return await judged
-      this.#cutShort ||= `the checker was not through ${seconds(this.#patienceMs)} after the end`
+      this.#cutShort ||= `the checker had not finished ${seconds(this.#patienceMs)} after the end`
     } catch (error) {
       this.#cutShort ||= `the checker died: ${(error as Error).message}`
     }

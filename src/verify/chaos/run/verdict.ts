@@ -40,12 +40,12 @@ function wrongs({findings, checks}: Evidence): string[] {
 function voids({checks, totals, kinds, faults, rate, workedMs, cutShort}: Evidence): string[] {
   const reasons: string[] = cutShort === '' ? [] : [cutShort]
   for (const {what, result, detail} of checks)
-    if (result === 'missed') reasons.push(`could not be looked at: ${what}. ${detail}`)
+    if (result === 'missed') reasons.push(`could not be checked: ${what}. ${detail}`)
   const wanted = Math.max(CHAOS_OPERATIONS_MIN, Math.round(CHAOS_RATE_SHARE_MIN * rate * (workedMs / 1000)))
   if (totals.ok < wanted) reasons.push(`only ${totals.ok} operations were answered; ${wanted} would be the least`)
   if (totals.reads === 0) reasons.push('no read was answered')
   const fired = new Set(faults.filter(({error}) => error === '').map(({kind}) => kind))
   const silent = kinds.filter((kind) => !fired.has(kind))
-  if (silent.length > 0) reasons.push(`never came about: ${silent.join(', ')}`)
+  if (silent.length > 0) reasons.push(`never happened: ${silent.join(', ')}`)
   return reasons
 }

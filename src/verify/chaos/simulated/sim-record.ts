@@ -51,7 +51,7 @@ function voidsOf({cutShort, voids, checked, faults}: SimTotals): string[] {
   const reasons = cutShort === '' ? [...voids] : [cutShort, ...voids]
   if (checked.ok < CHAOS_OPERATIONS_MIN) reasons.push(`only ${checked.ok} operations were answered`)
   if (checked.reads === 0) reasons.push('no read was answered')
-  if (Object.keys(faults).length === 0) reasons.push('no fault came about')
+  if (Object.keys(faults).length === 0) reasons.push('no fault happened')
   return reasons
 }
 

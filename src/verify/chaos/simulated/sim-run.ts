@@ -142,7 +142,7 @@ class SeedWorker {
     const abort = (): void => enough.resolve(undefined)
     signal.addEventListener('abort', abort, {once: true})
     const timer = setTimeout(
-      () => enough.reject(new Error(`seed ${task.seed} was not through after ${seedTimeoutMs / 1000} s`)),
+      () => enough.reject(new Error(`seed ${task.seed} had not finished after ${seedTimeoutMs / 1000} s`)),
       seedTimeoutMs,
     )
     try {

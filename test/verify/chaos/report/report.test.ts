@@ -77,7 +77,7 @@ describe('the page', () => {
     const record = makeRecord({verdict, checks: []})
     const isBad = verdict === 'violation'
     const page = reportHtml(isBad ? record : {...record, findings: [], totals: {...record.totals, findings: 0}})
-    expect(page).toContain(`<span class="verdict ${verdict}">${verdict}</span>`)
+    expect(page).toContain(`<span class="verdict ${verdict}">${verdict === 'void' ? 'inconclusive' : verdict}</span>`)
     expect(page).toContain(`<h1>${words}`)
     expect(page).toContain(record.command)
   })

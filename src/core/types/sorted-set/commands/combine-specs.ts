@@ -42,13 +42,13 @@ function storeSpec(name: string, since: string, summary: string, args: readonly 
 }
 
 export const COMBINE_SPECS: readonly CommandSpec[] = [
-  readSpec('zunion', '6.2.0', 'Gives the members of several sorted sets together.', [WEIGHTS, AGGREGATE, WITHSCORES]),
-  readSpec('zinter', '6.2.0', 'Gives the members that several sorted sets share.', [WEIGHTS, AGGREGATE, WITHSCORES]),
-  readSpec('zdiff', '6.2.0', 'Gives the members of a sorted set that others do not have.', [WITHSCORES]),
+  readSpec('zunion', '6.2.0', 'Returns the members of several sorted sets together.', [WEIGHTS, AGGREGATE, WITHSCORES]),
+  readSpec('zinter', '6.2.0', 'Returns the members that several sorted sets share.', [WEIGHTS, AGGREGATE, WITHSCORES]),
+  readSpec('zdiff', '6.2.0', 'Returns the members of a sorted set that others do not have.', [WITHSCORES]),
   readSpec('zintercard', '7.0.0', 'Counts the members that several sorted sets share.', [
     {name: 'limit', type: 'integer', token: 'LIMIT', optional: true},
   ]),
-  storeSpec('zunionstore', '2.0.0', 'Stores the members of several sorted sets together.', [WEIGHTS, AGGREGATE]),
+  storeSpec('zunionstore', '2.0.0', 'Stores the union of sorted sets.', [WEIGHTS, AGGREGATE]),
   storeSpec('zinterstore', '2.0.0', 'Stores the members that several sorted sets share.', [WEIGHTS, AGGREGATE]),
   storeSpec('zdiffstore', '6.2.0', 'Stores the members of a sorted set that others do not have.', []),
 ]

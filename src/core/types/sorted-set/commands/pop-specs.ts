@@ -43,7 +43,7 @@ export const POP_SPECS: readonly CommandSpec[] = [
     ['write', 'movablekeys'],
     {first: 2, last: 2, countAt: 1},
     '7.0.0',
-    'Takes members out of the first key that has some.',
+    'Pops members from the first key that has some.',
     [COUNT_OF_KEYS, KEYS, WHERE, COUNT],
   ),
   popSpec(
@@ -52,7 +52,7 @@ export const POP_SPECS: readonly CommandSpec[] = [
     WAIT,
     ALL_BUT_LAST,
     '5.0.0',
-    'Takes the member with the lowest score out of the first key that has some, and waits for it if need be.',
+    'Pops the member with the lowest score from the first key that has some, and blocks until there is one.',
     [KEYS, TIMEOUT],
   ),
   popSpec(
@@ -61,7 +61,7 @@ export const POP_SPECS: readonly CommandSpec[] = [
     WAIT,
     ALL_BUT_LAST,
     '5.0.0',
-    'Takes the member with the highest score out of the first key that has some, and waits for it if need be.',
+    'Pops the member with the highest score from the first key that has some, and blocks until there is one.',
     [KEYS, TIMEOUT],
   ),
   popSpec(
@@ -70,7 +70,7 @@ export const POP_SPECS: readonly CommandSpec[] = [
     ['write', 'blocking', 'movablekeys'],
     {first: 3, last: 3, countAt: 2},
     '7.0.0',
-    'As ZMPOP, and waits for members if need be.',
+    'As ZMPOP, but blocks until there are members.',
     [TIMEOUT, COUNT_OF_KEYS, KEYS, WHERE, COUNT],
   ),
 ]

@@ -66,18 +66,18 @@ const ADD_SPECS = [
 ]
 
 const READ_SPECS = [
-  spec('zscore', 3, READ, ['RO', 'access'], '1.2.0', 'Gives the score of a member.', [MEMBER], {complexity: 'O(1)'}),
-  spec('zmscore', -3, READ, ['RO', 'access'], '6.2.0', 'Gives the scores of several members.', [MEMBERS], {
+  spec('zscore', 3, READ, ['RO', 'access'], '1.2.0', 'Returns the score of a member.', [MEMBER], {complexity: 'O(1)'}),
+  spec('zmscore', -3, READ, ['RO', 'access'], '6.2.0', 'Returns the scores of several members.', [MEMBERS], {
     complexity: 'O(N) where N is the number of members asked for.',
   }),
   spec('zcard', 2, READ, ['RO'], '1.2.0', 'Counts the members of a sorted set.', [], {complexity: 'O(1)'}),
   spec('zcount', 4, READ, ['RO', 'access'], '2.0.0', 'Counts the members with scores in a range.', limits('double')),
   spec('zlexcount', 4, READ, ['RO', 'access'], '2.8.9', 'Counts the members in a range of names.', limits('string')),
-  spec('zrank', -3, READ, ['RO', 'access'], '2.0.0', 'Gives the rank of a member, the lowest score first.', [
+  spec('zrank', -3, READ, ['RO', 'access'], '2.0.0', 'Returns the rank of a member, the lowest score first.', [
     MEMBER,
     WITHSCORE,
   ]),
-  spec('zrevrank', -3, READ, ['RO', 'access'], '2.0.0', 'Gives the rank of a member, the highest score first.', [
+  spec('zrevrank', -3, READ, ['RO', 'access'], '2.0.0', 'Returns the rank of a member, the highest score first.', [
     MEMBER,
     WITHSCORE,
   ]),
@@ -87,7 +87,7 @@ const READ_SPECS = [
     READ_SLOW,
     ['RO', 'access'],
     '6.2.0',
-    'Gives random members.',
+    'Returns random members.',
     [{name: 'options', type: 'block', optional: true, args: [{name: 'count', type: 'integer'}, WITHSCORES]}],
     {complexity: 'O(N log(M)) for N members given back of M.', tips: RANDOM},
   ),
@@ -97,7 +97,7 @@ const READ_SPECS = [
     READ_SLOW,
     ['RO', 'access'],
     '2.8.0',
-    'Gives some members with their scores and a cursor for the next call.',
+    'Returns some members with their scores and a cursor for the next call.',
     [
       {name: 'cursor', type: 'integer'},
       {name: 'pattern', type: 'pattern', token: 'MATCH', optional: true},
@@ -113,29 +113,29 @@ function rangeSpec(name: string, since: string, summary: string, args: readonly 
 }
 
 const RANGE_SPECS = [
-  rangeSpec('zrange', '1.2.0', 'Gives the members in a range of ranks, scores or names.', [
+  rangeSpec('zrange', '1.2.0', 'Returns the members in a range of ranks, scores or names.', [
     ...limits('string', ['start', 'stop']),
     SORT_BY,
     REV,
     LIMIT,
     WITHSCORES,
   ]),
-  rangeSpec('zrevrange', '1.2.0', 'Gives the members in a range of ranks, the highest score first.', [
+  rangeSpec('zrevrange', '1.2.0', 'Returns the members in a range of ranks, the highest score first.', [
     ...limits('integer', ['start', 'stop']),
     WITHSCORES,
   ]),
-  rangeSpec('zrangebyscore', '1.0.5', 'Gives the members with scores in a range.', [
+  rangeSpec('zrangebyscore', '1.0.5', 'Returns the members with scores in a range.', [
     ...limits('double'),
     WITHSCORES,
     LIMIT,
   ]),
-  rangeSpec('zrevrangebyscore', '2.2.0', 'Gives the members with scores in a range, the highest one first.', [
+  rangeSpec('zrevrangebyscore', '2.2.0', 'Returns the members with scores in a range, the highest one first.', [
     ...limits('double', ['max', 'min']),
     WITHSCORES,
     LIMIT,
   ]),
-  rangeSpec('zrangebylex', '2.8.9', 'Gives the members in a range of names.', [...limits('string'), LIMIT]),
-  rangeSpec('zrevrangebylex', '2.8.9', 'Gives the members in a range of names, the last one first.', [
+  rangeSpec('zrangebylex', '2.8.9', 'Returns the members in a range of names.', [...limits('string'), LIMIT]),
+  rangeSpec('zrevrangebylex', '2.8.9', 'Returns the members in a range of names, the last one first.', [
     ...limits('string', ['max', 'min']),
     LIMIT,
   ]),
@@ -162,12 +162,8 @@ const REMOVE_SPECS = [
   ]),
   removeSpec('zremrangebyscore', '1.2.0', 'Deletes the members with scores in a range.', limits('double')),
   removeSpec('zremrangebylex', '2.8.9', 'Deletes the members in a range of names.', limits('string')),
-  spec('zpopmin', -2, WRITE, ['RW', 'access', 'delete'], '5.0.0', 'Takes out the members with the lowest scores.', [
-    COUNT,
-  ]),
-  spec('zpopmax', -2, WRITE, ['RW', 'access', 'delete'], '5.0.0', 'Takes out the members with the highest scores.', [
-    COUNT,
-  ]),
+  spec('zpopmin', -2, WRITE, ['RW', 'access', 'delete'], '5.0.0', 'Pops the members with the lowest scores.', [COUNT]),
+  spec('zpopmax', -2, WRITE, ['RW', 'access', 'delete'], '5.0.0', 'Pops the members with the highest scores.', [COUNT]),
 ].map((one) => ({complexity: BY_MEMBER, ...one}))
 
 export const SORTED_SET_SPECS = [

@@ -142,7 +142,7 @@ function help(): CommandSpec {
     group: 'stream',
     since: '5.0.0',
     complexity: 'O(1)',
-    summary: 'Gives helpful text about the subcommands.',
+    summary: 'Returns helpful text about the subcommands.',
   }
 }
 
@@ -185,11 +185,11 @@ export const XINFO_SPEC: CommandSpec = {
   complexity: 'Depends on subcommand.',
   summary: 'A container for commands that tell of streams.',
   subcommands: [
-    sub('consumers', 4, READ, ACCESS, '5.0.0', 'Tells of the consumers of a group.', [GROUP], {
+    sub('consumers', 4, READ, ACCESS, '5.0.0', 'Describes the consumers of a group.', [GROUP], {
       tips: BY_TIME,
       complexity: 'O(1)',
     }),
-    sub('groups', 3, READ, ACCESS, '5.0.0', 'Tells of the consumer groups of a stream.', []),
+    sub('groups', 3, READ, ACCESS, '5.0.0', 'Describes the consumer groups of a stream.', []),
     sub('stream', -3, READ, ACCESS, '5.0.0', 'Tells of a stream.', [
       {
         name: 'full-block',
@@ -226,7 +226,7 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
     WRITE_FAST,
     ['RW', 'delete'],
     '6.2.0',
-    'Gives a consumer what has been pending for long.',
+    'Returns a consumer what has been pending for long.',
     [KEY, GROUP, CONSUMER, MIN_IDLE, START, COUNT, JUSTID],
     {tips: BY_TIME},
   ),
@@ -236,7 +236,7 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
     WRITE_FAST,
     UPDATE,
     '5.0.0',
-    'Gives a consumer entries that are pending of others.',
+    'Returns a consumer entries that are pending of others.',
     [
       KEY,
       GROUP,
@@ -258,14 +258,14 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
     REFERENCES,
     COUNTED_IDS,
   ]),
-  spec('xlen', 2, READ_FAST, ['RO'], '5.0.0', 'Gives the number of entries.', [KEY], {complexity: 'O(1)'}),
+  spec('xlen', 2, READ_FAST, ['RO'], '5.0.0', 'Returns the number of entries.', [KEY], {complexity: 'O(1)'}),
   spec(
     'xpending',
     -3,
     READ,
     ACCESS,
     '5.0.0',
-    'Tells what was given to consumers and not acknowledged.',
+    'Lists entries that were delivered to consumers and not acknowledged.',
     [
       KEY,
       GROUP,
@@ -284,7 +284,7 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
     ],
     {tips: BY_TIME, complexity: RANGE},
   ),
-  spec('xrange', -4, READ, ACCESS, '5.0.0', 'Gives the entries between two ids.', [KEY, START, END, COUNT], {
+  spec('xrange', -4, READ, ACCESS, '5.0.0', 'Returns the entries between two ids.', [KEY, START, END, COUNT], {
     complexity: RANGE,
   }),
   spec(
@@ -293,7 +293,7 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
     ['readonly', 'blocking', 'movablekeys'],
     {first: 1, last: -1, step: 1, after: 'STREAMS', flags: ACCESS},
     '5.0.0',
-    'Gives the entries behind an id, of several streams, and waits for some if it should.',
+    'Returns the entries behind an id, of several streams, and waits for some if it should.',
     [COUNT, BLOCK, STREAMS],
     {complexity: RANGE},
   ),
@@ -303,7 +303,7 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
     ['write', 'blocking', 'movablekeys'],
     {first: 4, last: -1, step: 1, after: 'STREAMS', operands: new Map([['GROUP', 2]]), flags: ACCESS},
     '5.0.0',
-    'Gives a consumer entries that its group was not given yet, and waits for some if it should.',
+    'Returns a consumer entries that its group was not given yet, and waits for some if it should.',
     [
       {name: 'group-block', type: 'block', token: 'GROUP', args: [GROUP, CONSUMER]},
       COUNT,
@@ -314,7 +314,7 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
     ],
     {complexity: RANGE},
   ),
-  spec('xrevrange', -4, READ, ACCESS, '5.0.0', 'Gives the entries between two ids, the last one first.', [
+  spec('xrevrange', -4, READ, ACCESS, '5.0.0', 'Returns the entries between two ids, the last one first.', [
     KEY,
     END,
     START,

@@ -61,7 +61,7 @@ export class AttachedDriver implements Driver {
       throw new KvError('E_USAGE', 'There is no cluster to attach to.', 'Name one of its nodes with --attach.')
     if (!onFault?.trim()) {
       const how = 'Add --on-fault CMD; it is called as CMD stop|kill|pause begin|end HOST:PORT.'
-      throw new KvError('E_USAGE', 'Nobody could stop and start the nodes of that cluster.', how)
+      throw new KvError('E_USAGE', 'The tester has no way to stop and start the nodes of that cluster.', how)
     }
     return new AttachedDriver({...options, attach, onFault})
   }

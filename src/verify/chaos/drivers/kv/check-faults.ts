@@ -31,7 +31,7 @@ export async function planRestartAfterCheck(tools: KvFaultTools): Promise<FaultP
     isAlone: true,
     ...claim(first, {
       places: [first.name, next.name],
-      note: `${first.name}: SIGKILL, started again; ${next.name}: SIGKILL as soon as kv cluster check is content`,
+      note: `${first.name}: SIGKILL, started again; ${next.name}: SIGKILL as soon as kv cluster check exits 0`,
       begin: () => first.kill(),
       finish: async (wait) => {
         await cluster.start(first)
@@ -62,5 +62,8 @@ async function untilContent({cluster}: KvFaultTools, {address}: ProcessPlace): P
   } finally {
     link.close()
   }
-  throw new KvError('E_TIMEOUT', `kv cluster check was not content in ${seconds(TIMEOUT_MS)}: ${problems.join('; ')}`)
+  throw new KvError(
+    'E_TIMEOUT',
+    `kv cluster check did not exit 0 within ${seconds(TIMEOUT_MS)}: ${problems.join('; ')}`,
+  )
 }

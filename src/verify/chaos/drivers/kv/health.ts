@@ -48,7 +48,7 @@ function mapAilments(state: ClusterState, cluster: KvCluster, expected: readonly
     if (!cluster.placeOf(id)) ailments.push(`A node that is gone, ${name}, is still a member.`)
     if (isDown) ailments.push(`${name} counts as down.`)
     if (isLeaving) ailments.push(`${name} is leaving.`)
-    if (log === 'sync' && !isLogOn) ailments.push('The data log is not in step.')
+    if (log === 'sync' && !isLogOn) ailments.push('The data log is not in sync.')
   }
   const ids = new Set(state.members.map(({id}) => id))
   for (const {name, nodeId} of expected) if (!ids.has(nodeId)) ailments.push(`${name} is no member of the map.`)

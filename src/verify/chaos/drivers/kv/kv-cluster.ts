@@ -91,7 +91,7 @@ export class KvCluster implements FaultyCluster {
             env: {...planting, KV_PEER_VIA: via.join(',')},
             now: () => this.#options.now(),
             crashed: (place, how) => {
-              const text = `${place.name} ended ${how} though nobody ended it; see ${this.processes.logFile(place.name)}`
+              const text = `${place.name} ended ${how} unexpectedly; see ${this.processes.logFile(place.name)}`
               this.crashes.push(text)
               this.#options.event(text)
             },

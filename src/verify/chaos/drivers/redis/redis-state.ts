@@ -46,7 +46,7 @@ export function redisAilments(places: readonly RedisPlace[], views: readonly Red
   }
   for (const {place, self, nodes, isOk, isLinkUp} of views) {
     if (!isOk) ailments.push(`${place.name} says that the cluster is down.`)
-    if (self.masterId !== '' && !isLinkUp) ailments.push(`${place.name} is not in step with its master.`)
+    if (self.masterId !== '' && !isLinkUp) ailments.push(`${place.name} is not in sync with its master.`)
     if (nodes.length !== places.length) ailments.push(`${place.name} knows ${nodes.length} nodes.`)
     const failed = nodes.filter(({flags}) => flags.some((flag) => flag.startsWith('fail') || flag === 'handshake'))
     if (failed.length > 0) ailments.push(`To ${place.name} ${failed.length} nodes are not there.`)
