@@ -23,7 +23,7 @@ if (major < 22 || (major === 22 && minor < 18) || (major === 23 && minor < 8)) {
 } else if (!existsSync(main)) {
   const remedy = inCheckout
     ? 'It is not built yet: dist/ is missing. Run `npm ci`, or `npm run build` if that was done.'
-    : 'This installation is not whole: dist/ is missing. Install the package again.'
+    : 'This installation is incomplete: dist/ is missing. Install the package again.'
   refuse(remedy)
 } else {
   // Compiled code is kept between runs; without it each start compiles oclif again, some 60 ms.

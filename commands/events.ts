@@ -34,7 +34,7 @@ export default class Events extends BaseCommand {
       description: 'Only events from then on: ISO (UTC), Unix ms, or 2h for so long ago.',
     }),
     kind: Flags.string({helpValue: 'kind,...', description: `Only these kinds: ${KIND_NAMES.join(', ')}.`}),
-    follow: Flags.boolean({char: 'f', description: 'Go on with new events, until Ctrl-C.'}),
+    follow: Flags.boolean({char: 'f', description: 'Follow new events until Ctrl-C.'}),
   }
 
   async run(): Promise<void> {

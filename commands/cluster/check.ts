@@ -62,7 +62,9 @@ export default class ClusterCheck extends WatchCommand {
   #viewOf({state, problems, notes}: Checked): View {
     const isOk = problems.length === 0
     const nodes = state.members.length === 1 ? '1 node' : `${formatCount(state.members.length)} nodes`
-    const text = isOk ? `${this.style.green('All is well')} with ${nodes}.` : problemLines(problems, this.style)
+    const text = isOk
+      ? `The cluster of ${nodes} is ${this.style.green('healthy')}.`
+      : problemLines(problems, this.style)
     const shown = problems.map((problem) => ({...problem, command: shownCommand(problem.command)}))
     const {now: level, newest, late} = levelsOf(state)
     const heldBackBy = late.map(({id}) => id)

@@ -62,7 +62,7 @@ export function readBackup(path: string, visit: (cursor: RecordCursor) => Promis
 async function* blocksOf(path: string, file: OpenFile): AsyncGenerator<Block> {
   const {size} = await file.stat()
   const header = await readAt(file, 0, HEADER_BYTES)
-  if (!headerOf(path, header)) throw refused(path, 'it is no backup of kv')
+  if (!headerOf(path, header)) throw refused(path, 'it is not a kv backup')
   let crc = headerCrc(header)
   for (let offset = HEADER_BYTES; offset < size;) {
     const head = await readAt(file, offset, BLOCK_HEAD_BYTES)

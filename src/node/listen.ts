@@ -40,7 +40,7 @@ export async function clearSocketPath(path: string): Promise<void> {
     )
   const found = await lstat(path).catch(() => null)
   if (found === null) return
-  if (!found.isSocket()) throw new KvError('E_PORT_IN_USE', `${path} is there already, and is no socket`, other)
+  if (!found.isSocket()) throw new KvError('E_PORT_IN_USE', `${path} is there already, and is not a socket`, other)
   const probe = connect(path)
   const code = await once(probe, 'connect').then(() => '', errnoCode)
   probe.destroy()

@@ -185,7 +185,7 @@ export interface RunningNode {
   /** Where those who watch it ask; absent without --admin-port. */
   readonly admin?: NodeAddress
   /**
-   * Fires the one shutdown event; a second call asks for haste. Resolves when everything has stopped.
+   * Fires the one shutdown event; a second call skips the handover. Resolves when everything has stopped.
    * In haste the savefile is not written (unless it is nearly done) and clients are cut off; `reason` says what was lost.
    */
   stop(cause: string): Promise<NodeExit>

@@ -48,7 +48,7 @@ function* packed(input: RdbInput, sink: ValueSink, packing: Packing, readOne: Pa
 }
 
 function requireScore(score: number): number {
-  return Number.isNaN(score) ? rdb.damaged('a score is no number') : score
+  return Number.isNaN(score) ? rdb.damaged('a score is not a number') : score
 }
 
 function scoreOf(span: Span): number {
@@ -83,7 +83,7 @@ const packedExpiringField: Packed = (reader, sink) => {
   packedName(reader)
   reader.next(second)
   const at = Number(reader.next(third).text())
-  if (!Number.isSafeInteger(at)) rdb.damaged("a field's expiry is no number")
+  if (!Number.isSafeInteger(at)) rdb.damaged("a field's expiry is not a number")
   sink.field(first, second, at === 0 ? Infinity : at)
 }
 

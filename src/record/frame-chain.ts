@@ -16,7 +16,9 @@ export function checkFrame(cursor: RecordCursor, buf: Buffer, frame: Frame): Fau
   while (cursor.next()) isGroupEnd = cursor.isGroupEnd
   if (cursor.fault !== null) return cursor.fault
   if (isGroupEnd !== frame.isContinued) return null
-  const words = isGroupEnd ? 'the batch says its last group goes on, it does not' : 'the last group of the batch is cut'
+  const words = isGroupEnd
+    ? 'the batch says that its last group continues, but it does not'
+    : 'the last group of the batch is cut'
   return {code: 'group', offset: frame.start, words}
 }
 

@@ -5,7 +5,7 @@
 import {FRAME_HEAD_BYTES, frameEnd, readFrame} from './batch.ts'
 import type {RecordCursor} from './cursor.ts'
 
-const GROUP_CUT = 'a group of records is not whole'
+const GROUP_CUT = 'a group of records is incomplete'
 
 /** Calls `visit` at each record, in order. Returns what is wrong with the body, in words, or null; what stands before the fault was visited. */
 export function walkFrames(body: Buffer, cursor: RecordCursor, visit: (cursor: RecordCursor) => void): string | null {

@@ -110,7 +110,7 @@ export class RedisData {
     const end = base ? yield* counted(readRdb(base, reader, !this.#wasRead)) : 0
     if (!base || /^([0-9a-f]{40})?$/.test(base.head(HEAD_BYTES, end).toString('latin1'))) return
     if (beginsWithCommand(base.head(HEAD_BYTES, end))) {
-      const text = `${base.name} has commands behind an RDB that does not belong to an append-only file.`
+      const text = `${base.name} has commands after an RDB that does not belong to an append-only file.`
       throw new KvError('E_REDIS_FILE', text, "Name the server's append-only folder, or the RDB alone.")
     }
     reader.findings.notes.add(`${base.name} has ${base.size - end} bytes behind its end, which are left out.`)

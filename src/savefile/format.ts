@@ -195,7 +195,7 @@ export function decodeHeader(buf: Buffer, off: number): SavefileHeader | Fault<S
   const kind = KINDS[header.readUInt8(8) - 1]
   const createdUnixMs = readUInt64(header, 16)
   if (kind === undefined) return fault('header', 8, `there is no savefile of kind ${header[8]}`)
-  if (createdUnixMs > TIME_MS_MAX) return fault('header', 16, 'the time of writing is no time')
+  if (createdUnixMs > TIME_MS_MAX) return fault('header', 16, 'the time of writing is out of range')
   const clusterId = header.toString('hex', 44, 64)
   const flags = header.readUInt8(9)
   const level = header.readUInt16LE(LEVEL_OFF)

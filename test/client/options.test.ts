@@ -30,11 +30,11 @@ test('several servers, in one text or in a list', () => {
 })
 
 test.each([
-  ['unix://kv.sock', 'named by its whole path'],
+  ['unix://kv.sock', 'needs an absolute path'],
   ['redis://h:1/?password=secret', 'ends with "/?password=..."'],
-  ['redis://h:1/five', 'no number of a database'],
+  ['redis://h:1/five', 'not a database number'],
   ['redis://:50%@h:1', 'Write %25'],
-  ['https://h:1', 'is no address of a kv node'],
+  ['https://h:1', 'is not the address of a kv node'],
 ])('%s is refused in a sentence', async (url, sentence) => {
   const error = await failure(connect(url))
   expect(error).toMatchObject({code: 'E_USAGE', outcome: 'none'})

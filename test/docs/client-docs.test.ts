@@ -52,7 +52,7 @@ test.each(EXAMPLES)('$title', async ({title, code}) => {
   const printed = stdout.split('\n')
   // `console.log(...) // what it prints: why`, and whole lines of comment behind a loop that prints them.
   for (const [, promised] of code.matchAll(/console\.log\(.*\) \/\/ (.+)$|^\/\/ (.+)$/gm)) {
-    if (promised === undefined || promised.startsWith('large maps')) continue
+    if (promised === undefined || promised.startsWith('large hashes')) continue
     expect(printed).toContain(promised.replace(/: .*(it is there|any command)$/, ''))
   }
 })

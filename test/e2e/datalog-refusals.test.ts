@@ -98,11 +98,11 @@ it('a replay to a target that is not empty, or not there', async () => {
 it('the folder of a log of another cluster', async () => {
   expect(await log.stop()).toBe(0)
   const asMember = await startLog('--dir', dir, '--join', seed(other))
-  expect(asMember).toMatchObject(refusal(5, 'it is of cluster'))
+  expect(asMember).toMatchObject(refusal(5, 'it belongs to cluster'))
   // The files say so as well, without what the node itself remembers.
   rmSync(join(dir, 'node'), {recursive: true})
   const asStranger = await startLog('--dir', dir, '--join', seed(other))
-  expect(asStranger).toMatchObject(refusal(5, 'it is of cluster'))
+  expect(asStranger).toMatchObject(refusal(5, 'it belongs to cluster'))
   const {members} = await other.linked((link) => link.state())
   expect(members).toHaveLength(1)
 })

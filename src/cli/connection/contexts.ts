@@ -91,7 +91,7 @@ function parseContexts(text: string): Contexts | string {
     [one.user, one.passwordFile, one.ca, one.cert, one.certKey].every((field = '') => typeof field === 'string')
   const [broken] = entries.find(([, one]) => !isComplete(one)) ?? []
   if (broken !== undefined)
-    return `the context ${JSON.stringify(broken)} lacks "node", or has a value that is no string`
+    return `the context ${JSON.stringify(broken)} lacks "node", or has a value that is not a string`
   if (current !== null && typeof current !== 'string') return 'its "current" is neither a name nor null'
   return {current, byName: new Map(entries as [string, Context][])}
 }

@@ -73,7 +73,7 @@ export interface Demo {
   readonly logFile: string | undefined
   /** Settles when the last node with data has ended, and all others; resolves to the worst exit code of those that were stopped from here. */
   readonly ended: Promise<number>
-  /** Asks the nodes to stop; a second call asks for haste. */
+  /** Asks the nodes to stop; a second call skips the handover. */
   stop(): void
 }
 
@@ -81,7 +81,7 @@ export interface Demo {
 const SHARE_MS = 10_000
 const POLL_MS = 25
 /**
- * Nothing of a throw-away cluster is worth handing over, and two signals mean haste; but a node takes a second one that comes at once for an echo, and one that is busy
+ * Nothing of a throw-away cluster is worth handing over, and a second signal skips the handover; but a node takes a second one that comes at once for an echo, and one that is busy
  * sees several as one. So they are repeated, and at last it is killed.
  */
 const HASTE_MS = 300

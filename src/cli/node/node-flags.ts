@@ -139,7 +139,7 @@ export function peerViaOf(env: NodeJS.ProcessEnv): ReadonlyMap<string, Address> 
     pairs.map((pair) => {
       const [peer, via, ...rest] = pair.split('=').map((text) => parseAddress(text))
       if (peer && via && rest.length === 0) return [formatAddress(peer), via]
-      throw new KvError('E_USAGE', `KV_PEER_VIA: ${pair} is no pair of addresses.`, 'Unset it: it is for kv chaos.')
+      throw new KvError('E_USAGE', `KV_PEER_VIA: ${pair} is not a pair of addresses.`, 'Unset it: it is for kv chaos.')
     }),
   )
 }

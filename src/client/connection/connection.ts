@@ -348,7 +348,7 @@ export class Connection {
       entry.isAbandoned = true
       const limitMs = Math.round(entry.deadlineMs - entry.sentMs)
       const text = `${formatAddress(this.address)} did not answer within ${limitMs} ms.`
-      entry.sink.onLoss(new ClientError('E_TIMEOUT', 'maybe', text, 'It may still be carried out later.'), this)
+      entry.sink.onLoss(new ClientError('E_TIMEOUT', 'maybe', text, 'It may still be executed later.'), this)
     }
     this.#closeIfRetired()
   }

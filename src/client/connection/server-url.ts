@@ -33,10 +33,10 @@ export function parseServerUrl(text: string): ServerUrl {
   const [, scheme = '', login = '', host = '', rest = ''] = URL_PARTS.exec(text) ?? []
   const kind = scheme.toLowerCase()
   if (kind === 'unix') return {...socketOf(host, rest), ...loginOf(login)}
-  if (!/^(redis|valkey)s?$/.test(kind)) throw usage(`${kind}:// is no address of a kv node.`, FORM)
+  if (!/^(redis|valkey)s?$/.test(kind)) throw usage(`${kind}:// is not the address of a kv node.`, FORM)
   if (!/^(\/\d{0,9})?$/.test(rest)) {
     const end = rest.replace(/(password=)[^&]*/i, '$1...')
-    throw usage(`The address ends with "${end}", which is no number of a database.`, 'Write redis://host:port/3.')
+    throw usage(`The address ends with "${end}", which is not a database number.`, 'Write redis://host:port/3.')
   }
   const address = parseAddress(host, DEFAULT_PORT)
   if (!address) throw usage(`"${host}" is not an address.`, FORM)
@@ -47,7 +47,7 @@ export function parseServerUrl(text: string): ServerUrl {
 function socketOf(host: string, rest: string): Pick<ServerUrl, 'address' | 'db'> {
   const [, path, db] = /^(\/[^?]+)(?:\?db=(\d{1,9}))?$/.exec(rest) ?? []
   if (host !== '' || path === undefined)
-    throw usage('A Unix socket is named by its whole path.', 'Write unix:///run/kv/kv.sock, with ?db=3 for a database.')
+    throw usage('A Unix socket needs an absolute path.', 'Write unix:///run/kv/kv.sock, with ?db=3 for a database.')
   return {address: {host: path, port: 0}, db: db === undefined ? undefined : Number(db)}
 }
 

@@ -290,7 +290,7 @@ function parseSimple(type: string, rest: Buffer): Reply {
       if (/^[+-]?\d+$/.test(text)) return {kind: 'bigNumber', value: BigInt(text.replace(/^\+/, ''))}
       break
   }
-  throw protocolError(`"${excerpt(text)}" is no value of type "${type}"`)
+  throw protocolError(`"${excerpt(text)}" is not a value of type "${type}"`)
 }
 
 function parseBlob({kind, isText}: Blob, bytes: Buffer): Reply {
@@ -301,7 +301,7 @@ function parseBlob({kind, isText}: Blob, bytes: Buffer): Reply {
 }
 
 function parseInteger(text: string): number | bigint {
-  if (!/^[+-]?\d{1,19}$/.test(text)) throw protocolError(`"${excerpt(text)}" is no integer`)
+  if (!/^[+-]?\d{1,19}$/.test(text)) throw protocolError(`"${excerpt(text)}" is not an integer`)
   const value = Number(text)
   if (Number.isSafeInteger(value)) return value === 0 ? 0 : value
   return BigInt(text.replace(/^\+/, ''))
@@ -312,14 +312,14 @@ function parseDouble(text: string): number {
   if (text === '-inf') return -Infinity
   if (text === 'nan' || text === '-nan') return NaN
   if (/^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$/.test(text)) return Number(text)
-  throw protocolError(`"${excerpt(text)}" is no double`)
+  throw protocolError(`"${excerpt(text)}" is not a double`)
 }
 
 /** A length or count; -1 where the old nulls are allowed. */
 function parseLength(rest: Buffer, max: number, isNullAllowed: boolean): number {
   const text = rest.toString('latin1')
   if (isNullAllowed && text === '-1') return -1
-  if (!/^\d{1,10}$/.test(text)) throw protocolError(`"${excerpt(text)}" is no length`)
+  if (!/^\d{1,10}$/.test(text)) throw protocolError(`"${excerpt(text)}" is not a length`)
   const length = Number(text)
   if (length > max) throw protocolError(`a length of ${length} is over the limit of ${max}`)
   return length

@@ -31,7 +31,7 @@ export const ACL_SPEC: CommandSpec = {
       {name: 'category', type: 'string', optional: true},
     ]),
     sub('genpass', -2, OPEN, 'Returns a random password.', [{name: 'bits', type: 'integer', optional: true}]),
-    sub('log', -2, ADMIN, 'Returns what this node has denied last, or forgets it.', [
+    sub('log', -2, ADMIN, 'Returns or resets the log of denied requests on this node.', [
       {
         name: 'operation',
         type: 'oneof',

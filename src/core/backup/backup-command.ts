@@ -66,7 +66,7 @@ export const BACKUP_COMMANDS: readonly CommandSpec[] = [
     group: 'server',
     since: '7.2.4',
     complexity: 'O(N) where N is the number of bytes read',
-    summary: 'Gives the buckets of this node to kv backup: FOLLOW ranges, READ, HOLD ms, RELEASE.',
+    summary: 'Streams the buckets of this node to kv backup: FOLLOW ranges, READ, HOLD ms, RELEASE.',
     args: [
       {name: 'step', type: 'string'},
       {name: 'argument', type: 'string', optional: true},

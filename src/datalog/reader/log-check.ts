@@ -150,8 +150,8 @@ export class LogChecker implements EntryVisitor {
 /** By LogPositions' state. */
 const STATES: Readonly<Record<number, string>> = {
   [LOG_NONE]: 'nothing',
-  [LOG_BEGUN]: 'a begun image at',
-  [LOG_WHOLE]: 'a whole bucket at',
+  [LOG_BEGUN]: 'an unfinished snapshot at',
+  [LOG_WHOLE]: 'a complete bucket at',
 }
 
 function point({epoch, seq}: LogPoint): string {

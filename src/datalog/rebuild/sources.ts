@@ -25,7 +25,9 @@ export async function withSources<T>(paths: readonly string[], work: (sources: C
     const named = sources.filter(({clusterId}) => clusterId !== undefined)
     const other = named.find(({clusterId}) => clusterId !== named[0]!.clusterId)
     if (other) {
-      const [a, b] = [named[0]!, other].map(({path, clusterId}) => `${path} is of cluster ${clusterId!.slice(0, 8)}`)
+      const [a, b] = [named[0]!, other].map(
+        ({path, clusterId}) => `${path} belongs to cluster ${clusterId!.slice(0, 8)}`,
+      )
       const hint = 'Name only the files of one cluster. kv log replay can add the keys of another afterwards.'
       throw new KvError('E_USAGE', `These files are of different clusters: ${a}, and ${b}.`, hint)
     }

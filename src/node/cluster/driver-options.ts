@@ -57,7 +57,7 @@ export interface ClusterDriverOptions {
 export function requireData({isVoterOnly, dataLog}: ClusterDriverOptions): void {
   if (!isVoterOnly) return
   const what = dataLog
-    ? 'a data log is of a cluster'
+    ? 'a data log records an existing cluster'
     : 'a node that only votes holds no data, so it cannot create a cluster'
   throw new KvError('E_JOIN', what, 'name a node of the cluster with --join host:port')
 }

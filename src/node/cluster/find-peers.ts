@@ -71,7 +71,7 @@ export async function findPeers(addresses: readonly Address[], self: Asker): Pro
     } else if (answer && isForeign(answer, self)) {
       isElsewhere = true
       problems.push(
-        `${formatAddress(address)}: it is of cluster ${answer.clusterId}, and this folder of ${self.clusterId}`,
+        `${formatAddress(address)}: it belongs to cluster ${answer.clusterId}, and this folder to ${self.clusterId}`,
       )
     } else {
       const peers = answer?.peers.filter(({id}) => id !== self.id) ?? []
@@ -141,7 +141,7 @@ export async function ask(address: Address, self: Asker, timeoutMs = TIMEOUT_MS)
     const {reply, ends} = await askNode(address, ['CLUSTER', 'PEERS'], access, timeoutMs)
     if (isError(reply) && reply.text.startsWith('LOADING')) return new Error('still reads its data from disk')
     const said = isError(reply) ? null : parsePeers(replyText(reply) ?? '', self.id)
-    if (!said) return new Error('answers, but is no kv node')
+    if (!said) return new Error('answers, but is not a kv node')
     requireReach(ends, self, address, said.ownHost)
     return isFree && !said.isAdmitted ? {...said, peers: []} : said
   } catch (error) {

@@ -41,7 +41,7 @@ const DISK_RETRY_MS = 1_000
 const DISK_ROOM_BYTES = 4 * 1024 * 1024
 const LIVES = 'lives.json'
 const OF_ANOTHER =
-  'this log is of a cluster that the node is no member of, and was put aside; to restore that cluster, start a node with an empty --data-dir and name the logs of all its nodes with --load'
+  'this log belongs to a cluster that the node is not a member of, and was set aside; to restore that cluster, start a node with an empty --data-dir and name the logs of all its nodes with --load'
 
 /** What the node's last life knew of its cluster. */
 export interface JournalPast {

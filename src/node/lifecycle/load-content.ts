@@ -142,7 +142,7 @@ function refuseMissing(path: string, missing: readonly number[]): void {
     missing.length < BUCKET_COUNT ? ' If they are gone, add --accept-loss to begin with these buckets empty.' : ''
   throw new KvError(
     'E_USAGE',
-    `${path} has no whole image of ${missing.length} buckets (${which}), so their data is unknown.`,
+    `${path} has no complete snapshot of ${missing.length} buckets (${which}), so their data is unknown.`,
     `A node's log or savefile has only that node's buckets. Name those of the other nodes too: --load ${path} PATH...${rest}`,
   )
 }

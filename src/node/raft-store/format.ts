@@ -128,7 +128,7 @@ function readFrame(bytes: Buffer, off: number): FrameVerdict {
   try {
     return {kind: 'good', value: JSON.parse(payload.toString()), end}
   } catch {
-    return {kind: 'bad', words: 'a frame is whole but holds no JSON'}
+    return {kind: 'bad', words: 'a frame is complete but holds no JSON'}
   }
 }
 
@@ -168,9 +168,7 @@ export function readLog(bytes: Buffer): LogContent | Damage {
     if (verdict.kind !== 'good') {
       const isLast = bytes.indexOf(MAGIC, offset + 1) < 0
       if (isLast && (verdict.kind === 'cut' || hasUnwrittenSector(bytes, offset))) break
-      return verdict.kind === 'cut'
-        ? {offset, words: 'a frame reaches into the one behind it'}
-        : damageAt(offset, verdict)
+      return verdict.kind === 'cut' ? {offset, words: 'a frame overlaps the next one'} : damageAt(offset, verdict)
     }
     groups.push({offset, group: verdict.value as Group})
     offset = verdict.end

@@ -242,7 +242,7 @@ export class RaftStore implements RaftStorage {
         return null
       } catch (error) {
         if (error instanceof AssertionError) throw error
-        this.trouble = unusable(this.#folder, error, 'the node goes on by itself')
+        this.trouble = unusable(this.#folder, error, 'the node recovers by itself')
         if (error instanceof FolderLost) return this.trouble
       }
       await sleep(this.#retryMs, undefined, {signal: this.#closed.signal}).catch(() => undefined)

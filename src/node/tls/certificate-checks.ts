@@ -44,7 +44,7 @@ export function requireUsable(pems: Pems, files: TlsSettings, {host, hasSecret}:
   )
   if (chain === null) {
     const why = `is signed by ${oneLine(own.issuer)}, from which no chain leads to a root in --tls-ca ${files.ca}`
-    throw refuse(why, 'Put the root into that file, and certificates between the two behind the one of the node.')
+    throw refuse(why, 'Put the root into that file, and intermediate certificates after that of the node.')
   }
   for (const {validFromDate: from, validToDate: to, subject} of chain) {
     const whose = subject === own.subject ? '' : `depends on ${oneLine(subject)}, which `

@@ -47,7 +47,7 @@ export const FAULTS: Readonly<Record<FaultKind, FaultTraits>> = {
     ...CRASH,
     does: 'SIGKILL of a node, which is started again; when kv cluster check exits 0, SIGKILL of the next one at once',
   },
-  sleep: {...CUT, does: 'the machine of a node sleeps: its process is stopped, and its monotonic clock stands still'},
+  sleep: {...CUT, does: 'the machine of a node sleeps: its process is stopped, and its monotonic clock stops'},
   'disk-full': {...CUT, does: 'the disk of a node is full for a while'},
   'kill-in-stop': {
     ...CRASH,
@@ -55,7 +55,7 @@ export const FAULTS: Readonly<Record<FaultKind, FaultTraits>> = {
   },
   wipe: {...CRASH, does: 'SIGKILL; its data dir is emptied, and it is started again as a new node'},
   slow: {...PLAIN, does: 'the links of a node are slow, or deliver a few bytes at a time'},
-  leave: {...CUT, does: 'a node leaves for good; later one with an empty data dir joins in its place'},
+  leave: {...CUT, does: 'a node leaves permanently; later one with an empty data dir joins in its place'},
   'log-cut': {...LOG, does: 'the data-log node is cut off from all others'},
   'log-pause': {...LOG, does: 'SIGSTOP of the data-log node for 0.5, 1 or 3 times the lease, then SIGCONT'},
 }

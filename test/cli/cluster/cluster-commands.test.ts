@@ -37,7 +37,7 @@ test('kv cluster check: numbered, each with a command; exit 3, or 0 if all is we
     /^1\. 2 copies of each bucket .*\n {3}\.\/bin\/kv node start --port 0 --join 127\.0\.0\.1:\d+\n$/,
   )
   fake.stage.apply({type: 'replicas', count: 0})
-  expect(await run('cluster', 'check')).toMatchObject({exit: 0, stdout: 'All is well with 1 node.\n'})
+  expect(await run('cluster', 'check')).toMatchObject({exit: 0, stdout: 'The cluster of 1 node is healthy.\n'})
   expect(JSON.parse((await run('cluster', 'check', '--json')).stdout)).toMatchObject({ok: true, problems: []})
 })
 
@@ -45,7 +45,7 @@ test('kv cluster check notes nodes that are open to everybody, and is content al
   fake.stage.apply({type: 'replicas', count: 0})
   fake.stage.stage.facts_ = {...fake.stage.stage.facts_, isReachable: true}
   const {exit, stdout, stderr} = await run('cluster', 'check')
-  expect([exit, stdout]).toEqual([0, 'All is well with 1 node.\n'])
+  expect([exit, stdout]).toEqual([0, 'The cluster of 1 node is healthy.\n'])
   expect(stderr).toMatch(/No password on .*127\.0\.0\.1:\d+.*--password-file FILE/)
   expect(stderr).toMatch(/No secret on .*--secret-file FILE/)
   fake.stage.stage.facts_ = {...fake.stage.stage.facts_, hasSecret: true}

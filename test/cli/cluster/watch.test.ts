@@ -106,7 +106,7 @@ test('kv cluster check --wait: 0 as soon as all is well', async () => {
     if (++looks === 6) fake.stage.apply({type: 'replicas', count: 0})
   }
   const done = await kv(['cluster', 'check', '--wait', '-n', fake.address])
-  expect(done).toEqual({exit: 0, stdout: 'All is well with 1 node.\n', stderr: ''})
+  expect(done).toEqual({exit: 0, stdout: 'The cluster of 1 node is healthy.\n', stderr: ''})
   expect(looks).toBeGreaterThanOrEqual(6)
 })
 

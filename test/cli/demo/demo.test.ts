@@ -71,10 +71,13 @@ async function listens(port: number): Promise<boolean> {
 }
 
 describe('kv cluster demo', () => {
-  test('shows an URL for ordinary clients, and keeps away from a port that another server has', async () => {
+  test('shows an URL for ordinary clients, and says that it avoids a port that another server has', async () => {
     const other = await startScriptedServer(() => '+OK\r\n')
     onTestFinished(() => other.stop())
-    const {demo} = await startDemo(await freePort(), ['--nodes', '1', '--standalone-port', String(other.address.port)])
+    const taken = String(other.address.port)
+    const {child, demo} = await startDemo(await freePort(), ['--nodes', '1', '--standalone-port', taken])
+    await waitFor('it says why', () => child.stderr().includes('\n'))
+    expect(child.stderr()).toBe(`Another program uses port ${taken}, so the demo takes a free one instead.\n`)
     expect((await kv(['exec', '-n', demo.url, 'MSET', 'a', '1', 'b', '2'])).stdout).toBe('OK\n')
     expect(other.requests).toEqual([])
     const master = await callOnce(demo.nodes[0]!.sentinelPort, 'SENTINEL', 'get-master-addr-by-name', 'mymaster')
@@ -194,6 +197,19 @@ describe('kv cluster demo', () => {
     for (const line of demoLines({host: '127.0.0.1', port}, './bin/kv'))
       expect(text).toContain(`  ${line.replaceAll('\n', '\n  ')}\n`)
     expect(hasEscapes(text)).toBe(false)
+  })
+
+  test('commands accept the names that its table shows', async () => {
+    const port = String(await freePort())
+    const child = startKv(['cluster', 'demo', '--port', port, '--nodes', '2'])
+    children.push(child)
+    await waitFor('the demo is ready', () => child.stdout().includes('Ctrl-C'))
+    const [, name = '', address = ''] = /SENTINEL\n.*\n +(\S+) +(\S+)/.exec(child.stdout())!
+    const node = ['--node', `127.0.0.1:${port}`]
+    expect(await kv(['buckets', 'move', '0-9,16380', '--to', name, ...node])).toMatchObject({exit: 0})
+    expect((await kv(['node', 'info', name, ...node])).stdout).toContain(address)
+    expect(await kv(['node', 'stop', name, ...node])).toMatchObject({exit: 0})
+    await waitFor('the demo uses that name too', () => child.stderr().includes(`${name} (${address}) has left`))
   })
 
   test('a port that is taken is refused in one line', async () => {

@@ -165,7 +165,7 @@ describe('reaching a node', () => {
     const {exit, stderr} = await kv(['exec', '-n', address, '--timeout', '200ms', 'INCR', 'a'])
     await silent.stop()
     expect(exit).toBe(124)
-    expect(stderr).toContain('did not answer within 200 ms. It may still be carried out later.')
+    expect(stderr).toContain('did not answer within 200 ms. It may still be executed later.')
   })
 
   test('follows MOVED to where the key lives', async () => {

@@ -76,8 +76,8 @@ describe('addresses', () => {
 
   test('what is not meant for us says so', () => {
     expect(refusal(() => requireAddress('redis://:secret@h:1'))).toContain('--password-file')
-    expect(refusal(() => requireAddress('unix://kv.sock'))).toContain('named by its whole path')
-    expect(refusal(() => requireAddress('http://h:1/'))).toContain('http:// is no address of a kv node')
+    expect(refusal(() => requireAddress('unix://kv.sock'))).toContain('needs an absolute path')
+    expect(refusal(() => requireAddress('http://h:1/'))).toContain('http:// is not the address of a kv node')
     expect(refusal(() => requireAddress('redis://h:1/5'))).toContain('names database 5')
   })
 

@@ -50,7 +50,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     family: 'maps',
     section: 'OBJECT ENCODING of maps',
     step: 'OBJECT ENCODING m',
-    reason: 'A packed map has at most 128 fields, not 512: looking one up takes as many steps.',
+    reason: 'A packed hash has at most 128 fields, not 512: looking one up takes as many steps.',
   },
   {
     family: 'server',
@@ -80,13 +80,13 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     family: 'sort',
     section: 'Patterns',
     step: 'SORT {s}l BY {s}w*',
-    reason: 'Since Valkey 8 a cluster permits patterns whose keys lie in the bucket of the sorted key.',
+    reason: 'Since Valkey 8 a cluster permits patterns whose keys are in the bucket of the sorted key.',
   },
   {
     family: 'sort',
     section: 'Patterns',
     step: 'SORT {s}l GET #',
-    reason: 'Since Valkey 8 a cluster permits patterns whose keys lie in the bucket of the sorted key.',
+    reason: 'Since Valkey 8 a cluster permits patterns whose keys are in the bucket of the sorted key.',
   },
   {
     family: 'strings-parts',

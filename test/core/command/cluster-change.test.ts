@@ -65,9 +65,9 @@ describe('CLUSTER CHANGE', () => {
   })
 
   it.each([
-    ['no JSON', '{', 'ERR that is no entry of the cluster map'],
-    ['an unknown type', {type: 'nonsense'}, 'ERR that is no entry of the cluster map'],
-    ['bad buckets', {type: 'untarget', buckets: '5-3'}, 'ERR that is no entry of the cluster map'],
+    ['no JSON', '{', 'ERR that is not an entry of the cluster map'],
+    ['an unknown type', {type: 'nonsense'}, 'ERR that is not an entry of the cluster map'],
+    ['bad buckets', {type: 'untarget', buckets: '5-3'}, 'ERR that is not an entry of the cluster map'],
     ['what only nodes may say', {type: 'down', node: idOf(1), incarnation: 'c0'.repeat(8)}, 'are not for operators'],
     ['a new member', {type: 'joined', member: memberInfo(5)}, 'are not for operators'],
     ['an unknown node', {type: 'removed', node: idOf(8)}, `ERR Unknown node ${idOf(8)}`],

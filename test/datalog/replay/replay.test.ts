@@ -382,7 +382,7 @@ test(
       'k3: it does not expire',
       'k4: it is missing',
       'large: its field f7 has another value',
-      'map: it is no map',
+      'map: it is not a hash',
     ])
     expect(report.verified.differingBuckets).toHaveLength(7)
   },

@@ -89,7 +89,7 @@ describe('a cluster that ended with lost buckets', () => {
 
   test('is not loaded as if it had all of them', {timeout: 120_000}, async () => {
     const {last, lost} = await endedWithLoss()
-    const refused = {code: 'E_USAGE', message: expect.stringMatching(/no whole image of \d+ buckets/) as string}
+    const refused = {code: 'E_USAGE', message: expect.stringMatching(/no complete snapshot of \d+ buckets/) as string}
     expect(await refusalOf({load: [last.saveFile!]})).toMatchObject(refused)
     const node = await nodeChild({load: [last.saveFile!], acceptsLoss: true})
     expect(lost).not.toBe('')

@@ -83,7 +83,7 @@ describe('--load', () => {
     const {dir} = await logOf(false)
     expect(await refusalOf({load: [dir]})).toMatchObject({
       code: 'E_USAGE',
-      message: expect.stringContaining('has no whole image of 16381 buckets'),
+      message: expect.stringContaining('has no complete snapshot of 16381 buckets'),
     })
     const node = await liveNode({load: [dir], allowsOpen: true, acceptsLoss: true})
     expect(await (await connectTo(node)).call('GET', 'a')).toBe('$1\r\n2\r\n')

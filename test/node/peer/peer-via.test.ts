@@ -57,6 +57,6 @@ test('KV_PEER_VIA is pairs of addresses, or is refused', () => {
     ['c:3', {host: 'd', port: 4}],
   ])
   for (const text of ['a:1', 'a:1=b', 'a:1=b:2=c:3', '=']) {
-    expect(() => peerViaOf({KV_PEER_VIA: text})).toThrow('is no pair of addresses')
+    expect(() => peerViaOf({KV_PEER_VIA: text})).toThrow('is not a pair of addresses')
   }
 })

@@ -89,7 +89,7 @@ export function showVerdict({verdict: {health, problems, notes}, nodes, buckets}
 }
 
 export function showDisconnected(): void {
-  showBanner('Disconnected', 'warn', 'kv dashboard does not answer. This page goes on when it runs again.')
+  showBanner('Disconnected', 'warn', 'kv dashboard does not answer. This page resumes when it runs again.')
   document.body.classList.add('stale')
 }
 

@@ -229,7 +229,7 @@ export class ClusterMap extends MapState {
     const member = this.member(node)
     if (member?.incarnation !== incarnation) return 'no such member any more'
     if (member.isDown === (type === 'down')) return 'it is so already'
-    if (member.isRecovering) return 'it is decided first who goes on with its buckets'
+    if (member.isRecovering) return 'its buckets need a new master first'
     if (type === 'down') {
       setDown(member)
       for (const {node: id, incarnation: its} of also ?? []) this.#alsoDown(id, its)

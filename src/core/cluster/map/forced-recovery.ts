@@ -23,7 +23,7 @@ type GivenUp = Extract<MapEntry, {type: 'given-up'}>
 export function giveUp(map: MapState, {nodes, older, mark}: GivenUp): string | null {
   const gone = nodes.map((id) => map.member(id))
   if (gone.includes(null)) return 'no such member'
-  if (gone.length === map.members.filter((member) => member !== null).length) return 'nobody would be left'
+  if (gone.length === map.members.filter((member) => member !== null).length) return 'no node would be left'
   if (map.epoch.some((epoch) => epoch > EPOCH_MAX - 2 * EPOCH_LEAP)) return 'it was done too often'
   for (const member of gone) {
     strike(map, member!.slot, true)

@@ -29,7 +29,8 @@ export function takeBack(map: MapState, {member, previous, whole}: Returned): st
   const its = levelOf(member.incarnation)
   if (its < map.level) return tooOld(its, map.level)
   const known = map.member(member.id)
-  if (known?.incarnation !== previous || known.isVoterOnly !== member.isVoterOnly) return 'its last life was another'
+  if (known?.incarnation !== previous || known.isVoterOnly !== member.isVoterOnly)
+    return 'its last incarnation was a different one'
   const {slot} = known
   const isWhole = new Set(parseBuckets(whole))
   if (map.plants.has('outsider-serves')) takeOutsider(map, slot, isWhole)
@@ -61,7 +62,7 @@ export function recover(map: MapState, {revision, nodes, masters, behind = []}: 
     const heir = heirs[bucket]!
     const isTheirs = map.copies(bucket).some((slot) => isBack.has(slot))
     const isRight = isTheirs ? isBack.has(heir) && map.isInSync(bucket, heir) : heir === NO_NODE
-    if (!isRight) return `bucket ${bucket} has no heir among them, or needs none`
+    if (!isRight) return `bucket ${bucket} has no copy among them to promote, or needs none`
   }
   for (const member of back) map.members[member!.slot] = {...member!, isDown: false, isRecovering: false}
   heirs.forEach((heir, bucket) => {

@@ -17,7 +17,7 @@ import type {MapEntry} from '../../cluster/map/entry.ts'
 import type {Context} from '../context.ts'
 import type {Member} from '../../cluster/map/member.ts'
 
-const ERR_ALONE = 'ERR this node is a cluster of its own: there is no map to change'
+const ERR_ALONE = 'ERR this node is a cluster of its own: there is no cluster map to change'
 
 /** Entries that a person may ask for; the others say what a node saw or did. */
 const FOR_OPERATORS: ReadonlySet<MapEntry['type']> = new Set([
@@ -47,7 +47,7 @@ export function change(c: Context): void {
   if (!cluster) return c.fail(ERR_ALONE)
   if (c.request.len[2]! > CLUSTER_CHANGE_BYTES_MAX) return c.fail('ERR the entry is too long')
   const entry = parseEntry(c.text(2))
-  if (entry === null) return c.fail('ERR that is no entry of the cluster map')
+  if (entry === null) return c.fail('ERR that is not an entry of the cluster map')
   if (!FOR_OPERATORS.has(entry.type)) return c.fail(`ERR entries of type '${entry.type}' are not for operators`)
   const problem = entryProblem(c, entry) ?? proposalProblem(cluster)
   if (problem !== null) return c.fail(problem)

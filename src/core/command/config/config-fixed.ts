@@ -21,7 +21,7 @@ type Values = Readonly<Record<string, string | number>>
 const WITH_VALUES: readonly (readonly [why: string, values: Values])[] = [
   ["old files of a node's log go when it is larger than twice the data", {'auto-aof-rewrite-percentage': 100}],
   ["a node's log holds records from its first byte on", {'aof-use-rdb-preamble': 'no'}],
-  ['the savefile is written by SAVE, BGSAVE and the orderly stop, not by a timetable', {save: ''}],
+  ['the savefile is written by SAVE, BGSAVE and a graceful stop, not on a schedule', {save: ''}],
   ['a save that failed does not stop writes', {'stop-writes-on-bgsave-error': 'no'}],
   ['savefiles always have checksums and are not compressed', {rdbchecksum: 'yes', rdbcompression: 'no'}],
   ['a cluster has one database', {databases: 1}],
@@ -103,7 +103,7 @@ const WITHOUT: readonly (readonly [why: string, names: string])[] = [
       'propagation-error-behavior rdb-del-sync-files cluster-migration-barrier cluster-replica-validity-factor ' +
       'cluster-slave-validity-factor cluster-link-sendbuf-limit',
   ],
-  ['the time of an orderly stop is limited by what started the process', 'shutdown-timeout'],
+  ['the process manager limits how long a graceful stop takes', 'shutdown-timeout'],
   [
     'one certificate serves all ports and is read again when it changes: kv node start --tls-cert',
     'tls-ca-cert-dir tls-ciphers tls-ciphersuites tls-client-cert-file ' +

@@ -196,7 +196,7 @@ export const KEY_SPECS: readonly CommandSpec[] = [
     group: 'generic',
     since: '1.0.0',
     complexity: 'O(1), and O(N) for a hash of N fields that is replicated.',
-    summary: 'Renames a key if no key has it.',
+    summary: 'Renames a key, unless the new name exists.',
     args: [KEY, NEW_KEY],
   },
   {

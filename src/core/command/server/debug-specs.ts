@@ -37,7 +37,7 @@ export const DEBUG_SPEC: CommandSpec = {
     }),
     debugSpec('protocol', 'Returns a reply of this type, as the protocol has it.', {name: 'type', type: 'string'}),
     debugSpec('set-active-expire', 'Turns active expiry on or off.', {name: 'enabled', type: 'integer'}),
-    debugSpec('set-disable-deny-scripts', 'Lets scripts call DEBUG, or no longer.', {name: 'enabled', type: 'integer'}),
+    debugSpec('set-disable-deny-scripts', 'Allows or forbids DEBUG in scripts.', {name: 'enabled', type: 'integer'}),
     debugSpec('pause-cron', 'Accepted and does nothing: limits are kept all the time.', {
       name: 'paused',
       type: 'integer',

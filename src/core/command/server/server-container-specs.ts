@@ -235,7 +235,7 @@ export const MEMORY_SPEC: CommandSpec = {
       flags: [],
       group: 'server',
       since: '4.0.0',
-      summary: 'Returns memory back to the system as far as it goes.',
+      summary: 'Releases unused memory to the system.',
     },
     {
       name: 'malloc-stats',

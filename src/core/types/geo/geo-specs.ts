@@ -60,7 +60,7 @@ function byRadius(name: string, what: string, centre: readonly ArgumentSpec[]): 
 }
 
 export const GEO_SPECS: readonly CommandSpec[] = [
-  writer('geoadd', -5, '3.2.0', 'Returns members of a sorted set a position on the earth.', [
+  writer('geoadd', -5, '3.2.0', 'Adds members with their positions to a geospatial index.', [
     optional(oneOf('condition', word('NX'), word('XX'))),
     optional(word('CH')),
     {...block('data', ...POSITION, MEMBER), multiple: true},

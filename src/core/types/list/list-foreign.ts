@@ -39,14 +39,14 @@ export class ForeignList implements ForeignType {
 
   *compare({key, node}: OwnKey): Dialogue<Compared> {
     const length = yield ['LLEN', key]
-    if (length === OTHER_TYPE) return {difference: 'it is no list', isThere: true}
+    if (length === OTHER_TYPE) return {difference: 'it is not a list', isThere: true}
     if (Number(length) !== this.#store.count(node)) {
       return {difference: `it has ${Number(length)} elements, not ${this.#store.count(node)}`, isThere: true}
     }
     let from = 0
     for (const chunk of this.#chunks(node)) {
       const found = yield ['LRANGE', key, from, from + chunk.length - 1]
-      if (!Array.isArray(found)) return {difference: 'it is no list', isThere: true}
+      if (!Array.isArray(found)) return {difference: 'it is not a list', isThere: true}
       const values: readonly unknown[] = found
       const at = chunk.findIndex((value, i) => {
         const other = values[i]

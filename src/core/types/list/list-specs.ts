@@ -106,16 +106,7 @@ const END_SPECS: readonly CommandSpec[] = [
 
 const PLACE_SPECS: readonly CommandSpec[] = [
   spec('llen', 2, READ_FAST, ['RO'], '1.0.0', 'Counts the elements of a list.', [KEY]),
-  spec(
-    'lindex',
-    3,
-    READ,
-    ['RO', 'access'],
-    '1.0.0',
-    'Returns the element at a place of a list.',
-    [KEY, INDEX],
-    SEARCHED,
-  ),
+  spec('lindex', 3, READ, ['RO', 'access'], '1.0.0', 'Returns the list element at an index.', [KEY, INDEX], SEARCHED),
   spec(
     'lset',
     4,
@@ -132,7 +123,7 @@ const PLACE_SPECS: readonly CommandSpec[] = [
     READ,
     ['RO', 'access'],
     '1.0.0',
-    'Returns the elements between two places of a list.',
+    'Returns the list elements between two indexes.',
     [KEY, START, STOP],
     RETURNED,
   ),
@@ -187,7 +178,7 @@ const SEARCH_SPECS: readonly CommandSpec[] = [
     READ,
     ['RO', 'access'],
     '6.0.6',
-    'Returns the places of elements that have this value.',
+    'Returns the indexes of matching elements.',
     [
       KEY,
       ELEMENT,

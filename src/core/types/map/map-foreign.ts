@@ -109,7 +109,7 @@ export class ForeignMap implements ForeignType {
 function* compareFields(key: Buffer, fields: readonly Field[], server: ForeignServer): Dialogue<string | undefined> {
   const names = fields.map(({field}) => field)
   const values = yield ['HMGET', key, ...names]
-  if (!Array.isArray(values)) return 'it is no map'
+  if (!Array.isArray(values)) return 'it is not a hash'
   const times = server.hasFieldExpiry ? yield ['HPEXPIRETIME', key, 'FIELDS', names.length, ...names] : null
   const now = server.now()
   for (const [i, {field, value, expireAt}] of fields.entries()) {

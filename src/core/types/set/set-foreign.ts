@@ -35,7 +35,7 @@ export class ForeignSet implements ForeignType {
   *compare({key, node}: OwnKey): Dialogue<Compared> {
     const isThere = true
     const count = yield ['SCARD', key]
-    if (count === OTHER_TYPE) return {difference: 'it is no set', isThere}
+    if (count === OTHER_TYPE) return {difference: 'it is not a set', isThere}
     const wanted = this.#type.parts!.count(node)
     if (Number(count) !== wanted) return {difference: `it has ${String(count)} members, not ${wanted}`, isThere}
     for (const members of this.#chunks(node)) {

@@ -42,7 +42,7 @@ export class ForeignSortedSet implements ForeignType {
   *compare({key, node}: OwnKey): Dialogue<Compared> {
     for (const chunk of this.#chunks(node)) {
       const scores = yield ['ZMSCORE', key, ...chunk.map(({name}) => name)]
-      if (!Array.isArray(scores)) return {difference: 'it is no sorted set', isThere: true}
+      if (!Array.isArray(scores)) return {difference: 'it is not a sorted set', isThere: true}
       for (const [i, {name, score}] of chunk.entries()) {
         const found: unknown = scores[i]
         if (found === null) return {difference: `its member ${name.toString()} is missing`, isThere: true}
@@ -85,7 +85,7 @@ export class ForeignSortedSet implements ForeignType {
   }
 }
 
-/** A score as a server says it: text, or in RESP3 a double, which the client wraps so that it is no integer. */
+/** A score as a server says it: text, or in RESP3 a double, which the client wraps so that it is not an integer. */
 function scoreOf(reply: unknown): number {
   if (!Buffer.isBuffer(reply)) return (reply as {value?: number}).value ?? Number.NaN
   const text = reply.toString('latin1')

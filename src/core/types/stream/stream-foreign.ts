@@ -94,7 +94,7 @@ export class ForeignStream implements ForeignType {
   *compare({key, node}: OwnKey): Dialogue<Compared> {
     const isThere = true
     const length = yield ['XLEN', key]
-    if (length === OTHER_TYPE) return {difference: 'it is no stream', isThere}
+    if (length === OTHER_TYPE) return {difference: 'it is not a stream', isThere}
     const wanted = this.#store.parts.head.entries(node)
     if (Number(length) !== wanted) return {difference: `it has ${Number(length)} entries, not ${wanted}`, isThere}
     for (const chunk of this.#chunks(node)) {

@@ -20,7 +20,7 @@ export class ForeignString implements ForeignType {
 
   *compare({key, node}: OwnKey, _server: ForeignServer, _since: number): Dialogue<Compared> {
     const reply = yield ['GET', key]
-    if (reply === OTHER_TYPE) return {difference: 'it is no string', isThere: true}
+    if (reply === OTHER_TYPE) return {difference: 'it is not a string', isThere: true}
     if (reply === null) return {difference: 'it is missing', isThere: true}
     const isSame = Buffer.isBuffer(reply) && reply.equals(this.#value(node))
     return {difference: isSame ? undefined : 'it has another value', isThere: true}

@@ -93,7 +93,7 @@ export class StandaloneWatch {
   }
 
   #plannedCheck(): Check {
-    const what = 'moves, joins and orderly stops cost no error'
+    const what = 'moves, joins and graceful stops cause no error'
     const alone = this.#driver.faults.filter((fault) => this.#around(fault, AFTERMATH_MS).every(isPlanned)).length
     if (this.#errors.count > 0) return {what, result: 'wrong', detail: this.#errors.describe('error')}
     if (alone === 0) return {what, result: 'skipped', detail: 'none came without another fault'}

@@ -25,7 +25,7 @@ export const NETWORK_FAULTS: Readonly<Record<NetworkKind, Planner>> = {
     if (one === undefined || others.length === 0) return null
     const isDeaf = prng.below(2) === 0
     const links = isDeaf ? linksTo(others, [one]) : linksTo([one], others)
-    const note = isDeaf ? `${one} hears nobody` : `nobody hears ${one}`
+    const note = isDeaf ? `${one} hears nobody` : `no node hears ${one}`
     return planLinks(cluster, prng, {effects: [{kind: 'cut'}], links, places: [one], note})
   },
   'isolate-leader': async ({cluster, prng}) => {

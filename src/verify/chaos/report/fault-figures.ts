@@ -68,7 +68,7 @@ function longestOutage({kind, beganMs, endedMs}: FaultRecord, outages: readonly 
   return own.reduce((longest, outage) => Math.max(longest, outage.endedMs - outage.beganMs), 0)
 }
 
-/** What else was under way at some time of the fault. */
+/** What else was happening at some time of the fault. */
 function phasesOf(fault: FaultRecord, faults: readonly FaultRecord[], runMs: number): Set<Phase> {
   const phases = new Set<Phase>()
   for (const other of faults) {

@@ -89,7 +89,7 @@ export function faultTables(record: RunRecord): Markup {
 <tr><th>fault</th><th class="number">fired</th><th class="number">in vain</th><th class="number">median</th><th class="number">worst</th></tr>
 ${figures.map(costRow)}
 </table></div></section>
-<section class="panel"><h3>What else was under way</h3><div class="scroll"><table class="cover">
+<section class="panel"><h3>What else was happening</h3><div class="scroll"><table class="cover">
 <tr><th>fault</th>${PHASES.map((phase) => markup`<th class="number">${phase}</th>`)}</tr>
 ${figures.map((one) => coverRow(one, Math.max(1, ...figures.flatMap(({phases}) => Object.values(phases)))))}
 </table></div></section>

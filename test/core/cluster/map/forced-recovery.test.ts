@@ -44,7 +44,7 @@ test('it is refused where it makes no sense, and below its feature level', () =>
   expect(makeMap(2).apply(givenUp([1])).error).toMatch(/feature level 3/)
   const map = level3(2)
   expect(map.apply(givenUp([5])).error).toBe('no such member')
-  expect(map.apply(givenUp([0, 1])).error).toBe('nobody would be left')
+  expect(map.apply(givenUp([0, 1])).error).toBe('no node would be left')
   map.epoch.fill(EPOCH_MAX - EPOCH_LEAP)
   expect(map.apply(givenUp([1])).error).toBe('it was done too often')
   expect(map.copies(0)).toEqual([0])

@@ -77,5 +77,5 @@ test('sorted sets: what another server has instead is found', async () => {
   expect(differenceWith(scores, 8)).toBe('it has more members')
   expect(differenceWith(scores.with(0, Buffer.from('1')), 7)).toContain('has another score')
   expect(differenceWith([null, ...scores.slice(1)], 7)).toContain('is missing')
-  expect(differenceWith('no list', 7)).toBe('it is no sorted set')
+  expect(differenceWith('no list', 7)).toBe('it is not a sorted set')
 })

@@ -190,7 +190,7 @@ export const XINFO_SPEC: CommandSpec = {
       complexity: 'O(1)',
     }),
     sub('groups', 3, READ, ACCESS, '5.0.0', 'Describes the consumer groups of a stream.', []),
-    sub('stream', -3, READ, ACCESS, '5.0.0', 'Tells of a stream.', [
+    sub('stream', -3, READ, ACCESS, '5.0.0', 'Describes a stream.', [
       {
         name: 'full-block',
         type: 'block',
@@ -226,7 +226,7 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
     WRITE_FAST,
     ['RW', 'delete'],
     '6.2.0',
-    'Returns a consumer what has been pending for long.',
+    'Transfers entries that have been pending for long to a consumer.',
     [KEY, GROUP, CONSUMER, MIN_IDLE, START, COUNT, JUSTID],
     {tips: BY_TIME},
   ),
@@ -236,7 +236,7 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
     WRITE_FAST,
     UPDATE,
     '5.0.0',
-    'Returns a consumer entries that are pending of others.',
+    'Transfers pending entries to a consumer.',
     [
       KEY,
       GROUP,
@@ -293,7 +293,7 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
     ['readonly', 'blocking', 'movablekeys'],
     {first: 1, last: -1, step: 1, after: 'STREAMS', flags: ACCESS},
     '5.0.0',
-    'Returns the entries behind an id, of several streams, and waits for some if it should.',
+    'Returns the entries after an id, from one or more streams; can block.',
     [COUNT, BLOCK, STREAMS],
     {complexity: RANGE},
   ),
@@ -303,7 +303,7 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
     ['write', 'blocking', 'movablekeys'],
     {first: 4, last: -1, step: 1, after: 'STREAMS', operands: new Map([['GROUP', 2]]), flags: ACCESS},
     '5.0.0',
-    'Returns a consumer entries that its group was not given yet, and waits for some if it should.',
+    'Delivers new or pending entries to a consumer of a group; can block.',
     [
       {name: 'group-block', type: 'block', token: 'GROUP', args: [GROUP, CONSUMER]},
       COUNT,

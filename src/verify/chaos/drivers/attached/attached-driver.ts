@@ -100,7 +100,7 @@ export class AttachedDriver implements Driver {
     }
     const ailments = await this.ailments()
     if (ailments.length > 0) {
-      throw new KvError('E_REFUSED', `The cluster is not healthy: ${ailments.join(' ')}`, 'Mend it first.')
+      throw new KvError('E_REFUSED', `The cluster is not healthy: ${ailments.join(' ')}`, 'Fix it first.')
     }
     const clocks = await Promise.all(nodes.map(({address}) => this.#ask(address, readClock)))
     this.#clocksApartMs = Math.ceil(clocksApartMs(clocks.filter((clock) => clock !== undefined)))

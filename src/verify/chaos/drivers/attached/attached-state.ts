@@ -35,7 +35,7 @@ export async function attachedState(address: Address, access: Access | undefined
     const state = await connection.send(['CLUSTER', 'STATE'])
     if (!isError(state)) return {nodes: kvNodes(parseState(replyText(state) ?? '', address)), version}
     const nodes = await connection.send(['CLUSTER', 'NODES'])
-    if (isError(nodes)) throw new KvError('E_REPLY', `That is no node of a cluster: ${nodes.text}`)
+    if (isError(nodes)) throw new KvError('E_REPLY', `That is not a cluster node: ${nodes.text}`)
     return {nodes: redisNodes(replyText(nodes) ?? ''), version}
   } finally {
     connection.close()

@@ -22,8 +22,8 @@ function ailmentsAt({name, nodeId}: KvPlace, state: ClusterState | undefined, ne
   if (!state) return []
   const ailments: string[] = []
   if (state.self !== nodeId) ailments.push(`${name} is another node than it was.`)
-  if (!state.isAdmitted) ailments.push(`${name} is no member.`)
-  if (state.revision !== newest.revision) ailments.push(`${name} does not know the newest map.`)
+  if (!state.isAdmitted) ailments.push(`${name} is not a member.`)
+  if (state.revision !== newest.revision) ailments.push(`${name} does not know the newest cluster map.`)
   if (state.leader === null) ailments.push(`${name} knows no leader.`)
   if (!state.hasLease) ailments.push(`${name} has no lease.`)
   for (const member of state.members)
@@ -51,6 +51,6 @@ function mapAilments(state: ClusterState, cluster: KvCluster, expected: readonly
     if (log === 'sync' && !isLogOn) ailments.push('The data log is not in sync.')
   }
   const ids = new Set(state.members.map(({id}) => id))
-  for (const {name, nodeId} of expected) if (!ids.has(nodeId)) ailments.push(`${name} is no member of the map.`)
+  for (const {name, nodeId} of expected) if (!ids.has(nodeId)) ailments.push(`${name} is not in the cluster map.`)
   return ailments
 }

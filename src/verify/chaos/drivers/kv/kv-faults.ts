@@ -99,7 +99,7 @@ async function planLeave(tools: KvFaultTools): Promise<FaultPlan | null> {
   const awayMs = drawTime(prng, FAULT_MS_MIN, FAULT_MS_MAX)
   return claim(place, {
     places: [place.name],
-    note: `leaves for good; a new node comes in its place after ${seconds(awayMs)}`,
+    note: `leaves permanently; a new node replaces it after ${seconds(awayMs)}`,
     begin: () => place.beginStop(),
     finish: async (wait) => {
       await leaveForGood(tools, place)
