@@ -44,8 +44,8 @@ export interface ConsoleOptions extends Pick<AdminRun, 'accessEnv'> {
   readonly isJson: boolean
   /** Dangerous commands are meant. */
   readonly isYes: boolean
-  /** Names and addresses of nodes, for `use` and `on`. */
-  findNode(text: string): Address | undefined
+  /** Finds a node by its id or address, for `use` and `on`. */
+  findNode(text: string): Promise<Address | undefined>
   confirm(text: string): Promise<boolean>
 }
 
@@ -125,7 +125,7 @@ export class Console {
           throw new KvError('E_USAGE', 'exact wants a command.', 'For example: exact get a > a.bin')
         return this.#carryOut(rest, {...running, isJson: false, isExact: true})
       case 'use': {
-        await session.use(this.#node(rest[0]?.text))
+        await session.use(await this.#node(rest[0]?.text))
         return true
       }
       case 'clear':
@@ -148,9 +148,9 @@ export class Console {
   }
 
   /** Errors: E_NOT_FOUND, E_USAGE. */
-  #node(text: string | undefined): Address {
+  async #node(text: string | undefined): Promise<Address> {
     if (text === undefined) throw new KvError('E_USAGE', 'Name a node.', 'Write host:port, or type `node list`.')
-    return this.#o.findNode(text) ?? requireAddress(text)
+    return (await this.#o.findNode(text)) ?? requireAddress(text)
   }
 
   async #watch(rest: readonly Word[], running: Running): Promise<boolean> {
@@ -182,7 +182,7 @@ export class Console {
       throw new KvError('E_USAGE', 'on wants a node, or all, and a data command.', 'For example: on all info memory')
     await this.#requireConfirmation(command)
     const bytes = command.map((word) => word.bytes)
-    const targets = where.text === 'all' ? this.#o.session.masters : [this.#node(where.text)]
+    const targets = where.text === 'all' ? this.#o.session.masters : [await this.#node(where.text)]
     if (isStream(command[0]!.text)) return this.#stream(command, targets, running)
     const {session} = this.#o
     const {signal} = running

@@ -28,8 +28,10 @@ export class Nodes {
     return this.#members.flatMap((member) => [addressOf(member), shortId(member.id)])
   }
 
-  /** By address, by the beginning of its id; or whoever listens at an address that nobody told us. */
-  find(text: string): Address | undefined {
+  /** Finds a member by its address or an id prefix. Any other host:port is returned as it is. */
+  async find(text: string): Promise<Address | undefined> {
+    // In a script, no prompt has fetched the ids.
+    if (!text.includes(':')) await this.look()
     const isMeant = (member: MemberState): boolean =>
       addressOf(member) === text || (text.length >= ID_CHARS_MIN && member.id.startsWith(text))
     const known = this.#members.find(isMeant)

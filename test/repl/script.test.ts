@@ -43,6 +43,12 @@ test('ends at the first line that fails; or goes on, and fails at the end', asyn
   expect([kept.exit, kept.stdout]).toEqual([1, 'OK\nOK\n'])
 })
 
+test('`on` and `use` take the node ids that `kv node list` and the demo show', async () => {
+  const id = (await script('cluster myid\n')).stdout.slice(0, 8)
+  const {exit, stdout} = await script(`on ${id} echo one\nuse ${id}\necho two\n`)
+  expect([exit, stdout]).toEqual([0, 'one\ntwo\n'])
+})
+
 test('--json gives one object a line, for errors too', async () => {
   const {exit, stdout} = await script('hset j:m a 1\nhgetall j:m\nincr j:m\nnonsense\n', '--json', '--keep-going')
   const lines = stdout
