@@ -48,7 +48,7 @@ test('a right cluster passes, and all that is looked at is in order', async () =
   expect(new Set(record.faults.map(({kind}) => kind))).toEqual(new Set(faults))
   expect(record.checks.map(({result}) => result)).toEqual(record.checks.map(() => 'ok'))
   expect(record.totals.reads).toBeGreaterThan(1_000)
-  expect(run.child.stdout()).toMatch(/^PASS {2}0 violations in [\d,]+ checked operations under \d+ faults$/m)
+  expect(run.child.stdout()).toMatch(/^PASS {2}0 violations in [\d,]+ checked operations under \d+ faults?$/m)
   expect(readFileSync(join(run.folder, 'report.html'), 'utf8')).toContain('</html>')
 })
 

@@ -2,7 +2,7 @@
 import type {ChalkInstance} from 'chalk'
 import {NO_JOBS, operationCount} from '../../checker/totals.ts'
 import {renderTable} from '../../../cli/output/table.ts'
-import {formatCount} from '../../../cli/input/units.ts'
+import {counted, formatCount} from '../../../cli/input/units.ts'
 import {timeFor} from '../faults.ts'
 import type {FaultRecord} from '../driver.ts'
 import type {WrittenReport} from './write-report.ts'
@@ -66,8 +66,7 @@ function queueLines({totals: {jobs = NO_JOBS}, findings}: RunRecord): string[] {
 export function summary({verdict, reasons, totals, faults, settings}: RunRecord): string {
   const violations = verdict === 'violation' ? reasons.length : 0
   const fired = faults.filter(({error}) => error === '').length + Number(settings['simulatedFaults'] ?? 0)
-  const count = `${formatCount(violations)} violation${violations === 1 ? '' : 's'}`
-  return `${count} in ${formatCount(operationCount(totals))} checked operations under ${formatCount(fired)} faults`
+  return `${counted(violations, 'violation')} in ${formatCount(operationCount(totals))} checked operations under ${counted(fired, 'fault')}`
 }
 
 /** The whole of it is in the report. */

@@ -4,7 +4,7 @@
 import type {ChalkInstance} from 'chalk'
 import {operationCount} from '../../checker/totals.ts'
 import {isRichTerminal} from '../../../cli/output/style.ts'
-import {formatCount} from '../../../cli/input/units.ts'
+import {counted, formatCount} from '../../../cli/input/units.ts'
 import type {FaultRecord, Place} from '../driver.ts'
 import type {Status} from '../run/run.ts'
 
@@ -68,7 +68,7 @@ export function plainLine(status: Status): string {
     `${formatCount(last?.ok ?? 0)} ok/s`,
     `p99 ${last?.p99Ms ?? 0} ms`,
     `${formatCount(operationCount(totals))} operations checked`,
-    `${formatCount(status.faults.length)} faults${now.length > 0 ? ` (now ${now.join(', ')})` : ''}`,
+    `${counted(status.faults.length, 'fault')}${now.length > 0 ? ` (now ${now.join(', ')})` : ''}`,
     `${totals.findings} violations`,
     `${memoryMb} MB`,
   ].join(', ')
