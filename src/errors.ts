@@ -102,6 +102,10 @@ export const ERROR_KINDS = {
     exitCode: EXIT.failed,
     when: 'The target of a replay or an import is not empty, or cannot take the data; nothing was written.',
   },
+  E_MIGRATION: {
+    exitCode: EXIT.failed,
+    when: 'A migration cannot begin or go on; the message says in which state it has left the old server.',
+  },
   E_REPLAY_STATE: {
     exitCode: EXIT.failed,
     when: 'The progress file of a replay cannot be used.',

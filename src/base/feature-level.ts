@@ -16,7 +16,8 @@
  *   7  large groups of records travel in parts; a busy node's watchdog tells its peers that it is alive;
  *      a full node asks the masters of its replicas to evict; calls between nodes; the entry `settings`;
  *      the record PARTS, in savefiles of format 5 and logs of format 3; DUMP and FUNCTION DUMP give Redis' payloads; the command KVLOAD;
- *      the entry `events`, stamps on entries, and the history in snapshots of the map
+ *      the entry `events`, stamps on entries, and the history in snapshots of the map;
+ *      the entry `migration`, and the commands KVFOLLOW and KVAPPLY
  *
  * A process announces its highest level in its incarnation, because that is the only field that level 1 nodes pass on unchanged everywhere: hello, join, map
  * and snapshot. Their incarnations have 16 digits. Later ones have four more, which are the level.

@@ -20,7 +20,7 @@ import {
   USES_DATABASE,
   answersWhileLoading,
 } from './command/command.ts'
-import {ERR_OUT_OF_MEMORY, PARKED} from './command/context.ts'
+import {ELSEWHERE, ERR_OUT_OF_MEMORY, PARKED} from './command/context.ts'
 import {isOpenSentinelTalk} from './command/sentinel/sentinel-access.ts'
 import {isFromBrowser, onlyForSubscribers, unknownCommand, unknownSubcommand} from './command/unknown.ts'
 import {LEVEL_DATABASES, ERR_NO_CLUSTER} from './database/databases.ts'
@@ -36,6 +36,7 @@ import {NO_DATABASE} from './database/indexes.ts'
 import {ERR_RECEIPT_KEY, isReceiptKey} from '../base/receipt-key.ts'
 import {WAITS_FOR_CLUSTER} from '../constants.ts'
 import {hasTags} from './keyspace/tag-counts.ts'
+import {ERR_FOLLOWED, isPassedWithoutKeys} from './follow/following.ts'
 import type {Command} from './command/command.ts'
 import type {Context} from './command/context.ts'
 import type {Request} from '../resp/request.ts'
@@ -136,6 +137,7 @@ export function namesReceipt(command: Command, request: Request, bucket: number)
 
 /** Finds the command's bucket; false if the request was answered or parked instead. */
 function route(c: Context, command: Command): boolean {
+  if (c.engine.roles.isFollowing && !leavesFollowedAlone(c, command)) return false
   if (c.session.database !== NO_DATABASE) return routeToDatabase(c, command)
   const bucket = bucketOfKeys(command, c.request)
   if (bucket === MANY_BUCKETS) return refuse(c, "CROSSSLOT Keys in request don't hash to the same slot")
@@ -150,6 +152,24 @@ function route(c: Context, command: Command): boolean {
   // A command of a transaction is queued; it is EXEC that waits.
   if (parking.isFree(bucket) || c.session.inTransaction || !parking.mustWait(bucket, command, c.request)) return true
   return !parkOrRefuse(c, bucket)
+}
+
+/** During a migration. False if the request was refused, or is for the old server though it names no key. */
+function leavesFollowedAlone(c: Context, command: Command): boolean {
+  const {session, engine, request} = c
+  const {bits, fullName} = command
+  if (session.database !== NO_DATABASE) {
+    const isSubscriber = session.subscriptions !== null && session.proto === 2
+    if (!isPassedWithoutKeys(command) && (bits & USES_DATABASE) === 0) return true
+    if (!engine.roles.isPassing) return refuse(c, ERR_FOLLOWED)
+    if ((bits & USES_DATABASE) !== 0 || session.inTransaction || isSubscriber) return true
+    c.verdict = ELSEWHERE
+    return false
+  }
+  if (fullName === 'kvapply' || command.spec.group === 'pubsub') return true
+  const bucket = bucketOfKeys(command, request)
+  const isFollowed = bucket >= 0 ? engine.roles.isFollowed(bucket) : fullName === 'flushall' || fullName === 'flushdb'
+  return !isFollowed || refuse(c, ERR_FOLLOWED)
 }
 
 /** SCAN and other reads of all buckets must not see half of a hold. True if the request was parked or refused. */
@@ -243,6 +263,7 @@ export function transactionWaits(c: Context): boolean {
 export function transactionProblem({engine, session}: Context): string | null {
   const bucket = session.transactionBucket
   if (bucket >= 0 && engine.roles.role[bucket] !== ROLE_SERVING) return movedError(engine, bucket, session)
+  if (bucket >= 0 && engine.roles.isFollowed(bucket)) return ERR_FOLLOWED
   const isWrite = session.queue.some(({command}) => (command.bits & IS_WRITE) !== 0)
   return isWrite ? writeRefusal(engine, bucket) : null
 }

@@ -51,6 +51,7 @@ import {admit, rejectUnknown} from './admission.ts'
 import {Defrag} from './keyspace/defrag.ts'
 import {Scripting} from './script/scripting.ts'
 import {Census} from './database/census.ts'
+import {Following} from './follow/following.ts'
 import type {Command} from './command/command.ts'
 import type {Handler} from './command/handlers.ts'
 import type {BootstrapWait} from './ports.ts'
@@ -108,6 +109,7 @@ export class Engine {
   gate: Gate | null = null
   cluster: Cluster | null = null
   readonly databases = new Databases()
+  readonly following = new Following()
   readonly census: Census = new Census(this)
   readonly sentinel: SentinelWatch
   readonly pause = new Pause()
@@ -159,6 +161,7 @@ export class Engine {
     this.effects.mayExpire = (bucket) =>
       (this.roles.isServing(bucket) || this.effects.held !== null) &&
       !this.#isStill &&
+      !this.roles.isFollowed(bucket) &&
       this.effects.takesChanges(bucket)
     this.parking = new Parking(host, this.effects)
     this.events = new Events(this, options.now)

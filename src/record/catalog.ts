@@ -85,7 +85,7 @@ export function isUserList(value: unknown): value is readonly StoredUser[] {
   )
 }
 
-function isPermutation(value: unknown): boolean {
+export function isPermutation(value: unknown): boolean {
   if (!Array.isArray(value) || value.length > DATABASES_MAX) return false
   const tags = new Set<unknown>(value)
   return value.every((_, index) => tags.has(index))

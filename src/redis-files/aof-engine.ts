@@ -14,6 +14,7 @@ import {Request} from '../resp/request.ts'
 import {BareHost} from '../threads/bare-host.ts'
 import {databasePlace, type KeyReader, type Place} from './key-reader.ts'
 import {KeyspaceSink} from './keyspace-sink.ts'
+import {argumentsOf, isRewritten, rewritten} from './newer-commands.ts'
 import type {Host} from '../core/host.ts'
 import type {Findings} from './findings.ts'
 
@@ -65,6 +66,12 @@ export class AofEngine {
 
   /** A command that fails is noted as unsupported: its server has executed it. */
   run(name: string, request: Request, findings: Findings): void {
+    if (!isRewritten(name)) return this.#run(name, request, findings)
+    const args = rewritten(name, argumentsOf(request))
+    if (args !== null) this.#run(name, requestOf(...args), findings)
+  }
+
+  #run(name: string, request: Request, findings: Findings): void {
     const [engine, host, out, {database: db}] = [this.#engine, this.#host, this.#out, this.#session]
     const [from, length] = [request.off[1] ?? 0, request.argc > 1 ? request.len[1]! : 0]
     out.clear()

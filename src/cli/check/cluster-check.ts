@@ -12,6 +12,7 @@ import {shellAddress} from '../output/shell-quote.ts'
 import {formatCount} from '../input/units.ts'
 import {redisProblems} from './redis-check.ts'
 import {zoneProblems} from './zone-check.ts'
+import {migrationProblems} from './migration-check.ts'
 import type {ClusterState, MemberState} from '../cluster/cluster-state.ts'
 import type {Access} from '../../client/connection/access.ts'
 import type {Problem, Asked} from './problem.ts'
@@ -30,6 +31,7 @@ export function problemsOf(state: ClusterState, asked: Asked): Problem[] {
   if (state.revision === 0) return contact
   const problems = [
     ...contact,
+    ...migrationProblems(state, asked),
     ...bucketProblems(state, asked),
     ...memberProblems(state, asked),
     ...redundancyProblems(state, asked),

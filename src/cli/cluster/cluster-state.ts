@@ -6,6 +6,7 @@ import {formatAddress, type Address} from '../../base/address.ts'
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {BUCKET_COUNT, DEFAULT_PORT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
+import type {Migration} from '../../record/migration.ts'
 import type {CorePlace} from '../../base/core-place.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import {requireAddress} from '../input/addresses.ts'
@@ -129,6 +130,8 @@ export interface ClusterState {
   readonly heavy?: readonly {readonly bucket: number; readonly bytes: number}[]
   /** By the number of a database; where one is missing its tag is its number. */
   readonly databaseTags?: Readonly<Record<number, number>>
+  /** The last migration from Redis or Valkey, if there was one. */
+  readonly migration?: Migration
   /** How far data-log nodes are behind the node that was asked. */
   readonly logLags?: readonly LogLagState[]
   readonly plan?: RebalancePlan

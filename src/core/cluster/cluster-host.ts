@@ -2,6 +2,7 @@
  * The options of a cluster core, and the interface that its driver implements: `src/node` with sockets and disks, the simulator with simulated ones. The core
  * calls these functions in the middle of its work, so none of them may call back into it.
  */
+import type {Following} from '../follow/following.ts'
 import type {Databases} from '../database/databases.ts'
 import type {RaftState, RaftWrite} from '../consensus/types.ts'
 import type {LogPositions} from '../../record/log-position.ts'
@@ -34,6 +35,7 @@ export interface ClusterEngine {
   readonly roles: Roles
   readonly pubsub: PubSub
   readonly databases: Databases
+  readonly following: Following
   readonly tracking: Tracking
   readonly host: Host
   readonly users: Users

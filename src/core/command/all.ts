@@ -23,6 +23,7 @@ import {FUNCTION_COMMANDS} from '../script/function-commands.ts'
 import {SCRIPT_COMMANDS} from '../script/script-commands.ts'
 import {DATABASE_COMMANDS} from '../database/database-commands.ts'
 import {BACKUP_COMMANDS} from '../backup/backup-command.ts'
+import {FOLLOW_COMMANDS} from '../follow/follow-commands.ts'
 import type {CommandSpec} from './command.ts'
 
 export const ALL_COMMANDS: readonly CommandSpec[] = [
@@ -50,4 +51,5 @@ export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...CLUSTER_COMMANDS,
   ...DATALOG_COMMANDS,
   ...BACKUP_COMMANDS,
+  ...FOLLOW_COMMANDS,
 ]

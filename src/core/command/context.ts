@@ -4,6 +4,7 @@
  *
  * The error texts that many commands share are also defined here.
  */
+import type {Following} from '../follow/following.ts'
 import type {Database, Databases} from '../database/databases.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import {KEY_BYTES_MAX} from '../../constants.ts'
@@ -53,6 +54,7 @@ export interface CommandPort extends DataPort, ClusterPort, ServerPort {
   readonly scripting: Scripting<Context>
   readonly databases: Databases
   readonly census: Census
+  readonly following: Following
   /** The commands of the session's port. */
   tableOf(session: Session): CommandTable
   runInScript(context: Context, command: Command): void

@@ -2,6 +2,8 @@
 import {tagOf} from '../../base/database-tag.ts'
 import {EVENTS_OFF} from '../changes/events.ts'
 import {MANY_DATABASES} from './indexes.ts'
+import type {Following} from '../follow/following.ts'
+import type {Roles} from '../replication/roles.ts'
 import type {Catalog} from '../cluster/catalog/catalog.ts'
 import type {Databases} from './databases.ts'
 import type {Effects} from '../changes/effects.ts'
@@ -13,12 +15,15 @@ interface Follower {
   readonly effects: Effects
   readonly blocking: Blocking
   readonly host: Host
+  readonly roles: Roles
+  readonly following: Following
 }
 
 export function followCatalog(engine: Follower, catalog: Catalog): void {
   const {databases} = engine
   const {events} = engine.effects
   events.databaseSetting = (catalog.databaseEvents || events.startSetting) & ~EVENTS_OFF
+  engine.following.adopt(engine, catalog.migration)
   const before = databases.tags
   const now = (databases.tags = catalog.databaseTags)
   if (before === now) return

@@ -1,4 +1,5 @@
 /** The interface through which the engine forwards requests to the masters of databases. node/tunnel/ implements it. */
+import type {FollowState} from '../../record/migration.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {BlockedRequest} from '../waiting/blocking.ts'
 import type {Session} from '../session.ts'
@@ -12,6 +13,10 @@ export const ERR_NO_MASTER = 'CLUSTERDOWN The cluster is down'
 export const ERR_IN_USE = 'TRYAGAIN The key is in use'
 
 export interface Forwarding {
+  /** Of the clients whose commands go to the old server of a migration. */
+  readonly passing: FollowState['passing']
+  /** The cluster has agreed on another phase of a migration, or on another old server. */
+  migrationChanged(): void
   /** The session's request that was WAITING is not done, and its database is not served here any more. `blocked`: it waited for a key. */
   handBack(session: Session, blocked: BlockedRequest | null): void
   /** True if the session waits for a key on another node. */

@@ -11,6 +11,7 @@ import {tagKeys, untagKeys} from './tagging.ts'
 import {NOT_ALL_HERE, isOnlyHere} from './reach.ts'
 import {SWAPPED_KEYS_MAX} from '../../constants.ts'
 import {indexAt, reachOf, MANY_DATABASES, NO_DATABASE} from './indexes.ts'
+import {isPassedWithoutKeys} from '../follow/following.ts'
 import type {Command} from '../command/command.ts'
 import type {Context} from '../command/context.ts'
 import type {Roles} from '../replication/roles.ts'
@@ -21,8 +22,8 @@ const ERR_LARGE_SWAP = `ERR in a transaction SWAPDB moves each key, and at most 
 const ERR_WATCHED_OTHER = 'ERR a transaction must watch keys of the database that it uses'
 
 /** False also while the bucket is parked: its requests wait here. */
-export function isElsewhere({role, isCutOff}: Roles, bucket: number): boolean {
-  return isCutOff || role[bucket] === ROLE_FOREIGN || role[bucket] === ROLE_DOWN
+export function isElsewhere({role, isCutOff, isPassing}: Roles, bucket: number): boolean {
+  return isCutOff || isPassing || role[bucket] === ROLE_FOREIGN || role[bucket] === ROLE_DOWN
 }
 
 /** Gives the context its bucket and the keys their tag; false if the request is for another node. */
@@ -59,7 +60,9 @@ export function leaveDatabase({command, request, session, bucket}: Context): voi
 export function enterTransaction(c: Context): boolean {
   const {session, engine} = c
   if (session.isTransactionBad || session.isDirty) return true
-  const index = transactionDatabase(session, engine.databases.count)
+  const used = transactionDatabase(session, engine.databases.count)
+  const isPassed = engine.roles.isPassing && session.queue.some(({command}) => isPassedWithoutKeys(command))
+  const index = used === NO_DATABASE && isPassed ? session.database : used
   if (index === NO_DATABASE) return true
   if (index === MANY_DATABASES) return enterSeveral(c)
   const {bucket, prefix, requests} = engine.databases.of(index)

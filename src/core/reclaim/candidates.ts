@@ -116,7 +116,7 @@ export class Candidates {
     let total = 0
     if (isVolatile && keyspace.expiringCount === 0) return
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
-      if (!this.#roles.isServing(bucket)) continue
+      if (!this.#roles.isServing(bucket) || this.#roles.isFollowed(bucket)) continue
       const count = isVolatile ? keyspace.bucketExpiring(bucket) : keyspace.bucketCount(bucket)
       if (count === 0 || !this.#includes(bucket)) continue
       if (this.#roles.isHeld(bucket) || this.#effects.isBusy(bucket)) this.isHindered = true

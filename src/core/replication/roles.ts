@@ -23,6 +23,10 @@ export class Roles {
   servingCount = BUCKET_COUNT
   /** It has had no lease for a while (database/cut-off.ts). */
   isCutOff = false
+  /** Some buckets are followed (follow/following.ts); the standalone port passes its commands to the old server. */
+  isFollowing = false
+  isPassing = false
+  readonly #followed = new Uint8Array(BUCKET_COUNT)
   /** The bucket is not served here any more, at least for now. */
   onLeft: (bucket: number) => void = () => undefined
   /** The bucket became another node's, or is not any more: what was counted of it here is over. */
@@ -77,7 +81,18 @@ export class Roles {
 
   /** True if this node may change this key now. */
   mayChange(bucket: number, node: number): boolean {
-    return this.role[bucket] === ROLE_SERVING && !this.#parking.protects(bucket, node)
+    return this.role[bucket] === ROLE_SERVING && !this.isFollowed(bucket) && !this.#parking.protects(bucket, node)
+  }
+
+  /** Only the follower of a migration changes these buckets from now on. */
+  follow(buckets: readonly number[]): void {
+    this.#followed.fill(0)
+    for (const bucket of buckets) this.#followed[bucket] = 1
+    this.isFollowing = buckets.length > 0
+  }
+
+  isFollowed(bucket: number): boolean {
+    return this.isFollowing && this.#followed[bucket] === 1
   }
 
   isServing(bucket: number): boolean {

@@ -71,9 +71,10 @@ export function withoutSecrets(request: Request): Request {
   return shown
 }
 
-/** Which arguments nobody else may read: those of AUTH, of HELLO's and MIGRATE's AUTH, the rules of a user, and the passwords that CONFIG is to set. */
+/** Which arguments nobody else may read: those of AUTH, of HELLO's and MIGRATE's AUTH, the rules of a user, a migration's login, and the passwords that CONFIG is to set. */
 function secretArguments(request: Request): ReadonlySet<number> {
   const hidden = new Set<number>()
+  if (isWord(request, 0, 'kvfollow') && request.argc > 3 && isWord(request, 1, 'report')) hidden.add(3)
   if (isWord(request, 0, 'auth')) for (let i = 1; i < request.argc; i++) hidden.add(i)
   if (isWord(request, 0, 'acl') && (isWord(request, 1, 'setuser') || isWord(request, 1, 'dryrun')))
     for (let i = 3; i < request.argc; i++) hidden.add(i)

@@ -119,7 +119,8 @@ export class Forwarder implements Router, Addressee {
     const {session} = this
     const {queue, watchesElsewhere, tracking} = session
     const {databases, effects} = this.#engine
-    this.#courier.database = transactionDatabase(session, databases.count)
+    const used = transactionDatabase(session, databases.count)
+    this.#courier.database = used < 0 ? session.database : used
     this.#courier.unanswered.addTransaction(queue.map(({request}) => request))
     this.#sessionChanges = queue.filter(({command}) => CHANGES_SESSION.test(command.fullName))
     endTransaction({session, effects})

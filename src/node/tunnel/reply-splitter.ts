@@ -60,6 +60,15 @@ export class ReplySplitter {
     if (count > 0) this.#sink.replies(bytes, first, at, count)
   }
 
+  /** Gives the whole replies that `ReplySink.replies` got, one by one. */
+  static eachReply(bytes: Buffer, from: number, to: number, sink: ReplySink): void {
+    const splitter = new ReplySplitter(sink)
+    for (let at = from, end = 0; at < to; at = end) {
+      end = splitter.#endOfReply(bytes, at, to)
+      sink.longReply([bytes.subarray(at, end)])
+    }
+  }
+
   #givePieces(): void {
     const pieces = this.#pieces
     this.#pieces = []

@@ -4,7 +4,7 @@
  * it through a tunnel to itself.
  */
 import {PEER_BACKOFF_MS_MIN} from '../../constants.ts'
-import {Tunnel} from './tunnel.ts'
+import {Tunnel, loopTunnel} from './tunnel.ts'
 import {TUNNEL_HEARTBEAT_MS} from './limits.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 import type {NodeLog} from '../log.ts'
@@ -36,17 +36,7 @@ export class TunnelPool implements TunnelEvents {
   }
 
   get toSelf(): Tunnel {
-    if (this.#toSelf !== null) return this.#toSelf
-    const lineTo = (end: () => Tunnel): Line => ({
-      send: (packet) => void setImmediate(() => end().receive(packet)),
-      destroy: () => end().destroy(),
-    })
-    const far: Tunnel = new Tunnel(
-      lineTo(() => near),
-      (stream, address) => this.#accept(stream, this.#selfId, address),
-    )
-    const near = new Tunnel(lineTo(() => far))
-    return (this.#toSelf = near)
+    return (this.#toSelf ??= loopTunnel((stream, address) => this.#accept(stream, this.#selfId, address)))
   }
 
   /** Null: it is not open yet. */

@@ -207,3 +207,17 @@ export class Tunnel {
     this.#start = this.#end
   }
 }
+
+/** A tunnel whose other end is in this process, where `accept` gets its streams. */
+export function loopTunnel(accept: (stream: Stream, address: string) => void): Tunnel {
+  const lineTo = (end: () => Tunnel): Line => ({
+    send: (packet) => void setImmediate(() => end().receive(packet)),
+    destroy: () => end().destroy(),
+  })
+  const far: Tunnel = new Tunnel(
+    lineTo(() => near),
+    accept,
+  )
+  const near: Tunnel = new Tunnel(lineTo(() => far))
+  return near
+}

@@ -17,6 +17,7 @@ import {Forwarder, type ForwarderDispatch} from './forwarder.ts'
 import {Guest} from './guest.ts'
 import {NOTE_INVALIDATE, writeNote} from './protocol.ts'
 import {TunnelPool} from './tunnel-pool.ts'
+import {Passing} from '../passing/passing.ts'
 import type {BlockedRequest} from '../../core/waiting/blocking.ts'
 import type {Forwarding} from '../../core/database/forwarding.ts'
 import type {Engine} from '../../core/engine.ts'
@@ -40,6 +41,7 @@ export class Tunnels implements Forwarding, ForwarderDispatch {
   readonly #connections: ConnectionPool
   readonly #pool: TunnelPool
   readonly #log: NodeLog
+  readonly #passing: Passing
   readonly #listeners = new Set<Forwarder>()
   readonly #soon: Courier[] = []
   readonly #later = new Set<Courier>()
@@ -51,7 +53,16 @@ export class Tunnels implements Forwarding, ForwarderDispatch {
     this.#connections = connections
     this.#log = log
     this.#pool = new TunnelPool(this.engine.nodeId, this.#accept, log)
+    this.#passing = new Passing(this.engine, log)
     this.engine.databases.forwarding = this
+  }
+
+  get passing(): Forwarding['passing'] {
+    return this.#passing.counts
+  }
+
+  migrationChanged(): void {
+    setImmediate(() => this.#passing.review())
   }
 
   attach(net: PeerNet): void {
@@ -79,6 +90,7 @@ export class Tunnels implements Forwarding, ForwarderDispatch {
 
   tunnelTo(database: number): Tunnel | null {
     const {databases, roles, cluster, nodeId} = this.engine
+    if (roles.isPassing) return this.#passing.tunnel
     const {bucket} = databases.of(database)
     if (!isElsewhere(roles, bucket)) return this.#pool.toSelf
     const master = cluster?.map.members[cluster.map.master[bucket]!]

@@ -131,7 +131,7 @@ export const WITHOUT_CASE: Readonly<Record<string, string>> = {
   'The cost depends on a log, a cache or a file that a limit bounds':
     'slowlog commandlog latency acl|log acl|load acl|save script|load script|flush function',
   'Other benchmarks measure it: table, backup, keys, log and cluster':
-    'cluster|keystats save bgsave bgrewriteaof shutdown datalog kvbackup kvload requestmove dumpbucket',
+    'cluster|keystats save bgsave bgrewriteaof shutdown datalog kvbackup kvload kvfollow kvapply requestmove dumpbucket',
   'It is DUMP or RESTORE, which have cases': 'migrate restore-asking',
   'Only nodes send it, as a part of MOVE and COPY': 'dbtake',
   'It only starts the background defragmentation': 'memory|purge',

@@ -12,6 +12,7 @@ import {
 } from '../../../constants.ts'
 import {isCatalogContent, isTextList} from '../../../record/catalog.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
+import {isMigration, type Migration} from '../../../record/migration.ts'
 import type {CatalogContent, StoredLibrary, StoredScript, StoredUser} from '../../../record/catalog.ts'
 
 /** By these a proposer knows that a change was its own, also when a snapshot has brought it. */
@@ -57,6 +58,14 @@ export type CatalogEntry =
       readonly second: number
     }
   | {readonly type: 'database-events'; readonly version: number; readonly token: string; readonly bits: number}
+  | {
+      readonly type: 'migration'
+      readonly version: number
+      readonly token: string
+      readonly migration: Migration
+      /** The databases' tags, after a SWAPDB on the source. */
+      readonly tags?: readonly number[]
+    }
   /** An operator wants the databases in these buckets on this node; or leaves all to the cluster again. */
   | {readonly type: 'pin'; readonly node: string; readonly buckets: string}
   | {readonly type: 'unpin'}
@@ -66,6 +75,7 @@ export interface CatalogSnapshot extends CatalogContent {
   readonly databaseEvents?: number
   /** From feature level 7 on. */
   readonly settings?: readonly StoredSetting[]
+  readonly migration?: Migration
   readonly flushes: number
   readonly version: number
   readonly tokens: readonly string[]
@@ -91,6 +101,7 @@ export function isCatalogSnapshot(value: CatalogSnapshot): boolean {
     [value.flushes, value.version, value.databaseEvents ?? 0].every(Number.isSafeInteger) &&
     isTextList(value.tokens) &&
     isSettingList(value.settings ?? []) &&
+    (value.migration === undefined || isMigration(value.migration)) &&
     (value.pins === undefined || (Array.isArray(value.pins) && value.pins.every(isPin)))
   )
 }
@@ -120,6 +131,8 @@ export class Catalog {
   databaseEvents: number
   /** By bucket, the id of the node on which its database stays wherever its clients are. */
   readonly pins: Map<number, string>
+  /** The last one; another object after each change. */
+  migration: Migration | null
   /** Changes of the libraries, users, settings and databases. */
   version: number
   tokens: readonly string[]
@@ -131,6 +144,7 @@ export class Catalog {
     this.pins = new Map(snapshot.pins)
     this.users = snapshot.users ?? []
     this.settings = snapshot.settings ?? []
+    this.migration = snapshot.migration ?? null
     this.databaseTags = snapshot.databaseTags ?? []
     this.databaseEvents = snapshot.databaseEvents ?? 0
     for (const script of scripts) this.#add(script)
@@ -150,7 +164,7 @@ export class Catalog {
 
   /** Undefined: it was never used. */
   toSnapshot(): CatalogSnapshot | undefined {
-    const {content, flushes, version, tokens, databaseEvents, pins, settings} = this
+    const {content, flushes, version, tokens, databaseEvents, pins, settings, migration} = this
     return content || flushes + version + pins.size > 0
       ? {
           scripts: [],
@@ -162,6 +176,7 @@ export class Catalog {
           ...(pins.size > 0 && {pins: [...pins]}),
           ...(databaseEvents !== 0 && {databaseEvents}),
           ...(settings.length > 0 && {settings}),
+          ...(migration && {migration}),
         }
       : undefined
   }
@@ -175,7 +190,10 @@ export class Catalog {
       else if (entry.type === 'database-events') this.databaseEvents = entry.bits
       else if (entry.type === 'users') this.users = exchanged(this.users, entry)
       else if (entry.type === 'settings') this.settings = exchanged(this.settings, entry)
-      else this.libraries = exchanged(this.libraries, entry)
+      else if (entry.type === 'migration') {
+        this.migration = entry.migration
+        this.databaseTags = entry.tags ?? this.databaseTags
+      } else this.libraries = exchanged(this.libraries, entry)
       this.tokens = [...this.tokens, entry.token].slice(-TOKENS_MAX)
       this.version++
     } else if (entry.flushes !== this.flushes) return

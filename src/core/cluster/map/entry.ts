@@ -12,6 +12,7 @@ import {isWeightList, type Weight} from './weights.ts'
 import {
   isCatalogContent,
   isLibraryList,
+  isPermutation,
   isScriptList,
   isTextList,
   isUserList,
@@ -20,6 +21,7 @@ import {
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import {isSettingList, type CatalogEntry, type StoredSetting} from '../catalog/catalog.ts'
 import {isEventList, type ReportsEntry} from '../../events/history.ts'
+import {isMigration} from '../../../record/migration.ts'
 import type {MemberInfo} from './member.ts'
 
 /** Buckets and the epoch that the proposer knows of them: if it is another by now, the proposal is void for them. */
@@ -246,6 +248,12 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
   'database-events': {version: isCounter, token: isIncarnation, bits: isCounter},
   users: {version: isCounter, token: isIncarnation, removed: isTextList, added: isUserList},
   settings: {version: isCounter, token: isIncarnation, removed: isTextList, added: isSettingList},
+  migration: {
+    version: isCounter,
+    token: isIncarnation,
+    migration: isMigration,
+    tags: (value) => value === undefined || isPermutation(value),
+  },
   libraries: {
     version: isCounter,
     token: isIncarnation,
@@ -274,6 +282,7 @@ const SINCE: Partial<Record<MapEntry['type'], number>> = {
   users: 6,
   events: 7,
   settings: 7,
+  migration: 7,
 }
 
 /** From this feature level on `recovered` says who has less. */
@@ -286,7 +295,7 @@ export function levelNeeded(type: MapEntry['type']): number {
 }
 
 export function isCatalogEntry(entry: MapEntry): entry is CatalogEntry {
-  return /^(scripts|scripts-flushed|libraries|users|settings|swap-databases|database-events|pin|unpin)$/.test(
+  return /^(scripts|scripts-flushed|libraries|users|settings|migration|swap-databases|database-events|pin|unpin)$/.test(
     entry.type,
   )
 }

@@ -79,6 +79,7 @@ export function describeCluster(engine: ClusterPort, asker = {isOfTlsPort: false
     replicas: map.replicas,
     level: map.level,
     databaseTags: map.catalog.databaseTags,
+    ...(map.catalog.migration && {migration: map.catalog.migration}),
     fsync: map.syncMode,
     wantsPassword: map.wantsPassword,
     ...(map.catalog.users.length > 0 && {hasUsers: true}),

@@ -48,6 +48,14 @@ const EXAMPLES: Readonly<Record<MapEntry['type'], object>> = {
   scripts: {flushes: 0, scripts: [{source: 'return 1', isLoaded: true}]},
   'scripts-flushed': {flushes: 3},
   'swap-databases': {version: 0, token: 'abcdef0123', first: 0, second: 1},
+  migration: {
+    version: 0,
+    token: START,
+    migration: {
+      ...{token: START, revision: 1, phase: 'copying', source: 'redis://old:6379', databases: 1, buckets: '13907'},
+      ...{master: {host: 'old', port: 6379}, needsLogin: false, follower: START, dir: '/spool', fenced: []},
+    },
+  },
   settings: {
     version: 0,
     token: 'abcdef0123',

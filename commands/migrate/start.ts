@@ -1,0 +1,74 @@
+import {Flags} from '@oclif/core'
+import {untilInterrupted} from '../../src/cli/cluster/wait.ts'
+import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
+import {prose} from '../../src/cli/framework/help-text.ts'
+import {BaseCommand} from '../../src/cli/framework/base-command.ts'
+import {confirm} from '../../src/cli/input/confirm.ts'
+import {parseSource, sourceArg, sourceFlags} from '../../src/cli/migrate/source-flags.ts'
+import {Source} from '../../src/cli/migrate/source.ts'
+import {startMigration, type StartOptions} from '../../src/cli/migrate/start.ts'
+import {progressInWords} from '../../src/cli/migrate/status.ts'
+import {withTarget} from '../../src/cli/migrate/target.ts'
+import {Progress} from '../../src/cli/output/progress.ts'
+import {personalHint} from '../../src/cli/output/shell-quote.ts'
+import {KvError} from '../../src/errors.ts'
+
+export default class MigrateStart extends BaseCommand {
+  static override summary = 'Copy a running Redis or Valkey, and follow its writes until the cutover.'
+  static override description = prose`
+    It runs until kv migrate cutover or kv migrate abort, and waits out failovers on both sides. If it stops, run it again:
+    it goes on where it was, and applies nothing twice. Users, functions and the eviction policy come along.
+
+    Meanwhile the standalone port passes its commands to the old server, so applications can move to kv's address one by one.
+  `
+  static override examples = [
+    {description: 'A server, or any node of a cluster:', command: '<%= config.bin %> migrate start redis://old:6379'},
+    {
+      description: 'With Sentinel, TLS and a user:',
+      command: '<%= config.bin %> migrate start rediss+sentinel://mover@old:26379/mymaster --source-password-file pw',
+    },
+  ]
+  static override args = sourceArg
+  static override flags = {
+    ...clusterFlags,
+    dir: Flags.string({
+      helpValue: 'dir',
+      description: 'Folder for the snapshot and the last writes; default one in ~/.local/state/kv.',
+    }),
+    replace: Flags.boolean({description: "Delete the keys that kv has in the buckets of the old server's keys."}),
+    scan: Flags.boolean({description: 'Copy once by SCAN and DUMP, and take over. All writes must have stopped.'}),
+    yes: Flags.boolean({char: 'y', description: 'Do not ask before copying by SCAN, if PSYNC is forbidden.'}),
+    ...sourceFlags,
+  }
+
+  async run(): Promise<unknown> {
+    const {args, flags} = await this.parse(MigrateStart)
+    const [source, progress] = [new Source(parseSource(args.source, flags)), new Progress()]
+    let [toldPhase, toldProblem] = ['copying', '']
+    const onNote = (line: string): void => {
+      progress.done()
+      this.note(personalHint(line))
+    }
+    const onReport: StartOptions['onReport'] = ({shards}, {phase}) => {
+      const problem = shards.find((shard) => shard.problem !== '')?.problem ?? ''
+      if (problem !== toldProblem) onNote(problem === '' ? 'Going on.' : `Waiting. ${problem}`)
+      if (phase !== toldPhase && phase === 'following') onNote('Following. kv is ready for `kv migrate cutover`.')
+      ;[toldPhase, toldProblem] = [phase, problem]
+      if (phase === 'copying') progress.update(() => `Copying: ${progressInWords(shards)}`)
+    }
+    const options = {
+      ...{source, dir: flags.dir, replaces: flags.replace, scans: flags.scan, onNote, onReport},
+      confirm: (text: string) => confirm({text, isGiven: flags.yes}),
+    }
+    const {phase} = await withTarget(flags, (target) =>
+      untilInterrupted((signal) => startMigration({...options, target, signal})),
+    ).finally(() => {
+      progress.done()
+      source.close()
+    })
+    if (phase !== 'done' && !phase.startsWith('abort'))
+      throw new KvError('E_MIGRATION', 'Another follower has taken the place of this one.', 'See `kv migrate status`.')
+    this.print(phase === 'done' ? 'kv has taken over.' : 'The migration was aborted.')
+    return {phase: phase === 'done' ? phase : 'aborted'}
+  }
+}

@@ -1,0 +1,66 @@
+import {setTimeout as sleep} from 'node:timers/promises'
+import {Flags} from '@oclif/core'
+import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
+import {prose} from '../../src/cli/framework/help-text.ts'
+import {amountOf} from '../../src/cli/framework/flags.ts'
+import {WatchCommand, watchFlags, type View} from '../../src/cli/framework/watch-command.ts'
+import {sourceFlags} from '../../src/cli/migrate/source-flags.ts'
+import {statusLines, statusOf, type Status} from '../../src/cli/migrate/status.ts'
+import {Target, withTarget} from '../../src/cli/migrate/target.ts'
+import {personalHint} from '../../src/cli/output/shell-quote.ts'
+import {EXIT} from '../../src/errors.ts'
+
+const TIMEOUT = '10m'
+const POLL_MS = 250
+
+export default class MigrateStatus extends WatchCommand {
+  static override summary = 'Show the phase, progress and lag of a migration, and who still uses the old server.'
+  static override description = prose`
+    It exits 3 if the follower has stopped or is waiting, or if a cutover has not finished, and 4 if no migration was ever started.
+    With --wait it looks again until kv is ready for the cutover, and exits 124 if that is not so in time.
+  `
+  static override examples = [
+    '<%= config.bin %> migrate status',
+    {description: 'Until the full copy is done:', command: '<%= config.bin %> migrate status --wait'},
+  ]
+  static override flags = {
+    ...clusterFlags,
+    ...watchFlags,
+    wait: Flags.boolean({
+      exclusive: ['watch'],
+      description: 'Wait until kv follows the old server, or has taken over.',
+    }),
+    timeout: Flags.string({
+      helpValue: 'time',
+      dependsOn: ['wait'],
+      description: `Longest wait with --wait; ${TIMEOUT} without it.`,
+    }),
+    ...sourceFlags,
+  }
+
+  async run(): Promise<unknown> {
+    const {flags} = await this.parse(MigrateStatus)
+    if (!flags.wait) {
+      return this.show(flags, async (link) => {
+        const target = await Target.over(link)
+        return viewOf(await statusOf(target, flags).finally(() => target.close()))
+      })
+    }
+    const endMs = performance.now() + amountOf('milliseconds', 'timeout', flags.timeout ?? TIMEOUT)
+    return withTarget(flags, async (target) => {
+      for (; ; await sleep(POLL_MS)) {
+        const status = await statusOf(target, flags)
+        const isCurrent = status.masters.every(({step}) => step === 'streaming')
+        const isReady = status.phase === 'done' || (status.phase === 'following' && isCurrent)
+        if (isReady && status.problems.length === 0) return this.showOnce(viewOf(status))
+        if (performance.now() > endMs) return this.showOnce({...viewOf(status), exit: EXIT.timeout})
+        await target.refresh()
+      }
+    })
+  }
+}
+
+function viewOf(status: Status): View {
+  const exit = status.phase === 'none' ? EXIT.notFound : status.problems.length > 0 ? EXIT.unhealthy : EXIT.ok
+  return {text: personalHint(statusLines(status).join('\n')), document: status, notes: status.notes, exit}
+}

@@ -1,0 +1,257 @@
+/**
+ * Follows one master of the source. Two loops run side by side: one spools what the master sends, the other applies the spool to kv. Each waits out the
+ * failovers on its own side.
+ *
+ * A snapshot and its stream are an *attempt*. Another one begins when the master cannot go on from the spool's end, as after a failover that lost writes.
+ */
+import {EventEmitter, once} from 'node:events'
+import {setTimeout as sleep} from 'node:timers/promises'
+import {formatAddress, type Address} from '../../../base/address.ts'
+import {KvError} from '../../../errors.ts'
+import {Lanes, MarkLost} from '../lanes.ts'
+import {isPassing, newId, type Target} from '../target.ts'
+import {ReplicaLink} from './replica-link.ts'
+import {loadSnapshot} from './snapshot-load.ts'
+import {NeedsSnapshot, StreamReplay, markAt} from './stream-replay.ts'
+import type {ShardReport, SourceLogin} from '../../../record/migration.ts'
+import type {Shard} from '../source.ts'
+import type {Checkpoint, Spool} from './spool.ts'
+
+const RECONNECT_MS = 200
+const ACK_MS = 1_000
+/** Of one round. A node runs a database's commands in one go, while those of a cluster are spread over many buckets. */
+const DATABASE_ROUND_BYTES = 128 * 1024
+const CLUSTER_ROUND_BYTES = 1024 * 1024
+/** The spool keeps what was applied for one or two times so long: far more than `--fsync everysec` can lose. */
+const CHECKPOINT_MS = 15_000
+
+export interface ShardOwner {
+  readonly target: Target
+  readonly id: string
+  readonly login: SourceLogin
+  /** As in `Migration`. */
+  readonly databases: number
+  /** How far the master with these slots may be applied, and the token of whoever wants its marks checked; '': nobody. */
+  orderFor(slots: string): {readonly limit: number; readonly check: string}
+  /** Resolves when the cluster has agreed on `copying`, so that no cutover takes half of a snapshot. */
+  untilCopying(signal: AbortSignal): Promise<void>
+  setTags(tags: readonly number[]): Promise<void>
+  changeScripts(shard: ShardFollower, args: Buffer[]): Promise<void>
+  tell(line: string): void
+}
+
+export class ShardFollower {
+  readonly slots: string
+  master: Address
+  readonly #owner: ShardOwner
+  readonly #spool: Spool
+  readonly #buckets: readonly number[]
+  readonly #wakes = new EventEmitter()
+  #link: ReplicaLink | null = null
+  #progress: Pick<ShardReport, 'step' | 'done' | 'total'> = {step: 'connecting', done: 0, total: 0}
+  #applied = 0
+  #checked = ''
+  readonly #problems = {source: '', kv: ''}
+
+  constructor(owner: ShardOwner, {slots, master}: Shard, buckets: readonly number[], spool: Spool) {
+    this.#owner = owner
+    this.slots = slots
+    this.master = master
+    this.#buckets = buckets
+    this.#spool = spool
+  }
+
+  get report(): ShardReport {
+    const {state, end} = this.#spool
+    return {
+      ...this.#progress,
+      slots: this.slots,
+      replicationId: state?.replicationId ?? '',
+      received: end,
+      applied: this.#applied,
+      checked: this.#checked,
+      problem: this.#problems.kv || this.#problems.source,
+    }
+  }
+
+  /** True if that is another master than before. */
+  moveTo(master: Address): boolean {
+    if (formatAddress(master) === formatAddress(this.master)) return false
+    this.master = master
+    this.#link?.close()
+    return true
+  }
+
+  /** The owner's order may have changed. */
+  wake(): void {
+    this.#wakes.emit('wake')
+  }
+
+  /** Ends only with an error: the signal's reason, or what it cannot wait out. */
+  async run(signal: AbortSignal): Promise<never> {
+    try {
+      for (;;) {
+        if (this.#spool.state === null) await this.#takeSnapshot(signal)
+        const error = await this.#follow(signal)
+        signal.throwIfAborted()
+        if (error instanceof KvError && /^E_(MIGRATION|UNSUPPORTED|REDIS_FILE)$/.test(error.code))
+          await this.#spool.discard()
+        if (!(error instanceof NeedsSnapshot)) throw error
+        this.#owner.tell(`Copying ${formatAddress(this.master)} again, because ${error.message}.`)
+        if (!this.#link?.hasSnapshot) this.#disconnect()
+        await this.#spool.discard()
+      }
+    } finally {
+      this.#disconnect()
+      await this.#spool.close()
+    }
+  }
+
+  /** Returns the error of the loop that ends first, when both have ended. */
+  async #follow(outer: AbortSignal): Promise<unknown> {
+    const attempt = new AbortController()
+    const signal = AbortSignal.any([outer, attempt.signal])
+    const loops = [this.#receive(signal, outer), this.#apply(signal)]
+    const error = await Promise.race(loops).catch((thrown: unknown) => thrown)
+    attempt.abort()
+    if (!this.#link?.hasSnapshot) this.#disconnect()
+    await Promise.allSettled(loops)
+    return error
+  }
+
+  #disconnect(): void {
+    this.#link?.close()
+    this.#link = null
+  }
+
+  /** Runs `work` on a link again and again, until it ends by itself. */
+  async #linked(signals: {loop: AbortSignal; link: AbortSignal}, work: (link: ReplicaLink) => Promise<void>) {
+    for (;;) {
+      signals.loop.throwIfAborted()
+      try {
+        const [{state, end}, address] = [this.#spool, this.master]
+        const from = state && {replicationId: state.replicationId, offset: end}
+        this.#link ??= await ReplicaLink.open({address, login: this.#owner.login, from, signal: signals.link})
+        signals.loop.throwIfAborted()
+        if (formatAddress(this.#link.address) !== formatAddress(this.master)) this.#link.close()
+        this.#problems.source = ''
+        return await work(this.#link)
+      } catch (error) {
+        if (!isPassing(error)) throw error
+        this.#problems.source = error.message
+        this.#disconnect()
+        await sleep(RECONNECT_MS)
+      }
+    }
+  }
+
+  async #takeSnapshot(signal: AbortSignal): Promise<void> {
+    this.#applied = 0
+    this.#progress = {step: 'receiving', done: 0, total: 0}
+    await this.#linked({loop: signal, link: signal}, async (link) => {
+      const tell = (done: number, total: number): void => void (this.#progress = {step: 'receiving', done, total})
+      await link.saveSnapshot(this.#spool.snapshotPath, tell)
+      link.hasSnapshot = false
+      // The version is known only when the snapshot is read, and until then the times are noted in any case.
+      const rest = {attempt: newId(), slots: this.slots, checkpoint: null, hasRelativeTimes: true}
+      await this.#spool.begin({...link.position, ...rest})
+    })
+  }
+
+  #receive(loop: AbortSignal, outer: AbortSignal): Promise<void> {
+    const spool = this.#spool
+    return this.#linked({loop, link: outer}, async (link) => {
+      if (link.hasSnapshot) throw new NeedsSnapshot('it cannot go on from where the follower is')
+      const {replicationId} = link.position
+      if (replicationId !== spool.state!.replicationId) await spool.update({replicationId})
+      link.acknowledge(spool.end)
+      const timer = setInterval(() => link.acknowledge(spool.end), ACK_MS)
+      try {
+        for (;;) {
+          await spool.append(await link.read())
+          link.acknowledge(spool.end)
+          this.wake()
+        }
+      } finally {
+        clearInterval(timer)
+      }
+    })
+  }
+
+  async #apply(signal: AbortSignal): Promise<never> {
+    const {target, id} = this.#owner
+    for (;;) {
+      const lanes = new Lanes({target, follower: id, signal, onProblem: (problem) => (this.#problems.kv = problem)})
+      try {
+        if (this.#spool.state!.checkpoint === null) await this.#load(lanes, signal)
+        else for (const [bucket, mark] of await lanes.readMarks(this.#buckets)) lanes.marks.set(bucket, mark)
+        await this.#replay(lanes, signal)
+      } catch (error) {
+        await lanes.drain().catch(() => undefined)
+        this.#applied = 0
+        this.#checked = ''
+        if (isPassing(error)) await sleep(RECONNECT_MS, undefined, {signal})
+        else if (error instanceof MarkLost) this.#owner.tell('kv has lost changes. Sending them again.')
+        else throw error
+      }
+    }
+  }
+
+  async #load(lanes: Lanes, signal: AbortSignal): Promise<void> {
+    const [owner, spool, state] = [this.#owner, this.#spool, this.#spool.state!]
+    const {target, databases} = owner
+    const onProgress = (done: number, total: number): void => void (this.#progress = {step: 'loading', done, total})
+    onProgress(0, 0)
+    await owner.untilCopying(signal)
+    const tags = Object.values((await target.refresh()).databaseTags ?? {})
+    const where = {target, lanes, buckets: this.#buckets, databases, tags, mark: markAt(state, state.offset)}
+    const {libraries, aux, notes} = await loadSnapshot({...where, path: spool.snapshotPath, signal, onProgress})
+    for (const source of libraries)
+      await owner.changeScripts(this, [Buffer.from('FUNCTION'), Buffer.from('LOAD'), source])
+    for (const note of notes) owner.tell(note)
+    await spool.update({
+      checkpoint: {offset: state.offset, db: Math.max(0, Number(aux.get('repl-stream-db') ?? 0)), tags, changed: []},
+      hasRelativeTimes: Number.parseInt(aux.get('redis-ver') ?? '') < 7,
+    })
+  }
+
+  async #replay(lanes: Lanes, signal: AbortSignal): Promise<never> {
+    const [owner, spool, state] = [this.#owner, this.#spool, this.#spool.state!]
+    const {databases} = owner
+    const hooks = {
+      setTags: (tags: readonly number[]) => owner.setTags(tags),
+      changeScripts: (args: Buffer[]) => owner.changeScripts(this, args),
+      onApplied: (offset: number) => void (this.#applied = offset),
+    }
+    const replay = new StreamReplay({lanes, buckets: this.#buckets, databases, state, ...hooks}, spool.end)
+    const roundBytes = databases === 0 ? CLUSTER_ROUND_BYTES : DATABASE_ROUND_BYTES
+    let next: {readonly checkpoint: Checkpoint; readonly at: number} = {
+      checkpoint: state.checkpoint!,
+      at: performance.now(),
+    }
+    this.#applied = replay.readEnd
+    this.#progress = {step: 'streaming', done: 0, total: 0}
+    for (;;) {
+      signal.throwIfAborted()
+      const {limit, check} = owner.orderFor(this.slots)
+      const end = Math.min(spool.end, limit, replay.readEnd + roundBytes)
+      if (check !== this.#checked) await this.#checkMarks(lanes, check)
+      else if (performance.now() - next.at > CHECKPOINT_MS) {
+        await lanes.drain()
+        await spool.update({checkpoint: next.checkpoint})
+        next = {checkpoint: replay.checkpoint, at: performance.now()}
+      } else if (end > replay.readEnd) {
+        const {bytes, time} = await spool.read(replay.readEnd, end)
+        await replay.take(bytes, time)
+      } else await Promise.all([once(this.#wakes, 'wake', {signal}), lanes.drain()])
+    }
+  }
+
+  /** A bucket that gets no commands would never show that it has lost some. */
+  async #checkMarks(lanes: Lanes, token: string): Promise<void> {
+    await lanes.drain()
+    for (const [bucket, mark] of await lanes.readMarks(token === '' ? [] : this.#buckets))
+      if (lanes.marks.get(bucket) !== mark) throw new MarkLost()
+    this.#checked = token
+  }
+}

@@ -1,0 +1,236 @@
+/**
+ * Turns the replication stream of one master into rounds for its buckets. A bucket's mark is the offset at which its last command ends. So after any crash
+ * the stream is read again from the checkpoint, and each bucket skips what it has.
+ *
+ * MULTI and EXEC are dropped: no client reads a followed bucket, and the cutover waits for an offset outside any transaction.
+ *
+ * Hot path: `npm run bench -- follower`.
+ */
+import {keyBucket} from '../../../base/crc16.ts'
+import {tagBucket} from '../../../base/database-tag.ts'
+import {latin1} from '../../../base/latin1.ts'
+import {keyPlaces, keysAt} from '../../../client/commands/key-positions.ts'
+import {BUCKET_COUNT} from '../../../constants.ts'
+import {KvError} from '../../../errors.ts'
+import {argumentsOf, isRewritten, rewritten} from '../../../redis-files/newer-commands.ts'
+import {BAD, COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
+import {Lane, NO_TAG, type Lanes} from '../lanes.ts'
+import {slotHasMoved, tooFewDatabases} from './snapshot-load.ts'
+import type {Request} from '../../../resp/request.ts'
+import type {Checkpoint, SpoolState} from './spool.ts'
+
+const NAME_BYTES_MAX = 32
+const IGNORED = /^(ping|replconf|multi|exec|spublish)$/
+const SPECIAL = /^(select|flushall|flushdb|publish|swapdb|move|copy|function|script|eval|evalsha)$/
+const SENTINEL_CHANNEL = '__sentinel__:hello'
+
+/** The spool cannot bring the buckets up to date. The message says why. */
+export class NeedsSnapshot extends Error {}
+
+export interface ReplayOptions {
+  readonly lanes: Lanes
+  readonly buckets: readonly number[]
+  /** As in `Migration`. */
+  readonly databases: number
+  readonly state: SpoolState
+  /** These two must be fit to be repeated. */
+  readonly setTags: (tags: readonly number[]) => Promise<void>
+  readonly changeScripts: (args: Buffer[]) => Promise<void>
+  /** All commands up to this offset are in kv. */
+  readonly onApplied: (offset: number) => void
+}
+
+export function markAt({attempt}: SpoolState, offset: number): string {
+  return `${attempt}:${offset}`
+}
+
+export class StreamReplay {
+  /** Where the bytes end that it was given, and where the last complete command does. */
+  readEnd: number
+  #offset: number
+  #db: number
+  #tags: readonly number[]
+  #time = 0
+  readonly #options: ReplayOptions
+  readonly #decoder = new RequestDecoder()
+  /** By bucket: the offset that it had at the beginning, NaN if it is another master's; and that of its last command. */
+  readonly #had = new Float64Array(BUCKET_COUNT).fill(Number.NaN)
+  readonly #changed: Map<number, number>
+  /** By a command's name as it was sent. */
+  readonly #kinds = new Map<string, {readonly name: string; readonly kind: 'ignored' | 'special' | 'plain'}>()
+  readonly #tagBuckets: number[] = []
+
+  /** `lanes.marks` must be those in kv. `end`: of the spool. Throws NeedsSnapshot. */
+  constructor(options: ReplayOptions, end: number) {
+    const {lanes, state} = options
+    const {offset, db, tags, changed} = state.checkpoint!
+    this.#options = options
+    this.readEnd = this.#offset = offset
+    this.#db = db
+    this.#tags = tags
+    this.#changed = new Map(changed)
+    for (const bucket of options.buckets) {
+      const [attempt, at] = lanes.marks.get(bucket)!.split(':')
+      const had = (this.#had[bucket] = Number(at))
+      if (attempt !== state.attempt || !(had >= (this.#changed.get(bucket) ?? state.offset) && had <= end))
+        throw new NeedsSnapshot(`bucket ${bucket} of kv does not match the follower's folder`)
+    }
+  }
+
+  get checkpoint(): Checkpoint {
+    return {offset: this.#offset, db: this.#db, tags: this.#tags, changed: [...this.#changed]}
+  }
+
+  /** Begins a round with the next bytes of the stream. `time`: as `Spool.read` gives it. Errors: E_MIGRATION, E_TARGET, NeedsSnapshot, those of `Lanes`. */
+  async take(bytes: Buffer, time: number): Promise<void> {
+    const decoder = this.#decoder
+    this.#time = time
+    for (let at = 0; at < bytes.length; at = decoder.used) {
+      const verdict = decoder.next(bytes, at, bytes.length)
+      if (verdict === BAD) throw new NeedsSnapshot(`the stream is damaged at offset ${this.#offset}`)
+      if (verdict !== COMPLETE) continue
+      const {request} = decoder
+      const [isWhole, end] = [this.#offset === this.readEnd + at, this.readEnd + decoder.used]
+      const {name, kind} = this.#kindOf(request)
+      if (kind === 'special') {
+        const waiting = this.#special(name, argumentsOf(request), end)
+        if (waiting) await waiting
+      } else if (kind === 'plain') {
+        const lane = this.#laneOf(name, request, end)
+        if (isWhole) lane?.out.rawRange(bytes, at, decoder.used - at)
+        else lane?.add(argumentsOf(request))
+      }
+      this.#offset = end
+    }
+    this.readEnd += bytes.length
+    await this.#send()
+  }
+
+  #send(): Promise<void> {
+    const {lanes, state, onApplied} = this.#options
+    const offset = this.#offset
+    return lanes.send(
+      (bucket) => markAt(state, this.#changed.get(bucket)!),
+      () => onApplied(offset),
+    )
+  }
+
+  async #drain(): Promise<void> {
+    await this.#send()
+    await this.#options.lanes.drain()
+  }
+
+  #kindOf({argc, buf, off, len}: Request): {readonly name: string; readonly kind: 'ignored' | 'special' | 'plain'} {
+    const sent = argc === 0 ? 'ping' : latin1(buf, off[0]!, Math.min(len[0]!, NAME_BYTES_MAX))
+    let known = this.#kinds.get(sent)
+    if (known !== undefined) return known
+    const name = sent.toLowerCase()
+    known = {name, kind: IGNORED.test(name) ? 'ignored' : SPECIAL.test(name) || isRewritten(name) ? 'special' : 'plain'}
+    this.#kinds.set(sent, known)
+    return known
+  }
+
+  /** Null: the command's bucket has it already. */
+  #laneOf(name: string, {argc, buf, off, len}: Request, end: number): Lane | null {
+    if (this.#options.databases > 0) return this.#ofDatabase(this.#db, end)
+    const places = keyPlaces(name)
+    const text = (i: number): string => latin1(buf, off[i]!, Math.min(len[i]!, NAME_BYTES_MAX))
+    const first = places.first > 0 ? places.first : keysAt(places, argc, text)[0]
+    if (first === undefined || first >= argc) throw cannotFollow(name)
+    return this.#ofBucket(keyBucket(buf, off[first]!, len[first]!), NO_TAG, end)
+  }
+
+  #ofDatabase(db: number, end: number): Lane | null {
+    return this.#ofBucket(this.#bucketOf(db), this.#tags[db] ?? db, end)
+  }
+
+  #bucketOf(db: number): number {
+    if (!(db < this.#options.databases)) throw tooFewDatabases(db)
+    const tag = this.#tags[db] ?? db
+    return (this.#tagBuckets[tag] ??= tagBucket(tag))
+  }
+
+  #ofBucket(bucket: number, tag: number, end: number): Lane | null {
+    const had = this.#had[bucket]!
+    if (Number.isNaN(had)) throw slotHasMoved(bucket)
+    this.#changed.set(bucket, end)
+    return end <= had ? null : this.#options.lanes.of(bucket).select(tag, this.#time)
+  }
+
+  /** For a command whose first argument is a key. */
+  #add(args: Buffer[], end: number): undefined {
+    const key = args[1]!
+    const isOfCluster = this.#options.databases === 0
+    const lane = isOfCluster
+      ? this.#ofBucket(keyBucket(key, 0, key.length), NO_TAG, end)
+      : this.#ofDatabase(this.#db, end)
+    lane?.add(args)
+  }
+
+  #special(name: string, args: Buffer[], end: number): Promise<void> | undefined {
+    const {databases, changeScripts} = this.#options
+    const numberAt = (i: number): number => Number(args[i]!.toString())
+    if (isRewritten(name)) {
+      const other = rewritten(name, args)
+      return other === null ? undefined : this.#add(other, end)
+    }
+    if (name === 'function' || name === 'script') return changeScripts(args)
+    if (name === 'swapdb') return this.#swap(numberAt(1), numberAt(2))
+    if (name === 'move') return this.#transfer({key: args[1]!, to: args[1]!, db: numberAt(2), isMove: true}, end)
+    if (name === 'copy') {
+      const at = args.findLastIndex((arg, i) => i > 2 && arg.toString().toUpperCase() === 'DB')
+      if (at < 0 || numberAt(at + 1) === this.#db) return this.#add(args, end)
+      return this.#transfer({key: args[1]!, to: args[2]!, db: numberAt(at + 1), isMove: false}, end)
+    }
+    if (name === 'select') {
+      this.#db = numberAt(1)
+      if (databases === 0 && this.#db !== 0) throw cannotFollow('select in a cluster')
+    } else if (name === 'publish') {
+      if (databases > 0 && args[1]!.toString() !== SENTINEL_CHANNEL) this.#ofDatabase(0, end)?.add(args)
+    } else if (name.startsWith('flush')) this.#flush(name === 'flushall', end)
+    else throw cannotFollow(name)
+    return undefined
+  }
+
+  #flush(isOfAll: boolean, end: number): void {
+    const {databases, buckets} = this.#options
+    if (databases === 0) for (const bucket of buckets) this.#ofBucket(bucket, NO_TAG, end)?.add(['KVCLEAR'])
+    for (let db = 0; db < databases; db++) if (isOfAll || db === this.#db) this.#ofDatabase(db, end)?.add(['FLUSHDB'])
+  }
+
+  /** Commands name tags, so no bucket has to wait. Clients use the agreed tags only after the cutover. */
+  #swap(first: number, second: number): Promise<void> {
+    const {databases, setTags} = this.#options
+    if (Math.max(first, second) >= databases) throw tooFewDatabases(Math.max(first, second))
+    const tags = Array.from({length: Math.max(databases, this.#tags.length)}, (_, db) => this.#tags[db] ?? db)
+    return setTags((this.#tags = tags.with(first, tags[second]!).with(second, tags[first]!)))
+  }
+
+  /**
+   * MOVE and COPY between databases, which have succeeded on the source. The origin does not go on until the destination has the value, so after a crash
+   * the value can be read again.
+   */
+  async #transfer(what: {key: Buffer; to: Buffer; db: number; isMove: boolean}, end: number): Promise<void> {
+    const {lanes} = this.#options
+    const [origin, destination] = [this.#bucketOf(this.#db), this.#bucketOf(what.db)]
+    if (this.#had[destination]! < end) {
+      if (this.#had[origin]! >= end) throw new NeedsSnapshot('kv has lost a key that came from another database')
+      await this.#drain()
+      const reading = new Lane().select(this.#tags[this.#db] ?? this.#db)
+      const [payload, at] = await lanes.read(origin, reading.add(['DUMP', what.key]).add(['PEXPIRETIME', what.key]))
+      if (!Buffer.isBuffer(payload)) throw new NeedsSnapshot('kv lacks a key that the old server has moved')
+      const restore = ['RESTORE', what.to, Math.max(0, Number(at)), payload, 'REPLACE', 'ABSTTL']
+      this.#ofDatabase(what.db, end)!.add(restore)
+      if (origin !== destination) await this.#drain()
+    } else this.#changed.set(destination, end)
+    if (what.isMove) this.#ofDatabase(this.#db, end)?.add(['DEL', what.key])
+  }
+}
+
+function cannotFollow(name: string): KvError {
+  const cure = name.startsWith('eval')
+    ? 'It replicates scripts instead of their effects. Upgrade it to Redis 5, or stop its writes and use --scan.'
+    : 'Stop using that there.'
+  const text = `The old server has sent ${name.replace(/[^ -~]/g, '?').toUpperCase()}, which kv cannot follow.`
+  return new KvError('E_MIGRATION', text, `${cure} Then run \`kv migrate start\` again.`)
+}

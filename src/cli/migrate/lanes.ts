@@ -1,0 +1,169 @@
+/**
+ * Sends commands to followed buckets with KVAPPLY (core/follow/apply.ts). Commands gather by bucket, and leave in *rounds*: one request for each bucket, from
+ * its last mark to a new one. While a round is under way the next one gathers.
+ */
+import {setTimeout as sleep} from 'node:timers/promises'
+import {ReplyError} from '../../client/errors.ts'
+import {isError, isList, replyText, type Reply} from '../../client/protocol/reply.ts'
+import {KvError} from '../../errors.ts'
+import {MARK_ANY, keyOfBucket} from '../../record/migration.ts'
+import {ReplyWriter} from '../../resp/reply-writer.ts'
+import {isPassing, type Target} from './target.ts'
+import type {Argument} from '../../client/protocol/encoder.ts'
+
+/** In place of a database's tag: keys have their stored names. */
+export const NO_TAG = -1
+const RETRY_MS_MIN = 10
+const RETRY_MS_MAX = 500
+/** No argument is larger. */
+const PIECE_BYTES = 256 * 1024 * 1024
+/** Requests under way at a time. */
+const WINDOW = 1024
+const NOTHING = Buffer.alloc(0)
+
+/** A bucket does not have the mark that it was given: kv has lost changes, or a command has failed. */
+export class MarkLost extends Error {}
+
+export interface LaneOptions {
+  readonly target: Target
+  readonly follower: string
+  readonly signal?: AbortSignal
+  /** Told why a request is repeated, and '' when one succeeds after that. It may throw to end the waiting. */
+  readonly onProblem?: (problem: string) => void
+}
+
+/** The commands that one bucket gets in the next round. */
+export class Lane {
+  readonly out = new ReplyWriter(256)
+  #tag = NO_TAG
+  #time = 0
+
+  /** Before a command. `time`: when it ran on the source, Unix ms; 0: that does not matter. */
+  select(tag: number, time = 0): this {
+    if (tag !== this.#tag) this.add(['KVTAG', (this.#tag = tag)])
+    if (time !== this.#time) this.add(['KVTIME', (this.#time = time)])
+    return this
+  }
+
+  add(args: readonly (string | number | Buffer)[]): this {
+    this.out.array(args.length)
+    for (const arg of args) {
+      if (typeof arg === 'object') this.out.bulkBuffer(arg)
+      else this.out.bulkString(String(arg))
+    }
+    return this
+  }
+}
+
+export class Lanes {
+  /** By bucket: the mark that it has when the rounds so far have ended. */
+  readonly marks = new Map<number, string>()
+  readonly #options: LaneOptions
+  #gathering = new Map<number, Lane>()
+  #round: Promise<unknown> = Promise.resolve()
+
+  constructor(options: LaneOptions) {
+    this.#options = options
+  }
+
+  of(bucket: number): Lane {
+    let lane = this.#gathering.get(bucket)
+    if (lane === undefined) this.#gathering.set(bucket, (lane = new Lane()))
+    return lane
+  }
+
+  /** Waits for the last round and begins the next. `markOf`: a bucket's new mark. `then` is called when that round has ended. Errors: as `drain`. */
+  async send(markOf: (bucket: number) => string, then?: () => void): Promise<void> {
+    const batches = Array.from(this.#gathering, ([bucket, {out}]) => ({bucket, to: markOf(bucket), out}))
+    this.#gathering = new Map()
+    await this.#round
+    this.#round = each(batches, ({bucket, to, out}) =>
+      this.#advance(bucket, this.marks.get(bucket)!, to, out.buf.subarray(0, out.pos)),
+    ).then(then)
+    // It is awaited before the next one.
+    this.#round.catch(() => undefined)
+  }
+
+  /** Errors: MarkLost; E_MIGRATION if a command fails; E_REPLY; the signal's reason. */
+  async drain(): Promise<void> {
+    await this.#round
+  }
+
+  /** Empties the buckets, whatever they have. Errors: as `drain`. */
+  clear(buckets: readonly number[], mark: string): Promise<void> {
+    const {out} = new Lane().add(['KVCLEAR'])
+    return each(buckets, (bucket) => this.#advance(bucket, MARK_ANY, mark, out.buf.subarray(0, out.pos)))
+  }
+
+  /** The marks that the buckets have; '' where there is none. If no follower is named, the marks are deleted. Errors: as `drain`. */
+  async readMarks(buckets: readonly number[]): Promise<Map<number, string>> {
+    const marks = new Map<number, string>()
+    await each(buckets, async (bucket) => void marks.set(bucket, replyText(await this.#call(bucket, '?', '?'))!))
+    return marks
+  }
+
+  /** The replies to commands that only read. Errors: as `drain`. */
+  async read(bucket: number, {out}: Lane): Promise<readonly Reply[]> {
+    const mark = this.marks.get(bucket)!
+    const reply = await this.#call(bucket, mark, mark, out.buf.subarray(0, out.pos))
+    if (!isList(reply)) throw new MarkLost()
+    return reply.slice(1)
+  }
+
+  async #advance(bucket: number, from: string, to: string, commands: Buffer): Promise<void> {
+    if (replyText(await this.#call(bucket, from, to, commands)) !== to) throw new MarkLost()
+    this.marks.set(bucket, to)
+  }
+
+  /** A request may be sent any number of times, so it outlasts a failover. */
+  async #call(bucket: number, from: string, to: string, commands: Buffer = NOTHING): Promise<Reply> {
+    const {target, follower, signal, onProblem} = this.#options
+    const key = keyOfBucket(bucket)
+    const args: Argument[] = ['KVAPPLY', key, follower, from, to]
+    for (let at = 0; at < commands.length; at += PIECE_BYTES) args.push(commands.subarray(at, at + PIECE_BYTES))
+    for (let pauseMs = RETRY_MS_MIN; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS_MAX)) {
+      signal?.throwIfAborted()
+      try {
+        const reply = await target.client.send(args, key)
+        if (isError(reply)) throw errorOf(reply.text)
+        if (pauseMs > RETRY_MS_MIN) onProblem?.('')
+        return reply
+      } catch (error) {
+        if (!isPassing(error)) throw error
+        onProblem?.(`kv: ${error.message}`)
+      }
+      target.client.refreshSoon()
+      await sleep(pauseMs)
+    }
+  }
+}
+
+function errorOf(text: string): KvError {
+  if (!text.startsWith('FAILED ')) return new ReplyError(text)
+  return new KvError(
+    'E_MIGRATION',
+    `kv cannot repeat a command of the old server, ${text.slice('FAILED '.length).replace(/\.?$/, '.')}`,
+    'Stop using that command there. Then `kv migrate start` copies everything again, and `kv migrate abort` gives up.',
+  )
+}
+
+/** It ends only when no request is under way any more, also after an error. */
+async function each<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
+  let next = 0
+  const worker = async (): Promise<void> => {
+    while (next < items.length) await work(items[next++]!)
+  }
+  const results = await Promise.allSettled(Array.from({length: Math.min(WINDOW, items.length)}, worker))
+  for (const result of results) if (result.status === 'rejected') throw result.reason
+}
+
+/** Lanes for a command that a person waits for: it gives up when kv has refused for so long. Errors of its methods: also E_TIMEOUT. */
+export function impatientLanes(options: Omit<LaneOptions, 'onProblem'>, patienceMs = 15_000): Lanes {
+  let sinceMs = 0
+  const onProblem = (problem: string): void => {
+    sinceMs = problem === '' ? 0 : sinceMs || performance.now()
+    if (sinceMs > 0 && performance.now() - sinceMs > patienceMs)
+      throw new KvError('E_TIMEOUT', `No progress, because of ${problem}`, 'See `kv cluster check`, then run it again.')
+  }
+  return new Lanes({...options, onProblem})
+}

@@ -1,0 +1,58 @@
+/**
+ * What a node knows of a migration (record/migration.ts): the agreed part, which says what it does with its buckets, and what `kv migrate` has told it directly.
+ *
+ * A followed bucket serves no client, expires nothing and evicts nothing. If the source is a single server, the standalone port passes its commands on to that
+ * (node/passing/).
+ */
+import {parseBuckets} from '../../base/bucket-ranges.ts'
+import {isActive} from '../../record/migration.ts'
+import type {ApplyLimit, FollowerReport, Migration, SourceLogin} from '../../record/migration.ts'
+import type {Command} from '../command/command.ts'
+import type {Databases} from '../database/databases.ts'
+import type {Roles} from '../replication/roles.ts'
+import type {Blocking} from '../waiting/blocking.ts'
+
+export const ERR_FOLLOWED = 'TRYAGAIN These keys still belong to the old server: see kv migrate status'
+
+/** They name no key, and reach kv through the source's replication stream. */
+const PASSED_WITHOUT_KEYS = /^(publish|flushall|swapdb|function\|(load|delete|flush|restore))$/
+
+export function isPassedWithoutKeys({fullName}: Command): boolean {
+  return PASSED_WITHOUT_KEYS.test(fullName)
+}
+
+/** With the time at which it came, Unix ms. */
+export interface Heard<T> {
+  readonly value: T
+  readonly at: number
+}
+
+interface FollowingNode {
+  readonly roles: Roles
+  readonly databases: Databases
+  readonly blocking: Blocking
+}
+
+export class Following {
+  migration: Migration | null = null
+  login: SourceLogin | null = null
+  report: Heard<FollowerReport> | null = null
+  limit: Heard<ApplyLimit> | null = null
+
+  /** The catalog's migration takes effect. */
+  adopt({roles, databases, blocking}: FollowingNode, migration: Migration | null): void {
+    const before = this.migration
+    if (migration === before) return
+    this.migration = migration
+    const isOn = isActive(migration)
+    roles.follow(isOn ? parseBuckets(migration.buckets)! : [])
+    roles.isPassing = isOn && migration.databases > 0
+    if (!isOn || migration.source !== before?.source) this.login = null
+    // A client that was blocked before would pop what the follower pushes.
+    if (isOn && !isActive(before)) {
+      const blocked = [...blocking.sessions].filter((session) => roles.isFollowed(blocking.of(session)!.bucket))
+      for (const session of blocked) blocking.handBack(session)
+    }
+    databases.forwarding?.migrationChanged()
+  }
+}

@@ -1,0 +1,345 @@
+/**
+ * One session's connection to the old server. It takes the place of a guest (tunnel/guest.ts): it reads the requests of a tunnel's stream, and gives the
+ * replies and notes that a master would give.
+ *
+ * It never closes its stream, because the courier would then take writes that were never sent for lost. When it ends, it waits for the replies that are due,
+ * and hands back whatever comes next.
+ */
+import {setTimeout as sleep} from 'node:timers/promises'
+import {formatAddress, type Address} from '../../base/address.ts'
+import {sha1} from '../../base/sha1.ts'
+import {loginOf} from '../../client/connection/handshake.ts'
+import {openSocket} from '../../client/connection/socket.ts'
+import {encodeRequest, type Argument} from '../../client/protocol/encoder.ts'
+import {IS_BLOCKING, IS_READ_ONLY} from '../../core/command/command.ts'
+import {ERR_OUTCOME_UNKNOWN} from '../../core/database/forwarding.ts'
+import {Refusal} from '../../core/script/shebang.ts'
+import {COMPLETE, RequestDecoder} from '../../resp/request-decoder.ts'
+import * as talk from '../tunnel/protocol.ts'
+import {ReplySplitter, type ReplySink} from '../tunnel/reply-splitter.ts'
+import {OWN_CLIENT_NAME, type SourceLogin} from '../../record/migration.ts'
+import type {Socket} from 'node:net'
+import type {Command} from '../../core/command/command.ts'
+import type {Engine} from '../../core/engine.ts'
+import type {Stream, StreamReader} from '../tunnel/stream.ts'
+
+export const CONNECT_MS = 1_000
+/** CLIENT UNBLOCK is repeated, since the command may not have begun to wait yet. */
+const UNBLOCK_MS = 10
+/** A server that is no longer the master is given so long for the replies that it owes. */
+const FORMER_MASTER_MS = 1_000
+const UNKNOWN = Buffer.from(`-${ERR_OUTCOME_UNKNOWN}\r\n`)
+const UNBLOCKED = Buffer.from('-UNBLOCKED')
+
+export interface PassingTarget {
+  readonly address: Address
+  readonly login: SourceLogin
+}
+
+interface PasserOwner {
+  readonly engine: Engine
+  readonly target: PassingTarget | null
+  readonly passers: Set<Passer>
+  warn(problem: string): void
+  /** False: the client was not blocked. */
+  unblock(target: PassingTarget, clientId: string): Promise<boolean>
+}
+
+/** A reply that the old server owes: to one of the client's requests, or to one of this file's own, which `take` gets. */
+interface Due {
+  readonly kind: 'read' | 'write' | 'blocking' | 'transaction' | 'own'
+  readonly take?: (reply: Buffer) => void
+}
+
+const OWN: Due = {kind: 'own'}
+const DUE = {read: {kind: 'read'}, write: {kind: 'write'}, blocking: {kind: 'blocking'}} as const
+
+export class Passer implements StreamReader, ReplySink {
+  readonly #owner: PasserOwner
+  readonly #stream: Stream
+  readonly #decoder = new RequestDecoder()
+  readonly #splitter = new ReplySplitter(this)
+  /** Requests that were not sent yet, and the replies to those that were. */
+  #queue: Buffer[][] = []
+  #due: Due[] = []
+  #target: PassingTarget | null = null
+  #socket: Socket | null = null
+  /** `asking`: a request of its own must be answered before the queue goes on. */
+  #step: 'new' | 'asking' | 'open' | 'ending' | 'ended' = 'new'
+  /** The session as the courier has described it, and as the old server knows it. */
+  #wanted: talk.SessionState | null = null
+  #told = {database: 0, proto: 2, name: null as string | null}
+  #clientId = ''
+  #inTransaction = false
+  #isUnblocking = false
+  /** Scripts that this connection has loaded. */
+  readonly #scripts = new Set<string>()
+
+  constructor(owner: PasserOwner, stream: Stream) {
+    this.#owner = owner
+    this.#stream = stream
+  }
+
+  get isWaiting(): boolean {
+    return this.#due.some(({kind}) => kind !== 'own')
+  }
+
+  data(bytes: Buffer, from: number, to: number): void {
+    const decoder = this.#decoder
+    for (let at = from; at < to && decoder.next(bytes, at, to) === COMPLETE; at = decoder.used) {
+      const {argc, buf, off, len} = decoder.request
+      const args = Array.from({length: argc}, (_, i) => buf.subarray(off[i], off[i]! + len[i]!))
+      this.#queue.push(buf === bytes ? args : args.map((arg) => Buffer.from(arg)))
+    }
+    this.#goOn()
+  }
+
+  #goOn(): void {
+    if (this.#step === 'new' && this.#hasRequests) return void this.#connect()
+    if (this.#step === 'open' && this.#owner.target === null && this.#hasRequests) this.#step = 'ending'
+    if (this.#step === 'open') this.#sendQueue()
+    if (this.#step === 'ending' && !this.isWaiting) this.#end()
+    if (this.#step === 'ended' && this.#hasRequests) this.#handBack(talk.NOTE_HANDED_BACK)
+  }
+
+  get #hasRequests(): boolean {
+    return this.#queue.some(([name, kind]) => name!.length > 0 || kind!.toString() === talk.CONTROL_UNKNOWN)
+  }
+
+  async #connect(): Promise<void> {
+    const target = (this.#target = this.#owner.target)
+    this.#step = 'asking'
+    if (target === null) return this.#lose()
+    this.#owner.passers.add(this)
+    const socket = await openSocket(target.address, {tls: target.login.tls, connectTimeoutMs: CONNECT_MS}).catch(
+      (error: unknown) => this.#lose((error as Error).message),
+    )
+    if (!socket) return
+    socket.on('error', () => undefined)
+    if (this.#step !== 'asking') return void socket.destroy()
+    this.#socket = socket
+    socket.on('data', (bytes: Buffer) => this.#receive(bytes)).on('close', () => this.#lose())
+    const login = loginOf(target.login)
+    if (login !== null) this.#require(['AUTH', ...login])
+    this.#ask(['CLIENT', 'ID'], (reply) => (this.#clientId = /^:(\d+)/.exec(reply.toString())?.[1] ?? ''))
+    this.#ask(['ROLE'], (reply) => {
+      if (/^\*\d+\r\n\$5\r\nslave\r\n/.test(reply.toString())) return this.#lose('it is a replica')
+      this.#resume()
+    })
+  }
+
+  #ask(args: readonly Argument[], take?: (reply: Buffer) => void): void {
+    this.#send(args, take ? {kind: 'own', take} : OWN)
+  }
+
+  /** The client's requests wait for it, and never run if it fails. */
+  #require(args: readonly Argument[], then?: () => void): void {
+    this.#ask(args, (reply) => {
+      if (reply.toString('latin1', 0, 1) === '-') this.#lose(`${String(args[0])}: ${reply.toString().slice(1, -2)}`)
+      else then?.()
+    })
+  }
+
+  #send(args: readonly Argument[], due: Due): void {
+    this.#due.push(due)
+    this.#socket!.write(encodeRequest(args))
+  }
+
+  #sendQueue(): void {
+    const socket = this.#socket!
+    let sent = 0
+    socket.cork()
+    while (sent < this.#queue.length && this.#step === 'open' && this.#pass(this.#queue[sent]!)) sent++
+    socket.uncork()
+    this.#queue.splice(0, sent)
+  }
+
+  /** False: the request has to wait for a reply first. */
+  #pass(args: Buffer[]): boolean {
+    const name = args[0]!.toString('latin1').toLowerCase()
+    if (name === '') return this.#control(args[1]!.toString(), args[2]!)
+    if (!this.#inTransaction && !this.#describeSession()) return false
+    if (name === 'multi' && !this.#prepareTransaction(args)) return false
+    const command = this.#owner.engine.table.byName.get(name)
+    if (!this.#inTransaction && name === 'xread' && !this.#resolveLastIds(args)) return false
+    if (!this.#inTransaction) this.#shareScript(args)
+    // What a transaction does to the session is said again afterwards.
+    if (name === 'select' || name === 'hello') this.#told = {...this.#told, database: -1, proto: 0}
+    this.#inTransaction = name === 'multi' || (this.#inTransaction && name !== 'exec')
+    this.#send(args, this.#inTransaction ? OWN : name === 'exec' ? {kind: 'transaction'} : dueOf(command))
+    return true
+  }
+
+  #control(kind: string, text: Buffer): boolean {
+    if (kind === talk.CONTROL_STATE) this.#wanted = JSON.parse(text.toString()) as talk.SessionState
+    else if (kind === talk.CONTROL_UNWATCH) this.#ask(['UNWATCH'])
+    else if (this.isWaiting) return false
+    else this.#stream.send(UNKNOWN)
+    return true
+  }
+
+  /** True if the old server knows the session as it is. */
+  #describeSession(): boolean {
+    const [{database, proto, name}, told] = [this.#wanted!, this.#told]
+    if (database === told.database && proto === told.proto && name === told.name) return true
+    this.#told = {database, proto, name}
+    this.#step = 'asking'
+    if (name !== told.name)
+      this.#ask(['CLIENT', 'SETNAME', name === '' ? OWN_CLIENT_NAME : `${OWN_CLIENT_NAME}:${name}`])
+    // Redis 5 has no HELLO, and a client that has never asked for RESP3 needs none.
+    if (proto === 3) this.#require(['HELLO', 3])
+    else if (told.proto !== 2) this.#ask(['HELLO', 2])
+    this.#require(['SELECT', database], () => this.#resume())
+    return false
+  }
+
+  #resume(): void {
+    if (this.#step === 'asking') this.#step = 'open'
+  }
+
+  /** True if all of it has come. Its scripts are loaded before it, where their replies disturb nothing. */
+  #prepareTransaction(multi: Buffer[]): boolean {
+    const rest = this.#queue.slice(this.#queue.indexOf(multi))
+    const end = rest.findIndex(([name]) => name!.toString('latin1').toLowerCase() === 'exec')
+    for (const args of rest.slice(0, Math.max(0, end))) this.#shareScript(args)
+    return end >= 0
+  }
+
+  /** A script that one side knows must be known to the other, because a client may send its EVALSHA before or after the cutover. */
+  #shareScript([name, script]: Buffer[]): void {
+    const kind = script && /^eval(sha)?(_ro)?$/i.exec(name!.toString('latin1'))
+    if (!kind) return
+    const {scripting} = this.#owner.engine
+    const sha = kind[1] ? script.toString('latin1').toLowerCase() : sha1(script)
+    const source = kind[1] ? scripting.sourceOf(sha) : undefined
+    if (source !== undefined && !this.#scripts.has(sha)) {
+      this.#scripts.add(sha)
+      this.#ask(['SCRIPT', 'LOAD', Buffer.from(source, 'latin1')])
+    }
+    if (kind[1]) return
+    try {
+      scripting.compiled(sha, script.toString('latin1'))
+      scripting.share(sha)
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error
+    }
+  }
+
+  /** True if the XREAD has no `$`. That is replaced by an id, so that a repetition after the cutover misses no entry. */
+  #resolveLastIds(args: Buffer[]): boolean {
+    const streams = args.findIndex((arg) => arg.toString('latin1').toUpperCase() === 'STREAMS')
+    const count = (args.length - streams - 1) / 2
+    const at = args.findIndex((arg, i) => i > streams + count && arg.toString('latin1') === '$')
+    if (streams < 0 || !Number.isInteger(count) || at < 0) return true
+    this.#step = 'asking'
+    this.#ask(['XREVRANGE', args[at - count]!, '+', '-', 'COUNT', 1], (reply) => {
+      args[at] = Buffer.from(/^\*1\r\n\*2\r\n\$\d+\r\n(\d+-\d+)/.exec(reply.toString('latin1', 0, 80))?.[1] ?? '0-0')
+      this.#note(talk.NOTE_REPHRASED, [encodeRequest(args)])
+      this.#resume()
+    })
+    return false
+  }
+
+  #receive(bytes: Buffer): void {
+    const wasWaiting = this.isWaiting
+    this.#splitter.receive(bytes, 0, bytes.length)
+    // The old server tracks no keys for the client, so that must keep none.
+    if (wasWaiting && this.#wanted?.tracking) this.#note(talk.NOTE_INVALIDATE, [])
+    this.#goOn()
+  }
+
+  replies(bytes: Buffer, from: number, to: number, count: number): void {
+    if (count === 1) return this.longReply([bytes.subarray(from, to)])
+    if (
+      this.#due.length >= count &&
+      this.#due.every(({kind}, i) => i >= count || kind === 'read' || kind === 'write')
+    ) {
+      this.#due.splice(0, count)
+      return void this.#stream.send(bytes, from, to)
+    }
+    ReplySplitter.eachReply(bytes, from, to, this)
+  }
+
+  longReply(pieces: readonly Buffer[]): void {
+    const due = this.#due.shift()
+    if (due === undefined) return
+    if (due.kind === 'own') return due.take?.(Buffer.concat(pieces))
+    if (due.kind === 'transaction') return this.#note(talk.NOTE_TRANSACTION, pieces)
+    const isRecalled = this.#isUnblocking && Buffer.concat(pieces, UNBLOCKED.length).equals(UNBLOCKED)
+    this.#isUnblocking = false
+    if (isRecalled) this.#handBack(talk.NOTE_UNSERVED)
+    else for (const piece of pieces) this.#stream.send(piece)
+  }
+
+  /** No reply of Redis begins as a note does. */
+  note(): void {
+    this.#lose('it does not speak RESP')
+  }
+
+  #note(kind: number, body: readonly Buffer[]): void {
+    for (const piece of talk.noteOf(kind, body)) this.#stream.send(piece)
+  }
+
+  /** It ends, so that a late CLIENT UNBLOCK cannot meet the client's next request. */
+  recalled(): void {
+    if (this.#isUnblocking || !this.#due.some(({kind}) => kind === 'blocking')) return
+    this.#isUnblocking = true
+    this.#step = 'ending'
+    void this.#unblock()
+  }
+
+  async #unblock(): Promise<void> {
+    try {
+      while (this.#isUnblocking && !(await this.#owner.unblock(this.#target!, this.#clientId))) await sleep(UNBLOCK_MS)
+    } catch {
+      // Without CLIENT UNBLOCK it closes its side. The server then sends what it has popped, if anything, and closes too.
+      this.#socket?.end()
+    }
+  }
+
+  /** `master`: the only server to which requests may go now; null: none. */
+  keepOnlyTo(master: Address | null): void {
+    if (master !== null && formatAddress(master) === formatAddress(this.#target!.address)) return
+    if (master !== null) setTimeout(() => this.#lose(), FORMER_MASTER_MS).unref()
+    this.#step = 'ending'
+    this.recalled()
+    this.#goOn()
+  }
+
+  /** The connection is gone, or of no use. If a write was under way, all that was sent gets an error. Otherwise it is sent again. */
+  #lose(problem?: string): void {
+    if (this.#step === 'ended') return
+    if (problem !== undefined) this.#owner.warn(problem)
+    const owed = this.#due.filter(({kind}) => kind !== 'own')
+    this.#end()
+    if (owed.some(({kind}) => kind === 'write' || kind === 'transaction'))
+      this.#stream.send(Buffer.concat(owed.map(() => UNKNOWN)))
+    else if (owed.length > 0) return this.#handBack(talk.NOTE_UNSERVED)
+    this.#goOn()
+  }
+
+  #handBack(kind: number): void {
+    this.#end()
+    this.#queue = []
+    this.#note(kind, [])
+  }
+
+  #end(): void {
+    this.#step = 'ended'
+    this.#due = []
+    this.#isUnblocking = false
+    this.#socket?.destroy()
+    this.#owner.passers.delete(this)
+  }
+
+  closed(): void {
+    this.#queue = []
+    this.#end()
+  }
+}
+
+function dueOf(command: Command | undefined): Due {
+  if (command === undefined) return DUE.write
+  if ((command.bits & IS_BLOCKING) !== 0) return DUE.blocking
+  return (command.bits & IS_READ_ONLY) !== 0 || command.fullName === 'watch' ? DUE.read : DUE.write
+}

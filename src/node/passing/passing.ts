@@ -1,0 +1,80 @@
+/**
+ * While kv follows a single server, the standalone port passes its commands to that server (record/migration.ts).
+ *
+ * To a courier (tunnel/courier.ts) the old server is one more master, behind a tunnel that ends in this process. So a cutover is a change of master like any
+ * other: requests are handed back, wait, and go to the database's own master.
+ */
+import {formatAddress} from '../../base/address.ts'
+import {Connection} from '../../client/connection/connection.ts'
+import {isActive, isHeld} from '../../record/migration.ts'
+import {loopTunnel, type Tunnel} from '../tunnel/tunnel.ts'
+import {CONNECT_MS, Passer, type PassingTarget} from './passer.ts'
+import type {Engine} from '../../core/engine.ts'
+import type {FollowState} from '../../record/migration.ts'
+import type {NodeLog} from '../log.ts'
+
+/** A source that cannot be reached is logged no more often than this. */
+const WARN_MS = 10_000
+/** A connection for CLIENT UNBLOCK is used for so long. */
+const CONTROL_MS = 2_000
+
+export class Passing {
+  readonly engine: Engine
+  readonly passers = new Set<Passer>()
+  readonly #log: NodeLog
+  /** By address. A cutover unblocks all blocked clients at once. */
+  readonly #controls = new Map<string, Promise<Connection>>()
+  #tunnel: Tunnel | null = null
+  #warnedAt = Number.NEGATIVE_INFINITY
+
+  constructor(engine: Engine, log: NodeLog) {
+    this.engine = engine
+    this.#log = log
+  }
+
+  /** Null: requests must wait. Without its lease a node may not have heard of the cutover, and would read old values. */
+  get target(): PassingTarget | null {
+    const {following, cluster} = this.engine
+    const {migration, login} = following
+    if (!isActive(migration) || isHeld(migration) || migration.master === null) return null
+    if (cluster?.hasLease === false || (migration.needsLogin && login === null)) return null
+    return {address: migration.master, login: login ?? {}}
+  }
+
+  get tunnel(): Tunnel | null {
+    if (this.target === null) return null
+    return (this.#tunnel ??= loopTunnel((stream) => (stream.reader = new Passer(this, stream))))
+  }
+
+  get counts(): FollowState['passing'] {
+    return {clients: this.passers.size, waiting: [...this.passers].filter(({isWaiting}) => isWaiting).length}
+  }
+
+  /** Ends the connections that the migration no longer allows. A lease that has run out only stops new requests. */
+  review(): void {
+    const {migration} = this.engine.following
+    const master = isActive(migration) && !isHeld(migration) ? migration.master : null
+    for (const passer of this.passers) passer.keepOnlyTo(master)
+  }
+
+  /** Errors: those of the connection. */
+  async unblock({address, login}: PassingTarget, clientId: string): Promise<boolean> {
+    const name = formatAddress(address)
+    if (!this.#controls.has(name)) {
+      const made = Connection.connect(address, {...login, resp: 2, connectTimeoutMs: CONNECT_MS})
+      this.#controls.set(name, made)
+      setTimeout(() => {
+        this.#controls.delete(name)
+        made.then((connection) => connection.retire()).catch(() => undefined)
+      }, CONTROL_MS).unref()
+    }
+    const connection = await this.#controls.get(name)!
+    return (await connection.call(['CLIENT', 'UNBLOCK', clientId, 'ERROR'])) === 1
+  }
+
+  warn(problem: string): void {
+    if (performance.now() - this.#warnedAt < WARN_MS) return
+    this.#warnedAt = performance.now()
+    this.#log.warn({problem}, 'cannot pass commands to the old server')
+  }
+}
