@@ -16,6 +16,16 @@ import type {Address} from '../base/address.ts'
 export const PHASES = ['copying', 'following', 'holding', 'lifting', 'aborting', 'done', 'aborted'] as const
 export type Phase = (typeof PHASES)[number]
 
+export const PHASE_WORDS: Readonly<Record<Phase, string>> = {
+  copying: 'kv is taking a full copy',
+  following: 'kv has the data and applies each write',
+  holding: 'a cutover has begun',
+  lifting: 'a cutover is being given up',
+  aborting: 'kv is deleting its copy',
+  done: 'kv has taken over',
+  aborted: 'kv has deleted its copy',
+}
+
 /** A server of the source that may refuse writes because of a cutover, and the settings that it had before. */
 export interface Fenced extends Address {
   readonly replicasToWrite: string

@@ -31,6 +31,12 @@ export const PARTS: Readonly<Record<string, Part>> = {
     peer: 'Valkey',
     load: async () => (await import('./log/rdb.ts')).runRdb,
   },
+  follower: {
+    about: 'whether kv migrate keeps up with 100,000 writes a second, beside a replica of Valkey',
+    flags: ['quick', 'only'],
+    peer: 'Valkey',
+    load: async () => (await import('./log/follower.ts')).runFollower,
+  },
   collections: {
     about: 'memory for each element of lists, sets, sorted sets and streams, and CPU of their reads',
     flags: TABLE_FLAGS,

@@ -1,6 +1,13 @@
 /** `kv migrate status`: what the nodes know of the migration, and what the source says now. */
 import {KvError} from '../../errors.ts'
-import {isActive, type FollowerReport, type Migration, type Phase, type ShardReport} from '../../record/migration.ts'
+import {
+  PHASE_WORDS,
+  isActive,
+  type FollowerReport,
+  type Migration,
+  type Phase,
+  type ShardReport,
+} from '../../record/migration.ts'
 import {migrationProblems} from '../check/migration-check.ts'
 import {counted, formatBytes, formatCount} from '../input/units.ts'
 import {progressBar} from '../output/progress.ts'
@@ -8,16 +15,6 @@ import {liftCommand} from './fence.ts'
 import {sourceOf, type SourceFlags} from './source-flags.ts'
 import {clientsInWords, directClients, type DirectClient} from './survey.ts'
 import type {Target} from './target.ts'
-
-const PHASE_WORDS: Readonly<Record<Phase, string>> = {
-  copying: 'kv is taking a full copy',
-  following: 'kv has the data and applies each write',
-  holding: 'a cutover has begun',
-  lifting: 'a cutover is being given up',
-  aborting: 'kv is deleting its copy',
-  done: 'kv has taken over',
-  aborted: 'kv has deleted its copy',
-}
 
 export interface Status {
   readonly phase: Phase | 'none'

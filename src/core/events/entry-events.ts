@@ -4,6 +4,7 @@
  */
 import {formatAddress} from '../../base/address.ts'
 import {DEFAULT_USER} from '../../base/user-names.ts'
+import {PHASE_WORDS} from '../../record/migration.ts'
 import {formatEvents} from '../changes/events.ts'
 import {MEMBER_ENTRIES, type ApplyResult, type ClusterMap} from '../cluster/map/cluster-map.ts'
 import {MemberEvents} from './member-events.ts'
@@ -13,7 +14,7 @@ import type {Catalog} from '../cluster/catalog/catalog.ts'
 import type {MapEntry} from '../cluster/map/entry.ts'
 import type {Stamp} from './stamp.ts'
 
-type CatalogBefore = Pick<Catalog, 'version' | 'users' | 'settings'>
+type CatalogBefore = Pick<Catalog, 'version' | 'users' | 'settings' | 'migration'>
 
 /** Applies the entry to the map. An entry that is refused or repeated has no events. */
 export function applyWithEvents(
@@ -22,10 +23,10 @@ export function applyWithEvents(
   stamp: Stamp,
 ): {readonly result: ApplyResult; readonly events: readonly EventFacts[]} {
   const members = MEMBER_ENTRIES.has(entry.type) ? new MemberEvents(map, entry, stamp) : null
-  const {version, users, settings} = map.catalog
+  const {version, users, settings, migration} = map.catalog
   const result = map.apply(entry)
   if (!result.changed && map.catalog.version === version) return {result, events: []}
-  const change = changeOf(entry, map, {version, users, settings}, result)
+  const change = changeOf(entry, map, {version, users, settings, migration}, result)
   const {by} = stamp
   return {result, events: [...(members?.list() ?? []), ...(change ? [{...change, ...(by && {by})}] : [])]}
 }
@@ -51,6 +52,11 @@ function changeOf(entry: MapEntry, map: ClusterMap, before: CatalogBefore, {buck
         before.settings.some((old) => old.name === name && old.value === value)
       const changed = entry.added.filter(({name, value}) => !isOld(name, value))
       return changed.length === 0 ? null : setting(changed.map(({name, value}) => assignmentText(name, value)))
+    }
+    case 'migration': {
+      const {phase, source} = entry.migration
+      const text = `Migration from ${source}: ${PHASE_WORDS[phase]}`
+      return phase === before.migration?.phase ? null : {kind: 'migration', text, cause: phase}
     }
     case 'database-events':
       return setting([assignmentText('notify-keyspace-events of the databases', formatEvents(entry.bits))])

@@ -38,6 +38,8 @@ export class Following {
   login: SourceLogin | null = null
   report: Heard<FollowerReport> | null = null
   limit: Heard<ApplyLimit> | null = null
+  /** By name, those of the users with limited permissions who have logged in since commands are passed on. Their scripts run as themselves on the old server. */
+  readonly passwords = new Map<string, Buffer>()
 
   /** The catalog's migration takes effect. */
   adopt({roles, databases, blocking}: FollowingNode, migration: Migration | null): void {
@@ -47,6 +49,7 @@ export class Following {
     const isOn = isActive(migration)
     roles.follow(isOn ? parseBuckets(migration.buckets)! : [])
     roles.isPassing = isOn && migration.databases > 0
+    if (!isOn) this.passwords.clear()
     if (!isOn || migration.source !== before?.source) this.login = null
     // A client that was blocked before would pop what the follower pushes.
     if (isOn && !isActive(before)) {

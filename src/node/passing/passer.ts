@@ -8,10 +8,11 @@
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {sha1} from '../../base/sha1.ts'
+import {DEFAULT_USER} from '../../base/user-names.ts'
 import {loginOf} from '../../client/connection/handshake.ts'
 import {openSocket} from '../../client/connection/socket.ts'
 import {encodeRequest, type Argument} from '../../client/protocol/encoder.ts'
-import {IS_BLOCKING, IS_READ_ONLY} from '../../core/command/command.ts'
+import {IS_BLOCKING, IS_READ_ONLY, RUNS_SCRIPT} from '../../core/command/command.ts'
 import {ERR_OUTCOME_UNKNOWN} from '../../core/database/forwarding.ts'
 import {Refusal} from '../../core/script/shebang.ts'
 import {COMPLETE, RequestDecoder} from '../../resp/request-decoder.ts'
@@ -69,6 +70,8 @@ export class Passer implements StreamReader, ReplySink {
   /** The session as the courier has described it, and as the old server knows it. */
   #wanted: talk.SessionState | null = null
   #told = {database: 0, proto: 2, name: null as string | null}
+  /** As whom it is logged in; null: as the follower. */
+  #user: string | null = null
   #clientId = ''
   #inTransaction = false
   #isUnblocking = false
@@ -156,11 +159,12 @@ export class Passer implements StreamReader, ReplySink {
 
   /** False: the request has to wait for a reply first. */
   #pass(args: Buffer[]): boolean {
-    const name = args[0]!.toString('latin1').toLowerCase()
+    const name = lowerCase(args[0]!)
     if (name === '') return this.#control(args[1]!.toString(), args[2]!)
-    if (!this.#inTransaction && !this.#describeSession()) return false
+    if (!this.#inTransaction && !(this.#logIn([]) && this.#describeSession())) return false
     if (name === 'multi' && !this.#prepareTransaction(args)) return false
     const command = this.#owner.engine.table.byName.get(name)
+    if (!this.#inTransaction && !this.#logIn([args])) return false
     if (!this.#inTransaction && name === 'xread' && !this.#resolveLastIds(args)) return false
     if (!this.#inTransaction) this.#shareScript(args)
     // What a transaction does to the session is said again afterwards.
@@ -200,9 +204,30 @@ export class Passer implements StreamReader, ReplySink {
   /** True if all of it has come. Its scripts are loaded before it, where their replies disturb nothing. */
   #prepareTransaction(multi: Buffer[]): boolean {
     const rest = this.#queue.slice(this.#queue.indexOf(multi))
-    const end = rest.findIndex(([name]) => name!.toString('latin1').toLowerCase() === 'exec')
-    for (const args of rest.slice(0, Math.max(0, end))) this.#shareScript(args)
-    return end >= 0
+    const end = rest.findIndex(([name]) => lowerCase(name!) === 'exec')
+    if (end < 0 || !this.#logIn(rest.slice(0, end))) return false
+    for (const args of rest.slice(0, end)) this.#shareScript(args)
+    return true
+  }
+
+  /**
+   * True if the connection has the right user for these requests. The node has checked their permissions, so the follower's user will do, but only the old
+   * server sees which keys a script or SORT uses. For those a user with limited permissions logs in there, and stays logged in.
+   */
+  #logIn(requests: readonly Buffer[][]): boolean {
+    const {users, table, following} = this.#owner.engine
+    const name = this.#wanted!.user ?? DEFAULT_USER
+    if (name === this.#user) return true
+    const isLimited = !users.named(name)?.mayDoAll
+    const needsOwn = isLimited && requests.some(([word]) => hidesKeys(table.byName.get(lowerCase(word!))))
+    if (!needsOwn && this.#user === null) return true
+    this.#user = needsOwn ? name : null
+    this.#step = 'asking'
+    const own = [Buffer.from(name, 'latin1'), following.passwords.get(name) ?? '']
+    this.#require(['AUTH', ...(needsOwn ? own : (loginOf(this.#target!.login) ?? [DEFAULT_USER, '']))], () =>
+      this.#resume(),
+    )
+    return false
   }
 
   /** A script that one side knows must be known to the other, because a client may send its EVALSHA before or after the cutover. */
@@ -210,7 +235,7 @@ export class Passer implements StreamReader, ReplySink {
     const kind = script && /^eval(sha)?(_ro)?$/i.exec(name!.toString('latin1'))
     if (!kind) return
     const {scripting} = this.#owner.engine
-    const sha = kind[1] ? script.toString('latin1').toLowerCase() : sha1(script)
+    const sha = kind[1] ? lowerCase(script) : sha1(script)
     const source = kind[1] ? scripting.sourceOf(sha) : undefined
     if (source !== undefined && !this.#scripts.has(sha)) {
       this.#scripts.add(sha)
@@ -336,6 +361,14 @@ export class Passer implements StreamReader, ReplySink {
     this.#queue = []
     this.#end()
   }
+}
+
+function lowerCase(word: Buffer): string {
+  return word.toString('latin1').toLowerCase()
+}
+
+function hidesKeys(command: Command | undefined): boolean {
+  return command !== undefined && ((command.bits & RUNS_SCRIPT) !== 0 || command.fullName.startsWith('sort'))
 }
 
 function dueOf(command: Command | undefined): Due {

@@ -5,6 +5,7 @@
  */
 import {expect, test} from 'vitest'
 import {problemsOf} from '../../../src/cli/check/cluster-check.ts'
+import {HistoryReader} from '../../../src/cli/events/history.ts'
 import {planFence, raiseFence} from '../../../src/cli/migrate/fence.ts'
 import {KvError} from '../../../src/errors.ts'
 import {connectTo, pipeline} from '../../node/live-node.ts'
@@ -82,6 +83,9 @@ test('blocked clients, subscribers, scripts and open transactions go through the
   expect(await writer.call('EVALSHA', 'e0e1f9fabfc9d4800c877a703b823ac0578ff8db', 0)).toBe(':1\r\n')
   expect(await writer.call('GET', 'n')).toContain(`\r\n${count}\r\n`)
   await expect(mover.abort()).rejects.toThrow('The cutover is done')
+  const events = await mover.with(({link}) => new HistoryReader(link).next())
+  const phases = events.filter(({kind}) => kind === 'migration').map(({cause}) => cause)
+  expect(phases).toEqual(['copying', 'following', 'holding', 'done'])
 })
 
 test('a write whose connection to the old server breaks is not sent again', async () => {

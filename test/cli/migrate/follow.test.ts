@@ -8,7 +8,7 @@ import {join} from 'node:path'
 import {describe, expect, test} from 'vitest'
 import {tagBucket} from '../../../src/base/database-tag.ts'
 import {Lanes} from '../../../src/cli/migrate/lanes.ts'
-import {connectTo} from '../../node/live-node.ts'
+import {connectTo, pipeline} from '../../node/live-node.ts'
 import {contentOf, runAll} from '../../redis-files/content.ts'
 import {FAR_MS, LIBRARY, randomData} from '../../redis-files/random-data.ts'
 import {PEERS, nodeWithDatabases} from '../../redis-files/support.ts'
@@ -23,6 +23,11 @@ const lines = (...texts: string[]): string[][] => texts.map((text) => text.split
 async function pair(config: Record<string, string> = {}, program?: string) {
   const [old, kv] = await Promise.all([oldServer(config, program), nodeWithDatabases()])
   return {old: old.port, kv, mover: new Mover(kv.address.port)}
+}
+
+/** `blur` replaces what may differ. */
+function bothContents(kv: number, old: number, blur: (name: string, value: unknown) => unknown): Promise<unknown[]> {
+  return Promise.all([kv, old].map(async (port) => JSON.parse(JSON.stringify(await contentOf(port), blur)) as unknown))
 }
 
 /** Behind the follower's back. */
@@ -57,15 +62,18 @@ describe.each(PEERS)('from $name', (peer) => {
     expect(await mover.verify()).toMatchObject({differences: 0, examples: []})
     await mover.cutover()
     expect((await ended).phase).toBe('done')
-    expect(await contentOf(kv.plain)).toEqual(await contentOf(old))
+    // No server replicates a consumer's time, and Redis 7.0 leaves out how many entries a group has read.
+    const unsent = peer.fieldExpiry === 'drop' ? /^(seen-time|entries-read)$/ : /^seen-time$/
+    const [ours, theirs] = await bothContents(kv.plain, old, (name, value) => (unsent.test(name) ? 0 : value))
+    expect(ours).toEqual(theirs)
     expect(await callOnce(kv.plain, 'CONFIG', 'GET', 'maxmemory-policy')).toContain('volatile-ttl')
     expect(await callOnce(old, 'SET', 'late', 1)).toMatch(/^-NOREPLICAS/)
     expect(existsSync(mover.dir)).toBe(false)
   })
 })
 
-test.runIf(PEERS.some(({name}) => name === 'REDIS_SERVER'))('what only Redis 8 replicates is followed', async () => {
-  const {old, mover} = await pair({}, process.env['REDIS_SERVER'])
+test.each(PEERS.filter(({name}) => name === 'REDIS_SERVER'))('what only Redis 8 sends is followed', async (peer) => {
+  const {old, mover} = await pair({}, peer.program)
   await mover.follow(urlOf(old))
   await runAll(old, [
     ...lines('XADD s IDMP p i * a 1', 'XADD s KEEPREF IDMPAUTO p MAXLEN ~ 9 * a 2', `XADD s ${FAR_MS}-1 a 3`),
@@ -141,16 +149,24 @@ test('verify names the keys that differ', async () => {
 })
 
 test('with TLS and a user: the users come along, and commands are passed on', async () => {
-  const [tlsPort, {ca, cert, key}] = [await freePort(), new Authority('old').issue({name: 'old', hosts: ['127.0.0.1']})]
+  const [tlsPort, {ca, cert, key}] = [await freePort(), new Authority().issue({name: 'old', hosts: ['127.0.0.1']})]
   const tls = {'tls-port': String(tlsPort), 'tls-ca-cert-file': ca, 'tls-cert-file': cert, 'tls-key-file': key}
   const {old, kv, mover} = await pair(tls)
-  await runAll(old, lines('ACL SETUSER mover on >sesame ~* &* +@all', 'ACL SETUSER app on >pw ~app:* +@string'))
+  await runAll(old, lines('ACL SETUSER mover on >sesame ~* &* +@all', 'ACL SETUSER app on >pw ~app:* +@string +eval'))
   const flags = {'source-ca': ca, 'source-cert': cert, 'source-cert-key': key}
   await mover.follow(`rediss://mover:sesame@127.0.0.1:${tlsPort}`, {}, flags)
   const app = await connectTo(kv.plain)
   expect([await app.call('AUTH', 'app', 'pw'), await app.call('INCR', 'app:n')]).toEqual(['+OK\r\n', ':1\r\n'])
   expect(await app.call('INCR', 'other')).toMatch(/^-NOPERM/)
+  expect(await app.call('EVAL', "return redis.call('GET', 'app:n')", 0)).toBe('$1\r\n1\r\n')
+  expect(await app.call('EVAL', "return redis.call('INCR', 'other')", 0)).toMatch(/^-.*(permission|can't access)/)
   expect(await callOnce(old, 'GET', 'app:n')).toBe('$1\r\n1\r\n')
+  const asAdmin = [
+    ['AUTH', 'mover', 'sesame'],
+    ['INCR', 'other'],
+    ['AUTH', 'app', 'pw'],
+  ]
+  expect((await pipeline(app, asAdmin))[1]).toBe(':1\r\n')
   expect(JSON.stringify([await mover.status(), await callOnce(kv.address.port, 'CLUSTER', 'STATE')])).not.toContain(
     'sesame',
   )
@@ -165,8 +181,10 @@ test('where PSYNC is forbidden it says that writes must stop, and copies by SCAN
   const {ended} = mover.start(urlOf(old), {confirm: async (text) => void asked.push(text)})
   expect((await ended).phase).toBe('done')
   expect(asked).toEqual([expect.stringContaining('writes must stop')])
-  const withoutTimes = (content: object): string => JSON.stringify(content).replace(/\b(4\d{9}|39{9})\d{3}\b/g, 'TIME')
-  expect(withoutTimes(await contentOf(kv.plain))).toBe(withoutTimes(await contentOf(old)))
+  // An expiry is copied as the time that is left, so it may come a little later.
+  const isExpiry = (value: unknown): boolean => typeof value === 'number' && Math.abs(value - FAR_MS) < 1e10
+  const [ours, theirs] = await bothContents(kv.plain, old, (_, value) => (isExpiry(value) ? 'far' : value))
+  expect(ours).toEqual(theirs)
 })
 
 test('bad input is refused before anything changes', async () => {

@@ -11,7 +11,7 @@ import {statusOf, type Status} from '../../../src/cli/migrate/status.ts'
 import {withTarget, type Target} from '../../../src/cli/migrate/target.ts'
 import {verifyMigration} from '../../../src/cli/migrate/verify.ts'
 import {newPath} from '../../redis-files/support.ts'
-import {run, startChild} from '../../support/child.ts'
+import {run, startChild, type Child} from '../../support/child.ts'
 import {callOnce} from '../../support/database-nodes.ts'
 import {freePort} from '../../support/ports.ts'
 import {startRedis} from '../../support/redis.ts'
@@ -49,21 +49,33 @@ export async function oldGroup(program = 'redis-server') {
   return {master, replica, sentinel}
 }
 
-/** Three masters. Returns their ports. */
-export async function oldCluster(program = 'redis-server'): Promise<number[]> {
-  const ports: number[] = []
-  for (let i = 0; i < 3; i++) {
+/** Three masters, then their three replicas. */
+export async function oldCluster(program = 'redis-server'): Promise<{port: number; child: Child}[]> {
+  const servers: {port: number; child: Child}[] = []
+  for (let i = 0; i < 6; i++) {
     const [port, busPort] = [await freePort(), await freePort()]
     const flags = `--port ${port} --cluster-port ${busPort} --bind 127.0.0.1 --cluster-enabled yes --repl-diskless-sync-delay 0`
-    const child = startChild(program, [...flags.split(' '), '--save', ''], {cwd: dirname(newPath('node'))})
+    const child = startChild(program, [...flags.split(' '), '--cluster-node-timeout', '2000', '--save', ''], {
+      cwd: dirname(newPath('node')),
+    })
     onTestFinished(async () => void (await child.stop()))
     await waitFor('it answers', () => callOnce(port, 'PING').catch(() => undefined))
-    ports.push(port)
+    servers.push({port, child})
   }
-  await run('redis-cli', ['--cluster', 'create', ...ports.map((port) => `127.0.0.1:${port}`), '--cluster-yes'])
+  const ports = servers.map(({port}) => port)
+  await run('redis-cli', [
+    '--cluster',
+    'create',
+    ...ports.map((port) => `127.0.0.1:${port}`),
+    '--cluster-replicas',
+    '1',
+    '--cluster-yes',
+  ])
   for (const port of ports)
     await waitFor('the cluster is up', async () => (await callOnce(port, 'CLUSTER', 'INFO')).includes('state:ok'))
-  return ports
+  for (const port of ports.slice(0, 3))
+    await waitFor('its replica is in sync', async () => (await callOnce(port, 'INFO')).includes('state=online'))
+  return servers
 }
 
 export interface Started {

@@ -73,6 +73,7 @@ function authenticate(c: Context, name: string, given: Buffer): boolean {
   else {
     session.user = user
     session.isAuthenticated = true
+    if (c.engine.roles.isPassing && !user.mayDoAll) c.engine.following.passwords.set(name, given)
   }
   return user !== null
 }
