@@ -11,10 +11,11 @@ import {freePort} from '../support/ports.ts'
 import {waitFor} from '../support/wait.ts'
 
 /** Serve until they are stopped. */
-const SERVING = /^kv (node|log) start\b/
+const SERVING = /^(kv (node|log) start|redis-server)\b/
+const FOLLOWING = /^kv migrate start\b/
 /** Show something until Ctrl-C. */
 const ENDLESS = /^kv (log tail .*-f|top|repl)\b/
-const PORT = /\b(?:7[34]|63)\d\d\b/g
+const PORT = /\b(?:7[34]|2?63)\d\d\b/g
 const COMMAND_TIMEOUT_MS = 120_000
 
 export interface Block {
@@ -51,20 +52,29 @@ function commandOf(line: string): string {
 
 export class Typist {
   readonly #folder: string
-  readonly #ports = new Map<string, number>()
+  readonly #ports: Map<string, number>
   readonly #serving: Child[] = []
 
-  constructor(folder: string) {
+  /** `ports`: those of servers that run already, by the page's number for them. */
+  constructor(folder: string, ports: Readonly<Record<string, number>> = {}) {
+    this.#ports = new Map(Object.entries(ports))
     this.#folder = folder
   }
 
-  /** Runs one line; throws what it printed if it does not do what it should. */
-  async type(line: string): Promise<void> {
+  /** Runs one line; throws what it printed if it does not do what it should. Returns the output of a command that ends by itself. */
+  async type(line: string): Promise<string> {
     const text = await this.#withOurPorts(line)
-    if (SERVING.test(line)) return this.#serve(text)
-    if (ENDLESS.test(line)) return this.#look(text)
+    if (SERVING.test(line)) await this.#serve(text)
+    else if (FOLLOWING.test(line)) this.#serving.push(startChild('bash', ['-c', `exec ${text}`], this.#where))
+    else if (ENDLESS.test(line)) await this.#look(text)
+    else return this.#finish(line, text)
+    return ''
+  }
+
+  async #finish(line: string, text: string): Promise<string> {
     const {exit, stdout, stderr} = await run('bash', ['-c', text], {...this.#where, timeoutMs: COMMAND_TIMEOUT_MS})
     if (exit !== 0) throw new Error(`"${line}" ended with ${exit}:\n${stdout}${stderr}`)
+    return stdout
   }
 
   async end(): Promise<void> {
@@ -86,7 +96,8 @@ export class Typist {
   async #serve(text: string): Promise<void> {
     const words = text.includes('--port') ? text : `${text} --port ${await this.#withOurPorts('7379')}`
     const port = Number(/--port (\d+)/.exec(words)![1])
-    const child = startChild('bash', ['-c', `exec ${words} --log-level warn`], this.#where)
+    const more = text.startsWith('kv') ? '--log-level warn' : '--bind 127.0.0.1'
+    const child = startChild('bash', ['-c', `exec ${words} ${more}`], this.#where)
     this.#serving.push(child)
     await waitFor(`"${text}" serves`, () => {
       if (child.process.exitCode !== null) throw new Error(`"${text}" ended:\n${child.stdout()}${child.stderr()}`)
