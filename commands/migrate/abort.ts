@@ -19,7 +19,7 @@ export default class MigrateAbort extends BaseCommand {
   static override examples = ['<%= config.bin %> migrate abort']
   static override flags = {
     ...clusterFlags,
-    yes: Flags.boolean({char: 'y', description: 'Do not ask.'}),
+    yes: Flags.boolean({char: 'y', description: 'Do not ask for confirmation.'}),
     ...sourceFlags,
   }
 

@@ -17,7 +17,7 @@ export default class MigrateStart extends BaseCommand {
   static override summary = 'Copy a running Redis or Valkey, and follow its writes until the cutover.'
   static override description = prose`
     It runs until kv migrate cutover or kv migrate abort, and waits out failovers on both sides. If it stops, run it again:
-    it goes on where it was, and applies nothing twice. Users, functions and the eviction policy come along.
+    it resumes, and applies nothing twice. Users, functions and the eviction policy come along.
 
     Meanwhile the standalone port passes its commands to the old server, so applications can move to kv's address one by one.
   `
@@ -33,7 +33,7 @@ export default class MigrateStart extends BaseCommand {
     ...clusterFlags,
     dir: Flags.string({
       helpValue: 'dir',
-      description: 'Folder for the snapshot and the last writes; default one in ~/.local/state/kv.',
+      description: 'Folder for the snapshot and the last writes. Default: one in ~/.local/state/kv.',
     }),
     replace: Flags.boolean({description: "Delete the keys that kv has in the buckets of the old server's keys."}),
     scan: Flags.boolean({description: 'Copy once by SCAN and DUMP, and take over. All writes must have stopped.'}),
@@ -51,7 +51,7 @@ export default class MigrateStart extends BaseCommand {
     }
     const onReport: StartOptions['onReport'] = ({shards}, {phase}) => {
       const problem = shards.find((shard) => shard.problem !== '')?.problem ?? ''
-      if (problem !== toldProblem) onNote(problem === '' ? 'Going on.' : `Waiting. ${problem}`)
+      if (problem !== toldProblem) onNote(problem === '' ? 'Resumed.' : `Waiting. ${problem}`)
       if (phase !== toldPhase && phase === 'following') onNote('Following. kv is ready for `kv migrate cutover`.')
       ;[toldPhase, toldProblem] = [phase, problem]
       if (phase === 'copying') progress.update(() => `Copying: ${progressInWords(shards)}`)

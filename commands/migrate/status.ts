@@ -17,7 +17,7 @@ export default class MigrateStatus extends WatchCommand {
   static override summary = 'Show the phase, progress and lag of a migration, and who still uses the old server.'
   static override description = prose`
     It exits 3 if the follower has stopped or is waiting, or if a cutover has not finished, and 4 if no migration was ever started.
-    With --wait it looks again until kv is ready for the cutover, and exits 124 if that is not so in time.
+    With --wait it waits until kv is ready for the cutover, and exits 124 on timeout.
   `
   static override examples = [
     '<%= config.bin %> migrate status',
@@ -33,7 +33,7 @@ export default class MigrateStatus extends WatchCommand {
     timeout: Flags.string({
       helpValue: 'time',
       dependsOn: ['wait'],
-      description: `Longest wait with --wait; ${TIMEOUT} without it.`,
+      description: `How long --wait waits. Default: ${TIMEOUT}.`,
     }),
     ...sourceFlags,
   }

@@ -28,7 +28,7 @@ export async function abortMigration({target, source, confirm, ...options}: Abor
   if (fenced.length > 0) {
     const byHand = fenced.map(liftCommand).join('; ')
     await confirm(
-      `Some old servers do not answer or want a password, and may stay fenced. To lift that by hand: ${byHand}.`,
+      `Some old servers do not answer or require a password, and may stay fenced. To lift that by hand: ${byHand}.`,
     )
   }
   const clients = (await target.askAll('STATE')).reduce((sum, state) => sum + (state?.passing.clients ?? 0), 0)

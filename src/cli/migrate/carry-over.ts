@@ -14,7 +14,7 @@ export interface SourceUser {
 }
 
 export const OPEN_TARGET =
-  'The old server wants a password and kv does not: anyone who reaches kv can use the data, and AUTH with a password fails. Start the nodes with --password-file.'
+  'The old server requires a password and kv does not: anyone who reaches kv can use the data, and AUTH with a password fails. Start the nodes with --password-file.'
 
 function usersIn(reply: Reply): SourceUser[] {
   return (isList(reply) ? reply : []).map((line) => {

@@ -180,7 +180,7 @@ async function untilHeld(target: Target, holdId: string, until: Until): Promise<
   let [late, refreshedMs] = [[] as string[], Number.NEGATIVE_INFINITY]
   const confirmed = new Set<string>()
   await until(
-    () => `no word from ${late.join(', ') || 'the nodes'} that the old server has answered all requests`,
+    () => `${late.join(', ') || 'the nodes'} did not confirm that the old server has answered all requests`,
     async () => {
       if (performance.now() - refreshedMs > MEMBERS_MS) {
         await target.refresh()

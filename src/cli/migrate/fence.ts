@@ -23,7 +23,7 @@ export function noConfig(address: Address): KvError {
   return new KvError(
     'E_MIGRATION',
     `${formatAddress(address)} forbids CONFIG, so it cannot be fenced. Nothing was changed.`,
-    'Give its user +config. Or see to it that all writers use kv or are stopped, and add --no-fence.',
+    'Give its user +config. Or make sure that all writers use kv or are stopped, and add --no-fence.',
   )
 }
 

@@ -31,10 +31,10 @@ const file = (description: string) => Flags.string({helpValue: 'file', helpGroup
 
 export const sourceFlags = {
   'source-password-file': file("File with the old server's password. KV_SOURCE_PASSWORD does the same."),
-  'sentinel-password-file': file("File with the old sentinels' password, if it is another one."),
-  'source-ca': file("The CA of the old server's certificate; default the public CAs."),
+  'sentinel-password-file': file("File with the old sentinels' password, if it differs."),
+  'source-ca': file("The CA of the old server's certificate. Default: the public CAs."),
   'source-cert': file('A certificate to show to the old server.'),
-  'source-cert-key': file('Its key.'),
+  'source-cert-key': file('The key of that certificate.'),
 }
 
 export type SourceFlags = {readonly [name in keyof typeof sourceFlags]?: string | undefined}
@@ -43,7 +43,7 @@ export type SourceFlags = {readonly [name in keyof typeof sourceFlags]?: string 
 export function parseSource(url: string, flags: SourceFlags = {}): SourceSpec {
   const [, secure, sentinel, login = '', hosts, path = ''] = URL_PARTS.exec(cleanTyped(url)) ?? []
   const seeds = hosts?.split(',').map((host) => parseAddress(host, sentinel ? 26379 : 6379)) ?? [undefined]
-  if (!seeds.every((seed) => seed !== undefined)) throw new KvError('E_USAGE', 'That is no URL of a server.', FORM)
+  if (!seeds.every((seed) => seed !== undefined)) throw new KvError('E_USAGE', 'That is not the URL of a server.', FORM)
   if (!sentinel && !/^0?$/.test(path))
     throw new KvError('E_USAGE', 'A migration takes all databases of a server.', 'Leave out what follows the port.')
   const [, user, password] = /^([^:]*):?(.*)$/s.exec(login)!.map(decoded)
@@ -66,7 +66,7 @@ function decoded(text: string): string {
   try {
     return decodeURIComponent(text)
   } catch {
-    throw new KvError('E_USAGE', 'The URL has a % that stands for nothing.', 'Write %25 for it.')
+    throw new KvError('E_USAGE', 'The URL has a % that is not followed by two hex digits.', 'Write %25 for it.')
   }
 }
 

@@ -198,7 +198,7 @@ export class Source {
     const reply = await this.send(address, args)
     if (!isError(reply)) return reply
     const name = formatAddress(address)
-    if (reply.text.startsWith('NOAUTH')) throw new KvError('E_AUTH', `${name} wants a password.`, PASSWORD_HINT)
+    if (reply.text.startsWith('NOAUTH')) throw new KvError('E_AUTH', `${name} requires a password.`, PASSWORD_HINT)
     throw new ReplyError(`${name} refuses ${String(args[0])}: ${printable(reply.text)}`)
   }
 

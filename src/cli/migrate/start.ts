@@ -42,7 +42,7 @@ export async function startMigration(options: StartOptions): Promise<Migration> 
     return ended
   } catch (error) {
     if (!signal.aborted) throw ofFolder(error, dir)
-    const hint = 'The same command goes on with it, and `kv migrate abort` ends it.'
+    const hint = 'The same command resumes the migration, and `kv migrate abort` ends it.'
     throw new KvError('E_INTERRUPTED', 'The follower has stopped. The old server still has all data.', hint)
   }
 }
@@ -102,7 +102,7 @@ async function run(options: StartOptions, checked: Checked, dir: string, scans: 
       throw new KvError('E_MIGRATION', 'This migration follows the old server.', 'Run `kv migrate abort` first.')
     return {...own, phase: 'copying', databases, buckets: formatBuckets(checked.buckets), fenced: [], isTidy: false}
   })
-  onNote(`${isActive(before) ? 'Going on with' : 'Copying'} ${sourceInWords(checked)}.`)
+  onNote(`${isActive(before) ? 'Resuming' : 'Copying'} ${sourceInWords(checked)}.`)
   if (made.length > 0) onNote(`Created the users ${made.join(', ')}.`)
   if (kept.length > 0) onNote(`Kept kv's own users ${kept.join(', ')}, whose passwords differ from the old server's.`)
   for (const line of [...problems, ...settings]) onNote(line)

@@ -84,7 +84,7 @@ async function askSource(
   }
 }
 
-/** One line about all masters. */
+/** One line for all masters. */
 export function progressInWords(shards: readonly ShardReport[]): string {
   const busy = shards.filter(({step}) => step !== 'streaming')
   const sum = (some: readonly ShardReport[], of: (shard: ShardReport) => number): number =>

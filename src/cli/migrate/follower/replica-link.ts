@@ -108,7 +108,8 @@ export class ReplicaLink {
       const chunk = await this.read()
       const end = chunk.indexOf(LF)
       bytes = Buffer.concat([bytes, end < 0 ? chunk : chunk.subarray(0, end)])
-      if (bytes.length > LINE_BYTES_MAX) throw new KvError('E_PROTOCOL', `${formatAddress(this.address)} is no Redis.`)
+      if (bytes.length > LINE_BYTES_MAX)
+        throw new KvError('E_PROTOCOL', `${formatAddress(this.address)} is not a Redis server.`)
       if (end < 0) continue
       this.#rest = chunk.subarray(end + 1)
       if (bytes.length > 1) return bytes.toString('latin1').trim()
