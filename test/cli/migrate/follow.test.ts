@@ -62,9 +62,12 @@ describe.each(PEERS)('from $name', (peer) => {
     expect(await mover.verify()).toMatchObject({differences: 0, examples: []})
     await mover.cutover()
     expect((await ended).phase).toBe('done')
-    // No server replicates a consumer's time, and Redis 7.0 leaves out how many entries a group has read.
+    // Servers replicate neither a consumer's time nor every consumer without entries. Redis 7.0 also leaves out how many entries a group has read.
     const unsent = peer.fieldExpiry === 'drop' ? /^(seen-time|entries-read)$/ : /^seen-time$/
-    const [ours, theirs] = await bothContents(kv.plain, old, (name, value) => (unsent.test(name) ? 0 : value))
+    const [ours, theirs] = await bothContents(kv.plain, old, (name, value) => {
+      if (name === 'consumers') return (value as {pending: unknown[]}[]).filter(({pending}) => pending.length > 0)
+      return unsent.test(name) ? 0 : value
+    })
     expect(ours).toEqual(theirs)
     expect(await callOnce(kv.plain, 'CONFIG', 'GET', 'maxmemory-policy')).toContain('volatile-ttl')
     expect(await callOnce(old, 'SET', 'late', 1)).toMatch(/^-NOREPLICAS/)
