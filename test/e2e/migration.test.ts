@@ -111,7 +111,7 @@ test('applications move from Sentinel to kv one by one, and the cutover costs th
   expect(counters.errors).toEqual([])
   await jobs.moveTo(ofKv)
   await cluster.killNode(allWork)
-  process.kill(old.master.pid!, 'SIGKILL')
+  process.kill(old.master.pid, 'SIGKILL')
   await waitFor(
     'the replica is promoted',
     async () => (await callOnce(old.replica.port, 'ROLE')).includes('master'),

@@ -141,7 +141,7 @@ class Comparison extends ValueDigest implements FileSink {
   /** Keys that both sides have: by database, or by bucket for a cluster. */
   readonly #found = new Map<number, number>()
   #head: KeyHead | null = null
-  #keys: SourceKey[] = []
+  readonly #keys: SourceKey[] = []
   #slackMs = 0
 
   constructor(options: VerifyOptions, lanes: Lanes, verdict: Verdict) {
