@@ -19,6 +19,9 @@ const RETRY_MS_MAX = 500
 const PIECE_BYTES = 256 * 1024 * 1024
 /** Requests under way at a time. */
 const WINDOW = 1024
+/** Of a round with more lanes than this, only small buffers are used again. */
+const SPARE_LANES = 16
+const SPARE_BYTES = 4096
 const NOTHING = Buffer.alloc(0)
 
 /** A bucket does not have the mark that it was given: kv has lost changes, or a command has failed. */
@@ -34,9 +37,13 @@ export interface LaneOptions {
 
 /** The commands that one bucket gets in the next round. */
 export class Lane {
-  readonly out = new ReplyWriter(256)
+  readonly out: ReplyWriter
   #tag = NO_TAG
   #time = 0
+
+  constructor(out = new ReplyWriter(256)) {
+    this.out = out
+  }
 
   /** Before a command. `time`: when it ran on the source, Unix ms; 0: that does not matter. */
   select(tag: number, time = 0): this {
@@ -59,6 +66,8 @@ export class Lanes {
   /** By bucket: the mark that it has when the rounds so far have ended. */
   readonly marks = new Map<number, string>()
   readonly #options: LaneOptions
+  /** Buffers of earlier rounds. Fresh ones would cost the follower more in garbage collection than all its other work. */
+  readonly #spare: ReplyWriter[] = []
   #gathering = new Map<number, Lane>()
   #round: Promise<unknown> = Promise.resolve()
 
@@ -68,7 +77,7 @@ export class Lanes {
 
   of(bucket: number): Lane {
     let lane = this.#gathering.get(bucket)
-    if (lane === undefined) this.#gathering.set(bucket, (lane = new Lane()))
+    if (lane === undefined) this.#gathering.set(bucket, (lane = new Lane(this.#spare.pop())))
     return lane
   }
 
@@ -77,9 +86,11 @@ export class Lanes {
     const batches = Array.from(this.#gathering, ([bucket, {out}]) => ({bucket, to: markOf(bucket), out}))
     this.#gathering = new Map()
     await this.#round
-    this.#round = each(batches, ({bucket, to, out}) =>
-      this.#advance(bucket, this.marks.get(bucket)!, to, out.buf.subarray(0, out.pos)),
-    ).then(then)
+    this.#round = each(batches, async ({bucket, to, out}) => {
+      await this.#advance(bucket, this.marks.get(bucket)!, to, out.buf.subarray(0, out.pos))
+      out.clear()
+      if (batches.length <= SPARE_LANES || out.buf.length <= SPARE_BYTES) this.#spare.push(out)
+    }).then(then)
     // It is awaited before the next one.
     this.#round.catch(() => undefined)
   }

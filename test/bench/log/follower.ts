@@ -48,7 +48,7 @@ const startFollower =
     const address = `127.0.0.1:${clusterPort}`
     while (nodes.length < nodeCount) nodes.push(await start(program, {...ON_DISK, flags: ['--join', address]}))
     const kv = (...words: string[]) => startChild(program.path, [...words, '--node', address])
-    await kv('cluster', 'check', '--wait').exited
+    if (nodeCount > 1) await kv('cluster', 'check', '--wait').exited
     const folder = tempDir('follower')
     const follower = kv('migrate', 'start', `redis://127.0.0.1:${source.port}`, '--dir', folder.path)
     if ((await kv('migrate', 'status', '--wait').exited) !== 0) throw new Error(follower.stderr())

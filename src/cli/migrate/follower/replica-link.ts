@@ -17,6 +17,8 @@ import type {Socket} from 'node:net'
 const VALKEY_VERSION = '9.1.0'
 /** As a replica's `repl-timeout`. A master says something every ten seconds. */
 const SILENCE_MS = 60_000
+/** It receives so much while the disk syncs, so a slow disk only makes the writes larger. */
+const READ_AHEAD_BYTES = 8 * 1024 * 1024
 const LINE_BYTES_MAX = 4096
 const LF = 10
 const NOTHING: Buffer = Buffer.alloc(0)
@@ -44,8 +46,10 @@ export class ReplicaLink {
   /** A snapshot at that position comes first. */
   hasSnapshot = false
   readonly #socket: Socket
-  readonly #chunks: AsyncIterator<Buffer>
-  #rest = NOTHING
+  /** What has come and was not read yet. */
+  #chunks: Buffer[] = []
+  #bytes = 0
+  #onChange = (): void => undefined
 
   private constructor(address: Address, socket: Socket, signal: AbortSignal) {
     this.address = address
@@ -53,7 +57,12 @@ export class ReplicaLink {
     const close = (): void => this.close()
     signal.addEventListener('abort', close)
     socket.on('error', () => undefined).on('close', () => signal.removeEventListener('abort', close))
-    this.#chunks = socket[Symbol.asyncIterator]() as AsyncIterator<Buffer>
+    socket.on('close', () => this.#onChange())
+    socket.on('data', (chunk: Buffer) => {
+      this.#chunks.push(chunk)
+      if ((this.#bytes += chunk.length) >= READ_AHEAD_BYTES) socket.pause()
+      this.#onChange()
+    })
   }
 
   /** Errors: E_CONNECT for all that may pass; E_AUTH, E_TLS, E_MIGRATION. */
@@ -105,28 +114,37 @@ export class ReplicaLink {
   /** A master sends empty lines while it prepares a snapshot. */
   async #line(): Promise<string> {
     for (let bytes = NOTHING; ;) {
-      const chunk = await this.read()
+      const chunk = Buffer.concat(await this.read())
       const end = chunk.indexOf(LF)
       bytes = Buffer.concat([bytes, end < 0 ? chunk : chunk.subarray(0, end)])
       if (bytes.length > LINE_BYTES_MAX)
         throw new KvError('E_PROTOCOL', `${formatAddress(this.address)} is not a Redis server.`)
       if (end < 0) continue
-      this.#rest = chunk.subarray(end + 1)
+      this.#unread(chunk.subarray(end + 1))
       if (bytes.length > 1) return bytes.toString('latin1').trim()
       bytes = NOTHING
     }
   }
 
-  /** The next bytes. Errors: E_CONNECT. */
-  async read(): Promise<Buffer> {
-    const rest = this.#rest
-    this.#rest = NOTHING
-    if (rest.length > 0) return rest
-    const timer = setTimeout(() => this.close(), SILENCE_MS)
-    const next = await this.#chunks.next().catch(() => null)
-    clearTimeout(timer)
-    if (next !== null && !next.done) return next.value
-    throw new KvError('E_CONNECT', `The replication link to ${formatAddress(this.address)} has ended.`)
+  /** All bytes that have come since the last call; at least one. Errors: E_CONNECT. */
+  async read(): Promise<Buffer[]> {
+    if (this.#bytes === 0 && !this.#socket.destroyed) {
+      const timer = setTimeout(() => this.close(), SILENCE_MS)
+      await new Promise<void>((resolve) => (this.#onChange = resolve))
+      clearTimeout(timer)
+    }
+    if (this.#bytes === 0)
+      throw new KvError('E_CONNECT', `The replication link to ${formatAddress(this.address)} has ended.`)
+    const chunks = this.#chunks
+    this.#chunks = []
+    this.#bytes = 0
+    this.#socket.resume()
+    return chunks
+  }
+
+  #unread(bytes: Buffer): void {
+    if (bytes.length > 0) this.#chunks.unshift(bytes)
+    this.#bytes += bytes.length
   }
 
   /** Writes the snapshot to a file, durably. `total` is 0 if the master does not know it beforehand. Errors: E_CONNECT, and those of the file. */
@@ -140,9 +158,9 @@ export class ReplicaLink {
     try {
       let [done, tail] = [0, NOTHING]
       while (done < total && !endMark?.equals(tail)) {
-        const chunk = await this.read()
+        const chunk = Buffer.concat(await this.read())
         const bytes = chunk.subarray(0, Math.min(chunk.length, total - done))
-        this.#rest = chunk.subarray(bytes.length)
+        this.#unread(chunk.subarray(bytes.length))
         await file.writeFile(bytes)
         // The master sends nothing behind the mark until it is acknowledged.
         if (endMark) tail = Buffer.concat([tail, bytes.subarray(-endMark.length)]).subarray(-endMark.length)
@@ -160,7 +178,10 @@ export class ReplicaLink {
     if (!this.#socket.destroyed) this.#socket.write(encodeRequest(['REPLCONF', 'ACK', offset]))
   }
 
+  /** What was not read is dropped. */
   close(): void {
+    this.#chunks = []
+    this.#bytes = 0
     this.#socket.destroy()
   }
 }

@@ -18,6 +18,9 @@ import type {Shard} from '../source.ts'
 import type {Checkpoint, Spool} from './spool.ts'
 
 const RECONNECT_MS = 200
+/** After a read of this size the next one waits a moment: each costs a sync, and a request to kv. */
+const BUSY_BYTES = 4 * 1024
+const GATHER_MS = 10
 const ACK_MS = 1_000
 /** Of one round. A node runs a database's commands in one go, while those of a cluster are spread over many buckets. */
 const DATABASE_ROUND_BYTES = 128 * 1024
@@ -168,9 +171,12 @@ export class ShardFollower {
       const timer = setInterval(() => link.acknowledge(spool.end), ACK_MS)
       try {
         for (;;) {
-          await spool.append(await link.read())
+          const chunks = await link.read()
+          const gathering = chunks.some(({length}) => length >= BUSY_BYTES) ? sleep(GATHER_MS) : null
+          await spool.append(chunks)
           link.acknowledge(spool.end)
           this.wake()
+          await gathering
         }
       } finally {
         clearInterval(timer)

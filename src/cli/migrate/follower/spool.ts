@@ -50,6 +50,7 @@ export class Spool {
   #arrivals: {end: number; readonly time: number}[] = []
   #writing: FileHandle | null = null
   #reading: {readonly first: number; readonly file: FileHandle} | null = null
+  #readBuffer = Buffer.alloc(0)
   #saving: Promise<unknown> = Promise.resolve()
 
   private constructor(dir: string) {
@@ -121,7 +122,7 @@ export class Spool {
   }
 
   /** Resolves when the bytes are durable. One call at a time. */
-  async append(bytes: Buffer): Promise<void> {
+  async append(chunks: readonly Buffer[]): Promise<void> {
     const time = Date.now()
     if (this.#writing === null || this.end - this.#segments.at(-1)! >= SEGMENT_BYTES) {
       await this.#writing?.close()
@@ -129,15 +130,17 @@ export class Spool {
       this.#segments.push(this.end)
       await nodeFileSystem.syncFolder(this.#dir)
     }
-    await this.#writing.writeFile(bytes)
+    const length = chunks.reduce((sum, chunk) => sum + chunk.length, 0)
+    const {bytesWritten} = await this.#writing.writev(chunks)
+    if (bytesWritten < length) await this.#writing.writeFile(Buffer.concat(chunks).subarray(bytesWritten))
     await this.#writing.datasync()
-    this.end += bytes.length
+    this.end += length
     const last = this.#arrivals.at(-1)
     if (last && time - last.time < ARRIVAL_MS) last.end = this.end
     else if (this.state!.hasRelativeTimes) this.#arrivals.push({end: this.end, time})
   }
 
-  /** At least one byte from this offset on, and none beyond `to`. `time`: when they came, if the stream has relative times; else 0. */
+  /** At least one byte from this offset on, and none beyond `to`, valid until the next call. `time`: when they came, if the stream has relative times; else 0. */
   async read(from: number, to: number): Promise<{readonly bytes: Buffer; readonly time: number}> {
     const first = this.#segments.findLast((one) => one <= from)!
     if (this.#reading?.first !== first) {
@@ -145,8 +148,9 @@ export class Spool {
       this.#reading = {first, file: await open(this.#pathOf(first))}
     }
     const arrival = this.state!.hasRelativeTimes ? this.#arrivals.find(({end}) => end > from) : undefined
-    const bytes = Buffer.allocUnsafe(Math.min(to, arrival?.end ?? to) - from)
-    const {bytesRead} = await this.#reading.file.read(bytes, 0, bytes.length, from - first)
+    const length = Math.min(to, arrival?.end ?? to) - from
+    const bytes = (this.#readBuffer = this.#readBuffer.length < length ? Buffer.allocUnsafe(length) : this.#readBuffer)
+    const {bytesRead} = await this.#reading.file.read(bytes, 0, length, from - first)
     if (bytesRead === 0)
       throw Object.assign(new Error(`${this.#pathOf(first)} was cut`), {code: 'EIO', syscall: 'read'})
     return {bytes: bytes.subarray(0, bytesRead), time: arrival?.time ?? 0}

@@ -44,6 +44,32 @@ export function markAt({attempt}: SpoolState, offset: number): string {
   return `${attempt}:${offset}`
 }
 
+/** Commands that follow each other in the stream and go to one lane. They are copied together. */
+class Run {
+  readonly #bytes: Buffer
+  #lane: Lane | null = null
+  #from = 0
+  #to = 0
+
+  constructor(bytes: Buffer) {
+    this.#bytes = bytes
+  }
+
+  add(lane: Lane | null, from: number, to: number): void {
+    if (lane !== this.#lane || from !== this.#to) {
+      this.end()
+      this.#lane = lane
+      this.#from = from
+    }
+    this.#to = to
+  }
+
+  end(): void {
+    this.#lane?.out.rawRange(this.#bytes, this.#from, this.#to - this.#from)
+    this.#from = this.#to
+  }
+}
+
 export class StreamReplay {
   /** Where the bytes end that it was given, and where the last complete command does. */
   readEnd: number
@@ -83,25 +109,28 @@ export class StreamReplay {
 
   /** Begins a round with the next bytes of the stream. `time`: as `Spool.read` gives it. Errors: E_MIGRATION, E_TARGET, NeedsSnapshot, those of `Lanes`. */
   async take(bytes: Buffer, time: number): Promise<void> {
-    const decoder = this.#decoder
+    const [decoder, run] = [this.#decoder, new Run(bytes)]
     this.#time = time
     for (let at = 0; at < bytes.length; at = decoder.used) {
       const verdict = decoder.next(bytes, at, bytes.length)
       if (verdict === BAD) throw new NeedsSnapshot(`the stream is damaged at offset ${this.#offset}`)
       if (verdict !== COMPLETE) continue
       const {request} = decoder
-      const [isWhole, end] = [this.#offset === this.readEnd + at, this.readEnd + decoder.used]
+      const isWhole = this.#offset === this.readEnd + at
+      const end = this.readEnd + decoder.used
       const {name, kind} = this.#kindOf(request)
       if (kind === 'special') {
+        run.end()
         const waiting = this.#special(name, argumentsOf(request), end)
         if (waiting) await waiting
       } else if (kind === 'plain') {
         const lane = this.#laneOf(name, request, end)
-        if (isWhole) lane?.out.rawRange(bytes, at, decoder.used - at)
+        if (isWhole) run.add(lane, at, decoder.used)
         else lane?.add(argumentsOf(request))
       }
       this.#offset = end
     }
+    run.end()
     this.readEnd += bytes.length
     await this.#send()
   }
@@ -131,8 +160,11 @@ export class StreamReplay {
   }
 
   /** Null: the command's bucket has it already. */
-  #laneOf(name: string, {argc, buf, off, len}: Request, end: number): Lane | null {
-    if (this.#options.databases > 0) return this.#ofDatabase(this.#db, end)
+  #laneOf(name: string, request: Request, end: number): Lane | null {
+    return this.#options.databases > 0 ? this.#ofDatabase(this.#db, end) : this.#ofKey(name, request, end)
+  }
+
+  #ofKey(name: string, {argc, buf, off, len}: Request, end: number): Lane | null {
     const places = keyPlaces(name)
     const text = (i: number): string => latin1(buf, off[i]!, Math.min(len[i]!, NAME_BYTES_MAX))
     const first = places.first > 0 ? places.first : keysAt(places, argc, text)[0]
