@@ -93,7 +93,11 @@ export class Source {
 function refused(address: Address, why: string): KvError {
   const name = formatAddress(address)
   if (why.includes('unknown command'))
-    return new KvError('E_BACKUP', `${name} runs a version of kv without backups.`, 'Upgrade every node first.')
+    return new KvError(
+      'E_BACKUP',
+      `${name} runs a version of kv without backups.`,
+      'Upgrade every node first, or copy the folder "log" from the data dir of every node.',
+    )
   const hint = why.startsWith('NOPERM')
     ? 'Name a user with `+kvbackup +cluster|state allkeys alldbs`: --user NAME.'
     : undefined

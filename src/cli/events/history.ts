@@ -82,7 +82,7 @@ export class HistoryReader {
       if (!(error instanceof ReplyError)) throw error
       const name = formatAddress(this.#link.address)
       if (error.message.includes('unknown'))
-        throw new ReplyError(`${name} keeps no history: it runs an older kv, or none.`)
+        throw new ReplyError(`${name} keeps no history: it runs kv 0.6 or older, or is not a kv node.`)
       const hint = error.message.includes('NOPERM')
         ? 'Name a user with `+cluster|events +cluster|state`: --user NAME.'
         : undefined

@@ -110,8 +110,8 @@ export function requireNoLoad({load}: NodeOptions): void {
   const path = load.join(' ')
   throw new KvError(
     'E_USAGE',
-    `This node has data of its own, as its data dir says, and --load ${path} would mix it with other data.`,
-    `Start it without --load. What its cluster has lost comes back with a node that has nothing: kv node start --port 0 --join HOST:PORT --load ${path} --accept-loss`,
+    `This node has data of its own in its data dir, and --load ${path} would mix it with other data.`,
+    `Start it without --load. To restore buckets that its cluster has lost, start another, empty node: kv node start --port 0 --join HOST:PORT --load ${path} --accept-loss`,
   )
 }
 

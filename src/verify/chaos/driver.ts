@@ -1,6 +1,6 @@
 /**
  * What the tester needs of the system under test: a cluster that it can start, disturb, heal, look at and end. There are drivers for clusters of kv processes, of
- * redis-server processes, and for a cluster that somebody else runs.
+ * redis-server processes, and for a cluster that is already running.
  */
 import type {Address} from '../../base/address.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'

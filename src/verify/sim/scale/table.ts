@@ -1,4 +1,4 @@
-/** The figures of scale.ts as an aligned table: a line for each figure, a column for each size. */
+/** The results of scale.ts as an aligned table: a line for each figure, a column for each size. */
 import type {Phase, ScaleResult} from './scale.ts'
 
 type Row = readonly [name: string, value: (result: ScaleResult) => string]
