@@ -60,7 +60,7 @@ function isUnknownProtocol(reply: ErrorReply): boolean {
 }
 
 function refusal(reply: Pick<ErrorReply, 'text'>, user?: string): KvError {
-  const hint = 'Give the password with --password-file FILE or in KV_PASSWORD, and with --user NAME whose it is.'
+  const hint = 'Give the password with --password-file FILE or in KV_PASSWORD. For an ACL user, add --user NAME.'
   if (reply.text.startsWith('NOAUTH')) return new KvError('E_AUTH', 'The node wants a password.', hint)
   if (reply.text.startsWith('WRONGPASS')) {
     const whose = user === undefined ? '' : ` for the user ${user}, or that user is disabled or does not exist`

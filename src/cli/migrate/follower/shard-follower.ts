@@ -140,6 +140,7 @@ export class ShardFollower {
         this.#problems.source = ''
         return await work(this.#link)
       } catch (error) {
+        signals.loop.throwIfAborted()
         if (!isPassing(error)) throw error
         this.#problems.source = error.message
         this.#disconnect()
