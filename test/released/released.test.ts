@@ -5,6 +5,7 @@ import {fileURLToPath} from 'node:url'
 import {afterEach, describe, expect, test} from 'vitest'
 import {readContexts} from '../../src/cli/connection/contexts.ts'
 import {ClusterMap} from '../../src/core/cluster/map/cluster-map.ts'
+import {Events} from '../../src/core/events/events.ts'
 import {RaftStore} from '../../src/node/raft-store/raft-store.ts'
 import {startKv} from '../support/kv.ts'
 import {encodeCommand} from '../support/raw-connection.ts'
@@ -25,6 +26,11 @@ const HERE = fileURLToPath(new URL('.', import.meta.url))
 interface Recorded {
   readonly entries: readonly (readonly [boolean, MapEntry])[]
   readonly snapshot: string
+}
+
+/** A later version may put an event in other words. */
+function withoutWording(snapshot: string): string {
+  return JSON.stringify(JSON.parse(snapshot), (name, value: unknown) => (name === 'text' ? undefined : value))
 }
 
 let node: TestServer | null = null
@@ -92,9 +98,10 @@ function testsOf(release: string): void {
     expect(records.length).toBeGreaterThan(3)
     for (const {entries, snapshot} of records) {
       const map = new ClusterMap()
-      const differing = entries.findIndex(([changed, entry]) => map.apply(entry).changed !== changed)
+      const events = new Events({cluster: null, effects: {time: 0}, diskProblem: ''}, 0)
+      const differing = entries.findIndex(([changed, entry]) => events.apply(map, entry).changed !== changed)
       expect(entries[differing]).toBeUndefined()
-      expect(map.toSnapshot()).toBe(snapshot)
+      expect(withoutWording(map.toSnapshot())).toBe(withoutWording(snapshot))
       expect(ClusterMap.fromSnapshot(snapshot).toSnapshot()).toBe(snapshot)
     }
   })
