@@ -26,6 +26,7 @@ import {SyncNotes} from './sync-notes.ts'
 /** A process that looked at its clock within this was not stopped in between. It looks several times as often. */
 const AWAKE_MS = 200
 
+const STDERR = 2
 const BUSY_POLL_MS = 50
 /** A node whose tester has died must see that, and stop. */
 const BUSY_MS_MAX = 30_000
@@ -78,15 +79,17 @@ function fillDisk(file: string, methods: Methods): void {
       return existsSync(file) ? Promise.reject(noSpace()) : original.apply(this, args)
     }
   }
-  const {writevSync} = fs
-  const {statfs} = fsp
-  const writevSyncIfRoom: typeof writevSync = (...args) => {
-    if (existsSync(file)) throw noSpace()
-    return writevSync(...args)
+  for (const name of ['writeSync', 'writevSync'] as const) {
+    const original = fs[name] as (fd: number, ...args: unknown[]) => number
+    const ifRoom: typeof original = (fd, ...args) => {
+      if (fd > STDERR && existsSync(file) && fstatSync(fd).isFile()) throw noSpace()
+      return original(fd, ...args)
+    }
+    Object.assign(fs, {[name]: ifRoom})
   }
+  const {statfs} = fsp
   const statfsOfFull = async (path: string): Promise<unknown> =>
     Object.assign(await statfs(path), existsSync(file) && {bavail: 0, bfree: 0})
-  Object.assign(fs, {writevSync: writevSyncIfRoom})
   Object.assign(fsp, {statfs: statfsOfFull})
 }
 

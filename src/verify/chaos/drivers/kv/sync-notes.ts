@@ -4,7 +4,10 @@
  *
  * A file of slots for each thread: inode, bytes, when. Each slot is written in one call, so that a kill leaves the old one or the new one.
  */
-import {constants, existsSync, openSync, readFileSync, writeFileSync, writeSync} from 'node:fs'
+import fs, {constants, existsSync, openSync, readFileSync, writeFileSync} from 'node:fs'
+
+/** Taken before preload.ts replaces it, because the notes must be written while the disk is full too. */
+const {writeSync} = fs
 
 const SLOT_BYTES = 24
 

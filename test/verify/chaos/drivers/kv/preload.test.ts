@@ -22,18 +22,18 @@ interface Said {
   readonly now: number
   readonly wallMs: number
   readonly wrote: string
-  /** ... of one that does not wait, and whether there is room. */
+  /** ... of both kinds that do not wait, and whether there is room. */
   readonly wroteNow: string
   readonly hasRoom: boolean
 }
 
 const SCRIPT = `
-  import {writevSync} from 'node:fs'
+  import {writeSync, writevSync} from 'node:fs'
   import {open, statfs} from 'node:fs/promises'
   const file = await open(process.env.FILE, 'a')
-  const writeNow = () => {
+  const attempt = (write) => {
     try {
-      return writevSync(file.fd, [Buffer.from('x')]) === 1 ? 'ok' : 'short'
+      return write() === 1 ? 'ok' : 'short'
     } catch ({code}) {
       return code
     }
@@ -41,7 +41,8 @@ const SCRIPT = `
   for (;;) {
     const wrote = await file.appendFile('x').then(() => 'ok', ({code}) => code)
     const {bavail} = await statfs('.')
-    console.log(JSON.stringify({now: performance.now(), wallMs: Date.now(), wrote, wroteNow: writeNow(), hasRoom: bavail > 0}))
+    const wroteNow = [attempt(() => writeSync(file.fd, 'x')), attempt(() => writevSync(file.fd, [Buffer.from('x')]))].join()
+    console.log(JSON.stringify({now: performance.now(), wallMs: Date.now(), wrote, wroteNow, hasRoom: bavail > 0}))
     await new Promise((resolve) => setTimeout(resolve, 10))
   }`
 
@@ -67,7 +68,7 @@ test('a process sleeps with its clock, its disk is full for a while, and the nex
   const {pid, said} = start()
   await waitFor('it writes', () => said().length > 2)
   const before = said().at(-1)!
-  expect(before).toMatchObject({wrote: 'ok', wroteNow: 'ok', hasRoom: true})
+  expect(before).toMatchObject({wrote: 'ok', wroteNow: 'ok,ok', hasRoom: true})
   process.kill(pid, 'SIGSTOP')
   await sleep(SLEPT_MS)
   control.slept(SLEPT_MS)
@@ -81,9 +82,9 @@ test('a process sleeps with its clock, its disk is full for a while, and the nex
 
   control.isDiskFull = true
   await waitFor('nothing fits any more', () => said().at(-1)!.wrote === 'ENOSPC')
-  await waitFor('in no way', () => said().at(-1)!.wroteNow === 'ENOSPC' && !said().at(-1)!.hasRoom)
+  await waitFor('in no way', () => said().at(-1)!.wroteNow === 'ENOSPC,ENOSPC' && !said().at(-1)!.hasRoom)
   control.isDiskFull = false
-  await waitFor('there is room again', () => said().at(-1)!.wroteNow === 'ok')
+  await waitFor('there is room again', () => said().at(-1)!.wroteNow === 'ok,ok')
 
   control.isDiskFull = true
   const next = start()
