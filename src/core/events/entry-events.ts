@@ -16,6 +16,8 @@ import type {Stamp} from './stamp.ts'
 
 type CatalogBefore = Pick<Catalog, 'version' | 'users' | 'settings' | 'migration'>
 
+const DATABASE_EVENTS = 'notify-keyspace-events of the databases'
+
 /** Applies the entry to the map. An entry that is refused or repeated has no events. */
 export function applyWithEvents(
   map: ClusterMap,
@@ -47,19 +49,16 @@ function changeOf(entry: MapEntry, map: ClusterMap, before: CatalogBefore, {buck
     }
     case 'users':
       return usersChange(entry, before)
-    case 'settings': {
-      const isOld = (name: string, value: string): boolean =>
-        before.settings.some((old) => old.name === name && old.value === value)
-      const changed = entry.added.filter(({name, value}) => !isOld(name, value))
-      return changed.length === 0 ? null : setting(changed.map(({name, value}) => assignmentText(name, value)))
-    }
+    case 'settings':
+      return settingsChange(entry, before)
     case 'migration': {
       const {phase, source} = entry.migration
       const text = `Migration from ${source}: ${PHASE_WORDS[phase]}`
       return phase === before.migration?.phase ? null : {kind: 'migration', text, cause: phase}
     }
     case 'database-events':
-      return setting([assignmentText('notify-keyspace-events of the databases', formatEvents(entry.bits))])
+      if (entry.bits === 0) return setting([DATABASE_EVENTS], 'Unset')
+      return setting([assignmentText(DATABASE_EVENTS, formatEvents(entry.bits))])
     case 'fsync':
       return setting([assignmentText('fsync', entry.mode)])
     case 'replicas':
@@ -71,8 +70,20 @@ function changeOf(entry: MapEntry, map: ClusterMap, before: CatalogBefore, {buck
   }
 }
 
-function setting(assignments: readonly string[]): EventFacts {
-  return {kind: 'setting', text: `Set ${assignments.join(', ')} for the cluster`}
+function setting(changes: readonly string[], verb: 'Set' | 'Unset' = 'Set'): EventFacts {
+  return {kind: 'setting', text: `${verb} ${changes.join(', ')} for the cluster`}
+}
+
+/** An entry either sets values or only removes some. */
+function settingsChange(
+  {added, removed}: Extract<MapEntry, {type: 'settings'}>,
+  before: CatalogBefore,
+): EventFacts | null {
+  if (added.length === 0) return setting(removed, 'Unset')
+  const changed = added.filter(
+    ({name, value}) => !before.settings.some((old) => old.name === name && old.value === value),
+  )
+  return changed.length === 0 ? null : setting(changed.map(({name, value}) => assignmentText(name, value)))
 }
 
 /** It names the users, and never their rules or passwords. */

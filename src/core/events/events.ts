@@ -73,6 +73,12 @@ export class Events {
     if (!isKept || !this.#queue.add(event)) this.#announce(event)
   }
 
+  /** Reports the state of a disk of this node. `what` follows the node's address in the text. */
+  reportDisk(what: string, cause: 'failed' | 'recovered' | 'save-failed'): void {
+    const {cluster} = this.#engine
+    if (cluster) this.report({kind: 'disk', text: `${formatAddress(cluster.self)} ${what}`, cause})
+  }
+
   /** The entry with the client that asked for it. */
   signed(entry: MapEntry, by: string | undefined): MapEntry {
     const isKept = (this.#engine.cluster?.map.level ?? 0) >= LEVEL_EVENTS
@@ -180,12 +186,12 @@ export class Events {
     this.report({kind: 'election', text: `${formatAddress(self)} was elected leader in term ${term}`})
   }
 
-  #watchDisk({disk, self}: EventsCluster): void {
+  #watchDisk({disk}: EventsCluster): void {
     const problem = disk?.problem || this.#engine.diskProblem
     if ((problem === '') === (this.#diskProblem === '')) return
     this.#diskProblem = problem
-    const what = problem === '' ? 'can write to its disk again' : `cannot write to its disk: ${problem}`
-    this.report({kind: 'disk', text: `${formatAddress(self)} ${what}`, cause: problem === '' ? 'recovered' : 'failed'})
+    if (problem === '') this.reportDisk('can write to its disk again', 'recovered')
+    else this.reportDisk(`cannot write to its disk: ${problem}`, 'failed')
   }
 }
 

@@ -30,7 +30,14 @@ export async function beginDisks(options: ClusterDriverOptions, owner: DiskOwner
   await dataLog?.begin(owner.clusterId, {
     ...common,
     renew: (buckets) => owner.input((core) => core.logDuty?.renew(buckets)),
-    failed: (error) => options.failed(error),
+    failed: (error) => {
+      // The node stops, so it cannot wait for the next tick to propose the event.
+      owner.input(() => {
+        engine.events.reportDisk(`stops, because it cannot write its data log: ${error.message}`, 'failed')
+        engine.events.propose()
+      })
+      options.failed(error)
+    },
   })
   await journal?.begin(incarnation, {
     ...common,

@@ -111,6 +111,8 @@ export class Saver {
       this.lastSaveOk = true
     } catch (error) {
       this.lastSaveOk = false
+      if (!this.#isCancelled)
+        this.#engine.events.reportDisk(`failed to save: ${(error as Error).message}`, 'save-failed')
       throw error
     } finally {
       this.isSaving = false

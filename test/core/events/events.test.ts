@@ -1,6 +1,7 @@
 /** The cluster's history without sockets: one node that leads, and a Raft log that commits at once. */
 import {expect, test} from 'vitest'
 import {makeIncarnation} from '../../../src/base/feature-level.ts'
+import {eventLine} from '../../../src/base/monitoring/cluster-event.ts'
 import {ClusterMap} from '../../../src/core/cluster/map/cluster-map.ts'
 import {parseEntry, type MapEntry} from '../../../src/core/cluster/map/entry.ts'
 import {Events} from '../../../src/core/events/events.ts'
@@ -167,6 +168,26 @@ test('elections and disk trouble are reported once each, also if proposals are l
     '10.0.0.0:7000 was elected leader in term 2',
     '10.0.0.0:7000 cannot write to its disk: no space left on device',
     '10.0.0.0:7000 can write to its disk again',
+  ])
+})
+
+test('a setting is an event when it is set and when it is unset', () => {
+  const leader = new Leader()
+  const textsOf = (change: object): string[] => {
+    const {version} = leader.map.catalog
+    const entry = {version, token: member(0, version).incarnation, ...change} as MapEntry
+    return leader.gain(() => leader.propose(entry, 'ann@here')).map(eventLine)
+  }
+  const added = [{name: 'timeout', value: '9', token: 't'}]
+  expect(textsOf({type: 'settings', removed: ['timeout'], added})).toEqual([
+    'Set timeout to 9 for the cluster (by ann@here)',
+  ])
+  expect(textsOf({type: 'settings', removed: ['timeout'], added})).toEqual([])
+  expect(textsOf({type: 'settings', removed: ['timeout'], added: []})).toEqual([
+    'Unset timeout for the cluster (by ann@here)',
+  ])
+  expect(textsOf({type: 'database-events', bits: 0})).toEqual([
+    'Unset notify-keyspace-events of the databases for the cluster (by ann@here)',
   ])
 })
 
