@@ -3,7 +3,7 @@
  *
  * `dir` may be the folder of a real Redis. kv's files have other names than Redis' files, and kv neither reads nor changes those.
  */
-import {existsSync} from 'node:fs'
+import {existsSync, globSync} from 'node:fs'
 import {join, resolve} from 'node:path'
 import {FSYNC_MODES} from '../../base/fsync-mode.ts'
 import {shellQuote} from '../output/shell-quote.ts'
@@ -34,11 +34,13 @@ export function readStorage(values: FileValues): void {
   values.imply('fsync', mode === 'no' ? 'everysec' : mode, fsync)
 }
 
-/** Before the first start in a data dir: refuses a folder that kv would take for its own, and points out Redis' data. Errors: E_CONFIG. */
+/** Until a node has run in the data dir: refuses a folder that kv would take for its own, and points out Redis' data. Errors: E_CONFIG. */
 export function inspectFolder(values: FileValues, dataDir: string | undefined, isLoading: boolean): void {
-  if (dataDir !== undefined && existsSync(join(dataDir, NODE_FILE))) return
+  const isKnown = dataDir !== undefined && existsSync(join(dataDir, NODE_FILE))
+  // A start that failed, as it does while Redis still has the port, leaves NODE_FILE but no log.
+  if (isKnown && globSync(`${OWN_FOLDER}/*`, {cwd: dataDir}).length > 0) return
   const given = values.flags.get('data-dir')
-  if (given && given.values[0] === dataDir && existsSync(join(dataDir!, OWN_FOLDER))) {
+  if (!isKnown && given && given.values[0] === dataDir && existsSync(join(dataDir!, OWN_FOLDER))) {
     const hint = `Give kv a folder of its own: data-dir ${join(dataDir!, 'kv')}`
     throw configError(given, `${dataDir} already has an entry named ${OWN_FOLDER}, and kv needs that name`, hint)
   }

@@ -4,13 +4,13 @@ import {cleanTyped} from './pasted-text.ts'
 const BYTE_UNITS = unitsOf({
   1: ' b byte bytes',
   1_000: 'k',
-  1_024: 'kb kib',
+  1_024: 'kb kib ki',
   1_000_000: 'm',
-  [1_024 ** 2]: 'mb mib',
+  [1_024 ** 2]: 'mb mib mi',
   1_000_000_000: 'g',
-  [1_024 ** 3]: 'gb gib',
+  [1_024 ** 3]: 'gb gib gi',
   1_000_000_000_000: 't',
-  [1_024 ** 4]: 'tb tib',
+  [1_024 ** 4]: 'tb tib ti',
 })
 const COUNT_UNITS = unitsOf({1: '', 1_000: 'k', 1_000_000: 'm', 1_000_000_000: 'g'})
 const TIME_UNITS = unitsOf({
@@ -27,7 +27,7 @@ function unitsOf(names: Readonly<Record<number, string>>): ReadonlyMap<string, n
   return new Map(Object.entries(names).flatMap(([unit, list]) => list.split(' ').map((name) => [name, Number(unit)])))
 }
 
-/** `512mb`, `2 GB`, `1k`, `1,048,576`; units as in redis.conf: `kb` is 1024 and `k` is 1000. Whole bytes. */
+/** `512mb`, `2 GB`, `1k`, `1,048,576`; units as in redis.conf: `kb` is 1024 and `k` is 1000. Kubernetes' `Gi` works too. Whole bytes. */
 export function parseBytes(text: string): number | undefined {
   return parseAmount(text, BYTE_UNITS)
 }

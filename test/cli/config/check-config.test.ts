@@ -156,7 +156,9 @@ describe("Redis' directives", () => {
     const text = 'bind 127.0.0.1\ndir @\ndbfilename my.rdb'
     expect((await check(text, {files})).notes).toEqual([expect.stringContaining('--load @/my.rdb')])
     expect((await check(`${text}\nappendonly yes`, {files})).notes[0]).toContain('--load @/appendonlydir')
-    expect((await check(text, {files: {...files, 'node.json': ''}})).notes).toEqual([])
+    // A start that found Redis still on its port has left node.json, but no log.
+    expect((await check(text, {files: {...files, 'node.json': ''}})).notes).toHaveLength(1)
+    expect((await check(text, {files: {...files, 'node.json': '', 'log/a': ''}})).notes).toEqual([])
     expect((await check(text, {files: {'log/redis.log': ''}})).error).toContain('data-dir @/kv')
   })
 })
@@ -254,7 +256,7 @@ describe('variables', () => {
   })
 })
 
-test("sizes are Redis', or a share of the container's memory", () => {
-  expect(['1g', '1gb', '60%'].map((text) => memoryLimit(text, 1000))).toEqual([1e9, 2 ** 30, 600])
+test("sizes are Redis' or Kubernetes', or a share of the container's memory", () => {
+  expect(['1g', '1gb', '1Gi', '60%'].map((text) => memoryLimit(text, 1000))).toEqual([1e9, 2 ** 30, 2 ** 30, 600])
   expect(() => memoryLimit('101%')).toThrow('more than all memory')
 })

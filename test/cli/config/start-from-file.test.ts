@@ -6,26 +6,16 @@
  */
 import {existsSync, readFileSync, statSync} from 'node:fs'
 import {dirname, join} from 'node:path'
-import {expect, onTestFinished, test} from 'vitest'
+import {expect, test} from 'vitest'
 import {Connection} from '../../../src/client/connection/connection.ts'
 import {Authority} from '../../support/certificates.ts'
 import {callOnce} from '../../support/database-nodes.ts'
 import {freePort} from '../../support/ports.ts'
 import {needsPrograms, STOCK_REDIS_CONF} from '../../support/programs.ts'
 import {IS_FULL_SIZE} from '../../support/scale.ts'
-import {waitFor} from '../../support/wait.ts'
 import {connectTo} from '../../node/live-node.ts'
-import {kv, startKv} from '../kv-command.ts'
-import {folderWith} from './support.ts'
-import type {Child} from '../../support/child.ts'
-
-async function start(folder: string, ...flags: string[]): Promise<Child & {port: number; standalonePort: number}> {
-  const child = startKv(['node', 'start', '--config', `${folder}/redis.conf`, '--port', '0', '--json', ...flags])
-  onTestFinished(async () => void (await child.stop()))
-  await waitFor('the node starts or fails', () => child.stdout().includes('\n'))
-  expect(child.stdout(), child.stderr()).toContain('"started"')
-  return {...child, ...(JSON.parse(child.stdout()) as {port: number; standalonePort: number})}
-}
+import {kv} from '../kv-command.ts'
+import {folderWith, startFrom} from './support.ts'
 
 const FORMS = {
   'as it is': (text: string) => text,
@@ -40,7 +30,7 @@ const CASES = STOCK_FILES.flatMap((path) => Object.entries(FORMS).map(([name, fo
 test.each(IS_FULL_SIZE ? CASES : CASES.slice(-1))('$path starts a node, $name', async ({path, form}) => {
   needsPrograms('the stock redis.conf')
   const folder = folderWith({'redis.conf': Buffer.from(form(readFileSync(path, 'utf8')))})
-  const node = await start(folder, '--standalone-port', '0', '--data-dir', `${folder}/data`)
+  const node = await startFrom(folder, '--standalone-port', '0', '--data-dir', `${folder}/data`)
   expect(await callOnce(node.standalonePort, 'SET', 'a', '1')).toBe('+OK\r\n')
   expect(node.stderr().match(/"rdbcompression"/g)).toHaveLength(1)
 })
@@ -63,7 +53,7 @@ test.each(IS_FULL_SIZE ? [1, 2] : [1])("a team's file applies on %i cores, and R
     ...['user app on ">hunter 2" ~app:* &* +@all -flushall', 'user default on nopass ~* &* +@all'],
   ]
   const folder = folderWith({'redis.conf': lines.join('\n'), 'dump.rdb': 'rdb', 'appendonlydir/a.aof': 'aof'})
-  const node = await start(folder)
+  const node = await startFrom(folder)
   const [client, listener] = [await connectTo(port), await connectTo(port)]
   expect(await client.call('GET', 'a')).toMatch(/^-NOAUTH/)
   for (const one of [client, listener]) expect(await one.call('AUTH', 'app', 'hunter 2')).toBe('+OK\r\n')

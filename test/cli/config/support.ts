@@ -1,10 +1,13 @@
-/** Runs commands of `kv` in the test's own process, which takes milliseconds. */
+/** Configuration files for tests, and nodes that start from them. */
 import {mkdirSync, writeFileSync} from 'node:fs'
 import {dirname, join} from 'node:path'
 import {Config} from '@oclif/core'
-import {onTestFinished, vi} from 'vitest'
+import {expect, onTestFinished, vi} from 'vitest'
 import {REPO_ROOT} from '../../support/paths.ts'
 import {tempDir} from '../../support/temp.ts'
+import {waitFor} from '../../support/wait.ts'
+import {startKv} from '../kv-command.ts'
+import type {Child} from '../../support/child.ts'
 
 export interface Outcome {
   readonly exit: number
@@ -16,6 +19,7 @@ type CommandClass = new (argv: string[], config: Config) => object
 
 let config: Promise<Config> | undefined
 
+/** Runs a command of `kv` in the test's own process, which takes milliseconds. */
 export async function runHere(
   command: CommandClass,
   argv: readonly string[],
@@ -48,4 +52,16 @@ export function folderWith(files: Readonly<Record<string, string | Buffer>>): st
     writeFileSync(path, typeof content === 'string' ? content.replace(/(?<![+-])@/g, folder.path) : content)
   }
   return folder.path
+}
+
+/** Starts a process from redis.conf in this folder. */
+export async function startFrom(
+  folder: string,
+  ...flags: string[]
+): Promise<Child & {port: number; standalonePort: number}> {
+  const child = startKv(['node', 'start', '--config', `${folder}/redis.conf`, '--port', '0', '--json', ...flags])
+  onTestFinished(async () => void (await child.stop()))
+  await waitFor('the node starts or fails', () => child.stdout().includes('\n'))
+  expect(child.stdout(), child.stderr()).toContain('"started"')
+  return {...child, ...(JSON.parse(child.stdout()) as {port: number; standalonePort: number})}
 }
