@@ -7,7 +7,7 @@ import {readdirSync, readFileSync} from 'node:fs'
 import {expect, test} from 'vitest'
 import {kv} from '../cli/kv-command.ts'
 import {Authority} from '../support/certificates.ts'
-import {run} from '../support/child.ts'
+import {run, type Finished} from '../support/child.ts'
 import {callOnce} from '../support/database-nodes.ts'
 import {nodeBinary, REPO_ROOT} from '../support/paths.ts'
 import {waitFor} from '../support/wait.ts'
@@ -140,6 +140,32 @@ test(
     expect(kept).toEqual(['kv-20210101T000000Z.backup', expect.stringMatching(/^kv-\d{8}T\d{6}Z\.backup$/), 'other'])
   },
 )
+
+test("the chart's job restores a backup, and a pod can read one", async () => {
+  const resources = await render('nodes=1,bucketReplicas=0,backup.enabled=true')
+  const contents = {...AUTH, 'config/kv': ofKind(resources, 'ConfigMap').data!}
+  const pod = ofKind(resources, 'StatefulSet').spec.template.spec
+  const machines = await Machines.named(['kv-0.kv-nodes.shop.svc.cluster.local'])
+  const fields = {'metadata.name': 'kv-0', 'spec.nodeName': 'machine'}
+  const {env} = (await machines.start([lineOf(pod, pod.containers[0]!, contents, fields)]))[0]!
+  const job = ofKind(resources, 'CronJob').spec.jobTemplate.spec.template.spec
+  const line = machines.place('job', lineOf(job, job.containers[0]!, contents, {}))
+  const runJob = (more = {}): Promise<Finished> =>
+    run(line.args[0]!, line.args.slice(1), {
+      env: {...line.env, PATH: `${REPO_ROOT}bin:${process.env['PATH']}`, ...more},
+    })
+  const exec = async (...words: string[]): Promise<string> => (await kv(['exec', ...words], {env: line.env})).stdout
+
+  await exec('SET', 'a', 'saved')
+  const name = /^kv-\w+\.backup$/m.exec((await runJob()).stdout)![0]
+  const keys = await kv(['keys', machines.pathOn('job', `/backups/${name}`)], {env})
+  expect(keys.stdout, keys.stderr).toContain('1 key')
+  await exec('SET', 'a', 'newer')
+  expect((await runJob({RESTORE: name})).stderr).toContain('not empty')
+  await exec('FLUSHALL')
+  expect(await runJob({RESTORE: name})).toMatchObject({exit: 0})
+  expect(await exec('GET', 'a')).toBe('saved\n')
+})
 
 test('more nodes restart no pod, another setting does, and wrong values are refused', async () => {
   const [usual, more, other] = await Promise.all([render(), render('nodes=5'), render('maxMemory=1gb')])

@@ -29,6 +29,7 @@ export interface Container {
   }[]
   readonly ports: readonly {readonly name: string; readonly containerPort: number}[]
   readonly volumeMounts: readonly {readonly name: string; readonly mountPath: string}[]
+  readonly securityContext?: {readonly readOnlyRootFilesystem?: boolean}
   readonly readinessProbe: Probe
   readonly livenessProbe: Probe
 }
@@ -90,6 +91,9 @@ export function lineOf(
         : {'': ''}
     return Object.entries(keys).map(([key, text]) => [`${mountPath}/${key}`, text] as const)
   })
+  // Where a container cannot write to /tmp, its program gets a temporary folder that does not exist.
+  const hasTmp = container.volumeMounts.some(({mountPath}) => mountPath === '/tmp')
+  if (container.securityContext?.readOnlyRootFilesystem && !hasTmp) env['TMPDIR'] = '/dev/null/tmp'
   return {args: [...(container.command ?? []), ...container.args].map(expand), env, files: Object.fromEntries(files)}
 }
 

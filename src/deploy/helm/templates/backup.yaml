@@ -27,8 +27,10 @@ spec:
               args:
                 - |
                   cd /backups
+                  [ -z "$RESTORE" ] || exec kv log replay "$RESTORE" --to "$KV_NODE"
                   kv backup "kv-`date -u +%Y%m%dT%H%M%SZ`.backup"
                   ls -r kv-*.backup | tail -n +{{ add1 .Values.backup.keep }} | xargs -r rm
+                  ls kv-*.backup
               env:
                 - {name: KV_NODE, value: {{ include "kv.addresses" . | quote }}}
                 - {name: KV_USER, value: {{ .Values.backup.user | quote }}}
@@ -40,10 +42,12 @@ spec:
               resources: {{ toJson .Values.backup.resources }}
               volumeMounts:
                 - {name: backups, mountPath: /backups}
+                - {name: tmp, mountPath: /tmp}
                 {{- if .Values.tls.secretName }}
                 - {name: tls, mountPath: /etc/kv/tls, readOnly: true}
                 {{- end }}
           volumes:
+            - {name: tmp, emptyDir: {}}
             - name: backups
               persistentVolumeClaim: {claimName: {{ .Values.backup.claimName | default $name }}}
             {{- with .Values.tls.secretName }}

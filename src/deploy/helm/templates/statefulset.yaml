@@ -106,6 +106,7 @@ spec:
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
             - {name: config, mountPath: /etc/kv/config, readOnly: true}
             - {name: auth, mountPath: /etc/kv/auth, readOnly: true}
             {{- if .Values.users.secretName }}
@@ -118,6 +119,8 @@ spec:
             - {name: zone, mountPath: /etc/kv/zone, readOnly: true}
             {{- end }}
       volumes:
+        # For commands such as `kubectl exec POD -- kv export`.
+        - {name: tmp, emptyDir: {}}
         - name: config
           configMap: {name: {{ include "kv.name" . }}}
         - name: auth
