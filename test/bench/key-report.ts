@@ -44,15 +44,29 @@ export function runKeyReport({keys = 5_000_000, rounds = 3}: PartOptions): Promi
     const [quiet, during, bytes] = [median(figures.quiet), median(figures.during), median(figures.bytes)]
     printTable(
       `kv keys on ${keys} keys, beside ${RATE} requests/s`,
-      ['', 'value', 'bar'],
+      ['', 'median', 'rounds', 'bar'],
       [
-        ['seconds', figure(median(figures.seconds)), ''],
-        ['total / used_memory', (bytes / used).toFixed(3), verdict(Math.abs(bytes / used - 1) <= 0.1, 'within 10%')],
-        ['p99 without it, ms', figure(quiet), ''],
-        ['p99 while it runs, ms', figure(during), verdict(during <= 2 * quiet, 'at most doubled')],
+        ['seconds', figure(median(figures.seconds)), listed(figures.seconds), ''],
+        [
+          'total / used_memory',
+          (bytes / used).toFixed(3),
+          '',
+          verdict(Math.abs(bytes / used - 1) <= 0.1, 'within 10%'),
+        ],
+        ['p99 without it, ms', figure(quiet), listed(figures.quiet), ''],
+        [
+          'p99 while it runs, ms',
+          figure(during),
+          listed(figures.during),
+          verdict(during <= 2 * quiet, 'at most doubled'),
+        ],
       ],
     )
   })
+}
+
+function listed(values: readonly number[]): string {
+  return values.map(figure).join(' ')
 }
 
 /** At a low priority: it shares a core with the measuring client, and would run on another machine in production. */
