@@ -85,7 +85,7 @@ export async function listDatabases(
   return rows.map((row) => ({...row, keys: keys.get(row.db) ?? null}))
 }
 
-function placeOf(state: ClusterState, db: number): Omit<DatabaseRow, 'keys'> {
+export function placeOf(state: ClusterState, db: number): Omit<DatabaseRow, 'keys'> {
   const bucket = databaseBucket(state, db)
   const [, , master = -1, replicas = []] = state.ranges.find(([first, last]) => bucket >= first && bucket <= last) ?? []
   const idOf = (slot: number): string | undefined => state.members.find((member) => member.slot === slot)?.id

@@ -9,7 +9,7 @@ import {KvError} from '../../errors.ts'
 import {checkMembers} from '../check/cluster-health.ts'
 import {healthOf, shownCommand} from '../cluster/cluster-report.ts'
 import {addressOf, memberById, type ClusterState} from '../cluster/cluster-state.ts'
-import {listDatabases} from '../cluster/databases.ts'
+import {listDatabases, placeOf, type DatabaseRow} from '../cluster/databases.ts'
 import {problemsFor} from '../connection/cluster-flags.ts'
 import {ClusterLink} from '../connection/cluster-link.ts'
 import {HistoryReader} from '../events/history.ts'
@@ -30,7 +30,8 @@ const EVENTS_MAX = 100
 /** The charts leave these out. Otherwise those of an idle cluster would show the dashboard itself. */
 const OWN_COMMANDS = /^(info|latency|slowlog|cluster|config|client|hello|auth|time|select|dbsize)(\||$)/
 
-interface Details extends Pick<Frame, 'databases' | 'slowLog'> {
+interface Details extends Pick<Frame, 'slowLog'> {
+  readonly databases: readonly DatabaseRow[] | undefined
   readonly problems: readonly Problem[]
   readonly notes: readonly string[]
 }
@@ -44,7 +45,7 @@ export class Observer {
   #model: TopModel | null = null
   #events: readonly HistoryEvent[] = []
   #eventsProblem = ''
-  #details: Details = {problems: [], notes: [], databases: null, slowLog: []}
+  #details: Details = {problems: [], notes: [], databases: undefined, slowLog: []}
   /** When the details were last asked for, and the statuses of the nodes at that time. */
   #detailed = {atMs: Number.NEGATIVE_INFINITY, statuses: ''}
 
@@ -100,7 +101,7 @@ export class Observer {
           to: nameIn(state, to),
           count,
         })) ?? [],
-      databases: this.#details.databases,
+      databases: state && databasesOf(state, this.#details.databases),
       events: this.#eventsProblem || this.#events,
       slowLog: this.#details.slowLog,
       samples: [sample],
@@ -130,19 +131,10 @@ export class Observer {
     }
     const reading = Promise.all([
       checkMembers(state, this.#link, this.#flags).then(keep),
-      this.#readDatabases(state).then((databases) => keep({databases})),
+      listDatabases(state, this.#link).then((databases) => keep({databases})),
       readSlowLog(this.#poller, state.members).then((slowLog) => keep({slowLog})),
     ])
     await Promise.race([reading, sleep(isChanged ? DETAILS_WAIT_MS : 0)])
-  }
-
-  async #readDatabases(state: ClusterState): Promise<Frame['databases']> {
-    const rows = (await listDatabases(state, this.#link))?.filter(({db, keys}) => db === 0 || keys !== 0)
-    const name = (id: string | null): string => nameIn(state, id)
-    return (
-      rows?.map(({db, master, replicas, keys}) => ({db, master: name(master), replicas: replicas.map(name), keys})) ??
-      null
-    )
   }
 
   #verdictOf(state: ClusterState): Verdict {
@@ -155,6 +147,16 @@ export class Observer {
 function nameIn(state: ClusterState, id: string | null): string {
   const member = memberById(state, id)
   return member ? addressOf(member) : 'none'
+}
+
+/** Only the numbers of keys come from the rows. Masters and replicas come from the newer state, so that they agree with the rest of the frame. */
+function databasesOf(state: ClusterState, rows: Details['databases']): Frame['databases'] {
+  if (!rows) return null
+  const shown = rows.filter(({db, keys}) => db === 0 || keys !== 0)
+  return shown.map(({db, keys}) => {
+    const {master, replicas} = placeOf(state, db)
+    return {db, master: nameIn(state, master), replicas: replicas.map((id) => nameIn(state, id)), keys}
+  })
 }
 
 function requestsOf({opsPerSecond, commands}: TopNode): number | null {

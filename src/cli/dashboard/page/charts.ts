@@ -114,6 +114,13 @@ function powersOfTen(_plot: uPlot, _axis: number, _min: number, max: number): nu
   return powers.filter((_, i) => powers.length <= 5 || i % 2 === 0)
 }
 
+/** The indexes of values between two gaps. A line cannot show them, so they are drawn as dots. */
+function loneValues({data}: uPlot, series: number): number[] {
+  const values = [...data[series]!]
+  const has = (i: number): boolean => typeof values[i] === 'number'
+  return [...values.keys()].filter((i) => has(i) && !has(i - 1) && !has(i + 1))
+}
+
 /** Colours are functions, so that the next frame follows a change between light and dark. */
 function optionsOf({
   colour,
@@ -152,7 +159,8 @@ function optionsOf({
     series: [
       {},
       ...series.map((_, i) => ({
-        ...{stroke: () => themeColour(colour), width: i === 0 ? 1.75 : 1, points: {show: false}},
+        ...{stroke: () => themeColour(colour), width: i === 0 ? 1.75 : 1},
+        points: {show: false, filter: loneValues, size: 4, fill: () => themeColour(colour)},
         ...(i === 0 && {fill: () => `${themeColour(colour)}22`}),
       })),
     ],
