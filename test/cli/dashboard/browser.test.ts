@@ -119,6 +119,7 @@ test('the page fits 30 nodes, and one that is down is the first in the list', as
   const page = await Page.open(await server.listen(0))
   await page.shows('#verdict', /^At risk/)
   expect(await page.browser.evaluate('document.querySelectorAll("#nodes tbody tr").length')).toBe(30)
+  expect(await page.browser.textOf('#node-count')).toBe('30')
   expect(await page.browser.textOf('#nodes tbody tr')).toContain(addressAt(20))
   await page.checkScreens('30-nodes')
   expect(page.browser.errors).toEqual([])

@@ -66,6 +66,7 @@ const SLOW_COLUMNS: readonly Column<SlowRequest>[] = [
 export function showTables({nodes, databases, moves, events, slowLog}: Frame): void {
   // In a long list, a node in trouble must not be out of sight.
   const troubleFirst = nodes.toSorted((a, b) => Number(a.status === 'up') - Number(b.status === 'up'))
+  show('node-count', formatCount(nodes.length))
   show('nodes', table(NODE_COLUMNS, troubleFirst, 'No nodes are known.'))
   show('databases', table(DATABASE_COLUMNS, databases ?? [], 'No node has a standalone port.'))
   show('moves', table(MOVE_COLUMNS, moves, 'No bucket is moving.'))
