@@ -184,5 +184,5 @@ test('the pods of the plain manifest form a cluster', async () => {
   )
   expect(await callOnce(nodes[0]!.standalonePort, 'PING')).toMatch(/^-NOAUTH/)
   const env = {KV_NODE: `127.0.0.1:${nodes[0]!.port}`, KV_PASSWORD: 'the password'}
-  expect((await kv(['cluster', 'check', '--wait'], {env})).stdout).toContain('with 3 nodes')
+  expect((await kv(['cluster', 'check', '--wait'], {env})).stdout).toContain('of 3 nodes')
 })
