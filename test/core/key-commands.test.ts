@@ -78,6 +78,6 @@ test('bad arguments are refused', () => {
   expect(subject.run('CLUSTER', 'KEYSTATS', '9-1', query())).toEqual(error('ERR buckets are ranges such as 0-99,200'))
   expect(subject.run('CLUSTER', 'HOTKEYS', 0, query())).toEqual(error('ERR a count lasts 1 to 60000 ms'))
   expect(subject.run('CLUSTER', 'REPORT', 'failover', 'made up')).toEqual(
-    error('ERR a client may report only these kinds: backup, migration'),
+    error('ERR a client may report only these kinds: backup'),
   )
 })

@@ -22,7 +22,7 @@ export const EVENT_KINDS = {
 export type EventKind = keyof typeof EVENT_KINDS
 
 /** The kinds that a client may add, with CLUSTER REPORT. Only nodes report the others. */
-export const CLIENT_EVENT_KINDS = ['backup', 'migration'] as const satisfies readonly EventKind[]
+export const CLIENT_EVENT_KINDS = ['backup'] as const satisfies readonly EventKind[]
 
 /** What happened. */
 export interface EventFacts {

@@ -236,7 +236,7 @@ export const CLUSTER_SPEC: CommandSpec = {
       flags: ['admin', 'stale', 'no_multi'],
       group: 'cluster',
       since: '7.2.4',
-      summary: 'Adds a backup or a migration to the history of the cluster. Internal: for kv backup.',
+      summary: 'Adds a backup to the history of the cluster. Internal: for kv backup.',
       args: [
         {name: 'kind', type: 'string'},
         {name: 'text', type: 'string'},
