@@ -25,9 +25,9 @@ import type {Shard, Source} from './source.ts'
 
 const POLL_MS = 3
 const MEMBERS_MS = 100
-/** Requests are held only when the follower is about to have everything. */
-const LAG_BYTES_MAX = 4 * 1024 * 1024
-const CATCH_UP_MS = 10_000
+/** Requests are held only when the follower has applied its backlog within this time, or within a tenth of the longest pause. */
+const LAG_MS = 300
+const CATCH_UP_MS = 60_000
 
 export interface CutoverOptions {
   readonly target: Target
@@ -132,15 +132,24 @@ async function prepare(options: CutoverOptions): Promise<{shards: readonly Shard
   await runningFollower(target)
   const clients = migration.phase === 'holding' ? [] : await directClients(source, shards)
   if (clients === null || clients.length > 0) await confirm(directWarning(clients, fences))
-  let lag = 0
-  await waiter(options, performance.now() + CATCH_UP_MS)(
-    () => `the follower is ${formatBytes(lag)} behind`,
-    async () => {
-      lag = (await runningFollower(target)).shards.reduce((sum, {received, applied}) => sum + received - applied, 0)
-      return lag <= LAG_BYTES_MAX
-    },
-  )
+  await untilCaughtUp(options)
   return {shards, fenced}
+}
+
+/** It measures time, because the same number of bytes may be a few large values or many slow commands. */
+async function untilCaughtUp(options: CutoverOptions): Promise<void> {
+  const until = waiter(options, performance.now() + CATCH_UP_MS)
+  let {shards} = await runningFollower(options.target)
+  const why = (): string =>
+    `the follower is ${formatBytes(shards.reduce((sum, {received, applied}) => sum + received - applied, 0))} behind`
+  for (let tookMs = Infinity; tookMs > Math.max(LAG_MS, options.maxPauseMs / 10);) {
+    const [goals, beganMs] = [shards, performance.now()]
+    await until(why, async () => {
+      ;({shards} = await runningFollower(options.target))
+      return shards.every(({applied, received}, i) => applied >= Math.min(received, goals[i]?.received ?? 0))
+    })
+    tookMs = performance.now() - beganMs
+  }
 }
 
 function directWarning(clients: readonly DirectClient[] | null, fences: boolean): string {
