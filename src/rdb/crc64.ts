@@ -42,7 +42,8 @@ function addWords(t: BigUint64Array, sum: DataView, words: DataView, from: numbe
 }
 
 export class Crc64 {
-  readonly #sum = new DataView(new ArrayBuffer(CRC_BYTES))
+  readonly #bytes = Buffer.allocUnsafe(CRC_BYTES).fill(0)
+  readonly #sum = new DataView(this.#bytes.buffer, this.#bytes.byteOffset, CRC_BYTES)
 
   add(bytes: Buffer, from = 0, end = bytes.length): this {
     const [sum, words, rest] = [this.#sum, viewOf(bytes), end - ((end - from) % 8)]
@@ -55,6 +56,6 @@ export class Crc64 {
 
   /** As it is stored: little-endian. */
   digest(): Buffer {
-    return Buffer.from(this.#sum.buffer.slice(0))
+    return Buffer.from(this.#bytes)
   }
 }

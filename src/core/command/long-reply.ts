@@ -5,12 +5,15 @@
 import {REPLY_BYTES_MAX} from '../../constants.ts'
 import {ReplyTooLargeError, ReplyWriter} from '../../resp/reply-writer.ts'
 
-/** A piece is complete when it has so many bytes; a writer begins with 64 KB. */
+/** A piece is complete when it has so many bytes; after the first one a writer has 64 KB. */
 const PIECE_BYTES = 60 * 1024
+/** Some jobs, such as DUMP, often have a short reply. Large buffers would cost them several times as much as their work. */
+const FIRST_BYTES = 256
+const COPIED_BYTES_MAX = 2 * 1024
 
 export class LongReply {
   /** Where the elements are written. */
-  readonly out = new ReplyWriter()
+  readonly out = new ReplyWriter(FIRST_BYTES)
   #pieces: Buffer[] = []
   #bytes = 0
   #isTooLarge = false
@@ -34,7 +37,7 @@ export class LongReply {
   begin(head: (out: ReplyWriter) => void): void {
     this.#cut()
     head(this.out)
-    this.#pieces.unshift(this.out.take())
+    this.#pieces.unshift(this.#take())
   }
 
   /** The whole reply; null if no client is sent so much. */
@@ -49,7 +52,15 @@ export class LongReply {
   }
 
   #cut(): void {
-    if (this.out.pos > 0) this.#keep(this.out.take())
+    if (this.out.pos > 0) this.#keep(this.#take())
+  }
+
+  #take(): Buffer {
+    const {out} = this
+    if (out.pos > COPIED_BYTES_MAX) return out.take()
+    const piece = Buffer.from(out.buf.subarray(0, out.pos))
+    out.rewind(0)
+    return piece
   }
 
   #keep(piece: Buffer): void {

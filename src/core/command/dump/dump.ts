@@ -5,12 +5,13 @@ import {NO_EXPIRY} from '../../keyspace/node.ts'
 import {FREQUENCY_MAX} from '../../keyspace/usage.ts'
 import {isKeyTooLong} from '../access.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../context.ts'
-import {startSteps} from '../generator-job.ts'
+import {startSteps, type Steps} from '../generator-job.ts'
 import {HeldKey} from '../held-key.ts'
 import {EXPIRE_AT_MAX_MS} from '../keys/expire-time.ts'
 import {bytesIn, dumpRdb} from './rdb-dump.ts'
 import {DumpJob} from './records-dump.ts'
 import {startRestore} from './restore-job.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context} from '../context.ts'
 
 const CRLF = Buffer.from('\r\n')
@@ -20,17 +21,19 @@ export function dump(c: Context): void {
   if (c.lookupRead(1) === 0) return c.out.null()
   if (levelRefusal(c.engine, LEVEL_RDB) !== null) return c.engine.startJob(c, new DumpJob(c))
   const dumping = dumpRdb(new HeldKey(c, 1), c.expiredAt)
-  startSteps(c, {isReadOnly: true}, function* (out) {
-    const pieces = yield* dumping
-    if (pieces === null) return out.null()
-    out.raw(Buffer.from(`$${bytesIn(pieces)}\r\n`))
-    // Each piece is freed when it is copied.
-    for (let piece = pieces.shift(); piece !== undefined; piece = pieces.shift()) {
-      out.raw(piece)
-      yield piece.length / BYTES_PER_COST
-    }
-    out.raw(CRLF)
-  })
+  startSteps(c, {isReadOnly: true}, (out) => writePayload(dumping, out))
+}
+
+function* writePayload(dumping: Steps<Buffer[] | null>, out: ReplyWriter): Steps {
+  const pieces = yield* dumping
+  if (pieces === null) return out.null()
+  out.raw(Buffer.from(`$${bytesIn(pieces)}\r\n`))
+  // Each piece is freed when it is copied.
+  for (let piece = pieces.shift(); piece !== undefined; piece = pieces.shift()) {
+    out.raw(piece)
+    yield piece.length / BYTES_PER_COST
+  }
+  out.raw(CRLF)
 }
 
 interface RestoreArguments {

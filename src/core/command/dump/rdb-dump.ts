@@ -20,22 +20,24 @@ export function* dumpRdb(key: HeldKey, expiredAt: number): Steps<Buffer[] | null
   }
   const [out, crc] = [new RdbOutput(), new Crc64()]
   const pieces: Buffer[] = []
-  function* seal(): Steps {
-    for (let rest = out.take(); rest.length > 0; rest = rest.subarray(STEP_BYTES)) {
-      const piece = rest.subarray(0, STEP_BYTES)
-      pieces.push(piece)
-      crc.add(piece)
-      yield piece.length / CRC64_BYTES_PER_COST
-    }
-  }
   out.byte(writer.type)
   for (const cost of writer.write(out)) {
     yield cost
-    if (out.size >= STEP_BYTES) yield* seal()
+    if (out.size >= STEP_BYTES) yield* seal(out, crc, pieces)
   }
-  yield* seal()
+  yield* seal(out, crc, pieces)
   pieces.push(footOf(writer.version, crc))
   return pieces
+}
+
+/** Moves what was written to `pieces`, and adds it to the checksum. */
+function* seal(out: RdbOutput, crc: Crc64, pieces: Buffer[]): Steps {
+  for (let rest = out.take(); rest.length > 0; rest = rest.subarray(STEP_BYTES)) {
+    const piece = rest.subarray(0, STEP_BYTES)
+    pieces.push(piece)
+    crc.add(piece)
+    yield piece.length / CRC64_BYTES_PER_COST
+  }
 }
 
 export function bytesIn(pieces: readonly Buffer[]): number {
