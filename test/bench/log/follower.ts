@@ -91,8 +91,7 @@ async function writeSteadily(port: number, seconds: number, batches: readonly Bu
 async function measure(source: Server, copy: Copy, seconds: number): Promise<number[]> {
   const [batches, lags] = [makeBatches(), [] as number[]]
   const end = (): Promise<number> => offsetIn(source.port, 'master_repl_offset')
-  const cpu = (): number => sum(copy.pids.map(cpuUs))
-  const [firstOffset, firstCpuUs, beganMs] = [await end(), cpu(), performance.now()]
+  const [firstOffset, firstCpuUs, beganMs] = [await end(), copy.pids.map(cpuUs), performance.now()]
   const writing = writeSteadily(source.port, seconds, batches)
   while ((await Promise.race([writing, sleep(SAMPLE_MS, null)])) === null) {
     const applied = await copy.applied()
@@ -102,7 +101,8 @@ async function measure(source: Server, copy: Copy, seconds: number): Promise<num
   await waitFor('it has applied all', async () => (await copy.applied()) >= lastOffset, PATIENCE)
   const msOf = (bytes: number): number => (bytes * tookMs) / (lastOffset - firstOffset)
   const lateMs = performance.now() - beganMs - tookMs
-  return [(1000 * writes) / tookMs, msOf(median(lags)), msOf(Math.max(...lags)), lateMs, (cpu() - firstCpuUs) / writes]
+  const costs = copy.pids.map((pid, i) => (cpuUs(pid) - firstCpuUs[i]!) / writes)
+  return [(1000 * writes) / tookMs, msOf(median(lags)), msOf(Math.max(...lags)), lateMs, Math.max(...costs), sum(costs)]
 }
 
 export async function runFollower({isQuick, only}: PartOptions): Promise<void> {
@@ -122,7 +122,7 @@ export async function runFollower({isQuick, only}: PartOptions): Promise<void> {
   }
   printTable(
     `Following Valkey for ${seconds} s, each with its log`,
-    ['', 'writes a second', 'median lag, ms', 'largest', 'at the end', 'CPU for a write, µs', 'ratio'],
+    ['', 'writes a second', 'median lag, ms', 'largest', 'at the end', 'µs a write: busiest process', 'all', 'ratio'],
     ways.map(([name], i) => [name, ...[...rows[i]!, rows[i]!.at(-1)! / rows[0]!.at(-1)!].map((one) => figure(one))]),
   )
 }
