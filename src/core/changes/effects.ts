@@ -213,7 +213,10 @@ export class Effects extends RecordFeed {
 
   /** The key's time has come. */
   expire(bucket: number, node: number): void {
-    if (!this.mayExpire(bucket)) return
+    if (this.mayExpire(bucket)) this.deleteExpired(bucket, node)
+  }
+
+  deleteExpired(bucket: number, node: number): void {
     if (!this.keyspace.tags.isReceipt(node)) this.expiredKeys++
     this.#deleteAs(EVENT_EXPIRED, 'expired', bucket, node)
   }

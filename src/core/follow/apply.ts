@@ -26,7 +26,7 @@ import {CROSSES_DATABASES, IS_READ_ONLY, IS_WRITE, MAY_REPLICATE, RUNS_SCRIPT} f
 import {Context, ERR_OUT_OF_MEMORY, ERR_SYNTAX} from '../command/context.ts'
 import {NO_DATABASE, reachOf} from '../database/indexes.ts'
 import {tagKeys} from '../database/tagging.ts'
-import {TYPE_STRING, typeOf} from '../keyspace/node.ts'
+import {TYPE_STRING, expireAt, typeOf} from '../keyspace/node.ts'
 import {Session} from '../session.ts'
 import {stringBytes} from '../types/string/string-access.ts'
 import type {Command} from '../command/command.ts'
@@ -133,12 +133,22 @@ class Batch {
     if (!command.acceptsArity(request.argc) || !this.#mayRun(command)) return 'kv cannot replay this command'
     if (database !== null) tagKeys(command, request, database.prefix)
     else if (command.firstKey !== 0 && bucketOfKeys(command, request) !== c.bucket) return 'a key is of another bucket'
+    if (this.#expireInstead(command)) return null
     const start = out.pos
     engine.runInScript(c, command)
     if (out.pos > start && out.buf[start] === MINUS) return out.buf.toString('latin1', start + 1, out.pos - 2)
     if (this.#isReading) this.count++
     else out.rewind(start)
     return null
+  }
+
+  /** The source sends the expiry of a key as its deletion. Subscribers on kv must still hear `expired`. */
+  #expireInstead({fullName}: Command): boolean {
+    const c = this.#c
+    const node = c.argc === 2 && (fullName === 'del' || fullName === 'unlink') ? c.peek(1) : 0
+    if (node === 0 || expireAt(c.keyspace.memory, node) > c.now) return false
+    c.effects.deleteExpired(c.bucket, node)
+    return true
   }
 
   /** It must stay within the bucket. */

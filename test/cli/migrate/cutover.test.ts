@@ -88,6 +88,14 @@ test('blocked clients, subscribers, scripts and open transactions go through the
   expect(phases).toEqual(['copying', 'following', 'holding', 'done'])
 })
 
+test('a subscriber on kv hears that a key has expired, though the old server sends a DEL', async () => {
+  const {old, kv} = await following({'notify-keyspace-events': 'Egx'})
+  const listener = await connectTo(kv.plain)
+  await listener.call('PSUBSCRIBE', '__keyevent@0__:*')
+  await pipeline(await connectTo(old), lines('SET deleted 1', 'DEL deleted', 'SET session 1 PX 1'))
+  expect(String(await listener.replies(3))).toMatch(/:del\r.*deleted.*:expire\r.*:expired\r.*session/s)
+})
+
 test('a write whose connection to the old server breaks is not sent again', async () => {
   const {old, kv} = await following()
   const client = await connectTo(kv.plain)
