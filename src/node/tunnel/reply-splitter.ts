@@ -63,9 +63,10 @@ export class ReplySplitter {
   /** Gives the whole replies that `ReplySink.replies` got, one by one. */
   static eachReply(bytes: Buffer, from: number, to: number, sink: ReplySink): void {
     const splitter = new ReplySplitter(sink)
-    for (let at = from, end = 0; at < to; at = end) {
-      end = splitter.#endOfReply(bytes, at, to)
+    for (let at = from; at < to;) {
+      const end = splitter.#endOfReply(bytes, at, to)
       sink.longReply([bytes.subarray(at, end)])
+      at = end
     }
   }
 
