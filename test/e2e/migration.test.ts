@@ -114,7 +114,7 @@ test('applications move from Sentinel to kv one by one, and the cutover costs th
   process.kill(old.master.pid, 'SIGKILL')
   await waitFor(
     'the replica is promoted',
-    async () => (await callOnce(old.replica.port, 'ROLE')).includes('master'),
+    async () => (await callOnce(old.replica.port, 'ROLE').catch(() => '')).includes('master'),
     PATIENT,
   )
   await allWork()
