@@ -3,7 +3,6 @@ import {defineConfig} from 'vitest/config'
 import {FileTimes} from './test/support/runner/file-times.ts'
 import {LeftOut} from './test/support/runner/left-out.ts'
 import {NATIVE_SOURCE} from './test/support/runner/native-source.ts'
-import {FirstTries, RETRY} from './test/support/runner/retry.ts'
 import {currentTier, filesOf, FILTERS, TAGS} from './test/support/runner/tiers.ts'
 
 const tier = currentTier()
@@ -20,10 +19,9 @@ export default defineConfig({
     globalSetup: ['fresh-build', 'compile-cache', 'temp-folder'].map((name) => `test/support/runner/${name}.ts`),
     setupFiles: ['test/support/runner/seed-properties.ts'],
     server: NATIVE_SOURCE,
-    retry: RETRY,
     // Whatever the terminal is from which they are started.
     env: {TERM: 'xterm', NO_COLOR: ''},
-    reporters: [tier ? 'minimal' : 'default', new FirstTries(), new LeftOut(), new FileTimes()],
+    reporters: [tier ? 'minimal' : 'default', new LeftOut(), new FileTimes()],
     disableConsoleIntercept: true,
     testTimeout: 60_000,
     hookTimeout: 60_000,
