@@ -18,6 +18,7 @@
  *      the record PARTS, in savefiles of format 5 and logs of format 3; DUMP and FUNCTION DUMP give Redis' payloads; the command KVLOAD;
  *      the entry `events`, stamps on entries, and the history in snapshots of the map;
  *      the entry `migration`, and the commands KVFOLLOW and KVAPPLY
+ *   8  the entries `stopping`, `away` and `cluster-stop`: a node that restarts stays a member
  *
  * A process announces its highest level in its incarnation, because that is the only field that level 1 nodes pass on unchanged everywhere: hello, join, map
  * and snapshot. Their incarnations have 16 digits. Later ones have four more, which are the level.
@@ -27,7 +28,7 @@ import {assert} from './assert.ts'
 /** The level of everything that says nothing of levels. */
 export const LEVEL_FIRST = 1
 /** The highest level that this kv can work at. */
-export const FEATURE_LEVEL = 7
+export const FEATURE_LEVEL = 8
 
 /** From this level on, records of PARTS are written (record/op.ts). */
 export const LEVEL_PACKED_PARTS = 7

@@ -1,6 +1,6 @@
 # Three nodes on one machine. From this folder:
 #
-#   docker build -f Dockerfile -t kv:0.7.0 ../..
+#   docker build -f Dockerfile -t kv:0.8.0 ../..
 #   printf 'KV_PASSWORD=%s\nKV_SECRET=%s\n' "$(openssl rand -hex 24)" "$(openssl rand -hex 32)" > .env && chmod 600 .env
 #   docker compose up --detach --wait
 #   docker compose exec kv1 kv cluster check
@@ -9,7 +9,7 @@
 name: kv
 
 x-node: &node
-  image: kv:0.7.0
+  image: kv:0.8.0
   pull_policy: never
   command: [node, start, --bootstrap-expect, '3', --join, 'kv1:7379,kv2:7379,kv3:7379']
   restart: unless-stopped

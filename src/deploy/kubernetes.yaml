@@ -70,7 +70,7 @@ spec:
                   matchLabels: {app: kv}
       containers:
         - name: kv
-          image: kv:0.7.0
+          image: kv:0.8.0
           env:
             - name: KV_ANNOUNCE
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
