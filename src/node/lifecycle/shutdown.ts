@@ -16,6 +16,7 @@
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {KvError} from '../../errors.ts'
+import {redirectClients, type RedirectParts} from './redirect-clients.ts'
 import type {ShutdownOptions} from '../../core/host.ts'
 import type {NodeLog} from '../log.ts'
 import type {NodeExit} from '../options.ts'
@@ -24,8 +25,6 @@ import type {NodeExit} from '../options.ts'
 const DRAIN_MS = 10_000
 const CLOSE_MS = 5_000
 const POLL_MS = 5
-/** How long a node that has left tells clients where their buckets are. */
-const LINGER_MS = 2_000
 /** Clients that connected and requests that were sent before one could know of the stop lie in the kernel: time to serve them. */
 const QUIET_MS = 20
 const ARRIVED_MS = 250
@@ -37,9 +36,8 @@ export interface StopOrder extends ShutdownOptions {
   readonly isInPlace?: boolean
 }
 
-export interface ShutdownParts {
+export interface ShutdownParts extends RedirectParts {
   readonly log: NodeLog
-  stopListening(): void
   listenAgain(): Promise<void>
   /**
    * Gives all buckets to other nodes and leaves the cluster; false if this is the last node. Absent outside of a cluster. `maySave`: its data, if nobody can take
@@ -78,9 +76,6 @@ export interface ShutdownParts {
   hasSaved(): boolean
   cancelSave(): void
   keyCount(): number
-  /** Ends each connection when its replies are sent; `isNow` cuts them. */
-  closeClients(isNow: boolean): void
-  clientCount(): number
   /** Statistics stop, locks are given back: the last things. `isOver`: in good order; a cluster whose last node this was has ended. */
   finish(isOver: boolean): Promise<void>
 }
@@ -204,12 +199,7 @@ export class Shutdown {
   /** The buckets are with others. Clients are told so for a while, then sent away; there is nothing to save. */
   async #goodbye(cause: string): Promise<NodeExit> {
     const parts = this.#parts
-    await this.#until(() => parts.clientCount() === 0, LINGER_MS)
-    parts.stopListening()
-    parts.closeClients(this.#isHasty)
-    await this.#until(() => parts.clientCount() === 0, CLOSE_MS)
-    parts.closeClients(true)
-    await this.#until(() => parts.clientCount() === 0, CLOSE_MS)
+    await redirectClients(parts, {isForced: () => this.#isHasty, until: (isDone, ms) => this.#until(isDone, ms)})
     await parts.finish(false)
     const exit = {exitCode: 0, reason: `${cause}; all buckets are with other nodes`}
     this.#isOver = true
