@@ -109,6 +109,8 @@ export const ELECTION_TIMEOUT_MS = 300
 export const ACK_TIMEOUT_MS = 1_000
 /** A proposal whose effect is not seen is made again after this. */
 export const PROPOSAL_RETRY_MS = 250
+/** By default the cluster waits this long for a node that restarts, and then rebuilds its copies elsewhere. */
+export const AWAY_MS = 5 * 60_000
 /** Bytes of images on the way to one peer. */
 export const SYNC_WINDOW_BYTES = 512 * 1024
 /** Copies of a bucket beside its master that may be wished for. */

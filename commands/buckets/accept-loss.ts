@@ -7,6 +7,7 @@ import {findMember, memberName, requireBuckets} from '../../src/cli/cluster/clus
 import {confirm} from '../../src/cli/input/confirm.ts'
 import {amountOf} from '../../src/cli/framework/flags.ts'
 import {requireTarget} from '../../src/cli/buckets/move.ts'
+import {findStale} from '../../src/cli/buckets/stale-copies.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {acceptLoss, heirOf, lostAmong} from '../../src/cli/node/remove.ts'
 import {formatCount} from '../../src/cli/input/units.ts'
@@ -19,6 +20,7 @@ export default class BucketsAcceptLoss extends BaseCommand {
     CLUSTERDOWN until you decide. This command declares the data gone. It affects only lost buckets.
 
     If a node with the data is still running somewhere, or a savefile or log has the data, restore from that instead.
+    If a node has an older copy, see \`kv buckets use-stale\`.
   `
   static override examples = [
     '<%= config.bin %> buckets accept-loss 0-99,200',
@@ -51,7 +53,9 @@ export default class BucketsAcceptLoss extends BaseCommand {
       const to = flags.to === undefined ? heirOf(state) : requireTarget(state, findMember(state, flags.to).id)
       const count = buckets.length === 1 ? '1 bucket' : `${formatCount(buckets.length)} buckets`
       const text = formatBuckets(buckets)
-      await confirm({text: `The data of ${count} will be lost permanently.`, isGiven: flags.yes})
+      const hasStale = (await findStale(state, buckets, link.access)).length > 0
+      const better = hasStale ? ' Some have stale copies, which `kv buckets use-stale` would keep.' : ''
+      await confirm({text: `The data of ${count} will be lost permanently.${better}`, isGiven: flags.yes})
       await untilInterrupted((signal) => acceptLoss(link, {buckets, text, nodeId: to.id}, {timeoutMs, signal}))
       this.print(`${count} started again on ${memberName(to)}, empty.`)
       return {accepted: buckets.length, buckets: text, to: to.id}

@@ -35,6 +35,7 @@ export default class NodeStart extends NodeCommand {
   static override description = prose`
     Redis clients can connect as soon as it has started. Ctrl-C or SIGTERM stops it gracefully: it hands its buckets to other
     nodes, sends the replies that it owes, writes its savefile if it has one, and exits 0. A second signal skips the handover.
+    With --on-stop restart it hands over only its masters, and keeps its copies for its return.
 
     Each flag is also an environment variable (--max-memory is KV_MAX_MEMORY) and a directive of the --config file. Flags win
     over variables, and variables win over the file.
@@ -160,6 +161,18 @@ export default class NodeStart extends NodeCommand {
       max: REPLICAS_MAX,
       description: 'Refuse writes (NOREPLICAS) to buckets that have fewer in-sync replicas than this.',
     }),
+    'on-stop': Flags.option({
+      options: ['leave', 'restart'] as const,
+      default: 'leave' as const,
+      description:
+        'What SIGTERM and Ctrl-C mean. leave: hand all buckets to other nodes and leave the cluster. restart: stay a member and move no data.',
+    })(),
+    'max-away': Flags.string({
+      default: '5m',
+      helpValue: 'time',
+      description:
+        'How long the cluster waits for this node when it restarts, before it rebuilds its copies elsewhere.',
+    }),
     'voter-only': Flags.boolean({description: 'Vote in the cluster, but hold no data.'}),
     'accept-loss': Flags.boolean({
       description: 'If this node had the only copy of some buckets and lost it, continue with those buckets empty.',
@@ -267,6 +280,8 @@ interface StartFlags extends NodeFlags {
   readonly replicas: number | undefined
   readonly fsync: FsyncMode | undefined
   readonly 'min-replicas': number
+  readonly 'on-stop': 'leave' | 'restart'
+  readonly 'max-away': string
   readonly 'voter-only': boolean
   readonly 'accept-loss': boolean
   readonly 'max-memory': string
@@ -307,6 +322,8 @@ function nodeOptions(flags: StartFlags): NodeOptions {
     ...(flags.fsync !== undefined && {fsync: flags.fsync}),
     ...sentinelOptions(flags),
     minReplicas: flags['min-replicas'],
+    onStop: flags['on-stop'],
+    maxAwayMs: Math.ceil(amountOf('milliseconds', 'max-away', flags['max-away'])),
     isVoterOnly: flags['voter-only'],
     acceptsLoss: flags['accept-loss'],
     maxMemoryBytes: memoryLimit(flags['max-memory']),

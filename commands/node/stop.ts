@@ -12,6 +12,9 @@ import {prose} from '../../src/cli/framework/help-text.ts'
 import {stopNode, type StopResult} from '../../src/cli/node/stop.ts'
 import {counted} from '../../src/cli/input/units.ts'
 
+const NO_RESTART = 'That was a plain stop, not a restart'
+const NEEDED = 'Start it again soon, with the same data dir'
+
 export default class NodeStop extends BaseCommand {
   static override summary = 'Stop a node gracefully.'
   static override description = prose`
@@ -19,11 +22,16 @@ export default class NodeStop extends BaseCommand {
     the other nodes. The last node of a cluster keeps them in its data dir, and writes its savefile if it has one. The
     cores of one \`kv node start --cores\` stop together, whichever one you name.
 
+    With --restart the node hands over only its masters. It stays a member and keeps its copies on disk, and on its return it
+    gets only what has changed. The command refuses (exit code 6) if the cluster would lose its majority or a bucket's last
+    copy, unless you add --yes.
+
     If the last node holds keys and has neither a data dir nor a savefile, stopping it loses the keys. The command then
     refuses (exit code 6) unless you add --yes.
   `
   static override examples = [
     '<%= config.bin %> node stop 127.0.0.1:7379',
+    {description: 'To start it again soon:', command: '<%= config.bin %> node stop 127.0.0.1:7379 --restart'},
     {description: 'By id prefix:', command: '<%= config.bin %> node stop ab12 -n 10.0.0.7:7379'},
     {description: 'Even if its data is lost:', command: '<%= config.bin %> node stop 127.0.0.1:7379 --yes'},
   ]
@@ -35,7 +43,8 @@ export default class NodeStop extends BaseCommand {
   }
   static override flags = {
     ...clusterFlags,
-    yes: Flags.boolean({char: 'y', description: 'Stop it even if its data is lost.'}),
+    restart: Flags.boolean({description: 'The node will return: keep it a member, and move no data.'}),
+    yes: Flags.boolean({char: 'y', description: 'Stop it even if its data is lost, or if its restart stops service.'}),
     timeout: Flags.string({default: '60s', helpValue: 'time', description: 'How long to wait for the node to stop.'}),
   }
 
@@ -48,19 +57,21 @@ export default class NodeStop extends BaseCommand {
       const result = await stopNode({
         address,
         access: readAccess(flags),
+        isRestart: flags.restart,
         isForced: flags.yes,
         timeoutMs: amountOf('milliseconds', 'timeout', flags.timeout),
         onWait: (waitedMs) => progress.update(() => `Stopping ${name}, ${(waitedMs / 1000).toFixed(0)} s`),
       })
       progress.done()
       this.print(`${name} has ${outcomeText(result)}.`)
+      if (result.note !== null) this.note(`${result.outcome === 'left' ? NO_RESTART : NEEDED}: ${result.note}.`)
       return {node: name, stopped: true, ...result, saveFile: result.saveFile ?? null}
     } finally {
       progress.done()
     }
   }
 
-  async #choose(flags: ConnectFlags): Promise<string> {
+  async #choose(flags: ConnectFlags & {readonly restart?: boolean}): Promise<string> {
     requirePerson('The node', 'kv node stop 127.0.0.1:7379')
     const state = await withCluster(flags, (link) => link.state())
     const node = await askChoice(
@@ -69,8 +80,8 @@ export default class NodeStop extends BaseCommand {
     )
     const others = state.members.filter((member) => !member.isDown && addressOf(member) !== node).length
     const heirs = others === 0 ? 'It is the last one.' : `Its buckets go to the other ${counted(others, 'node')}.`
-    await askWhether(`Stop ${node}? ${heirs}`)
-    this.note(sameCommand(['node', 'stop', node]))
+    await askWhether(`Stop ${node}? ${flags.restart ? 'It stays a member.' : heirs}`)
+    this.note(sameCommand(['node', 'stop', node, ...(flags.restart ? ['--restart'] : [])]))
     return node
   }
 }
@@ -81,7 +92,10 @@ async function whereIs(text: string, flags: ConnectFlags): Promise<Address> {
   return withCluster(flags, async (link) => findMember(await link.state(), text))
 }
 
-function outcomeText({heirs, saveFile}: StopResult): string {
+function outcomeText({heirs, saveFile, outcome, note}: StopResult): string {
+  if (outcome === 'away') return 'stopped for a restart; it stays a member, and its replicas serve its buckets'
+  if (outcome === 'cluster') return 'stopped with the rest of its cluster; its buckets are in its data dir'
+  if (outcome === 'in-place' && note !== null) return 'stopped; it stays a member, and its buckets are in its data dir'
   if (heirs > 0)
     return `left its cluster and stopped; its buckets are on ${heirs === 1 ? 'the other node' : `the ${heirs} other nodes`}`
   return saveFile === undefined ? 'stopped' : `stopped; its keys are in ${saveFile}`

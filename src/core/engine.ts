@@ -10,6 +10,7 @@
  */
 import {keyBucket} from '../base/crc16.ts'
 import {Prng} from '../base/prng.ts'
+import {AWAY_MS} from '../constants.ts'
 import {Context, DONE, PARKED, WAITING} from './command/context.ts'
 import {IS_ADMIN, IS_READ_ONLY, IS_SKIP_MONITOR, IS_WRITE, RUNS_SCRIPT, USES_DATABASE} from './command/command.ts'
 import {CommandTable} from './command/command-table.ts'
@@ -135,6 +136,8 @@ export class Engine {
   readonly backups: Backups = new Backups(this)
   /** A write to a bucket with fewer in-sync copies beside the master's is refused; 0 = none is. */
   minReplicas = 0
+  /** How long the cluster waits for this node when it restarts. */
+  maxAwayMs = AWAY_MS
   /** What was set of config-idle.ts. */
   readonly idleSettings = new Map<string, string>()
   /** Why this node cannot write what its cluster agrees on, and what to do; '' = it can. It has no vote meanwhile. */
@@ -188,7 +191,7 @@ export class Engine {
     this.tracking = new Tracking(this, this.effects.watches)
     this.roles.onLeft = (bucket) => this.effects.watches.bucketLeft(bucket)
     this.eviction = new Eviction(this.effects, this.random.fork(), this.roles, this.pause)
-    this.eviction.spare = () => this.cluster?.replica.forgetStale() ?? false
+    this.eviction.spare = () => this.cluster?.bucketRoles.stale.makeRoom() ?? false
     this.expiry = new Expiry(this.effects, this.roles, this.pause)
     this.defrag = new Defrag(this.keyspace)
     this.#context = new Context(this, this.effects)

@@ -97,6 +97,10 @@ export interface ShutdownOptions {
   readonly mode: 'default' | 'save' | 'nosave'
   readonly isNow: boolean
   readonly isForced: boolean
+  /** `restart`: the node stays a member, and will return. `cluster`: all nodes stop in place. Absent: it leaves its cluster. */
+  readonly kind?: 'restart' | 'cluster'
+  /** The client gets a reply at the end, which says what has become of the node's buckets. */
+  readonly wantsReport?: boolean
 }
 
 /** What ACL LOAD reads and ACL SAVE writes. Its text has one character for each byte. */

@@ -62,7 +62,8 @@ export interface ClusterPort {
 
 /** While a node waits with --bootstrap-expect: what it tells other nodes, and what it tells people. */
 export interface BootstrapWait {
-  readonly waiter: object
+  /** Absent: it remembers a cluster, so no other may be created with it. */
+  readonly waiter?: object
   readonly reason: string
 }
 
@@ -112,6 +113,7 @@ export interface ServerPort {
   readonly bootstrap: BootstrapWait | null
   readonly sentinel: SentinelWatch
   minReplicas: number
+  maxAwayMs: number
   unpause(): void
   leave(session: Session): void
 }

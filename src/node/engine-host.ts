@@ -39,7 +39,7 @@ export interface HostParts {
   readonly dataLog: DataLog | null
   readonly journal: JournalFolder | null
   /** A client sent SHUTDOWN. Resolves with an error text if the node goes on. */
-  readonly shutdown: (options: ShutdownOptions) => Promise<string | null>
+  readonly shutdown: (options: ShutdownOptions) => Promise<{readonly error: string} | {readonly report: string}>
 }
 
 export class EngineHost implements Host {
@@ -112,9 +112,11 @@ export class EngineHost implements Host {
     if (options.mode === 'save' && !saver && !journal?.isOn) return journal ? NO_LOG : NO_SAVEFILE
     const connection = server.find(session)
     if (connection) connection.awaitsStop = true
-    void this.#live.shutdown(options).then((error) => {
+    void this.#live.shutdown(options).then((result) => {
       if (connection) connection.awaitsStop = false
-      if (error !== null) this.complete(session, (out) => out.error(error))
+      if ('error' in result) return this.complete(session, (out) => out.error(result.error))
+      if (options.wantsReport) this.complete(session, (out) => out.simple(result.report))
+      connection?.end()
     })
     return null
   }

@@ -27,8 +27,9 @@ import {JournalFolder} from './journal/journal-folder.ts'
 import {listenForPeers} from './cluster/peer-port.ts'
 import {announced, tryPort} from './listen.ts'
 import {loadContent, requireNoLoad} from './lifecycle/load-content.ts'
+import {announceStop, withdraw} from './cluster/planned-stop.ts'
 import {outlives} from './cluster/leave-cluster.ts'
-import {DATABASES_DEFAULT} from '../constants.ts'
+import {AWAY_MS, DATABASES_DEFAULT} from '../constants.ts'
 import {SILENT_LOG} from './log.ts'
 import {driverOptionsOf, openStore} from './cluster/driver-options.ts'
 import {tuneRuntime} from './runtime/v8-flags.ts'
@@ -41,7 +42,7 @@ import type {ContentLoaded} from './lifecycle/load-content.ts'
 import {ClientServer} from './clients/server.ts'
 import {beginUsers, bringsUsers, warnOfUsersFile} from './security/startup-access.ts'
 import {Certificates} from './tls/certificates.ts'
-import {Shutdown} from './lifecycle/shutdown.ts'
+import {Shutdown, type ShutdownParts} from './lifecycle/shutdown.ts'
 import {Ticker} from './runtime/ticker.ts'
 import {noteServing} from './security/exposure.ts'
 import {NEEDS_PASSWORD} from '../core/cluster/map/password.ts'
@@ -62,6 +63,7 @@ const LOG_NODE_DIR = 'node'
 /** In the data dir: what SAVE and BGSAVE write without --save-file. No start reads it by itself. */
 const DUMP_FILE = 'dump.save'
 const LOOPBACK = '127.0.0.1'
+const CLUSTER_STOP: ShutdownOptions = {mode: 'default', isNow: false, isForced: false, kind: 'cluster'}
 const ERR_STARTING = 'ERR the node is still starting and has nothing to hand over or save: end its process with SIGTERM'
 
 /** Starts a node; resolves when it serves. `supervisor`: of one that is a core. Errors: KvError of the data dir, the savefile, the port. */
@@ -105,10 +107,13 @@ async function startWith(
   const disks = disksOf(options, nodeId, dataDir, log)
   const {saver, dumper} = makeSavers(options, disks.journal && dataDir, log, engine, host)
   const failed = (error: Error): void => void shutdown.fail(error.message)
+  const started = Promise.withResolvers<void>()
   const driverOptions = {
     ...driverOptionsOf(options, nodeId, dataDir, engine, failed),
     ...disks,
     saver: dumper,
+    stopsWithCluster: () =>
+      void started.promise.then(() => shutDownFor(parts, shutdown, CLUSTER_STOP, 'the cluster stops')),
     certificates,
   }
   const driver = new ClusterDriver(engine, driverOptions, stored, log)
@@ -117,13 +122,14 @@ async function startWith(
   const phase = {isServing: false}
   const watched = {engine, phase: () => ({...phase, isStopping: shutdown.isStopping}), clients: server.connections}
   const admin = options.adminPort === undefined ? null : new Admin(watched, certificates)
-  const parts = {engine, server, ticker, saver, dumper, dataDir, driver, admin, certificates, supervisor}
-  const shutdown = makeShutdown(log, parts)
+  const parts: Parts = {engine, server, ticker, saver, dumper, dataDir, driver, admin, certificates, supervisor}
+  const shutdown = makeShutdown(log, parts, options)
   supervisor?.attach(controlOf(engine, shutdown, admin))
   host.connect({
     ...{server, ticker, saver, dumper, ...disks},
     meet: (address) => driver.meet(address),
-    shutdown: (wanted) => (phase.isServing ? shutDownFor(shutdown, wanted, supervisor) : Promise.resolve(ERR_STARTING)),
+    shutdown: (wanted) =>
+      phase.isServing ? shutDownFor(parts, shutdown, wanted) : Promise.resolve({error: ERR_STARTING}),
   })
   let keysLoaded: number
   try {
@@ -148,6 +154,7 @@ async function startWith(
   }
   serve(server, engine)
   phase.isServing = true
+  started.resolve()
   warnOfUsersFile(engine, log)
   warnOfOverrides(engine, log)
   noteServing(log, options, engine.users, {nodeId, port: server.ports.port, keys: engine.keyspace.keyCount})
@@ -214,18 +221,22 @@ async function loadAll(
   return {loaded: await loadSaved(saver, driver.rejoin.length === 0, driver.isNewcomer), content}
 }
 
-/** For a client that sent SHUTDOWN: an error text if the node goes on. */
+/** For SHUTDOWN, and for a cluster stop. Resolves to an error if the node goes on. */
 async function shutDownFor(
+  {engine, supervisor}: Parts,
   shutdown: Shutdown,
   options: ShutdownOptions,
-  supervisor: Supervisor | undefined,
-): Promise<string | null> {
+  cause = 'SHUTDOWN',
+): Promise<{error: string} | {report: string}> {
   try {
+    const refusal = shutdown.isStopping || options === CLUSTER_STOP ? null : await announceStop(engine, options)
+    if (refusal !== null) return {error: `REFUSED ${refusal}`}
     supervisor?.shutDown(options)
-    await (supervisor ? shutdown.stopped : shutdown.join('SHUTDOWN', options))
-    return null
+    await (supervisor ? shutdown.stopped : shutdown.join(cause, options))
+    const {path, note} = shutdown.departure
+    return {report: note === undefined ? path : `${path} ${note}`}
   } catch (error) {
-    return `ERR Errors trying to SHUTDOWN: ${error instanceof Error ? error.message : String(error)}`
+    return {error: `ERR Errors trying to SHUTDOWN: ${error instanceof Error ? error.message : String(error)}`}
   }
 }
 
@@ -234,6 +245,7 @@ function makeEngine(options: NodeOptions, nodeId: string, host: EngineHost): Eng
   engine.eviction.maxBytes = options.maxMemoryBytes
   engine.eviction.policy = options.maxMemoryPolicy
   engine.minReplicas = options.minReplicas ?? 0
+  engine.maxAwayMs = options.maxAwayMs ?? AWAY_MS
   engine.databases.count = options.databases ?? DATABASES_DEFAULT
   engine.sentinel.settings = {
     names: options.sentinelNames ?? [],
@@ -283,18 +295,19 @@ interface Parts {
   readonly supervisor: Supervisor | undefined
 }
 
-function makeShutdown(log: NodeLog, parts: Parts): Shutdown {
+function makeShutdown(log: NodeLog, parts: Parts, {onStop}: NodeOptions): Shutdown {
   const {engine, server, ticker, saver, dumper, dataDir, driver, admin, certificates, supervisor} = parts
-  const shutdown = new Shutdown({
+  const shutdownParts: ShutdownParts = {
     log,
     stopListening: () => server.ports.close(),
     listenAgain: () => server.listen(),
-    leave: (isHasty, maySave) =>
-      driver.leave({isHasty, stranded: () => void saveStranded(maySave ? saver : null, log)}),
+    depart: ({kind, mode}, isHasty) =>
+      driver.depart(kind, {isHasty, stranded: () => void saveStranded(mode === 'nosave' ? null : saver, log)}),
+    withdraw: (isForced) => withdraw(engine.cluster, isForced),
     stay: () => driver.stay(),
     ...(supervisor && {drained: () => supervisor.drained()}),
     dismissClients: () => {
-      const clients = [...server.connections.values()].filter(({awaitsStop}) => !awaitsStop)
+      const clients = server.dismissible
       for (const client of clients) client.end()
       return clients.length === 0
     },
@@ -313,7 +326,7 @@ function makeShutdown(log: NodeLog, parts: Parts): Shutdown {
     cancelSave: () => saver?.cancel(),
     keyCount: () => servedKeys(engine),
     closeClients: (isNow) => server.closeAll(isNow),
-    clientCount: () => server.connections.size,
+    clientCount: () => server.dismissible.length,
     finish: async (isOver) => {
       dumper?.cancel()
       await dumper?.idle()
@@ -324,7 +337,8 @@ function makeShutdown(log: NodeLog, parts: Parts): Shutdown {
       await driver.end(isOver && !engine.cluster?.isGone && !saver?.isForReturn)
       await dataDir?.release()
     },
-  })
+  }
+  const shutdown = new Shutdown(shutdownParts, onStop)
   void dataDir?.lost.then(({message}) => {
     dumper?.saveAside()
     return shutdown.fail(message)

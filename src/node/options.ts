@@ -76,6 +76,10 @@ export interface NodeOptions {
   readonly fsync?: FsyncMode
   /** Writes to a bucket with fewer replicas in sync are refused. */
   readonly minReplicas?: number
+  /** What a signal does. Default: `leave`, a plain stop. */
+  readonly onStop?: 'leave' | 'restart'
+  /** How long the cluster waits for this node when it restarts. Default: AWAY_MS. */
+  readonly maxAwayMs?: number
   /** Votes, but holds no buckets. */
   readonly isVoterOnly?: boolean
   /** Name of what fails together with it: copies lie in different zones. Default: its host. */

@@ -4,6 +4,8 @@
 export const EVENT_KINDS = {
   'node-joined': false,
   'node-left': false,
+  'node-stopped': false,
+  'node-overdue': true,
   'node-down': true,
   'node-returned': false,
   failover: true,

@@ -133,9 +133,9 @@ export function roleText(state: ClusterState, {role, isVoterOnly, log, isLogOn, 
   return isVoterOnly ? `${role}, no data` : role
 }
 
-export function stateText({isDown, isLeaving}: MemberState, style: ChalkInstance): string {
-  if (isDown) return style.red('down')
-  return isLeaving ? style.yellow('leaving') : style.green('up')
+export function stateText({isDown, isAway, isLeaving, stop}: MemberState, style: ChalkInstance): string {
+  if (isDown) return isAway ? style.yellow('away') : style.red('down')
+  return isLeaving ? style.yellow('leaving') : stop ? style.yellow('stopping') : style.green('up')
 }
 
 function linkText({self}: ClusterState, {id, isConnected, unackedBytes}: MemberState): string {

@@ -32,6 +32,8 @@ export interface MemberState {
   readonly incarnation: string
   /** Of its kv; older ones do not say it. */
   readonly version?: string
+  /** The highest feature level that it supports. */
+  readonly level?: number
   readonly host: string
   readonly port: number
   readonly peerHost: string
@@ -47,6 +49,13 @@ export interface MemberState {
   readonly isLogOn?: boolean
   readonly isDown: boolean
   readonly isLeaving: boolean
+  /** It has announced a stop of this kind. */
+  readonly stop?: 'restart' | 'leave' | 'cluster'
+  /** It is down on purpose, and the cluster waits for it until this time, Unix ms. */
+  readonly isAway?: boolean
+  readonly awayUntil?: number
+  /** It is back from a planned stop, and is getting its buckets again. */
+  readonly isReturning?: boolean
   readonly role: 'leader' | 'voter' | 'learner' | 'master' | 'replica'
   readonly redis?: RedisMember
   readonly isVoter: boolean
@@ -124,6 +133,8 @@ export interface ClusterState {
   readonly lost: string
   readonly down: string
   readonly underReplicated: string
+  /** The stale copies that the asked node has of lost buckets. */
+  readonly staleCopies?: readonly (readonly [bucket: number, epoch: number, seq: number])[]
   readonly moves: readonly Move[]
   readonly ranges: readonly RangeState[]
   /** Buckets that are balanced by their bytes; absent: none. */

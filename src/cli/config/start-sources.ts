@@ -16,7 +16,12 @@ import type {NodeOptions} from '../../node/options.ts'
 import type {FileValues, FlagShapes, Given} from './file-values.ts'
 
 /** For the origins in `kv config get`: CONFIG GET's names for flags, beyond those of FLAG_OF. */
-const SETTING_OF: Readonly<Record<string, string>> = {host: 'bind', 'data-dir': 'dir', fsync: 'appendfsync'}
+const SETTING_OF: Readonly<Record<string, string>> = {
+  host: 'bind',
+  'data-dir': 'dir',
+  fsync: 'appendfsync',
+  'max-away': 'max-away-seconds',
+}
 
 /** The flags without their rules about each other. The command line alone need not meet those. */
 export function unrelated<Flags extends object>(flags: Flags): Flags {

@@ -4,7 +4,7 @@
  *
  *   start   the cores that are members, all at once, since they need each other's votes; if there are none, the first
  *           --> the others join them --> those beyond --cores leave
- *   stop    another node could take the buckets: all leave
+ *   stop    another node could take the buckets: all leave, or go away for a restart; in a cluster stop, each follows the cluster
  *           none could: all stay members and stop in place, and the next start resumes from their disks
  *           none could, and they keep no data on disk (--fsync no): all but one leave, and that one ends the cluster, or its buckets would count as lost
  */
@@ -19,7 +19,7 @@ import type {AdminServer} from '../../node/admin/admin-server.ts'
 import type {CoreStatus} from '../../node/lifecycle/core-control.ts'
 import type {NodeLog} from '../../node/log.ts'
 import type {NodeExit, NodeOptions, RunningNode} from '../../node/options.ts'
-import type {StopOrder} from '../../node/lifecycle/shutdown.ts'
+import {orderOfSignal, type StopOrder} from '../../node/lifecycle/shutdown.ts'
 import type {LogLevel} from '../output/logger.ts'
 import type {CoreStart} from './messages.ts'
 
@@ -122,7 +122,8 @@ class Supervisor {
       ...(this.#wanted[0]!.tlsPort !== undefined && {tlsPort: this.#wanted[0]!.tlsPort}),
       keysLoaded: started.reduce((sum, {keysLoaded}) => sum + keysLoaded, 0),
       cores,
-      stop: (cause) => (this.#isStopping ? this.#makeHaste(cause) : this.#stop(cause, IN_ORDER)),
+      stop: (cause) =>
+        this.#isStopping ? this.#makeHaste(cause) : this.#stop(cause, orderOfSignal(this.#layout.options.onStop)),
       stopped: this.#stopped,
     }
   }
@@ -230,6 +231,7 @@ class Supervisor {
   /** The exits are in the order of `#cores`. */
   async #stopCores(cause: string, order: StopOrder): Promise<NodeExit[]> {
     const {dataDir, maxMemoryBytes} = this.#layout.options
+    if (order.kind === 'cluster') return this.#stopWithCluster(cause, order)
     const admitted = order.isNow ? [] : (await this.#statuses()).filter((status) => status?.isAdmitted)
     const hasHeirs = admitted.some((status) => status!.hasHeirs)
     const endsCluster = dataDir !== undefined && admitted.length > 0 && !admitted.some((status) => status!.isLogging)
@@ -253,6 +255,15 @@ class Supervisor {
     }
     const exit = await end(this.#cores.get(seat)!)
     return exit.exitCode === 0 || this.#isHasty ? exit : end(this.#launch(seat, this.#wanted, 'again'))
+  }
+
+  #stopWithCluster(cause: string, order: StopOrder): Promise<NodeExit[]> {
+    const cores = [...this.#cores.values()]
+    for (const core of cores) {
+      if (core.isServing) this.#tell(core, cause, order)
+      else core.kill()
+    }
+    return Promise.all(cores.map(({ended}) => ended))
   }
 
   async #stopInPlace(cause: string, order: StopOrder): Promise<NodeExit[]> {

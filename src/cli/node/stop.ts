@@ -1,27 +1,26 @@
 /**
- * Stops a node remotely. It checks what would be lost, sends SHUTDOWN, and waits until both its own connection and the node's port have closed. A node keeps
- * that connection open until its savefile is written. A node that can hand its buckets to others writes no savefile.
+ * Stops a node remotely. It checks what would be lost, sends SHUTDOWN, and waits until the node's data dir is free. A node that can hand its buckets to
+ * others writes no savefile.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'
-import {ReplyError} from '../../client/errors.ts'
 import {isError, replyEntries, replyText, type Reply} from '../../client/protocol/reply.ts'
-import {openSocket} from '../../client/connection/socket.ts'
-import {EXIT, KvError} from '../../errors.ts'
+import {KvError} from '../../errors.ts'
 import {parseState, type MemberState} from '../cluster/cluster-state.ts'
 import {keysOf, nodeFigures, parseFigures, type Figures} from './info-fields.ts'
-import {shellAddress} from '../output/shell-quote.ts'
+import {LEVEL_PLANNED_STOPS, POLL_INTERVAL_MS, portClosed, requestShutdown} from './shutdown-request.ts'
 import {formatCount} from '../input/units.ts'
 import {fromClusterPort} from '../connection/cluster-port.ts'
 import type {Access} from '../../client/connection/access.ts'
-
-const POLL_INTERVAL_MS = 100
+import type {Departure} from '../../node/cluster/planned-stop.ts'
 
 export interface StopOptions {
   readonly address: Address
   readonly access: Access
-  /** Stop it even if its data is lost with it. */
+  /** It stays a member, and will return. */
+  readonly isRestart?: boolean
+  /** Stop it even if its data is lost with it, or if its restart stops service. */
   readonly isForced: boolean
   readonly timeoutMs: number
   /** Called now and then while it is stopping, with the milliseconds since SHUTDOWN. */
@@ -35,10 +34,23 @@ export interface StopResult {
   /** Where its keys are, if it wrote one. */
   readonly saveFile: string | undefined
   readonly elapsedMs: number
+  /** What has become of its buckets: see `Departure`. */
+  readonly outcome: Departure['path']
+  /** Why that is not what was asked for, or stops service. */
+  readonly note: string | null
+}
+
+interface Others {
+  /** Nodes that can take its buckets; none if it has none (a voter, a data log), or knows of no cluster. */
+  readonly heirs: number
+  /** Cores that stop with it. */
+  readonly siblings: readonly Address[]
+  readonly knowsPlannedStops: boolean
+  readonly isLogNode: boolean
 }
 
 /**
- * Resolves when the node has stopped. Errors: E_REFUSED (it holds keys that nobody would have), E_TIMEOUT, E_REPLY (it
+ * Resolves when the node has stopped. Errors: E_REFUSED (its keys would be lost, or its restart would stop service), E_TIMEOUT, E_REPLY (it
  * refused), and those of `Connection.connect`.
  */
 export async function stopNode(options: StopOptions): Promise<StopResult> {
@@ -47,7 +59,8 @@ export async function stopNode(options: StopOptions): Promise<StopResult> {
   try {
     // Not DBSIZE: without a majority that waits for a leader, and such nodes must stop, too.
     const figures = parseFigures(replyText(await connection.call(['INFO'])) ?? '')
-    const {heirs, siblings} = othersOf(fromClusterPort(await connection.send(['CLUSTER', 'STATE']), address), address)
+    const others = othersOf(fromClusterPort(await connection.send(['CLUSTER', 'STATE']), address), address)
+    const {heirs, siblings} = others
     const shares = await Promise.all(siblings.map((core) => nodeFigures(core, access).then(keysOf, () => 0)))
     const keys = shares.reduce((sum, share) => sum + share, keysOf(figures))
     const isLogged = figures.get('aof_enabled') === '1' && figures.get('aof_last_write_status') === 'ok'
@@ -55,6 +68,7 @@ export async function stopNode(options: StopOptions): Promise<StopResult> {
     const isKept = heirs > 0 || keys === 0 || saveFile !== undefined || isLogged
     if (!isKept && !options.isForced) throw lossRefusal(address, keys, figures)
     const startedMs = performance.now()
+    let departure: Departure | null
     const timer = setInterval(() => options.onWait(performance.now() - startedMs), POLL_INTERVAL_MS)
     try {
       // A node of kv 0.6 would not wait for its log by itself.
@@ -62,12 +76,15 @@ export async function stopNode(options: StopOptions): Promise<StopResult> {
         if (performance.now() - startedMs > timeoutMs) throw stillLogging(address)
         await sleep(POLL_INTERVAL_MS)
       }
-      await shutDown(connection, address)
+      departure = await shutDown(connection, others, options)
       for (const one of [address, ...siblings]) await portClosed(one, startedMs + timeoutMs)
     } finally {
       clearInterval(timer)
     }
-    return {keys, heirs, saveFile, elapsedMs: Math.round(performance.now() - startedMs)}
+    const outcome = (others.isLogNode ? null : departure?.path) ?? (heirs > 0 ? 'left' : 'in-place')
+    const tooOld = options.isRestart && !others.knowsPlannedStops ? 'the node is older than kv 0.8' : null
+    const elapsedMs = Math.round(performance.now() - startedMs)
+    return {keys, heirs: outcome === 'left' ? heirs : 0, saveFile, elapsedMs, outcome, note: departure?.note ?? tooOld}
   } finally {
     connection.close()
   }
@@ -88,36 +105,29 @@ function explainAbsence(error: unknown): never {
   throw new KvError('E_CONNECT', error.message, 'Has it stopped already? `kv node list` shows the members.')
 }
 
-/** A node that obeys does not answer: it closes the connection when it is done. */
-async function shutDown(connection: Connection, address: Address): Promise<void> {
-  let reply: Reply
+/** The other cores stop with the first, and each says when its own folder is free. Errors: E_REFUSED, and those of `requestShutdown`. */
+async function shutDown(connection: Connection, others: Others, options: StopOptions): Promise<Departure | null> {
+  const {address, access, timeoutMs, isRestart, isForced} = options
+  const restart = isRestart ? ['RESTART', ...(isForced ? ['FORCE'] : [])] : []
+  const words = others.knowsPlannedStops ? [...restart, 'REPORT'] : []
+  const connect = (core: Address): Promise<Connection[]> =>
+    Connection.connect(core, {...access, replyTimeoutMs: timeoutMs}).then(
+      (one) => [one],
+      () => [],
+    )
+  const cores = (await Promise.all(others.siblings.map(connect))).flat()
   try {
-    reply = await connection.send(['SHUTDOWN'])
-  } catch (error) {
-    if (error instanceof KvError && error.code === 'E_CLOSED_MAYBE') return
-    throw error instanceof KvError && error.exitCode === EXIT.timeout ? stillThere(address) : error
+    const answers = await Promise.all([connection, ...cores].map((one) => requestShutdown(one, words)))
+    const [first] = answers
+    if (!first || !('refusal' in first)) return first ?? null
+    const departure = answers.find((answer): answer is Departure => answer !== null && 'path' in answer)
+    if (departure) return departure
+    const text = `${formatAddress(address)} was not stopped: ${first.refusal}.`
+    const hint = 'Wait until `kv cluster check` exits 0. With --yes it stops now and loses no data, but service stops.'
+    throw new KvError('E_REFUSED', text, hint)
+  } finally {
+    for (const core of cores) core.close()
   }
-  if (isError(reply)) throw new ReplyError(reply.text)
-}
-
-async function portClosed(address: Address, deadlineMs: number): Promise<void> {
-  while (performance.now() < deadlineMs) {
-    try {
-      const socket = await openSocket(address, {connectTimeoutMs: 1_000})
-      socket.destroy()
-    } catch {
-      return
-    }
-    await sleep(POLL_INTERVAL_MS)
-  }
-  throw stillThere(address)
-}
-
-/** It gives its buckets away, or waits for a leader who can. */
-function stillThere(address: Address): KvError {
-  const text = `${formatAddress(address)} was asked to stop, and has not yet.`
-  const look = `It will still stop. To see what delays it: \`kv cluster check -n ${shellAddress(address)}\`.`
-  return new KvError('E_TIMEOUT', text, look)
 }
 
 function lossRefusal(address: Address, keys: number, figures: Figures): KvError {
@@ -130,16 +140,21 @@ function lossRefusal(address: Address, keys: number, figures: Figures): KvError 
   return new KvError('E_REFUSED', text, 'Add --yes to stop it anyway.')
 }
 
-/** `heirs`: nodes that can take its buckets; none if it has none (a voter, a data log), or knows of no cluster. `siblings`: cores that stop with it. */
-function othersOf(reply: Reply, address: Address): {heirs: number; siblings: readonly Address[]} {
-  if (isError(reply)) return {heirs: 0, siblings: []}
+function othersOf(reply: Reply, address: Address): Others {
+  if (isError(reply)) return {heirs: 0, siblings: [], knowsPlannedStops: false, isLogNode: false}
   const {members, self} = parseState(replyText(reply) ?? '', address)
   const own = members.find(({id}) => id === self)
   const others = members.filter((member) => member !== own && !member.isDown)
   const siblings = others.filter(({core}) => core && core.of === own?.core?.of)
   const isHeir = (member: MemberState): boolean =>
     !siblings.includes(member) && !member.isLeaving && !member.isVoterOnly
-  return {heirs: own?.isVoterOnly ? 0 : others.filter(isHeir).length, siblings}
+  const heirs = own?.isVoterOnly ? 0 : others.filter(isHeir).length
+  return {
+    heirs,
+    siblings,
+    knowsPlannedStops: (own?.level ?? 0) >= LEVEL_PLANNED_STOPS,
+    isLogNode: own?.log !== undefined,
+  }
 }
 
 /** The value in a reply to CONFIG GET; undefined if the node does not know the setting or it is empty. */

@@ -57,8 +57,8 @@ export function servedCount(engine: ClusterPort): number {
 
 function countNeeds(view: ClusterView): Needs {
   const {map} = view
-  const usable = map.members.filter((_, slot) => map.isUsable(slot)).length
-  const wantedCopies = Math.min(map.replicas + 1, usable)
+  const holders = map.members.filter((member, slot) => map.isUsable(slot) || member?.absence).length
+  const wantedCopies = Math.min(map.replicas + 1, holders)
   const lost: number[] = []
   const down: number[] = []
   const underReplicated: number[] = []

@@ -5,12 +5,13 @@
  *   line: master = us, recovering -> DOWN: the leader has not chosen the bucket's master yet (returning-members.ts)
  *         master = us -> Master.reignOver        another, alive -> FOREIGN        another that is down, or none -> DOWN
  *         handed over by us -> HANDING until the new master serves
- *         neither in sync nor being synced here -> the copy is dropped
+ *         neither in sync nor being synced here -> the copy is dropped, or kept as a stale copy (stale-copies.ts)
  *   a peer knows a newer epoch than our map -> WAITING, until the map names the master of that epoch
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {ROLE_DOWN, ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING, ROLE_WAITING} from '../replication/roles.ts'
 import {NO_NODE} from './map/cluster-map.ts'
+import {StaleCopies} from './stale-copies.ts'
 import type {ClusterMap} from './map/cluster-map.ts'
 import type {MapEntry} from './map/entry.ts'
 import type {Stalls} from './membership/stalls.ts'
@@ -35,6 +36,7 @@ export interface BucketRolesContext {
 
 export class BucketRoles {
   readonly #c: BucketRolesContext
+  readonly stale: StaleCopies
   /** This process has the content of the buckets of the cluster that it founded. */
   isFounder = false
   /** Planted bug `keep-seat`. */
@@ -42,6 +44,7 @@ export class BucketRoles {
 
   constructor(context: BucketRolesContext) {
     this.#c = context
+    this.stale = new StaleCopies(context)
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) context.roles.set(bucket, ROLE_DOWN, context.now())
   }
 
@@ -49,8 +52,7 @@ export class BucketRoles {
   changed(buckets: readonly number[] | null, kind: MapEntry['type'] | 'snapshot'): void {
     if (buckets !== null) for (const bucket of buckets) this.#refresh(bucket, kind)
     else for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.#refresh(bucket, kind)
-    // Whatever is to come back here has.
-    if (!this.#c.map().isBalancing) this.#c.replica.forgetStale()
+    this.stale.mapChanged()
   }
 
   /** Members went down or came back without a change of the lines of their buckets. */
@@ -103,7 +105,7 @@ export class BucketRoles {
     // A peer has told of something newer: the log will, soon.
     if (!replica.learn(bucket, map.epoch[bucket]!, slot)) return
     if (map.members[self]!.isRecovering) {
-      if (!map.isInSync(bucket, self)) this.#drop(bucket)
+      if (!map.isInSync(bucket, self)) this.stale.drop(bucket)
       return this.#set(bucket, slot === self ? ROLE_DOWN : this.#foreignRole(slot))
     }
     if (this.keepsSeat && map.isInSync(bucket, self)) replica.begin(bucket)
@@ -118,15 +120,8 @@ export class BucketRoles {
     }
     master.resign(bucket, kind === 'move')
     master.noteMaster(bucket, slot)
-    if (!map.isInSync(bucket, self) && map.syncing[bucket] !== self) this.#drop(bucket)
+    if (!map.isInSync(bucket, self) && map.syncing[bucket] !== self) this.stale.drop(bucket)
     this.#set(bucket, master.isDeparted(bucket) ? ROLE_HANDING : this.#foreignRole(slot))
-  }
-
-  /** While buckets are given out it may come back, to what is here. What is lost is lost here, too. */
-  #drop(bucket: number): void {
-    const {master, isBalancing, syncMode} = this.#c.map()
-    const mayReturn = isBalancing && syncMode !== 'no' && master[bucket] !== NO_NODE
-    this.#c.replica.drop(bucket, this.#c.appliedIndex(), mayReturn)
   }
 
   #foreignRole(slot: number): number {

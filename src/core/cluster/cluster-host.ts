@@ -73,6 +73,8 @@ export interface ClusterHost {
 export type ClusterEvent =
   | 'admitted'
   | 'removed'
+  /** The map says that this process stops with its cluster. */
+  | 'cluster-stop'
   | 'join-refused'
   | 'leader'
   | 'entry'

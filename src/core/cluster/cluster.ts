@@ -31,6 +31,7 @@ import {Leader} from './membership/leader.ts'
 import {OlderPeers} from './membership/older-peers.ts'
 import {raftOptionsOf} from './membership/raft-options.ts'
 import {BUSY_NOTICE, Stalls} from './membership/stalls.ts'
+import {StopDuty} from './membership/stop-duty.ts'
 import {makeLink, type LinkOwner} from './membership/link-host.ts'
 import {Links} from './membership/links.ts'
 import {LogDuty} from './log-duty.ts'
@@ -67,6 +68,7 @@ export class Cluster {
   readonly links: Links
   readonly relay: PeerRelay
   readonly membership: Membership
+  readonly stop: StopDuty = new StopDuty(this, () => this.#host.event('cluster-stop', {}))
   readonly stalls: Stalls
   readonly #inbox: Inbox
   readonly bucketRoles: BucketRoles
@@ -207,6 +209,7 @@ export class Cluster {
   /** The stop was called off. */
   stay(): void {
     this.membership.isLeaving = false
+    this.stop.cancel()
   }
 
   /** This node has nothing to do with its cluster any more: the host begins anew, or the map says so. */
@@ -274,6 +277,7 @@ export class Cluster {
       this.propose(this.#genesis)
       this.#genesis = null
     }
+    this.stop.tick(this.#now)
     this.membership.tick()
     this.#engine.tracking.noteLease(this.hasLease)
     this.leader?.tick(this.#now)
@@ -330,7 +334,11 @@ export class Cluster {
     if (role !== 'leader') this.leader = null
     if (role !== 'leader' || this.leader) return
     const {raft, stalls, self} = this
-    const applied = {map: () => this.map, appliedIndex: () => this.#appliedIndex}
+    const applied = {
+      map: () => this.map,
+      appliedIndex: () => this.#appliedIndex,
+      unixMs: () => this.#engine.effects.time,
+    }
     const context = {raft, stalls, selfId: self.id, incarnation: self.incarnation, ...applied, propose: this.#append}
     // Of a cluster that is being founded nobody ever had a lease.
     this.leader = new Leader(context, this.#genesis ? this.#now - 2 * LEASE_MS : this.#now)

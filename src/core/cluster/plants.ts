@@ -84,11 +84,13 @@ export const PLANTS: Readonly<Record<string, string>> = {
   'group-unrecorded': 'copies do not learn how far a consumer group has read',
   'pending-unrecorded': 'copies do not learn that an entry is pending',
   'xack-unrecorded': 'an entry that is acknowledged stays pending on the copies',
+  'catch-up-skips': 'a node that returns with its disk skips the SETs that it missed',
+  'second-cluster': 'a new node creates a cluster when it finds none that runs, although other nodes remember one',
   'any-past': 'a copy that comes back from its disk is given what follows its place, though its past is another',
 }
 
 /**
- * Switches the named bugs on. `lease-before-read` and `sleep-unnoticed` are in the driver, `forget-vote` in Raft, `failed-sync-counts` and `unfinished-image-counts` in the simulator's disks.
+ * Switches the named bugs on. `lease-before-read` and `sleep-unnoticed` are in the driver, `forget-vote` in Raft, `second-cluster` in the bootstrap rule, `failed-sync-counts` and `unfinished-image-counts` in the simulator's disks.
  */
 export function plantBugs(names: ReadonlySet<string>, cluster: PlantedCluster, engine: ClusterEngine): void {
   plantQueueBugs(names, engine)
@@ -102,6 +104,7 @@ export function plantBugs(names: ReadonlySet<string>, cluster: PlantedCluster, e
   replica.isFenceIgnored = names.has('skip-epoch-check')
   replica.copyIgnoresDeletes = names.has('copy-ignores-delete')
   replica.promotesHalf = names.has('promote-half-applied')
+  replica.skipsInCatchUp = names.has('catch-up-skips')
   replica.history.isIgnored = names.has('any-past')
   replica.applier.countsTtlAnew = names.has('relative-ttl')
   master.skipsAgreement = names.has('skip-agreement')

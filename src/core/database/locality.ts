@@ -52,7 +52,8 @@ function mainEntry({requests}: Database): number {
 }
 
 function mayGo({map, selfSlot}: Home, {bucket}: Database, slot: number): boolean {
-  const isCalm = !map.isBalancing && map.members.every((member) => !member?.isDown && !member?.isLeaving)
+  const isCalm =
+    !map.isBalancing && map.members.every((member) => !member?.isDown && !member?.isLeaving && !member?.stop)
   const isAtRest = map.master[bucket] === selfSlot && map.target[bucket] === NO_NODE && map.syncing[bucket] === NO_NODE
   if (!isCalm || !isAtRest || slot === selfSlot || !map.isUsable(slot)) return false
   return (

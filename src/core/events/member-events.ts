@@ -10,7 +10,7 @@ import {aboutBuckets, aboutNode, countText, durationText, listText} from './word
 import type {EventFacts} from '../../base/monitoring/cluster-event.ts'
 import type {MapEntry} from '../cluster/map/entry.ts'
 import type {MapState} from '../cluster/map/map-state.ts'
-import type {Member} from '../cluster/map/member.ts'
+import {isAway, isInClusterStop, type Member} from '../cluster/map/member.ts'
 
 type Failure = Pick<EventFacts, 'cause' | 'durationMs'>
 
@@ -43,6 +43,10 @@ export class MemberEvents {
     const now = this.#map.member(before.id)
     if (now === null) return [this.#left(before), ...this.#ofBuckets(before, {cause: 'removed'})]
     const isReplaced = now.incarnation !== before.incarnation
+    const isPlanned = before.stop !== undefined && before.stop !== 'leave'
+    if (!isReplaced && !isInClusterStop(before) && isInClusterStop(now)) return [stoppedWithCluster(now)]
+    if (!isReplaced && isAway(before) && !isAway(now) && now.isDown) return [overdue(now)]
+    if (isPlanned && (isReplaced || now.isDown)) return this.#ofStopped(before, now)
     const hasDied = isReplaced ? !before.isDown || before.isRecovering === true : now.isDown && !before.isDown
     if (!isReplaced && !before.isDown && !now.isDown) return []
     const failure = hasDied ? this.#newFailure(before, isReplaced) : this.#oldFailure(before)
@@ -51,6 +55,26 @@ export class MemberEvents {
       ...(isReplaced || now.isDown ? this.#ofBuckets(before, failure) : []),
       ...(now.isDown ? [] : [returned(now, isReplaced || before.isRecovering === true, failure)]),
     ]
+  }
+
+  /** The end of a process that has announced its stop is no failure. */
+  #ofStopped(before: Member, now: Member): EventFacts[] {
+    const hasGone = before.stop === 'restart' && !before.isDown
+    const buckets = this.#ofBuckets(before, {cause: 'stopped'})
+    return [
+      ...(hasGone ? [this.#wentAway(now)] : []),
+      ...buckets.filter(({kind}) => hasGone || kind !== 'failover'),
+      ...(now.isDown ? [] : [returned(now, true, this.#oldFailure(before))]),
+    ]
+  }
+
+  #wentAway(member: Member): EventFacts {
+    const waiting = bucketsWhere((bucket) => this.#map.master[bucket] === member.slot)
+    const wait = member.absence ? `. The cluster waits ${durationText(member.absence.waitMs)} for it` : ''
+    const outage = waiting.length === 0 ? '' : `. It has the last copy of ${countText(waiting.length, 'bucket')}`
+    const text = `${formatAddress(member)} stopped for a restart${wait}${outage}`
+    const buckets = waiting.length > 0 && aboutBuckets(waiting)
+    return {kind: 'node-stopped', text, ...aboutNode(member), cause: 'restart', ...buckets}
   }
 
   #joined(member: Member): EventFacts {
@@ -78,8 +102,10 @@ export class MemberEvents {
 
   /** Of a member that was down before this entry, as far as the history still has it. */
   #oldFailure({id}: Member): Failure {
-    const died = this.#map.history.findLast(({kind, nodeId}) => kind === 'node-down' && nodeId === id)
+    const isEnd = (kind: string): boolean => kind === 'node-down' || kind === 'node-stopped'
+    const died = this.#map.history.findLast(({kind, nodeId}) => isEnd(kind) && nodeId === id)
     const {time} = this.#stamp
+    if (died?.kind === 'node-stopped' && time !== undefined) return {durationMs: Math.max(0, time - died.time)}
     const cause = died?.cause !== undefined && {cause: died.cause}
     if (died?.durationMs === undefined || time === undefined) return {...cause}
     return {...cause, durationMs: Math.max(0, time - died.time) + died.durationMs}
@@ -122,6 +148,16 @@ export class MemberEvents {
     }
     return events
   }
+}
+
+function stoppedWithCluster(member: Member): EventFacts {
+  const text = `${formatAddress(member)} stops with the whole cluster, and keeps its copies`
+  return {kind: 'node-stopped', text, ...aboutNode(member), cause: 'cluster-stop'}
+}
+
+function overdue(member: Member): EventFacts {
+  const text = `The cluster no longer waits for ${formatAddress(member)}, and rebuilds its copies on other nodes`
+  return {kind: 'node-overdue', text, ...aboutNode(member)}
 }
 
 function returned(member: Member, isRestarted: boolean, {durationMs}: Failure): EventFacts {

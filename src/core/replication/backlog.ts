@@ -14,6 +14,8 @@ export const BACKLOG_CHUNK_BYTES = 1024 * 1024
 export const BACKLOG_PUSH_BYTES_MAX = 16 * 1024 * 1024
 /** Some ms. */
 const CHUNKS_PER_STEP = 8
+/** `pickNext` looks at about this many records in one call. */
+const RECORDS_PER_STEP = 10_000
 
 interface Chunk {
   readonly bytes: Buffer
@@ -34,8 +36,18 @@ export interface Span {
   readonly reach?: number
 }
 
+/** How far `pickNext` has come with a span. */
+export interface Progress {
+  /** The last record that was picked, or the span's `from`. */
+  readonly seq: number
+  /** The number of the chunk in which the search continues. */
+  readonly chunk: number
+}
+
 export class Backlog {
   readonly #chunks: Chunk[] = []
+  /** The number of the oldest chunk. */
+  #firstChunk = 0
   /** Of all chunks, filled or not. */
   #bytes = 0
   readonly #cursor = new RecordCursor()
@@ -83,9 +95,41 @@ export class Backlog {
   pick(span: Span, bytesMax: number, epoch?: number): number {
     const found = this.#find(span, bytesMax)
     if (found === null) return -1
+    return this.#pickAll(found.reverse(), epoch)
+  }
+
+  /**
+   * As `pick`, for a span of any length: adds its next whole groups, up to about a chunk beyond `bytesMax`. `firstChunk`: from the last call's result, or 0.
+   * Returns null if a record is missing.
+   */
+  pickNext(span: Span, firstChunk: number, bytesMax: number, epoch: number): (Progress & {bytes: number}) | null {
+    const {bucket, from, to, epochOf} = span
+    const cursor = this.#cursor
+    const found: (readonly [Chunk, number])[] = []
+    let [seq, bytes, seen, isInGroup] = [from, 0, 0, false]
+    let i = Math.max(0, firstChunk - this.#firstChunk)
+    for (; i < this.#chunks.length && seq < to; i++) {
+      if (!isInGroup && (bytes >= bytesMax || seen >= RECORDS_PER_STEP)) break
+      const chunk = this.#chunks[i]!
+      for (const offset of this.#indexOf(chunk).offsetsOf(bucket)) {
+        seen++
+        cursor.open(chunk.bytes, offset, chunk.end)
+        cursor.next()
+        if (seq === to || cursor.firstSeq !== seq + 1 || cursor.epoch !== epochOf(cursor.seq)) continue
+        found.push([chunk, offset])
+        bytes += cursor.recordEnd - cursor.recordOff
+        seq = cursor.seq
+        isInGroup = !cursor.isGroupEnd
+      }
+    }
+    cursor.close()
+    if (seq > to || (seq < to && i >= this.#chunks.length)) return null
+    return {seq, chunk: this.#firstChunk + i, bytes: this.#pickAll(found, epoch)}
+  }
+
+  #pickAll(found: readonly (readonly [Chunk, number])[], epoch?: number): number {
     let bytes = 0
-    for (let i = found.length - 1; i >= 0; i--) {
-      const [chunk, offset] = found[i]!
+    for (const [chunk, offset] of found) {
       this.#cursor.open(chunk.bytes, offset, chunk.end)
       this.#cursor.next()
       bytes += this.#cursor.recordEnd - this.#cursor.recordOff
@@ -138,6 +182,7 @@ export class Backlog {
     let reused: Buffer | null = null
     while (this.#chunks.length > 0 && this.#bytes + size > bytesMax) {
       const {bytes: oldest} = this.#chunks.shift()!
+      this.#firstChunk++
       this.#bytes -= oldest.length
       if (oldest.length === size) reused = oldest
     }

@@ -6,6 +6,9 @@
  *   it is on our history (history.ts), and the backlog has the rest:  SYNC_RESUME, those records, then live ones; SYNC_END as after a snapshot
  *   otherwise, or if it does not answer:                              a snapshot
  *
+ * The records travel in windows. Meanwhile the bucket's new records go only to the backlog. The window that reaches its end switches to live records in the
+ * same step, so there is no gap. If the backlog drops a record first, the peer gets a snapshot.
+ *
  * The records are sent with the current epoch, so that the peer accepts them like live ones. A node at (epoch, seq) has what this master had at that seq, even
  * if that was before it became master.
  */
@@ -22,11 +25,9 @@ import type {ClusterMap} from '../cluster/map/cluster-map.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {Link} from '../peer/link.ts'
 import type {Position} from '../peer/message.ts'
+import type {Progress} from './backlog.ts'
 import type {History} from './history.ts'
 import type {ReplicaSets} from './replica-sets.ts'
-
-/** With more missed changes of one bucket than this a replica is copied again from scratch: they would hold up others, and the bucket may be smaller than its changes. */
-const CATCH_UP_BYTES_MAX = 4 * 1024 * 1024
 
 /** A member's process, and whether another one of its node was a member before it. */
 interface Life {
@@ -41,6 +42,8 @@ export interface Asked {
   askedAt: number | null
   /** Where the peer is with it; null: it has not said. */
   place: Position | null
+  /** What it has been sent since; null: nothing. */
+  progress: Progress | null
 }
 
 export class CatchUp {
@@ -70,7 +73,8 @@ export class CatchUp {
 
   /** True if this member may have come back with something. */
   isFor({members, syncMode}: ClusterMap, slot: number): boolean {
-    return syncMode !== 'no' && this.#lives.get(members[slot]?.id ?? '')?.isLater === true
+    const {id = '', absence} = members[slot] ?? {}
+    return syncMode !== 'no' && (absence !== undefined || this.#lives.get(id)?.isLater === true)
   }
 
   /** Asks about those at the end of the queue that are new. `now`: monotonic ms. */
@@ -94,40 +98,48 @@ export class CatchUp {
   }
 
   /**
-   * Gives the peer what it lacks of these copies, up to now; all that was executed must have been sent. Returns those that it is given: some may have to wait for the next
-   * call, the others need images. `index`: up to which the agreed log is applied here.
+   * Gives the peer one window of what it lacks of these copies; all that was executed must have been sent. Returns those that now have everything. The others
+   * wait for the next call, or need snapshots. `index`: up to which the agreed log is applied here.
    */
   give<T extends Asked>(link: Link, copies: readonly T[], index: number): readonly T[] {
-    const given: T[] = []
+    const begun: Position[] = []
+    const complete: T[] = []
     let bytes = 0
     for (const copy of copies) {
       if (bytes > SYNC_WINDOW_BYTES) break
-      if (this.#effects.isBusy(copy.bucket) || link.lanes.sending.has(copy.bucket)) continue
-      const its = this.#pick(copy.place!)
-      if (its < 0) copy.place = {...copy.place!, positionEpoch: 0}
-      else given.push(copy)
-      bytes += Math.max(0, its)
+      const {bucket, place, progress} = copy
+      if (this.#effects.isBusy(bucket) || link.lanes.sending.has(bucket)) continue
+      const next = this.#pick(place!, progress)
+      if (next === null) {
+        copy.place = {...place!, positionEpoch: 0}
+        continue
+      }
+      const isComplete = next.seq === this.#effects.seq[bucket]
+      const isFirst = (progress?.seq ?? place!.seq) === place!.seq
+      if (isFirst && (isComplete || next.bytes > 0)) begun.push(place!)
+      if (isComplete) complete.push(copy)
+      copy.progress = next
+      bytes += next.bytes
     }
-    if (given.length === 0) return given
-    const places = given.map(({place}) => place!)
-    link.append(MESSAGE_SYNC_RESUME, encodeResume({index, places}))
+    if (begun.length > 0) link.append(MESSAGE_SYNC_RESUME, encodeResume({index, places: begun}))
     if (bytes > 0) link.append(MESSAGE_RECORDS, this.#sets.backlog!.take())
-    link.append(MESSAGE_SYNC_END, encodeEpochs(places))
-    return given
+    if (complete.length > 0) link.append(MESSAGE_SYNC_END, encodeEpochs(complete.map(({place}) => place!)))
+    return complete
   }
 
-  /** Bytes of the records that follow this place; -1: it is on another history, or too long ago. */
-  #pick({bucket, epoch, positionEpoch, seq: from}: Position): number {
+  /** Picks the next records after this place. Null: the place is on another history, or the backlog no longer has them. */
+  #pick({bucket, epoch, positionEpoch, seq}: Position, progress: Progress | null): (Progress & {bytes: number}) | null {
     const history = this.#history
     const to = this.#effects.seq[bucket]!
-    if (!history.has(bucket, positionEpoch, from)) return -1
-    if (from === to) return 0
-    const span = {bucket, from, to, epochOf: (seq: number) => history.epochOf(bucket, seq)}
-    return this.#sets.backlog?.pick(span, CATCH_UP_BYTES_MAX, epoch) ?? -1
+    if (!history.has(bucket, positionEpoch, seq)) return null
+    const {seq: from, chunk} = progress ?? {seq, chunk: 0}
+    if (from === to) return {seq: to, chunk, bytes: 0}
+    const span = {bucket, from, to, epochOf: (one: number) => history.epochOf(bucket, one)}
+    return this.#sets.backlog?.pickNext(span, chunk, SYNC_WINDOW_BYTES, epoch) ?? null
   }
 }
 
-/** The peer has some past of the bucket, and it was not looked at yet. */
+/** The peer has some past of the bucket, and has not been given all that follows. */
 export function hasPlace({place}: Asked): boolean {
   return place !== null && place.positionEpoch !== 0
 }

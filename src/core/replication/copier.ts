@@ -131,7 +131,7 @@ export class Copier {
     this.cancel(bucket)
     const assignment = this.#context.assignmentOf(bucket)
     const begun = {image: null, position: 0, laneMark: 0, isSent: false, isCounted: false, askedAt: null, place: null}
-    const copy = {bucket, slot, assignment, isFollowing, turnBytes: 0, ...begun}
+    const copy = {bucket, slot, assignment, isFollowing, turnBytes: 0, progress: null, ...begun}
     this.#copies.set(bucket, copy)
     const queue = this.#queues.get(slot)
     if (queue) queue.push(copy)

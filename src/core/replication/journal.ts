@@ -72,6 +72,8 @@ export class Journal {
   /** Buckets of which masters were told less than they wait for: no copy is acknowledged until their images are durable. */
   readonly #owed = new Set<number>()
   #released = 0
+  /** Buckets that are not here any more, and whose last complete snapshot must stay in the files. */
+  readonly kept = new Set<number>()
   /** Buckets that begin empty, and at which seq: they are whole there as soon as their beginning is written, though memory may be further by then. */
   readonly #empty = new Map<number, number>()
   /** Planted bugs. */
@@ -167,6 +169,7 @@ export class Journal {
   /** Nothing is written any more. What is there must not count as whole later, when others have changed it. */
   #end(): void {
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
+      this.release(bucket)
       if (this.#state[bucket] === WHOLE) this.#line(LOG_IMAGE_BEGIN, bucket)
       this.forget(bucket)
     }
@@ -207,7 +210,8 @@ export class Journal {
       // A large image fills many files, and the end of each asks for it again.
       if (this.#images.has(bucket)) continue
       if (this.#state[bucket] === WHOLE) this.#images.stale.add(bucket)
-      else if (this.#state[bucket] === OFF && this.isOn) this.#line(LOG_IMAGE_BEGIN, bucket, IMAGE_DROPPED)
+      else if (this.#state[bucket] === OFF && this.isOn && !this.kept.has(bucket))
+        this.#line(LOG_IMAGE_BEGIN, bucket, IMAGE_DROPPED)
     }
     this.flush()
   }
@@ -223,13 +227,24 @@ export class Journal {
 
   /** What is here of the bucket is not continued. `isGone`: the log says so, and no restore takes its old state for the current one. */
   forget(bucket: number, isGone = false): void {
-    if (isGone && this.#isWriting && this.#state[bucket] !== OFF) this.#line(LOG_IMAGE_BEGIN, bucket, IMAGE_DROPPED)
+    if (isGone && this.#isWriting && this.#state[bucket] !== OFF && !this.kept.has(bucket))
+      this.#line(LOG_IMAGE_BEGIN, bucket, IMAGE_DROPPED)
     this.#state[bucket] = OFF
     this.#empty.delete(bucket)
     this.#images.cancel(bucket)
     this.#unsaved.delete(bucket)
     this.#owed.delete(bucket)
     this.#images.stale.delete(bucket)
+  }
+
+  /** The log's copy of the bucket outlasts `forget`, until `release` or a new complete snapshot. Its files cannot be deleted meanwhile. */
+  keep(bucket: number): void {
+    if (this.#state[bucket] === WHOLE) this.kept.add(bucket)
+  }
+
+  release(bucket: number): void {
+    if (this.kept.delete(bucket) && this.#isWriting && this.#state[bucket] === OFF)
+      this.#line(LOG_IMAGE_BEGIN, bucket, IMAGE_DROPPED)
   }
 
   /** A master begins to send an image of the bucket, which is empty until then. */
@@ -367,6 +382,7 @@ export class Journal {
 
   #endImage(bucket: number, seq?: number): void {
     this.#empty.delete(bucket)
+    this.kept.delete(bucket)
     for (const frames of this.#late.splice(0)) this.#append(LOG_IMAGE, frames)
     this.#line(LOG_IMAGE_END, bucket, 0, seq)
     this.#endsImage ||= this.#state[bucket] !== WHOLE

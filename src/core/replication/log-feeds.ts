@@ -20,6 +20,8 @@ import type {Member} from '../cluster/map/member.ts'
 const BACKLOG_BYTES_MIN = 64 * 1024 * 1024
 /** One that holds much keeps more: it takes longer to start, and to copy. This part of the memory in use ... */
 const BACKLOG_SHARE = 1 / 16
+/** ... or this many times as much while a node restarts ... */
+const BACKLOG_AWAY_FACTOR = 4
 /** ... up to this. */
 const BACKLOG_BYTES_MAX = 1024 * 1024 * 1024
 
@@ -145,7 +147,8 @@ export class LogFeeds {
 
   #backlogBytes(): number {
     const {usedBytes} = this.#c.effects.keyspace.memory
-    return Math.min(BACKLOG_BYTES_MAX, Math.max(BACKLOG_BYTES_MIN, usedBytes * BACKLOG_SHARE))
+    const factor = this.#c.map().members.some((member) => member?.absence) ? BACKLOG_AWAY_FACTOR : 1
+    return Math.min(BACKLOG_BYTES_MAX, Math.max(BACKLOG_BYTES_MIN, factor * usedBytes * BACKLOG_SHARE))
   }
 
   #begin(member: Member): LogFeed {

@@ -398,8 +398,8 @@ export class Master {
     for (const slot of [...agreement.pending]) {
       if (map.isInSync(bucket, slot)) continue
       agreement.pending.delete(slot)
-      // Declared down: the leader has waited for its lease. Else it may still answer reads, if it has not heard of the new epoch.
-      if (kind !== 'down' && !agreement.different.has(slot)) {
+      // Declared down: the leader has waited for its lease. Away: it has given that up. Else it may still answer reads, if it has not heard of the new epoch.
+      if (kind !== 'down' && kind !== 'away' && !agreement.different.has(slot)) {
         agreement.readyAt = this.#c.now() + LEASE_MS * (1 + 2 * CLOCK_DRIFT)
       }
     }

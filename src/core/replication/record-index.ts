@@ -26,6 +26,14 @@ export class RecordIndex {
     cursor.close()
   }
 
+  /** Where the bucket's records are, the first one first. */
+  offsetsOf(bucket: number): number[] {
+    const offsets: number[] = []
+    for (let number = this.last[bucket]!; number !== 0; number = this.before[number]!)
+      offsets.push(this.offset[number]!)
+    return offsets.reverse()
+  }
+
   #add(bucket: number, offset: number): void {
     const number = ++this.#count
     if (number === this.before.length) this.#grow()

@@ -7,12 +7,13 @@
  *
  *   copy:  NONE --SYNC_BEGIN--> SYNCING --SYNC_END--> WHOLE        dropped by the map, or started over --> NONE
  *          WHOLE --a gap, or a new master is elsewhere--> KEPT     becomes master, or a newer master is at its position --> WHOLE
- *          KEPT --the map has moved on without it--> STALE --SYNC_RESUME--> SYNCING        the cluster is balanced without it --> NONE
+ *          KEPT --the map has moved on without it--> STALE --SYNC_RESUME--> SYNCING        nothing needs it any more (cluster/stale-copies.ts) --> NONE
  *
  * A bucket's records must arrive without a gap. After a gap the copy accepts nothing more, but it is kept until the map removes it: it has every change that it
  * acknowledged, and may be the last copy that does. A copy loaded from this node's disk is treated the same way. While buckets are still being assigned, its
  * master may want it here again, and may then send only what it lacks (catch-up.ts).
  */
+import {bucketsWhere} from '../../base/bucket-ranges.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import type {RecordCursor} from '../../record/codec.ts'
 import {MESSAGE_RECORDS, REFUSED_GAP, REFUSED_STALE} from '../peer/message.ts'
@@ -21,7 +22,7 @@ import {Applier} from './receiving/applier.ts'
 import {MessageReader} from './receiving/message-reader.ts'
 import {Staging, type LargeMessage} from './receiving/staging.ts'
 import {LOG_IMAGE, LOG_RECORDS} from '../../record/log-entry.ts'
-import {OP_DELETE} from '../../record/op.ts'
+import {OP_DELETE, OP_SET} from '../../record/op.ts'
 import {COPY_NONE, COPY_STALE, COPY_SYNCING, COPY_KEPT, COPY_WHOLE} from './copy-state.ts'
 import type {Backlog} from './backlog.ts'
 import type {Effects} from '../changes/effects.ts'
@@ -67,10 +68,13 @@ export class Replica {
   journal: Journal | null = null
   /** What was received, for when this node is master; null: nobody could want it. */
   backlog: Backlog | null = null
+  /** The cluster's feature level allows stale copies in a node's own log. */
+  keepsStale = false
   /** Planted bugs. */
   isFenceIgnored = false
   copyIgnoresDeletes = false
   promotesHalf = false
+  skipsInCatchUp = false
   /** One tail in so many is dropped: the last record of a message; 0 = none. */
   dropTailEvery = 0
   #tails = 0
@@ -140,12 +144,20 @@ export class Replica {
     else this.#forget(bucket)
   }
 
-  /** All buckets are where they shall be, or the room is needed. False: there was nothing. */
-  forgetStale(): boolean {
+  /** Discards the stale copies, except those that `isNeeded` names. False: there was nothing to discard. */
+  forgetStale(isNeeded: (bucket: number) => boolean = () => false): boolean {
     if (!this.#hasStale) return false
-    this.#hasStale = false
-    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (this.copy[bucket] === COPY_STALE) this.#forget(bucket)
-    return true
+    const stale = bucketsWhere((bucket) => this.copy[bucket] === COPY_STALE)
+    const spare = stale.filter((bucket) => !isNeeded(bucket))
+    this.#hasStale = spare.length < stale.length
+    for (const bucket of spare) this.#forget(bucket)
+    return spare.length > 0
+  }
+
+  /** True if this node's log has an older state of the bucket, and no current one. */
+  isStaleOnDisk(bucket: number): boolean {
+    const isPast = this.copy[bucket] === COPY_STALE || this.#isPast[bucket] === 1
+    return isPast || (this.journal?.kept.has(bucket) ?? false)
   }
 
   /** What was loaded from this node's disk is what was acknowledged, says the map. */
@@ -177,9 +189,9 @@ export class Replica {
     return false
   }
 
-  /** Forgets what was loaded of a bucket that others have: they have changed it since. */
+  /** Forgets what was loaded of a bucket, from a file or as a stale copy. */
   dropLoaded(bucket: number): void {
-    if (this.copy[bucket] === COPY_NONE) this.#forget(bucket)
+    if (this.copy[bucket]! <= COPY_STALE) this.#forget(bucket)
   }
 
   position(bucket: number, epoch: number): Position {
@@ -268,6 +280,8 @@ export class Replica {
   /** A copy of the bucket begins; false if the sender is not its master any more. */
   syncBegin(slot: number, {bucket, epoch, positionEpoch, seq, index}: SyncBegin): boolean {
     if (!this.admit(bucket, epoch, slot)) return false
+    // The master may die before its snapshot is complete.
+    if (this.keepsStale && this.#isSomePast(bucket)) this.journal?.keep(bucket)
     this.#forget(bucket)
     this.imageCount++
     this.copy[bucket] = COPY_SYNCING
@@ -353,7 +367,8 @@ export class Replica {
 
   #apply(cursor: RecordCursor): void {
     if (this.#host.parking.hasJobs) this.#host.parking.abandon(cursor.bucket)
-    if (this.copyIgnoresDeletes && this.copy[cursor.bucket] === COPY_SYNCING && cursor.op === OP_DELETE) {
+    const isIgnored = this.copyIgnoresDeletes && this.copy[cursor.bucket] === COPY_SYNCING && cursor.op === OP_DELETE
+    if (isIgnored || (this.skipsInCatchUp && this.#isPast[cursor.bucket] === 1 && cursor.op === OP_SET)) {
       this.#effects.seq[cursor.bucket] = cursor.seq
       return
     }

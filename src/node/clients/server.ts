@@ -158,9 +158,15 @@ export class ClientServer implements ConnectionPool {
     return busy
   }
 
-  /** Ends every connection once its replies are sent; `isNow`: at once. */
+  /** The clients that a stop sends away. One that sent SHUTDOWN stays to the end, so it knows when the data dir is free. */
+  get dismissible(): Connection[] {
+    return [...this.connections.values()].filter(({awaitsStop}) => !awaitsStop)
+  }
+
+  /** Ends these connections, and those of other nodes, once their replies are sent; `isNow`: at once. */
   closeAll(isNow: boolean): void {
     for (const connection of this.#all) {
+      if (connection.awaitsStop) continue
       if (isNow) connection.destroy()
       else connection.end()
     }

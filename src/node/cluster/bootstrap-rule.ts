@@ -8,6 +8,9 @@
  *   3. all of them saw the same processes in their own last round;
  *   4. its process has the lowest name among those that can create a cluster.
  *
+ * A node that has left a cluster with logs asks in the same way, but does not say that it waits. By rule 2 it keeps the others from creating a cluster, which
+ * would be empty while the old one's data may still exist.
+ *
  * Rule 3 covers a node that restarts during a round. Its new process may have a lower name than the node that is about to create the cluster, but that node has
  * not seen the new process yet. A process that has decided never says again that it waits.
  */
@@ -24,7 +27,8 @@ export interface Waiter {
 }
 
 /** The answer from one address. `problem` is a clause that starts with the address. */
-export type Sighting<Member> = {readonly waiter: Waiter} | {readonly member: Member} | {readonly problem: string}
+export type Sighting<Member> =
+  {readonly waiter: Waiter} | {readonly member: Member} | {readonly problem: string; readonly remembers?: boolean}
 
 export type Decision<Member> =
   | {readonly action: 'create'}
@@ -39,6 +43,8 @@ export function isWaiter(value: unknown): value is Waiter {
 export class BootstrapRule {
   /** What to answer until the next round ends. */
   self: Waiter
+  /** Injected bug `second-cluster`. */
+  ignoresMemories = false
 
   constructor(self: Omit<Waiter, 'saw'>) {
     this.self = {...self, saw: ''}
@@ -48,6 +54,8 @@ export class BootstrapRule {
   decide<Member>(sightings: readonly Sighting<Member>[]): Decision<Member> {
     const running = sightings.find((one) => 'member' in one)
     if (running) return {action: 'join', member: running.member}
+    const isRemembered = sightings.some((one) => 'remembers' in one)
+    if (this.ignoresMemories && isRemembered && this.self.canCreate) return {action: 'create'}
     const answers = sightings.flatMap((one) => ('waiter' in one ? [one.waiter] : []))
     const waiters = [...new Map([...answers, this.self].map((one) => [one.process, one])).values()]
     waiters.sort((a, b) => (a.process < b.process ? -1 : 1))

@@ -12,6 +12,7 @@ import {hasLeft, keptAddresses, type Stored} from './cluster-facts.ts'
 import {ask, type Asker} from './find-peers.ts'
 import {resolveAll} from './resolve-names.ts'
 import type {Engine} from '../../core/engine.ts'
+import type {BootstrapWait} from '../../core/ports.ts'
 import type {ClientServer} from '../clients/server.ts'
 import type {NodeLog} from '../log.ts'
 import type {NodeOptions} from '../options.ts'
@@ -40,19 +41,21 @@ interface Parts {
 /** Resolves when the driver knows which nodes to join, or that it creates the cluster. Clients get LOADING from now until the node serves. */
 export async function awaitCluster(
   {engine, server, driver, certificates}: Parts,
-  {bootstrapExpect, join = [], isVoterOnly, host}: NodeOptions,
-  {state, facts}: Stored,
+  {bootstrapExpect, join = [], isVoterOnly, host, plants}: NodeOptions,
+  {state, facts, isBound}: Stored,
   announced: Address,
   log: NodeLog,
 ): Promise<void> {
   const asker = {id: engine.nodeId, ...announced, listensOn: host, access: {users: engine.users, certificates}}
   const canCreate = state === null && !isVoterOnly
   const rule = new BootstrapRule({process: randomBytes(8).toString('hex'), expects: bootstrapExpect!, canCreate})
+  rule.ignoresMemories = plants?.has('second-cluster') ?? false
+  const waiting = (reason: string): BootstrapWait => (isBound ? {reason} : {waiter: rule.self, reason})
   // The cluster that this node has left may live on nodes that --join does not name.
   const addresses = [...new Map([...join, ...keptAddresses(facts)].map((one) => [formatAddress(one), one])).values()]
   let [reason, pauseMs, logAtMs] = ['looking for the other nodes', PAUSE_MS_MIN, 0]
   engine.isReading = true
-  engine.bootstrap = {waiter: rule.self, reason}
+  engine.bootstrap = waiting(reason)
   server.open()
   for (;;) {
     const targets = await resolveAll(addresses, host)
@@ -71,7 +74,7 @@ export async function awaitCluster(
       log.warn({}, `${WAITS_FOR_CLUSTER}: ${reason}`)
       logAtMs = performance.now() + REPEAT_MS
     }
-    engine.bootstrap = {waiter: rule.self, reason}
+    engine.bootstrap = waiting(reason)
     await sleep(pauseMs)
     pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)
   }
@@ -86,5 +89,6 @@ async function look(target: Address, asker: Asker): Promise<Sighting<Address>> {
     return {problem: `${name}: ${answer.message.replace(/\.$/, '')}${advice}`}
   }
   if (answer.waiter) return {waiter: answer.waiter}
-  return answer.isAdmitted ? {member: target} : {problem: `${name} belongs to a cluster that has no majority now`}
+  if (answer.isAdmitted) return {member: target}
+  return {problem: `${name} belongs to a cluster that has no majority now`, remembers: true}
 }

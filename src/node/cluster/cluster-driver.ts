@@ -32,6 +32,7 @@ import {
   keptPlace,
   keptReplicas,
   keptSettings,
+  namesOthers,
   whomToAsk,
   writeBootstrap,
   type Stored,
@@ -39,11 +40,22 @@ import {
 import {beginDisks} from '../journal/disk-hosts.ts'
 import {DiskWatch} from './disk-watch.ts'
 import {requireData, type ClusterDriverOptions} from './driver-options.ts'
-import {findPeers, findWaiting, isGivenUp, noneToJoin, notLetIn, type Asker, type NoneFound} from './find-peers.ts'
+import {
+  findPeers,
+  findWaiting,
+  isGivenUp,
+  noneToJoin,
+  notLetIn,
+  replacedCluster,
+  type Asker,
+  type NoneFound,
+} from './find-peers.ts'
 import {LateReaders} from './loading-peers.ts'
 import {logEvent, logHistoryEvent} from './log-events.ts'
 import {requireOnlyWhile} from './duplicate-id-check.ts'
 import {leaveCluster, outlives, type Leaving} from './leave-cluster.ts'
+import {depart, type Departure} from './planned-stop.ts'
+import {StaleLogs} from '../journal/stale-logs.ts'
 import {refillLost} from './refill-lost.ts'
 import {TurnEnd} from './turn-end.ts'
 import {isAlone, unlessAdmitted, untilAdmitted, untilServing} from '../lifecycle/until-serving.ts'
@@ -52,6 +64,7 @@ import type {ClusterEvent, ClusterHost, PeerAddress} from '../../core/cluster/cl
 import type {MapEntry} from '../../core/cluster/map/entry.ts'
 import type {RaftState, RaftWrite} from '../../core/consensus/types.ts'
 import type {Engine} from '../../core/engine.ts'
+import type {ShutdownOptions} from '../../core/host.ts'
 import type {Session} from '../../core/session.ts'
 import type {StoredUser} from '../../record/catalog.ts'
 import type {NodeAccess} from './ask-node.ts'
@@ -88,9 +101,10 @@ export class ClusterDriver implements ClusterHost {
   #savedUsers: readonly StoredUser[]
   #isOut = false
   readonly #disk: DiskWatch
+  readonly #staleLogs: StaleLogs | null
   /** Why a peer turned this node away, or ''. */
   #refusal = ''
-  /** Its cluster was recovered without it. */
+  /** Its cluster was recovered without it, or replaced by another. */
   #outcast: KvError | null = null
   #hasBegun = false
   /** Where others of its cluster are or were, as far as it knows; none: it is alone. */
@@ -105,6 +119,7 @@ export class ClusterDriver implements ClusterHost {
     this.#factsKeeper = new FactsKeeper(log)
     this.#savedUsers = engine.users.stored
     this.#disk = new DiskWatch(engine, log)
+    this.#staleLogs = options.journal && new StaleLogs(options.journal.dir, log)
     engine.events.onEvent = (event) => logHistoryEvent(log, event, options.nodeId)
     this.#net = new PeerNet(
       {
@@ -227,6 +242,7 @@ export class ClusterDriver implements ClusterHost {
       ...(sentinelPort && {sentinelPort}),
       ...(replicaPort && {replicaPort}),
       ...(tlsPort && {tlsPort}),
+      ...(this.#options.hasDataDir && {hasDataDir: true}),
     }
     const {isFounder, isNewcomer} = this
     this.#timer = setInterval(() => this.#tick(), TICK_MS)
@@ -305,14 +321,22 @@ export class ClusterDriver implements ClusterHost {
     this.#stored = await this.#options.openStore()
   }
 
-  /** Gives all buckets to others and leaves; resolves to false if there is nobody to give them to. */
-  async leave(leaving: Leaving): Promise<boolean> {
+  /** The first step of a stop of this kind. */
+  async depart(kind: ShutdownOptions['kind'], leaving: Leaving): Promise<Departure> {
     const cluster = this.#cluster
-    if (!cluster) return false
+    if (!cluster) return {path: 'in-place'}
+    const leave = (isHasty: () => boolean): Promise<boolean> => this.#leave(cluster, {...leaving, isHasty})
+    return depart(this.#engine, kind, {log: this.#log, isForced: leaving.isHasty, leave})
+  }
+
+  /** Gives all buckets to others and leaves; resolves to false if there is nobody to give them to. */
+  async #leave(cluster: Cluster, leaving: Leaving): Promise<boolean> {
     if (cluster.logDuty) return endDuty(cluster.logDuty, leaving.isHasty)
     const isOut = await leaveCluster(cluster, leaving)
     if (!isOut) return false
     this.#turnEnd.held.server?.dismissStandalone()
+    // First: the next start deletes the log of a node that has left, unless this note names stale copies.
+    await this.#staleLogs?.update(cluster)
     await this.#saveFacts(true)
     // The others keep the line until this node knows that it is out.
     this.#net.setPeers([])
@@ -332,6 +356,7 @@ export class ClusterDriver implements ClusterHost {
     if (this.#timer) clearInterval(this.#timer)
     await Promise.all([this.#watchdog?.stop(), this.#net.close()])
     this.#turnEnd.applyAll()
+    if (this.#cluster) await this.#staleLogs?.update(this.#cluster)
     await this.#options.dataLog?.close()
     await this.#options.journal?.close()
     if (!isEnded || this.#cluster?.journal?.isOn) return this.#stored.storage.close()
@@ -379,6 +404,7 @@ export class ClusterDriver implements ClusterHost {
     if (name === 'admitted') void this.#options.journal?.admitted(this.#incarnation)
     if (name === 'entry' && (detail['change'] as MapEntry).type === 'accept-loss' && this.#cluster?.isAdmitted)
       this.#options.saver?.beganAnew()
+    if (name === 'cluster-stop') setImmediate(() => this.#options.stopsWithCluster())
     logEvent(this.#log, name, detail)
     this.#options.guard.heard(name, detail)
   }
@@ -406,6 +432,7 @@ export class ClusterDriver implements ClusterHost {
     if (this.#disk.look(this.#stored.storage.trouble) || this.#savedUsers !== this.#engine.users.stored)
       void this.#saveFacts(false)
     if (this.#cluster) this.#lateReaders.look(this.#cluster, this.#access)
+    if (this.#cluster) this.#staleLogs?.tick(this.#cluster)
     void this.#seekPeers(performance.now())
   }
 
@@ -434,8 +461,12 @@ export class ClusterDriver implements ClusterHost {
       if (waiting.length > 0) this.#net.setPeers(this.#knownPeers.map(located))
       return found
     }
-    // The cluster that it left has ended, and began anew from its savefile.
+    // A cluster without logs ends with its last node, and starts again from its savefile with another id.
     if (isFree && found.clusterId !== '' && found.clusterId !== this.#clusterId) {
+      if (this.#stored.isBound && !namesOthers(this.#options.join, this.#stored.facts)) {
+        this.#castOut(replacedCluster(this.#clusterId, found.clusterId))
+        return null
+      }
       await this.#forgetCluster()
       this.#makeCluster(null).join()
     }
@@ -446,8 +477,12 @@ export class ClusterDriver implements ClusterHost {
   /** Others may have gone on without this node while it was away: it must not go on with its old data then, alone or with others of its kind. */
   async #lookWhetherGivenUp(): Promise<void> {
     if (this.#outcast || this.#isOut || !(await isGivenUp(this.rejoin, this.#asker))) return
-    this.#outcast = notLetIn(GIVEN_UP)
-    if (this.#hasBegun) this.#options.failed(this.#outcast)
+    this.#castOut(notLetIn(GIVEN_UP))
+  }
+
+  #castOut(error: KvError): void {
+    this.#outcast = error
+    if (this.#hasBegun) this.#options.failed(error)
   }
 
   /** Of the map, or as they were written down while the map is not known again. */

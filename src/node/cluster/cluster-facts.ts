@@ -5,6 +5,8 @@
 import {isSettingList, type StoredSetting} from '../../core/cluster/catalog/catalog.ts'
 import {LEVEL_FIRST} from '../../base/feature-level.ts'
 import {NO_PAST, type Past} from '../../core/cluster/map/lineage.ts'
+import {levelNeeded} from '../../core/cluster/map/entry.ts'
+import {clusterStopProblem} from '../../core/cluster/map/stops.ts'
 import {Raft} from '../../core/consensus/raft.ts'
 import {isUserList, type StoredUser} from '../../record/catalog.ts'
 import type {ClusterMap} from '../../core/cluster/map/cluster-map.ts'
@@ -26,6 +28,8 @@ export interface Stored {
   readonly storage: RaftStorage
   readonly state: RaftState | null
   readonly facts: Readonly<Record<string, unknown>> | null
+  /** The node has left a cluster that lives on in the logs of other nodes. It takes part in no other cluster unless an operator says so. */
+  readonly isBound?: boolean
 }
 
 /** Empty: none is kept. */
@@ -43,6 +47,12 @@ export function keptLevel(facts: Facts): number {
 /** Clients of its cluster needed a password when this was written. */
 export function keptPassword(facts: Facts): boolean {
   return facts?.['wantsPassword'] === true
+}
+
+/** Whether the nodes that stayed kept logs when this one left; undefined: it was not written down. */
+export function keptLogs(facts: Facts): boolean | undefined {
+  const kept = facts?.['hasLogs']
+  return typeof kept === 'boolean' ? kept : undefined
 }
 
 /** The users of its cluster when this was written. */
@@ -102,17 +112,20 @@ export function keptAddresses(facts: Facts): readonly NodeAddress[] {
  * since the one that kept the data may not be among those that were named.
  */
 export function whomToAsk(join: readonly NodeAddress[], facts: Facts): readonly NodeAddress[] {
-  const kept = keptAddresses(facts)
-  const isNamed = (address: NodeAddress): boolean => join.some((other) => isSame(address, other))
-  if (join.length > 0 && !kept.some(isNamed)) return join
-  return [...join, ...kept.filter((address) => !isNamed(address))]
+  if (namesOthers(join, facts)) return join
+  return [...join, ...keptAddresses(facts).filter((address) => !join.some((other) => isSame(address, other)))]
+}
+
+/** True if the node is told to join, and remembers none of these addresses. */
+export function namesOthers(join: readonly NodeAddress[], facts: Facts): boolean {
+  return join.length > 0 && !keptAddresses(facts).some((address) => join.some((other) => isSame(address, other)))
 }
 
 function isSame(a: NodeAddress, b: NodeAddress): boolean {
   return a.host === b.host && a.port === b.port
 }
 
-/** It gave all it had to others and left: nothing binds it to that cluster any more. */
+/** It gave all it had to others and left. */
 export function hasLeft(facts: Facts): boolean {
   return facts?.['peers'] instanceof Array && facts['peers'].length === 0 && keptAddresses(facts).length > 0
 }
@@ -138,6 +151,7 @@ export function factsOf(
     level,
     ...(wantsPassword && {wantsPassword}),
     ...past,
+    ...(peers.length === 0 && map.level >= levelNeeded('stopping') && {hasLogs: clusterStopProblem(map) === null}),
     ...(users.length > 0 && {users}),
   }
 }

@@ -1,12 +1,15 @@
 /** The options of a node's cluster driver, and the choice of its Raft store. */
+import {existsSync} from 'node:fs'
+import {join} from 'node:path'
 import type {Address} from '../../base/address.ts'
 import type {CorePlace} from '../../base/core-place.ts'
 import {FEATURE_LEVEL, tooOld} from '../../base/feature-level.ts'
+import {LOG_FOLDER} from '../../datalog/rebuild/open-content.ts'
 import {KvError} from '../../errors.ts'
 import {MemoryRaftStore} from '../raft-store/memory-store.ts'
 import {nodeRaftFileSystem, RaftStore} from '../raft-store/raft-store.ts'
 import {clockOf, type NodeClock} from './node-clock.ts'
-import {keptLevel, type Stored} from './cluster-facts.ts'
+import {hasLeft, keptLevel, keptLogs, type Stored} from './cluster-facts.ts'
 import {PasswordGuard} from '../security/password-guard.ts'
 import type {DataDir} from '../lifecycle/data-dir.ts'
 import type {DataLog} from '../journal/data-log.ts'
@@ -45,6 +48,9 @@ export interface ClusterDriverOptions {
   readonly fsync: FsyncMode | undefined
   /** It is told when lost buckets of the cluster begin empty. */
   readonly saver: Saver | null
+  readonly hasDataDir: boolean
+  /** The map says that all nodes stop. */
+  stopsWithCluster(): void
   /** The data log failed: the node must stop. */
   failed(error: Error): void
   /** Ends the start, or the node, if clients of the cluster need a password that it was not given. */
@@ -75,7 +81,9 @@ export async function openStore(dataDir: DataDir | null): Promise<Stored> {
     throw new KvError('E_LEVEL', tooOld(FEATURE_LEVEL, level), 'nothing was changed in its data dir')
   }
   await dataDir.noteMember(true)
-  return {storage: store, state, facts}
+  // Older versions did not write down whether the cluster kept logs.
+  const isBound = hasLeft(facts) && (keptLogs(facts) ?? existsSync(join(dataDir.path, LOG_FOLDER)))
+  return {storage: store, state, facts, isBound}
 }
 
 export function driverOptionsOf(
@@ -84,11 +92,12 @@ export function driverOptionsOf(
   dataDir: DataDir | null,
   engine: Engine,
   failed: (error: Error) => void,
-): Omit<ClusterDriverOptions, 'dataLog' | 'saver' | 'journal' | 'certificates'> {
+): Omit<ClusterDriverOptions, 'dataLog' | 'saver' | 'journal' | 'certificates' | 'stopsWithCluster'> {
   return {
     failed,
     guard: new PasswordGuard(options.password, failed),
     nodeId,
+    hasDataDir: dataDir !== null && (options.core?.keepsData ?? true),
     host: options.host,
     secret: options.secret ?? null,
     replicas: options.replicas,

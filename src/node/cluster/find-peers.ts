@@ -108,6 +108,15 @@ export function noneToJoin({problems, isElsewhere, hint}: NoneFound): KvError {
   return new KvError('E_JOIN', `cannot join: ${problems.join('; ')}`, hint || usual)
 }
 
+/** A node that has left its cluster finds another one at the addresses that it remembers. */
+export function replacedCluster(own: string, found: string): KvError {
+  return new KvError(
+    'E_JOIN',
+    `cannot join: this data dir belongs to cluster ${own.slice(0, 8)}, but its nodes' addresses now have cluster ${found.slice(0, 8)}`,
+    'a node there may have started without its data dir: stop it, and start it with the right one. If the old cluster is gone for good, move this data dir away and start again',
+  )
+}
+
 const GIVEN_UP_HINT =
   'its data dir is older than that. Start it with another --data-dir and --join host:port: it gets its data from the others'
 

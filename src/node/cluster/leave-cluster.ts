@@ -55,7 +55,7 @@ export function outlives({map, self, raft}: Cluster): boolean {
 }
 
 /** True if no other node that lives could take what this one has. */
-function isLast({map, self}: Cluster): boolean {
+export function isLast({map, self}: Cluster): boolean {
   const canTake = map.members.filter((other) => other && !other.isDown && (self.isVoterOnly || !other.isVoterOnly))
   return canTake.every((other) => other!.id === self.id)
 }

@@ -22,6 +22,7 @@ import {listSegments} from '../../datalog/segment/segment-files.ts'
 import {errnoCode, replaceFile, makeFolder} from '../../disk/durable-file.ts'
 import {LOG_NOTE, keptRows} from '../../record/log-entry.ts'
 import {damaged, logError} from '../../datalog/log-errors.ts'
+import {readStaleNote} from '../../datalog/stale-note.ts'
 import {FolderMeter} from './folder-meter.ts'
 import {isDamage, notLoaded, systemWords} from './journal-errors.ts'
 import {rewriteJournal} from './journal-rewrite.ts'
@@ -42,6 +43,8 @@ const DISK_ROOM_BYTES = 4 * 1024 * 1024
 const LIVES = 'lives.json'
 const OF_ANOTHER =
   'this log belongs to a cluster that the node is not a member of, and was set aside; to restore that cluster, start a node with an empty --data-dir and name the logs of all its nodes with --load'
+const OF_THE_PAST =
+  'the cluster had too few copies when this node left it, so its stale log was set aside; it is deleted when all buckets have their copies'
 
 /** What the node's last life knew of its cluster. */
 export interface JournalPast {
@@ -94,7 +97,8 @@ export class JournalFolder implements JournalSink {
    */
   async load(engine: Engine, {isMember, hasLeft, clusterId}: JournalPast): Promise<void> {
     if (!(await this.#isThere())) return
-    // Others have all that it held, and have changed it since.
+    // Other nodes have all that it held, and have changed it since. But they may have had too few copies.
+    if (hasLeft && (await readStaleNote(this.dir))) return this.#putAside('stale', OF_THE_PAST)
     if (hasLeft) return rm(this.dir, {recursive: true, force: true})
     if (!isMember) return this.#putAside('old', OF_ANOTHER)
     try {
@@ -353,7 +357,7 @@ export class JournalFolder implements JournalSink {
     )
   }
 
-  async #putAside(why: 'old' | 'damaged', words: string): Promise<void> {
+  async #putAside(why: 'old' | 'damaged' | 'stale', words: string): Promise<void> {
     for (let i = 1; ; i++) {
       const to = `${this.dir}.${why}${i === 1 ? '' : `-${i}`}`
       if (await stat(to).catch(() => null)) continue

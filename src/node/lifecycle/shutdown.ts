@@ -3,10 +3,12 @@
  *
  *   hand buckets to other nodes -> redirect clients for a while -> close clients -> statistics -> lock
  *
- * or, if this is the last node:
+ * or, if it keeps its buckets, as the last node or with its whole cluster:
  *
  *   serve what has arrived -> refuse new clients, pause writes -> finish jobs -> complete the log -> save -> refuse the paused writes
- *   -> close clients -> statistics -> lock
+ *   -> close clients -> withdraw from the cluster -> statistics -> lock
+ *
+ * A node that restarts hands over its masters and redirects its clients, and then takes the second path without a save.
  *
  * Reads are served until the end. If the save fails, the shutdown is cancelled: the node accepts clients again and loses nothing. A second signal forces the
  * stop without further waiting or saving, and the reason says what was lost. A stop that leaves an incomplete log exits with 1.
@@ -18,8 +20,9 @@ import {setTimeout as sleep} from 'node:timers/promises'
 import {KvError} from '../../errors.ts'
 import {redirectClients, type RedirectParts} from './redirect-clients.ts'
 import type {ShutdownOptions} from '../../core/host.ts'
+import type {Departure} from '../cluster/planned-stop.ts'
 import type {NodeLog} from '../log.ts'
-import type {NodeExit} from '../options.ts'
+import type {NodeExit, NodeOptions} from '../options.ts'
 
 /** How long jobs and scripts under way, and then clients that have not read their replies, are waited for. */
 const DRAIN_MS = 10_000
@@ -28,6 +31,13 @@ const POLL_MS = 5
 /** Clients that connected and requests that were sent before one could know of the stop lie in the kernel: time to serve them. */
 const QUIET_MS = 20
 const ARRIVED_MS = 250
+
+const STOPPED: Readonly<Record<Departure['path'], string>> = {
+  left: 'left the cluster and stopped',
+  away: 'stopped for a restart',
+  cluster: 'stopped with the cluster',
+  'in-place': 'stopped',
+}
 
 const DEFAULT_OPTIONS: ShutdownOptions = {mode: 'default', isNow: false, isForced: false}
 
@@ -39,14 +49,13 @@ export interface StopOrder extends ShutdownOptions {
 export interface ShutdownParts extends RedirectParts {
   readonly log: NodeLog
   listenAgain(): Promise<void>
-  /**
-   * Gives all buckets to other nodes and leaves the cluster; false if this is the last node. Absent outside of a cluster. `maySave`: its data, if nobody can take
-   * them.
-   */
-  readonly leave?: (isHasty: () => boolean, maySave: boolean) => Promise<boolean>
+  /** Hands over what the order and the cluster allow. Absent outside of a cluster. */
+  readonly depart?: (order: StopOrder, isForced: () => boolean) => Promise<Departure>
+  /** Tells the cluster that this node owes no reply. Resolves when the others need nothing more from it; to true if they stop too. */
+  readonly withdraw?: (isForced: () => boolean) => Promise<boolean>
   /** The stop was called off. */
   readonly stay?: () => void
-  /** For a stop in place: says that this node owes no reply, and resolves when none of the others does. */
+  /** For cores that stop in place: says that this one owes no reply, and resolves when none of the others does. */
   readonly drained?: () => Promise<void>
   /** Ends the connections of this node's own clients, but for one that sent SHUTDOWN; true if none is left. */
   readonly dismissClients?: () => boolean
@@ -80,6 +89,11 @@ export interface ShutdownParts extends RedirectParts {
   finish(isOver: boolean): Promise<void>
 }
 
+/** What a signal asks for. It cannot be refused. */
+export function orderOfSignal(onStop: NodeOptions['onStop']): StopOrder {
+  return {...DEFAULT_OPTIONS, ...(onStop === 'restart' && {kind: onStop})}
+}
+
 export class Shutdown {
   readonly #parts: ShutdownParts
   readonly stopped: Promise<NodeExit>
@@ -89,8 +103,13 @@ export class Shutdown {
   #isOver = false
   /** Why the node could not go on. */
   #failure: string | null = null
+  readonly #signalOrder: StopOrder
+  /** What has become of the node's buckets, once it has stopped. */
+  departure: Departure = {path: 'in-place'}
 
-  constructor(parts: ShutdownParts) {
+  /** `onStop`: what `stop` means. */
+  constructor(parts: ShutdownParts, onStop?: NodeOptions['onStop']) {
+    this.#signalOrder = orderOfSignal(onStop)
     this.#parts = parts
     this.stopped = new Promise((resolve) => {
       this.#settle = resolve
@@ -104,7 +123,7 @@ export class Shutdown {
   /** Fires the event, or, if it was fired already, asks for haste. Rejects if the save fails and the node goes on. */
   stop(cause: string): Promise<NodeExit> {
     if (this.#running && !this.#isOver) this.#makeHaste(cause)
-    return this.join(cause)
+    return this.join(cause, this.#signalOrder)
   }
 
   /** Fires the event, or waits for its end if it was fired already: nothing is lost because two clients send SHUTDOWN. */
@@ -141,14 +160,20 @@ export class Shutdown {
 
   async #run(cause: string, options: StopOrder): Promise<NodeExit> {
     const parts = this.#parts
-    const maySave = options.mode !== 'nosave'
-    const mayLeave = !options.isNow && !options.isInPlace
-    const hasLeft = mayLeave && parts.leave !== undefined && (await parts.leave(() => this.#isHasty, maySave))
-    if (hasLeft) return this.#goodbye(cause)
-    if (!options.isNow) await this.#untilQuiet()
+    const isForced = (): boolean => this.#isHasty
+    if (!options.isNow && !options.isInPlace && parts.depart) this.departure = await parts.depart(options, isForced)
+    const {path} = this.departure
+    if (path === 'left') return this.#goodbye(cause)
+    const maySave = options.mode !== 'nosave' && path !== 'away'
+    const withdraw = async (): Promise<void> => {
+      if (await parts.withdraw?.(isForced)) this.departure = {path: 'cluster'}
+    }
+    if (path === 'away') await this.#redirect()
+    else if (!options.isNow) await this.#untilQuiet()
     parts.stopListening()
     parts.hold()
-    if (options.isInPlace && !options.isNow) await this.#drainTogether()
+    if (path === 'cluster') await this.#drainTogether(withdraw)
+    else if (options.isInPlace && !options.isNow) await this.#drainTogether(parts.drained)
     else if (!options.isNow) await this.#until(() => parts.busyCount() === 0, DRAIN_MS)
     await this.#until(() => !parts.hasHolds() || this.#failure !== null, Infinity)
     await this.#completeLog()
@@ -156,7 +181,8 @@ export class Shutdown {
     const isLogged = parts.isLogged()
     const lack = keys === 0 ? '' : parts.logLack()
     const wantsSave = maySave && parts.save !== null
-    const isSaved = wantsSave && (this.#isHasty ? parts.hasSaved() : await this.#save(options.isForced))
+    const isSaved =
+      wantsSave && (this.#isHasty ? parts.hasSaved() : await this.#save(options.isForced || path === 'cluster'))
     parts.release(true)
     // Those that were refused still need a turn to be told.
     await sleep(POLL_MS)
@@ -164,6 +190,7 @@ export class Shutdown {
     await this.#until(() => parts.clientCount() === 0, CLOSE_MS)
     parts.closeClients(true)
     await this.#until(() => parts.clientCount() === 0, CLOSE_MS)
+    if (!options.isNow) await withdraw()
     await parts.finish(!options.isNow && !this.#isHasty)
     const isKept = isSaved || isLogged || keys === 0
     const lost = lack !== '' ? `; ${lack}` : isKept ? '' : `; ${keys} keys were not saved and are gone`
@@ -171,7 +198,7 @@ export class Shutdown {
     if (lack !== '') parts.log.error({saved: isSaved}, `${lack}: only other nodes or a savefile can have them`)
     const exit = {exitCode: hasFailed ? 1 : 0, reason: `${cause}${lost}`}
     this.#isOver = true
-    parts.log.info({cause, keys, saved: isSaved}, 'stopped')
+    parts.log.info({cause, keys, saved: isSaved}, STOPPED[this.departure.path])
     this.#settle(exit)
     return exit
   }
@@ -184,28 +211,32 @@ export class Shutdown {
     await this.#until(() => !parts.isLogBehind() || this.#failure !== null, Infinity)
   }
 
-  /** The replies of the other cores need this one: its copies, its vote, and its answer to the writes that they have passed on. */
-  async #drainTogether(): Promise<void> {
+  /** The replies of the nodes that stop with this one need it: its copies, its vote, and its answer to the writes that they have passed on. */
+  async #drainTogether(drained: ShutdownParts['drained']): Promise<void> {
     const parts = this.#parts
     parts.release(true)
     await this.#until(() => parts.busyCount() === 0 && !parts.isLogBusy?.(), DRAIN_MS)
     // One that waits for a key on another core must be called back while that core can say that nothing was taken.
     await this.#until(() => parts.dismissClients?.() ?? true, CLOSE_MS)
     let areAllDrained = false
-    void parts.drained?.().then(() => (areAllDrained = true))
+    void drained?.().then(() => (areAllDrained = true))
     await this.#until(() => areAllDrained, DRAIN_MS + CLOSE_MS)
   }
 
   /** The buckets are with others. Clients are told so for a while, then sent away; there is nothing to save. */
   async #goodbye(cause: string): Promise<NodeExit> {
     const parts = this.#parts
-    await redirectClients(parts, {isForced: () => this.#isHasty, until: (isDone, ms) => this.#until(isDone, ms)})
+    await this.#redirect()
     await parts.finish(false)
     const exit = {exitCode: 0, reason: `${cause}; all buckets are with other nodes`}
     this.#isOver = true
-    parts.log.info({cause}, 'left the cluster and stopped')
+    parts.log.info({cause}, STOPPED.left)
     this.#settle(exit)
     return exit
+  }
+
+  #redirect(): Promise<void> {
+    return redirectClients(this.#parts, {isForced: () => this.#isHasty, until: (isDone, ms) => this.#until(isDone, ms)})
   }
 
   /** True if the file was written. A failure calls the stop off, unless it is forced or in haste. */

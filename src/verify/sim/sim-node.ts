@@ -9,6 +9,7 @@ import {Engine} from '../../core/engine.ts'
 import {Session} from '../../core/session.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {decode} from './world/wire.ts'
+import {SimShutdown} from './sim-shutdown.ts'
 import {lowerThresholds} from './thresholds.ts'
 import type {ClusterEvent, ClusterHost} from '../../core/cluster/cluster-host.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
@@ -51,6 +52,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
   readonly incarnation: string
   readonly engine: Engine
   readonly cluster: Cluster
+  readonly stopping: SimShutdown
   readonly #o: SimNodeOptions
   readonly #out = new ReplyWriter()
   readonly #pending = new Map<Session, Pending>()
@@ -92,6 +94,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
       peerPort: port + 10_000,
       isVoterOnly: log !== null,
       ...(log && {log: log.mode}),
+      ...((log ?? journal) && {hasDataDir: true}),
     }
     const common = {self, seed: random.next32(), now: this.#clock(), state, plants}
     const disks = {
@@ -100,6 +103,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     }
     this.cluster = new Cluster(this.engine, {...common, ...disks}, this)
     this.engine.cluster = this.cluster
+    this.stopping = new SimShutdown(this, options.schedule)
     if (options.isLong) lowerThresholds(this, {largeBytes: 1_000, partBytes: 2_000, longValueBytes: 1_000})
     options.disk.open(id)
     options.network.add(this)
@@ -146,7 +150,15 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
 
   /** Clients find it: it was let into its cluster, or has waited for that long enough. */
   get isOpen(): boolean {
-    return this.#isOpen && !this.#isDead
+    return this.#isOpen && !this.#isDead && !this.stopping.isClosed
+  }
+
+  get isBusy(): boolean {
+    return this.#pending.size + this.#held.size > 0
+  }
+
+  turn(run: () => void): void {
+    this.#enter(run)
   }
 
   isAlive(): boolean {
@@ -344,6 +356,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
 
   event(name: ClusterEvent, detail: Readonly<Record<string, unknown>>): void {
     if (name === 'admitted') this.#isOpen = true
+    if (name === 'cluster-stop') this.stopping.follow()
     this.#o.trace(`${this.id.slice(0, 4)} ${name} ${JSON.stringify(detail).slice(0, 300)}`)
   }
 

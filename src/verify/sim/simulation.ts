@@ -206,7 +206,7 @@ export class Simulation implements SimCluster {
     this.trace(`${id.slice(0, 4)} starts as ${node.incarnation}`)
     const {replicas, fsync} = this.options
     const founding = {buckets: this.bucketsInPlay, ...(this.hasDisks && {fsync})}
-    if (isFounder) node.cluster.found(this.ids[0]!, replicas, founding)
+    if (isFounder) node.cluster.found(id, replicas, founding)
     else node.cluster.join()
   }
 
@@ -311,6 +311,8 @@ export class Simulation implements SimCluster {
     if (outsider) return `${outsider.id.slice(0, 4)} is not admitted`
     const isDown = nodes.find(({id}) => map.member(id)?.isDown)
     if (isDown) return `${isDown.id.slice(0, 4)} runs, and is down in the map`
+    const stopping = nodes.find(({id}) => map.member(id)?.stop !== undefined)
+    if (stopping) return `${stopping.id.slice(0, 4)} is still stopping`
     const behind = nodes.find(({cluster}) => cluster.map.revision !== map.revision)
     if (behind) return `${behind.id.slice(0, 4)} has an old map`
     const holders = nodes.filter(({cluster}) => !cluster.self.isVoterOnly)

@@ -20,6 +20,7 @@ import {ownFaults} from './scenarios/own-faults.scenario.ts'
 import {recover} from './scenarios/recover.scenario.ts'
 import {restart} from './scenarios/restart.scenario.ts'
 import {stalls} from './scenarios/stalls.scenario.ts'
+import {stops} from './scenarios/stops.scenario.ts'
 import {unsynced} from './scenarios/unsynced.scenario.ts'
 import {versions} from './scenarios/versions.scenario.ts'
 import type {Scenario} from '../../../src/verify/sim/scenario.ts'
@@ -37,6 +38,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   orders,
   disks,
   unsynced,
+  'planned stops': stops,
   'heavy buckets': heavy,
   'most disks are gone': recover,
   'known bugs of others': knownBugs,
@@ -58,7 +60,7 @@ function chosen(scenarios: readonly Scenario[]): readonly Scenario[] {
 
 for (const [family, scenarios] of Object.entries(FAMILIES)) {
   if (chosen(scenarios).length === 0) continue
-  describe(family, {tags: scenarios === knownBugs ? ['ci'] : []}, () => {
+  describe(family, {tags: scenarios === knownBugs || scenarios === stops ? ['ci'] : []}, () => {
     for (const scenario of chosen(scenarios)) {
       const {name, bug} = scenario
       test(bug === undefined ? name : `${name}: ${bug}`, () => run(scenario))
@@ -112,6 +114,8 @@ describe('the scenarios themselves', () => {
     ['renewal-drops', disks],
     ['unfinished-image-counts', disks.slice(-1)],
     ['any-past', disks],
+    ['catch-up-skips', stops],
+    ['second-cluster', stops],
   ])('the planted bug %s is found by one of those that should', (plant, scenarios: readonly Scenario[]) => {
     const finder = scenarios.find((scenario) => {
       const options = {...scenario.options, plants: new Set([plant])}

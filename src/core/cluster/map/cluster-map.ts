@@ -15,11 +15,12 @@ import {GIVEN_UP} from './lineage.ts'
 import {giveUp} from './forced-recovery.ts'
 import {recover, takeBack} from './returning-members.ts'
 import {keepSyncing, strike} from './member-loss.ts'
+import {applyStop, endWaits, noteDown} from './stops.ts'
 import {withWeights} from './weights.ts'
 import {Catalog, type CatalogEntry} from '../catalog/catalog.ts'
 import {isCatalogEntry, levelNeeded, type EpochBuckets, type MapEntry} from './entry.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
-import {newcomer} from './member.ts'
+import {isInClusterStop, newcomer} from './member.ts'
 import {MapState} from './map-state.ts'
 import type {MemberInfo, Member} from './member.ts'
 
@@ -102,6 +103,12 @@ export class ClusterMap extends MapState {
         return this.#leaving(entry)
       case 'removed':
         return this.#removed(entry)
+      case 'stopping':
+      case 'away':
+      case 'away-ended':
+      case 'cluster-stop':
+      case 'drained':
+        return applyStop(this, entry)
       case 'log-sync':
         return this.#logSync(entry)
       case 'in-sync':
@@ -189,6 +196,8 @@ export class ClusterMap extends MapState {
     if (slot >= MEMBERS_MAX) return `a cluster has at most ${MEMBERS_MAX} members`
     this.members[slot] = newcomer(member, slot)
     this.isBalancing = true
+    // It may replace a node that has lost its disk.
+    if (!member.isVoterOnly) endWaits(this)
     return null
   }
 
@@ -217,10 +226,10 @@ export class ClusterMap extends MapState {
     return null
   }
 
-  #alsoDown(node: string, incarnation: string): void {
+  /** The member, if this process of it is in the map. */
+  #process({node, incarnation}: {readonly node: string; readonly incarnation: string}): Member[] {
     const member = this.member(node)
-    if (member?.incarnation !== incarnation) return
-    setDown(member)
+    return member?.incarnation === incarnation ? [member] : []
   }
 
   #reachable(entry: Entry<'down'> | Entry<'up'>): string | null {
@@ -231,9 +240,11 @@ export class ClusterMap extends MapState {
     if (member.isDown === (type === 'down')) return 'it is so already'
     if (member.isRecovering) return 'its buckets need a new master first'
     if (type === 'down') {
-      setDown(member)
-      for (const {node: id, incarnation: its} of also ?? []) this.#alsoDown(id, its)
+      const members = [member, ...(also ?? []).flatMap((one) => this.#process(one))]
+      members.forEach(setDown)
+      noteDown(this, members, entry)
     } else {
+      if (member.stop === 'restart') return 'it is away'
       member.isDown = false
       this.isBalancing = true
     }
@@ -303,6 +314,7 @@ export class ClusterMap extends MapState {
       return this.#each(buckets, (bucket) => this.#aliveCopies(bucket) > wanted && this.#drop(bucket, slot))
     }
     if (!this.isUsable(slot)) return 'that member is down, leaving, or holds no buckets'
+    if (member.stop !== undefined && !member.isLeaving) return 'that member is stopping'
     if (type === 'assign') return this.#each(buckets, (bucket) => this.#assign(bucket, slot))
     return this.#each(buckets, (bucket) => {
       const isCandidate = this.isInSync(bucket, slot) || this.syncing[bucket] === slot
@@ -346,6 +358,7 @@ export class ClusterMap extends MapState {
     if (from?.incarnation !== entry.incarnation) return 'its proposer is no member any more'
     const other = this.member(entry.type === 'in-sync' ? entry.add : entry.type === 'move' ? entry.to : entry.remove)
     if (!other) return 'no such member'
+    if (entry.type === 'out-of-sync' && isInClusterStop(from)) return 'the cluster is stopping'
     if (entry.type === 'in-sync') return this.#addCopies(entry, from, other)
     const act =
       entry.type === 'move'
@@ -412,6 +425,11 @@ export const MEMBER_ENTRIES: ReadonlySet<MapEntry['type']> = new Set([
   'down',
   'up',
   'leaving',
+  'stopping',
+  'away',
+  'away-ended',
+  'cluster-stop',
+  'drained',
   'disk',
   'removed',
   'log-sync',

@@ -92,6 +92,20 @@ export type MapEntry =
   | {readonly type: 'leaving'; readonly node: string; readonly incarnation: string; readonly isLeaving: boolean}
   /** With an incarnation: only if that process is still leaving. One that was killed meanwhile and has come back, or stays after all, is not removed. */
   | {readonly type: 'removed'; readonly node: string; readonly incarnation?: string}
+  /** This and the next four: see stops.ts. With `voters`, the entry is refused if the restart would stop service. */
+  | {
+      readonly type: 'stopping'
+      readonly node: string
+      readonly incarnation: string
+      readonly mode: 'restart' | 'leave' | 'none'
+      readonly waitMs: number
+      readonly minCopies: number
+      readonly voters?: readonly string[]
+    }
+  | {readonly type: 'away'; readonly node: string; readonly incarnation: string}
+  | {readonly type: 'away-ended'; readonly node: string; readonly incarnation: string; readonly isOverdue: boolean}
+  | {readonly type: 'cluster-stop'; readonly node: string; readonly incarnation: string; readonly waitMs: number}
+  | {readonly type: 'drained'; readonly node: string; readonly incarnation: string}
   | {readonly type: 'log-sync'; readonly node: string; readonly incarnation: string; readonly isOn: boolean}
   | {
       readonly type: 'assign' | 'unassign' | 'target' | 'drop' | 'accept-loss'
@@ -222,6 +236,17 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
   up: NODE_INCARNATION,
   leaving: {...NODE_INCARNATION, isLeaving: isBoolean},
   removed: {node: isId, incarnation: (value) => value === undefined || isIncarnation(value)},
+  stopping: {
+    ...NODE_INCARNATION,
+    mode: (value) => value === 'restart' || value === 'leave' || value === 'none',
+    waitMs: isCounter,
+    minCopies: isRevision,
+    voters: (value) => value === undefined || (Array.isArray(value) && value.every(isId)),
+  },
+  away: NODE_INCARNATION,
+  'away-ended': {...NODE_INCARNATION, isOverdue: isBoolean},
+  'cluster-stop': {...NODE_INCARNATION, waitMs: isCounter},
+  drained: NODE_INCARNATION,
   'log-sync': {...NODE_INCARNATION, isOn: isBoolean},
   assign: NODE_BUCKETS,
   unassign: NODE_BUCKETS,
@@ -283,6 +308,11 @@ const SINCE: Partial<Record<MapEntry['type'], number>> = {
   events: 7,
   settings: 7,
   migration: 7,
+  stopping: 8,
+  away: 8,
+  'away-ended': 8,
+  'cluster-stop': 8,
+  drained: 8,
 }
 
 /** From this feature level on `recovered` says who has less. */

@@ -80,6 +80,7 @@ export class MapState {
   isUsable(slot: number): boolean {
     const member = this.members[slot]
     if (!member || member.isDown || member.isVoterOnly) return false
+    if (member.stop === 'restart' && member.absence?.copiesFirst) return false
     if (member.hasBadDisk && this.members.some((other) => other !== null && isSound(other))) return false
     return !member.isLeaving || this.#keeper() === slot
   }

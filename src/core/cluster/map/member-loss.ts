@@ -17,7 +17,8 @@ import type {MapState} from './map-state.ts'
 export function strike(map: MapState, slot: number, isGone: boolean | ((bucket: number) => boolean)): void {
   if (!isAnywhere(map, slot)) return
   const masters = countMasters(map)
-  const mayGoOn = isGone === false && !map.members[slot]!.isRecovering
+  const {isRecovering, stop} = map.members[slot]!
+  const mayGoOn = isGone === false && !isRecovering && stop !== 'restart'
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
     const wasSyncing = map.syncing[bucket] === slot
     if (wasSyncing && mayGoOn && map.weights.has(bucket)) continue

@@ -28,6 +28,22 @@ export interface MemberInfo {
   /** A second client port, which speaks only TLS. */
   readonly tlsPort?: number
   readonly core?: CorePlace
+  /** It keeps its id, its vote and its buckets when it restarts. Absent: it does not, or is older than 0.8. */
+  readonly hasDataDir?: boolean
+}
+
+export const STOPS = ['restart', 'leave', 'cluster', 'drained'] as const
+
+/** What a member had before a planned stop (stops.ts). It lasts until the member has that again, or the wait ends. */
+export interface Absence {
+  /** Bucket ranges. */
+  readonly copies: string
+  readonly masters: string
+  readonly waitMs: number
+  /** Unix ms: when it went away, or came back. Absent: it is still stopping. */
+  readonly since?: number
+  /** It hands over its copies too, because writes need all of them. */
+  readonly copiesFirst?: boolean
 }
 
 export interface Member extends MemberInfo {
@@ -40,6 +56,18 @@ export interface Member extends MemberInfo {
   hasBadDisk?: boolean
   /** A synchronous data-log node that every master waits for: never while it is down or leaving. */
   isLogOn: boolean
+  /** How this process stops; absent: it does not. */
+  stop?: (typeof STOPS)[number]
+  absence?: Absence
+}
+
+/** True if the member has stopped on purpose, and the cluster waits for it. */
+export function isAway({isDown, absence}: Member): boolean {
+  return isDown && absence !== undefined
+}
+
+export function isInClusterStop({stop}: Member): boolean {
+  return stop === 'cluster' || stop === 'drained'
 }
 
 /** A member as it begins. */

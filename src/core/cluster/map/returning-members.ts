@@ -17,6 +17,7 @@ import {strike} from './member-loss.ts'
 import {LEVEL_BEHIND} from './entry.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import {newcomer} from './member.ts'
+import {absenceAfterReturn} from './stops.ts'
 import type {MapEntry} from './entry.ts'
 import type {Member} from './member.ts'
 import type {MapState} from './map-state.ts'
@@ -25,7 +26,8 @@ type Returned = Extract<MapEntry, {type: 'returned'}>
 type Recovered = Extract<MapEntry, {type: 'recovered'}>
 
 /** Returns why it is refused, or null. */
-export function takeBack(map: MapState, {member, previous, whole}: Returned): string | null {
+export function takeBack(map: MapState, entry: Returned): string | null {
+  const {member, previous, whole} = entry
   const its = levelOf(member.incarnation)
   if (its < map.level) return tooOld(its, map.level)
   const known = map.member(member.id)
@@ -35,10 +37,11 @@ export function takeBack(map: MapState, {member, previous, whole}: Returned): st
   const isWhole = new Set(parseBuckets(whole))
   if (map.plants.has('outsider-serves')) takeOutsider(map, slot, isWhole)
   // Down, so that it is nobody's heir, nor its own.
-  map.members[slot] = {...newcomer(member, slot), isDown: true, isRecovering: true}
+  const back = {...newcomer(member, slot), ...absenceAfterReturn(known, entry)}
+  map.members[slot] = {...back, isDown: true, isRecovering: true}
   strike(map, slot, (bucket) => !isWhole.has(bucket))
-  if (!map.inSync.includes(slot)) map.members[slot] = newcomer(member, slot)
-  map.isBalancing = true
+  if (!map.inSync.includes(slot)) map.members[slot] = back
+  if (!back.absence) map.isBalancing = true
   return null
 }
 
@@ -76,7 +79,7 @@ export function recover(map: MapState, {revision, nodes, masters, behind = []}: 
   if (map.level >= LEVEL_BEHIND) takeOutBehind(map, behind)
   // Who is not back by now has less, or the same.
   for (const other of map.members) if (other?.isDown) strike(map, other.slot, false)
-  map.isBalancing = true
+  if (back.some((member) => !member!.absence)) map.isBalancing = true
   return null
 }
 

@@ -8,7 +8,8 @@ import {checkMap} from './member-loss.ts'
 import {isWeightList, NO_WEIGHTS, withWeights, type Weight, type Weights} from './weights.ts'
 import {Catalog, isCatalogSnapshot, type CatalogSnapshot} from '../catalog/catalog.ts'
 import {History, isHistorySnapshot, type HistorySnapshot} from '../../events/history.ts'
-import type {Member} from './member.ts'
+import {parseBuckets} from '../../../base/bucket-ranges.ts'
+import {STOPS, type Absence, type Member} from './member.ts'
 import type {MapState} from './map-state.ts'
 
 /** [first, last, epoch, copies, syncing, target, assignment] */
@@ -149,11 +150,18 @@ function isLevel(level: number): boolean {
 
 function isMember(member: Member): boolean {
   const isEntry = parseEntry(JSON.stringify({type: 'joined', member})) !== null
-  const {isRecovering = false, hasBadDisk = false} = member
+  const {isRecovering = false, hasBadDisk = false, stop, absence} = member
   return (
     isEntry &&
+    (stop === undefined || STOPS.includes(stop)) &&
+    (absence === undefined || isAbsence(absence)) &&
     [member.isDown, member.isLeaving, member.isLogOn, isRecovering, hasBadDisk].every((is) => typeof is === 'boolean')
   )
+}
+
+function isAbsence({copies, masters, waitMs, since = 0}: Absence): boolean {
+  const isRanges = (text: unknown): boolean => typeof text === 'string' && parseBuckets(text) !== null
+  return isRanges(copies) && isRanges(masters) && Number.isSafeInteger(waitMs) && Number.isSafeInteger(since)
 }
 
 function must(condition: boolean, what: string): void {

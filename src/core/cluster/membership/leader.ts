@@ -9,6 +9,7 @@
  */
 import {levelOf, tooOld} from '../../../base/feature-level.ts'
 import {CLOCK_DRIFT, HEARTBEAT_MS, LEASE_MS, PLAN_BUCKETS_MAX} from '../../../constants.ts'
+import {AbsenceTimer} from '../planner/absences.ts'
 import {AwaitedCopies} from '../planner/awaited-copies.ts'
 import {FormerCopies} from '../planner/former-copies.ts'
 import {FreshMasters, PLAN_DROP_AFTER_MS} from '../planner/fresh-masters.ts'
@@ -24,7 +25,7 @@ import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
 import type {Raft} from '../../consensus/raft.ts'
 import type {RaftConfig} from '../../consensus/types.ts'
-import type {Member, MemberInfo} from '../map/member.ts'
+import {isInClusterStop, type Member, type MemberInfo} from '../map/member.ts'
 
 /** How long the planner's last orders may stay unapplied before they are given again. */
 const PLAN_RETRY_MS = 1_000
@@ -59,6 +60,7 @@ export interface LeaderContext {
   map(): ClusterMap
   /** Index of the last entry of the log that the map has. */
   appliedIndex(): number
+  unixMs(): number
   propose(entry: MapEntry): void
 }
 
@@ -79,6 +81,7 @@ export class Leader {
   readonly #orders = new OperatorOrders()
   readonly #formers = new FormerCopies()
   readonly #awaited = new AwaitedCopies()
+  readonly #absences = new AbsenceTimer()
   readonly recovery = new Recovery()
   #plannedAt = Number.NEGATIVE_INFINITY
   #plannedIndex = 0
@@ -140,6 +143,7 @@ export class Leader {
       if (!sameAddress(known, info)) this.#c.propose({type: 'joined', member: info})
       return {status: 'admitted', reason: ''}
     }
+    if (this.#isClusterStopping(now)) return {status: 'wait', reason: 'the cluster is stopping'}
     if (this.#c.map().givenUp.includes(info.id)) return {status: 'refused', reason: GIVEN_UP}
     if (wantsPassword && !hasPassword) return {status: 'refused', reason: NEEDS_PASSWORD}
     if (known && info.id !== this.#c.selfId) {
@@ -182,14 +186,28 @@ export class Leader {
   }
 
   tick(now: number): void {
-    if (!this.#hasCaughtUp) return
+    if (!this.#hasCaughtUp || this.#isClusterStopping(now)) return
     for (const member of this.#c.map().members) if (member) this.#watch(member, now)
     this.#declareDown(now)
     if (this.#recover(now)) return
     this.#chooseVoters(now)
     this.#orders.tick(this.#c.map(), now)
     if (this.#awaited.tick(this.#c.map(), now)) this.#settledRevision = this.#earlyRevision = -1
+    if (this.#c.raft.lastIndex <= this.#c.appliedIndex())
+      for (const entry of this.#absences.overdue(this.#c.map(), now, this.#c.unixMs())) this.#c.propose(entry)
     this.#plan(now)
+  }
+
+  /** The processes of a cluster stop exit at different times. Until the last has, nothing may change: the first would lose their places in the in-sync sets. */
+  #isClusterStopping(now: number): boolean {
+    const {selfId, incarnation} = this.#c
+    const isRunning = (member: Member): boolean =>
+      member.id === selfId
+        ? member.incarnation === incarnation
+        : this.#heardAt.has(member.id) && !this.#isSilentFor(member, DOWN_MS, now)
+    return this.#c
+      .map()
+      .members.some((member) => member && isInClusterStop(member) && !member.isDown && isRunning(member))
   }
 
   /** True while it is open who goes on with what came back on disks: nothing else is to be decided then. */
@@ -245,11 +263,12 @@ export class Leader {
     const {id, incarnation} = member
     if (id === this.#c.selfId) {
       const isOurs = incarnation === this.#c.incarnation
-      if (isOurs && member.isDown && !member.isRecovering) this.#c.propose({type: 'up', node: id, incarnation})
+      if (isOurs && member.isDown && !member.isRecovering && member.stop !== 'restart')
+        this.#c.propose({type: 'up', node: id, incarnation})
       return
     }
     // A member whose next process is being admitted was heard of, but that was not this process.
-    if (member.isRecovering || this.#isEnding(id)) return
+    if (member.isRecovering || member.stop === 'restart' || this.#isEnding(id)) return
     if (member.isDown && this.#silence(member, now) <= DOWN_MS && this.#heardAt.has(id))
       this.#c.propose({type: 'up', node: id, incarnation})
   }
@@ -290,7 +309,7 @@ export class Leader {
     this.#c.propose({type: 'down', node, incarnation, ...(also.length > 0 ? {also} : {})})
     for (const {node: id} of [{node}, ...also]) this.#noteEnding(id)
     // Its masters went to whoever had the copies, and copies are made anew: load is spread without anybody's help. If it comes back, once more.
-    this.#c.propose({type: 'rebalance'})
+    if (![first, ...rest].every(({stop, absence}) => stop && absence)) this.#c.propose({type: 'rebalance'})
   }
 
   #noteEnding(id: string): void {

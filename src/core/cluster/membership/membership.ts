@@ -72,6 +72,7 @@ export class Membership {
   #pendingLease = {index: 0, until: Number.NEGATIVE_INFINITY}
   /** Time that has passed beside `now`: a lease is asked for and measured with it. */
   #sleptMs = 0
+  #hasGivenUpLease = false
   /** Why the cluster does not let this node in, or ''. */
   problem = ''
   readonly password = new PasswordWish()
@@ -114,6 +115,12 @@ export class Membership {
     this.#sleptMs += ms
     this.#pendingLease.until -= ms
     this.#leaseAskedAt = Number.NEGATIVE_INFINITY
+  }
+
+  /** This process answers no more reads. */
+  giveUpLease(): void {
+    this.#hasGivenUpLease = true
+    this.#c.gate.leaseUntil = Number.NEGATIVE_INFINITY
   }
 
   /** More of the log is applied. */
@@ -223,7 +230,7 @@ export class Membership {
       this.#pendingLease = {index, until}
       return
     }
-    if (until <= gate.leaseUntil) return
+    if (until <= gate.leaseUntil || this.#hasGivenUpLease) return
     gate.leaseUntil = until
     gate.progress(this.#c.now())
   }

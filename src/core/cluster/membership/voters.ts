@@ -4,6 +4,7 @@
  */
 import {zoneOf} from '../../../base/zone.ts'
 import {VOTERS_MAX} from '../../../constants.ts'
+import {hasMajorityWithout, stopTogether} from '../map/stops.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Member} from '../map/member.ts'
 
@@ -13,9 +14,21 @@ const VOTERS_MIN = 3
 /**
  * If they are even, a present voter that is down makes them odd: it may come back. Who is down never becomes a voter: with it the others might not have a
  * majority any more. Of two the one with the data votes: it could do nothing without the other, and the other is of no use without it.
+ *
+ * If one machine restarts and the others have no majority without it, its votes move to them first. `restarting`: a member that is about to announce its restart.
  */
-export function wantedVoters(map: ClusterMap, voters: readonly string[]): string[] {
+export function wantedVoters(map: ClusterMap, voters: readonly string[], restarting?: Member): string[] {
   const members = map.members.filter((member) => member !== null)
+  const usual = chooseVoters(map, members, voters)
+  const stopping = members.filter((member) => member === restarting || member.stop === 'restart')
+  const [first] = stopping
+  if (!first || !stopping.every((member) => stopTogether(member, first))) return usual
+  const others = members.filter((member) => !stopTogether(member, first))
+  const isCalm = others.length > 0 && others.every(({isDown, stop}) => !isDown && !stop)
+  return isCalm && !hasMajorityWithout(map, first, usual) ? chooseVoters(map, others, voters) : usual
+}
+
+function chooseVoters(map: ClusterMap, members: readonly Member[], voters: readonly string[]): string[] {
   const live = members.filter(({isDown}) => !isDown)
   // If all are leaving, one of them keeps the buckets to the end, and decides alone when the others are gone.
   const staying = live.filter(({isLeaving, slot}) => !isLeaving || map.isUsable(slot))

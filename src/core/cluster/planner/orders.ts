@@ -28,6 +28,11 @@ export class Orders {
     return this.#isOrdered[bucket] === 1
   }
 
+  /** The bucket gets no order in this plan. */
+  reserve(bucket: number): void {
+    this.#isOrdered[bucket] = 1
+  }
+
   /** `slot`: the node that the order is about; for `untarget` who was the target. */
   add(type: OrderType, slot: number, bucket: number): void {
     this.#isOrdered[bucket] = 1

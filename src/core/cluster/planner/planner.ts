@@ -16,9 +16,10 @@
  * from a node with too many to one with too few, and a surplus copy is taken from a node with too many. So the total surplus falls with each batch. Masters
  * move afterwards, and change no copies. Copies in different zones never move back into one.
  *
- * copies.ts and masters.ts give the orders, manual-moves.ts those of an operator.
+ * copies.ts and masters.ts give the orders, manual-moves.ts those of an operator, and absences.ts those for nodes that restart.
  */
 import {assert} from '../../../base/assert.ts'
+import {hasAbsences, planAbsences} from './absences.ts'
 import {balanceCopies, cancelUseless, fillUp, shedExtra, spreadOut} from './copies.ts'
 import {balanceOverOthers} from './detours.ts'
 import {balanceHeavy, placeHeavy} from './heavy-buckets.ts'
@@ -52,9 +53,10 @@ export function plan(map: ClusterMap, {moving, homes = null, formers = null, awa
   const survey = new Survey(map, moving, homes, formers)
   const orders = new Orders(map)
   cancelUseless(survey, orders, awaited)
+  const returns = planAbsences(survey, orders)
   if (survey.nodes.length > 0) giveOrders(survey, orders)
-  const entries = [...orders.entries(), ...removals(survey)]
-  if (entries.length > 0 || survey.underWay > 0 || !map.isBalancing) return entries
+  const entries = [...orders.entries(), ...returns, ...removals(survey)]
+  if (entries.length > 0 || survey.underWay > 0 || !map.isBalancing || hasAbsences(map)) return entries
   return [{type: 'balanced', revision: map.revision}]
 }
 
@@ -67,7 +69,7 @@ function giveOrders(survey: Survey, orders: Orders): void {
   relieveLeaving(survey, orders)
   fillUp(survey, orders, false)
   spreadOut(survey, orders)
-  if (!survey.map.isBalancing || !balanceHeavy(survey, orders)) return
+  if (!survey.map.isBalancing || hasAbsences(survey.map) || !balanceHeavy(survey, orders)) return
   balanceCopies(survey, orders)
   balanceOverOthers(survey, orders)
   balanceMasters(survey, orders)

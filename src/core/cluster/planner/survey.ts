@@ -91,6 +91,7 @@ export class Survey {
     for (const slot of this.nodes) this.usable[slot] = 1
     this.wanted = map.wantedCopies()
     this.room.fill(moving)
+    for (const member of map.members) if (member?.stop && !member.isLeaving) this.room[member.slot] = 0
     this.zones = Zones.of(map, this.nodes, this.usable, this.wanted)
     this.#countBuckets()
     this.burdens = new Burdens(this)

@@ -8,6 +8,7 @@ import {BUCKET_COUNT, CLUSTER_CHANGE_BYTES_MAX} from '../../../constants.ts'
 import {levelNeeded, parseEntry} from '../../cluster/map/entry.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {selfOf, viewOf} from '../../cluster/view.ts'
+import {COPY_STALE} from '../../replication/copy-state.ts'
 import {memberArgument} from './cluster-topology.ts'
 import {ERR_SYNTAX, WAITING} from '../context.ts'
 import {formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
@@ -28,6 +29,7 @@ const FOR_OPERATORS: ReadonlySet<MapEntry['type']> = new Set([
   'rebalance',
   'removed',
   'accept-loss',
+  'restore',
   'replicas',
   'fsync',
   'leaving',
@@ -79,7 +81,19 @@ function entryProblem(c: Context, entry: MapEntry): string | null {
   if (entry.type === 'leaving' && entry.incarnation !== member.incarnation) {
     return 'ERR that node has restarted since'
   }
+  if (entry.type === 'restore') return staleProblem(c, entry)
   return entry.type === 'removed' ? removalProblem(c, member) : null
+}
+
+/** The entry makes a node serve whatever it has of these buckets. Only that node knows whether this is a stale copy. */
+function staleProblem(
+  {engine: {cluster}}: Context,
+  {node, buckets}: Extract<MapEntry, {type: 'restore'}>,
+): string | null {
+  if (node !== cluster!.self.id) return 'ERR send this to the node that has the stale copies'
+  const {map, replica} = cluster!
+  const lacking = parseBuckets(buckets)!.find((one) => map.master[one] === NO_NODE && replica.copy[one] !== COPY_STALE)
+  return lacking === undefined ? null : `ERR this node has no stale copy of bucket ${lacking}`
 }
 
 function removalProblem(c: Context, {id, slot, isDown}: Member): string | null {

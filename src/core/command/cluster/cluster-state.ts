@@ -23,7 +23,7 @@ import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Session} from '../../session.ts'
 import type {Context} from '../context.ts'
 import type {Wait} from '../waits.ts'
-import type {Member} from '../../cluster/map/member.ts'
+import {isAway, type Member} from '../../cluster/map/member.ts'
 
 /** Rounds of the planner that are played to show what a rebalance would do. */
 const PLAN_ROUNDS_MAX = 50
@@ -58,7 +58,26 @@ export function memberJson(member: Member): object {
   const {id, host, port, peerHost, peerPort, isVoterOnly, isDown, isLeaving, log, isLogOn} = member
   // A data-log node, and whether masters wait for it.
   const logging = log === undefined ? {} : {log, isLogOn}
-  return {id, host, port, peerHost, peerPort, zone: zoneOf(member), isVoterOnly, isDown, isLeaving, ...logging}
+  return {
+    id,
+    host,
+    port,
+    peerHost,
+    peerPort,
+    zone: zoneOf(member),
+    isVoterOnly,
+    isDown,
+    isLeaving,
+    ...logging,
+    ...stopJson(member),
+  }
+}
+
+function stopJson(member: Member): object {
+  const {stop, absence, isDown} = member
+  if (isAway(member)) return {isAway: true, awayUntil: (absence!.since ?? 0) + absence!.waitMs}
+  if (isDown) return {}
+  return stop ? {stop: stop === 'drained' ? 'cluster' : stop} : absence ? {isReturning: true} : {}
 }
 
 export function state(c: Context): void {
@@ -100,6 +119,7 @@ export function describeCluster(engine: ClusterPort, asker = {isOfTlsPort: false
     underReplicated: formatBuckets(underReplicated),
     ...activity(map, underReplicated.length > 0),
     ...heavyOf(map),
+    ...(lost.length > 0 && cluster && {staleCopies: cluster.bucketRoles.stale.positionsOf(lost)}),
     logLags: cluster ? memberLags(cluster) : [],
     waiting: {
       copies: cluster?.master.copier.count ?? 0,
@@ -252,7 +272,11 @@ function copyOf(map: ClusterMap): ClusterMap {
   copy.weights = map.weights
   copy.revision = map.revision
   copy.isBalancing = map.isBalancing
-  copy.members.push(...map.members.map((member) => member && {...member}))
+  // The balance waits for nodes that restart. The rehearsal does not.
+  for (const member of map.members) {
+    const {absence: _, ...rest} = member ?? {}
+    copy.members.push(member && (rest as Member))
+  }
   for (const name of ['epoch', 'master', 'inSync', 'syncing', 'target'] as const) copy[name].set(map[name])
   return copy
 }

@@ -111,6 +111,13 @@ export const LIVE: ReadonlyMap<string, LiveSetting> = new Map<string, LiveSettin
   ...SCRIPT_SETTINGS,
   ...HYPERLOGLOG_SETTINGS,
   ...IDLE,
+  [
+    'max-away-seconds',
+    {
+      get: (c) => String(Math.ceil(c.engine.maxAwayMs / 1000)),
+      set: (c, value) => setInteger(value, (seconds) => (c.engine.maxAwayMs = seconds * 1000), 0, INT32_MAX),
+    },
+  ],
   ['min-replicas-to-write', MIN_REPLICAS],
   ['min-slaves-to-write', MIN_REPLICAS],
   [

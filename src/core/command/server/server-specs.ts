@@ -106,6 +106,9 @@ export const SERVER_SPECS: readonly CommandSpec[] = [
       {name: 'save-selector', type: 'string', optional: true},
       {name: 'now', type: 'pure-token', token: 'NOW', optional: true},
       {name: 'force', type: 'pure-token', token: 'FORCE', optional: true},
+      {name: 'restart', type: 'pure-token', token: 'RESTART', optional: true},
+      {name: 'cluster', type: 'pure-token', token: 'CLUSTER', optional: true},
+      {name: 'report', type: 'pure-token', token: 'REPORT', optional: true},
     ],
   },
   {

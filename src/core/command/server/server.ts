@@ -45,15 +45,22 @@ function shutdown(c: Context): void {
   let mode: ShutdownOptions['mode'] = 'default'
   let isNow = false
   let isForced = false
+  let kind: ShutdownOptions['kind']
+  let wantsReport = false
   for (let i = 1; i < c.argc; i++) {
     if (c.is(i, 'SAVE') && mode === 'default') mode = 'save'
     else if (c.is(i, 'NOSAVE') && mode === 'default') mode = 'nosave'
     else if (c.is(i, 'NOW')) isNow = true
     else if (c.is(i, 'FORCE')) isForced = true
+    else if (c.is(i, 'RESTART') && !kind) kind = 'restart'
+    else if (c.is(i, 'CLUSTER') && !kind) kind = 'cluster'
+    else if (c.is(i, 'REPORT')) wantsReport = true
     else if (c.is(i, 'ABORT') && c.argc === 2) return c.fail('ERR No shutdown in progress.')
     else return c.fail(ERR_SYNTAX)
   }
-  const error = c.engine.host.shutdown(c.session, {mode, isNow, isForced})
+  if (kind && isNow) return c.fail(ERR_SYNTAX)
+  const more = {...(kind && {kind}), ...(wantsReport && {wantsReport})}
+  const error = c.engine.host.shutdown(c.session, {mode, isNow, isForced, ...more})
   if (error !== null) return c.fail(error)
   c.verdict = WAITING
 }

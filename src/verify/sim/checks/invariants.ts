@@ -21,6 +21,7 @@ export class Invariants {
   readonly #turns = new WeakMap<SimNode, number>()
   /** The epoch in which each process was last seen serving each bucket of the list; checked already. */
   readonly #served = new WeakMap<SimNode, Uint32Array>()
+  #clusterId = ''
   #checks = 0
   lostBuckets = 0
   comparesCopies = true
@@ -44,6 +45,7 @@ export class Invariants {
     for (const node of this.#nodes()) {
       if (this.#turns.get(node) === node.turns) continue
       this.#turns.set(node, node.turns)
+      this.#checkCluster(node)
       this.#checkRaft(node)
       this.#checkReigns(node)
       if (this.#logs.size > 0) this.#checkLogs(node)
@@ -51,6 +53,13 @@ export class Invariants {
     if (this.#checks % COMPARE_EVERY !== 0) return
     this.compareCopies()
     this.compareMaps()
+  }
+
+  /** No node creates a second cluster, whatever has become of the first. */
+  #checkCluster({id, cluster: {map}}: SimNode): void {
+    this.#clusterId ||= map.clusterId
+    if (map.clusterId !== '' && map.clusterId !== this.#clusterId)
+      this.#violated(`${id.slice(0, 4)} is in a second cluster`)
   }
 
   /** One leader in a term; terms never go back while a process lives, nor, what a leader led in, over restarts. */

@@ -7,6 +7,7 @@ import {COPIES_MAX, NO_NODE} from '../../../core/cluster/map/cluster-map.ts'
 import {injectBusy, injectFalseNotices} from './busy.ts'
 import {breakDisk, cutOff, kill, pause, restart, slowDownDisks} from './outages.ts'
 import {Power} from './power.ts'
+import {STOP_FAULTS, Stops} from './stops.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {SimNode} from '../sim-node.ts'
 import type {SimCluster} from '../sim-cluster.ts'
@@ -41,7 +42,7 @@ export const FAULTS = [
  * Only where they are asked for: the loss of all copies of a bucket, which must be told, and of whoever has just voted; and machines that sleep, which would make
  * another history of every seed.
  */
-const EXTRA_FAULTS = ['lose', 'kill-voter', 'sleep', 'power', 'broken-disk'] as const
+const EXTRA_FAULTS = ['lose', 'kill-voter', 'sleep', 'power', 'broken-disk', ...STOP_FAULTS] as const
 
 type Fault = (typeof FAULTS)[number] | (typeof EXTRA_FAULTS)[number]
 /** Nodes that may join beside those of the beginning. */
@@ -53,6 +54,7 @@ export class Faults {
   readonly #random: Prng
   readonly #meanMs: number
   readonly #power: Power
+  readonly #stops: Stops
   readonly #kinds: readonly Fault[]
   #isStopped = false
   readonly #leaving = new Set<SimNode>()
@@ -62,11 +64,12 @@ export class Faults {
     this.#sim = sim
     this.#random = random
     this.#power = new Power(sim, random)
+    this.#stops = new Stops(sim, random, this.counts)
     this.#meanMs = 300 + random.below(3_000)
     const wanted = sim.options.faults
     const all: Fault[] = FAULTS.filter((kind) => wanted === undefined || wanted.includes(kind))
     for (const kind of EXTRA_FAULTS) if (wanted?.includes(kind)) all.push(kind)
-    if (wanted === undefined && sim.hasDisks) all.push('power', 'broken-disk')
+    if (wanted === undefined && sim.hasDisks) all.push('power', 'broken-disk', ...STOP_FAULTS)
     // A few kinds a seed, so that some seeds see much of the same.
     this.#kinds = wanted === undefined ? all.filter(() => random.below(3) > 0) : all
   }
@@ -95,6 +98,7 @@ export class Faults {
   /** No more faults; what is broken is mended. */
   stop(): void {
     this.#isStopped = true
+    this.#stops.end()
     const sim = this.#sim
     sim.network.faults = {...sim.network.faults, loss: 0, duplicate: 0, slow: 0}
     sim.network.heal()
@@ -169,6 +173,10 @@ export class Faults {
         return this.#lose()
       case 'power':
         return this.#power.fail()
+      case 'stop-restart':
+      case 'stop-leave':
+      case 'stop-all':
+        return this.#stops.inject(kind, node)
       case 'broken-disk':
         return breakDisk(sim, node, this.#random)
       case 'kill-voter':
@@ -225,7 +233,7 @@ export class Faults {
     const {ids} = this.#sim
     const leader = this.#sim.running().find(({cluster}) => cluster.raft.role === 'leader')
     // While a node leaves, voters become fewer step by step, and each step needs those that are left.
-    if (!leader || leader.cluster.map.members.some((member) => member?.isLeaving)) return false
+    if (!leader || leader.cluster.map.members.some((member) => member?.isLeaving || member?.stop)) return false
     const {config, committedConfig} = leader.cluster.raft
     // A learner may be made a voter before its death is noticed (seed 2195: one voter became two, of which one had lost its disk).
     return [config, committedConfig].every(({voters}) => {
@@ -272,7 +280,8 @@ export class Faults {
   /** Some leave and come back as new processes, some stay after all. */
   leave(node: SimNode): boolean {
     const sim = this.#sim
-    if (sim.running().length < 3 || !node.cluster.isAdmitted || node.isPaused) return false
+    const isStopping = node.cluster.stop.phase !== 'running'
+    if (sim.running().length < 3 || !node.cluster.isAdmitted || node.isPaused || isStopping) return false
     sim.trace(`fault: ${node.id.slice(0, 4)} leaves`)
     node.cluster.leave()
     this.#leaving.add(node)
@@ -282,7 +291,7 @@ export class Faults {
 
   #stay(node: SimNode): void {
     this.#leaving.delete(node)
-    if (!node.isDead) node.cluster.stay()
+    if (!node.isDead && node.cluster.stop.phase === 'running') node.cluster.stay()
   }
 
   /** A node more than at the beginning. */

@@ -49,6 +49,7 @@ test('a process without one is refused, member or not; one that is in already st
         selfId: nodeId(0),
         incarnation: '00000001',
         map: () => map,
+        unixMs: () => 0,
         appliedIndex: () => 0,
       },
       propose: (entry) => void proposed.push(entry),

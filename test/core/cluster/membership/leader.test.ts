@@ -33,6 +33,7 @@ class Office {
       selfId: nodeId(0),
       incarnation: incarnation(1),
       map: () => this.map,
+      unixMs: () => 0,
       appliedIndex: () => this.applied,
       // The planner's orders are not what this is about.
       propose: (entry: MapEntry) => void (OF_MEMBERS.has(entry.type) && this.log.push(entry)),

@@ -1,0 +1,261 @@
+/**
+ * A node's own part in a planned stop. It proposes the entries of map/stops.ts until the map shows them. The host watches `phase`, deals with its clients, calls
+ * `withdraw`, and syncs its log and exits when `isDone`.
+ *
+ *   running -> announcing -> refused
+ *                         -> handing-over -> leaving      a plain stop: membership.ts asks to be removed
+ *                                         -> handed-over  a restart; after `withdraw` it goes away
+ *                                         -> in-place     the others have no majority without it, so it keeps its places in the in-sync sets
+ *   any phase -> cluster-stop                             the map says so; after `withdraw` it reports that it is drained, and waits for the others
+ *   any phase of a stop -> in-place                       it has had no lease for too long
+ *
+ * Signals to several nodes arrive apart. So a node gives up no copy and no vote at first: if the others stop too, all of them stop in place.
+ */
+import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
+import {levelNeeded, type MapEntry} from '../map/entry.ts'
+import {NO_NODE} from '../map/layout.ts'
+import {isInClusterStop, type Member, type MemberInfo} from '../map/member.ts'
+import {clusterStopProblem, hasMajorityWithout, remainingWithout, restartProblem, shortWithout} from '../map/stops.ts'
+import {wantedVoters} from './voters.ts'
+import type {Raft} from '../../consensus/raft.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+import type {OwnDisk} from '../recovery/own-disk.ts'
+import type {Links} from './links.ts'
+import type {Membership} from './membership.ts'
+
+/** A second for the signals, and some time to agree on the last of them. */
+export const GATHER_MS = 1_300
+/** Without a lease for this long, the node expects no more answers from a leader. */
+export const NO_LEASE_MS = 5_000
+/** With no order under way for this long, the planner can do no more for the node. A new leader plans only after one lease. */
+const IDLE_MS = 2_000
+/** The longest wait for the vote to move, and in a cluster stop for the replicas and the other nodes. */
+const VOTE_MS = 5_000
+const DRAINED_MS = 20_000
+
+export type StopPhase =
+  'running' | 'announcing' | 'refused' | 'handing-over' | 'leaving' | 'handed-over' | 'in-place' | 'cluster-stop'
+
+export interface StopWish {
+  readonly mode: 'restart' | 'leave' | 'cluster'
+  /** A restart goes on even if it stops service. */
+  readonly isForced: boolean
+  /** How long the cluster is to wait for the node. */
+  readonly waitMs: number
+  /** A write needs this many copies. */
+  readonly minCopies: number
+}
+
+/** What the duty needs of `Cluster`. */
+interface StoppingCluster {
+  readonly self: MemberInfo
+  readonly map: ClusterMap
+  readonly raft: Raft
+  readonly links: Links
+  readonly membership: Membership
+  readonly disk: OwnDisk | null
+  readonly isAdmitted: boolean
+  readonly hasLease: boolean
+  propose(entry: MapEntry): void
+}
+
+export class StopDuty {
+  phase: StopPhase = 'running'
+  /** Why the stop was refused, or stops service; '' otherwise. */
+  problem = ''
+  /** After `withdraw`: the other nodes need nothing more from this one. */
+  isDone = false
+  readonly #c: StoppingCluster
+  readonly #onClusterStop: () => void
+  #wish: StopWish | null = null
+  /** All are monotonic ms. */
+  #beganAt = 0
+  #leaseAt = 0
+  #progressAt = 0
+  #withdrawnAt: number | null = null
+  #proposedAt = Number.NEGATIVE_INFINITY
+  /** At this revision of the map, the node still had masters or last copies. */
+  #busyRevision = -1
+
+  constructor(cluster: StoppingCluster, onClusterStop: () => void) {
+    this.#c = cluster
+    this.#onClusterStop = onClusterStop
+  }
+
+  /** Why this node cannot stop in this mode and keep its data, or null. */
+  obstacle(mode: StopWish['mode']): string | null {
+    const {map, self, disk, isAdmitted} = this.#c
+    if (!isAdmitted) return 'the node is not a member of a cluster'
+    if (map.level < levelNeeded('stopping')) return `the cluster is at feature level ${map.level}, and this needs 8`
+    if (mode !== 'restart') return clusterStopProblem(map)
+    if (!self.hasDataDir) return 'the node has no data dir'
+    if (map.syncMode === 'no') return 'the cluster keeps no logs (fsync no)'
+    return disk?.problem ? 'the node cannot write to its disk' : null
+  }
+
+  /** There must be no `obstacle`. `now`: monotonic ms. */
+  begin(wish: StopWish, now: number): void {
+    if (this.phase !== 'running' && this.phase !== 'refused') return
+    this.#wish = wish
+    this.problem = ''
+    this.#beganAt = this.#leaseAt = this.#progressAt = now
+    this.#enter('announcing')
+    this.tick(now)
+  }
+
+  /** The stop was called off. A cluster stop cannot be. */
+  cancel(): void {
+    if (this.phase !== 'cluster-stop') this.#enter('running')
+  }
+
+  /** The node owes its clients no more replies, and accepts no more writes. */
+  withdraw(now: number): void {
+    this.#withdrawnAt ??= now
+    this.tick(now)
+  }
+
+  tick(now: number): void {
+    const {map, self, isAdmitted, hasLease} = this.#c
+    const own = isAdmitted ? map.member(self.id) : null
+    if (!own || this.isDone) return
+    if (hasLease) this.#leaseAt = now
+    if (isInClusterStop(own)) return this.#stopWithCluster(own, now)
+    if (this.phase === 'running' || this.phase === 'refused') {
+      // An earlier proposal may be agreed on late.
+      if (own.stop !== undefined) this.#propose(this.#stopping('none'), now)
+      return
+    }
+    if (this.phase !== 'in-place' && now - this.#leaseAt > NO_LEASE_MS) this.#stayInPlace('no leader answers')
+    if (this.phase === 'announcing') this.#announce(own, now)
+    if (this.phase === 'handing-over') this.#handOver(own, now)
+    if (this.#withdrawnAt === null) return
+    if (this.phase === 'handed-over') this.#goAway(own, now)
+    else this.isDone = true
+  }
+
+  #announce(own: Member, now: number): void {
+    const {mode, isForced, waitMs, minCopies} = this.#wish!
+    const {map} = this.#c
+    if (own.stop === mode) return this.#enter('handing-over')
+    if (mode === 'cluster') {
+      const problem = clusterStopProblem(map)
+      if (problem !== null) return this.#refuse(problem)
+      return this.#propose({type: 'cluster-stop', node: own.id, incarnation: own.incarnation, waitMs}, now)
+    }
+    if (mode === 'leave' || isForced) return this.#propose(this.#stopping(mode), now)
+    if (now - this.#proposedAt < PROPOSAL_RETRY_MS) return
+    const voters = this.#futureVoters(own)
+    const problem = restartProblem(map, own, voters, minCopies)
+    if (problem !== null) return this.#refuse(problem)
+    this.#propose({...this.#stopping(mode), voters}, now)
+  }
+
+  #handOver(own: Member, now: number): void {
+    const {map, raft, membership} = this.#c
+    const {mode, minCopies} = this.#wish!
+    const hasGathered = now - this.#beganAt >= GATHER_MS
+    if (mode === 'leave') {
+      if (!hasGathered) return
+      membership.isLeaving = true
+      return this.#enter('leaving')
+    }
+    if (own.isDown) return this.#enter('handed-over')
+    const voters = this.#futureVoters(own)
+    if (!hasMajorityWithout(map, own, voters)) {
+      if (hasGathered) this.#stayInPlace('the cluster loses its majority')
+      return
+    }
+    if (this.#isNeeded(own)) {
+      if (hasOrders(map, own)) this.#progressAt = now
+      if (now - this.#progressAt < IDLE_MS) return
+    }
+    if (raft.role !== 'leader' && hasMajorityWithout(map, own, raft.committedConfig.voters)) {
+      this.problem = restartProblem(map, own, voters, minCopies) ?? ''
+      return this.#enter('handed-over')
+    }
+    if (now - this.#progressAt > IDLE_MS + VOTE_MS) return this.#stayInPlace('no other node took over its vote')
+    // The last step, because a new leader plans nothing at first.
+    const next = remainingWithout(map, own).find(({id}) => raft.config.voters.includes(id))
+    if (next) raft.transfer(next.id, now)
+  }
+
+  /** True while the node is a master, or has copies that writes need. */
+  #isNeeded(own: Member): boolean {
+    const {map} = this.#c
+    if (map.revision === this.#busyRevision) return true
+    const isNeeded = map.master.includes(own.slot) || shortWithout(map, own, this.#wish!.minCopies).length > 0
+    if (isNeeded) this.#busyRevision = map.revision
+    return isNeeded
+  }
+
+  #goAway(own: Member, now: number): void {
+    const {map, raft, membership} = this.#c
+    this.isDone = own.isDown
+    if (this.isDone || now - this.#beganAt < GATHER_MS) return
+    // Another node may have stopped or failed since the handover.
+    if (!hasMajorityWithout(map, own, raft.committedConfig.voters))
+      return this.#stayInPlace('the cluster loses its majority')
+    // The replicas that `away` promotes do not wait for a lease to end.
+    membership.giveUpLease()
+    this.#propose({type: 'away', node: own.id, incarnation: own.incarnation}, now)
+  }
+
+  #stopWithCluster(own: Member, now: number): void {
+    const {map, links} = this.#c
+    if (this.phase !== 'cluster-stop') {
+      this.problem = ''
+      this.#leaseAt = now
+      this.#enter('cluster-stop')
+      this.#onClusterStop()
+    }
+    if (this.#withdrawnAt === null) return
+    const live = map.members.filter((member): member is Member => member !== null && !member.isDown)
+    const isLate = now - this.#withdrawnAt > DRAINED_MS || now - this.#leaseAt > IDLE_MS
+    this.isDone = isLate || live.every(({stop}) => stop !== 'cluster')
+    const isAcked = ({slot}: Member): boolean => {
+      const link = links.ofSlot(slot)
+      return !link?.isConnected || link.unackedBytes + link.pendingBytes + link.lanes.queuedBytes === 0
+    }
+    if (own.stop === 'cluster' && live.every(isAcked))
+      this.#propose({type: 'drained', node: own.id, incarnation: own.incarnation}, now)
+  }
+
+  #futureVoters(own: Member): string[] {
+    return wantedVoters(this.#c.map, this.#c.raft.config.voters, own)
+  }
+
+  #stopping(mode: 'restart' | 'leave' | 'none'): Extract<MapEntry, {type: 'stopping'}> {
+    const {id: node, incarnation} = this.#c.self
+    const {waitMs = 0, minCopies = 1} = this.#wish ?? {}
+    return {type: 'stopping', node, incarnation, mode, waitMs, minCopies}
+  }
+
+  #refuse(problem: string): void {
+    this.problem = problem
+    this.#enter('refused')
+  }
+
+  #stayInPlace(problem: string): void {
+    if (this.#wish?.mode === 'cluster') return this.#refuse(problem)
+    this.problem = problem
+    this.#enter('in-place')
+  }
+
+  #enter(phase: StopPhase): void {
+    this.phase = phase
+    this.#proposedAt = Number.NEGATIVE_INFINITY
+  }
+
+  #propose(entry: MapEntry, now: number): void {
+    if (now - this.#proposedAt < PROPOSAL_RETRY_MS) return
+    this.#proposedAt = now
+    this.#c.propose(entry)
+  }
+}
+
+/** True while a copy or a master of one of the member's buckets is on its way to a live node. */
+function hasOrders(map: ClusterMap, {slot}: Member): boolean {
+  const isOrder = (to: number, bucket: number): boolean =>
+    to !== NO_NODE && map.members[to]?.isDown === false && map.isInSync(bucket, slot)
+  return map.target.some(isOrder) || map.syncing.some(isOrder)
+}

@@ -1,0 +1,119 @@
+/**
+ * The planner's orders for nodes that stop on purpose (map/stops.ts). A restart ends with every bucket where it was, so it sends only the missed changes.
+ *
+ *   stopping   its masters go to in-sync replicas, and it gets nothing new
+ *   away       its missing copies are not made elsewhere
+ *   back       it gets the same copies again, then the same masters
+ *
+ * The planner does not balance meanwhile, because it would fill the gap that the node has left.
+ */
+import {parseBuckets} from '../../../base/bucket-ranges.ts'
+import {BUCKET_COUNT} from '../../../constants.ts'
+import {NO_NODE} from '../map/layout.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+import type {MapEntry} from '../map/entry.ts'
+import type {Absence, Member} from '../map/member.ts'
+import type {Orders} from './orders.ts'
+import type {Survey} from './survey.ts'
+
+/** A replica may get this many masters more than another before the next range goes to that one. */
+const RANGE_BUCKETS = 64
+
+type Absent = Member & {readonly absence: Absence}
+
+/** True while a node stops on purpose, is away, or gets its buckets back. */
+export function hasAbsences({members}: ClusterMap): boolean {
+  return members.some(
+    (member) => member?.absence !== undefined || (member?.stop && !member.isLeaving && !member.isDown),
+  )
+}
+
+function absentOf({members}: ClusterMap): Absent[] {
+  return members.filter((member): member is Absent => member?.absence !== undefined)
+}
+
+/** Must come before the passes that make copies, which leave the buckets alone that it reserves. Returns the entries for the nodes that have everything back. */
+export function planAbsences(survey: Survey, orders: Orders): MapEntry[] {
+  const {map} = survey
+  relieveStopping(survey, orders)
+  const absent = absentOf(map)
+  const back = absent.filter(({isDown, stop}) => !isDown && !stop)
+  const done = back.filter((member) => survey.usable[member.slot] === 0 || giveBack(survey, orders, member) === 0)
+  reserve(survey, orders, absent)
+  return done.map(({id: node, incarnation}) => ({type: 'away-ended', node, incarnation, isOverdue: false}))
+}
+
+/** A handover copies nothing, so all masters are ordered at once. */
+function relieveStopping(survey: Survey, orders: Orders): void {
+  const {map, usable, masters} = survey
+  const isStopping = (slot: number): boolean => map.members[slot]?.stop !== undefined
+  if (!survey.nodes.some(isStopping)) return
+  for (let bucket = 0, last = NO_NODE; bucket < BUCKET_COUNT; bucket++) {
+    const master = map.master[bucket]!
+    if (usable[master] === 0 || !isStopping(master) || map.target[bucket] !== NO_NODE || orders.has(bucket)) continue
+    const replicas = map.copies(bucket).filter((slot) => usable[slot] === 1 && !isStopping(slot))
+    if (replicas.length === 0) continue
+    // The same node for neighbouring buckets keeps CLUSTER SLOTS short.
+    const fewest = replicas.reduce((best, slot) => (masters[slot]! < masters[best]! ? slot : best))
+    if (!replicas.includes(last) || masters[last]! > masters[fewest]! + RANGE_BUCKETS) last = fewest
+    orders.add('target', last, bucket)
+    survey.moveMaster(master, last)
+  }
+}
+
+/** Returns how many buckets the member still has to get. */
+function giveBack(survey: Survey, orders: Orders, {slot, absence}: Absent): number {
+  const {map, room} = survey
+  let open = 0
+  for (const bucket of parseBuckets(absence.copies)!) {
+    if (survey.isServed[bucket] === 0 || map.isInSync(bucket, slot)) continue
+    if (map.syncing[bucket] !== slot && survey.usableCopies[bucket]! >= survey.wanted) continue
+    open++
+    if (map.syncing[bucket] !== NO_NODE || orders.has(bucket) || room[slot]! <= 0) continue
+    orders.add('assign', slot, bucket)
+    survey.addCopy(slot)
+  }
+  // Copies first: until it has them all, another failure can lose data.
+  if (open > 0) return open
+  for (const bucket of parseBuckets(absence.masters)!) {
+    const master = map.master[bucket]!
+    const isPlaced = survey.homeOf(bucket) !== NO_NODE
+    if (survey.isServed[bucket] === 0 || master === slot || !map.isInSync(bucket, slot) || isPlaced) continue
+    open++
+    if (map.target[bucket] !== NO_NODE || orders.has(bucket)) continue
+    orders.add('target', slot, bucket)
+    survey.moveMaster(master, slot)
+  }
+  return open
+}
+
+/** A bucket waits if it lacks only copies that absent nodes will bring. A node that leaves must not wait for them. */
+function reserve(survey: Survey, orders: Orders, absent: readonly Absent[]): void {
+  if (absent.length === 0) return
+  const {map, usableCopies, leavingCopies, wanted} = survey
+  const awaited = new Uint8Array(BUCKET_COUNT)
+  for (const {slot, absence} of absent) {
+    for (const bucket of parseBuckets(absence.copies)!) if (!map.isInSync(bucket, slot)) awaited[bucket]!++
+  }
+  for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
+    const lack = wanted - usableCopies[bucket]!
+    if (lack > 0 && lack <= awaited[bucket]! && leavingCopies[bucket] === 0) orders.reserve(bucket)
+  }
+}
+
+/** Ends the waits that have lasted too long. The map has the wall time; the leader's own clock limits the wait if the wall clocks differ. */
+export class AbsenceTimer {
+  /** Monotonic ms. */
+  readonly #seenAt = new WeakMap<Absence, number>()
+
+  /** `now`: monotonic ms. */
+  overdue(map: ClusterMap, now: number, unixMs: number): MapEntry[] {
+    return absentOf(map).flatMap(({id: node, incarnation, absence, isDown, stop}) => {
+      if (absence.since === undefined || (stop !== undefined && !isDown)) return []
+      const seenAt = this.#seenAt.get(absence) ?? now
+      this.#seenAt.set(absence, seenAt)
+      const isOverdue = Math.max(now - seenAt, unixMs - absence.since) >= absence.waitMs
+      return isOverdue ? [{type: 'away-ended', node, incarnation, isOverdue} as const] : []
+    })
+  }
+}

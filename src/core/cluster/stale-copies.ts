@@ -1,0 +1,92 @@
+/**
+ * Decides what happens to a local copy that has left the in-sync set. Such a *stale* copy is never promoted. It is kept for two reasons:
+ *
+ *   the node may get the bucket again   its master then sends only the missed changes (replication/catch-up.ts)
+ *   the bucket has too few copies       if the others are lost, an operator can still order it served (`kv buckets use-stale`, or `--load`)
+ *
+ * A node that has loaded such a copy at its start keeps it in memory, and so in its log. A node that is stopping keeps it only in its log.
+ */
+import {bucketsWhere, parseBuckets} from '../../base/bucket-ranges.ts'
+import {COPY_STALE} from '../replication/copy-state.ts'
+import {NO_NODE} from './map/layout.ts'
+import type {Replica} from '../replication/replica.ts'
+import type {ClusterMap} from './map/cluster-map.ts'
+import type {Absence} from './map/member.ts'
+
+/** The tools of older versions would take a stale copy in a log for the current one. */
+const LEVEL_STALE = 8
+
+export interface StaleCopiesContext {
+  readonly replica: Replica
+  map(): ClusterMap
+  /** NO_NODE: this node is not in the map. */
+  selfSlot(): number
+  appliedIndex(): number
+}
+
+export class StaleCopies {
+  readonly #c: StaleCopiesContext
+  #absence: Absence | undefined
+  #awaited: ReadonlySet<number> = new Set()
+  /** False: `makeRoom` has found nothing since the map last changed. */
+  #maySpare = false
+
+  constructor(context: StaleCopiesContext) {
+    this.#c = context
+  }
+
+  /** The map says that this node has no copy of the bucket. */
+  drop(bucket: number): void {
+    const {replica} = this.#c
+    const {master, members, isBalancing, syncMode} = this.#c.map()
+    const {stop, isLeaving} = members[this.#c.selfSlot()]!
+    const isNeeded = this.#isNeeded(bucket)
+    if (!isNeeded) replica.journal?.release(bucket)
+    else if (stop !== undefined || isLeaving) replica.journal?.keep(bucket)
+    const mayReturn = isBalancing && syncMode !== 'no' && master[bucket] !== NO_NODE
+    replica.drop(bucket, this.#c.appliedIndex(), isNeeded || mayReturn)
+  }
+
+  /** Called after the buckets' lines have been applied. */
+  mapChanged(): void {
+    const {replica} = this.#c
+    const {level, isBalancing} = this.#c.map()
+    replica.keepsStale = level >= LEVEL_STALE
+    this.#maySpare = true
+    if (this.#c.selfSlot() === NO_NODE) return
+    for (const bucket of replica.journal?.kept ?? []) if (!this.#isNeeded(bucket)) replica.journal!.release(bucket)
+    if (!isBalancing) this.makeRoom()
+  }
+
+  /** Discards the copies that were kept only in case the planner wants them here. False if there were none. */
+  makeRoom(): boolean {
+    if (!this.#maySpare) return false
+    this.#maySpare = false
+    return this.#c.replica.forgetStale((bucket) => this.#isNeeded(bucket))
+  }
+
+  /** The buckets of which this node's log has a stale copy. */
+  get onDisk(): number[] {
+    return bucketsWhere((bucket) => this.#c.replica.isStaleOnDisk(bucket))
+  }
+
+  /** `[bucket, epoch, seq]` for each of these buckets that has a stale copy in memory. */
+  positionsOf(buckets: readonly number[]): (readonly number[])[] {
+    const {replica} = this.#c
+    const places = buckets.filter((one) => replica.copy[one] === COPY_STALE).map((one) => replica.position(one, 0))
+    return places.map(({bucket, positionEpoch, seq}) => [bucket, positionEpoch, seq])
+  }
+
+  #isNeeded(bucket: number): boolean {
+    const map = this.#c.map()
+    if (map.level < LEVEL_STALE || map.syncMode === 'no') return false
+    return map.copyCount(bucket) <= map.replicas || this.#awaitedBuckets(map).has(bucket)
+  }
+
+  #awaitedBuckets({members}: ClusterMap): ReadonlySet<number> {
+    const absence = members[this.#c.selfSlot()]?.absence
+    if (absence !== this.#absence) this.#awaited = new Set(parseBuckets(absence?.copies ?? ''))
+    this.#absence = absence
+    return this.#awaited
+  }
+}

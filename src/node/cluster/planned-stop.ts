@@ -1,0 +1,90 @@
+/** Takes a stopping node through the phases of its stop duty (core/cluster/membership/stop-duty.ts), and tells the operator what the stop costs. */
+import {setTimeout as sleep} from 'node:timers/promises'
+import {stopTogether} from '../../core/cluster/map/stops.ts'
+import {isLast} from './leave-cluster.ts'
+import type {Cluster} from '../../core/cluster/cluster.ts'
+import type {StopPhase, StopWish} from '../../core/cluster/membership/stop-duty.ts'
+import type {Engine} from '../../core/engine.ts'
+import type {ShutdownOptions} from '../../core/host.ts'
+import type {NodeLog} from '../log.ts'
+
+const POLL_MS = 10
+
+/** Where the node's buckets are when its clients are sent away. */
+export interface Departure {
+  /** `left`: with other nodes, for good. `away`: their masters are, until it returns. Otherwise it keeps them, alone or with its whole cluster. */
+  readonly path: 'left' | 'away' | 'in-place' | 'cluster'
+  /** Why the stop is not the one that was asked for, or stops service. */
+  readonly note?: string
+}
+
+type StopEngine = Pick<Engine, 'cluster' | 'minReplicas' | 'maxAwayMs'>
+
+/** Asks the cluster for a stop that it may refuse. Resolves to the reason if it does, and otherwise to null: the node must then stop. */
+export async function announceStop(
+  engine: StopEngine,
+  {kind, isForced, isNow}: ShutdownOptions,
+): Promise<string | null> {
+  const {cluster} = engine
+  if (kind === undefined || isNow) return null
+  const obstacle = cluster ? cluster.stop.obstacle(kind) : 'the node is not a member of a cluster'
+  if (kind === 'cluster' && obstacle !== null) return obstacle
+  if (!cluster || obstacle !== null || (kind === 'restart' && (cluster.self.log || isOnlyMachine(cluster)))) return null
+  const {stop} = cluster
+  stop.begin(wishOf(engine, kind, isForced), cluster.now)
+  while (stop.phase === 'announcing' && cluster.isAdmitted) await sleep(POLL_MS)
+  return stop.phase === 'refused' ? stop.problem : null
+}
+
+/**
+ * Resolves when the node has done its part. `leave`: hands over all buckets and leaves the cluster, unless its argument returns true first; it resolves to false
+ * if the node keeps them.
+ */
+export async function depart(
+  engine: StopEngine,
+  kind: ShutdownOptions['kind'],
+  parts: {readonly log: NodeLog; isForced(): boolean; leave(isOver: () => boolean): Promise<boolean>},
+): Promise<Departure> {
+  const cluster = engine.cluster!
+  const {stop} = cluster
+  const obstacle = kind === 'restart' && !cluster.self.log ? stop.obstacle(kind) : null
+  if (obstacle !== null) parts.log.warn({}, `this is a plain stop, not a restart: ${obstacle}`)
+  const mode = kind === 'restart' && obstacle === null ? 'restart' : 'leave'
+  const isAlone = mode === 'restart' ? isOnlyMachine(cluster) : isLast(cluster)
+  const isIn = (...phases: StopPhase[]): boolean => phases.includes(stop.phase)
+  const isPlanned = !isAlone && !cluster.self.log && stop.obstacle(mode) === null
+  while (isPlanned && cluster.isAdmitted && !parts.isForced()) {
+    stop.begin(wishOf(engine, mode, true), cluster.now)
+    if (!isIn('announcing', 'handing-over')) break
+    await sleep(POLL_MS)
+  }
+  const staysMember = (): boolean => isIn('announcing', 'handing-over', 'handed-over', 'in-place', 'cluster-stop')
+  const mayLeave = !staysMember() && !(mode === 'restart' && isAlone)
+  if (cluster.isGone || mayLeave) {
+    const hasLeft = await parts.leave(() => parts.isForced() || staysMember())
+    if (hasLeft) return {path: 'left', ...(obstacle !== null && {note: obstacle})}
+  }
+  if (isIn('cluster-stop')) return {path: 'cluster'}
+  const note = stop.problem !== '' && {note: stop.problem}
+  if (note) parts.log.warn({}, `the cluster needs this node's data dir to serve everything again: ${note.note}`)
+  const isRelieved = isIn('handed-over') && !cluster.map.master.includes(cluster.selfSlot)
+  return {path: isRelieved ? 'away' : 'in-place', ...note}
+}
+
+/** The node has answered its clients. Resolves when the other nodes need nothing more from it; to true if they stop too. */
+export async function withdraw(cluster: Cluster | null, isForced: () => boolean): Promise<boolean> {
+  if (!cluster || cluster.stop.phase === 'running' || cluster.stop.phase === 'refused') return false
+  cluster.stop.withdraw(cluster.now)
+  while (!cluster.stop.isDone && cluster.isAdmitted && !isForced()) await sleep(POLL_MS)
+  return cluster.stop.phase === 'cluster-stop'
+}
+
+function wishOf({minReplicas, maxAwayMs}: StopEngine, mode: StopWish['mode'], isForced: boolean): StopWish {
+  return {mode, isForced, waitMs: maxAwayMs, minCopies: minReplicas + 1}
+}
+
+/** True if no other machine holds data, so that no restart of this one can keep the cluster serving. */
+function isOnlyMachine({map, self}: Cluster): boolean {
+  const own = map.member(self.id)!
+  return map.members.every((member) => !member || member.isVoterOnly || stopTogether(member, own))
+}
