@@ -67,7 +67,7 @@ export function totalsLine(totals: ReturnType<typeof totalsOf>): string {
 }
 
 /** What `kv log verify` found: lines for a person. */
-export function reportLines({sources, missing, unfinished}: SourcesReport, style: ChalkInstance): string {
+export function reportLines({sources, missing, unfinished, stale = []}: SourcesReport, style: ChalkInstance): string {
   const isComplete = missing.length === 0
   const lines = sources.map(({path, kind, log, buckets, lastTime}) => {
     const text = log
@@ -82,6 +82,10 @@ export function reportLines({sources, missing, unfinished}: SourcesReport, style
     lines.push(style.red(`${subject} only ${formatCount(BUCKET_COUNT - missing.length)} of ${all} buckets.`))
     lines.push(`Missing: ${shortRanges(formatBuckets(missing))}.`)
     lines.push("A node's log or savefile has only that node's buckets: name those of all nodes together.")
+    if (stale.length > 0)
+      lines.push(
+        `For ${formatCount(stale.length)} of them there is a stale copy, which --load takes with --accept-loss.`,
+      )
   }
   if (unfinished.length > 0)
     lines.push(

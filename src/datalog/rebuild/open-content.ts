@@ -9,6 +9,7 @@ import {savefileHeader} from '../../savefile/savefile.ts'
 import {nodeLogFileSystem} from '../log-fs.ts'
 import {openLogReader} from '../reader/log-reader.ts'
 import {listSegments} from '../segment/segment-files.ts'
+import {readStaleNote} from '../stale-note.ts'
 import {outlineLog} from './outline.ts'
 import {ownFile, rebuildFile, surveyFile, type FileKind, type FileReader, type Survey} from './rebuild-file.ts'
 import {redisFile, type RedisOptions} from './redis-file.ts'
@@ -26,12 +27,14 @@ export interface Content {
   readonly clusterId: string | undefined
   /** False if it is known to have no users before it is read. */
   readonly mayHaveUsers: boolean
+  /** Buckets of which a node's own log has only a stale copy. They count as missing, unless `acceptsStale` is given. */
+  readonly stale?: readonly number[]
   /** Reads all of it, and keeps no record. It goes around damage in a log. Errors: those of its kind. */
   survey(): Promise<Survey>
   /**
    * Errors: as `rebuildLog` or `rebuildFile`; E_USAGE if `until` is given for a file, or if a log has no content at that point and `mayBeEmpty` is not set.
    */
-  rebuild(options: RebuildOptions & {readonly mayBeEmpty?: boolean}): Promise<Rebuilt>
+  rebuild(options: RebuildOptions & {readonly mayBeEmpty?: boolean; readonly acceptsStale?: boolean}): Promise<Rebuilt>
   close(): Promise<void>
 }
 
@@ -86,7 +89,17 @@ function readingsOf(what: string, path: string, read: FileReader): Pick<Content,
   }
 }
 
+function onlyStale(path: string): KvError {
+  const hint = `If the newer data is gone, start a node with --load ${path} --accept-loss.`
+  return new KvError(
+    'E_USAGE',
+    `${path} has only stale copies: other nodes changed its buckets after it stopped.`,
+    hint,
+  )
+}
+
 async function openLog(path: string): Promise<Content> {
+  const stale = (await readStaleNote(path))?.buckets ?? []
   const reader = await openLogReader(path)
   const {clusterId, nodeId} = reader.identity
   return {
@@ -95,8 +108,10 @@ async function openLog(path: string): Promise<Content> {
     source: `log ${clusterId} ${nodeId}`,
     clusterId,
     mayHaveUsers: true,
+    stale,
     survey: async () => {
       const outline = await outlineLog(reader.entries({onDamage: () => undefined}), {isSalvage: true})
+      for (const bucket of stale) outline.forget(bucket)
       const summary = summaryOf(outline, 0)
       return {
         summary: {...summary, known: summary.known.filter((bucket) => !outline.gaps.has(bucket))},
@@ -104,8 +119,9 @@ async function openLog(path: string): Promise<Content> {
       }
     },
     rebuild: async (options) => {
-      const rebuilt = await rebuildLog(reader, options)
+      const rebuilt = await rebuildLog(reader, {...options, without: options.acceptsStale ? [] : stale})
       try {
+        if (!options.mayBeEmpty && stale.length > 0 && rebuilt.summary.known.length === 0) throw onlyStale(path)
         if (!options.mayBeEmpty) requireContent(rebuilt, path, options.until)
         return rebuilt
       } catch (error) {

@@ -205,7 +205,11 @@ export class LogOutline {
 
   /** Whoever wrote the log has nothing of the bucket any more. */
   #drop(entry: LoggedEntry, bucket: number): void {
-    if (this.#isLate(entry)) return
+    if (!this.#isLate(entry)) this.forget(bucket)
+  }
+
+  /** The bucket counts as unknown. */
+  forget(bucket: number): void {
     this.begin[bucket] = this.whole[bucket] = this.stop[bucket] = NEVER
     this.#isPending[bucket] = 0
   }

@@ -36,6 +36,8 @@ export interface RebuildOptions {
   readonly end?: LogPlace | undefined
   /** Go around damage and gaps; each is told. */
   readonly onDamage?: ((damage: LogDamage) => void) | undefined
+  /** Buckets that count as unknown, whatever the log has of them. */
+  readonly without?: readonly number[]
   /** Folder for temporary files; default that of the system. */
   readonly tempFolder?: string | undefined
   /** Stops it: E_INTERRUPTED. */
@@ -149,6 +151,7 @@ async function rebuildOnce(log: LogReader, options: RebuildOptions): Promise<Reb
   }
   const reading: ReadOptions = isSalvage ? {onDamage: tell} : {}
   const outline = await outlineLog(watched(log.entries(reading), 'outline', options), {until, end, isSalvage})
+  for (const bucket of options.without ?? []) outline.forget(bucket)
   const files = await PartitionFiles.create(options.tempFolder)
   try {
     const applied = await spreadRecords(log, outline, files, options)

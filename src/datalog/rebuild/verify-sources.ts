@@ -3,7 +3,7 @@ import {stat} from 'node:fs/promises'
 import {isRedisPath} from '../../redis-files/locate.ts'
 import {verifyLog, type LogReport, type VerifyOptions} from '../reader/log-verify.ts'
 import {pathsIn, type Content} from './open-content.ts'
-import {chooseNewest, withSources, type Choice} from './sources.ts'
+import {chooseNewest, staleAmong, withSources, type Choice} from './sources.ts'
 
 export interface SourceReport {
   readonly path: string
@@ -17,6 +17,8 @@ export interface SourceReport {
 
 export interface SourcesReport extends Pick<Choice, 'missing' | 'unfinished'> {
   readonly sources: readonly SourceReport[]
+  /** The missing buckets of which there is a stale copy. */
+  readonly stale?: readonly number[]
 }
 
 /** Errors: as `verifyLog` and `withSources`; E_SAVEFILE and E_BACKUP for a damaged file. */
@@ -48,5 +50,5 @@ async function survey(sources: readonly Content[], logs: ReadonlyMap<string, Log
     reports.push({path, kind, log: logs.get(path) ?? null, buckets: known.length, lastTime})
   }
   const {missing, unfinished} = chooseNewest(surveys)
-  return {sources: reports, missing, unfinished}
+  return {sources: reports, missing, unfinished, stale: staleAmong(sources, missing)}
 }

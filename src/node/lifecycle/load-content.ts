@@ -10,7 +10,7 @@ import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {isReceiptKey} from '../../base/receipt-key.ts'
 import {BUCKET_COUNT, REBUILD_PARTITIONS} from '../../constants.ts'
 import {Replay} from '../../core/changes/replay.ts'
-import {chooseNewest, withSources, type Choice} from '../../datalog/rebuild/sources.ts'
+import {chooseNewest, staleAmong, withSources, type Choice} from '../../datalog/rebuild/sources.ts'
 import {KvError} from '../../errors.ts'
 import {isRedisPath} from '../../redis-files/locate.ts'
 import {savefileExists} from '../../savefile/savefile.ts'
@@ -18,6 +18,7 @@ import {dropExpired} from '../savefile/saver.ts'
 import {refuseOpening} from '../security/loaded-access.ts'
 import {loadRedisFiles} from './load-redis.ts'
 import type {Engine} from '../../core/engine.ts'
+import type {Content} from '../../datalog/rebuild/open-content.ts'
 import type {Rebuilt} from '../../datalog/rebuild/rebuild.ts'
 import type {CatalogContent} from '../../record/catalog.ts'
 import type {NodeLog} from '../log.ts'
@@ -48,10 +49,16 @@ export async function loadContent(
   if (isOfRedis(options)) return {unknown: [], catalog: await loadRedisFiles(engine, options, log)}
   return withSources(load, async (sources) => {
     const all: Rebuilt[] = []
+    const acceptsStale = options.acceptsLoss ?? false
     try {
-      for (const source of sources) all.push(await source.rebuild({mayBeEmpty: sources.length > 1}))
+      for (const source of sources) all.push(await source.rebuild({mayBeEmpty: sources.length > 1, acceptsStale}))
       const choice = chooseNewest(all)
-      if (!options.acceptsLoss || choice.missing.length === BUCKET_COUNT) refuseMissing(path, choice.missing)
+      if (!options.acceptsLoss || choice.missing.length === BUCKET_COUNT) refuseMissing(path, choice.missing, sources)
+      const stale = sources.flatMap(
+        (source, i) => source.stale?.filter((bucket) => choice.sourceOf[bucket] === i) ?? [],
+      )
+      if (stale.length > 0)
+        log.warn({count: stale.length}, 'these buckets come from stale copies, as --accept-loss says')
       const {catalog} = all[choice.newest]!
       const isOlderLog = sources[choice.newest]!.kind === 'log' && catalog?.needsPassword === undefined
       if (isFounder) refuseOpening(engine, options, {path, catalog, isOlderLog})
@@ -133,13 +140,15 @@ async function refuseLoad(path: string, options: NodeOptions, isFounder: boolean
 }
 
 /** A bucket that is missing is never served as empty unless the operator says so. */
-function refuseMissing(path: string, missing: readonly number[]): void {
+function refuseMissing(path: string, missing: readonly number[], sources: readonly Content[]): void {
   if (missing.length === 0) return
   const ranges = formatBuckets(missing)
   const which =
     ranges.length > RANGES_CHARS_MAX ? `${ranges.slice(0, ranges.lastIndexOf(',', RANGES_CHARS_MAX))},...` : ranges
+  const stale = staleAmong(sources, missing).length
+  const start = stale > 0 ? `stale copies of ${stale} of these buckets, and the rest empty` : 'these buckets empty'
   const rest =
-    missing.length < BUCKET_COUNT ? ' If they are gone, add --accept-loss to begin with these buckets empty.' : ''
+    missing.length - stale < BUCKET_COUNT ? ` If they are gone, add --accept-loss to begin with ${start}.` : ''
   throw new KvError(
     'E_USAGE',
     `${path} has no complete snapshot of ${missing.length} buckets (${which}), so their data is unknown.`,

@@ -10,6 +10,8 @@ import type {Access} from '../../client/connection/access.ts'
 /** What is done to a cluster on purpose. What each does exactly: `FAULTS` in faults.ts. */
 export type FaultKind =
   | 'stop'
+  | 'restart'
+  | 'stop-all'
   | 'kill'
   | 'kill-in-stop'
   | 'bounce'

@@ -43,6 +43,11 @@ export const FAULTS: Readonly<Record<FaultKind, FaultTraits>> = {
   late: {...PLAIN, does: 'everything to and from a node is held back, then delivered'},
   join: {...PLAIN, nodesMin: 1, does: 'a new node joins, stays for a while, and leaves again'},
   stop: {...PLAIN, does: 'SIGTERM; after its graceful stop it is started again with its data dir'},
+  restart: {...CRASH, losesMemory: false, does: 'kv node stop --restart; after a while it is started again'},
+  'stop-all': {
+    ...CUT,
+    does: 'kv cluster stop, or SIGTERM to all; one disk is lost, and the nodes start one after the other',
+  },
   'restart-after-check': {
     ...CRASH,
     does: 'SIGKILL of a node, which is started again; when kv cluster check exits 0, SIGKILL of the next one at once',

@@ -40,6 +40,8 @@ const HUNTS: Readonly<Record<string, readonly [faults: string, ...flags: string[
   'pending-unrecorded': ['kill,move', '--work', 'stream'],
   'xack-unrecorded': ['kill,move', '--work', 'stream'],
   'sync-after-ack': ['power', '--fsync', 'always', '--every', '1s'],
+  'catch-up-skips': ['restart', '--nodes', '3'],
+  'second-cluster': ['stop-all', '--nodes', '3'],
   'log-skip-record': ['log-kill,kill', '--log-node', '--seconds', '30'],
   'log-ack-before-fsync': ['log-kill,kill', '--log-node', '--seconds', '60'],
 }

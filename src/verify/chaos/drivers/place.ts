@@ -141,8 +141,17 @@ export abstract class ProcessPlace implements Place {
   /** SIGTERM, once: a second one would ask for haste, and lose what the node has. */
   beginStop(): void {
     if (this.state === 'stopping') return
-    this.state = 'stopping'
-    this.#isEndAsked = true
+    this.expectEnd(true)
+    this.signalStop()
+  }
+
+  /** A command asks its process to stop; false: the process has refused. */
+  expectEnd(isExpected: boolean): void {
+    this.#isEndAsked = isExpected
+    if (this.pid !== null) this.state = isExpected ? 'stopping' : 'up'
+  }
+
+  signalStop(): void {
     this.#running?.signal('SIGTERM')
   }
 

@@ -43,11 +43,12 @@ function mapAilments(state: ClusterState, cluster: KvCluster, expected: readonly
   if (state.moves.length > 0)
     ailments.push(`${state.moves.reduce((sum, {count}) => sum + count, 0)} buckets are moving.`)
   if (state.isBalancing) ailments.push('The cluster is being balanced.')
-  for (const {id, host, port, isDown, isLeaving, log, isLogOn} of state.members) {
+  for (const {id, host, port, isDown, isLeaving, isReturning, log, isLogOn} of state.members) {
     const name = cluster.placeOf(id)?.name ?? `${host}:${port}`
     if (!cluster.placeOf(id)) ailments.push(`A node that is gone, ${name}, is still a member.`)
     if (isDown) ailments.push(`${name} counts as down.`)
     if (isLeaving) ailments.push(`${name} is leaving.`)
+    if (isReturning) ailments.push(`${name} is getting its buckets back.`)
     if (log === 'sync' && !isLogOn) ailments.push('The data log is not in sync.')
   }
   const ids = new Set(state.members.map(({id}) => id))

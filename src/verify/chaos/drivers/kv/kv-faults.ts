@@ -16,6 +16,7 @@ import {
   seconds,
 } from '../process-faults.ts'
 import {planPower} from './power.ts'
+import {planRestart, planStopAll} from './stop-faults.ts'
 import {planBusy, planDiskFull, planSleep} from './machine-faults.ts'
 import type {FaultKind} from '../../driver.ts'
 import type {FaultPlan} from '../fault-book.ts'
@@ -32,6 +33,8 @@ export const KV_FAULTS: Readonly<Record<FaultKind, KvPlanner>> = {
   leave: planLeave,
   move: planMove,
   power: planPower,
+  restart: planRestart,
+  'stop-all': planStopAll,
   sleep: planSleep,
   busy: planBusy,
   'disk-full': planDiskFull,

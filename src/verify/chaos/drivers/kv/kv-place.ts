@@ -40,6 +40,8 @@ export class KvPlace extends ProcessPlace {
   readonly access: Access
   /** What its next process is to `--load`. */
   load: string | null = null
+  /** The `--bootstrap-expect` of its next process. */
+  expects: number | null = null
   readonly #kv: KvPlaceOptions
   /** What is wrong with the world of its process. */
   readonly #preload: PreloadControl
@@ -122,6 +124,7 @@ export class KvPlace extends ProcessPlace {
         : ['node', 'start', '--data-dir', dataDir, '--save-file', this.saveFile, '--replicas', String(replicas)]
     const founding = role === 'data' && others.length === 0 && fsync !== undefined ? ['--fsync', fsync] : []
     if (this.load !== null) founding.push('--load', this.load)
+    if (this.expects !== null) founding.push('--bootstrap-expect', String(this.expects))
     const joining = others.length > 0 ? ['--join', others.map(formatAddress).join(',')] : []
     const ports = ['--host', this.address.host, '--port', String(port), '--peer-port', String(peerPort)]
     if (this.standalone) ports.push('--standalone-port', String(this.standalone.port))
