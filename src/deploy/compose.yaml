@@ -13,7 +13,7 @@ x-node: &node
   pull_policy: never
   command: [node, start, --bootstrap-expect, '3', --join, 'kv1:7379,kv2:7379,kv3:7379']
   restart: unless-stopped
-  # A stopping node hands its buckets over first.
+  # A stopping node hands its masters over first.
   stop_grace_period: 10m
   mem_limit: 2g
   secrets: [secret]
@@ -31,6 +31,8 @@ x-environment: &environment
   KV_ADMIN_PORT: 9121
   KV_DATA_DIR: /data
   KV_MAX_MEMORY: 60%
+  # A stopped container stays a member, and keeps its copies for its next start.
+  KV_ON_STOP: restart
   KV_PASSWORD: ${KV_PASSWORD:?write it to .env}
   KV_SECRET_FILE: /run/secrets/secret
 

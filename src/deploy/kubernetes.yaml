@@ -55,7 +55,7 @@ spec:
         prometheus.io/scrape: 'true'
         prometheus.io/port: '9121'
     spec:
-      # SIGTERM hands the buckets over; until that is done the pod must not be killed.
+      # SIGTERM hands the masters over; until that is done the pod must not be killed.
       terminationGracePeriodSeconds: 600
       # The image runs as user 1000, who must be able to write to a new volume.
       securityContext:
@@ -84,6 +84,8 @@ spec:
             - {name: KV_DATA_DIR, value: /data/node}
             - {name: KV_SAVE_FILE, value: /data/kv.save}
             - {name: KV_MAX_MEMORY, value: 60%}
+            # Before you remove a pod by scaling down: kubectl exec POD -- kv exec --password-file /etc/kv/password CONFIG SET on-stop leave
+            - {name: KV_ON_STOP, value: restart}
             - {name: KV_PASSWORD_FILE, value: /etc/kv/password}
             - {name: KV_SECRET_FILE, value: /etc/kv/secret}
           args: [node, start, --bootstrap-expect, '3', --join, 'kv-0.kv:7379,kv-1.kv:7379,kv-2.kv:7379']

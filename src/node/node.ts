@@ -42,7 +42,7 @@ import type {ContentLoaded} from './lifecycle/load-content.ts'
 import {ClientServer} from './clients/server.ts'
 import {beginUsers, bringsUsers, warnOfUsersFile} from './security/startup-access.ts'
 import {Certificates} from './tls/certificates.ts'
-import {Shutdown, type ShutdownParts} from './lifecycle/shutdown.ts'
+import {Shutdown} from './lifecycle/shutdown.ts'
 import {Ticker} from './runtime/ticker.ts'
 import {noteServing} from './security/exposure.ts'
 import {NEEDS_PASSWORD} from '../core/cluster/map/password.ts'
@@ -123,7 +123,7 @@ async function startWith(
   const watched = {engine, phase: () => ({...phase, isStopping: shutdown.isStopping}), clients: server.connections}
   const admin = options.adminPort === undefined ? null : new Admin(watched, certificates)
   const parts: Parts = {engine, server, ticker, saver, dumper, dataDir, driver, admin, certificates, supervisor}
-  const shutdown = makeShutdown(log, parts, options)
+  const shutdown = makeShutdown(log, parts, () => host.configGet('on-stop'))
   supervisor?.attach(controlOf(engine, shutdown, admin))
   host.connect({
     ...{server, ticker, saver, dumper, ...disks},
@@ -295,10 +295,11 @@ interface Parts {
   readonly supervisor: Supervisor | undefined
 }
 
-function makeShutdown(log: NodeLog, parts: Parts, {onStop}: NodeOptions): Shutdown {
+function makeShutdown(log: NodeLog, parts: Parts, onStop: () => string | null): Shutdown {
   const {engine, server, ticker, saver, dumper, dataDir, driver, admin, certificates, supervisor} = parts
-  const shutdownParts: ShutdownParts = {
+  const shutdown = new Shutdown({
     log,
+    onStop,
     stopListening: () => server.ports.close(),
     listenAgain: () => server.listen(),
     depart: ({kind, mode}, isHasty) =>
@@ -337,8 +338,7 @@ function makeShutdown(log: NodeLog, parts: Parts, {onStop}: NodeOptions): Shutdo
       await driver.end(isOver && !engine.cluster?.isGone && !saver?.isForReturn)
       await dataDir?.release()
     },
-  }
-  const shutdown = new Shutdown(shutdownParts, onStop)
+  })
   void dataDir?.lost.then(({message}) => {
     dumper?.saveAside()
     return shutdown.fail(message)

@@ -43,6 +43,17 @@ function logLevel(log: NodeLog): Setting {
   }
 }
 
+/** What a signal means. The supervisor of several cores receives their signals, and has only its flag. */
+function onStop({onStop: first = 'leave', core}: NodeOptions): Setting {
+  let word: string = first
+  const set = (value: string): string | null => {
+    if (!/^(leave|restart)$/i.test(value)) return 'argument(s) must be one of the following: leave, restart'
+    word = value.toLowerCase()
+    return null
+  }
+  return {get: () => word, set: core ? atStart('--on-stop') : set}
+}
+
 const atStart = (flag: string): string => `it is given when the node starts: kv node start ${flag}`
 
 export interface SettingsParts {
@@ -91,6 +102,7 @@ export class Settings {
       ],
       ['maxmemory-clients', {get: () => server.clientMemory.text, set: (value) => server.clientMemory.set(value)}],
       ['loglevel', logLevel(log)],
+      ['on-stop', onStop(options)],
       ['port', {get: () => String(address().port), set: atStart('--port')}],
       ['tls-port', {get: () => String(server.ports.tlsPort ?? 0), set: atStart('--tls-port')}],
       ['tls-cert-file', {get: () => options.tls?.cert ?? '', set: atStart('--tls-cert')}],

@@ -40,6 +40,7 @@ test('the image is built from the sources, not from whatever is in the checkout'
 
 test('the unit stops with one SIGTERM, waits for the handover, and keeps trying to start', () => {
   const wanted = [
+    'Environment=KV_ON_STOP=restart',
     'KillSignal=SIGTERM',
     'KillMode=mixed',
     'TimeoutStopSec=600',
@@ -59,6 +60,7 @@ test("Compose's services form a cluster", {tags: ['ci']}, async () => {
     Object.entries(services).map(([name, {command, environment, secrets, volumes, ports}]) => {
       expect(environment).toMatchObject({
         KV_ANNOUNCE: name,
+        KV_ON_STOP: 'restart',
         KV_DATA_DIR: volumes[0]!.target,
         KV_STANDALONE_PORT: String(ports[0]!.target),
       })

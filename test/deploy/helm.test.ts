@@ -106,6 +106,7 @@ test(
     )
     const {values, env, standalonePort, sentinelPort} = nodes[1]!
     expect(values).toMatchObject({zone: 'of-kv-1', 'max-memory': '60%', 'slowlog-max-len': '7', 'tls-only': 'yes'})
+    expect(values['on-stop']).toBe('restart')
     const flagOf = (name: string): string => (name === 'cluster' ? 'port' : `${name}-port`)
     for (const {name, containerPort} of container.ports)
       expect(values[flagOf(name)] ?? Number(values['port']) + 10_000).toSatisfy(
@@ -165,6 +166,27 @@ test("the chart's job restores a backup, and a pod can read one", async () => {
   await exec('FLUSHALL')
   expect(await runJob({RESTORE: name})).toMatchObject({exit: 0})
   expect(await exec('GET', 'a')).toBe('saved\n')
+})
+
+test('before an upgrade, a job tells only the pods that it removes to leave', async () => {
+  const resources = await render('nodes=2')
+  const contents = {...AUTH, 'config/kv': ofKind(resources, 'ConfigMap').data!}
+  const pod = ofKind(resources, 'StatefulSet').spec.template.spec
+  const hosts = PODS.map((name) => `${name}.kv-nodes.shop.svc.cluster.local`)
+  const machines = await Machines.named(hosts)
+  const nodes = await machines.start(
+    PODS.map((name) => lineOf(pod, pod.containers[0]!, contents, {'metadata.name': name, 'spec.nodeName': name})),
+  )
+  const job = ofKind(resources, 'Job').spec.template.spec
+  const line = machines.place('job', lineOf(job, job.containers[0]!, contents, {}))
+  // The job builds the pods' names itself, so a shell function stands in for DNS. Other pods do not exist.
+  const cases = hosts.map((host, i) => `${host}:7379) port=${nodes[i]!.port};;`).join(' ')
+  const dns = `kv() { case $3 in ${cases} *) return 5;; esac; shift 3; ${REPO_ROOT}bin/kv exec -n 127.0.0.1:$port "$@"; }`
+  expect(await run('sh', ['-c', `${dns}\n${line.args[2]}`], {env: line.env})).toMatchObject({exit: 0})
+  const onStop = async ({port}: {port: number}): Promise<string> =>
+    (await kv(['exec', '-n', `127.0.0.1:${port}`, 'CONFIG', 'GET', 'on-stop'], {env: line.env})).stdout
+  const words = (await Promise.all(nodes.map(onStop))).map((text) => /leave|restart/.exec(text)?.[0])
+  expect(words).toEqual(['restart', 'restart', 'leave'])
 })
 
 test('more nodes restart no pod, another setting does, and wrong values are refused', async () => {

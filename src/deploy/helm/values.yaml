@@ -70,7 +70,7 @@ backup:
   className: ''
   resources: {}
 
-# A stopping node hands its buckets over first, which takes minutes for many GB.
+# A pod that is removed hands its buckets over first, which takes minutes for many GB.
 terminationGracePeriodSeconds: 600
 clusterDomain: cluster.local
 podAnnotations: {}

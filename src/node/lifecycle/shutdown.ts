@@ -22,7 +22,7 @@ import {redirectClients, type RedirectParts} from './redirect-clients.ts'
 import type {ShutdownOptions} from '../../core/host.ts'
 import type {Departure} from '../cluster/planned-stop.ts'
 import type {NodeLog} from '../log.ts'
-import type {NodeExit, NodeOptions} from '../options.ts'
+import type {NodeExit} from '../options.ts'
 
 /** How long jobs and scripts under way, and then clients that have not read their replies, are waited for. */
 const DRAIN_MS = 10_000
@@ -53,6 +53,8 @@ export interface ShutdownParts extends RedirectParts {
   readonly depart?: (order: StopOrder, isForced: () => boolean) => Promise<Departure>
   /** Tells the cluster that this node owes no reply. Resolves when the others need nothing more from it; to true if they stop too. */
   readonly withdraw?: (isForced: () => boolean) => Promise<boolean>
+  /** The setting `on-stop`. */
+  readonly onStop?: () => string | null
   /** The stop was called off. */
   readonly stay?: () => void
   /** For cores that stop in place: says that this one owes no reply, and resolves when none of the others does. */
@@ -90,7 +92,7 @@ export interface ShutdownParts extends RedirectParts {
 }
 
 /** What a signal asks for. It cannot be refused. */
-export function orderOfSignal(onStop: NodeOptions['onStop']): StopOrder {
+export function orderOfSignal(onStop: string | null | undefined): StopOrder {
   return {...DEFAULT_OPTIONS, ...(onStop === 'restart' && {kind: onStop})}
 }
 
@@ -103,13 +105,10 @@ export class Shutdown {
   #isOver = false
   /** Why the node could not go on. */
   #failure: string | null = null
-  readonly #signalOrder: StopOrder
   /** What has become of the node's buckets, once it has stopped. */
   departure: Departure = {path: 'in-place'}
 
-  /** `onStop`: what `stop` means. */
-  constructor(parts: ShutdownParts, onStop?: NodeOptions['onStop']) {
-    this.#signalOrder = orderOfSignal(onStop)
+  constructor(parts: ShutdownParts) {
     this.#parts = parts
     this.stopped = new Promise((resolve) => {
       this.#settle = resolve
@@ -123,7 +122,7 @@ export class Shutdown {
   /** Fires the event, or, if it was fired already, asks for haste. Rejects if the save fails and the node goes on. */
   stop(cause: string): Promise<NodeExit> {
     if (this.#running && !this.#isOver) this.#makeHaste(cause)
-    return this.join(cause, this.#signalOrder)
+    return this.join(cause, orderOfSignal(this.#parts.onStop?.()))
   }
 
   /** Fires the event, or waits for its end if it was fired already: nothing is lost because two clients send SHUTDOWN. */

@@ -71,6 +71,10 @@ spec:
             - name: KV_ZONE
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
             {{- end }}
+            {{- if and (gt (int .Values.bucketReplicas) 0) (ne .Values.fsync "no") }}
+            # A variable, not a directive, so that the chart can also start kv 0.7.
+            - {name: KV_ON_STOP, value: restart}
+            {{- end }}
             # KV_NODE and KV_CA are for commands such as `kubectl exec POD -- kv cluster check`.
             - {name: KV_NODE, value: '$(KV_ANNOUNCE):7379'}
             - name: KV_PASSWORD
