@@ -1,4 +1,4 @@
-/** The SHA-1 that names a script. */
+/** SHA-1, which names a script or a list. */
 import {hash} from 'node:crypto'
 
 /** 40 hex digits. A string is taken as bytes, in Latin-1. */

@@ -68,7 +68,7 @@ export interface NodeOptions {
   readonly peerPort?: number
   /** Client addresses of nodes of a cluster to join; without it the node founds one, or returns to the one it was in. */
   readonly join?: readonly NodeAddress[]
-  /** A node that is no member waits for a cluster among `join`, or creates one once so many nodes wait (cluster/bootstrap-rule.ts). */
+  /** A node that is no member waits for a cluster among `join`, or creates one once so many nodes wait (bootstrap-rule.ts). */
   readonly bootstrapExpect?: number
   /** Copies besides the master, in a cluster that is founded; default 1. */
   readonly replicas?: number

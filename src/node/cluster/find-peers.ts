@@ -6,7 +6,7 @@ import {GIVEN_UP} from '../../core/cluster/map/lineage.ts'
 import {NEEDS_PASSWORD} from '../../core/cluster/map/password.ts'
 import {KvError} from '../../errors.ts'
 import {askNode, type NodeAccess} from './ask-node.ts'
-import {isWaiter, type Waiter} from './bootstrap-rule.ts'
+import {isWaiter, type Waiter} from '../../core/cluster/membership/bootstrap-rule.ts'
 import {resolveAll} from './resolve-names.ts'
 import type {PeerAddress} from '../peer/peer-net.ts'
 

@@ -3,7 +3,7 @@
  * else has failed. Only the loss of a disk after a stop of all nodes has one: every bucket and a majority of the votes must be on the other disks.
  */
 import {NO_NODE} from '../../../core/cluster/map/layout.ts'
-import {BootstrapRule, type Sighting} from '../../../node/cluster/bootstrap-rule.ts'
+import {BootstrapRule, type Sighting} from '../../../core/cluster/membership/bootstrap-rule.ts'
 import {restart} from './outages.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {StopWish} from '../../../core/cluster/membership/stop-duty.ts'

@@ -4,9 +4,9 @@
  * @module-tag scaled
  */
 import {expect, test} from 'vitest'
-import {Prng} from '../../../src/base/prng.ts'
-import {BootstrapRule, type Sighting} from '../../../src/node/cluster/bootstrap-rule.ts'
-import {rounds} from '../../support/scale.ts'
+import {Prng} from '../../../../src/base/prng.ts'
+import {BootstrapRule, type Sighting} from '../../../../src/core/cluster/membership/bootstrap-rule.ts'
+import {rounds} from '../../../support/scale.ts'
 
 /** `cluster` is on its disk. `asked` has the answers of the round under way, by machine. */
 interface Machine {

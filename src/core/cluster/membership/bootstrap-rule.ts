@@ -1,5 +1,5 @@
 /**
- * Decides what a node with `--bootstrap-expect` does while it is not a member: join, create the cluster, or wait. It does no I/O; bootstrap.ts asks the other nodes.
+ * Decides what a node with `--bootstrap-expect` does while it is not a member: join, create the cluster, or wait. node/cluster/bootstrap.ts asks the other nodes.
  *
  * Each round, the node asks every address that it knows. It joins as soon as one answer comes from a running cluster. It creates a cluster only if
  *
@@ -14,7 +14,7 @@
  * Rule 3 covers a node that restarts during a round. Its new process may have a lower name than the node that is about to create the cluster, but that node has
  * not seen the new process yet. A process that has decided never says again that it waits.
  */
-import {hash} from 'node:crypto'
+import {sha1} from '../../../base/sha1.ts'
 
 /** What a waiting node tells the others. */
 export interface Waiter {
@@ -59,7 +59,7 @@ export class BootstrapRule {
     const answers = sightings.flatMap((one) => ('waiter' in one ? [one.waiter] : []))
     const waiters = [...new Map([...answers, this.self].map((one) => [one.process, one])).values()]
     waiters.sort((a, b) => (a.process < b.process ? -1 : 1))
-    const saw = hash('sha1', waiters.map(({process}) => process).join())
+    const saw = sha1(waiters.map(({process}) => process).join())
     this.self = {...this.self, saw}
     const problems = sightings.flatMap((one) => ('problem' in one ? [one.problem] : []))
     const reason = this.#reasonToWait(waiters, problems)
