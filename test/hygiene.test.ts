@@ -3,7 +3,7 @@ import {dirname} from 'node:path'
 import {readFileSync} from 'node:fs'
 import {describe, expect, test} from 'vitest'
 import {REPO_ROOT} from './support/paths.ts'
-import {projectFiles} from './support/project-files.ts'
+import {projectFiles, ROOT_ENTRIES} from './support/project-files.ts'
 import {tiersOf} from './support/runner/tiers.ts'
 
 const LINES_MAX = 400
@@ -24,24 +24,6 @@ const LONG_FILES: Readonly<Record<string, string>> = {
   'test/node/clients/clients.test.ts': 'everything that a client can do to a node, against one live node',
 }
 
-/** What the root may hold beside dotfiles. */
-const ROOT_ENTRIES = [
-  'LICENSE',
-  'README.md',
-  'bin',
-  'commands',
-  'eslint.config.js',
-  'package-lock.json',
-  'package.json',
-  'src',
-  'test',
-  'tsconfig.build.json',
-  'tsconfig.json',
-  'vitest.config.ts',
-]
-const ROOT_DOTFILES = ['.ci', '.dependency-cruiser.json', '.gitignore', '.npmrc', '.prettierignore', '.prettierrc.json']
-
-/** Everything that is or would be committed. */
 const FILES = projectFiles()
 const CODE = FILES.filter((path) => /^(src|commands|bin|test)\/.*\.(ts|js)$/.test(path))
 const TESTS = CODE.filter((path) => path.endsWith('.test.ts'))
@@ -67,7 +49,7 @@ describe('files', () => {
 
   test('the root holds only what must be there', () => {
     const entries = [...new Set(FILES.map((path) => path.split('/')[0]!))]
-    expect(entries.filter((entry) => ![...ROOT_ENTRIES, ...ROOT_DOTFILES].includes(entry))).toEqual([])
+    expect(entries.filter((entry) => !ROOT_ENTRIES.includes(entry))).toEqual([])
   })
 
   test(`no file is longer than ${LINES_MAX} lines without a reason`, () => {
@@ -104,6 +86,10 @@ describe('files', () => {
     expect(linesMatching(tests, /\b(test|it|describe|suite)(\.\w+)*\.(only|skip|todo|fails|skipIf|runIf)\b/)).toEqual(
       [],
     )
+  })
+
+  test('no test is repeated when it fails', () => {
+    expect(linesMatching([...TESTS, 'vitest.config.ts'], /\bretry: /)).toEqual([])
   })
 
   test('no compiler or lint rule is switched off without a reason beside it', () => {

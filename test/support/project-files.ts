@@ -4,18 +4,24 @@ import {existsSync, globSync, statSync} from 'node:fs'
 import {hasProgram} from './programs.ts'
 import {REPO_ROOT} from './paths.ts'
 
-/** What is never committed, where there is no git to say so: the same as in .gitignore. */
-const IGNORED = ['node_modules', 'dist', '**/*.log', '.oclif.manifest.json', '.git']
+/** What the root may hold. */
+export const ROOT_ENTRIES = [
+  ...['.ci', 'bin', 'commands', 'src', 'test'],
+  ...['LICENSE', 'README.md', 'package-lock.json', 'package.json'],
+  ...['eslint.config.js', 'tsconfig.build.json', 'tsconfig.json', 'vitest.config.ts'],
+  ...['.dependency-cruiser.json', '.gitignore', '.npmrc', '.prettierignore', '.prettierrc.json'],
+]
 
-/** Everything that is or would be committed, by its path from the root. */
+/** The files that git tracks, by their paths from the root. Without git, all that are under the root's known entries. */
 export function projectFiles(): string[] {
   const isCheckout = existsSync(`${REPO_ROOT}.git`) && hasProgram('git')
-  const paths = isCheckout ? askGit() : globSync(['**/*', '.*', '.*/**'], {cwd: REPO_ROOT, exclude: IGNORED})
+  const patterns = ROOT_ENTRIES.flatMap((entry) => [entry, `${entry}/**`])
+  const paths = isCheckout ? askGit() : globSync(patterns, {cwd: REPO_ROOT, exclude: ['**/node_modules', '**/*.log']})
   return paths.filter((path) => statSync(REPO_ROOT + path, {throwIfNoEntry: false})?.isFile()).sort()
 }
 
 function askGit(): string[] {
   const options = {cwd: REPO_ROOT, encoding: 'utf8'} as const
-  const listed = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], options)
+  const listed = execFileSync('git', ['ls-files'], options)
   return listed.split('\n').filter((path) => path !== '')
 }
