@@ -23,6 +23,8 @@ export default defineConfig({
     env: {TERM: 'xterm', NO_COLOR: ''},
     reporters: [tier ? 'minimal' : 'default', new LeftOut(), new FileTimes()],
     disableConsoleIntercept: true,
+    // As long as `waitFor`. vitest's own second is too short for a busy machine.
+    expect: {poll: {timeout: 30_000}},
     testTimeout: 60_000,
     hookTimeout: 60_000,
   },

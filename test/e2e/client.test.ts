@@ -92,6 +92,7 @@ test('increments under kill -9: every one that was told done counts, none twice'
   await untilEachGrew()
   await cluster.nodes[2]!.kill()
   await untilEachGrew()
+  await waitFor('many increments', () => done.reduce((a, b) => a + b) > 1_000)
   isOver = true
   await Promise.all(workers)
   const values = (await kv.getMany(keys)).map(Number)
@@ -99,7 +100,6 @@ test('increments under kill -9: every one that was told done counts, none twice'
     expect(value, 'a violation').toBeGreaterThanOrEqual(done[i]!)
     expect(value, 'a violation').toBeLessThanOrEqual(done[i]! + maybe[i]!)
   })
-  expect(done.reduce((a, b) => a + b)).toBeGreaterThan(1_000)
 })
 
 test('a planned stop and a new start cost no error at all', async () => {
@@ -116,10 +116,10 @@ test('a planned stop and a new start cost no error at all', async () => {
   expect(await cluster.nodes[0]!.stop()).toBe(0)
   await cluster.nodes[0]!.start(cluster.ports)
   await cluster.settled(2)
+  await waitFor('many increments', () => count > 1_000)
   isOver = true
   await Promise.all(workers)
   expect(errors.map(({code, message}) => `${code} ${message}`)).toEqual([])
-  expect(count).toBeGreaterThan(1_000)
 })
 
 test('transactions of many clients lose no update, whatever dies', async () => {

@@ -20,7 +20,7 @@ import type {Status} from '../../src/cli/migrate/status.ts'
 
 const PROGRAM = process.env['VALKEY_SERVER']
 const host = '127.0.0.1'
-const LONG = {timeout: 400_000, retry: 0}
+const LONG = {timeout: 400_000}
 /** Before the applications start, so that the snapshot is not trivial. */
 const FILLER_KEYS = 200_000
 

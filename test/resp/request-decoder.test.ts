@@ -280,12 +280,12 @@ describe('memory and time', () => {
     for (const start of ['*', '*1\r\n$', 'x']) {
       const decoder = new RequestDecoder()
       const line = bytes(start + '1'.repeat(INLINE_BYTES_MAX))
-      const began = performance.now()
+      const began = process.cpuUsage()
       let result = NEED_MORE
       for (let at = 0; at < line.length; at++) result = decoder.next(line, at, at + 1)
       expect(result).toBe(BAD)
-      // Quadratic work takes seconds here.
-      expect(performance.now() - began, start).toBeLessThan(500)
+      // Quadratic work takes seconds of processor time.
+      expect(process.cpuUsage(began).user / 1000, start).toBeLessThan(500)
     }
   })
 })

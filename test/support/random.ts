@@ -29,7 +29,7 @@ export function seededRandom(seed: number): Random {
 }
 
 const WANTED = process.env['KV_TEST_SEED'] ?? '1'
-/** One for all tests of a file, and for their second try, too. */
+/** One for all tests of a file. */
 const SEED = WANTED === 'random' ? Math.floor(Math.random() * 2 ** 31) : Number(WANTED)
 
 /** The same in every run, so that a failure is the change's. `KV_TEST_SEED=n` takes another, `KV_TEST_SEED=random` draws one. */

@@ -62,7 +62,7 @@ COMP_WORDS=("$@")
 COMP_CWORD=$(($# - 1))
 _kv
 printf '%s\\n' "\${COMPREPLY[@]}"`
-  const {exit, stdout, stderr} = await run('bash', ['-uc', script, 'bash', ...words], {cwd: REPO_ROOT, env})
+  const {exit, stdout, stderr} = await run('bash', ['--norc', '-uc', script, 'bash', ...words], {cwd: REPO_ROOT, env})
   expect({exit, stderr}).toEqual({exit: 0, stderr: ''})
   return stdout
     .trim()

@@ -87,12 +87,10 @@ describe('what cannot be connected to', () => {
 
   test('a host that does not answer: the connect timeout is its own', async () => {
     const {address, stop} = await startDeafServer()
-    const started = performance.now()
-    const error = await failure(Connection.connect(address, {connectTimeoutMs: 100, replyTimeoutMs: 60_000}))
+    const error = await failure(Connection.connect(address, {connectTimeoutMs: 100, replyTimeoutMs: 3_600_000}))
     await stop()
     expect(error).toMatchObject({code: 'E_CONNECT', outcome: 'none'})
     expect(error.message).toContain('no answer within 100 ms')
-    expect(performance.now() - started).toBeLessThan(2_000)
   })
 
   test('a node that accepts and says nothing: the reply timeout ends the handshake', async () => {

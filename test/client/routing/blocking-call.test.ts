@@ -178,9 +178,8 @@ describe('on a real node', {tags: ['ci']}, () => {
     const jobs = kv.list('jobs')
     const calls = Promise.all(Array.from({length: 1_000}, () => jobs.shift({waitMs: 0})))
     await blocked(1_000)
-    const beganMs = performance.now()
+    // The calls have no time limit, so a request behind one of them would never be answered.
     await kv.set('a', 1)
-    expect(performance.now() - beganMs).toBeLessThan(1_000)
     await Promise.all(Array.from({length: 1_000}, (_, i) => other.list('jobs').push(i)))
     expect(new Set(await calls).size).toBe(1_000)
     // Few of their connections are kept.

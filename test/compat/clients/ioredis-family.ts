@@ -63,12 +63,13 @@ export function describeIoredisFamily(name: string, open: OpenCluster): void {
     })
 
     it('expiry', async () => {
-      await cluster.set('k', 'v', 'PX', 40)
+      await cluster.set('k', 'v', 'PX', 600_000)
       expect(await cluster.pttl('k')).toBeGreaterThan(0)
+      expect(await cluster.pexpire('k', 1)).toBe(1)
       await waitFor('the key is gone', async () => (await cluster.get('k')) === null)
       await cluster.set('k', 'v')
       expect(await cluster.expire('k', 100)).toBe(1)
-      expect(await cluster.ttl('k')).toBe(100)
+      expect(await cluster.ttl('k')).toSatisfy((ttl: number) => ttl > 40 && ttl <= 100)
       expect(await cluster.persist('k')).toBe(1)
       expect(await cluster.ttl('k')).toBe(-1)
     })

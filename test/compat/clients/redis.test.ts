@@ -37,7 +37,7 @@ describe('redis createCluster, unchanged', () => {
     expect(await cluster.get('none')).toBeNull()
     expect(await cluster.set('k', 'w', {condition: 'NX'})).toBeNull()
     expect(await cluster.set('k', 'w', {GET: true, expiration: {type: 'EX', value: 100}})).toBe('v')
-    expect(await cluster.ttl('k')).toBe(100)
+    expect(await cluster.ttl('k')).toSatisfy((ttl: number) => ttl > 50 && ttl <= 100)
     expect(await cluster.mSet({'{t}a': '1', '{t}b': '2'})).toBe('OK')
     expect(await cluster.mGet(['{t}a', '{t}none'])).toEqual(['1', null])
     expect(await cluster.incrBy('n', 41)).toBe(41)
@@ -68,7 +68,7 @@ describe('redis createCluster, unchanged', () => {
     await cluster.set('k', 'v')
     expect(await cluster.expire('k', 100)).toBe(1)
     expect(await cluster.expire('k', 50, 'GT')).toBe(0)
-    expect(await cluster.ttl('k')).toBe(100)
+    expect(await cluster.ttl('k')).toSatisfy((ttl: number) => ttl > 50 && ttl <= 100)
   })
 
   it('transactions', async () => {

@@ -43,7 +43,7 @@ check("hdel", cluster.hdel("h", "a"), 1)
 check("set px", cluster.set("e", "v", px=40), True)
 time.sleep(0.1)
 check("expired", cluster.get("e"), None)
-check("expire", (cluster.set("e", "v"), cluster.expire("e", 100), cluster.ttl("e")), (True, True, 100))
+check("expire", (cluster.set("e", "v"), cluster.expire("e", 100), 50 < cluster.ttl("e") <= 100), (True, True, True))
 check("persist", (cluster.persist("e"), cluster.ttl("e")), (True, -1))
 
 pipe = cluster.pipeline()

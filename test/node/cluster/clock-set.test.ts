@@ -31,8 +31,8 @@ test.each([
   const warn = (_detail: object, text: string): void => void warnings.push(text)
   const node = await liveNode({clientIdleTimeoutS: 20}, {debug: note, info: note, error: note, warn})
   const [client, paused] = [await connectTo(node), await connectTo(node)]
-  expect(await client.call('CLIENT', 'PAUSE', '1500')).toBe('+OK\r\n')
   const began = performance.now()
+  expect(await client.call('CLIENT', 'PAUSE', '1500')).toBe('+OK\r\n')
   setClock(ms)
   await waitFor('the step is noticed', () => warnings.length > 0)
   expect(await paused.call('SET', 'k', 'v')).toBe('+OK\r\n')

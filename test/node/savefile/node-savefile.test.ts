@@ -160,9 +160,13 @@ describe('SAVE and BGSAVE', () => {
     expect(await client.call('INFO', 'persistence')).toContain('rdb_changes_since_last_save:0\r\n')
     await client.call('SET', 'one', 'more')
     expect(await client.call('INFO', 'persistence')).toContain('rdb_changes_since_last_save:1\r\n')
+    const beganS = Math.floor(Date.now() / 1000)
     expect(await client.call('BGSAVE')).toBe('+Background saving started\r\n')
-    await waitFor('it is done', async () => (await verifySavefile(saveFile)).keys === 40_001)
-    expect(Math.abs(Date.now() / 1000 - Number((await client.call('LASTSAVE')).slice(1)))).toBeLessThan(5)
+    await waitFor('it is done', async () => (await client.call('INFO')).includes('rdb_bgsave_in_progress:0'))
+    expect((await verifySavefile(saveFile)).keys).toBe(40_001)
+    const savedS = Number((await client.call('LASTSAVE')).slice(1))
+    expect(savedS).toBeGreaterThanOrEqual(beganS)
+    expect(savedS).toBeLessThanOrEqual(Math.ceil(Date.now() / 1000))
   })
 
   it('that fail say why, and the next one may succeed', async () => {
