@@ -5,6 +5,7 @@ import type {User} from './acl/user.ts'
 import type {Command} from './command/command.ts'
 import type {Subscriptions} from './pubsub/subscriptions.ts'
 import type {TrackingState} from './tracking/tracking-state.ts'
+import type {WrittenBuckets} from './written-buckets.ts'
 import type {Watcher} from './changes/watches.ts'
 import type {Request} from '../resp/request.ts'
 
@@ -120,6 +121,9 @@ export class Session implements Watcher {
   tracking: TrackingState<Session> | null = null
   /** Null: it is subscribed to nothing. */
   subscriptions: Subscriptions | null = null
+
+  /** Null: it has not written through the cluster port. */
+  written: WrittenBuckets | null = null
 
   readonly watched = new Set<string>()
   isDirty = false

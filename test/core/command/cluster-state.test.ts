@@ -7,9 +7,10 @@ import {ClusterView} from '../../../src/core/cluster/view.ts'
 import {ClusterStage, fields, idOf, masterOf, memberInfo, nodeLines, SELF_ID, trio} from './cluster-support.ts'
 import type {Plain} from '../server-support.ts'
 
-describe('ROLE, INFO replication, HELLO and WAIT', () => {
+describe('ROLE, INFO replication and HELLO', () => {
   it('a master names those with copies of its buckets', () => {
     const stage = trio()
+    stage.copy(2, '200-16383')
     expect(stage.call('ROLE')).toEqual([
       'master',
       0,
@@ -39,15 +40,6 @@ describe('ROLE, INFO replication, HELLO and WAIT', () => {
     const hello = stage.call('HELLO') as Plain[]
     expect(hello[hello.indexOf('role') + 1]).toBe('replica')
     expect(nodeLines(stage)[0]).toContain(`myself,slave ${idOf(1)}`)
-  })
-
-  it('WAIT answers with the copies that every bucket of ours has', () => {
-    const stage = new ClusterStage()
-    stage.join(1, 2)
-    stage.copy(1, '0-16382')
-    expect(stage.call('WAIT', '1', '0')).toBe(0)
-    stage.copy(2, '16383')
-    expect(stage.call('WAIT', '2', '0')).toBe(1)
   })
 })
 

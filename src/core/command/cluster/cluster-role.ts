@@ -2,11 +2,15 @@
  * Gives a node one role, as Redis has, although in kv each bucket has its own master. A node that is master of any bucket is called a master, and its replicas
  * are all nodes with copies of its buckets. Any other node is called a replica of the master from which it has the most buckets. Offsets count this node's
  * changes. A reply is sent only when every in-sync replica has its changes, so no replica is shown as behind.
+ *
+ * While a bucket of a master has no replica, that master lists none. Alerts go by `connected_slaves`, and so does Redisson, which fails a lock if replicas are
+ * listed and WAIT answers 0. The standalone port lists the replicas of the selected database.
  */
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {selfOf, viewOf} from '../../cluster/view.ts'
 import {instanceOf} from '../sentinel/deployment.ts'
 import type {Context} from '../context.ts'
+import type {ClusterMap} from '../../cluster/map/cluster-map.ts'
 import type {Member} from '../../cluster/map/member.ts'
 
 interface Position {
@@ -18,13 +22,24 @@ interface Position {
 
 function positionOf(c: Context): Position {
   if (c.session.isOfReplicaPort) return {master: sentinelMaster(c), replicas: []}
+  if (!c.engine.cluster) return {master: null, replicas: []}
   // The standalone port takes writes on every node.
-  if (!c.engine.cluster || c.database !== null) return {master: null, replicas: []}
+  if (c.database !== null) return {master: null, replicas: databaseReplicas(c.engine.cluster.map, c.database.bucket)}
   const view = viewOf(c.engine)
   const slot = view.map.member(c.engine.nodeId)?.slot ?? NO_NODE
   const master = view.map.members[view.mainMaster(slot)] ?? null
-  if (master === null) return {master, replicas: view.replicasOf(slot)}
+  const lacksReplica = view.groups.some((group) => group.master === slot && group.replicas.length === 0)
+  if (master === null) return {master, replicas: lacksReplica ? [] : view.replicasOf(slot)}
   return {master: {host: master.host, port: master.port, isLinked: isLinked(c, master)}, replicas: []}
+}
+
+/** Each under the port that a standalone client can use. */
+function databaseReplicas(map: ClusterMap, bucket: number): Member[] {
+  return map.copies(bucket).flatMap((slot) => {
+    const member = map.members[slot]
+    if (!member || member.isDown || slot === map.master[bucket]) return []
+    return [{...member, port: member.replicaPort ?? member.standalonePort ?? member.port}]
+  })
 }
 
 /** The replica port calls itself a replica of the master that the sentinels name. */
@@ -96,19 +111,8 @@ export function replicationFields(c: Context): (readonly [string, string | numbe
   ]
 }
 
-/** WAIT: every reply that was given before speaks only of what all in-sync copies have. The fewest that a bucket of ours has. */
-export function replicasOfEach(c: Context): number {
-  if (!c.engine.cluster) return 0
-  if (c.database !== null) return Math.max(0, c.engine.cluster.map.copyCount(c.bucket) - 1)
-  const view = viewOf(c.engine)
-  const slot = view.map.member(c.engine.nodeId)?.slot ?? NO_NODE
-  let fewest = Number.POSITIVE_INFINITY
-  for (const {master, replicas} of view.groups) if (master === slot) fewest = Math.min(fewest, replicas.length)
-  return Number.isFinite(fewest) ? fewest : 0
-}
-
-function isLinked(c: Context, {slot}: Member): boolean {
-  return c.engine.cluster?.links.state(slot).isConnected ?? false
+function isLinked({engine}: Context, {id, slot}: Member): boolean {
+  return id === engine.nodeId || (engine.cluster?.links.state(slot).isConnected ?? false)
 }
 
 function isSyncing(c: Context): boolean {

@@ -5,6 +5,8 @@
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {keyBucket} from '../../../base/crc16.ts'
 import {keyLength, keyOffset, pageBytes} from '../../keyspace/node.ts'
+import {NO_NODE} from '../../cluster/map/layout.ts'
+import {viewOf} from '../../cluster/view.ts'
 import {ERR_NOT_INTEGER} from '../context.ts'
 import {CLUSTER_SPEC} from './cluster-specs.ts'
 import {BUCKET_SPECS} from './bucket-specs.ts'
@@ -29,11 +31,18 @@ function keyslot(c: Context): void {
   c.out.integer(keyBucket(buf, off[2]!, len[2]!))
 }
 
+/** A master hides its replicas of other masters' buckets, unless the client has sent READONLY: redis-cli takes a master with keys of a slot for its owner. */
+function showsKeys({engine, session}: Context, bucket: number): boolean {
+  const {cluster} = engine
+  if (cluster === null || cluster.map.master[bucket] === cluster.selfSlot || session.isReadonly) return true
+  return viewOf(engine).mainMaster(cluster.selfSlot) !== NO_NODE
+}
+
 function countkeysinslot(c: Context): void {
   const bucket = c.integer(2)
   if (Number.isNaN(bucket)) return c.fail(ERR_NOT_INTEGER)
   if (bucket < 0 || bucket >= BUCKET_COUNT) return c.fail('ERR Invalid slot')
-  c.out.integer(c.keyspace.visibleCount(bucket))
+  c.out.integer(showsKeys(c, bucket) ? c.keyspace.visibleCount(bucket) : 0)
 }
 
 function getkeysinslot(c: Context): void {
@@ -42,6 +51,7 @@ function getkeysinslot(c: Context): void {
   if (Number.isNaN(bucket) || Number.isNaN(wanted)) return c.fail(ERR_NOT_INTEGER)
   if (bucket < 0 || bucket >= BUCKET_COUNT || wanted < 0) return c.fail('ERR Invalid slot or number of keys')
   const {keyspace, out} = c
+  if (!showsKeys(c, bucket)) return out.array(0)
   const found: number[] = []
   let cursor = 0
   do {
