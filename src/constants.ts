@@ -47,6 +47,8 @@ export const UNREAD_MESSAGE_SOFT_MS = 60_000
 export const REPLY_BYTES_MAX = 1024 * 1024 * 1024
 /** A client that is silent for so long is asked whether it is still there. Redis: tcp-keepalive. */
 export const TCP_KEEPALIVE_S = 300
+/** How long a stopping node answers MOVED after its handover, unless --redirect-time says otherwise. */
+export const REDIRECT_MS = 2_000
 /** A key or the name of a map's field: earlier versions, which may run beside this one, keep its length in 24 bits. */
 export const KEY_BYTES_MAX = 16 * 1024 * 1024 - 1
 /** A string value or the value of a map's field. */

@@ -12,7 +12,7 @@ import {prose} from '../../src/cli/framework/help-text.ts'
 import {redisFileFlags, refuseRedisSaveFile} from '../../src/cli/transfer/redis-flags.ts'
 import {typedList} from '../../src/cli/input/pasted-text.ts'
 import {readPasswordLine} from '../../src/cli/input/secret-file.ts'
-import {CORES_MAX, DATABASES_MAX, REPLICAS_MAX} from '../../src/constants.ts'
+import {CORES_MAX, DATABASES_MAX, REDIRECT_MS, REPLICAS_MAX} from '../../src/constants.ts'
 import {KvError} from '../../src/errors.ts'
 import {FSYNC_MODES, type FsyncMode} from '../../src/base/fsync-mode.ts'
 import {makeFolder} from '../../src/disk/durable-file.ts'
@@ -216,6 +216,11 @@ export default class NodeStart extends NodeCommand {
       helpValue: 'time',
       description: 'Send TCP keepalive probes on a connection that was silent for this long. 0 means never.',
     }),
+    'redirect-time': Flags.string({
+      default: `${REDIRECT_MS / 1000}s`,
+      helpValue: 'time',
+      description: 'At a stop, keep redirecting connected cluster clients for this long after the handover.',
+    }),
     ...nodeFlags,
   }
 
@@ -289,6 +294,7 @@ interface StartFlags extends NodeFlags {
   readonly 'max-clients': number
   readonly 'idle-timeout': string
   readonly 'tcp-keepalive': string
+  readonly 'redirect-time': string
 }
 
 /** Errors: E_USAGE. */
@@ -331,5 +337,6 @@ function nodeOptions(flags: StartFlags): NodeOptions {
     maxClients: flags['max-clients'],
     clientIdleTimeoutS: Math.ceil(amountOf('milliseconds', 'idle-timeout', flags['idle-timeout']) / 1000),
     tcpKeepAliveS: Math.ceil(amountOf('milliseconds', 'tcp-keepalive', flags['tcp-keepalive']) / 1000),
+    redirectMs: amountOf('milliseconds', 'redirect-time', flags['redirect-time']),
   })
 }

@@ -7,7 +7,7 @@
 import {keyBucket} from '../base/crc16.ts'
 import {denial, userOf} from './acl/guard.ts'
 import {isNodeTalk} from './acl/node-talk.ts'
-import {levelRefusal, movedError, readsReplica, writeRefusal} from './cluster/route.ts'
+import {levelRefusal, movedError, movedTo, readsReplica, writeRefusal} from './cluster/route.ts'
 import {
   IS_DENY_OOM,
   IS_FOR_SUBSCRIBERS,
@@ -55,6 +55,7 @@ export function admit(c: Context, found: Command): boolean {
     return refuseOrAbort(c, `ERR wrong number of arguments for '${command.fullName}' command`)
   }
   if (!(session.isAuthenticated && userOf(engine, session).mayDoAll) && !isPermitted(c, command)) return false
+  if (engine.borrowedMap !== null && redirectsWhileStarting(c, command)) return false
   if (engine.isLoading && !passesLoading(c, command)) return false
   if (!route(c, command) || (engine.pause.isOn && isPaused(c))) return false
   const isQueued = session.inTransaction && (bits & IS_TRANSACTION_CONTROL) === 0
@@ -83,6 +84,18 @@ function findsRoom(c: Context, isQueued: boolean): boolean {
   if (isQueued || !isAdding || !eviction.isOver || !eviction.isShared || !eviction.helpers!.parks(session)) return true
   c.verdict = PARKED
   return false
+}
+
+/** True if the request was redirected, or waits until the node knows where to. */
+function redirectsWhileStarting(c: Context, command: Command): boolean {
+  const {engine, session} = c
+  if (engine.cluster?.isAdmitted && !engine.isLoading) engine.borrowedMap = null
+  if (engine.borrowedMap === null || engine.cluster?.isGone || session.database !== NO_DATABASE) return false
+  const bucket = bucketOfKeys(command, c.request)
+  const master = bucket < 0 ? null : engine.borrowedMap.masterOf(bucket, session)
+  if (master === 'later') c.verdict = PARKED
+  else if (master !== null) refuse(c, movedTo(master, bucket, session))
+  return master !== null
 }
 
 /** False if the request was answered instead. Nodes that wait to create a cluster ask each other with CLUSTER PEERS. */

@@ -55,7 +55,7 @@ import {Census} from './database/census.ts'
 import {Following} from './follow/following.ts'
 import type {Command} from './command/command.ts'
 import type {Handler} from './command/handlers.ts'
-import type {BootstrapWait} from './ports.ts'
+import type {BootstrapWait, BorrowedMap} from './ports.ts'
 import type {Host} from './host.ts'
 import type {Job} from './waiting/parking.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
@@ -63,6 +63,7 @@ import {REPLY_OFF, REPLY_ON, REPLY_SKIP, REPLY_SKIP_NEXT} from './session.ts'
 import {NO_DATABASE} from './database/indexes.ts'
 import {SENTINEL_PORT_COMMANDS, answerAsSentinel} from './command/sentinel/sentinel-port.ts'
 import {SentinelWatch} from './command/sentinel/watch.ts'
+import {noteWrite} from './written-buckets.ts'
 import {Runner} from './script/runner.ts'
 import {Backups} from './backup/backups.ts'
 import type {Session} from './session.ts'
@@ -133,6 +134,8 @@ export class Engine {
   /** The node still reads its data from disk. */
   isReading = false
   bootstrap: BootstrapWait | null = null
+  /** Null: the node has a cluster map of its own, or knows no other node. */
+  borrowedMap: BorrowedMap | null = null
   readonly backups: Backups = new Backups(this)
   /** A write to a bucket with fewer in-sync copies beside the master's is refused; 0 = none is. */
   minReplicas = 0
@@ -468,6 +471,7 @@ export class Engine {
     const run = command.run as Handler
     run(context)
     if (context.session.tracking?.remembers && context.bucket >= 0) this.#remember(context, command)
+    if (context.session.database === NO_DATABASE) noteWrite(context.session, command, context.bucket)
     // A hold tells the gate when it answers: until then other sessions' replies are sealed.
     if (this.gate !== null && this.effects.held === null) this.#touch(this.gate, context, command)
     if (context.verdict === PARKED) return false

@@ -23,6 +23,7 @@ import type {Pause} from './waiting/pause.ts'
 import type {PubSub} from './pubsub/pubsub.ts'
 import type {Gate} from './replication/gate.ts'
 import type {Roles} from './replication/roles.ts'
+import type {MemberInfo} from './cluster/map/member.ts'
 import type {Session} from './session.ts'
 import type {CommandLog} from './stats/slowlog.ts'
 import type {PeerCalls} from './peer/calls.ts'
@@ -65,6 +66,12 @@ export interface BootstrapWait {
   /** Absent: it remembers a cluster, so no other may be created with it. */
   readonly waiter?: object
   readonly reason: string
+}
+
+/** The cluster map of another node, for a node that starts and has no current one. */
+export interface BorrowedMap {
+  /** Null: no other node is known to serve the bucket. `later`: the session is woken when the answer is there. */
+  masterOf(bucket: number, session: Session): MemberInfo | 'later' | null
 }
 
 /** A setting's name in lower case, and a value. */
@@ -110,6 +117,7 @@ export interface ServerPort {
   readonly monitors: Set<Session>
   readonly idleSettings: Map<string, string>
   readonly isLoading: boolean
+  borrowedMap: BorrowedMap | null
   readonly bootstrap: BootstrapWait | null
   readonly sentinel: SentinelWatch
   minReplicas: number

@@ -40,6 +40,7 @@ import {Saver} from './savefile/saver.ts'
 import type {LoadResult} from './savefile/saver.ts'
 import type {ContentLoaded} from './lifecycle/load-content.ts'
 import {ClientServer} from './clients/server.ts'
+import {dismissStandalone} from './clients/dismiss-standalone.ts'
 import {beginUsers, bringsUsers, warnOfUsersFile} from './security/startup-access.ts'
 import {Certificates} from './tls/certificates.ts'
 import {Shutdown} from './lifecycle/shutdown.ts'
@@ -137,6 +138,7 @@ async function startWith(
     const port = await takePorts(options, parts)
     const address = announced(options.announce ?? options.host, port)
     if (!isShut && mustBootstrap(options, stored)) await awaitCluster(parts, options, stored, address, log)
+    driver.borrowMap(address)
     const loading = loadAll(engine, options, {...disks, driver, saver}, log)
     const {loaded, content} = await driver.checkWhile(address, openWhileLoading(server, engine, loading, isShut))
     keysLoaded = engine.keyspace.keyCount
@@ -300,6 +302,8 @@ function makeShutdown(log: NodeLog, parts: Parts, onStop: () => string | null): 
   const shutdown = new Shutdown({
     log,
     onStop,
+    redirectMs: server.redirectMs,
+    dismissStandalone: (isForced) => dismissStandalone(server, isForced),
     stopListening: () => server.ports.close(),
     listenAgain: () => server.listen(),
     depart: ({kind, mode}, isHasty) =>

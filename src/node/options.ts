@@ -64,6 +64,8 @@ export interface NodeOptions {
   readonly clientIdleTimeoutS: number
   /** Ask a client that was silent for this long whether it is still there, seconds; 0 = never, default 300. */
   readonly tcpKeepAliveS?: number
+  /** How long it answers MOVED after the handover of a stop, ms; default REDIRECT_MS. */
+  readonly redirectMs?: number
   /** Port for other nodes; default the client port + 10,000, or any free one if that is taken or there is none. */
   readonly peerPort?: number
   /** Client addresses of nodes of a cluster to join; without it the node founds one, or returns to the one it was in. */

@@ -382,7 +382,7 @@ export class Connection {
 /** A peer that accepts but does not get through the handshake is, to its caller, a node that cannot be connected to. */
 function handshakeError(error: unknown, address: Address): unknown {
   if (!(error instanceof ClientError)) return error
-  if (error.code === 'E_TIMEOUT') return connectError(address, 'it accepts connections but does not answer')
+  if (error.code === 'E_TIMEOUT') return connectError(address, 'it accepts connections but does not answer', true)
   if (error.code === 'E_CLOSED_MAYBE') return connectError(address, 'it closed the connection at once')
   return error
 }

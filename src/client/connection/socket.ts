@@ -23,7 +23,8 @@ export function openSocket(address: Address, options: SocketOptions = {}): Promi
     const socket = begin(address, options)
     let isSettled = false
     // If this process was held up, the answer may be there already: the loop looks at its sockets before it is called late.
-    const late = (): void => void (isSettled || fail(connectError(address, `no answer within ${timeoutMs} ms`)))
+    const late = (): void =>
+      void (isSettled || fail(connectError(address, `no answer within ${timeoutMs} ms`, !socket.connecting)))
     const timer = setTimeout(() => setImmediate(late), timeoutMs)
     const settle = (): void => {
       isSettled = true
@@ -71,7 +72,15 @@ function connectCause(error: NodeJS.ErrnoException): string {
   return error.message === '' ? (error.code ?? 'unknown cause') : error.message
 }
 
-export function connectError(address: Address, why: string): ClientError {
+/** The server accepted the connection, and then was silent. */
+export class NoAnswer extends ClientError {}
+
+export function connectError(address: Address, why: string, isSilent = false): ClientError {
   const hint = 'Start a node with `kv node start`, or name another one with --node host:port or KV_NODE.'
-  return new ClientError('E_CONNECT', 'none', `Cannot connect to ${formatAddress(address)}: ${why}.`, hint)
+  return new (isSilent ? NoAnswer : ClientError)(
+    'E_CONNECT',
+    'none',
+    `Cannot connect to ${formatAddress(address)}: ${why}.`,
+    hint,
+  )
 }

@@ -1,5 +1,5 @@
 /**
- * Nodes use the client port to ask each other for the cluster's members and for the progress of reading a log. They log in as `default` with their own
+ * Nodes use the client port to ask each other for the cluster's members and map, and for the progress of reading a log. They log in as `default` with their own
  * password, which keeps out a node whose password is wrong. That may fail once the cluster defines `default`. They then log in as NODE_USER, which may ask only
  * those questions.
  */
@@ -15,5 +15,6 @@ export function authenticateNode({engine: {users}, session}: Context, proof: Buf
 
 export function isNodeTalk(c: Context): boolean {
   const name = c.command.fullName
-  return c.session.isNode && (name === 'cluster|peers' || (name === 'info' && c.argc === 2 && c.is(1, 'PERSISTENCE')))
+  if (!c.session.isNode || c.argc !== 2) return false
+  return name === 'cluster|peers' || name === 'cluster|state' || (name === 'info' && c.is(1, 'PERSISTENCE'))
 }

@@ -24,6 +24,10 @@ export function movedError({cluster, roles}: ClusterPort, bucket: number, sessio
   if (!cluster?.isAdmitted && !cluster?.isGone) return 'CLUSTERDOWN The cluster is down'
   const master = cluster.map.members[cluster.map.master[bucket]!]
   if (!master || roles.role[bucket] !== ROLE_FOREIGN) return 'CLUSTERDOWN Hash slot not served'
+  return movedTo(master, bucket, session)
+}
+
+export function movedTo(master: MemberInfo, bucket: number, session: Session): string {
   return `MOVED ${bucket} ${master.host}:${portFor(session, master)}`
 }
 

@@ -3,6 +3,7 @@ import {MESSAGE_PROCEDURES} from '../pubsub/delivery.ts'
 import {CONFIG_PROCEDURES} from './config/config-cluster.ts'
 import {CLIENT_PROCEDURES} from './connection/other-clients.ts'
 import {TRACKING_PROCEDURES} from './connection/client-tracking.ts'
+import {HOLD_CLIENTS} from './sentinel/planned-switch.ts'
 import {LOG_PROCEDURES} from './server/command-logs.ts'
 import {STATS_PROCEDURES} from './server/info-stats.ts'
 import {nodeContext, type NodeProcedure} from './whole-cluster.ts'
@@ -11,6 +12,7 @@ import type {CommandPort} from './context.ts'
 const ALL: readonly NodeProcedure<never, unknown>[] = [
   ...CLIENT_PROCEDURES,
   ...CONFIG_PROCEDURES,
+  HOLD_CLIENTS,
   ...LOG_PROCEDURES,
   ...MESSAGE_PROCEDURES,
   ...STATS_PROCEDURES,

@@ -16,6 +16,8 @@ export interface Router {
   readonly isWaiting: boolean
   /** ... to a request that may wait for a key. */
   readonly isBlocked: boolean
+  /** Its next request waits for a change of master, and must not be executed if the client closes the connection. */
+  readonly isHeld?: boolean
   /** Calls `then` when none is owed any more. A request that waits for a key is called back, and gets none. */
   drain(then: () => void): void
   /** The client has closed its side. What a blocking command pops for it from now on is put back. */
@@ -46,6 +48,8 @@ export interface Pool<Connection> {
   droppedBytes: number
   /** All input is read into it. */
   readonly readBuffer: Buffer
+  /** This node's own clients, by id. */
+  readonly connections: ReadonlyMap<number, Connection>
   /** Tunnelled sessions, by id: their clients are connected to other nodes. */
   readonly guests: Map<number, Connection>
   newSession(address: string, localAddress: string, database: number): Session

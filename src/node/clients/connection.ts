@@ -58,6 +58,7 @@ export class Connection implements Recipient {
   #isEnding = false
   /** It will end in a moment, and executes nothing more. */
   #isKilled = false
+  #endsWithReply = false
   /** The request that was executed last in this turn. */
   #lastRequest: Request | null = null
   /** The request that is WAITING, for the command logs. */
@@ -124,11 +125,11 @@ export class Connection implements Recipient {
     return !this.isWaiting || this.#looksForEnd
   }
 
-  /** It waits for a key, perhaps for hours: if the client leaves, it must not be given what others could have. */
+  /** It waits for a key, perhaps for hours: if the client leaves, it must not be given what others could have. The same for a held request. */
   get #looksForEnd(): boolean {
-    return (
-      this.#backlog.length < BACKLOG_MAX && (this.router?.isBlocked || this.#pool.engine.blocking.has(this.session))
-    )
+    const {router, session} = this
+    if (this.#backlog.length >= BACKLOG_MAX) return false
+    return router?.isBlocked || router?.isHeld || this.#pool.engine.blocking.has(session)
   }
 
   /** A parked request may be tried again. */
@@ -263,6 +264,22 @@ export class Connection implements Recipient {
     this.#isEnding = true
     this.#dropWaiting()
     this.#output.end()
+  }
+
+  get isEnding(): boolean {
+    return this.#isEnding || this.#isKilled
+  }
+
+  /** Ends it with the next reply after which its client is in the middle of nothing. */
+  endWithReply(): void {
+    this.#endsWithReply = true
+    this.transport.prepareEnd?.()
+  }
+
+  get #isBetweenRequests(): boolean {
+    const {inTransaction, watched, watchesElsewhere} = this.session
+    if (inTransaction || watched.size > 0 || watchesElsewhere || this.#decoder.heldBytes > 0) return false
+    return !this.#isServing && !this.isWaiting && !this.router?.isWaiting && this.#backlog.length === 0
   }
 
   /** Executes nothing more, and ends with these words when the other node has answered. */
@@ -492,6 +509,7 @@ export class Connection implements Recipient {
   sent(): void {
     this.#isPassing = false
     this.#output.endTurn()
-    if (this.session.closesAfterReply && !this.#output.isHolding) this.end()
+    const isLast = this.session.closesAfterReply || (this.#endsWithReply && this.#isBetweenRequests)
+    if (isLast && !this.#output.isHolding) this.end()
   }
 }

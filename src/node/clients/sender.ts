@@ -21,6 +21,7 @@ export abstract class Sender {
   readonly #dropped: (bytes: number) => void
   /** Bytes that the stream was given and has not taken yet; 0 = it has all. */
   #given = 0
+  #isNearEnd = false
 
   constructor(socket: Socket, dropped: (bytes: number) => void) {
     this.#socket = socket
@@ -41,13 +42,28 @@ export abstract class Sender {
       this.#outbox.add(bytes)
       return false
     }
-    const written = this.writeNow(bytes)
+    const written = this.#isNearEnd ? this.#writeInTwo(bytes) : this.writeNow(bytes)
     if (written === bytes.length) return false
     const rest = bytes.subarray(written)
     const isSmall = rest.length <= COPY_BYTES_MAX
     this.#given = rest.length
     this.#socket.write(isSmall ? Buffer.from(rest) : rest, this.#taken)
     return !isSmall
+  }
+
+  /**
+   * Makes the last reply and the end of the connection reach the client in one TCP segment. Otherwise a fast client would find the connection open after that
+   * reply, and send another request. Node.js has no TCP_CORK, so Nagle's algorithm does it: a reply's first byte leaves alone, and the kernel keeps the rest
+   * until the client's delayed acknowledgement, or until our end takes it along.
+   */
+  prepareEnd(): void {
+    this.#isNearEnd = true
+    this.#socket.setNoDelay(false)
+  }
+
+  #writeInTwo(bytes: Buffer): number {
+    const first = this.writeNow(bytes.subarray(0, 1))
+    return first === 0 || bytes.length === 1 ? first : first + this.writeNow(bytes.subarray(1))
   }
 
   /** Sends bytes that are ours from now on: nothing is copied, however many they are. */

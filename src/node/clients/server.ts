@@ -2,7 +2,7 @@
 import {randomInt} from 'node:crypto'
 import {clientId} from '../../core/client-id.ts'
 import {NO_NODE} from '../../core/cluster/map/layout.ts'
-import {SHARED_READ_BYTES, TCP_KEEPALIVE_S} from '../../constants.ts'
+import {REDIRECT_MS, SHARED_READ_BYTES, TCP_KEEPALIVE_S} from '../../constants.ts'
 import type {Socket} from 'node:net'
 import type {TLSSocket} from 'node:tls'
 import {LOOK_AHEAD_REQUESTS} from '../../core/look-ahead.ts'
@@ -68,6 +68,9 @@ export class ClientServer implements ConnectionPool {
   /** A silent connection is probed after so long, seconds, and closed if nobody is there any more; 0 = never. */
   #keepAliveS: number
 
+  /** See `NodeOptions.redirectMs`. */
+  readonly redirectMs: number
+
   readonly #isCore: boolean
   readonly #trouble: ClientTrouble
   readonly #log: NodeLog
@@ -83,6 +86,7 @@ export class ClientServer implements ConnectionPool {
     this.maxClients = options.maxClients
     this.idleTimeoutS = options.clientIdleTimeoutS
     this.#keepAliveS = options.tcpKeepAliveS ?? TCP_KEEPALIVE_S
+    this.redirectMs = options.redirectMs ?? REDIRECT_MS
     this.#log = log
     this.tunnels = new Tunnels(this, log)
     this.#trouble = new ClientTrouble(log)
@@ -127,17 +131,6 @@ export class ClientServer implements ConnectionPool {
       this.rateIn.look(this.bytesIn, now)
       this.rateOut.look(this.bytesOut, now)
     }, IDLE_CHECK_MS)
-  }
-
-  /** A node that has left its cluster hears of no new master: its standalone and Sentinel clients go elsewhere, once they are answered. */
-  dismissStandalone(): void {
-    this.ports.closeStandalone()
-    // Subscribers hear of the new master first.
-    this.engine.sentinel.tick()
-    for (const connection of this.connections.values()) {
-      const isDismissed = connection.router !== null || connection.session.isOfSentinelPort
-      if (isDismissed && !connection.awaitsStop) connection.end()
-    }
   }
 
   /** The node does not start after all. */

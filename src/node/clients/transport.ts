@@ -17,6 +17,8 @@ export interface Transport extends Outlet {
   readonly isDestroyed: boolean
   /** Reads on, after `Connection.receive` has said false. */
   resume(): void
+  /** See `Sender.prepareEnd`. */
+  prepareEnd?(): void
   destroy(): void
 }
 

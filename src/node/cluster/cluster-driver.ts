@@ -17,6 +17,7 @@ import {Cluster} from '../../core/cluster/cluster.ts'
 import {GIVEN_UP, nameBetweenNodes, type Past} from '../../core/cluster/map/lineage.ts'
 import {KvError} from '../../errors.ts'
 import {foundingWith, type Brought} from '../lifecycle/loaded-data.ts'
+import {dismissStandalone} from '../clients/dismiss-standalone.ts'
 import {endDuty} from '../journal/data-log.ts'
 import {TURNED_AWAY} from '../peer/peer-link.ts'
 import {PeerNet} from '../peer/peer-net.ts'
@@ -38,6 +39,8 @@ import {
   type Stored,
 } from './cluster-facts.ts'
 import {beginDisks} from '../journal/disk-hosts.ts'
+import {MapBorrower} from './borrowed-map.ts'
+import {askWhileSlow} from './slow-seed.ts'
 import {DiskWatch} from './disk-watch.ts'
 import {requireData, type ClusterDriverOptions} from './driver-options.ts'
 import {
@@ -160,6 +163,16 @@ export class ClusterDriver implements ClusterHost {
     this.rejoin = whomToAsk(join, this.#stored.facts)
   }
 
+  /** Until this node is admitted, it redirects clients by the map of another. `address`: where clients find it. */
+  borrowMap(address: Address): void {
+    if (this.rejoin.length === 0) return
+    const {nodeId: id, host: listensOn} = this.#options
+    const clusterId = hasLeft(this.#stored.facts) ? '' : this.#clusterId
+    const wake = (session: Session): void => this.#engine.host.wake(session)
+    const self = {...address, id, clusterId, listensOn, access: this.#access}
+    this.#engine.borrowedMap = new MapBorrower({...self, others: this.rejoin, wake})
+  }
+
   /** Resolves as `loading` does, and makes sure meanwhile that no other process has this node's id. `address`: where clients find it. Errors: E_DATA_DIR_IN_USE. */
   checkWhile<T>(address: Address, loading: Promise<T>): Promise<T> {
     const {nodeId: id, host: listensOn} = this.#options
@@ -253,6 +266,7 @@ export class ClusterDriver implements ClusterHost {
       await unlessAdmitted(this.#findPeers(), () => this.#cluster)
     }
     await this.#untilAdmitted(join.length > 0 || isFounder ? JOIN_TIMEOUT_MS : RETURN_TIMEOUT_MS)
+    while (isNewcomer && (await this.#isAdmissionSlow())) await this.#untilAdmitted(JOIN_TIMEOUT_MS)
     const why = this.cluster.joinProblem || this.#refusal
     this.#options.guard.check(this.cluster, why, this.#stored.facts)
     if (join.length > 0 && !this.cluster.isAdmitted && (why !== '' || isNewcomer)) throw notLetIn(why)
@@ -334,10 +348,11 @@ export class ClusterDriver implements ClusterHost {
     if (cluster.logDuty) return endDuty(cluster.logDuty, leaving.isHasty)
     const isOut = await leaveCluster(cluster, leaving)
     if (!isOut) return false
-    this.#turnEnd.held.server?.dismissStandalone()
     // First: the next start deletes the log of a node that has left, unless this note names stale copies.
     await this.#staleLogs?.update(cluster)
     await this.#saveFacts(true)
+    // Their last requests need the connections to the other nodes.
+    await dismissStandalone(this.#turnEnd.held.server!, leaving.isHasty)
     // The others keep the line until this node knows that it is out.
     this.#net.setPeers([])
     return true
@@ -494,13 +509,24 @@ export class ClusterDriver implements ClusterHost {
   async #findPeers(): Promise<void> {
     this.#net.setPeers(this.#knownPeers)
     if (this.rejoin.length === 0) return
-    const none = await this.#askForPeers()
-    if (!none) return
     // A member waits for its cluster, or was its last node: those that it was told to join may come after it.
-    const isBound = !hasLeft(this.#stored.facts) && !none.isElsewhere
-    if (this.#stored.state && (this.#options.join.length === 0 || isBound)) return
+    const isBound = ({isElsewhere}: NoneFound): boolean => !hasLeft(this.#stored.facts) && !isElsewhere
+    const mayWait = (none: NoneFound): boolean =>
+      this.#stored.state !== null && (this.#options.join.length === 0 || isBound(none))
+    const isNeeded = (none: NoneFound): boolean => !mayWait(none) && !this.#isOut && !this.cluster.isAdmitted
+    const none = await askWhileSlow(() => this.#askForPeers(), isNeeded, this.#log)
+    if (!none || mayWait(none)) return
     this.#log.error({host: this.#options.host, problems: none.problems}, 'no node to join')
     throw noneToJoin(none)
+  }
+
+  /** The cluster has neither admitted nor refused this node, but is there. */
+  async #isAdmissionSlow(): Promise<boolean> {
+    const {isAdmitted, joinProblem, links} = this.cluster
+    if (isAdmitted || joinProblem !== '' || this.#refusal !== '') return false
+    const isThere = links.all.some(({isConnected}) => isConnected) || (await this.#askForPeers())?.isSlow === true
+    if (isThere) this.#log.warn({}, 'the cluster has not admitted this node yet: still trying. See kv cluster check')
+    return isThere
   }
 
   #untilAdmitted(timeoutMs: number): Promise<void> {

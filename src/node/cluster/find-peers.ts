@@ -1,6 +1,7 @@
 /** A joining node's first step. It asks the given addresses, on their client port, whether they are kv nodes and which peers they have. */
 import {formatAddress, type Address} from '../../base/address.ts'
 import type {Connection} from '../../client/connection/connection.ts'
+import {NoAnswer} from '../../client/connection/socket.ts'
 import {isError, replyText} from '../../client/protocol/reply.ts'
 import {GIVEN_UP} from '../../core/cluster/map/lineage.ts'
 import {NEEDS_PASSWORD} from '../../core/cluster/map/password.ts'
@@ -36,6 +37,8 @@ export interface NoneFound {
   readonly problems: readonly string[]
   /** A node answered, but it is of another cluster than who asks. */
   readonly isElsewhere: boolean
+  /** A node is there, but is loading or did not answer in time. */
+  readonly isSlow: boolean
   /** What to type next, if one that answered said so. */
   readonly hint: string
 }
@@ -60,12 +63,14 @@ export interface Asker {
 export async function findPeers(addresses: readonly Address[], self: Asker): Promise<PeersFound> {
   const problems: string[] = []
   let isElsewhere = false
+  let isSlow = false
   let hint = ''
   for (const address of await resolveAll(addresses, self.listensOn)) {
     // We may not serve yet: asking ourselves would wait in vain.
     const isSelf = address.host === self.host && address.port === self.port
     const answer = isSelf ? null : await ask(address, self)
     if (answer instanceof Error) {
+      isSlow ||= isOfSlowNode(answer)
       if (answer instanceof KvError && answer.code !== 'E_CONNECT') hint ||= answer.hint ?? ''
       problems.push(`${formatAddress(address)}: ${answer.message}`)
     } else if (answer && isForeign(answer, self)) {
@@ -80,7 +85,14 @@ export async function findPeers(addresses: readonly Address[], self: Asker): Pro
       problems.push(`${formatAddress(address)} ${isWaiting ? 'waits for its own cluster' : 'is this node itself'}`)
     }
   }
-  return {problems, isElsewhere, hint}
+  return {problems, isElsewhere, isSlow, hint}
+}
+
+class StillLoading extends Error {}
+
+function isOfSlowNode(error: Error): boolean {
+  const isLate = error instanceof KvError && error.code === 'E_TIMEOUT'
+  return isLate || error instanceof NoAnswer || error instanceof StillLoading
 }
 
 /** Where the others listen that wait to be let in: after all have come back on other ports, no map has those. Never rejects. */
@@ -148,7 +160,7 @@ export async function ask(address: Address, self: Asker, timeoutMs = TIMEOUT_MS)
   const {access, isFree = false} = self
   try {
     const {reply, ends} = await askNode(address, ['CLUSTER', 'PEERS'], access, timeoutMs)
-    if (isError(reply) && reply.text.startsWith('LOADING')) return new Error('still reads its data from disk')
+    if (isError(reply) && reply.text.startsWith('LOADING')) return new StillLoading('still reads its data from disk')
     const said = isError(reply) ? null : parsePeers(replyText(reply) ?? '', self.id)
     if (!said) return new Error('answers, but is not a kv node')
     requireReach(ends, self, address, said.ownHost)

@@ -1,11 +1,15 @@
-/** The last step for the clients of a stopping node whose buckets have other masters: the node redirects them for a while, then closes their connections. */
+/**
+ * The last step for the clients of a stopping node whose buckets have other masters. The node sends standalone clients elsewhere, answers cluster clients with
+ * MOVED for `--redirect-time`, and then closes their connections. It does not wait when no client is connected.
+ */
 
-/** How long the node tells clients where their buckets are. */
-const LINGER_MS = 2_000
 /** How long clients may take to read their last replies. */
 const CLOSE_MS = 5_000
 
 export interface RedirectParts {
+  readonly redirectMs: number
+  /** See clients/dismiss-standalone.ts. */
+  dismissStandalone(isForced: () => boolean): Promise<void>
   stopListening(): void
   /** Ends each connection when its replies are sent; `isNow` cuts them. */
   closeClients(isNow: boolean): void
@@ -14,14 +18,14 @@ export interface RedirectParts {
 
 /** How the shutdown waits. A forced stop ends every wait. */
 export interface StopWaits {
-  isForced(): boolean
+  readonly isForced: () => boolean
   until(isDone: () => boolean, limitMs: number): Promise<void>
 }
 
 /** Resolves when the ports are closed and no client is left. */
 export async function redirectClients(parts: RedirectParts, waits: StopWaits): Promise<void> {
   const isEmpty = (): boolean => parts.clientCount() === 0
-  await waits.until(isEmpty, LINGER_MS)
+  await Promise.all([parts.dismissStandalone(waits.isForced), waits.until(isEmpty, parts.redirectMs)])
   parts.stopListening()
   parts.closeClients(waits.isForced())
   await waits.until(isEmpty, CLOSE_MS)

@@ -24,6 +24,7 @@ import type {Router} from '../clients/connection-pool.ts'
 import type {Connection} from '../clients/connection.ts'
 import type {Addressee, Dispatch, Solo} from './courier.ts'
 import type {Leg} from './leg.ts'
+import type {SwitchHold} from './switch-hold.ts'
 import type {Request} from '../../resp/request.ts'
 
 const IS_SOLO = IS_BLOCKING | IS_TRANSACTION_CONTROL
@@ -31,6 +32,7 @@ const IS_SOLO = IS_BLOCKING | IS_TRANSACTION_CONTROL
 const CHANGES_SESSION = /^(select|auth|hello|[ps]?(un)?subscribe|client\|(setname|setinfo|tracking|no-touch|no-evict))$/
 
 export interface ForwarderDispatch extends Dispatch {
+  readonly hold: SwitchHold
   /** Has the master of the database execute this write exactly once. */
   putBack(database: number, args: readonly (string | Buffer)[]): void
 }
@@ -73,7 +75,13 @@ export class Forwarder implements Router, Addressee {
     return this.#courier.solo?.kind === 'blocking'
   }
 
+  get isHeld(): boolean {
+    return this.#dispatch.hold.has(this.#connection)
+  }
+
   execute(request: Request, out: ReplyWriter): number {
+    const {hold} = this.#dispatch
+    if (hold.isOn && hold.holds(this.#connection)) return PARKED
     const courier = this.#courier
     if (courier.unanswered.count > 0) return this.#follow(request)
     const command = request.argc === 0 ? null : this.#engine.table.find(request)

@@ -16,6 +16,7 @@ import {Courier} from './courier.ts'
 import {Forwarder, type ForwarderDispatch} from './forwarder.ts'
 import {Guest} from './guest.ts'
 import {NOTE_INVALIDATE, writeNote} from './protocol.ts'
+import {SwitchHold} from './switch-hold.ts'
 import {TunnelPool} from './tunnel-pool.ts'
 import {Passing} from '../passing/passing.ts'
 import type {BlockedRequest} from '../../core/waiting/blocking.ts'
@@ -38,6 +39,7 @@ const TURN_COURIERS = 500
 export class Tunnels implements Forwarding, ForwarderDispatch {
   readonly engine: Engine
   readonly name = randomBytes(8).toString('hex')
+  readonly hold: SwitchHold
   readonly #connections: ConnectionPool
   readonly #pool: TunnelPool
   readonly #log: NodeLog
@@ -52,6 +54,7 @@ export class Tunnels implements Forwarding, ForwarderDispatch {
     this.engine = connections.engine
     this.#connections = connections
     this.#log = log
+    this.hold = new SwitchHold(connections.connections)
     this.#pool = new TunnelPool(this.engine.nodeId, this.#accept, log)
     this.#passing = new Passing(this.engine, log)
     this.engine.databases.forwarding = this
@@ -63,6 +66,10 @@ export class Tunnels implements Forwarding, ForwarderDispatch {
 
   migrationChanged(): void {
     setImmediate(() => this.#passing.review())
+  }
+
+  holdClients(announce: () => void): void {
+    this.hold.begin(announce)
   }
 
   attach(net: PeerNet): void {

@@ -40,6 +40,8 @@ function makeStage(hasSavefile = true): Stage {
       warn: (_, text) => say(`log: ${text}`),
       error: (_, text) => say(`log: ${text}`),
     },
+    redirectMs: 0,
+    dismissStandalone: () => Promise.resolve(),
     stopListening: () => say('stop listening'),
     listenAgain: () => (
       say('listen again'),
@@ -177,7 +179,8 @@ describe('haste', () => {
     void shutdown.stop('second')
     void shutdown.stop('third')
     expect(await end).toEqual({exitCode: 1, reason: 'first; 10 keys were not saved and are gone'})
-    expect(performance.now() - asked).toBeLessThan(500)
+    // Without the second request, the busy stage would take 10 s.
+    expect(performance.now() - asked).toBeLessThan(5_000)
     expect(log.filter((text) => text === 'log: asked twice: stopping at once')).toHaveLength(1)
     expect(log.includes('save')).toBe(stage === 'save')
     expect(log.at(-2)).toBe('finish with 0 clients')

@@ -6,8 +6,9 @@
  * and changes only when that database moves. The cores of a machine share their ports, and count as one instance.
  */
 import {tagBucket} from '../../../base/database-tag.ts'
+import type {Cluster} from '../../cluster/cluster.ts'
 import type {ClusterMap} from '../../cluster/map/cluster-map.ts'
-import type {MemberInfo} from '../../cluster/map/member.ts'
+import type {Member, MemberInfo} from '../../cluster/map/member.ts'
 
 /** The bucket of database 0. SWAPDB does not change the choice, since clients reconnect when the master changes. */
 export const MASTER_BUCKET = tagBucket(0)
@@ -20,7 +21,7 @@ export interface Instance {
 }
 
 export interface Deployment {
-  /** Standalone ports of the nodes that are up and not leaving. The first is the master, and the second would follow it. */
+  /** Standalone ports of the nodes that are up and not stopping. The first is the master, and the second would follow it. */
   readonly servers: readonly Instance[]
   /** Null: no node with a standalone port is up. */
   readonly master: Instance | null
@@ -49,12 +50,21 @@ export function without(instances: readonly Instance[], others: readonly Instanc
   return instances.filter((instance) => !known.has(addressOf(instance)))
 }
 
+function stays({isLeaving, stop}: Member): boolean {
+  return !isLeaving && stop !== 'restart'
+}
+
+/** True if this node is about to close its ports, and others go on. */
+export function isDeparting({map, self, membership, isGone}: Cluster): boolean {
+  return isGone || membership.isLeaving || map.member(self.id)?.stop === 'restart'
+}
+
 export function deploymentOf(map: ClusterMap): Deployment {
   const copies = map.copies(MASTER_BUCKET)
   const up = map.members.flatMap((member) => (member?.standalonePort && !member.isDown ? [member] : []))
   const rank = (slot: number): number => (copies.includes(slot) ? copies.indexOf(slot) : copies.length)
   const ranked = up.toSorted((a, b) => rank(a.slot) - rank(b.slot) || Number(a.isVoterOnly) - Number(b.isVoterOnly))
-  const staying = ranked.filter(({isLeaving}) => !isLeaving)
+  const staying = ranked.filter(stays)
   const servers = instancesOf(staying, 'standalonePort')
   const replicas = instancesOf(staying, 'replicaPort')
   const others = without(replicas, instancesOf(staying.slice(0, 1), 'replicaPort'))
@@ -64,10 +74,7 @@ export function deploymentOf(map: ClusterMap): Deployment {
     master: servers[0] ?? instancesOf(ranked, 'standalonePort')[0] ?? null,
     replicas: others.length > 0 ? others : replicas,
     // In the order of the map, so that a machine keeps its id when buckets move between its cores.
-    sentinels: instancesOf(
-      up.filter(({isLeaving}) => !isLeaving),
-      'sentinelPort',
-    ),
+    sentinels: instancesOf(up.filter(stays), 'sentinelPort'),
     epoch: map.epoch[MASTER_BUCKET]!,
   }
 }

@@ -5,7 +5,7 @@
  * there each node names itself as the master, so a client loses its sentinel together with its master, and asks the next one.
  */
 import {selfOf} from '../../cluster/view.ts'
-import {addressOf, instanceOf, without} from './deployment.ts'
+import {addressOf, instanceOf, isDeparting, without} from './deployment.ts'
 import type {Context} from '../context.ts'
 import type {Instance} from './deployment.ts'
 import type {Picture} from './replies.ts'
@@ -22,8 +22,8 @@ export function ownId({engine, session}: Context): string {
 }
 
 function agreedPicture({engine}: Context): Picture {
-  const {isServing, deployment} = engine.sentinel
-  const {master, replicas, sentinels} = deployment
+  const {isServing, announced} = engine.sentinel
+  const {master, replicas, sentinels} = announced
   const self = selfOf(engine)
   return {
     master: master ?? instanceOf(self, 'standalonePort'),
@@ -37,7 +37,7 @@ function standalonePicture(c: Context): Picture {
   const {engine} = c
   const own = instanceOf(selfOf(engine), 'standalonePort')
   const others = without(engine.sentinel.deployment.servers, [own])
-  const successor = engine.cluster?.membership.isLeaving ? others[0] : undefined
+  const successor = engine.cluster && isDeparting(engine.cluster) ? others[0] : undefined
   const isUp = successor !== undefined || engine.sentinel.isServing
   const replicas = isUp ? replicasFor(c, others.length > 0 ? others : [own]) : []
   return {master: successor ?? own, isUp, replicas, sentinels: others}

@@ -7,10 +7,10 @@
  */
 import {NO_DATABASE} from '../../database/indexes.ts'
 import {PubSub} from '../../pubsub/pubsub.ts'
-import {NO_DEPLOYMENT, deploymentOf, without} from './deployment.ts'
+import {NO_DEPLOYMENT, addressOf, deploymentOf, without} from './deployment.ts'
 import {SWITCH_MASTER, eventsBetween, masterText, switchText} from './events.ts'
+import {holdClients, holdersOf, type SwitchingNode} from './planned-switch.ts'
 import {SENTINEL_DEFAULTS, USUAL_NAME} from './sentinel-settings.ts'
-import type {Cluster} from '../../cluster/cluster.ts'
 import type {ClusterMap} from '../../cluster/map/cluster-map.ts'
 import type {Host} from '../../host.ts'
 import type {Deployment} from './deployment.ts'
@@ -21,8 +21,7 @@ export const DOWN_AFTER_MS = 3_000
 const ASKED_NAMES_MAX = 256
 const ASKED_NAME_CHARS_MAX = 256
 
-interface WatchedNode {
-  readonly cluster: Cluster | null
+interface WatchedNode extends SwitchingNode {
   readonly pubsub: PubSub
 }
 
@@ -36,6 +35,8 @@ export class SentinelWatch {
   #known: {readonly map: ClusterMap; readonly revision: number; readonly deployment: Deployment} | null = null
   /** What subscribers were told last. */
   #told = NO_DEPLOYMENT
+  /** The master of this deployment was asked to hold its clients. */
+  #hold: {readonly of: Deployment; isReady: boolean} | null = null
   /** Null: it has not served yet, so there is no outage whose end is worth an event. */
   #wasServing: boolean | null = null
 
@@ -68,6 +69,29 @@ export class SentinelWatch {
     return this.#known.deployment
   }
 
+  /** What the sentinel port says: during a planned switch, still the old master. */
+  get announced(): Deployment {
+    return this.#awaitedHolders.length > 0 ? this.#told : this.deployment
+  }
+
+  get #awaitedHolders(): ReturnType<typeof holdersOf> {
+    const {master: from, sentinels} = this.#told
+    const {master: to} = this.deployment
+    if (!from || !to || addressOf(from) === addressOf(to) || sentinels.length === 0) return []
+    if (this.#hold?.of === this.#told && this.#hold.isReady) return []
+    return holdersOf(this.#node.cluster!, from, this.pubsub.channels.size + this.pubsub.patterns.size > 0)
+  }
+
+  #prepareSwitch(): void {
+    const holders = this.#awaitedHolders
+    if (holders.length === 0 || this.#hold?.of === this.#told) return
+    const hold = (this.#hold = {of: this.#told, isReady: false as boolean})
+    holdClients(this.#node, holders, () => {
+      hold.isReady = true
+      this.tick()
+    })
+  }
+
   /** The standalone port accepts any master name, and a client heeds only events with its own. */
   noteName(name: string): void {
     if (name.length > ASKED_NAME_CHARS_MAX) return
@@ -82,8 +106,9 @@ export class SentinelWatch {
     const {cluster} = this.#node
     // A node that starts replays past states of the map.
     if (!cluster?.self.standalonePort || !(cluster.isAdmitted || cluster.isGone)) return
+    this.#prepareSwitch()
     const before = this.#told
-    const after = this.deployment
+    const after = this.announced
     if (before !== after && after.master !== null) {
       this.#told = after
       for (const name of this.names)

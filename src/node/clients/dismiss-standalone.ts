@@ -1,0 +1,38 @@
+/**
+ * Sends the standalone and Sentinel clients of a stopping node elsewhere. Their protocol has no redirection, so the node closes each connection at a moment
+ * when that fails no request.
+ *
+ * redis-py, go-redis and phpredis check a pooled connection before they use it, and open another if the server has closed it. So a connection in use is closed
+ * together with a reply (`Connection.endWithReply`), and an idle one after it has been silent for a while.
+ */
+import {setTimeout as sleep} from 'node:timers/promises'
+import type {Connection} from './connection.ts'
+import type {ClientServer} from './server.ts'
+
+const POLL_MS = 5
+/** A connection that was silent for this long is unlikely to send a request just as it is closed. */
+const SILENT_MS = 500
+/** After this time the remaining connections end as soon as their replies are sent. */
+const DISMISS_MS_MAX = 2_000
+
+/** Resolves when all of these connections are ending. Their requests are still served meanwhile. */
+export async function dismissStandalone(server: ClientServer, isForced: () => boolean): Promise<void> {
+  const {engine, ports, connections, tunnels} = server
+  const remaining = (): Connection[] => server.dismissible.filter(({router, isEnding}) => router !== null && !isEnding)
+  const waitWhile = async (goesOn: () => boolean): Promise<void> => {
+    const deadline = performance.now() + DISMISS_MS_MAX
+    while (!isForced() && goesOn() && performance.now() < deadline) await sleep(POLL_MS)
+  }
+  // The sentinels name the new master before a client has a reason to ask them.
+  engine.sentinel.tick()
+  await waitWhile(() => tunnels.hold.isOn && server.dismissible.length > 0)
+  ports.closeStandalone()
+  for (const connection of remaining()) connection.endWithReply()
+  await waitWhile(() => {
+    for (const connection of remaining())
+      if (!connection.isBusy && Date.now() - connection.session.activeAt >= SILENT_MS) connection.end()
+    return remaining().length > 0
+  })
+  for (const connection of remaining()) connection.end()
+  for (const connection of connections.values()) if (connection.session.isOfSentinelPort) connection.end()
+}
