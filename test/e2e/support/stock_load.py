@@ -3,8 +3,9 @@
 Ends at SIGTERM: reads every key once more and prints, as its last line, {"ok", "errors", "wrongReads", "isOver": true}. Until then such a
 line without isOver says from time to time how far it is.
 
-All options have their defaults. redis-py 4.3: a command whose connection fails is tried 5 times on the same node, 0.25 s apart, then the slots
-are read again, three times over; each MOVED corrects one slot, each tenth reads all slots; no timeout on sockets. A cluster has no MULTI in it.
+All options have their defaults, except the one that guarantees.md asks for. A pipeline of redis-py 4.3 does not read the slots again when it cannot
+connect, so by default it fails on any slot that it has not used while the stopping node redirected. A single command whose connection fails is tried
+5 times on the same node, 0.25 s apart, then the slots are read again, three times over. There is no timeout on sockets, and no MULTI in a cluster.
 """
 import json
 import logging
@@ -26,7 +27,7 @@ owner = sys.argv[1]
 nodes = [ClusterNode("127.0.0.1", int(port)) for port in sys.argv[2:]]
 secure = json.loads(os.environ.get("SECURE", "null"))
 access = dict(ssl=True, ssl_ca_certs=secure["ca"], username=secure["username"], password=secure["password"]) if secure else {}
-cluster = RedisCluster(startup_nodes=nodes, **access)
+cluster = RedisCluster(startup_nodes=nodes, reinitialize_steps=1, **access)
 acknowledged = {}
 unknown = {}
 errors = {}
