@@ -82,10 +82,12 @@ function writeDisks(out: ReplyWriter, local: number, replicas: number): void {
 }
 
 /** Returns a function that counts the disks with the writes: this node's, and those of replicas. */
-function diskCounter({syncs, journal, links, map}: Cluster, writes: Writes): () => readonly [number, number] {
+function diskCounter({syncs, journal, links, map, selfSlot}: Cluster, writes: Writes): () => readonly [number, number] {
   let mark: number | undefined
   let question: number | undefined
   const hasSynced = (slot: number): boolean => {
+    // The bucket has moved since, and this node is one of its replicas.
+    if (slot === selfSlot) return isDurable(journal, mark!)
     const link = links.ofSlot(slot)
     return link !== null && question !== undefined && syncs.isAnswered(link, question)
   }
