@@ -2,6 +2,7 @@ import {resolve} from 'node:path'
 import {Args, Flags} from '@oclif/core'
 import {
   PAUSE_MS_MIN,
+  STDOUT,
   takeBackup,
   type BackupOptions,
   type BackupProgress,
@@ -15,28 +16,40 @@ import {BaseCommand} from '../src/cli/framework/base-command.ts'
 import {amountOf} from '../src/cli/framework/flags.ts'
 import {prose} from '../src/cli/framework/help-text.ts'
 import {counted, formatBytes, formatCount} from '../src/cli/input/units.ts'
+import {outliveReader} from '../src/cli/output/closed-pipe.ts'
 import {Progress} from '../src/cli/output/progress.ts'
 import {shellQuote} from '../src/cli/output/shell-quote.ts'
 import {BUCKET_COUNT} from '../src/constants.ts'
 import {KvError} from '../src/errors.ts'
-import {HOLD_MS_MAX} from '../src/record/backup-talk.ts'
+import {HOLD_MS_MAX, WAS_WRITTEN} from '../src/record/backup-talk.ts'
+
+/** So that the outcome fits the text of an event. */
+const NAME_CHARS_MAX = 200
 
 export default class Backup extends BaseCommand {
   static override summary = 'Write a consistent backup of a running cluster to one file.'
   static override description = prose`
-    The file holds all keys as of one moment, with users, functions, scripts and databases. Clients keep working; their
+    The file holds all keys as of one moment, with users, functions, scripts, databases and settings. Clients keep working; their
     writes pause for a few milliseconds at the end. Bucket moves and failovers during the backup only make it take
     longer.
 
     The file is compressed, verified before it gets its final name, and readable only by you. It never overwrites an
-    existing file. To restore it: kv node start --load FILE.
+    existing file. To restore it: kv restore FILE.
+
+    With - as the file, the backup goes to standard output and is not read back. If the command fails, what it has
+    written is incomplete, and kv restore refuses it.
   `
   static override examples = [
     '<%= config.bin %> backup kv.backup',
     {description: 'Back up another cluster:', command: '<%= config.bin %> backup --context prod /backups/monday'},
+    {description: 'To an object store:', command: '<%= config.bin %> backup - | aws s3 cp - s3://backups/monday'},
   ]
   static override args = {
-    file: Args.string({required: true, ignoreStdin: true, description: 'The file to write; it must not exist.'}),
+    file: Args.string({
+      required: true,
+      ignoreStdin: true,
+      description: 'The file to write, which must not exist; or - for standard output.',
+    }),
   }
   static override flags = {
     ...clusterFlags,
@@ -59,6 +72,8 @@ export default class Backup extends BaseCommand {
       throw new KvError('E_USAGE', `--max-pause must be from ${PAUSE_MS_MIN} to ${HOLD_MS_MAX} ms.`)
     const timeoutMs = amountOf('milliseconds', 'timeout', flags.timeout) || Infinity
     const path = args.file
+    if (path === STDOUT) this.#preparePipe()
+    const say = (line: string): void => (path === STDOUT ? this.note(line) : this.print(line))
     const progress = new Progress()
     const onProgress = (now: BackupProgress): void => progress.update(() => progressLine(now))
     const beganMs = performance.now()
@@ -69,28 +84,35 @@ export default class Backup extends BaseCommand {
     const asOf = new Date(cutUnixMs).toISOString()
     const [users, libraries] = [catalog.users?.length ?? 0, catalog.libraries.length]
     const functions = catalog.libraries.reduce((sum, library) => sum + library.functions.length, 0)
-    this.print(
-      `${path}: ${counted(keys, 'key')}, ${counted(users, 'user')} and ${counted(functions, 'function')} as of ${asOf}.`,
+    say(
+      `${path === STDOUT ? 'Standard output' : path}: ${counted(keys, 'key')}, ${counted(users, 'user')} and ${counted(functions, 'function')} as of ${asOf}.`,
     )
-    this.print(
-      `${formatBytes(bytes)} in ${(elapsedMs / 1000).toFixed(1)} s. Writes waited at most ${longestPauseMs} ms.`,
-    )
-    const password = catalog.needsPassword ? ' --password-file FILE' : ''
-    this.print(`To restore it: kv node start --data-dir DIR --load ${shellQuote(path)}${password}`)
+    say(`${formatBytes(bytes)} in ${(elapsedMs / 1000).toFixed(1)} s. Writes waited at most ${longestPauseMs} ms.`)
+    say(`To restore it into an empty cluster: kv restore ${shellQuote(path)}`)
     return {file: path, clusterId, asOf, keys, users, libraries, bytes, elapsedMs, longestPauseMs}
+  }
+
+  /** Errors: E_USAGE. */
+  #preparePipe(): void {
+    if (this.jsonEnabled()) throw new KvError('E_USAGE', 'The backup and --json cannot both go to standard output.')
+    if (process.stdout.isTTY)
+      throw new KvError('E_USAGE', 'Standard output is a terminal.', 'Pipe the backup into a command, or name a file.')
+    // A reader that leaves early is a failure here.
+    outliveReader()
   }
 }
 
 /** Takes the backup, and adds its outcome to the cluster's history. */
 async function backUpAndReport(options: BackupOptions): Promise<BackupResult> {
   const beganMs = performance.now()
+  const name = options.path === STDOUT ? 'to standard output' : resolve(options.path).slice(-NAME_CHARS_MAX)
   const report = (outcome: string): Promise<boolean> =>
-    reportEvent(options.link, 'backup', `Backup ${resolve(options.path)} ${outcome}`, performance.now() - beganMs)
+    reportEvent(options.link, 'backup', `Backup ${name}${outcome}`, performance.now() - beganMs)
   const result = await takeBackup(options).catch(async (error: unknown) => {
-    if (error instanceof KvError && options.link.isConnected) await report(`failed: ${error.message}`)
+    if (error instanceof KvError && options.link.isConnected) await report(` failed: ${error.message}`)
     throw error
   })
-  await report(`was written: ${counted(result.keys, 'key')}, ${formatBytes(result.bytes)}`)
+  await report(`${WAS_WRITTEN}${counted(result.keys, 'key')}, ${formatBytes(result.bytes)}`)
   return result
 }
 

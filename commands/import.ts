@@ -9,6 +9,7 @@ import {Progress, progressBar} from '../src/cli/output/progress.ts'
 import {importFiles, type ImportOptions, type ImportResult} from '../src/cli/transfer/import.ts'
 import {redisFileFlags} from '../src/cli/transfer/redis-flags.ts'
 import {added, byDatabase, keysAndLibraries, listed} from '../src/cli/transfer/summary.ts'
+import {EXIT} from '../src/errors.ts'
 
 export default class Import extends BaseCommand {
   static override summary = 'Load RDB or append-only files of Redis or Valkey into a running cluster.'
@@ -17,6 +18,7 @@ export default class Import extends BaseCommand {
 
     It first checks the whole file, and whether the nodes have room, and writes nothing if something is wrong. Keys that
     exist are kept. Each key appears complete or not at all, so after an interruption you can run the same command again.
+    If the cluster evicts keys meanwhile, the command says so and exits 7.
   `
   static override examples = [
     '<%= config.bin %> import dump.rdb',
@@ -67,7 +69,7 @@ export default class Import extends BaseCommand {
     {isDryRun, isOfCluster}: Pick<ImportOptions, 'isDryRun' | 'isOfCluster'>,
     elapsedMs: number,
   ) {
-    const {findings, kept, keptLibraries, bytes, memoryBytes, remarks} = result
+    const {findings, kept, keptLibraries, evicted, bytes, memoryBytes, remarks} = result
     const {keys = 0, expired = 0} = added(...findings.map(({keys, expired}) => ({keys, expired})))
     const libraries = new Set(findings.flatMap((one) => one.libraries.map((source) => source.toString('latin1')))).size
     const types = added(...findings.map((one) => one.types))
@@ -84,7 +86,11 @@ export default class Import extends BaseCommand {
     if (kept + keptLibraries > 0)
       this.note(`Kept ${keysAndLibraries(kept, keptLibraries)} that existed. --replace overwrites them.`)
     for (const line of [...skipped.map((one) => `Skipped ${one}.`), ...remarks]) this.note(line)
-    const counts = {keys, written: isDryRun ? 0 : keys - kept, kept, expired, libraries, keptLibraries}
+    if (evicted > 0) {
+      this.note(`The cluster ran out of memory, and evicted ${counted(evicted, 'key')} meanwhile.`)
+      this.setExit(EXIT.partial)
+    }
+    const counts = {keys, written: isDryRun ? 0 : keys - kept, kept, expired, libraries, keptLibraries, evicted}
     return {...counts, types, databases, skipped, remarks, bytes, memoryBytes, isDryRun, elapsedMs}
   }
 }

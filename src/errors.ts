@@ -100,11 +100,15 @@ export const ERROR_KINDS = {
   E_REFUSED: {exitCode: EXIT.refused, when: 'The action needs --yes.'},
   E_TARGET: {
     exitCode: EXIT.failed,
-    when: 'The target of a replay or an import is not empty, or cannot take the data; nothing was written.',
+    when: 'The target of a restore, a replay or an import is not empty, or cannot take the data; nothing was written.',
   },
   E_MIGRATION: {
     exitCode: EXIT.failed,
     when: 'A migration cannot begin or go on; the message says in which state it has left the old server.',
+  },
+  E_RESTORE: {
+    exitCode: EXIT.failed,
+    when: 'A restore cannot begin or finish; the message says what it has left in the cluster.',
   },
   E_REPLAY_STATE: {
     exitCode: EXIT.failed,

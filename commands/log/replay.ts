@@ -32,9 +32,10 @@ export default class LogReplay extends BaseCommand {
     target cannot expire hash fields (Redis before 7.4, Valkey before 9), fields with an expiry are skipped and listed.
 
     With --db, the keys of that database are written without their tag to the same database of a standalone server, or
-    to the one that --to redis://host:port/5 names.
+    to the one that --to redis://host:port/5 names. Without --db, the command refuses if the keys of a database would
+    get other names or land in another database. For a kv cluster, kv restore also brings users and settings.
 
-    Exits 0 if everything was written, 7 if something could not be written, and 8 if the data read back differs.
+    Exits 0 if everything was written, 7 if something could not be written or the target evicted keys, and 8 if the data read back differs.
   `
   static override examples = [
     '<%= config.bin %> log replay ./log --to 127.0.0.1:7379',
@@ -78,6 +79,10 @@ export default class LogReplay extends BaseCommand {
       helpValue: 'number',
       description: 'Only this database, with keys as its clients name them.',
     }),
+    'cluster-keys': Flags.boolean({
+      exclusive: ['db'],
+      description: 'Write all keys under their stored names, so that {1}name is not taken for a key of database 1.',
+    }),
     key: Flags.string({helpValue: 'glob', description: 'Only keys that match this pattern.'}),
     rate: Flags.string({default: '0', helpValue: 'keys/s', description: 'Maximum keys per second; 0 = no limit.'}),
     'dry-run': Flags.boolean({description: 'Count what would be written, and write nothing.'}),
@@ -118,6 +123,7 @@ export default class LogReplay extends BaseCommand {
           },
           mode,
           matches: keyMatcher(flags.key),
+          keepsNames: flags['cluster-keys'],
           rate,
           isDryRun: flags['dry-run'],
           signal,

@@ -1,10 +1,6 @@
-/** Writes a backup (format.ts) under a temporary name. It gets its own name only after it was read back, and never replaces a file. */
-import {lstat} from 'node:fs/promises'
-import {dirname} from 'node:path'
+/** Writes a backup (format.ts) to a file or a pipe (sink.ts). */
 import {promisify} from 'node:util'
 import {constants, zstdCompress} from 'node:zlib'
-import {DurableFile, describeErrno, errnoCode, nodeFileSystem, type FileSystem} from '../disk/durable-file.ts'
-import {KvError} from '../errors.ts'
 import {
   BLOCK_END,
   BLOCK_RECORDS,
@@ -14,7 +10,7 @@ import {
   type BackupEnd,
   type BackupHeader,
 } from './format.ts'
-import {readBackup} from './reader.ts'
+import type {BackupSink} from './sink.ts'
 
 const compress = promisify(zstdCompress)
 /** Level 1: the backup may share its machine with a node. */
@@ -23,35 +19,21 @@ const PACKING = {chunkSize: 256 * 1024, params: {[constants.ZSTD_c_compressionLe
 const BLOCK_BYTES = 2 * 1024 * 1024
 
 export class BackupWriter {
-  readonly #path: string
-  readonly #file: DurableFile
+  readonly #sink: BackupSink
+  readonly #header: Buffer
   #crc: number
   readonly #gathered: Buffer[] = []
   #gatheredBytes = 0
   /** Of all records, before compression. */
   recordBytes = 0
+  /** Of the backup so far. */
+  fileBytes = 0
 
-  private constructor(path: string, file: DurableFile, crc: number) {
-    this.#path = path
-    this.#file = file
-    this.#crc = crc
-  }
-
-  /** Errors: E_BACKUP. */
-  static async create(path: string, header: BackupHeader, fs: FileSystem = nodeFileSystem): Promise<BackupWriter> {
-    if (await lstat(path).catch(() => null)) throw exists(path)
-    const bytes = encodeHeader(header)
-    try {
-      const file = await DurableFile.create(path, fs)
-      await file.write(bytes)
-      return new BackupWriter(path, file, headerCrc(bytes))
-    } catch (error) {
-      throw notWritten(path, error)
-    }
-  }
-
-  get fileBytes(): number {
-    return this.#file.size
+  /** The header is written with the first block. */
+  constructor(sink: BackupSink, header: BackupHeader) {
+    this.#sink = sink
+    this.#header = encodeHeader(header)
+    this.#crc = headerCrc(this.#header)
   }
 
   /** Takes whole records, at once. `flush` writes them. */
@@ -77,44 +59,15 @@ export class BackupWriter {
   async finish(end: BackupEnd, onChecked: (bytes: number) => void): Promise<void> {
     await this.flush(1)
     await this.#block(BLOCK_END, Buffer.from(JSON.stringify(end)))
-    let checked = 0
-    try {
-      await this.#file.commitNew(async (temp) => {
-        await readBackup(temp, async ({buf}) => onChecked((checked += buf.length)))
-      })
-    } catch (error) {
-      throw errnoCode(error) === 'EEXIST' ? exists(this.#path) : notWritten(this.#path, error)
-    }
-  }
-
-  /** Removes what was written, unless it is finished. Never throws. */
-  abort(): Promise<void> {
-    return this.#file.abort()
+    await this.#sink.finish(onChecked)
   }
 
   async #block(kind: number, bytes: Buffer): Promise<void> {
     const packed = await compress(bytes, PACKING)
     const head = encodeBlockHead(kind, packed, this.#crc)
     this.#crc = head.readUInt32LE()
-    await this.#file.write(Buffer.concat([head, packed])).catch((error: unknown) => {
-      throw notWritten(this.#path, error)
-    })
+    const block = Buffer.concat([...(this.fileBytes === 0 ? [this.#header] : []), head, packed])
+    this.fileBytes += block.length
+    await this.#sink.write(block)
   }
-}
-
-function exists(path: string): KvError {
-  return new KvError(
-    'E_BACKUP',
-    `${path} exists, and a backup never replaces a file.`,
-    'Name another, or remove it first.',
-  )
-}
-
-function notWritten(path: string, error: unknown): unknown {
-  if (error instanceof KvError) return error
-  const isFull = ['ENOSPC', 'EDQUOT', 'EFBIG'].includes(errnoCode(error))
-  const hint = isFull
-    ? 'Make room on that disk, or name a file on another.'
-    : `Check that you can write to the folder ${dirname(path)}.`
-  return new KvError('E_BACKUP', `${path} cannot be written: ${describeErrno(error)}. There is no backup.`, hint)
 }

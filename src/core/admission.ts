@@ -36,7 +36,8 @@ import {NO_DATABASE} from './database/indexes.ts'
 import {ERR_RECEIPT_KEY, isReceiptKey} from '../base/receipt-key.ts'
 import {WAITS_FOR_CLUSTER} from '../constants.ts'
 import {hasTags} from './keyspace/tag-counts.ts'
-import {ERR_FOLLOWED, isPassedWithoutKeys} from './follow/following.ts'
+import {isPassedWithoutKeys} from './follow/following.ts'
+import {isFenced} from './restore/fence.ts'
 import type {Command} from './command/command.ts'
 import type {Context} from './command/context.ts'
 import type {Request} from '../resp/request.ts'
@@ -167,14 +168,19 @@ function route(c: Context, command: Command): boolean {
   return !parkOrRefuse(c, bucket)
 }
 
-/** During a migration. False if the request was refused, or is for the old server though it names no key. */
+/** During a migration or a restore. False if the request was refused, or is for the old server though it names no key. */
 function leavesFollowedAlone(c: Context, command: Command): boolean {
   const {session, engine, request} = c
   const {bits, fullName} = command
+  const {restore, refusal} = engine.following
+  if (restore) {
+    const target = {session, databases: engine.databases, bucket: bucketOfKeys(command, request)}
+    return !isFenced(restore, command, target) || refuse(c, refusal)
+  }
   if (session.database !== NO_DATABASE) {
     const isSubscriber = session.subscriptions !== null && session.proto === 2
     if (!isPassedWithoutKeys(command) && (bits & USES_DATABASE) === 0) return true
-    if (!engine.roles.isPassing) return refuse(c, ERR_FOLLOWED)
+    if (!engine.roles.isPassing) return refuse(c, refusal)
     if ((bits & USES_DATABASE) !== 0 || session.inTransaction || isSubscriber) return true
     c.verdict = ELSEWHERE
     return false
@@ -182,7 +188,7 @@ function leavesFollowedAlone(c: Context, command: Command): boolean {
   if (fullName === 'kvapply' || command.spec.group === 'pubsub') return true
   const bucket = bucketOfKeys(command, request)
   const isFollowed = bucket >= 0 ? engine.roles.isFollowed(bucket) : fullName === 'flushall' || fullName === 'flushdb'
-  return !isFollowed || refuse(c, ERR_FOLLOWED)
+  return !isFollowed || refuse(c, refusal)
 }
 
 /** SCAN and other reads of all buckets must not see half of a hold. True if the request was parked or refused. */
@@ -276,7 +282,7 @@ export function transactionWaits(c: Context): boolean {
 export function transactionProblem({engine, session}: Context): string | null {
   const bucket = session.transactionBucket
   if (bucket >= 0 && engine.roles.role[bucket] !== ROLE_SERVING) return movedError(engine, bucket, session)
-  if (bucket >= 0 && engine.roles.isFollowed(bucket)) return ERR_FOLLOWED
+  if (bucket >= 0 && engine.roles.isFollowed(bucket)) return engine.following.refusal
   const isWrite = session.queue.some(({command}) => (command.bits & IS_WRITE) !== 0)
   return isWrite ? writeRefusal(engine, bucket) : null
 }

@@ -6,6 +6,9 @@ export const HOLD_TICK_MS = 25
 /** The longest hold that a backup can ask for. */
 export const HOLD_MS_MAX = 5_000
 
+/** In the event of a backup that has succeeded, after its name. The age of the last backup is found by it. */
+export const WAS_WRITTEN = ' was written: '
+
 /** The first item of the reply to READ and HOLD. Pieces of records follow it. */
 export interface PageHead {
   /** Ranges of buckets that this node does not give any more. */

@@ -2,7 +2,8 @@
  * The stored form of scripts, function libraries and users: JSON in which a string has one character for each byte. The cluster map, savefiles and data logs
  * all use it, from feature level 5 on.
  */
-import {DATABASES_MAX} from '../constants.ts'
+import {FSYNC_MODES, type FsyncMode} from '../base/fsync-mode.ts'
+import {DATABASES_DEFAULT, DATABASES_MAX} from '../constants.ts'
 import {LOG_NOTE} from './log-entry.ts'
 
 export interface StoredScript {
@@ -41,12 +42,25 @@ export interface CatalogContent {
   readonly users?: readonly StoredUser[]
 }
 
+/** What a cluster has agreed on about its own behaviour. Flags and files of single nodes are not part of it. */
+export interface RecordedConfig {
+  /** By name. */
+  readonly settings: Readonly<Record<string, string>>
+  /** notify-keyspace-events of the standalone port, as the catalog has it. */
+  readonly databaseEvents: number
+  readonly fsync: FsyncMode
+  /** How many databases clients could select; 0 without a standalone port. Only backups have it. */
+  readonly databases?: number
+}
+
 /** The catalog in a log or a backup. Logs of kv 0.6 and older have neither users nor these fields. */
 export interface RecordedCatalog extends CatalogContent {
   /** The nodes were started with a password. */
   readonly needsPassword?: boolean
   /** Counts the cluster's changes of libraries, users and databases. */
   readonly version?: number
+  /** Files of kv 0.7 and older have none, and those versions ignore it. */
+  readonly config?: RecordedConfig
 }
 
 type Fields = Readonly<Record<string, unknown>>
@@ -99,10 +113,34 @@ export function isCatalogContent(value: unknown): value is CatalogContent {
   )
 }
 
+export function isRecordedConfig(value: unknown): value is RecordedConfig {
+  return isListOf(
+    [value],
+    ({settings, databaseEvents, fsync}) =>
+      isListOf([settings], (byName) => isTextList(Object.values(byName))) &&
+      Number.isSafeInteger(databaseEvents) &&
+      FSYNC_MODES.includes(fsync as FsyncMode),
+  )
+}
+
+export function databaseOfTag(databaseTags: readonly number[], tag: number): number {
+  return tag < databaseTags.length ? databaseTags.indexOf(tag) : tag
+}
+
+/**
+ * How many databases clients must be able to select, to reach the keys with these tags. A key of the cluster port may look as if it had a tag, so only the
+ * databases count that the cluster had.
+ */
+export function databasesInUse(catalog: RecordedCatalog | undefined, tags: Iterable<number>): number {
+  const {databaseTags = [], config: {databases = DATABASES_DEFAULT} = {}} = catalog ?? {}
+  const indexes = Array.from(tags, (tag) => databaseOfTag(databaseTags, tag))
+  return 1 + Math.max(-1, ...indexes.filter((index) => index < databases))
+}
+
 export function encodeCatalog(catalog: RecordedCatalog): Buffer {
-  const {libraries, scripts, databaseTags = [], users, needsPassword, version} = catalog
+  const {libraries, scripts, databaseTags = [], users, needsPassword, version, config} = catalog
   const tags = databaseTags.length > 0 && {databaseTags}
-  return Buffer.from(JSON.stringify({libraries, scripts, ...tags, users, needsPassword, version}))
+  return Buffer.from(JSON.stringify({libraries, scripts, ...tags, users, needsPassword, version, config}))
 }
 
 /** Null: the bytes are none. */

@@ -85,3 +85,25 @@ export class LogPositions {
     return table
   }
 }
+
+/** Names one record among all changes of a cluster. As text it is `bucket:epoch.seq`. */
+export interface RecordPosition {
+  readonly bucket: number
+  readonly epoch: number
+  readonly seq: number
+}
+
+export function formatPosition({bucket, epoch, seq}: RecordPosition): string {
+  return `${bucket}:${epoch}.${seq}`
+}
+
+/** Null: the text is none. */
+export function parsePosition(text: string): RecordPosition | null {
+  const [bucket = BUCKET_COUNT, epoch = 0, seq = 0] = /^(\d+):(\d+)\.(\d+)$/.exec(text)?.slice(1).map(Number) ?? []
+  return bucket < BUCKET_COUNT ? {bucket, epoch, seq} : null
+}
+
+/** True if a record of the same bucket with this epoch and seq is the named one, or a later one. */
+export function reaches(position: RecordPosition, epoch: number, seq: number): boolean {
+  return epoch === position.epoch ? seq >= position.seq : epoch > position.epoch
+}

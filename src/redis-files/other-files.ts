@@ -11,7 +11,7 @@ const KINDS: readonly (readonly [start: RegExp, what: string, hint: string])[] =
   [/^(28b52ffd|fd377a585a|425a68|04224d18|504b0304)/, 'it is compressed with zstd, xz, bzip2, lz4 or zip', UNPACK],
   [/^(fffe|feff|efbbbf)/, 'it was saved as text, with a byte order mark', BINARY],
   [/^2a(3\d)+(0a|0d0d)/, 'its line ends were changed', BINARY],
-  [/^(894b56|4b56)/, 'it is a backup or savefile of kv', 'Use kv node start --load FILE, or kv log replay FILE.'],
+  [/^(894b56|4b56)/, 'it is a backup or savefile of kv', 'Use kv restore FILE, or kv node start --load FILE.'],
 ]
 
 export function notOfRedis(name: string, head: Buffer): KvError {

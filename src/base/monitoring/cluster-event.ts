@@ -16,6 +16,8 @@ export const EVENT_KINDS = {
   disk: true,
   'long-script': true,
   backup: false,
+  restore: false,
+  flush: false,
   migration: false,
   user: false,
   setting: false,
@@ -39,6 +41,9 @@ export interface EventFacts {
   readonly bucketCount?: number
   /** As ranges. Absent if they would be long. */
   readonly buckets?: string
+  /** Of a flush: the database, and the position of the first record that empties it (record/log-position.ts). */
+  readonly database?: number
+  readonly position?: string
   /** How long it had lasted at the event's time. */
   readonly durationMs?: number
   /** The client that made the change: `user@host:port`. */

@@ -10,9 +10,11 @@
  * changed during it. Otherwise writes resume for a while, and the cut is retried.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
+import {fileSink, pipeSink} from '../../backup/sink.ts'
 import {BackupWriter} from '../../backup/writer.ts'
 import {bucketsWhere} from '../../base/bucket-ranges.ts'
 import {BUCKET_COUNT, KV_VERSION} from '../../constants.ts'
+import {nodeFileSystem, type FileSystem} from '../../disk/durable-file.ts'
 import {KvError} from '../../errors.ts'
 import {HOLD_TICK_MS, type Released} from '../../record/backup-talk.ts'
 import {countOf, type ClusterState} from '../cluster/cluster-state.ts'
@@ -20,7 +22,6 @@ import {PASSING} from '../cluster/wait.ts'
 import {counted} from '../input/units.ts'
 import {Source} from './source.ts'
 import type {BackupEnd} from '../../backup/format.ts'
-import type {FileSystem} from '../../disk/durable-file.ts'
 import type {ClusterLink} from '../connection/cluster-link.ts'
 
 /** Between two searches for the masters of buckets. */
@@ -31,10 +32,12 @@ const COPIES_MAX = 5
 const REST_FACTOR = 4
 /** Of the longest pause, what a node may need to notice that its hold is over. */
 const SLACK_MS = HOLD_TICK_MS + 5
+export const STDOUT = '-'
 export const PAUSE_MS_MIN = SLACK_MS + 10
 
 export interface BackupOptions {
   readonly link: ClusterLink
+  /** STDOUT: the backup goes to standard output. */
   readonly path: string
   /** No write is held for so long. */
   readonly maxPauseMs: number
@@ -66,7 +69,8 @@ export async function takeBackup(options: BackupOptions): Promise<BackupResult> 
   const state = await link.state()
   refuseLost(state)
   const header = {clusterId: state.clusterId, hasUsers: state.hasUsers === true}
-  const writer = await BackupWriter.create(path, header, options.fs)
+  const sink = path === STDOUT ? pipeSink(process.stdout) : await fileSink(path, options.fs ?? nodeFileSystem)
+  const writer = new BackupWriter(sink, header)
   const copy = new Copy(options, state.clusterId, writer)
   try {
     const end = await copy.run().finally(() => copy.close())
@@ -76,7 +80,7 @@ export async function takeBackup(options: BackupOptions): Promise<BackupResult> 
     })
     return {...end, clusterId: state.clusterId, bytes: writer.fileBytes, longestPauseMs: copy.longestPauseMs}
   } finally {
-    await writer.abort()
+    await sink.abort()
   }
 }
 
@@ -179,7 +183,8 @@ class Copy {
     const pauseMs = Math.min(Math.ceil(performance.now() - beganMs), holdMs + HOLD_TICK_MS)
     this.longestPauseMs = Math.max(this.longestPauseMs, pauseMs)
     const cuts = replies.filter((reply): reply is Released => reply?.isCut === true)
-    const catalog = cuts[0]?.catalog
+    // During an upgrade only the newer nodes tell the settings.
+    const catalog = (cuts.find((cut) => cut.catalog.config) ?? cuts[0])?.catalog
     if (!wasCurrent || cuts.length < sources.length || cuts.some((cut) => cut.catalog.version !== catalog!.version))
       return null
     return {cutUnixMs, keys: cuts.reduce((sum, {keys}) => sum + keys, 0), kvVersion: KV_VERSION, catalog: catalog!}

@@ -13,6 +13,7 @@ import {formatCount} from '../input/units.ts'
 import {redisProblems} from './redis-check.ts'
 import {zoneProblems} from './zone-check.ts'
 import {migrationProblems} from './migration-check.ts'
+import {restoreProblems} from './restore-check.ts'
 import type {ClusterState, MemberState} from '../cluster/cluster-state.ts'
 import type {Access} from '../../client/connection/access.ts'
 import type {Problem, Asked} from './problem.ts'
@@ -32,6 +33,7 @@ export function problemsOf(state: ClusterState, asked: Asked): Problem[] {
   const problems = [
     ...contact,
     ...migrationProblems(state, asked),
+    ...restoreProblems(state, asked),
     ...bucketProblems(state, asked),
     ...memberProblems(state, asked),
     ...redundancyProblems(state, asked),

@@ -7,6 +7,7 @@ import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {BUCKET_COUNT, DEFAULT_PORT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import type {Migration} from '../../record/migration.ts'
+import type {Restore} from '../../record/restore.ts'
 import type {CorePlace} from '../../base/core-place.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import {requireAddress} from '../input/addresses.ts'
@@ -143,6 +144,8 @@ export interface ClusterState {
   readonly databaseTags?: Readonly<Record<number, number>>
   /** The last migration from Redis or Valkey, if there was one. */
   readonly migration?: Migration
+  /** The restore that is under way. */
+  readonly restore?: Restore
   /** How far data-log nodes are behind the node that was asked. */
   readonly logLags?: readonly LogLagState[]
   readonly plan?: RebalancePlan

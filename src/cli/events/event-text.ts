@@ -18,7 +18,9 @@ const KIND_CHARS = Math.max(...KIND_NAMES.map((name) => name.length))
 export function eventRow(event: HistoryEvent, style: ChalkInstance): string {
   const kind = event.kind.padEnd(KIND_CHARS)
   const time = style.dim(new Date(event.time).toISOString())
-  return `${time}  ${EVENT_KINDS[event.kind] ? style.yellow(kind) : kind}  ${printable(eventLine(event))}`
+  // `kv restore --before-event` takes it.
+  const id = event.position === undefined ? '' : ` [event ${event.id}]`
+  return `${time}  ${EVENT_KINDS[event.kind] ? style.yellow(kind) : kind}  ${printable(eventLine(event))}${id}`
 }
 
 /** The kinds of `failover,node-down`. Errors: E_USAGE. */

@@ -9,7 +9,7 @@ export function replayExit(report: ReplayReport): 0 | 7 | 8 {
   if (report.verified.differing.count > 0) return EXIT.violation
   const {unknown, unfinished, gaps, damages} = report.summary
   const ofLog = unknown.length + unfinished.length + gaps.length + damages
-  const isPartial = report.refused.count + report.leftOut.count + ofLog > 0
+  const isPartial = report.refused.count + report.leftOut.count + report.evicted + ofLog > 0
   return isPartial ? EXIT.partial : EXIT.ok
 }
 
@@ -48,11 +48,12 @@ export function replayLines(report: ReplayReport): string[] {
 }
 
 /** Lines about what is not. */
-export function replayRemarks({summary, refused, leftOut, verified, swapped}: ReplayReport): string[] {
+export function replayRemarks({summary, refused, leftOut, verified, swapped, evicted}: ReplayReport): string[] {
   const remarks = swapped.map(
     ({db, tag}) =>
       `After SWAPDB database ${db} has the tag {${tag}}, so the target has it as database ${tag}: swap it there, or replay with --db ${db}.`,
   )
+  if (evicted > 0) remarks.push(`The target ran out of memory, and evicted ${counted(evicted, 'key')} meanwhile.`)
   const {unknown, unfinished, gaps, damages} = summary
   if (damages > 0) remarks.push(`The log is damaged in ${formatCount(damages)} places; the changes there are missing.`)
   const ofBuckets = (list: readonly number[], words: string): void => {
@@ -94,6 +95,7 @@ export function replayJson(report: ReplayReport): unknown {
     written,
     libraries: report.libraries,
     expired,
+    evicted: report.evicted,
     leftOut,
     refused,
     verified: {...verified, differingBuckets: formatBuckets(verified.differingBuckets)},

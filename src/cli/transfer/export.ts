@@ -1,14 +1,12 @@
 /** `kv export`: the content of files, or of a backup that is taken for it, as an RDB file. */
-import {mkdtemp, rm} from 'node:fs/promises'
-import {tmpdir} from 'node:os'
 import {join} from 'node:path'
 import {bucketsWhere, formatBuckets} from '../../base/bucket-ranges.ts'
 import {exportRdb, type ExportOptions, type Exported} from '../../datalog/rebuild/export-rdb.ts'
 import {openContent, pathsIn} from '../../datalog/rebuild/open-content.ts'
-import {describeErrno} from '../../disk/durable-file.ts'
 import {KvError} from '../../errors.ts'
 import {takeBackup, type BackupOptions} from '../backup/take-backup.ts'
 import {counted} from '../input/units.ts'
+import {withTempFolder} from './temp-folder.ts'
 import type {RedisOptions} from '../../datalog/rebuild/redis-file.ts'
 
 const MAX_PAUSE_MS = 100
@@ -49,19 +47,13 @@ export async function exportFile(source: string, options: SourceOptions): Promis
 }
 
 /** Errors: E_TEMP_FILE; those of `takeBackup` and `exportFile`. */
-export async function exportCluster(
+export function exportCluster(
   backup: Pick<BackupOptions, 'link' | 'signal' | 'onProgress'>,
   options: SourceOptions,
 ): Promise<ExportResult> {
-  const folder = await mkdtemp(join(tmpdir(), 'kv-export-')).catch((error: unknown) => {
-    const text = `A temporary backup cannot be written in ${tmpdir()}: ${describeErrno(error)}.`
-    throw new KvError('E_TEMP_FILE', text, 'Name another folder in the variable TMPDIR.')
-  })
-  try {
+  return withTempFolder('export', async (folder) => {
     const path = join(folder, 'backup')
     await takeBackup({...backup, path, maxPauseMs: MAX_PAUSE_MS, timeoutMs: TIMEOUT_MS})
-    return await exportFile(path, options)
-  } finally {
-    await rm(folder, {recursive: true, force: true})
-  }
+    return exportFile(path, options)
+  })
 }

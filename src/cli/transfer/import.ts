@@ -28,6 +28,8 @@ export interface ImportResult {
   /** Keys that existed, and stay as they were; and such libraries. */
   readonly kept: number
   readonly keptLibraries: number
+  /** Keys that the cluster evicted meanwhile: its own, or those of the import. */
+  readonly evicted: number
   /** Of the files, and about what one copy of the keys takes in memory. */
   readonly bytes: number
   readonly memoryBytes: number
@@ -54,7 +56,7 @@ export async function importFiles(options: ImportOptions): Promise<ImportResult>
     const findings = checked.map((one) => one.findings)
     await requireDatabases(state, link, Math.max(...findings.map(({databases}) => databases.length)))
     await requireRoom(state, link, sizes.bytes)
-    const kept = options.isDryRun ? {kept: 0, keptLibraries: 0} : await write(checked, naming, options)
+    const kept = options.isDryRun ? {kept: 0, keptLibraries: 0, evicted: 0} : await write(checked, naming, options)
     const hasDatabases = state.members.some(({standalonePort}) => standalonePort)
     const remarks = [...new Set(findings.flatMap((one) => one.remarks(isOfCluster, hasDatabases)))]
     return {...kept, findings, remarks, bytes: sizeOf(files), memoryBytes: sizes.bytes.reduce((sum, one) => sum + one)}
@@ -92,12 +94,13 @@ async function write(
   checked: readonly Checked[],
   naming: KeyOptions,
   options: ImportOptions,
-): Promise<Pick<ImportResult, 'kept' | 'keptLibraries'>> {
+): Promise<Pick<ImportResult, 'kept' | 'keptLibraries' | 'evicted'>> {
   const {link, signal, replaces} = options
   const files = checked.map(({data}) => data)
   const target = await ReplayTarget.connect([link.address], {access: link.access, signal})
   const senders: KeySender[] = []
   const total = (field: 'done' | 'kept'): number => senders.reduce((sum, sender) => sum + sender[field], 0)
+  const evicted = await target.watchEvictions()
   try {
     const keptLibraries = await loadCatalog(checked, options)
     for (const {data, large} of checked) {
@@ -106,7 +109,7 @@ async function write(
       await data.read({...naming, signal, afterStep: (share) => tell(share) ?? sender.sendIfFull()}, sender)
       await sender.finish()
     }
-    return {kept: total('kept'), keptLibraries}
+    return {kept: total('kept'), keptLibraries, evicted: await evicted()}
   } catch (error) {
     await senders.at(-1)?.abandon()
     if (!(error instanceof KvError) || senders.length === 0) throw error

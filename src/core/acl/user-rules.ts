@@ -133,3 +133,10 @@ function indexOfEnd(words: readonly string[], from: number): number {
 function shown(rule: string): string {
   return rule.replace(/(^\(?| )([<>#!]).*/s, '$1$2(redacted)')
 }
+
+/** True if a client of a cluster with these users gets in without logging in. */
+export function isOpenWith(users: readonly StoredUser[], hasNodePassword: boolean): boolean {
+  const stored = users.find(({name}) => name === DEFAULT_USER) ?? STORED_DEFAULT
+  const {isOn, passwords} = UserRules.of(stored, hasNodePassword ? 'any' : '')
+  return isOn && passwords === null
+}

@@ -11,6 +11,7 @@ import {HOLD_MS_MAX, type PageHead, type Released} from '../../record/backup-tal
 import {requireAllKeys} from '../acl/guard.ts'
 import {ERR_SYNTAX} from '../command/context.ts'
 import {BACKUPS_MAX} from './backups.ts'
+import {recordedConfig} from './recorded-config.ts'
 import type {CommandSpec} from '../command/command.ts'
 import type {Context} from '../command/context.ts'
 import type {Feed} from './feed.ts'
@@ -18,6 +19,7 @@ import type {Feed} from './feed.ts'
 function run(c: Context): void {
   if (!requireAllKeys(c)) return
   if (c.engine.cluster === null) return c.fail('ERR this node is in no cluster')
+  if (c.engine.following.restore) return c.fail('ERR a restore has not finished, so some of the data is missing')
   const feed = c.engine.backups.feedOf(c.session)
   if (feed === null) return c.fail(`ERR ${BACKUPS_MAX} other backups are reading from this node`)
   if (c.argc === 3 && c.is(1, 'FOLLOW')) follow(c, feed)
@@ -51,9 +53,12 @@ function hold(c: Context, feed: Feed): void {
 function release({engine, session, out}: Context, feed: Feed): void {
   const isUnchanged = feed.isUnchanged()
   const isCut = engine.backups.release(session) && isUnchanged
-  const {catalog, wantsPassword} = engine.cluster!.map
+  const {map} = engine.cluster!
+  const {catalog, wantsPassword, members} = map
+  const databases = members.some((member) => member?.standalonePort) ? engine.databases.count : 0
   const needsPassword = wantsPassword || engine.users.nodePassword !== ''
-  const recorded = {scripts: [], libraries: [], ...(isCut && catalog.content), needsPassword, version: catalog.version}
+  const content = isCut && {...catalog.content, config: {...recordedConfig(map), databases}}
+  const recorded = {scripts: [], libraries: [], ...content, needsPassword, version: catalog.version}
   out.bulkBuffer(Buffer.from(JSON.stringify({isCut, keys: feed.keys, catalog: recorded} satisfies Released)))
   engine.gate?.touchAll(false)
 }

@@ -23,6 +23,7 @@ import {FUNCTION_COMMANDS} from '../script/function-commands.ts'
 import {SCRIPT_COMMANDS} from '../script/script-commands.ts'
 import {DATABASE_COMMANDS} from '../database/database-commands.ts'
 import {BACKUP_COMMANDS} from '../backup/backup-command.ts'
+import {RESTORE_COMMANDS} from '../restore/restore-commands.ts'
 import {FOLLOW_COMMANDS} from '../follow/follow-commands.ts'
 import type {CommandSpec} from './command.ts'
 
@@ -52,4 +53,5 @@ export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...DATALOG_COMMANDS,
   ...BACKUP_COMMANDS,
   ...FOLLOW_COMMANDS,
+  ...RESTORE_COMMANDS,
 ]

@@ -6,6 +6,7 @@ import {tagOf} from '../../base/database-tag.ts'
 import {SAMPLES_DEFAULT} from '../types/type.ts'
 import {park} from '../admission.ts'
 import {WAITING} from '../command/context.ts'
+import {reportFlush} from '../events/flush-events.ts'
 import {ERR_NO_MASTER} from './forwarding.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Context} from '../command/context.ts'
@@ -17,6 +18,7 @@ const BYTES_PER_KEY = 64
 export const STEPS_PER_KEY = 50
 
 export function flushOne(c: Context, database: Database): void {
+  reportFlush(c, [database])
   flushDatabases(c, [database])
   c.out.ok()
 }
@@ -29,6 +31,7 @@ export function flushAll(c: Context): void {
   if (all.every(({bucket}) => roles.isServing(bucket))) {
     const held = all.find(({bucket}) => !parking.isFree(bucket))
     if (held) return void park(c, held.bucket)
+    reportFlush(c, all)
     flushDatabases(c, all)
     return c.out.ok()
   }

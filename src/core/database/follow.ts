@@ -23,7 +23,7 @@ export function followCatalog(engine: Follower, catalog: Catalog): void {
   const {databases} = engine
   const {events} = engine.effects
   events.databaseSetting = (catalog.databaseEvents || events.startSetting) & ~EVENTS_OFF
-  engine.following.adopt(engine, catalog.migration)
+  engine.following.adopt(engine, catalog)
   const before = databases.tags
   const now = (databases.tags = catalog.databaseTags)
   if (before === now) return

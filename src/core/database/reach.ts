@@ -10,7 +10,7 @@ export const NOT_ALL_HERE =
   'must use the keys of one database while other nodes hold its databases: send MOVE, COPY ... DB, SWAPDB and FLUSHALL by themselves'
 
 export function isOnlyHere({roles, cluster}: ClusterPort, bucket: number): boolean {
-  if (roles.isPassing) return false
+  if (roles.isPassing || roles.isFollowed(bucket)) return false
   const role = roles.role[bucket]
   return role !== ROLE_FOREIGN && role !== ROLE_DOWN && (cluster?.map.copyCount(bucket) ?? 1) === 1
 }

@@ -5,6 +5,7 @@
 import {formatAddress} from '../../base/address.ts'
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {PHASE_WORDS} from '../../record/migration.ts'
+import {restoreInWords} from '../../record/restore.ts'
 import {formatEvents} from '../changes/events.ts'
 import {MEMBER_ENTRIES, type ApplyResult, type ClusterMap} from '../cluster/map/cluster-map.ts'
 import {MemberEvents} from './member-events.ts'
@@ -14,7 +15,7 @@ import type {Catalog} from '../cluster/catalog/catalog.ts'
 import type {MapEntry} from '../cluster/map/entry.ts'
 import type {Stamp} from './stamp.ts'
 
-type CatalogBefore = Pick<Catalog, 'version' | 'users' | 'settings' | 'migration'>
+type CatalogBefore = Pick<Catalog, 'version' | 'users' | 'settings' | 'migration' | 'restore'>
 
 const DATABASE_EVENTS = 'notify-keyspace-events of the databases'
 
@@ -25,10 +26,10 @@ export function applyWithEvents(
   stamp: Stamp,
 ): {readonly result: ApplyResult; readonly events: readonly EventFacts[]} {
   const members = MEMBER_ENTRIES.has(entry.type) ? new MemberEvents(map, entry, stamp) : null
-  const {version, users, settings, migration} = map.catalog
+  const {version, users, settings, migration, restore} = map.catalog
   const result = map.apply(entry)
   if (!result.changed && map.catalog.version === version) return {result, events: []}
-  const change = changeOf(entry, map, {version, users, settings, migration}, result)
+  const change = changeOf(entry, map, {version, users, settings, migration, restore}, result)
   const {by} = stamp
   return {result, events: [...(members?.list() ?? []), ...(change ? [{...change, ...(by && {by})}] : [])]}
 }
@@ -56,6 +57,8 @@ function changeOf(entry: MapEntry, map: ClusterMap, before: CatalogBefore, {buck
       const text = `Migration from ${source}: ${PHASE_WORDS[phase]}`
       return phase === before.migration?.phase ? null : {kind: 'migration', text, cause: phase}
     }
+    case 'restoration':
+      return restoreChange(entry, before)
     case 'database-events':
       if (entry.bits === 0) return setting([DATABASE_EVENTS], 'Unset')
       return setting([assignmentText(DATABASE_EVENTS, formatEvents(entry.bits))])
@@ -68,6 +71,13 @@ function changeOf(entry: MapEntry, map: ClusterMap, before: CatalogBefore, {buck
     default:
       return null
   }
+}
+
+function restoreChange(entry: Extract<MapEntry, {type: 'restoration'}>, before: CatalogBefore): EventFacts | null {
+  const restore = entry.restore ?? before.restore
+  if (restore === null || (entry.restore && before.restore)) return null
+  const cause = entry.restore ? 'started' : entry.isAborted ? 'aborted' : 'finished'
+  return {kind: 'restore', text: `Restore of ${restoreInWords(restore)} was ${cause}`, cause}
 }
 
 function setting(changes: readonly string[], verb: 'Set' | 'Unset' = 'Set'): EventFacts {

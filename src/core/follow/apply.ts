@@ -42,7 +42,8 @@ export function kvapply(c: Context): void {
   if (!requireAllKeys(c, 'write')) return
   const [follower, from, to] = [c.text(2), c.text(3), c.text(4)]
   const isFollowed = engine.roles.isFollowed(bucket)
-  if (follower !== (isFollowed ? engine.following.migration!.follower : '')) return c.fail(ERR_NOT_FOLLOWER)
+  if (follower !== (isFollowed ? engine.following.migration?.follower : '') || engine.following.restore)
+    return c.fail(ERR_NOT_FOLLOWER)
   const node = findMark(c, name)
   const mark = node === 0 ? '' : stringBytes(c.keyspace.memory, node).toString()
   engine.gate?.touch(bucket, true)

@@ -61,6 +61,7 @@ function set(c: Context): void {
   try {
     changeCatalog(c, (catalog) => {
       if (catalog.tokens.includes(token)) return null
+      if (catalog.restore) throw new Refusal('ERR a restore is under way: see kv cluster check')
       if ((catalog.migration?.token ?? '') !== follows) throw new Refusal(ERR_MIGRATION_CHANGED)
       return {type: 'migration', version: catalog.version, token, migration, ...(tags && {tags})}
     })

@@ -84,7 +84,7 @@ export class Roles {
     return this.role[bucket] === ROLE_SERVING && !this.isFollowed(bucket) && !this.#parking.protects(bucket, node)
   }
 
-  /** Only the follower of a migration changes these buckets from now on. */
+  /** Only the follower of a migration, or a restore, changes these buckets from now on. */
   follow(buckets: readonly number[]): void {
     this.#followed.fill(0)
     for (const bucket of buckets) this.#followed[bucket] = 1

@@ -59,7 +59,8 @@ function changeLibraries(
   )
 }
 
-function checkTogether(libraries: Libraries): void {
+/** Throws a Refusal if a cluster cannot have all of these. */
+export function checkTogether(libraries: Libraries): void {
   refuseDouble('Library', libraries, (name) => name)
   refuseDouble(
     'Function',

@@ -10,7 +10,7 @@ import {expireAt, keyLength, keyOffset, NO_EXPIRY, pageBytes} from '../../core/k
 import {Replay} from '../../core/changes/replay.ts'
 import {isReceiptKey} from '../../base/receipt-key.ts'
 import type {KeyType} from '../../core/types/type.ts'
-import type {RecordCursor} from '../../record/codec.ts'
+import {Change, type RecordCursor} from '../../record/codec.ts'
 
 /** The hash of keys is for this process alone, and keys of a log are not chosen to collide under a seed that nobody can change: any will do. */
 const SEED = 0x6b76
@@ -29,6 +29,7 @@ export interface RebuiltKey {
 export class BucketStore {
   readonly effects: Effects
   readonly #replay: Replay
+  readonly #change = new Change()
 
   constructor() {
     const keyspace = new Keyspace(SEED, 0)
@@ -39,6 +40,28 @@ export class BucketStore {
   apply(record: RecordCursor): void {
     this.#replay.apply(record)
     this.effects.keyspace.collect(COLLECT_ALL)
+  }
+
+  /** Applies the record to another key. */
+  applyAs(record: RecordCursor, bucket: number, key: Buffer): void {
+    const {keyspace} = this.effects
+    const change = this.#change
+    change.readPart(record)
+    change.bucket = bucket
+    change.setKey(key, 0, key.length)
+    change.hash = keyspace.hash(key, 0, key.length)
+    change.node = keyspace.find(bucket, change.hash, key, 0, key.length)
+    keyspace.types.apply(change)
+    keyspace.collect(COLLECT_ALL)
+  }
+
+  /** Deletes the keys that had expired at this time, and returns how many. */
+  dropExpired(bucket: number, time: number): number {
+    const expired: number[] = []
+    for (const {node, expireAt: at} of this.keys(bucket)) if (at <= time) expired.push(node)
+    for (const node of expired) this.effects.delete(bucket, node)
+    this.effects.keyspace.collect(COLLECT_ALL)
+    return expired.length
   }
 
   count(bucket: number): number {

@@ -3,13 +3,14 @@ import {setImmediate as nextTurn} from 'node:timers/promises'
 import {REBUILD_PARTITIONS} from '../../constants.ts'
 import {KeyTally} from '../../core/keyspace/key-tally.ts'
 import {KvError} from '../../errors.ts'
+import {databaseOfTag} from '../../record/catalog.ts'
 import type {KeyQuery, KeyReport} from '../../base/monitoring/key-report.ts'
 import type {Rebuilt} from './rebuild.ts'
 
 /** A report for each partition. Errors: E_TEMP_FILE, E_INTERRUPTED. */
 export async function* keyReports(rebuilt: Rebuilt, query: KeyQuery, signal: AbortSignal): AsyncGenerator<KeyReport> {
   const tags = rebuilt.catalog?.databaseTags ?? []
-  const databaseOf = (tag: number): number => (tag < tags.length ? tags.indexOf(tag) : tag)
+  const databaseOf = (tag: number): number => databaseOfTag(tags, tag)
   for (let partition = 0; partition < REBUILD_PARTITIONS; partition++) {
     await nextTurn()
     if (signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')

@@ -82,8 +82,9 @@ function readingsOf(what: string, path: string, read: FileReader): Pick<Content,
   return {
     survey: () => surveyFile(read),
     rebuild: async (options) => {
-      if (options.until === undefined) return rebuildFile(read, options)
-      throw new KvError('E_USAGE', `${path} is a ${what}: it holds one moment, so --until does not apply.`)
+      if (options.until === undefined && !options.before) return rebuildFile(read, options)
+      const flag = options.before ? 'a position' : '--until'
+      throw new KvError('E_USAGE', `${path} is a ${what}: it holds one moment, so ${flag} does not apply.`)
     },
     close: async () => undefined,
   }

@@ -14,10 +14,12 @@ import {BUCKET_COUNT, REBUILD_PARTITIONS} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {LOG_IMAGE, LOG_RECORDS} from '../../record/log-entry.ts'
 import {BucketStore} from './bucket-store.ts'
+import {findRecord, indexReaching} from './find-record.ts'
 import {GroupReader} from '../groups.ts'
 import {removedMeanwhile} from '../log-errors.ts'
 import {BUCKET_UNFINISHED, BUCKET_UNKNOWN, isAfter, NEVER, outlineLog} from './outline.ts'
 import {bucketsOf, PartitionFiles} from './partition-files.ts'
+import type {RecordPosition} from '../../record/log-position.ts'
 import type {RecordedCatalog} from '../../record/catalog.ts'
 import type {Group} from '../groups.ts'
 import type {LogOutline} from './outline.ts'
@@ -32,6 +34,8 @@ export interface RebuildOptions {
   readonly buckets?: ReadonlySet<number> | undefined
   /** Unix ms. */
   readonly until?: number | undefined
+  /** The log ends before the group that has this record. Only its bucket ends exactly there. */
+  readonly before?: RecordPosition | undefined
   /** The last entry that counts, as an earlier rebuild named it; default: the last one there is. */
   readonly end?: LogPlace | undefined
   /** Go around damage and gaps; each is told. */
@@ -142,7 +146,8 @@ export async function rebuildLog(log: LogReader, options: RebuildOptions = {}): 
 }
 
 async function rebuildOnce(log: LogReader, options: RebuildOptions): Promise<Rebuilt> {
-  const {until, end, onDamage} = options
+  const {until, before, onDamage} = options
+  const end = before ? await findRecord(watched(log.entries(), 'outline', options), before) : options.end
   const isSalvage = onDamage !== undefined
   let damages = 0
   const tell = (damage: LogDamage): void => {
@@ -210,6 +215,7 @@ class Spread {
   readonly #outline: LogOutline
   readonly #files: PartitionFiles
   readonly #until: number
+  readonly #before: RecordPosition | undefined
   readonly #buckets: ReadonlySet<number> | undefined
   readonly #reader = new GroupReader()
   /** The bucket's content has come to `until`. */
@@ -217,11 +223,12 @@ class Spread {
   #entry: number
   applied = 0
 
-  constructor(outline: LogOutline, files: PartitionFiles, {until, buckets}: RebuildOptions) {
+  constructor(outline: LogOutline, files: PartitionFiles, {until, before, buckets}: RebuildOptions) {
     this.#outline = outline
     this.#files = files
     this.#entry = outline.contentFrom?.entry ?? 0
     this.#until = until ?? NEVER
+    this.#before = before
     this.#buckets = buckets
   }
 
@@ -233,7 +240,7 @@ class Spread {
   }
 
   #takeGroup(group: Group): void {
-    const isLate = group.time > this.#until
+    const isLate = group.time > this.#until || (this.#before !== undefined && indexReaching(group, this.#before) >= 0)
     for (let i = 0; i < group.count; i++) {
       const bucket = group.bucket[i]!
       if (!this.#isContent(bucket) || (isLate && this.#cut(bucket))) continue

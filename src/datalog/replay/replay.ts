@@ -13,6 +13,7 @@ import {partitionsWith} from '../rebuild/rebuild.ts'
 import {keysOf} from './database.ts'
 import {countKey, differenceOf, weightOf, writeKey} from './key.ts'
 import type {Written} from '../../core/types/foreign.ts'
+import {refuseMisplacing} from './placement.ts'
 import {readProgress, removeProgress, statePath, writeProgress} from './resume-state.ts'
 import {ReplayWindow} from './window.ts'
 import type {BucketStore, RebuiltKey} from '../rebuild/bucket-store.ts'
@@ -38,6 +39,8 @@ export interface ReplayOptions {
   readonly mode: ReplayMode
   /** Which keys; default all. */
   readonly matches?: ((key: Buffer) => boolean) | undefined
+  /** Keys of databases are written under their stored names, wherever clients then find them. */
+  readonly keepsNames?: boolean
   /** Keys/s; 0 = as fast as it goes. */
   readonly rate: number
   /** Only counts; nothing is written. */
@@ -67,6 +70,8 @@ export async function replay(options: ReplayOptions): Promise<ReplayReport> {
     const rebuilt = await options.rebuild(earlier?.end ?? null)
     try {
       refuseChanged(path, earlier, rebuilt.summary)
+      if (options.identity.db === undefined && !options.keepsNames)
+        await refuseMisplacing(rebuilt, target.facts, options.matches)
       return await new Run(options, path, target, rebuilt, earlier).run()
     } finally {
       await rebuilt.close()
@@ -158,6 +163,7 @@ class Run {
       libraries: [],
       swapped: [],
       expired: {keys: 0, fields: 0},
+      evicted: 0,
       leftOut: none(),
       refused: none(),
       verified: {keys: 0, buckets: 0, differing: none(), differingBuckets: []},
@@ -167,12 +173,14 @@ class Run {
   async run(): Promise<ReplayReport> {
     await this.#loadLibraries()
     const tags = this.#options.identity.db === undefined ? this.#rebuilt.catalog?.databaseTags : undefined
-    for (const [db, tag] of tags?.entries() ?? []) if (db !== tag) this.#report.swapped.push({db, tag})
+    for (const [db, tag] of tags?.entries() ?? [])
+      if (tag !== (this.#target.facts.databaseTags?.[db] ?? db)) this.#report.swapped.push({db, tag})
     if (this.#options.isDryRun) {
       await this.#walk('count', async (entry) => this.#countKey(entry))
       return this.#report
     }
     await this.#save()
+    const evicted = await this.#target.watchEvictions()
     try {
       await this.#walk(
         'write',
@@ -189,6 +197,7 @@ class Run {
     } catch (error) {
       throw this.#goOnWith(error)
     }
+    this.#report.evicted = await evicted()
     this.#report.verified.differingBuckets.push(...[...this.#differing].sort((a, b) => a - b))
     await removeProgress(this.#path)
     return this.#report

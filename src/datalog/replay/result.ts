@@ -33,6 +33,8 @@ export interface ReplayReport {
   readonly swapped: {readonly db: number; readonly tag: number}[]
   /** Not written: their time has come. */
   readonly expired: {keys: number; fields: number}
+  /** Keys that the target evicted meanwhile: its own, or those of the replay. */
+  evicted: number
   /** Fields with an expiry that the target cannot express: left out. */
   readonly leftOut: Named
   /** Keys that the target refused, and why. */

@@ -12,6 +12,7 @@ import {KvError, type ErrorCode} from '../../errors.ts'
 import {ClusterClient} from '../../client/routing/cluster-client.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
+import {watchEvictions} from './evictions.ts'
 import type {Argument} from '../../client/protocol/encoder.ts'
 import type {Access} from '../../client/connection/access.ts'
 
@@ -39,6 +40,8 @@ export interface TargetFacts {
   readonly ids: readonly string[]
   /** Keys on all masters when it was asked. */
   readonly keys: number
+  /** Of a kv cluster: the tag of each database that SWAPDB has changed. */
+  readonly databaseTags?: readonly number[]
 }
 
 export interface TargetOptions {
@@ -109,6 +112,14 @@ export class ReplayTarget {
     return Number(reply)
   }
 
+  /** Starts to count the keys that the masters evict. The function that it returns gives the count. Neither throws: a silent master counts nothing. */
+  watchEvictions(): Promise<() => Promise<number>> {
+    return watchEvictions(
+      () => this.#client.map.masters,
+      (master) => callAt(this.#client, master, ['INFO']),
+    )
+  }
+
   /** Gives a library of functions to every master, in place of one with its name. Errors: ReplyError, those of the connection. */
   async loadLibrary(source: Buffer): Promise<void> {
     for (const master of this.#client.map.masters)
@@ -142,15 +153,23 @@ async function ask(client: ClusterClient): Promise<TargetFacts> {
   const sizes = await Promise.all(masters.map(async (master) => Number(await callAt(client, master, ['DBSIZE']))))
   const hasFieldExpiry = await hasCommand(client, ['HPEXPIRETIME', 'kv', 'FIELDS', 1, 'f'])
   const hasExpireTime = await hasCommand(client, ['PEXPIRETIME', 'kv'])
+  const product = await productOf(client)
   return {
-    product: await productOf(client),
+    product,
     ids: await idsOf(client, isCluster),
     isCluster,
     masters: masters.length,
     hasFieldExpiry,
     hasExpireTime,
     keys: sizes.reduce((sum, size) => sum + size, 0),
+    ...(isCluster && product.startsWith('kv ') && {databaseTags: await databaseTagsOf(client)}),
   }
+}
+
+/** A user who may not ask is taken to have a cluster without SWAPDB. */
+async function databaseTagsOf(client: ClusterClient): Promise<readonly number[]> {
+  const reply = await (await client.connectionTo(client.map.masters[0]!)).send(['CLUSTER', 'STATE'])
+  return isError(reply) ? [] : ((JSON.parse(replyText(reply)!) as Partial<TargetFacts>).databaseTags ?? [])
 }
 
 async function callAt(client: ClusterClient, address: Address, args: readonly Argument[]): Promise<Reply> {

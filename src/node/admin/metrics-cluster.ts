@@ -5,6 +5,7 @@ import {EVENT_KINDS, type EventKind} from '../../base/monitoring/cluster-event.t
 import {BUCKET_COUNT} from '../../constants.ts'
 import {NO_NODE} from '../../core/cluster/map/layout.ts'
 import {servedCount} from '../../core/cluster/bucket-health.ts'
+import {WAS_WRITTEN} from '../../record/backup-talk.ts'
 import {flag, sum, type Metric, type Sources} from './metric.ts'
 import type {Member} from '../../core/cluster/map/member.ts'
 import type {Point} from './metrics-text.ts'
@@ -83,6 +84,11 @@ export const CLUSTER_METRICS: readonly Metric[] = [
         labels: {kind},
       })),
   },
+  gauge(
+    'kv_backup_last_success_timestamp_seconds',
+    'When `kv backup` last succeeded for this cluster. 0 if all that `kv events` lists have failed; absent before the first try.',
+    lastBackup,
+  ),
   gauge('kv_raft_term', 'Term of Raft.', ({engine}) => engine.cluster?.raft.term ?? null),
   gauge('kv_raft_is_leader', '1 if this node is the leader.', ({engine: {cluster}}) =>
     cluster ? flag(cluster.raft.leader === cluster.self.id) : null,
@@ -139,6 +145,12 @@ export const CLUSTER_METRICS: readonly Metric[] = [
     ({engine: {cluster}}) => (cluster?.recorder ? cluster.recorder.mark - cluster.links.released : null),
   ),
 ]
+
+function lastBackup({view: {map}}: Sources): number | null {
+  const written = map.history.findLast(({kind, text}) => kind === 'backup' && text.includes(WAS_WRITTEN))
+  if (written) return written.time / 1_000
+  return map.history.findLast(({kind}) => kind === 'backup') ? 0 : null
+}
 
 function selfSlot({engine, view}: Sources): number {
   return view.map.member(engine.nodeId)?.slot ?? NO_NODE

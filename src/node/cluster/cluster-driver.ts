@@ -270,7 +270,8 @@ export class ClusterDriver implements ClusterHost {
     const why = this.cluster.joinProblem || this.#refusal
     this.#options.guard.check(this.cluster, why, this.#stored.facts)
     if (join.length > 0 && !this.cluster.isAdmitted && (why !== '' || isNewcomer)) throw notLetIn(why)
-    if (!isVoterOnly) await refillLost(this.cluster, {brought, acceptsLoss, isOver: () => this.#isOut}, this.#log)
+    if (!isVoterOnly)
+      await refillLost(this.cluster, {brought, acceptsLoss, engine: this.#engine, isOver: () => this.#isOut}, this.#log)
     await untilServing(this.cluster, RETURN_TIMEOUT_MS)
     if (this.#outcast) throw this.#outcast
     this.#hasBegun = true
@@ -306,7 +307,7 @@ export class ClusterDriver implements ClusterHost {
     this.#makeCluster(await writeBootstrap(this.#options.nodeId, this.#stored.storage)).found(
       randomBytes(20).toString('hex'),
       this.#options.replicas ?? keptReplicas(this.#stored.facts),
-      {...foundingWith(brought, this.#engine.users.stored), fsync: this.#options.fsync, settings},
+      foundingWith(brought, this.#engine.users.stored, {fsync: this.#options.fsync, settings}),
     )
   }
 

@@ -3,6 +3,8 @@ import {setTimeout as sleep} from 'node:timers/promises'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {NO_NODE} from '../../core/cluster/map/layout.ts'
 import {bucketsWhere, formatBuckets} from '../../base/bucket-ranges.ts'
+import {requireFit} from '../lifecycle/load-content.ts'
+import type {Engine} from '../../core/engine.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 import type {Brought} from '../lifecycle/loaded-data.ts'
 import type {NodeLog} from '../log.ts'
@@ -17,13 +19,14 @@ export interface Refill {
   readonly brought: Brought | null
   /** What is still lost then begins empty. */
   readonly acceptsLoss: boolean
+  readonly engine: Engine
   /** The node stops. */
   readonly isOver: () => boolean
 }
 
 /**
  * Gives the cluster what it has lost and this node has. Resolves when that is done and in this node's log, or after a while if the cluster does not agree; at once as long as the cluster has no majority to agree
- * on it. Either way it goes on until it is done or the node stops. Errors: those of `placed`.
+ * on it. Either way it goes on until it is done or the node stops. Errors: E_TARGET, those of `placed`.
  */
 export async function refillLost(cluster: Cluster, wanted: Refill, log: NodeLog): Promise<void> {
   if (!wanted.brought && !wanted.acceptsLoss) return
@@ -38,6 +41,7 @@ async function refill(cluster: Cluster, wanted: Refill, log: NodeLog): Promise<v
   const {brought, acceptsLoss, isOver} = wanted
   // What is lost is not known before it is a member.
   while (!cluster.isAdmitted && !isOver()) await sleep(RETRY_MS)
+  if (brought?.isNamed && !cluster.bucketRoles.isFounder && !isOver()) keepOnlyLost(cluster, wanted.engine)
   if (brought) await restore(cluster, brought, log, isOver)
   if (acceptsLoss && (!brought?.isNamed || cluster.bucketRoles.isFounder)) await giveUp(cluster, log, isOver)
   if (isOver() || !brought) return
@@ -46,6 +50,12 @@ async function refill(cluster: Cluster, wanted: Refill, log: NodeLog): Promise<v
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (map.master[bucket] !== selfSlot) replica.dropLoaded(bucket)
   while (replica.isLoading && !isOver()) await sleep(LOGGED_POLL_MS)
   if (!isOver()) await brought.placed()
+}
+
+/** A master above its memory limit evicts, so this comes before the node claims a bucket. Errors: E_TARGET. */
+function keepOnlyLost({map, replica}: Cluster, engine: Engine): void {
+  for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (map.master[bucket] !== NO_NODE) replica.dropLoaded(bucket)
+  requireFit(engine, 'The data of the lost buckets', 'Raise the limit, and start the node again.')
 }
 
 async function restore(cluster: Cluster, brought: Brought, log: NodeLog, isOver: () => boolean): Promise<void> {

@@ -17,10 +17,11 @@ import {savefileExists} from '../../savefile/savefile.ts'
 import {dropExpired} from '../savefile/saver.ts'
 import {refuseOpening} from '../security/loaded-access.ts'
 import {loadRedisFiles} from './load-redis.ts'
+import {requireDatabases, withOwnConfig} from './loaded-config.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {Content} from '../../datalog/rebuild/open-content.ts'
 import type {Rebuilt} from '../../datalog/rebuild/rebuild.ts'
-import type {CatalogContent} from '../../record/catalog.ts'
+import type {RecordedCatalog} from '../../record/catalog.ts'
 import type {NodeLog} from '../log.ts'
 import type {NodeOptions} from '../options.ts'
 
@@ -29,12 +30,12 @@ const RANGES_CHARS_MAX = 60
 export interface ContentLoaded {
   /** Buckets of which the content says nothing. */
   readonly unknown: readonly number[]
-  readonly catalog: CatalogContent | undefined
+  readonly catalog: RecordedCatalog | undefined
 }
 
 /**
  * Brings the content that `options.load` names into the empty engine; null: it names none. Errors: E_USAGE if this node must not begin with it, if buckets are
- * missing and their loss is not accepted, or if protected data would be open; those of the files.
+ * missing and their loss is not accepted, or if protected data would be open; E_TARGET if it does not fit the memory limit; those of the files.
  */
 export async function loadContent(
   engine: Engine,
@@ -63,10 +64,14 @@ export async function loadContent(
       const isOlderLog = sources[choice.newest]!.kind === 'log' && catalog?.needsPassword === undefined
       if (isFounder) refuseOpening(engine, options, {path, catalog, isOlderLog})
       const expired = await apply(engine, all, choice)
+      if (isFounder) {
+        requireFit(engine, path, `Raise the limit, or start an empty cluster with enough nodes for kv restore ${path}`)
+        requireDatabases(engine, catalog, path)
+      }
       const asOf = new Date(Math.max(...all.map(({summary}) => summary.lastTime))).toISOString()
       log.info({path, keys: engine.keyspace.keyCount, expired, asOf}, 'content loaded')
       warnOfAge(log, choice, isOlderLog && sources.length === 1)
-      return {unknown: choice.missing, catalog}
+      return {unknown: choice.missing, catalog: isFounder ? withOwnConfig(engine, options, catalog, log) : catalog}
     } finally {
       for (const rebuilt of all) await rebuilt.close()
     }
@@ -100,6 +105,14 @@ async function apply(engine: Engine, all: readonly Rebuilt[], {sourceOf}: Choice
   return dropExpired(engine)
 }
 
+/** Otherwise the node would evict keys, or refuse writes, as soon as it serves. Errors: E_TARGET. */
+export function requireFit({eviction, keyspace}: Engine, what: string, hint: string): void {
+  keyspace.collect(Number.MAX_SAFE_INTEGER)
+  if (!eviction.isOver) return
+  const text = `${what} needs ${keyspace.memory.usedBytes} bytes of memory, and does not fit --max-memory (${eviction.maxBytes} bytes).`
+  throw new KvError('E_TARGET', text, hint)
+}
+
 function warnOfAge(log: NodeLog, {unfinished}: Choice, isOneOlderLog: boolean): void {
   if (unfinished.length > 0) {
     const words = 'newer snapshots of these buckets were never finished: they are older than the rest'
@@ -128,7 +141,7 @@ async function refuseLoad(path: string, options: NodeOptions, isFounder: boolean
   const refuse = (why: string, hint: string): never => {
     throw new KvError('E_USAGE', `--load ${path} is for a node that creates a new cluster, but ${why}.`, hint)
   }
-  const hint = `Add --accept-loss to bring back what that cluster has lost. Or start it without --load, then bring the keys in with ${options.load!.some(isRedisPath) ? 'kv import' : 'kv log replay'}.`
+  const hint = `Add --accept-loss to bring back what that cluster has lost. Or start it without --load, then bring the keys in with ${options.load!.some(isRedisPath) ? 'kv import' : 'kv restore'}.`
   if (!options.acceptsLoss) {
     if ((options.join?.length ?? 0) > 0) refuse('this one joins one', hint)
     if (!isFounder) refuse('this one belongs to a cluster, as its data dir says', hint)

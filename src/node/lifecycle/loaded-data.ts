@@ -3,7 +3,8 @@ import {bucketsWhere} from '../../base/bucket-ranges.ts'
 import {FEATURE_LEVEL, LEVEL_FIRST} from '../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import type {Founding} from '../../core/cluster/map/bootstrap.ts'
-import type {CatalogContent, StoredUser} from '../../record/catalog.ts'
+import type {RecordedCatalog, StoredUser} from '../../record/catalog.ts'
+import type {StoredSetting} from '../../core/cluster/catalog/catalog.ts'
 import type {ClusterMap} from '../../core/cluster/map/cluster-map.ts'
 import type {ContentLoaded} from './load-content.ts'
 import type {LoadResult} from '../savefile/saver.ts'
@@ -17,8 +18,8 @@ export interface Brought {
   readonly isNamed: boolean
   /** The feature level that a cluster begins at which is founded with it: it does not rise by itself. Undefined: the newest. */
   readonly level: number | undefined
-  /** Scripts and functions, for such a cluster: one that goes on has its own. */
-  readonly catalog?: CatalogContent | undefined
+  /** Scripts, functions and settings, for such a cluster: one that goes on has its own. */
+  readonly catalog?: RecordedCatalog | undefined
   /** Called when the cluster has it, and this node's log too. */
   placed(): Promise<void>
 }
@@ -63,10 +64,20 @@ export function broughtBy(
  * What a cluster is founded with beside its data. `users`: those that the founder knew last or has in its file; they go before those that were brought, which
  * may be older. Users need the newest feature level.
  */
-export function foundingWith(brought: Brought | null, users: readonly StoredUser[]): Founding {
+export function foundingWith(
+  brought: Brought | null,
+  users: readonly StoredUser[],
+  own: Pick<Founding, 'fsync' | 'settings'>,
+): Founding {
   const buckets = (brought && bucketsOf(brought)) ?? undefined
-  if (users.length === 0) return {buckets, level: brought?.level, catalog: brought?.catalog}
-  return {buckets, catalog: {scripts: [], libraries: [], ...brought?.catalog, users}}
+  const {config, ...content} = brought?.catalog ?? {scripts: [], libraries: []}
+  const catalog = {...content, ...(config && {databaseEvents: config.databaseEvents})}
+  const settings = new Map<string, StoredSetting>()
+  for (const [name, value] of Object.entries(config?.settings ?? {})) settings.set(name, {name, value, token: 'loaded'})
+  for (const setting of own.settings ?? []) settings.set(setting.name, setting)
+  const common = {buckets, fsync: own.fsync ?? config?.fsync, settings: [...settings.values()]}
+  if (users.length > 0) return {...common, catalog: {...catalog, users}}
+  return {...common, level: brought?.level, catalog: brought?.catalog && catalog}
 }
 
 /** The buckets that it has, ascending; null: all. */

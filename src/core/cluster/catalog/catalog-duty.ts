@@ -1,10 +1,11 @@
 /**
- * A node's work for the catalog outside Raft. It writes the libraries, users and database tags to its log, and finds out when the other nodes have applied an
+ * A node's work for the catalog outside Raft. It writes the libraries, users, settings and database tags to its log, and finds out when the other nodes have applied an
  * entry. That is needed because a client may call a script on any node right after loading it, and Raft only confirms a majority.
  */
 import {LEVEL_PACKED_PARTS} from '../../../base/feature-level.ts'
 import {HEARTBEAT_MS} from '../../../constants.ts'
 import {encodeCatalog} from '../../../record/catalog.ts'
+import {recordedConfig} from '../../backup/recorded-config.ts'
 import {followCatalog} from '../../database/follow.ts'
 import {MESSAGE_APPLIED, MESSAGE_AWAITED} from '../../peer/message.ts'
 import {NO_NODE} from '../map/layout.ts'
@@ -98,9 +99,10 @@ export class CatalogDuty {
     const map = this.#c.map()
     const {libraries, databaseTags, users, version} = map.catalog
     const needsPassword = map.level >= PASSWORD_LEVEL ? map.wantsPassword : undefined
-    if (this.#logged?.version === version && this.#logged.needsPassword === needsPassword) return
+    const last = this.#logged
+    if (last?.version === version && last.needsPassword === needsPassword && last.config?.fsync === map.syncMode) return
     const access = {...(users.length > 0 && {users}), ...(needsPassword !== undefined && {needsPassword})}
-    this.#logged = {libraries, databaseTags, scripts: [], ...access, version}
+    this.#logged = {libraries, databaseTags, scripts: [], ...access, version, config: recordedConfig(map)}
     log.note(encodeCatalog(this.#logged))
   }
 

@@ -13,6 +13,7 @@ import {
 import {isCatalogContent, isTextList} from '../../../record/catalog.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import {isMigration, type Migration} from '../../../record/migration.ts'
+import {isRestore, type Restore} from '../../../record/restore.ts'
 import type {CatalogContent, StoredLibrary, StoredScript, StoredUser} from '../../../record/catalog.ts'
 
 /** By these a proposer knows that a change was its own, also when a snapshot has brought it. */
@@ -26,7 +27,25 @@ export interface StoredSetting {
   readonly token: string
 }
 
+/** What a restore adds to the catalog when it finishes. */
+export interface RestoredCatalog extends Required<CatalogContent> {
+  readonly settings: readonly StoredSetting[]
+  /** 0: the cluster keeps its own. */
+  readonly databaseEvents: number
+}
+
+/** A step of `kv restore`; null ends it. */
+export interface RestorationEntry {
+  readonly type: 'restoration'
+  readonly version: number
+  readonly token: string
+  readonly restore: Restore | null
+  readonly isAborted?: boolean
+  readonly added?: RestoredCatalog
+}
+
 export type CatalogEntry =
+  | RestorationEntry
   | {readonly type: 'scripts'; readonly flushes: number; readonly scripts: readonly StoredScript[]}
   | {readonly type: 'scripts-flushed'; readonly flushes: number}
   | {
@@ -76,6 +95,8 @@ export interface CatalogSnapshot extends CatalogContent {
   /** From feature level 7 on. */
   readonly settings?: readonly StoredSetting[]
   readonly migration?: Migration
+  /** From feature level 8 on. */
+  readonly restore?: Restore
   readonly flushes: number
   readonly version: number
   readonly tokens: readonly string[]
@@ -95,6 +116,12 @@ export function isSettingList(value: unknown): value is readonly StoredSetting[]
   return Array.isArray(value) && value.every(isSetting)
 }
 
+export function isRestoredCatalog(value: unknown): boolean {
+  if (!isCatalogContent(value)) return false
+  const {users, databaseTags, settings, databaseEvents} = value as Partial<RestoredCatalog>
+  return !!users && !!databaseTags && isSettingList(settings) && Number.isSafeInteger(databaseEvents)
+}
+
 export function isCatalogSnapshot(value: CatalogSnapshot): boolean {
   return (
     isCatalogContent(value) &&
@@ -102,6 +129,7 @@ export function isCatalogSnapshot(value: CatalogSnapshot): boolean {
     isTextList(value.tokens) &&
     isSettingList(value.settings ?? []) &&
     (value.migration === undefined || isMigration(value.migration)) &&
+    (value.restore === undefined || isRestore(value.restore)) &&
     (value.pins === undefined || (Array.isArray(value.pins) && value.pins.every(isPin)))
   )
 }
@@ -123,7 +151,7 @@ export class Catalog {
   libraries: readonly StoredLibrary[]
   /** The same. */
   users: readonly StoredUser[]
-  /** The same; the oldest first. They are not part of the content, so savefiles and backups do not have them. */
+  /** The same; the oldest first. They are not part of the content, so savefiles do not have them. */
   settings: readonly StoredSetting[]
   /** As in CatalogContent; another array after each change. */
   databaseTags: readonly number[]
@@ -133,6 +161,8 @@ export class Catalog {
   readonly pins: Map<number, string>
   /** The last one; another object after each change. */
   migration: Migration | null
+  /** The one under way; another object after each change. */
+  restore: Restore | null
   /** Changes of the libraries, users, settings and databases. */
   version: number
   tokens: readonly string[]
@@ -145,6 +175,7 @@ export class Catalog {
     this.users = snapshot.users ?? []
     this.settings = snapshot.settings ?? []
     this.migration = snapshot.migration ?? null
+    this.restore = snapshot.restore ?? null
     this.databaseTags = snapshot.databaseTags ?? []
     this.databaseEvents = snapshot.databaseEvents ?? 0
     for (const script of scripts) this.#add(script)
@@ -164,7 +195,7 @@ export class Catalog {
 
   /** Undefined: it was never used. */
   toSnapshot(): CatalogSnapshot | undefined {
-    const {content, flushes, version, tokens, databaseEvents, pins, settings, migration} = this
+    const {content, flushes, version, tokens, databaseEvents, pins, settings, migration, restore} = this
     return content || flushes + version + pins.size > 0
       ? {
           scripts: [],
@@ -177,6 +208,7 @@ export class Catalog {
           ...(databaseEvents !== 0 && {databaseEvents}),
           ...(settings.length > 0 && {settings}),
           ...(migration && {migration}),
+          ...(restore && {restore}),
         }
       : undefined
   }
@@ -190,6 +222,7 @@ export class Catalog {
       else if (entry.type === 'database-events') this.databaseEvents = entry.bits
       else if (entry.type === 'users') this.users = exchanged(this.users, entry)
       else if (entry.type === 'settings') this.settings = exchanged(this.settings, entry)
+      else if (entry.type === 'restoration') this.#restore(entry)
       else if (entry.type === 'migration') {
         this.migration = entry.migration
         this.databaseTags = entry.tags ?? this.databaseTags
@@ -204,6 +237,18 @@ export class Catalog {
       this.scriptBytes = 0
       this.flushes++
     }
+  }
+
+  #restore({restore, added}: RestorationEntry): void {
+    this.restore = restore
+    if (!added) return
+    const {settings} = added
+    for (const script of added.scripts) this.#add(script)
+    this.libraries = [...this.libraries, ...added.libraries]
+    this.users = [...this.users, ...added.users]
+    this.settings = exchanged(this.settings, {removed: settings.map(({name}) => name), added: settings})
+    this.databaseTags = added.databaseTags
+    this.databaseEvents = added.databaseEvents || this.databaseEvents
   }
 
   #swap(first: number, second: number): void {

@@ -19,9 +19,10 @@ import {
   type CatalogContent,
 } from '../../../record/catalog.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
-import {isSettingList, type CatalogEntry, type StoredSetting} from '../catalog/catalog.ts'
+import {isRestoredCatalog, isSettingList, type CatalogEntry, type StoredSetting} from '../catalog/catalog.ts'
 import {isEventList, type ReportsEntry} from '../../events/history.ts'
 import {isMigration} from '../../../record/migration.ts'
+import {LEVEL_RESTORE, isRestore} from '../../../record/restore.ts'
 import type {MemberInfo} from './member.ts'
 
 /** Buckets and the epoch that the proposer knows of them: if it is another by now, the proposal is void for them. */
@@ -279,6 +280,12 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
     migration: isMigration,
     tags: (value) => value === undefined || isPermutation(value),
   },
+  restoration: {
+    version: isCounter,
+    token: isIncarnation,
+    restore: (value) => value === null || isRestore(value),
+    added: (value) => value === undefined || isRestoredCatalog(value),
+  },
   libraries: {
     version: isCounter,
     token: isIncarnation,
@@ -313,6 +320,7 @@ const SINCE: Partial<Record<MapEntry['type'], number>> = {
   'away-ended': 8,
   'cluster-stop': 8,
   drained: 8,
+  restoration: LEVEL_RESTORE,
 }
 
 /** From this feature level on `recovered` says who has less. */
@@ -325,7 +333,7 @@ export function levelNeeded(type: MapEntry['type']): number {
 }
 
 export function isCatalogEntry(entry: MapEntry): entry is CatalogEntry {
-  return /^(scripts|scripts-flushed|libraries|users|settings|migration|swap-databases|database-events|pin|unpin)$/.test(
+  return /^(scripts|scripts-flushed|libraries|users|settings|migration|restoration|swap-databases|database-events|pin|unpin)$/.test(
     entry.type,
   )
 }

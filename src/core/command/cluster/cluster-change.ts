@@ -34,6 +34,8 @@ const FOR_OPERATORS: ReadonlySet<MapEntry['type']> = new Set([
   'fsync',
   'leaving',
   'level',
+  // `kv restore` knows the sizes of buckets before they have their keys.
+  'weights',
 ])
 
 /** Why a proposal made here would go nowhere; null if it may arrive. */

@@ -99,6 +99,7 @@ export function describeCluster(engine: ClusterPort, asker = {isOfTlsPort: false
     level: map.level,
     databaseTags: map.catalog.databaseTags,
     ...(map.catalog.migration && {migration: map.catalog.migration}),
+    ...(map.catalog.restore && {restore: map.catalog.restore}),
     fsync: map.syncMode,
     wantsPassword: map.wantsPassword,
     ...(map.catalog.users.length > 0 && {hasUsers: true}),

@@ -42,7 +42,7 @@ export function settings(c: Context): void {
 }
 
 /** False if the request was answered instead. */
-function mayUse(c: Context, name: string): boolean {
+export function mayUse(c: Context, name: string): boolean {
   const user = userOf(c.engine, c.session)
   const command = commandNamed(c.engine.table, name)!
   if (user.mayDoAll || user.selectors.some((selector) => selector.allowsCommand(command))) return true

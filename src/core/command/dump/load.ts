@@ -26,10 +26,10 @@ export function kvload(c: Context): void {
   if (!requireAllKeys(c, 'write')) return
   const {buf, off, len} = c.request
   const records = buf.subarray(off[3], off[3]! + len[3]!)
-  const problem = problemOf(records, c.bucket)
+  const problem = recordsProblem(records, c.bucket, LOAD_CHANGES_MAX)
   if (problem !== null) return c.fail(`ERR bad records: ${problem}`)
   if (continuesKey(records) && c.peek(1) === 0) return c.fail('ERR the key that these records continue is gone')
-  c.out.integer(load(c, records, keeps))
+  c.out.integer(loadRecords(c, records, keeps))
   // The reply waits for the replicas of all keys, not only of the one that the command names.
   if (c.effects.held === null) c.engine.gate?.touch(c.bucket, true)
 }
@@ -39,7 +39,7 @@ function continuesKey(records: Buffer): boolean {
   return first !== undefined && first !== op.OP_SET && first !== op.OP_DELETE
 }
 
-function problemOf(records: Buffer, bucket: number): string | null {
+export function recordsProblem(records: Buffer, bucket: number, changesMax: number): string | null {
   let problem: string | null = null
   let changes = 0
   const fault = walkFrames(records, new RecordCursor(), (record) => {
@@ -51,11 +51,11 @@ function problemOf(records: Buffer, bucket: number): string | null {
     else if (isReceiptKey(buf, keyOff, keyLen)) problem = 'a key has a reserved name'
     else if (end > VALUE_BYTES_MAX) problem = 'a string is too long'
   })
-  return fault ?? problem ?? (changes > LOAD_CHANGES_MAX ? `there are more than ${LOAD_CHANGES_MAX} changes` : null)
+  return fault ?? problem ?? (changes > changesMax ? `there are more than ${changesMax} changes` : null)
 }
 
 /** Returns how many keys it has kept. */
-function load({keyspace, effects, bucket, expiredAt}: Context, records: Buffer, keeps: boolean): number {
+export function loadRecords({keyspace, effects, bucket, expiredAt}: Context, records: Buffer, keeps: boolean): number {
   const change = new Change()
   let [kept, isSkipping] = [0, false]
   // One group, so that a failover leaves no half of a key.

@@ -13,6 +13,7 @@ import {KEY_SPECS} from './key-specs.ts'
 import {parkForAll} from '../../admission.ts'
 import {randomkey} from './random-key.ts'
 import {flushAll, flushOne} from '../../database/flush.ts'
+import {reportFlushOfNode} from '../../events/flush-events.ts'
 import {servedKeys} from '../../stats/served-keys.ts'
 import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
@@ -80,6 +81,7 @@ function flush(c: Context): void {
   if (c.argc > 2 || (c.argc === 2 && !c.is(1, 'ASYNC') && !c.is(1, 'SYNC'))) return c.fail(ERR_SYNTAX)
   if (c.database !== null) return c.bucket < 0 ? flushAll(c) : flushOne(c, c.database)
   if (parkForAll(c)) return
+  reportFlushOfNode(c)
   c.effects.clearAll((bucket) => c.engine.roles.isServing(bucket))
   c.out.ok()
 }

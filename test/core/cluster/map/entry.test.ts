@@ -71,6 +71,11 @@ const EXAMPLES: Readonly<Record<MapEntry['type'], object>> = {
   pin: {node: NODE, buckets: '1'},
   unpin: {},
   users: {version: 0, token: '0badcafe', removed: ['a'], added: [{name: 'b', rules: ['on']}]},
+  restoration: {
+    version: 0,
+    token: START,
+    restore: {token: START, revision: 1, source: 'a', name: 'kv.backup', into: null, startedAt: 1, isWriting: false},
+  },
   libraries: {version: 0, token: '0badcafe', removed: ['a'], added: [{name: 'b', source: '', functions: []}]},
 }
 
@@ -91,7 +96,8 @@ describe.each(ENTRIES)('$type', (entry) => {
     for (const nonsense of NONSENSE) {
       // An empty list of groups is merely useless.
       const isValid = Array.isArray(value) && Array.isArray(nonsense) && nonsense.length === 0
-      if (!isValid) expect(parseEntry(JSON.stringify({...entry, [name]: nonsense}))).toBeNull()
+      const endsRestore = name === 'restore' && nonsense === null
+      if (!isValid && !endsRestore) expect(parseEntry(JSON.stringify({...entry, [name]: nonsense}))).toBeNull()
     }
   })
 })

@@ -1,0 +1,125 @@
+import {Args, Flags} from '@oclif/core'
+import {parsePosition, type RecordPosition} from '../src/record/log-position.ts'
+import {untilInterrupted} from '../src/cli/cluster/wait.ts'
+import {clusterFlags} from '../src/cli/connection/cluster-flags.ts'
+import {withCluster} from '../src/cli/connection/cluster-link.ts'
+import {BaseCommand} from '../src/cli/framework/base-command.ts'
+import {amountOf, wholeNumber} from '../src/cli/framework/flags.ts'
+import {prose} from '../src/cli/framework/help-text.ts'
+import {requireFixedTime} from '../src/cli/log/log-flags.ts'
+import {Progress} from '../src/cli/output/progress.ts'
+import {flushEvent} from '../src/cli/restore/flush-event.ts'
+import {progressLine, restoreJson, restoreLines, restoreRemarks} from '../src/cli/restore/restore-report.ts'
+import {abortRestore, restore, type RestoreOptions} from '../src/cli/restore/restore.ts'
+import {DATABASES_MAX} from '../src/constants.ts'
+import {KvError} from '../src/errors.ts'
+import {restoreInWords} from '../src/record/restore.ts'
+
+const DATABASE = {min: 0, max: DATABASES_MAX - 1, helpValue: 'number'}
+
+export default class Restore extends BaseCommand {
+  static override summary = 'Restore a backup or a log into a running cluster.'
+  static override description = prose`
+    The cluster must be empty, and may have any number of nodes. It gets the keys, databases, users, functions, settings
+    and fsync mode of the file. It keeps its own memory limit, its password and the users that it already has.
+
+    The command checks first that the data fits, and never evicts a key. Clients get TRYAGAIN until every bucket is
+    written and verified. After a failure or Ctrl-C, run the same command again to continue, or use --abort.
+
+    With --db, only the keys of that database are restored, into an empty database of a cluster that keeps serving. A
+    data log can give them as of an earlier time, or as they were just before a FLUSHDB.
+  `
+  static override examples = [
+    '<%= config.bin %> restore kv.backup',
+    {description: 'From an object store:', command: 'aws s3 cp s3://backups/monday - | <%= config.bin %> restore -'},
+    {
+      description: 'Database 0 as it was before the flush that `kv events` lists as 42, into database 9:',
+      command: '<%= config.bin %> restore ./log --db 0 --before-event 42 --into 9',
+    },
+  ]
+  static override strict = false
+  static override args = {
+    file: Args.string({
+      ignoreStdin: true,
+      description: 'A backup, or - for standard input; or one or more logs, data dirs or savefiles of one cluster.',
+    }),
+  }
+  static override flags = {
+    ...clusterFlags,
+    db: wholeNumber({...DATABASE, description: 'Restore only this database of the file.'}),
+    into: wholeNumber({...DATABASE, description: 'The empty database that gets its keys. Default: the same number.'}),
+    until: Flags.string({helpValue: 'time', description: 'Restore a log as of this time: ISO (UTC) or Unix ms.'}),
+    'before-event': wholeNumber({
+      min: 1,
+      helpValue: 'id',
+      exclusive: ['until'],
+      description: 'Restore a database from a log as it was just before this flush; see kv events.',
+    }),
+    'before-record': Flags.string({
+      helpValue: 'bucket:epoch.seq',
+      exclusive: ['until', 'before-event'],
+      dependsOn: ['db'],
+      description: 'The same for any change that kv log tail shows.',
+    }),
+    'accept-loss': Flags.boolean({description: 'Go on if the files lack buckets; those stay empty.'}),
+    'allow-open': Flags.boolean({description: 'Restore protected data into a cluster that needs no password.'}),
+    'dry-run': Flags.boolean({description: 'Check the file and the cluster, and write no key.'}),
+    abort: Flags.boolean({
+      exclusive: ['db', 'into', 'until', 'before-event', 'before-record', 'dry-run'],
+      description: 'End an unfinished restore, and delete the keys that it has written.',
+    }),
+    timeout: Flags.string({
+      default: '2m',
+      helpValue: 'time',
+      description: 'How long to wait for the cluster at each step.',
+    }),
+  }
+
+  async run(): Promise<unknown> {
+    const {argv, flags} = await this.parse(Restore)
+    const paths = argv as string[]
+    const {'before-event': event, 'dry-run': isDryRun} = flags
+    if (flags.abort ? paths.length > 0 : paths.length === 0)
+      throw new KvError('E_USAGE', flags.abort ? '--abort takes no file.' : 'Name the backup or log to restore.')
+    if (flags.into !== undefined && flags.db === undefined && event === undefined)
+      throw new KvError('E_USAGE', '--into needs --db, the database of the file that is to be restored.')
+    const timeoutMs = amountOf('milliseconds', 'timeout', flags.timeout) || Infinity
+    const until = flags.until === undefined ? undefined : requireFixedTime('until', flags.until)
+    const before = positionOf(flags['before-record'])
+    const allowed = {acceptsLoss: flags['accept-loss'], allowsOpen: flags['allow-open']}
+    return withCluster(flags, (link) =>
+      untilInterrupted(async (signal) => {
+        if (flags.abort) {
+          const aborted = await abortRestore({link, timeoutMs, signal})
+          this.print(`The restore of ${restoreInWords(aborted)} is aborted, and its keys are deleted.`)
+          return {aborted: aborted.name}
+        }
+        const moment =
+          event === undefined ? {database: flags.db, until, before} : await flushEvent(link, event, flags.db)
+        return this.#restore({link, timeoutMs, signal, paths, into: flags.into, isDryRun, ...allowed, ...moment})
+      }),
+    )
+  }
+
+  async #restore(options: Omit<RestoreOptions, 'onProgress'>): Promise<unknown> {
+    const {into = options.database, isDryRun} = options
+    const [progress, beganMs] = [new Progress(), performance.now()]
+    const result = await restore({
+      ...options,
+      onProgress: (...now) => progress.update(() => progressLine(...now)),
+    }).finally(() => progress.done())
+    for (const line of restoreLines(result, into, isDryRun)) this.print(line)
+    for (const line of restoreRemarks(result)) this.note(line)
+    const elapsedMs = Math.round(performance.now() - beganMs)
+    return {dryRun: isDryRun, into: into ?? null, ...restoreJson(result), elapsedMs}
+  }
+}
+
+function positionOf(text: string | undefined): RecordPosition | undefined {
+  const position = text === undefined ? undefined : parsePosition(text)
+  if (position !== null) return position
+  throw new KvError(
+    'E_USAGE',
+    `--before-record wants a bucket, an epoch and a seq such as 13907:2.1042, not "${text}".`,
+  )
+}

@@ -1,0 +1,145 @@
+/**
+ * The keys that `kv restore` writes: the newest copy of each bucket in the sources, without expired keys, and for one database under the tag of its target.
+ *
+ * One partition is in memory at a time. It is read once to measure it, and once more to send it. Only the final state is sent, so the history in a log never
+ * takes memory on the target.
+ */
+import {setImmediate as nextTurn} from 'node:timers/promises'
+import {bucketsWhere} from '../../base/bucket-ranges.ts'
+import {prefixLength, tagBucket, tagOf, tagPrefix} from '../../base/database-tag.ts'
+import {isReceiptKey} from '../../base/receipt-key.ts'
+import {BUCKET_COUNT} from '../../constants.ts'
+import {BucketDigest, EMPTY_DIGEST} from '../../core/keyspace/bucket-digest.ts'
+import {BucketImage} from '../../core/keyspace/image.ts'
+import {KvError} from '../../errors.ts'
+import {RecordWriter, type RecordCursor} from '../../record/codec.ts'
+import {OP_CLEAR} from '../../record/op.ts'
+import {BucketStore} from '../rebuild/bucket-store.ts'
+import {partitionOf} from '../rebuild/partition-files.ts'
+import type {Rebuilt} from '../rebuild/rebuild.ts'
+
+export {EMPTY_DIGEST}
+
+/** Of one request: about so many records, or so many KB. */
+const REQUEST_BUDGET = 512
+/** Parts from which the size of a large value is estimated. */
+const SIZE_SAMPLES = 64
+
+export interface Selection {
+  readonly all: readonly Rebuilt[]
+  /** By bucket, the index in `all` of its newest copy. */
+  readonly sourceOf: Int16Array
+  /** Only the keys with the tag `from`, which get the tag `to`. Null: all keys, under their names. */
+  readonly tags: {readonly from: number; readonly to: number} | null
+  /** Unix ms. */
+  readonly expiredAt: number
+  readonly signal: AbortSignal
+}
+
+/** By bucket of the target. */
+export interface Measures {
+  readonly keys: Float64Array
+  /** In a node's memory. */
+  readonly bytes: Float64Array
+  readonly digests: readonly string[]
+  /** Of the databases that have keys. */
+  readonly tags: ReadonlySet<number>
+  readonly expired: number
+}
+
+export class RestoreContent {
+  /** Of the target, ascending. */
+  readonly buckets: readonly number[]
+  readonly #selection: Selection
+  readonly #store = new BucketStore()
+
+  constructor(selection: Selection) {
+    this.#selection = selection
+    this.buckets = selection.tags ? [tagBucket(selection.tags.to)] : bucketsWhere(() => true)
+    this.#store.effects.packsParts = true
+  }
+
+  /** `onProgress` gets the share that is done. Errors: E_TEMP_FILE, E_INTERRUPTED. */
+  async measure(onProgress: (share: number) => void): Promise<Measures> {
+    const {keyspace} = this.#store.effects
+    const [keys, bytes] = [new Float64Array(BUCKET_COUNT), new Float64Array(BUCKET_COUNT)]
+    const digests = new Array<string>(BUCKET_COUNT).fill(EMPTY_DIGEST)
+    const tags = new Set<number>()
+    let expired = 0
+    for (const buckets of Map.groupBy(this.buckets, partitionOf).values()) {
+      const loaded = await this.#load(buckets)
+      expired += loaded.expired
+      const estimates = buckets.map((bucket) => this.#estimate(bucket))
+      // The allocator knows the exact sum, with indexes and expiry times. The estimates only divide it.
+      const scale = loaded.bytes / (estimates.reduce((sum, one) => sum + one) || 1)
+      for (const [i, bucket] of buckets.entries()) {
+        const digest = new BucketDigest(keyspace, bucket)
+        digest.step(Infinity)
+        digests[bucket] = digest.text
+        keys[bucket] = keyspace.bucketCount(bucket)
+        bytes[bucket] = Math.ceil(scale * estimates[i]!)
+      }
+      keyspace.tags.keys.forEach((count, tag) => void (count > 0 && tags.add(tag)))
+      onProgress((buckets.at(-1)! + 1) / BUCKET_COUNT)
+    }
+    return {keys, bytes, digests, tags, expired}
+  }
+
+  /** The frames of these buckets, in the order in which each bucket must get them. `keys`: how many begin there. Errors: E_TEMP_FILE, E_INTERRUPTED. */
+  async *requests(wanted: readonly number[]): AsyncGenerator<{bucket: number; records: Buffer; keys: number}> {
+    const writer = new RecordWriter()
+    for (const buckets of Map.groupBy(wanted, partitionOf).values()) {
+      await this.#load(buckets)
+      for (const bucket of buckets) {
+        const image = new BucketImage(this.#store.effects, bucket, writer, false)
+        for (let isDone = false; !isDone;) {
+          const keysBefore = image.keys
+          isDone = image.step(REQUEST_BUDGET) > 0
+          if (writer.pendingBytes > 0)
+            yield {bucket, records: Buffer.from(writer.frame()), keys: image.keys - keysBefore}
+        }
+      }
+    }
+  }
+
+  /** Brings these buckets, which are of one partition, into the store. */
+  async #load(buckets: readonly number[]): Promise<{readonly bytes: number; readonly expired: number}> {
+    const {all, sourceOf, tags, signal} = this.#selection
+    const store = this.#store
+    const {memory} = store.effects.keyspace
+    await nextTurn()
+    if (signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')
+    store.clear()
+    const emptyBytes = memory.usedBytes
+    const sources = new Set(tags ? [tagBucket(tags.from)] : buckets)
+    const apply = tags ? renaming(store, tags) : (record: RecordCursor): void => store.apply(record)
+    for (const [index, rebuilt] of all.entries()) {
+      await rebuilt.each(partitionOf([...sources][0]!), (record) => {
+        const {bucket, buf, keyOff, keyLen} = record
+        if (sourceOf[bucket] === index && sources.has(bucket) && !isReceiptKey(buf, keyOff, keyLen)) apply(record)
+      })
+    }
+    const expired = buckets.reduce((sum, bucket) => sum + store.dropExpired(bucket, this.#selection.expiredAt), 0)
+    return {bytes: memory.usedBytes - emptyBytes, expired}
+  }
+
+  #estimate(bucket: number): number {
+    const {keyspace} = this.#store.effects
+    if (keyspace.bucketCount(bucket) === 0) return 0
+    let bytes = keyspace.dict.tableBytes(keyspace.table(bucket))
+    for (const {node, type} of this.#store.keys(bucket)) bytes += type.memoryBytes(node, SIZE_SAMPLES)
+    return bytes
+  }
+}
+
+/** Applies the records of one database as those of another, and skips the other keys of its bucket. */
+function renaming(store: BucketStore, {from, to}: NonNullable<Selection['tags']>): (record: RecordCursor) => void {
+  const [prefix, bucket] = [Buffer.from(tagPrefix(to)), tagBucket(to)]
+  return (record) => {
+    const {op, buf, keyOff, keyLen} = record
+    if (op === OP_CLEAR) return store.clear()
+    if (tagOf(buf, keyOff, keyLen) !== from) return
+    const name = buf.subarray(keyOff + prefixLength(buf, keyOff), keyOff + keyLen)
+    store.applyAs(record, bucket, Buffer.concat([prefix, name]))
+  }
+}

@@ -1,0 +1,56 @@
+/** The settings and the fsync mode with which `--load` creates a cluster. Those of the file count, unless this start names its own. */
+import {formatEvents} from '../../core/changes/events.ts'
+import {KvError} from '../../errors.ts'
+import {databasesInUse, type RecordedCatalog, type RecordedConfig} from '../../record/catalog.ts'
+import {isMemoryLimit} from '../../record/restore.ts'
+import {mainName} from '../../record/settings-talk.ts'
+import type {Engine} from '../../core/engine.ts'
+import type {NodeLog} from '../log.ts'
+import type {NodeOptions} from '../options.ts'
+
+const EVENTS = 'notify-keyspace-events'
+
+/** The catalog with only the settings that the new cluster takes. The log names both kinds. */
+export function withOwnConfig(
+  {settings: {origins}}: Engine,
+  options: NodeOptions,
+  catalog: RecordedCatalog | undefined,
+  log: NodeLog,
+): RecordedCatalog | undefined {
+  if (!catalog?.config) {
+    const lacks = 'a savefile, or a backup or log of kv 0.7 or older, has no settings and no fsync mode'
+    log.warn({}, `${lacks}: check them with kv config get and kv cluster fsync`)
+    return catalog
+  }
+  const {settings, databaseEvents, fsync} = catalog.config
+  const isOwn = (name: string): boolean =>
+    isMemoryLimit(name) || origins.has(mainName(name)) || (name === 'appendfsync' && options.fsync !== undefined)
+  const events = databaseEvents === 0 ? {} : {[EVENTS]: formatEvents(databaseEvents)}
+  const {own = [], taken = []} = Object.groupBy(
+    Object.entries({...events, ...settings, appendfsync: fsync}),
+    ([name]) => (isOwn(name) ? 'own' : 'taken'),
+  )
+  if (taken.length > 0) log.info({settings: Object.fromEntries(taken)}, 'settings loaded')
+  if (own.length > 0)
+    log.warn({settings: Object.fromEntries(own)}, 'these settings were not loaded: the node keeps its own values')
+  const config: RecordedConfig = {
+    settings: Object.fromEntries(Object.entries(settings).filter(([name]) => !isOwn(name))),
+    databaseEvents: isOwn(EVENTS) ? 0 : databaseEvents,
+    fsync: options.fsync ?? fsync,
+  }
+  return {...catalog, config}
+}
+
+/** After the keys are loaded. Errors: E_USAGE if clients could not select a database that has keys. */
+export function requireDatabases(
+  {databases, keyspace}: Engine,
+  catalog: RecordedCatalog | undefined,
+  path: string,
+): void {
+  if (catalog?.config?.databases === undefined) return
+  const tags = [...keyspace.tags.keys.keys()].filter((tag) => keyspace.tags.keys[tag]! > 0)
+  const count = databasesInUse(catalog, tags)
+  if (count <= databases.count) return
+  const text = `${path} has keys in database ${count - 1}, and this node has only ${databases.count} databases.`
+  throw new KvError('E_USAGE', text, `Start every node with --databases ${catalog.config.databases}.`)
+}

@@ -1,0 +1,72 @@
+/**
+ * A restore into a running cluster, as the cluster has agreed on it, and what `kv restore` and the nodes tell each other (core/restore/).
+ *
+ *   none -> fenced -> writing -> none      finished: one entry installs users, functions and settings, and lifts the fence
+ *             |          +-----> none      aborted: what was written is deleted first
+ *             +----------------> none      the target was not empty
+ */
+import {DATABASES_MAX} from '../constants.ts'
+
+export const LEVEL_RESTORE = 8
+
+export interface Restore {
+  /** Another one after each change. */
+  readonly token: string
+  /** The catalog's version after the last change. Every request names it, so the requests of an earlier step or process are refused. */
+  readonly revision: number
+  /** Identifies the data. Only a restore of the same data may continue this one. */
+  readonly source: string
+  /** The files, for messages. */
+  readonly name: string
+  /** Null: the whole cluster. Otherwise only the bucket of this database is fenced. */
+  readonly into: {readonly database: number; readonly tag: number} | null
+  /** Unix ms. Keys that had expired by then are left out. */
+  readonly startedAt: number
+  /** The target was found empty behind the fence, so all its keys are this restore's and may be deleted. */
+  readonly isWriting: boolean
+}
+
+/** The reply to KVRESTORE CHECK: how the file's users and settings go together with the target's. */
+export interface RestoreOutlook {
+  readonly users: readonly string[]
+  /** The target defines them differently, and keeps its definitions. */
+  readonly keptUsers: readonly string[]
+  readonly settings: readonly string[]
+  readonly skippedSettings: readonly SkippedSetting[]
+  /** Afterwards a client needs no password. */
+  readonly isOpen: boolean
+  /** That was so in the cluster that wrote the file. */
+  readonly wasOpen: boolean
+}
+
+export interface SkippedSetting {
+  readonly name: string
+  readonly value: string
+  readonly why: string
+}
+
+export const ERR_RESTORING = 'TRYAGAIN A restore is writing these keys: see kv cluster check'
+export const ERR_RESTORE_CHANGED = 'SUPERSEDED Another process has continued, finished or aborted this restore'
+
+/** They describe the machines and not the data, so a restore never changes them. */
+export function isMemoryLimit(setting: string): boolean {
+  return setting === 'maxmemory' || setting === 'maxmemory-clients'
+}
+
+export function isRestore(value: unknown): value is Restore {
+  if (typeof value !== 'object' || value === null) return false
+  const {token, revision, source, name, into, startedAt, isWriting} = value as Restore
+  const isDatabase = (index: unknown): boolean =>
+    Number.isInteger(index) && Number(index) >= 0 && Number(index) < DATABASES_MAX
+  return (
+    [token, source, name].every((text) => typeof text === 'string') &&
+    [revision, startedAt].every(Number.isSafeInteger) &&
+    (into === null || (isDatabase(into?.database) && isDatabase(into.tag))) &&
+    typeof isWriting === 'boolean'
+  )
+}
+
+/** `FILE`, or `FILE into database 3`. */
+export function restoreInWords({name, into}: Pick<Restore, 'name' | 'into'>): string {
+  return `${name}${into ? ` into database ${into.database}` : ''}`
+}
