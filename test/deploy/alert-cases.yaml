@@ -79,6 +79,21 @@ tests:
           - {labels: '{alertname="KvCertificateExpiring"}', value: 1}
           - {labels: '{alertname="KvAccessDenied"}', value: 1}
 
+  - name: the nightly backup stops succeeding
+    interval: 1m
+    input_series:
+      - {series: 'kv_backup_last_success_timestamp_seconds{job="kv", instance="a"}', values: 3600x1700}
+      - {series: 'kv_backup_last_success_timestamp_seconds{job="kv", instance="behind"}', values: 0x1700}
+    alert_rule_test:
+      - {alertname: KvBackupTooOld, eval_time: 27h, exp_alerts: []}
+      - alertname: KvBackupTooOld
+        eval_time: 28h
+        exp_alerts:
+          - exp_labels: {job: kv, severity: warning}
+            exp_annotations:
+              summary: kv has had no successful backup for 26 hours.
+              description: kv events --kind backup lists the last tries, and why they failed.
+
   - name: all nodes are gone, and their metrics with them
     interval: 1m
     input_series:

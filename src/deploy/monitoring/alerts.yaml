@@ -115,6 +115,14 @@ groups:
           summary: '{{ $labels.job }} keeps denying logins or commands.'
           description: ACL LOG on each node names the users and the reasons.
 
+      - alert: KvBackupTooOld
+        expr: time() - max by (job) (kv_backup_last_success_timestamp_seconds) > 26 * 3600
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.job }} has had no successful backup for 26 hours.'
+          description: kv events --kind backup lists the last tries, and why they failed.
+
       - alert: KvDataLogLagging
         expr: max by (job, log) (kv_log_lag_seconds) > 5
         for: 5m

@@ -27,7 +27,7 @@ spec:
               args:
                 - |
                   cd /backups
-                  [ -z "$RESTORE" ] || exec kv log replay "$RESTORE" --to "$KV_NODE"
+                  [ -z "$RESTORE" ] || exec kv restore "$RESTORE"
                   kv backup "kv-`date -u +%Y%m%dT%H%M%SZ`.backup"
                   ls -r kv-*.backup | tail -n +{{ add1 .Values.backup.keep }} | xargs -r rm
                   ls kv-*.backup
