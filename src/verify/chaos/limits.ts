@@ -14,3 +14,5 @@ export const CHAOS_STEP_TIMEOUT_MS = 180_000
 export const CHAOS_DISK_FREE_BYTES_MIN = 128 * 1024 * 1024
 /** A run with fewer good answers is inconclusive. */
 export const CHAOS_OPERATIONS_MIN = 500
+/** In a history, the node that answers the reads of a backup. They take as long as its restore, so they are not timed. */
+export const BACKUP_NODE = 'backup'

@@ -213,8 +213,8 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
    * A client's requests; the answer, to all of them together, may come much later. Returns what cuts the connection, and calls back when this process has seen that, or is
    * dead.
    */
-  request(requests: readonly Buffer[], answer: Answer): (then: () => void) => void {
-    const session = new Session(++this.#sessions, 'client', 'here', this.#o.wallMs(), true)
+  request(requests: readonly Buffer[], answer: Answer, earlier?: Session): (then: () => void) => void {
+    const session = earlier ?? new Session(++this.#sessions, 'client', 'here', this.#o.wallMs(), true)
     const read = (run: () => void, ifDead: () => void): void => {
       if (this.#isStalled) this.#restOfTurn.push(run)
       else this.#enter(run, ifDead)

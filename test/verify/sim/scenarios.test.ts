@@ -6,6 +6,7 @@
  */
 import {describe, expect, test} from 'vitest'
 import {runScenario} from '../../../src/verify/sim/scenario.ts'
+import {backup} from './scenarios/backup.scenario.ts'
 import {busy} from './scenarios/busy.scenario.ts'
 import {disks} from './scenarios/disks.scenario.ts'
 import {failover} from './scenarios/failover.scenario.ts'
@@ -33,6 +34,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   restart,
   history,
   stalls,
+  backup,
   busy,
   'two versions': versions,
   orders,

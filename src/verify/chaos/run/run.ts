@@ -32,7 +32,7 @@ import type {Judge, JudgeEvents} from '../clients/judge.ts'
 import type {Check, RunRecord, Sample} from '../run-record.ts'
 import {shown, type Settings} from '../settings.ts'
 import {StandaloneWatch} from '../clients/standalone-watch.ts'
-import {CHAOS_DISK_FREE_BYTES_MIN, CHAOS_HEAL_TIMEOUT_MS, CHAOS_STEP_TIMEOUT_MS} from '../limits.ts'
+import {BACKUP_NODE, CHAOS_DISK_FREE_BYTES_MIN, CHAOS_HEAL_TIMEOUT_MS, CHAOS_STEP_TIMEOUT_MS} from '../limits.ts'
 
 /** Just enough to outlast the first run of a script and the first slice of a transaction, and to be copied in steps. */
 const LONG_WORK = {oneIn: 100, loops: 10_000_000, reads: 3_000, large: {oneIn: 400, bytes: 5_000_000}}
@@ -70,6 +70,8 @@ export interface RunOptions {
   readonly folder?: string
   /** What else is looked at at the end, while the cluster still runs, healed and without clients. It may stop nodes. */
   readonly checks?: (workload: Workload) => Promise<readonly Check[]>
+  /** Runs after the faults, while clients work. What it returns runs when they have stopped. */
+  readonly backUp?: (workload: Workload) => Promise<() => Promise<Check>>
   /** How long a step may take; for tests. */
   readonly patienceMs?: number
   readonly about: Pick<RunRecord, 'kvVersion' | 'machine' | 'command' | 'startedAt'>
@@ -137,6 +139,7 @@ export class ChaosRun {
     } as const
     const makeClient = (): ChaosClient => this.#makeClient(undefined)
     this.#workload = new Workload(clock, this.#random.fork(), makeClient, this.#judge, shape, (ended) => {
+      if (ended.span.node === BACKUP_NODE) return
       this.#meter.ended(ended)
       this.#standalone?.ended(ended)
     })
@@ -231,7 +234,9 @@ export class ChaosRun {
     const ending: Ending = {driver, workload: this.#workload, prefix, copies: replicas + 1, makeClient}
     this.#enter('healing')
     this.#note(...(await healAll(ending, Math.min(CHAOS_HEAL_TIMEOUT_MS, this.#patienceMs))))
+    const checkBackup = this.#isBroken() ? undefined : await this.#o.backUp?.(this.#workload)
     await this.#idle()
+    if (checkBackup) this.#note(await checkBackup())
     if (this.#mustPreserve()) return this.#preserve()
     this.#enter('checking')
     this.#note(...(await readBack(ending)))

@@ -12,6 +12,7 @@ import {formatBytes} from '../../../cli/input/units.ts'
 import {describeErrno, errnoCode} from '../../../disk/durable-file.ts'
 import {EXIT, KvError} from '../../../errors.ts'
 import {checkAftermath} from './aftermath.ts'
+import {backUpUnderLoad} from './backup-check.ts'
 import {CheckerClient} from '../clients/checker-client.ts'
 import {startClock} from '../clock.ts'
 import {endLeftovers, findLeftovers} from '../drivers/leftovers.ts'
@@ -80,6 +81,7 @@ export async function runSession(plan: SessionPlan, ui: SessionUi): Promise<Sess
       folder: clusterFolder,
       makeJudge: (told) => (checker = new CheckerClient(told)),
       ...(driver instanceof KvDriver && {
+        backUp: (workload) => backUpUnderLoad(driver, options, workload, signals.signal),
         checks: (workload) => checkAftermath(driver, options, workload, signals.signal),
       }),
       about: {
