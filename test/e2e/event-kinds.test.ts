@@ -87,6 +87,11 @@ async function changeThings(witness: Witness, {port}: Node, folder: string): Pro
   await witness.sees({kind: 'long-script', by, cause: 'killed'})
   await witness.kv('backup', `${folder}/kv.backup`)
   await witness.sees({kind: 'backup', by})
+  await witness.kv('restore', `${folder}/kv.backup`)
+  await witness.sees({kind: 'restore', by, cause: 'finished'})
+  await witness.kv('exec', 'SET', 'a', '1')
+  await witness.kv('exec', 'FLUSHALL')
+  await witness.sees({kind: 'flush', by})
 }
 
 async function fillDisks(witness: Witness, data: Node, log: Node): Promise<void> {

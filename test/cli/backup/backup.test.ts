@@ -6,11 +6,13 @@ import {afterAll, beforeAll, describe, expect, test} from 'vitest'
 import {sha1} from '../../../src/base/sha1.ts'
 import {openContent} from '../../../src/datalog/rebuild/open-content.ts'
 import {nodeFileSystem, type FileSystem} from '../../../src/disk/durable-file.ts'
+import {WAS_WRITTEN} from '../../../src/record/backup-talk.ts'
 import {connectTo, liveNode, refusalOf} from '../../node/live-node.ts'
 import {readContent, send, WRITES} from '../../released/content.ts'
 import {TYPE_READS, TYPE_WRITES, CODE} from '../../released/types.ts'
 import {startKv} from '../../support/kv.ts'
 import {tempDir} from '../../support/temp.ts'
+import {waitFor} from '../../support/wait.ts'
 import {backUp} from './support.ts'
 import type {TestServer} from '../../support/server.ts'
 
@@ -134,4 +136,19 @@ describe('a hold of writes', () => {
     expect(await written).toBe('+OK\r\n')
     await writer.call('DEL', 'held')
   })
+})
+
+test('the metrics have the time of the last backup that has succeeded', async () => {
+  const {address, admin} = await liveNode({adminPort: 0})
+  const report = (text: string): Promise<unknown> => send(address.port, [['CLUSTER', 'REPORT', 'backup', text]])
+  const metric = async (): Promise<string | undefined> => {
+    const text = await (await fetch(`http://127.0.0.1:${admin!.port}/metrics`)).text()
+    return /^kv_backup_last_success_timestamp_seconds (.*)$/m.exec(text)?.[1]
+  }
+  expect(await metric()).toBeUndefined()
+  await report('Backup /a failed: the disk is full')
+  expect(await waitFor('a try is known', metric)).toBe('0')
+  const beganS = Math.floor(Date.now() / 1_000)
+  await report(`Backup /a${WAS_WRITTEN}1 key`)
+  await waitFor('the success is known', async () => Number(await metric()) >= beganS)
 })
