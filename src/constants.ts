@@ -125,6 +125,10 @@ export const MEMBERS_MAX = 250
 export const CORES_MAX = 64
 /** Buckets of one node that the planner has under way at once. */
 export const PLAN_BUCKETS_MAX = 512
+/** Moves and new replicas fill a node up to this share of its memory limit. The rest is for clients. */
+export const MEMORY_COPY_SHARE = 0.9
+/** The same for a bucket's last copy, and for missing replicas if all of them then fit. */
+export const MEMORY_NEEDED_SHARE = 0.95
 /** Voters of the Raft group. */
 export const VOTERS_MAX = 5
 /** Entries in one message of a Raft leader; a single entry that is larger travels alone. */

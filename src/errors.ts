@@ -98,6 +98,7 @@ export const ERROR_KINDS = {
   E_NOT_FOUND: {exitCode: EXIT.notFound, when: 'There is no such node or user in the cluster, or no such context.'},
   E_CONTEXT: {exitCode: EXIT.failed, when: 'The contexts file is damaged, or cannot be read or written.'},
   E_REFUSED: {exitCode: EXIT.refused, when: 'The action needs --yes.'},
+  E_NO_MEMORY: {exitCode: EXIT.refused, when: 'The node has no room for the buckets below its memory limit.'},
   E_TARGET: {
     exitCode: EXIT.failed,
     when: 'The target of a restore, a replay or an import is not empty, or cannot take the data; nothing was written.',

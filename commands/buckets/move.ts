@@ -5,6 +5,7 @@ import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
 import {withCluster, type ClusterLink} from '../../src/cli/connection/cluster-link.ts'
 import {addressOf, findMember, memberById, memberName} from '../../src/cli/cluster/cluster-state.ts'
 import {requireNamedBuckets} from '../../src/cli/cluster/databases.ts'
+import {requireRoomForMove} from '../../src/cli/cluster/room.ts'
 import {amountOf} from '../../src/cli/framework/flags.ts'
 import {moveBuckets, planBuckets, type MovePlan, type MoveResult} from '../../src/cli/buckets/move.ts'
 import {whatAndWhere} from '../../src/cli/buckets/guided-move.ts'
@@ -23,7 +24,8 @@ export default class BucketsMove extends BaseCommand {
     redirected to the new master. The command waits until all buckets have moved.
 
     Ctrl-C and --timeout are safe at any time: moves in progress finish, the other buckets stay where they are, and
-    running the same command again resumes. If some buckets cannot be moved, the command says why and exits 7.
+    running the same command again resumes. If some buckets cannot be moved, the command says why and exits 7. If
+    they would fill the node above 90% of its memory limit, it moves nothing and exits 6.
   `
   static override examples = [
     '<%= config.bin %> buckets move 0-99,200 --to 10.0.0.3:7379',
@@ -61,6 +63,7 @@ export default class BucketsMove extends BaseCommand {
       const buckets = requireNamedBuckets(ranges, state)
       const to = findMember(state, target)
       const plan = planBuckets(state, buckets, to.id)
+      await requireRoomForMove(link, to.id, plan.moving)
       if (flags['dry-run']) return this.#showPlan(state, plan)
       const startedMs = performance.now()
       const result = await this.#move(link, {buckets, toId: to.id, timeoutMs})

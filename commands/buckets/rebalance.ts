@@ -8,13 +8,18 @@ import {Progress} from '../../src/cli/output/progress.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {rebalance, requireCluster, type RebalanceResult} from '../../src/cli/buckets/rebalance.ts'
 import {untilInterrupted} from '../../src/cli/cluster/wait.ts'
-import {KvError} from '../../src/errors.ts'
+import {MORE_ROOM} from '../../src/cli/cluster/room.ts'
+import {EXIT, KvError} from '../../src/errors.ts'
+
+const UNEVEN = `The spread stays uneven, because some nodes have no memory for their share. ${MORE_ROOM}`
 
 export default class BucketsRebalance extends BaseCommand {
   static override summary = 'Spread masters and replicas evenly over the nodes.'
   static override description = prose`
     The cluster rebalances by itself when nodes join or leave. Use this command after you have moved buckets by hand.
     Clients keep working. The command waits until the rebalance is done; if you interrupt it, the rebalance continues.
+
+    It fills no node above 90% of its memory limit. If the spread stays uneven for that reason, it exits 7.
   `
   static override examples = [
     '<%= config.bin %> buckets rebalance',
@@ -37,11 +42,13 @@ export default class BucketsRebalance extends BaseCommand {
     return withCluster(flags, async (link) => {
       if (flags['dry-run']) return this.#showPlan(link)
       const startedMs = performance.now()
-      const {state, revisions} = await this.#rebalance(link, timeoutMs, flags.wait)
-      this.print(flags.wait ? 'Balanced.\n' : 'In progress; see kv cluster status.\n')
+      const {state, revisions, lacksRoom} = await this.#rebalance(link, timeoutMs, flags.wait)
+      if (lacksRoom) this.setExit(EXIT.partial)
+      this.print(lacksRoom ? `${UNEVEN}\n` : flags.wait ? 'Balanced.\n' : 'In progress; see kv cluster status.\n')
       this.print(membersTable(state, this.style, this.columns))
       const members = state.members.map(({id, masters, copies}) => ({id, masters, copies}))
-      return {balanced: !state.isBalancing, revisions, members, elapsedMs: Math.round(performance.now() - startedMs)}
+      const elapsedMs = Math.round(performance.now() - startedMs)
+      return {balanced: !state.isBalancing && !lacksRoom, lacksRoom, revisions, members, elapsedMs}
     })
   }
 
@@ -64,6 +71,7 @@ export default class BucketsRebalance extends BaseCommand {
     requireCluster(state)
     if (!state.plan) throw new KvError('E_PROTOCOL', 'The node did not say what it would do.')
     this.print(planTables(state, state.plan, this.style))
+    if (state.plan.lacksRoom) this.note(UNEVEN)
     return {dryRun: true, ...state.plan}
   }
 }

@@ -21,10 +21,13 @@ export default class ClusterCheck extends WatchCommand {
     from their data come first. Below each problem is the command that fixes it, or the first step. The check changes
     nothing.
 
-    The cluster is healthy when every bucket is served and has all its copies, so that any one node can stop. The
+    The cluster is healthy when every bucket is served and has all its copies, and no node refuses writes. The
     command then exits 0. It exits 3 if there is any problem, including replicas that are still being created. With
     --wait it repeats the check until the cluster is healthy, for example after you start a node. On timeout it lists
     the remaining problems and exits 124.
+
+    It warns if the loss of one node would stop the cluster, or would not fit the memory of the others. A warning does
+    not change the exit code.
 
     On a Redis or Valkey cluster it finds uncovered and half-migrated slots, failed nodes, masters without a replica,
     and a master that shares a host with its replica.

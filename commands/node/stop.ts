@@ -13,6 +13,7 @@ import {stopNode, type StopResult} from '../../src/cli/node/stop.ts'
 import {counted} from '../../src/cli/input/units.ts'
 
 const NO_RESTART = 'That was a plain stop, not a restart'
+const NO_ROOM = 'The other nodes have no memory for all its copies: see `kv cluster check`.'
 const NEEDED = 'Start it again soon, with the same data dir'
 
 export default class NodeStop extends BaseCommand {
@@ -65,6 +66,7 @@ export default class NodeStop extends BaseCommand {
       progress.done()
       this.print(`${name} has ${outcomeText(result)}.`)
       if (result.note !== null) this.note(`${result.outcome === 'left' ? NO_RESTART : NEEDED}: ${result.note}.`)
+      if (result.lacksRoom) this.note(NO_ROOM)
       return {node: name, stopped: true, ...result, saveFile: result.saveFile ?? null}
     } finally {
       progress.done()

@@ -57,6 +57,7 @@ export interface ClusterPort {
   readonly events: Events
   readonly users: Users
   readonly table: CommandTable
+  readonly eviction: Eviction
   readonly minReplicas: number
   readonly diskProblem: string
 }

@@ -14,7 +14,7 @@ const CLEAN = {
   KV_COMMAND: '',
 }
 
-export function kv(args: readonly string[], options: ChildOptions = {}): Promise<Finished> {
+export function kv(args: readonly string[], options: Parameters<typeof run>[2] = {}): Promise<Finished> {
   return run('./bin/kv', args, {...options, cwd: REPO_ROOT, env: {...CLEAN, ...options.env}})
 }
 

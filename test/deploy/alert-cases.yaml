@@ -38,6 +38,8 @@ tests:
       - {series: 'kv_moves_in_progress{job="kv", instance="a", kind="copy"}', values: 0x20}
       - {series: 'kv_log_lag_seconds{job="kv", instance="a", log="l"}', values: 9x20}
       - {series: 'kv_log_gaps_total{job="kv", instance="l"}', values: 0x10 1x10}
+      - {series: 'kv_cluster_buckets_without_room{job="kv", instance="a"}', values: 500x20}
+      - {series: 'kv_writes_refused{job="kv", instance="a", reason="memory"}', values: 1x20}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 10m
@@ -47,6 +49,8 @@ tests:
           - {labels: '{alertname="KvNodeNotServing"}', value: 1}
           - {labels: '{alertname="KvMemberDown"}', value: 1}
           - {labels: '{alertname="KvReplicasMissing"}', value: 1}
+          - {labels: '{alertname="KvNoRoomForReplicas"}', value: 1}
+          - {labels: '{alertname="KvWritesRefused"}', value: 1}
           - {labels: '{alertname="KvDataLogLagging"}', value: 1}
           - {labels: '{alertname="KvDataLogGap"}', value: 1}
 

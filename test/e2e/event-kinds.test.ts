@@ -14,8 +14,8 @@ import {waitFor} from '../support/wait.ts'
 import {isAtRest} from '../node/live-node.ts'
 import type {Child} from '../support/child.ts'
 
-/** A migration needs a Redis server, and has tests of its own. */
-const KINDS = Object.keys(EVENT_KINDS).filter((kind) => kind !== 'migration')
+/** A migration needs a Redis server, and a lack of memory needs full nodes. Both have tests of their own. */
+const KINDS = Object.keys(EVENT_KINDS).filter((kind) => kind !== 'migration' && kind !== 'memory')
 const WAIT = {timeoutMs: 60_000, intervalMs: 200}
 
 interface Node {

@@ -14,6 +14,7 @@ export const EVENT_KINDS = {
   'buckets-lost': true,
   'buckets-restored': false,
   disk: true,
+  memory: true,
   'long-script': true,
   backup: false,
   restore: false,

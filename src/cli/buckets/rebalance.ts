@@ -21,6 +21,8 @@ export interface RebalanceResult {
   /** Entries of the map that it took. */
   readonly revisions: number
   readonly state: ClusterState
+  /** It has ended with an uneven spread, because some node has no memory for its share. */
+  readonly lacksRoom: boolean
 }
 
 /** Errors: E_USAGE for a node without a cluster, E_TIMEOUT, E_INTERRUPTED, E_REPLY. */
@@ -29,6 +31,7 @@ export async function rebalance(options: RebalanceOptions): Promise<RebalanceRes
   const first = await link.state()
   requireCluster(first)
   let last = first
+  let hasRepeated = false
   const standing = (): {text: string; hint: string} => ({
     text: `${formatCount(underWay(last))} buckets are still moving, and the rebalance continues.`,
     hint: 'Check with `kv cluster status`, or run this again to wait for the end.',
@@ -41,19 +44,18 @@ export async function rebalance(options: RebalanceOptions): Promise<RebalanceRes
       await link.change({type: 'rebalance'})
       return undefined
     }
-    const result = {revisions: state.revision - first.revision, state}
+    const result = {revisions: state.revision - first.revision, state, lacksRoom: false}
     if (!isWaiting) return result
     if (state.isBalancing || state.moves.length > 0) return undefined
-    if (await hasNothingToDo(link)) return result
+    const {plan} = await link.state({withPlan: true})
+    const lacksRoom = plan?.lacksRoom === true
+    // Near a memory limit, each new estimate may find room for one more bucket.
+    if (!plan || plan.moves.length === 0 || (lacksRoom && hasRepeated)) return {...result, lacksRoom}
+    hasRepeated = true
     // The map changed for another reason, and what we asked for was lost.
     await link.change({type: 'rebalance'})
     return undefined
   })
-}
-
-async function hasNothingToDo(link: ClusterLink): Promise<boolean> {
-  const {plan} = await link.state({withPlan: true})
-  return !plan || plan.moves.length === 0
 }
 
 /** Errors: E_USAGE. */

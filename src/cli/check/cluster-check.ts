@@ -9,8 +9,9 @@ import {clockProblems, readClock, type Clocked} from './clock-check.ts'
 import {countOf, isAlone, memberById, memberName, parseState, shortId} from '../cluster/cluster-state.ts'
 import {contactProblems} from './contact-check.ts'
 import {shellAddress} from '../output/shell-quote.ts'
-import {formatCount} from '../input/units.ts'
+import {formatBytes, formatCount} from '../input/units.ts'
 import {redisProblems} from './redis-check.ts'
+import {writeProblems} from './write-check.ts'
 import {zoneProblems} from './zone-check.ts'
 import {migrationProblems} from './migration-check.ts'
 import {restoreProblems} from './restore-check.ts'
@@ -60,11 +61,17 @@ function lostProblem({lost, members}: ClusterState, nodeFlag: string): Problem {
 }
 
 /** Also while they are being made: an operator who stops the next node now may lose what only that one has. */
-function copiesProblem({underReplicated, wantedCopies, isBalancing, moves}: ClusterState, nodeFlag: string): Problem {
+function copiesProblem(state: ClusterState, nodeFlag: string): Problem {
+  const {underReplicated, wantedCopies, isBalancing, moves, noRoom} = state
   const isOne = countOf(underReplicated) === 1
   const few = wantedCopies === 2 ? 'one copy' : `fewer than ${wantedCopies} copies`
   const what = `${bucketText(underReplicated)} ${isOne ? 'has' : 'have'} ${few}`
   const problem = {kind: 'under-replicated', severity: 'risk', buckets: underReplicated} as const
+  if (noRoom) {
+    const later = noRoom.willEvict ? ' Otherwise the nodes evict keys for them when the wait for a node is over.' : ''
+    const text = `${capital(what)}, because no node has the memory for about ${formatBytes(noRoom.bytes)} of replicas. Start a stopped node, add one, delete keys, or raise the limit.${later}`
+    return {...problem, text, command: `kv config set maxmemory SIZE${nodeFlag}`}
+  }
   if (!isBalancing && moves.length === 0) {
     return {
       ...problem,
@@ -218,9 +225,12 @@ export function disagreements(state: ClusterState, witnesses: readonly Witness[]
   const files = witnesses.flatMap(({member, state: own}) =>
     own?.hasOtherUsersFile ? [usersFileProblem(member, own)] : [],
   )
-  if (isAlone(state)) return files
+  const writes = witnesses.flatMap(({member, state: own}) =>
+    own?.self === member.id ? writeProblems(member, own) : [],
+  )
+  if (isAlone(state)) return [...writes, ...files]
   const own = witnesses.flatMap((witness) => ownProblems(state, witness))
-  return [...own, ...clockProblems(witnesses), ...files]
+  return [...writes, ...own, ...clockProblems(witnesses), ...files]
 }
 
 function usersFileProblem(member: MemberState, {hasUserDirectives}: ClusterState): Problem {

@@ -1,7 +1,9 @@
 /** Collects all problems of a cluster, from one node's view of it and from every node's own report. It checks once, or until there are none. */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {askMembers, disagreements, lacksNotes} from './cluster-check.ts'
+import {lossNotes} from './loss-check.ts'
 import {settingsNotes} from './settings-check.ts'
+import {askLosses} from '../cluster/room.ts'
 import {askSettings} from '../config/cluster-settings.ts'
 import {problemsFor, withAccess} from '../connection/cluster-flags.ts'
 import {Progress} from '../output/progress.ts'
@@ -32,7 +34,10 @@ export async function checkCluster(link: ClusterLink, flags: ConnectFlags): Prom
 
 async function checkState(state: ClusterState, link: ClusterLink, flags: ConnectFlags): Promise<Checked> {
   const {problems, notes} = await checkMembers(state, link, flags)
-  return {state, problems: [...problemsFor(state, flags, link.address), ...problems], notes}
+  const all = [...problemsFor(state, flags, link.address), ...problems]
+  all.sort((a, b) => Number(a.severity === 'risk') - Number(b.severity === 'risk'))
+  const warnings = state.product ? [] : lossNotes(state, (await askLosses(link)).losses)
+  return {state, problems: all, notes: [...warnings, ...notes]}
 }
 
 /** The part of a check that asks every node. */
@@ -65,7 +70,7 @@ export async function whenWell(
         const now = await checkState(state, link, flags)
         seen[0] = now
         if (now.problems.length === 0) return now
-        progress.update(() => `Waiting: ${countText(now.problems)}`)
+        progress.update(() => `Waiting${state.noRoom ? ' for memory' : ''}: ${countText(now.problems)}`)
         return undefined
       }),
     )

@@ -84,6 +84,8 @@ export type RangeState = readonly [first: number, last: number, master: number, 
 export interface RebalancePlan {
   readonly moves: readonly Move[]
   readonly members: readonly {readonly id: string; readonly masters: number; readonly copies: number}[]
+  /** The spread stays uneven, because some node has no memory for its share. */
+  readonly lacksRoom?: boolean
 }
 
 export interface LogLagState {
@@ -136,6 +138,10 @@ export interface ClusterState {
   readonly underReplicated: string
   /** The stale copies that the asked node has of lost buckets. */
   readonly staleCopies?: readonly (readonly [bucket: number, epoch: number, seq: number])[]
+  /** Copies that stay missing because no node has the memory. `willEvict`: a cache makes room for them after the wait. */
+  readonly noRoom?: {readonly buckets: string; readonly bytes: number; readonly willEvict: boolean}
+  /** Why the node that was asked refuses writes: `memory`, `min-replicas`, `disk`; absent: its version does not say. */
+  readonly refusedWrites?: readonly string[]
   readonly moves: readonly Move[]
   readonly ranges: readonly RangeState[]
   /** Buckets that are balanced by their bytes; absent: none. */

@@ -10,6 +10,7 @@ import {KvError} from '../../errors.ts'
 import {parseState, type MemberState} from '../cluster/cluster-state.ts'
 import {keysOf, nodeFigures, parseFigures, type Figures} from './info-fields.ts'
 import {LEVEL_PLANNED_STOPS, POLL_INTERVAL_MS, portClosed, requestShutdown} from './shutdown-request.ts'
+import {checkRoomToStop} from './stop-room.ts'
 import {formatCount} from '../input/units.ts'
 import {fromClusterPort} from '../connection/cluster-port.ts'
 import type {Access} from '../../client/connection/access.ts'
@@ -38,6 +39,8 @@ export interface StopResult {
   readonly outcome: Departure['path']
   /** Why that is not what was asked for, or stops service. */
   readonly note: string | null
+  /** It has left, and the other nodes have no memory for some of its replicas. */
+  readonly lacksRoom: boolean
 }
 
 interface Others {
@@ -67,6 +70,7 @@ export async function stopNode(options: StopOptions): Promise<StopResult> {
     const saveFile = heirs > 0 ? undefined : readSetting(await connection.call(['CONFIG', 'GET', 'save-file']))
     const isKept = heirs > 0 || keys === 0 || saveFile !== undefined || isLogged
     if (!isKept && !options.isForced) throw lossRefusal(address, keys, figures)
+    const lacksRoom = heirs > 0 && (await checkRoomToStop(connection, options, isLogged))
     const startedMs = performance.now()
     let departure: Departure | null
     const timer = setInterval(() => options.onWait(performance.now() - startedMs), POLL_INTERVAL_MS)
@@ -84,7 +88,8 @@ export async function stopNode(options: StopOptions): Promise<StopResult> {
     const outcome = (others.isLogNode ? null : departure?.path) ?? (heirs > 0 ? 'left' : 'in-place')
     const tooOld = options.isRestart && !others.knowsPlannedStops ? 'the node is older than kv 0.8' : null
     const elapsedMs = Math.round(performance.now() - startedMs)
-    return {keys, heirs: outcome === 'left' ? heirs : 0, saveFile, elapsedMs, outcome, note: departure?.note ?? tooOld}
+    const left = outcome === 'left' ? {heirs, lacksRoom} : {heirs: 0, lacksRoom: false}
+    return {keys, ...left, saveFile, elapsedMs, outcome, note: departure?.note ?? tooOld}
   } finally {
     connection.close()
   }

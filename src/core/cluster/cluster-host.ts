@@ -43,6 +43,7 @@ export interface ClusterEngine {
   readonly events: Events
   readonly settings: {follow(settings: readonly StoredSetting[]): void}
   readonly diskProblem: string
+  readonly maxAwayMs: number
   openGate(sets: ReplicaSets, host: GateHost): Gate
 }
 

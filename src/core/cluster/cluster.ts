@@ -27,6 +27,7 @@ import {BucketRoles} from './bucket-roles.ts'
 import {genesisOf, type Founding} from './map/bootstrap.ts'
 import {CatalogDuty, followMap} from './catalog/catalog-duty.ts'
 import {ClusterMap, NO_NODE} from './map/cluster-map.ts'
+import {ClusterMemory} from './memory/cluster-memory.ts'
 import {Leader} from './membership/leader.ts'
 import {OlderPeers} from './membership/older-peers.ts'
 import {raftOptionsOf} from './membership/raft-options.ts'
@@ -83,6 +84,7 @@ export class Cluster {
   readonly logDuty: LogDuty | null
   readonly catalogDuty: CatalogDuty
   readonly eviction: SharedEviction
+  readonly memory: ClusterMemory
   /** What `found` proposes, until it is proposed. */
   #genesis: MapEntry | null = null
   isGone = false
@@ -125,7 +127,8 @@ export class Cluster {
     const {id: selfId, incarnation} = self
     this.master = new Master({...shared, effects, parking, roles, replica, sets, gate, selfId, incarnation})
     this.bucketRoles = new BucketRoles({...shared, roles, replica, master: this.master})
-    this.#inbox = new Inbox(this.master, replica)
+    this.memory = new ClusterMemory(this, engine)
+    this.#inbox = new Inbox(this.master, replica, this.memory.guard)
     this.membership = new Membership({
       ...shared,
       self,
@@ -280,6 +283,7 @@ export class Cluster {
     this.stop.tick(this.#now)
     this.membership.tick()
     this.#engine.tracking.noteLease(this.hasLease)
+    this.memory.tick(this.#now)
     this.leader?.tick(this.#now)
     this.logDuty?.tick(this.#now)
     this.relay.roster.tick(this.#now)
@@ -338,6 +342,7 @@ export class Cluster {
       map: () => this.map,
       appliedIndex: () => this.#appliedIndex,
       unixMs: () => this.#engine.effects.time,
+      memory: this.memory.reports,
     }
     const context = {raft, stalls, selfId: self.id, incarnation: self.incarnation, ...applied, propose: this.#append}
     // Of a cluster that is being founded nobody ever had a lease.

@@ -35,6 +35,7 @@ interface PlantedCluster {
   readonly recorder: Recorder | null
   readonly journal: Journal | null
   readonly bucketRoles: BucketRoles
+  readonly memory: {isIgnored: boolean}
   logsLate: boolean
   fillsLost: boolean
   propose(entry: MapEntry): void
@@ -62,6 +63,7 @@ export const PLANTS: Readonly<Record<string, string>> = {
     'a replica that is promoted while it applies a large group serves the part that it has applied',
   'relative-ttl': 'a copy counts the time to live from when it hears of it',
   'serve-after-handoff': 'the source serves while a bucket is handed over, and after it until the map says so',
+  'handover-evicts': 'buckets are copied to nodes that have no memory for them',
   'lost-is-empty': 'a lost bucket is started again, empty',
   'forget-vote': 'a vote is not made durable',
   'log-skip-record': 'a data log forgets a record now and then',
@@ -116,6 +118,7 @@ export function plantBugs(names: ReadonlySet<string>, cluster: PlantedCluster, e
   if (names.has('log-skip-record') && cluster.recorder) cluster.recorder.skipEvery = 30
   cluster.logsLate = names.has('log-ack-before-fsync')
   cluster.bucketRoles.keepsSeat = names.has('keep-seat')
+  cluster.memory.isIgnored = names.has('handover-evicts')
   cluster.map.plants = names
   if (cluster.journal) {
     cluster.journal.acksEarly = names.has('sync-after-ack')

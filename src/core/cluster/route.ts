@@ -36,6 +36,9 @@ export function portFor({isOfTlsPort}: Pick<Session, 'isOfTlsPort'>, {port, tlsP
   return isOfTlsPort ? tlsPort : port
 }
 
+export const WRITE_REFUSALS = ['memory', 'min-replicas', 'disk'] as const
+type WriteRefusal = (typeof WRITE_REFUSALS)[number]
+
 const ERR_NO_REPLICAS = 'NOREPLICAS Not enough good replicas to write.'
 /** As Redis says it of a server with appendonly: what follows are the system's words. */
 const DISK_FAILS = 'MISCONF Errors writing to the AOF file: '
@@ -45,6 +48,18 @@ export function writeRefusal(engine: ClusterPort, bucket: number): string | null
   if (engine.minReplicas > 0 && lacksReplicas(engine, bucket)) return ERR_NO_REPLICAS
   const disk = engine.cluster?.disk
   return disk && disk.problem !== '' && lacksDisk(engine, bucket) ? DISK_FAILS + disk.problem : null
+}
+
+/** The reasons for which this node refuses some or all writes now. */
+export function refusedWrites(engine: ClusterPort): WriteRefusal[] {
+  if (engine.roles.servingCount === 0) return []
+  const isDiskBad = (engine.cluster?.disk?.problem ?? '') !== ''
+  const refusals: Readonly<Record<WriteRefusal, boolean>> = {
+    memory: engine.eviction.isExhausted,
+    'min-replicas': engine.minReplicas > 0 && lacksReplicas(engine, -1),
+    disk: isDiskBad && lacksDisk(engine, -1),
+  }
+  return WRITE_REFUSALS.filter((reason) => refusals[reason])
 }
 
 /** Why nothing may be written that needs this feature level, or null. */

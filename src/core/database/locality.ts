@@ -2,7 +2,9 @@
  * Moves a database to the node through which nearly all its recent requests have come, which saves them a hop. The master does this only while the cluster is
  * stable. A database that an operator has placed stays. A heavy one moves only to a node that already has a replica, because another node may lack the memory.
  */
+import {MEMORY_COPY_SHARE} from '../../constants.ts'
 import {NO_NODE} from '../cluster/map/layout.ts'
+import {moveProblem, type BudgetSource} from '../cluster/memory/forecasts.ts'
 import {planMove} from '../cluster/planner/planner.ts'
 import type {Cluster} from '../cluster/cluster.ts'
 import type {Database, Databases} from './databases.ts'
@@ -13,7 +15,7 @@ const LOCALITY_REQUESTS_MIN = 100
 export const LOCALITY_ROUNDS = 3
 export const LOCALITY_ROUND_MS = 10_000
 
-type Home = Pick<Cluster, 'map' | 'now' | 'selfSlot' | 'propose'>
+type Home = Pick<Cluster, 'map' | 'now' | 'selfSlot' | 'propose'> & BudgetSource
 
 export class Locality {
   readonly #databases: Databases
@@ -37,7 +39,7 @@ export class Locality {
       if (slot === NO_NODE || !mayGo(home, database, slot)) continue
       const rounds = before?.slot === slot ? before.rounds + 1 : 1
       if (rounds < LOCALITY_ROUNDS) this.#pulls.set(database, {slot, rounds})
-      else
+      else if (moveProblem(home, slot, [database.bucket], MEMORY_COPY_SHARE) === null)
         for (const entry of planMove(home.map, [database.bucket], home.map.members[slot]!.id).entries)
           home.propose(entry)
     }

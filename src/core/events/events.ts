@@ -65,11 +65,11 @@ export class Events {
     this.#startedAt = startedAt
   }
 
-  /** Adds an event that only this node knows of. It is about this node, unless it says otherwise. May be called at any time. */
-  report(facts: EventFacts): void {
+  /** Adds an event that only this node knows of. It is about this node, unless it says otherwise. May be called at any time. `level`: the feature level that brought its kind. */
+  report(facts: EventFacts, level = LEVEL_EVENTS): void {
     const {cluster, effects} = this.#engine
     const event = timed({...(cluster && aboutNode(cluster.self)), ...facts}, effects.time)
-    const isKept = cluster !== null && cluster.map.level >= LEVEL_EVENTS
+    const isKept = cluster !== null && cluster.map.level >= level
     if (!isKept || !this.#queue.add(event)) this.#announce(event)
   }
 

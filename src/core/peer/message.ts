@@ -24,6 +24,7 @@
  *   AWAITED      index f64, loose                                                  tell me when you have applied the Raft log up to this index
  *   APPLIED      index f64, loose                                                  I have applied it up to this index
  *   FSYNC, FSYNCED   is your log on the disk? Loose: core/replication/disk-syncs.ts
+ *   MEMORY       a node's limit, use and bucket sizes, loose: core/cluster/memory/report-codec.ts
  *   CALL, RESULT a remote procedure call, loose: core/peer/calls.ts
  *   the others   JSON or Raft's own bytes
  */
@@ -70,6 +71,9 @@ export const LEVEL_SHARED_EVICTION = 7
 /** Since feature level 7. */
 export const MESSAGE_CALL = 48
 export const MESSAGE_RESULT = 49
+/** Sent to processes that reach LEVEL_MEMORY, whatever the cluster's level. */
+export const MESSAGE_MEMORY = 56
+export const LEVEL_MEMORY = 8
 
 /** A newer epoch is known here. */
 export const REFUSED_STALE = 1

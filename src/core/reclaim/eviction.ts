@@ -33,6 +33,8 @@ const SIZE_SAMPLES = 5
 export interface Helpers {
   /** Some of them have keys to evict, or have not been asked yet. */
   readonly canHelp: boolean
+  /** Some of them have said that they have keys to evict. */
+  readonly hasKeys: boolean
   /** One that had keys has not answered lately. */
   readonly isLate: boolean
   /** True if the session's write is parked until they have answered. */
@@ -98,6 +100,12 @@ export class Eviction {
   /** Other nodes take part in making room here, so this one does not evict by itself. */
   get isShared(): boolean {
     return (this.helpers?.canHelp ?? false) && !this.#effects.keyspace.memory.isNearlyFull
+  }
+
+  /** True if commands that add data get OOM now. Unlike `makeRoom` it evicts nothing. */
+  get isExhausted(): boolean {
+    if (!this.isOver || this.#effects.keyspace.hasGarbage || this.helpers?.hasKeys) return false
+    return this.#rule === null || (this.own.victim(this.#rule) === 0 && !this.own.isHindered)
   }
 
   /** Makes room, if need be; false if memory is over its limit and nothing can be evicted. */

@@ -83,6 +83,10 @@ export class SharedEviction implements Helpers {
     return this.#excessBytes > 0 && this.#helpers.some((helper) => helper.canHelp(now))
   }
 
+  get hasKeys(): boolean {
+    return this.#excessBytes > 0 && this.#helpers.some(({hasKeys}) => hasKeys)
+  }
+
   get isLate(): boolean {
     const now = this.#host.now()
     return this.#excessBytes > 0 && this.#helpers.some((helper) => helper.isLate(now))

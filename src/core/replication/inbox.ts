@@ -19,6 +19,7 @@ import {
   MESSAGE_SYNC_END,
   MESSAGE_SYNC_RESUME,
   MESSAGE_WHERE,
+  REFUSED_GAP,
   REFUSED_STALE,
   decodeEpochs,
   decodePart,
@@ -29,6 +30,7 @@ import {
   encodePositions,
   encodeVerdicts,
 } from '../peer/message.ts'
+import type {SnapshotGuard} from '../cluster/memory/snapshot-guard.ts'
 import type {Link} from '../peer/link.ts'
 import type {Position, Verdict} from '../peer/message.ts'
 import type {Master} from './master.ts'
@@ -37,10 +39,12 @@ import type {Replica} from './replica.ts'
 export class Inbox {
   readonly #master: Master
   readonly #replica: Replica
+  readonly #guard: SnapshotGuard
 
-  constructor(master: Master, replica: Replica) {
+  constructor(master: Master, replica: Replica, guard: SnapshotGuard) {
     this.#master = master
     this.#replica = replica
+    this.#guard = guard
   }
 
   /** Executes a message of the member at `slot`. */
@@ -48,7 +52,7 @@ export class Inbox {
     const replica = this.#replica
     const master = this.#master
     if (type === MESSAGE_RECORDS) refuse(link, replica.records(slot, body))
-    else if (type === MESSAGE_IMAGE) replica.image(slot, body)
+    else if (type === MESSAGE_IMAGE) this.#image(link, slot, body)
     else if (type === MESSAGE_PART) this.#part(link, slot, body)
     else if (type === MESSAGE_SYNC_BEGIN) this.#syncBegin(link, slot, body)
     else if (type === MESSAGE_SYNC_END) for (const line of decodeEpochs(body) ?? []) replica.syncEnd(slot, line)
@@ -64,16 +68,28 @@ export class Inbox {
     else if (type === MESSAGE_REFUSED) this.#refused(slot, body)
   }
 
+  #image(link: Link, slot: number, body: Buffer): void {
+    this.#replica.image(slot, body)
+    this.#refuseCopies(link, this.#guard.check(slot, 0))
+  }
+
+  #refuseCopies(link: Link, buckets: readonly number[]): void {
+    const gap = (bucket: number): Verdict => ({bucket, epoch: this.#replica.fence[bucket]!, code: REFUSED_GAP})
+    refuse(link, buckets.map(gap))
+  }
+
   #part(link: Link, slot: number, body: Buffer): void {
     const part = decodePart(body)
     assert(part !== null, 'a peer writes no bad parts')
+    if (part.type === MESSAGE_IMAGE) this.#refuseCopies(link, this.#guard.check(slot, part.totalBytes))
     const code = this.#replica.part(slot, part)
     if (code !== 0) refuse(link, [{bucket: part.bucket, epoch: this.#replica.fence[part.bucket]!, code}])
   }
 
   #syncBegin(link: Link, slot: number, body: Buffer): void {
     const line = decodeSyncBegin(body)
-    if (line && !this.#replica.syncBegin(slot, line)) refuse(link, [this.#stale(line.bucket)])
+    if (line && !this.#guard.mayBegin(line.bucket)) this.#refuseCopies(link, [line.bucket])
+    else if (line && !this.#replica.syncBegin(slot, line)) refuse(link, [this.#stale(line.bucket)])
   }
 
   #syncResume(link: Link, slot: number, body: Buffer): void {

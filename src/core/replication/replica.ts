@@ -292,6 +292,13 @@ export class Replica {
     return true
   }
 
+  /** Discards the part of a snapshot that `slot` has sent so far; false if none is under way. The sender must be told of the gap. */
+  abandonSnapshot(slot: number, bucket: number): boolean {
+    if (this.copy[bucket] !== COPY_SYNCING || this.#isPast[bucket] === 1 || this.source[bucket] !== slot) return false
+    this.#forget(bucket)
+    return true
+  }
+
   /** What came before the copy that has just begun: whoever is master here may be asked for it. */
   past(slot: number, ends: readonly Position[]): void {
     const [last] = ends

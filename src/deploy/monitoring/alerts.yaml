@@ -50,6 +50,22 @@ groups:
           summary: 'Buckets of {{ $labels.job }} lack replicas, and none are being made.'
           description: The loss of one more node may lose data. Run kv cluster check.
 
+      - alert: KvNoRoomForReplicas
+        expr: max by (job) (kv_cluster_buckets_without_room) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'No node of {{ $labels.job }} has the memory for the missing replicas.'
+          description: Add a node, delete keys, or raise maxmemory. kv cluster check says how much is missing.
+
+      - alert: KvWritesRefused
+        expr: kv_writes_refused == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} refuses writes: {{ $labels.reason }}.'
+          description: Run kv cluster check. It names the cause and the fix.
+
       - alert: KvDiskFailing
         expr: kv_disk_ok == 0
         for: 1m

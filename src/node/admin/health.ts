@@ -4,6 +4,9 @@
  * An orchestrator uses the answer in two ways. In a rolling restart it stops the next node as soon as this one is ready. So a process is not ready until the
  * cluster has all its copies again, or the next stop could take a bucket's last copy. It also sends no clients to an unready node. So a node that has been
  * ready stays ready while it serves, whatever happens to the others. Otherwise one failure would make all nodes unready and cause an outage.
+ *
+ * A process does not wait for copies that no node has the memory for. It would never get clients, and the orchestrator would never start the node that brings
+ * the memory.
  */
 import {isWhole, needsOf} from '../../core/cluster/bucket-health.ts'
 import {viewOf} from '../../core/cluster/view.ts'
@@ -79,6 +82,11 @@ export class Readiness {
     const view = viewOf(this.#engine)
     if (isWhole(view)) return check('copies', true, 'all buckets have theirs', '')
     const text = lackText(view)
+    const memory = this.#engine.cluster?.memory
+    const {lost, down, underReplicated} = needsOf(view)
+    const isShort = lost.length + down.length === 0 && (memory?.shortage?.buckets.length ?? 0) >= underReplicated.length
+    if (isShort && memory?.shortage && !memory.willEvict)
+      return check('copies', true, `${text}, because no node has the memory for more`, '')
     return check('copies', this.#wasReadyIn === this.#engine.cluster, `${text}, but this node serves what it has`, text)
   }
 }

@@ -6,6 +6,7 @@ import {BUCKET_COUNT} from '../../constants.ts'
 import {NO_NODE} from '../../core/cluster/map/layout.ts'
 import {servedCount} from '../../core/cluster/bucket-health.ts'
 import {WAS_WRITTEN} from '../../record/backup-talk.ts'
+import {refusedWrites, WRITE_REFUSALS} from '../../core/cluster/route.ts'
 import {flag, sum, type Metric, type Sources} from './metric.ts'
 import type {Member} from '../../core/cluster/map/member.ts'
 import type {Point} from './metrics-text.ts'
@@ -44,6 +45,26 @@ export const CLUSTER_METRICS: readonly Metric[] = [
     'kv_cluster_buckets_under_replicated',
     'Buckets of the cluster with fewer copies than there could be.',
     underReplicated,
+  ),
+  gauge(
+    'kv_cluster_buckets_without_room',
+    'Buckets of the cluster that lack a copy because no node has the memory for it.',
+    ({engine}) => engine.cluster?.memory.shortage?.buckets.length ?? 0,
+  ),
+  {
+    name: 'kv_copies_abandoned_total',
+    type: 'counter',
+    help: 'Bucket snapshots that this node has abandoned, because they would have passed its memory limit.',
+    read: ({engine}) => engine.cluster?.memory.guard.abandonedCount ?? 0,
+  },
+  gauge(
+    'kv_writes_refused',
+    '1 if this node refuses writes now, for the reason memory, min-replicas or disk.',
+    ({engine}) => {
+      const refused = refusedWrites(engine)
+      return WRITE_REFUSALS.map((reason) => ({value: flag(refused.includes(reason)), labels: {reason}}))
+    },
+    'reason',
   ),
   gauge(
     'kv_moves_in_progress',

@@ -5,6 +5,8 @@
  *   all leave at once      -> all but one are removed; that one keeps everything and stops as the last node (shutdown.ts)
  *   only voters, data logs -> no node could take its buckets, so it is the last node too
  *
+ * If no node has the memory for its last copies, it stops in place: it stays a member, and those buckets wait for its return.
+ *
  * If all nodes leave, the one with the most copies stays to the end. They rarely ask at the same moment, and whatever the first has given away by then would
  * have to be copied back. The last node stays connected to the removed ones until they disconnect, because no other node could tell them.
  *
@@ -29,7 +31,7 @@ export interface Leaving {
   stranded(): void
 }
 
-/** Resolves to false if this node is the last one, or was not relieved in time. */
+/** Resolves to false if this node is the last one, has copies that fit nowhere else, or was not relieved in time. */
 export async function leaveCluster(cluster: Cluster, leaving: Leaving): Promise<boolean> {
   const {isHasty} = leaving
   if (!cluster.isAdmitted) return cluster.isGone
@@ -64,6 +66,10 @@ async function untilRelieved(cluster: Cluster, leaving: Leaving): Promise<void> 
   let leaderSeenAt = performance.now()
   let isTold = false
   while (!cluster.isGone && !isLast(cluster) && !leaving.isHasty()) {
+    if (cluster.memory.isStranded) {
+      cluster.stop.problem = 'no other node has the memory for some of its buckets'
+      return
+    }
     const now = performance.now()
     if (cluster.raft.leader !== null) leaderSeenAt = now
     if (now - leaderSeenAt > LEADERLESS_MS) {

@@ -20,6 +20,15 @@ export function fsyncOf(seed: number): FsyncMode {
 }
 
 /**
+ * Most seeds with disks have nodes that are 70 to 90 % full. Not the others: a leaving node without a log may push others over their limit, and so may an
+ * older version.
+ */
+function fullnessOf({seed, fsync, isMixed, isLong, buckets}: Omit<SimulationOptions, 'seconds'>): number {
+  const isPlain = fsync !== 'no' && !isMixed && !isLong && buckets === undefined
+  return isPlain && seed % 7 < 5 ? (70 + ((seed * 13) % 21)) / 100 : 0
+}
+
+/**
  * A whole run in which the seed decides what `options` does not: 3 to 7 nodes, one or two replicas of each bucket, a data-log node in every second, disks in every
  * second, and two versions of kv in every fourth. What the code throws meanwhile is a violation like a wrong answer: a real node would have ended with it.
  */
@@ -29,7 +38,8 @@ export function runSeed(seed: number, options: Partial<SimulationOptions> & {sec
   const isMixed = Math.floor(seed / LOGS.length) % 4 === 1
   const shape = {nodes: 3 + (seed % 5), replicas: seed % 3 === 0 ? 2 : 1, fsync: fsyncOf(seed)}
   const drawn = {seed, ...shape, isMixed, kinds: SEED_KINDS, ...(log && {log})}
-  const simulation = new Simulation({...drawn, ...(options.isLong && LONG), ...options})
+  const chosen = {...drawn, ...(options.isLong && LONG), ...options}
+  const simulation = new Simulation({fullness: fullnessOf(chosen), ...chosen})
   try {
     return simulation.run()
   } catch (error) {

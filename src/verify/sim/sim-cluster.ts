@@ -37,6 +37,8 @@ export interface SimulationOptions {
   readonly fsync?: FsyncMode
   /** Processes of two versions, and a feature level that rises when all can. */
   readonly isMixed?: boolean
+  /** The share of its memory limit that the fullest node uses when the clients begin; 0 or absent: nodes have no limit. */
+  readonly fullness?: number
   readonly plants?: ReadonlySet<string>
   /** False: copies may differ, so that an injected bug has to show in what clients are told. */
   readonly comparesCopies?: boolean

@@ -58,7 +58,8 @@ export class SimShutdown {
   *#steps(): Generator<void, void, void> {
     const {engine, cluster} = this.#process
     const {stop} = cluster
-    while (stop.phase === 'announcing' || stop.phase === 'handing-over' || stop.phase === 'leaving') yield
+    const isLeaving = (): boolean => stop.phase === 'leaving' && !cluster.memory.isStranded
+    while (stop.phase === 'announcing' || stop.phase === 'handing-over' || isLeaving()) yield
     if (stop.phase === 'running' || stop.phase === 'refused') return
     if (stop.phase === 'handed-over') yield* this.#until(() => false, REDIRECT_MS)
     this.isClosed = true

@@ -13,6 +13,7 @@ import {compareJournals, compareLogs, unloggedIn} from './checks/compare-disks.t
 import {describeCluster} from './checks/describe-cluster.ts'
 import {Disk} from './world/disk.ts'
 import {Faults} from './faults/faults.ts'
+import {FullMemory} from './world/full-memory.ts'
 import {Invariants} from './checks/invariants.ts'
 import {Network} from './world/network.ts'
 import {Schedule} from './world/schedule.ts'
@@ -70,6 +71,7 @@ const RENEW_MS = 700
 const SETTLE_MS = 2_000
 const HEAL_MS = 20_000
 const LAST_READS_MS = 4_000
+const FULL_POLICIES = ['noeviction', 'volatile-lru', 'allkeys-lru'] as const
 const FIRST_PORT = 7_000
 
 export class Simulation implements SimCluster {
@@ -84,6 +86,7 @@ export class Simulation implements SimCluster {
   readonly invariants: Invariants
   readonly faults: Faults
   readonly versions: Versions
+  readonly memory: FullMemory = new FullMemory(this)
   /** Processes that run, by node number. */
   readonly nodes = new Map<number, SimNode>()
   /** Node ids: a node whose disk was wiped gets another. */
@@ -133,6 +136,7 @@ export class Simulation implements SimCluster {
     const {seconds, clients = 6} = this.options
     this.beginAll()
     this.advance(SETTLE_MS)
+    if (this.options.fullness) this.#fill(this.options.fullness)
     this.workload.start(clients)
     this.faults.start()
     this.versions.start()
@@ -144,6 +148,11 @@ export class Simulation implements SimCluster {
     this.workload.stop()
     this.finish()
     return this.result()
+  }
+
+  #fill(fullness: number): void {
+    this.heal(() => this.unhealed() ?? (this.newestMap()?.isBalancing ? 'the balance is not reached' : null))
+    this.memory.fill(fullness, FULL_POLICIES[this.random.below(FULL_POLICIES.length)]!)
   }
 
   /** What has come of it so far. */
@@ -202,6 +211,7 @@ export class Simulation implements SimCluster {
       clock: new SimClock(this.schedule, 0.995 + random.below(100) / 10_000, random.below(1_000_000)),
     })
     this.nodes.set(i, node)
+    this.memory.configure(node)
     load?.(node.engine)
     this.trace(`${id.slice(0, 4)} starts as ${node.incarnation}`)
     const {replicas, fsync} = this.options
@@ -284,6 +294,7 @@ export class Simulation implements SimCluster {
   advance(ms: number, isOver: () => boolean = () => false): void {
     this.schedule.run(this.schedule.now + ms, () => {
       this.invariants.check()
+      this.memory.check()
       return this.violations.length === 0 && !isOver()
     })
   }

@@ -33,7 +33,14 @@ test.each<[string, rounds: number[][], MapEntry[], master: number]>([
   const locality = new Locality(databases)
   for (const [i, requests] of rounds.entries()) {
     databases.of(3).requests.set(requests)
-    locality.tick({map, selfSlot: 0, now: (i + 1) * LOCALITY_ROUND_MS, propose: (entry) => mustApply(map, entry)})
+    const memory = {reports: {budget: () => null}}
+    locality.tick({
+      map,
+      memory,
+      selfSlot: 0,
+      now: (i + 1) * LOCALITY_ROUND_MS,
+      propose: (entry) => mustApply(map, entry),
+    })
   }
   completeAll(map)
   expect(map.master[BUCKET]).toBe(master)

@@ -30,6 +30,7 @@ const HUNTS: Readonly<Record<string, readonly [faults: string, ...flags: string[
   'split-transaction': ['kill,bounce,one-way'],
   'relative-ttl': ['late,move,kill'],
   'serve-after-handoff': ['move,join', '--keys', '200', '--work', 'register,counter'],
+  'handover-evicts': ['stop,leave', '--nodes', '3', '--seconds', '30'],
   'give-twice': ['kill', '--work', 'queue', '--seconds', '30'],
   'half-transaction': ['move', '--long', '--work', 'transfer', '--keys', '200', '--seconds', '30'],
   'script-twice': ['move', '--long', '--work', 'counter', '--keys', '200', '--seconds', '30'],

@@ -28,6 +28,7 @@ interface Hunt {
   readonly isLong?: boolean
   readonly comparesCopies?: boolean
   readonly log?: LogMode
+  readonly fullness?: number
   /** No disks if not given: what is on them may make good what memory has lost. */
   readonly fsync?: FsyncMode
   /** What must be found, if the faults lead to other findings, too. */
@@ -65,6 +66,7 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
   'drop-record': {start: 2},
   'relative-ttl': {start: 2},
   'serve-after-handoff': {faults: ['move', 'slow'], pace: 10, start: 20},
+  'handover-evicts': {fsync: 'everysec', fullness: 0.85, faults: ['leave'], seconds: 10, finds: /memory: /},
   'lost-is-empty': {faults: ['lose']},
   'skip-agreement': {faults: ['kill'], replicas: 2, finds: /R5/},
   'log-skip-record': {start: 2, log: 'async', finds: /18/},
@@ -100,7 +102,14 @@ const NOT_HUNTED: Readonly<Record<string, string>> = {
 /** What a seed finds; the first line is enough. */
 function hunt(name: string, {start = 1, seconds = 30, finds = /./, ...options}: Hunt): string | null {
   for (let seed = start; seed < start + SEEDS_MAX; seed++) {
-    const {violations} = runSeed(seed, {seconds, fsync: 'no', kinds: KINDS, plants: new Set([name]), ...options})
+    const {violations} = runSeed(seed, {
+      seconds,
+      fsync: 'no',
+      fullness: 0,
+      kinds: KINDS,
+      plants: new Set([name]),
+      ...options,
+    })
     const found = violations.find((violation) => finds.test(violation) && !isVoid(violation))
     if (found === undefined) continue
     if (seed > start) console.log(`${expect.getState().currentTestName}: would be quicker with start: ${seed}`)

@@ -16,6 +16,7 @@ import {history} from './scenarios/history.scenario.ts'
 import {join} from './scenarios/join.scenario.ts'
 import {knownBugs} from './scenarios/known-bugs.scenario.ts'
 import {leave} from './scenarios/leave.scenario.ts'
+import {memory} from './scenarios/memory.scenario.ts'
 import {orders} from './scenarios/orders.scenario.ts'
 import {ownFaults} from './scenarios/own-faults.scenario.ts'
 import {recover} from './scenarios/recover.scenario.ts'
@@ -42,6 +43,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   unsynced,
   'planned stops': stops,
   'heavy buckets': heavy,
+  'full memory': memory,
   'most disks are gone': recover,
   'known bugs of others': knownBugs,
   'faults of our own': ownFaults,
@@ -62,7 +64,7 @@ function chosen(scenarios: readonly Scenario[]): readonly Scenario[] {
 
 for (const [family, scenarios] of Object.entries(FAMILIES)) {
   if (chosen(scenarios).length === 0) continue
-  describe(family, {tags: scenarios === knownBugs || scenarios === stops ? ['ci'] : []}, () => {
+  describe(family, {tags: [knownBugs, stops, memory].includes(scenarios) ? ['ci'] : []}, () => {
     for (const scenario of chosen(scenarios)) {
       const {name, bug} = scenario
       test(bug === undefined ? name : `${name}: ${bug}`, () => run(scenario))
@@ -118,6 +120,7 @@ describe('the scenarios themselves', () => {
     ['any-past', disks],
     ['catch-up-skips', stops],
     ['second-cluster', stops],
+    ['handover-evicts', memory.slice(0, 1)],
   ])('the planted bug %s is found by one of those that should', (plant, scenarios: readonly Scenario[]) => {
     const finder = scenarios.find((scenario) => {
       const options = {...scenario.options, plants: new Set([plant])}

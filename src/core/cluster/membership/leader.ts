@@ -20,6 +20,7 @@ import {NEEDS_PASSWORD} from '../map/password.ts'
 import {entryOf, Recovery, type Kept} from '../recovery/recovery.ts'
 import {Restarts} from './restarts.ts'
 import {wantedVoters} from './voters.ts'
+import type {MemoryReports} from '../memory/memory-reports.ts'
 import type {Stalls} from './stalls.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
@@ -55,6 +56,7 @@ export interface JoinVerdict {
 export interface LeaderContext {
   readonly raft: Raft
   readonly stalls: Stalls
+  readonly memory: Pick<MemoryReports, 'version' | 'budget'>
   readonly selfId: string
   readonly incarnation: string
   map(): ClusterMap
@@ -89,6 +91,8 @@ export class Leader {
   #settledRevision = -1
   /** At this revision it had only drops, which were too early. It looks at every bucket, so it is not asked again with each tick. */
   #earlyRevision = -1
+  /** The version of the memory reports with which a copy did not fit; null: all did. Newer reports are a reason to plan again. */
+  #deniedVersion: number | null = null
 
   /** `now`: when the node became leader, monotonic ms. */
   constructor(context: LeaderContext, now: number) {
@@ -357,12 +361,15 @@ export class Leader {
     const isOpen = this.#plannedIndex > this.#c.appliedIndex() && now - this.#plannedAt < PLAN_RETRY_MS
     if (isOpen) return
     const {revision} = this.#c.map()
+    if ((this.#deniedVersion ?? Infinity) < this.#c.memory.version) this.#settledRevision = -1
     if (!this.isReady(now) || revision === this.#settledRevision) return
     if (revision === this.#earlyRevision && now - this.#plannedAt < PLAN_DROP_AFTER_MS) return
     this.#fresh.note(this.#c.map(), now)
     const map = this.#c.map()
     const [homes, formers] = [this.#orders.standing(map), this.#formers.standing(map)]
-    const entries = plan(map, {moving: PLAN_BUCKETS_MAX, homes, formers, awaited: this.#awaited.buckets})
+    const memory = this.#c.memory.budget()
+    const entries = plan(map, {moving: PLAN_BUCKETS_MAX, homes, formers, awaited: this.#awaited.buckets, memory})
+    this.#deniedVersion = memory?.isDenied ? this.#c.memory.version : null
     if (entries.length === 0) {
       this.#settledRevision = revision
       return

@@ -11,6 +11,7 @@ import {
   MESSAGE_FSYNCED,
   MESSAGE_EVICT,
   MESSAGE_EVICTED,
+  MESSAGE_MEMORY,
   MESSAGE_PROPOSE,
   MESSAGE_PUBLISH,
   MESSAGE_RAFT,
@@ -33,6 +34,7 @@ import type {Journal} from '../../replication/journal.ts'
 import type {DiskSyncs} from '../../replication/disk-syncs.ts'
 import type {Membership} from './membership.ts'
 import type {CatalogDuty} from '../catalog/catalog-duty.ts'
+import type {ClusterMemory} from '../memory/cluster-memory.ts'
 import type {MapEntry} from '../map/entry.ts'
 
 /** The parts of `Cluster` that a link delivers messages to. */
@@ -52,6 +54,7 @@ interface LinkedCluster {
   readonly membership: Membership
   readonly catalogDuty: CatalogDuty
   readonly eviction: SharedEviction
+  readonly memory: ClusterMemory
   propose(entry: MapEntry): void
 }
 
@@ -108,6 +111,7 @@ function loose(cluster: LinkedCluster, link: Link, type: number, body: Buffer): 
     if (entry && raft.role === 'leader') cluster.propose(entry)
   } else if (type === MESSAGE_PUBLISH) relay.receive(body)
   else if (type === MESSAGE_FSYNC || type === MESSAGE_FSYNCED) cluster.syncs.receive(link, type, body)
+  else if (type === MESSAGE_MEMORY) cluster.memory.reports.receive(link, body, now)
   else if (type === MESSAGE_SUBSCRIBERS) relay.roster.receive(link, body)
   else if (type === MESSAGE_AWAITED || type === MESSAGE_APPLIED) cluster.catalogDuty.receive(link, type, body)
   else cluster.membership.receive(link, type, body)

@@ -68,10 +68,12 @@ function giveBack(survey: Survey, orders: Orders, {slot, absence}: Absent): numb
   for (const bucket of parseBuckets(absence.copies)!) {
     if (survey.isServed[bucket] === 0 || map.isInSync(bucket, slot)) continue
     if (map.syncing[bucket] !== slot && survey.usableCopies[bucket]! >= survey.wanted) continue
-    open++
-    if (map.syncing[bucket] !== NO_NODE || orders.has(bucket) || room[slot]! <= 0) continue
+    // It has come back without this copy, or with a lower limit.
+    const lacksMemory = map.syncing[bucket] !== slot && !survey.hasMemory(slot, bucket)
+    if (!lacksMemory || !survey.memory!.isCurrent) open++
+    if (lacksMemory || map.syncing[bucket] !== NO_NODE || orders.has(bucket) || room[slot]! <= 0) continue
     orders.add('assign', slot, bucket)
-    survey.addCopy(slot)
+    survey.addCopy(slot, bucket)
   }
   // Copies first: until it has them all, another failure can lose data.
   if (open > 0) return open

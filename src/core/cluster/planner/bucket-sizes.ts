@@ -35,6 +35,8 @@ export class BucketSizes {
   readonly #walks = new Map<number, Walk>()
   /** Of the last walk that has ended. */
   readonly #largeBytes = new Float64Array(BUCKET_COUNT)
+  /** Keys that each bucket had at its last estimate. */
+  readonly #keys = new Uint32Array(BUCKET_COUNT)
   readonly #walked = new Float64Array(BUCKET_COUNT).fill(-1)
 
   constructor(effects: Effects) {
@@ -57,7 +59,16 @@ export class BucketSizes {
     const smallKeys = Math.max(0, keyspace.bucketCount(bucket) - walk.largeKeys)
     const smallBytes = Math.round((smallKeys * walk.smallBytes) / Math.max(1, walk.smallKeys))
     this.bytes[bucket] = smallBytes + Math.max(walk.largeBytes, this.#largeBytes[bucket]!)
+    this.#keys[bucket] = keyspace.bucketCount(bucket)
     return true
+  }
+
+  /** The last estimate, scaled to the keys that the bucket has now, with its index. Null: there is none, or the bucket was empty then. */
+  presentBytes(bucket: number): number | null {
+    const {keyspace} = this.#effects
+    if (this.#keys[bucket] === 0) return null
+    const scaled = (this.bytes[bucket]! * keyspace.bucketCount(bucket)) / this.#keys[bucket]!
+    return scaled + keyspace.dict.tableBytes(keyspace.table(bucket))
   }
 
   /** Rises with each change and each new master. */

@@ -144,7 +144,7 @@ export function fillUp(survey: Survey, orders: Orders, isUrgent: boolean): void 
     const to = back === NO_NODE ? receiver(survey, bucket, last) : {slot: back, isWorthWaiting: false}
     if (to.slot === NO_NODE || (!isUrgent && to.isWorthWaiting)) continue
     orders.add('assign', to.slot, bucket)
-    survey.addCopy(to.slot)
+    survey.addCopy(to.slot, bucket)
     last = to.slot
   }
 }
@@ -164,7 +164,7 @@ export function spreadOut(survey: Survey, orders: Orders): void {
     const {slot} = receiver(survey, bucket, last)
     if (slot === NO_NODE) continue
     orders.add('assign', slot, bucket)
-    survey.addCopy(slot)
+    survey.addCopy(slot, bucket)
     surplus[shared.reduce((best, other) => (surplus[other]! > surplus[best]! ? other : best))]!--
     last = slot
   }
@@ -212,7 +212,7 @@ function moveCopy(
     // Of two in different zones both may have one more than the smaller number: moved to and fro, it would never rest.
     if (slot !== NO_NODE && surplus[slot]! < 0 && survey.over(from) > survey.over(slot) + 1) {
       orders.add('assign', slot, bucket)
-      survey.addCopy(slot)
+      survey.addCopy(slot, bucket)
       surplus[from]!--
       return slot
     }
@@ -250,7 +250,8 @@ interface Receiver {
 function receiver(survey: Survey, bucket: number, last: number, from = NO_NODE): Receiver {
   const {map, surplus, room, nodes, zones} = survey
   zones?.look(bucket, from)
-  const mayTake = (slot: number): boolean => !map.isInSync(bucket, slot) && (!zones || zones.mayTake(slot))
+  const mayTake = (slot: number): boolean =>
+    !map.isInSync(bucket, slot) && (!zones || zones.mayTake(slot)) && survey.hasMemory(slot, bucket)
   if (last !== NO_NODE && surplus[last]! < 0 && room[last]! > 0 && mayTake(last)) {
     return {slot: last, isWorthWaiting: false}
   }

@@ -35,7 +35,7 @@ export function balanceOverOthers(survey: Survey, orders: Orders): void {
         [gift.to, gift.bucket],
       ] as const) {
         orders.add('assign', to, what)
-        survey.addCopy(to)
+        survey.addCopy(to, what)
       }
       surplus[from]!--
       surplus[between]!--
@@ -59,9 +59,10 @@ function giftsOf(survey: Survey, orders: Orders, takers: readonly number[]): Map
 }
 
 /** The next one that still can be given. */
-function nextGift({surplus, room}: Survey, orders: Orders, list: Gift[]): Gift | undefined {
+function nextGift({surplus, room, hasMemory}: Survey, orders: Orders, list: Gift[]): Gift | undefined {
   for (let gift = list.pop(); gift; gift = list.pop()) {
-    if (!orders.has(gift.bucket) && surplus[gift.to]! < 0 && room[gift.to]! > 0) return gift
+    const {bucket, to} = gift
+    if (!orders.has(bucket) && surplus[to]! < 0 && room[to]! > 0 && hasMemory(to, bucket)) return gift
   }
   return undefined
 }
@@ -81,6 +82,6 @@ function eachCopy(survey: Survey, orders: Orders, visit: (bucket: number, from: 
   }
 }
 
-function mayTake({map, zones}: Survey, bucket: number, slot: number): boolean {
-  return !map.isInSync(bucket, slot) && zones!.mayTake(slot)
+function mayTake({map, zones, hasMemory}: Survey, bucket: number, slot: number): boolean {
+  return !map.isInSync(bucket, slot) && zones!.mayTake(slot) && hasMemory(slot, bucket)
 }

@@ -26,9 +26,12 @@ export class FreshMasters {
 
   /** The entry without the drops that are too early; null if nothing is left of it. */
   without(entry: MapEntry, now: number): MapEntry | null {
+    const isDue = (bucket: number): boolean => now - this.#since[bucket]! >= PLAN_DROP_AFTER_MS
+    if (entry.type === 'out-of-sync')
+      return entry.groups.every(({buckets}) => parseBuckets(buckets)!.every(isDue)) ? entry : null
     if (entry.type !== 'drop') return entry
     const buckets = parseBuckets(entry.buckets) ?? []
-    const due = buckets.filter((bucket) => now - this.#since[bucket]! >= PLAN_DROP_AFTER_MS)
+    const due = buckets.filter(isDue)
     return due.length === 0 ? null : {...entry, buckets: formatBuckets(due)}
   }
 }

@@ -33,7 +33,7 @@ export function placeHeavy(survey: Survey, orders: Orders): void {
     zones?.look(bucket, NO_NODE)
     const isTooClose = zones?.isTooClose === true && survey.isFree(bucket)
     if (survey.usableCopies[bucket]! >= survey.wanted && !isTooClose) continue
-    const takers = takersOf(survey, bucket, NO_NODE)
+    const takers = takersOf(survey, bucket, NO_NODE).filter((slot) => survey.hasMemory(slot, bucket))
     assign(survey, orders, heavy, takers.find((slot) => survey.formers?.get(slot)?.[bucket] === 1) ?? takers[0])
   }
 }
@@ -61,11 +61,15 @@ function bestMove(survey: Survey, orders: Orders): HeavyMove | null {
     const {bucket, weight} = heavy
     if (orders.has(bucket) || !survey.isFree(bucket)) continue
     for (const from of survey.map.copies(bucket)) {
-      const [to] = takersOf(survey, bucket, from)
-      if (to === undefined || from === survey.homeOf(bucket) || total(from) <= LEVEL_RATIO * total(to)) continue
-      const gap = copies[from]! - copies[to]!
-      const gain = weight * (gap - weight)
-      if (gap >= MARGIN * weight && gain > (best?.gain ?? 0)) best = {heavy, to, gain}
+      if (from === survey.homeOf(bucket)) continue
+      for (const to of takersOf(survey, bucket, from)) {
+        const gap = copies[from]! - copies[to]!
+        if (total(from) <= LEVEL_RATIO * total(to) || gap < MARGIN * weight) break
+        if (!survey.hasMemory(to, bucket)) continue
+        const gain = weight * (gap - weight)
+        if (gain > (best?.gain ?? 0)) best = {heavy, to, gain}
+        break
+      }
     }
   }
   return best
@@ -97,6 +101,6 @@ function takersOf({map, nodes, zones, burdens}: Survey, bucket: number, from: nu
 function assign(survey: Survey, orders: Orders, {bucket, weight}: HeavyBucket, to: number | undefined): void {
   if (to === undefined || survey.room[to]! <= 0) return
   orders.add('assign', to, bucket)
-  survey.addCopy(to)
+  survey.addCopy(to, bucket)
   survey.burdens.copies[to]! += weight
 }

@@ -9,6 +9,7 @@
  *             leaving nodes give up their masters, then their copies (which are replaced first); a leaving node that is empty is removed
  *   balance   copies, then masters. Only while the map asks for it, so that what an operator moved by hand stays in place. Buckets that an
  *             operator moves meanwhile are left alone (operator-orders.ts)
+ *   memory    a copy goes only to a node that has room for it (memory-budget.ts). Without room, buckets keep fewer copies (shortage.ts)
  *
  * A bucket whose only copy is on a node that is down is left alone: nothing can be done without its data.
  *
@@ -25,9 +26,11 @@ import {balanceOverOthers} from './detours.ts'
 import {balanceHeavy, placeHeavy} from './heavy-buckets.ts'
 import {balanceMasters, relieveLeaving} from './masters.ts'
 import {Orders} from './orders.ts'
+import {placeLastCopies, releaseLeaving, stretchMemory, type Shortage} from './shortage.ts'
 import {Survey} from './survey.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Formers} from './former-copies.ts'
+import type {MemoryBudget} from './memory-budget.ts'
 import type {MapEntry} from '../map/entry.ts'
 
 export {describeBalance, planMove} from './manual-moves.ts'
@@ -42,28 +45,57 @@ export interface PlanOptions {
   readonly formers?: Formers | null
   /** Buckets whose copy for a node that is down is not to be taken back yet. */
   readonly awaited?: ReadonlySet<number>
+  /** It is spent by the plan. Null: no node has a memory limit. */
+  readonly memory?: MemoryBudget | null
 }
 
 /**
  * The next entries towards the goal; none when it is reached, or while all that can be done is under way. In the moment when nothing is left
  * to do and the map is still balancing: the one entry `balanced`.
  */
-export function plan(map: ClusterMap, {moving, homes = null, formers = null, awaited}: PlanOptions): MapEntry[] {
+export function plan(map: ClusterMap, options: PlanOptions): MapEntry[] {
+  const {survey, orders, returns, shortage} = draft(map, options)
+  const entries = [
+    ...orders.entries(),
+    ...returns,
+    ...releaseLeaving(map, shortage?.buckets ?? []),
+    ...removals(survey),
+  ]
+  // What did not fit may fit when the nodes have reported again.
+  const isOpen = survey.memory !== null && survey.memory.isDenied && !survey.memory.isCurrent
+  if (entries.length > 0 || survey.underWay > 0 || isOpen || !map.isBalancing || hasAbsences(map)) return entries
+  return [{type: 'balanced', revision: map.revision}]
+}
+
+/** The copies that stay missing for lack of memory; null if there are none, or while the planner still has something to try. */
+export function shortageOf(map: ClusterMap, options: PlanOptions): Shortage | null {
+  return draft(map, options).shortage
+}
+
+interface Draft {
+  readonly survey: Survey
+  readonly orders: Orders
+  readonly returns: readonly MapEntry[]
+  readonly shortage: Shortage | null
+}
+
+function draft(map: ClusterMap, options: PlanOptions): Draft {
+  const {moving, homes = null, formers = null, awaited, memory = null} = options
   assert(moving >= 1, 'nothing would ever move')
   const survey = new Survey(map, moving, homes, formers)
+  survey.memory = memory
   const orders = new Orders(map)
   cancelUseless(survey, orders, awaited)
   const returns = planAbsences(survey, orders)
   if (survey.nodes.length > 0) giveOrders(survey, orders)
-  const entries = [...orders.entries(), ...returns, ...removals(survey)]
-  if (entries.length > 0 || survey.underWay > 0 || !map.isBalancing || hasAbsences(map)) return entries
-  return [{type: 'balanced', revision: map.revision}]
+  return {survey, orders, returns, shortage: stretchMemory(survey, orders)}
 }
 
 /** In the order of their importance: the first ones take the room that a node has for what is under way. */
 function giveOrders(survey: Survey, orders: Orders): void {
   shedExtra(survey, orders)
   survey.setGoals()
+  placeLastCopies(survey, orders)
   placeHeavy(survey, orders)
   fillUp(survey, orders, true)
   relieveLeaving(survey, orders)

@@ -15,7 +15,7 @@ export function returner(survey: Survey, bucket: number, from = NO_NODE, hasRoom
     if (buckets[bucket] !== 1 || usable[slot] === 0 || surplus[slot]! >= 0 || map.isInSync(bucket, slot)) continue
     if (hasRoom && room[slot]! <= 0) continue
     zones?.look(bucket, from)
-    if (!zones || zones.mayTake(slot)) return slot
+    if ((!zones || zones.mayTake(slot)) && survey.hasMemory(slot, bucket)) return slot
   }
   return NO_NODE
 }

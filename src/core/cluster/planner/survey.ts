@@ -11,6 +11,7 @@ import {Burdens, handicaps, sum} from './node-weights.ts'
 import {Zones, type Pool} from './zones.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Formers} from './former-copies.ts'
+import type {MemoryBudget} from './memory-budget.ts'
 
 /** Slots are bytes, and NO_NODE is one of them: it may be used as an index, and is nobody. */
 const SLOTS = 256
@@ -69,6 +70,10 @@ export class Survey {
   hasExtra = false
   hasLack = false
   hasLeavingMaster = false
+  /** Null: no node has a memory limit. */
+  memory: MemoryBudget | null = null
+  /** 1: a copy of the bucket was wanted on a node that had no memory for it. */
+  readonly isDenied = new Uint8Array(BUCKET_COUNT)
   #copiesGoal = 0
   #served = 0
   /** What `masters` has beside buckets, of all nodes. */
@@ -198,8 +203,17 @@ export class Survey {
     }
   }
 
+  /** True if the node has the memory for a copy of the bucket. Ask this last: a no counts as a shortage. shortage.ts replaces the rule for its passes. */
+  hasMemory = (slot: number, bucket: number): boolean => {
+    if (!this.memory || this.memory.fits(slot, bucket)) return true
+    this.memory.isDenied = true
+    this.isDenied[bucket] = 1
+    return false
+  }
+
   /** Counts a copy that is being ordered. */
-  addCopy(slot: number): void {
+  addCopy(slot: number, bucket: number): void {
+    this.memory?.take(slot, bucket)
     this.load[slot]!++
     this.surplus[slot]!++
     this.room[slot]!--

@@ -40,6 +40,8 @@ export interface WeigherContext {
 export class Weigher {
   /** No smaller bucket is heavy. Simulated clusters, which hold little, lower it. */
   heavyBytesMin = HEAVY_BUCKET_BYTES_MIN
+  /** Some node has a memory limit, so the sizes of light buckets matter too. */
+  weighsAll = false
   readonly #c: WeigherContext
   #sizes: BucketSizes | null = null
   /** The bucket whose turn it is, and those that this round has weighed. */
@@ -72,10 +74,15 @@ export class Weigher {
     if (weights.length > 0) this.#c.propose({type: 'weights', node: this.#c.selfId, weights})
   }
 
+  /** The estimated size of a bucket of which this node is master; null if it has not been weighed. */
+  bytesOf(bucket: number): number | null {
+    return this.#c.reign[bucket] === 0 ? null : (this.#sizes?.presentBytes(bucket) ?? null)
+  }
+
   #isNeeded(): boolean {
     const {level, weights} = this.#c.map()
     if (level < levelNeeded('weights')) return false
-    return weights.size > 0 || this.#c.effects.keyspace.memory.usedBytes >= this.heavyBytesMin
+    return this.weighsAll || weights.size > 0 || this.#c.effects.keyspace.memory.usedBytes >= this.heavyBytesMin
   }
 
   /** What the map should be told after this round. A proposal that is lost is made again after the next one. */

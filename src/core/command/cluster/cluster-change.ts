@@ -4,9 +4,10 @@
  * map and repeats the command, which is idempotent.
  */
 import {assert} from '../../../base/assert.ts'
-import {BUCKET_COUNT, CLUSTER_CHANGE_BYTES_MAX} from '../../../constants.ts'
+import {BUCKET_COUNT, CLUSTER_CHANGE_BYTES_MAX, MEMORY_NEEDED_SHARE} from '../../../constants.ts'
 import {levelNeeded, parseEntry} from '../../cluster/map/entry.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
+import {moveProblem} from '../../cluster/memory/forecasts.ts'
 import {selfOf, viewOf} from '../../cluster/view.ts'
 import {COPY_STALE} from '../../replication/copy-state.ts'
 import {memberArgument} from './cluster-topology.ts'
@@ -84,6 +85,11 @@ function entryProblem(c: Context, entry: MapEntry): string | null {
     return 'ERR that node has restarted since'
   }
   if (entry.type === 'restore') return staleProblem(c, entry)
+  if (entry.type === 'assign') {
+    // `kv buckets move` has checked the whole move against the lower mark. The margin is for estimates that change meanwhile.
+    const problem = moveProblem(c.engine.cluster!, member.slot, parseBuckets(entry.buckets)!, MEMORY_NEEDED_SHARE)
+    return problem && `ERR ${problem}`
+  }
   return entry.type === 'removed' ? removalProblem(c, member) : null
 }
 

@@ -3,8 +3,9 @@
  * proposed, and proposed again if they are lost. A waiting client gets its reply when the map shows the new master.
  */
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
-import {BUCKET_COUNT, PROPOSAL_RETRY_MS} from '../../../constants.ts'
+import {BUCKET_COUNT, MEMORY_COPY_SHARE, PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
+import {moveProblem} from '../../cluster/memory/forecasts.ts'
 import {planMove} from '../../cluster/planner/planner.ts'
 import {viewOf} from '../../cluster/view.ts'
 import {proposalProblem} from './cluster-change.ts'
@@ -85,11 +86,16 @@ export function dumpbucket(c: Context): void {
   if (map.master[bucket] !== from.slot) return c.fail(elsewhere(map.members[map.master[bucket]!], bucket))
   const problem = proposalProblem(cluster)
   if (problem !== null) return c.fail(problem)
-  const {error} = planMove(map, [bucket], cluster.self.id)
+  const error = whyNotHere(cluster, bucket)
   if (error !== null) return c.fail(`ERR ${error}`)
   wantMove(c.engine, cluster, bucket, cluster.self.id)
   c.engine.waits.add(new Arrival(c.session, cluster, bucket))
   c.verdict = WAITING
+}
+
+function whyNotHere(cluster: Cluster, bucket: number): string | null {
+  const {error} = planMove(cluster.map, [bucket], cluster.self.id)
+  return error ?? moveProblem(cluster, cluster.selfSlot, [bucket], MEMORY_COPY_SHARE)
 }
 
 function elsewhere(master: Member | null | undefined, bucket: number): string {
@@ -155,7 +161,7 @@ class Arrival implements Wait {
     const standing = this.#order.look()
     if (standing === 'done') return (out) => out.ok()
     if (standing === 'void') return (out) => out.error(`ERR bucket ${bucket} goes elsewhere by a newer order`)
-    const {error} = planMove(cluster.map, [bucket], cluster.self.id)
+    const error = whyNotHere(cluster, bucket)
     if (error !== null) return (out) => out.error(`ERR ${error}`)
     if (cluster.now < this.#until) return null
     const seconds = BUCKET_MOVE_TIMEOUT_MS / 1000
@@ -191,6 +197,7 @@ class WantedMoves implements Wait {
     this.#proposedAt = now
     this.#claim()
     for (const [to, buckets] of this.#missing(now)) {
+      if (moveProblem(this.#cluster, this.#cluster.map.member(to)!.slot, buckets, MEMORY_COPY_SHARE) !== null) continue
       for (const entry of planMove(this.#cluster.map, buckets, to).entries) this.#cluster.propose(entry)
     }
     return this.#wanted.size === 0 ? () => undefined : null

@@ -176,7 +176,7 @@ export const CLUSTER_SPEC: CommandSpec = {
       group: 'cluster',
       since: '7.2.4',
       summary:
-        'Describes the cluster as JSON, with PLAN also what a rebalance would do. Internal: for kv cluster status.',
+        'Describes the cluster as JSON, with PLAN also what a rebalance would do, with ROOM what fits the memory limits. Internal: for kv cluster status.',
       args: [{name: 'plan', type: 'pure-token', token: 'PLAN', optional: true}],
     },
     {

@@ -16,6 +16,7 @@ import {portFor} from '../../cluster/route.ts'
 import {viewOf} from '../../cluster/view.ts'
 import {ERR_SYNTAX, WAITING} from '../context.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
+import {room, roomFields} from './cluster-room.ts'
 import {differingUsers} from '../../acl/users-file.ts'
 import type {MemberBalance} from '../../cluster/planner/planner.ts'
 import type {ClusterPort} from '../../ports.ts'
@@ -82,6 +83,7 @@ function stopJson(member: Member): object {
 
 export function state(c: Context): void {
   if (c.argc === 2) return c.out.bulkString(JSON.stringify(describeCluster(c.engine, c.session)))
+  if (c.is(2, 'ROOM')) return room(c)
   if (c.argc !== 3 || !c.is(2, 'PLAN')) return c.fail(ERR_SYNTAX)
   c.engine.waits.add(new Rehearsal(c.session, c.engine))
   c.verdict = WAITING
@@ -121,6 +123,7 @@ export function describeCluster(engine: ClusterPort, asker = {isOfTlsPort: false
     ...activity(map, underReplicated.length > 0),
     ...heavyOf(map),
     ...(lost.length > 0 && cluster && {staleCopies: cluster.bucketRoles.stale.positionsOf(lost)}),
+    ...roomFields(engine),
     logLags: cluster ? memberLags(cluster) : [],
     waiting: {
       copies: cluster?.master.copier.count ?? 0,
@@ -241,6 +244,8 @@ class Rehearsal implements Wait {
   readonly #before: ClusterMap
   readonly #after: ClusterMap
   #rounds = 0
+  /** The last round wanted a copy that did not fit. */
+  #lacksRoom = false
 
   constructor(session: Session, engine: ClusterPort) {
     this.session = session
@@ -255,12 +260,18 @@ class Rehearsal implements Wait {
     const map = this.#after
     if (map.isBalancing && this.#rounds++ < PLAN_ROUNDS_MAX) {
       for (let i = 0; i <= Math.min(map.weights.size, HEAVY_ROUNDS_MAX) && map.isBalancing; i++) {
-        for (const entry of plan(map, {moving: BUCKET_COUNT})) map.apply(entry)
+        const memory = this.#engine.cluster?.memory.reports.budget(map) ?? null
+        const entries = plan(map, {moving: BUCKET_COUNT, memory})
+        this.#lacksRoom = memory?.isDenied ?? false
+        // The planner would wait for new reports.
+        if (entries.length === 0 && this.#lacksRoom) map.isBalancing = false
+        for (const entry of entries) map.apply(entry)
         carryOut(map)
       }
       return null
     }
-    const answer = JSON.stringify({...describeCluster(this.#engine, this.session), plan: difference(this.#before, map)})
+    const planned = {...difference(this.#before, map), ...(this.#lacksRoom && {lacksRoom: true})}
+    const answer = JSON.stringify({...describeCluster(this.#engine, this.session), plan: planned})
     return (out) => out.bulkString(answer)
   }
 }

@@ -68,6 +68,8 @@ export interface RunOptions {
   readonly signal: AbortSignal
   /** Where the cluster's files are: the run ends before the disk is full. */
   readonly folder?: string
+  /** Fills the nodes before the first fault, and says at the end whether they kept their memory limits. */
+  readonly memory?: {fill(): Promise<void>; finish(): Promise<Check>}
   /** What else is looked at at the end, while the cluster still runs, healed and without clients. It may stop nodes. */
   readonly checks?: (workload: Workload) => Promise<readonly Check[]>
   /** Runs after the faults, while clients work. What it returns runs when they have stopped. */
@@ -225,6 +227,9 @@ export class ChaosRun {
       ({kind}, i) => kind === 'register' || kind === 'field' || (kind === 'ledger' && i % 2 === 0),
     )
     await new Promise<void>((resolve) => this.#workload.load(first, resolve))
+    await this.#o.memory
+      ?.fill()
+      .catch((error: Error) => this.#halt.resolve(`the nodes were not filled: ${error.message}`))
   }
 
   async #end(): Promise<void> {
@@ -239,6 +244,7 @@ export class ChaosRun {
     if (checkBackup) this.#note(await checkBackup())
     if (this.#mustPreserve()) return this.#preserve()
     this.#enter('checking')
+    if (this.#o.memory) this.#note(await this.#o.memory.finish())
     this.#note(...(await readBack(ending)))
     // A value may have expired before its client was told of it: its end is noted a whole life after that.
     await new Promise<void>((resolve) => clock.after(this.#workload.expiryNotedMs, resolve))

@@ -82,6 +82,7 @@ export async function runSession(plan: SessionPlan, ui: SessionUi): Promise<Sess
       makeJudge: (told) => (checker = new CheckerClient(told)),
       ...(driver instanceof KvDriver && {
         backUp: (workload) => backUpUnderLoad(driver, options, workload, signals.signal),
+        memory: driver.fullMemory(settings),
         checks: (workload) => checkAftermath(driver, options, workload, signals.signal),
       }),
       about: {

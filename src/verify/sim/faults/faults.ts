@@ -2,8 +2,9 @@
  * Chooses the faults of a simulation. Each seed draws its own rates, and faults overlap. The budget forbids killing a process with the last live copy of a
  * bucket, because that loss would not be kv's fault.
  */
-import {BUCKET_COUNT, LEASE_MS} from '../../../constants.ts'
+import {BUCKET_COUNT, LEASE_MS, MEMORY_COPY_SHARE} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from '../../../core/cluster/map/cluster-map.ts'
+import {moveProblem} from '../../../core/cluster/memory/forecasts.ts'
 import {injectBusy, injectFalseNotices} from './busy.ts'
 import {breakDisk, cutOff, kill, pause, restart, slowDownDisks} from './outages.ts'
 import {Power} from './power.ts'
@@ -379,8 +380,10 @@ export class Faults {
     const to = members[this.#random.below(Math.max(1, members.length))]
     const proposer = sim.running().find(({cluster}) => cluster.isAdmitted)
     if (!map || !to || !proposer) return false
+    const slot = proposer.cluster.map.member(to.id)?.slot ?? NO_NODE
     for (const bucket of sim.workload.buckets) {
       if (this.#random.below(2) === 0) continue
+      if (moveProblem(proposer.cluster, slot, [bucket], MEMORY_COPY_SHARE) !== null) continue
       const buckets = String(bucket)
       if (!map.isInSync(bucket, to.slot)) proposer.cluster.propose({type: 'assign', node: to.id, buckets})
       proposer.cluster.propose({type: 'target', node: to.id, buckets})

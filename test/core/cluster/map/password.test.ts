@@ -46,6 +46,7 @@ test('a process without one is refused, member or not; one that is in already st
       ...{
         raft: raft as unknown as Raft,
         stalls: new Stalls(now),
+        memory: {version: 0, budget: () => null},
         selfId: nodeId(0),
         incarnation: '00000001',
         map: () => map,

@@ -30,6 +30,7 @@ class Office {
     const context = {
       raft: raft as unknown as Raft,
       stalls: this.stalls,
+      memory: {version: 0, budget: () => null},
       selfId: nodeId(0),
       incarnation: incarnation(1),
       map: () => this.map,

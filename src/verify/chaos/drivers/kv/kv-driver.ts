@@ -7,6 +7,7 @@ import {FAULT_KINDS, FAULTS} from '../../faults.ts'
 import {startAgain, untilWell} from '../cluster.ts'
 import {ailmentsOf} from './health.ts'
 import {FaultBook} from '../fault-book.ts'
+import {FullMemory} from './full-memory.ts'
 import {KvCluster} from './kv-cluster.ts'
 import {KV_FAULTS} from './kv-faults.ts'
 import {accessBy, type TlsFiles} from './kv-place.ts'
@@ -17,6 +18,7 @@ import {withCluster, type ClusterLink} from '../../../../cli/connection/cluster-
 import {formatAddress, type Address} from '../../../../base/address.ts'
 import type {Access} from '../../../../client/connection/access.ts'
 import type {CopyHash, Driver, FaultKind, FaultRecord, Place} from '../../driver.ts'
+import type {Settings} from '../../settings.ts'
 import type {KvDriverOptions, KvFaultTools} from './kv-cluster.ts'
 
 const READY_TIMEOUT_MS = 90_000
@@ -73,6 +75,11 @@ export class KvDriver implements Driver {
       () => this.#options.now(),
       READY_TIMEOUT_MS,
     )
+  }
+
+  /** What keeps its nodes nearly full. */
+  fullMemory(settings: Settings): FullMemory {
+    return new FullMemory(this.#cluster, settings)
   }
 
   addresses(): Address[] {

@@ -3,6 +3,8 @@ import {whyNotAway} from '../../budget.ts'
 import {planRestartAfterCheck} from './check-faults.ts'
 import {freeData} from '../cluster.ts'
 import {drawTime, FAULT_MS_MAX, FAULT_MS_MIN, pick} from '../draws.ts'
+import {newestOf, statesOf} from './kv-states.ts'
+import {pause} from '../../deadline.ts'
 import {planMove} from './moves.ts'
 import {isolate, NETWORK_FAULTS} from '../network-faults.ts'
 import {
@@ -23,6 +25,9 @@ import type {FaultPlan} from '../fault-book.ts'
 import type {KvFaultTools} from './kv-cluster.ts'
 import type {KvPlace} from './kv-place.ts'
 import type {ProcessPlace} from '../place.ts'
+
+/** By then other faults may be over, and their nodes back. */
+const LEAVE_AGAIN_MS = 3_000
 
 type KvPlanner = (tools: KvFaultTools) => Promise<FaultPlan | null>
 
@@ -84,10 +89,23 @@ async function planJoin(tools: KvFaultTools): Promise<FaultPlan | null> {
 async function leaveForGood(tools: KvFaultTools, place: ProcessPlace): Promise<void> {
   const {nodeId} = place
   place.beginStop()
-  const code = await orderlyEnd(tools, place)
+  let code = await orderlyEnd(tools, place)
+  while (code === 0 && (await hasStayed(tools, nodeId))) {
+    tools.event(`${place.name} stopped in place, because no node had room for its buckets; it tries again`)
+    await tools.cluster.start(place)
+    await pause(LEAVE_AGAIN_MS)
+    place.beginStop()
+    code = await orderlyEnd(tools, place)
+  }
   place.wipe()
   place.state = 'off'
   if (code !== 0) await tools.cluster.replace(place, nodeId)
+}
+
+/** True if the newest map that any node has still names it as a master. */
+async function hasStayed({cluster}: KvFaultTools, nodeId: string): Promise<boolean> {
+  const newest = newestOf((await statesOf(cluster.places.filter(({state}) => state === 'up'))).values())
+  return newest?.members.some(({id, masters}) => id === nodeId && masters > 0) ?? false
 }
 
 async function planLeave(tools: KvFaultTools): Promise<FaultPlan | null> {

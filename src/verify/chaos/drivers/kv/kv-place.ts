@@ -42,6 +42,8 @@ export class KvPlace extends ProcessPlace {
   load: string | null = null
   /** The `--bootstrap-expect` of its next process. */
   expects: number | null = null
+  /** Of its next process, with `volatile-lru`; 0: none. */
+  maxMemoryBytes = 0
   readonly #kv: KvPlaceOptions
   /** What is wrong with the world of its process. */
   readonly #preload: PreloadControl
@@ -125,6 +127,8 @@ export class KvPlace extends ProcessPlace {
     const founding = role === 'data' && others.length === 0 && fsync !== undefined ? ['--fsync', fsync] : []
     if (this.load !== null) founding.push('--load', this.load)
     if (this.expects !== null) founding.push('--bootstrap-expect', String(this.expects))
+    if (this.maxMemoryBytes > 0)
+      own.push('--max-memory', String(this.maxMemoryBytes), '--max-memory-policy', 'volatile-lru')
     const joining = others.length > 0 ? ['--join', others.map(formatAddress).join(',')] : []
     const ports = ['--host', this.address.host, '--port', String(port), '--peer-port', String(peerPort)]
     if (this.standalone) ports.push('--standalone-port', String(this.standalone.port))

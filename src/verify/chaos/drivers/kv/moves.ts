@@ -39,7 +39,8 @@ async function move(cluster: KvCluster, buckets: readonly number[], to: ProcessP
     const options = {link, buckets, toId: to.nodeId, timeoutMs: MOVE_TIMEOUT_MS, onProgress: () => undefined}
     await moveBuckets({...options, signal: AbortSignal.any([over.signal, cluster.signal])})
   } catch (error) {
-    if (!over.signal.aborted) throw error
+    // A full node refuses the move, as it should.
+    if (!over.signal.aborted && !String(error).includes('has no room')) throw error
   } finally {
     link.close()
   }

@@ -1,0 +1,186 @@
+/**
+ * A node's part in keeping copies within the memory limits. It sends and collects the reports (memory-reports.ts), guards its own limit (snapshot-guard.ts),
+ * and knows which copies are missing for lack of room. For that it runs the planner, so that every node says what the leader does.
+ */
+import {levelOf} from '../../../base/feature-level.ts'
+import {BUCKET_COUNT, PLAN_BUCKETS_MAX} from '../../../constants.ts'
+import {countText} from '../../events/wording.ts'
+import {DESCRIPTOR_BYTES} from '../../keyspace/dict.ts'
+import {LEVEL_MEMORY} from '../../peer/message.ts'
+import {POLICIES} from '../../reclaim/policy.ts'
+import {COPY_NONE} from '../../replication/copy-state.ts'
+import {NO_NODE} from '../map/layout.ts'
+import {shortageOf} from '../planner/planner.ts'
+import {MemoryReports, type MemoryHead} from './memory-reports.ts'
+import {SnapshotGuard} from './snapshot-guard.ts'
+import type {Link} from '../../peer/link.ts'
+import type {Master} from '../../replication/master.ts'
+import type {Replica} from '../../replication/replica.ts'
+import type {ClusterEngine} from '../cluster-host.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+import type {MapEntry} from '../map/entry.ts'
+import type {MemberInfo} from '../map/member.ts'
+import type {MemoryBudget} from '../planner/memory-budget.ts'
+import type {Shortage} from '../planner/shortage.ts'
+
+/** What an empty node uses. */
+const EMPTY_BYTES = BUCKET_COUNT * DESCRIPTOR_BYTES
+/** How often the leader looks whether a shortage has begun. */
+const WATCH_MS = 500
+
+/** The parts of `Cluster` that this needs. */
+interface MemoryCluster {
+  readonly self: MemberInfo
+  readonly map: ClusterMap
+  readonly selfSlot: number
+  readonly now: number
+  readonly master: Master
+  readonly replica: Replica
+  readonly links: {readonly all: readonly Link[]}
+  readonly raft: {readonly role: string; readonly leader: string | null}
+  readonly journal: {readonly isOn: boolean} | null
+  propose(entry: MapEntry): void
+}
+
+export class ClusterMemory {
+  /** Injected bug `handover-evicts`. */
+  isIgnored = false
+  readonly reports: MemoryReports
+  readonly guard: SnapshotGuard
+  readonly #cluster: MemoryCluster
+  readonly #engine: ClusterEngine
+  /** Monotonic ms: since when some bucket has had fewer copies than the members could hold. Null: none has. */
+  #lackSince: number | null = null
+  #lackRevision = -1
+  #known: {readonly stamp: string; readonly budget: MemoryBudget | null; shortage?: Shortage | null} | null = null
+  #watchedAt = Number.NEGATIVE_INFINITY
+  #isAnnounced = false
+
+  constructor(cluster: MemoryCluster, engine: ClusterEngine) {
+    this.#cluster = cluster
+    this.#engine = engine
+    const map = (): ClusterMap => cluster.map
+    this.reports = new MemoryReports({
+      self: cluster.self,
+      map,
+      links: () => cluster.links.all,
+      head: () => this.#head(),
+      bytesOf: (bucket) => this.#bytesOf(bucket),
+      refused: () => this.guard.refused,
+    })
+    this.guard = new SnapshotGuard({
+      selfId: cluster.self.id,
+      keyspace: engine.effects.keyspace,
+      eviction: engine.eviction,
+      replica: cluster.replica,
+      map,
+      selfSlot: () => cluster.selfSlot,
+      now: () => cluster.now,
+      isLeaderOld: () => this.#isLeaderOld,
+      mayOverflow: (bucket) => this.#mayOverflow(bucket),
+      report: () => this.reports.tick(cluster.now, true),
+      propose: (entry) => cluster.propose(entry),
+    })
+  }
+
+  tick(now: number): void {
+    this.guard.tick()
+    if (this.#isOff) return
+    if (this.reports.isActive) this.#watchLack(now)
+    this.reports.tick(now)
+    this.#cluster.master.weigher.weighsAll = this.reports.isActive
+    if (this.#cluster.raft.role === 'leader' && now - this.#watchedAt >= WATCH_MS) this.#announce(now)
+  }
+
+  /** Null: no copy is missing, or some can still be made. */
+  get shortage(): Shortage | null {
+    if (this.#lackSince === null && !this.#cluster.map.members.some((member) => member?.isLeaving)) return null
+    const known = this.#look()
+    if (known.shortage !== undefined) return known.shortage
+    const memory = this.reports.budget()
+    return (known.shortage = memory && shortageOf(this.#cluster.map, {moving: PLAN_BUCKETS_MAX, memory}))
+  }
+
+  /** This node is leaving, and no other node has room for its last copies. */
+  get isStranded(): boolean {
+    return this.shortage?.stranded.includes(this.#cluster.selfSlot) ?? false
+  }
+
+  /** Missing replicas will be made when the wait is over, by evicting. */
+  get willEvict(): boolean {
+    const {isCache, isOverdue} = this.#head()
+    return isCache && !isOverdue
+  }
+
+  /** A simulated node of an older version runs this code too. */
+  get #isOff(): boolean {
+    return this.isIgnored || levelOf(this.#cluster.self.incarnation) < LEVEL_MEMORY
+  }
+
+  get #isLeaderOld(): boolean {
+    const {map, raft} = this.#cluster
+    const leader = map.member(raft.leader ?? '')
+    return leader !== null && levelOf(leader.incarnation) < LEVEL_MEMORY
+  }
+
+  /** What follows from the present map and reports. Its budget is only read. */
+  #look(): {readonly budget: MemoryBudget | null; shortage?: Shortage | null} {
+    const stamp = `${this.#cluster.map.revision} ${this.reports.version}`
+    if (this.#known?.stamp !== stamp) this.#known = {stamp, budget: this.reports.budget()}
+    return this.#known
+  }
+
+  #mayOverflow(bucket: number): boolean {
+    const {map, selfSlot} = this.#cluster
+    // An older leader cannot keep a last copy where it is.
+    if (this.#isOff || (this.#isLeaderOld && !map.copies(bucket).some((slot) => map.isUsable(slot)))) return true
+    return this.#look().budget?.mayOverflow(selfSlot, bucket, map.wantedCopies()) ?? false
+  }
+
+  #head(): MemoryHead {
+    const {eviction, effects} = this.#engine
+    const {map, now, journal} = this.#cluster
+    return {
+      revision: map.revision,
+      limitBytes: eviction.maxBytes,
+      usedBytes: effects.keyspace.memory.usedBytes,
+      isSteady: !effects.keyspace.hasGarbage,
+      isCache: POLICIES[eviction.policy]?.isVolatile === false,
+      hasLog: journal?.isOn ?? false,
+      isOverdue: this.#lackSince !== null && now - this.#lackSince >= this.#engine.maxAwayMs,
+    }
+  }
+
+  /** A bucket that was not weighed here counts with the mean size of this node's keys. */
+  #bytesOf(bucket: number): number | null {
+    const {replica, master, map} = this.#cluster
+    const {keyspace} = this.#engine.effects
+    if (replica.copy[bucket] === COPY_NONE || this.guard.isReceiving(bucket)) return null
+    const keys = keyspace.bucketCount(bucket)
+    if (keys === 0) return 0
+    const guess = (keys * (keyspace.memory.usedBytes - EMPTY_BYTES)) / keyspace.keyCount
+    return master.weigher.bytesOf(bucket) ?? map.weights.get(bucket)?.bytes ?? guess
+  }
+
+  /** Members that are down count, so that the wait runs from the moment at which one fails or stops. */
+  #watchLack(now: number): void {
+    const {map} = this.#cluster
+    if (map.revision === this.#lackRevision) return
+    this.#lackRevision = map.revision
+    const wanted = Math.min(map.replicas + 1, map.members.filter((member) => member && !member.isVoterOnly).length)
+    const isLacking = map.master.some((slot, bucket) => slot !== NO_NODE && map.copyCount(bucket) < wanted)
+    this.#lackSince = isLacking ? (this.#lackSince ?? now) : null
+    if (!isLacking && !map.isBalancing) this.#isAnnounced = false
+  }
+
+  /** Reports a shortage once. It is over when no copy is missing any more. */
+  #announce(now: number): void {
+    this.#watchedAt = now
+    const shortage = this.#isAnnounced ? null : this.shortage
+    if (!shortage) return
+    this.#isAnnounced = true
+    const bucketCount = shortage.buckets.length
+    const text = `No node has room for the missing copies of ${countText(bucketCount, 'bucket')}`
+    this.#engine.events.report({kind: 'memory', cause: 'no-room', text, bucketCount}, LEVEL_MEMORY)
+  }
+}

@@ -1,0 +1,96 @@
+/** Answers operators' questions before they act: would these buckets fit that node, and would the others have room if a node were gone? */
+import {formatAddress} from '../../../base/address.ts'
+import {bucketsWhere} from '../../../base/bucket-ranges.ts'
+import {MEMORY_NEEDED_SHARE} from '../../../constants.ts'
+import {NO_NODE} from '../map/layout.ts'
+import {sum} from '../planner/node-weights.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+import type {MemoryReports} from './memory-reports.ts'
+
+/** What would find no room if a node were gone. The cores of one supervisor go together. */
+export interface LossForecast {
+  readonly nodes: readonly string[]
+  /** Buckets that would have too few copies, and the estimated bytes of those copies. */
+  readonly buckets: number
+  readonly bytes: number
+  /** The fewest copies that one of these buckets would have; 0: a last copy fits nowhere. */
+  readonly copiesMin: number
+}
+
+/** The parts of `Cluster` that a forecast needs. */
+export interface BudgetSource {
+  readonly map: ClusterMap
+  readonly memory: {readonly reports: Pick<MemoryReports, 'budget'>}
+}
+
+/** Why the member at `slot` cannot get copies of these buckets without passing `share` of its limit; null if it can. */
+export function moveProblem(
+  {map, memory}: BudgetSource,
+  slot: number,
+  buckets: readonly number[],
+  share: number,
+): string | null {
+  const wanted = buckets.filter((bucket) => !map.isInSync(bucket, slot) && map.syncing[bucket] !== slot)
+  const budget = wanted.length > 0 ? memory.reports.budget() : null
+  // A node that has not reported yet still guards its own limit.
+  if (!budget || budget.limitBytes[slot] === 0) return null
+  const name = formatAddress(map.members[slot]!)
+  const [bytes, free] = [sum(wanted.map((bucket) => budget.costOf(slot, bucket))), budget.freeBytes(slot, share)]
+  const limit = `${Math.round(100 * share)}% of its memory limit`
+  if (bytes > free)
+    return `${name} has no room: the buckets need about ${mb(bytes)}, and it has ${mb(free)} left below ${limit}`
+  const refused = wanted.find((bucket) => !budget.fits(slot, bucket, share))
+  return refused === undefined
+    ? null
+    : `${name} has no room: it reached its memory limit while it copied bucket ${refused}`
+}
+
+/** One for each node whose copies would not all fit the other nodes. */
+export function forecastLosses({map, memory}: BudgetSource): LossForecast[] {
+  const usable = map.members.flatMap((member) => (member && map.isUsable(member.slot) ? [member] : []))
+  return [...Map.groupBy(usable, ({id, core}) => core?.of ?? id).values()].flatMap((group) => {
+    const others = usable.filter((member) => !group.includes(member)).map(({slot}) => slot)
+    const lack = others.length > 0 && placeElsewhere(map, memory.reports, new Set(group.map(({slot}) => slot)), others)
+    return lack ? [{nodes: group.map(({id}) => id), ...lack}] : []
+  })
+}
+
+/** Places last copies first and large buckets before small ones, each on the node with the most room. Null: all fit. */
+function placeElsewhere(
+  map: ClusterMap,
+  reports: Pick<MemoryReports, 'budget'>,
+  gone: ReadonlySet<number>,
+  others: readonly number[],
+): Omit<LossForecast, 'nodes'> | null {
+  const budget = reports.budget()
+  if (!budget || others.some((slot) => budget.limitBytes[slot] === 0)) return null
+  const wanted = Math.min(map.replicas + 1, others.length)
+  const held = bucketsWhere((bucket) => map.master[bucket] !== NO_NODE && map.copies(bucket).some((at) => gone.has(at)))
+  const lines = held.map((bucket) => {
+    const holders = [...map.copies(bucket), map.syncing[bucket]!].filter((slot) => others.includes(slot))
+    return {bucket, holders, bytes: budget.sizes[bucket]!}
+  })
+  lines.sort((a, b) => b.bytes - a.bytes)
+  const free = (slot: number): number => budget.freeBytes(slot, MEMORY_NEEDED_SHARE)
+  for (let count = 0; count < wanted; count++) {
+    for (const {bucket, holders} of lines) {
+      if (holders.length !== count) continue
+      const takers = others.filter((slot) => !holders.includes(slot) && budget.costOf(slot, bucket) <= free(slot))
+      if (takers.length === 0) continue
+      const taker = takers.reduce((best, slot) => (free(slot) > free(best) ? slot : best))
+      budget.take(taker, bucket)
+      holders.push(taker)
+    }
+  }
+  const lacking = lines.filter(({holders}) => holders.length < wanted)
+  if (lacking.length === 0) return null
+  return {
+    buckets: lacking.length,
+    bytes: Math.round(sum(lacking.map(({bytes, holders}) => bytes * (wanted - holders.length)))),
+    copiesMin: lacking.reduce((least, {holders}) => Math.min(least, holders.length), wanted),
+  }
+}
+
+function mb(bytes: number): string {
+  return `${(bytes / 2 ** 20).toFixed(1)} MB`
+}

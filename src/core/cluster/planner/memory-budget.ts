@@ -1,0 +1,133 @@
+/**
+ * How much each node may still be given, for the planner and for operators' moves. It is built from the nodes' reports (memory/memory-reports.ts).
+ *
+ *   use of a node   what it reported, plus each bucket that the map gives it and that it did not have when it reported
+ *   cost of a copy  the bucket's estimated size; nothing if the node still has an older copy, which its use already includes
+ *
+ * A half-made copy counts twice, and a dropped one until the next report. Both errors are on the safe side, and both end when the cluster is at rest. So only
+ * a budget that `isCurrent` proves that something does not fit.
+ */
+import {BUCKET_COUNT, MEMORY_COPY_SHARE} from '../../../constants.ts'
+import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+
+/** What a node says about its memory. */
+export interface NodeMemory {
+  /** Of the cluster map that it had applied. */
+  readonly revision: number
+  /** 0: none. */
+  readonly limitBytes: number
+  readonly usedBytes: number
+  /** False while `usedBytes` is about to change without any request: dropped copies are being freed. */
+  readonly isSteady: boolean
+  /** Its policy is one of `allkeys-*`. */
+  readonly isCache: boolean
+  /** It keeps its copies on disk. */
+  readonly hasLog: boolean
+  /** It has seen replicas missing for the whole wait. */
+  readonly isOverdue: boolean
+  /** Estimated bytes of each bucket of which it has a complete or an older copy. */
+  readonly held: ReadonlyMap<number, number>
+  /** Buckets whose snapshots it has abandoned lately. */
+  readonly refused: ReadonlySet<number>
+}
+
+/** By slot. `silent`: the node's version sends no reports. Undefined: its first report has not come yet. */
+export type MemoryBySlot = readonly (NodeMemory | 'silent' | undefined)[]
+
+export class MemoryBudget {
+  /** Estimated bytes of each bucket. */
+  readonly sizes = new Float64Array(BUCKET_COUNT)
+  /** By slot. Infinity: no limit. */
+  readonly limitBytes = new Float64Array(NO_NODE + 1)
+  readonly usedBytes = new Float64Array(NO_NODE + 1)
+  /** Every usable node has reported since the map last changed. */
+  readonly isCurrent: boolean
+  /** The planner wanted to make a copy that did not fit. */
+  isDenied = false
+  readonly #map: ClusterMap
+  readonly #reports: readonly (NodeMemory | undefined)[]
+  readonly #isCache: readonly boolean[]
+  readonly #isOverdue: boolean
+
+  /** A silent node is assumed to be set up like the node with the largest limit, since the manual asks for equal nodes. */
+  constructor(map: ClusterMap, nodes: MemoryBySlot) {
+    this.#map = map
+    this.#reports = nodes.map((node) => (node === 'silent' ? undefined : node))
+    const known = this.#reports.filter((report, slot) => report && !map.members[slot]!.isVoterOnly) as NodeMemory[]
+    const limitOf = (report: NodeMemory | undefined): number => report?.limitBytes || Infinity
+    const model = known.toSorted((a, b) => limitOf(a) - limitOf(b) || 0).at(-1)
+    const alike = nodes.map((node) => (node === 'silent' ? model : node))
+    this.#isCache = alike.map((report) => report?.isCache ?? false)
+    this.#isOverdue = this.#reports.some((report, slot) => report?.isOverdue && !map.members[slot]!.isDown)
+    for (const [slot, node] of nodes.entries()) {
+      this.limitBytes[slot] = node === undefined ? 0 : limitOf(alike[slot])
+      this.usedBytes[slot] = this.#reports[slot]?.usedBytes ?? 0
+    }
+    this.isCurrent = nodes.every(
+      (node, slot) => node === 'silent' || !map.isUsable(slot) || (node?.revision === map.revision && node.isSteady),
+    )
+    this.#estimateSizes()
+    this.#reserve()
+  }
+
+  costOf(slot: number, bucket: number): number {
+    return this.#reports[slot]?.held.has(bucket) ? 0 : this.sizes[bucket]!
+  }
+
+  /** Until the node is at this share of its limit; 0 if it is above. */
+  freeBytes(slot: number, share = MEMORY_COPY_SHARE): number {
+    return Math.max(0, share * this.limitBytes[slot]! - this.usedBytes[slot]!)
+  }
+
+  fits(slot: number, bucket: number, share = MEMORY_COPY_SHARE): boolean {
+    if (this.limitBytes[slot] === 0 || this.#reports[slot]?.refused.has(bucket)) return false
+    return this.costOf(slot, bucket) <= this.freeBytes(slot, share)
+  }
+
+  /** Counts a copy that is being ordered. */
+  take(slot: number, bucket: number): void {
+    this.usedBytes[slot]! += this.costOf(slot, bucket)
+  }
+
+  /**
+   * The two cases in which a copy is made although it does not fit. A cache is always full, and would never get a missing replica back. And a leaving node
+   * without a log would take the whole bucket with it.
+   */
+  mayOverflow(slot: number, bucket: number, wanted: number): boolean {
+    const map = this.#map
+    const master = map.master[bucket]!
+    const isCache = this.#isCache[slot] === true && this.#isCache[master] === true
+    if (this.#isOverdue && isCache && map.copyCount(bucket) < wanted) return true
+    return map.copies(bucket).every((copy) => map.members[copy]!.isLeaving && !this.#reports[copy]?.hasLog)
+  }
+
+  /** Only a master weighs its buckets, so its word counts first. A bucket that only silent nodes have counts as an average one. */
+  #estimateSizes(): void {
+    const {inSync, weights} = this.#map
+    const unknown: number[] = []
+    let [count, total] = [0, 0]
+    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
+      const start = bucket * COPIES_MAX
+      if (inSync[start] === NO_NODE) continue
+      let bytes: number | undefined
+      for (let i = start; bytes === undefined && i < start + COPIES_MAX && inSync[i] !== NO_NODE; i++)
+        bytes = this.#reports[inSync[i]!]?.held.get(bucket)
+      this.sizes[bucket] = bytes ?? weights.get(bucket)?.bytes ?? 0
+      if (weights.has(bucket)) continue
+      if (bytes === undefined) unknown.push(bucket)
+      else [count, total] = [count + 1, total + bytes]
+    }
+    for (const bucket of unknown) this.sizes[bucket] = total / Math.max(1, count)
+  }
+
+  #reserve(): void {
+    const {inSync, syncing} = this.#map
+    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
+      if (this.sizes[bucket] === 0) continue
+      const start = bucket * COPIES_MAX
+      for (let i = start; i < start + COPIES_MAX && inSync[i] !== NO_NODE; i++) this.take(inSync[i]!, bucket)
+      if (syncing[bucket] !== NO_NODE) this.take(syncing[bucket]!, bucket)
+    }
+  }
+}

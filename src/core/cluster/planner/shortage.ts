@@ -1,0 +1,88 @@
+/**
+ * The planner's orders when memory is short. Ordinary copying fills a node up to MEMORY_COPY_SHARE of its limit. When that has come to rest and copies are still
+ * missing, the planner goes on in this order:
+ *
+ *   1  it fills nodes up to MEMORY_NEEDED_SHARE: for last copies of leaving nodes, and for replicas if all missing ones then fit
+ *   2  it makes the copies that may overflow a node (`MemoryBudget.mayOverflow`)
+ *   3  it takes the replicas of leaving nodes away without replacing them
+ *
+ * A leaving node whose last copies fit nowhere keeps them, and stays a member.
+ */
+import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
+import {MEMORY_NEEDED_SHARE} from '../../../constants.ts'
+import {NO_NODE} from '../map/layout.ts'
+import {fillUp} from './copies.ts'
+import {placeHeavy} from './heavy-buckets.ts'
+import {sum} from './node-weights.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+import type {MapEntry} from '../map/entry.ts'
+import type {Orders} from './orders.ts'
+import type {Survey} from './survey.ts'
+
+/** Copies that stay missing because no node has room for them. */
+export interface Shortage {
+  readonly buckets: readonly number[]
+  /** Of all missing copies, estimated. */
+  readonly bytes: number
+  /** Slots of leaving nodes that are masters of buckets which no other node has or can take. */
+  readonly stranded: readonly number[]
+}
+
+/** Last copies get the room before any replica does. */
+export function placeLastCopies(survey: Survey, orders: Orders): void {
+  if (!survey.memory || !survey.hasLeavingMaster) return
+  const {hasMemory} = survey
+  survey.hasMemory = (slot, bucket) => survey.usableCopies[bucket] === 0 && hasMemory(slot, bucket)
+  placeMissing(survey, orders)
+  survey.hasMemory = hasMemory
+}
+
+/** Steps 1 and 2, after all ordinary orders. Returns what is still missing if nothing more can be done, else null. */
+export function stretchMemory(survey: Survey, orders: Orders): Shortage | null {
+  const {memory, usableCopies, wanted, nodes} = survey
+  if (!memory?.isDenied || !memory.isCurrent || survey.copiesUnderWay > 0 || orders.hasAny('assign')) return null
+  const lacking = bucketsWhere((bucket) => survey.isDenied[bucket] === 1 && usableCopies[bucket]! < wanted)
+  if (lacking.length === 0) return null
+  const bytes = sum(lacking.map((bucket) => memory.sizes[bucket]! * (wanted - usableCopies[bucket]!)))
+  const doAllFit = bytes <= sum(nodes.map((slot) => memory.freeBytes(slot, MEMORY_NEEDED_SHARE)))
+  const isLacking = new Set(lacking)
+  const steps: readonly Survey['hasMemory'][] = [
+    (slot, bucket) => (doAllFit || usableCopies[bucket] === 0) && memory.fits(slot, bucket, MEMORY_NEEDED_SHARE),
+    (slot, bucket) => memory.mayOverflow(slot, bucket, wanted),
+  ]
+  for (const hasMemory of steps) {
+    survey.hasMemory = (slot, bucket) => isLacking.has(bucket) && hasMemory(slot, bucket)
+    placeLastCopies(survey, orders)
+    placeMissing(survey, orders)
+    if (orders.hasAny('assign')) return null
+  }
+  // A node that is busy with handovers could not be asked.
+  if (survey.underWay > 0 || orders.hasAny('target')) return null
+  const masters = lacking.filter((bucket) => usableCopies[bucket] === 0).map((bucket) => survey.map.master[bucket]!)
+  return {buckets: lacking, bytes, stranded: [...new Set(masters)]}
+}
+
+function placeMissing(survey: Survey, orders: Orders): void {
+  placeHeavy(survey, orders)
+  fillUp(survey, orders, true)
+  fillUp(survey, orders, false)
+}
+
+/**
+ * Step 3. The map refuses a `drop` that leaves too few copies, so these are `out-of-sync` entries in the name of the master. Nodes of all versions know
+ * them, and they are void once the bucket has another master.
+ */
+export function releaseLeaving(map: ClusterMap, buckets: readonly number[]): MapEntry[] {
+  const isUsable = map.members.map((_, slot) => map.isUsable(slot))
+  const led = buckets.filter((bucket) => isUsable[map.master[bucket]!] && map.target[bucket] === NO_NODE)
+  const leaving = map.members.filter((member) => member?.isLeaving && !isUsable[member.slot])
+  return leaving.flatMap((member) => {
+    const held = led.filter((bucket) => map.isInSync(bucket, member!.slot))
+    return [...Map.groupBy(held, (bucket) => map.master[bucket]!)].map(([slot, own]): MapEntry => {
+      const {id: from, incarnation} = map.members[slot]!
+      const byEpoch = [...Map.groupBy(own, (bucket) => map.epoch[bucket]!)]
+      const groups = byEpoch.map(([epoch, list]) => ({epoch, buckets: formatBuckets(list)}))
+      return {type: 'out-of-sync', from, incarnation, groups, remove: member!.id}
+    })
+  })
+}
