@@ -97,9 +97,9 @@ export class Leader {
     this.#countRounds()
     if (reply.type === 'appendReply' && !reply.ok) {
       const candidate = this.#log.lastWithTermUpTo(reply.hintIndex, reply.hintTerm)
-      if (!peer.rejected(reply.index, candidate)) return
+      if (!peer.rejected(reply.index, candidate, reply.round)) return
     } else {
-      peer.accepted(Math.min(reply.index, this.#log.lastIndex))
+      peer.accepted(Math.min(reply.index, this.#log.lastIndex), this.#rounds.latest)
     }
     this.#replicate(from, peer, now, false)
     if (peer.leavesAt !== null && peer.commitTold >= peer.leavesAt) this.#peers.delete(from)

@@ -20,6 +20,8 @@ export class Progress {
   #next: number
   #heardAt: number
   #round = 0
+  /** The newest round that had begun when `match` last rose. */
+  #matchRound = 0
   #flight: Flight | null = null
   /** The commit index that the peer was last told, as far as it could use it. */
   commitTold = 0
@@ -70,15 +72,20 @@ export class Progress {
     return this.#flight !== null && (now < this.#flight.resendAt || this.#heardAt <= this.#flight.sentAt)
   }
 
-  /** Equal and durable up to here. */
-  accepted(index: number): void {
+  /** Equal and durable up to here. `latestRound`: the newest round that has begun. */
+  accepted(index: number, latestRound = 0): void {
+    if (index > this.#match) this.#matchRound = latestRound
     this.#match = Math.max(this.#match, index)
     this.#next = Math.max(this.#next, this.#match + 1)
     if (this.#flight !== null && this.#flight.upTo <= this.#match) this.#flight = null
   }
 
-  /** No match at `index`; `candidate` is the last that may. False if this is old news, for answers may be reordered. */
-  rejected(index: number, candidate: number): boolean {
+  /**
+   * No match at `index`; `candidate` is the last that may. False if this is old news, for answers may be reordered. A refusal of a `round` that began after the
+   * match was known is not old: the peer has lost entries, because it runs on an older copy of its data dir. The search then starts again.
+   */
+  rejected(index: number, candidate: number, round = 0): boolean {
+    if (index <= this.#match && round > this.#matchRound) [this.#match, this.#next] = [0, index + 1]
     if (index <= this.#match || index !== this.#next - 1) return false
     this.#next = Math.max(this.#match, Math.min(candidate, index - 1)) + 1
     this.#flight = null

@@ -62,3 +62,10 @@ test('rounds give the start of the newest one that was answered', () => {
   rounds.answered(1)
   expect(rounds.quorumAt).toBe(20)
 })
+
+test('a peer that has lost entries gets them again, but a late refusal changes nothing', () => {
+  const peer = new Progress(1, 0)
+  peer.accepted(30, 7)
+  expect([peer.rejected(30, 12, 7), peer.match]).toEqual([false, 30])
+  expect([peer.rejected(30, 12, 8), peer.match, peer.next]).toEqual([true, 0, 13])
+})
