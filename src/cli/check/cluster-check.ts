@@ -5,6 +5,7 @@
 import {Connection} from '../../client/connection/connection.ts'
 import {isError, replyText} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
+import {absenceProblems} from './absence-check.ts'
 import {clockProblems, readClock, type Clocked} from './clock-check.ts'
 import {countOf, isAlone, memberById, memberName, parseState, shortId} from '../cluster/cluster-state.ts'
 import {contactProblems} from './contact-check.ts'
@@ -36,6 +37,7 @@ export function problemsOf(state: ClusterState, asked: Asked): Problem[] {
     ...migrationProblems(state, asked),
     ...restoreProblems(state, asked),
     ...bucketProblems(state, asked),
+    ...absenceProblems(state, asked),
     ...memberProblems(state, asked),
     ...redundancyProblems(state, asked),
     ...zoneProblems(state, asked),
@@ -53,7 +55,7 @@ function lostProblem({lost, members}: ClusterState, nodeFlag: string): Problem {
   const load = (file: string): string =>
     `kv node start --port 0 --join ${shellAddress(alive)} --load ${file} --accept-loss`
   if (!log) {
-    const text = `${what} A backup or savefile that has them brings them back, with \`${load('FILE')}\`. Otherwise they can only start empty.`
+    const text = `${what} A backup or savefile that has them brings them back, with \`${load('FILE')}\`. \`kv buckets use-stale\` looks for older copies on the nodes. Otherwise they can only start empty.`
     return {...problem, text, command: `kv buckets accept-loss ${lost}${nodeFlag}`}
   }
   const text = `${what} The data log of ${memberName(log)} has them: start one more node with its folder (here ./log) or a copy of it.`
@@ -67,12 +69,16 @@ function copiesProblem(state: ClusterState, nodeFlag: string): Problem {
   const few = wantedCopies === 2 ? 'one copy' : `fewer than ${wantedCopies} copies`
   const what = `${bucketText(underReplicated)} ${isOne ? 'has' : 'have'} ${few}`
   const problem = {kind: 'under-replicated', severity: 'risk', buckets: underReplicated} as const
+  if (state.members.some(({isAway}) => isAway) && !noRoom) {
+    const text = `${capital(what)} while a node is away. Do not stop another node now.`
+    return {...problem, text, command: `kv cluster check --wait${nodeFlag}`}
+  }
   if (noRoom) {
     const later = noRoom.willEvict ? ' Otherwise the nodes evict keys for them when the wait for a node is over.' : ''
     const text = `${capital(what)}, because no node has the memory for about ${formatBytes(noRoom.bytes)} of replicas. Start a stopped node, add one, delete keys, or raise the limit.${later}`
     return {...problem, text, command: `kv config set maxmemory SIZE${nodeFlag}`}
   }
-  if (!isBalancing && moves.length === 0) {
+  if (!isBalancing && moves.length === 0 && !state.members.some(({isReturning}) => isReturning)) {
     return {
       ...problem,
       text: `${capital(what)}, and no replica is being created.`,
@@ -99,7 +105,10 @@ function bucketProblems(state: ClusterState, {nodeFlag}: Asked): Problem[] {
       severity: 'outage',
       text: `The only copy of ${bucketText(down)} is on nodes that are down: ${names}. They are not served until those nodes return. If they never do, the data is lost.`,
       buckets: down,
-      command: `kv node remove ${shortId(owners[0]?.id ?? '')}${nodeFlag}`,
+      // A node that has stopped on purpose has its data, and removing it would lose that.
+      command: owners.every(({isAway}) => isAway)
+        ? `kv cluster check --wait${nodeFlag}`
+        : `kv node remove ${shortId(owners.find(({isAway}) => !isAway)!.id)}${nodeFlag}`,
     })
   }
   if (underReplicated !== '') problems.push(copiesProblem(state, nodeFlag))
@@ -109,6 +118,7 @@ function bucketProblems(state: ClusterState, {nodeFlag}: Asked): Problem[] {
 function memberProblems(state: ClusterState, {nodeFlag}: Asked): Problem[] {
   const problems: Problem[] = []
   for (const member of state.members) {
+    if (member.isAway) continue
     if (member.isDown && member.masters === 0) {
       problems.push({
         kind: 'node-down',
@@ -136,7 +146,7 @@ function memberProblems(state: ClusterState, {nodeFlag}: Asked): Problem[] {
 }
 
 function redundancyProblems(state: ClusterState, {address}: Asked): Problem[] {
-  const usable = state.members.filter(({isDown, isLeaving, isVoterOnly}) => !isDown && !isLeaving && !isVoterOnly)
+  const usable = state.members.filter((one) => (!one.isDown || one.isAway) && !one.isLeaving && !one.isVoterOnly)
   const wanted = state.replicas + 1
   if (usable.length >= wanted) return []
   const nodes = usable.length === 1 ? 'is 1 node' : `are ${usable.length} nodes`
