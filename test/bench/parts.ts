@@ -190,6 +190,11 @@ export const PARTS: Readonly<Record<string, Part>> = {
     flags: ['quick', 'keys'],
     load: async () => (await import('./return.ts')).runReturn,
   },
+  'rolling-restart': {
+    about: 'time, bytes and losses of a rolling restart of three nearly full nodes under writes',
+    flags: ['quick', 'size', 'before'],
+    load: async () => (await import('./rolling-restart.ts')).runRollingRestart,
+  },
   backup: {
     about: 'time, size and longest pause of a backup, and the time of its restore',
     flags: ['size'],
