@@ -9,22 +9,18 @@ import {Engine} from '../../core/engine.ts'
 import {Session} from '../../core/session.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {decode} from './world/wire.ts'
+import {openLogs} from './sim-logs.ts'
 import {SimShutdown} from './sim-shutdown.ts'
 import {lowerThresholds} from './thresholds.ts'
 import type {ClusterEvent, ClusterHost} from '../../core/cluster/cluster-host.ts'
-import type {FsyncMode} from '../../base/fsync-mode.ts'
-import type {JournalOptions} from '../../core/cluster/cluster-host.ts'
 import type {RaftWrite} from '../../core/consensus/types.ts'
 import type {Host} from '../../core/host.ts'
 import type {Barrier} from '../../core/replication/gate.ts'
-import type {LogPositions} from '../../record/log-position.ts'
 import type {Endpoint} from './world/network.ts'
 import type {SimJournal} from './world/sim-journal.ts'
-import type {SimLog} from './world/sim-log.ts'
 import type {SimNodeOptions} from './sim-node-options.ts'
 import type {Request} from '../../resp/request.ts'
 import type {MemberInfo} from '../../core/cluster/map/member.ts'
-import type {LogSink} from '../../record/log-entry.ts'
 
 const TICK_MS = 25
 /** How long a node that comes back to a cluster turns clients away until it is let in. */
@@ -97,10 +93,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
       ...((log ?? journal) && {hasDataDir: true}),
     }
     const common = {self, seed: random.next32(), now: this.#clock(), state, plants}
-    const disks = {
-      ...(log && {log: this.#openLog(log.disk)}),
-      ...(journal && {journal: this.#openJournal(journal.disk, journal.mode)}),
-    }
+    const disks = openLogs(this, options, () => this.#clock())
     this.cluster = new Cluster(this.engine, {...common, ...disks}, this)
     this.engine.cluster = this.cluster
     this.stopping = new SimShutdown(this, options.schedule)
@@ -109,28 +102,6 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     options.network.add(this)
     options.schedule.after(CLOSED_MS, () => (this.#isOpen = true))
     this.#planTick()
-  }
-
-  #openJournal(disk: SimJournal, mode: FsyncMode): JournalOptions {
-    const whole = disk.load(this.engine.effects, this.#o.plants.has('unfinished-image-counts'))
-    const sink = disk.open({
-      life: this.incarnation,
-      mode,
-      countsFailed: this.#o.plants.has('failed-sync-counts'),
-      delay: () => this.#o.disk.delay * (0.5 + this.#o.random.next32() / 2 ** 32),
-      durable: (mark) => this.#enter(() => this.cluster.logged(mark, this.#clock())),
-      failed: () => this.#enter(() => this.cluster.disk!.fail('It fails', this.#clock())),
-      works: (reopen) => this.#enter(() => this.cluster.disk!.resume(reopen())),
-    })
-    return {sink, whole, lives: [...disk.lives]}
-  }
-
-  #openLog(disk: SimLog): {sink: LogSink; positions: LogPositions} {
-    const durable = (mark: number): void => this.#enter(() => this.cluster.logged(mark, this.#clock()))
-    return {
-      sink: disk.open(() => this.#o.disk.delay * (0.5 + this.#o.random.next32() / 2 ** 32), durable),
-      positions: disk.positions,
-    }
   }
 
   /** Where it keeps what it holds; null: nowhere. */

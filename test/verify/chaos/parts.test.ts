@@ -17,7 +17,7 @@ import {KvError} from '../../../src/errors.ts'
 import {keyBucket} from '../../../src/base/crc16.ts'
 import type {FaultRecord} from '../../../src/verify/chaos/driver.ts'
 import type {RunRecord} from '../../../src/verify/chaos/run-record.ts'
-import type {Status} from '../../../src/verify/chaos/run/run.ts'
+import type {Status} from '../../../src/verify/chaos/run/status.ts'
 import type {Outcome} from '../../../src/verify/workload/types.ts'
 
 const PLAIN = new Chalk({level: 0})

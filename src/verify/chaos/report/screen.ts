@@ -6,7 +6,7 @@ import {operationCount} from '../../checker/totals.ts'
 import {isRichTerminal} from '../../../cli/output/style.ts'
 import {counted, formatCount} from '../../../cli/input/units.ts'
 import type {FaultRecord, Place} from '../driver.ts'
-import type {Status} from '../run/run.ts'
+import type {Status} from '../run/status.ts'
 
 const RICH_INTERVAL_MS = 1_000
 const PLAIN_INTERVAL_MS = 10_000

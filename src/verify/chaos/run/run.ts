@@ -26,10 +26,11 @@ import {judgeRun} from './verdict.ts'
 import type {CheckerTotals, Finding} from '../../checker/history.ts'
 import type {Address} from '../../../base/address.ts'
 import type {Clock} from '../../workload/types.ts'
-import {workAddresses, type Driver, type FaultRecord, type Place} from '../driver.ts'
+import {workAddresses, type Driver} from '../driver.ts'
 import type {Events} from '../events.ts'
 import type {Judge, JudgeEvents} from '../clients/judge.ts'
-import type {Check, RunRecord, Sample} from '../run-record.ts'
+import type {Check, RunRecord} from '../run-record.ts'
+import type {Phase, Status} from './status.ts'
 import {shown, type Settings} from '../settings.ts'
 import {StandaloneWatch} from '../clients/standalone-watch.ts'
 import {BACKUP_NODE, CHAOS_DISK_FREE_BYTES_MIN, CHAOS_HEAL_TIMEOUT_MS, CHAOS_STEP_TIMEOUT_MS} from '../limits.ts'
@@ -55,8 +56,6 @@ const CLOSE_MS = 50
 const STUBBORN_ONE_IN = 4
 const INTERRUPTED = 'it was interrupted, so not all was checked'
 
-export type Phase = 'starting' | 'loading' | 'running' | 'healing' | 'checking' | 'over'
-
 export interface RunOptions {
   readonly driver: Driver
   /** Starts the checker; called once. */
@@ -77,20 +76,6 @@ export interface RunOptions {
   /** How long a step may take; for tests. */
   readonly patienceMs?: number
   readonly about: Pick<RunRecord, 'kvVersion' | 'machine' | 'command' | 'startedAt'>
-}
-
-export interface Status {
-  readonly phase: Phase
-  readonly nowMs: number
-  /** Since clients began to work, and how long they are to. */
-  readonly workedMs: number
-  readonly durationMs: number
-  readonly places: readonly Place[]
-  readonly faults: readonly FaultRecord[]
-  readonly last: Sample | undefined
-  readonly totals: CheckerTotals
-  readonly backlog: number
-  readonly memoryMb: number
 }
 
 export class ChaosRun {
