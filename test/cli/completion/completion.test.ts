@@ -73,7 +73,7 @@ printf '%s\\n' "\${COMPREPLY[@]}"`
 test('bash completes commands of both levels', async () => {
   expect(await offered(['kv', ''])).toEqual(expect.arrayContaining(['buckets', 'exec', 'node', 'help', '--version']))
   expect(await offered(['kv', 'bu'])).toEqual(['buckets'])
-  expect(await offered(['kv', 'buckets', ''])).toEqual(['accept-loss', 'list', 'move', 'rebalance', 'top'])
+  expect(await offered(['kv', 'buckets', ''])).toEqual(['accept-loss', 'list', 'move', 'rebalance', 'top', 'use-stale'])
   expect(await offered(['kv', 'help', 'node', 'st'])).toEqual(['start', 'stop'])
   expect(await offered(['kv', 'nonsense', ''])).toEqual([])
 })
@@ -141,7 +141,7 @@ async function fishOffers(line: string, env: Readonly<Record<string, string>> = 
 
 test('fish completes commands, flags, values that are fixed, and files', async () => {
   expect(await fishOffers('kv bu')).toEqual(['buckets'])
-  expect(await fishOffers('kv buckets ')).toEqual(['accept-loss', 'list', 'move', 'rebalance', 'top'])
+  expect(await fishOffers('kv buckets ')).toEqual(['accept-loss', 'list', 'move', 'rebalance', 'top', 'use-stale'])
   expect(await fishOffers('kv help node st')).toEqual(['start', 'stop'])
   expect(await fishOffers('kv buckets top --b')).toEqual(['--by'])
   expect((await fishOffers('kv buckets top --by ')).sort()).toEqual(['bytes', 'keys', 'ops'])

@@ -22,9 +22,10 @@ interface Behaviour {
 }
 
 async function node({keys = 0, saveFile, others, isVoterOnly, shutdown, isStuck}: Behaviour): Promise<ScriptedServer> {
-  server = await startScriptedServer(([name]) => {
+  server = await startScriptedServer(([name, ...rest]) => {
     if (name === 'INFO') return bulk(`# Keyspace\r\n${keys === 0 ? '' : `db0:keys=${keys},expires=0\r\n`}`)
     if (name === 'CONFIG') return saveFile === undefined ? '%0\r\n' : `%1\r\n+save-file\r\n+${saveFile}\r\n`
+    if (name === 'CLUSTER' && rest[1] === 'ROOM') return bulk('{"losses":[],"minReplicas":0}')
     if (name === 'CLUSTER') return others ? bulk(stateWith(others, isVoterOnly)) : '-ERR unknown command\r\n'
     if (name !== 'SHUTDOWN') return undefined
     if (shutdown === undefined && !isStuck) setTimeout(() => void server?.stop(), 50)
@@ -123,6 +124,9 @@ describe('kv node stop', () => {
       stopped: true,
       keys: 2,
       heirs: 0,
+      outcome: 'in-place',
+      note: null,
+      lacksRoom: false,
       saveFile: null,
       elapsedMs: expect.any(Number) as number,
     })

@@ -1,4 +1,4 @@
-/** Three `kv node start` processes with data dirs and the same `--bootstrap-expect 3` line, as the deployment files run them. */
+/** Three `kv node start` processes with data dirs and the same `--bootstrap-expect 3` line, as the deployment files run them on three machines. */
 import {rmSync} from 'node:fs'
 import {expect, onTestFinished} from 'vitest'
 import {kv, startKv} from '../../cli/kv-command.ts'
@@ -43,7 +43,7 @@ export class Trio {
   }
 
   start(i: number): void {
-    const own = ['--port', String(this.ports[i]), '--data-dir', this.dir(i)]
+    const own = ['--port', String(this.ports[i]), '--data-dir', this.dir(i), '--zone', `machine-${i}`]
     const common = ['--bootstrap-expect', '3', '--join', this.ports.map((port) => `127.0.0.1:${port}`).join()]
     this.#children.set(i, startKv(['node', 'start', ...own, ...common, ...this.#flags]))
   }
