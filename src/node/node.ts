@@ -135,21 +135,7 @@ async function startWith(
   let keysLoaded: number
   try {
     applyConfiguration(engine, options)
-    const port = await takePorts(options, parts)
-    const address = announced(options.announce ?? options.host, port)
-    if (!isShut && mustBootstrap(options, stored)) await awaitCluster(parts, options, stored, address, log)
-    driver.borrowMap(address)
-    const loading = loadAll(engine, options, {...disks, driver, saver}, log)
-    const {loaded, content} = await driver.checkWhile(address, openWhileLoading(server, engine, loading, isShut))
-    keysLoaded = engine.keyspace.keyCount
-    await driver.prepare()
-    const peerPort = await listenForPeers(driver, options, port, log)
-    host.place(address, peerPort, driver.rejoin)
-    ticker.start()
-    const brought = broughtBy(loaded, content, driver.rejoin, () => endLoad(loaded, parts, log))
-    if (brought && dataDir && driver.isFounder) await noteLoadBegins(dataDir, options, stored.facts)
-    await openWhenLate(server, engine, driver.begin(server, host.address, peerPort, brought), isShut)
-    if (options.core?.isLate) await server.listenStandalone()
+    keysLoaded = await loadAndJoin(parts, {stored, options, isShut}, {host, disks, log})
   } catch (error) {
     await abandon(parts)
     throw error
@@ -161,6 +147,31 @@ async function startWith(
   warnOfOverrides(engine, log)
   noteServing(log, options, engine.users, {nodeId, port: server.ports.port, keys: engine.keyspace.keyCount})
   return {nodeId, keysLoaded, ...portsOf(options, parts), stop: (why) => shutdown.stop(why), stopped: shutdown.stopped}
+}
+
+/** Opens the ports, loads the data, and creates or joins the cluster. Returns how many keys it has loaded. */
+async function loadAndJoin(
+  parts: Parts,
+  {stored, options, isShut}: Awaited<ReturnType<typeof openPast>>,
+  {host, disks, log}: {host: EngineHost; disks: ReturnType<typeof disksOf>; log: NodeLog},
+): Promise<number> {
+  const {engine, server, ticker, saver, dataDir, driver} = parts
+  const port = await takePorts(options, parts)
+  const address = announced(options.announce ?? options.host, port)
+  if (!isShut && mustBootstrap(options, stored)) await awaitCluster(parts, options, stored, address, log)
+  driver.borrowMap(address)
+  const loading = loadAll(engine, options, {...disks, driver, saver}, log)
+  const {loaded, content} = await driver.checkWhile(address, openWhileLoading(server, engine, loading, isShut))
+  const keysLoaded = engine.keyspace.keyCount
+  await driver.prepare()
+  const peerPort = await listenForPeers(driver, options, port, log)
+  host.place(address, peerPort, driver.rejoin)
+  ticker.start()
+  const brought = broughtBy(loaded, content, driver.rejoin, () => endLoad(loaded, parts, log))
+  if (brought && dataDir && driver.isFounder) await noteLoadBegins(dataDir, options, stored.facts)
+  await openWhenLate(server, engine, driver.begin(server, host.address, peerPort, brought), isShut)
+  if (options.core?.isLate) await server.listenStandalone()
+  return keysLoaded
 }
 
 /** The start has failed. */

@@ -5,7 +5,7 @@
 import {memberById, memberName, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
 import {MORE_ROOM} from '../cluster/room.ts'
 import {counted, formatBytes} from '../input/units.ts'
-import type {LossForecast} from '../../core/cluster/memory/forecasts.ts'
+import type {LossForecast} from '../../base/monitoring/loss-forecast.ts'
 
 /** A longer list of nodes is cut. */
 const NAMES_MAX = 3

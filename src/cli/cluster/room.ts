@@ -3,7 +3,7 @@ import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {replyText, type Reply} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
-import type {LossForecast} from '../../core/cluster/memory/forecasts.ts'
+import type {LossForecast} from '../../base/monitoring/loss-forecast.ts'
 
 /** A connection, or a link to a cluster. */
 interface Caller {

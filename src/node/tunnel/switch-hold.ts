@@ -21,7 +21,7 @@ export class SwitchHold {
   /** The only thing that the hot path asks. */
   isOn = false
   readonly #connections: ReadonlyMap<number, Connection>
-  #sentinels: {readonly since: number; readonly announce: () => void}[] = []
+  readonly #sentinels: {readonly since: number; readonly announce: () => void}[] = []
   readonly #held = new Set<Connection>()
   /** Monotonic ms. */
   #busyAt = 0

@@ -91,9 +91,7 @@ export class ClusterMap extends MapState {
       case 'given-up':
         return giveUp(this, entry)
       case 'fsync':
-        if (this.fsync === entry.mode) return 'it is so already'
-        this.fsync = entry.mode
-        return null
+        return this.#setFsync(entry)
       case 'disk':
         return this.#disk(entry)
       case 'down':
@@ -138,6 +136,12 @@ export class ClusterMap extends MapState {
       default:
         return this.#order(entry)
     }
+  }
+
+  #setFsync({mode}: Entry<'fsync'>): string | null {
+    if (this.fsync === mode) return 'it is so already'
+    this.fsync = mode
+    return null
   }
 
   #weigh({node, weights}: Entry<'weights'>): string | null {

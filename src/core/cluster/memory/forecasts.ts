@@ -4,18 +4,9 @@ import {bucketsWhere} from '../../../base/bucket-ranges.ts'
 import {MEMORY_NEEDED_SHARE} from '../../../constants.ts'
 import {NO_NODE} from '../map/layout.ts'
 import {sum} from '../planner/node-weights.ts'
+import type {LossForecast} from '../../../base/monitoring/loss-forecast.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MemoryReports} from './memory-reports.ts'
-
-/** What would find no room if a node were gone. The cores of one supervisor go together. */
-export interface LossForecast {
-  readonly nodes: readonly string[]
-  /** Buckets that would have too few copies, and the estimated bytes of those copies. */
-  readonly buckets: number
-  readonly bytes: number
-  /** The fewest copies that one of these buckets would have; 0: a last copy fits nowhere. */
-  readonly copiesMin: number
-}
 
 /** The parts of `Cluster` that a forecast needs. */
 export interface BudgetSource {
