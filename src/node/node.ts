@@ -135,7 +135,7 @@ async function startWith(
   let keysLoaded: number
   try {
     applyConfiguration(engine, options)
-    keysLoaded = await loadAndJoin(parts, {stored, options, isShut}, {host, disks, log})
+    keysLoaded = await loadAndJoin(parts, {stored, options, isShut, host, disks, log})
   } catch (error) {
     await abandon(parts)
     throw error
@@ -149,12 +149,10 @@ async function startWith(
   return {nodeId, keysLoaded, ...portsOf(options, parts), stop: (why) => shutdown.stop(why), stopped: shutdown.stopped}
 }
 
+type Start = Awaited<ReturnType<typeof openPast>> & {host: EngineHost; disks: ReturnType<typeof disksOf>; log: NodeLog}
+
 /** Opens the ports, loads the data, and creates or joins the cluster. Returns how many keys it has loaded. */
-async function loadAndJoin(
-  parts: Parts,
-  {stored, options, isShut}: Awaited<ReturnType<typeof openPast>>,
-  {host, disks, log}: {host: EngineHost; disks: ReturnType<typeof disksOf>; log: NodeLog},
-): Promise<number> {
+async function loadAndJoin(parts: Parts, {stored, options, isShut, host, disks, log}: Start): Promise<number> {
   const {engine, server, ticker, saver, dataDir, driver} = parts
   const port = await takePorts(options, parts)
   const address = announced(options.announce ?? options.host, port)

@@ -185,6 +185,6 @@ class Trio {
 
   async #state(i: number): Promise<ClusterState> {
     const text = await callOnce(this.#ports[i]![0], 'CLUSTER', 'STATE')
-    return parseState(text.slice(text.indexOf('{')))
+    return parseState(text.slice(text.indexOf('{')), {host: '127.0.0.1', port: this.#ports[i]![0]})
   }
 }
