@@ -1,4 +1,4 @@
-import {afterEach, describe, expect, test} from 'vitest'
+import {afterEach, describe, expect, onTestFinished, test} from 'vitest'
 import {waitFor} from '../../support/wait.ts'
 import {formatAddress} from '../../../src/base/address.ts'
 import {keyBucket} from '../../../src/base/crc16.ts'
@@ -133,6 +133,7 @@ describe('buckets that move', () => {
     let isStopping = false
     const [first, second] = await serveTwo(() => (isStopping ? 0 : 8192))
     const stop = new AbortController()
+    onTestFinished(() => stop.abort())
     const running = run(first, {requests: Infinity, durationMs: HOUR_MS, ratePerSecond, clients: 6}, stop.signal)
     await waitFor('both nodes get requests', () => loadOf(first).length > 0 && loadOf(second).length > 0)
     isStopping = true
@@ -141,8 +142,12 @@ describe('buckets that move', () => {
       const now = {first: loadOf(first).length, second: loadOf(second).length}
       if (now.first !== mark.first) mark = now
       return now.second >= mark.second + 500
-    }).finally(() => stop.abort())
+    })
+    const sockets = {first: first.sockets.size, second: second.sockets.size}
+    stop.abort()
     const {stats, masters} = await running
+    expect(sockets.first).toBeLessThanOrEqual(1)
+    expect(sockets.second).toBeGreaterThan(0)
     expect({masters, errors: stats.errorCount, lost: stats.lost}).toEqual({masters: 1, errors: 0, lost: 0})
     expect(stats.followed).toBeGreaterThan(0)
   })
@@ -243,6 +248,6 @@ describe('open loop', () => {
     expect(stats.replies).toBe(800)
     expect(max).toBeGreaterThan(350)
     expect(p90).toBeGreaterThan(250)
-    expect(p50).toBeLessThan(p90)
+    expect(p50).toBeLessThan(250)
   })
 })
