@@ -67,7 +67,9 @@ export default class NodeStop extends BaseCommand {
       this.print(`${name} has ${outcomeText(result)}.`)
       if (result.note !== null) this.note(`${result.outcome === 'left' ? NO_RESTART : NEEDED}: ${result.note}.`)
       if (result.lacksRoom) this.note(NO_ROOM)
-      return {node: name, stopped: true, ...result, saveFile: result.saveFile ?? null}
+      // `heirs` is the released name of the JSON field.
+      const {receivers, ...rest} = result
+      return {node: name, stopped: true, ...rest, heirs: receivers, saveFile: result.saveFile ?? null}
     } finally {
       progress.done()
     }
@@ -81,8 +83,8 @@ export default class NodeStop extends BaseCommand {
       nodeChoices(state, () => true),
     )
     const others = state.members.filter((member) => !member.isDown && addressOf(member) !== node).length
-    const heirs = others === 0 ? 'It is the last one.' : `Its buckets go to the other ${counted(others, 'node')}.`
-    await askWhether(`Stop ${node}? ${flags.restart ? 'It stays a member.' : heirs}`)
+    const where = others === 0 ? 'It is the last one.' : `Its buckets go to the other ${counted(others, 'node')}.`
+    await askWhether(`Stop ${node}? ${flags.restart ? 'It stays a member.' : where}`)
     this.note(sameCommand(['node', 'stop', node, ...(flags.restart ? ['--restart'] : [])]))
     return node
   }
@@ -94,11 +96,11 @@ async function whereIs(text: string, flags: ConnectFlags): Promise<Address> {
   return withCluster(flags, async (link) => findMember(await link.state(), text))
 }
 
-function outcomeText({heirs, saveFile, outcome, note}: StopResult): string {
+function outcomeText({receivers, saveFile, outcome, note}: StopResult): string {
   if (outcome === 'away') return 'stopped for a restart; it stays a member, and its replicas serve its buckets'
   if (outcome === 'cluster') return 'stopped with the rest of its cluster; its buckets are in its data dir'
   if (outcome === 'in-place' && note !== null) return 'stopped; it stays a member, and its buckets are in its data dir'
-  if (heirs > 0)
-    return `left its cluster and stopped; its buckets are on ${heirs === 1 ? 'the other node' : `the ${heirs} other nodes`}`
+  if (receivers > 0)
+    return `left its cluster and stopped; its buckets are on ${receivers === 1 ? 'the other node' : `the ${receivers} other nodes`}`
   return saveFile === undefined ? 'stopped' : `stopped; its keys are in ${saveFile}`
 }

@@ -315,8 +315,8 @@ function makeShutdown(log: NodeLog, parts: Parts, onStop: () => string | null): 
     dismissStandalone: (isForced) => dismissStandalone(server, isForced),
     stopListening: () => server.ports.close(),
     listenAgain: () => server.listen(),
-    depart: ({kind, mode}, isHasty) =>
-      driver.depart(kind, {isHasty, stranded: () => void saveStranded(mode === 'nosave' ? null : saver, log)}),
+    depart: ({kind, mode}, isForced) =>
+      driver.depart(kind, {isForced, stranded: () => void saveStranded(mode === 'nosave' ? null : saver, log)}),
     withdraw: (isForced) => withdraw(engine.cluster, isForced),
     stay: () => driver.stay(),
     ...(supervisor && {drained: () => supervisor.drained()}),

@@ -31,7 +31,7 @@ export interface StopOptions {
 export interface StopResult {
   readonly keys: number
   /** Nodes that have its buckets now; 0: it was the last one with data, or never had any. */
-  readonly heirs: number
+  readonly receivers: number
   /** Where its keys are, if it wrote one. */
   readonly saveFile: string | undefined
   readonly elapsedMs: number
@@ -45,7 +45,7 @@ export interface StopResult {
 
 interface Others {
   /** Nodes that can take its buckets; none if it has none (a voter, a data log), or knows of no cluster. */
-  readonly heirs: number
+  readonly receivers: number
   /** Cores that stop with it. */
   readonly siblings: readonly Address[]
   readonly knowsPlannedStops: boolean
@@ -63,20 +63,20 @@ export async function stopNode(options: StopOptions): Promise<StopResult> {
     // Not DBSIZE: without a majority that waits for a leader, and such nodes must stop, too.
     const figures = parseFigures(replyText(await connection.call(['INFO'])) ?? '')
     const others = othersOf(fromClusterPort(await connection.send(['CLUSTER', 'STATE']), address), address)
-    const {heirs, siblings} = others
+    const {receivers, siblings} = others
     const shares = await Promise.all(siblings.map((core) => nodeFigures(core, access).then(keysOf, () => 0)))
     const keys = shares.reduce((sum, share) => sum + share, keysOf(figures))
     const isLogged = figures.get('aof_enabled') === '1' && figures.get('aof_last_write_status') === 'ok'
-    const saveFile = heirs > 0 ? undefined : readSetting(await connection.call(['CONFIG', 'GET', 'save-file']))
-    const isKept = heirs > 0 || keys === 0 || saveFile !== undefined || isLogged
+    const saveFile = receivers > 0 ? undefined : readSetting(await connection.call(['CONFIG', 'GET', 'save-file']))
+    const isKept = receivers > 0 || keys === 0 || saveFile !== undefined || isLogged
     if (!isKept && !options.isForced) throw lossRefusal(address, keys, figures)
-    const lacksRoom = heirs > 0 && (await checkRoomToStop(connection, options, isLogged))
+    const lacksRoom = receivers > 0 && (await checkRoomToStop(connection, options, isLogged))
     const startedMs = performance.now()
     let departure: Departure | null
     const timer = setInterval(() => options.onWait(performance.now() - startedMs), POLL_INTERVAL_MS)
     try {
       // A node of kv 0.6 would not wait for its log by itself.
-      while (heirs === 0 && isLogged && !options.isForced && (await isLogBehind(connection))) {
+      while (receivers === 0 && isLogged && !options.isForced && (await isLogBehind(connection))) {
         if (performance.now() - startedMs > timeoutMs) throw stillLogging(address)
         await sleep(POLL_INTERVAL_MS)
       }
@@ -85,10 +85,10 @@ export async function stopNode(options: StopOptions): Promise<StopResult> {
     } finally {
       clearInterval(timer)
     }
-    const outcome = (others.isLogNode ? null : departure?.path) ?? (heirs > 0 ? 'left' : 'in-place')
+    const outcome = (others.isLogNode ? null : departure?.path) ?? (receivers > 0 ? 'left' : 'in-place')
     const tooOld = options.isRestart && !others.knowsPlannedStops ? 'the node is older than kv 0.8' : null
     const elapsedMs = Math.round(performance.now() - startedMs)
-    const left = outcome === 'left' ? {heirs, lacksRoom} : {heirs: 0, lacksRoom: false}
+    const left = outcome === 'left' ? {receivers, lacksRoom} : {receivers: 0, lacksRoom: false}
     return {keys, ...left, saveFile, elapsedMs, outcome, note: departure?.note ?? tooOld}
   } finally {
     connection.close()
@@ -146,16 +146,16 @@ function lossRefusal(address: Address, keys: number, figures: Figures): KvError 
 }
 
 function othersOf(reply: Reply, address: Address): Others {
-  if (isError(reply)) return {heirs: 0, siblings: [], knowsPlannedStops: false, isLogNode: false}
+  if (isError(reply)) return {receivers: 0, siblings: [], knowsPlannedStops: false, isLogNode: false}
   const {members, self} = parseState(replyText(reply) ?? '', address)
   const own = members.find(({id}) => id === self)
   const others = members.filter((member) => member !== own && !member.isDown)
   const siblings = others.filter(({core}) => core && core.of === own?.core?.of)
-  const isHeir = (member: MemberState): boolean =>
+  const canReceive = (member: MemberState): boolean =>
     !siblings.includes(member) && !member.isLeaving && !member.isVoterOnly
-  const heirs = own?.isVoterOnly ? 0 : others.filter(isHeir).length
+  const receivers = own?.isVoterOnly ? 0 : others.filter(canReceive).length
   return {
-    heirs,
+    receivers,
     siblings,
     knowsPlannedStops: (own?.level ?? 0) >= LEVEL_PLANNED_STOPS,
     isLogNode: own?.log !== undefined,

@@ -30,8 +30,6 @@ export function reportFlushOfNode(c: Context): void {
   reportFlush(c, served)
 }
 
-/** An older node would reject the whole entry that has an event of this kind. */
 function report({engine, session}: Context, facts: Omit<EventFacts, 'kind'>): void {
-  if ((engine.cluster?.map.level ?? 0) < LEVEL_RESTORE) return
-  engine.events.report({kind: 'flush', ...facts, by: clientText(session)})
+  engine.events.report({kind: 'flush', ...facts, by: clientText(session)}, LEVEL_RESTORE)
 }

@@ -340,20 +340,20 @@ export class ClusterDriver implements ClusterHost {
   async depart(kind: ShutdownOptions['kind'], leaving: Leaving): Promise<Departure> {
     const cluster = this.#cluster
     if (!cluster) return {path: 'in-place'}
-    const leave = (isHasty: () => boolean): Promise<boolean> => this.#leave(cluster, {...leaving, isHasty})
-    return depart(this.#engine, kind, {log: this.#log, isForced: leaving.isHasty, leave})
+    const leave = (isForced: () => boolean): Promise<boolean> => this.#leave(cluster, {...leaving, isForced})
+    return depart(this.#engine, kind, {log: this.#log, isForced: leaving.isForced, leave})
   }
 
   /** Gives all buckets to others and leaves; resolves to false if there is nobody to give them to. */
   async #leave(cluster: Cluster, leaving: Leaving): Promise<boolean> {
-    if (cluster.logDuty) return endDuty(cluster.logDuty, leaving.isHasty)
+    if (cluster.logDuty) return endDuty(cluster.logDuty, leaving.isForced)
     const isOut = await leaveCluster(cluster, leaving)
     if (!isOut) return false
     // First: the next start deletes the log of a node that has left, unless this note names stale copies.
     await this.#staleLogs?.update(cluster)
     await this.#saveFacts(true)
     // Their last requests need the connections to the other nodes.
-    await dismissStandalone(this.#turnEnd.held.server!, leaving.isHasty)
+    await dismissStandalone(this.#turnEnd.held.server!, leaving.isForced)
     // The others keep the line until this node knows that it is out.
     this.#net.setPeers([])
     return true

@@ -26,22 +26,22 @@ const LAST_LINGER_MS = 5_000
 
 export interface Leaving {
   /** Ends the waiting. */
-  readonly isHasty: () => boolean
+  readonly isForced: () => boolean
   /** There has been no leader for a while who could give this node's buckets away. Called again after one was there. */
   stranded(): void
 }
 
 /** Resolves to false if this node is the last one, has copies that fit nowhere else, or was not relieved in time. */
 export async function leaveCluster(cluster: Cluster, leaving: Leaving): Promise<boolean> {
-  const {isHasty} = leaving
+  const {isForced} = leaving
   if (!cluster.isAdmitted) return cluster.isGone
   const wasLast = isLast(cluster)
   if (!wasLast) {
     cluster.leave()
     await untilRelieved(cluster, leaving)
   }
-  const hasLeft = cluster.isGone || (!wasLast && holdsNothing(cluster.map, cluster.selfSlot) && !isHasty())
-  if (!hasLeft) await untilAllHungUp(cluster, isHasty)
+  const hasLeft = cluster.isGone || (!wasLast && holdsNothing(cluster.map, cluster.selfSlot) && !isForced())
+  if (!hasLeft) await untilAllHungUp(cluster, isForced)
   return hasLeft
 }
 
@@ -65,7 +65,7 @@ export function isLast({map, self}: Cluster): boolean {
 async function untilRelieved(cluster: Cluster, leaving: Leaving): Promise<void> {
   let leaderSeenAt = performance.now()
   let isTold = false
-  while (!cluster.isGone && !isLast(cluster) && !leaving.isHasty()) {
+  while (!cluster.isGone && !isLast(cluster) && !leaving.isForced()) {
     if (cluster.memory.isStranded) {
       cluster.stop.problem = 'no other node has the memory for some of its buckets'
       return
@@ -83,9 +83,9 @@ async function untilRelieved(cluster: Cluster, leaving: Leaving): Promise<void> 
 }
 
 /** Those who are out hang up when they know it. Without the last node they would never learn of it. */
-async function untilAllHungUp(cluster: Cluster, isHasty: () => boolean): Promise<void> {
+async function untilAllHungUp(cluster: Cluster, isForced: () => boolean): Promise<void> {
   const until = performance.now() + LAST_LINGER_MS
   const isOut = (id: string): boolean => cluster.map.member(id) === null
   const isAwaited = (): boolean => cluster.links.all.some(({isConnected, peerId}) => isConnected && isOut(peerId))
-  while (isAwaited() && !isHasty() && performance.now() < until) await sleep(POLL_MS)
+  while (isAwaited() && !isForced() && performance.now() < until) await sleep(POLL_MS)
 }

@@ -77,11 +77,11 @@ describe('stopping a node', () => {
 
   test('a node that leaves its keys to others needs no savefile, and writes none', async () => {
     const target = await node({keys: 5, saveFile: '/data/kv.save', others: [{}, {isVoterOnly: true}, {}]})
-    expect(await stop(target)).toMatchObject({keys: 5, heirs: 2, saveFile: undefined})
+    expect(await stop(target)).toMatchObject({keys: 5, receivers: 2, saveFile: undefined})
   })
 
   test('a voter or data log leaves no buckets to anybody', async () => {
-    expect(await stop(await node({isVoterOnly: true, others: [{}, {}]}))).toMatchObject({heirs: 0})
+    expect(await stop(await node({isVoterOnly: true, others: [{}, {}]}))).toMatchObject({receivers: 0})
   })
 
   test.each(['isDown', 'isLeaving', 'isVoterOnly'])('a node that %s takes nothing', async (state) => {
