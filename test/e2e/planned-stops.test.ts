@@ -172,6 +172,11 @@ test('stale copies of lost buckets are served only on order', OPTIONS, async () 
   for (const i of [0, 1]) trio.start(i)
   await trio.untilAllAdmitted()
   await trio.kv('node', 'remove', lostId, '--yes')
+  // While buckets move to the new node, a key may be redirected by every node that is asked.
+  await waitFor('nothing moves', async () => {
+    const {isBalancing, moves, lost} = await stateAt(trio, 0)
+    return lost !== '' && !isBalancing && moves.length === 0
+  })
   const before = await values(trio)
   expect(before['first']).toBeUndefined()
   expect(before['second']).toBeLessThan(KEYS.length)
