@@ -9,6 +9,7 @@
  * to it.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
+import {NO_DATABASE} from '../database/indexes.ts'
 import {NO_NODE} from './map/layout.ts'
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import type {Host} from '../host.ts'
@@ -48,7 +49,7 @@ export class MoveNotices {
     })
     this.#moves.clear()
     for (const session of this.#host.sessions()) {
-      if (!session.wantsMaintenance || session.proto !== 3) continue
+      if (!session.wantsMaintenance || session.proto !== 3 || session.database !== NO_DATABASE) continue
       this.#host.push(session, (out) => {
         out.push(3)
         out.bulkString('SMIGRATED')

@@ -76,3 +76,15 @@ test('a client that passes over numbers it has met misses nothing, whichever nod
   expect(numberOf(slow.pushes[0])).not.toBe(first)
   expect(numberOf(slow.pushes[0])).toBe(second)
 })
+
+test('a client of the standalone port is told nothing, because the cluster ports have other keys', () => {
+  const {sessions, pushes, notices} = makeClients()
+  sessions[0]!.database = 0
+  const map = makeMap(2)
+  addCopies(map, '0-9', 1)
+  notices.note(map, null)
+  moveMaster(map, '1', 1)
+  notices.note(map, [1])
+  notices.flush()
+  expect(pushes).toEqual([])
+})
