@@ -211,7 +211,10 @@ export class StopDuty {
     if (this.#withdrawnAt === null) return
     const live = map.members.filter((member): member is Member => member !== null && !member.isDown)
     const isLate = now - this.#withdrawnAt > DRAINED_MS || now - this.#leaseAt > IDLE_MS
-    this.isDone = isLate || live.every(({stop}) => stop !== 'cluster')
+    // The next process of a killed node is let in only when this one has ended.
+    const isReplaced = ({id, incarnation}: Member): boolean =>
+      (links.connectedTo(id)?.incarnation ?? incarnation) !== incarnation
+    this.isDone = isLate || live.every((member) => member.stop !== 'cluster' || isReplaced(member))
     const isAcked = ({slot}: Member): boolean => {
       const link = links.ofSlot(slot)
       return !link?.isConnected || link.unackedBytes + link.pendingBytes + link.lanes.queuedBytes === 0

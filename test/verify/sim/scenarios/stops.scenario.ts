@@ -287,6 +287,18 @@ export const stops: readonly Scenario[] = [
       yield stage.wait(3_000)
     },
   },
+  {
+    name: 'a cluster stop does not wait for a process that was killed and has a successor',
+    options: THREE,
+    *script(stage) {
+      const [killed, other] = everyNode(stage).filter((i) => i !== stage.leader) as [number, number]
+      const {leader} = stage
+      stop(stage, leader, {mode: 'cluster'})
+      yield stage.until('the cluster stops', () => stage.member(killed)!.stop === 'cluster')
+      stage.lose(killed, 'kill')()
+      yield* stopped(stage, leader, other)
+    },
+  },
   ...[0, 1, 2].map((lost): Scenario => ({
     name: `a cluster stop survives the loss of disk ${lost}`,
     options: THREE,
