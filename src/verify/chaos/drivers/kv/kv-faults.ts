@@ -91,7 +91,7 @@ async function leaveForGood(tools: KvFaultTools, place: ProcessPlace): Promise<v
   place.beginStop()
   let code = await orderlyEnd(tools, place)
   while (code === 0 && (await hasStayed(tools, nodeId))) {
-    tools.event(`${place.name} stopped in place, because no node had room for its buckets; it tries again`)
+    tools.event(`${place.name} stopped in place, because it had no leader or no node had room; it tries again`)
     await tools.cluster.start(place)
     await pause(LEAVE_AGAIN_MS)
     place.beginStop()
@@ -102,10 +102,10 @@ async function leaveForGood(tools: KvFaultTools, place: ProcessPlace): Promise<v
   if (code !== 0) await tools.cluster.replace(place, nodeId)
 }
 
-/** True if the newest map that any node has still names it as a master. */
+/** True if the newest map that any node has still names it as a master, or does not know that it wanted to leave. */
 async function hasStayed({cluster}: KvFaultTools, nodeId: string): Promise<boolean> {
   const newest = newestOf((await statesOf(cluster.places.filter(({state}) => state === 'up'))).values())
-  return newest?.members.some(({id, masters}) => id === nodeId && masters > 0) ?? false
+  return newest?.members.some(({id, masters, isLeaving}) => id === nodeId && (masters > 0 || !isLeaving)) ?? false
 }
 
 async function planLeave(tools: KvFaultTools): Promise<FaultPlan | null> {
