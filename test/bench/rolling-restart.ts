@@ -23,6 +23,7 @@ const FULL_SHARE = 0.8
 const WRITES_A_SECOND = 2_000
 const COUNTERS = 2_000
 const BATCH = 500
+const FAILURES_SHOWN = 10
 const WAIT = {timeoutMs: 600_000, intervalMs: 50}
 
 export async function runRollingRestart(options: PartOptions): Promise<void> {
@@ -98,10 +99,14 @@ class Load {
         const [client, key] = this.#counter(this.#sent++)
         client.increment(key).then(
           () => this.acknowledged++,
-          () => this.failed++,
+          (error: Error) => this.#fail(error),
         )
       }
     }, 10)
+  }
+
+  #fail({message}: Error): void {
+    if (this.failed++ < FAILURES_SHOWN) console.log(`a write failed: ${message}`)
   }
 
   /** Returns how many acknowledged increments are missing. */
