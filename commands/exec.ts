@@ -6,7 +6,7 @@ import {isError, type Reply} from '../src/client/protocol/reply.ts'
 import {ReplyError} from '../src/client/errors.ts'
 import {askAllMasters, isAboutAllKeys} from '../src/cli/exec/all-keys.ts'
 import {BaseCommand} from '../src/cli/framework/base-command.ts'
-import {dataTarget} from '../src/cli/connection/data-target.ts'
+import {dataTarget, refuseWideFlush} from '../src/cli/connection/data-target.ts'
 import {refuseEndlessCommand} from '../src/cli/exec/streaming-commands.ts'
 import {amountOf, connectFlags, databaseFlags} from '../src/cli/framework/flags.ts'
 import {formatReply, jsonReply, pairedScores, rawReply} from '../src/cli/output/format-reply.ts'
@@ -89,7 +89,9 @@ export default class Exec extends BaseCommand {
           )
     if (flags.stdin) request.push(await readStdin())
     const replyTimeoutMs = patienceMs(request, amountOf('milliseconds', 'timeout', flags.timeout))
-    const {seeds, access, db} = await dataTarget(flags)
+    const target = await dataTarget(flags)
+    const {seeds, access, db} = target
+    await refuseWideFlush(target, words[0]!)
     const client = new ClusterClient(seeds, {...access, db, replyTimeoutMs})
     const {reply: answer, from} = await client
       .reachableSeed()

@@ -45,7 +45,7 @@ export const OWN_WORDS: readonly OwnWord[] = [
   {name: 'exit', syntax: '', summary: 'Exits the console, as do quit and Ctrl-D.'},
 ]
 
-/** Commands of kv that make no sense in here, or that would hide a data command. `kv exec` and `kv config` work with `kv` before them. */
+/** Commands of kv that make no sense in here, or that would hide a data command. `kv exec`, `kv config` and `kv keys` work with `kv` before them. */
 const NOT_HERE: ReadonlySet<string> = new Set(['exec', 'keys', 'repl', 'config get', 'config set'])
 
 export type Found =

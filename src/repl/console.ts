@@ -5,7 +5,6 @@
  *   line -> command-line.ts -> catalogue.ts -> own word | admin-child.ts | cluster-session.ts -> show.ts -> output.ts
  */
 import {setTimeout as sleep} from 'node:timers/promises'
-import {evalRequest} from '../cli/exec/script-file.ts'
 import type {ChalkInstance} from 'chalk'
 import {formatAddress, type Address} from '../base/address.ts'
 import {utf8Text} from '../base/saved-text.ts'
@@ -15,7 +14,7 @@ import {jsonReply, pairedScores, rawReply} from '../cli/output/format-reply.ts'
 import {failureJson, failureLine, toFailure} from '../cli/framework/error-report.ts'
 import {parseDurationMs} from '../cli/input/units.ts'
 import {nearest} from '../base/suggest.ts'
-import {movableKey, waitingCommand} from '../client/commands/command.ts'
+import {waitingCommand} from '../client/commands/command.ts'
 import {isError, isList, type Reply} from '../client/protocol/reply.ts'
 import {KvError} from '../errors.ts'
 import {runAdmin, type AdminRun} from './admin-child.ts'
@@ -26,9 +25,10 @@ import {openOutput, type Output} from './output.ts'
 import {nodesNote, showReply} from './show.ts'
 import {isStream, streamReplies} from './stream.ts'
 import {parseLine, type Statement, type Word} from '../cli/input/command-line.ts'
+import {requestOf, withScriptFile} from './request.ts'
 import type {Argument} from '../client/protocol/encoder.ts'
 import type {Catalogue, Found} from './catalogue.ts'
-import type {ClusterSession, Request} from './cluster-session.ts'
+import type {ClusterSession} from './cluster-session.ts'
 import type {Access} from '../client/connection/access.ts'
 
 export type Outcome = 'done' | 'failed' | 'leave'
@@ -47,6 +47,8 @@ export interface ConsoleOptions extends Pick<AdminRun, 'accessEnv'> {
   /** Finds a node by its id or address, for `use` and `on`. */
   findNode(text: string): Promise<Address | undefined>
   confirm(text: string): Promise<boolean>
+  /** Called before a data command goes to a cluster port. It may explain or refuse that. */
+  onClusterPort(name: string): Promise<void>
 }
 
 const LEAVING: ReadonlySet<string> = new Set(['exit', 'quit', 'goodbye'])
@@ -103,7 +105,7 @@ export class Console {
     const isPasted = /^(\S*\/)?kv$/.test(words[0]!.text) && words.length > 1
     const typed = isPasted ? words.slice(1) : words
     // Without `kv` these are data commands.
-    if (isPasted && ['exec', 'config'].includes(typed[0]!.text)) return this.#admin(typed, running)
+    if (isPasted && ['exec', 'config', 'keys'].includes(typed[0]!.text)) return this.#admin(typed, running)
     const found = this.#o.catalogue.find(typed.map(({text}) => text))
     if (found?.kind === 'own') return this.#own(found.word.name, typed, running)
     if (found?.kind === 'admin') return this.#admin(typed, running)
@@ -212,7 +214,7 @@ export class Console {
     const more = [...(isJson && !isHelp ? ['--json'] : []), ...(isYes && takesYes && !isHelp ? ['--yes'] : [])]
     // The home may have gone since somebody asked it something.
     await session.look()
-    const nodes = session.nodesFor(words[0] === 'exec' || words[0] === 'bench')
+    const nodes = session.nodesFor(['exec', 'bench'].includes(words[0]!))
     return runAdmin({words: [...words, ...more], out, accessEnv, nodes, hasPerson: isInteractive})
   }
 
@@ -225,6 +227,7 @@ export class Console {
       const {key} = requestOf(words, docs?.firstKey ?? 0)
       return this.#stream(words, name === 'MONITOR' ? session.masters : [session.ownerOf(key)], running)
     }
+    if (session.db === undefined) await this.#o.onClusterPort(name)
     await this.#requireConfirmation(words)
     const bytes = words.map((word) => word.bytes)
     if (isAboutAllKeys(name) && !session.isInTransaction && session.masters.length > 1)
@@ -358,29 +361,12 @@ export class Console {
   }
 }
 
-/** `eval @limit.lua key , argument` as the command that it stands for: no Lua begins with that sign. Errors: E_USAGE. */
-async function withScriptFile(words: readonly Word[]): Promise<readonly Word[]> {
-  const [name, file, ...rest] = words
-  if (name!.text.toLowerCase() !== 'eval' || !file?.text.startsWith('@')) return words
-  const request = await evalRequest(
-    file.text.slice(1),
-    rest.map(({bytes}) => bytes),
-  )
-  return request.map((bytes) => ({bytes, text: bytes.toString(), isQuoted: true}))
-}
-
 function prefixed(first: string, second: string | undefined): string | undefined {
   return second === undefined ? undefined : `${first} ${second}`
 }
 
 function errorJson(text: string): object {
   return failureJson(toFailure(new KvError('E_REPLY', text), {commandId: undefined}))
-}
-
-/** `firstKey`: number of the word that is the key; 0: it has no fixed place, or there is none. */
-function requestOf(words: readonly Word[], firstKey: number): Request {
-  const args = words.map(({bytes}) => bytes)
-  return {words: args, key: firstKey > 0 ? args[firstKey] : movableKey(args)}
 }
 
 /** An object or a list. A number alone stays text: jq would round a long one. */

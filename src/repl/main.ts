@@ -9,6 +9,7 @@ import {askPerson} from './ask-person.ts'
 import {adminCommands, Catalogue} from './catalogue.ts'
 import {ClusterSession} from './cluster-session.ts'
 import {complete} from './completion.ts'
+import {refuseWideFlush} from '../cli/connection/data-target.ts'
 import {Console, type ConsoleOptions} from './console.ts'
 import {parseDocs} from './command-docs.ts'
 import {hintFor} from './hints.ts'
@@ -29,6 +30,8 @@ export interface RunConsole {
   readonly named?: readonly Address[]
   readonly commands: Parameters<typeof adminCommands>[0]
   readonly isJson: boolean
+  /** As in `DataTarget`. */
+  readonly namesZero?: boolean
   readonly isYes: boolean
   readonly keepsGoing: boolean
   readonly style: ChalkInstance
@@ -38,6 +41,9 @@ export interface RunConsole {
   /** Called when a person can type, with what shows him a line that he did not ask for. */
   readonly onOpen?: (tell: (line: string) => void) => void
 }
+
+const NO_SELECT =
+  'This console is on a cluster port, where SELECT reaches no database. For the keys of one, start `kv repl --db N`.'
 
 /** Resolves to true if nothing went wrong, or a person saw it. Errors: E_CONNECT and its kin if no node answers. */
 export async function runConsole(options: RunConsole): Promise<boolean> {
@@ -53,6 +59,10 @@ export async function runConsole(options: RunConsole): Promise<boolean> {
       ...{session, catalogue, isInteractive, isJson: options.isJson, isYes: options.isYes, access},
       accessEnv: accessEnv(access, options.flags),
       ...{style: options.style, errorStyle, findNode: (text) => nodes.find(text), confirm: askPerson},
+      onClusterPort: async (name) => {
+        if (name === 'SELECT') note(NO_SELECT)
+        await refuseWideFlush(options, name)
+      },
     } satisfies ConsoleOptions)
     if (isInteractive) {
       await talk({session, catalogue, nodes, console, note, options})

@@ -1,5 +1,7 @@
 /** Where the commands that work with keys go: to a cluster, or with `--db` or an URL to one database. */
 import {chosenDatabase, isUrl, parseServerUrl, serversOf, type Servers} from '../../client/connection/server-url.ts'
+import {ClientError} from '../../client/errors.ts'
+import {KvError} from '../../errors.ts'
 import {findStandalonePorts} from '../../client/routing/standalone-ports.ts'
 import {nodeAddresses, readAccess, requireAddress, type ConnectFlags} from './connect.ts'
 import {cleanTyped, typedList} from '../input/pasted-text.ts'
@@ -13,6 +15,8 @@ export interface DataTarget {
   readonly db: number | undefined
   /** As they were typed, which may be cluster ports. */
   readonly named: readonly Address[]
+  /** An URL ends in `/0`, which chooses no database. */
+  readonly namesZero?: boolean
 }
 
 /** Errors: E_USAGE. */
@@ -31,5 +35,27 @@ export async function dataTarget(flags: ConnectFlags & {readonly db?: number | u
   const given = readAccess(flags)
   const access = {...given, password: servers.password ?? given.password}
   const db = chosenDatabase(flags.db, servers)
-  return {seeds: db === undefined ? named : await findStandalonePorts(named, db, access), access, db, named}
+  return {
+    seeds: db === undefined ? named : await findStandalonePorts(named, db, access),
+    access,
+    db,
+    named,
+    namesZero: db === undefined && servers.db === 0,
+  }
+}
+
+/** On a cluster port FLUSHDB empties every database, which nobody means who has named database 0. Errors: E_REFUSED. */
+export async function refuseWideFlush(
+  {seeds, access, namesZero}: Pick<DataTarget, 'seeds' | 'access' | 'namesZero'>,
+  command: string,
+): Promise<void> {
+  if (!namesZero || command.toUpperCase() !== 'FLUSHDB') return
+  const ports = await findStandalonePorts(seeds, 0, access).catch((error: unknown) => {
+    // A cluster without standalone ports has no other databases.
+    if (error instanceof ClientError && error.code === 'E_USAGE') return seeds
+    throw error
+  })
+  if (seeds.includes(ports[0]!)) return
+  const text = 'The address is a cluster port, where FLUSHDB would empty every database. Nothing was deleted.'
+  throw new KvError('E_REFUSED', text, 'To empty database 0, add --db 0. To empty everything, send FLUSHALL.')
 }
