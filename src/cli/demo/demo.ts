@@ -7,6 +7,7 @@
  */
 import {spawn, type ChildProcess} from 'node:child_process'
 import {openSync, rmSync} from 'node:fs'
+import {createRequire} from 'node:module'
 import {tmpdir} from 'node:os'
 import {join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
@@ -373,7 +374,18 @@ export function demoLines(address: Address, self: string): readonly string[] {
   return [
     `${self} exec -n ${shellAddress(address)} SET greeting "hello, world"`,
     `redis-cli -c -p ${port} GET greeting`,
-    `node -e 'r = new (require("ioredis").Cluster)([${port}])
-         r.incr("visits").then(n => { console.log(n); r.quit() })'`,
+    hasIoredis()
+      ? `node -e 'r = new (require("ioredis").Cluster)([${port}])
+         r.incr("visits").then(n => { console.log(n); r.quit() })'`
+      : `${self} repl -n ${shellAddress(address)}`,
   ]
+}
+
+/** True if a program in the reader's folder can load it. */
+function hasIoredis(): boolean {
+  try {
+    return createRequire(join(process.cwd(), 'program.js')).resolve('ioredis') !== ''
+  } catch {
+    return false
+  }
 }

@@ -1,7 +1,7 @@
 /** The flags that all commands that start a node share, and the node options that they set. */
 import {Flags} from '@oclif/core'
 import {formatAddress, parseAddress, type Address} from '../../base/address.ts'
-import {isZone} from '../../base/zone.ts'
+import {MACHINE_NAME_CHARS_MAX, isZone, shortZone} from '../../base/zone.ts'
 import {DEFAULT_PORT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {nodeAddresses, requireHost} from '../input/addresses.ts'
@@ -147,9 +147,14 @@ export function peerViaOf(env: NodeJS.ProcessEnv): ReadonlyMap<string, Address> 
 /** Errors: E_USAGE. */
 function zoneName(text: string): string {
   const typed = cleanTyped(text)
-  if (isZone(typed)) return typed
+  const name = typed.length > MACHINE_NAME_CHARS_MAX ? typed : shortZone(typed)
+  if (isZone(name)) return name
   const why = typed === '' ? 'is empty' : 'is too long'
-  throw new KvError('E_USAGE', `The name of --zone ${why}.`, 'Write at most 64 characters, or leave --zone out.')
+  throw new KvError(
+    'E_USAGE',
+    `The name of --zone ${why}.`,
+    `Write at most ${MACHINE_NAME_CHARS_MAX} characters, or leave --zone out.`,
+  )
 }
 
 /** Checks the address; the node splits it into host and port. Errors: E_USAGE. */

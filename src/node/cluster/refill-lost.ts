@@ -37,6 +37,9 @@ export async function refillLost(cluster: Cluster, wanted: Refill, log: NodeLog)
   if (cluster.replica.isLoading || cluster.bucketRoles.isFounder) await refilled
 }
 
+const NOT_USED =
+  'this cluster has lost nothing that was loaded: it is not used. A node that joins serves only the data of its cluster. To add the keys of a file, run kv import FILE or kv restore FILE'
+
 async function refill(cluster: Cluster, wanted: Refill, log: NodeLog): Promise<void> {
   const {brought, acceptsLoss, isOver} = wanted
   // What is lost is not known before it is a member.
@@ -65,7 +68,7 @@ async function restore(cluster: Cluster, brought: Brought, log: NodeLog, isOver:
     cluster.propose({type: 'restore', node, incarnation, buckets}),
   )
   if (restored.length > 0) log.info({buckets: restored.length}, 'lost buckets are served again')
-  else if (!cluster.bucketRoles.isFounder) log.warn({}, 'this cluster has lost nothing that was loaded: it is not used')
+  else if (!cluster.bucketRoles.isFounder) log.warn({}, NOT_USED)
 }
 
 async function giveUp(cluster: Cluster, log: NodeLog, isOver: () => boolean): Promise<void> {
