@@ -190,7 +190,8 @@ export default class NodeStart extends NodeCommand {
     ...redisFileFlags,
     'allow-open': Flags.boolean({
       dependsOn: ['load'],
-      description: 'Serve the loaded data without a password, although it had one or an older log does not say.',
+      description:
+        'Serve the loaded data without a password, although it had one, or an older log does not say and other machines reach the node.',
     }),
     'max-memory': Flags.string({
       aliases: ['maxmemory'],

@@ -62,7 +62,7 @@ export async function loadContent(
         log.warn({count: stale.length}, 'these buckets come from stale copies, as --accept-loss says')
       const {catalog} = all[choice.newest]!
       const isOlderLog = sources[choice.newest]!.kind === 'log' && catalog?.needsPassword === undefined
-      if (isFounder) refuseOpening(engine, options, {path, catalog, isOlderLog})
+      if (isFounder) refuseOpening(engine, options, {path, catalog, isOlderLog}, log)
       const expired = await apply(engine, all, choice)
       if (isFounder) {
         requireFit(engine, path, `Raise the limit, or start an empty cluster with enough nodes for kv restore ${path}`)

@@ -4,6 +4,8 @@
  */
 import {isOpenWith} from '../../core/acl/user-rules.ts'
 import {KvError} from '../../errors.ts'
+import {isExposed} from './exposure.ts'
+import type {NodeLog} from '../log.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {RecordedCatalog} from '../../record/catalog.ts'
 import type {NodeOptions} from '../options.ts'
@@ -16,7 +18,12 @@ export interface LoadedAccess {
 }
 
 /** For a node that creates a cluster. Its own users go before the loaded ones (lifecycle/loaded-data.ts). Errors: E_USAGE. */
-export function refuseOpening({users}: Engine, options: NodeOptions, {path, catalog, isOlderLog}: LoadedAccess): void {
+export function refuseOpening(
+  {users}: Engine,
+  options: NodeOptions,
+  {path, catalog, isOlderLog}: LoadedAccess,
+  log: NodeLog,
+): void {
   const loaded = catalog?.users ?? []
   if (options.allowsOpen || !isOpenWith(users.stored.length > 0 ? users.stored : loaded, users.nodePassword !== ''))
     return
@@ -24,6 +31,12 @@ export function refuseOpening({users}: Engine, options: NodeOptions, {path, cata
   const why = isOlderLog
     ? `An older kv wrote ${path}, so it has no users and does not say whether clients needed a password`
     : `Clients of the cluster in ${path} needed a password`
+  // kv 0.6 loaded such a log without a word, and scripts count on that.
+  if (isOlderLog && !isExposed(options))
+    return log.warn(
+      {},
+      `${why}. Every program on this machine can use the data: add --password-file FILE to prevent that`,
+    )
   throw new KvError(
     'E_USAGE',
     `${why}. This node would serve the data to everybody.`,

@@ -130,7 +130,8 @@ describe('protected data', () => {
     const {path} = tempDir('released')
     unpack(new URL(`../../released/${LATEST}/stored.json.zst`, import.meta.url), path)
     const load = [join(path, 'log')]
-    expect((await refusalOf({load})).message).toContain('An older kv wrote')
+    expect((await refusalOf({load, host: '0.0.0.0'})).message).toContain('An older kv wrote')
+    expect(await restored({load})).toEqual(['$-1\r\n'])
     expect(await restored({load, password: 'pw'})).toEqual([NO_AUTH])
   })
 })
