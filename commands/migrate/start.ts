@@ -35,7 +35,10 @@ export default class MigrateStart extends BaseCommand {
       helpValue: 'dir',
       description: 'Folder for the snapshot and the last writes. Default: one in ~/.local/state/kv.',
     }),
-    replace: Flags.boolean({description: "Delete the keys that kv has in the buckets of the old server's keys."}),
+    replace: Flags.boolean({
+      description:
+        "Delete the keys that kv has in the buckets of the old server's keys, also if that server has far fewer.",
+    }),
     scan: Flags.boolean({description: 'Copy once by SCAN and DUMP, and take over. All writes must have stopped.'}),
     yes: Flags.boolean({char: 'y', description: 'Do not ask before copying by SCAN, if PSYNC is forbidden.'}),
     ...sourceFlags,

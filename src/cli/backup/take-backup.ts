@@ -15,6 +15,7 @@ import {BackupWriter} from '../../backup/writer.ts'
 import {bucketsWhere} from '../../base/bucket-ranges.ts'
 import {BUCKET_COUNT, KV_VERSION} from '../../constants.ts'
 import {nodeFileSystem, type FileSystem} from '../../disk/durable-file.ts'
+import {PHASE_WORDS} from '../../record/migration.ts'
 import {KvError} from '../../errors.ts'
 import {HOLD_TICK_MS, type Released} from '../../record/backup-talk.ts'
 import {countOf, type ClusterState} from '../cluster/cluster-state.ts'
@@ -68,12 +69,15 @@ export async function takeBackup(options: BackupOptions): Promise<BackupResult> 
   const {link, path, signal, onProgress} = options
   const state = await link.state()
   refuseLost(state)
+  refuseHalfCopy(state)
   const header = {clusterId: state.clusterId, hasUsers: state.hasUsers === true}
   const sink = path === STDOUT ? pipeSink(process.stdout) : await fileSink(path, options.fs ?? nodeFileSystem)
   const writer = new BackupWriter(sink, header)
   const copy = new Copy(options, state.clusterId, writer)
   try {
     const end = await copy.run().finally(() => copy.close())
+    // A new full copy may have begun meanwhile.
+    if (state.migration) refuseHalfCopy(await link.state())
     await writer.finish(end, (bytes) => {
       onProgress({phase: 'check', buckets: BUCKET_COUNT, bytes})
       refuseInterrupted(signal)
@@ -210,6 +214,12 @@ class Copy {
 
 function refuseInterrupted(signal: AbortSignal): void {
   if (signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted. There is no backup.')
+}
+
+function refuseHalfCopy({migration}: ClusterState): void {
+  if (migration?.phase !== 'copying' && migration?.phase !== 'aborting') return
+  const text = `kv has only a part of the old server's data, because a migration is under way: ${PHASE_WORDS[migration.phase]}.`
+  throw new KvError('E_BACKUP', text, 'Back up the old server, or wait for `kv migrate status` to say following.')
 }
 
 function refuseLost(state: ClusterState): ClusterState {

@@ -16,6 +16,20 @@ export interface SourceUser {
 export const OPEN_TARGET =
   'The old server requires a password and kv does not: anyone who reaches kv can use the data, and AUTH with a password fails. Start the nodes with --password-file.'
 
+const LIMITED_DEFAULT =
+  "kv does not accept the password of the old server's user default, because that user may do less than kv's. Create a user for yourself with `kv user set`, and give kv's default the old rules and password."
+/** Rules that grant and deny nothing. */
+const NO_PERMISSION = /^(#.*|on|nopass|(skip-)?sanitize-payload|resetchannels|alldbs)$/
+const ALL_PERMISSIONS = '~* &* +@all'
+
+/** True if kv's rules give the old passwords no more than they had. Redis 6.0 has no rules for channels. */
+function mayShare(old: readonly string[], own: readonly string[]): boolean {
+  const permissionsOf = (rules: readonly string[]): string =>
+    rules.filter((rule) => !NO_PERMISSION.test(rule)).join(' ')
+  const isOfSix = permissionsOf(old) === '~* +@all' && !old.includes('resetchannels')
+  return isOfSix || [ALL_PERMISSIONS, permissionsOf(own)].includes(permissionsOf(old))
+}
+
 function usersIn(reply: Reply): SourceUser[] {
   return (isList(reply) ? reply : []).map((line) => {
     const [, name = '', ...rules] = replyText(line)!.match(/\(.*?\)(?= |$)|\S+/g) ?? []
@@ -35,7 +49,7 @@ export async function isOpen(target: Target): Promise<boolean> {
 }
 
 /**
- * Users that kv has stay as they are, so that no operator is locked out. `default` gets the old passwords beside its own. Returns the names of those that were
+ * Users that kv has stay as they are, so that no operator is locked out. `default` gets the old passwords beside its own, unless they would gain by that. Returns the names of those that were
  * made and kept, and sentences about those that kv refuses.
  */
 export async function carryUsers(
@@ -49,6 +63,10 @@ export async function carryUsers(
     const has = own.get(name)
     const passwords = rules.filter((rule) => rule.startsWith('#') && !has?.includes(rule))
     if (name === 'default' && (has!.includes('nopass') || passwords.length === 0 || rules.includes('off'))) continue
+    if (name === 'default' && !mayShare(rules, has!)) {
+      result.problems.push(LIMITED_DEFAULT)
+      continue
+    }
     if (name !== 'default' && has) {
       if (passwords.length > 0) result.kept.push(printable(name))
       continue

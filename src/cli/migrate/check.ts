@@ -1,8 +1,8 @@
 /** `kv migrate check`, and what `kv migrate start` looks at first: whether the source can be followed, and whether kv can take it. It changes nothing. */
-import {formatAddress} from '../../base/address.ts'
+import {formatAddress, type Address} from '../../base/address.ts'
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {Connection} from '../../client/connection/connection.ts'
-import {isError, isList, replyEntries, replyText} from '../../client/protocol/reply.ts'
+import {isList, replyEntries, replyText} from '../../client/protocol/reply.ts'
 import {databaseBucket, standalonePorts} from '../../client/routing/standalone-ports.ts'
 import {BUCKET_COUNT, DATABASES_DEFAULT} from '../../constants.ts'
 import {KvError, type ErrorCode} from '../../errors.ts'
@@ -22,6 +22,14 @@ const LEAST_MEMORY_SHARE = 0.5
 const MEMORY_NOISE_BYTES = 4 * 1024 * 1024
 /** Servers, sentinels and operators send these; applications do not. */
 const OF_SERVERS = /^(p?sync|replconf|replicaof|slaveof|failover|(cluster|debug|module)(\|.*)?)$/
+
+const COUNTS_AS_REPLICA =
+  'The follower counts as a replica for min-replicas-to-write and WAIT, but is never promoted. Raise both by 1 until the cutover.'
+/** What operators remove with rename-command. Every Redis since 5 has them. */
+const OFTEN_REMOVED =
+  'flushall flushdb keys config debug shutdown save bgsave bgrewriteaof del unlink rename swapdb eval evalsha script monitor migrate restore sort'.split(
+    ' ',
+  )
 
 export interface Finding {
   /** A stable word for scripts. */
@@ -104,13 +112,25 @@ async function sourceFindings(source: Source, {topology, masters, hasPsync, modu
     findings.push(
       warning('old-version', `${product} replicates scripts as such, and the follower stops at the first one.`),
     )
-  if ((await source.setting(shard.master, 'min-replicas-to-write')) === null)
+  const minReplicas = await source.setting(shard.master, 'min-replicas-to-write')
+  if (minReplicas === null)
     findings.push(warning('no-config', 'It forbids CONFIG, so a cutover cannot fence it and needs --no-fence.'))
+  if (hasPsync && Number(minReplicas) > 0) findings.push(warning('min-replicas', COUNTS_AS_REPLICA))
+  findings.push(...(await removedFindings(source, shard.master)))
   // Valkey's scripting is a module.
   const foreign = modules.filter((name) => name !== 'lua')
   if (foreign.length > 0)
     findings.push(warning('modules', `kv has no modules, and stops at a key or command of one: ${foreign.join(', ')}.`))
   return findings
+}
+
+async function removedFindings(source: Source, master: Address): Promise<Finding[]> {
+  const described = await source.send(master, ['COMMAND', 'INFO', ...OFTEN_REMOVED])
+  const removed = OFTEN_REMOVED.filter((_, i) => isList(described) && described[i] === null)
+  if (removed.length === 0) return []
+  const rules = removed.map((name) => `-${name}`).join(' ')
+  const text = `The old server has removed or renamed ${removed.join(', ').toUpperCase()}, and kv has not. Before the cutover, give the applications' users the rules ${rules}.`
+  return [warning('removed-commands', text)]
 }
 
 /** The commands that the source has run since its statistics were reset, and kv lacks. */
@@ -170,18 +190,8 @@ function leastBytes({state}: Target, {masters}: Facts): Float64Array {
 }
 
 /** Errors: E_TARGET. */
-async function requireEmpty({client, link}: Target, buckets: readonly number[]): Promise<void> {
-  const counting = buckets.map(async (bucket) => {
-    const {reply} = await client.sendTo(client.map.ownerOf(bucket) ?? link.address, [
-      'CLUSTER',
-      'COUNTKEYSINSLOT',
-      bucket,
-    ])
-    if (isError(reply) || client.map.ownerOf(bucket) === undefined)
-      throw new KvError('E_MIGRATION', `kv does not serve bucket ${bucket} now.`, 'See `kv cluster check`.')
-    return Number(reply)
-  })
-  const keys = (await Promise.all(counting)).reduce((sum, count) => sum + count, 0)
+async function requireEmpty(target: Target, buckets: readonly number[]): Promise<void> {
+  const keys = await target.countKeys(buckets)
   if (keys === 0) return
   const text = `kv has ${formatCount(keys)} ${keys === 1 ? 'key' : 'keys'} of its own in the buckets that the old server's keys need.`
   throw new KvError('E_TARGET', text, 'To delete them, add --replace to `kv migrate start`.')

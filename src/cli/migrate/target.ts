@@ -124,6 +124,19 @@ export class Target {
     }
   }
 
+  /** Errors: E_MIGRATION if a bucket is not served, and those of the connections. */
+  async countKeys(buckets: readonly number[]): Promise<number> {
+    const {client, link} = this
+    const counting = buckets.map(async (bucket) => {
+      const request = ['CLUSTER', 'COUNTKEYSINSLOT', bucket]
+      const {reply} = await client.sendTo(client.map.ownerOf(bucket) ?? link.address, request)
+      if (isError(reply) || client.map.ownerOf(bucket) === undefined)
+        throw new KvError('E_MIGRATION', `kv does not serve bucket ${bucket} now.`, 'See `kv cluster check`.')
+      return Number(reply)
+    })
+    return (await Promise.all(counting)).reduce((sum, count) => sum + count, 0)
+  }
+
   close(): void {
     this.client.cut()
     this.#nodes.cut()

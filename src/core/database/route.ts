@@ -2,7 +2,7 @@
  * Where a request of the standalone port runs: on the master of its database, if it uses one, and else on the node that its client is connected to.
  * A transaction is queued on that node, too, and goes to the master as a whole. Keys have their tag only while their command runs, or waits for them.
  */
-import {IS_BLOCKING, IS_TRANSACTION_CONTROL, USES_DATABASE} from '../command/command.ts'
+import {IS_ADMIN, IS_BLOCKING, IS_TRANSACTION_CONTROL, USES_DATABASE} from '../command/command.ts'
 import {ELSEWHERE, PARKED} from '../command/context.ts'
 import {ROLE_DOWN, ROLE_FOREIGN} from '../replication/roles.ts'
 import {NO_BUCKET} from '../session.ts'
@@ -19,6 +19,8 @@ import type {QueuedCommand, Session} from '../session.ts'
 
 const ERR_MANY = `ERR a transaction ${NOT_ALL_HERE}`
 const ERR_LARGE_SWAP = `ERR in a transaction SWAPDB moves each key, and at most ${SWAPPED_KEYS_MAX}: send it by itself`
+const ERR_ABOUT_SERVER =
+  'ERR during a migration a transaction with keys runs on the old server: send CONFIG, ACL and other commands about kv by themselves'
 const ERR_WATCHED_OTHER = 'ERR a transaction must watch keys of the database that it uses'
 
 /** False also while the bucket is parked: its requests wait here. */
@@ -64,6 +66,7 @@ export function enterTransaction(c: Context): boolean {
   const isPassed = engine.roles.isPassing && session.queue.some(({command}) => isPassedWithoutKeys(command))
   const index = used === NO_DATABASE && isPassed ? session.database : used
   if (index === NO_DATABASE) return true
+  if (engine.roles.isPassing && session.queue.some(isAboutServer)) return refuse(c, ERR_ABOUT_SERVER)
   if (index === MANY_DATABASES) return enterSeveral(c)
   const {bucket, prefix, requests} = engine.databases.of(index)
   const isAway = isElsewhere(engine.roles, bucket)
@@ -148,6 +151,10 @@ export function transactionDatabase(session: Session, count: number): number {
 
 function usesDatabase({command}: QueuedCommand): boolean {
   return (command.bits & USES_DATABASE) !== 0
+}
+
+function isAboutServer({command: {bits, fullName}}: QueuedCommand): boolean {
+  return (bits & (IS_ADMIN | USES_DATABASE)) === IS_ADMIN || /^(acl|config)\|/.test(fullName)
 }
 
 function both(before: number, index: number): number {

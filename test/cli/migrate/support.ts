@@ -87,9 +87,16 @@ export interface Started {
 const never = new AbortController().signal
 const yes = (): Promise<void> => Promise.resolve()
 
+function savedAs(password: string): string {
+  const path = newPath('password')
+  writeFileSync(path, password)
+  return path
+}
+
 /** The commands, for the cluster of the node at this port. */
 export class Mover {
   readonly dir = newPath('follower')
+  password: string | undefined
   readonly #node: string
 
   constructor(port: number) {
@@ -97,7 +104,7 @@ export class Mover {
   }
 
   with<T>(work: (target: Target) => Promise<T>): Promise<T> {
-    return withTarget({node: this.#node}, work)
+    return withTarget({node: this.#node, ...(this.password && {'password-file': savedAs(this.password)})}, work)
   }
 
   start(url: string, options: Partial<StartOptions> = {}, flags: SourceFlags = {}): Started {

@@ -36,6 +36,7 @@ export interface FollowerOptions {
   readonly topology: Topology
   /** As it was agreed, with this follower in it. */
   readonly migration: Migration
+  readonly replaces: boolean
   readonly signal: AbortSignal
   readonly onReport: (report: FollowerReport, migration: Migration) => void
   readonly onNote: (line: string) => void
@@ -63,6 +64,10 @@ export class Follower implements ShardOwner {
     this.#migration = options.migration
     this.id = options.migration.follower
     this.databases = options.migration.databases
+  }
+
+  get replaces(): boolean {
+    return this.#options.replaces
   }
 
   get login(): ShardOwner['login'] {
@@ -165,9 +170,7 @@ export class Follower implements ShardOwner {
     const {shards} = this.#report
     const now = this.#shards[0]!.master
     if (master !== null && formatAddress(master) !== formatAddress(now)) return {master: now}
-    const isCopying = shards.some(({step}) => step === 'receiving' || step === 'loading')
     const isCurrent = shards.every((one) => one.step === 'streaming' && one.received - one.applied < CAUGHT_UP_BYTES)
-    if (phase === 'following' && isCopying) return {phase: 'copying'}
     return phase === 'copying' && isCurrent ? {phase: 'following'} : null
   }
 

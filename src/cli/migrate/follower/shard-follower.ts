@@ -11,6 +11,7 @@ import {KvError} from '../../../errors.ts'
 import {Lanes, MarkLost} from '../lanes.ts'
 import {isPassing, newId, type Target} from '../target.ts'
 import {ReplicaLink} from './replica-link.ts'
+import {refuseShrunk} from './shrunk-source.ts'
 import {loadSnapshot} from './snapshot-load.ts'
 import {NeedsSnapshot, StreamReplay, markAt} from './stream-replay.ts'
 import type {ShardReport, SourceLogin} from '../../../record/migration.ts'
@@ -34,6 +35,8 @@ export interface ShardOwner {
   readonly login: SourceLogin
   /** As in `Migration`. */
   readonly databases: number
+  /** The operator allows a snapshot to replace a much larger copy. */
+  readonly replaces: boolean
   /** How far the master with these slots may be applied, and the token of whoever wants its marks checked; '': nobody. */
   orderFor(slots: string): {readonly limit: number; readonly check: string}
   /** Resolves when the cluster has agreed on `copying`, so that no cutover takes half of a snapshot. */
@@ -54,6 +57,8 @@ export class ShardFollower {
   #progress: Pick<ShardReport, 'step' | 'done' | 'total'> = {step: 'connecting', done: 0, total: 0}
   #applied = 0
   #checked = ''
+  /** --replace covers one snapshot. */
+  #mayShrink: boolean
   readonly #problems = {source: '', kv: ''}
 
   constructor(owner: ShardOwner, {slots, master}: Shard, buckets: readonly number[], spool: Spool) {
@@ -62,6 +67,7 @@ export class ShardFollower {
     this.master = master
     this.#buckets = buckets
     this.#spool = spool
+    this.#mayShrink = owner.replaces
   }
 
   get report(): ShardReport {
@@ -97,7 +103,7 @@ export class ShardFollower {
         if (this.#spool.state === null) await this.#takeSnapshot(signal)
         const error = await this.#follow(signal)
         signal.throwIfAborted()
-        if (error instanceof KvError && /^E_(MIGRATION|UNSUPPORTED|REDIS_FILE)$/.test(error.code))
+        if (error instanceof KvError && /^E_(MIGRATION|UNSUPPORTED|REDIS_FILE|REFUSED)$/.test(error.code))
           await this.#spool.discard()
         if (!(error instanceof NeedsSnapshot)) throw error
         this.#owner.tell(`Copying ${formatAddress(this.master)} again, because ${error.message}.`)
@@ -209,13 +215,23 @@ export class ShardFollower {
     const {target, databases} = owner
     const onProgress = (done: number, total: number): void => void (this.#progress = {step: 'loading', done, total})
     onProgress(0, 0)
-    await owner.untilCopying(signal)
+    const beforeClear = async (keys: number): Promise<void> => {
+      if (!this.#mayShrink) await refuseShrunk(target, this.#buckets, keys)
+      await owner.untilCopying(signal)
+    }
     const tags = Object.values((await target.refresh()).databaseTags ?? {})
     const where = {target, lanes, buckets: this.#buckets, databases, tags, mark: markAt(state, state.offset)}
-    const {libraries, aux, notes} = await loadSnapshot({...where, path: spool.snapshotPath, signal, onProgress})
+    const {libraries, aux, notes} = await loadSnapshot({
+      ...where,
+      path: spool.snapshotPath,
+      signal,
+      onProgress,
+      beforeClear,
+    })
     for (const source of libraries)
       await owner.changeScripts(this, [Buffer.from('FUNCTION'), Buffer.from('LOAD'), source])
     for (const note of notes) owner.tell(note)
+    this.#mayShrink = false
     await spool.update({
       checkpoint: {offset: state.offset, db: Math.max(0, Number(aux.get('repl-stream-db') ?? 0)), tags, changed: []},
       hasRelativeTimes: Number.parseInt(aux.get('redis-ver') ?? '') < 7,

@@ -24,6 +24,8 @@ export interface LoadOptions {
   /** What the buckets have in the end. */
   readonly mark: string
   readonly signal: AbortSignal
+  /** Called before kv's copy is deleted, with the number of keys that replace it. */
+  readonly beforeClear: (keys: number) => Promise<void>
   readonly onProgress: (done: number, total: number) => void
 }
 
@@ -38,6 +40,7 @@ export async function loadSnapshot(options: LoadOptions): Promise<Findings> {
     const sizes = new KeySizes()
     const findings = await data.read({...reading, afterStep: (share) => tell(share / 4)}, sizes)
     await requireFit(findings, sizes, options)
+    await options.beforeClear(findings.keys)
     const [load, writer] = [newId(), new RecordWriter()]
     let rounds = 0
     const send = (): Promise<void> => {

@@ -70,6 +70,8 @@ class Run {
   }
 }
 
+const isReplace = (arg: Buffer): boolean => arg.toString().toUpperCase() === 'REPLACE'
+
 export class StreamReplay {
   /** Where the bytes end that it was given, and where the last complete command does. */
   readEnd: number
@@ -211,7 +213,10 @@ export class StreamReplay {
     if (name === 'move') return this.#transfer({key: args[1]!, to: args[1]!, db: numberAt(2), isMove: true}, end)
     if (name === 'copy') {
       const at = args.findLastIndex((arg, i) => i > 2 && arg.toString().toUpperCase() === 'DB')
-      if (at < 0 || numberAt(at + 1) === this.#db) return this.#add(args, end)
+      if (at < 0) return this.#add(args, end)
+      // A later SWAPDB may have given the number another meaning in kv already.
+      if (numberAt(at + 1) === this.#db)
+        return this.#add([...args.slice(0, 3), ...args.slice(3).filter(isReplace)], end)
       return this.#transfer({key: args[1]!, to: args[2]!, db: numberAt(at + 1), isMove: false}, end)
     }
     if (name === 'select') {

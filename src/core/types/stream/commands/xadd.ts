@@ -80,14 +80,14 @@ function readThreshold(c: Context, i: number, trim: Trim): boolean {
   return trim.length >= 0
 }
 
-/** LIMIT is for `~` only, which has one anyway. */
+/** LIMIT is for `~` only, which has one anyway. Another server replicates `~` as `=`, and leaves the LIMIT in. */
 function isLimitRight(c: Context, trim: Trim, isAdd: boolean, hasLimit: boolean): boolean {
   const error =
     trim.limit > 0 && trim.by === 'none'
       ? 'ERR syntax error, LIMIT cannot be used without specifying a trimming strategy'
       : !isAdd && trim.by === 'none'
         ? 'ERR syntax error, XTRIM must be called with MAXLEN or MINID'
-        : hasLimit && !trim.isAbout
+        : hasLimit && !trim.isAbout && !c.session.keepsExpired
           ? 'ERR syntax error, LIMIT cannot be used without the special ~ option'
           : null
   if (error !== null) {
