@@ -17,7 +17,7 @@ export default defineConfig({
     // Small files share a process: loading and compiling the engine takes longer than most of them.
     isolate: tier !== 'unit',
     globalSetup: ['fresh-build', 'compile-cache', 'temp-folder'].map((name) => `test/support/runner/${name}.ts`),
-    setupFiles: ['test/support/runner/seed-properties.ts'],
+    setupFiles: ['seed-properties', 'no-faults'].map((name) => `test/support/runner/${name}.ts`),
     server: NATIVE_SOURCE,
     // Whatever the terminal is from which they are started.
     env: {TERM: 'xterm', NO_COLOR: ''},

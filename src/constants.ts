@@ -77,6 +77,8 @@ export const RECORD_WRITER_KEEP_BYTES_MAX = 4 * 1024 * 1024
 export const SAVEFILES_KEPT_MAX = 5
 /** One packet between two nodes: 64 MB of content and room for what the layer above puts in front of it. */
 export const PEER_PACKET_BYTES_MAX = 64 * 1024 * 1024 + 64 * 1024
+/** The argument or the result of a call between nodes. */
+export const CALL_BYTES_MAX = 32 * 1024 * 1024
 /** Pause before a peer is dialled again: it begins here and doubles. */
 export const PEER_BACKOFF_MS_MIN = 50
 
@@ -175,6 +177,7 @@ assert(RAFT_APPEND_BYTES_MAX <= RAFT_ENTRY_BYTES_MAX, 'only an entry alone in it
 assert(6 * RAFT_ENTRY_BYTES_MAX < RAFT_MESSAGE_BYTES_MAX, 'the largest entry must fit a message')
 assert(CLUSTER_CHANGE_BYTES_MAX < RAFT_ENTRY_BYTES_MAX, "an operator's entry must fit the agreed log")
 assert(PUBLISH_BYTES_MAX + 2 * RELAY_GATHER_BYTES < PEER_PACKET_BYTES_MAX, 'published messages must fit a packet')
+assert(CALL_BYTES_MAX < PEER_PACKET_BYTES_MAX, 'a call must fit a packet')
 assert(BUCKET_COUNT % REBUILD_PARTITIONS === 0, 'each partition of a rebuilt log has as many buckets')
 assert(RECORD_BYTES_MAX + RECORD_BATCH_BYTES_MAX < LOG_ENTRY_BYTES_MAX, 'the largest record fits an entry of the log')
 

@@ -29,11 +29,13 @@ import {EngineStats} from './stats/engine-stats.ts'
 import {Events} from './events/events.ts'
 import {Eviction} from './reclaim/eviction.ts'
 import {Expiry} from './reclaim/expiry.ts'
+import {Faults} from './faults/faults.ts'
+import {failRequest} from './faults/fail-request.ts'
 import {Keyspace} from './keyspace/keyspace.ts'
 import {LookAhead} from './look-ahead.ts'
 import {countForwarded} from './stats/forwarded.ts'
 import {monitorLine, asSent} from './stats/monitor.ts'
-import {Parking, finishJob} from './waiting/parking.ts'
+import {Parking, finishJob, stepFirst} from './waiting/parking.ts'
 import {Gate} from './replication/gate.ts'
 import {Roles} from './replication/roles.ts'
 import {movedError} from './cluster/route.ts'
@@ -58,12 +60,13 @@ import type {Handler} from './command/handlers.ts'
 import type {BootstrapWait, BorrowedMap} from './ports.ts'
 import type {Host} from './host.ts'
 import type {Job} from './waiting/parking.ts'
-import type {ReplyWriter} from '../resp/reply-writer.ts'
+import {ReplyTooLargeError, type ReplyWriter} from '../resp/reply-writer.ts'
 import {REPLY_OFF, REPLY_ON, REPLY_SKIP, REPLY_SKIP_NEXT} from './session.ts'
 import {NO_DATABASE} from './database/indexes.ts'
 import {SENTINEL_PORT_COMMANDS, answerAsSentinel} from './command/sentinel/sentinel-port.ts'
 import {SentinelWatch} from './command/sentinel/watch.ts'
 import {noteWrite} from './written-buckets.ts'
+import {warnOfBusyScripts} from './database/busy-ping.ts'
 import {Runner} from './script/runner.ts'
 import {Backups} from './backup/backups.ts'
 import type {Session} from './session.ts'
@@ -97,6 +100,7 @@ export class Engine {
   readonly keyspace: Keyspace
   readonly effects: Effects
   readonly events: Events
+  readonly faults: Faults = new Faults(this)
   readonly eviction: Eviction
   readonly expiry: Expiry
   readonly defrag: Defrag
@@ -169,9 +173,9 @@ export class Engine {
       !this.#isStill &&
       !this.roles.isFollowed(bucket) &&
       this.effects.takesChanges(bucket)
-    this.parking = new Parking(host, this.effects)
+    this.parking = new Parking(host, this.effects, this.faults)
     this.events = new Events(this, options.now)
-    this.waits = new Waits(host)
+    this.waits = new Waits(host, this.faults)
     this.roles = new Roles(this.parking)
     this.roles.onChanged = (bucket) => this.bucketStats.reset(bucket)
     this.parking.sendOn = (session, bucket) => {
@@ -257,23 +261,17 @@ export class Engine {
     if (request.argc === 0) return DONE
     const context = this.#context
     const start = out.pos
-    out.proto = session.proto
-    context.session = session
-    context.request = request
-    context.out = out
-    context.verdict = DONE
-    context.hasFailed = false
-    context.isConfirmed = false
-    request.isTagged = false
-    if (session.isOfSentinelPort) return answerAsSentinel(context)
-    if (session.tracking !== null) this.tracking.current = session
-    const command = this.table.find(request) ?? findSentinel(context)
-    if (command === null) rejectUnknown(context)
-    else if (admit(context, command)) {
-      if (session.attempt === null) this.#run(context, context.command)
-      else runWithReceipt(context, session.attempt, this.#runAdmitted)
+    const {footprint} = this.effects
+    const mark = footprint.open()
+    try {
+      this.#dispatch(context, session, request, out)
+    } catch (error) {
+      if (error instanceof ReplyTooLargeError) throw error
+      failRequest(context, error, start, mark)
+    } finally {
+      footprint.close(mark)
     }
-    if (session.tracking !== null) this.#endTracked(context, command)
+    if (session.isOfSentinelPort) return context.verdict
     if (this.tracking.owesKeys) this.tracking.tellOwed()
     if (context.verdict === PARKED) {
       if (session.database !== NO_DATABASE) leaveDatabase(context)
@@ -284,6 +282,26 @@ export class Engine {
     if (session.replyMode !== REPLY_ON) this.#muteReply(context, start)
     if (this.blocking.isReady) this.blocking.serve()
     return context.verdict
+  }
+
+  #dispatch(context: Context, session: Session, request: Request, out: ReplyWriter): void {
+    out.proto = session.proto
+    context.session = session
+    context.request = request
+    context.out = out
+    context.verdict = DONE
+    context.hasFailed = false
+    context.isConfirmed = false
+    request.isTagged = false
+    if (session.isOfSentinelPort) return void (context.verdict = answerAsSentinel(context))
+    if (session.tracking !== null) this.tracking.current = session
+    const command = this.table.find(request) ?? findSentinel(context)
+    if (command === null) rejectUnknown(context)
+    else if (admit(context, command)) {
+      if (session.attempt === null) this.#run(context, context.command)
+      else runWithReceipt(context, session.attempt, this.#runAdmitted)
+    }
+    if (session.tracking !== null) this.#endTracked(context, command)
   }
 
   /** The session has sent its last request: nobody counts on it any more, though its connection may last a moment longer. */
@@ -317,9 +335,12 @@ export class Engine {
     const {database} = context
     if (database !== null) context.bucket = (command.bits & USES_DATABASE) === 0 ? -1 : database.bucket
     else context.bucket = first === 0 || request.argc <= first ? -1 : this.bucketOfArgument(request, first)
-    this.#run(context, command)
-    context.request = outer
-    context.command = outerCommand
+    try {
+      this.#run(context, command)
+    } finally {
+      context.request = outer
+      context.command = outerCommand
+    }
   }
 
   /** Does a step of a hold, whose commands have this context and its clock. */
@@ -328,10 +349,12 @@ export class Engine {
     const {current} = this.tracking
     this.#context = context
     this.tracking.current = context.session.tracking === null ? null : context.session
-    const result = work()
-    this.#context = outer
-    this.tracking.current = current
-    return result
+    try {
+      return work()
+    } finally {
+      this.#context = outer
+      this.tracking.current = current
+    }
   }
 
   /** Runs a command of a script, which has made its checks, in that one's context. */
@@ -347,6 +370,7 @@ export class Engine {
     if (this.pause.tick(unixMs)) this.parking.wakePaused()
     if (this.tracking.owesKeys) this.tracking.tellOwed()
     if (++this.#ticks % TRIM_TICKS === 0) trimReceipts(this)
+    this.faults.damaged.tick()
     this.defrag.tick()
     this.waits.tick()
     this.calls.tick()
@@ -356,6 +380,7 @@ export class Engine {
     this.sentinel.tick()
     if (this.cluster) this.#locality.tick(this.cluster)
     this.#scripting?.tick(unixMs)
+    if (this.#scripting) warnOfBusyScripts(this)
     this.blocking.tick(unixMs)
     if (this.hasWork) this.host.requestWork()
   }
@@ -418,8 +443,7 @@ export class Engine {
   startJob(context: Context, job: Job): void {
     const {session} = context
     if (context.spend !== null) finishJob(job, context.spend)
-    let left = this.firstStepBudget
-    while (!job.isDone && left > 0) left = job.step(left)
+    stepFirst(job, this.firstStepBudget, this.effects.footprint)
     if (job.isDone) return this.#replyOf(job, context)
     if (session.inTransaction) return void (context.pending = job)
     context.verdict = WAITING

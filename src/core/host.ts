@@ -167,6 +167,12 @@ export interface Host {
   facts(): HostFacts
   /** Processor time that the engine's thread has taken, ms; a made-up process takes none. */
   cpuMs(): number
+  /** Unix ms at this moment, for a script. Everything else uses the time of the input. */
+  unixMs(): number
+  /** A request, job or call has thrown (faults/faults.ts). `place` names it. */
+  fault(error: unknown, place: string): void
+  /** Ends the process at once, as a crash would. */
+  exit(reason: string): void
   /** Writes a line to the node's log. Without a topic it is a script's. */
   log(level: 'debug' | 'info' | 'warn', text: string, topic?: string): void
   /** Settings that only the host knows, for CONFIG GET and SET: null = unknown name; set returns an error text or null. */

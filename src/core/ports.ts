@@ -13,6 +13,7 @@ import type {EngineStats} from './stats/engine-stats.ts'
 import type {Events} from './events/events.ts'
 import type {Eviction} from './reclaim/eviction.ts'
 import type {Expiry} from './reclaim/expiry.ts'
+import type {Faults} from './faults/faults.ts'
 import type {Host} from './host.ts'
 import type {Defrag} from './keyspace/defrag.ts'
 import type {Keyspace} from './keyspace/keyspace.ts'
@@ -55,6 +56,7 @@ export interface ClusterPort {
   readonly calls: PeerCalls
   readonly backups: Backups
   readonly events: Events
+  readonly faults: Faults
   readonly users: Users
   readonly table: CommandTable
   readonly eviction: Eviction

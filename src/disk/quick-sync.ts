@@ -17,7 +17,7 @@ const REST_SHARE = 10
 
 export class QuickSync {
   readonly #cells = new Int32Array(new SharedArrayBuffer(CELLS * Int32Array.BYTES_PER_ELEMENT))
-  #worker: Worker | null = null
+  #hasTried = false
   #isUp = false
   /** A sync goes on for which nobody waits on the spot any more. */
   #isLate = false
@@ -31,7 +31,7 @@ export class QuickSync {
 
   /** False: the disk is slow, or the thread does not run (yet). */
   get isReady(): boolean {
-    this.#worker ??= this.#start()
+    if (!this.#hasTried) this.#start()
     return this.#isUp && !this.#isLate && performance.now() >= this.#restsUntil
   }
 
@@ -63,9 +63,15 @@ export class QuickSync {
     throw Object.assign(new Error(`${code}: fdatasync`), {code, errno, syscall: 'fdatasync'})
   }
 
-  /** It ends with the process, which it does not keep alive. */
-  #start(): Worker {
-    const worker = new Worker(THREAD, {workerData: this.#cells, name: 'sync'})
+  /** The thread ends with the process, which it does not keep alive. If the system allows none, callers sync without it. */
+  #start(): void {
+    this.#hasTried = true
+    let worker: Worker
+    try {
+      worker = new Worker(THREAD, {workerData: this.#cells, name: 'sync'})
+    } catch {
+      return
+    }
     const die = (error: Error): void => {
       this.#isUp = false
       this.#death.reject(error)
@@ -75,6 +81,5 @@ export class QuickSync {
     worker.on('error', (error) => die(error instanceof Error ? error : new Error(String(error))))
     worker.on('exit', () => die(new Error('the thread that syncs files has ended')))
     worker.unref()
-    return worker
   }
 }

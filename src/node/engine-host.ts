@@ -5,6 +5,8 @@ import type {Address} from '../base/address.ts'
 import type {Host, HostFacts, ServerCall, ServerReplies, ShutdownOptions, UsersFile} from '../core/host.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
 import type {Session} from '../core/session.ts'
+import {EXIT} from '../errors.ts'
+import {logFault} from './fault-log.ts'
 import {isExposed} from './security/exposure.ts'
 import {SaveTimes} from './savefile/save-times.ts'
 import {Threads} from '../threads/threads.ts'
@@ -55,9 +57,10 @@ export class EngineHost implements Host {
   readonly usersFile: UsersFile | null
   readonly scriptThreads = new Threads({
     requestWork: () => this.requestWork(),
-    failed: (error) => this.#log.error({error: String(error)}, 'the thread of a script has died'),
+    failed: (error) => this.#log.error({error: String(error)}, 'the thread of a script has died, or did not start'),
   })
   readonly secretBytes = randomBytes
+  readonly unixMs = (): number => Date.now()
   address = {host: '', port: 0}
   peerPort = 0
   #othersAt: readonly Address[] = []
@@ -193,6 +196,15 @@ export class EngineHost implements Host {
   cpuMs(): number {
     const {user, system} = threadCpuUsage()
     return (user + system) / 1000
+  }
+
+  fault(error: unknown, place: string): void {
+    logFault(this.#log, error, place)
+  }
+
+  exit(reason: string): void {
+    this.#log.error({reason}, 'the node exits without saving: start it again')
+    process.exit(EXIT.failed)
   }
 
   log(level: 'debug' | 'info' | 'warn', text: string, topic = 'script'): void {

@@ -155,7 +155,7 @@ export class BatchBuilder {
   /** Makes room for the next record and counts it. Returns where its `size` bytes belong; all of them must be written. */
   reserve(size: number): number {
     assert(size <= RECORD_BYTES_MAX, 'a record exceeds its limit')
-    if (this.#end === 0) this.#begin()
+    if (this.#end === 0) this.#begin(size)
     if (this.#heldCount >= 0) this.#heldSizes[this.#heldCount++] = size
     else if (this.#count > 0 && this.#end - this.#start - FRAME_HEAD_BYTES + size > this.#batchBytesMax) this.#cut(size)
     const at = this.#end
@@ -268,8 +268,10 @@ export class BatchBuilder {
     this.recordCount = 0
   }
 
-  #begin(): void {
+  /** The frame opens only if there is memory for its first record: an empty one cannot be read. */
+  #begin(size: number): void {
     if (this.buf.length > RECORD_WRITER_KEEP_BYTES_MAX) this.#replace(INITIAL_BYTES)
+    if (FRAME_HEAD_BYTES + size > this.buf.length) this.#grow(FRAME_HEAD_BYTES + size)
     this.#openFrame(0, 0)
   }
 
@@ -288,6 +290,7 @@ export class BatchBuilder {
 
   /** Closes the open frame because a record of `size` bytes does not fit. */
   #cut(size: number): void {
+    if (this.#end + 2 * FRAME_HEAD_BYTES + size > this.buf.length) this.#grow(this.#end + 2 * FRAME_HEAD_BYTES + size)
     const isInGroup = this.#depth > 0 && this.#groupCount > 0
     if (!isInGroup) {
       this.#seal(this.#end, this.#count, 0)

@@ -51,6 +51,11 @@ export class PartsPacker {
     record.setKey(change.key, change.keyOff, change.keyLen)
   }
 
+  /** Forgets what waits. */
+  drop(): void {
+    this.#used = this.#count = 0
+  }
+
   /** Writes what waits. `at`: the key's expiry, for a snapshot. False: nothing waited, so the expiry was not written either. */
   end(at = NO_EXPIRY): boolean {
     if (this.#count === 0) return false

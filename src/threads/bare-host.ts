@@ -23,6 +23,20 @@ export class BareHost {
     return 0
   }
 
+  /** It has no clock of its own. */
+  unixMs(): number {
+    return 0
+  }
+
+  /** A fault fails the test or the simulation. */
+  fault(error: unknown): void {
+    throw error
+  }
+
+  exit(reason: string): void {
+    throw new Error(reason)
+  }
+
   log(): void {}
 
   readLog(): string | null {

@@ -5,7 +5,7 @@
  */
 import {Worker} from 'node:worker_threads'
 import {SCRIPT_MEMORY_BYTES_MAX, SCRIPT_THREADS_MAX} from '../constants.ts'
-import {OUT_OF_MEMORY} from '../core/script/thread-talk.ts'
+import {NOT_STARTED, OUT_OF_MEMORY} from '../core/script/thread-talk.ts'
 import {ENGINE, Pipe, pipeMemory} from './pipe.ts'
 import type {Message, ScriptThread, ScriptThreads} from '../core/script/thread-talk.ts'
 
@@ -17,12 +17,11 @@ const HEAP_MB_MAX = (8 * SCRIPT_MEMORY_BYTES_MAX) / 2 ** 20
 const WAIT_MS = 0.1
 const LOCKSTEP_WAIT_MS = 120_000
 const IDLE_MS = 10_000
-const DIED: Message = {kind: OUT_OF_MEMORY, bytes: Buffer.alloc(0), length: 0}
 
 export interface ThreadOwner {
   /** A thread has a message. */
   requestWork(): void
-  /** A thread has died. */
+  /** A thread has died, or did not start. */
   failed(error: unknown): void
 }
 
@@ -42,9 +41,16 @@ export class Threads implements ScriptThreads {
     return this.#inUse.size < SCRIPT_THREADS_MAX
   }
 
-  take(): ScriptThread {
+  take(): ScriptThread | null {
     const isLockstep = this.#owner === null
-    const thread = IDLE[Number(isLockstep)]!.pop() ?? new Thread(isLockstep)
+    let thread: Thread
+    try {
+      thread = IDLE[Number(isLockstep)]!.pop() ?? new Thread(isLockstep)
+    } catch (error) {
+      if (isLockstep) throw error
+      this.#owner.failed(error)
+      return null
+    }
     this.#inUse.add(thread)
     thread.begin(this.#owner, () => this.#inUse.delete(thread))
     return thread
@@ -66,6 +72,7 @@ class Thread implements ScriptThread {
   #giveBack: (() => void) | null = null
   #idleTimer: NodeJS.Timeout | undefined
   #isDead = false
+  #hasStarted = false
 
   constructor(isLockstep: boolean) {
     const memory = pipeMemory()
@@ -82,6 +89,7 @@ class Thread implements ScriptThread {
       this.#terminate()
       this.#wake()
     })
+    this.#worker.once('online', () => (this.#hasStarted = true))
     this.#worker.unref()
   }
 
@@ -96,7 +104,7 @@ class Thread implements ScriptThread {
   }
 
   receive(): Message | null {
-    if (this.#isDead) return DIED
+    if (this.#isDead) return {kind: this.#hasStarted ? OUT_OF_MEMORY : NOT_STARTED, bytes: Buffer.alloc(0), length: 0}
     if (this.#pipe.wait(this.#isLockstep ? LOCKSTEP_WAIT_MS : WAIT_MS)) return this.#pipe.take()
     if (this.#isLockstep) throw new Error('the thread of a script does not answer')
     this.isWorking = true

@@ -173,6 +173,18 @@ export class Stage implements Host {
 
   requestWork(): void {}
 
+  unixMs(): number {
+    return this.now
+  }
+
+  fault(error: unknown): void {
+    throw error
+  }
+
+  exit(reason: string): void {
+    throw new Error(reason)
+  }
+
   shutdown(session: Session, {mode, isNow, isForced}: ShutdownOptions): string | null {
     this.asked.push(`shutdown ${session.id} ${mode}${isNow ? ' now' : ''}${isForced ? ' force' : ''}`)
     return this.refusal

@@ -14,8 +14,8 @@ import {waitFor} from '../support/wait.ts'
 import {isAtRest} from '../node/live-node.ts'
 import type {Child} from '../support/child.ts'
 
-/** A migration needs a Redis server, and a lack of memory needs full nodes. Both have tests of their own. */
-const KINDS = Object.keys(EVENT_KINDS).filter((kind) => kind !== 'migration' && kind !== 'memory')
+/** A migration needs a Redis server, a lack of memory needs full nodes, and a fault needs a bug. They have tests of their own. */
+const KINDS = Object.keys(EVENT_KINDS).filter((kind) => !['migration', 'memory', 'fault'].includes(kind))
 const WAIT = {timeoutMs: 60_000, intervalMs: 200}
 
 interface Node {

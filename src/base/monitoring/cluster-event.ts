@@ -16,6 +16,7 @@ export const EVENT_KINDS = {
   disk: true,
   memory: true,
   'long-script': true,
+  fault: true,
   backup: false,
   restore: false,
   flush: false,

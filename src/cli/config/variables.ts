@@ -8,7 +8,7 @@ const PREFIX = 'KV_'
 /** For a service named kv, Kubernetes sets KV_PORT=tcp://10.0.0.1:7379 in every pod. For kv-sentinel it sets KV_SENTINEL_PORT. */
 const SERVICE_LINK = /^(tcp|udp|sctp):\/\//
 /** The variables that configure no node, and that the nodes of the demo and the tester inherit. */
-const INHERITED = /^KV_(COMMAND|DEBUG|PLANT|ALLOW_PLANTS|FAULTS|CHAOS_\w+|TESTS?_\w+)$/
+const INHERITED = /^KV_(COMMAND|DEBUG|PLANT|ALLOW_PLANTS|FAULTS|FAULT_LOG|CHAOS_\w+|TESTS?_\w+)$/
 /** A name that is further from a flag is taken to be another program's. */
 const TYPO_DISTANCE_MAX = 2
 

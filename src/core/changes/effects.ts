@@ -14,11 +14,13 @@
  * are applied twice.
  */
 import {SHARED_READ_BYTES} from '../../constants.ts'
+import {assert} from '../../base/assert.ts'
 import {keyBucket} from '../../base/crc16.ts'
 import {Change, NO_EXPIRY, PartsReader, type LongFrame} from '../../record/codec.ts'
-import {OP_DELETE, OP_EXPIRE_AT, OP_PERSIST} from '../../record/op.ts'
+import {OP_DELETE, OP_EXPIRE_AT, OP_PERSIST, OP_SET, OP_SET_RANGE} from '../../record/op.ts'
 import {expireAt, keyLength, keyOffset, pageBytes} from '../keyspace/node.ts'
 import {EVENT_EVICTED, EVENT_EXPIRED, EVENT_NEW, KeyEvents} from './events.ts'
+import {NotApplied, isOutOfMemory} from './not-applied.ts'
 import {RecordFeed} from './record-feed.ts'
 import {Watches} from './watches.ts'
 import type {Keyspace} from '../keyspace/keyspace.ts'
@@ -57,6 +59,16 @@ export class Effects extends RecordFeed {
 
   /** Brings the change about. `change.node`: the key's node now, or 0. Returns its new node, 0 = the key is gone. */
   apply(change: Change): number {
+    try {
+      return this.#apply(change)
+    } catch (error) {
+      // A string gets its memory before anything is changed.
+      const isString = change.op === OP_SET || change.op === OP_SET_RANGE
+      throw isString && this.#undo === null && isOutOfMemory(error) ? new NotApplied(error) : error
+    }
+  }
+
+  #apply(change: Change): number {
     const writer = this.nextOfKey(change.bucket, change.hash)
     if (writer !== null) this.write(writer, change)
     if (this.watches.isActive) this.watches.touch(change.key, change.keyOff, change.keyLen)
@@ -69,6 +81,7 @@ export class Effects extends RecordFeed {
 
   /** As `apply` for each pair of a PARTS change whose key is missing. Returns 0, and has done nothing, unless it can make the map at once. */
   applyNewMap(change: Change): number {
+    this.willChange(change.bucket)
     const node = this.#undo === null ? this.#types.maps.build(change) : 0
     if (node === 0) return 0
     const {bucket, hash} = change
@@ -109,12 +122,20 @@ export class Effects extends RecordFeed {
   }
 
   endTentative(isWanted: boolean): void {
-    const isKept = isWanted || this.undoesNothing
-    if (isKept) this.#undo!.commit()
-    else this.#undo!.rollBack()
+    const undo = this.#undo!
+    const isKept = isWanted || this.undoesNothing || undo.isMidChange
+    if (isKept) undo.commit()
+    else undo.rollBack()
     this.release(this.#tentative, isKept)
     this.#tentative = -1
     this.#undo = null
+  }
+
+  override breakOff(): void {
+    assert(this.#tentative < 0, 'a short script has ended its changes')
+    this.#undo = this.held = null
+    this.watches.isOfNode = false
+    super.breakOff()
   }
 
   /** For a step of a long script, whose hold keeps the records: changes go into this log. Null ends the step. */
@@ -134,6 +155,7 @@ export class Effects extends RecordFeed {
 
   /** The string that the change names is about to be made, or written where it lies; `written` follows. */
   willWrite(change: Change): void {
+    this.willChange(change.bucket)
     if (change.node === 0) this.noteNew(change)
     this.#undo?.copy(change)
   }
@@ -183,6 +205,7 @@ export class Effects extends RecordFeed {
 
   /** Empties the bucket but for these keys, which its records build anew. The caller tells the watches. */
   clearExcept(bucket: number, kept: readonly number[]): void {
+    this.willChange(bucket)
     this.beginGroup()
     for (const node of kept) this.keyspace.detach(bucket, node)
     this.#clear(bucket)
@@ -229,9 +252,11 @@ export class Effects extends RecordFeed {
 
   /** Deletes a key because this node says so, not a client. */
   deleteOfNode(bucket: number, node: number): void {
+    const mark = this.footprint.mark()
     this.watches.isOfNode = true
     this.delete(bucket, node)
     this.watches.isOfNode = false
+    this.footprint.rewind(mark)
   }
 
   /** A copy of the key if someone wants events of these kinds, else null: the node is about to go. */
@@ -275,6 +300,7 @@ export class Effects extends RecordFeed {
   moveKey(change: Change, node: number): number {
     const {keyspace, watches} = this
     const {memory} = keyspace
+    this.willChange(change.bucket)
     if (watches.isActive) {
       watches.touch(pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node))
       watches.touch(change.key, change.keyOff, change.keyLen)
@@ -287,6 +313,7 @@ export class Effects extends RecordFeed {
   /** Puts a value that a job has built in the place of its key's node `target`, or of none (0). */
   put(bucket: number, target: number, value: number): void {
     const {keyspace, own} = this
+    this.willChange(bucket)
     keyspace.aim(own, bucket, value)
     if (this.watches.isActive) this.watches.touch(own.key, own.keyOff, own.keyLen)
     own.node = target

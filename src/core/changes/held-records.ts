@@ -95,6 +95,15 @@ export class HeldRecords {
     }
   }
 
+  /** After a fault: no listener gets the records, and the changed buckets count as half changed. */
+  drop(): void {
+    const feed = this.#feed
+    for (const [bucket, {seq}] of this.#buckets) {
+      if (feed.seq[bucket] !== seq) feed.willChange(bucket)
+      feed.endHeld(bucket)
+    }
+  }
+
   /** Gives the records to the listeners. Not inside a group. */
   end(): void {
     const listeners = new Map<Gathered, RecordWriter>()

@@ -14,6 +14,7 @@
 import {BUCKET_COUNT} from '../../constants.ts'
 import {assert} from '../../base/assert.ts'
 import {PartsPacker, RecordWriter} from '../../record/codec.ts'
+import {Footprint} from './footprint.ts'
 import type {Change} from '../../record/codec.ts'
 
 /** Keys share tickets with one in so many. Small enough to stay in the processor's cache. */
@@ -55,6 +56,8 @@ export class RecordFeed {
   /** ... and all other records. */
   readonly #ticketOfRest = new Float64Array(BUCKET_COUNT)
 
+  readonly footprint = new Footprint()
+
   /** Everybody who gets this node's records can read PARTS. */
   packsParts = false
   readonly packer = new PartsPacker()
@@ -72,7 +75,7 @@ export class RecordFeed {
   readonly #changed: number[] = []
   #changedCount = 0
   /** How things stood when records began to be held. */
-  readonly #held = {bucket: 0, seq: 0, changes: 0, groupDepth: 0}
+  readonly #held = {bucket: 0, seq: 0, changes: 0, groupDepth: 0, mark: 0}
   /** More buckets whose records are held, with their seqs then, and the writers that came with them. */
   protected readonly alsoHeld = new Map<number, number>()
   readonly #alsoHeldWriters = new Set<RecordWriter>()
@@ -151,6 +154,23 @@ export class RecordFeed {
     while (this.#inGroup.length > 0) this.#inGroup.pop()!.endGroup()
   }
 
+  /** After a fault: ends the groups that are open. */
+  breakOff(): void {
+    this.packer.drop()
+    this.#isPacking = false
+    while (this.#groupDepth > 0) this.endGroup()
+  }
+
+  /** The bucket is about to change. */
+  willChange(bucket: number): void {
+    if (this.footprint.lacks(bucket))
+      this.footprint.note(bucket, this.#long.size > 0 ? this.settledSeq(bucket) : this.seq[bucket]!)
+  }
+
+  get groupDepth(): number {
+    return this.#groupDepth
+  }
+
   /**
    * As `beginGroup`, for changes of one key. The parts that they set become one record, unless the group is inside a larger one: that may have
    * other buckets (record/frame-rows.ts), and a script may be stopped at any change.
@@ -174,6 +194,7 @@ export class RecordFeed {
     held.seq = this.seq[bucket]!
     held.changes = this.changes
     held.groupDepth = ++this.#groupDepth
+    held.mark = this.footprint.mark()
     if (writer === null) return
     this.#joinGroup(writer)
     writer.hold()
@@ -203,6 +224,7 @@ export class RecordFeed {
     if (!isKept) {
       this.seq[bucket] = this.#held.seq
       this.changes = this.#held.changes
+      this.footprint.rewind(this.#held.mark)
       // A command may have been cut within a group of its own.
       this.#groupDepth = this.#held.groupDepth
     }
@@ -227,6 +249,7 @@ export class RecordFeed {
 
   /** The records of this bucket form one group from now until `endLong`, over many turns. Within a group there is no need. */
   beginLong(bucket: number): void {
+    this.willChange(bucket)
     if (this.#groupDepth > 0) return
     assert(!this.#long.has(bucket), 'one long change of a bucket at a time')
     const listener = this.#writers[bucket]!
@@ -247,6 +270,7 @@ export class RecordFeed {
   endLong(bucket: number): void {
     const long = this.#long.get(bucket)
     if (!long || long.isHeld) return
+    this.willChange(bucket)
     this.#long.delete(bucket)
     this.#writers[bucket] = long.listener
     if (!long.writer) return
@@ -314,6 +338,7 @@ export class RecordFeed {
 
   /** As many changes whose records nobody wants to have. */
   protected skip(bucket: number, count: number): void {
+    this.willChange(bucket)
     if (this.#groupDepth > 0) this.#noteChanged(bucket)
     this.changes += count
     this.seq[bucket]! += count
@@ -346,6 +371,7 @@ export class RecordFeed {
   }
 
   #advance(bucket: number): RecordWriter | null {
+    this.willChange(bucket)
     const writer = this.#writers[bucket]!
     if (this.#groupDepth > 0) {
       this.#noteChanged(bucket)

@@ -48,6 +48,8 @@ const ENTRY_COST_BYTES = 5 * ENTRY_BYTES
 const BYTES_PER_NODE = 1024
 
 export class UndoLog {
+  /** A change has thrown in its middle, so it cannot be undone. */
+  isMidChange = false
   readonly #keyspace: Keyspace
   readonly #onGrowth: (bytes: number) => void
   readonly #entries = new UndoEntries()
@@ -78,7 +80,9 @@ export class UndoLog {
     const old = change.node
     const isCovered = old === this.#covered || this.#note(change)
     const isDetached = old !== change.node
+    this.isMidChange = true
     const node = this.#keyspace.types.apply(change)
+    this.isMidChange = false
     if (isDetached && node !== 0) this.#keyspace.usage.carry(old, node)
     this.#covered = isCovered && node !== 0 ? node : -1
     return node
@@ -223,6 +227,7 @@ export class UndoLog {
   #clear(): void {
     if (this.#entries.bytes > COPIED_STRING_BYTES_MAX) this.#part.letGo()
     this.#entries.clear()
+    this.isMidChange = false
     if (this.#detached.length > 0) this.#detached = []
     this.#covered = -1
   }

@@ -41,6 +41,7 @@ export interface ClusterEngine {
   readonly users: Users
   readonly calls: PeerCalls
   readonly events: Events
+  readonly faults: {readonly damaged: {resigned(bucket: number): void}}
   readonly settings: {follow(settings: readonly StoredSetting[]): void}
   readonly diskProblem: string
   readonly maxAwayMs: number

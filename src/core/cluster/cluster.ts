@@ -110,6 +110,7 @@ export class Cluster {
       propose: (entry: MapEntry): void => this.propose(entry),
       linkOf: (slot: number): Link | null => this.links.ofSlot(slot),
       requestWork: (): void => engine.host.requestWork(),
+      resigned: (bucket: number): void => engine.faults.damaged.resigned(bucket),
     }
     this.#notices = new MoveNotices(engine.host)
     const ordered: LinkOwner['ordered'] = (link, slot, type, body) => this.#inbox.receive(link, slot, type, body)
@@ -151,8 +152,12 @@ export class Cluster {
       this.#advance(at)
       this.membership.renewOwn()
     }
-    plantBugs(plants, this, engine)
-    if (plants.has('split-transaction')) splitTransactions(effects, () => this.flush(this.#now))
+    this.#plantBugs(plants)
+  }
+
+  #plantBugs(plants: ReadonlySet<string>): void {
+    plantBugs(plants, this, this.#engine)
+    if (plants.has('split-transaction')) splitTransactions(this.#engine.effects, () => this.flush(this.#now))
   }
 
   #makeRaft(options: ClusterOptions): Raft {

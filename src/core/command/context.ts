@@ -92,6 +92,8 @@ export class Context {
   isConfirmed = false
   /** Of a script's commands: counts steps against its budget, and throws when that is spent. */
   spend: ((steps: number) => void) | null = null
+  /** It serves the commands of a script. */
+  isOfScript = false
   /** In a transaction or a long script: the job that the last command has left. It writes that command's reply. */
   pending: Job | null = null
 

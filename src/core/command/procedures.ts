@@ -1,5 +1,6 @@
 /** Every procedure that other nodes may call (peer/calls.ts). */
 import {MESSAGE_PROCEDURES} from '../pubsub/delivery.ts'
+import {BUSY_PROCEDURES} from '../database/busy-ping.ts'
 import {CONFIG_PROCEDURES} from './config/config-cluster.ts'
 import {CLIENT_PROCEDURES} from './connection/other-clients.ts'
 import {TRACKING_PROCEDURES} from './connection/client-tracking.ts'
@@ -10,6 +11,7 @@ import {nodeContext, type NodeProcedure} from './whole-cluster.ts'
 import type {CommandPort} from './context.ts'
 
 const ALL: readonly NodeProcedure<never, unknown>[] = [
+  ...BUSY_PROCEDURES,
   ...CLIENT_PROCEDURES,
   ...CONFIG_PROCEDURES,
   HOLD_CLIENTS,

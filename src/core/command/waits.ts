@@ -2,6 +2,7 @@
  * Requests whose reply depends on a decision of the cluster. The engine checks them at each tick, and replies when the change has happened, has become
  * impossible, or has timed out. Proposals may be lost, so each check may propose again.
  */
+import type {Boundary} from '../faults/boundary.ts'
 import type {Host} from '../host.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Session} from '../session.ts'
@@ -15,9 +16,11 @@ export interface Wait {
 
 export class Waits {
   readonly #host: Host
+  readonly #boundary: Boundary
   #waits: Wait[] = []
 
-  constructor(host: Host) {
+  constructor(host: Host, boundary: Boundary) {
+    this.#boundary = boundary
     this.#host = host
   }
 
@@ -44,7 +47,9 @@ export class Waits {
     const waits = this.#waits
     this.#waits = []
     for (const wait of waits) {
-      const answer = wait.look()
+      let answer = null as ReturnType<Wait['look']>
+      const fault = this.#boundary.guard(wait.session?.lastCommand ?? 'a request', () => (answer = wait.look()))
+      if (fault !== null) answer = (out) => out.error(fault.cause)
       if (answer === null) this.#waits.push(wait)
       else if (wait.session) this.#host.complete(wait.session, answer)
     }

@@ -53,7 +53,12 @@ export function askPeers<Argument, Result>(
     return reply([])(c.out)
   }
   c.verdict = WAITING
-  engine.calls.call(peers, called, argument, ({results}) => engine.host.complete(session, reply(results)))
+  engine.calls.call(peers, called, argument, ({results, error}) => {
+    let write = (out: ReplyWriter): void => out.error(error!)
+    const fault = error === null ? engine.faults.guard(called.name, () => (write = reply(results))) : null
+    if (error !== null) engine.stats.countError(error)
+    engine.host.complete(session, fault === null ? write : (out) => out.error(fault.cause))
+  })
 }
 
 /** Runs a procedure that answers at once, here and on the other nodes that the command covers. `reply` gets this node's result first. */

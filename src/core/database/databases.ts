@@ -28,6 +28,8 @@ export class Database {
 }
 
 export class Databases {
+  /** When another node last said that a script is about to make it answer BUSY (busy-ping.ts), Unix ms. */
+  busyWarnedAt = 0
   /** How many this node's clients may select. */
   count = DATABASES_DEFAULT
   /** Null: there are no other nodes to reach. */

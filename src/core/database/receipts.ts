@@ -106,7 +106,9 @@ function store(effects: Effects, bucket: number, key: Buffer, value: Buffer, at:
   change.at = at
   change.setKey(key, 0, key.length)
   change.setValue(value, 0, value.length)
+  const mark = effects.footprint.mark()
   effects.apply(change)
+  effects.footprint.rewind(mark)
 }
 
 /** The entry node has the replies up to request `received`, or wants none. A receipt that cannot go now is left to `trimReceipts`. */

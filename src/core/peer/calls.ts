@@ -2,18 +2,29 @@
  * Remote procedure calls between nodes. With them a command of the standalone port covers the whole cluster: CLIENT LIST, SLOWLOG, CONFIG SET.
  *
  *   CALL     JSON [number, procedure, argument]
- *   RESULT   JSON [number, result]
+ *   RESULT   JSON [number, result], or from level 8 on [number, null, error]
  *
  * Both are loose messages, so a call runs at most once, after the loose messages that were sent before it. A call always ends: a peer that goes down or stays
  * silent has no result. Procedures and callbacks run as background work, while no client is being served.
+ *
+ * A call and a result each have at most CALL_BYTES_MAX. A larger one, or a procedure that throws, gives an error instead.
  */
+import {formatAddress} from '../../base/address.ts'
+import {levelOf} from '../../base/feature-level.ts'
+import {CALL_BYTES_MAX} from '../../constants.ts'
 import {MESSAGE_CALL, MESSAGE_RESULT} from './message.ts'
 import type {ClusterMap} from '../cluster/map/cluster-map.ts'
 import type {Member} from '../cluster/map/member.ts'
+import type {Boundary} from '../faults/boundary.ts'
 import type {Link} from './link.ts'
 
 /** From this feature level on all nodes answer calls. */
 const LEVEL_CALLS = 7
+/** An older process would take an error for the result null. */
+const LEVEL_ERRORS = 8
+const TOO_LARGE = `is larger than the ${CALL_BYTES_MAX / 2 ** 20} MB that nodes send each other`
+const ERR_LARGE_CALL = `ERR the request ${TOO_LARGE}`
+const ERR_LARGE_RESULT = `ERR the reply ${TOO_LARGE}: ask for less, or ask each node on its cluster port`
 /** About two seconds. Ticks are counted instead of time, so that a stall of the caller does not count against its peers. */
 const TIMEOUT_TICKS = 20
 
@@ -29,10 +40,13 @@ export interface Outcome<Result> {
   readonly results: readonly Result[]
   /** Peers that are not down, and did not answer in time. */
   readonly silent: readonly Member[]
+  /** For the client, if the call has failed on some peer. That peer has no result. */
+  readonly error: string | null
 }
 
 interface CallingNode {
   readonly host: {requestWork(): void}
+  readonly faults: Boundary
   readonly cluster: {
     readonly map: ClusterMap
     readonly selfSlot: number
@@ -51,6 +65,7 @@ interface Call {
   readonly results: unknown[]
   readonly done: (outcome: Outcome<never>) => void
   ticks: number
+  error: string | null
 }
 
 export class PeerCalls {
@@ -92,8 +107,9 @@ export class PeerCalls {
     done: (outcome: Outcome<Result>) => void = () => undefined,
   ): void {
     const number = ++this.#lastNumber
-    const body = Buffer.from(JSON.stringify([number, name, argument]))
-    const call: Call = {body, owing: new Set(peers), unsent: new Set(peers), results: [], done, ticks: 0}
+    const body = encode([number, name, argument])
+    if (body === null) return this.#soon(() => done({results: [], silent: [], error: ERR_LARGE_CALL}))
+    const call: Call = {body, owing: new Set(peers), unsent: new Set(peers), results: [], done, ticks: 0, error: null}
     this.#calls.set(number, call)
     this.#send(call)
     if (peers.length === 0) this.#end(number, call)
@@ -108,9 +124,9 @@ export class PeerCalls {
     }
   }
 
-  #end(number: number, {done, results, owing}: Call): void {
+  #end(number: number, {done, results, owing, error}: Call): void {
     this.#calls.delete(number)
-    this.#soon(() => done({results: results as never[], silent: [...owing]}))
+    this.#soon(() => done({results: results as never[], silent: [...owing], error}))
   }
 
   #soon(work: () => void): void {
@@ -123,17 +139,27 @@ export class PeerCalls {
     if (this.#node.cluster?.map.member(link.peerId)?.incarnation !== link.incarnation) return
     const [number, value, argument] = parse(body)
     if (typeof number !== 'number') return
-    if (type === MESSAGE_CALL) {
-      const answer = (result: unknown): void =>
-        link.sendLoose(MESSAGE_RESULT, Buffer.from(JSON.stringify([number, result])))
-      return this.#soon(() => this.#serve(String(value), argument, answer))
-    }
+    if (type === MESSAGE_CALL) return this.#soon(() => this.#answer(link, number, String(value), argument))
     const call = this.#calls.get(number)
     const peer = call && [...call.owing].find(({id}) => id === link.peerId)
     if (!call || !peer) return
     call.owing.delete(peer)
-    call.results.push(value)
+    if (typeof argument === 'string') call.error = `${argument} (node ${formatAddress(peer)})`
+    else call.results.push(value)
     if (call.owing.size === 0) this.#end(number, call)
+  }
+
+  #answer(link: Link, number: number, name: string, argument: unknown): void {
+    const fail = (error: string): void => {
+      if (levelOf(link.incarnation) >= LEVEL_ERRORS) link.sendLoose(MESSAGE_RESULT, encode([number, null, error])!)
+    }
+    const answer = (result: unknown): void => {
+      const body = encode([number, result])
+      if (body === null) fail(ERR_LARGE_RESULT)
+      else link.sendLoose(MESSAGE_RESULT, body)
+    }
+    const fault = this.#node.faults.guard(`the call ${name}`, () => this.#serve(name, argument, answer))
+    if (fault !== null) fail(fault.cause)
   }
 
   tick(): void {
@@ -148,8 +174,18 @@ export class PeerCalls {
     if (this.#due.length === 0) return
     const due = this.#due
     this.#due = []
-    for (const work of due) work()
+    for (const work of due) this.#node.faults.guard('the end of a call', work)
   }
+}
+
+/** Null: it is too large. The count ends early, so that no huge string is built. */
+function encode(message: readonly unknown[]): Buffer | null {
+  let characters = 0
+  const text = JSON.stringify(message, (name, value: unknown) => {
+    characters += 1 + (typeof value === 'string' ? value.length : 0)
+    return characters > CALL_BYTES_MAX && name !== '' ? undefined : value
+  })
+  return characters > CALL_BYTES_MAX || Buffer.byteLength(text) > CALL_BYTES_MAX ? null : Buffer.from(text)
 }
 
 function parse(body: Buffer): unknown[] {

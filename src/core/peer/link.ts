@@ -16,7 +16,7 @@
  * Messages to an asynchronous data log are batched for up to `lazyMs`, and count as its lag. Large messages wait in lanes.ts.
  */
 import {assert} from '../../base/assert.ts'
-import {LINK_BUFFER_BYTES_MAX} from '../../constants.ts'
+import {LINK_BUFFER_BYTES_MAX, PEER_PACKET_BYTES_MAX} from '../../constants.ts'
 import {joinRows} from '../../record/frame-rows.ts'
 import {Lanes, NO_TICKET, type BucketMessage} from './lanes.ts'
 import {LINK_HEAD_BYTES, MESSAGE_HEAD_BYTES, PacketWriter, type Packet} from './packet-writer.ts'
@@ -177,9 +177,9 @@ export class Link {
     return now - this.#waitingSince < this.lazyMs
   }
 
-  /** Sends a message that may be lost. */
+  /** Sends a message that may be lost. One that fits no packet always is, so senders bound theirs. */
   sendLoose(type: number, body: Buffer): void {
-    if (!this.isConnected || this.isClosed) return
+    if (!this.isConnected || this.isClosed || LINK_HEAD_BYTES + body.length >= PEER_PACKET_BYTES_MAX) return
     const packet = Buffer.alloc(LINK_HEAD_BYTES + 1 + body.length)
     this.#stamp(packet, KIND_LOOSE, 0, 0)
     packet[LINK_HEAD_BYTES] = type

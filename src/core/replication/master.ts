@@ -69,6 +69,8 @@ export interface MasterContext {
   now(): number
   propose(entry: MapEntry): void
   requestWork(): void
+  /** This node has just ceased to be the bucket's master. */
+  resigned(bucket: number): void
 }
 
 /** A reign that has not begun: who has not agreed yet. */
@@ -198,6 +200,7 @@ export class Master {
     this.logs.resign(bucket)
     this.proposals.settle(bucket, () => false)
     sets.release(bucket)
+    this.#c.resigned(bucket)
     const wasHanding = this.#handing.delete(bucket)
     if (wasHanding && isHandedOver) {
       this.#departedAt = this.#c.now()

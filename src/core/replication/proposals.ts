@@ -7,7 +7,7 @@ import {PROPOSAL_RETRY_MS} from '../../constants.ts'
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import type {AssignedBuckets, EpochBuckets, MapEntry} from '../cluster/map/entry.ts'
 
-export type Wish = 'in-sync' | 'out-of-sync' | 'move' | 'untarget'
+export type Wish = 'damaged' | 'in-sync' | 'out-of-sync' | 'move' | 'untarget'
 
 interface Wanted {
   readonly kind: Wish
@@ -91,7 +91,8 @@ export class Proposals {
       return this.#context.propose({type: 'in-sync', from, incarnation, groups, add: id})
     }
     const groups = this.#groups(buckets)
-    if (kind === 'out-of-sync') this.#context.propose({type: 'out-of-sync', from, incarnation, groups, remove: id})
+    if (kind === 'damaged') this.#context.propose({type: 'damaged', from, incarnation, groups})
+    else if (kind === 'out-of-sync') this.#context.propose({type: 'out-of-sync', from, incarnation, groups, remove: id})
     else this.#context.propose({type: 'move', from, incarnation, groups, to: id})
   }
 

@@ -141,7 +141,7 @@ export class Replica {
   drop(bucket: number, index: number, mayReturn = false): void {
     if (this.copy[bucket] === COPY_NONE || index < this.#keepFrom[bucket]!) return
     if (mayReturn && this.copy[bucket] !== COPY_WHOLE && this.#isSomePast(bucket)) this.#shelve(bucket)
-    else this.#forget(bucket)
+    else this.forget(bucket)
   }
 
   /** Discards the stale copies, except those that `isNeeded` names. False: there was nothing to discard. */
@@ -150,7 +150,7 @@ export class Replica {
     const stale = bucketsWhere((bucket) => this.copy[bucket] === COPY_STALE)
     const spare = stale.filter((bucket) => !isNeeded(bucket))
     this.#hasStale = spare.length < stale.length
-    for (const bucket of spare) this.#forget(bucket)
+    for (const bucket of spare) this.forget(bucket)
     return spare.length > 0
   }
 
@@ -191,7 +191,7 @@ export class Replica {
 
   /** Forgets what was loaded of a bucket, from a file or as a stale copy. */
   dropLoaded(bucket: number): void {
-    if (this.copy[bucket]! <= COPY_STALE) this.#forget(bucket)
+    if (this.copy[bucket]! <= COPY_STALE) this.forget(bucket)
   }
 
   position(bucket: number, epoch: number): Position {
@@ -282,7 +282,7 @@ export class Replica {
     if (!this.admit(bucket, epoch, slot)) return false
     // The master may die before its snapshot is complete.
     if (this.keepsStale && this.#isSomePast(bucket)) this.journal?.keep(bucket)
-    this.#forget(bucket)
+    this.forget(bucket)
     this.imageCount++
     this.copy[bucket] = COPY_SYNCING
     this.#effects.epoch[bucket] = positionEpoch
@@ -295,7 +295,7 @@ export class Replica {
   /** Discards the part of a snapshot that `slot` has sent so far; false if none is under way. The sender must be told of the gap. */
   abandonSnapshot(slot: number, bucket: number): boolean {
     if (this.copy[bucket] !== COPY_SYNCING || this.#isPast[bucket] === 1 || this.source[bucket] !== slot) return false
-    this.#forget(bucket)
+    this.forget(bucket)
     return true
   }
 
@@ -401,10 +401,11 @@ export class Replica {
       this.#effects.watches.bucketLeft(bucket)
     } else if (this.copy[bucket] !== COPY_SYNCING) return
     else if (this.#isPast[bucket] === 1) this.#shelve(bucket)
-    else this.#forget(bucket)
+    else this.forget(bucket)
   }
 
-  #forget(bucket: number): void {
+  /** Discards this node's copy. */
+  forget(bucket: number): void {
     if (this.#host.parking.hasJobs) this.#host.parking.abandon(bucket)
     this.copy[bucket] = COPY_NONE
     this.#isPast[bucket] = 0

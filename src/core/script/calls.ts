@@ -82,6 +82,7 @@ export class Calls implements CallServer {
     this.#isLong = isLong
     this.context = new Context(engine, engine.effects)
     this.context.out = new ReplyWriter()
+    this.context.isOfScript = true
     this.context.spend = isLong ? null : spend
     this.undo = new UndoLog(engine.keyspace, isLong ? () => undefined : spendBytes)
   }

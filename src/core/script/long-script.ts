@@ -29,6 +29,7 @@ const MB = 2 ** 20
 
 export const OUT_OF_MEMORY = `ERR not enough memory: a script may take ${SCRIPT_MEMORY_BYTES_MAX / MB} MB. It was killed`
 const TOO_MUCH = `ERR not enough memory: the changes of a script may take ${SCRIPT_CHANGES_BYTES_MAX / MB} MB. It was killed`
+const NO_THREAD = 'TRYAGAIN the system allows no further thread, which a long script needs. The script was killed'
 const LOST_BUCKET = 'ERR the node has lost the bucket of the script. It was killed'
 
 /** The error of a script that was stopped for this reason. */
@@ -106,6 +107,11 @@ export class LongScript implements Job, RunningScript {
     this.kill(LOST_BUCKET)
   }
 
+  breakOff(): void {
+    this.isDone = true
+    this.#thread?.end()
+  }
+
   step(budget: number): number {
     const {effects, parking, pubsub, keyspace} = this.#engine
     const calls = this.#calls
@@ -117,11 +123,14 @@ export class LongScript implements Job, RunningScript {
     effects.useUndo(calls.undo)
     pubsub.hold(this.#messages)
     let left = budget - 1
-    while (left > 0 && this.#reply === null && !this.isIdle) left = this.#serve(left)
-    if (this.#reply !== null && !this.isDone) left = this.#undo(Math.max(left, 1))
-    pubsub.hold(null)
-    effects.useUndo(null)
-    calls.suspend()
+    try {
+      while (left > 0 && this.#reply === null && !this.isIdle) left = this.#serve(left)
+      if (this.#reply !== null && !this.isDone) left = this.#undo(Math.max(left, 1))
+    } finally {
+      pubsub.hold(null)
+      effects.useUndo(null)
+      calls.suspend()
+    }
     this.#grownBytes += keyspace.memory.usedBytes - usedBytes
     const bytes = Math.max(this.#grownBytes, effects.held!.bytes) + calls.undo.bytes + this.#messages.bytes
     if (bytes > SCRIPT_CHANGES_BYTES_MAX) this.kill(TOO_MUCH)
@@ -134,7 +143,7 @@ export class LongScript implements Job, RunningScript {
     try {
       if (pending !== null) return this.#stepJob(pending, budget)
       const thread = this.#thread ?? this.#startThread()
-      const message = this.#waiting?.call ?? thread.receive()
+      const message = this.#waiting?.call ?? thread?.receive() ?? null
       if (message === null) return budget - WAIT_COST
       this.#waiting = null
       this.#answer(message)
@@ -146,9 +155,10 @@ export class LongScript implements Job, RunningScript {
     }
   }
 
-  #startThread(): talk.ScriptThread {
+  #startThread(): talk.ScriptThread | null {
     const thread = (this.#thread = this.#engine.host.scriptThreads.take())
-    thread.send(talk.START, [this.#start!])
+    if (thread === null) this.kill(NO_THREAD)
+    else thread.send(talk.START, [this.#start!])
     this.#start = null
     return thread
   }
@@ -158,6 +168,7 @@ export class LongScript implements Job, RunningScript {
     const {host, stats} = this.#engine
     if (kind === talk.CALL_2 || kind === talk.CALL_3) return this.#call(message)
     if (kind === talk.OUT_OF_MEMORY) return this.kill(OUT_OF_MEMORY)
+    if (kind === talk.NOT_STARTED) return this.kill(NO_THREAD)
     if (kind >= talk.RETURNED)
       return this.#end(kind, length < bytes.length ? Buffer.from(bytes.subarray(0, length)) : bytes)
     if (kind === talk.CHECK) {

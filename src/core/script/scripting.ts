@@ -41,7 +41,7 @@ export class Scripting<Caller> {
     this.#engine = engine
     this.runner = runner
     this.libraries = new Libraries(this.runner, engine.host)
-    this.changes = new Waits(engine.host)
+    this.changes = new Waits(engine.host, engine.faults)
   }
 
   get catalog(): Catalog {

@@ -27,6 +27,8 @@ export const FAILED = 13
 export const STRAYED = 14
 /** From the thread, or in its name if it has died. */
 export const OUT_OF_MEMORY = 15
+/** In the name of a thread that the system did not start. */
+export const NOT_STARTED = 16
 
 export interface Start {
   /** The script's SHA-1, or the function's name. */
@@ -59,7 +61,8 @@ export interface ScriptThread {
 
 export interface ScriptThreads {
   readonly hasFree: boolean
-  take(): ScriptThread
+  /** Null: the system allows no further thread. */
+  take(): ScriptThread | null
 }
 
 /** Before each argument of a script's request. It has room for the prefix of a database, and carries the argument's length between threads. */

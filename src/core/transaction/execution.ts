@@ -1,11 +1,12 @@
 /** Runs the queue of a transaction: at once if it is short, else in a hold (waiting/hold.ts). Either way it runs once, and is one group of records. */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {ReplyTooLargeError} from '../../resp/reply-writer.ts'
-import {IS_READ_ONLY, RUNS_SCRIPT} from '../command/command.ts'
+import {IS_READ_ONLY, RUNS_SCRIPT, type Command} from '../command/command.ts'
 import {NO_DATABASE} from '../database/indexes.ts'
 import {queuedDatabases} from '../database/route.ts'
 import {beginHold} from '../waiting/hold.ts'
 import {endTransaction, usesAllBuckets} from './queue.ts'
+import type {Request} from '../../resp/request.ts'
 import type {Context} from '../command/context.ts'
 import type {QueuedCommand} from '../session.ts'
 import type {Rest} from '../waiting/hold.ts'
@@ -81,15 +82,26 @@ class Execution implements Rest {
       }
       this.#next++
       const start = out.pos
-      try {
-        engine.runQueued(command, request)
-      } catch (error) {
-        if (!(error instanceof ReplyTooLargeError)) throw error
-        this.isTooLarge = true
-      }
+      this.#runOne(c, command, request)
       left -= request.argc + (request.buf.length + out.pos - start) / BYTES_PER_NODE
     }
     return left
+  }
+
+  /** A command that throws before its first change fails like any other, and the transaction goes on. */
+  #runOne(c: Context, command: Command, request: Request): void {
+    const {engine, effects, out} = c
+    const start = out.pos
+    const {footprint, groupDepth} = effects
+    const mark = footprint.mark()
+    try {
+      engine.runQueued(command, request)
+    } catch (error) {
+      if (error instanceof ReplyTooLargeError) return void (this.isTooLarge = true)
+      if (footprint.hasGrown(mark) || effects.groupDepth !== groupDepth || c.pending !== null) throw error
+      out.rewind(start)
+      out.error(engine.faults.report(error, command.fullName, 'unchanged'))
+    }
   }
 
   end(c: Context): void {

@@ -62,6 +62,19 @@ export class BlockedRequests implements BlockingPort {
     if (session.tracking !== null) tracking.current = session
     // Only commands that return many elements can be slow enough to be worth two system calls.
     const beganMs = command.countAt !== 0 || command.after !== '' ? this.#engine.host.cpuMs() : -1
+    const fault = this.#engine.faults.guard(command.fullName, this.#run)
+    if (fault !== null) {
+      out.clear()
+      out.error(fault.reply)
+    }
+    if (beganMs >= 0) session.blockedUs += (this.#engine.host.cpuMs() - beganMs) * 1000
+    tracking.current = current
+    return Buffer.from(out.buf.subarray(0, out.pos))
+  }
+
+  readonly #run = (): void => {
+    const context = this.#context
+    const {session, command, out} = context
     try {
       const run = command.run as Handler
       const denied = userOf(this.#engine, session).mayDoAll ? null : deniedNow(context)
@@ -74,9 +87,6 @@ export class BlockedRequests implements BlockingPort {
       out.clear()
       this.#engine.host.close(session)
     }
-    if (beganMs >= 0) session.blockedUs += (this.#engine.host.cpuMs() - beganMs) * 1000
-    tracking.current = current
-    return Buffer.from(out.buf.subarray(0, out.pos))
   }
 
   touch(bucket: number): void {

@@ -107,14 +107,32 @@ class Hold implements Holder {
     effects.held = this.#records
     databases.tags = this.#tags
     effects.beginGroup()
-    const left = engine.within(this.#c, () => this.#advance(budget))
+    let left: number
+    try {
+      left = engine.within(this.#c, () => this.#advance(budget))
+    } catch (error) {
+      this.#breakOff()
+      throw error
+    } finally {
+      databases.tags = tags
+      parking.stepping = effects.held = null
+    }
     effects.endGroup()
-    databases.tags = tags
-    parking.stepping = effects.held = null
     this.#setGrowth(this.isDone ? 0 : this.#grownBytes + keyspace.memory.usedBytes - usedBytes)
     if (this.isDone) this.#records.end()
     else this.#records.setAside()
     return left
+  }
+
+  /** A step has thrown. */
+  #breakOff(): void {
+    const c = this.#c
+    this.isDone = true
+    this.#records.drop()
+    this.#setGrowth(0)
+    c.pending?.breakOff?.()
+    this.#rest?.end(c)
+    c.session.attempt = null
   }
 
   /** Growth counts only when the hold has ended: a script's temporary keys must not evict those of other buckets. */
@@ -185,7 +203,7 @@ class Hold implements Holder {
 
   cancel(): void {
     this.#isAbandoned = true
-    if (this.#c.engine.parking.stepping !== this) this.step(Infinity)
+    if (this.#c.engine.parking.stepping !== this && !this.isDone) this.step(Infinity)
   }
 
   pieces(): readonly Buffer[] | null {

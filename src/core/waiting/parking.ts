@@ -17,6 +17,8 @@ import {JobPace} from './job-pace.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Command} from '../command/command.ts'
 import type {Effects} from '../changes/effects.ts'
+import type {Footprint} from '../changes/footprint.ts'
+import type {Boundary} from '../faults/boundary.ts'
 import type {Host} from '../host.ts'
 import type {Session} from '../session.ts'
 import type {Request} from '../../resp/request.ts'
@@ -45,6 +47,8 @@ export interface Job {
   pieces(): readonly Buffer[] | null
   /** It is given up, and has done nothing: lets go of what it has built. It is not stepped again. Absent: there is nothing. */
   cancel?(): void
+  /** The hold that it runs in has thrown: it lets go of its thread, and changes nothing more. */
+  breakOff?(): void
   /** It runs only in a hold, and can end early: it takes back what it did, and replies with an error. */
   interrupt?(): void
   /** Called when it is done or given up. True: it sees to its reply, now or later. */
@@ -72,6 +76,17 @@ export function finishJob(job: Job, spend: (steps: number) => void): void {
   }
 }
 
+/** The first step of a job, within its request. */
+export function stepFirst(job: Job, budget: number, footprint: Footprint): void {
+  const mark = footprint.mark()
+  try {
+    for (let left = budget; !job.isDone && left > 0;) left = job.step(left)
+  } catch (error) {
+    if (!footprint.hasGrown(mark)) job.cancel?.()
+    throw error
+  }
+}
+
 interface Running {
   /** Null if the client left. */
   session: Session | null
@@ -82,12 +97,15 @@ interface Running {
   isRecording: boolean
   /** It was given up. */
   isVoid: boolean
+  /** The error for its client, if a step has thrown. */
+  fault?: string
 }
 
 export class Parking {
   readonly pace = new JobPace()
   readonly #host: Host
   readonly #effects: Effects
+  readonly #boundary: Boundary
   /** Reasons to wait in each bucket: those of `#parked`, and jobs. */
   readonly #holds = new Int32Array(BUCKET_COUNT)
   #holdCount = 0
@@ -110,7 +128,8 @@ export class Parking {
   /** Answers the client of a job that was given up; nothing of it was done. */
   sendOn: (session: Session, bucket: number) => void = () => undefined
 
-  constructor(host: Host, effects: Effects) {
+  constructor(host: Host, effects: Effects, boundary: Boundary) {
+    this.#boundary = boundary
     this.#host = host
     this.#effects = effects
   }
@@ -284,13 +303,29 @@ export class Parking {
     while (left > 0) {
       if (!this.hasWork) return left
       const running = this.#next()
-      if (!running.isVoid) {
-        left = running.job.step(left)
-        running.isRecording = this.#meetsLongChange(running.job)
-      }
+      if (!running.isVoid) left = this.#step(running, left)
       if (running.isVoid || running.job.isDone) this.#end(running)
     }
     return 0
+  }
+
+  #step(running: Running, budget: number): number {
+    const {job, session} = running
+    let left = 0
+    const fault = this.#boundary.guard(session?.lastCommand ?? 'a job', () => {
+      try {
+        left = job.step(budget)
+      } catch (error) {
+        // It is not cancelled with the other jobs of its bucket: it might free what is already among the keys.
+        running.isVoid = true
+        throw error
+      }
+    })
+    running.isRecording = this.#meetsLongChange(job)
+    if (fault === null) return left
+    running.fault = fault.reply
+    if (!fault.isHalfDone) job.cancel?.()
+    return left
   }
 
   /** A job that would change a bucket while another one writes its records gives its turn to that one. */
@@ -318,8 +353,9 @@ export class Parking {
 
   #end(running: Running): void {
     this.#jobs = this.#jobs.filter((other) => other !== running)
-    const {session, job, isVoid} = running
-    if (session && !job.answersItself?.()) {
+    const {session, job, isVoid, fault} = running
+    if (session && fault !== undefined) this.#host.complete(session, (out) => out.error(fault))
+    else if (session && !job.answersItself?.()) {
       if (isVoid) this.sendOn(session, job.bucket)
       else this.#answer(session, job)
     }

@@ -31,6 +31,11 @@ const counter = (name: string, help: string, read: Metric['read'], labels?: stri
 })
 
 const NODE_METRICS: readonly Metric[] = [
+  counter(
+    'kv_faults_total',
+    'Requests, jobs and calls that have failed inside this node, by a bug or for lack of memory. Its log has the details.',
+    ({engine}) => engine.faults.count,
+  ),
   gauge(
     'kv_build_info',
     'Always 1; the labels describe the software.',

@@ -157,7 +157,7 @@ export class Connection implements Recipient {
     this.isWaiting = false
     try {
       writer.proto = this.session.proto
-      if (!this.session.isAnswerMuted) write(writer)
+      if (!this.session.isAnswerMuted) this.#pool.engine.faults.writeReply(writer, write)
       this.session.isAnswerMuted = false
       this.#meterLate(writer.pos - this.#replyStart)
       this.#output.writeMessages()

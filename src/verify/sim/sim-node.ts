@@ -280,6 +280,11 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
 
   push(): void {}
 
+  override exit(reason: string): void {
+    this.#o.trace(`${this.id.slice(0, 4)} exits: ${reason}`)
+    this.kill()
+  }
+
   requestWork(): void {
     if (this.#isWorkPlanned) return
     this.#isWorkPlanned = true
@@ -353,7 +358,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
       if (this.#isDead) return
       this.#enter(() => {
         this.engine.tick(this.#o.wallMs())
-        this.cluster.tick(this.#clock())
+        if (!this.#isDead) this.cluster.tick(this.#clock())
       })
       this.#planTick()
     })

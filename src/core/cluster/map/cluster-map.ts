@@ -14,7 +14,7 @@ import {readSnapshot, writeSnapshot} from './snapshot.ts'
 import {GIVEN_UP} from './lineage.ts'
 import {giveUp} from './forced-recovery.ts'
 import {recover, takeBack} from './returning-members.ts'
-import {keepSyncing, strike} from './member-loss.ts'
+import {deposer, keepSyncing, strike} from './member-loss.ts'
 import {applyStop, endWaits, noteDown} from './stops.ts'
 import {withWeights} from './weights.ts'
 import {Catalog, type CatalogEntry} from '../catalog/catalog.ts'
@@ -112,6 +112,7 @@ export class ClusterMap extends MapState {
       case 'in-sync':
       case 'out-of-sync':
       case 'move':
+      case 'damaged':
         return this.#fromMaster(entry)
       case 'untarget':
         return this.#each(entry.buckets, (bucket) => this.#setTarget(bucket, NO_NODE))
@@ -357,9 +358,10 @@ export class ClusterMap extends MapState {
     return true
   }
 
-  #fromMaster(entry: Entry<'in-sync' | 'out-of-sync' | 'move'>): string | null {
+  #fromMaster(entry: Entry<'in-sync' | 'out-of-sync' | 'move' | 'damaged'>): string | null {
     const from = this.member(entry.from)
     if (from?.incarnation !== entry.incarnation) return 'its proposer is no member any more'
+    if (entry.type === 'damaged') return this.#eachOf(entry.groups, from.slot, deposer(this, from.slot))
     const other = this.member(entry.type === 'in-sync' ? entry.add : entry.type === 'move' ? entry.to : entry.remove)
     if (!other) return 'no such member'
     if (entry.type === 'out-of-sync' && isInClusterStop(from)) return 'the cluster is stopping'

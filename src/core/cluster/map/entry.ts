@@ -118,6 +118,8 @@ export type MapEntry =
   | ({readonly type: 'in-sync'; readonly add: string; readonly groups: readonly AssignedBuckets[]} & FromMaster)
   | ({readonly type: 'out-of-sync'; readonly remove: string} & FromMaster)
   | ({readonly type: 'move'; readonly to: string} & FromMaster)
+  /** The master gives up its copies, and an in-sync replica takes over; see faults/damaged-buckets.ts. */
+  | ({readonly type: 'damaged'} & FromMaster)
   | {readonly type: 'replicas'; readonly count: number}
   | {readonly type: 'rebalance'}
   | {readonly type: 'balanced'; readonly revision: number}
@@ -259,6 +261,7 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
   'in-sync': {...FROM, groups: isAssignedGroups, add: isId},
   'out-of-sync': {...FROM, remove: isId},
   move: {...FROM, to: isId},
+  damaged: FROM,
   replicas: {count: isCount},
   rebalance: {},
   balanced: {revision: isRevision},
@@ -320,6 +323,7 @@ const SINCE: Partial<Record<MapEntry['type'], number>> = {
   'away-ended': 8,
   'cluster-stop': 8,
   drained: 8,
+  damaged: 8,
   restoration: LEVEL_RESTORE,
 }
 

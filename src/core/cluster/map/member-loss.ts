@@ -69,7 +69,17 @@ function strikeCopy(map: MapState, bucket: number, slot: number, isGone: boolean
   return true
 }
 
-function hasOtherAlive(map: MapState, bucket: number, slot: number): boolean {
+/** Returns a function that takes a bucket from this master, if a live replica can take over. It returns true if it did. */
+export function deposer(map: MapState, slot: number): (bucket: number) => boolean {
+  const masters = countMasters(map)
+  return (bucket) => {
+    if (!hasOtherAlive(map, bucket, slot)) return false
+    map.isRestoring = map.isBalancing = true
+    return strikeCopy(map, bucket, slot, true, masters)
+  }
+}
+
+export function hasOtherAlive(map: MapState, bucket: number, slot: number): boolean {
   const {inSync} = map
   for (let i = bucket * COPIES_MAX; i < (bucket + 1) * COPIES_MAX && inSync[i] !== NO_NODE; i++)
     if (inSync[i] !== slot && isAlive(map, inSync[i]!)) return true

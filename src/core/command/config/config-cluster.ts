@@ -136,8 +136,9 @@ export class ClusterSettings implements SharedSettings {
     const shared = inScope(c, change.assignments, 'stored', 'secret')
     const asClient = nodeContext(this.#engine)
     asClient.session = change.session
-    calls.call(shared.length > 0 ? calls.peers : [], CHECK, shared, ({results, silent: [silent]}) => {
+    calls.call(shared.length > 0 ? calls.peers : [], CHECK, shared, ({results, silent: [silent], error: fault}) => {
       const error =
+        fault ??
         results.find((result) => result !== null) ??
         (silent && failed(shared[0]![0], `node ${formatAddress(silent)} does not answer`)) ??
         applySettings(asClient, inScope(c, change.assignments, 'agreed'))

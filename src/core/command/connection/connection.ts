@@ -17,6 +17,7 @@ import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../context.ts'
 import {databaseArgument} from '../../database/transfer.ts'
 import {NO_DATABASE} from '../../database/indexes.ts'
 import type {CommandSpec} from '../command.ts'
+import {answersBusy} from '../../database/busy-ping.ts'
 import type {Context} from '../context.ts'
 
 const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.'
@@ -24,6 +25,7 @@ const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disa
 function ping(c: Context): void {
   if (c.argc > 2) return c.wrongArity()
   if (c.session.subscriptions !== null && c.session.proto === 2) return pingSubscriber(c)
+  if (c.session.database !== NO_DATABASE && answersBusy(c)) return
   if (c.argc === 1) return c.out.pong()
   echo(c)
 }

@@ -13,10 +13,12 @@ import type {CommandSpec} from '../command.ts'
 import type {Context} from '../context.ts'
 import type {ShutdownOptions} from '../../host.ts'
 
+/** In a script only expiry uses a frozen clock, so that a loop with a time budget ends. */
 function time(c: Context): void {
+  const now = c.isOfScript ? Math.max(c.effects.time, c.engine.host.unixMs()) : c.now
   c.out.array(2)
-  c.out.bulkInteger(Math.floor(c.now / 1000))
-  c.out.bulkInteger((c.now % 1000) * 1000)
+  c.out.bulkInteger(Math.floor(now / 1000))
+  c.out.bulkInteger((now % 1000) * 1000)
 }
 
 function save(c: Context): void {

@@ -33,9 +33,9 @@ function sort(c: Context, mayStore: boolean): void {
     if (isKeyTooLong(c, destination)) return
     // A destination whose time has come expires first.
     c.lookup(destination)
-    // A set has no order to keep, and what is stored must not depend on chance.
-    if (type === TYPE_SET && !options.sorts) options.sorts = options.isAlpha = true
   }
+  // A set has no order to keep, and what is stored or what a script does must not depend on chance.
+  if (type === TYPE_SET && !options.sorts && (destination !== 0 || c.isOfScript)) options.sorts = options.isAlpha = true
   const source = new HeldKey(c, 1)
   const target = destination === 0 ? null : new HeldKey(c, destination)
   const holdsBucket = by !== null || gets.some((pattern) => pattern.readsKeys)

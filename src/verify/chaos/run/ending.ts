@@ -144,7 +144,7 @@ export async function compareCopies({driver, copies}: Ending): Promise<Check> {
 
 /** A process that ends by itself has met a bug, also if nobody was the worse for it. */
 export function countCrashes({crashes}: Driver): Check {
-  const what = 'no process ended by itself'
+  const what = 'no process ended by itself, or had an internal error'
   if (!crashes) return {what, result: 'skipped', detail: 'the result is unknown'}
   const isOk = crashes.length === 0
   return {what, result: isOk ? 'ok' : 'wrong', detail: isOk ? '' : crashes.slice(0, NAMES_MAX).join('; ')}

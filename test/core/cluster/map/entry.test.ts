@@ -34,6 +34,7 @@ const EXAMPLES: Readonly<Record<MapEntry['type'], object>> = {
   'in-sync': {...FROM, groups: [{...GROUPS[0], assignment: 9}], add: NODE},
   'out-of-sync': {...FROM, remove: NODE},
   move: {...FROM, to: NODE},
+  damaged: FROM,
   replicas: {count: 4},
   rebalance: {},
   balanced: {revision: 12},

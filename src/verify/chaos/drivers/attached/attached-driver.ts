@@ -249,5 +249,5 @@ export class AttachedDriver implements Driver {
 
 async function isAlive(connection: Connection): Promise<boolean> {
   const reply = await connection.send(['PING'])
-  return !isError(reply) && replyText(reply) !== undefined
+  return isError(reply) ? reply.text.startsWith('BUSY') : replyText(reply) !== undefined
 }

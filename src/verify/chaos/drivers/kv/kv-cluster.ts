@@ -3,6 +3,7 @@
  * join later, so every link has its proxy before the first process runs. This file has the operations that faults need. kv-faults.ts decides which to use, when
  * and for how long.
  */
+import {existsSync} from 'node:fs'
 import {join} from 'node:path'
 import {formatAddress, type Address} from '../../../../base/address.ts'
 import {removeNode} from '../../../../cli/node/remove.ts'
@@ -63,6 +64,15 @@ export class KvCluster implements FaultyCluster {
     this.#disturbances = new Disturbances(this.network, () => options.now(), CALM_MS)
   }
 
+  get #faultLog(): string {
+    return join(this.#options.folder, 'faults.log')
+  }
+
+  /** The faults that nodes have contained, as one sentence or none. */
+  get faults(): string[] {
+    return existsSync(this.#faultLog) ? [`a request has failed inside a node; see ${this.#faultLog}`] : []
+  }
+
   /** Takes ports, opens the proxies, starts the guardian; no node runs yet. Errors: E_PORT_IN_USE, those of the disk. */
   async prepare(): Promise<void> {
     const {nodes, hasLogNode, replicas, fsync, folder, plants, isStandalone} = this.#options
@@ -88,7 +98,7 @@ export class KvCluster implements FaultyCluster {
             ...{name, role: name === 'log' ? 'log' : 'data', isSpare: name !== 'log' && i >= nodes},
             ...{port, peerPort: port + PEER_OFFSET, folder, replicas, fsync, tls: this.tls},
             standalonePort: isStandalone && name !== 'log' ? await ports.take() : undefined,
-            env: {...planting, KV_PEER_VIA: via.join(',')},
+            env: {...planting, KV_FAULT_LOG: this.#faultLog, KV_PEER_VIA: via.join(',')},
             now: () => this.#options.now(),
             crashed: (place, how) => {
               const text = `${place.name} ended ${how} unexpectedly; see ${this.processes.logFile(place.name)}`

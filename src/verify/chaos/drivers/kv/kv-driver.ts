@@ -56,7 +56,7 @@ export class KvDriver implements Driver {
   }
 
   get crashes(): readonly string[] {
-    return this.#cluster.crashes
+    return [...this.#cluster.crashes, ...this.#cluster.faults]
   }
 
   /** Folder of the data log; null without a log node. */

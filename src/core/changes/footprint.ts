@@ -1,0 +1,62 @@
+/**
+ * The buckets that the running request or job has begun to change. If it throws, these are the ones that may be half changed (faults/faults.ts).
+ *
+ * Hot path: each write pays one comparison, and two stores for its first change of a bucket.
+ */
+const NONE = -1
+
+export class Footprint {
+  /** Pairs of a bucket and its seq before the change. The first `#length` numbers count. */
+  readonly #pairs: number[] = []
+  #length = 0
+  #last = NONE
+  /** Pieces of work that are open. A late reply can start the session's next request, so they nest. */
+  #depth = 0
+
+  /** A piece of work begins. Returns its mark. */
+  open(): number {
+    this.#depth++
+    return this.mark()
+  }
+
+  close(mark: number): void {
+    this.#depth--
+    this.rewind(mark)
+  }
+
+  mark(): number {
+    this.#last = NONE
+    return this.#length
+  }
+
+  /** The changes since the mark are complete in themselves, or were undone. */
+  rewind(mark: number): void {
+    this.#length = mark
+    this.#last = NONE
+  }
+
+  /** True if a change of this bucket has to be noted. */
+  lacks(bucket: number): boolean {
+    return bucket !== this.#last && this.#depth > 0
+  }
+
+  note(bucket: number, seq: number): void {
+    this.#last = bucket
+    this.#pairs[this.#length++] = bucket
+    this.#pairs[this.#length++] = seq
+  }
+
+  hasGrown(mark: number): boolean {
+    return this.#length > mark
+  }
+
+  /** The buckets since the mark, each with its seq before the first change. */
+  since(mark: number): Map<number, number> {
+    const seqs = new Map<number, number>()
+    for (let i = mark; i < this.#length; i += 2) {
+      const bucket = this.#pairs[i]!
+      seqs.set(bucket, Math.min(this.#pairs[i + 1]!, seqs.get(bucket) ?? Infinity))
+    }
+    return seqs
+  }
+}

@@ -1,0 +1,13 @@
+/** The system had no memory for a change. It has its seq and perhaps its record, but the keys are as they were (faults/faults.ts). */
+export class NotApplied extends RangeError {
+  override readonly name = 'NotApplied'
+
+  constructor(cause: Error) {
+    super(cause.message, {cause})
+  }
+}
+
+/** True for V8's error when the system gives it no memory for a buffer. */
+export function isOutOfMemory(error: unknown): error is RangeError {
+  return error instanceof RangeError && /allocation failed/i.test(error.message)
+}
