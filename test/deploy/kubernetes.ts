@@ -28,7 +28,7 @@ export interface Container {
     }
   }[]
   readonly ports: readonly {readonly name: string; readonly containerPort: number}[]
-  readonly volumeMounts: readonly {readonly name: string; readonly mountPath: string}[]
+  readonly volumeMounts?: readonly {readonly name: string; readonly mountPath: string}[]
   readonly securityContext?: {readonly readOnlyRootFilesystem?: boolean}
   readonly readinessProbe: Probe
   readonly livenessProbe: Probe
@@ -82,7 +82,7 @@ export function lineOf(
         : expand(value!)
     expect(env[name], name).toBeDefined()
   }
-  const files = container.volumeMounts.flatMap(({name, mountPath}) => {
+  const files = (container.volumeMounts ?? []).flatMap(({name, mountPath}) => {
     const {secret, configMap} = pod.volumes.find((volume) => volume.name === name) ?? {}
     const keys = secret
       ? contents[`secret/${secret.secretName}`]!
@@ -92,7 +92,7 @@ export function lineOf(
     return Object.entries(keys).map(([key, text]) => [`${mountPath}/${key}`, text] as const)
   })
   // Where a container cannot write to /tmp, its program gets a temporary folder that does not exist.
-  const hasTmp = container.volumeMounts.some(({mountPath}) => mountPath === '/tmp')
+  const hasTmp = (container.volumeMounts ?? []).some(({mountPath}) => mountPath === '/tmp')
   if (container.securityContext?.readOnlyRootFilesystem && !hasTmp) env['TMPDIR'] = '/dev/null/tmp'
   return {args: [...(container.command ?? []), ...container.args].map(expand), env, files: Object.fromEntries(files)}
 }

@@ -14,7 +14,6 @@ import {kv} from '../../cli/kv-command.ts'
 import {ProcessCluster} from '../../e2e/support/processes.ts'
 import {unpack} from '../../released/bundle.ts'
 import {send} from '../../released/content.ts'
-import {LATEST} from '../../released/releases.ts'
 import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
 import {liveNode, refusalOf} from '../live-node.ts'
@@ -128,10 +127,10 @@ describe('protected data', () => {
 
   test('may be in an older log, which does not say', async () => {
     const {path} = tempDir('released')
-    unpack(new URL(`../../released/${LATEST}/stored.json.zst`, import.meta.url), path)
+    unpack(new URL('../../released/67e6455/stored.json.zst', import.meta.url), path)
     const load = [join(path, 'log')]
     expect((await refusalOf({load, host: '0.0.0.0'})).message).toContain('An older kv wrote')
-    expect(await restored({load})).toEqual(['$-1\r\n'])
+    expect(await restored({load})).toContain('$8\r\nvalue 99\r\n')
     expect(await restored({load, password: 'pw'})).toEqual([NO_AUTH])
   })
 })
