@@ -75,7 +75,8 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
   'failed-sync-counts': {start: 3, fsync: 'always', faults: ['broken-disk', 'power'], seconds: 20},
   'older-copy-serves': {start: 2, fsync: 'everysec', faults: ['power'], seconds: 20},
   'catch-up-skips': {fsync: 'everysec', faults: ['stop-restart'], seconds: 10},
-  'second-cluster': {fsync: 'always', faults: ['stop-all'], seconds: 10, finds: /second cluster/},
+  // The new cluster elects a leader in a term that the old one has had, and that invariant fails first.
+  'second-cluster': {fsync: 'always', faults: ['stop-all'], nodes: 3, start: 9, seconds: 10, finds: /two leaders/},
   'give-twice': {start: 2, kinds: ['queue'], seconds: 15, finds: /taken twice/},
   'half-transaction': {isLong: true, kinds: ['transfer'], pace: 5, seconds: 5, faults: []},
   'script-twice': {isLong: true, kinds: ['counter'], seconds: 5, faults: []},
