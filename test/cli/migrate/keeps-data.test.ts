@@ -50,6 +50,15 @@ test.each([0, 10])('a source that returns with %i of 1,000 keys erases the copy 
   expect(await mover.verify()).toMatchObject({keys: left, differences: 0})
 })
 
+test('--replace does not cover a loss that happens after the follower has resumed', async () => {
+  const {old, mover} = await pair({'enable-debug-command': 'yes'})
+  await runAll(old, lines('DEBUG POPULATE 1000'))
+  await (await mover.follow(urlOf(old))).stop()
+  const {ended} = await mover.follow(urlOf(old), {replaces: true})
+  await runAll(old, lines('MULTI', 'CLIENT KILL TYPE replica', 'FLUSHALL', 'DEBUG CHANGE-REPL-ID', 'EXEC'))
+  await expect(ended).rejects.toThrow("kv's copy has 1,000")
+})
+
 test('a backup of half a copy is refused', async () => {
   const {old, kv, mover} = await pair()
   await (await mover.follow(urlOf(old))).stop()

@@ -57,7 +57,7 @@ export class ShardFollower {
   #progress: Pick<ShardReport, 'step' | 'done' | 'total'> = {step: 'connecting', done: 0, total: 0}
   #applied = 0
   #checked = ''
-  /** --replace covers one snapshot. */
+  /** --replace covers only the snapshot with which this run begins. */
   #mayShrink: boolean
   readonly #problems = {source: '', kv: ''}
 
@@ -67,7 +67,7 @@ export class ShardFollower {
     this.master = master
     this.#buckets = buckets
     this.#spool = spool
-    this.#mayShrink = owner.replaces
+    this.#mayShrink = owner.replaces && !spool.state?.checkpoint
   }
 
   get report(): ShardReport {
