@@ -4,7 +4,7 @@ import {formatAddress} from '../../src/base/address.ts'
 import {connect} from '../../src/client/index.ts'
 import {startKvChild} from '../support/kv.ts'
 import {freePort} from '../support/ports.ts'
-import {sleep, within} from '../support/wait.ts'
+import {sleep, waitFor, within} from '../support/wait.ts'
 import {BAR, bucketOf, client, closeAll, closeLater, dataOf, failure, FOO, migratedPush, pair} from './library.ts'
 import {startDeafServer, startScriptedServer, type Script} from './scripted-server.ts'
 
@@ -280,6 +280,8 @@ describe('signals and the end', () => {
     const kv = await connect(a.address)
     const sent = kv.send(['SET', BAR, 1])
     const waits = failure(kv.set(FOO, 1))
+    const hasSet = ({requests}: typeof a): boolean => requests.some(([name]) => name === 'SET')
+    await waitFor('both have their request', () => hasSet(a) && hasSet(b), {intervalMs: 1})
     await sleep(30)
     await kv.close()
     expect(await sent).toBe('late')

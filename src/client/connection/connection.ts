@@ -15,15 +15,16 @@
  */
 import type {Socket} from 'node:net'
 import {formatAddress, type Address} from '../../base/address.ts'
+import {GOODBYE} from '../../resp/goodbye.ts'
 import {CLIENT_REPLY_TIMEOUT_MS} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {ReplyDecoder} from '../protocol/decoder.ts'
 import type {Argument} from '../protocol/encoder.ts'
 import {ClientError, ReplyError, type Outcome} from '../errors.ts'
-import {shakeHands, type HandshakeOptions} from './handshake.ts'
+import {handshakeError, shakeHands, type HandshakeOptions} from './handshake.ts'
 import {isError, replyText, type Push, type Reply} from '../protocol/reply.ts'
 import {RequestWriter} from '../protocol/request-writer.ts'
-import {connectError, openSocket} from './socket.ts'
+import {openSocket} from './socket.ts'
 import {CLIENT_GOODBYE_TIMEOUT_MS, CLIENT_READ_BYTES} from '../limits.ts'
 
 export interface ConnectionOptions extends HandshakeOptions {
@@ -292,6 +293,10 @@ export class Connection {
 
   #takePush(push: Push): void {
     const pending = this.#head
+    if (push.length === 1 && replyText(push[0]) === GOODBYE) {
+      for (let entry = pending; entry; entry = entry.next) entry.sentMs = 0
+      return this.#finish(`${formatAddress(this.address)} is stopping`)
+    }
     if (pending && pending.pushes > 0 && CONFIRMATIONS.has(replyText(push[0]) ?? '')) {
       if (--pending.pushes === 0) this.#takeReply(null)
     }
@@ -377,14 +382,6 @@ export class Connection {
     const cause = error?.message ?? `The connection to ${formatAddress(this.address)} is closed.`
     return new ClientError(code, outcome, cause, error?.hint)
   }
-}
-
-/** A peer that accepts but does not get through the handshake is, to its caller, a node that cannot be connected to. */
-function handshakeError(error: unknown, address: Address): unknown {
-  if (!(error instanceof ClientError)) return error
-  if (error.code === 'E_TIMEOUT') return connectError(address, 'it accepts connections but does not answer', true)
-  if (error.code === 'E_CLOSED_MAYBE') return connectError(address, 'it closed the connection at once')
-  return error
 }
 
 function closedText(address: Address, isIdle: boolean): string {

@@ -1,11 +1,14 @@
 /** The handshake of a connection: `HELLO 3` with the user and password if there are any, the fallback to RESP2, and SELECT. */
+import {GOODBYE} from '../../resp/goodbye.ts'
 import {CERTIFICATE_WANTED, ONLY_TLS} from '../../base/tls-words.ts'
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {KvError} from '../../errors.ts'
+import type {Address} from '../../base/address.ts'
 import type {Access} from './access.ts'
 import type {Argument} from '../protocol/encoder.ts'
-import {ReplyError} from '../errors.ts'
-import {isError, type ErrorReply, type Reply} from '../protocol/reply.ts'
+import {ClientError, ReplyError} from '../errors.ts'
+import {connectError} from './socket.ts'
+import {isError, replyEntries, replyText, type ErrorReply, type Reply} from '../protocol/reply.ts'
 
 export interface HandshakeOptions extends Access {
   /** Protocol to ask for; with 3 (the default) a server that knows only 2 is spoken to in 2. */
@@ -18,9 +21,24 @@ type Send = (args: readonly Argument[]) => Promise<Reply>
 
 /** Resolves to the protocol version agreed on. Errors: E_AUTH, E_TLS, E_REPLY, E_USAGE (no such database), and whatever `send` throws. */
 export async function shakeHands(send: Send, options: HandshakeOptions): Promise<2 | 3> {
-  const resp = await greet(send, options)
-  if (options.db !== undefined) await select(send, options.db)
-  return resp
+  const hello = await greet(send, options)
+  if (options.db !== undefined)
+    await Promise.all([saysGoodbye(hello) && send(['CLIENT', 'CAPA', GOODBYE]), select(send, options.db)])
+  return hello === null ? 2 : 3
+}
+
+/** A peer that accepts but does not get through the handshake is, to its caller, a node that cannot be connected to. */
+export function handshakeError(error: unknown, address: Address): unknown {
+  if (!(error instanceof ClientError)) return error
+  if (error.code === 'E_TIMEOUT') return connectError(address, 'it accepts connections but does not answer', true)
+  if (error.code === 'E_CLOSED_MAYBE') return connectError(address, 'it closed the connection at once')
+  return error
+}
+
+/** From 0.8 on. An older kv would log the question as a denial for a limited user. */
+function saysGoodbye(hello: Reply): boolean {
+  const version = replyText(replyEntries(hello)?.find(([name]) => replyText(name) === 'kv_version')?.[1])
+  return version !== undefined && !/^0\.[1-7]\./.test(version)
 }
 
 async function select(send: Send, db: number): Promise<void> {
@@ -34,18 +52,19 @@ async function select(send: Send, db: number): Promise<void> {
   throw new KvError('E_USAGE', `Database ${db} cannot be selected: ${reply.text}.`, hint)
 }
 
-async function greet(send: Send, options: HandshakeOptions): Promise<2 | 3> {
+/** Resolves to the reply to HELLO 3; null: the protocol is RESP2. */
+async function greet(send: Send, options: HandshakeOptions): Promise<Reply> {
   const login = loginOf(options)
   if ((options.resp ?? 3) === 3) {
     const reply = await send(['HELLO', 3, ...(login ? ['AUTH', options.user ?? DEFAULT_USER, login.at(-1)!] : [])])
-    if (!isError(reply)) return 3
+    if (!isError(reply)) return reply ?? []
     if (!isUnknownProtocol(reply)) throw refusal(reply, options.user)
   }
   if (login) {
     const reply = await send(['AUTH', ...login])
     if (isError(reply)) throw refusal(reply, options.user)
   }
-  return 2
+  return null
 }
 
 /** The arguments of AUTH; null: it is not needed. A user may have `nopass`. */

@@ -12,6 +12,7 @@
  *
  * Hot path: measured by `npm run bench`.
  */
+import {GOODBYE} from '../../resp/goodbye.ts'
 import {NO_TLS} from '../../base/tls-words.ts'
 import {DONE, PARKED, WAITING} from '../../core/command/context.ts'
 import {LOOK_AHEAD_REQUESTS} from '../../core/look-ahead.ts'
@@ -38,6 +39,7 @@ const LARGE_BYTES = 1024 * 1024
 const BACKLOG_MAX = 16
 /** When its requests have taken so long in one turn of the loop, the rest wait for the next, so that other clients are served. */
 const TURN_MS = 5
+const GOODBYE_PUSH = Buffer.from(`>1\r\n+${GOODBYE}\r\n`)
 
 export class Connection implements Recipient {
   readonly session: Session
@@ -82,6 +84,7 @@ export class Connection implements Recipient {
     this.#arrears = new Arrears(pool.outputLimits, session)
     this.#output = new Output(pool.turn, this, transport)
     this.#decoder.isRestricted = !session.isAuthenticated
+    if (session.entryNode === '') this.#decoder.limits = pool.engine.restrictions
   }
 
   /** True while a request that was taken is not answered; SHUTDOWN is not waited for by the stop that it asked for. */
@@ -261,6 +264,8 @@ export class Connection implements Recipient {
     if (this.#isEnding || this.#isClosed) return
     if (this.router?.isWaiting) return this.#endAfter(this.router, () => undefined)
     this.#pool.turn.flush()
+    const saysGoodbye = this.#endsWithReply && this.session.proto === 3 && this.session.capabilities.includes(GOODBYE)
+    if (saysGoodbye && !this.#isServing && !this.isBusy) this.#output.give([GOODBYE_PUSH])
     this.#isEnding = true
     this.#dropWaiting()
     this.#output.end()

@@ -3,7 +3,9 @@
  *
  * @module-tag ci
  */
+import {setImmediate} from 'node:timers/promises'
 import {expect, it, onTestFinished} from 'vitest'
+import {connect} from '../../../src/client/index.ts'
 import {startChild} from '../../support/child.ts'
 import {callOnce} from '../../support/database-nodes.ts'
 import {plainReply} from '../../support/plain-reply.ts'
@@ -78,6 +80,22 @@ it('a stop closes a busy connection after a reply, and not in the middle of a tr
   expect(await inTransaction.call('EXEC')).toMatch(/^\*\d+\r\n\+PONG/)
   await stopping
   expect(await count(other)).toBe(await working)
+})
+
+it("kv's own client loses no pipelined write when its standalone port closes", async () => {
+  const [master, other] = await twoNodes('restart')
+  const client = await connect(`127.0.0.1:${master.address.port}`, {db: 0})
+  onTestFinished(() => client.close())
+  const writes: Promise<unknown>[] = []
+  let isStopped = false
+  const stopping = master.stop('test').then(() => (isStopped = true))
+  while (!isStopped) {
+    writes.push(client.increment('count').catch((error: Error) => error.message))
+    await setImmediate()
+  }
+  await stopping
+  expect((await Promise.all(writes)).filter((reply) => typeof reply !== 'number')).toEqual([])
+  expect(await count(other)).toBe(writes.length)
 })
 
 it('redis-py with its defaults sees no error when its master restarts', async () => {
