@@ -13,6 +13,7 @@
 import {bucketsWhere, formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {stampOf} from '../../events/stamp.ts'
+import {NO_NODE} from './layout.ts'
 import {strike} from './member-loss.ts'
 import {isAway, isInClusterStop, type Absence, type Member} from './member.ts'
 import type {MapEntry} from './entry.ts'
@@ -111,13 +112,14 @@ function sinceOf(entry: MapEntry): Pick<Absence, 'since'> {
   return {since: stampOf(entry).time ?? 0}
 }
 
-/** What the member has now, and what it still has to get back from an earlier restart. It claims no master that it only keeps for another node. */
+/** What the member has now, and what it still has to get back from an earlier restart. It claims no master that it keeps for another node, or is handing over. */
 function absenceOf(map: MapState, {slot, absence: earlier}: Member, waitMs: number): Absence {
   const isLent = new Set(map.members.flatMap((other) => (other?.absence ? parseBuckets(other.absence.masters)! : [])))
   const hadCopy = new Set(parseBuckets(earlier?.copies ?? ''))
   const wasMaster = new Set(parseBuckets(earlier?.masters ?? ''))
   const copies = bucketsWhere((bucket) => hadCopy.has(bucket) || map.isInSync(bucket, slot))
-  const masters = copies.filter((one) => wasMaster.has(one) || (map.master[one] === slot && !isLent.has(one)))
+  const keeps = (one: number): boolean => map.master[one] === slot && map.target[one] === NO_NODE && !isLent.has(one)
+  const masters = copies.filter((one) => wasMaster.has(one) || keeps(one))
   return {copies: formatBuckets(copies), masters: formatBuckets(masters), waitMs}
 }
 
