@@ -46,8 +46,8 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
   'ack-before-replica': {},
   'ack-majority': {replicas: 2},
   'dirty-read': {},
-  'read-without-lease': {start: 40},
-  'lease-before-read': {faults: ['stall'], start: 39, pace: 20, clients: 30},
+  'read-without-lease': {start: 41},
+  'lease-before-read': {faults: ['stall'], start: 44, pace: 20, clients: 30},
   'sleep-unnoticed': {faults: ['sleep']},
   'skip-epoch-check': {},
   'forget-epoch': {},
@@ -120,9 +120,13 @@ function hunt(name: string, {start = 1, seconds = 30, finds = /./, ...options}: 
 }
 
 /** Of those that are about every kind of key: queues alone must show them, too, from these seeds on. */
-const WITH_QUEUES = {'ack-before-replica': 1, 'dirty-read': 14, 'drop-tail': 1}
+const WITH_QUEUES = {'ack-before-replica': 1, 'dirty-read': 16, 'drop-tail': 1}
 /** The same for streams alone. */
-const WITH_STREAMS = ['ack-before-replica', 'dirty-read', 'give-twice'] as const
+const WITH_STREAMS: Readonly<Record<string, Hunt>> = {
+  'ack-before-replica': {},
+  'dirty-read': {faults: ['one-way', 'partition', 'kill'], pace: 10},
+  'give-twice': {start: 8},
+}
 
 test('every plant has a hunt', {tags: ['ci']}, () => {
   expect([...Object.keys(HUNTS), ...Object.keys(NOT_HUNTED)].sort()).toEqual(Object.keys(PLANTS).sort())
@@ -174,9 +178,9 @@ describe('planted bugs are found', () => {
     })
   }
 
-  for (const name of WITH_STREAMS) {
+  for (const [name, aim] of Object.entries(WITH_STREAMS)) {
     test(`${name}, by streams`, {timeout: HUNT_MS}, () => {
-      expect(hunt(name, {...BY_STREAMS, finds: /ms: stream:/})).toMatch(/^seed \d+: at [\d.]+ ms: /)
+      expect(hunt(name, {...BY_STREAMS, ...aim, finds: /ms: stream:/})).toMatch(/^seed \d+: at [\d.]+ ms: /)
     })
   }
 
