@@ -47,6 +47,10 @@ export class BareHost {
     return 'ERR not here'
   }
 
+  sendRdb(): void {
+    throw new Error('a made-up process makes no RDB')
+  }
+
   rewriteLog(): string | null {
     return 'ERR not here'
   }

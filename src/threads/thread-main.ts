@@ -14,8 +14,9 @@ import type {Message} from '../core/script/thread-talk.ts'
 /** The heap is measured after so many slices of steps. V8's own limit is no guard: a large allocation beyond it ends the whole process. */
 const SLICES_PER_LOOK = 8
 const LARGE_SLICE_STEPS = 100_000
-/** Garbage counts, too, until a collection. That comes so far above the limit that a script just below it is not collected all the time. */
-const GARBAGE_BYTES_MAX = SCRIPT_MEMORY_BYTES_MAX / 2
+/** The limit is for all that the thread takes. Some of it is for V8 itself. Some is for garbage, or a script near the limit would be collected all the time. */
+const HEAP_BYTES_MAX = SCRIPT_MEMORY_BYTES_MAX * 0.88
+const LIVE_BYTES_MAX = SCRIPT_MEMORY_BYTES_MAX * 0.78
 /** In lockstep the engine gets a turn after so many steps. */
 const STEPS_PER_PAUSE = 200_000
 
@@ -45,10 +46,10 @@ function usedBytes(): number {
   return heap + external
 }
 
-function isOverLimit(): boolean {
-  if (usedBytes() < SCRIPT_MEMORY_BYTES_MAX + GARBAGE_BYTES_MAX) return false
+function isOverLimit(comingBytes: number): boolean {
+  if (usedBytes() + comingBytes < HEAP_BYTES_MAX) return false
   collectGarbage()
-  return usedBytes() > SCRIPT_MEMORY_BYTES_MAX
+  return usedBytes() + comingBytes > LIVE_BYTES_MAX
 }
 
 class Port implements ThreadPort {
@@ -63,7 +64,7 @@ class Port implements ThreadPort {
     return answer
   }
 
-  meter(steps: number): void {
+  meter(steps: number, comingBytes: number): void {
     if (isLockstep && steps - this.#pausedAt >= STEPS_PER_PAUSE) {
       this.#pausedAt = steps
       this.ask(PAUSE)
@@ -71,7 +72,7 @@ class Port implements ThreadPort {
     // One slice may be a single large allocation.
     const isDue = ++this.#slices % SLICES_PER_LOOK === 0 || steps - this.#steps > LARGE_SLICE_STEPS
     this.#steps = steps
-    if (isDue && isOverLimit()) throw new LimitError('memory')
+    if ((isDue || comingBytes > 0) && isOverLimit(comingBytes)) throw new LimitError('memory')
   }
 
   cpuMs(): number {

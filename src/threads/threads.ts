@@ -3,6 +3,7 @@
  *
  * In lockstep the engine waits for each message of a thread. What happens then does not depend on time, so the simulator and tests of the engine can use it.
  */
+import {readFileSync} from 'node:fs'
 import {Worker} from 'node:worker_threads'
 import {SCRIPT_MEMORY_BYTES_MAX, SCRIPT_THREADS_MAX} from '../constants.ts'
 import {NOT_STARTED, OUT_OF_MEMORY} from '../core/script/thread-talk.ts'
@@ -17,6 +18,21 @@ const HEAP_MB_MAX = (8 * SCRIPT_MEMORY_BYTES_MAX) / 2 ** 20
 const WAIT_MS = 0.1
 const LOCKSTEP_WAIT_MS = 120_000
 const IDLE_MS = 10_000
+
+/** V8 ends the whole process if it cannot reserve what a thread needs, at the start or later. */
+const ADDRESS_SPACE_BYTES = 3 * SCRIPT_MEMORY_BYTES_MAX
+
+/** Infinity where there is no limit, or the system does not say. */
+function addressSpaceLeft(): number {
+  const read = (file: string, pattern: RegExp): number =>
+    Number(pattern.exec(readFileSync(`/proc/self/${file}`, 'latin1'))?.[1])
+  try {
+    const limit = read('limits', /^Max address space\s+(\d+)/m)
+    return Number.isNaN(limit) ? Infinity : limit - 1024 * read('status', /^VmSize:\s+(\d+)/m)
+  } catch {
+    return Infinity
+  }
+}
 
 export interface ThreadOwner {
   /** A thread has a message. */
@@ -45,7 +61,7 @@ export class Threads implements ScriptThreads {
     const isLockstep = this.#owner === null
     let thread: Thread
     try {
-      thread = IDLE[Number(isLockstep)]!.pop() ?? new Thread(isLockstep)
+      thread = IDLE[Number(isLockstep)]!.pop() ?? this.#start(isLockstep)
     } catch (error) {
       if (isLockstep) throw error
       this.#owner.failed(error)
@@ -54,6 +70,12 @@ export class Threads implements ScriptThreads {
     this.#inUse.add(thread)
     thread.begin(this.#owner, () => this.#inUse.delete(thread))
     return thread
+  }
+
+  #start(isLockstep: boolean): Thread {
+    if (addressSpaceLeft() < (this.#inUse.size + 1) * ADDRESS_SPACE_BYTES)
+      throw new Error('the limit on address space (ulimit -v) leaves no room for another thread')
+    return new Thread(isLockstep)
   }
 
   /** The node is gone. */

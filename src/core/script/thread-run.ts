@@ -20,7 +20,7 @@ export interface ThreadPort extends Pick<Host, 'cpuMs'> {
   /** Sends a message and waits for the answer. */
   ask(kind: number, bytes?: Buffer): talk.Message
   /** Is told the steps so far, again and again. Throws a LimitError if the script has taken too much memory. */
-  meter(steps: number): void
+  meter(steps: number, comingBytes: number): void
 }
 
 /** Returns the last message for the engine. */
@@ -71,9 +71,9 @@ class RemoteEngine implements CallServer, Caller {
     this.request = request
   }
 
-  readonly meter = (steps: number): void => {
+  readonly meter = (steps: number, comingBytes: number): void => {
     ensureMeterHeadroom()
-    this.#port.meter(steps)
+    this.#port.meter(steps, comingBytes)
   }
 
   execute(request: Request, proto: 2 | 3): Buffer {

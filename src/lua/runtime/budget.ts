@@ -6,6 +6,7 @@ import {LUA_STRING_BYTES_MAX} from '../../constants.ts'
 
 /** So many bytes of memory count as one step. */
 const LUA_BYTES_PER_STEP = 8
+const LARGE_BYTES = 8 * 1024 * 1024
 const SLICE_STEPS = 10_000
 /** Comparing, hashing or flattening so many bytes of a string may take as long as some dozen steps. */
 const TOUCHED_BYTES_SHIFT = 10
@@ -21,8 +22,8 @@ export class LimitError extends Error {
   }
 }
 
-/** Is told the steps so far; throws a LimitError if they are too many. */
-export type Meter = (steps: number) => void
+/** Is told the steps so far, and the bytes that are about to be allocated in one piece. Throws a LimitError if either is too much. */
+export type Meter = (steps: number, comingBytes: number) => void
 
 const UNMETERED: Meter = () => undefined
 
@@ -45,9 +46,9 @@ export function spend(steps: number): void {
 }
 
 /** If the meter throws, be it for want of stack, the next step asks it again. */
-export function endSlice(): void {
+export function endSlice(comingBytes = 0): void {
   const spent = budget.spent + SLICE_STEPS - budget.left
-  budget.meter(spent)
+  budget.meter(spent, comingBytes)
   budget.spent = spent
   budget.left = SLICE_STEPS
 }
@@ -69,6 +70,8 @@ export function spendBytes(bytes: number): void {
 export function allocate(length: number, newBytes = length): void {
   if (length > LUA_STRING_BYTES_MAX) throw new LimitError('memory')
   spendBytes(newBytes)
+  // A joined string takes its whole length when it is first read.
+  if (length >= LARGE_BYTES && newBytes >= length / 4) endSlice(length)
 }
 
 /** Both strings as one, for a caller that does not keep `left`. V8 joins them without a copy. */

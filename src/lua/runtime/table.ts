@@ -24,6 +24,10 @@ const SEARCHED_KEYS_MAX = 8
 const ORDERED_KEYS_MAX = 128
 const NEW_KEY_STEPS = 6
 const HASHED_CHARS_MAX = 16_383
+/** A large table tells the meter this often what its next growth would take. V8 then allocates so many bytes for each entry, beside the old ones. */
+const GROWTH_MASK = 0xffff
+const ARRAY_GROWTH_BYTES = 12
+const MAP_GROWTH_BYTES = 80
 const NONE: Value[] = []
 
 export class Table {
@@ -139,6 +143,7 @@ export class Table {
 
   #append(value: Value): void {
     const {array, values} = this
+    if ((array.length & GROWTH_MASK) === GROWTH_MASK) endSlice(array.length * ARRAY_GROWTH_BYTES)
     array.push(value)
     for (;;) {
       const slot = this.#slotOf(array.length + 1)
@@ -157,6 +162,8 @@ export class Table {
       return
     }
     if (count >= SEARCHED_KEYS_MAX && (count & (count - 1)) === 0) this.#dropCleared()
+    if ((count & GROWTH_MASK) === 0)
+      endSlice(count * ((count & (count - 1)) === 0 ? MAP_GROWTH_BYTES : 2 * ARRAY_GROWTH_BYTES))
     this.#slots?.set(key, this.keys.length)
     this.keys.push(key)
     this.values.push(value)
