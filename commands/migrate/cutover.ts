@@ -10,6 +10,7 @@ import {cutOver} from '../../src/cli/migrate/cutover.ts'
 import {liftCommand} from '../../src/cli/migrate/fence.ts'
 import {removeFolder} from '../../src/cli/migrate/folder.ts'
 import {sourceFlags, sourceOf} from '../../src/cli/migrate/source-flags.ts'
+import {takeOver} from '../../src/cli/migrate/takeover.ts'
 import {withTarget} from '../../src/cli/migrate/target.ts'
 
 export default class MigrateCutover extends BaseCommand {
@@ -31,7 +32,11 @@ export default class MigrateCutover extends BaseCommand {
     'no-fence': Flags.boolean({
       description: 'For a server that forbids CONFIG. Writes that it takes afterwards are lost.',
     }),
-    yes: Flags.boolean({char: 'y', description: 'Do not ask about clients that use the old server directly.'}),
+    'use-copy': Flags.boolean({
+      description:
+        "The old server is dead or has lost its data: take over with kv's copy, which may lack the last writes.",
+    }),
+    yes: Flags.boolean({char: 'y', description: 'Do not ask about direct clients, wider permissions or lost writes.'}),
     ...sourceFlags,
   }
 
@@ -46,7 +51,8 @@ export default class MigrateCutover extends BaseCommand {
       const last = target.state.migration
       const migration = last?.phase === 'done' ? last : await target.activeMigration()
       const source = sourceOf(migration, flags)
-      const cutting = untilInterrupted((signal) => cutOver({...options, target, source, migration, signal}))
+      const finish = flags['use-copy'] ? takeOver : cutOver
+      const cutting = untilInterrupted((signal) => finish({...options, target, source, migration, signal}))
       const result = await cutting.finally(() => source.close())
       await removeFolder(migration.dir)
       return result

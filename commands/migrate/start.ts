@@ -39,6 +39,9 @@ export default class MigrateStart extends BaseCommand {
       description:
         "Delete the keys that kv has in the buckets of the old server's keys, also if that server has far fewer.",
     }),
+    'allow-open': Flags.boolean({
+      description: 'Start although a login may do more in kv than on the old server, such as one without a password.',
+    }),
     scan: Flags.boolean({description: 'Copy once by SCAN and DUMP, and take over. All writes must have stopped.'}),
     yes: Flags.boolean({char: 'y', description: 'Do not ask before copying by SCAN, if PSYNC is forbidden.'}),
     ...sourceFlags,
@@ -61,6 +64,7 @@ export default class MigrateStart extends BaseCommand {
     }
     const options = {
       ...{source, dir: flags.dir, replaces: flags.replace, scans: flags.scan, onNote, onReport},
+      allowsOpen: flags['allow-open'],
       confirm: (text: string) => confirm({text, isGiven: flags.yes}),
     }
     const {phase} = await withTarget(flags, (target) =>

@@ -57,6 +57,8 @@ export interface Migration {
   readonly hold?: {readonly id: string; readonly ms: number}
   /** Of `done`: the marks are gone, and the source's clients were disconnected. */
   readonly isTidy?: boolean
+  /** Counts the times when messages of the source may have been lost. Each time the nodes disconnect their subscribers, so that those know. */
+  readonly gaps?: number
 }
 
 /** Nodes keep it in memory only. Certificates are PEM text. */
@@ -79,6 +81,8 @@ export interface ShardReport {
   readonly replicationId: string
   readonly received: number
   readonly applied: number
+  /** Bytes after `applied` that are only a part of a command or transaction. */
+  readonly incomplete?: number
   /** The token of the last hold or the last verification for which it has found all marks in place. */
   readonly checked: string
   /** What it is waiting out, or ''. */
@@ -111,6 +115,8 @@ export interface FollowState {
 
 /** kv's connections to the source have names that begin with this, so that they are not taken for applications. */
 export const OWN_CLIENT_NAME = 'kv-migrate'
+/** A fenced server wants so many replicas for a write. */
+export const FENCE_REPLICAS = 1000
 export const FOLLOWER_SILENCE_MS = 3_000
 export const ERR_MIGRATION_CHANGED = 'CHANGED The migration has changed meanwhile'
 export const ERR_NOT_FOLLOWER = 'TRYAGAIN This node knows another follower, or none'
@@ -123,6 +129,10 @@ export function isActive(
   migration: Migration | null | undefined,
 ): migration is Migration & {readonly phase: Exclude<Phase, 'done' | 'aborted'>} {
   return !!migration && migration.phase !== 'done' && migration.phase !== 'aborted'
+}
+
+export function withSubscribersDropped({gaps = 0}: Migration): Pick<Migration, 'gaps'> {
+  return {gaps: gaps + 1}
 }
 
 /** True while requests of the standalone port wait for the end of a cutover. */

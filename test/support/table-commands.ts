@@ -33,7 +33,12 @@ export const FILLERS: readonly ((key: string) => string[][])[] = [
   ],
 ]
 
-export function randomRequest(random: Random, {fullName, spec}: Command, keys: readonly string[]): string[] {
+export interface Documented {
+  readonly fullName: string
+  readonly spec: Pick<Command['spec'], 'args'>
+}
+
+export function randomRequest(random: Random, {fullName, spec}: Documented, keys: readonly string[]): string[] {
   return [...fullName.split('|'), ...new Words(random, keys).ofAll(spec.args ?? [])]
 }
 

@@ -1,7 +1,7 @@
 /** `kv migrate abort`: lifts a fence, stops the follower, and deletes the copy, which would only grow stale. Each step may be repeated. */
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {KvError} from '../../errors.ts'
-import {isActive, isHeld, type Fenced, type Migration} from '../../record/migration.ts'
+import {isActive, isHeld, withSubscribersDropped, type Fenced, type Migration} from '../../record/migration.ts'
 import {counted} from '../input/units.ts'
 import {removeMarks} from './cutover.ts'
 import {giveUpCutover, liftCommand} from './fence.ts'
@@ -41,7 +41,7 @@ export async function abortMigration({target, source, confirm, ...options}: Abor
   const follower = newId()
   await target.change((now) => {
     refuseCutover(now!)
-    return isActive(now) ? {phase: 'aborting', follower} : null
+    return isActive(now) ? {phase: 'aborting', follower, ...withSubscribersDropped(now)} : null
   })
   await impatientLanes({target, follower}).clear(parseBuckets(migration.buckets)!, follower)
   await target.change((now) => (now?.follower === follower ? {phase: 'aborted', fenced: []} : null))

@@ -1,52 +1,19 @@
-/** What comes along beside the keys and functions: users, the eviction policy and keyspace notifications. */
+/** What comes along beside the keys and functions: users, what the old server refuses to all clients, the eviction policy and keyspace notifications. */
 import {Connection} from '../../client/connection/connection.ts'
 import {ReplyError} from '../../client/errors.ts'
-import {isError, isList, replyText, type Reply} from '../../client/protocol/reply.ts'
+import {isError, replyText} from '../../client/protocol/reply.ts'
 import {standalonePorts} from '../../client/routing/standalone-ports.ts'
+import {mayDisable} from '../../core/acl/restrictions.ts'
+import {changeSettings} from '../config/cluster-settings.ts'
+import {isWithin, ownSetting, rulesOf} from './access-gains.ts'
 import {printable, type Source} from './source.ts'
+import {ownUsers, usersOf} from './users.ts'
 import type {Address} from '../../base/address.ts'
 import type {Target} from './target.ts'
 
-export interface SourceUser {
-  readonly name: string
-  /** As ACL SETUSER takes them. Passwords are hashes. */
-  readonly rules: readonly string[]
-}
-
-export const OPEN_TARGET =
-  'The old server requires a password and kv does not: anyone who reaches kv can use the data, and AUTH with a password fails. Start the nodes with --password-file.'
-
 const LIMITED_DEFAULT =
   "kv does not accept the password of the old server's user default, because that user may do less than kv's. Create a user for yourself with `kv user set`, and give kv's default the old rules and password."
-/** Rules that grant and deny nothing. */
-const NO_PERMISSION = /^(#.*|on|nopass|(skip-)?sanitize-payload|resetchannels|alldbs)$/
-const ALL_PERMISSIONS = '~* &* +@all'
-
-/** True if kv's rules give the old passwords no more than they had. Redis 6.0 has no rules for channels. */
-function mayShare(old: readonly string[], own: readonly string[]): boolean {
-  const permissionsOf = (rules: readonly string[]): string =>
-    rules.filter((rule) => !NO_PERMISSION.test(rule)).join(' ')
-  const isOfSix = permissionsOf(old) === '~* +@all' && !old.includes('resetchannels')
-  return isOfSix || [ALL_PERMISSIONS, permissionsOf(own)].includes(permissionsOf(old))
-}
-
-function usersIn(reply: Reply): SourceUser[] {
-  return (isList(reply) ? reply : []).map((line) => {
-    const [, name = '', ...rules] = replyText(line)!.match(/\(.*?\)(?= |$)|\S+/g) ?? []
-    return {name, rules}
-  })
-}
-
-/** Null: it does not list them. Before Redis 6 there are none. */
-export async function usersOf(source: Source, master: Address): Promise<SourceUser[] | null> {
-  const reply = await source.send(master, ['ACL', 'LIST'])
-  return isError(reply) ? null : usersIn(reply)
-}
-
-export async function isOpen(target: Target): Promise<boolean> {
-  const own = usersIn(await target.link.call(['ACL', 'LIST'])).find(({name}) => name === 'default')!
-  return own.rules.includes('nopass') && own.rules.includes('on')
-}
+const LIMITS = ['proto-max-bulk-len', 'client-query-buffer-limit']
 
 /**
  * Users that kv has stay as they are, so that no operator is locked out. `default` gets the old passwords beside its own, unless they would gain by that. Returns the names of those that were
@@ -58,12 +25,12 @@ export async function carryUsers(
   master: Address,
 ): Promise<{made: string[]; kept: string[]; problems: string[]}> {
   const result = {made: [] as string[], kept: [] as string[], problems: [] as string[]}
-  const own = new Map(usersIn(await target.link.call(['ACL', 'LIST'])).map(({name, rules}) => [name, rules]))
+  const own = new Map((await ownUsers(target)).map(({name, rules}) => [name, rules]))
   for (const {name, rules} of (await usersOf(source, master)) ?? []) {
     const has = own.get(name)
     const passwords = rules.filter((rule) => rule.startsWith('#') && !has?.includes(rule))
     if (name === 'default' && (has!.includes('nopass') || passwords.length === 0 || rules.includes('off'))) continue
-    if (name === 'default' && !mayShare(rules, has!)) {
+    if (name === 'default' && !isWithin(rulesOf({name, rules: has!}), rulesOf({name, rules}))) {
       result.problems.push(LIMITED_DEFAULT)
       continue
     }
@@ -100,4 +67,26 @@ export async function carrySettings(target: Target, source: Source, master: Addr
   if (policy && !own?.includes(`maxmemory_policy:${policy}\r`)) await set('maxmemory-policy', policy, shared.length > 0)
   if (events) await set('notify-keyspace-events', events, shared.length > 0 && !isOfCluster)
   return notes
+}
+
+/** Has the cluster store the old server's size limits where they are lower, and disable its removed commands. Returns sentences for the operator. */
+export async function carryRestrictions(target: Target, source: Source, master: Address, removed: readonly string[]) {
+  const disabled = await ownSetting(target, 'disabled-commands')
+  if (disabled === undefined) return []
+  const changes: [string, string][] = []
+  const more = removed.filter((name) => mayDisable(name) && !disabled.split(' ').includes(name))
+  if (more.length > 0) changes.push(['disabled-commands', [disabled, ...more].join(' ').trim()])
+  for (const name of LIMITS) {
+    const [old, own] = await Promise.all([source.setting(master, name), ownSetting(target, name)])
+    if (old !== null && Number(old) < Number(own)) changes.push([name, old])
+  }
+  if (changes.length === 0) return []
+  const words = changes.map(([name, value]) => `${name} to "${value}"`).join(', ')
+  return changeSettings(target.link, 'SET', changes.flat()).then(
+    () => [`Set ${words}, as on the old server. \`kv config unset NAME\` undoes that.`],
+    (error: unknown) => {
+      if (!(error instanceof ReplyError)) throw error
+      return [`kv cannot set ${words}: ${error.message}`]
+    },
+  )
 }

@@ -1,19 +1,21 @@
 /** `kv migrate check`, and what `kv migrate start` looks at first: whether the source can be followed, and whether kv can take it. It changes nothing. */
-import {formatAddress, type Address} from '../../base/address.ts'
+import {formatAddress} from '../../base/address.ts'
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {isList, replyEntries, replyText} from '../../client/protocol/reply.ts'
 import {databaseBucket, standalonePorts} from '../../client/routing/standalone-ports.ts'
 import {BUCKET_COUNT, DATABASES_DEFAULT} from '../../constants.ts'
+import {mayDisable} from '../../core/acl/restrictions.ts'
 import {KvError, type ErrorCode} from '../../errors.ts'
 import {isActive} from '../../record/migration.ts'
 import {isRewritten} from '../../redis-files/newer-commands.ts'
 import {counted, formatCount} from '../input/units.ts'
 import {requireDatabases, requireRoom} from '../transfer/target-room.ts'
-import {OPEN_TARGET, isOpen, usersOf} from './carry-over.ts'
+import {commandGains, loginGains, removedCommands} from './access-gains.ts'
 import {slotHasMoved} from './follower/snapshot-load.ts'
 import {printable, type Source, type Topology} from './source.ts'
 import {allowsPsync, bucketsOfShards, hasOpenSlots, surveyMaster, type MasterFacts} from './survey.ts'
+import {usersOf} from './users.ts'
 import type {Target} from './target.ts'
 
 /** kv takes at least this share of what Redis does for the same keys. The follower measures the snapshot before it loads it. */
@@ -25,11 +27,6 @@ const OF_SERVERS = /^(p?sync|replconf|replicaof|slaveof|failover|(cluster|debug|
 
 const COUNTS_AS_REPLICA =
   'The follower counts as a replica for min-replicas-to-write and WAIT, but is never promoted. Raise both by 1 until the cutover.'
-/** What operators remove with rename-command. Every Redis since 5 has them. */
-const OFTEN_REMOVED =
-  'flushall flushdb keys config debug shutdown save bgsave bgrewriteaof del unlink rename swapdb eval evalsha script monitor migrate restore sort'.split(
-    ' ',
-  )
 
 export interface Finding {
   /** A stable word for scripts. */
@@ -50,6 +47,8 @@ export interface Checked {
   readonly hasPsync: boolean
   readonly users: readonly string[] | null
   readonly modules: readonly string[]
+  /** Commands that its clients cannot use. */
+  readonly removed: readonly string[]
   readonly findings: readonly Finding[]
 }
 
@@ -74,6 +73,7 @@ export async function checkMigration(target: Target, source: Source): Promise<Ch
   const modules = await source.send(master, ['MODULE', 'LIST'])
   const facts = {
     ...{topology, masters, databases, buckets},
+    removed: await removedCommands(source, master, masters[0]!.major),
     hasPsync: await allowsPsync(source, masters[0]!),
     users: (await usersOf(source, master))?.map(({name}) => printable(name)) ?? null,
     modules: (isList(modules) ? modules : []).map((one) => printable(replyText(replyEntries(one)?.[0]?.[1]) ?? '')),
@@ -81,7 +81,8 @@ export async function checkMigration(target: Target, source: Source): Promise<Ch
   const findings = [
     ...(await sourceFindings(source, facts)),
     ...(await commandFindings(target, source, facts)),
-    ...(await targetFindings(target, source, facts)),
+    ...(await targetFindings(target, facts)),
+    ...(await accessFindings(target, source, facts)),
   ]
   return {...facts, findings: findings.sort((a, b) => a.severity.localeCompare(b.severity))}
 }
@@ -116,7 +117,6 @@ async function sourceFindings(source: Source, {topology, masters, hasPsync, modu
   if (minReplicas === null)
     findings.push(warning('no-config', 'It forbids CONFIG, so a cutover cannot fence it and needs --no-fence.'))
   if (hasPsync && Number(minReplicas) > 0) findings.push(warning('min-replicas', COUNTS_AS_REPLICA))
-  findings.push(...(await removedFindings(source, shard.master)))
   // Valkey's scripting is a module.
   const foreign = modules.filter((name) => name !== 'lua')
   if (foreign.length > 0)
@@ -124,13 +124,26 @@ async function sourceFindings(source: Source, {topology, masters, hasPsync, modu
   return findings
 }
 
-async function removedFindings(source: Source, master: Address): Promise<Finding[]> {
-  const described = await source.send(master, ['COMMAND', 'INFO', ...OFTEN_REMOVED])
-  const removed = OFTEN_REMOVED.filter((_, i) => isList(described) && described[i] === null)
-  if (removed.length === 0) return []
-  const rules = removed.map((name) => `-${name}`).join(' ')
-  const text = `The old server has removed or renamed ${removed.join(', ').toUpperCase()}, and kv has not. Before the cutover, give the applications' users the rules ${rules}.`
-  return [warning('removed-commands', text)]
+async function accessFindings(target: Target, source: Source, {topology, removed}: Facts): Promise<Finding[]> {
+  const {master} = topology.shards[0]!
+  const gains = [
+    ...(await loginGains(target, source, master)),
+    ...(await commandGains({target, source, master}, removed, true)),
+  ]
+  const findings = gains.map(({isLater, text, hint}) =>
+    isLater
+      ? warning('wider-permissions', `${text} Before the cutover: ${hint}`)
+      : blocker(
+          'open',
+          new KvError('E_REFUSED', text, `${hint} To accept that, add --allow-open to \`kv migrate start\`.`),
+        ),
+  )
+  const disabled = removed.filter((name) => name !== 'debug' && mayDisable(name))
+  if (disabled.length > 0) {
+    const names = disabled.join(', ').toUpperCase()
+    findings.push(warning('removed-commands', `The old server has removed or renamed ${names}. kv disables them too.`))
+  }
+  return findings
 }
 
 /** The commands that the source has run since its statistics were reset, and kv lacks. */
@@ -153,7 +166,7 @@ async function commandFindings({link}: Target, source: Source, {topology}: Facts
   })
 }
 
-async function targetFindings(target: Target, source: Source, facts: Facts): Promise<Finding[]> {
+async function targetFindings(target: Target, facts: Facts): Promise<Finding[]> {
   const {state, link} = target
   const {masters, databases, buckets} = facts
   const findings: Finding[] = []
@@ -172,7 +185,6 @@ async function targetFindings(target: Target, source: Source, facts: Facts): Pro
   if (!isActive(state.migration)) await look('own-keys', requireEmpty(target, buckets))
   if (databases > 0 && state.members.every(({standalonePort}) => !standalonePort))
     findings.push(warning('no-standalone-port', 'Clients reach databases by --standalone-port, and no node has one.'))
-  if (source.spec.login.password !== undefined && (await isOpen(target))) findings.push(warning('open', OPEN_TARGET))
   return findings
 }
 

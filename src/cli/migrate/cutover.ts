@@ -15,12 +15,13 @@ import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {KvError} from '../../errors.ts'
 import {isActive, isHeld, type Fenced, type FollowerReport, type Migration} from '../../record/migration.ts'
 import {counted, formatBytes} from '../input/units.ts'
+import {commandGains, loginGains, removedCommands} from './access-gains.ts'
 import {carryUsers} from './carry-over.ts'
 import {giveUpCutover, liftCommand, planFence, raiseFence, saveFence} from './fence.ts'
 import {slotHasMoved} from './follower/snapshot-load.ts'
 import {impatientLanes} from './lanes.ts'
-import {clientsInWords, directClients, hasOpenSlots, type DirectClient} from './survey.ts'
-import {newId, type Target} from './target.ts'
+import {clientsInWords, directClients, hasOpenSlots, surveyMaster, type DirectClient} from './survey.ts'
+import {isPassing, newId, type Target} from './target.ts'
 import type {Shard, Source} from './source.ts'
 
 const POLL_MS = 3
@@ -126,14 +127,36 @@ async function prepare(options: CutoverOptions): Promise<{shards: readonly Shard
   let {migration} = options
   if (migration.phase === 'lifting') migration = await giveUpCutover(target, source, migration)
   if (migration.phase !== 'following' && migration.phase !== 'holding') throw notReady(migration)
-  const {kind, shards} = await source.topology()
+  const {kind, shards} = await source.topology().catch(ifDead)
   if (kind === 'cluster' && (await hasOpenSlots(source, shards))) throw slotHasMoved()
-  const fenced = fences ? await planFence(source, shards, migration.fenced) : [...migration.fenced]
+  const fenced = fences ? await planFence(source, shards, migration.fenced).catch(ifDead) : [...migration.fenced]
   await runningFollower(target)
   const clients = migration.phase === 'holding' ? [] : await directClients(source, shards)
-  if (clients === null || clients.length > 0) await confirm(directWarning(clients, fences))
+  const warnings = migration.phase === 'holding' ? [] : await gainWarnings(options, shards[0]!)
+  if (clients === null || clients.length > 0) warnings.push(directWarning(clients, fences))
+  if (warnings.length > 0) await confirm(warnings.join(' '))
   await untilCaughtUp(options)
   return {shards, fenced}
+}
+
+function ifDead(error: unknown): never {
+  if (!isPassing(error)) throw error
+  throw new KvError(
+    error.code,
+    error.message,
+    'If the old server is gone for good, run `kv migrate cutover --use-copy`.',
+  )
+}
+
+/** Users and settings may have changed on either side since the start. */
+async function gainWarnings({target, source}: CutoverOptions, shard: Shard): Promise<string[]> {
+  const {master} = shard
+  const removed = await removedCommands(source, master, (await surveyMaster(source, shard)).major)
+  const gains = [
+    ...(await loginGains(target, source, master)),
+    ...(await commandGains({target, source, master}, removed, false)),
+  ]
+  return gains.map(({text, hint}) => `${text} ${hint}`)
 }
 
 /** It measures time, because the same number of bytes may be a few large values or many slow commands. */
@@ -172,7 +195,7 @@ export async function runningFollower(target: Target): Promise<FollowerReport> {
 
 type Until = (why: () => string, isOver: () => Promise<boolean>) => Promise<void>
 
-function waiter({signal}: CutoverOptions, endMs: number): Until {
+export function waiter({signal}: CutoverOptions, endMs: number): Until {
   return async (why, isOver) => {
     for (;;) {
       if (signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')
@@ -233,11 +256,23 @@ async function untilApplied(options: CutoverOptions, shards: readonly Shard[], h
   )
 }
 
-async function tidy({target, source}: CutoverOptions, migration: Migration): Promise<Omit<CutoverResult, 'pauseMs'>> {
-  const {fenced} = migration
+/** `source`: null if it is dead. */
+export async function tidy(
+  {target, source}: {readonly target: Target; readonly source: Source | null},
+  migration: Migration,
+): Promise<Omit<CutoverResult, 'pauseMs'>> {
+  const {fenced, isTidy} = migration
+  const shut = isTidy || source === null ? {disconnected: 0, notes: []} : await shutOut(source, fenced)
+  if (isTidy) return {fenced, ...shut}
+  await removeMarks(target, migration)
+  await target.change((now) => (now?.token === migration.token ? {isTidy: true} : null))
+  return {fenced, ...shut}
+}
+
+/** Saves the fence, and disconnects the source's clients. */
+async function shutOut(source: Source, fenced: readonly Fenced[]): Promise<{disconnected: number; notes: string[]}> {
   const notes: string[] = []
   let disconnected = 0
-  if (migration.isTidy) return {fenced, disconnected, notes}
   const unsaved = (await saveFence(source, fenced)).map((server) => formatAddress(server))
   if (unsaved.length > 0)
     notes.push(
@@ -252,9 +287,7 @@ async function tidy({target, source}: CutoverOptions, migration: Migration): Pro
     if (!(error instanceof KvError)) throw error
     notes.push(`Clients of the old server may still read old values there. ${error.message}`)
   }
-  await removeMarks(target, migration)
-  await target.change((now) => (now?.token === migration.token ? {isTidy: true} : null))
-  return {fenced, disconnected, notes}
+  return {disconnected, notes}
 }
 
 /** After the migration's end. */

@@ -8,14 +8,21 @@ import {formatAddress, type Address} from '../../base/address.ts'
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {isError} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
-import {isActive, isHeld, keyOfBucket, markName, type Fenced, type Migration} from '../../record/migration.ts'
+import {
+  FENCE_REPLICAS,
+  isActive,
+  isHeld,
+  keyOfBucket,
+  markName,
+  type Fenced,
+  type Migration,
+} from '../../record/migration.ts'
 import {shellQuote} from '../output/shell-quote.ts'
 import {printable, type Shard, type Source} from './source.ts'
 import type {Target} from './target.ts'
 
 const REPLICAS = 'min-replicas-to-write'
 const MAX_LAG = 'min-replicas-max-lag'
-const REPLICAS_WANTED = 1000
 
 const isAt = (address: Address) => (other: Address) => formatAddress(other) === formatAddress(address)
 
@@ -47,7 +54,7 @@ export async function raiseFence(source: Source, shards: readonly Shard[], fence
   const raise = async (address: Address): Promise<void> => {
     // A lag of 0 turns the check off.
     if (fenced.find(isAt(address))!.maxLag === '0') await source.call(address, ['CONFIG', 'SET', MAX_LAG, 10])
-    await source.call(address, ['CONFIG', 'SET', REPLICAS, REPLICAS_WANTED])
+    await source.call(address, ['CONFIG', 'SET', REPLICAS, FENCE_REPLICAS])
   }
   await all(shards.flatMap(({replicas}) => replicas.map(raise)))
   await all(shards.map(({master}) => raise(master)))

@@ -72,22 +72,32 @@ async function copyDatabase(
   do {
     const [next, keys] = (await connection.call(['SCAN', cursor, 'COUNT', PAGE_KEYS])) as [Reply, Buffer[]]
     const values = await Promise.all(
-      keys.map((key) => Promise.all([connection.call(['DUMP', key]), connection.call(['PTTL', key])])),
+      keys.map((key) => Promise.all([connection.call(['DUMP', key]), expiryOf(connection, key)])),
     )
-    for (const [i, [payload, ttl]] of values.entries()) {
+    for (const [i, [payload, at]] of values.entries()) {
       const key = keys[i]!
       const bucket = tag === NO_TAG ? keyBucket(key, 0, key.length) : databaseBucket(target.state, db)
       if (!lanes.marks.has(bucket)) throw slotHasMoved(bucket)
       // It has expired meanwhile.
-      if (!Buffer.isBuffer(payload) || ttl === -2) continue
-      const at = ttl === -1 ? 0 : Date.now() + Number(ttl)
-      lanes.of(bucket).select(tag).add(['RESTORE', key, at, payload, 'REPLACE', 'ABSTTL'])
+      if (!Buffer.isBuffer(payload) || at === -2) continue
+      lanes
+        .of(bucket)
+        .select(tag)
+        .add(['RESTORE', key, Math.max(0, at), payload, 'REPLACE', 'ABSTTL'])
     }
     const mark = newId()
     await lanes.send(() => mark)
     onCopied(keys.length)
     cursor = replyText(next)!
   } while (cursor !== '0')
+}
+
+/** Unix ms, or -1 and -2 as PTTL gives them. Before Redis 7 a server tells only the time that is left. */
+async function expiryOf(connection: Connection, key: Buffer): Promise<number> {
+  const at = await connection.send(['PEXPIRETIME', key])
+  if (!isError(at)) return Number(at)
+  const left = Number(await connection.call(['PTTL', key]))
+  return left < 0 ? left : Date.now() + left
 }
 
 /** By master and command: the calls of all that write, by kv's own table of commands. */

@@ -4,7 +4,7 @@ import {formatAddress} from '../../base/address.ts'
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {KvError} from '../../errors.ts'
 import {isActive, type FollowerReport, type Migration} from '../../record/migration.ts'
-import {carrySettings, carryUsers} from './carry-over.ts'
+import {carryRestrictions, carrySettings, carryUsers} from './carry-over.ts'
 import {checkMigration, sourceInWords, type Checked} from './check.ts'
 import {defaultFolder, dropSpools, ofFolder, removeFolder, takeFolder} from './folder.ts'
 import {Follower} from './follower/follower.ts'
@@ -20,6 +20,8 @@ export interface StartOptions {
   readonly dir?: string | undefined
   /** Keys that kv has in the followed buckets may be deleted. */
   readonly replaces: boolean
+  /** A login may do more in kv than on the old server. */
+  readonly allowsOpen: boolean
   readonly scans: boolean
   readonly signal: AbortSignal
   /** Errors: E_REFUSED. */
@@ -48,11 +50,14 @@ export async function startMigration(options: StartOptions): Promise<Migration> 
 }
 
 /** Returns whether it is to copy by SCAN. */
-async function admit({target, source, replaces, scans, confirm, onNote}: StartOptions, checked: Checked) {
+async function admit(options: StartOptions, checked: Checked): Promise<boolean> {
+  const {target, source, replaces, allowsOpen, scans, confirm, onNote} = options
   const {migration} = target.state
   for (const {kind, severity, code, text, hint} of checked.findings) {
-    if (severity === 'blocker' && !(kind === 'own-keys' && replaces)) throw new KvError(code!, text, hint)
-    if (severity === 'warning' && kind !== 'no-psync') onNote(text)
+    // A follower that resumes opens nothing, and the cutover asks again.
+    const isAccepted = (kind === 'own-keys' && replaces) || (kind === 'open' && (allowsOpen || isActive(migration)))
+    if (severity === 'blocker' && !isAccepted) throw new KvError(code!, text, hint)
+    if (kind === 'open' || (severity === 'warning' && kind !== 'no-psync')) onNote(text)
   }
   if (isActive(migration)) {
     const servers = checked.topology.shards.flatMap(({master, replicas}) => [master, ...replicas])
@@ -90,6 +95,7 @@ async function run(options: StartOptions, checked: Checked, dir: string, scans: 
   await saveLogin(dir, source.spec)
   const {made, kept, problems} = await carryUsers(target, source, master)
   const settings = isActive(before) ? [] : await carrySettings(target, source, master, databases === 0)
+  if (!isActive(before)) settings.push(...(await carryRestrictions(target, source, master, checked.removed)))
   const own = {
     ...{source: source.url, dir, follower: newId(), master: databases > 0 && !scans ? master : null},
     needsLogin: Object.values(source.spec.login).some((value) => value !== undefined),

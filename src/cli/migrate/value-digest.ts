@@ -1,5 +1,6 @@
 /** A digest of a value that does not depend on its encoding, nor on the order of a hash's or set's parts. */
 import {crc32} from 'node:zlib'
+import {hasHeader, registersOf} from '../../core/types/hyperloglog/format.ts'
 import {RdbInput} from '../../rdb/input.ts'
 import {FOOT_BYTES} from '../../rdb/payload.ts'
 import {formOf} from '../../rdb/read-value.ts'
@@ -42,8 +43,11 @@ export class ValueDigest implements rdb.ValueSink {
     this.#sum = (this.#sum + hash) >>> 0
   }
 
+  /** Equal HyperLogLogs differ in their encoding and their cached estimate, so their registers count. */
   string(value: Span): void {
-    this.#add(hashOf(0, value.view()))
+    const bytes = value.view()
+    const registers = hasHeader(bytes) ? registersOf(bytes) : null
+    this.#add(hashOf(0, registers ? Buffer.from(registers.buffer) : bytes))
   }
 
   element(value: Span): void {

@@ -8,6 +8,8 @@ import {bucketsWhere, parseBuckets} from '../../base/bucket-ranges.ts'
 import {tagBucket} from '../../base/database-tag.ts'
 import {isActive} from '../../record/migration.ts'
 import {ERR_RESTORING, type Restore} from '../../record/restore.ts'
+import {NO_DATABASE} from '../database/indexes.ts'
+import type {Host} from '../host.ts'
 import type {ApplyLimit, FollowerReport, Migration, SourceLogin} from '../../record/migration.ts'
 import type {Command} from '../command/command.ts'
 import type {Databases} from '../database/databases.ts'
@@ -17,7 +19,7 @@ import type {Blocking} from '../waiting/blocking.ts'
 const ERR_FOLLOWED = 'TRYAGAIN These keys still belong to the old server: see kv migrate status'
 
 /** They name no key, and reach kv through the source's replication stream. */
-const PASSED_WITHOUT_KEYS = /^(publish|flushall|swapdb|function\|(load|delete|flush|restore))$/
+const PASSED_WITHOUT_KEYS = /^(s?publish|flushall|swapdb|function\|(load|delete|flush|restore))$/
 
 export function isPassedWithoutKeys({fullName}: Command): boolean {
   return PASSED_WITHOUT_KEYS.test(fullName)
@@ -33,6 +35,7 @@ interface FollowingNode {
   readonly roles: Roles
   readonly databases: Databases
   readonly blocking: Blocking
+  readonly host: Pick<Host, 'sessions' | 'close'>
 }
 
 export class Following {
@@ -67,8 +70,14 @@ export class Following {
       const blocked = [...blocking.sessions].filter((session) => roles.isFollowed(blocking.of(session)!.bucket))
       for (const session of blocked) blocking.handBack(session)
     }
+    if (isActive(before) && before.databases > 0 && (migration?.gaps ?? 0) > (before.gaps ?? 0)) dropSubscribers(node)
     if (migration !== before) databases.forwarding?.migrationChanged()
   }
+}
+
+function dropSubscribers({host}: FollowingNode): void {
+  const subscribers = [...host.sessions()].filter((one) => one.subscriptions !== null && one.database !== NO_DATABASE)
+  for (const session of subscribers) if (!session.isOfSentinelPort) host.close(session)
 }
 
 function bucketsOf(restore: Restore | null): number[] {

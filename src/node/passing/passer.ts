@@ -30,6 +30,8 @@ const UNBLOCK_MS = 10
 /** A server that is no longer the master is given so long for the replies that it owes. */
 const FORMER_MASTER_MS = 1_000
 const UNKNOWN = Buffer.from(`-${ERR_OUTCOME_UNKNOWN}\r\n`)
+/** No script has this SHA-1. */
+const NO_SCRIPT = Buffer.from('0'.repeat(40))
 const UNBLOCKED = Buffer.from('-UNBLOCKED')
 
 export interface PassingTarget {
@@ -230,8 +232,12 @@ export class Passer implements StreamReader, ReplySink {
     return false
   }
 
-  /** A script that one side knows must be known to the other, because a client may send its EVALSHA before or after the cutover. */
-  #shareScript([name, script]: Buffer[]): void {
+  /**
+   * A script that one side knows must be known to the other, because a client may send its EVALSHA before or after the cutover. The old server does not give
+   * out its scripts. So one that only it knows gets NOSCRIPT now, while the client can still load it, and not in the middle of a connection later.
+   */
+  #shareScript(args: Buffer[]): void {
+    const [name, script] = args
     const kind = script && /^eval(sha)?(_ro)?$/i.exec(name!.toString('latin1'))
     if (!kind) return
     const {scripting} = this.#owner.engine
@@ -241,6 +247,7 @@ export class Passer implements StreamReader, ReplySink {
       this.#scripts.add(sha)
       this.#ask(['SCRIPT', 'LOAD', Buffer.from(source, 'latin1')])
     }
+    if (kind[1] && source === undefined) args[1] = NO_SCRIPT
     if (kind[1]) return
     try {
       scripting.compiled(sha, script.toString('latin1'))
@@ -322,10 +329,10 @@ export class Passer implements StreamReader, ReplySink {
     }
   }
 
-  /** `master`: the only server to which requests may go now; null: none. */
-  keepOnlyTo(master: Address | null): void {
+  /** `master`: the only server to which requests may go now; null: none. `isOver`: the migration is. */
+  keepOnlyTo(master: Address | null, isOver: boolean): void {
     if (master !== null && formatAddress(master) === formatAddress(this.#target!.address)) return
-    if (master !== null) setTimeout(() => this.#lose(), FORMER_MASTER_MS).unref()
+    if (master !== null || isOver) setTimeout(() => this.#lose(), FORMER_MASTER_MS).unref()
     this.#step = 'ending'
     this.recalled()
     this.#goOn()

@@ -54,7 +54,7 @@ export class Passing {
   review(): void {
     const {migration} = this.engine.following
     const master = isActive(migration) && !isHeld(migration) ? migration.master : null
-    for (const passer of this.passers) passer.keepOnlyTo(master)
+    for (const passer of this.passers) passer.keepOnlyTo(master, !isActive(migration))
   }
 
   /** Errors: those of the connection. */

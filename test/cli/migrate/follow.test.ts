@@ -16,18 +16,13 @@ import {Authority} from '../../support/certificates.ts'
 import {callOnce} from '../../support/database-nodes.ts'
 import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
-import {Mover, oldServer, urlOf} from './support.ts'
+import {Mover, oldServer, replicaOf, untilReplicated, urlOf, withoutOwnTimes} from './support.ts'
 
 const lines = (...texts: string[]): string[][] => texts.map((text) => text.split(' '))
 
 async function pair(config: Record<string, string> = {}, program?: string) {
   const [old, kv] = await Promise.all([oldServer(config, program), nodeWithDatabases()])
   return {old: old.port, kv, mover: new Mover(kv.address.port)}
-}
-
-/** `blur` replaces what may differ. */
-function bothContents(kv: number, old: number, blur: (name: string, value: unknown) => unknown): Promise<unknown[]> {
-  return Promise.all([kv, old].map(async (port) => JSON.parse(JSON.stringify(await contentOf(port), blur)) as unknown))
 }
 
 /** Behind the follower's back. */
@@ -49,6 +44,7 @@ describe.each(PEERS)('from $name', (peer) => {
     const {old, kv, mover} = await pair({'maxmemory-policy': 'volatile-ttl'}, peer.program)
     const data = {keys: 60, parts: 1500, hasFieldExpiry: peer.fieldExpiry !== 'drop'}
     await runAll(old, randomData({...data, seed: 1}))
+    const replica = await replicaOf(old, peer.program)
     const {ended} = await mover.follow(urlOf(old))
     await runAll(old, randomData({...data, seed: 2, databases: [1, 5]}).slice(1))
     await runAll(old, [
@@ -62,13 +58,8 @@ describe.each(PEERS)('from $name', (peer) => {
     expect(await mover.verify()).toMatchObject({differences: 0, examples: []})
     await mover.cutover()
     expect((await ended).phase).toBe('done')
-    // Servers replicate neither a consumer's time nor every consumer without entries. Redis 7.0 also leaves out how many entries a group has read.
-    const unsent = peer.fieldExpiry === 'drop' ? /^(seen-time|entries-read)$/ : /^seen-time$/
-    const [ours, theirs] = await bothContents(kv.plain, old, (name, value) => {
-      if (name === 'consumers') return (value as {pending: unknown[]}[]).filter(({pending}) => pending.length > 0)
-      return unsent.test(name) ? 0 : value
-    })
-    expect(ours).toEqual(theirs)
+    await untilReplicated(old, replica.port)
+    expect(withoutOwnTimes(await contentOf(kv.plain))).toEqual(withoutOwnTimes(await contentOf(replica.port)))
     expect(await callOnce(kv.plain, 'CONFIG', 'GET', 'maxmemory-policy')).toContain('volatile-ttl')
     expect(await callOnce(old, 'SET', 'late', 1)).toMatch(/^-NOREPLICAS/)
     expect(existsSync(mover.dir)).toBe(false)
@@ -183,10 +174,7 @@ test('where PSYNC is forbidden it says that writes must stop, and copies by SCAN
   const {ended} = mover.start(urlOf(old), {confirm: async (text) => void asked.push(text)})
   expect((await ended).phase).toBe('done')
   expect(asked).toEqual([expect.stringContaining('writes must stop')])
-  // An expiry is copied as the time that is left, so it may come a little later.
-  const isExpiry = (value: unknown): boolean => typeof value === 'number' && Math.abs(value - FAR_MS) < 1e10
-  const [ours, theirs] = await bothContents(kv.plain, old, (_, value) => (isExpiry(value) ? 'far' : value))
-  expect(ours).toEqual(theirs)
+  expect(await contentOf(kv.plain)).toEqual(await contentOf(old))
 })
 
 test('bad input is refused before anything changes', async () => {

@@ -8,6 +8,7 @@ import {connectTo, pipeline} from '../../node/live-node.ts'
 import {runAll} from '../../redis-files/content.ts'
 import {nodeWithDatabases} from '../../redis-files/support.ts'
 import {callOnce} from '../../support/database-nodes.ts'
+import {waitFor} from '../../support/wait.ts'
 import {backUp} from '../backup/support.ts'
 import {Mover, oldServer, urlOf} from './support.ts'
 
@@ -67,9 +68,10 @@ test('a backup of half a copy is refused', async () => {
 })
 
 test('the operator hears of removed commands, and that the follower counts as a replica', async () => {
-  const {old, mover} = await pair({'rename-command': 'FLUSHALL ""', 'min-replicas-to-write': '1'})
+  const {old, kv, mover} = await pair({'rename-command': 'FLUSHALL ""', 'min-replicas-to-write': '1'})
   const {notes} = await mover.follow(urlOf(old))
-  expect(notes.join('\n')).toMatch(/counts as a replica[^]*removed or renamed FLUSHALL, .* -flushall\./)
+  expect(notes.join('\n')).toMatch(/counts as a replica[^]*removed or renamed FLUSHALL\. kv disables/)
+  expect(await callOnce(kv.address.port, 'FLUSHALL')).toMatch(/^-ERR unknown command/)
 })
 
 test('the password of a limited user default gains nothing on kv', async () => {
@@ -81,4 +83,81 @@ test('the password of a limited user default gains nothing on kv', async () => {
   const {notes} = await mover.follow(urlOf(old, 'mover:sesame@'))
   expect(await callOnce(kv.plain, 'AUTH', 'shop')).toMatch(/^-WRONGPASS/)
   expect(notes.join('\n')).toContain('may do less')
+})
+
+test('an open kv takes no protected data, unless the operator allows that', async () => {
+  const {old, mover} = await pair({requirepass: 'sesame'})
+  const url = urlOf(old, ':sesame@')
+  await expect(mover.start(url).ended).rejects.toThrow('needs no password')
+  expect((await mover.status()).phase).toBe('none')
+  await mover.follow(url, {allowsOpen: true})
+  await expect(mover.cutover({confirm: (text) => Promise.reject(new Error(text))})).rejects.toThrow('needs no password')
+})
+
+test('a subscriber loses its connection when a new copy leaves messages out, and gets sharded ones', async () => {
+  const {old, kv, mover} = await pair({'enable-debug-command': 'yes'})
+  const first = await mover.follow(urlOf(old))
+  const subscriber = await connectTo(kv.plain)
+  await subscriber.call('SSUBSCRIBE', 'news')
+  for (const port of [old, kv.plain]) {
+    await callOnce(port, 'SPUBLISH', 'news', `by ${port}`)
+    expect(String(await subscriber.reply())).toContain(`by ${port}`)
+  }
+  await first.stop()
+  await runAll(old, lines('SPUBLISH news lost', 'DEBUG CHANGE-REPL-ID'))
+  await mover.follow(urlOf(old))
+  await waitFor('it is disconnected', () => subscriber.closed)
+})
+
+test('a script that only the old server knows fails from the first call, and a loaded one survives', async () => {
+  const {old, kv, mover} = await pair()
+  const sha = (await callOnce(old, 'SCRIPT', 'LOAD', 'return 1')).split('\r\n')[1]!
+  await mover.follow(urlOf(old))
+  const client = await connectTo(kv.plain)
+  expect(await client.call('EVALSHA', sha, 0)).toMatch(/^-NOSCRIPT/)
+  await client.call('SCRIPT', 'LOAD', 'return 1')
+  expect(await client.call('EVALSHA', sha, 0)).toBe(':1\r\n')
+  await mover.cutover()
+  expect(await client.call('EVALSHA', sha, 0)).toBe(':1\r\n')
+})
+
+test('a long command runs in steps, and the node answers meanwhile', async () => {
+  const {old, kv, mover} = await pair()
+  await callOnce(old, 'EVAL', "for i = 1, 100000 do redis.call('ZADD', 'day', i, i) end", 0)
+  await mover.follow(urlOf(old))
+  const hasHold = async (): Promise<boolean> =>
+    /^blocked_clients:[1-9]/m.test(await callOnce(kv.address.port, 'INFO', 'clients'))
+  await callOnce(old, 'ZUNIONSTORE', 'week', 3, 'day', 'day', 'day')
+  await waitFor('the node says that it is at work', hasHold, {intervalMs: 1})
+  expect(await mover.verify()).toMatchObject({keys: 2, differences: 0})
+})
+
+test('kv takes over from a dead source, and not from a living one or with half a copy', async () => {
+  const [server, kv] = await Promise.all([oldServer(), nodeWithDatabases()])
+  const mover = new Mover(kv.address.port)
+  const {ended} = await mover.follow(urlOf(server.port))
+  await callOnce(kv.plain, 'SET', 'a', 1)
+  await mover.caughtUp()
+  await expect(mover.takeOver()).rejects.toThrow('no write has to be lost')
+  await server.stop()
+  await expect(mover.cutover()).rejects.toMatchObject({hint: expect.stringContaining('--use-copy')})
+  await mover.takeOver()
+  expect((await ended).phase).toBe('done')
+  expect(await pipeline(await connectTo(kv.plain), lines('INCR a', 'DBSIZE'))).toEqual([':2\r\n', ':1\r\n'])
+  await mover.with((target) => target.change(() => ({phase: 'copying'})))
+  await expect(mover.takeOver()).rejects.toThrow('only a part')
+})
+
+test('kv takes over from a source that has returned empty, and fences it', async () => {
+  const {old, kv, mover} = await pair({'enable-debug-command': 'yes'})
+  const {ended} = await mover.follow(urlOf(old))
+  await runAll(old, lines(...Array.from({length: 200}, (_, i) => `SET k${i} v`)))
+  await mover.caughtUp()
+  await runAll(old, lines('MULTI', 'CLIENT KILL TYPE replica', 'FLUSHALL', 'DEBUG CHANGE-REPL-ID', 'EXEC'))
+  await expect(ended).rejects.toMatchObject({hint: expect.stringContaining('--use-copy')})
+  await mover.takeOver()
+  expect([await callOnce(kv.plain, 'DBSIZE'), await callOnce(old, 'SET', 'a', 1)]).toEqual([
+    ':200\r\n',
+    expect.stringMatching(/^-NOREPLICAS/),
+  ])
 })

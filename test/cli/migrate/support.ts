@@ -8,6 +8,7 @@ import {parseSource, sourceOf, type SourceFlags} from '../../../src/cli/migrate/
 import {Source} from '../../../src/cli/migrate/source.ts'
 import {startMigration, type StartOptions} from '../../../src/cli/migrate/start.ts'
 import {statusOf, type Status} from '../../../src/cli/migrate/status.ts'
+import {takeOver} from '../../../src/cli/migrate/takeover.ts'
 import {withTarget, type Target} from '../../../src/cli/migrate/target.ts'
 import {verifyMigration} from '../../../src/cli/migrate/verify.ts'
 import {newPath} from '../../redis-files/support.ts'
@@ -16,6 +17,7 @@ import {callOnce} from '../../support/database-nodes.ts'
 import {freePort} from '../../support/ports.ts'
 import {startRedis} from '../../support/redis.ts'
 import {waitFor} from '../../support/wait.ts'
+import type {Content} from '../../redis-files/content.ts'
 import type {Migration} from '../../../src/record/migration.ts'
 import type {TestServer} from '../../support/server.ts'
 
@@ -28,6 +30,26 @@ export async function oldServer(config: Record<string, string> = {}, program?: s
   })
   onTestFinished(() => server.stop())
   return server
+}
+
+export async function replicaOf(port: number, program?: string): Promise<TestServer> {
+  const replica = await oldServer({replicaof: `127.0.0.1 ${port}`}, program)
+  await waitFor('the replica is in sync', async () => (await callOnce(replica.port, 'INFO')).includes('link_status:up'))
+  return replica
+}
+
+export async function untilReplicated(master: number, replica: number): Promise<void> {
+  const offset = async (port: number): Promise<number> =>
+    Number(/master_repl_offset:(\d+)/.exec(await callOnce(port, 'INFO', 'replication'))![1])
+  const goal = await offset(master)
+  await waitFor('the replica has everything', async () => (await offset(replica)) >= goal)
+}
+
+/** Servers do not replicate when a consumer was last seen: each notes the time at which it applies the command. */
+export function withoutOwnTimes(content: Content): Content {
+  const replace = (name: string, value: unknown): unknown =>
+    name === 'seen-time' ? 0 : typeof value === 'bigint' ? String(value) : value
+  return JSON.parse(JSON.stringify(content, replace)) as Content
 }
 
 /** A master, its replica and a sentinel that watches them as `mymaster`. */
@@ -109,7 +131,15 @@ export class Mover {
 
   start(url: string, options: Partial<StartOptions> = {}, flags: SourceFlags = {}): Started {
     const [source, abort, notes] = [new Source(parseSource(url, flags)), new AbortController(), [] as string[]]
-    const own = {source, dir: this.dir, replaces: false, scans: false, signal: abort.signal, confirm: yes}
+    const own = {
+      source,
+      dir: this.dir,
+      replaces: false,
+      allowsOpen: false,
+      scans: false,
+      signal: abort.signal,
+      confirm: yes,
+    }
     const hooks = {onReport: () => undefined, onNote: (line: string) => void notes.push(line)}
     const ended = this.with((target) => startMigration({...own, ...hooks, target, ...options})).finally(() =>
       source.close(),
@@ -156,6 +186,11 @@ export class Mover {
   cutover(options: Partial<CutoverOptions> = {}) {
     const own = {fences: true, maxPauseMs: 4_000, signal: never, confirm: yes}
     return this.during((context) => cutOver({...context, ...own, ...options}))
+  }
+
+  takeOver() {
+    const own = {fences: true, maxPauseMs: 4_000, signal: never, confirm: yes}
+    return this.during((context) => takeOver({...context, ...own}))
   }
 
   abort(confirm: (text: string) => Promise<void> = yes) {

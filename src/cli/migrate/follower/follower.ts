@@ -12,7 +12,14 @@ import {formatAddress} from '../../../base/address.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import {ReplyError} from '../../../client/errors.ts'
 import {KvError} from '../../../errors.ts'
-import {isActive, isHeld, type FollowState, type FollowerReport, type Migration} from '../../../record/migration.ts'
+import {
+  isActive,
+  isHeld,
+  withSubscribersDropped,
+  type FollowState,
+  type FollowerReport,
+  type Migration,
+} from '../../../record/migration.ts'
 import {giveUpCutover} from '../fence.ts'
 import {isPassing, type Target} from '../target.ts'
 import {ShardFollower, type ShardOwner} from './shard-follower.ts'
@@ -186,8 +193,12 @@ export class Follower implements ShardOwner {
     for (let isAgreed = false; !isAgreed; isAgreed = this.#migration.phase === 'copying') {
       signal.throwIfAborted()
       if (isHeld(this.#migration)) await sleep(HEARTBEAT_MS)
-      else await this.#change((now) => (isHeld(now) ? null : {phase: 'copying'}))
+      else await this.#change((now) => (isHeld(now) ? null : {phase: 'copying', ...withSubscribersDropped(now)}))
     }
+  }
+
+  dropSubscribers(): Promise<void> {
+    return this.#change(withSubscribersDropped)
   }
 
   setTags(tags: readonly number[]): Promise<void> {

@@ -22,6 +22,8 @@ const RECONNECT_MS = 200
 /** After a read of this size the next one waits a moment: each costs a sync, and a request to kv. */
 const BUSY_BYTES = 4 * 1024
 const GATHER_MS = 10
+/** A new snapshot waits so long for the old stream to be applied. */
+const LAST_WRITES_MS = 10_000
 const ACK_MS = 1_000
 /** Of one round. A node runs a database's commands in one go, while those of a cluster are spread over many buckets. */
 const DATABASE_ROUND_BYTES = 128 * 1024
@@ -42,6 +44,7 @@ export interface ShardOwner {
   /** Resolves when the cluster has agreed on `copying`, so that no cutover takes half of a snapshot. */
   untilCopying(signal: AbortSignal): Promise<void>
   setTags(tags: readonly number[]): Promise<void>
+  dropSubscribers(): Promise<void>
   changeScripts(shard: ShardFollower, args: Buffer[]): Promise<void>
   tell(line: string): void
 }
@@ -56,6 +59,7 @@ export class ShardFollower {
   #link: ReplicaLink | null = null
   #progress: Pick<ShardReport, 'step' | 'done' | 'total'> = {step: 'connecting', done: 0, total: 0}
   #applied = 0
+  #incomplete = 0
   #checked = ''
   /** --replace covers only the snapshot with which this run begins. */
   #mayShrink: boolean
@@ -78,6 +82,7 @@ export class ShardFollower {
       replicationId: state?.replicationId ?? '',
       received: end,
       applied: this.#applied,
+      incomplete: this.#incomplete,
       checked: this.#checked,
       problem: this.#problems.kv || this.#problems.source,
     }
@@ -171,7 +176,10 @@ export class ShardFollower {
   #receive(loop: AbortSignal, outer: AbortSignal): Promise<void> {
     const spool = this.#spool
     return this.#linked({loop, link: outer}, async (link) => {
-      if (link.hasSnapshot) throw new NeedsSnapshot('it cannot go on from where the follower is')
+      if (link.hasSnapshot) {
+        await this.#untilApplied(loop)
+        throw new NeedsSnapshot('it cannot go on from where the follower is')
+      }
       const {replicationId} = link.position
       if (replicationId !== spool.state!.replicationId) await spool.update({replicationId})
       link.acknowledge(spool.end)
@@ -189,6 +197,13 @@ export class ShardFollower {
         clearInterval(timer)
       }
     })
+  }
+
+  /** The source may have lost its data, and the spool then has the only copy of its last writes. */
+  async #untilApplied(signal: AbortSignal): Promise<void> {
+    const endMs = performance.now() + LAST_WRITES_MS
+    while (this.#applied + this.#incomplete < this.#spool.end && performance.now() < endMs)
+      await sleep(GATHER_MS, undefined, {signal})
   }
 
   async #apply(signal: AbortSignal): Promise<never> {
@@ -243,8 +258,12 @@ export class ShardFollower {
     const {databases} = owner
     const hooks = {
       setTags: (tags: readonly number[]) => owner.setTags(tags),
+      dropSubscribers: () => owner.dropSubscribers(),
       changeScripts: (args: Buffer[]) => owner.changeScripts(this, args),
-      onApplied: (offset: number) => void (this.#applied = offset),
+      onApplied: (offset: number, incomplete: number) => {
+        this.#applied = offset
+        this.#incomplete = incomplete
+      },
     }
     const replay = new StreamReplay({lanes, buckets: this.#buckets, databases, state, ...hooks}, spool.end)
     const roundBytes = databases === 0 ? CLUSTER_ROUND_BYTES : DATABASE_ROUND_BYTES
@@ -252,7 +271,7 @@ export class ShardFollower {
       checkpoint: state.checkpoint!,
       at: performance.now(),
     }
-    this.#applied = replay.readEnd
+    hooks.onApplied(replay.readEnd, 0)
     this.#progress = {step: 'streaming', done: 0, total: 0}
     for (;;) {
       signal.throwIfAborted()

@@ -19,6 +19,6 @@ export async function refuseShrunk(target: Target, buckets: readonly number[], k
   throw new KvError(
     'E_REFUSED',
     `The old server now has ${counted(keys, 'key')}, and kv's copy has ${formatCount(own)}. It may have lost its data, so kv keeps the copy.`,
-    'Save the copy with `kv export FILE` or `kv backup FILE`. If the old server is right, run `kv migrate start` again with --replace.',
+    'To go on with the copy, run `kv migrate cutover --use-copy`; `kv export FILE` saves it. If the old server is right, run `kv migrate start` again with --replace.',
   )
 }

@@ -2,7 +2,7 @@
  * Turns the replication stream of one master into rounds for its buckets. A bucket's mark is the offset at which its last command ends. So after any crash
  * the stream is read again from the checkpoint, and each bucket skips what it has.
  *
- * MULTI and EXEC are dropped: no client reads a followed bucket, and the cutover waits for an offset outside any transaction.
+ * A transaction is taken only when all of it has come. MULTI and EXEC are then dropped, because no client reads a followed bucket.
  *
  * Hot path: `npm run bench -- follower`.
  */
@@ -10,18 +10,19 @@ import {keyBucket} from '../../../base/crc16.ts'
 import {tagBucket} from '../../../base/database-tag.ts'
 import {latin1} from '../../../base/latin1.ts'
 import {keyPlaces, keysAt} from '../../../client/commands/key-positions.ts'
-import {BUCKET_COUNT} from '../../../constants.ts'
+import {BUCKET_COUNT, PUBLISH_BYTES_MAX} from '../../../constants.ts'
 import {KvError} from '../../../errors.ts'
 import {argumentsOf, isRewritten, rewritten} from '../../../redis-files/newer-commands.ts'
 import {BAD, COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
 import {Lane, NO_TAG, type Lanes} from '../lanes.ts'
+import {OpenTransaction} from './open-transaction.ts'
 import {slotHasMoved, tooFewDatabases} from './snapshot-load.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {Checkpoint, SpoolState} from './spool.ts'
 
 const NAME_BYTES_MAX = 32
-const IGNORED = /^(ping|replconf|multi|exec|spublish)$/
-const SPECIAL = /^(select|flushall|flushdb|publish|swapdb|move|copy|function|script|eval|evalsha)$/
+const IGNORED = /^(ping|replconf|multi|exec)$/
+const SPECIAL = /^(select|flushall|flushdb|s?publish|swapdb|move|copy|function|script|eval|evalsha)$/
 const SENTINEL_CHANNEL = '__sentinel__:hello'
 
 /** The spool cannot bring the buckets up to date. The message says why. */
@@ -36,8 +37,10 @@ export interface ReplayOptions {
   /** These two must be fit to be repeated. */
   readonly setTags: (tags: readonly number[]) => Promise<void>
   readonly changeScripts: (args: Buffer[]) => Promise<void>
-  /** All commands up to this offset are in kv. */
-  readonly onApplied: (offset: number) => void
+  /** A message is left out. */
+  readonly dropSubscribers: () => Promise<void>
+  /** All commands up to this offset are in kv. `incomplete`: as in `ShardReport`. */
+  readonly onApplied: (offset: number, incomplete: number) => void
 }
 
 export function markAt({attempt}: SpoolState, offset: number): string {
@@ -79,6 +82,9 @@ export class StreamReplay {
   #db: number
   #tags: readonly number[]
   #time = 0
+  /** The transaction whose EXEC has not come, and where its MULTI begins. */
+  #open: OpenTransaction | null = null
+  #multiAt = 0
   readonly #options: ReplayOptions
   readonly #decoder = new RequestDecoder()
   /** By bucket: the offset that it had at the beginning, NaN if it is another master's; and that of its last command. */
@@ -106,11 +112,21 @@ export class StreamReplay {
   }
 
   get checkpoint(): Checkpoint {
-    return {offset: this.#offset, db: this.#db, tags: this.#tags, changed: [...this.#changed]}
+    return {
+      offset: this.#open ? this.#multiAt : this.#offset,
+      db: this.#db,
+      tags: this.#tags,
+      changed: [...this.#changed],
+    }
   }
 
   /** Begins a round with the next bytes of the stream. `time`: as `Spool.read` gives it. Errors: E_MIGRATION, E_TARGET, NeedsSnapshot, those of `Lanes`. */
-  async take(bytes: Buffer, time: number): Promise<void> {
+  async take(next: Buffer, time: number): Promise<void> {
+    this.readEnd += next.length
+    if (this.#open?.endsIn(next) === false) return this.#send()
+    const bytes = this.#open?.with(next) ?? next
+    const begin = this.readEnd - bytes.length
+    this.#open = null
     const [decoder, run] = [this.#decoder, new Run(bytes)]
     this.#time = time
     for (let at = 0; at < bytes.length; at = decoder.used) {
@@ -118,8 +134,8 @@ export class StreamReplay {
       if (verdict === BAD) throw new NeedsSnapshot(`the stream is damaged at offset ${this.#offset}`)
       if (verdict !== COMPLETE) continue
       const {request} = decoder
-      const isWhole = this.#offset === this.readEnd + at
-      const end = this.readEnd + decoder.used
+      const isWhole = this.#offset === begin + at
+      const end = begin + decoder.used
       const {name, kind} = this.#kindOf(request)
       if (kind === 'special') {
         run.end()
@@ -130,24 +146,25 @@ export class StreamReplay {
         if (isWhole) run.add(lane, at, decoder.used)
         else lane?.add(argumentsOf(request))
       }
+      if (name === 'multi') this.#multiAt = this.#offset
       this.#offset = end
+      if (name === 'multi' && (this.#open = OpenTransaction.of(bytes.subarray(decoder.used)))) break
     }
     run.end()
-    this.readEnd += bytes.length
     await this.#send()
   }
 
-  #send(): Promise<void> {
+  #send(incomplete = this.readEnd - this.#offset): Promise<void> {
     const {lanes, state, onApplied} = this.#options
     const offset = this.#offset
     return lanes.send(
       (bucket) => markAt(state, this.#changed.get(bucket)!),
-      () => onApplied(offset),
+      () => onApplied(offset, incomplete),
     )
   }
 
   async #drain(): Promise<void> {
-    await this.#send()
+    await this.#send(0)
     await this.#options.lanes.drain()
   }
 
@@ -222,11 +239,17 @@ export class StreamReplay {
     if (name === 'select') {
       this.#db = numberAt(1)
       if (databases === 0 && this.#db !== 0) throw cannotFollow('select in a cluster')
-    } else if (name === 'publish') {
-      if (databases > 0 && args[1]!.toString() !== SENTINEL_CHANNEL) this.#ofDatabase(0, end)?.add(args)
-    } else if (name.startsWith('flush')) this.#flush(name === 'flushall', end)
+    } else if (name.endsWith('publish')) return this.#publish(args, end)
+    else if (name.startsWith('flush')) this.#flush(name === 'flushall', end)
     else throw cannotFollow(name)
     return undefined
+  }
+
+  #publish(args: Buffer[], end: number): Promise<void> | undefined {
+    const {databases, dropSubscribers} = this.#options
+    if (databases === 0 || args[1]!.toString() === SENTINEL_CHANNEL) return undefined
+    if (args[1]!.length + args[2]!.length > PUBLISH_BYTES_MAX) return dropSubscribers()
+    return void this.#ofDatabase(0, end)?.add(args)
   }
 
   #flush(isOfAll: boolean, end: number): void {
