@@ -9,6 +9,7 @@ import {NodeCommand} from '../../src/cli/node/node-command.ts'
 import {networkOptions, nodeFlags, type NodeFlags} from '../../src/cli/node/node-flags.ts'
 import {memoryLimit, requireConsistent, socketMode} from '../../src/cli/node/start-values.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
+import {RDB_PROGRAM} from '../../src/cli/transfer/rdb-program.ts'
 import {redisFileFlags, refuseRedisSaveFile} from '../../src/cli/transfer/redis-flags.ts'
 import {typedList} from '../../src/cli/input/pasted-text.ts'
 import {readPasswordLine} from '../../src/cli/input/secret-file.ts'
@@ -239,7 +240,7 @@ export default class NodeStart extends NodeCommand {
   async #start(sources: StartSources): Promise<unknown> {
     const {flags} = await this.parse(NodeStart, [...sources.argv, ...this.argv])
     refuseRedisSaveFile(flags['save-file'])
-    const options = sources.complete(nodeOptions(flags))
+    const options = await sources.complete(nodeOptions(flags))
     const starter = await starterOfCores(flags.cores, options.dataDir, flags['log-level'])
     if (flags['check-config']) {
       await checkStart(options, flags.cores ?? 1)
@@ -314,6 +315,7 @@ function sentinelOptions(flags: StartFlags): Partial<NodeOptions> {
 function nodeOptions(flags: StartFlags): NodeOptions {
   return requireConsistent({
     ...networkOptions(flags),
+    rdbProgram: RDB_PROGRAM,
     ...(flags['data-dir'] !== undefined && {dataDir: flags['data-dir']}),
     ...(flags['save-file'] !== undefined && {saveFile: flags['save-file']}),
     ...(flags.load !== undefined && {load: flags.load, allowsOpen: flags['allow-open']}),

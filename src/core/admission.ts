@@ -7,6 +7,7 @@
 import {keyBucket} from '../base/crc16.ts'
 import {denial, userOf} from './acl/guard.ts'
 import {isNodeTalk} from './acl/node-talk.ts'
+import {disabledError} from './acl/restrictions.ts'
 import {levelRefusal, movedError, movedTo, readsReplica, writeRefusal} from './cluster/route.ts'
 import {
   IS_DENY_OOM,
@@ -42,7 +43,8 @@ import type {Command} from './command/command.ts'
 import type {Context} from './command/context.ts'
 import type {Request} from '../resp/request.ts'
 
-const ASKS_FOR_CLUSTER = new Set(['cluster|slots', 'cluster|myid'])
+/** What clients of the standalone port ask on their own, whoever their user is. */
+const OF_HANDSHAKE = new Set(['cluster|slots', 'cluster|myid', 'client|capa'])
 
 /** True if it is to be run: the context has its command, or subcommand, and its bucket then. */
 export function admit(c: Context, found: Command): boolean {
@@ -52,6 +54,7 @@ export function admit(c: Context, found: Command): boolean {
   if (command === undefined) return reject(c, unknownSubcommand(c, found))
   c.command = command
   const {bits} = command
+  if (command.isDisabled) return refuse(c, disabledError(command))
   if (!command.acceptsArity(request.argc) || command.run === null) {
     return refuseOrAbort(c, `ERR wrong number of arguments for '${command.fullName}' command`)
   }
@@ -117,8 +120,8 @@ function isPermitted(c: Context, command: Command): boolean {
   if (session.entryNode !== '' || isNodeTalk(c)) return true
   if (!session.isAuthenticated)
     return (command.bits & IS_NO_AUTH) !== 0 || isOpenSentinelTalk(c) || refuse(c, 'NOAUTH Authentication required.')
-  // By the error that follows, clients learn which kind of port this is.
-  if (session.database !== NO_DATABASE && ASKS_FOR_CLUSTER.has(command.fullName)) return true
+  // By the error that follows CLUSTER, clients learn which kind of port this is.
+  if (session.database !== NO_DATABASE && OF_HANDSHAKE.has(command.fullName)) return true
   session.lastCommand = command.fullName
   const database = session.queuedDatabase === NO_DATABASE ? session.database : session.queuedDatabase
   const why = denial(c, command, c.request, session.inTransaction ? 'multi' : 'toplevel', database)

@@ -16,6 +16,7 @@ import {IS_ADMIN, IS_READ_ONLY, IS_SKIP_MONITOR, IS_WRITE, RUNS_SCRIPT, USES_DAT
 import {CommandTable} from './command/command-table.ts'
 import {ALL_COMMANDS} from './command/all.ts'
 import {findSentinel} from './command/sentinel/sentinel-access.ts'
+import {Restrictions} from './acl/restrictions.ts'
 import {revoke} from './acl/revoke.ts'
 import {Users} from './acl/users.ts'
 import {BlockedRequests} from './waiting/blocked-requests.ts'
@@ -25,6 +26,7 @@ import {Locality} from './database/locality.ts'
 import {runWithReceipt, trimReceipts} from './database/receipts.ts'
 import {leaveDatabase} from './database/route.ts'
 import {Effects} from './changes/effects.ts'
+import {isOutOfMemory} from './changes/not-applied.ts'
 import {EngineStats} from './stats/engine-stats.ts'
 import {Events} from './events/events.ts'
 import {Eviction} from './reclaim/eviction.ts'
@@ -135,6 +137,7 @@ export class Engine {
   /** Sessions that sent MONITOR. */
   readonly monitors = new Set<Session>()
   readonly users: Users = new Users(this.table, (changes) => revoke(this, changes))
+  readonly restrictions = new Restrictions(this.table)
   /** The node still reads its data from disk. */
   isReading = false
   bootstrap: BootstrapWait | null = null
@@ -266,7 +269,8 @@ export class Engine {
     try {
       this.#dispatch(context, session, request, out)
     } catch (error) {
-      if (error instanceof ReplyTooLargeError) throw error
+      // An error would say that nothing has changed.
+      if (error instanceof ReplyTooLargeError && (footprint.hasGrown(mark) || !isOutOfMemory(error))) throw error
       failRequest(context, error, start, mark)
     } finally {
       footprint.close(mark)

@@ -2,6 +2,7 @@
  * The engine's only interface to the outside. `src/node` implements it with sockets and disks, the simulator with simulated ones. The engine calls these
  * functions during `execute`, `work` and `tick`, so none of them may call back into it.
  */
+import type {RdbWish} from '../record/rdb-order.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
 import type {ScriptThreads} from './script/thread-talk.ts'
 import type {Session} from './session.ts'
@@ -143,6 +144,8 @@ export interface Host {
   complete(session: Session, write: (out: ReplyWriter) => void): void
   /** As `complete`, for a reply too large to be copied at once: these bytes, one after the other, which are the host's now. */
   completeWith(session: Session, pieces: readonly Buffer[]): void
+  /** Answers a SYNC that is WAITING, and then calls `done`. */
+  sendRdb(session: Session, wish: RdbWish, done: () => void): void
   /** A session whose request was PARKED may try it again. */
   wake(session: Session): void
   /** Sends an out-of-band message to a session. */

@@ -85,11 +85,13 @@ export class Session implements Watcher {
   isNoEvict = false
   isNoTouch = false
   isMonitor = false
-  /** Its commands have run before, on another server. Keys and fields whose time has come are still there for them, until one of them deletes those. */
-  keepsExpired = false
+  /** Its commands have run before, on another server, so no size limit applies. Keys and fields whose time has come are still there for them, until one of them deletes those. */
+  isOfOtherServer = false
   /** Asked for SMIGRATED pushes (CLIENT MAINT_NOTIFICATIONS ON). */
   wantsMaintenance = false
   capabilities: readonly string[] = []
+  /** What it has told REPLCONF or PSYNC that it wants of a SYNC. */
+  syncWish: 'all' | 'functions' | 'replication' = 'all'
   /** The reply was the last one: close when it is sent. */
   closesAfterReply = false
 

@@ -10,12 +10,14 @@ import {logFault} from './fault-log.ts'
 import {isExposed} from './security/exposure.ts'
 import {SaveTimes} from './savefile/save-times.ts'
 import {Threads} from '../threads/threads.ts'
+import {RdbTransfers} from './clients/rdb-transfers.ts'
 import {ServerCalls} from './clients/server-calls.ts'
 import {Settings} from './settings.ts'
 import {NOTE_MESSAGE, writeNote} from './tunnel/protocol.ts'
 import {usersFileOf} from './security/users-file.ts'
 import {threadCpuUsage} from '../threads/thread-cpu.ts'
 import {withoutPasswords} from '../record/catalog.ts'
+import type {RdbWish} from '../record/rdb-order.ts'
 import type {ClientServer} from './clients/server.ts'
 import type {DataLog, LogPage} from './journal/data-log.ts'
 import type {JournalFolder} from './journal/journal-folder.ts'
@@ -54,6 +56,7 @@ export class EngineHost implements Host {
   #allSettings: Settings | null = null
   readonly #saveTimes = new SaveTimes()
   readonly #serverCalls = new ServerCalls()
+  readonly #rdbTransfers: RdbTransfers
   readonly usersFile: UsersFile | null
   readonly scriptThreads = new Threads({
     requestWork: () => this.requestWork(),
@@ -68,6 +71,7 @@ export class EngineHost implements Host {
   constructor(options: NodeOptions, log: NodeLog) {
     this.#options = options
     this.#log = log
+    this.#rdbTransfers = new RdbTransfers(options.rdbProgram, log)
     this.usersFile = usersFileOf(options)
   }
 
@@ -168,6 +172,19 @@ export class EngineHost implements Host {
       },
     )
     return null
+  }
+
+  sendRdb(session: Session, wish: RdbWish, done: () => void): void {
+    const {server} = this.#live
+    const connection = server.find(session)
+    if (!connection) return done()
+    const order = () => ({
+      ...wish,
+      node: this.address,
+      tls: server.certificates?.current,
+      nodeBytes: process.memoryUsage.rss(),
+    })
+    void this.#rdbTransfers.send(connection, order).then(done)
   }
 
   rewriteLog(): string | null {

@@ -27,8 +27,7 @@ import {JournalFolder} from './journal/journal-folder.ts'
 import {listenForPeers} from './cluster/peer-port.ts'
 import {announced, tryPort} from './listen.ts'
 import {loadContent, requireNoLoad} from './lifecycle/load-content.ts'
-import {announceStop, withdraw} from './cluster/planned-stop.ts'
-import {outlives} from './cluster/leave-cluster.ts'
+import {announceStop} from './cluster/planned-stop.ts'
 import {AWAY_MS, DATABASES_DEFAULT} from '../constants.ts'
 import {SILENT_LOG} from './log.ts'
 import {driverOptionsOf, openStore} from './cluster/driver-options.ts'
@@ -40,17 +39,18 @@ import {Saver} from './savefile/saver.ts'
 import type {LoadResult} from './savefile/saver.ts'
 import type {ContentLoaded} from './lifecycle/load-content.ts'
 import {ClientServer} from './clients/server.ts'
-import {dismissStandalone} from './clients/dismiss-standalone.ts'
 import {beginUsers, bringsUsers, warnOfUsersFile} from './security/startup-access.ts'
+import {requireProtected} from './security/protection.ts'
+import type {UsersFileEdits} from './security/users-file-edits.ts'
 import {Certificates} from './tls/certificates.ts'
-import {Shutdown} from './lifecycle/shutdown.ts'
+import {makeShutdown, type Parts} from './lifecycle/parts.ts'
+import type {Shutdown} from './lifecycle/shutdown.ts'
 import {Ticker} from './runtime/ticker.ts'
 import {noteServing} from './security/exposure.ts'
 import {NEEDS_PASSWORD} from '../core/cluster/map/password.ts'
 import {notLetIn} from './cluster/find-peers.ts'
 import {lacksPassword} from './security/password-guard.ts'
 import {openWhenLate, openWhileLoading, serve} from './lifecycle/until-serving.ts'
-import {servedKeys} from '../core/stats/served-keys.ts'
 import {loadSaved, whomToJoin} from './savefile/start-savefile.ts'
 import {discardUnfinishedLoad, noteLoadBegins, noteLoadEnded} from './lifecycle/unfinished-load.ts'
 import type {ShutdownOptions} from '../core/host.ts'
@@ -104,7 +104,7 @@ async function startWith(
   const nodeId = dataDir?.nodeId ?? newNodeId()
   const host = new EngineHost(wanted, log)
   const engine = makeEngine(wanted, nodeId, host)
-  const {stored, options, isShut} = await openPast(wanted, engine, {dataDir, certificates}, log)
+  const {stored, options, isShut, edits} = await openPast(wanted, engine, {dataDir, certificates}, log)
   const disks = disksOf(options, nodeId, dataDir, log)
   const {saver, dumper} = makeSavers(options, disks.journal && dataDir, log, engine, host)
   const failed = (error: Error): void => void shutdown.fail(error.message)
@@ -123,7 +123,7 @@ async function startWith(
   const phase = {isServing: false}
   const watched = {engine, phase: () => ({...phase, isStopping: shutdown.isStopping}), clients: server.connections}
   const admin = options.adminPort === undefined ? null : new Admin(watched, certificates)
-  const parts: Parts = {engine, server, ticker, saver, dumper, dataDir, driver, admin, certificates, supervisor}
+  const parts: Parts = {engine, server, ticker, saver, dumper, dataDir, driver, admin, certificates, supervisor, edits}
   const shutdown = makeShutdown(log, parts, () => host.configGet('on-stop'))
   supervisor?.attach(controlOf(engine, shutdown, admin))
   host.connect({
@@ -136,6 +136,7 @@ async function startWith(
   try {
     applyConfiguration(engine, options)
     keysLoaded = await loadAndJoin(parts, {stored, options, isShut, host, disks, log})
+    requireProtected(engine, options)
   } catch (error) {
     await abandon(parts)
     throw error
@@ -149,7 +150,7 @@ async function startWith(
   return {nodeId, keysLoaded, ...portsOf(options, parts), stop: (why) => shutdown.stop(why), stopped: shutdown.stopped}
 }
 
-type Start = Awaited<ReturnType<typeof openPast>> & {host: EngineHost; disks: ReturnType<typeof disksOf>; log: NodeLog}
+type Start = Omit<Past, 'edits'> & {host: EngineHost; disks: ReturnType<typeof disksOf>; log: NodeLog}
 
 /** Opens the ports, loads the data, and creates or joins the cluster. Returns how many keys it has loaded. */
 async function loadAndJoin(parts: Parts, {stored, options, isShut, host, disks, log}: Start): Promise<number> {
@@ -291,110 +292,32 @@ async function endLoad(loaded: LoadResult | null, {dataDir, saver}: Parts, log: 
   log.warn({created}, 'this savefile was taken while the node served: later changes are not in it')
 }
 
-interface Parts {
-  readonly engine: Engine
-  readonly server: ClientServer
-  readonly ticker: Ticker
-  /** Of --save-file. */
-  readonly saver: Saver | null
-  /** For SAVE and BGSAVE: the same, or one for the data dir. */
-  readonly dumper: Saver | null
-  readonly dataDir: DataDir | null
-  readonly driver: ClusterDriver
-  readonly admin: Admin | null
-  readonly certificates: Certificates | null
-  readonly supervisor: Supervisor | undefined
+interface Past {
+  readonly stored: Stored
+  readonly options: NodeOptions & {join: readonly NodeAddress[]}
+  /** Nobody may connect before its cluster lets it in. */
+  readonly isShut: boolean
+  readonly edits: UsersFileEdits
 }
 
-function makeShutdown(log: NodeLog, parts: Parts, onStop: () => string | null): Shutdown {
-  const {engine, server, ticker, saver, dumper, dataDir, driver, admin, certificates, supervisor} = parts
-  const shutdown = new Shutdown({
-    log,
-    onStop,
-    redirectMs: server.redirectMs,
-    dismissStandalone: (isForced) => dismissStandalone(server, isForced),
-    stopListening: () => server.ports.close(),
-    listenAgain: () => server.listen(),
-    depart: ({kind, mode}, isForced) =>
-      driver.depart(kind, {isForced, stranded: () => void saveStranded(mode === 'nosave' ? null : saver, log)}),
-    withdraw: (isForced) => withdraw(engine.cluster, isForced),
-    stay: () => driver.stay(),
-    ...(supervisor && {drained: () => supervisor.drained()}),
-    dismissClients: () => {
-      const clients = server.dismissible
-      for (const client of clients) client.end()
-      return clients.length === 0
-    },
-    isLogBusy: () => engine.cluster?.journal?.isBusy ?? false,
-    killScripts: (isOn) => (engine.scripting.runner.running.isStopping = isOn),
-    hasHolds: () => engine.parking.bucketOfOtherHold >= 0,
-    hold: () => engine.pause.hold(),
-    release: (isStopping) => engine.release(isStopping),
-    arrivalCount: () => server.received + server.bytesIn,
-    busyCount: () => server.busyCount(),
-    save: saver === null ? null : () => saveWhenFree(saver, engine),
-    isLogged: () => engine.cluster?.journal?.isComplete ?? false,
-    isLogBehind: () => engine.cluster?.isAdmitted === true && engine.cluster.disk?.isBehind === true,
-    logLack: () => engine.cluster?.disk?.lack ?? '',
-    hasSaved: () => saver?.hasAll ?? false,
-    cancelSave: () => saver?.cancel(),
-    keyCount: () => servedKeys(engine),
-    closeClients: (isNow) => server.closeAll(isNow),
-    clientCount: () => server.dismissible.length,
-    finish: async (isOver) => {
-      dumper?.cancel()
-      await dumper?.idle()
-      server.stopIdleTimer()
-      ticker.stop()
-      admin?.stop()
-      certificates?.stop()
-      await driver.end(isOver && !engine.cluster?.isGone && !saver?.isForReturn)
-      await dataDir?.release()
-    },
-  })
-  void dataDir?.lost.then(({message}) => {
-    dumper?.saveAside()
-    return shutdown.fail(message)
-  })
-  return shutdown
-}
-
-/** What the node's last life knew, and whom it therefore joins. `isShut`: nobody may connect before its cluster lets it in. Errors: E_RAFT_STORE, E_SAVEFILE, E_JOIN. */
+/** What the node's last life knew, and whom it therefore joins. Errors: E_RAFT_STORE, E_SAVEFILE, E_JOIN. */
 async function openPast(
   wanted: NodeOptions,
   engine: Engine,
   {dataDir, certificates}: Pick<Parts, 'dataDir' | 'certificates'>,
   log: NodeLog,
-): Promise<{stored: Stored; options: NodeOptions & {join: readonly NodeAddress[]}; isShut: boolean}> {
+): Promise<Past> {
   const stored = await openStore(dataDir)
   try {
-    beginUsers(engine, wanted, stored.facts, log)
+    const edits = beginUsers(engine, wanted, stored, log)
     const join = await whomToJoin(wanted, engine.nodeId, stored.state !== null, {users: engine.users, certificates})
     const lacks = lacksPassword(stored.facts, wanted.password)
     const isShut = lacks || (engine.users.stored.length === 0 && (await bringsUsers(wanted)))
     // It would found a cluster with the content of one that had a password.
     if (lacks && stored.state === null && join.length === 0) throw notLetIn(NEEDS_PASSWORD)
-    return {stored, options: {...wanted, join}, isShut}
+    return {stored, options: {...wanted, join}, isShut, edits}
   } catch (error) {
     await stored.storage.close()
     throw error
   }
-}
-
-/** A background save may be under way: its file would be older than the end. */
-async function saveWhenFree(saver: Saver, {cluster}: Engine): Promise<void> {
-  await saver.idle()
-  if (saver.maySave) await saver.save(cluster && outlives(cluster) ? 'snapshot' : 'final', true)
-}
-
-/** The others may be gone for good: whoever ends this node then shall not lose what only it has. Errors: none. */
-async function saveStranded(saver: Saver | null, log: NodeLog): Promise<void> {
-  const what = 'waiting for a leader to hand over the buckets; a second stop request skips the handover'
-  if (!saver?.maySave) return log.warn({}, what)
-  await saver.idle()
-  await saver.saveCopies().then(
-    () => log.warn({file: saver.path}, `${what}. All that it has is in its savefile`),
-    (error: unknown) =>
-      log.error({error: String(error)}, `${what}. Its savefile was not written: its data would be gone`),
-  )
 }

@@ -98,6 +98,8 @@ export interface NodeOptions {
   readonly acceptsLoss?: boolean
   /** A thread tells other nodes when this one is busy, so that they wait for it; default true. */
   readonly hasWatchdog?: boolean
+  /** The script that makes an RDB for SYNC; absent: that is refused. */
+  readonly rdbProgram?: string
   /** It is one of the cores of `kv node start --cores`. */
   readonly core?: CoreOptions
   /** Faults on purpose (KV_PLANT). */
@@ -115,8 +117,15 @@ export interface Configuration {
   readonly origins: Readonly<Record<string, string>>
   /** The `user` directives as lines of an ACL file, with hashes instead of passwords. */
   readonly users: readonly {readonly line: string; readonly origin: string}[]
-  /** With it the node does not start if the user `default` needs no password. */
-  readonly refusalIfOpen?: {readonly message: string; readonly hint: string} | undefined
+  readonly protection?: Protection
+}
+
+/** What the file protects (security/protection.ts). Each text is the origin of the directive that asks for it. */
+export interface Protection {
+  readonly password: string | undefined
+  readonly closedTcp: string | undefined
+  readonly protectedMode: string | undefined
+  readonly disabledCommands: readonly string[]
 }
 
 /** The names that CONFIG SET knows. */

@@ -51,7 +51,7 @@ export class AofEngine {
     this.#engine.databases.count = DATABASES_MAX
     this.#engine.firstStepBudget = Number.MAX_SAFE_INTEGER
     this.#engine.effects.mayExpire = () => false
-    this.#session.keepsExpired = true
+    this.#session.isOfOtherServer = true
     this.beginFile()
   }
 

@@ -311,8 +311,8 @@ export class ReplyWriter {
 function allocate(bytes: number): Buffer {
   try {
     return Buffer.allocUnsafeSlow(bytes)
-  } catch {
-    throw new ReplyTooLargeError(`no memory for a reply of ${bytes} bytes`)
+  } catch (cause) {
+    throw new ReplyTooLargeError(`no memory for a reply of ${bytes} bytes`, {cause})
   }
 }
 

@@ -9,7 +9,7 @@
  * Hot path: measured by `npm run bench`.
  */
 import {NO_TLS, TLS_HANDSHAKE_BYTE} from '../base/tls-words.ts'
-import {BULK_BYTES_MAX, INLINE_BYTES_MAX, REQUEST_ARGS_MAX} from '../constants.ts'
+import {BULK_BYTES_MAX, INLINE_BYTES_MAX, REQUEST_ARGS_MAX, REQUEST_BYTES_MAX} from '../constants.ts'
 import {viewOf} from '../base/bytes.ts'
 import {HeldBytes} from './held-bytes.ts'
 import {splitInline} from './inline.ts'
@@ -29,6 +29,17 @@ export const NEED_MORE = 0
 export const COMPLETE = 1
 export const BAD = 2
 
+/** Neither is above its constant. */
+export interface RequestLimits {
+  readonly bulkBytesMax: number
+  readonly requestBytesMax: number
+}
+
+const WIDEST: RequestLimits = {bulkBytesMax: BULK_BYTES_MAX, requestBytesMax: REQUEST_BYTES_MAX}
+/** The commands of `kv` send data in these, in pieces of their own choice. */
+const OWN_COMMAND = /^\*\d+\r\n\$\d\r\nKV(APPLY|LOAD|FILL)\r\n/
+const OWN_HEAD_BYTES = 32
+
 export class RequestDecoder {
   request = new Request()
   /** Why `next` said BAD, without the leading `ERR`. */
@@ -37,6 +48,7 @@ export class RequestDecoder {
   used = 0
   /** Before AUTH: larger requests are refused, as Redis does. */
   isRestricted = false
+  limits = WIDEST
 
   /** Arguments announced by `*N`; -1 = the header was not read yet. */
   #expected = -1
@@ -47,6 +59,8 @@ export class RequestDecoder {
   #bulk = -1
   /** How far the line that is not all there was searched for its end, from the request's start. */
   #scanned = 0
+  /** The request is an OWN_COMMAND. It is looked at only if a large argument comes early, as it does in those. */
+  #isOwn = false
   readonly #held = new HeldBytes()
 
   /** Bytes of an incomplete request that are kept. */
@@ -157,8 +171,10 @@ export class RequestDecoder {
 
   /** Keeps bytes; false if the request has too many, for us or for the memory that there is. */
   #append(bytes: Buffer, from: number, end: number): boolean {
+    const held = this.#held
+    if (held.length + end - from > this.limits.requestBytesMax && !this.#isOwn) return false
     const announced = this.#bulk >= 0 ? this.#at + this.#bulk + 2 : 0
-    return this.#held.append(bytes, from, end, announced || this.#at, announced)
+    return held.append(bytes, from, end, announced || this.#at, announced)
   }
 
   /** Reads on at `start + #at`; offsets of arguments are absolute in `bytes`. */
@@ -228,6 +244,7 @@ export class RequestDecoder {
     this.#at = 0
     this.#bulk = -1
     this.#scanned = 0
+    this.#isOwn = false
   }
 
   /** `*N CR LF`: sets #expected and #at. A count of 0 or less is an empty request. */
@@ -260,7 +277,9 @@ export class RequestDecoder {
       return -2
     }
     const length = parseLength(bytes, at + 1, lineEnd)
-    if (Number.isNaN(length) || length < 0 || length > BULK_BYTES_MAX) {
+    if (length > INLINE_BYTES_MAX && at - start <= INLINE_BYTES_MAX)
+      this.#isOwn = OWN_COMMAND.test(bytes.toString('latin1', start, Math.min(end, start + OWN_HEAD_BYTES)))
+    if (Number.isNaN(length) || length < 0 || length > (this.#isOwn ? WIDEST : this.limits).bulkBytesMax) {
       this.#fail('Protocol error: invalid bulk length')
       return -2
     }

@@ -173,6 +173,11 @@ export class Stage implements Host {
 
   requestWork(): void {}
 
+  sendRdb(session: Session, _wish: unknown, done: () => void): void {
+    this.complete(session, (out) => out.error('ERR no RDB here'))
+    done()
+  }
+
   unixMs(): number {
     return this.now
   }

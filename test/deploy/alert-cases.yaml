@@ -70,6 +70,7 @@ tests:
       - {series: 'kv_event_loop_delay_seconds{job="kv", instance="a", quantile="0.99"}', values: 0.05x70}
       - {series: 'kv_tls_certificate_expiry_timestamp_seconds{job="kv", instance="a"}', values: 864000x70}
       - {series: 'kv_access_denied_total{job="kv", instance="a", reason="auth"}', values: 0+60x70}
+      - {series: 'kv_faults_total{job="kv", instance="a"}', values: 0x60 1x10}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 65m
@@ -82,6 +83,7 @@ tests:
           - {labels: '{alertname="KvEventLoopSlow"}', value: 1}
           - {labels: '{alertname="KvCertificateExpiring"}', value: 1}
           - {labels: '{alertname="KvAccessDenied"}', value: 1}
+          - {labels: '{alertname="KvInternalErrors"}', value: 1}
 
   - name: the nightly backup stops succeeding
     interval: 1m

@@ -53,9 +53,10 @@ export async function nodeWithDatabases(options: Partial<NodeOptions> = {}): Pro
 }
 
 /** Each has a data dir. */
-export async function threeNodes(): Promise<TestNode[]> {
-  const nodes = [await nodeWithDatabases({dataDir: newPath('n')})]
-  while (nodes.length < 3) nodes.push(await nodeWithDatabases({dataDir: newPath('n'), join: [nodes[0]!.address]}))
+export async function threeNodes(options: Partial<NodeOptions> = {}): Promise<TestNode[]> {
+  const nodes = [await nodeWithDatabases({...options, dataDir: newPath('n')})]
+  while (nodes.length < 3)
+    nodes.push(await nodeWithDatabases({...options, dataDir: newPath('n'), join: [nodes[0]!.address]}))
   const connection = await connectTo(nodes[0]!)
   await waitFor('it is balanced', async () => isAtRest(await connection.call('CLUSTER', 'STATE')), {timeoutMs: 60_000})
   return nodes

@@ -10,6 +10,7 @@
  */
 import {resolve} from 'node:path'
 import {nearest} from '../../base/suggest.ts'
+import {FENCE_REPLICAS} from '../../record/migration.ts'
 import {configError, isYes, onlyArgument, type ConfigFile, type Directive} from './config-file.ts'
 import {FileValues, type FlagShapes} from './file-values.ts'
 import {readAccess} from './redis-access.ts'
@@ -40,10 +41,19 @@ export function valuesOf(file: ConfigFile, allFlags: FlagShapes, known: KnownSet
     else
       throw unknown(directive, [...Object.keys(shapes), ...FLAG_OF.keys(), ...COMBINED, ...known.changeable, ...unused])
   }
+  dropFence(values)
   readNetwork(values)
   readStorage(values)
   readAccess(values)
   return values
+}
+
+/** `kv migrate cutover` writes this line into the old server's file. A node that obeyed it would refuse all writes. */
+function dropFence(values: FileValues): void {
+  const given = values.flags.get('min-replicas')
+  if (given?.values[0] !== String(FENCE_REPLICAS)) return
+  values.flags.delete('min-replicas')
+  values.note(given, 'kv ignores this line, the fence of a cutover. If the file had another number there, put it back.')
 }
 
 function readFlag({flags, file}: FileValues, flag: string, shapes: FlagShapes, directive: Directive): void {

@@ -3,10 +3,12 @@
  * Redis does (the cluster port, the peer port), the file's protection has to cover that too.
  */
 import {randomBytes} from 'node:crypto'
+import {mayDisable} from '../../core/acl/restrictions.ts'
 import {isExposed} from '../../node/security/exposure.ts'
-import {configError, isYes, type Directive} from './config-file.ts'
+import {coresIn} from '../cores/folder-names.ts'
+import {configError, isYes, onlyArgument, type Directive} from './config-file.ts'
 import {closesTcp} from './redis-network.ts'
-import type {Configuration, NodeOptions} from '../../node/options.ts'
+import type {NodeOptions, Protection} from '../../node/options.ts'
 import type {FileValues} from './file-values.ts'
 
 interface Refusal {
@@ -22,17 +24,6 @@ const REFUSALS: readonly Refusal[] = [
     names: ['sentinel'],
     text: 'this file is for Redis Sentinel, and kv needs no separate Sentinel',
     hint: 'Use the file of the Redis server, and add sentinel-port 26379 and sentinel-name NAME to it.',
-  },
-  {
-    names: ['rename-command'],
-    text: 'kv cannot rename or remove commands, so every client could use this one',
-    hint: 'Replace the line with a rule that denies the command, such as: user default on >PASSWORD ~* &* +@all -flushall',
-  },
-  {
-    names: ['enable-debug-command'],
-    when: (value) => value !== 'yes',
-    text: 'kv has no switch for DEBUG, so every client could use it',
-    hint: 'Replace the line with a rule that denies it, such as: user default on >PASSWORD ~* &* +@all -debug',
   },
   {
     names: ['replicaof', 'slaveof'],
@@ -85,37 +76,50 @@ export function refuseWeaker(values: FileValues, options: NodeOptions): void {
     throw configError(user, 'user directives and an aclfile cannot both define the users', 'Move them to that file.')
 }
 
-/** Why the node must not start if the user `default` needs no password. Only the node knows its users. Errors: E_CONFIG. */
-export function refusalIfOpen(values: FileValues, options: NodeOptions): Configuration['refusalIfOpen'] {
-  const refusal = (at: Pick<Directive, 'origin'>, text: string, hint: string): Configuration['refusalIfOpen'] => ({
-    message: configError(at, text).message,
-    hint,
-  })
-  if (values.password) {
-    const text = 'requirepass has no effect, because the user default has the rule nopass'
-    return refusal(values.password, text, 'Give that user a password instead of nopass, or remove requirepass.')
-  }
-  const closing = closesTcp(values)
-  if (closing) {
-    const text = 'the file turns TCP off, but a node always has a cluster port, which anybody on this machine could use'
-    return refusal(closing, text, 'Add requirepass or password-file.')
-  }
+/** What the node enforces, since only it knows its users. Errors: E_CONFIG. */
+export function protectionOf(values: FileValues): Protection {
   const mode = values.last('protected-mode')
-  const isProtected = mode ? isYes(mode) : values.last('bind') !== undefined
-  if (!isProtected || !isExposed(options)) return undefined
-  const text = 'other machines could use the node without a password, which protected mode forbids'
-  return refusal(mode ?? values.last('bind')!, text, 'Add requirepass or password-file, or write: protected-mode no')
+  const debug = values.last('enable-debug-command')
+  const allowed = debug ? onlyArgument(debug).toLowerCase() : 'no'
+  if (!['yes', 'no', 'local'].includes(allowed)) throw configError(debug!, `${debug!.name} must be yes, no or local`)
+  if (allowed === 'local') values.note(debug!, 'kv refuses DEBUG to local clients too. To allow it, write yes.')
+  return {
+    password: values.password?.origin,
+    closedTcp: closesTcp(values)?.origin,
+    // Without `bind` the node listens on other addresses only if the operator has used kv's own --host.
+    protectedMode: mode && !isYes(mode) ? undefined : (mode ?? values.last('bind'))?.origin,
+    disabledCommands: [...values.all('rename-command').map(removedBy), ...(allowed === 'yes' ? [] : ['debug'])],
+  }
+}
+
+/** The new name may be a secret, so no message shows it. Errors: E_CONFIG. */
+function removedBy(directive: Directive): string {
+  const [name = '', newName] = directive.args.map((arg) => arg.toLowerCase())
+  if (newName === '' && mayDisable(name)) return name
+  const hint =
+    'Replace the line with a rule that denies the command, such as: user default on >PASSWORD ~* &* +@all -config'
+  const why = newName === '' ? `kv itself needs ${name.toUpperCase()}` : 'kv can remove a command, but not rename it'
+  throw configError(directive, `rename-command: ${why}`, hint)
 }
 
 /**
- * Redis' password also guards replication. In kv the cluster secret does that: without one, anybody who reaches the peer port can join and copy the data. A node
- * that joins no other gets a random secret, so a single Redis' file works unchanged. Returns the secret to use. Errors: E_CONFIG.
+ * Redis' password also guards replication. In kv the cluster secret does that: without one, anybody who reaches the peer port can join and copy the data. With
+ * TLS alone that takes a certificate, which an application may have. A node that joins no other gets a random secret, so a single Redis' file works unchanged.
+ *
+ * A secret cannot be added node by node. So a cluster that has been relying on certificates goes on with a warning. Returns the secret to use. Errors: E_CONFIG.
  */
-export function guardPeerPort(values: FileValues, options: NodeOptions): string | undefined {
+export async function guardPeerPort(values: FileValues, options: NodeOptions): Promise<string | undefined> {
   const guard =
     values.password ?? values.users[0] ?? (options.aclFile === undefined ? undefined : values.last('aclfile'))
-  if (!guard || options.secret !== undefined || options.tls?.isOnly || !isExposed(options)) return options.secret
+  if (!guard || options.secret !== undefined || !isExposed(options)) return options.secret
   const hint = 'Add secret-file FILE on every node, with the same random line in each file.'
+  if (options.tls?.isOnly && (await joinsRunningCluster(options))) {
+    values.note(
+      guard,
+      `whoever has a server certificate of this CA can join and copy the data. Stop the cluster. ${hint}`,
+    )
+    return undefined
+  }
   if (options.join !== undefined)
     throw configError(
       guard,
@@ -124,6 +128,12 @@ export function guardPeerPort(values: FileValues, options: NodeOptions): string 
     )
   values.note(guard, `no other node can join this one, because the password does not protect the peer port. ${hint}`)
   return randomBytes(32).toString('hex')
+}
+
+async function joinsRunningCluster({join, bootstrapExpect, dataDir}: NodeOptions): Promise<boolean> {
+  if (join !== undefined && bootstrapExpect === undefined) return true
+  const {othersKnownIn} = await import('../../node/lifecycle/data-dir.ts')
+  return dataDir !== undefined && (await othersKnownIn(dataDir)) > (await coresIn(dataDir)).length
 }
 
 /** Differences that lose no protection, but that would surprise somebody who knows Redis. */

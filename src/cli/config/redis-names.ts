@@ -36,7 +36,7 @@ export const VALUE_OF: Readonly<Record<string, ReadonlyMap<string, string>>> = {
 export const COMBINED: readonly string[] = names(`
   port tls-port bind cluster-enabled cluster-announce-port tls-auth-clients-user
   dir appendonly appendfsync
-  requirepass user protected-mode rename-command sentinel
+  requirepass user protected-mode enable-debug-command rename-command sentinel
 `)
 
 /** Directives without an effect in kv that CONFIG SET does not know: of other versions of Redis, and of Valkey. */

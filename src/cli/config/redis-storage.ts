@@ -3,11 +3,12 @@
  *
  * `dir` may be the folder of a real Redis. kv's files have other names than Redis' files, and kv neither reads nor changes those.
  */
-import {existsSync, globSync} from 'node:fs'
-import {join, resolve} from 'node:path'
+import {accessSync, constants, existsSync, globSync} from 'node:fs'
+import {dirname, join, resolve} from 'node:path'
 import {FSYNC_MODES} from '../../base/fsync-mode.ts'
 import {shellQuote} from '../output/shell-quote.ts'
 import {configError, isYes, onlyArgument} from './config-file.ts'
+import type {NodeOptions} from '../../node/options.ts'
 import type {FileValues} from './file-values.ts'
 
 /** See node/lifecycle/data-dir.ts. */
@@ -32,6 +33,32 @@ export function readStorage(values: FileValues): void {
   if (mode === 'no' && !values.flags.has('fsync'))
     values.note(fsync, 'appendfsync no counts as everysec, because with fsync no kv keeps no data on disk.')
   values.imply('fsync', mode === 'no' ? 'everysec' : mode, fsync)
+}
+
+/**
+ * With no word about disks, Redis saves into its working directory. kv then takes a folder there that is named after the port, so that several nodes can start
+ * from one place.
+ */
+export function withUsualFolder(values: FileValues, options: NodeOptions): NodeOptions {
+  const {dataDir, saveFile, fsync, isVoterOnly, standalonePort, port} = options
+  if (dataDir !== undefined || saveFile !== undefined || fsync === 'no' || isVoterOnly) return options
+  const folder = join(values.file.folder, `kv-data-${standalonePort ?? port}`)
+  const why = (standalonePort ?? port) === 0 ? 'no fixed port' : isWritable(folder) ? null : `kv cannot write ${folder}`
+  if (why !== null) {
+    values.notes.push(`This node loses its data when it stops: the file has no dir, and ${why}. Add dir FOLDER.`)
+    return options
+  }
+  values.notes.push(`The file has no dir, so the node keeps its data in ${folder}. For no files, write: save ""`)
+  return {...options, dataDir: folder}
+}
+
+function isWritable(folder: string): boolean {
+  try {
+    accessSync(existsSync(folder) ? folder : dirname(folder), constants.W_OK)
+    return true
+  } catch {
+    return false
+  }
 }
 
 /** Until a node has run in the data dir: refuses a folder that kv would take for its own, and points out Redis' data. Errors: E_CONFIG. */

@@ -7,9 +7,9 @@ import {KvError} from '../../errors.ts'
 import {toFailure} from '../framework/error-report.ts'
 import {readConfigFile} from './config-file.ts'
 import {valuesOf} from './directives.ts'
-import {guardPeerPort, noteDifferences, refusalIfOpen, refuseWeaker} from './protection.ts'
+import {guardPeerPort, noteDifferences, protectionOf, refuseWeaker} from './protection.ts'
 import {FLAG_OF} from './redis-names.ts'
-import {inspectFolder} from './redis-storage.ts'
+import {inspectFolder, withUsualFolder} from './redis-storage.ts'
 import {misspelledVariables, readVariables} from './variables.ts'
 import type {NodeLog} from '../../node/log.ts'
 import type {NodeOptions} from '../../node/options.ts'
@@ -113,15 +113,16 @@ export class StartSources {
   }
 
   /** Adds to the options of the flags what no flag can say. Errors: E_CONFIG. */
-  complete(options: NodeOptions): NodeOptions {
+  async complete(ofFlags: NodeOptions): Promise<NodeOptions> {
     const {file} = this
     const configuration = {hasFile: false, settings: [], users: [], origins: this.#settingOrigins()}
-    if (!file) return {...options, configuration}
+    if (!file) return {...ofFlags, configuration}
+    const options = withUsualFolder(file, ofFlags)
     refuseWeaker(file, options)
     inspectFolder(file, options.dataDir, options.load !== undefined)
     noteDifferences(file, options)
     const password = options.password ?? file.password?.text
-    const secret = guardPeerPort(file, options)
+    const secret = await guardPeerPort(file, options)
     const {settings, users} = file
     const isOwnerOnly = file.last('unixsocket') !== undefined && options.unixSocketMode === undefined
     return {
@@ -130,7 +131,7 @@ export class StartSources {
       ...(secret !== undefined && {secret}),
       // That is what Redis' socket allows under the usual umask.
       ...(isOwnerOnly && {unixSocketMode: 0o700}),
-      configuration: {...configuration, hasFile: true, settings, users, refusalIfOpen: refusalIfOpen(file, options)},
+      configuration: {...configuration, hasFile: true, settings, users, protection: protectionOf(file)},
     }
   }
 

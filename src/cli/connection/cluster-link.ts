@@ -41,10 +41,10 @@ export class ClusterLink {
   #allowsRedis = false
 
   /** Connects with its first request. `timeoutMs`: for a connection, and for a reply; the usual ones if it is not said. Errors: E_USAGE. */
-  constructor(flags: ConnectFlags, timeoutMs?: number) {
+  constructor(flags: ConnectFlags, timeoutMs?: number, access = readAccess(flags)) {
     this.#timeoutMs = timeoutMs
     this.#seeds = nodeAddresses(flags.node)
-    this.access = readAccess(flags)
+    this.access = access
   }
 
   /** The node that answered last. */

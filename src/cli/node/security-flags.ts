@@ -39,7 +39,9 @@ export const securityFlags = {
     helpGroup,
     description: 'Log a client in as the user in the common name of its certificate.',
   }),
-  'acl-file': file('The file for ACL LOAD and ACL SAVE. A cluster that this node creates starts with its users.'),
+  'acl-file': file(
+    'The file for ACL LOAD and ACL SAVE. A new cluster starts with its users, and a later start applies its edits.',
+  ),
   'rescue-password-file': file(
     'For when no user can log in: with this password, the user kv-rescue may do everything on this node.',
   ),

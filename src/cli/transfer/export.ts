@@ -1,7 +1,7 @@
 /** `kv export`: the content of files, or of a backup that is taken for it, as an RDB file. */
 import {join} from 'node:path'
 import {bucketsWhere, formatBuckets} from '../../base/bucket-ranges.ts'
-import {exportRdb, type ExportOptions, type Exported} from '../../datalog/rebuild/export-rdb.ts'
+import {exportRdb, HasFieldExpiry, type ExportOptions, type Exported} from '../../datalog/rebuild/export-rdb.ts'
 import {openContent, pathsIn} from '../../datalog/rebuild/open-content.ts'
 import {KvError} from '../../errors.ts'
 import {takeBackup, type BackupOptions} from '../backup/take-backup.ts'
@@ -12,7 +12,9 @@ import type {RedisOptions} from '../../datalog/rebuild/redis-file.ts'
 const MAX_PAUSE_MS = 100
 const TIMEOUT_MS = 60_000
 
-export interface SourceOptions extends Omit<ExportOptions, 'now'>, RedisOptions {
+export interface SourceOptions extends Omit<ExportOptions, 'now' | 'fieldExpiry'>, RedisOptions {
+  /** `as-needed`: Redis' form, if a hash has fields that expire. */
+  readonly fieldExpiry?: ExportOptions['fieldExpiry'] | 'as-needed'
   readonly isOfCluster: boolean
   /** Unix ms: of a log, its content at that time. */
   readonly until?: number | undefined
@@ -25,7 +27,7 @@ export interface ExportResult extends Exported {
 
 /** Errors: E_USAGE if the source lacks buckets; those of `openContent`, `Content.rebuild` and `exportRdb`. */
 export async function exportFile(source: string, options: SourceOptions): Promise<ExportResult> {
-  const {until, signal} = options
+  const {until, signal, fieldExpiry} = options
   const paths = await pathsIn(source)
   const content = await openContent(paths[0]!, options)
   const rebuilt = await content.rebuild({until, signal}).finally(() => content.close())
@@ -40,7 +42,12 @@ export async function exportFile(source: string, options: SourceOptions): Promis
         'Export the running cluster, a backup or a data log. For the data dirs of all nodes, first start a node with --load.',
       )
     }
-    return {...(await exportRdb(rebuilt, {...options, now: Date.now()})), asOf: Math.min(until ?? Infinity, lastTime)}
+    const write = (fieldExpiry: ExportOptions['fieldExpiry']): Promise<Exported> =>
+      exportRdb(rebuilt, {...options, fieldExpiry, now: Date.now()})
+    const orRedis = (error: unknown): Promise<Exported> =>
+      error instanceof HasFieldExpiry ? write('redis') : Promise.reject(error)
+    const exported = await (fieldExpiry === 'as-needed' ? write(undefined).catch(orRedis) : write(fieldExpiry))
+    return {...exported, asOf: Math.min(until ?? Infinity, lastTime)}
   } finally {
     await rebuilt.close()
   }

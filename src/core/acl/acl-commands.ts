@@ -169,9 +169,10 @@ function save(c: Context): void {
   const {host, users} = c.engine
   const file = host.usersFile
   if (file === null) return c.fail(NO_FILE)
-  file.write(users.all.map((user) => `${userLine(user)}\n`).join(''), (error) =>
-    host.complete(session, (out) => (error === null ? out.ok() : out.error(`ERR ${file.path}: ${error.message}`))),
-  )
+  file.write(users.all.map((user) => `${userLine(user)}\n`).join(''), (error) => {
+    if (error === null) users.onSettled?.(users.all.map(({name}) => name))
+    host.complete(session, (out) => (error === null ? out.ok() : out.error(`ERR ${file.path}: ${error.message}`)))
+  })
   c.verdict = WAITING
 }
 

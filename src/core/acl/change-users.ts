@@ -8,6 +8,7 @@ import {STORED_DEFAULT, UserRules} from './user-rules.ts'
 import {usersProblem} from './users-file.ts'
 import type {StoredUser} from '../../record/catalog.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
+import type {Catalog, CatalogEntry} from '../cluster/catalog/catalog.ts'
 import type {Context, CommandPort} from '../command/context.ts'
 
 /** The users that there shall be instead of these. It is asked again if another change came first. A string: why that cannot be. */
@@ -22,15 +23,14 @@ export function changeUsers(c: Context, edit: Edit, answer?: (out: ReplyWriter) 
   try {
     changeCatalog(
       c,
-      ({users, version, tokens}) => {
+      (catalog) => {
+        const {users, tokens} = catalog
         if (tokens.includes(token)) return null
         const wanted = edit(users)
         if (typeof wanted === 'string') throw new Refusal(`ERR ${wanted}`)
         const problem = usersProblem(wanted, engine.table)
         if (problem !== null) throw new Refusal(`ERR ${problem}`)
-        const [before, after] = [new Set(users), new Set(wanted)]
-        const removed = users.filter((user) => !after.has(user)).map(({name}) => name)
-        return {type: 'users', version, token, removed, added: wanted.filter((user) => !before.has(user))}
+        return usersEntry(catalog, wanted, token)
       },
       answer,
     )
@@ -39,6 +39,12 @@ export function changeUsers(c: Context, edit: Edit, answer?: (out: ReplyWriter) 
     if (!(error instanceof Refusal)) throw error
     c.fail(error.message)
   }
+}
+
+export function usersEntry({users, version}: Catalog, wanted: readonly StoredUser[], token: string): CatalogEntry {
+  const [before, after] = [new Set(users), new Set(wanted)]
+  const removed = users.filter((user) => !after.has(user)).map(({name}) => name)
+  return {type: 'users', version, token, removed, added: wanted.filter((user) => !before.has(user))}
 }
 
 /** Applies rules to one user, which is made if it is missing. */

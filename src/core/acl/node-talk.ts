@@ -9,7 +9,8 @@ import type {Context} from '../command/context.ts'
 /** True if the session is that of a node from now on. */
 export function authenticateNode({engine: {users}, session}: Context, proof: Buffer): boolean {
   const isRight = users.nodeProof !== null && passwordHash(proof) === passwordHash(users.nodeProof)
-  session.isNode = users.storedDefault !== undefined && (isRight || session.hasNodeCertificate)
+  session.isNode =
+    users.storedDefault !== undefined && (isRight || (session.hasNodeCertificate && users.trustsCertificates))
   return session.isNode
 }
 

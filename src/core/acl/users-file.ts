@@ -45,13 +45,21 @@ function factsOf(stored: StoredUser, table: CommandTable): UserFacts {
   return facts
 }
 
-/** Why a cluster must not have just these, or null. Redis lets that be, and forgets it at its next start; here it would last. */
+/** Why a client must not leave the cluster with just these, or null. Redis lets that be, and forgets it at its next start; here it would last. */
 export function usersProblem(users: readonly StoredUser[], table: CommandTable): string | null {
+  return sizeProblem(users, table) ?? (hasAdmin(users, table) ? null : LOCKED_OUT)
+}
+
+function sizeProblem(users: readonly StoredUser[], table: CommandTable): string | null {
   // The length of the JSON array: a bracket, then each user with a comma or the closing bracket.
   if (users.reduce((sum, user) => sum + factsOf(user, table).bytes + 1, 1) > USERS_BYTES_MAX)
     return `all users together may take ${USERS_BYTES_MAX} bytes: delete some, or use patterns`
+  return null
+}
+
+export function hasAdmin(users: readonly StoredUser[], table: CommandTable): boolean {
   const all = users.some(({name}) => name === DEFAULT_USER) ? users : [STORED_DEFAULT]
-  return all.some((user) => factsOf(user, table).isAdmin) ? null : LOCKED_OUT
+  return all.some((user) => factsOf(user, table).isAdmin)
 }
 
 /** A string says what is wrong, and where. */
@@ -76,7 +84,7 @@ export function readUsers(
     users.set(name, rules.stored(name))
   }
   const all = [...users.values()]
-  return usersProblem(all, table) ?? all
+  return sizeProblem(all, table) ?? all
 }
 
 /** The users that the file and the cluster define differently. A string says why the file cannot be read. */

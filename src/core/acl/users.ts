@@ -3,8 +3,9 @@
  * replaying the Raft log passes through every past state. `default` is in the catalog only if it has been changed.
  */
 import {passwordHash} from '../../base/password-hash.ts'
-import {DEFAULT_USER, RESCUE_USER} from '../../base/user-names.ts'
+import {DEFAULT_USER, NODE_USER, RESCUE_USER} from '../../base/user-names.ts'
 import {DenialLog} from './denial-log.ts'
+import {Tickets} from './tickets.ts'
 import {User} from './user.ts'
 import {STORED_DEFAULT, UserRules} from './user-rules.ts'
 import type {StoredUser} from '../../record/catalog.ts'
@@ -13,19 +14,29 @@ import type {CommandTable} from '../command/command-table.ts'
 /** What has changed for the sessions of a user. `login`: they got in by rules that were not the cluster's. */
 export type UserChange = 'rules' | 'login' | 'deleted'
 
+/** What the users should be instead of these; the same array if they are right. */
+export type Amendment = (users: readonly StoredUser[]) => readonly StoredUser[]
+
 export class Users {
-  /** As `follow` was given them last. */
+  /** As `follow` was given them last, with the amendment. */
   stored: readonly StoredUser[] = []
   readonly default: User
   /** For what nodes ask of each other, and for who is let in as RESCUE_USER. */
   readonly root: User
   /** Stands for one that this node does not know. */
   readonly nobody: User
+  /** For NODE_USER with one of the tickets. */
+  readonly exporter: User
+  readonly tickets = new Tickets()
   readonly denials = new DenialLog()
   /** acl-pubsub-default is `allchannels`: a new user or selector begins with all channels. */
   grantsChannels = false
   /** What another node gives as NODE_USER; null: only its certificate counts. */
   nodeProof: string | null = null
+  /** Without a cluster secret a node's certificate counts too. */
+  trustsCertificates = true
+  /** Told the names of the users that were added, changed, deleted or saved: the users file has no news of them. */
+  onSettled: ((names: readonly string[]) => void) | null = null
   readonly #table: CommandTable
   readonly #changed: (changes: ReadonlyMap<User, UserChange>) => void
   readonly #byName = new Map<string, User>()
@@ -33,6 +44,8 @@ export class Users {
   readonly #definitions = new Map([[DEFAULT_USER, STORED_DEFAULT]])
   #nodePassword = ''
   #clusterId: string | null = null
+  #followed = this.stored
+  #amendment: Amendment | null = null
 
   constructor(table: CommandTable, changed: (changes: ReadonlyMap<User, UserChange>) => void) {
     this.#table = table
@@ -41,6 +54,8 @@ export class Users {
     this.root = new User(RESCUE_USER, UserRules.of({name: RESCUE_USER, rules: STORED_DEFAULT.rules}, ''), table)
     this.root.rules.passwords = new Set()
     this.nobody = new User('(unknown)', new UserRules(), table)
+    const rules = ['on', '%R~*', '+kvbackup', '+cluster|state']
+    this.exporter = new User(NODE_USER, UserRules.of({name: NODE_USER, rules}, ''), table)
     this.#byName.set(DEFAULT_USER, this.default)
   }
 
@@ -87,9 +102,21 @@ export class Users {
   /** `clusterId`: of the cluster that has agreed on them; null: they are what the node remembers. */
   follow(stored: readonly StoredUser[], clusterId: string | null): void {
     const isNews = clusterId !== this.#clusterId
-    if (stored === this.stored && !isNews) return
-    this.stored = stored
+    if (stored === this.#followed && !isNews) return
+    this.#followed = stored
     this.#clusterId = clusterId
+    this.#define(isNews)
+  }
+
+  /** It applies to whatever `follow` is given. Null ends that. */
+  amend(amendment: Amendment | null): void {
+    this.#amendment = amendment
+    this.#define(false)
+  }
+
+  #define(isNews: boolean): void {
+    const stored = (this.stored = this.#amendment?.(this.#followed) ?? this.#followed)
+    const added: string[] = []
     const wanted = new Map([STORED_DEFAULT, ...stored].map((one) => [one.name, one]))
     const changes = new Map<User, UserChange>()
     for (const [name, user] of this.#byName) {
@@ -108,9 +135,11 @@ export class Users {
       const rules = UserRules.of(one, this.#nodePassword)
       const user = this.#byName.get(name)
       if (user) changes.set(user, isNews && rules.login !== user.rules.login ? 'login' : 'rules')
+      else added.push(name)
       if (user) user.define(rules)
       else this.#byName.set(name, new User(name, rules, this.#table))
     }
     if (changes.size > 0) this.#changed(changes)
+    if (changes.size + added.length > 0) this.onSettled?.([...added, ...[...changes.keys()].map(({name}) => name)])
   }
 }

@@ -1,3 +1,6 @@
+/** The errors for a lack of memory. */
+import {ReplyTooLargeError} from '../../resp/reply-writer.ts'
+
 /** The system had no memory for a change. It has its seq and perhaps its record, but the keys are as they were (faults/faults.ts). */
 export class NotApplied extends RangeError {
   override readonly name = 'NotApplied'
@@ -8,6 +11,7 @@ export class NotApplied extends RangeError {
 }
 
 /** True for V8's error when the system gives it no memory for a buffer. */
-export function isOutOfMemory(error: unknown): error is RangeError {
+export function isOutOfMemory(error: unknown): error is Error {
+  if (error instanceof ReplyTooLargeError) return isOutOfMemory(error.cause)
   return error instanceof RangeError && /allocation failed/i.test(error.message)
 }

@@ -1,5 +1,6 @@
 /** Lists every command of the server. Each family has its own file. */
 import {ABSENT_COMMANDS} from './server/absent.ts'
+import {SYNC_COMMANDS} from './server/sync.ts'
 import {ACL_COMMAND} from '../acl/acl-commands.ts'
 import {BIT_COMMANDS} from '../types/string/bit-commands.ts'
 import {CLUSTER_COMMANDS} from './cluster/cluster.ts'
@@ -49,6 +50,7 @@ export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...SERVER_COMMANDS,
   ACL_COMMAND,
   ...ABSENT_COMMANDS,
+  ...SYNC_COMMANDS,
   ...CLUSTER_COMMANDS,
   ...DATALOG_COMMANDS,
   ...BACKUP_COMMANDS,

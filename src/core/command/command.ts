@@ -192,6 +192,8 @@ export class Command {
   readonly subcommands: ReadonlyMap<string, Command> | null
   /** Its place among all commands and subcommands of its table. */
   id = -1
+  /** No client may use it (acl/restrictions.ts). */
+  isDisabled = false
   /** For INFO commandstats. */
   calls = 0
   rejectedCalls = 0

@@ -7,7 +7,7 @@
 import type {Following} from '../follow/following.ts'
 import type {Database, Databases} from '../database/databases.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
-import {KEY_BYTES_MAX} from '../../constants.ts'
+import {KEY_BYTES_MAX, VALUE_BYTES_MAX} from '../../constants.ts'
 import {expireAt} from '../keyspace/node.ts'
 import {PREFETCH_MAX} from '../keyspace/prefetch.ts'
 import {EVENT_MISS} from '../changes/events.ts'
@@ -23,6 +23,7 @@ import {Request} from '../../resp/request.ts'
 import {NO_DATABASE} from '../database/indexes.ts'
 import type {ClusterPort, DataPort, ServerPort} from '../ports.ts'
 import type {Scripting} from '../script/scripting.ts'
+import type {Restrictions} from '../acl/restrictions.ts'
 import type {Census} from '../database/census.ts'
 import type {Job} from '../waiting/parking.ts'
 
@@ -54,6 +55,7 @@ export interface CommandPort extends DataPort, ClusterPort, ServerPort {
   readonly scripting: Scripting<Context>
   readonly databases: Databases
   readonly census: Census
+  readonly restrictions: Restrictions
   readonly following: Following
   /** The commands of the session's port. */
   tableOf(session: Session): CommandTable
@@ -104,13 +106,18 @@ export class Context {
     this.types = effects.keyspace.types
   }
 
+  /** The longest string that the command may build. */
+  get stringBytesMax(): number {
+    return this.session.isOfOtherServer ? VALUE_BYTES_MAX : this.engine.restrictions.bulkBytesMax
+  }
+
   get argc(): number {
     return this.request.argc
   }
 
   /** Keys and fields that expire at this time or before are gone for the command. Unix ms. */
   get expiredAt(): number {
-    return this.session.keepsExpired ? Number.NEGATIVE_INFINITY : this.now
+    return this.session.isOfOtherServer ? Number.NEGATIVE_INFINITY : this.now
   }
 
   /** The one that the session has selected; null on the cluster port. */
@@ -161,7 +168,7 @@ export class Context {
     const node = this.keyspace.find(this.bucket, hash, request.buf, from, length)
     if (node === 0) return 0
     const memory = this.keyspace.memory
-    if (expireAt(memory, node) <= this.now && !this.session.keepsExpired) {
+    if (expireAt(memory, node) <= this.now && !this.session.isOfOtherServer) {
       this.effects.expire(this.bucket, node)
       return 0
     }

@@ -7,7 +7,7 @@ const BY_REASON: readonly (readonly [lacks: string, names: string])[] = [
   ],
   ['idempotent producers of streams', 'xcfgset xidmprecord'],
   ['way to give a pending entry back beside XCLAIM', 'xnack'],
-  ["replication in Redis' way", 'failover psync replconf replicaof slaveof sync'],
+  ["replication in Redis' way", 'failover replicaof slaveof'],
 ]
 
 const LACKS: ReadonlyMap<string, string> = new Map(

@@ -5,6 +5,7 @@
 import {endSlice, spend, spendBytes} from '../../lua/runtime/budget.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {denial, lackOf, userOf} from '../acl/guard.ts'
+import {disabledError} from '../acl/restrictions.ts'
 import {bucketOfKeys, namesReceipt} from '../admission.ts'
 import {levelRefusal, writeRefusal} from '../cluster/route.ts'
 import {
@@ -173,6 +174,7 @@ export class Calls implements CallServer {
 
   #refusal(command: Command): string | null {
     const {bits} = command
+    if (command.isDisabled) return disabledError(command)
     if (!command.acceptsArity(this.context.request.argc) || command.run === null)
       return 'ERR Wrong number of args calling Redis command from script'
     if ((bits & IS_NO_SCRIPT) !== 0 && !this.#isAllowedAllTheSame(command))

@@ -28,6 +28,8 @@ export interface ExportOptions {
   readonly fieldExpiry?: rdb.Dialect | 'drop' | undefined
   /** All keys keep their stored names, in database 0. */
   readonly isOfCluster: boolean
+  /** Only the keys of these. */
+  readonly buckets?: ReadonlySet<number> | undefined
   /** What has expired at this time is left out. Unix ms. */
   readonly now: number
   readonly signal?: AbortSignal | undefined
@@ -47,6 +49,9 @@ export interface Exported {
   /** As the file begins: REDIS0010. */
   readonly format: string
 }
+
+/** The export needs the option `fieldExpiry`. */
+export class HasFieldExpiry extends KvError {}
 
 /** Errors: E_REDIS_FILE if there is something at the path. */
 export async function requireNoFile(path: string): Promise<void> {
@@ -71,6 +76,29 @@ export async function exportRdb(content: Rebuilt, options: ExportOptions): Promi
     if (error instanceof KvError || !(error instanceof Error && 'errno' in error)) throw error
     if (errnoCode(error) === 'EEXIST') throw exists(path)
     throw new KvError('E_REDIS_FILE', `${path} cannot be written: ${describeErrno(error)}.`)
+  }
+}
+
+/** An RDB with these function libraries and no keys. `time`: Unix ms. */
+export function librariesRdb(libraries: readonly string[], time: number): Buffer {
+  const [out, crc] = [new RdbOutput(), new Crc64()]
+  writeHead(out, rdb.magicOf(rdb.VERSION_PORTABLE), time, libraries)
+  out.byte(rdb.OPCODE_EOF)
+  const bytes = out.take()
+  crc.add(bytes)
+  return Buffer.concat([bytes, crc.digest()])
+}
+
+function writeHead(out: RdbOutput, format: string, time: number, libraries: readonly string[]): void {
+  out.raw(Buffer.from(format))
+  const ctime = Math.floor(time / 1000)
+  for (const field of Object.entries({'redis-ver': REDIS_COMPAT_VERSION, 'kv-ver': KV_VERSION, ctime})) {
+    out.byte(rdb.OPCODE_AUX)
+    for (const text of field) out.string(Buffer.from(`${text}`))
+  }
+  for (const source of libraries) {
+    out.byte(rdb.OPCODE_FUNCTION)
+    out.string(Buffer.from(source, 'latin1'))
   }
 }
 
@@ -100,7 +128,8 @@ class Export {
   }
 
   async run(): Promise<Exported> {
-    this.#writeHead()
+    const {catalog, summary} = this.#content
+    writeHead(this.#out, this.#result.format, summary.lastTime, catalog?.libraries.map(({source}) => source) ?? [])
     const first = partitionOf(tagBucket(this.#tags[0] ?? 0))
     await this.#content.each(first, (record) => this.#first.apply(record))
     await this.#writePartition(first, this.#first)
@@ -112,24 +141,11 @@ class Export {
     return {...this.#result, bytes: this.#file.size}
   }
 
-  #writeHead(): void {
-    const out = this.#out
-    out.raw(Buffer.from(this.#result.format))
-    const ctime = Math.floor(this.#content.summary.lastTime / 1000)
-    for (const field of Object.entries({'redis-ver': REDIS_COMPAT_VERSION, 'kv-ver': KV_VERSION, ctime})) {
-      out.byte(rdb.OPCODE_AUX)
-      for (const text of field) out.string(Buffer.from(`${text}`))
-    }
-    for (const {source} of this.#content.catalog?.libraries ?? []) {
-      out.byte(rdb.OPCODE_FUNCTION)
-      out.string(Buffer.from(source, 'latin1'))
-    }
-  }
-
   async #writePartition(partition: number, store: BucketStore): Promise<void> {
     const {from, to} = bucketsOf(partition)
     const options = {expiredAt: this.#options.now, dialect: this.#dialect}
     for (let bucket = from; bucket < to; bucket++) {
+      if (this.#options.buckets?.has(bucket) === false) continue
       for (const key of store.keys(bucket)) {
         const writer = new ValueWriter(store.effects.keyspace, () => key.node, options)
         for (const steps = writer.survey(); !steps.next().done;);
@@ -183,7 +199,7 @@ class Export {
 
   #noteFieldExpiry(name: Buffer, db: number): void {
     if (this.#options.fieldExpiry === 'drop') return void this.#result.droppedExpiries++
-    throw new KvError(
+    throw new HasFieldExpiry(
       'E_UNSUPPORTED',
       `Fields of the hash ${keyInWords(name, db)} expire, and no form of that is read by both Redis and Valkey.`,
       'Add --field-expiry redis (7.4 or later) or valkey (9 or later). With --field-expiry drop all read the file, and the fields never expire.',

@@ -123,6 +123,13 @@ groups:
           summary: 'The certificate of {{ $labels.instance }} expires within 14 days.'
           description: Replace its files. The node reloads them without a restart.
 
+      - alert: KvInternalErrors
+        expr: increase(kv_faults_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'A request has failed inside {{ $labels.instance }}.'
+          description: kv events --kind fault names it, and the log of the node has the details.
+
       - alert: KvAccessDenied
         expr: sum by (job) (rate(kv_access_denied_total[5m])) > 0.1
         for: 15m

@@ -1,5 +1,6 @@
 /** Accepts client connections from the node's ports, reads them all into one buffer, and tracks the connected clients. */
 import {randomInt} from 'node:crypto'
+import {ERR_PROTECTED} from '../../core/acl/restrictions.ts'
 import {clientId} from '../../core/client-id.ts'
 import {NO_NODE} from '../../core/cluster/map/layout.ts'
 import {REDIRECT_MS, SHARED_READ_BYTES, TCP_KEEPALIVE_S} from '../../constants.ts'
@@ -12,6 +13,7 @@ import {Rate} from '../runtime/rate.ts'
 import {SocketTransport, transportOf} from './transport.ts'
 import {addressOf, certificateOf, isEncrypted} from '../tls/door.ts'
 import {certificateRefusal, identify} from '../security/client-certificate.ts'
+import {isKeptOut} from '../security/protection.ts'
 import {ClientMemory} from './client-memory.ts'
 import {ClientPorts, type Entrance} from './client-ports.ts'
 import {turnAway} from './linger.ts'
@@ -232,6 +234,11 @@ export class ClientServer implements ConnectionPool {
       this.rejected++
       this.#trouble.tooMany(this.maxClients)
       return turnAway(socket, '-ERR max number of clients reached\r\n')
+    }
+    if (path === undefined && role !== 'sentinel' && isKeptOut(this.engine, socket.remoteAddress ?? '')) {
+      this.rejected++
+      this.#trouble.refused(addressOf(socket), 'protected mode is on, and the user default has no password')
+      return turnAway(socket, `-${ERR_PROTECTED}\r\n`)
     }
     const local = path === undefined ? `${socket.localAddress ?? '?'}:${socket.localPort ?? 0}` : `${path}:0`
     const session = this.newSession(path === undefined ? addressOf(socket) : local, local, database)

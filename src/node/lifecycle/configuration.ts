@@ -13,6 +13,7 @@ import {ClientServer} from '../clients/server.ts'
 import {clockOf} from '../cluster/node-clock.ts'
 import {EngineHost, type HostParts} from '../engine-host.ts'
 import {SILENT_LOG, type NodeLog} from '../log.ts'
+import {beginProtection, requireProtected} from '../security/protection.ts'
 import {beginUsers} from '../security/startup-access.ts'
 import {PROCESS_SETTINGS} from '../settings.ts'
 import {Certificates} from '../tls/certificates.ts'
@@ -25,14 +26,15 @@ export function knownSettings(): KnownSettings {
 
 /** The engine has its first users. Errors: E_CONFIG. */
 export function applyConfiguration(engine: Engine, options: NodeOptions): void {
-  const {settings = [], origins = {}, hasFile = false, refusalIfOpen} = options.configuration ?? {}
+  const {settings = [], origins = {}, hasFile = false} = options.configuration ?? {}
   const c = clusterPortContext(engine)
+  beginProtection(engine, options)
   for (const {name, value, origin} of settings) {
     const error = applySettings(c, [[name, value]])
     if (error === null) continue
     throw new KvError('E_CONFIG', `${origin}: ${name}: ${error.replace(/^ERR (CONFIG SET failed \(.*?\) - )?/, '')}`)
   }
-  if (refusalIfOpen && engine.users.isOpen) throw new KvError('E_CONFIG', refusalIfOpen.message, refusalIfOpen.hint)
+  requireProtected(engine, options)
   const ofSettings = settings.map(({name, origin}) => [mainName(name), origin] as const)
   engine.settings.begin(new Map([...Object.entries(origins), ...ofSettings]), hasFile)
   if (options.fsync !== undefined) engine.settings.startValues.set('appendfsync', options.fsync)
@@ -46,7 +48,7 @@ export function checkOptions(options: NodeOptions): void {
   const server = new ClientServer(engine, clockOf(engine, new Set()), options, certificates, SILENT_LOG)
   // Settings use no other part of a node.
   host.connect({server, saver: null} as HostParts)
-  beginUsers(engine, options, null, SILENT_LOG)
+  beginUsers(engine, options, {facts: null, state: null}, SILENT_LOG)
   applyConfiguration(engine, options)
 }
 

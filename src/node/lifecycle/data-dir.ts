@@ -6,6 +6,7 @@
  *   raft/                         see raft-store.ts
  *   log/                          see journal-folder.ts
  *   loading.json                  see unfinished-load.ts
+ *   users-seen.json               see security/users-file-edits.ts
  *   dump.save                     what SAVE and BGSAVE write without --save-file
  *
  * Raft requires that a voter forgets nothing. A member that lost its Raft folder would vote with an empty log, and could elect a node that lacks committed
@@ -19,11 +20,19 @@ import {KvError} from '../../errors.ts'
 import {describeErrno, errnoCode, replaceFile, makeFolder} from '../../disk/durable-file.ts'
 import {FolderInUse, lockFolder, type FolderLock, type FolderLost} from '../../disk/folder-lock.ts'
 import {SILENT_LOG, type NodeLog} from '../log.ts'
+import {keptAddresses, type Facts} from '../cluster/cluster-facts.ts'
+import {readFrameFile} from '../raft-store/load.ts'
 import type {NodeId} from '../../base/brand.ts'
 
 const NODE_FILE = 'node.json'
 const LOCK = 'lock'
 const RAFT = 'raft'
+
+/** How many other members the last node in this folder knew. It takes no lock. */
+export async function othersKnownIn(path: string): Promise<number> {
+  const facts = await readFrameFile(join(path, RAFT, 'facts')).catch(() => null)
+  return keptAddresses(facts as Facts).length
+}
 
 export class DataDir {
   readonly path: string

@@ -51,7 +51,7 @@ async function readIfThere(path: string): Promise<Buffer | null> {
 }
 
 /** What the file holds; null if it is not there. It was put in place in one step, so no part of it may be missing. */
-async function readFrameFile(path: string): Promise<unknown> {
+export async function readFrameFile(path: string): Promise<unknown> {
   const bytes = await readIfThere(path)
   if (bytes === null) return null
   const read = readOnlyFrame(bytes)

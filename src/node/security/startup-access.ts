@@ -1,14 +1,18 @@
 /** The users and permissions of a starting node, until it gets them from its cluster. */
 import {RESCUE_USER} from '../../base/user-names.ts'
 import {nodeProofOf} from '../cluster/ask-node.ts'
-import {keptUsers, type Facts} from '../cluster/cluster-facts.ts'
+import {hasLeft, keptUsers, type Stored} from '../cluster/cluster-facts.ts'
 import {savefileHeader} from '../../savefile/savefile.ts'
 import {requireUsers} from './users-file.ts'
-import {differingUsers} from '../../core/acl/users-file.ts'
+import {UsersFileEdits} from './users-file-edits.ts'
+import {differingUsers, hasAdmin} from '../../core/acl/users-file.ts'
 import {withSources} from '../../datalog/rebuild/sources.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {NodeLog} from '../log.ts'
 import type {NodeOptions} from '../options.ts'
+
+const NO_ADMIN =
+  'no user may administer this cluster, so most commands of kv are refused: add one with +@all to the users file, and restart the node'
 
 /** What is to be loaded may have some: until they are known, nobody may connect. */
 export async function bringsUsers({saveFile, load = []}: NodeOptions): Promise<boolean> {
@@ -18,20 +22,34 @@ export async function bringsUsers({saveFile, load = []}: NodeOptions): Promise<b
   return (await mayLoadUsers.catch(() => false)) || header?.hasUsers === true
 }
 
-/** Those that it knew last; a node that knows none begins with those of its file. Errors: E_USAGE. */
-export function beginUsers({users, table, host}: Engine, options: NodeOptions, facts: Facts, log: NodeLog): void {
+/** Those that it knew last, with the edits of its file; a node that knows none begins with those of the file. Errors: E_USAGE. */
+export function beginUsers(
+  engine: Engine,
+  options: NodeOptions,
+  {facts, state}: Pick<Stored, 'facts' | 'state'>,
+  log: NodeLog,
+): UsersFileEdits {
+  const {users, table, host} = engine
   users.nodePassword = options.password ?? ''
   users.nodeProof = nodeProofOf(options)
+  users.trustsCertificates = options.secret === undefined
   const ofFile = host.usersFile ? requireUsers(host.usersFile, table, options.configuration) : []
   const kept = keptUsers(facts)
   users.follow(kept.length > 0 ? kept : ofFile, null)
-  if (options.rescuePassword === undefined) return
-  users.allowRescue(options.rescuePassword)
+  const edits = new UsersFileEdits(engine, options.dataDir, log)
+  if (host.usersFile) edits.begin(ofFile, kept.length === 0 && state !== null && !hasLeft(facts))
+  if (options.rescuePassword !== undefined) allowRescue(engine, options.rescuePassword, log)
+  else if (!hasAdmin(users.stored, table)) log.warn({}, NO_ADMIN)
+  return edits
+}
+
+function allowRescue({users}: Engine, password: string, log: NodeLog): void {
+  users.allowRescue(password)
   const next = `fix the users with kv user set --user ${RESCUE_USER}, then start without --rescue-password-file`
   log.warn({}, `${RESCUE_USER} may do everything on this node: ${next}`)
 }
 
-/** Redis reads its aclfile at every start, so an operator who edits the file and restarts expects the change to count. */
+/** The cluster's users were changed in another way than by an edit of this file. */
 export function warnOfUsersFile({users, table, host: {usersFile}}: Engine, log: NodeLog): void {
   const names = usersFile ? differingUsers(usersFile, users, table) : []
   if (names.length === 0) return

@@ -73,6 +73,6 @@ export function requireUsers(
     const {origin} = configuration!.users[Number(line) - 1]!
     throw new KvError('E_CONFIG', `${origin}: ${problem}.`, 'A line is: user NAME on >PASSWORD ~* &* +@all.')
   }
-  const hint = 'A line is: user NAME on >PASSWORD ~* &* +@all. An empty file will do.'
+  const hint = 'A line is: user NAME on >PASSWORD ~* &* +@all.'
   throw new KvError('E_USAGE', `--acl-file ${file.path}: ${Buffer.from(users, 'latin1').toString()}.`, hint)
 }

@@ -133,6 +133,7 @@ export const WITHOUT_CASE: Readonly<Record<string, string>> = {
   'Other benchmarks measure it: table, backup, keys, log and cluster':
     'cluster|keystats save bgsave bgrewriteaof shutdown datalog kvbackup kvload kvfollow kvapply requestmove dumpbucket',
   'Only kv restore sends it, in requests of a bounded size; DIGEST is a job': 'kvrestore kvfill',
+  'Another process makes the RDB': 'sync psync replconf',
   'It is DUMP or RESTORE, which have cases': 'migrate restore-asking',
   'Only nodes send it, as a part of MOVE and COPY': 'dbtake',
   'It only starts the background defragmentation': 'memory|purge',

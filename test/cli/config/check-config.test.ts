@@ -165,8 +165,12 @@ describe("Redis' directives", () => {
 
 describe('less protection than the file intends', () => {
   test.each([
-    ['rename-command FLUSHALL ""', 'line 1: rename-command: kv cannot rename or remove commands'],
-    ['enable-debug-command local', 'no switch for DEBUG'],
+    ['rename-command FLUSHALL other', 'line 1: rename-command: kv can remove a command, but not rename it'],
+    ['rename-command CONFIG ""', 'kv itself needs CONFIG'],
+    [
+      `${TLS}port 0\ntls-port 1\nbind 127.0.0.1 *\nannounce 127.0.0.1\nrequirepass x\njoin a:1\nbootstrap-expect 1`,
+      'does not protect the peer port',
+    ],
     ['slaveof 10.0.0.1 6379', 'an empty master that accepts writes'],
     ['port 26379\nSENTINEL monitor m 10.0.0.1 6379 2', 'line 2: sentinel: this file is for Redis Sentinel'],
     ['bind 0.0.0.0', 'line 1: other machines could use the node without a password'],
@@ -191,13 +195,28 @@ describe('less protection than the file intends', () => {
     'bind *\nrequirepass x\njoin a:1\nsecret-file @/secret',
     'bind *\nuser default off\nuser admin on >x ~* +@all',
     'port 0\nunixsocket @/s\nrequirepass x',
+    'rename-command FLUSHALL ""\nenable-debug-command local',
+    'user default off\nuser app on >x ~* +@all -@dangerous',
     `${TLS}port 0\ntls-port 1\ntls-replication yes\ntls-protocols "TLSv1.2 TLSv1.3"`,
   ])('%j is safe', async (text) => {
     expect((await check(text, {files: {secret: 's'}})).error).toBeUndefined()
   })
 
-  test('a single node with a password shuts its peer port, and says so', async () => {
-    expect((await check('bind *\nrequirepass x')).notes).toEqual([expect.stringContaining('no other node can join')])
+  test.each(['', `${TLS}port 0\ntls-port 1\nannounce 127.0.0.1`])(
+    'a single node with a password shuts its peer port: %#',
+    async (more) => {
+      const {notes} = await check(`bind *\nrequirepass x\ndir @\n${more}`)
+      expect(notes).toEqual([expect.stringContaining('no other node can join')])
+    },
+  )
+
+  test('a file without dir keeps its data, and the fence of a cutover is ignored', async () => {
+    const {notes, given} = await check('bind 127.0.0.1\nmin-replicas-to-write 1000')
+    expect(notes).toEqual([
+      expect.stringContaining('the fence'),
+      expect.stringContaining(`${process.cwd()}/kv-data-6379`),
+    ])
+    expect(given).not.toHaveProperty('min-replicas')
   })
 
   test.each([
@@ -234,8 +253,8 @@ describe('variables', () => {
   test('the variables that Kubernetes sets for services are ignored, and a misspelled one is pointed out', async () => {
     const link = 'tcp://10.0.0.1:7379'
     const env = {KV_PORT: link, KV_SENTINEL_PORT: link, KV_SERVICE_PORT: '1', KV_CERT: 'c', KV_DATADIR: 'd'}
-    const {given, notes} = await check('bind 127.0.0.1', {env})
-    expect(given).toEqual({...USUAL, host: '127.0.0.1'})
+    const {given, notes} = await check('bind 127.0.0.1\nfsync no', {env})
+    expect(given).toEqual({...USUAL, host: '127.0.0.1', fsync: 'no'})
     expect(notes).toEqual(['KV_DATADIR has no effect. Did you mean KV_DATA_DIR?'])
   })
 

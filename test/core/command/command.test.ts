@@ -244,8 +244,8 @@ describe('COMMAND GETKEYS', () => {
 describe('a command that Redis has and kv has not', () => {
   it("is told from a typing error, behind Redis' own words", () => {
     const one = client()
-    expect(one.call('PSYNC', 'k', 'v')).toBe(
-      "-ERR unknown command 'PSYNC', with args beginning with: 'k' 'v' " +
+    expect(one.call('REPLICAOF', 'k', 'v')).toBe(
+      "-ERR unknown command 'REPLICAOF', with args beginning with: 'k' 'v' " +
         "- Redis has it, but kv has no replication in Redis' way; COMMAND LIST names what there is",
     )
     expect(one.call('LOLWUTT', 'k')).toBe("-ERR unknown command 'LOLWUTT', with args beginning with: 'k' ")

@@ -128,7 +128,7 @@ describe('CONFIG', () => {
     const others = [
       ...[
         ['save', '60 1', 'BGSAVE'],
-        ['protected-mode', 'yes', 'requirepass'],
+        ['enable-module-command', 'yes', 'no modules'],
       ],
       ...[
         ['repl-backlog-size', '1mb', 'replication'],

@@ -7,6 +7,7 @@ import {mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync} f
 import {join} from 'node:path'
 import {expect, onTestFinished, test} from 'vitest'
 import {passwordHash} from '../../../src/base/password-hash.ts'
+import {readSeenUsers} from '../../../src/node/security/users-file-edits.ts'
 import {joinCluster} from '../../../src/cli/cluster/join.ts'
 import {SILENT_LOG} from '../../../src/node/log.ts'
 import {Authority} from '../../support/certificates.ts'
@@ -17,7 +18,7 @@ import {waitFor} from '../../support/wait.ts'
 import {connectTo, liveNode, nodeChild, pipeline, refusalOf} from '../live-node.ts'
 import {checkCluster} from '../../../src/cli/check/cluster-health.ts'
 import {withCluster} from '../../../src/cli/connection/cluster-link.ts'
-import type {NodeOptions} from '../../../src/node/options.ts'
+import type {NodeOptions, RunningNode} from '../../../src/node/options.ts'
 import type {RawConnection} from '../../support/raw-connection.ts'
 
 const OK = '+OK\r\n'
@@ -72,30 +73,43 @@ test('a change holds on all nodes when it is answered, also for what a node pass
 })
 
 test(
-  'an --acl-file that was edited between two starts gives a warning and a problem, until ACL LOAD',
+  'an edit of the --acl-file counts at the next start, unless the cluster has changed that user since',
   {tags: ['ci']},
   async () => {
-    const admin = 'user default on nopass ~* &* +@all\n'
+    const file = (...users: string[]): string =>
+      ['default on nopass', ...users].map((user) => `user ${user} ~* &* +@all\n`).join('')
     const options = {
-      aclFile: aclFile(`${admin}user former on >two ~* +@all\n`),
+      aclFile: aclFile(file('gone on >a', 'edited on >a', 'set on >a')),
       dataDir: tempDir('users').path,
       replicas: 0,
     }
-    const warnings: string[] = []
-    const log = {...SILENT_LOG, warn: (facts: object, text: string) => void warnings.push(JSON.stringify(facts) + text)}
-    await (await liveNode(options, log)).stop('the file is edited')
-    expect(warnings).toEqual([])
-    writeFileSync(options.aclFile, admin)
-    const node = await liveNode(options, log)
-    expect(warnings).toEqual([expect.stringMatching(/"former".*--acl-file differs/)])
+    const first = await liveNode(options)
+    await waitFor('the file is noted', () => readSeenUsers(options.dataDir))
+    writeFileSync(options.aclFile, file('edited on >b', 'set on >b'))
+    await say(await connectTo(first), 'ACL SETUSER set resetpass >c', 'ACL SETUSER own on >c')
+    await first.stop('the file is edited')
+    const node = await liveNode(options)
+    const logins = ['gone a', 'edited a', 'edited b', 'set b', 'set c', 'own c'].map((login) => `AUTH ${login}`)
+    const accepted = async (one: RunningNode): Promise<boolean[]> =>
+      (await say(await connectTo(one), ...logins)).map((reply) => reply === OK)
+    const expected = [false, false, true, false, true, true]
+    expect(await accepted(node)).toEqual(expected)
+    await waitFor('the cluster has agreed', () => !readSeenUsers(options.dataDir)!.has('gone'))
+    expect(await accepted(await liveNode({join: [node.address]}))).toEqual(expected)
     const flags = {node: `127.0.0.1:${node.address.port}`}
     const kinds = async (): Promise<string[]> =>
       (await withCluster(flags, (link) => checkCluster(link, flags))).problems.map(({kind}) => kind)
-    expect(await kinds()).toEqual(['acl-file'])
+    expect(await kinds()).toContain('acl-file')
     expect(await say(await connectTo(node), 'ACL LOAD')).toEqual([OK])
-    expect(await kinds()).toEqual([])
+    expect(await kinds()).not.toContain('acl-file')
   },
 )
+
+test('version 1 of users-seen.json is read', () => {
+  const {path} = tempDir('users')
+  writeFileSync(`${path}/users-seen.json`, '{"version":1,"users":[["app","00ff"]]}')
+  expect(readSeenUsers(path)).toEqual(new Map([['app', '00ff']]))
+})
 
 test('changes that two nodes make at the same time are all kept', async () => {
   const first = await liveNode()

@@ -2,7 +2,7 @@
  * Redis parameters that cannot be changed in kv. Those with a value describe what kv does, and accept only that value, because test suites, frameworks and
  * scripts set them. Those without a value concern features that kv lacks. Each gives a reason, because a user who sets one expects an effect.
  */
-import {BULK_BYTES_MAX, LEASE_MS, REQUEST_BYTES_MAX} from '../../../constants.ts'
+import {LEASE_MS} from '../../../constants.ts'
 import {SAMPLES} from '../../reclaim/candidates.ts'
 import {parseBytes} from './setting-value.ts'
 
@@ -38,10 +38,6 @@ const WITH_VALUES: readonly (readonly [why: string, values: Values])[] = [
       ...{'cluster-slave-no-failover': 'no', 'cluster-preferred-endpoint-type': 'ip'},
     },
   ],
-  [
-    'it is a limit of the protocol',
-    {'proto-max-bulk-len': BULK_BYTES_MAX, 'client-query-buffer-limit': REQUEST_BYTES_MAX},
-  ],
   ['victims are chosen among so many keys', {'maxmemory-samples': SAMPLES}],
   [
     'memory is always freed in steps between requests',
@@ -61,12 +57,7 @@ const WITH_VALUES: readonly (readonly [why: string, values: Values])[] = [
     'a client that sent READONLY is answered by the replica',
     {'replica-serve-stale-data': 'yes', 'slave-serve-stale-data': 'yes'},
   ],
-  [
-    'who may connect is decided by the address (kv node start --host) and the users (ACL, CONFIG SET requirepass)',
-    {'protected-mode': 'no'},
-  ],
   ['nodes know each other by their secret (kv node start --secret-file)', {masterauth: '', masteruser: ''}],
-  ['DEBUG has only harmless subcommands', {'enable-debug-command': 'yes'}],
   ['there are no modules', {'enable-module-command': 'no'}],
   ['sharded channels of a bucket are served while the bucket is', {'cluster-allow-pubsubshard-when-down': 'no'}],
   ['there are no settings that only some may change', {'enable-protected-configs': 'no'}],

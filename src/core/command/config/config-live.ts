@@ -3,6 +3,7 @@ import {LFU_SETTINGS} from '../../reclaim/lfu-settings.ts'
 import {MAX_MEMORY_POLICIES} from '../../reclaim/policy.ts'
 import {APPEND_FSYNC, APPEND_ONLY} from './config-durability.ts'
 import {IDLE} from './config-idle.ts'
+import {RESTRICTION_SETTINGS} from './config-restrictions.ts'
 import {formatEvents, parseEvents} from '../../changes/events.ts'
 import {setBytes, setBoolean, setInteger, setPercentiles} from './setting-value.ts'
 import {HYPERLOGLOG_SETTINGS} from '../../types/hyperloglog/hyperloglog-settings.ts'
@@ -111,6 +112,7 @@ export const LIVE: ReadonlyMap<string, LiveSetting> = new Map<string, LiveSettin
   ...SCRIPT_SETTINGS,
   ...HYPERLOGLOG_SETTINGS,
   ...IDLE,
+  ...RESTRICTION_SETTINGS,
   [
     'max-away-seconds',
     {

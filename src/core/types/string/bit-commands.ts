@@ -1,5 +1,4 @@
 /** Bitmap commands: SETBIT GETBIT BITCOUNT BITPOS BITOP. BITFIELD is in bit-field.ts. */
-import {VALUE_BYTES_MAX} from '../../../constants.ts'
 import {isKeyTooLong} from '../../command/access.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX, ERR_WRONG_TYPE} from '../../command/context.ts'
 import {withHandlers} from '../../command/handlers.ts'
@@ -17,7 +16,7 @@ import type {BitRange} from './jobs-bits.ts'
 /** Argument `i` as the place of a bit; NaN (and the error is written) if a string has none there. */
 function bitOffset(c: Context, i: number): number {
   const offset = c.integer(i)
-  if (offset >= 0 && offset < VALUE_BYTES_MAX * 8) return offset
+  if (offset >= 0 && offset < c.stringBytesMax * 8) return offset
   c.fail(ERR_OFFSET)
   return Number.NaN
 }

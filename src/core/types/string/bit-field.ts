@@ -41,7 +41,7 @@ function run(c: Context, isReadOnly: boolean): void {
   if (written.length === 0) return readAll(c, operations)
   if (isReadOnly) return c.fail('ERR BITFIELD_RO only supports the GET subcommand')
   const bytes = written.reduce((most, {offset, bits}) => Math.max(most, Math.ceil((offset + bits) / 8)), 0)
-  if (bytes > VALUE_BYTES_MAX) return c.fail(ERR_OFFSET)
+  if (bytes > c.stringBytesMax) return c.fail(ERR_OFFSET)
   if (!isKeyTooLong(c, 1)) writeAll(c, operations, bytes)
 }
 

@@ -1,5 +1,4 @@
 /** Strings: reading and changing parts of a value, and values that are numbers. */
-import {VALUE_BYTES_MAX} from '../../../constants.ts'
 import {NO_EXPIRY, expireAt, pageBytes, valueLength, valueOffset} from '../../keyspace/node.ts'
 import {ERR_NOT_FLOAT, ERR_NOT_INTEGER, ERR_SYNTAX, ERR_TOO_LONG, ERR_WRONG_TYPE} from '../../command/context.ts'
 import {INT64_MAX, INT64_MIN, parseInt64, parseSafeInteger, writeInteger} from '../../../base/numbers.ts'
@@ -33,7 +32,7 @@ export function append(c: Context): void {
   const memory = c.keyspace.memory
   const before = valueLength(memory, node)
   const total = before + len[2]!
-  if (total > VALUE_BYTES_MAX) return c.fail(ERR_TOO_LONG)
+  if (total > c.stringBytesMax) return c.fail(ERR_TOO_LONG)
   const patches = [patchOf(before, buf, off[2], len[2])]
   editString(c, node, {length: total, patches}, 'append', (out) => out.integer(total))
 }
@@ -49,7 +48,7 @@ export function setrange(c: Context): void {
   const memory = c.keyspace.memory
   const before = node === 0 ? 0 : valueLength(memory, node)
   if (len[3] === 0) return c.out.integer(before)
-  if (offset + len[3]! > VALUE_BYTES_MAX) return c.fail(ERR_TOO_LONG)
+  if (offset + len[3]! > c.stringBytesMax) return c.fail(ERR_TOO_LONG)
   const total = Math.max(before, offset + len[3]!)
   const patches = [patchOf(offset, buf, off[3], len[3])]
   editString(c, node, {length: total, patches}, 'setrange', (out) => out.integer(total))
@@ -175,7 +174,7 @@ export function lcs(c: Context): void {
   if (isIndex && isLength) return c.fail('ERR If you want both the length and indexes, please just use IDX.')
   const left = stringBytes(c.keyspace.memory, a)
   const right = stringBytes(c.keyspace.memory, b)
-  if ((left.length + 1) * (right.length + 1) * 4 > VALUE_BYTES_MAX) {
+  if ((left.length + 1) * (right.length + 1) * 4 > c.stringBytesMax) {
     return c.fail('ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len')
   }
   // Values may move between two steps.

@@ -87,7 +87,7 @@ function isLimitRight(c: Context, trim: Trim, isAdd: boolean, hasLimit: boolean)
       ? 'ERR syntax error, LIMIT cannot be used without specifying a trimming strategy'
       : !isAdd && trim.by === 'none'
         ? 'ERR syntax error, XTRIM must be called with MAXLEN or MINID'
-        : hasLimit && !trim.isAbout && !c.session.keepsExpired
+        : hasLimit && !trim.isAbout && !c.session.isOfOtherServer
           ? 'ERR syntax error, LIMIT cannot be used without the special ~ option'
           : null
   if (error !== null) {

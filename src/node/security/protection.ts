@@ -1,0 +1,43 @@
+/**
+ * Keeps a node at least as protected as Redis would be with the same configuration file. It decides from the users that are in force, so a node calls it
+ * when it has the users that it remembers, and again when it has those of its cluster or of what it has loaded. Later, protected mode takes over.
+ */
+import {KvError} from '../../errors.ts'
+import {isLoopback} from '../cluster/find-peers.ts'
+import {isExposed} from './exposure.ts'
+import type {Engine} from '../../core/engine.ts'
+import type {NodeOptions} from '../options.ts'
+
+export function beginProtection({restrictions}: Engine, {configuration}: NodeOptions): void {
+  restrictions.isProtectedMode = configuration?.protection?.protectedMode !== undefined
+  restrictions.disableForGood(configuration?.protection?.disabledCommands ?? [])
+}
+
+/** Errors: E_CONFIG. */
+export function requireProtected({users}: Engine, options: NodeOptions): void {
+  if (!users.isOpen) return
+  const {password, closedTcp, protectedMode} = options.configuration?.protection ?? {}
+  const refuse = (origin: string | undefined, text: string, hint: string): void => {
+    if (origin !== undefined) throw new KvError('E_CONFIG', `${origin}: ${text}.`, hint)
+  }
+  refuse(
+    password,
+    'requirepass has no effect, because the user default has the rule nopass',
+    'Give that user a password instead of nopass, or remove requirepass.',
+  )
+  refuse(
+    closedTcp,
+    'the file turns TCP off, but a node always has a cluster port, which anybody on this machine could use',
+    'Add requirepass or password-file.',
+  )
+  refuse(
+    isExposed(options) ? protectedMode : undefined,
+    'other machines could use the node without a password, which protected mode forbids',
+    'Add requirepass or password-file, or write: protected-mode no',
+  )
+}
+
+/** True if protected mode keeps out a client at this IP address. */
+export function isKeptOut({restrictions, users}: Engine, host: string): boolean {
+  return restrictions.isProtectedMode && users.isOpen && !isLoopback(host)
+}
