@@ -10,8 +10,8 @@ export class NotApplied extends RangeError {
   }
 }
 
-/** True for V8's error when the system gives it no memory for a buffer. */
+/** True for the error of V8 or Node.js when the system gives it no memory for a buffer. */
 export function isOutOfMemory(error: unknown): error is Error {
   if (error instanceof ReplyTooLargeError) return isOutOfMemory(error.cause)
-  return error instanceof RangeError && /allocation failed/i.test(error.message)
+  return error instanceof RangeError && /allocation failed|failed to allocate/i.test(error.message)
 }
