@@ -21,13 +21,22 @@ function xadd(args: Buffer[]): Buffer[] {
   return args
 }
 
-/** XNACK key group SILENT|FAIL|FATAL IDS count id... [RETRYCOUNT n] [FORCE]. SILENT lowers the count of deliveries there, and not here. */
+/** XNACK key group SILENT|FAIL|FATAL IDS count id... [RETRYCOUNT n] [FORCE]. SILENT takes one delivery back. */
 function xnack(args: Buffer[]): Buffer[] {
   const at = args.findIndex((arg, i) => i > 3 && wordOf(arg) === 'IDS')
   const end = at + 2 + Number(wordOf(args[at + 1]))
   if (at < 0 || !(end <= args.length)) return args
   const fatal = wordOf(args[3]) === 'FATAL' ? ['RETRYCOUNT', DELIVERIES_MAX] : []
-  const options = ['TIME', '0', 'JUSTID', ...fatal, ...args.slice(4, at), ...args.slice(end)]
+  const options = [
+    'TIME',
+    '0',
+    'JUSTID',
+    'KVNACK',
+    wordOf(args[3]) === 'SILENT' ? '1' : '0',
+    ...fatal,
+    ...args.slice(4, at),
+    ...args.slice(end),
+  ]
   const words = ['XCLAIM', args[1]!, args[2]!, '', '0', ...args.slice(at + 2, end), ...options]
   return words.map((word) => Buffer.from(word))
 }

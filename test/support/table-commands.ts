@@ -8,6 +8,7 @@ const TEXTS: readonly (readonly [name: RegExp, words: readonly string[]])[] = [
   [/group/, ['g']],
   [/(^|-)id|start|end|threshold/, ['1-1', '2-1', '0', '1', '-', '+', '>', '$', '*', '9-1']],
   [/min|max|stop/, ['0', '9', '-inf', '+inf', '-', '+']],
+  [/operation/, ['AND', 'OR', 'XOR', 'NOT']],
   [/encoding/, ['u8', 'i5']],
   [/./, ['a', 'b', '1']],
 ]
@@ -72,6 +73,8 @@ class Words {
     if (type === 'key') return [random.pick(this.#keys)]
     if (type === 'unix-time') return [`${FAR_S * (name.includes('milli') ? 1000 : 1) + random.below(3) - 1}`]
     if (COUNTS.test(name)) return [`${this.#count}`]
+    // Redis 8.8 answers twice to SET with GET and a malformed digest.
+    if (/digest/.test(name)) return ['0123456789abcdef']
     if (/seconds/.test(name)) return ['100000000']
     if (type === 'integer') return [random.pick(['0', '1', '1', '2', '-1', '9'])]
     if (type === 'double') return [random.pick(['0', '1', '2.5', '50'])]

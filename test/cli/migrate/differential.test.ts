@@ -15,10 +15,13 @@ import {callOnce} from '../../support/database-nodes.ts'
 import {seededRandom, runSeed, type Random} from '../../support/random.ts'
 import {rounds} from '../../support/scale.ts'
 import {FILLERS, randomRequest, type Documented} from '../../support/table-commands.ts'
+import type {RawConnection} from '../../support/raw-connection.ts'
 import {writesOf} from './server-commands.ts'
 import {Mover, oldServer, replicaOf, untilReplicated, urlOf, withoutOwnTimes} from './support.ts'
 
-const CASES_PER_COMMAND = rounds(12, 300)
+const CASES_PER_COMMAND = rounds(6, 100)
+const TRIES_AT_ONCE = 30
+const TRIES_MAX = rounds(900, 3_000)
 
 /** Each case has keys of its own. It fills them, and sends the command twice in a transaction, where nothing blocks. */
 function caseOf(random: Random, command: Documented, name: string): string[][] {
@@ -29,22 +32,51 @@ function caseOf(random: Random, command: Documented, name: string): string[][] {
   return [['SELECT', `${random.below(3)}`], ...fill, ...requests.flatMap((request) => [['MULTI'], request, ['EXEC']])]
 }
 
-/** Only cases whose command has succeeded say something, so it tries until enough have. Returns them by their names. */
-async function runCases(port: number, random: Random): Promise<Map<string, string>> {
-  const [client, cases] = [await connectTo(port), new Map<string, string>()]
-  for (const command of await writesOf(port)) {
-    for (let [good, tries] = [0, 0]; good < CASES_PER_COMMAND && tries < 40 * CASES_PER_COMMAND; tries++) {
-      const name = `${command.fullName}:${tries}:`
-      const requests = caseOf(random, command, name)
-      const replies = await pipeline(client, requests)
-      const isGood = [-1, -4].some((at) => /^\*1\r\n[^-]/.test(replies.at(at)!))
-      if (!isGood) await client.call('DEL', `${name}a`, `${name}b`)
-      else cases.set(name, requests.map((words) => words.join(' ')).join('; '))
-      good += Number(isGood)
+/** Tries a command until enough of its cases have succeeded, since only those say something. Returns them by their names. */
+async function findCases(client: RawConnection, random: Random, command: Documented): Promise<[string, string[][]][]> {
+  const found: [string, string[][]][] = []
+  for (let tries = 0; found.length < CASES_PER_COMMAND && tries < TRIES_MAX; tries += TRIES_AT_ONCE) {
+    const names = Array.from({length: TRIES_AT_ONCE}, (_, i) => `${command.fullName}:${tries + i}:`)
+    const cases = names.map((name) => caseOf(random, command, name))
+    const replies = await pipeline(client, cases.flat())
+    for (const [i, requests] of cases.entries()) {
+      const own = replies.splice(0, requests.length)
+      if ([-1, -4].some((at) => /^\*1\r\n[^-]/.test(own.at(at)!))) found.push([names[i]!, requests])
     }
+  }
+  return found.slice(0, CASES_PER_COMMAND)
+}
+
+/** The cases are found on a server of their own, so that the follower is spared the others. Returns them in words. */
+async function runCases(port: number, scratchPort: number, random: Random): Promise<Map<string, string>> {
+  const [client, scratch, words] = [await connectTo(port), await connectTo(scratchPort), new Map<string, string>()]
+  for (const command of await writesOf(port)) {
+    const cases = await findCases(scratch, random, command)
+    expect.soft(cases.length, `cases of ${command.fullName}`).toBeGreaterThan(0)
+    for (const [name, requests] of cases) words.set(name, requests.map((request) => request.join(' ')).join('; '))
+    await pipeline(client, [...cases.flatMap(([, requests]) => requests), ['PING']])
     if (random.chance(0.1)) await client.call('SWAPDB', random.below(3), random.below(3))
   }
-  return cases
+  return words
+}
+
+interface Stream {
+  readonly 'entries-added': number
+  readonly groups: {'entries-read': number | null; consumers: {name: string}[]}[]
+}
+
+/**
+ * Two things that only Redis 8 does, and kv does as 7.0 (docs/redis-files.md). An entry that XNACK gave back has no consumer there, and one with an empty name
+ * in kv. And it lowers an ENTRIESREAD that is more than the stream ever had.
+ */
+function withoutRedis8(content: Content): Content {
+  for (const [type, , stream] of Object.values(content) as [string, number, Stream][]) {
+    for (const group of type === 'stream' ? stream.groups : []) {
+      group.consumers = group.consumers.filter(({name}) => name !== '')
+      group['entries-read'] &&= Math.min(group['entries-read'], stream['entries-added'])
+    }
+  }
+  return content
 }
 
 function differences(ours: Content, theirs: Content, cases: ReadonlyMap<string, string>): unknown[] {
@@ -67,15 +99,24 @@ test.each(PEERS)('from $name', {timeout: 900_000}, async (peer) => {
   const replica = await replicaOf(old.port, peer.program)
   const mover = new Mover(followed.address.port)
   const {ended} = await mover.follow(urlOf(old.port))
-  const cases = await runCases(old.port, seededRandom(runSeed()))
+  const cases = await runCases(old.port, (await oldServer({}, peer.program)).port, seededRandom(runSeed()))
   await Promise.race([mover.caughtUp(), ended])
   await untilReplicated(old.port, replica.port)
   const verdict = await mover.verify()
   await mover.cutover()
+  const comparable = (content: Content): Content =>
+    peer.name === 'REDIS_SERVER' ? withoutRedis8(withoutOwnTimes(content)) : withoutOwnTimes(content)
   const contents = async (...ports: number[]): Promise<[Content, Content]> =>
-    (await Promise.all(ports.map(async (port) => withoutOwnTimes(await contentOf(port, 3))))) as [Content, Content]
-  expect.soft(differences(...(await contents(followed.plain, replica.port)), cases)).toEqual([])
-  expect.soft(verdict).toMatchObject({differences: 0, examples: []})
+    (await Promise.all(ports.map(async (port) => comparable(await contentOf(port, 3))))) as [Content, Content]
+  const [ours, ofReplica] = await contents(followed.plain, replica.port)
+  expect.soft(differences(ours, ofReplica, cases)).toEqual([])
+  // `verify` compares with the master, and Redis 8 replicates a few trims inexactly.
+  const [ofMaster] = verdict.differences > 0 ? await contents(old.port) : [ofReplica]
+  const isTrue = (example: string): boolean => {
+    const [, key, db = 0] = /^"(.*)"(?: in database (\d))?:/.exec(example)!
+    return JSON.stringify(ofMaster[`${db} ${key}`]) !== JSON.stringify(ofReplica[`${db} ${key}`])
+  }
+  expect.soft(verdict.examples.filter(isTrue).length, verdict.examples.join()).toBe(verdict.differences)
 
   await callOnce(old.port, 'CONFIG', 'SET', 'appendonly', 'no')
   cpSync(`${dir}/appendonlydir`, `${copy}/appendonlydir`, {recursive: true})

@@ -56,24 +56,23 @@ test('the only copy of a half-done change ends the node, and only earlier change
   expect([recorded(), exits()]).toEqual([['{a}1', '{a}2'], true])
 })
 
-test.each(['the string', 'its record'])(
-  'without memory for %s, a write gives an error and the node goes on',
-  (what) => {
-    const {t, exits, recorded} = lone()
-    const fail = (): never => {
-      throw new RangeError('Array buffer allocation failed')
-    }
-    const write = request('SET', '{a}2', 'x'.repeat(70_000))
-    const spy =
-      what === 'the string' ? vi.spyOn(t.engine.keyspace.memory, 'alloc') : vi.spyOn(Buffer, 'allocUnsafeSlow')
-    spy.mockImplementationOnce(fail)
-    t.out.clear()
-    t.engine.execute(t.client.session, write, t.out)
-    spy.mockRestore()
-    expect(t.out.buf.toString('latin1', 0, t.out.pos)).toMatch(/^-OOM/)
-    expect([t.run('EXISTS', '{a}2'), t.run('INCR', '{a}1'), recorded(), exits()]).toEqual([0, 1, ['{a}1'], false])
-  },
-)
+test.each([
+  ['the string', 'Array buffer allocation failed'],
+  ['its record', 'Failed to allocate memory'],
+])('without memory for %s, a write gives an error and the node goes on', (what, message) => {
+  const {t, exits, recorded} = lone()
+  const fail = (): never => {
+    throw new RangeError(message)
+  }
+  const write = request('SET', '{a}2', 'x'.repeat(70_000))
+  const spy = what === 'the string' ? vi.spyOn(t.engine.keyspace.memory, 'alloc') : vi.spyOn(Buffer, 'allocUnsafeSlow')
+  spy.mockImplementationOnce(fail)
+  t.out.clear()
+  t.engine.execute(t.client.session, write, t.out)
+  spy.mockRestore()
+  expect(t.out.buf.toString('latin1', 0, t.out.pos)).toMatch(/^-OOM/)
+  expect([t.run('EXISTS', '{a}2'), t.run('INCR', '{a}1'), recorded(), exits()]).toEqual([0, 1, ['{a}1'], false])
+})
 
 test('in a transaction, a command that has changed nothing fails alone', () => {
   const {t, exits} = lone()

@@ -196,7 +196,8 @@ export function xsetid(c: Context): void {
   if (c.node === 0) return c.fail(ERR_NO_SUCH_KEY)
   const {streams} = c.types
   const {head} = streams.parts
-  if (id < head.deletedId(c.node)) {
+  // Redis 7.0 allows it.
+  if (id < head.deletedId(c.node) && !c.session.isOfOtherServer) {
     return c.fail('ERR The ID specified in XSETID is smaller than current max_deleted_entry_id')
   }
   const entries = head.entries(c.node)
