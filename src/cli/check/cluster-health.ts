@@ -64,9 +64,11 @@ export async function whenWell(
     text: countText(seen[0]?.problems ?? []),
     hint: 'Check again with `kv cluster check`.',
   })
+  const beganMs = performance.now()
+  await onceUp(() => link.state(), timeoutMs)
   try {
     const checked = await untilInterrupted((signal) =>
-      untilState(link, {timeoutMs, signal, standing}, async (state) => {
+      untilState(link, {timeoutMs: timeoutMs - (performance.now() - beganMs), signal, standing}, async (state) => {
         const now = await checkState(state, link, flags)
         seen[0] = now
         if (now.problems.length === 0) return now
@@ -90,7 +92,7 @@ function countText(problems: readonly Problem[]): string {
 }
 
 /** A node that was just started does not know its cluster before its data is read: who asks for its health then is not told that nobody is there. */
-export async function onceUp<T>(ask: () => Promise<T>): Promise<T> {
+export async function onceUp<T>(ask: () => Promise<T>, readingMs = READING_MS): Promise<T> {
   const beganMs = performance.now()
   const progress = new Progress()
   try {
@@ -100,7 +102,7 @@ export async function onceUp<T>(ask: () => Promise<T>): Promise<T> {
       } catch (error) {
         if (!(error instanceof KvError) || error.code !== 'E_CONNECT') throw error
         const isReading = error instanceof StillReading
-        if (performance.now() - beganMs > (isReading ? READING_MS : START_MS)) throw error
+        if (performance.now() - beganMs > (isReading ? readingMs : Math.min(START_MS, readingMs))) throw error
         if (isReading) progress.update(() => error.message)
       }
       await sleep(START_POLL_MS)

@@ -3,10 +3,11 @@
  *
  * @module-tag release
  */
-import {expect, test} from 'vitest'
-import {onceUp} from '../../../src/cli/check/cluster-health.ts'
-import {StillReading} from '../../../src/cli/connection/cluster-link.ts'
+import {expect, onTestFinished, test} from 'vitest'
+import {onceUp, whenWell} from '../../../src/cli/check/cluster-health.ts'
+import {StillReading, withCluster} from '../../../src/cli/connection/cluster-link.ts'
 import {KvError} from '../../../src/errors.ts'
+import {startScriptedServer} from '../../client/scripted-server.ts'
 
 /** Longer than it waits for a node that does not answer at all. */
 const READS_MS = 3_500
@@ -21,4 +22,14 @@ test.each([
     return 'well'
   })
   expect(await answer.catch((thrown: unknown) => (thrown as Error).message)).toBe(outcome)
+})
+
+test('--wait asks a node that reads its data again, until its timeout', {tags: ['ci']}, async () => {
+  const server = await startScriptedServer(([name]) =>
+    name === 'CLUSTER' ? '-LOADING Redis is loading\r\n' : undefined,
+  )
+  onTestFinished(() => server.stop())
+  const flags = {node: `127.0.0.1:${server.address.port}`}
+  await expect(withCluster(flags, (link) => whenWell(link, flags, 1_000))).rejects.toThrow('still reads its data')
+  expect(server.requests.filter(([name]) => name === 'CLUSTER').length).toBeGreaterThan(1)
 })
