@@ -26,3 +26,11 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
 export function mainName(name: string): string {
   return ALIASES.get(name) ?? name.replace('ziplist', 'listpack').replace('min-slaves', 'min-replicas')
 }
+
+/** Nodes and the commands of `kv` need these, so only a user's rules can deny them. */
+const NEEDED_COMMANDS = /^(acl|auth|client|cluster|command|config|hello|info|ping|select|shutdown|kv\w+)$/
+
+/** True if the setting disabled-commands may name this command. `name`: in lower case. */
+export function mayDisable(name: string): boolean {
+  return !NEEDED_COMMANDS.test(name)
+}

@@ -1,23 +1,14 @@
 /** Finds what a login may do in kv and may not do on the old server. A migration does not begin or end with such a gain unless the operator agrees. */
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {isList, replyEntries, replyText} from '../../client/protocol/reply.ts'
-import {mayDisable} from '../../core/acl/restrictions.ts'
-import {allowsCommand} from '../../core/acl/selector.ts'
-import {UserRules} from '../../core/acl/user-rules.ts'
-import {ALL_COMMANDS} from '../../core/command/all.ts'
-import {CommandTable} from '../../core/command/command-table.ts'
+import {mayDisable} from '../../record/settings-talk.ts'
+import {commandsOf, isWithin, mayRun, rulesOf, type Rules} from '../../redis-files/permissions.ts'
 import {askMembers} from '../check/cluster-check.ts'
 import {printable, type Source} from './source.ts'
-import {ownUsers, usersOf, type SourceUser} from './users.ts'
+import {ownUsers, usersOf} from './users.ts'
 import type {Address} from '../../base/address.ts'
-import type {SelectorRules} from '../../core/acl/selector-rules.ts'
 import type {Target} from './target.ts'
 
-let made: CommandTable | undefined
-const table = (): CommandTable => (made ??= new CommandTable(ALL_COMMANDS))
-
-/** They give nothing that reading all keys does not. */
-const OF_REPLICAS = /^(p?sync|replconf)$/
 /** Until the cutover CONFIG and SHUTDOWN act only on kv, which has a copy. */
 const OF_NODES = /^(p?sync|replconf|shutdown|config(\|.*)?)$/
 
@@ -29,40 +20,12 @@ export interface Gain {
   readonly hint: string
 }
 
-/** Redis 6.0 has no rules for channels, and allows all. */
-export function rulesOf({name, rules}: SourceUser): UserRules {
-  const hasChannels = rules.some((rule) => rule === 'resetchannels' || rule.startsWith('&'))
-  return UserRules.of({name, rules: hasChannels ? rules : ['&*', ...rules]}, '')
-}
-
-/** True if `own` allows nothing that `old` does not, but for the `ignored` commands. Patterns are compared as text, so it errs towards false. */
-export function isWithin(own: UserRules, old: UserRules, ignored = OF_REPLICAS): boolean {
-  return own.selectors.every((selector) => old.selectors.some((wider) => isSelectorWithin(selector, wider, ignored)))
-}
-
-function isSelectorWithin(own: SelectorRules, old: SelectorRules, ignored: RegExp): boolean {
-  const within = <T>(mine: Iterable<T> | null, theirs: unknown, has: (one: T) => boolean): boolean =>
-    theirs === null || (mine !== null && [...mine].every(has))
-  return (
-    within(own.keys, old.keys, ([pattern, access]) => (access & ~(old.keys!.get(pattern) ?? 0)) === 0) &&
-    within(own.channels, old.channels, (pattern) => old.channels!.has(pattern)) &&
-    within(own.databases, old.databases, (index) => old.databases!.includes(index)) &&
-    (own.commands.join() === old.commands.join() ||
-      table().all.every(
-        (command) =>
-          ignored.test(command.fullName) ||
-          !allowsCommand(own, command, table()) ||
-          allowsCommand(old, command, table()),
-      ))
-  )
-}
-
 /** True if a login of the old user gets into kv's. */
-function sharesLogin(own: UserRules, old: UserRules): boolean {
+function sharesLogin(own: Rules, old: Rules): boolean {
   return own.isOn && (own.passwords === null || [...own.passwords].some((hash) => old.passwords?.has(hash)))
 }
 
-function gainOf(name: string, own: UserRules, old: UserRules): Gain | null {
+function gainOf(name: string, own: Rules, old: Rules): Gain | null {
   if (!sharesLogin(own, old)) return null
   const user = printable(name)
   if (own.passwords === null && !(old.isOn && old.passwords === null)) {
@@ -114,9 +77,7 @@ export async function ownSetting({link}: Target, name: string): Promise<string |
 
 /** The commands of kv that the old server has removed or renamed, and DEBUG unless all its clients may use that. `major`: its version. */
 export async function removedCommands(source: Source, master: Address, major: number): Promise<string[]> {
-  // kv's own commands, and those that only one of Redis and Valkey has, are younger than 7.0.
-  const isOldEnough = (since: string): boolean => Number.parseFloat(since) <= Math.min(major, 7)
-  const names = ALL_COMMANDS.filter(({since}) => isOldEnough(since)).map(({name}) => name)
+  const names = commandsOf(major)
   const described = await source.send(master, ['COMMAND', 'INFO', ...names])
   const removed = names.filter((_, i) => isList(described) && described[i] === null)
   const hasDebug = major < 7 || (await source.setting(master, 'enable-debug-command')) === 'yes'
@@ -140,15 +101,7 @@ export async function commandGains(
     const isShared = same === undefined || user.name === DEFAULT_USER || sharesLogin(rulesOf(same), rulesOf(user))
     return isShared && rulesOf(same ?? user).isOn ? [rulesOf(same ?? user)] : []
   })
-  const isAllowed = (name: string): boolean =>
-    users.some(({selectors}) =>
-      selectors.some((one) =>
-        table()
-          .byName.get(name)!
-          .family.some((command) => allowsCommand(one, command, table())),
-      ),
-    )
-  const gained = left.filter(isAllowed)
+  const gained = left.filter((name) => users.some((user) => mayRun(user, name)))
   if (gained.length === 0) return []
   const text = `The old server has removed or renamed ${gained.join(', ').toUpperCase()}, and kv has not.`
   const isLater = gained.every((name) => OF_NODES.test(name) || name === 'debug')

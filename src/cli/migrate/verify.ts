@@ -24,7 +24,7 @@ import {ofFolder} from './folder.ts'
 import {ReplicaLink} from './follower/replica-link.ts'
 import {Lane, MarkLost, NO_TAG, impatientLanes, type Lanes} from './lanes.ts'
 import {newId, type Target} from './target.ts'
-import {ValueDigest, type Digest} from './value-digest.ts'
+import {ValueDigest, type Digest} from '../../redis-files/value-digest.ts'
 import type {FileSink, KeyHead} from '../../rdb/read-file.ts'
 import type {Shard, Source} from './source.ts'
 

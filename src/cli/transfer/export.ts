@@ -44,7 +44,7 @@ export async function exportFile(source: string, options: SourceOptions): Promis
     }
     const write = (fieldExpiry: ExportOptions['fieldExpiry']): Promise<Exported> =>
       exportRdb(rebuilt, {...options, fieldExpiry, now: Date.now()})
-    const orRedis = (error: unknown): Promise<Exported> =>
+    const orRedis = (error: Error): Promise<Exported> =>
       error instanceof HasFieldExpiry ? write('redis') : Promise.reject(error)
     const exported = await (fieldExpiry === 'as-needed' ? write(undefined).catch(orRedis) : write(fieldExpiry))
     return {...exported, asOf: Math.min(until ?? Infinity, lastTime)}

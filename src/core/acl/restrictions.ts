@@ -4,16 +4,8 @@ import type {RequestLimits} from '../../resp/request-decoder.ts'
 import type {CommandTable} from '../command/command-table.ts'
 import type {Command} from '../command/command.ts'
 
-/** Nodes and the commands of `kv` need these, so only a user's rules can deny them. */
-const NEEDED = /^(acl|auth|client|cluster|command|config|hello|info|ping|select|shutdown|kv\w+)$/
-
 export const ERR_PROTECTED =
   'DENIED kv is running in protected mode because protected mode is enabled and no password is set for the default user. In this mode connections are only accepted from the loopback interface. Give that user a password, or send CONFIG SET protected-mode no from this machine.'
-
-/** `name`: in lower case. */
-export function mayDisable(name: string): boolean {
-  return !NEEDED.test(name)
-}
 
 export function disabledError({fullName}: Command): string {
   const [name] = fullName.split('|')
