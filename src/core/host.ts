@@ -2,7 +2,7 @@
  * The engine's only interface to the outside. `src/node` implements it with sockets and disks, the simulator with simulated ones. The engine calls these
  * functions during `execute`, `work` and `tick`, so none of them may call back into it.
  */
-import type {RdbWish} from '../record/rdb-order.ts'
+import type {RdbWish} from '../rdb/order.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
 import type {ScriptThreads} from './script/thread-talk.ts'
 import type {Session} from './session.ts'

@@ -15,7 +15,7 @@ import {ClusterLink} from '../connection/cluster-link.ts'
 import {formatBytes} from '../input/units.ts'
 import {exportCluster} from './export.ts'
 import {withTempFolder} from './temp-folder.ts'
-import type {RdbOrder} from '../../record/rdb-order.ts'
+import type {RdbOrder} from '../../rdb/order.ts'
 import type {ClusterState} from '../cluster/cluster-state.ts'
 
 const NICE = 10

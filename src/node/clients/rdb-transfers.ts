@@ -5,7 +5,7 @@
 import {spawn} from 'node:child_process'
 import {once} from 'node:events'
 import {setTimeout as sleep} from 'node:timers/promises'
-import type {RdbOrder} from '../../record/rdb-order.ts'
+import type {RdbOrder} from '../../rdb/order.ts'
 import type {NodeLog} from '../log.ts'
 import type {Connection} from './connection.ts'
 
