@@ -7,6 +7,7 @@ import type {ReplyWriter} from '../resp/reply-writer.ts'
 import type {Session} from '../core/session.ts'
 import {EXIT} from '../errors.ts'
 import {logFault} from './fault-log.ts'
+import {memoryUse} from './runtime/memory-use.ts'
 import {isExposed} from './security/exposure.ts'
 import {SaveTimes} from './savefile/save-times.ts'
 import {Threads} from '../threads/threads.ts'
@@ -182,7 +183,7 @@ export class EngineHost implements Host {
       ...wish,
       node: this.address,
       tls: server.certificates?.current,
-      nodeBytes: process.memoryUsage.rss(),
+      nodeBytes: memoryUse().rss,
     })
     void this.#rdbTransfers.send(connection, order).then(done)
   }
@@ -231,7 +232,7 @@ export class EngineHost implements Host {
   facts(): HostFacts {
     const {server, ticker, saver, dumper, journal} = this.#live
     const {certificates} = server
-    const memory = process.memoryUsage()
+    const memory = memoryUse()
     const cpu = process.cpuUsage()
     const threadCpu = threadCpuUsage()
     return {

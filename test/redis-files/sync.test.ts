@@ -64,6 +64,19 @@ test('a client that stops reading costs little memory, and one that leaves leave
   await waitFor('the files are gone', () => !readdirSync(temp).some((name) => name.startsWith('kv-')))
 })
 
+test('a node that has no descriptor to read its memory use with still answers INFO and SYNC', async () => {
+  const {plain} = await nodeWithDatabases(OPTIONS)
+  const fail = (): never => {
+    throw new Error('EMFILE: too many open files, uv_resident_set_memory')
+  }
+  vi.spyOn(process.memoryUsage, 'rss').mockImplementation(fail)
+  vi.spyOn(process, 'memoryUsage').mockImplementation(fail)
+  onTestFinished(() => void vi.restoreAllMocks())
+  expect.soft(await callOnce(plain, 'INFO', 'memory')).toMatch(/used_memory_rss:[1-9]/)
+  const fetched = await run('redis-cli', ['-p', `${plain}`, '--rdb', newPath('all.rdb')], {timeoutMs: 20_000})
+  expect(fetched).toMatchObject({exit: 0})
+})
+
 test.each(PEERS)('$name keeps its data when it is told REPLICAOF', async ({program}) => {
   const [{plain}, {port}] = await Promise.all([nodeWithDatabases(OPTIONS), oldServer({}, program)])
   await runAll(port, lines('SET own 1', `REPLICAOF 127.0.0.1 ${plain}`))

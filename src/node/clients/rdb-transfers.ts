@@ -41,7 +41,7 @@ export class RdbTransfers {
     const timer = setInterval(() => transfer.hasBegun || connection.relayPieces([NEWLINE]), LOOK_MS)
     this.#count++
     this.#last = this.#last.then(async () => {
-      const problem = await this.#run(connection, order(), transfer).catch((error: Error) => error.message)
+      const problem = await this.#run(connection, order, transfer).catch((error: Error) => error.message)
       if (problem === null) return connection.end()
       this.#log.warn({client: connection.session.address, problem}, 'a client did not get the RDB that it asked for')
       if (transfer.hasBegun) connection.destroy()
@@ -53,9 +53,10 @@ export class RdbTransfers {
   }
 
   /** Returns what went wrong, or null. */
-  async #run(connection: Connection, order: RdbOrder, transfer: {hasBegun: boolean}): Promise<string | null> {
+  async #run(connection: Connection, order: () => RdbOrder, transfer: {hasBegun: boolean}): Promise<string | null> {
     const isGone = (): boolean => connection.isEnding || connection.transport.isDestroyed
     if (isGone()) return 'the client has left'
+    const line = `${JSON.stringify(order())}\n`
     const child = spawn(process.execPath, [this.#program!], {stdio: 'pipe'})
     await once(child, 'spawn')
     const closed = new Promise<number | string | null>((end) =>
@@ -64,7 +65,7 @@ export class RdbTransfers {
     let said = ''
     child.stderr.on('data', (bytes: Buffer) => (said = (said + bytes.toString()).slice(-1_000)))
     // When its input ends, it removes its files and exits. That also happens if the node dies.
-    child.stdin.on('error', () => undefined).write(`${JSON.stringify(order)}\n`)
+    child.stdin.on('error', () => undefined).write(line)
     const timer = setInterval(() => isGone() && child.stdin.end(), LOOK_MS)
     try {
       for await (const bytes of child.stdout as AsyncIterable<Buffer>) {

@@ -1,0 +1,13 @@
+/** How much memory this process takes. */
+
+let last = process.memoryUsage()
+
+/** On Linux the reading needs a file descriptor. Without a free one, this returns the last reading. */
+export function memoryUse(): NodeJS.MemoryUsage {
+  try {
+    last = process.memoryUsage()
+  } catch {
+    // A figure that is a little old must not fail a request.
+  }
+  return last
+}
