@@ -43,7 +43,7 @@ export default class MigrateStart extends BaseCommand {
       description: 'Start although a login may do more in kv than on the old server, such as one without a password.',
     }),
     scan: Flags.boolean({description: 'Copy once by SCAN and DUMP, and take over. All writes must have stopped.'}),
-    yes: Flags.boolean({char: 'y', description: 'Do not ask before copying by SCAN, if PSYNC is forbidden.'}),
+    yes: Flags.boolean({char: 'y', description: 'Do not ask before copying by SCAN.'}),
     ...sourceFlags,
   }
 

@@ -7,6 +7,7 @@ import {askMembers} from '../check/cluster-check.ts'
 import {printable, type Source} from './source.ts'
 import {ownUsers, usersOf} from './users.ts'
 import type {Address} from '../../base/address.ts'
+import type {StoredUser} from '../../record/catalog.ts'
 import type {Target} from './target.ts'
 
 /** Until the cutover CONFIG and SHUTDOWN act only on kv, which has a copy. */
@@ -18,6 +19,24 @@ export interface Gain {
   readonly text: string
   /** What the operator can do about it. */
   readonly hint: string
+}
+
+interface Sides {
+  readonly target: Target
+  readonly source: Source
+  readonly master: Address
+}
+
+interface SidesWithUsers extends Sides {
+  readonly own: readonly StoredUser[]
+  /** Null: the old server does not list them. */
+  readonly old: readonly StoredUser[] | null
+}
+
+/** `removed`: of `removedCommands`. `willDisable`: those that kv can disable do not count. */
+export async function findGains(sides: Sides, removed: readonly string[], willDisable: boolean): Promise<Gain[]> {
+  const both = {...sides, own: await ownUsers(sides.target), old: await usersOf(sides.source, sides.master)}
+  return [...(await loginGains(both)), ...(await commandGains(both, removed, willDisable))]
 }
 
 /** True if a login of the old user gets into kv's. */
@@ -43,16 +62,15 @@ function gainOf(name: string, own: Rules, old: Rules): Gain | null {
 }
 
 /** Of the users that both sides have. The others come along with their own rules. */
-export async function loginGains(target: Target, source: Source, master: Address): Promise<Gain[]> {
-  const own = await ownUsers(target)
+async function loginGains({target, source, master, own, old}: SidesWithUsers): Promise<Gain[]> {
   const {password} = source.spec.login
   const unlisted = {
     name: DEFAULT_USER,
     rules: ['on', password === undefined ? 'nopass' : `>${password}`, '~*', '+@all'],
   }
-  const gains = ((await usersOf(source, master)) ?? [unlisted]).flatMap((old) => {
-    const same = own.find(({name}) => name === old.name)
-    return (same && gainOf(old.name, rulesOf(same), rulesOf(old))) ?? []
+  const gains = (old ?? [unlisted]).flatMap((user) => {
+    const same = own.find(({name}) => name === user.name)
+    return (same && gainOf(user.name, rulesOf(same), rulesOf(user))) ?? []
   })
   const {isOn, passwords} = rulesOf(own.find(({name}) => name === DEFAULT_USER)!)
   return gains.length === 0 && isOn && passwords === null ? networkGains(target, source, master) : gains
@@ -84,9 +102,9 @@ export async function removedCommands(source: Source, master: Address, major: nu
   return [...new Set([...removed, ...(hasDebug ? [] : ['debug'])])].sort()
 }
 
-/** The removed commands that a login of the old server can use in kv. `willDisable`: those that kv can disable do not count. */
-export async function commandGains(
-  {target, source, master}: {target: Target; source: Source; master: Address},
+/** The removed commands that a login of the old server can use in kv. */
+async function commandGains(
+  {target, own, old}: SidesWithUsers,
   removed: readonly string[],
   willDisable: boolean,
 ): Promise<Gain[]> {
@@ -95,7 +113,6 @@ export async function commandGains(
     (willDisable ? disabled && mayDisable(name) : disabled?.includes(name)) === true
   const left = removed.filter((name) => !isOff(name))
   if (left.length === 0) return []
-  const [own, old] = [await ownUsers(target), await usersOf(source, master)]
   const users = (old ?? own).flatMap((user) => {
     const same = own.find(({name}) => name === user.name)
     const isShared = same === undefined || user.name === DEFAULT_USER || sharesLogin(rulesOf(same), rulesOf(user))

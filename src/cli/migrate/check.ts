@@ -11,7 +11,7 @@ import {isActive} from '../../record/migration.ts'
 import {isRewritten} from '../../redis-files/newer-commands.ts'
 import {counted, formatCount} from '../input/units.ts'
 import {requireDatabases, requireRoom} from '../transfer/target-room.ts'
-import {commandGains, loginGains, removedCommands} from './access-gains.ts'
+import {findGains, removedCommands} from './access-gains.ts'
 import {slotHasMoved} from './follower/snapshot-load.ts'
 import {printable, type Source, type Topology} from './source.ts'
 import {allowsPsync, bucketsOfShards, hasOpenSlots, surveyMaster, type MasterFacts} from './survey.ts'
@@ -126,13 +126,10 @@ async function sourceFindings(source: Source, {topology, masters, hasPsync, modu
 
 async function accessFindings(target: Target, source: Source, {topology, removed}: Facts): Promise<Finding[]> {
   const {master} = topology.shards[0]!
-  const gains = [
-    ...(await loginGains(target, source, master)),
-    ...(await commandGains({target, source, master}, removed, true)),
-  ]
+  const gains = await findGains({target, source, master}, removed, true)
   const findings = gains.map(({isLater, text, hint}) =>
     isLater
-      ? warning('wider-permissions', `${text} Before the cutover: ${hint}`)
+      ? warning('wider-permissions', `${text} Before kv takes over: ${hint}`)
       : blocker(
           'open',
           new KvError('E_REFUSED', text, `${hint} To accept that, add --allow-open to \`kv migrate start\`.`),

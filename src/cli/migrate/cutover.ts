@@ -15,7 +15,7 @@ import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {KvError} from '../../errors.ts'
 import {isActive, isHeld, type Fenced, type FollowerReport, type Migration} from '../../record/migration.ts'
 import {counted, formatBytes} from '../input/units.ts'
-import {commandGains, loginGains, removedCommands} from './access-gains.ts'
+import {findGains, removedCommands} from './access-gains.ts'
 import {carryUsers} from './carry-over.ts'
 import {giveUpCutover, liftCommand, planFence, raiseFence, saveFence} from './fence.ts'
 import {slotHasMoved} from './follower/snapshot-load.ts'
@@ -28,7 +28,7 @@ const POLL_MS = 3
 const MEMBERS_MS = 100
 /** Requests are held only when the follower has applied its backlog within this time, or within a tenth of the longest pause. */
 const LAG_MS = 300
-const CATCH_UP_MS = 60_000
+export const CATCH_UP_MS = 60_000
 
 export interface CutoverOptions {
   readonly target: Target
@@ -149,13 +149,10 @@ function ifDead(error: unknown): never {
 }
 
 /** Users and settings may have changed on either side since the start. */
-async function gainWarnings({target, source}: CutoverOptions, shard: Shard): Promise<string[]> {
+export async function gainWarnings({target, source}: CutoverOptions, shard: Shard): Promise<string[]> {
   const {master} = shard
   const removed = await removedCommands(source, master, (await surveyMaster(source, shard)).major)
-  const gains = [
-    ...(await loginGains(target, source, master)),
-    ...(await commandGains({target, source, master}, removed, false)),
-  ]
+  const gains = await findGains({target, source, master}, removed, false)
   return gains.map(({text, hint}) => `${text} ${hint}`)
 }
 
@@ -262,11 +259,12 @@ export async function tidy(
   migration: Migration,
 ): Promise<Omit<CutoverResult, 'pauseMs'>> {
   const {fenced, isTidy} = migration
-  const shut = isTidy || source === null ? {disconnected: 0, notes: []} : await shutOut(source, fenced)
-  if (isTidy) return {fenced, ...shut}
+  const untouched = {fenced, disconnected: 0, notes: []}
+  if (isTidy) return untouched
+  const shut = source && (await shutOut(source, fenced))
   await removeMarks(target, migration)
   await target.change((now) => (now?.token === migration.token ? {isTidy: true} : null))
-  return {fenced, ...shut}
+  return {...untouched, ...shut}
 }
 
 /** Saves the fence, and disconnects the source's clients. */

@@ -13,6 +13,9 @@ import {parseSource, saveLogin} from './source-flags.ts'
 import {newId, type Target} from './target.ts'
 import type {Source} from './source.ts'
 
+const ONLY_BY_SCAN =
+  'The old server forbids PSYNC, so kv copies it once, by SCAN and DUMP. All its writes must stop first.'
+
 export interface StartOptions {
   readonly target: Target
   readonly source: Source
@@ -76,11 +79,12 @@ async function admit(options: StartOptions, checked: Checked): Promise<boolean> 
       throw new KvError('E_MIGRATION', `A migration from ${migration.source} is under way.`, hint)
     }
   }
-  if (!scans && !checked.hasPsync)
-    await confirm(
-      'The old server forbids PSYNC, so kv copies it once, by SCAN and DUMP. All its writes must stop first.',
-    )
-  return scans || !checked.hasPsync
+  if (!scans && checked.hasPsync) return false
+  // No cutover follows a copy by SCAN, so this asks what the cutover would.
+  const gains = allowsOpen ? [] : checked.findings.filter(({kind}) => kind === 'wider-permissions')
+  const warnings = [...(scans ? [] : [ONLY_BY_SCAN]), ...gains.map(({text}) => text)]
+  if (warnings.length > 0) await confirm(warnings.join(' '))
+  return true
 }
 
 async function run(options: StartOptions, checked: Checked, dir: string, scans: boolean): Promise<Migration> {

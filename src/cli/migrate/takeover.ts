@@ -5,13 +5,21 @@
 import {KvError} from '../../errors.ts'
 import {withSubscribersDropped, type Fenced, type Migration, type ShardReport} from '../../record/migration.ts'
 import {counted} from '../input/units.ts'
-import {runningFollower, tidy, waiter, type CutoverOptions, type CutoverResult} from './cutover.ts'
+import {
+  CATCH_UP_MS,
+  gainWarnings,
+  runningFollower,
+  tidy,
+  waiter,
+  type CutoverOptions,
+  type CutoverResult,
+} from './cutover.ts'
 import {planFence, raiseFence} from './fence.ts'
 import {newId} from './target.ts'
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import type {Shard} from './source.ts'
 
-const CATCH_UP_MS = 60_000
+const UNCOMPARED = 'kv cannot compare permissions with a dead server: the warnings of `kv migrate start` still hold.'
 
 /** Errors: E_MIGRATION, E_REFUSED, E_TIMEOUT, E_INTERRUPTED, those of kv's connections. */
 export async function takeOver(options: CutoverOptions): Promise<CutoverResult> {
@@ -24,11 +32,9 @@ export async function takeOver(options: CutoverOptions): Promise<CutoverResult> 
     const text = 'The old server answers and the follower runs, so no write has to be lost.'
     throw new KvError('E_MIGRATION', text, 'Run `kv migrate cutover` without --use-copy.')
   }
-  const buckets = parseBuckets(migration.buckets)!
-  const keys = Math.max(0, await target.countKeys(buckets))
-  await confirm(
-    `kv takes over with its copy of ${counted(keys, 'key')}. Writes that the follower has not applied are lost.`,
-  )
+  const keys = await target.countKeys(parseBuckets(migration.buckets)!)
+  const loss = `kv takes over with its copy of ${counted(keys, 'key')}. Writes that the follower has not applied are lost.`
+  await confirm([loss, ...(shards === null ? [UNCOMPARED] : await gainWarnings(options, shards[0]!))].join(' '))
   if (isFollowing) await untilDrained(options)
   const beganMs = performance.now()
   const fenced = shards === null || !options.fences ? migration.fenced : await fence(options, shards)

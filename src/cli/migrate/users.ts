@@ -1,16 +1,11 @@
 /** The users of both sides of a migration, as ACL LIST gives them. */
 import {isError, isList, replyText, type Reply} from '../../client/protocol/reply.ts'
 import type {Address} from '../../base/address.ts'
+import type {StoredUser} from '../../record/catalog.ts'
 import type {Source} from './source.ts'
 import type {Target} from './target.ts'
 
-export interface SourceUser {
-  readonly name: string
-  /** As ACL SETUSER takes them. Passwords are hashes. */
-  readonly rules: readonly string[]
-}
-
-function usersIn(reply: Reply): SourceUser[] {
+function usersIn(reply: Reply): StoredUser[] {
   return (isList(reply) ? reply : []).map((line) => {
     const [, name = '', ...rules] = replyText(line)!.match(/\(.*?\)(?= |$)|\S+/g) ?? []
     return {name, rules}
@@ -18,11 +13,11 @@ function usersIn(reply: Reply): SourceUser[] {
 }
 
 /** Null: it does not list them. Before Redis 6 there are none. */
-export async function usersOf(source: Source, master: Address): Promise<SourceUser[] | null> {
+export async function usersOf(source: Source, master: Address): Promise<StoredUser[] | null> {
   const reply = await source.send(master, ['ACL', 'LIST'])
   return isError(reply) ? null : usersIn(reply)
 }
 
-export async function ownUsers({link}: Target): Promise<SourceUser[]> {
+export async function ownUsers({link}: Target): Promise<StoredUser[]> {
   return usersIn(await link.call(['ACL', 'LIST']))
 }

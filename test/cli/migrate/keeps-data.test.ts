@@ -94,6 +94,16 @@ test('an open kv takes no protected data, unless the operator allows that', asyn
   await expect(mover.cutover({confirm: (text) => Promise.reject(new Error(text))})).rejects.toThrow('needs no password')
 })
 
+test('a copy by SCAN and a takeover ask about wider permissions, as the cutover does', async () => {
+  const {old, mover} = await pair({'rename-command': 'SHUTDOWN ""'})
+  const confirm = (text: string): Promise<void> => Promise.reject(new Error(text))
+  await expect(mover.start(urlOf(old), {scans: true, confirm}).ended).rejects.toThrow('renamed SHUTDOWN')
+  await callOnce(old, 'MSET', 'a', 1, 'b', 2)
+  await (await mover.follow(urlOf(old))).stop()
+  await waitFor('the follower is missed', async () => !(await mover.status()).isFollowerRunning)
+  await expect(mover.takeOver({confirm})).rejects.toThrow(/copy of 2 keys.*renamed SHUTDOWN/)
+})
+
 test('a subscriber loses its connection when a new copy leaves messages out, and gets sharded ones', async () => {
   const {old, kv, mover} = await pair({'enable-debug-command': 'yes'})
   const first = await mover.follow(urlOf(old))

@@ -188,9 +188,9 @@ export class Mover {
     return this.during((context) => cutOver({...context, ...own, ...options}))
   }
 
-  takeOver() {
+  takeOver(options: Partial<CutoverOptions> = {}) {
     const own = {fences: true, maxPauseMs: 4_000, signal: never, confirm: yes}
-    return this.during((context) => takeOver({...context, ...own}))
+    return this.during((context) => takeOver({...context, ...own, ...options}))
   }
 
   abort(confirm: (text: string) => Promise<void> = yes) {
