@@ -3,8 +3,8 @@ import type {Address} from '../base/address.ts'
 
 /** What the client has asked for. */
 export interface RdbWish {
-  /** The password with which NODE_USER may take a backup from every node. */
-  readonly ticket: string
+  /** With it NODE_USER may take a backup from every node. */
+  readonly password: string
   /** The sources of the function libraries, if only those are wanted. */
   readonly libraries?: readonly string[]
   /** On the cluster port: the node's own buckets, as ranges. Absent: all databases. */

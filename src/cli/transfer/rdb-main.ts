@@ -50,7 +50,7 @@ async function send(order: RdbOrder, signal: AbortSignal): Promise<void> {
     const bytes = librariesRdb(order.libraries, Date.now())
     return reply(bytes.length, [bytes])
   }
-  const access = {user: NODE_USER, password: order.ticket, tls: order.tls}
+  const access = {user: NODE_USER, password: order.password, tls: order.tls}
   const link = new ClusterLink({node: formatAddress(order.node)}, undefined, access)
   const buckets = order.buckets === undefined ? undefined : new Set(parseBuckets(order.buckets))
   await withTempFolder('rdb', async (folder) => {

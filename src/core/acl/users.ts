@@ -5,7 +5,7 @@
 import {passwordHash} from '../../base/password-hash.ts'
 import {DEFAULT_USER, NODE_USER, RESCUE_USER} from '../../base/user-names.ts'
 import {DenialLog} from './denial-log.ts'
-import {Tickets} from './tickets.ts'
+import {ExportPasswords} from './export-passwords.ts'
 import {User} from './user.ts'
 import {STORED_DEFAULT, UserRules} from './user-rules.ts'
 import type {StoredUser} from '../../record/catalog.ts'
@@ -25,9 +25,9 @@ export class Users {
   readonly root: User
   /** Stands for one that this node does not know. */
   readonly nobody: User
-  /** For NODE_USER with one of the tickets. */
+  /** For NODE_USER with one of the export passwords. */
   readonly exporter: User
-  readonly tickets = new Tickets()
+  readonly exportPasswords = new ExportPasswords()
   readonly denials = new DenialLog()
   /** acl-pubsub-default is `allchannels`: a new user or selector begins with all channels. */
   grantsChannels = false
@@ -134,10 +134,13 @@ export class Users {
       if (before && JSON.stringify(one) === JSON.stringify(before)) continue
       const rules = UserRules.of(one, this.#nodePassword)
       const user = this.#byName.get(name)
-      if (user) changes.set(user, isNews && rules.login !== user.rules.login ? 'login' : 'rules')
-      else added.push(name)
-      if (user) user.define(rules)
-      else this.#byName.set(name, new User(name, rules, this.#table))
+      if (user) {
+        changes.set(user, isNews && rules.login !== user.rules.login ? 'login' : 'rules')
+        user.define(rules)
+      } else {
+        added.push(name)
+        this.#byName.set(name, new User(name, rules, this.#table))
+      }
     }
     if (changes.size > 0) this.#changed(changes)
     if (changes.size + added.length > 0) this.onSettled?.([...added, ...[...changes.keys()].map(({name}) => name)])

@@ -7,7 +7,7 @@ import {TRACKING_PROCEDURES} from './connection/client-tracking.ts'
 import {HOLD_CLIENTS} from './sentinel/planned-switch.ts'
 import {LOG_PROCEDURES} from './server/command-logs.ts'
 import {STATS_PROCEDURES} from './server/info-stats.ts'
-import {SET_TICKET} from './server/sync.ts'
+import {SET_EXPORT_PASSWORD} from './server/sync.ts'
 import {nodeContext, type NodeProcedure} from './whole-cluster.ts'
 import type {CommandPort} from './context.ts'
 
@@ -18,7 +18,7 @@ const ALL: readonly NodeProcedure<never, unknown>[] = [
   HOLD_CLIENTS,
   ...LOG_PROCEDURES,
   ...MESSAGE_PROCEDURES,
-  SET_TICKET,
+  SET_EXPORT_PASSWORD,
   ...STATS_PROCEDURES,
   ...TRACKING_PROCEDURES,
 ]

@@ -69,10 +69,10 @@ function authenticate(c: Context, name: string, given: Buffer): boolean {
   const {users} = c.engine
   if (session.isOfSentinelPort) return authenticateAtSentinel(c, name, given)
   // Nodes try it before they know whether it is needed.
-  const hasTicket = name === NODE_USER && users.tickets.has(passwordHash(given), c.now)
-  if (name === NODE_USER && !hasTicket && (authenticateNode(c, given) || users.storedDefault === undefined))
+  const isExporter = name === NODE_USER && users.exportPasswords.has(passwordHash(given), c.now)
+  if (name === NODE_USER && !isExporter && (authenticateNode(c, given) || users.storedDefault === undefined))
     return session.isNode
-  const user = hasTicket ? users.exporter : users.authenticate(name, given)
+  const user = isExporter ? users.exporter : users.authenticate(name, given)
   if (user === null) noteDenial(c, {reason: 'auth', context: 'toplevel', object: 'AUTH', user: name})
   else {
     session.user = user

@@ -2,7 +2,7 @@
  * SYNC, PSYNC and REPLCONF. `redis-cli --rdb` and similar backup jobs get an RDB. A server that was told REPLICAOF gets an error, and no RDB: it would replace
  * its own data with that, and then hear of no further write.
  *
- * Another process makes the RDB from a backup (cli/transfer/rdb-main.ts). It logs in at every node with a ticket, so the client needs no more than in Redis.
+ * Another process makes the RDB from a backup (cli/transfer/rdb-main.ts). It logs in at every node with a password of its own, so the client needs no more than in Redis.
  */
 import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
 import {passwordHash} from '../../../base/password-hash.ts'
@@ -12,12 +12,12 @@ import type {CommandSpec} from '../command.ts'
 
 const ERR_NO_REPLICAS =
   'ERR kv cannot be the master of a Redis or Valkey server. To copy its data, use kv export FILE or redis-cli --rdb FILE'
-const TICKET_BYTES = 32
+const PASSWORD_BYTES = 32
 
-export const SET_TICKET = procedure(
-  'ticket',
+export const SET_EXPORT_PASSWORD = procedure(
+  'export-password',
   ({engine, now}: Context, {hash, isValid}: {hash: string; isValid: boolean}) => {
-    engine.users.tickets.set(hash, isValid, now)
+    engine.users.exportPasswords.set(hash, isValid, now)
     return true
   },
 )
@@ -45,15 +45,15 @@ function sync(c: Context): void {
   const {engine, session} = c
   const {host, calls, roles, users, scripting} = engine
   if (session.syncWish === 'replication') return c.fail(ERR_NO_REPLICAS)
-  const ticket = host.secretBytes(TICKET_BYTES).toString('hex')
-  const hash = passwordHash(ticket)
+  const password = host.secretBytes(PASSWORD_BYTES).toString('hex')
+  const hash = passwordHash(password)
   const tell = (isValid: boolean, then?: () => void): void => {
-    users.tickets.set(hash, isValid, engine.now)
-    // A node that does not answer gets no ticket, and the backup then says which one it is.
-    calls.call(calls.peers, SET_TICKET, {hash, isValid}, then)
+    users.exportPasswords.set(hash, isValid, engine.now)
+    // A node that does not answer gets no password, and the backup then says which one it is.
+    calls.call(calls.peers, SET_EXPORT_PASSWORD, {hash, isValid}, then)
   }
   const wish = {
-    ticket,
+    password,
     ...(session.syncWish === 'functions' && {libraries: scripting.catalog.libraries.map(({source}) => source)}),
     ...(c.database === null && {buckets: formatBuckets(bucketsWhere((bucket) => roles.isServing(bucket)))}),
   }
