@@ -1,7 +1,7 @@
 /**
  * `kv backup` and `kv restore` as an operator runs them, with clusters of processes that have data dirs.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {join} from 'node:path'
 import {expect, onTestFinished, test} from 'vitest'
@@ -40,7 +40,7 @@ async function fieldOf({ports}: ProcessCluster, name: string): Promise<number[]>
 
 test(
   'a backup goes through pipes, and its restore outlasts a kill of itself and of a node',
-  {timeout: 180_000},
+  {tags: ['ci'], timeout: 180_000},
   async () => {
     const [source, target] = await Promise.all([clusterOf(1), clusterOf(3)])
     for (const database of [0, 1, 2]) await fillDatabase(source, database, 1_500)
@@ -74,7 +74,7 @@ test(
 
 test(
   'a backup of three nodes that are 85 % full is restored into three and into five with the same limit',
-  {tags: ['release'], timeout: 900_000},
+  {timeout: 900_000},
   async () => {
     const limit = 64 * MB
     const options = {maxMemoryBytes: limit, maxMemoryPolicy: 'volatile-lru'} as const

@@ -102,6 +102,8 @@ export class Weigher {
       if (isBalancing) return []
       const hasFallen = now - (this.#lowSince.get(bucket) ?? now) >= WEIGHT_FALL_MS
       if (hasFallen || found.bytes > RISE * agreed.bytes) return [found]
+      // While a bucket waits for its data, as before a restore, the others are empty too and their mean says nothing.
+      if (this.#lowSince.has(bucket)) return []
       const drift = usualBytes / agreed.usualBytes
       return drift > RISE || drift < FALL ? [{...agreed, usualBytes}] : []
     })

@@ -76,3 +76,10 @@ test('a weight stands still while the leader balances', () => {
   map.isBalancing = false
   expect(after()).toEqual([4])
 })
+
+test('the size that a restore announces for an empty bucket stands as it was given', () => {
+  const announced = {bucket: bucketOf('a'), bytes: 2 * MB, usualBytes: 10}
+  mustApply(map, {type: 'weights', node: nodeId(0), weights: [announced]})
+  after(WEIGHT_FALL_MS / 2)
+  expect([...map.weights.values()]).toEqual([announced])
+})
