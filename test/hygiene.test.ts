@@ -16,13 +16,14 @@ const LONG_FILES: Readonly<Record<string, string>> = {
   'src/node/clients/connection.ts':
     'one state machine on the hot path: a session is served, waits, is answered and ends',
   'src/core/engine.ts': 'joins all parts of the engine: the only file that knows all',
-  'src/core/replication/master.ts': 'the life of a bucket at its master, one transition after the other',
-  'src/core/replication/replica.ts': 'the life of a bucket at its replica, one transition after the other',
-  'src/core/replication/journal.ts': "the life of a bucket in the node's own log, one transition after the other",
+  'src/core/cluster/replication/master.ts': 'the life of a bucket at its master, one transition after the other',
+  'src/core/cluster/replication/replica.ts': 'the life of a bucket at its replica, one transition after the other',
+  'src/core/cluster/replication/journal.ts':
+    "the life of a bucket in the node's own log, one transition after the other",
   'src/core/cluster/cluster.ts': 'joins all parts of the cluster core, as engine.ts does for the engine',
-  'src/core/keyspace/dict.ts': 'one table with linear hashing: find, grow, shrink and scan share its layout',
-  'src/core/types/map/map-store.ts': 'both encodings of a map behind one set of operations',
-  'src/core/keyspace/memory.ts': 'the allocator: pages, size classes and extents refer to each other',
+  'src/core/storage/keyspace/dict.ts': 'one table with linear hashing: find, grow, shrink and scan share its layout',
+  'src/core/storage/types/hash/hash-store.ts': 'both encodings of a map behind one set of operations',
+  'src/core/storage/keyspace/memory.ts': 'the allocator: pages, size classes and extents refer to each other',
   'test/core/cluster/map/cluster-map.test.ts': 'every entry of the agreed log, when it holds and when it is void',
   'test/node/clients/clients.test.ts': 'everything that a client can do to a node, against one live node',
 }

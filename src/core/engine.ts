@@ -11,71 +11,84 @@
 import {keyBucket} from '../base/crc16.ts'
 import {Prng} from '../base/prng.ts'
 import {AWAY_MS} from '../constants.ts'
-import {Context, DONE, PARKED, WAITING} from './command/context.ts'
-import {IS_ADMIN, IS_READ_ONLY, IS_SKIP_MONITOR, IS_WRITE, RUNS_SCRIPT, USES_DATABASE} from './command/command.ts'
-import {CommandTable} from './command/command-table.ts'
-import {ALL_COMMANDS} from './command/all.ts'
-import {findSentinel} from './command/sentinel/sentinel-access.ts'
-import {Restrictions} from './acl/restrictions.ts'
-import {revoke} from './acl/revoke.ts'
-import {Users} from './acl/users.ts'
-import {BlockedRequests} from './waiting/blocked-requests.ts'
-import {Blocking} from './waiting/blocking.ts'
-import {Databases} from './database/databases.ts'
-import {Locality} from './database/locality.ts'
-import {runWithReceipt, trimReceipts} from './database/receipts.ts'
-import {leaveDatabase} from './database/route.ts'
-import {Effects} from './changes/effects.ts'
-import {isOutOfMemory} from './changes/not-applied.ts'
-import {EngineStats} from './stats/engine-stats.ts'
-import {Events} from './events/events.ts'
-import {Eviction} from './reclaim/eviction.ts'
-import {Expiry} from './reclaim/expiry.ts'
-import {Faults} from './faults/faults.ts'
-import {failRequest} from './faults/fail-request.ts'
-import {Keyspace} from './keyspace/keyspace.ts'
-import {LookAhead} from './look-ahead.ts'
-import {countForwarded} from './stats/forwarded.ts'
-import {monitorLine, asSent} from './stats/monitor.ts'
-import {Parking, finishJob, stepFirst} from './waiting/parking.ts'
-import {Gate} from './replication/gate.ts'
-import {Roles} from './replication/roles.ts'
-import {movedError} from './cluster/route.ts'
-import {PubSub, TO_CLUSTER_PORT, TO_STANDALONE} from './pubsub/pubsub.ts'
-import {Tracking} from './tracking/tracking.ts'
-import {Pause} from './waiting/pause.ts'
-import {Waits} from './command/waits.ts'
-import {CommandLog, LARGE_BYTES_DEFAULT, SLOW_US_DEFAULT} from './stats/slowlog.ts'
-import {PeerCalls} from './peer/calls.ts'
-import {serveCall} from './command/procedures.ts'
-import {ClusterSettings} from './command/config/config-cluster.ts'
-import {BucketStats} from './stats/bucket-stats.ts'
-import {HotKeys} from './stats/hot-keys.ts'
-import {LatencyMonitor} from './stats/latency.ts'
-import {admit, rejectUnknown} from './admission.ts'
-import {Defrag} from './keyspace/defrag.ts'
-import {Scripting} from './script/scripting.ts'
-import {Census} from './database/census.ts'
-import {Following} from './follow/following.ts'
-import type {Command} from './command/command.ts'
-import type {Handler} from './command/handlers.ts'
-import type {BootstrapWait, BorrowedMap} from './ports.ts'
-import type {Host} from './host.ts'
-import type {Job} from './waiting/parking.ts'
+import {Context, DONE, PARKED, WAITING} from './execution/context.ts'
+import {
+  IS_ADMIN,
+  IS_READ_ONLY,
+  IS_SKIP_MONITOR,
+  IS_WRITE,
+  RUNS_SCRIPT,
+  USES_DATABASE,
+} from './execution/command/command.ts'
+import {CommandTable} from './execution/command/command-table.ts'
+import {ALL_COMMANDS} from './commands/all.ts'
+import {Restrictions} from './execution/acl/restrictions.ts'
+import {revoke} from './execution/acl/revoke.ts'
+import {Users} from './execution/acl/users.ts'
+import {BlockedRequests} from './execution/waiting/blocked-requests.ts'
+import {Blocking} from './execution/waiting/blocking.ts'
+import {Databases} from './execution/database/databases.ts'
+import {Locality} from './execution/database/locality.ts'
+import {runWithReceipt, trimReceipts} from './execution/database/receipts.ts'
+import {leaveDatabase} from './execution/database/route.ts'
+import {Effects} from './storage/changes/effects.ts'
+import {isOutOfMemory} from './storage/changes/not-applied.ts'
+import {EngineStats} from './execution/stats/engine-stats.ts'
+import {Events} from './cluster/events/events.ts'
+import {Eviction} from './cluster/reclaim/eviction.ts'
+import {Expiry} from './cluster/reclaim/expiry.ts'
+import {Faults} from './execution/faults/faults.ts'
+import {failRequest} from './execution/faults/fail-request.ts'
+import {Keyspace} from './storage/keyspace/keyspace.ts'
+import {LookAhead} from './execution/look-ahead.ts'
+import {countForwarded} from './execution/stats/forwarded.ts'
+import {monitorLine, asSent} from './execution/stats/monitor.ts'
+import {Parking, finishJob, stepFirst} from './execution/waiting/parking.ts'
+import {Gate} from './cluster/replication/gate.ts'
+import {Roles} from './cluster/replication/roles.ts'
+import {movedError} from './execution/topology/route.ts'
+import {PubSub, TO_CLUSTER_PORT, TO_STANDALONE} from './execution/pubsub/pubsub.ts'
+import {Tracking} from './execution/tracking/tracking.ts'
+import {Pause} from './execution/waiting/pause.ts'
+import {Waits} from './execution/waiting/waits.ts'
+import {CommandLog, LARGE_BYTES_DEFAULT, SLOW_US_DEFAULT} from './execution/stats/slowlog.ts'
+import {PeerCalls} from './cluster/peer/calls.ts'
+import {serveCall} from './commands/procedures.ts'
+import {ClusterSettings} from './commands/server/config/config-cluster.ts'
+import {BucketStats} from './execution/stats/bucket-stats.ts'
+import {HotKeys} from './execution/stats/hot-keys.ts'
+import {LatencyMonitor} from './execution/stats/latency.ts'
+import {admit, rejectUnknown} from './execution/admission.ts'
+import {Defrag} from './storage/keyspace/defrag.ts'
+import {Scripting} from './execution/script/scripting.ts'
+import {Census} from './execution/database/census.ts'
+import {Following} from './execution/following.ts'
+import type {Command} from './execution/command/command.ts'
+import type {Handler} from './execution/command/handlers.ts'
+import type {BootstrapWait, BorrowedMap} from './execution/ports.ts'
+import type {Host} from './execution/host.ts'
+import type {Job} from './execution/waiting/parking.ts'
 import {ReplyTooLargeError, type ReplyWriter} from '../resp/reply-writer.ts'
-import {REPLY_OFF, REPLY_ON, REPLY_SKIP, REPLY_SKIP_NEXT} from './session.ts'
-import {NO_DATABASE} from './database/indexes.ts'
-import {SENTINEL_PORT_COMMANDS, answerAsSentinel} from './command/sentinel/sentinel-port.ts'
-import {SentinelWatch} from './command/sentinel/watch.ts'
-import {noteWrite} from './written-buckets.ts'
-import {warnOfBusyScripts} from './database/busy-ping.ts'
-import {Runner} from './script/runner.ts'
-import {Backups} from './backup/backups.ts'
-import type {Session} from './session.ts'
+import {REPLY_OFF, REPLY_ON, REPLY_SKIP, REPLY_SKIP_NEXT} from './execution/session.ts'
+import {NO_DATABASE} from './execution/database/indexes.ts'
+import {SENTINEL_PORT_COMMANDS, answerAsSentinel} from './commands/sentinel/sentinel-port.ts'
+import {SentinelWatch} from './execution/sentinel/watch.ts'
+import {noteWrite} from './execution/written-buckets.ts'
+import {warnOfBusyScripts} from './execution/database/busy-ping.ts'
+import {Runner} from './execution/script/runner.ts'
+import {Backups} from './execution/backup/backups.ts'
+import {PeerRelay} from './execution/pubsub/relay.ts'
+import {MoveNotices} from './execution/topology/move-notices.ts'
+import {followMap} from './execution/topology/follow-map.ts'
+import {findSentinel} from './commands/sentinel/sentinel.ts'
+import type {Session} from './execution/session.ts'
 import type {Cluster} from './cluster/cluster.ts'
-import type {GateHost} from './replication/gate.ts'
-import type {ReplicaSets} from './replication/replica-sets.ts'
+import type {GateHost} from './cluster/replication/gate.ts'
+import type {ReplicaSets} from './cluster/replication/replica-sets.ts'
 import type {Request} from '../resp/request.ts'
+import type {RelayContext} from './cluster/engine-port.ts'
+import type {ClusterMap} from './cluster/map/cluster-map.ts'
+import type {MemberInfo} from './cluster/map/member.ts'
 
 const FIRST_STEP_BUDGET = 1000
 /** Old receipts are looked for about every five seconds. */
@@ -115,6 +128,8 @@ export class Engine {
   readonly roles: Roles
   /** Holds replies back until they may be told; null without a cluster. */
   gate: Gate | null = null
+  /** Null without a cluster. */
+  relay: PeerRelay | null = null
   cluster: Cluster | null = null
   readonly databases = new Databases()
   readonly following = new Following()
@@ -230,6 +245,18 @@ export class Engine {
       else gate.touchAll(!job.isReadOnly)
     }
     return gate
+  }
+
+  openRelay(context: RelayContext): PeerRelay {
+    return (this.relay = new PeerRelay(this.pubsub, context))
+  }
+
+  openMoveNotices(): MoveNotices {
+    return new MoveNotices(this.host)
+  }
+
+  followMap(map: ClusterMap, self: MemberInfo): void {
+    followMap(this, map, self)
   }
 
   /** The command that was executed last; there must have been one. */

@@ -53,7 +53,7 @@ import {lacksPassword} from './security/password-guard.ts'
 import {openWhenLate, openWhileLoading, serve} from './lifecycle/until-serving.ts'
 import {loadSaved, whomToJoin} from './savefile/start-savefile.ts'
 import {discardUnfinishedLoad, noteLoadBegins, noteLoadEnded} from './lifecycle/unfinished-load.ts'
-import type {ShutdownOptions} from '../core/host.ts'
+import type {ShutdownOptions} from '../core/execution/host.ts'
 import type {NodeLog} from './log.ts'
 import type {NodeAddress, NodeOptions, RunningNode} from './options.ts'
 

@@ -2,7 +2,7 @@
 
 import type {CorePlace} from '../base/core-place.ts'
 import type {FsyncMode} from '../base/fsync-mode.ts'
-import type {MaxMemoryPolicy} from '../core/reclaim/policy.ts'
+import type {MaxMemoryPolicy} from '../core/cluster/reclaim/policy.ts'
 
 export interface NodeOptions {
   /** Address to listen on for clients; also what clients are told, unless `announce` is given. */

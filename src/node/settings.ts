@@ -1,8 +1,8 @@
 /**
- * The settings of the running process, under their Redis names, for CONFIG GET and SET. The engine's settings are in src/core/command/config/config-live.ts.
+ * The settings of the running process, under their Redis names, for CONFIG GET and SET. The engine's settings are in src/core/commands/server/config/config-live.ts.
  */
 import {basename} from 'node:path'
-import {setInteger} from '../core/command/config/setting-value.ts'
+import {setInteger} from '../core/commands/server/config/setting-value.ts'
 import {BACKLOG} from './clients/client-ports.ts'
 import type {ClientServer} from './clients/server.ts'
 import type {NodeAddress, NodeOptions} from './options.ts'

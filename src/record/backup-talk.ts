@@ -1,4 +1,4 @@
-/** A node's replies to KVBACKUP (core/backup/backup-command.ts), as JSON. */
+/** A node's replies to KVBACKUP (core/commands/internal/backup-command.ts), as JSON. */
 import type {RecordedCatalog} from './catalog.ts'
 
 /** A node looks this often for holds whose time is over. */

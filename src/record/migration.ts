@@ -1,5 +1,5 @@
 /**
- * A migration from Redis or Valkey, as the cluster has agreed on it, and what `kv migrate` and the nodes tell each other (core/follow/).
+ * A migration from Redis or Valkey, as the cluster has agreed on it, and what `kv migrate` and the nodes tell each other (core/commands/internal/follow/).
  *
  *   copying <-> following -> holding -> done
  *      |           |  ^         |

@@ -1,5 +1,5 @@
 /**
- * A restore into a running cluster, as the cluster has agreed on it, and what `kv restore` and the nodes tell each other (core/restore/).
+ * A restore into a running cluster, as the cluster has agreed on it, and what `kv restore` and the nodes tell each other (core/commands/internal/restore/).
  *
  *   none -> fenced -> writing -> none      finished: one entry installs users, functions and settings, and lifts the fence
  *             |          +-----> none      aborted: what was written is deleted first

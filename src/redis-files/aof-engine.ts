@@ -4,10 +4,10 @@
  */
 import {prefixLength, tagOf} from '../base/database-tag.ts'
 import {DATABASES_MAX} from '../constants.ts'
-import {DONE, PARKED} from '../core/command/context.ts'
+import {DONE, PARKED} from '../core/execution/context.ts'
 import {Engine} from '../core/engine.ts'
-import {expireAt, keyLength, keyOffset, pageBytes} from '../core/keyspace/node.ts'
-import {Session} from '../core/session.ts'
+import {expireAt, keyLength, keyOffset, pageBytes} from '../core/storage/keyspace/node.ts'
+import {Session} from '../core/execution/session.ts'
 import {Span} from '../rdb/span.ts'
 import {ReplyWriter} from '../resp/reply-writer.ts'
 import {Request} from '../resp/request.ts'
@@ -15,7 +15,7 @@ import {BareHost} from '../threads/bare-host.ts'
 import {databasePlace, type KeyReader, type Place} from './key-reader.ts'
 import {KeyspaceSink} from './keyspace-sink.ts'
 import {argumentsOf, isRewritten, rewritten} from './newer-commands.ts'
-import type {Host} from '../core/host.ts'
+import type {Host} from '../core/execution/host.ts'
 import type {Findings} from './findings.ts'
 
 const WORK_BUDGET = 10_000

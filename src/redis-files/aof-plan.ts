@@ -3,7 +3,7 @@
  * commands run. The others stay as they are, unless their database is flushed or swapped.
  */
 import {DATABASES_MAX} from '../constants.ts'
-import {hashBytes} from '../core/keyspace/hash.ts'
+import {hashBytes} from '../core/storage/keyspace/hash.ts'
 import {argumentText, damaged, readCommands, type CommandRange} from './aof-commands.ts'
 import type {Span} from '../rdb/span.ts'
 import type {Request} from '../resp/request.ts'

@@ -1,5 +1,5 @@
 /** Builds keys straight in a keyspace that serves no client yet. A key that comes again replaces the earlier one. */
-import type {Effects} from '../core/changes/effects.ts'
+import type {Effects} from '../core/storage/changes/effects.ts'
 import type {Change} from '../record/codec.ts'
 import type {KeySink} from './key-reader.ts'
 

@@ -1,9 +1,9 @@
 /** Compares the users of a Redis server with kv's, by the rules and the command table of the engine. */
-import {allowsCommand} from '../core/acl/selector.ts'
-import {UserRules} from '../core/acl/user-rules.ts'
-import {ALL_COMMANDS} from '../core/command/all.ts'
-import {CommandTable} from '../core/command/command-table.ts'
-import type {SelectorRules} from '../core/acl/selector-rules.ts'
+import {allowsCommand} from '../core/execution/acl/selector.ts'
+import {UserRules} from '../core/execution/acl/user-rules.ts'
+import {ALL_COMMANDS} from '../core/commands/all.ts'
+import {CommandTable} from '../core/execution/command/command-table.ts'
+import type {SelectorRules} from '../core/execution/acl/selector-rules.ts'
 import type {StoredUser} from '../record/catalog.ts'
 
 export type Rules = UserRules

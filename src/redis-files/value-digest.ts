@@ -1,6 +1,6 @@
 /** A digest of a value that does not depend on its encoding, nor on the order of a hash's or set's parts. */
 import {crc32} from 'node:zlib'
-import {hasHeader, registersOf} from '../core/types/hyperloglog/format.ts'
+import {hasHeader, registersOf} from '../core/commands/hyperloglog/format.ts'
 import {RdbInput} from '../rdb/input.ts'
 import {FOOT_BYTES} from '../rdb/payload.ts'
 import {formOf} from '../rdb/read-value.ts'

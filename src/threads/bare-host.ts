@@ -2,8 +2,8 @@
  * A base host for an engine that is not part of a node: in the simulator, in tests, and for replaying an append-only file. Its script threads run in lockstep.
  */
 import {Threads} from './threads.ts'
-import type {HostFacts, ServerCall, ServerReplies} from '../core/host.ts'
-import type {Session} from '../core/session.ts'
+import type {HostFacts, ServerCall, ServerReplies} from '../core/execution/host.ts'
+import type {Session} from '../core/execution/session.ts'
 
 export class BareHost {
   readonly usersFile = null

@@ -2,14 +2,14 @@
 import {getHeapStatistics} from 'node:v8'
 import {workerData} from 'node:worker_threads'
 import {SCRIPT_MEMORY_BYTES_MAX} from '../constants.ts'
-import {runInThread} from '../core/script/thread-run.ts'
-import {PAUSE, START} from '../core/script/thread-talk.ts'
+import {runInThread} from '../core/execution/script/thread-run.ts'
+import {PAUSE, START} from '../core/execution/script/thread-talk.ts'
 import {LimitError} from '../lua/runtime/budget.ts'
 import {collectGarbage} from './collect.ts'
 import {threadCpuUsage} from './thread-cpu.ts'
 import {Pipe, THREAD} from './pipe.ts'
-import type {ThreadPort} from '../core/script/thread-run.ts'
-import type {Message} from '../core/script/thread-talk.ts'
+import type {ThreadPort} from '../core/execution/script/thread-run.ts'
+import type {Message} from '../core/execution/script/thread-talk.ts'
 
 /** The heap is measured after so many slices of steps. V8's own limit is no guard: a large allocation beyond it ends the whole process. */
 const SLICES_PER_LOOK = 8

@@ -4,12 +4,12 @@
  */
 import {spawnSync} from 'node:child_process'
 import {join} from 'node:path'
-import {BucketStats} from '../../src/core/stats/bucket-stats.ts'
+import {BucketStats} from '../../src/core/execution/stats/bucket-stats.ts'
 import {Change} from '../../src/record/codec.ts'
 import {OP_SET} from '../../src/record/op.ts'
 import {median} from './processes.ts'
-import type {LookAhead as LookAheadType} from '../../src/core/look-ahead.ts'
-import type {Keyspace as KeyspaceType} from '../../src/core/keyspace/keyspace.ts'
+import type {LookAhead as LookAheadType} from '../../src/core/execution/look-ahead.ts'
+import type {Keyspace as KeyspaceType} from '../../src/core/storage/keyspace/keyspace.ts'
 import type {Request} from '../../src/resp/request.ts'
 
 const VALUE_BYTES = 100
@@ -74,8 +74,12 @@ function cost(count: number, run: () => void): number {
 }
 
 async function measure(root: string, keys: number): Promise<Figures> {
-  const {Keyspace} = (await import(join(root, 'src/core/keyspace/keyspace.ts'))) as {Keyspace: typeof KeyspaceType}
-  const {LookAhead} = (await import(join(root, 'src/core/look-ahead.ts'))) as {LookAhead: typeof LookAheadType}
+  const {Keyspace} = (await import(join(root, 'src/core/storage/keyspace/keyspace.ts'))) as {
+    Keyspace: typeof KeyspaceType
+  }
+  const {LookAhead} = (await import(join(root, 'src/core/execution/look-ahead.ts'))) as {
+    LookAhead: typeof LookAheadType
+  }
   const keyspace = new Keyspace(7, Date.now())
   const ahead = new LookAhead(keyspace, new BucketStats())
   const batch = new Batch()

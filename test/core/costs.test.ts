@@ -3,12 +3,12 @@
  * `npm run bench -- long growth` measures CPU time.
  */
 import {afterEach, describe, expect, test, vi} from 'vitest'
-import {UserRules} from '../../src/core/acl/user-rules.ts'
-import {WAITING} from '../../src/core/command/context.ts'
-import {NO_DATABASE} from '../../src/core/database/indexes.ts'
-import {Dict} from '../../src/core/keyspace/dict.ts'
-import {SetStore} from '../../src/core/types/set/set-store.ts'
-import {PartCursor} from '../../src/core/types/stream/part-cursor.ts'
+import {UserRules} from '../../src/core/execution/acl/user-rules.ts'
+import {WAITING} from '../../src/core/execution/context.ts'
+import {NO_DATABASE} from '../../src/core/execution/database/indexes.ts'
+import {Dict} from '../../src/core/storage/keyspace/dict.ts'
+import {SetStore} from '../../src/core/storage/types/set/set-store.ts'
+import {PartCursor} from '../../src/core/storage/types/stream/part-cursor.ts'
 import {ReplyWriter} from '../../src/resp/reply-writer.ts'
 import {checkKeyspace} from './keyspace-check.ts'
 import {Stage} from './server-support.ts'

@@ -16,8 +16,8 @@ import {
   valueLength,
   valueOffset,
   word,
-} from '../../src/core/keyspace/node.ts'
-import {DESCRIPTOR_BYTES} from '../../src/core/keyspace/dict.ts'
+} from '../../src/core/storage/keyspace/node.ts'
+import {DESCRIPTOR_BYTES} from '../../src/core/storage/keyspace/dict.ts'
 import {Change} from '../../src/record/codec.ts'
 import type {Engine} from '../../src/core/engine.ts'
 

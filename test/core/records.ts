@@ -1,7 +1,7 @@
 /** Reading records back: as groups, and into an engine. */
 import {expect} from 'vitest'
 import {FrameChain, RecordCursor, readFrame} from '../../src/record/codec.ts'
-import {Replay} from '../../src/core/changes/replay.ts'
+import {Replay} from '../../src/core/storage/changes/replay.ts'
 import type {TestEngine} from './support.ts'
 
 /** Calls `visit` at each record of the frames, which must follow each other as a reader demands. */

@@ -2,16 +2,23 @@
  * An engine with a made-up driver, for tests of the server commands: it keeps a parked request and tries it again when it is woken,
  * as src/node does, and writes down what it was asked for. Time stands still until a test moves it.
  */
-import {DONE, PARKED, WAITING} from '../../src/core/command/context.ts'
+import {DONE, PARKED, WAITING} from '../../src/core/execution/context.ts'
 import {Engine} from '../../src/core/engine.ts'
-import {Session} from '../../src/core/session.ts'
+import {Session} from '../../src/core/execution/session.ts'
 import {COMPLETE, RequestDecoder} from '../../src/resp/request-decoder.ts'
 import {ReplyWriter} from '../../src/resp/reply-writer.ts'
 import {encodeCommand, type Arg} from '../support/raw-connection.ts'
 import {parseReply, replyEnd, type Reply} from '../support/resp-split.ts'
 import {copyRequest} from '../../src/resp/request.ts'
 import {Threads} from '../../src/threads/threads.ts'
-import type {Host, UsersFile, HostFacts, ServerCall, ServerReplies, ShutdownOptions} from '../../src/core/host.ts'
+import type {
+  Host,
+  UsersFile,
+  HostFacts,
+  ServerCall,
+  ServerReplies,
+  ShutdownOptions,
+} from '../../src/core/execution/host.ts'
 import type {Request} from '../../src/resp/request.ts'
 
 export const START_MS = 1_790_000_000_000

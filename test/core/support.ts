@@ -3,14 +3,14 @@
  * reader, so that what a test sees is what a client sees.
  */
 import {Engine} from '../../src/core/engine.ts'
-import {Session} from '../../src/core/session.ts'
-import {PARKED, WAITING} from '../../src/core/command/context.ts'
+import {Session} from '../../src/core/execution/session.ts'
+import {PARKED, WAITING} from '../../src/core/execution/context.ts'
 import {COMPLETE, RequestDecoder} from '../../src/resp/request-decoder.ts'
 import {ReplyWriter} from '../../src/resp/reply-writer.ts'
 import {BareHost} from '../../src/threads/bare-host.ts'
 import {parseReply} from '../support/resp-split.ts'
 import {Request} from '../../src/resp/request.ts'
-import type {Host} from '../../src/core/host.ts'
+import type {Host} from '../../src/core/execution/host.ts'
 import type {Reply} from '../support/resp-split.ts'
 
 export const START_MS = 1_800_000_000_000

@@ -3,8 +3,8 @@
  * connection is lost, so that an image stays unfinished or a new one must begin. It keeps in mind what the log should give back.
  */
 import fc from 'fast-check'
-import {BucketImage} from '../../src/core/keyspace/image.ts'
-import {canonicalImage} from '../../src/core/keyspace/canonical.ts'
+import {BucketImage} from '../../src/core/storage/keyspace/image.ts'
+import {canonicalImage} from '../../src/core/storage/keyspace/canonical.ts'
 import {Change, RecordWriter} from '../../src/record/codec.ts'
 import {
   IMAGE_FIRST,

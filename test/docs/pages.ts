@@ -1,6 +1,6 @@
 /** The pages of the manual that are made from the code: commands.md and errors.md whole, and the tables of wire.md. `npm run docs` writes them, a test compares. */
 import {readFileSync} from 'node:fs'
-import {ALL_COMMANDS} from '../../src/core/command/all.ts'
+import {ALL_COMMANDS} from '../../src/core/commands/all.ts'
 import {ERROR_KINDS, EXIT} from '../../src/errors.ts'
 import {KNOWN_DIFFERENCES} from '../compat/differential/known-differences.ts'
 import {REPO_ROOT} from '../support/kv.ts'

@@ -3,7 +3,7 @@ import {readFileSync} from 'node:fs'
 import {expect, test} from 'vitest'
 import {ClusterMap} from '../../src/core/cluster/map/cluster-map.ts'
 import {parseEntry} from '../../src/core/cluster/map/entry.ts'
-import {Events} from '../../src/core/events/events.ts'
+import {Events} from '../../src/core/cluster/events/events.ts'
 
 const STORED = JSON.parse(readFileSync(new URL('history.json', import.meta.url), 'utf8')) as {
   readonly entries: readonly object[]

@@ -1,5 +1,5 @@
 /** Random requests for any command, built from the arguments that the command table documents, so that every option occurs. */
-import type {ArgumentSpec, Command} from '../../src/core/command/command.ts'
+import type {ArgumentSpec, Command} from '../../src/core/execution/command/command.ts'
 import type {Random} from './random.ts'
 
 const FAR_S = 33_177_117_420

@@ -1,4 +1,4 @@
-/** A backup's view of one master: a connection, and the buckets that this master has agreed to send (core/backup/backup-command.ts). */
+/** A backup's view of one master: a connection, and the buckets that this master has agreed to send (core/commands/internal/backup-command.ts). */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {formatBuckets, parseBuckets} from '../../base/bucket-ranges.ts'
 import {Connection} from '../../client/connection/connection.ts'

@@ -168,7 +168,7 @@ export function parseState(text: string, from: Address): ClusterState {
   const state = value as (ClusterState & {readonly underWay?: Pick<ClusterState, 'isBalancing' | 'moves'>}) | null
   const isWhole = Array.isArray(state?.members) && Array.isArray(state.ranges) && Array.isArray(state.moves)
   if (isWhole && state?.version === VERSION) {
-    // While copies are missing the first version's fields are silent about what is under way (core/command/cluster/cluster-state.ts).
+    // While copies are missing the first version's fields are silent about what is under way (core/commands/cluster/cluster-state.ts).
     const {underWay, ...rest} = state
     return {...rest, ...underWay}
   }

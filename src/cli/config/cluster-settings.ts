@@ -1,4 +1,4 @@
-/** The settings of all nodes of a running cluster, for `kv config` and `kv cluster check`. core/command/config/config-operator.ts is the nodes' half. */
+/** The settings of all nodes of a running cluster, for `kv config` and `kv cluster check`. core/commands/server/config/config-operator.ts is the nodes' half. */
 import {matchesGlob} from '../../base/glob.ts'
 import {nearest} from '../../base/suggest.ts'
 import {Connection} from '../../client/connection/connection.ts'

@@ -1,4 +1,4 @@
-/** Directives of Redis and Valkey, beyond the settings that CONFIG SET knows (core/command/config/). */
+/** Directives of Redis and Valkey, beyond the settings that CONFIG SET knows (core/commands/server/config/). */
 
 /** Directives that are a flag under another name. The first name for a flag is the one that CONFIG GET uses. */
 export const FLAG_OF: ReadonlyMap<string, string> = new Map(

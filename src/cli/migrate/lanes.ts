@@ -1,5 +1,5 @@
 /**
- * Sends commands to followed buckets with KVAPPLY (core/follow/apply.ts). Commands gather by bucket, and leave in *rounds*: one request for each bucket, from
+ * Sends commands to followed buckets with KVAPPLY (core/commands/internal/follow/apply.ts). Commands gather by bucket, and leave in *rounds*: one request for each bucket, from
  * its last mark to a new one. While a round is under way the next one gathers.
  */
 import {setTimeout as sleep} from 'node:timers/promises'

@@ -1,4 +1,4 @@
-/** The cluster, as `kv restore` talks to it (core/restore/). Every request may be sent again, so each one outlasts a failover. */
+/** The cluster, as `kv restore` talks to it (core/commands/internal/restore/). Every request may be sent again, so each one outlasts a failover. */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {ReplyError} from '../../client/errors.ts'
 import {replyText, type Reply} from '../../client/protocol/reply.ts'

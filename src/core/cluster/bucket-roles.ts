@@ -9,15 +9,15 @@
  *   a peer knows a newer epoch than our map -> WAITING, until the map names the master of that epoch
  */
 import {BUCKET_COUNT} from '../../constants.ts'
-import {ROLE_DOWN, ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING, ROLE_WAITING} from '../replication/roles.ts'
+import {ROLE_DOWN, ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING, ROLE_WAITING} from './replication/roles.ts'
 import {NO_NODE} from './map/cluster-map.ts'
 import {StaleCopies} from './stale-copies.ts'
 import type {ClusterMap} from './map/cluster-map.ts'
 import type {MapEntry} from './map/entry.ts'
 import type {Stalls} from './membership/stalls.ts'
-import type {Master} from '../replication/master.ts'
-import type {Replica} from '../replication/replica.ts'
-import type {Roles} from '../replication/roles.ts'
+import type {Master} from './replication/master.ts'
+import type {Replica} from './replication/replica.ts'
+import type {Roles} from './replication/roles.ts'
 
 /** Requests wait no longer than this for a master to become ready. */
 const PARK_MS = 4_000

@@ -2,51 +2,11 @@
  * The options of a cluster core, and the interface that its driver implements: `src/node` with sockets and disks, the simulator with simulated ones. The core
  * calls these functions in the middle of its work, so none of them may call back into it.
  */
-import type {Following} from '../follow/following.ts'
-import type {Databases} from '../database/databases.ts'
-import type {RaftState, RaftWrite} from '../consensus/types.ts'
+import type {RaftState, RaftWrite} from './consensus/types.ts'
 import type {LogPositions} from '../../record/log-position.ts'
-import type {Blocking} from '../waiting/blocking.ts'
-import type {Effects} from '../changes/effects.ts'
-import type {Eviction} from '../reclaim/eviction.ts'
-import type {Events} from '../events/events.ts'
-import type {Host} from '../host.ts'
-import type {Parking} from '../waiting/parking.ts'
-import type {Users} from '../acl/users.ts'
-import type {PeerCalls} from '../peer/calls.ts'
-import type {StoredSetting} from './catalog/catalog.ts'
-import type {PubSub} from '../pubsub/pubsub.ts'
-import type {Gate, GateHost} from '../replication/gate.ts'
-import type {ReplicaSets} from '../replication/replica-sets.ts'
-import type {Roles} from '../replication/roles.ts'
-import type {Tracking} from '../tracking/tracking.ts'
-import type {Session} from '../session.ts'
-import type {Pause} from '../waiting/pause.ts'
 import type {MemberInfo} from './map/member.ts'
 import type {LogSink, JournalSink} from '../../record/log-entry.ts'
-
-/** What the cluster core needs of the engine beside it. */
-export interface ClusterEngine {
-  readonly effects: Effects
-  readonly eviction: Eviction
-  readonly parking: Parking
-  readonly pause: Pause
-  readonly blocking: Blocking
-  readonly roles: Roles
-  readonly pubsub: PubSub
-  readonly databases: Databases
-  readonly following: Following
-  readonly tracking: Tracking
-  readonly host: Host
-  readonly users: Users
-  readonly calls: PeerCalls
-  readonly events: Events
-  readonly faults: {readonly damaged: {resigned(bucket: number): void}}
-  readonly settings: {follow(settings: readonly StoredSetting[]): void}
-  readonly diskProblem: string
-  readonly maxAwayMs: number
-  openGate(sets: ReplicaSets, host: GateHost): Gate
-}
+import type {Client} from './clients.ts'
 
 export interface PeerAddress {
   readonly id: string
@@ -66,8 +26,8 @@ export interface ClusterHost {
   persist(write: RaftWrite): void
   /** The nodes to be connected with. */
   setPeers(peers: readonly PeerAddress[]): void
-  release(session: Session): void
-  abort(session: Session): void
+  release(session: Client): void
+  abort(session: Client): void
   /** Something that an operator may want to read. */
   event(name: ClusterEvent, detail: Readonly<Record<string, unknown>>): void
 }

@@ -12,20 +12,19 @@
  */
 import {levelOf} from '../../base/feature-level.ts'
 import {LEASE_MS} from '../../constants.ts'
-import {EMPTY_STATE} from '../consensus/durable-state.ts'
-import {Raft} from '../consensus/raft.ts'
-import {MESSAGE_PROPOSE} from '../peer/message.ts'
-import {PeerRelay} from '../pubsub/relay.ts'
-import {DiskSyncs} from '../replication/disk-syncs.ts'
-import {SharedEviction} from '../reclaim/shared-eviction.ts'
-import {Inbox} from '../replication/inbox.ts'
-import {Master} from '../replication/master.ts'
-import {Recorder} from '../replication/recorder.ts'
-import {Replica} from '../replication/replica.ts'
-import {ReplicaSets} from '../replication/replica-sets.ts'
+import {EMPTY_STATE} from './consensus/durable-state.ts'
+import {Raft} from './consensus/raft.ts'
+import {MESSAGE_PROPOSE} from './peer/message.ts'
+import {DiskSyncs} from './replication/disk-syncs.ts'
+import {SharedEviction} from './reclaim/shared-eviction.ts'
+import {Inbox} from './replication/inbox.ts'
+import {Master} from './replication/master.ts'
+import {Recorder} from './replication/recorder.ts'
+import {Replica} from './replication/replica.ts'
+import {ReplicaSets} from './replication/replica-sets.ts'
 import {BucketRoles} from './bucket-roles.ts'
 import {genesisOf, type Founding} from './map/bootstrap.ts'
-import {CatalogDuty, followMap} from './catalog/catalog-duty.ts'
+import {CatalogDuty} from './catalog/catalog-duty.ts'
 import {ClusterMap, NO_NODE} from './map/cluster-map.ts'
 import {ClusterMemory} from './memory/cluster-memory.ts'
 import {Leader} from './membership/leader.ts'
@@ -38,16 +37,16 @@ import {Links} from './membership/links.ts'
 import {LogDuty} from './log-duty.ts'
 import {Membership} from './membership/membership.ts'
 import {OwnDisk} from './recovery/own-disk.ts'
-import {MoveNotices} from './move-notices.ts'
 import {parseEntry, type MapEntry} from './map/entry.ts'
 import {fillLost, plantBugs, splitTransactions} from './plants.ts'
-import type {ClusterEngine, ClusterHost, ClusterOptions} from './cluster-host.ts'
-import type {RaftEntry, RaftSnapshot} from '../consensus/types.ts'
-import type {Link} from '../peer/link.ts'
-import type {Journal} from '../replication/journal.ts'
-import type {Gate} from '../replication/gate.ts'
-import type {Roles} from '../replication/roles.ts'
+import type {ClusterHost, ClusterOptions} from './cluster-host.ts'
+import type {RaftEntry, RaftSnapshot} from './consensus/types.ts'
+import type {Link} from './peer/link.ts'
+import type {Journal} from './replication/journal.ts'
+import type {Gate} from './replication/gate.ts'
+import type {Roles} from './replication/roles.ts'
 import type {MemberInfo} from './map/member.ts'
+import type {ClusterEngine, MessageRelay, MoveListener} from './engine-port.ts'
 
 export class Cluster {
   readonly self: MemberInfo
@@ -67,7 +66,7 @@ export class Cluster {
   readonly #engine: ClusterEngine
   readonly #host: ClusterHost
   readonly links: Links
-  readonly relay: PeerRelay
+  readonly relay: MessageRelay
   readonly membership: Membership
   readonly stop: StopDuty = new StopDuty(this, () => this.#host.event('cluster-stop', {}))
   readonly stalls: Stalls
@@ -79,7 +78,7 @@ export class Cluster {
   #appliedIndex = 0
   /** A starting node replays its Raft log. It acts only on the last map: the earlier ones would make it drop its peers. */
   #isReplaying = false
-  readonly #notices: MoveNotices
+  readonly #notices: MoveListener
   readonly #older = new OlderPeers()
   readonly logDuty: LogDuty | null
   readonly catalogDuty: CatalogDuty
@@ -112,10 +111,10 @@ export class Cluster {
       requestWork: (): void => engine.host.requestWork(),
       resigned: (bucket: number): void => engine.faults.damaged.resigned(bucket),
     }
-    this.#notices = new MoveNotices(engine.host)
+    this.#notices = engine.openMoveNotices()
     const ordered: LinkOwner['ordered'] = (link, slot, type, body) => this.#inbox.receive(link, slot, type, body)
     this.links = new Links((id, incarnation) => makeLink(this, {host, calls, events, ordered}, id, incarnation))
-    this.relay = new PeerRelay(engine.pubsub, {...shared, links: this.links, selfId: self.id, host})
+    this.relay = engine.openRelay({...shared, links: this.links, selfId: self.id, host})
     this.eviction = new SharedEviction(engine, shared)
     this.roles = engine.roles
     this.sets = new ReplicaSets(effects, shared.linkOf)
@@ -359,7 +358,7 @@ export class Cluster {
     if (entry.kind === 'data') {
       const change = parseEntry(entry.data, levelOf(this.self.incarnation))
       const result = change && this.#engine.events.apply(this.map, change)
-      followMap(this.#engine, this.map, this.self)
+      this.#engine.followMap(this.map, this.self)
       if (change && result?.changed) {
         this.#host.event('entry', {index: entry.index, change})
         this.#changed(result.buckets, change.type, result.membersChanged)
@@ -377,7 +376,7 @@ export class Cluster {
     const {plants} = this.map
     this.map = snapshot.data === '' ? new ClusterMap() : ClusterMap.fromSnapshot(snapshot.data)
     this.map.plants = plants
-    followMap(this.#engine, this.map, this.self)
+    this.#engine.followMap(this.map, this.self)
     this.#changed(null, 'snapshot', true)
     this.membership.applied()
   }

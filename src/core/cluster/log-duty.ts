@@ -7,14 +7,14 @@
  * It asks only while its log has more changes than snapshot records. Otherwise a size limit below the size of the data would make it ask forever.
  */
 import {BUCKET_COUNT, PROPOSAL_RETRY_MS} from '../../constants.ts'
-import {MESSAGE_LOG_RENEW, encodeEpochs} from '../peer/message.ts'
+import {MESSAGE_LOG_RENEW, encodeEpochs} from './peer/message.ts'
 import {NO_NODE} from './map/layout.ts'
 import type {ClusterMap} from './map/cluster-map.ts'
 import type {MapEntry} from './map/entry.ts'
-import type {Link} from '../peer/link.ts'
-import type {BucketEpoch} from '../peer/message.ts'
-import type {LogLag} from '../replication/log-feeds.ts'
-import type {Recorder} from '../replication/recorder.ts'
+import type {Link} from './peer/link.ts'
+import type {BucketEpoch} from './peer/message.ts'
+import type {LogLag} from './replication/log-feeds.ts'
+import type {Recorder} from './replication/recorder.ts'
 import type {LogMode, MemberInfo} from './map/member.ts'
 
 /** A synchronous data-log node that was late is counted on again when it was in step for this long. */

@@ -7,9 +7,9 @@
  * A node that has loaded such a copy at its start keeps it in memory, and so in its log. A node that is stopping keeps it only in its log.
  */
 import {bucketsWhere, parseBuckets} from '../../base/bucket-ranges.ts'
-import {COPY_STALE} from '../replication/copy-state.ts'
+import {COPY_STALE} from './replication/copy-state.ts'
 import {NO_NODE} from './map/layout.ts'
-import type {Replica} from '../replication/replica.ts'
+import type {Replica} from './replication/replica.ts'
 import type {ClusterMap} from './map/cluster-map.ts'
 import type {Absence} from './map/member.ts'
 

@@ -1,11 +1,11 @@
 /** Decodes a record of a list, set, sorted set or stream into named fields, for `kv log tail`. Its part and value are in a format that only the type knows. */
 import {viewOf} from '../../base/bytes.ts'
-import {PART_OF_LIST, readLabel} from '../../core/types/list/list-labels.ts'
-import {PART_TYPE as PART_OF_SORTED_SET, scoreIn} from '../../core/types/sorted-set/member-record.ts'
-import {eachField} from '../../core/types/stream/fields.ts'
-import {formatId, readId, readWideId} from '../../core/types/stream/id.ts'
-import * as names from '../../core/types/stream/part-name.ts'
-import {CONSUMER_BYTES, GROUP_BYTES, PART_OF_STREAM, isPart} from '../../core/types/stream/part-value.ts'
+import {PART_OF_LIST, readLabel} from '../../core/storage/types/list/list-labels.ts'
+import {PART_TYPE as PART_OF_SORTED_SET, scoreIn} from '../../core/storage/types/sorted-set/member-record.ts'
+import {eachField} from '../../core/storage/types/stream/fields.ts'
+import {formatId, readId, readWideId} from '../../core/storage/types/stream/id.ts'
+import * as names from '../../core/storage/types/stream/part-name.ts'
+import {CONSUMER_BYTES, GROUP_BYTES, PART_OF_STREAM, isPart} from '../../core/storage/types/stream/part-value.ts'
 import {Change, type RecordCursor} from '../../record/codec.ts'
 import {OP_PART_CUT, OP_PART_DELETE, OP_PART_SET, PART_TYPES} from '../../record/op.ts'
 

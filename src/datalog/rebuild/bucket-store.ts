@@ -4,12 +4,12 @@
  */
 import {assert} from '../../base/assert.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
-import {Effects} from '../../core/changes/effects.ts'
-import {Keyspace} from '../../core/keyspace/keyspace.ts'
-import {expireAt, keyLength, keyOffset, NO_EXPIRY, pageBytes} from '../../core/keyspace/node.ts'
-import {Replay} from '../../core/changes/replay.ts'
+import {Effects} from '../../core/storage/changes/effects.ts'
+import {Keyspace} from '../../core/storage/keyspace/keyspace.ts'
+import {expireAt, keyLength, keyOffset, NO_EXPIRY, pageBytes} from '../../core/storage/keyspace/node.ts'
+import {Replay} from '../../core/storage/changes/replay.ts'
 import {isReceiptKey} from '../../base/receipt-key.ts'
-import type {KeyType} from '../../core/types/type.ts'
+import type {KeyType} from '../../core/storage/types/type.ts'
 import {Change, type RecordCursor} from '../../record/codec.ts'
 
 /** The hash of keys is for this process alone, and keys of a log are not chosen to collide under a seed that nobody can change: any will do. */

@@ -1,7 +1,7 @@
 /** Sums up the keys of rebuilt content for `kv keys`, with the sizes that they would have in a node's memory. One partition is in memory at a time. */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {REBUILD_PARTITIONS} from '../../constants.ts'
-import {KeyTally} from '../../core/keyspace/key-tally.ts'
+import {KeyTally} from '../../core/storage/keyspace/key-tally.ts'
 import {KvError} from '../../errors.ts'
 import {databaseOfTag} from '../../record/catalog.ts'
 import type {KeyQuery, KeyReport} from '../../base/monitoring/key-report.ts'

@@ -1,10 +1,10 @@
 /**
- * Writes one key of a rebuilt bucket to a target, and reads it back to compare. The key's type knows the commands (core/types/foreign.ts), and this file sends
+ * Writes one key of a rebuilt bucket to a target, and reads it back to compare. The key's type knows the commands (core/storage/types/foreign.ts), and this file sends
  * them. Other keys are in flight at the same time.
  */
-import {OTHER_TYPE} from '../../core/types/foreign.ts'
+import {OTHER_TYPE} from '../../core/storage/types/foreign.ts'
 import {NO_EXPIRY} from '../rebuild/bucket-store.ts'
-import type {Dialogue, ForeignServer, Written} from '../../core/types/foreign.ts'
+import type {Dialogue, ForeignServer, Written} from '../../core/storage/types/foreign.ts'
 import type {RebuiltKey} from '../rebuild/bucket-store.ts'
 import type {ReplayTarget} from './target.ts'
 

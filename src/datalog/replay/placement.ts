@@ -4,7 +4,7 @@
  */
 import {NO_TAG, tagOf} from '../../base/database-tag.ts'
 import {DATABASES_MAX} from '../../constants.ts'
-import {hasTags} from '../../core/keyspace/tag-counts.ts'
+import {hasTags} from '../../core/storage/keyspace/tag-counts.ts'
 import {KvError} from '../../errors.ts'
 import {databaseOfTag} from '../../record/catalog.ts'
 import {partitionOf} from '../rebuild/partition-files.ts'

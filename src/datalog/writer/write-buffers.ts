@@ -7,7 +7,7 @@
 
 /** A buffer keeps this much when the writer is idle. */
 const BYTES_MIN = 256 * 1024
-/** A node holds writes back long before this (core/replication/disk-window.ts). */
+/** A node holds writes back long before this (core/cluster/replication/disk-window.ts). */
 const BYTES_MAX = 128 * 1024 * 1024
 /** A buffer shrinks to what it needed during this time. */
 const SHRINK_MS = 500

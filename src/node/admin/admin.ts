@@ -1,6 +1,6 @@
 /** Connects the admin port's server to the engine's statistics. */
-import {describeCluster} from '../../core/command/cluster/cluster-state.ts'
-import {viewOf} from '../../core/cluster/view.ts'
+import {describeCluster} from '../../core/commands/cluster/cluster-state.ts'
+import {viewOf} from '../../core/execution/topology/view.ts'
 import {AdminServer, textAnswer, type Answer} from './admin-server.ts'
 import {checksText, isReady, Readiness, verdictText, type NodePhase} from './health.ts'
 import {readMetrics} from './metrics.ts'

@@ -8,8 +8,8 @@
  * A process does not wait for copies that no node has the memory for. It would never get clients, and the orchestrator would never start the node that brings
  * the memory.
  */
-import {isWhole, needsOf} from '../../core/cluster/bucket-health.ts'
-import {viewOf} from '../../core/cluster/view.ts'
+import {isWhole, needsOf} from '../../core/execution/topology/bucket-health.ts'
+import {viewOf} from '../../core/execution/topology/view.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 import type {Engine} from '../../core/engine.ts'
 

@@ -1,7 +1,7 @@
 /** The definition of a metric, and helpers that all lists of metrics share. */
-import type {ClusterView} from '../../core/cluster/view.ts'
+import type {ClusterView} from '../../core/execution/topology/view.ts'
 import type {Engine} from '../../core/engine.ts'
-import type {HostFacts} from '../../core/host.ts'
+import type {HostFacts} from '../../core/execution/host.ts'
 import type {Family, Point} from './metrics-text.ts'
 import type {ProcessMeter} from './process-meter.ts'
 

@@ -4,16 +4,16 @@
  *
  * The sizes of requests and replies, for COMMANDLOG, are those of single commands.
  */
-import {NO_DATABASE} from '../../core/database/indexes.ts'
-import {untagged} from '../../core/database/tagging.ts'
-import {requestBytes} from '../../core/stats/bucket-stats.ts'
-import {countForwarded} from '../../core/stats/forwarded.ts'
-import {LatencyHistogram} from '../../core/stats/latency.ts'
-import {withoutSecrets, asSent} from '../../core/stats/monitor.ts'
-import {shownArguments} from '../../core/stats/slowlog.ts'
+import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
+import {untagged} from '../../core/execution/database/tagging.ts'
+import {requestBytes} from '../../core/execution/stats/bucket-stats.ts'
+import {countForwarded} from '../../core/execution/stats/forwarded.ts'
+import {LatencyHistogram} from '../../core/execution/stats/latency.ts'
+import {withoutSecrets, asSent} from '../../core/execution/stats/monitor.ts'
+import {shownArguments} from '../../core/execution/stats/slowlog.ts'
 import type {Engine} from '../../core/engine.ts'
-import type {Session} from '../../core/session.ts'
-import type {BlockedRequest} from '../../core/waiting/blocking.ts'
+import type {Session} from '../../core/execution/session.ts'
+import type {BlockedRequest} from '../../core/execution/waiting/blocking.ts'
 import type {Request} from '../../resp/request.ts'
 
 /** A request has no more bytes before its name and behind its last argument. */

@@ -6,8 +6,8 @@
  * A connection says when it may have grown, and is measured at the end of that turn. It does not say when it shrinks, so all are measured again before
  * one is disconnected. Without a limit nothing is measured.
  */
-import {parseBytes} from '../../core/command/config/setting-value.ts'
-import type {Session} from '../../core/session.ts'
+import {parseBytes} from '../../core/commands/server/config/setting-value.ts'
+import type {Session} from '../../core/execution/session.ts'
 
 /** As in Redis, a smaller limit counts as this one. Otherwise no client could connect to raise it. */
 const LIMIT_BYTES_MIN = 128 * 1024

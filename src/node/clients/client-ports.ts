@@ -12,7 +12,7 @@ import {
   TLS_PORT,
 } from '../listen.ts'
 import {Door} from '../tls/door.ts'
-import {NO_DATABASE} from '../../core/database/indexes.ts'
+import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
 import type {ClientTrouble} from './client-trouble.ts'
 import type {Purpose} from '../listen.ts'
 import type {NodeOptions} from '../options.ts'

@@ -1,6 +1,6 @@
 /** The state that all client connections of a node share. */
 import type {Engine} from '../../core/engine.ts'
-import type {Session} from '../../core/session.ts'
+import type {Session} from '../../core/execution/session.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {NodeClock} from '../cluster/node-clock.ts'
 import type {ClientMemory} from './client-memory.ts'

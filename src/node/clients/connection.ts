@@ -14,19 +14,19 @@
  */
 import {GOODBYE} from '../../resp/goodbye.ts'
 import {NO_TLS} from '../../base/tls-words.ts'
-import {DONE, PARKED, WAITING} from '../../core/command/context.ts'
-import {LOOK_AHEAD_REQUESTS} from '../../core/look-ahead.ts'
+import {DONE, PARKED, WAITING} from '../../core/execution/context.ts'
+import {LOOK_AHEAD_REQUESTS} from '../../core/execution/look-ahead.ts'
 import {lateRequest, meterChunk, meterLateReply, meterSizes, type LateRequest} from './chunk-meter.ts'
 import {BAD, COMPLETE, NEED_MORE, RequestDecoder} from '../../resp/request-decoder.ts'
 import {ReplyTooLargeError, type ReplyWriter} from '../../resp/reply-writer.ts'
 import {Arrears} from './output-limits.ts'
 import {Output} from './output.ts'
 import {copyRequest, releaseRequest} from '../../resp/request.ts'
-import type {Barrier} from '../../core/replication/gate.ts'
+import type {Barrier} from '../../core/cluster/replication/gate.ts'
 import type {Router, Pool} from './connection-pool.ts'
 import type {Transport} from './transport.ts'
 import type {Recipient} from './turn.ts'
-import type {Session} from '../../core/session.ts'
+import type {Session} from '../../core/execution/session.ts'
 import type {Request} from '../../resp/request.ts'
 
 export type ConnectionPool = Pool<Connection>

@@ -9,8 +9,8 @@ import {
   UNREAD_MESSAGE_SOFT_MS,
   UNREAD_REPLY_BYTES_MAX,
 } from '../../constants.ts'
-import {parseBytes} from '../../core/command/config/setting-value.ts'
-import type {Session} from '../../core/session.ts'
+import {parseBytes} from '../../core/commands/server/config/setting-value.ts'
+import type {Session} from '../../core/execution/session.ts'
 
 export interface OutputLimit {
   /** More than this is too much at once. */

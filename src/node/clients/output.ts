@@ -3,7 +3,7 @@
  * message before the confirmation of the subscription.
  *
  *   reply   -> the turn's piece -> sent at the end of the turn
- *                               -> held, if it still waits for disks, replicas or a lease then (core/replication/gate.ts)
+ *                               -> held, if it still waits for disks, replicas or a lease then (core/cluster/replication/gate.ts)
  *           -> held, behind a held reply
  *   message -> held, behind held replies
  *           -> kept while the session is being served or awaits a reply: it follows that reply, in the same piece
@@ -11,7 +11,7 @@
  *
  * A session's own message follows the reply to its PUBLISH, as since Redis 7.2.
  */
-import type {Barrier} from '../../core/replication/gate.ts'
+import type {Barrier} from '../../core/cluster/replication/gate.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Outlet} from './transport.ts'
 import type {Recipient, Turn} from './turn.ts'

@@ -5,7 +5,7 @@
  * Hot path: measured by `npm run bench`.
  */
 import {ReplyWriter} from '../../resp/reply-writer.ts'
-import type {Barrier} from '../../core/replication/gate.ts'
+import type {Barrier} from '../../core/cluster/replication/gate.ts'
 
 /** When so much has gathered it is sent at once. */
 const FLUSH_BYTES = 256 * 1024

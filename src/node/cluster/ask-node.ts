@@ -1,4 +1,4 @@
-/** Sends one request to another node's client port. core/acl/node-talk.ts chooses the user. */
+/** Sends one request to another node's client port. core/execution/acl/node-talk.ts chooses the user. */
 import {createHmac} from 'node:crypto'
 import {NODE_USER} from '../../base/user-names.ts'
 import {Connection} from '../../client/connection/connection.ts'
@@ -6,7 +6,7 @@ import {isError, type Reply} from '../../client/protocol/reply.ts'
 import {NotTls} from '../../client/connection/socket.ts'
 import {KvError} from '../../errors.ts'
 import type {Access} from '../../client/connection/access.ts'
-import type {Users} from '../../core/acl/users.ts'
+import type {Users} from '../../core/execution/acl/users.ts'
 import type {NodeOptions} from '../options.ts'
 import type {Certificates} from '../tls/certificates.ts'
 import type {Target} from './resolve-names.ts'

@@ -8,8 +8,8 @@ import {askNode, type NodeAccess} from './ask-node.ts'
 import {resolveAll} from './resolve-names.ts'
 import type {Address} from '../../base/address.ts'
 import type {MemberInfo} from '../../core/cluster/map/member.ts'
-import type {BorrowedMap} from '../../core/ports.ts'
-import type {Session} from '../../core/session.ts'
+import type {BorrowedMap} from '../../core/execution/ports.ts'
+import type {Session} from '../../core/execution/session.ts'
 
 /** How long an answer is used, and how long a client waits for one. */
 const FRESH_MS = 500

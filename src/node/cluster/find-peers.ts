@@ -201,7 +201,7 @@ function unmapped(address: string): string {
   return address.replace(/^::ffff:/, '')
 }
 
-/** What CLUSTER PEERS says (core/command/cluster/cluster-state.ts); null for what is nothing of the kind. */
+/** What CLUSTER PEERS says (core/commands/cluster/cluster-state.ts); null for what is nothing of the kind. */
 function parsePeers(text: string, asker: string): (Answer & {readonly ownHost: string}) | null {
   type Field = 'members' | 'clusterId' | 'isAdmitted' | 'self' | 'givenUp' | 'waitsAt' | 'waiter'
   let said: Partial<Record<Field, unknown>> | null

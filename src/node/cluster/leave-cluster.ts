@@ -15,7 +15,7 @@
  * continue.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
-import {holdsNothing} from '../../core/cluster/bucket-health.ts'
+import {holdsNothing} from '../../core/execution/topology/bucket-health.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 
 const POLL_MS = 10

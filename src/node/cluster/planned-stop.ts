@@ -5,7 +5,7 @@ import {isLast} from './leave-cluster.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 import type {StopPhase, StopWish} from '../../core/cluster/membership/stop-duty.ts'
 import type {Engine} from '../../core/engine.ts'
-import type {ShutdownOptions} from '../../core/host.ts'
+import type {ShutdownOptions} from '../../core/execution/host.ts'
 import type {NodeLog} from '../log.ts'
 
 const POLL_MS = 10

@@ -6,7 +6,7 @@
  *           is valid (core/cluster/map/returning-members.ts)
  *   then    core -> append -> writeNow before the turn's replies leave -> synced, at once or within a second -> the core is told
  *   fails   nothing is appended or buffered -> the folder is reopened once a second, until a write is durable -> the core gets the log's
- *           position and continues from it (core/replication/journal.ts). Damaged data is moved aside, since everything is still in memory
+ *           position and continues from it (core/cluster/replication/journal.ts). Damaged data is moved aside, since everything is still in memory
  *
  * If the node is no longer a member of the log's cluster, the log is moved aside, not deleted, because that cluster may no longer have the data.
  */
@@ -14,7 +14,7 @@ import {readFile, rename, rm, stat, statfs} from 'node:fs/promises'
 import {dirname, join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
 import {KV_VERSION} from '../../constants.ts'
-import {JournalContent} from '../../core/replication/journal-content.ts'
+import {JournalContent} from '../../core/cluster/replication/journal-content.ts'
 import {clusterOfLog, openLogReader} from '../../datalog/reader/log-reader.ts'
 import {openLogWriter, type FolderWriter} from '../../datalog/writer/log-writer.ts'
 import {nodeLogFileSystem} from '../../datalog/log-fs.ts'
@@ -30,7 +30,7 @@ import {OWN_LOG, type JournalHost} from './journal-settings.ts'
 import {ReadingMeter} from './load-progress.ts'
 import {SaveTimes} from '../savefile/save-times.ts'
 import type {Engine} from '../../core/engine.ts'
-import type {LoadingFacts, OwnLogFacts} from '../../core/host.ts'
+import type {LoadingFacts, OwnLogFacts} from '../../core/execution/host.ts'
 import {KvError} from '../../errors.ts'
 import {LOG_FOLDER} from '../../datalog/rebuild/open-content.ts'
 import type {NodeLog} from '../log.ts'

@@ -2,7 +2,7 @@
 import {stat} from 'node:fs/promises'
 import {nodeLogFileSystem} from '../../datalog/log-fs.ts'
 import {listSegments} from '../../datalog/segment/segment-files.ts'
-import type {LoadingFacts} from '../../core/host.ts'
+import type {LoadingFacts} from '../../core/execution/host.ts'
 import type {LogPlace} from '../../datalog/types.ts'
 
 export class ReadingMeter implements LoadingFacts {

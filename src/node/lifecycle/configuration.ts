@@ -3,10 +3,10 @@
  * applied here. A node does that before it takes a port or loads data, so a mistake leaves nothing half applied.
  */
 import {mainName} from '../../record/settings-talk.ts'
-import {FIXED} from '../../core/command/config/config-fixed.ts'
-import {LIVE} from '../../core/command/config/config-live.ts'
-import {reportSettings} from '../../core/command/config/config-operator.ts'
-import {applySettings, clusterPortContext} from '../../core/command/config/config-table.ts'
+import {FIXED} from '../../core/commands/server/config/config-fixed.ts'
+import {LIVE} from '../../core/commands/server/config/config-live.ts'
+import {reportSettings} from '../../core/commands/server/config/config-operator.ts'
+import {applySettings, clusterPortContext} from '../../core/commands/server/config/config-table.ts'
 import {Engine} from '../../core/engine.ts'
 import {KvError} from '../../errors.ts'
 import {ClientServer} from '../clients/server.ts'

@@ -1,6 +1,6 @@
 /** The messages between a node that is one core of `kv node start --cores` and its supervisor (cli/cores/). */
 import type {Engine} from '../../core/engine.ts'
-import type {ShutdownOptions} from '../../core/host.ts'
+import type {ShutdownOptions} from '../../core/execution/host.ts'
 import type {Answer} from '../admin/admin-server.ts'
 import type {Admin} from '../admin/admin.ts'
 import type {Shutdown, StopOrder} from './shutdown.ts'

@@ -1,5 +1,5 @@
 /** `--load` of RDB and append-only files. Their keys go straight into the engine, which is thrown away if anything is wrong with them. */
-import {Refusal} from '../../core/script/shebang.ts'
+import {Refusal} from '../../core/execution/script/shebang.ts'
 import {CATALOG_LIBRARY_BYTES_MAX} from '../../constants.ts'
 import {storedBytes} from '../../core/cluster/catalog/catalog.ts'
 import {KvError} from '../../errors.ts'

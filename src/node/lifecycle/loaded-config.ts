@@ -1,5 +1,5 @@
 /** The settings and the fsync mode with which `--load` creates a cluster. Those of the file count, unless this start names its own. */
-import {formatEvents} from '../../core/changes/events.ts'
+import {formatEvents} from '../../core/storage/changes/events.ts'
 import {KvError} from '../../errors.ts'
 import {databasesInUse, type RecordedCatalog, type RecordedConfig} from '../../record/catalog.ts'
 import {isMemoryLimit} from '../../record/restore.ts'

@@ -19,7 +19,7 @@
 import {setTimeout as sleep} from 'node:timers/promises'
 import {KvError} from '../../errors.ts'
 import {redirectClients, type RedirectParts} from './redirect-clients.ts'
-import type {ShutdownOptions} from '../../core/host.ts'
+import type {ShutdownOptions} from '../../core/execution/host.ts'
 import type {Departure} from '../cluster/planned-stop.ts'
 import type {NodeLog} from '../log.ts'
 import type {NodeExit} from '../options.ts'

@@ -16,7 +16,7 @@
  */
 import {crc32} from 'node:zlib'
 import {assert} from '../../base/assert.ts'
-import type {RaftEntry, RaftSnapshot, RaftWrite} from '../../core/consensus/types.ts'
+import type {RaftEntry, RaftSnapshot, RaftWrite} from '../../core/cluster/consensus/types.ts'
 
 /**
  * No JSON holds the byte 1E, so this marks the beginning of a frame and nothing else; and no single flip makes it a zero, which would look

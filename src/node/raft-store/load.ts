@@ -4,7 +4,7 @@ import {join} from 'node:path'
 import {errnoCode, replaceFile, type FileSystem} from '../../disk/durable-file.ts'
 import {readLog, readOnlyFrame, replay, type Replayed, type StoredSnapshot} from './format.ts'
 import {damaged} from './errors.ts'
-import type {RaftSnapshot} from '../../core/consensus/types.ts'
+import type {RaftSnapshot} from '../../core/cluster/consensus/types.ts'
 
 export interface Loaded extends Replayed {
   readonly snapshot: RaftSnapshot | null

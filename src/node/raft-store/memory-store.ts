@@ -1,7 +1,7 @@
 /** Raft's store for a node that keeps nothing on disk. */
 import {closedError} from './errors.ts'
 import type {RaftStorage, RaftStoreFacts} from './raft-store.ts'
-import type {RaftWrite} from '../../core/consensus/types.ts'
+import type {RaftWrite} from '../../core/cluster/consensus/types.ts'
 
 /** All is forgotten with the process. */
 export class MemoryRaftStore implements RaftStorage {

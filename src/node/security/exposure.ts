@@ -3,7 +3,7 @@
  * serves either way.
  */
 import {isLoopback} from '../cluster/find-peers.ts'
-import type {Users} from '../../core/acl/users.ts'
+import type {Users} from '../../core/execution/acl/users.ts'
 import type {NodeLog} from '../log.ts'
 import type {NodeOptions} from '../options.ts'
 

@@ -2,7 +2,7 @@
  * Keeps protected data from being served without protection by accident. Users are stored with the data, but the password that nodes are started with is in no
  * file.
  */
-import {isOpenWith} from '../../core/acl/user-rules.ts'
+import {isOpenWith} from '../../core/execution/acl/user-rules.ts'
 import {KvError} from '../../errors.ts'
 import {isExposed} from './exposure.ts'
 import type {NodeLog} from '../log.ts'

@@ -3,7 +3,7 @@
  *
  *   handed back      the master executed nothing further: all unanswered requests go to the next master
  *   the leg is lost  unsent requests and reads go to the next master. Writes in flight get an error, except one that leaves a
- *                    receipt (core/database/receipts.ts): that is sent again, and runs once
+ *                    receipt (core/execution/database/receipts.ts): that is sent again, and runs once
  *   a second leg     the request may be what kills its masters, so it does not run again. A read gets an error, too. For a write with a
  *   is lost          receipt the next master only looks that up; without one the client gets CLUSTERDOWN. Blocked clients keep waiting.
  *                    The same applies to the first leg if its master was declared down for being busy too long
@@ -12,7 +12,7 @@
  * When a leg is lost, its watched keys count as changed, and the client's cache of its tracked keys is invalidated.
  */
 import {DATABASE_PATIENCE_MS} from '../../constants.ts'
-import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../core/database/forwarding.ts'
+import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../core/execution/database/forwarding.ts'
 import {Leg, stateOf} from './leg.ts'
 import {
   CONTROL_UNWATCH,
@@ -26,8 +26,8 @@ import {
 } from './protocol.ts'
 import {UNKNOWN, Unanswered} from './unanswered.ts'
 import type {Engine} from '../../core/engine.ts'
-import type {Database} from '../../core/database/databases.ts'
-import type {Attempt, Session} from '../../core/session.ts'
+import type {Database} from '../../core/execution/database/databases.ts'
+import type {Attempt, Session} from '../../core/execution/session.ts'
 import type {Connection} from '../clients/connection.ts'
 import type {LegOwner} from './leg.ts'
 import type {Tunnel} from './tunnel.ts'

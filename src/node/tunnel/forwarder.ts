@@ -3,23 +3,28 @@
  * following ones for the same database. Any other request waits until those are answered, so that replies and effects stay in order. Hot path: `npm run bench
  * -- standalone`.
  */
-import {lackOf, userOf} from '../../core/acl/guard.ts'
-import {CROSSES_DATABASES, IS_BLOCKING, IS_TRANSACTION_CONTROL, USES_DATABASE} from '../../core/command/command.ts'
-import {DONE, ELSEWHERE, PARKED} from '../../core/command/context.ts'
-import {isElsewhere, transactionDatabase} from '../../core/database/route.ts'
-import {untagged} from '../../core/database/tagging.ts'
-import {REPLY_OFF, REPLY_ON} from '../../core/session.ts'
-import {endTransaction} from '../../core/transaction/queue.ts'
+import {lackOf, userOf} from '../../core/execution/acl/guard.ts'
+import {
+  CROSSES_DATABASES,
+  IS_BLOCKING,
+  IS_TRANSACTION_CONTROL,
+  USES_DATABASE,
+} from '../../core/execution/command/command.ts'
+import {DONE, ELSEWHERE, PARKED} from '../../core/execution/context.ts'
+import {isElsewhere, transactionDatabase} from '../../core/execution/database/route.ts'
+import {untagged} from '../../core/execution/database/tagging.ts'
+import {REPLY_OFF, REPLY_ON} from '../../core/execution/session.ts'
+import {endTransaction} from '../../core/execution/transaction/queue.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {Courier} from './courier.ts'
 import {MAY_PUBLISH, MessageOrder} from './message-order.ts'
 import {putBackOf, putBackRequest, type PutBack} from './put-back.ts'
 import {mayWrite} from './unanswered.ts'
-import type {Command} from '../../core/command/command.ts'
-import type {Database} from '../../core/database/databases.ts'
-import type {BlockedRequest} from '../../core/waiting/blocking.ts'
+import type {Command} from '../../core/execution/command/command.ts'
+import type {Database} from '../../core/execution/database/databases.ts'
+import type {BlockedRequest} from '../../core/execution/waiting/blocking.ts'
 import type {Engine} from '../../core/engine.ts'
-import type {QueuedCommand, Session} from '../../core/session.ts'
+import type {QueuedCommand, Session} from '../../core/execution/session.ts'
 import type {Router} from '../clients/connection-pool.ts'
 import type {Connection} from '../clients/connection.ts'
 import type {Addressee, Dispatch, Solo} from './courier.ts'

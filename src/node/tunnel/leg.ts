@@ -1,7 +1,7 @@
 /** A session's stream to one master, at the entry node. It stays open while the session lives, since that master may watch and track keys for it. */
 import {CONTROL_STATE, controlRequest, readNote} from './protocol.ts'
 import {ReplySplitter} from './reply-splitter.ts'
-import type {Attempt, Session} from '../../core/session.ts'
+import type {Attempt, Session} from '../../core/execution/session.ts'
 import type {SessionState} from './protocol.ts'
 import type {ReplySink} from './reply-splitter.ts'
 import type {Stream, StreamReader} from './stream.ts'

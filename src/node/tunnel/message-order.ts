@@ -6,13 +6,13 @@
  * Sending every PUBLISH to the master would keep the order too, but then it would fail or stall with that master.
  */
 import {NO_NODE} from '../../core/cluster/map/layout.ts'
-import {IS_TRANSACTION_CONTROL, MAY_REPLICATE, RUNS_SCRIPT} from '../../core/command/command.ts'
-import {NO_DATABASE} from '../../core/database/indexes.ts'
-import {transactionDatabase} from '../../core/database/route.ts'
-import {awaitDelivery} from '../../core/pubsub/delivery.ts'
-import type {Command} from '../../core/command/command.ts'
+import {IS_TRANSACTION_CONTROL, MAY_REPLICATE, RUNS_SCRIPT} from '../../core/execution/command/command.ts'
+import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
+import {transactionDatabase} from '../../core/execution/database/route.ts'
+import {awaitDelivery} from '../../core/execution/pubsub/delivery.ts'
+import type {Command} from '../../core/execution/command/command.ts'
 import type {Engine} from '../../core/engine.ts'
-import type {Session} from '../../core/session.ts'
+import type {Session} from '../../core/execution/session.ts'
 
 const PUBLISHES = MAY_REPLICATE | RUNS_SCRIPT
 /** No command without one of these bits needs `mustWait`. */

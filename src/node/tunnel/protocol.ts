@@ -5,8 +5,8 @@
  *   to the master   a control request: its name is empty, then a kind and perhaps a text
  *   from it         a note: like a bulk string, but with `&`; its first byte is its kind
  */
-import type {Attempt} from '../../core/session.ts'
-import type {TrackingOptions} from '../../core/tracking/tracking-state.ts'
+import type {Attempt} from '../../core/execution/session.ts'
+import type {TrackingOptions} from '../../core/execution/tracking/tracking-state.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Request} from '../../resp/request.ts'
 

@@ -1,12 +1,12 @@
 /**
- * Holds the requests of standalone clients while the sentinels announce another master (core/command/sentinel/planned-switch.ts).
+ * Holds the requests of standalone clients while the sentinels announce another master (core/execution/sentinel/planned-switch.ts).
  *
  *   hold new requests -> replies leave, and clients read them -> the sentinel announces -> clients close their connections -> serve the clients that stayed
  *
  * A held request is not executed if its client closes the connection, so the client may send it to the new master.
  */
-import {REPLY_ON} from '../../core/session.ts'
-import type {Session} from '../../core/session.ts'
+import {REPLY_ON} from '../../core/execution/session.ts'
+import type {Session} from '../../core/execution/session.ts'
 import type {Connection} from '../clients/connection.ts'
 
 const POLL_MS = 5

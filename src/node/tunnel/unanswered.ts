@@ -4,13 +4,13 @@
  *
  * A large argument is not copied. It stays in the buffer that it was read into, and an empty argument takes its place among the bytes.
  */
-import {IS_READ_ONLY, IS_WRITE, MAY_REPLICATE, RUNS_SCRIPT, type Command} from '../../core/command/command.ts'
+import {IS_READ_ONLY, IS_WRITE, MAY_REPLICATE, RUNS_SCRIPT, type Command} from '../../core/execution/command/command.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {COMPLETE, RequestDecoder} from '../../resp/request-decoder.ts'
 import {OWN_REQUEST_BYTES, type Request} from '../../resp/request.ts'
 import {CONTROL_UNKNOWN, controlRequest} from './protocol.ts'
 import {TUNNEL_SESSION_BYTES} from './limits.ts'
-import {declaresNoWrites} from '../../core/script/no-writes.ts'
+import {declaresNoWrites} from '../../core/execution/script/no-writes.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {Stream} from './stream.ts'
 

@@ -1,7 +1,7 @@
 /** What a simulated process is given when it begins. */
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {Prng} from '../../base/prng.ts'
-import type {RaftState} from '../../core/consensus/types.ts'
+import type {RaftState} from '../../core/cluster/consensus/types.ts'
 import type {Disk} from './world/disk.ts'
 import type {Network} from './world/network.ts'
 import type {Schedule} from './world/schedule.ts'

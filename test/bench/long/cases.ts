@@ -1,9 +1,9 @@
 /** Turns the lines of a suite into cases, for the growth benchmark and for the test that checks them. */
 import {createHash} from 'node:crypto'
-import {IS_READ_ONLY} from '../../../src/core/command/command.ts'
+import {IS_READ_ONLY} from '../../../src/core/execution/command/command.ts'
 import {TestEngine, request} from '../../core/support.ts'
 import {dataRequests, eachRequests, headsOf, onceRequests} from './lines.ts'
-import type {Command} from '../../../src/core/command/command.ts'
+import type {Command} from '../../../src/core/execution/command/command.ts'
 import type {Suite, Words} from './lines.ts'
 
 export const TABLE = new TestEngine().engine.table

@@ -4,7 +4,7 @@
  * @module-tag ci
  */
 import {afterEach, beforeEach, expect, test} from 'vitest'
-import {idOf, SELF_ID} from '../../core/command/cluster-support.ts'
+import {idOf, SELF_ID} from '../../core/commands/cluster/cluster-support.ts'
 import {waitFor} from '../../support/wait.ts'
 import {down, joinDeaf, loseCopies, startClusterServer, type ClusterServer} from './cluster-server.ts'
 import {kv, shell, startKv} from '../kv-command.ts'

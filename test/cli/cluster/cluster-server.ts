@@ -3,7 +3,7 @@
  * are only addresses; their part, copying and handing over, is played with each look at the state.
  */
 import type {Socket} from 'node:net'
-import {ClusterStage, idOf, memberInfo, SELF_ID} from '../../core/command/cluster-support.ts'
+import {ClusterStage, idOf, memberInfo, SELF_ID} from '../../core/commands/cluster/cluster-support.ts'
 import type {Client} from '../../core/server-support.ts'
 import {freePort} from '../../support/ports.ts'
 import {startScriptedServer, type ScriptedServer} from '../../client/scripted-server.ts'

@@ -10,7 +10,7 @@ import {findMember, parseState, requireBuckets, type ClusterState} from '../../.
 import {moveBuckets, planBuckets, type MoveResult} from '../../../src/cli/buckets/move.ts'
 import {rebalance} from '../../../src/cli/buckets/rebalance.ts'
 import {removeNode} from '../../../src/cli/node/remove.ts'
-import {memberInfo, idOf, SELF_ID} from '../../core/command/cluster-support.ts'
+import {memberInfo, idOf, SELF_ID} from '../../core/commands/cluster/cluster-support.ts'
 import {freePort} from '../../support/ports.ts'
 import {down, joinDeaf, loseCopies, startClusterServer, type ClusterServer} from './cluster-server.ts'
 import type {Problem} from '../../../src/cli/check/problem.ts'

@@ -1,7 +1,7 @@
 /** The commands that change data, as a real server documents them, so that options which kv lacks occur too. */
 import {Connection} from '../../../src/client/connection/connection.ts'
 import {replyEntries, replyText, type Reply} from '../../../src/client/protocol/reply.ts'
-import type {ArgumentSpec} from '../../../src/core/command/command.ts'
+import type {ArgumentSpec} from '../../../src/core/execution/command/command.ts'
 import type {Documented} from '../../support/table-commands.ts'
 
 const GROUPS = /^(string|bitmap|list|set|sorted-set|hash|stream|hyperloglog|geo|generic)$/

@@ -1,7 +1,7 @@
 /** The client library routes a typed command by the key that the server routes it by, and repeats only what the server calls a read. */
 import {expect, test} from 'vitest'
 import {keyPlaces, keysAt} from '../../../src/client/commands/key-positions.ts'
-import {ALL_COMMANDS} from '../../../src/core/command/all.ts'
+import {ALL_COMMANDS} from '../../../src/core/commands/all.ts'
 
 test('the first key of every command is where the server says', () => {
   const wrong = ALL_COMMANDS.filter(({name, keys, flags}) => {

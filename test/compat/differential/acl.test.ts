@@ -6,9 +6,9 @@
  * @module-tag scaled
  */
 import {expect, onTestFinished, test} from 'vitest'
-import {ALL_COMMANDS} from '../../../src/core/command/all.ts'
-import {CATEGORIES} from '../../../src/core/command/categories.ts'
-import {CommandTable} from '../../../src/core/command/command-table.ts'
+import {ALL_COMMANDS} from '../../../src/core/commands/all.ts'
+import {CATEGORIES} from '../../../src/core/execution/command/categories.ts'
+import {CommandTable} from '../../../src/core/execution/command/command-table.ts'
 import {plain, type Plain} from '../../core/server-support.ts'
 import {connectTo, liveNode, pipeline} from '../../node/live-node.ts'
 import {needsPrograms} from '../../support/programs.ts'
@@ -16,7 +16,7 @@ import {runSeed, seededRandom, type Random} from '../../support/random.ts'
 import {startRedis} from '../../support/redis.ts'
 import {parseReply} from '../../support/resp-split.ts'
 import {rounds} from '../../support/scale.ts'
-import type {Command} from '../../../src/core/command/command.ts'
+import type {Command} from '../../../src/core/execution/command/command.ts'
 import type {RawConnection} from '../../support/raw-connection.ts'
 
 const USERS = rounds(100, 400)

@@ -4,9 +4,9 @@ import {Sender} from '../../../src/node/clients/sender.ts'
 import {Output} from '../../../src/node/clients/output.ts'
 import {Turn, type Recipient} from '../../../src/node/clients/turn.ts'
 import type {Socket} from 'node:net'
-import type {Barrier} from '../../../src/core/replication/gate.ts'
+import type {Barrier} from '../../../src/core/cluster/replication/gate.ts'
 import type {ReplyWriter} from '../../../src/resp/reply-writer.ts'
-import {Session} from '../../../src/core/session.ts'
+import {Session} from '../../../src/core/execution/session.ts'
 
 interface FakeSocket {
   written: string

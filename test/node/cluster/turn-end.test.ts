@@ -4,7 +4,7 @@ import {expect, test} from 'vitest'
 import {Turn} from '../../../src/node/clients/turn.ts'
 import {APPLY_STEP_BYTES, APPLY_WAITING_BYTES_MAX, TurnEnd} from '../../../src/node/cluster/turn-end.ts'
 import type {FsyncMode} from '../../../src/base/fsync-mode.ts'
-import type {Journal} from '../../../src/core/replication/journal.ts'
+import type {Journal} from '../../../src/core/cluster/replication/journal.ts'
 import type {ClientServer} from '../../../src/node/clients/server.ts'
 
 function make(mode: FsyncMode = 'everysec'): {end: TurnEnd; turn: Turn; steps: string[]} {

@@ -1,7 +1,7 @@
 /** Every cut and every flip of Raft's files: cut off if nobody was told of it, else refused. */
 import {crc32} from 'node:zlib'
 import {describe, expect, test} from 'vitest'
-import type {RaftEntry} from '../../../src/core/consensus/types.ts'
+import type {RaftEntry} from '../../../src/core/cluster/consensus/types.ts'
 import {
   encodeFrame,
   encodeGroup,

@@ -1,6 +1,6 @@
 /** Raft stores for tests: what is written to them, and disks that fail. */
 import {onTestFinished} from 'vitest'
-import type {RaftEntry, RaftSnapshot, RaftState, RaftWrite} from '../../../src/core/consensus/types.ts'
+import type {RaftEntry, RaftSnapshot, RaftState, RaftWrite} from '../../../src/core/cluster/consensus/types.ts'
 import {
   nodeRaftFileSystem,
   RaftStore,

@@ -1,8 +1,8 @@
 /** How often a request is sent again when its masters are lost, one after the other. The masters are scripted. */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {expect, test} from 'vitest'
-import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../src/core/database/forwarding.ts'
-import {Session} from '../../../src/core/session.ts'
+import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../src/core/execution/database/forwarding.ts'
+import {Session} from '../../../src/core/execution/session.ts'
 import {Courier, type Solo} from '../../../src/node/tunnel/courier.ts'
 import {NOTE_HANDED_BACK, NOTE_UNSERVED, writeNote} from '../../../src/node/tunnel/protocol.ts'
 import {Tunnel} from '../../../src/node/tunnel/tunnel.ts'

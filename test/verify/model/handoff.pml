@@ -1,5 +1,5 @@
 /*
- * Spin model of how copies of one bucket come, go and hand over, as src/core/replication and src/core/cluster do it. protocol.pml is the
+ * Spin model of how copies of one bucket come, go and hand over, as src/core/cluster does it. protocol.pml is the
  * older and simpler one, of epochs, fences and leases; this one has the agreed log, in which changes of the in-sync set do not raise the
  * epoch, proposals that come late, streams instead of datagrams, and the making of a copy.
  *

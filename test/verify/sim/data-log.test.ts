@@ -4,7 +4,7 @@
  * @module-tag release
  */
 import {expect, test} from 'vitest'
-import {ROLE_SERVING} from '../../../src/core/replication/roles.ts'
+import {ROLE_SERVING} from '../../../src/core/cluster/replication/roles.ts'
 import {kill} from '../../../src/verify/sim/faults/outages.ts'
 import {Simulation} from '../../../src/verify/sim/simulation.ts'
 import type {SimNode} from '../../../src/verify/sim/sim-node.ts'

@@ -5,7 +5,7 @@
  * @module-tag scaled
  */
 import {expect, onTestFinished, test, vi} from 'vitest'
-import {Replica} from '../../../src/core/replication/replica.ts'
+import {Replica} from '../../../src/core/cluster/replication/replica.ts'
 import {runLogBehind} from '../../../src/verify/sim/faults/log-behind.ts'
 import {rounds, seeds} from '../../support/scale.ts'
 

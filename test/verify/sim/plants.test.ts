@@ -91,7 +91,8 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
 
 /** Not found by a hunt that is short enough for here; why, or where it is found. */
 const NOT_HUNTED: Readonly<Record<string, string>> = {
-  'forget-vote': 'needs a split election and a crash within a few ms: found by test/core/consensus/raft-sim.test.ts',
+  'forget-vote':
+    'needs a split election and a crash within a few ms: found by test/core/cluster/consensus/raft-sim.test.ts',
   'split-transaction': 'needs a master that dies between two packets: found by the aimed run below',
   'promote-half-applied': 'needs a failover while a large group is applied: found by large-groups.test.ts',
   'outsider-serves': 'needs the others to be late: found by a scenario (disks.scenario.ts)',

@@ -2,21 +2,17 @@
  * A node's work for the catalog outside Raft. It writes the libraries, users, settings and database tags to its log, and finds out when the other nodes have applied an
  * entry. That is needed because a client may call a script on any node right after loading it, and Raft only confirms a majority.
  */
-import {LEVEL_PACKED_PARTS} from '../../../base/feature-level.ts'
 import {HEARTBEAT_MS} from '../../../constants.ts'
 import {encodeCatalog} from '../../../record/catalog.ts'
-import {recordedConfig} from '../../backup/recorded-config.ts'
-import {followCatalog} from '../../database/follow.ts'
-import {MESSAGE_APPLIED, MESSAGE_AWAITED} from '../../peer/message.ts'
+import {recordedConfig} from './recorded-config.ts'
+import {MESSAGE_APPLIED, MESSAGE_AWAITED} from '../peer/message.ts'
 import {NO_NODE} from '../map/layout.ts'
 import {levelNeeded} from '../map/entry.ts'
-import type {Journal} from '../../replication/journal.ts'
-import type {Recorder} from '../../replication/recorder.ts'
+import type {Journal} from '../replication/journal.ts'
+import type {Recorder} from '../replication/recorder.ts'
 import type {RecordedCatalog} from '../../../record/catalog.ts'
-import type {Link} from '../../peer/link.ts'
-import type {ClusterEngine} from '../cluster-host.ts'
+import type {Link} from '../peer/link.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
-import type {MemberInfo} from '../map/member.ts'
 
 const INDEX_BYTES = 8
 /** Below it the map does not know whether clients need a password. */
@@ -31,15 +27,6 @@ interface CatalogOwner {
   requestWork(): void
   readonly recorder: Recorder | null
   readonly journal: Journal | null
-}
-
-/** What the catalog says takes effect. Its users and settings only once the map has this process: before that it may be one of the past. */
-export function followMap(engine: ClusterEngine, map: ClusterMap, self: MemberInfo): void {
-  followCatalog(engine, map.catalog)
-  engine.effects.packsParts = map.level >= LEVEL_PACKED_PARTS
-  if (map.member(self.id)?.incarnation !== self.incarnation) return
-  engine.users.follow(map.catalog.users, map.clusterId)
-  engine.settings.follow(map.catalog.settings)
 }
 
 export class CatalogDuty {

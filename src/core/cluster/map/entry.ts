@@ -20,7 +20,7 @@ import {
 } from '../../../record/catalog.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import {isRestoredCatalog, isSettingList, type CatalogEntry, type StoredSetting} from '../catalog/catalog.ts'
-import {isEventList, type ReportsEntry} from '../../events/history.ts'
+import {isEventList, type ReportsEntry} from '../events/history.ts'
 import {isMigration} from '../../../record/migration.ts'
 import {LEVEL_RESTORE, isRestore} from '../../../record/restore.ts'
 import type {MemberInfo} from './member.ts'

@@ -12,7 +12,7 @@
 import {LEVEL_FIRST} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {Catalog} from '../catalog/catalog.ts'
-import {History} from '../../events/history.ts'
+import {History} from '../events/history.ts'
 import {levelNeeded} from './entry.ts'
 import {COPIES_MAX, NO_NODE} from './layout.ts'
 import {NO_PAST} from './lineage.ts'

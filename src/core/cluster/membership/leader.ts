@@ -24,8 +24,8 @@ import type {MemoryReports} from '../memory/memory-reports.ts'
 import type {Stalls} from './stalls.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
-import type {Raft} from '../../consensus/raft.ts'
-import type {RaftConfig} from '../../consensus/types.ts'
+import type {Raft} from '../consensus/raft.ts'
+import type {RaftConfig} from '../consensus/types.ts'
 import {isInClusterStop, type Member, type MemberInfo} from '../map/member.ts'
 
 /** How long the planner's last orders may stay unapplied before they are given again. */

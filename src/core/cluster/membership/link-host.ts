@@ -1,7 +1,7 @@
 /** Connects a peer link to this node's cluster core: it gives the link what it needs, and dispatches what arrives. */
 import {levelOf} from '../../../base/feature-level.ts'
-import {decodeMessage} from '../../consensus/message-codec.ts'
-import {Link} from '../../peer/link.ts'
+import {decodeMessage} from '../consensus/message-codec.ts'
+import {Link} from '../peer/link.ts'
 import {
   LEVEL_PARTS,
   MESSAGE_APPLIED,
@@ -17,25 +17,25 @@ import {
   MESSAGE_RAFT,
   MESSAGE_RESULT,
   MESSAGE_SUBSCRIBERS,
-} from '../../peer/message.ts'
+} from '../peer/message.ts'
 import {parseEntry} from '../map/entry.ts'
 import type {ClusterHost} from '../cluster-host.ts'
 import type {MemberInfo} from '../map/member.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
-import type {Raft} from '../../consensus/raft.ts'
-import type {PeerCalls} from '../../peer/calls.ts'
-import type {Events} from '../../events/events.ts'
-import type {PeerRelay} from '../../pubsub/relay.ts'
-import type {SharedEviction} from '../../reclaim/shared-eviction.ts'
-import type {Master} from '../../replication/master.ts'
-import type {Replica} from '../../replication/replica.ts'
-import type {Recorder} from '../../replication/recorder.ts'
-import type {Journal} from '../../replication/journal.ts'
-import type {DiskSyncs} from '../../replication/disk-syncs.ts'
+import type {Raft} from '../consensus/raft.ts'
+import type {PeerCalls} from '../peer/calls.ts'
+import type {Events} from '../events/events.ts'
+import type {SharedEviction} from '../reclaim/shared-eviction.ts'
+import type {Master} from '../replication/master.ts'
+import type {Replica} from '../replication/replica.ts'
+import type {Recorder} from '../replication/recorder.ts'
+import type {Journal} from '../replication/journal.ts'
+import type {DiskSyncs} from '../replication/disk-syncs.ts'
 import type {Membership} from './membership.ts'
 import type {CatalogDuty} from '../catalog/catalog-duty.ts'
 import type {ClusterMemory} from '../memory/cluster-memory.ts'
 import type {MapEntry} from '../map/entry.ts'
+import type {MessageRelay} from '../engine-port.ts'
 
 /** The parts of `Cluster` that a link delivers messages to. */
 interface LinkedCluster {
@@ -45,7 +45,7 @@ interface LinkedCluster {
   readonly isAdmitted: boolean
   readonly logsLate: boolean
   readonly raft: Raft
-  readonly relay: PeerRelay
+  readonly relay: MessageRelay
   readonly master: Master
   readonly replica: Replica
   readonly recorder: Recorder | null

@@ -4,7 +4,7 @@
  */
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {PeerAddress} from '../cluster-host.ts'
-import type {Link} from '../../peer/link.ts'
+import type {Link} from '../peer/link.ts'
 
 export interface LinkState {
   readonly isConnected: boolean

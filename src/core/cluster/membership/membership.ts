@@ -15,7 +15,7 @@ import {
   MESSAGE_LEASE,
   decodePositions,
   encodePositions,
-} from '../../peer/message.ts'
+} from '../peer/message.ts'
 import {parseEntry} from '../map/entry.ts'
 import {PasswordWish} from '../map/password.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
@@ -25,9 +25,9 @@ import type {Links} from './links.ts'
 import type {OwnDisk} from '../recovery/own-disk.ts'
 import type {MapEntry} from '../map/entry.ts'
 import type {Kept} from '../recovery/recovery.ts'
-import type {Raft} from '../../consensus/raft.ts'
-import type {Gate} from '../../replication/gate.ts'
-import type {Link} from '../../peer/link.ts'
+import type {Raft} from '../consensus/raft.ts'
+import type {Gate} from '../replication/gate.ts'
+import type {Link} from '../peer/link.ts'
 import type {Member, MemberInfo} from '../map/member.ts'
 
 /** How often a process that came back with its disk says what is on it. */

@@ -4,10 +4,10 @@
  * is committed, and it gets no messages after that.
  */
 import {levelOf} from '../../../base/feature-level.ts'
-import {encodeMessage} from '../../consensus/message-codec.ts'
-import {MESSAGE_RAFT} from '../../peer/message.ts'
-import type {Link} from '../../peer/link.ts'
-import type {RaftMessage} from '../../consensus/types.ts'
+import {encodeMessage} from '../consensus/message-codec.ts'
+import {MESSAGE_RAFT} from '../peer/message.ts'
+import type {Link} from '../peer/link.ts'
+import type {RaftMessage} from '../consensus/types.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
 

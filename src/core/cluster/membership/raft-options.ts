@@ -1,6 +1,6 @@
 /** The settings with which a node runs Raft. */
 import {ELECTION_TIMEOUT_MS, HEARTBEAT_MS} from '../../../constants.ts'
-import type {RaftOptions} from '../../consensus/types.ts'
+import type {RaftOptions} from '../consensus/types.ts'
 import type {ClusterOptions} from '../cluster-host.ts'
 
 /** Entries of the agreed log that are kept before they are replaced by a snapshot of the map. */

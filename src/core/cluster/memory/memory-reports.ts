@@ -7,10 +7,10 @@
  */
 import {levelOf} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
-import {LEVEL_MEMORY, MESSAGE_MEMORY} from '../../peer/message.ts'
+import {LEVEL_MEMORY, MESSAGE_MEMORY} from '../peer/message.ts'
 import {MemoryBudget} from '../planner/memory-budget.ts'
 import {decodeReport, encodeReport, type MemoryReport} from './report-codec.ts'
-import type {Link} from '../../peer/link.ts'
+import type {Link} from '../peer/link.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MemberInfo} from '../map/member.ts'
 import type {NodeMemory} from '../planner/memory-budget.ts'

@@ -9,11 +9,11 @@
  */
 import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
 import {MEMORY_NEEDED_SHARE, PROPOSAL_RETRY_MS} from '../../../constants.ts'
-import {COPY_NONE, COPY_SYNCING} from '../../replication/copy-state.ts'
+import {COPY_NONE, COPY_SYNCING} from '../replication/copy-state.ts'
 import {releaseLeaving} from '../planner/shortage.ts'
-import type {Keyspace} from '../../keyspace/keyspace.ts'
-import type {Eviction} from '../../reclaim/eviction.ts'
-import type {Replica} from '../../replication/replica.ts'
+import type {Keyspace} from '../../storage/keyspace/keyspace.ts'
+import type {Eviction} from '../reclaim/eviction.ts'
+import type {Replica} from '../replication/replica.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
 

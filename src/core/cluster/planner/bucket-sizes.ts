@@ -5,8 +5,8 @@
  * estimate is then the size of the large keys found, plus the mean size of the small keys for all the rest.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
-import {SAMPLES_DEFAULT} from '../../types/type.ts'
-import type {Effects} from '../../changes/effects.ts'
+import {SAMPLES_DEFAULT} from '../../storage/types/type.ts'
+import type {Effects} from '../../storage/changes/effects.ts'
 
 /** Keys of one bucket that are looked at before other buckets have their turn. */
 const PORTION_KEYS = 16_384

@@ -4,7 +4,7 @@
  * bucket, and balances with the other buckets.
  *
  * This is in the leader's memory, not in the cluster map. A new leader starts without it, so a caller that waits for an order repeats it (cli/buckets/move.ts,
- * command/cluster/cluster-move.ts). An order expires shortly after the balancing ends, or when a newer one replaces it.
+ * commands/cluster/cluster-move.ts). An order expires shortly after the balancing ends, or when a newer one replaces it.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {NO_NODE} from '../map/layout.ts'

@@ -7,7 +7,7 @@
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {BucketSizes} from './bucket-sizes.ts'
 import {levelNeeded, type MapEntry} from '../map/entry.ts'
-import type {Effects} from '../../changes/effects.ts'
+import type {Effects} from '../../storage/changes/effects.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Weight} from '../map/weights.ts'
 

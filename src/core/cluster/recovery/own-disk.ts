@@ -7,19 +7,20 @@
  *   works   the log catches up --> everything is on disk: the node reports that in the map, and buckets come back
  */
 import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
-import {Journal} from '../../replication/journal.ts'
+import {Journal} from '../replication/journal.ts'
 import {levelNeeded} from '../map/entry.ts'
 import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
 import type {LogPositions} from '../../../record/log-position.ts'
-import type {Position} from '../../peer/message.ts'
-import type {Master} from '../../replication/master.ts'
-import type {Replica} from '../../replication/replica.ts'
-import type {ReplicaSets} from '../../replication/replica-sets.ts'
-import type {ClusterEngine, JournalOptions} from '../cluster-host.ts'
+import type {Position} from '../peer/message.ts'
+import type {Master} from '../replication/master.ts'
+import type {Replica} from '../replication/replica.ts'
+import type {ReplicaSets} from '../replication/replica-sets.ts'
+import type {JournalOptions} from '../cluster-host.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
 import type {Kept} from './recovery.ts'
 import type {MemberInfo} from '../map/member.ts'
+import type {ClusterEngine} from '../engine-port.ts'
 
 /** A node's own disk that fails for longer costs it its buckets; and with `everysec` changes that are on no other disk are refused then. */
 const DISK_GRACE_MS = 1_000

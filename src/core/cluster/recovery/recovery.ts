@@ -13,7 +13,7 @@ import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
-import type {Position} from '../../peer/message.ts'
+import type {Position} from '../peer/message.ts'
 import type {Member, MemberInfo} from '../map/member.ts'
 
 /** After all copies of a bucket died, one that is back with everything waits so long for the others: they are spared a new copy. */

@@ -1,6 +1,6 @@
 /** Checks that the disks of a simulation have the same data as the nodes' memory. */
-import {canonicalImage} from '../../../core/keyspace/canonical.ts'
-import {ROLE_SERVING} from '../../../core/replication/roles.ts'
+import {canonicalImage} from '../../../core/storage/keyspace/canonical.ts'
+import {ROLE_SERVING} from '../../../core/cluster/replication/roles.ts'
 import {LOG_WHOLE} from '../../../record/log-position.ts'
 import type {SimJournal} from '../world/sim-journal.ts'
 import type {SimCluster} from '../sim-cluster.ts'

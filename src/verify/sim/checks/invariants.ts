@@ -1,8 +1,8 @@
 /** The invariants that must hold after every event of a simulation, for the buckets that the workload uses. */
-import {canonicalImage} from '../../../core/keyspace/canonical.ts'
+import {canonicalImage} from '../../../core/storage/keyspace/canonical.ts'
 import {NO_NODE} from '../../../core/cluster/map/cluster-map.ts'
-import {ROLE_SERVING} from '../../../core/replication/roles.ts'
-import {COPY_WHOLE} from '../../../core/replication/copy-state.ts'
+import {ROLE_SERVING} from '../../../core/cluster/replication/roles.ts'
+import {COPY_WHOLE} from '../../../core/cluster/replication/copy-state.ts'
 import type {SimLog} from '../world/sim-log.ts'
 import type {SimNode} from '../sim-node.ts'
 

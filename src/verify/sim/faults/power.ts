@@ -5,7 +5,7 @@
  *   everysec   one disk of each bucket loses nothing. If all lost data, a checker could not tell the permitted second from a larger loss
  */
 import {kill, cutPower} from './outages.ts'
-import {COPY_WHOLE} from '../../../core/replication/copy-state.ts'
+import {COPY_WHOLE} from '../../../core/cluster/replication/copy-state.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {SimNode} from '../sim-node.ts'
 import type {SimCluster} from '../sim-cluster.ts'

@@ -7,9 +7,9 @@
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {ClusterMap, NO_NODE} from '../../../core/cluster/map/cluster-map.ts'
-import {MESSAGE_RAFT} from '../../../core/peer/message.ts'
-import {ROLE_SERVING} from '../../../core/replication/roles.ts'
-import {Session} from '../../../core/session.ts'
+import {MESSAGE_RAFT} from '../../../core/cluster/peer/message.ts'
+import {ROLE_SERVING} from '../../../core/cluster/replication/roles.ts'
+import {Session} from '../../../core/execution/session.ts'
 import {COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {Simulation} from '../simulation.ts'

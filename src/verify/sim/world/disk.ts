@@ -1,7 +1,7 @@
 /** The simulated disks. A write takes time, and is lost if its process dies before it finishes. Finished writes survive. */
-import {EMPTY_STATE, applyWrite} from '../../../core/consensus/durable-state.ts'
+import {EMPTY_STATE, applyWrite} from '../../../core/cluster/consensus/durable-state.ts'
 import type {Prng} from '../../../base/prng.ts'
-import type {RaftState, RaftWrite} from '../../../core/consensus/types.ts'
+import type {RaftState, RaftWrite} from '../../../core/cluster/consensus/types.ts'
 import type {Schedule} from './schedule.ts'
 
 export class Disk {

@@ -5,7 +5,7 @@
 import {keyBucket} from '../../../base/crc16.ts'
 import {Prng} from '../../../base/prng.ts'
 import {SimClient} from '../sim-client.ts'
-import type {MaxMemoryPolicy} from '../../../core/reclaim/policy.ts'
+import type {MaxMemoryPolicy} from '../../../core/cluster/reclaim/policy.ts'
 import type {SimCluster} from '../sim-cluster.ts'
 import type {SimNode} from '../sim-node.ts'
 

@@ -8,11 +8,11 @@
  * retries the write. Later data then follows a hole.
  */
 import {Engine} from '../../../core/engine.ts'
-import {canonicalImage} from '../../../core/keyspace/canonical.ts'
-import type {Effects} from '../../../core/changes/effects.ts'
-import type {Host} from '../../../core/host.ts'
+import {canonicalImage} from '../../../core/storage/keyspace/canonical.ts'
+import type {Effects} from '../../../core/storage/changes/effects.ts'
+import type {Host} from '../../../core/execution/host.ts'
 import type {FsyncMode} from '../../../base/fsync-mode.ts'
-import {JournalContent} from '../../../core/replication/journal-content.ts'
+import {JournalContent} from '../../../core/cluster/replication/journal-content.ts'
 import {SegmentTable} from '../../../datalog/segment/segment-table.ts'
 import type {LogPositions} from '../../../record/log-position.ts'
 import type {LogEntry, JournalSink} from '../../../record/log-entry.ts'

@@ -4,14 +4,14 @@
  * from the log alone and compared with its master.
  */
 import {assert} from '../../../base/assert.ts'
-import {canonicalImage} from '../../../core/keyspace/canonical.ts'
+import {canonicalImage} from '../../../core/storage/keyspace/canonical.ts'
 import {Engine} from '../../../core/engine.ts'
-import {Replay} from '../../../core/changes/replay.ts'
+import {Replay} from '../../../core/storage/changes/replay.ts'
 import {RecordCursor, walkFrames} from '../../../record/codec.ts'
 import {LOG_IMAGE, LOG_IMAGE_BEGIN, LOG_IMAGE_END, LOG_RECORDS, decodeLogLines} from '../../../record/log-entry.ts'
 import {LogPositions} from '../../../record/log-position.ts'
 import type {LogEntry, LogSink} from '../../../record/log-entry.ts'
-import type {Host} from '../../../core/host.ts'
+import type {Host} from '../../../core/execution/host.ts'
 import type {Schedule} from './schedule.ts'
 
 export class SimLog {

@@ -1,6 +1,6 @@
 /** Classifies a packet on the simulated network by its head, as link.ts writes it, for code that counts or waits for packets. */
 import {COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
-import {LINK_HEAD_BYTES} from '../../../core/peer/packet-writer.ts'
+import {LINK_HEAD_BYTES} from '../../../core/cluster/peer/packet-writer.ts'
 import {Request} from '../../../resp/request.ts'
 
 /** Link's kind of a packet with one message that may be lost. */

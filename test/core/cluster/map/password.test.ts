@@ -8,7 +8,7 @@ import {Stalls} from '../../../../src/core/cluster/membership/stalls.ts'
 import {NEEDS_PASSWORD, PasswordWish} from '../../../../src/core/cluster/map/password.ts'
 import {CLUSTER_ID, makeMember, mustApply, nodeId} from '../make.ts'
 import type {MapEntry} from '../../../../src/core/cluster/map/entry.ts'
-import type {Raft} from '../../../../src/core/consensus/raft.ts'
+import type {Raft} from '../../../../src/core/cluster/consensus/raft.ts'
 import type {MemberInfo} from '../../../../src/core/cluster/map/member.ts'
 
 const WANTED: MapEntry = {type: 'password', isWanted: true}

@@ -5,8 +5,8 @@ import {Leader} from '../../../../src/core/cluster/membership/leader.ts'
 import {BUSY_MS_MAX, Stalls} from '../../../../src/core/cluster/membership/stalls.ts'
 import {down, incarnation, leaving, makeMap, makeMember, mustApply, nodeId, up} from '../make.ts'
 import type {MapEntry} from '../../../../src/core/cluster/map/entry.ts'
-import type {RaftConfig} from '../../../../src/core/consensus/types.ts'
-import type {Raft} from '../../../../src/core/consensus/raft.ts'
+import type {RaftConfig} from '../../../../src/core/cluster/consensus/types.ts'
+import type {Raft} from '../../../../src/core/cluster/consensus/raft.ts'
 import type {MemberInfo} from '../../../../src/core/cluster/map/member.ts'
 
 const OF_MEMBERS: ReadonlySet<MapEntry['type']> = new Set(['down', 'up', 'joined'])

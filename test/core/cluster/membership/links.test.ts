@@ -1,9 +1,9 @@
 /** Whom a node is connected with while members come and go. */
 import {expect, test} from 'vitest'
 import {Links} from '../../../../src/core/cluster/membership/links.ts'
-import {Link} from '../../../../src/core/peer/link.ts'
+import {Link} from '../../../../src/core/cluster/peer/link.ts'
 import {incarnation, makeMap, mustApply, nodeId} from '../make.ts'
-import type {LinkHost} from '../../../../src/core/peer/link.ts'
+import type {LinkHost} from '../../../../src/core/cluster/peer/link.ts'
 
 function makeLinks(): Links {
   const host = {keepsPackets: false} as LinkHost

@@ -1,8 +1,8 @@
 /** What a leader answers to a node that asks to be let in, before the leader's own judgement. */
 import {expect, test} from 'vitest'
 import {Membership, type MembershipContext} from '../../../../src/core/cluster/membership/membership.ts'
-import {MESSAGE_JOIN} from '../../../../src/core/peer/message.ts'
-import type {Link} from '../../../../src/core/peer/link.ts'
+import {MESSAGE_JOIN} from '../../../../src/core/cluster/peer/message.ts'
+import type {Link} from '../../../../src/core/cluster/peer/link.ts'
 
 const MEMBER = {
   ...{id: 'ab'.repeat(20), incarnation: '0badcafe0badcafe', isVoterOnly: false},

@@ -2,7 +2,7 @@
 import {expect, test} from 'vitest'
 import {DATABASE_PATIENCE_MS} from '../../../../src/constants.ts'
 import {BUSY_MS_MAX, Stalls} from '../../../../src/core/cluster/membership/stalls.ts'
-import {lookAtLease} from '../../../../src/core/database/cut-off.ts'
+import {lookAtLease} from '../../../../src/core/execution/database/cut-off.ts'
 import {down, incarnation, makeMap, mustApply, nodeId} from '../make.ts'
 import type {Cluster} from '../../../../src/core/cluster/cluster.ts'
 

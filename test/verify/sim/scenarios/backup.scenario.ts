@@ -3,9 +3,9 @@
  * all data of the cluster, so the simulation's last reads check it against the whole history.
  */
 import {formatBuckets, parseBuckets} from '../../../../src/base/bucket-ranges.ts'
-import {BucketDigest} from '../../../../src/core/keyspace/bucket-digest.ts'
-import {BucketImage} from '../../../../src/core/keyspace/image.ts'
-import {Session} from '../../../../src/core/session.ts'
+import {BucketDigest} from '../../../../src/core/storage/keyspace/bucket-digest.ts'
+import {BucketImage} from '../../../../src/core/storage/keyspace/image.ts'
+import {Session} from '../../../../src/core/execution/session.ts'
 import {BucketStore} from '../../../../src/datalog/rebuild/bucket-store.ts'
 import {RecordCursor, RecordWriter} from '../../../../src/record/codec.ts'
 import {keyOfBucket} from '../../../../src/record/migration.ts'
@@ -13,7 +13,7 @@ import {isError, replyText, type Reply} from '../../../../src/client/protocol/re
 import {ReplyDecoder} from '../../../../src/client/protocol/decoder.ts'
 import {encode, type Argument} from '../../../core/support.ts'
 import {SERVED_MS, VERBS} from './words.ts'
-import type {Keyspace} from '../../../../src/core/keyspace/keyspace.ts'
+import type {Keyspace} from '../../../../src/core/storage/keyspace/keyspace.ts'
 import type {PageHead, Released} from '../../../../src/record/backup-talk.ts'
 import type {Loss} from '../../../../src/verify/sim/faults/outages.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'

@@ -1,6 +1,6 @@
 /** A master dies, and at each step of what follows another node is lost as well: the next master, the other copy, or the leader. */
 import {NO_NODE} from '../../../../src/core/cluster/map/cluster-map.ts'
-import {ROLE_WAITING} from '../../../../src/core/replication/roles.ts'
+import {ROLE_WAITING} from '../../../../src/core/cluster/replication/roles.ts'
 import {LOSSES} from '../../../../src/verify/sim/faults/outages.ts'
 import {AWAY_MS, SERVED_MS, VERBS} from './words.ts'
 import type {Loss} from '../../../../src/verify/sim/faults/outages.ts'

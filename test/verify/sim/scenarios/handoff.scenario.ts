@@ -1,8 +1,8 @@
 /** A node is lost at each step of a bucket's move: the source, the target, another copy or the leader; killed, wiped, stopped or cut off. */
-import {ROLE_HANDING, ROLE_SERVING, ROLE_WAITING} from '../../../../src/core/replication/roles.ts'
+import {ROLE_HANDING, ROLE_SERVING, ROLE_WAITING} from '../../../../src/core/cluster/replication/roles.ts'
 import {LOSSES} from '../../../../src/verify/sim/faults/outages.ts'
 import {AWAY_MS, SERVED_MS, VERBS} from './words.ts'
-import {COPY_SYNCING} from '../../../../src/core/replication/copy-state.ts'
+import {COPY_SYNCING} from '../../../../src/core/cluster/replication/copy-state.ts'
 import type {Loss} from '../../../../src/verify/sim/faults/outages.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage} from '../../../../src/verify/sim/stage.ts'

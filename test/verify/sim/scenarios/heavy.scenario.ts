@@ -1,6 +1,6 @@
 /** A link breaks under the copy of a heavy bucket, while clients write to it: the bytes on the wire show whether the copy goes on or begins anew. */
 import {keyBucket} from '../../../../src/base/crc16.ts'
-import {MESSAGE_SERVING} from '../../../../src/core/peer/message.ts'
+import {MESSAGE_SERVING} from '../../../../src/core/cluster/peer/message.ts'
 import {SimClient} from '../../../../src/verify/sim/sim-client.ts'
 import {HANDOFF_STEPS} from './handoff.scenario.ts'
 import {SERVED_MS, VERBS} from './words.ts'

@@ -2,7 +2,7 @@
 import {NO_NODE} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {LOSSES} from '../../../../src/verify/sim/faults/outages.ts'
 import {AWAY_MS, SERVED_MS, VERBS} from './words.ts'
-import {COPY_SYNCING} from '../../../../src/core/replication/copy-state.ts'
+import {COPY_SYNCING} from '../../../../src/core/cluster/replication/copy-state.ts'
 import type {Loss} from '../../../../src/verify/sim/faults/outages.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage} from '../../../../src/verify/sim/stage.ts'

@@ -1,9 +1,9 @@
 /** Bugs of others, each as a scenario: what went wrong there must go right here. */
-import {holdsNothing} from '../../../../src/core/cluster/bucket-health.ts'
-import {ROLE_HANDING, ROLE_SERVING} from '../../../../src/core/replication/roles.ts'
+import {holdsNothing} from '../../../../src/core/execution/topology/bucket-health.ts'
+import {ROLE_HANDING, ROLE_SERVING} from '../../../../src/core/cluster/replication/roles.ts'
 import {HANDOFF_STEPS} from './handoff.scenario.ts'
 import {AWAY_MS, SERVED_MS} from './words.ts'
-import {COPY_NONE, COPY_SYNCING} from '../../../../src/core/replication/copy-state.ts'
+import {COPY_NONE, COPY_SYNCING} from '../../../../src/core/cluster/replication/copy-state.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage} from '../../../../src/verify/sim/stage.ts'
 

@@ -1,5 +1,5 @@
 /** A node is lost at each step of a leave: the leaver itself, a node that gets its buckets, or the leader. */
-import {holdsNothing} from '../../../../src/core/cluster/bucket-health.ts'
+import {holdsNothing} from '../../../../src/core/execution/topology/bucket-health.ts'
 import {NO_NODE} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {AWAY_MS, SERVED_MS, VERBS} from './words.ts'
 import type {Loss} from '../../../../src/verify/sim/faults/outages.ts'

@@ -2,7 +2,7 @@
 import {NO_NODE} from '../../../../src/core/cluster/map/layout.ts'
 import {usedBytes} from '../../../../src/verify/sim/world/full-memory.ts'
 import {SERVED_MS} from './words.ts'
-import type {MaxMemoryPolicy} from '../../../../src/core/reclaim/policy.ts'
+import type {MaxMemoryPolicy} from '../../../../src/core/cluster/reclaim/policy.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage, Step} from '../../../../src/verify/sim/stage.ts'
 

@@ -2,10 +2,10 @@
  * Faults of our own that the model of the protocol found (test/verify/model/handoff.pml), as scenarios. All are mended; each scenario failed before.
  */
 import {keyBucket} from '../../../../src/base/crc16.ts'
-import {ROLE_FOREIGN, ROLE_WAITING} from '../../../../src/core/replication/roles.ts'
+import {ROLE_FOREIGN, ROLE_WAITING} from '../../../../src/core/cluster/replication/roles.ts'
 import {encodeCommand} from '../../../support/raw-connection.ts'
 import {SERVED_MS} from './words.ts'
-import {COPY_NONE, COPY_SYNCING} from '../../../../src/core/replication/copy-state.ts'
+import {COPY_NONE, COPY_SYNCING} from '../../../../src/core/cluster/replication/copy-state.ts'
 import {RAFT_COMPACT_ENTRIES} from '../../../../src/core/cluster/membership/raft-options.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage} from '../../../../src/verify/sim/stage.ts'

@@ -1,0 +1,36 @@
+/** What the cluster layer knows of clients and their requests. The execution layer implements it, and documents each member. */
+import type {Request} from '../../resp/request.ts'
+
+/** A session. The cluster layer keeps it for a while and gives it back as it is. */
+export interface Client {
+  readonly database: number
+}
+
+/** Where a command has its keys. */
+export interface KeyPositions {
+  firstKeyOf(request: Request): number
+  lastKeyOf(request: Request): number
+  nextKey(i: number, last: number): number
+}
+
+export interface WritePause {
+  readonly isOn: boolean
+}
+
+/** The requests that wait for a bucket, and the jobs that run on one. */
+export interface ParkedWork {
+  readonly hasJobs: boolean
+  readonly hasWork: boolean
+  /** For the injected bug `half-transaction`. */
+  showsHolds: boolean
+  isParked(bucket: number): boolean
+  isFree(bucket: number): boolean
+  hasJob(bucket: number): boolean
+  holderOf(bucket: number): object | undefined
+  protects(bucket: number, node: number): boolean
+  park(bucket: number): void
+  unpark(bucket: number): void
+  abandon(bucket: number): void
+  waitForUnpause(client: Client): void
+  wakePaused(): void
+}

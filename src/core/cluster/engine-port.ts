@@ -1,0 +1,62 @@
+/** What the cluster layer needs of the layers above it. The engine implements it. */
+import type {Effects} from '../storage/changes/effects.ts'
+import type {ClusterMap} from './map/cluster-map.ts'
+import type {MemberInfo} from './map/member.ts'
+import type {Links} from './membership/links.ts'
+import type {Link} from './peer/link.ts'
+import type {PeerCalls} from './peer/calls.ts'
+import type {Events} from './events/events.ts'
+import type {Eviction} from './reclaim/eviction.ts'
+import type {Gate, GateHost} from './replication/gate.ts'
+import type {ReplicaSets} from './replication/replica-sets.ts'
+import type {Roles} from './replication/roles.ts'
+import type {ClusterHost} from './cluster-host.ts'
+import type {ParkedWork} from './clients.ts'
+
+export interface RelayContext {
+  readonly links: Links
+  readonly selfId: string
+  readonly host: Pick<ClusterHost, 'queuedBytes' | 'flushSoon'>
+  map(): ClusterMap
+}
+
+/** Carries published messages, and who subscribes to what, between nodes. */
+export interface MessageRelay {
+  receive(body: Buffer): void
+  flush(): void
+  readonly roster: {
+    receive(link: Link, body: Buffer): void
+    /** `now`: monotonic ms. */
+    tick(now: number): void
+  }
+}
+
+/** Tells clients which buckets have a new master. */
+export interface MoveListener {
+  /** The map changed in these buckets; null: in all. */
+  note(map: ClusterMap, buckets: readonly number[] | null): void
+  flush(): void
+}
+
+export interface ClusterEngine {
+  readonly effects: Effects
+  readonly eviction: Eviction
+  readonly parking: ParkedWork
+  readonly pause: {holdForDisk(isFull: boolean): void}
+  /** The two flags are injected bugs. */
+  readonly blocking: {lookAgain(): void; givesTwice: boolean; servesGone: boolean}
+  readonly roles: Roles
+  readonly calls: PeerCalls
+  readonly events: Events
+  readonly tracking: {noteLease(hasLease: boolean): void; flush(): void}
+  readonly host: {requestWork(): void}
+  readonly users: {readonly nodePassword: string}
+  readonly faults: {readonly damaged: {resigned(bucket: number): void}}
+  readonly diskProblem: string
+  readonly maxAwayMs: number
+  /** The map has changed: its databases, users and settings take effect. */
+  followMap(map: ClusterMap, self: MemberInfo): void
+  openGate(sets: ReplicaSets, host: GateHost): Gate
+  openRelay(context: RelayContext): MessageRelay
+  openMoveNotices(): MoveListener
+}

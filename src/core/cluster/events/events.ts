@@ -1,0 +1,202 @@
+/**
+ * A node's part in the cluster's history. An event gets there in one of two ways:
+ *
+ *   derived    it follows from an entry of the Raft log, such as a failover (entry-events.ts). It is agreed on with the change itself.
+ *   reported   one node has seen it, such as a long script. That node calls `report`, and proposes the entry `events` until the history has it.
+ *
+ * Every node announces each new event of the history: it logs it and counts it. Below LEVEL_EVENTS nothing is stamped, sent or stored. Then each node
+ * announces what it derives or reports, with the time of its own clock.
+ */
+import {formatAddress} from '../../../base/address.ts'
+import {applyWithEvents} from './entry-events.ts'
+import {timed} from './history.ts'
+import {MoveTally} from './move-tally.ts'
+import {ReportQueue} from './report-queue.ts'
+import {LEVEL_EVENTS, stampOf, type Silence} from './stamp.ts'
+import {aboutNode} from './wording.ts'
+import type {EventFacts, EventKind, TimedEvent} from '../../../base/monitoring/cluster-event.ts'
+import type {ApplyResult, ClusterMap} from '../map/cluster-map.ts'
+import type {MapEntry} from '../map/entry.ts'
+import type {MemberInfo} from '../map/member.ts'
+
+/** What events need of `Cluster`. */
+interface EventsCluster {
+  readonly self: MemberInfo
+  readonly map: ClusterMap
+  /** Monotonic ms. */
+  readonly now: number
+  readonly isAdmitted: boolean
+  readonly raft: {readonly role: string; readonly term: number; readonly leader: string | null}
+  readonly links: {connectedTo(id: string): {readonly incarnation: string} | null}
+  readonly disk: {readonly problem: string} | null
+  propose(entry: MapEntry): void
+}
+
+interface EventsEngine {
+  readonly cluster: EventsCluster | null
+  /** `time`: Unix ms. */
+  readonly effects: {readonly time: number}
+  readonly diskProblem: string
+}
+
+export class Events {
+  /** What this process has announced. */
+  readonly counts = new Map<EventKind, number>()
+  /** Writes the log line. */
+  onEvent: (event: TimedEvent) => void = () => undefined
+  readonly #engine: EventsEngine
+  /** Unix ms. A starting node replays its Raft log, and must not announce the past again. */
+  readonly #startedAt: number
+  #clusterId = ''
+  #announcedId = 0
+  /** At the last look at the history. From then on every event is new, whatever the leader's clock says. */
+  #wasAdmitted = false
+  #queue = new ReportQueue()
+  #moves = new MoveTally()
+  /** When each process last sent a message of Raft, by its incarnation; monotonic ms. */
+  readonly #heardAt = new Map<string, number>()
+  /** The same of any other leader. Followers hear only the leader, which would have declared down a node that fell silent much earlier. */
+  #leaderHeardAt = Number.NEGATIVE_INFINITY
+  #ledTerm = 0
+  #diskProblem = ''
+
+  constructor(engine: EventsEngine, startedAt: number) {
+    this.#engine = engine
+    this.#startedAt = startedAt
+  }
+
+  /** Adds an event that only this node knows of. It is about this node, unless it says otherwise. May be called at any time. `level`: the feature level that brought its kind. */
+  report(facts: EventFacts, level = LEVEL_EVENTS): void {
+    const {cluster, effects} = this.#engine
+    const event = timed({...(cluster && aboutNode(cluster.self)), ...facts}, effects.time)
+    const isKept = cluster !== null && cluster.map.level >= level
+    if (!isKept || !this.#queue.add(event)) this.#announce(event)
+  }
+
+  /** Reports the state of a disk of this node. `what` follows the node's address in the text. */
+  reportDisk(what: string, cause: 'failed' | 'recovered' | 'save-failed'): void {
+    const {cluster} = this.#engine
+    if (cluster) this.report({kind: 'disk', text: `${formatAddress(cluster.self)} ${what}`, cause})
+  }
+
+  /** The entry with the client that asked for it. */
+  signed(entry: MapEntry, by: string | undefined): MapEntry {
+    const isKept = (this.#engine.cluster?.map.level ?? 0) >= LEVEL_EVENTS
+    return isKept && by !== undefined ? Object.assign({}, entry, {stamp: {by}}) : entry
+  }
+
+  /** The entry as the leader writes it into the Raft log. */
+  stamped<Entry extends MapEntry>(entry: Entry, map = this.#engine.cluster?.map): Entry {
+    const {cluster, effects} = this.#engine
+    const level = entry.type === 'genesis' ? entry.level : map?.level
+    if (!cluster || (level ?? 0) < LEVEL_EVENTS) return entry
+    const silences = endedBy(entry).flatMap((id) => this.#silenceOf(cluster, id) ?? [])
+    const stamp = {...stampOf(entry), time: effects.time, ...(silences.length > 0 && {silences})}
+    return {...entry, stamp}
+  }
+
+  /** A message of Raft came from this process. */
+  heard(id: string, incarnation: string): void {
+    const {cluster} = this.#engine
+    if (cluster?.map.member(id)?.incarnation !== incarnation) return
+    this.#heardAt.set(incarnation, cluster.now)
+    if (id === cluster.raft.leader) this.#leaderHeardAt = cluster.now
+  }
+
+  /** Applies a committed entry to the map, and adds its events to the history. */
+  apply(map: ClusterMap, entry: MapEntry): ApplyResult {
+    const {cluster, effects} = this.#engine
+    const stamp = stampOf(entry)
+    const {result, events} = applyWithEvents(map, entry, stamp)
+    const isLive = cluster !== null && map.member(cluster.self.id)?.incarnation === cluster.self.incarnation
+    for (const facts of events) {
+      if (stamp.time !== undefined) map.history.add(timed(facts, stamp.time))
+      else if (isLive && map.level < LEVEL_EVENTS) this.#announce(timed(facts, effects.time))
+      // The entry that raises the feature level has no stamp yet.
+      else if (isLive && cluster.raft.role === 'leader') this.report(facts)
+    }
+    this.#announceNew(map)
+    if (isLive && result.changed) this.#moves.note(map, entry, result.buckets, stamp.by, cluster.now)
+    if (result.membersChanged) this.#forgetEnded(map)
+    return result
+  }
+
+  tick(): void {
+    const {cluster} = this.#engine
+    if (!cluster) return
+    // A snapshot may have brought events.
+    this.#announceNew(cluster.map)
+    if (!cluster.isAdmitted) return
+    this.#watchElection(cluster)
+    this.#watchDisk(cluster)
+    const move = this.#moves.take(cluster.map, cluster.now)
+    if (move && cluster.raft.role === 'leader') this.report(move)
+    this.propose()
+  }
+
+  /** Proposes the waiting reports, if it is time. Not to be called from within Raft. */
+  propose(): void {
+    const {cluster} = this.#engine
+    if (!cluster?.isAdmitted || cluster.raft.leader === null) return
+    const {id: node, incarnation} = cluster.self
+    const due = this.#queue.due(cluster.map.history.reportCount(incarnation), cluster.now)
+    if (due) cluster.propose({type: 'events', node, incarnation, ...due})
+  }
+
+  #announceNew({clusterId, history}: ClusterMap): void {
+    // A node that joins another cluster keeps its process.
+    if (clusterId !== this.#clusterId && this.#clusterId !== '') {
+      this.#announcedId = this.#ledTerm = 0
+      this.#wasAdmitted = false
+      this.#queue = new ReportQueue()
+      this.#moves = new MoveTally()
+    }
+    this.#clusterId = clusterId
+    for (const event of history.after(this.#announcedId))
+      if (this.#wasAdmitted || event.time >= this.#startedAt) this.#announce(event)
+    this.#announcedId = history.lastId
+    this.#wasAdmitted = this.#engine.cluster?.isAdmitted === true
+  }
+
+  #announce(event: TimedEvent): void {
+    this.counts.set(event.kind, (this.counts.get(event.kind) ?? 0) + 1)
+    this.onEvent(event)
+  }
+
+  #silenceOf({map, now, links, self}: EventsCluster, id: string): Silence | null {
+    const member = map.member(id)
+    if (member === null) return null
+    const peer = id === self.id ? self : links.connectedTo(id)
+    const cause = peer === null ? 'disconnected' : peer.incarnation === member.incarnation ? 'silent' : 'restarted'
+    const heardAt = Math.max(this.#heardAt.get(member.incarnation) ?? -Infinity, this.#leaderHeardAt)
+    const isKnown = heardAt > -Infinity && id !== self.id
+    return {node: id, cause, ...(isKnown && {ms: Math.round(now - heardAt)})}
+  }
+
+  #forgetEnded({members}: ClusterMap): void {
+    for (const incarnation of this.#heardAt.keys())
+      if (!members.some((member) => member?.incarnation === incarnation)) this.#heardAt.delete(incarnation)
+  }
+
+  #watchElection({raft: {role, term}, map, self}: EventsCluster): void {
+    if (role !== 'leader' || term === this.#ledTerm) return
+    this.#ledTerm = term
+    // The founder of a cluster, or its only node, leads without an election.
+    if (term === 1 || map.members.filter((member) => member !== null).length === 1) return
+    this.report({kind: 'election', text: `${formatAddress(self)} was elected leader in term ${term}`})
+  }
+
+  #watchDisk({disk}: EventsCluster): void {
+    const problem = disk?.problem || this.#engine.diskProblem
+    if ((problem === '') === (this.#diskProblem === '')) return
+    this.#diskProblem = problem
+    if (problem === '') this.reportDisk('can write to its disk again', 'recovered')
+    else this.reportDisk(`cannot write to its disk: ${problem}`, 'failed')
+  }
+}
+
+/** The nodes whose process the entry declares down or may replace. */
+function endedBy(entry: MapEntry): string[] {
+  if (entry.type === 'down') return [entry.node, ...(entry.also ?? []).map(({node}) => node)]
+  return entry.type === 'joined' || entry.type === 'returned' ? [entry.member.id] : []
+}

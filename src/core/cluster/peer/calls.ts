@@ -1,0 +1,198 @@
+/**
+ * Remote procedure calls between nodes. With them a command of the standalone port covers the whole cluster: CLIENT LIST, SLOWLOG, CONFIG SET.
+ *
+ *   CALL     JSON [number, procedure, argument]
+ *   RESULT   JSON [number, result], or from level 8 on [number, null, error]
+ *
+ * Both are loose messages, so a call runs at most once, after the loose messages that were sent before it. A call always ends: a peer that goes down or stays
+ * silent has no result. Procedures and callbacks run as background work, while no client is being served.
+ *
+ * A call and a result each have at most CALL_BYTES_MAX. A larger one, or a procedure that throws, gives an error instead.
+ */
+import {formatAddress} from '../../../base/address.ts'
+import {levelOf} from '../../../base/feature-level.ts'
+import {CALL_BYTES_MAX} from '../../../constants.ts'
+import {MESSAGE_CALL, MESSAGE_RESULT} from './message.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+import type {Member} from '../map/member.ts'
+import type {Boundary} from '../boundary.ts'
+import type {Link} from './link.ts'
+
+/** From this feature level on all nodes answer calls. */
+const LEVEL_CALLS = 7
+/** An older process would take an error for the result null. */
+const LEVEL_ERRORS = 8
+const TOO_LARGE = `is larger than the ${CALL_BYTES_MAX / 2 ** 20} MB that nodes send each other`
+const ERR_LARGE_CALL = `ERR the request ${TOO_LARGE}`
+const ERR_LARGE_RESULT = `ERR the reply ${TOO_LARGE}: ask for less, or ask each node on its cluster port`
+/** About two seconds. Ticks are counted instead of time, so that a stall of the caller does not count against its peers. */
+const TIMEOUT_TICKS = 20
+
+/** Its argument and result must survive JSON. `Caller`: what it is given to work on. */
+export interface Procedure<Caller, Argument, Result> {
+  readonly name: string
+  /** Calls `answer` once, now or later. */
+  run(c: Caller, argument: Argument, answer: (result: Result) => void): void
+}
+
+export interface Outcome<Result> {
+  /** Of the peers that answered. */
+  readonly results: readonly Result[]
+  /** Peers that are not down, and did not answer in time. */
+  readonly silent: readonly Member[]
+  /** For the client, if the call has failed on some peer. That peer has no result. */
+  readonly error: string | null
+}
+
+interface CallingNode {
+  readonly host: {requestWork(): void}
+  readonly faults: Boundary
+  readonly cluster: {
+    readonly map: ClusterMap
+    readonly selfSlot: number
+    readonly isAdmitted: boolean
+    readonly links: {ofSlot(slot: number): Link | null}
+  } | null
+}
+
+type Serve = (name: string, argument: unknown, answer: (result: unknown) => void) => void
+
+interface Call {
+  readonly body: Buffer
+  /** The peers that owe a result, and those of them that were not connected yet. */
+  readonly owing: Set<Member>
+  readonly unsent: Set<Member>
+  readonly results: unknown[]
+  readonly done: (outcome: Outcome<never>) => void
+  ticks: number
+  error: string | null
+}
+
+export class PeerCalls {
+  readonly #node: CallingNode
+  readonly #serve: Serve
+  readonly #calls = new Map<number, Call>()
+  #due: (() => void)[] = []
+  #lastNumber = 0
+
+  constructor(node: CallingNode, serve: Serve) {
+    this.#node = node
+    this.#serve = serve
+  }
+
+  /** False without a cluster, and below the feature level. */
+  get isOn(): boolean {
+    const {cluster} = this.#node
+    return cluster !== null && cluster.isAdmitted && cluster.map.level >= LEVEL_CALLS
+  }
+
+  /** The other members that can be called and are not down. */
+  get peers(): Member[] {
+    if (!this.isOn) return []
+    const {map, selfSlot} = this.#node.cluster!
+    return map.members.filter((member): member is Member => !!member && !member.isDown && member.slot !== selfSlot)
+  }
+
+  /** The member as the cluster map has it now; null if that process was replaced or removed. */
+  current({id, incarnation}: Member): Member | null {
+    const member = this.#node.cluster?.map.member(id)
+    return member?.incarnation === incarnation ? member : null
+  }
+
+  /** `done` is always called later, never from here. */
+  call<Argument, Result>(
+    peers: readonly Member[],
+    {name}: Procedure<never, Argument, Result>,
+    argument: Argument,
+    done: (outcome: Outcome<Result>) => void = () => undefined,
+  ): void {
+    const number = ++this.#lastNumber
+    const body = encode([number, name, argument])
+    if (body === null) return this.#soon(() => done({results: [], silent: [], error: ERR_LARGE_CALL}))
+    const call: Call = {body, owing: new Set(peers), unsent: new Set(peers), results: [], done, ticks: 0, error: null}
+    this.#calls.set(number, call)
+    this.#send(call)
+    if (peers.length === 0) this.#end(number, call)
+  }
+
+  #send({unsent, body}: Call): void {
+    for (const peer of unsent) {
+      const link = this.#node.cluster?.links.ofSlot(peer.slot)
+      if (!link?.isConnected || link.incarnation !== peer.incarnation) continue
+      unsent.delete(peer)
+      link.sendLoose(MESSAGE_CALL, body)
+    }
+  }
+
+  #end(number: number, {done, results, owing, error}: Call): void {
+    this.#calls.delete(number)
+    this.#soon(() => done({results: results as never[], silent: [...owing], error}))
+  }
+
+  #soon(work: () => void): void {
+    this.#due.push(work)
+    this.#node.host.requestWork()
+  }
+
+  /** A damaged message is ignored, and so is one from a process that is not a member. */
+  receive(link: Link, type: number, body: Buffer): void {
+    if (this.#node.cluster?.map.member(link.peerId)?.incarnation !== link.incarnation) return
+    const [number, value, argument] = parse(body)
+    if (typeof number !== 'number') return
+    if (type === MESSAGE_CALL) return this.#soon(() => this.#answer(link, number, String(value), argument))
+    const call = this.#calls.get(number)
+    const peer = call && [...call.owing].find(({id}) => id === link.peerId)
+    if (!call || !peer) return
+    call.owing.delete(peer)
+    if (typeof argument === 'string') call.error = `${argument} (node ${formatAddress(peer)})`
+    else call.results.push(value)
+    if (call.owing.size === 0) this.#end(number, call)
+  }
+
+  #answer(link: Link, number: number, name: string, argument: unknown): void {
+    const fail = (error: string): void => {
+      if (levelOf(link.incarnation) >= LEVEL_ERRORS) link.sendLoose(MESSAGE_RESULT, encode([number, null, error])!)
+    }
+    const answer = (result: unknown): void => {
+      const body = encode([number, result])
+      if (body === null) fail(ERR_LARGE_RESULT)
+      else link.sendLoose(MESSAGE_RESULT, body)
+    }
+    const fault = this.#node.faults.guard(`the call ${name}`, () => this.#serve(name, argument, answer))
+    if (fault !== null) fail(fault.cause)
+  }
+
+  tick(): void {
+    for (const [number, call] of this.#calls) {
+      this.#send(call)
+      for (const peer of call.owing) if (this.current(peer)?.isDown !== false) call.owing.delete(peer)
+      if (call.owing.size === 0 || ++call.ticks > TIMEOUT_TICKS) this.#end(number, call)
+    }
+  }
+
+  work(): void {
+    if (this.#due.length === 0) return
+    const due = this.#due
+    this.#due = []
+    for (const work of due) this.#node.faults.guard('the end of a call', work)
+  }
+}
+
+/** Null: it is too large. The count ends early, so that no huge string is built. */
+function encode(message: readonly unknown[]): Buffer | null {
+  let characters = 0
+  const text = JSON.stringify(message, (name, value: unknown) => {
+    characters += 1 + (typeof value === 'string' ? value.length : 0)
+    return characters > CALL_BYTES_MAX && name !== '' ? undefined : value
+  })
+  return characters > CALL_BYTES_MAX || Buffer.byteLength(text) > CALL_BYTES_MAX ? null : Buffer.from(text)
+}
+
+function parse(body: Buffer): unknown[] {
+  try {
+    const value: unknown = JSON.parse(body.toString())
+    return Array.isArray(value) ? value : []
+  } catch {
+    return []
+  }
+}

@@ -1,0 +1,167 @@
+/**
+ * The messages that wait beside a link's stream, one lane for each bucket.
+ *
+ * A large message would fill the link's buffer and the socket, and delay other buckets, Raft and leases. So it waits in its bucket's
+ * lane and enters the stream as PART messages, a window at a time. Later messages about that bucket wait behind it. A peer therefore
+ * gets the messages of each bucket in order, while other buckets overtake them. Lanes take turns.
+ *
+ * The link's `cleanTicket` does not cover what went through a lane, or one large group would delay the replies of every bucket.
+ */
+import {LOG_ENTRY_BYTES_MAX} from '../../../constants.ts'
+import {bytesOf} from '../../../record/frame-rows.ts'
+import {MESSAGE_PART, encodePartHead} from './message.ts'
+
+/** With its heads a part fits one read of a socket. */
+const PART_BYTES = 63 * 1024
+/** Parts that may be unacknowledged. Other traffic to the peer waits behind at most this many. */
+const WINDOW_PARTS = 32
+/** A peer for which more than this waits is too far behind. */
+const QUEUED_BYTES_MAX = 2 * LOG_ENTRY_BYTES_MAX
+
+export const NO_TICKET = Number.POSITIVE_INFINITY
+
+/** A message about one bucket. */
+export interface BucketMessage {
+  readonly bucket: number
+  readonly type: number
+  /** The body. It must not change afterwards. */
+  readonly rows: readonly Buffer[]
+  /** As for `Link.append`. */
+  readonly ticket?: number
+  readonly records?: number
+  /** Set for a message that travels in parts: the epoch of its records. */
+  readonly largeEpoch?: number | null
+}
+
+/** Sends one message as a packet of its own, and returns the link's position behind it. */
+export type SendPacket = (type: number, pieces: readonly Buffer[]) => number
+
+interface Entry {
+  readonly message: BucketMessage
+  /** Counts the entries of all lanes, from 1. */
+  readonly number: number
+  readonly bytes: number
+  /** What was sent: bytes in all, and the place in `rows`. */
+  sentBytes: number
+  row: number
+  rowOffset: number
+  /** The link's position behind its last part; Infinity until that is sent. */
+  position: number
+}
+
+interface Lane {
+  /** Entries that are not acknowledged. The first `sentCount` were sent completely. */
+  readonly entries: Entry[]
+  sentCount: number
+}
+
+export class Lanes {
+  /** Tests lower it. */
+  partBytes = PART_BYTES
+  /** Bytes and records that were not sent yet. */
+  queuedBytes = 0
+  queuedRecords = 0
+  /** Number of the last entry. */
+  mark = 0
+  readonly #lanes = new Map<number, Lane>()
+  /** Buckets whose lanes have something to send, in the order of their turns. */
+  readonly sending = new Set<number>()
+  #unacked: {readonly position: number; readonly bytes: number}[] = []
+  #hasOversized = false
+
+  /** The link must break: the peer is too far behind, or a message is too large for its log. It gets snapshots instead. */
+  get isOverfull(): boolean {
+    return this.#hasOversized || this.queuedBytes > QUEUED_BYTES_MAX
+  }
+
+  add(message: BucketMessage): void {
+    const bytes = bytesOf(message.rows)
+    const lane = this.#lanes.get(message.bucket) ?? {entries: [], sentCount: 0}
+    lane.entries.push({message, number: ++this.mark, bytes, sentBytes: 0, row: 0, rowOffset: 0, position: Infinity})
+    this.#lanes.set(message.bucket, lane)
+    this.sending.add(message.bucket)
+    this.queuedBytes += bytes
+    this.queuedRecords += message.records ?? 0
+    this.#hasOversized ||= bytes > LOG_ENTRY_BYTES_MAX
+  }
+
+  /** Fills the window. Returns the bytes of the large messages that it has completed. */
+  feed(send: SendPacket): number {
+    let room = WINDOW_PARTS * this.partBytes
+    for (const {bytes} of this.#unacked) room -= bytes
+    let completed = 0
+    for (const bucket of this.sending) {
+      if (room <= 0) break
+      const lane = this.#lanes.get(bucket)!
+      const entry = lane.entries[lane.sentCount]!
+      const {type, rows, records = 0, largeEpoch = null} = entry.message
+      const before = entry.sentBytes
+      if (largeEpoch === null) entry.sentBytes = entry.bytes
+      const position = largeEpoch === null ? send(type, rows) : send(MESSAGE_PART, this.#nextPart(entry, largeEpoch))
+      // Sending can break the link, which clears the lanes.
+      if (this.#lanes.size === 0) return 0
+      const bytes = entry.sentBytes - before
+      this.#unacked.push({position, bytes})
+      this.queuedBytes -= bytes
+      room -= bytes
+      if (entry.sentBytes === entry.bytes) {
+        entry.position = position
+        lane.sentCount++
+        this.queuedRecords -= records
+        if (largeEpoch !== null) completed += entry.bytes
+      }
+      this.sending.delete(bucket)
+      if (lane.sentCount < lane.entries.length) this.sending.add(bucket)
+    }
+    return completed
+  }
+
+  #nextPart(entry: Entry, epoch: number): Buffer[] {
+    const {bucket, type, rows} = entry.message
+    const pieces = [encodePartHead({bucket, epoch, type, totalBytes: entry.bytes, offset: entry.sentBytes})]
+    const end = Math.min(entry.bytes, entry.sentBytes + this.partBytes)
+    while (entry.sentBytes < end) {
+      const row = rows[entry.row]!
+      const piece = row.subarray(entry.rowOffset, entry.rowOffset + end - entry.sentBytes)
+      pieces.push(piece)
+      entry.sentBytes += piece.length
+      entry.rowOffset += piece.length
+      if (entry.rowOffset < row.length) continue
+      entry.row++
+      entry.rowOffset = 0
+    }
+    return pieces
+  }
+
+  /** The peer has executed the link's packets up to this position. */
+  acked(position: number): void {
+    if (this.#lanes.size === 0) return
+    this.#unacked = this.#unacked.filter((sent) => sent.position > position)
+    for (const [bucket, lane] of this.#lanes) {
+      const count = lane.entries.findIndex((entry) => entry.position > position)
+      if (count < 0) this.#lanes.delete(bucket)
+      else lane.sentCount -= lane.entries.splice(0, count).length
+    }
+  }
+
+  /** The highest ticket up to which the peer has executed what went through this bucket's lane. On the request path. */
+  cleanTicket(bucket: number): number {
+    if (this.#lanes.size === 0) return NO_TICKET
+    for (const {message} of this.#lanes.get(bucket)?.entries ?? [])
+      if (message.ticket !== undefined) return message.ticket - 1
+    return NO_TICKET
+  }
+
+  /** True if the peer has executed what was in this bucket's lane when `mark` had this value. */
+  isAcked(bucket: number, mark: number): boolean {
+    return (this.#lanes.get(bucket)?.entries[0]!.number ?? Infinity) > mark
+  }
+
+  clear(): void {
+    this.#lanes.clear()
+    this.sending.clear()
+    this.#unacked = []
+    this.queuedBytes = this.queuedRecords = 0
+    this.#hasOversized = false
+  }
+}

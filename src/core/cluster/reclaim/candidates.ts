@@ -1,0 +1,163 @@
+/**
+ * Takes random samples of the keys that this node may evict from some of its buckets. It draws a bucket by its number of keys, then a key of that
+ * bucket, so replicas of other nodes' buckets cost nothing however large they are.
+ *
+ * Where few keys have an expiry, a volatile policy meets too few of them that way. It then looks in the expiry wheel. Replicas and hash fields may
+ * hide the keys there too, so the last resort is to scan a bucket.
+ */
+import {BUCKET_COUNT} from '../../../constants.ts'
+import {isFresh} from './receipt-age.ts'
+import {NO_EXPIRY, TYPE_PART, expireAt, typeOf} from '../../storage/keyspace/node.ts'
+import {BY_EXPIRY, rankOf, type Policy} from './policy.ts'
+import type {Prng} from '../../../base/prng.ts'
+import type {Effects} from '../../storage/changes/effects.ts'
+import type {Roles} from '../replication/roles.ts'
+
+/** A victim is the coldest of this many keys. */
+export const SAMPLES = 8
+/** Random keys that are tried for each key of a sample. */
+const TRIES_PER_KEY = 8
+const WHEEL_VISITS_MAX = 256
+/** Slots that one scan looks at. The next scan goes on behind them. */
+const SCAN_SLOTS_MAX = 16_384
+/** The buckets are counted again after this many draws, or this long. Counting takes as long as about 500 draws. */
+const RECOUNT_DRAWS = 8192
+const RECOUNT_MS = 100
+
+export class Candidates {
+  /** Some were left out at the last count, because a long request has their bucket. */
+  isHindered = false
+  readonly #effects: Effects
+  readonly #roles: Roles
+  readonly #random: Prng
+  readonly #includes: (bucket: number) => boolean
+  /** The buckets that had candidates when they were counted, and the running total of those. */
+  readonly #buckets: number[] = []
+  readonly #totals: number[] = []
+  #countedAt = Number.NEGATIVE_INFINITY
+  #drawsLeft = 0
+  #isVolatile = false
+  /** Of `Dict.scan`, by bucket. */
+  readonly #cursors = new Map<number, number>()
+
+  /** `includes` chooses among the buckets that this node serves. */
+  constructor(effects: Effects, roles: Roles, random: Prng, includes: (bucket: number) => boolean) {
+    this.#effects = effects
+    this.#roles = roles
+    this.#random = random
+    this.#includes = includes
+  }
+
+  /** About how many there were at the last sample. */
+  get count(): number {
+    return this.#totals.at(-1) ?? 0
+  }
+
+  /** The coldest key of a sample; 0 if no key may be evicted. */
+  victim(policy: Policy): number {
+    const {keyspace} = this.#effects
+    const nodes = this.sample(policy, SAMPLES)
+    if (policy.order === BY_EXPIRY) keyspace.wheel.soonest(this.#collector(nodes, nodes.length + SAMPLES))
+    let victim = 0
+    let highest = Number.NEGATIVE_INFINITY
+    for (const node of nodes) {
+      const rank = rankOf(keyspace, policy.order, node)
+      if (rank <= highest) continue
+      victim = node
+      highest = rank
+    }
+    return victim
+  }
+
+  /** Up to `size` keys. One key may come more than once. */
+  sample({isVolatile}: Policy, size: number): number[] {
+    const {time} = this.#effects
+    const isCurrent = this.#drawsLeft > 0 && Math.abs(time - this.#countedAt) < RECOUNT_MS
+    const nodes = isCurrent && isVolatile === this.#isVolatile ? this.#draw(size) : []
+    if (nodes.length > 0) return nodes
+    this.#recount(isVolatile)
+    return this.#draw(size)
+  }
+
+  #draw(size: number): number[] {
+    const {keyspace} = this.#effects
+    const nodes: number[] = []
+    if (this.count === 0) return nodes
+    for (let tries = size * TRIES_PER_KEY; tries > 0 && nodes.length < size; tries--) {
+      const bucket = this.#drawBucket()
+      const node = keyspace.randomNode(keyspace.table(bucket), this.#chance(), this.#chance())
+      if (node !== 0 && this.#mayEvict(bucket, node)) nodes.push(node)
+    }
+    if (!this.#isVolatile) return nodes
+    if (nodes.length < size) keyspace.wheel.sample(this.#chance(), this.#collector(nodes, size))
+    if (nodes.length === 0) this.#scan(this.#drawBucket(), nodes)
+    return nodes
+  }
+
+  #drawBucket(): number {
+    const index = this.#chance() * this.count
+    let low = 0
+    for (let high = this.#totals.length - 1; low < high;) {
+      const middle = (low + high) >>> 1
+      if (this.#totals[middle]! > index) high = middle
+      else low = middle + 1
+    }
+    this.#drawsLeft--
+    return this.#buckets[low]!
+  }
+
+  #recount(isVolatile: boolean): void {
+    const {keyspace, time} = this.#effects
+    this.#buckets.length = this.#totals.length = 0
+    this.#countedAt = time
+    this.#drawsLeft = RECOUNT_DRAWS
+    this.#isVolatile = isVolatile
+    this.isHindered = false
+    let total = 0
+    if (isVolatile && keyspace.expiringCount === 0) return
+    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
+      if (!this.#roles.isServing(bucket) || this.#roles.isFollowed(bucket)) continue
+      const count = isVolatile ? keyspace.bucketExpiring(bucket) : keyspace.bucketCount(bucket)
+      if (count === 0 || !this.#includes(bucket)) continue
+      if (this.#roles.isHeld(bucket) || this.#effects.isBusy(bucket)) this.isHindered = true
+      else {
+        this.#buckets.push(bucket)
+        this.#totals.push((total += count))
+      }
+    }
+  }
+
+  /** A visitor for the wheel that fills `nodes` up to this size. */
+  #collector(nodes: number[], size: number): (node: number) => boolean {
+    const {keyspace} = this.#effects
+    let visits = 0
+    return (node) => {
+      const bucket = typeOf(keyspace.memory, node) === TYPE_PART ? -1 : keyspace.bucketOf(node)
+      if (bucket >= 0 && this.#mayEvict(bucket, node) && keyspace.isReachable(bucket, node)) nodes.push(node)
+      return nodes.length >= size || ++visits === WHEEL_VISITS_MAX
+    }
+  }
+
+  #scan(bucket: number, nodes: number[]): void {
+    const {keyspace} = this.#effects
+    const table = keyspace.table(bucket)
+    const visit = (node: number): void => void (this.#mayEvict(bucket, node) && nodes.push(node))
+    let cursor = this.#cursors.get(bucket) ?? 0
+    for (let left = Math.min(SCAN_SLOTS_MAX, keyspace.dict.slots(table)); left > 0 && nodes.length === 0; left--)
+      cursor = keyspace.dict.scan(table, cursor, visit)
+    this.#cursors.set(bucket, cursor)
+  }
+
+  #mayEvict(bucket: number, node: number): boolean {
+    const {keyspace, time} = this.#effects
+    const at = expireAt(keyspace.memory, node)
+    if (at === NO_EXPIRY && this.#isVolatile) return false
+    // Without its receipt a write that is sent again would run twice.
+    if (at !== NO_EXPIRY && keyspace.tags.isReceipt(node) && isFresh(at, time)) return false
+    return this.#includes(bucket) && this.#roles.mayChange(bucket, node)
+  }
+
+  #chance(): number {
+    return this.#random.next32() / 2 ** 32
+  }
+}

@@ -1,0 +1,237 @@
+/**
+ * Evicts the coldest keys that a node holds, wherever their master is. A node cannot choose among its replicas' keys by itself: replicas see no
+ * reads, and only a master may delete. So a nearly full node works in rounds with the masters of its replicas, its *helpers*:
+ *
+ *   full node                                               helper
+ *   divides the bytes by the offers (quotas.ts)
+ *   evicts its own part                     -- EVICT -->    evicts from the buckets that the full node replicates
+ *   applies the deletes                     <-- RECORDS --
+ *   the round ends                          <-- EVICTED --  with a new offer
+ *
+ * Rounds begin a little below the limit, so writes rarely meet it. Those that do are parked until the round ends. If no helper has anything to evict,
+ * the node evicts its own keys or refuses writes, like a node without replicas.
+ */
+import {BUCKET_COUNT} from '../../../constants.ts'
+import {NO_NODE} from '../map/layout.ts'
+import {LEVEL_SHARED_EVICTION, MESSAGE_EVICT, MESSAGE_EVICTED} from '../peer/message.ts'
+import {decodeEvict, decodeEvicted, encodeEvicted, type Evict} from './eviction-messages.ts'
+import {Helper} from './helper.ts'
+import {divide} from './quotas.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+import type {Effects} from '../../storage/changes/effects.ts'
+import type {Link} from '../peer/link.ts'
+import type {Candidates} from './candidates.ts'
+import type {Eviction, Helpers} from './eviction.ts'
+import type {Client, ParkedWork} from '../clients.ts'
+
+/** Rounds begin this far below the limit. */
+const MARGIN_SHARE = 0.01
+const MARGIN_BYTES_MAX = 4 * 1024 * 1024
+/** A round frees up to this much more than it must, so that not every write begins one. */
+const EXTRA_BYTES_MAX = 32 * 1024
+/** A longer gap between two turns was a stall of this node, and does not count against a helper. */
+const TURN_GAP_MS_MAX = 50
+const RETRY_MS = 5
+
+export interface SharedEvictionHost {
+  map(): ClusterMap
+  selfSlot(): number
+  /** Monotonic ms. */
+  now(): number
+  linkOf(slot: number): Link | null
+  requestWork(): void
+}
+
+export interface SharedEvictionEngine {
+  readonly effects: Effects
+  readonly eviction: Eviction
+  readonly parking: ParkedWork
+}
+
+export class SharedEviction implements Helpers {
+  readonly #engine: SharedEvictionEngine
+  readonly #host: SharedEvictionHost
+  #helpersByLink = new Map<Link, Helper>()
+  #helperList: readonly Helper[] = []
+  /** Of the cluster map from which the helpers were taken. */
+  #revision = -1
+  #flushedAt = 0
+  #isRoundDue = false
+  #isInRound = false
+  #hasParked = false
+  #freedBytes = 0
+  /** What writes may still add above the limit without waiting, and the memory in use at the last of them. */
+  #creditBytes = 0
+  #usedBytes = 0
+  /** As a helper: what each peer's replicas hold, the requests that are to be done, and the answers that are to be sent. */
+  readonly #candidates = new WeakMap<Link, Candidates>()
+  readonly #requests = new Map<Link, Evict & {readonly slot: number}>()
+  readonly #answers = new Map<Link, Buffer>()
+  #retryAt = Number.NEGATIVE_INFINITY
+
+  constructor(engine: SharedEvictionEngine, host: SharedEvictionHost) {
+    this.#engine = engine
+    this.#host = host
+    engine.eviction.helpers = this
+    // A node that joins again gets a new cluster core. Writes may still wait for a round of the old one.
+    engine.parking.wakePaused()
+  }
+
+  get canHelp(): boolean {
+    const now = this.#host.now()
+    return this.#excessBytes > 0 && this.#helpers.some((helper) => helper.canHelp(now))
+  }
+
+  get hasKeys(): boolean {
+    return this.#excessBytes > 0 && this.#helpers.some(({hasKeys}) => hasKeys)
+  }
+
+  get isLate(): boolean {
+    const now = this.#host.now()
+    return this.#excessBytes > 0 && this.#helpers.some((helper) => helper.isLate(now))
+  }
+
+  /** After a round, writes may use half of what it freed. So they go on while a lowered limit is being reached, and memory still falls. */
+  parks(session: Client): boolean {
+    const {usedBytes} = this.#engine.effects.keyspace.memory
+    this.#creditBytes -= Math.max(0, usedBytes - this.#usedBytes)
+    this.#usedBytes = usedBytes
+    if (this.#creditBytes > 0) return false
+    this.#engine.parking.waitForUnpause(session)
+    this.#hasParked = true
+    this.#host.requestWork()
+    return true
+  }
+
+  /** Takes an EVICT or EVICTED of the member at `slot`. */
+  receive(link: Link, slot: number, type: number, body: Buffer): void {
+    if (type === MESSAGE_EVICT) {
+      const request = decodeEvict(body)
+      if (request) this.#requests.set(link, {...request, slot})
+      return
+    }
+    const answer = decodeEvicted(body)
+    if (!answer) return
+    this.#helpersByLink.get(link)?.answered(answer, this.#host.now())
+    this.#freedBytes += answer.freedBytes
+  }
+
+  /** Called at the end of each turn, when the links have the turn's records. It evicts nothing, because a client may be half served. */
+  flush(now: number): void {
+    const gapMs = Math.min(now - this.#flushedAt, TURN_GAP_MS_MAX)
+    this.#flushedAt = now
+    if (this.#answers.size > 0) this.#sendAnswers()
+    if (this.#canAnswer) this.#host.requestWork()
+    const isFull = this.#excessBytes > 0
+    if (!isFull && !this.#isInRound && !this.#hasParked) return
+    const helpers = this.#helpers
+    for (const helper of helpers) {
+      helper.wait(gapMs, now)
+      if (isFull) helper.renew(now)
+    }
+    if (helpers.some(({isAwaited}) => isAwaited)) return
+    this.#isRoundDue = isFull && helpers.some(({hasKeys}) => hasKeys)
+    if (this.#isInRound || !this.#isRoundDue) this.#endRound()
+    if (this.#isRoundDue) this.#host.requestWork()
+  }
+
+  work(): void {
+    if (this.#canAnswer) this.#help()
+    if (this.#isRoundDue) this.#beginRound()
+  }
+
+  // ---- as a full node
+
+  /** Above the mark at which rounds begin; 0 if this node does not evict now. */
+  get #excessBytes(): number {
+    const {eviction} = this.#engine
+    if (eviction.maxBytes === 0 || eviction.policy === 'noeviction' || eviction.isPaused) return 0
+    return eviction.excessBytes + this.#marginBytes
+  }
+
+  get #marginBytes(): number {
+    return Math.min(this.#engine.eviction.maxBytes * MARGIN_SHARE, MARGIN_BYTES_MAX)
+  }
+
+  get #helpers(): readonly Helper[] {
+    const map = this.#host.map()
+    if (map.revision === this.#revision) return this.#helperList
+    const self = this.#host.selfSlot()
+    const slots = new Set<number>()
+    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (holds(map, self, bucket)) slots.add(map.master[bucket]!)
+    if (self === NO_NODE || map.level < LEVEL_SHARED_EVICTION) slots.clear()
+    const links = [...slots].flatMap((slot) => this.#host.linkOf(slot) ?? [])
+    this.#helpersByLink = new Map(links.map((link) => [link, this.#helpersByLink.get(link) ?? new Helper(link)]))
+    this.#helperList = [...this.#helpersByLink.values()]
+    this.#revision = map.revision
+    return this.#helperList
+  }
+
+  #beginRound(): void {
+    const {eviction, effects} = this.#engine
+    const {keyspace} = effects
+    const helpers = this.#helpers.filter(({hasKeys}) => hasKeys)
+    this.#isRoundDue = false
+    if (this.#excessBytes <= 0 || helpers.length === 0) return
+    // The deletes of the last round may not have freed their memory yet.
+    if (keyspace.hasGarbage || keyspace.unfinished.size > 0 || eviction.spare()) return
+    const own = eviction.offer(eviction.own)
+    const offers = [...helpers.map(({offer}) => offer), ...(own.ranks.length > 0 ? [own] : [])]
+    const bytes = this.#excessBytes + Math.min(this.#marginBytes, EXTRA_BYTES_MAX)
+    const keys = (bytes * (keyspace.keyCount + 1)) / keyspace.memory.usedBytes
+    this.#isInRound = true
+    for (const [i, quota] of divide(offers, bytes, keys, eviction.random).entries()) {
+      if (i === helpers.length) this.#freedBytes += eviction.evict(eviction.own, quota)
+      else if (quota.samples > 0) helpers[i]!.ask(quota)
+    }
+  }
+
+  #endRound(): void {
+    if (this.#hasParked) this.#engine.parking.wakePaused()
+    this.#isInRound = this.#hasParked = false
+    if (this.#freedBytes > 0) {
+      this.#creditBytes = this.#freedBytes / 2
+      this.#usedBytes = Number.POSITIVE_INFINITY
+    }
+    this.#freedBytes = 0
+  }
+
+  // ---- as a helper
+
+  get #canAnswer(): boolean {
+    return this.#requests.size > 0 && !this.#engine.eviction.isPaused && this.#host.now() >= this.#retryAt
+  }
+
+  #help(): void {
+    const {eviction} = this.#engine
+    for (const [link, request] of this.#requests) {
+      const {slot, serial} = request
+      const candidates =
+        this.#candidates.get(link) ?? eviction.candidatesIn((bucket) => holds(this.#host.map(), slot, bucket))
+      this.#candidates.set(link, candidates)
+      const freedBytes = link.isClosed || link.isBroken ? 0 : eviction.evict(candidates, request)
+      const offer = eviction.offer(candidates)
+      // An empty offer would make the peer evict its own hot keys, although the cold ones here are free again in a moment.
+      if (freedBytes === 0 && offer.ranks.length === 0 && candidates.isHindered) {
+        this.#retryAt = this.#host.now() + RETRY_MS
+        continue
+      }
+      this.#requests.delete(link)
+      this.#answers.set(link, encodeEvicted({...offer, serial, freedBytes}))
+    }
+  }
+
+  /** An answer must not overtake its deletes, or the peer would ask for the same bytes again. They may wait behind a large group in a lane. */
+  #sendAnswers(): void {
+    for (const [link, answer] of this.#answers) {
+      const [bucket = -1] = link.lanes.sending
+      link.appendFor(bucket, MESSAGE_EVICTED, answer)
+    }
+    this.#answers.clear()
+  }
+}
+
+/** The member at `slot` has a copy of the bucket, or is getting one. */
+function holds(map: ClusterMap, slot: number, bucket: number): boolean {
+  return map.isInSync(bucket, slot) || map.syncing[bucket] === slot
+}

@@ -1,0 +1,371 @@
+/**
+ * Copies buckets to peers, at the pace of copy-pace.ts. Each peer gets one bucket after another, and a large bucket takes turns with the others:
+ *
+ *   SYNC_BEGIN, then the snapshot in steps between the bucket's live records, SYNC_END ... acknowledged -> in sync
+ *
+ * SYNC_END costs the peer a sync of its disk, and the cluster an entry of the Raft log. So while more buckets follow, several end together.
+ *
+ * A peer that has older data of the bucket may get only what it lacks, instead of the snapshot (catch-up.ts).
+ *
+ * Everything travels in one stream, so it arrives in the order in which it happened. After any failure (a gap, a lost stream, a change of peer) the copy starts
+ * over. Nothing relies on it before the cluster map lists it.
+ *
+ * A broken connection is not such a failure: the link keeps unacknowledged packets, and the snapshot waits for the window. So copying continues while the map
+ * wants it and the link has room for the live records. A replica of a heavy bucket that fell out of sync keeps *following* in the same way, and needs no
+ * snapshot. When it has caught up, SYNC_RESUME makes it check that it is at the master's position, and SYNC_END follows.
+ */
+import {SYNC_WINDOW_BYTES} from '../../../constants.ts'
+import {RecordWriter} from '../../../record/codec.ts'
+import {BucketImage} from '../../storage/keyspace/image.ts'
+import {CopyPace} from './copy-pace.ts'
+import {hasPlace, type Asked, type CatchUp} from './catch-up.ts'
+import {
+  MESSAGE_IMAGE,
+  MESSAGE_PAST,
+  MESSAGE_SYNC_BEGIN,
+  MESSAGE_SYNC_END,
+  MESSAGE_SYNC_RESUME,
+  encodeEpochs,
+  encodePositions,
+  encodeResume,
+  encodeSyncBegin,
+} from '../peer/message.ts'
+import type {Link} from '../peer/link.ts'
+import type {Position} from '../peer/message.ts'
+import type {Effects} from '../../storage/changes/effects.ts'
+import type {ReplicaSets} from './replica-sets.ts'
+
+/** After so much of one image the other buckets that wait for the same peer have their turn. */
+const SYNC_TURN_BYTES = 16 * 1024 * 1024
+/** Records of an image between two looks at the window. */
+const STEP_BUDGET = 200
+/** The SYNC_END of a bucket waits for those of others for so long, or until so many have gathered. */
+export const SYNC_GATHER_MS = 500
+const SYNC_GATHER_BUCKETS = 128
+
+interface Copy extends Asked {
+  readonly slot: number
+  /** The number of the map's order to make it (cluster-map.ts): a later order for the same peer wants a later copy. */
+  readonly assignment: number
+  /** The peer had the whole bucket, and has been sent every record since. */
+  readonly isFollowing: boolean
+  image: BucketImage | null
+  /** Of the image, since other buckets had their turn. */
+  turnBytes: number
+  /** Position of the stream that must be acknowledged; 0 = it has not been sent whole. */
+  position: number
+  /** What was in the bucket's lane at that position must be acknowledged too (`Lanes.mark`). */
+  laneMark: number
+  isSent: boolean
+  /** It holds up replies; what was acknowledged without it before that must still reach it. */
+  isCounted: boolean
+}
+
+export interface CopierContext {
+  linkOf(slot: number): Link | null
+  epochOf(bucket: number): number
+  /** Index of the agreed log up to which this node has applied. */
+  appliedIndex(): number
+  /** Peers of the bucket changed: its records go to the peer from now on, or not any more. */
+  updatePeers(bucket: number): void
+  /** The peer has the image: from now on it counts. */
+  count(bucket: number, slot: number, assignment: number): void
+  /** It has everything that was ever acknowledged. */
+  inStep(bucket: number, slot: number, assignment: number): void
+  /** The map's present order for this bucket. */
+  assignmentOf(bucket: number): number
+  /** What the peer should know beside the image, in case that it becomes master. */
+  pastOf(bucket: number): readonly Position[]
+  /** For a peer that may have something already; else null. */
+  catchUp(slot: number): CatchUp | null
+  /** There is something to send again. */
+  requestWork(): void
+  /** A count that rises while clients use this node, as master or as replica. Absent: the pace is the same with and without clients. */
+  activity?(): number
+  now(): number
+}
+
+/** Copies for one peer whose images were sent, and whose SYNC_END was not. */
+interface Ending {
+  readonly since: number
+  readonly copies: Copy[]
+}
+
+export class Copier {
+  readonly #effects: Effects
+  readonly #sets: ReplicaSets
+  readonly #context: CopierContext
+  readonly #copies = new Map<number, Copy>()
+  readonly #queues = new Map<number, Copy[]>()
+  /** Of those the ones that wait for acknowledgements. */
+  readonly #sent = new Set<Copy>()
+  readonly #writer = new RecordWriter()
+  /** By slot. */
+  readonly #endings = new Map<number, Ending>()
+  readonly pace = new CopyPace()
+  /** Planted bug `early-join`: the end of the image is taken for everything. */
+  joinsEarly = false
+
+  constructor(effects: Effects, sets: ReplicaSets, context: CopierContext) {
+    this.#effects = effects
+    this.#sets = sets
+    this.#context = context
+  }
+
+  /** The peer that gets the bucket's records while it is being copied, or -1. */
+  receiver(bucket: number): number {
+    const copy = this.#copies.get(bucket)
+    return copy?.image || copy?.isSent || copy?.isFollowing ? copy.slot : -1
+  }
+
+  get isBusy(): boolean {
+    return this.#copies.size > 0
+  }
+
+  get count(): number {
+    return this.#copies.size
+  }
+
+  /** The peer shall get a copy; again, if it was being given one. `isFollowing`: see `Copy`. */
+  start(bucket: number, slot: number, isFollowing = false): void {
+    this.cancel(bucket)
+    const assignment = this.#context.assignmentOf(bucket)
+    const begun = {image: null, position: 0, laneMark: 0, isSent: false, isCounted: false, askedAt: null, place: null}
+    const copy = {bucket, slot, assignment, isFollowing, turnBytes: 0, progress: null, ...begun}
+    this.#copies.set(bucket, copy)
+    const queue = this.#queues.get(slot)
+    if (queue) queue.push(copy)
+    else this.#queues.set(slot, [copy])
+  }
+
+  /** The peer says where it is with buckets of which it is to have copies. */
+  answered(slot: number, places: readonly Position[]): void {
+    for (const place of places) {
+      const copy = this.#copies.get(place.bucket)
+      if (copy?.slot !== slot || copy.isFollowing) continue
+      if (place.epoch === this.#context.epochOf(place.bucket)) copy.place = place
+    }
+    this.#context.requestWork()
+  }
+
+  /** True if the copy that the map's present order asks for is being made. */
+  isCopying(bucket: number, slot: number): boolean {
+    const copy = this.#copies.get(bucket)
+    return copy?.slot === slot && copy.assignment === this.#context.assignmentOf(bucket)
+  }
+
+  cancel(bucket: number): void {
+    const copy = this.#copies.get(bucket)
+    if (!copy) return
+    this.#copies.delete(bucket)
+    this.#sent.delete(copy)
+    const queue = this.#queues.get(copy.slot)
+    const index = queue?.indexOf(copy) ?? -1
+    if (index >= 0) queue!.splice(index, 1)
+    copy.image?.end()
+    copy.image = null
+    copy.isSent = false
+  }
+
+  /** What was sent to this peer is lost. Returns the buckets that it was to have. */
+  restart(slot: number): readonly number[] {
+    const link = this.#context.linkOf(slot)
+    if (link) this.pace.forget(link)
+    const lost = [...this.#copies.values()].filter((copy) => copy.slot === slot).map(({bucket}) => bucket)
+    for (const bucket of lost) this.start(bucket, slot)
+    return lost
+  }
+
+  /** Sends some; `budget`: records, about. True if there is more to do at once. */
+  work(budget: number): boolean {
+    if (!this.#mayWork()) return false
+    let left = this.#context.activity ? this.pace.scale(budget) : budget
+    let hasMore = false
+    for (const [slot, queue] of this.#queues) {
+      if (queue.length === 0) {
+        this.#queues.delete(slot)
+        continue
+      }
+      const link = this.#context.linkOf(slot)
+      if (!link || link.isBroken || !link.isConnected) continue
+      const catchUp = this.#context.catchUp(slot)
+      if (catchUp) this.#resume(link, queue, catchUp)
+      left = this.#send(link, queue, left)
+      if (queue.length > 0 && left <= 0) hasMore = true
+    }
+    return hasMore
+  }
+
+  /**
+   * Something was acknowledged: which copies are whole now? In two steps. When the image is there the peer begins to count; but
+   * changes that were acknowledged without it while the image travelled may still be on their way, and until it has those, too, it
+   * must not be called in sync: the simulator's seed 56 lost a write there.
+   */
+  progress(): void {
+    if (this.#copies.size + this.#endings.size === 0) return
+    for (const [slot, ending] of this.#endings) if (this.#isDue(slot, ending)) this.#sendEnds(slot, ending)
+    const counted: Copy[] = []
+    for (const copy of this.#sent) {
+      if (copy.position === 0) continue
+      if (!this.joinsEarly && !isAcked(copy, this.#context.linkOf(copy.slot))) continue
+      if (!copy.isCounted) counted.push(copy)
+      else {
+        this.#copies.delete(copy.bucket)
+        this.#sent.delete(copy)
+        this.#context.inStep(copy.bucket, copy.slot, copy.assignment)
+      }
+    }
+    if (counted.length > 0) this.#count(counted)
+    if (this.#mayWork() && this.#hasRoom()) this.#context.requestWork()
+  }
+
+  #mayWork(): boolean {
+    return this.#queues.size > 0 && this.pace.mayWork(this.#context.activity?.() ?? 0, this.#context.now())
+  }
+
+  #isDue(slot: number, {since, copies}: Ending): boolean {
+    const isLast = (this.#queues.get(slot)?.length ?? 0) === 0
+    return isLast || copies.length >= SYNC_GATHER_BUCKETS || this.#context.now() - since >= SYNC_GATHER_MS
+  }
+
+  #sendEnds(slot: number, {copies}: Ending): void {
+    const link = this.#context.linkOf(slot)
+    this.#endings.delete(slot)
+    const wanted = copies.filter((copy) => this.#sent.has(copy))
+    if (!link || wanted.length === 0) return
+    this.#sets.flush()
+    for (const {bucket} of wanted)
+      link.appendFor(bucket, MESSAGE_SYNC_END, encodeEpochs([{bucket, epoch: this.#context.epochOf(bucket)}]))
+    link.flush(this.#context.now())
+    for (const copy of wanted) notePosition(copy, link)
+  }
+
+  /** The backlog has no part in this copy: the peer follows, or what it has of the bucket is no use, or cannot be. */
+  #isDirect(copy: Copy): boolean {
+    if (copy.image !== null || copy.isFollowing) return true
+    return this.#context.catchUp(copy.slot)?.needsImage(copy, this.#context.linkOf(copy.slot)) ?? true
+  }
+
+  /** A copy waits, not for an answer, and what its peer was sent before is half acknowledged. */
+  #hasRoom(): boolean {
+    const isReady = (copy: Copy): boolean => copy.askedAt === null || hasPlace(copy) || this.#isDirect(copy)
+    for (const [slot, queue] of this.#queues) {
+      const link = this.#context.linkOf(slot)
+      if (!link?.isConnected || link.isBroken || !this.pace.hasRoom(link, 1 / 2)) continue
+      if (queue.some((copy) => isReady(copy) && !link.lanes.sending.has(copy.bucket))) return true
+    }
+    return false
+  }
+
+  #count(copies: readonly Copy[]): void {
+    for (const copy of copies) {
+      copy.isCounted = true
+      this.#context.count(copy.bucket, copy.slot, copy.assignment)
+    }
+    this.#sets.flush()
+    for (const slot of new Set(copies.map((copy) => copy.slot))) this.#context.linkOf(slot)?.flush(this.#context.now())
+    for (const copy of copies) notePosition(copy, this.#context.linkOf(copy.slot))
+  }
+
+  #send(link: Link, queue: Copy[], budget: number): number {
+    let left = budget
+    const ended: Copy[] = []
+    while (left > 0 && this.pace.hasRoom(link)) {
+      // While a long change is under way, or a large message is being sent: others first.
+      const at = queue.findIndex(
+        (copy) => this.#isDirect(copy) && !this.#effects.isBusy(copy.bucket) && !link.lanes.sending.has(copy.bucket),
+      )
+      const copy = queue[at]
+      if (!copy) break
+      if (copy.isFollowing) this.#confirm(link, copy)
+      else left = this.#step(link, copy, left)
+      if (copy.isSent) {
+        queue.splice(at, 1)
+        if (copy.isFollowing) ended.push(copy)
+      } else if (copy.turnBytes >= SYNC_TURN_BYTES) {
+        copy.turnBytes = 0
+        queue.push(...queue.splice(at, 1))
+      }
+      if (link.pendingBytes > SYNC_WINDOW_BYTES / 4) this.#flush(link, ended)
+    }
+    if (left < budget || ended.length > 0) this.#flush(link, ended)
+    return left
+  }
+
+  /** Gives the peer what it lacks of the buckets of which it has some past. */
+  #resume(link: Link, queue: Copy[], catchUp: CatchUp): void {
+    catchUp.ask(link, queue, this.#context.now(), (bucket) => this.#context.epochOf(bucket))
+    if (!this.pace.hasRoom(link) || !queue.some(hasPlace) || this.#sets.backlog?.prepare() === false) return
+    this.#sets.flush()
+    const given = new Set(catchUp.give(link, queue.filter(hasPlace), this.#context.appliedIndex()))
+    queue.splice(0, queue.length, ...queue.filter((copy) => !given.has(copy)))
+    for (const copy of given) {
+      this.#ended(copy)
+      this.#context.updatePeers(copy.bucket)
+    }
+    this.#flush(link, [...given])
+  }
+
+  #flush(link: Link, ended: Copy[]): void {
+    const bytes = link.pendingBytes
+    link.flush(this.#context.now())
+    this.pace.sent(link, bytes)
+    for (const copy of ended.splice(0)) notePosition(copy, link)
+  }
+
+  /** A peer that is elsewhere after all refuses this, and gets an image. */
+  #confirm(link: Link, copy: Copy): void {
+    const {bucket} = copy
+    const {epoch, seq} = this.#effects
+    this.#sets.flush()
+    const places = [{bucket, epoch: this.#context.epochOf(bucket), positionEpoch: epoch[bucket]!, seq: seq[bucket]!}]
+    link.appendFor(bucket, MESSAGE_SYNC_RESUME, encodeResume({index: this.#context.appliedIndex(), places}))
+    link.appendFor(bucket, MESSAGE_SYNC_END, encodeEpochs(places))
+    this.#ended(copy)
+  }
+
+  #step(link: Link, copy: Copy, budget: number): number {
+    const {bucket} = copy
+    // What happened before this step goes before it.
+    this.#sets.flush()
+    if (!copy.image) {
+      const epoch = this.#context.epochOf(bucket)
+      const positionEpoch = this.#effects.epoch[bucket]!
+      const seq = this.#effects.seq[bucket]!
+      const index = this.#context.appliedIndex()
+      link.appendFor(bucket, MESSAGE_SYNC_BEGIN, encodeSyncBegin({bucket, epoch, positionEpoch, seq, index}))
+      const past = this.#context.pastOf(bucket)
+      if (past.length > 0) link.appendFor(bucket, MESSAGE_PAST, encodePositions(past))
+      copy.image = new BucketImage(this.#effects, bucket, this.#writer, false, true)
+      this.#context.updatePeers(bucket)
+    }
+    const given = Math.min(budget, STEP_BUDGET)
+    const left = copy.image.step(given)
+    copy.turnBytes += this.#writer.pendingBytes
+    if (this.#writer.pendingBytes > this.#sets.largeBytes)
+      link.give({bucket, type: MESSAGE_IMAGE, rows: this.#writer.frames(), largeEpoch: this.#effects.epoch[bucket]!})
+    else if (this.#writer.pendingBytes > 0) link.appendFor(bucket, MESSAGE_IMAGE, this.#writer.frame())
+    if (left > 0) {
+      const ending = this.#endings.get(copy.slot) ?? {since: this.#context.now(), copies: []}
+      ending.copies.push(copy)
+      this.#endings.set(copy.slot, ending)
+      this.#ended(copy)
+    }
+    return budget - Math.max(1, given - Math.max(0, left))
+  }
+
+  #ended(copy: Copy): void {
+    copy.isSent = true
+    copy.image = null
+    this.#sent.add(copy)
+  }
+}
+
+function notePosition(copy: Copy, link: Link | null): void {
+  copy.position = link?.position ?? 0
+  copy.laneMark = link?.lanes.mark ?? 0
+}
+
+function isAcked({bucket, position, laneMark}: Copy, link: Link | null): boolean {
+  return link !== null && link.isAcked(position) && link.lanes.isAcked(bucket, laneMark)
+}

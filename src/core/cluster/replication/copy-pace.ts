@@ -1,0 +1,91 @@
+/**
+ * How fast a master sends snapshots to its peers. Without clients it sends as fast as the peer takes them. While clients are active it
+ * takes a quarter of the time and keeps little on the way, because their replicated writes queue behind it.
+ *
+ * A copy never starves. A rest is at most REST_MS_MAX long, and live records cannot close the window for good: whenever the peer has
+ * acknowledged the last piece, another window may follow.
+ */
+import {SYNC_WINDOW_BYTES} from '../../../constants.ts'
+import type {Link} from '../peer/link.ts'
+
+/** Clients count as active for so long after a request for keys, or after records from another master. */
+export const ACTIVE_MS = 100
+export const PACED_WINDOW_BYTES = 128 * 1024
+/** Of the time, while clients are active. */
+export const PACED_SHARE = 0.25
+/** A slice that took long, for example because of a garbage collection, is not paid for in full. */
+export const REST_MS_MAX = 20
+/** Timers fire late. So much of the delay is made up for. */
+const CREDIT_MS_MAX = 2
+/** Without clients a slice is so many times larger, which saves packets and system calls. */
+const IDLE_FACTOR = 5
+
+type PacedLink = Pick<Link, 'unackedBytes' | 'position' | 'isAcked' | 'lanes'>
+
+/** What was sent to a peer since it last had acknowledged all pieces. */
+interface Flight {
+  position: number
+  bytes: number
+}
+
+/** All times are monotonic ms. */
+export class CopyPace {
+  /** Unacknowledged bytes for one peer while no client is active. Tests lower it. */
+  windowBytes = SYNC_WINDOW_BYTES
+  readonly #flights = new WeakMap<PacedLink, Flight>()
+  #activity = 0
+  #activeAt = Number.NEGATIVE_INFINITY
+  #isPaced = false
+  #restUntil = Number.NEGATIVE_INFINITY
+  #hasSent = false
+
+  /** True if copying may go on now. `activity`: a count that rises with the clients' requests. */
+  mayWork(activity: number, now: number): boolean {
+    if (activity !== this.#activity) this.#activeAt = now
+    this.#activity = activity
+    this.#isPaced = now - this.#activeAt < ACTIVE_MS
+    return !this.#isPaced || now >= this.#restUntil
+  }
+
+  /** The budget of one slice. */
+  scale(budget: number): number {
+    return this.#isPaced ? budget : budget * IDLE_FACTOR
+  }
+
+  /** True if less than this part of the window is in use. */
+  hasRoom(link: PacedLink, part = 1): boolean {
+    const limit = part * (this.#isPaced ? Math.min(this.windowBytes, PACED_WINDOW_BYTES) : this.windowBytes)
+    // What waits in lanes has no position yet, so nothing would bound it.
+    return link.unackedBytes < limit || (link.lanes.queuedBytes === 0 && this.#flightOf(link).bytes < limit)
+  }
+
+  /** The link has just sealed a packet with so many bytes of copies. */
+  sent(link: PacedLink, bytes: number): void {
+    const flight = this.#flightOf(link)
+    flight.position = link.position
+    flight.bytes += bytes
+    this.#hasSent = true
+  }
+
+  /** The link begins a new stream. */
+  forget(link: PacedLink): void {
+    this.#flights.delete(link)
+  }
+
+  /** The host says when a slice of background work began and ended. Returns after how many ms it is to offer the next one; 0: copying does not rest. */
+  worked(began: number, ended: number): number {
+    if (this.#hasSent && this.#isPaced) {
+      const from = Math.max(this.#restUntil, began - CREDIT_MS_MAX)
+      this.#restUntil = Math.min(from + (ended - began) / PACED_SHARE, ended + REST_MS_MAX)
+    }
+    this.#hasSent = false
+    return Math.max(0, this.#restUntil - ended)
+  }
+
+  #flightOf(link: PacedLink): Flight {
+    let flight = this.#flights.get(link)
+    if (!flight) this.#flights.set(link, (flight = {position: 0, bytes: 0}))
+    if (link.isAcked(flight.position)) flight.bytes = 0
+    return flight
+  }
+}

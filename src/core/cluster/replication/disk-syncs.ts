@@ -1,0 +1,96 @@
+/**
+ * Finds out when changes are on the disks of this node and its replicas, for WAITAOF. Only with `--fsync always` does an acknowledgement say so.
+ *
+ *   FSYNC     number f64, loose   sync your log now, and tell me
+ *   FSYNCED   number f64, loose   my log is durable as far as it was when that question came
+ *
+ * A master asks only after the replica has acknowledged the records, so that they are in its log. Its questions are numbered, and an answer holds
+ * for all earlier ones too. A node that writes no log never answers.
+ */
+import {HEARTBEAT_MS} from '../../../constants.ts'
+import {MESSAGE_FSYNC, MESSAGE_FSYNCED} from '../peer/message.ts'
+import type {Link} from '../peer/link.ts'
+import type {Journal} from './journal.ts'
+
+const NUMBER_BYTES = 8
+
+interface SyncOwner {
+  readonly now: number
+  readonly journal: Journal | null
+}
+
+/** What this node has asked a peer, and heard from it. */
+interface Question {
+  asked: number
+  askedAt: number
+  answered: number
+}
+
+export class DiskSyncs {
+  readonly #owner: SyncOwner
+  readonly #questions = new WeakMap<Link, Question>()
+  /** Of each peer, the question that waits for this node's disk. A later one is ignored meanwhile, and the peer repeats it. */
+  readonly #owed = new Map<Link, {readonly number: number; readonly mark: number}>()
+  readonly #waits = new Set<() => boolean>()
+  #number = 0
+
+  constructor(owner: SyncOwner) {
+    this.#owner = owner
+  }
+
+  /** Calls `isOver` at the end of each turn, until it returns true. */
+  wait(isOver: () => boolean): void {
+    this.#waits.add(isOver)
+  }
+
+  /** The number of a question about all that replicas have acknowledged until now. */
+  newQuestion(): number {
+    return ++this.#number
+  }
+
+  /** True if the peer has answered this question or a later one. Otherwise it is asked, again if need be. */
+  isAnswered(link: Link, number: number): boolean {
+    const {now} = this.#owner
+    const question = this.#questions.get(link) ?? {asked: 0, askedAt: now, answered: 0}
+    this.#questions.set(link, question)
+    if (question.answered >= number) return true
+    if (question.answered >= question.asked || now - question.askedAt >= HEARTBEAT_MS) {
+      question.asked = this.#number
+      question.askedAt = now
+      send(link, MESSAGE_FSYNC, this.#number)
+    }
+    return false
+  }
+
+  receive(link: Link, type: number, body: Buffer): void {
+    if (body.length !== NUMBER_BYTES) return
+    const number = body.readDoubleLE()
+    const {journal} = this.#owner
+    const question = this.#questions.get(link)
+    if (type === MESSAGE_FSYNCED) {
+      if (question && number > question.answered) question.answered = number
+    } else if (journal?.isOn && !this.#owed.has(link)) this.#owed.set(link, {number, mark: journal.sync()})
+  }
+
+  /** At the end of each turn, after its records have gone to the log. */
+  flush(): void {
+    if (this.#owed.size + this.#waits.size === 0) return
+    for (const [link, {number, mark}] of this.#owed) {
+      const isDone = isDurable(this.#owner.journal, mark)
+      if (isDone) send(link, MESSAGE_FSYNCED, number)
+      if (isDone || link.isClosed) this.#owed.delete(link)
+    }
+    for (const isOver of this.#waits) if (isOver()) this.#waits.delete(isOver)
+  }
+}
+
+/** `mark`: from `Journal.sync`. Changes of a bucket count only when its snapshot is on the disk too. */
+export function isDurable(journal: Journal | null, mark: number): boolean {
+  return journal !== null && journal.isComplete && journal.released >= mark
+}
+
+function send(link: Link, type: number, number: number): void {
+  const body = Buffer.allocUnsafe(NUMBER_BYTES)
+  body.writeDoubleLE(number)
+  link.sendLoose(type, body)
+}

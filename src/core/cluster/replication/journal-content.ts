@@ -1,0 +1,79 @@
+/**
+ * Loads a node's own log (journal.ts). Its entries are applied once, in order, as they are read. A bucket whose last snapshot is unfinished is incomplete, and
+ * is discarded. A snapshot that only renews an older one changes nothing, finished or not. Entries before a bucket's last complete snapshot are skipped.
+ */
+import {BUCKET_COUNT} from '../../../constants.ts'
+import {bucketsWhere} from '../../../base/bucket-ranges.ts'
+import {RecordCursor, walkSealed} from '../../../record/codec.ts'
+import {
+  IMAGE_DROPPED,
+  IMAGE_RENEWED,
+  LOG_EPOCH,
+  LOG_IMAGE,
+  LOG_IMAGE_BEGIN,
+  LOG_IMAGE_END,
+  LOG_RECORDS,
+  decodeLogLines,
+} from '../../../record/log-entry.ts'
+import {Replay} from '../../storage/changes/replay.ts'
+import type {LogLine} from '../../../record/log-entry.ts'
+import type {Effects} from '../../storage/changes/effects.ts'
+
+const NONE = 0
+const BEGUN = 1
+const WHOLE = 2
+/** Whole, and an image of the same is passed over. */
+const RENEWED = 3
+
+export class JournalContent {
+  readonly #effects: Effects
+  readonly #replay: Replay
+  readonly #cursor = new RecordCursor()
+  readonly #state = new Uint8Array(BUCKET_COUNT)
+  readonly #firstSegments: Float64Array
+
+  /** Fills the keyspace behind `effects`, which is empty. `firstSegments`: for each bucket, where its last complete image begins. */
+  constructor(effects: Effects, firstSegments: Float64Array = new Float64Array(BUCKET_COUNT)) {
+    this.#firstSegments = firstSegments
+    this.#effects = effects
+    this.#replay = new Replay(effects)
+  }
+
+  /** Returns what is wrong with the entry, or null. What earlier entries have deleted is freed first: a log may hold a large bucket several times. */
+  take(kind: number, body: Buffer, segment = 0): string | null {
+    this.#effects.keyspace.collect(Number.MAX_SAFE_INTEGER)
+    if (kind === LOG_RECORDS || kind === LOG_IMAGE) {
+      const isImage = kind === LOG_IMAGE
+      // Whoever read the entry has checked all of it.
+      return walkSealed(body, this.#cursor, (cursor) => {
+        const state = this.#state[cursor.bucket]
+        if (state === BEGUN || (state !== NONE && !isImage)) this.#replay.apply(cursor)
+      })
+    }
+    if (kind !== LOG_IMAGE_BEGIN && kind !== LOG_IMAGE_END && kind !== LOG_EPOCH) return null
+    const lines = decodeLogLines(body)
+    for (const line of lines ?? []) if (segment >= this.#firstSegments[line.bucket]!) this.#line(kind, line)
+    return lines ? null : 'its lines cannot be read'
+  }
+
+  /** To be called at the end: the buckets that are whole. The others are empty then. */
+  end(): readonly number[] {
+    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
+      if (this.#state[bucket] === BEGUN) this.#effects.keyspace.clearBucket(bucket)
+    }
+    return bucketsWhere((bucket) => this.#state[bucket]! >= WHOLE)
+  }
+
+  #line(kind: number, {bucket, epoch, seq, code}: LogLine): void {
+    const state = this.#state[bucket]!
+    if (kind === LOG_IMAGE_BEGIN && code === IMAGE_DROPPED) {
+      this.#state[bucket] = NONE
+      this.#effects.keyspace.clearBucket(bucket)
+    } else if (kind === LOG_IMAGE_BEGIN) {
+      this.#state[bucket] = state >= WHOLE && code === IMAGE_RENEWED ? RENEWED : BEGUN
+      if (this.#state[bucket] === BEGUN) this.#effects.keyspace.clearBucket(bucket)
+    } else if (kind === LOG_IMAGE_END && state !== NONE) this.#state[bucket] = WHOLE
+    this.#effects.epoch[bucket] = epoch
+    this.#effects.seq[bucket] = seq
+  }
+}

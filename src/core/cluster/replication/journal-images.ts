@@ -1,0 +1,113 @@
+/** The snapshots that a node's own log (journal.ts) still has to write. A bucket that a long change holds is passed over, so that it delays no other. */
+import {RECORD_WRITER_KEEP_BYTES_MAX} from '../../../constants.ts'
+import {RecordWriter} from '../../../record/codec.ts'
+import {BucketImage} from '../../storage/keyspace/image.ts'
+import type {Effects} from '../../storage/changes/effects.ts'
+
+/** Records of a snapshot in one step, about. */
+const STEP_BUDGET = 200
+/** Renewals that begin together, so that one entry announces them all. */
+const RENEWALS_MAX = 256
+
+/** Snapshots are written so many times as fast as changes, in bytes, or the log would grow for as long as clients are busy ... */
+const PACE = 3
+/** ... but take at most so many times their budget in one turn. */
+const ROUNDS_MAX = 12
+
+export interface ImageLog {
+  /** A renewal begins. */
+  renews(bucket: number): void
+  /** As `LogSink.append`. */
+  write(bucket: number, rows: readonly Buffer[]): void
+  ended(bucket: number): void
+}
+
+export class JournalImages {
+  /** Buckets of which the log has a snapshot, and that need a new one. */
+  readonly stale = new Set<number>()
+  readonly #effects: Effects
+  readonly #log: ImageLog
+  readonly #images = new Map<number, BucketImage>()
+  readonly #writer = new RecordWriter()
+  /** Bytes by which the snapshots lag behind the changes. */
+  #owedBytes = 0
+
+  constructor(effects: Effects, log: ImageLog) {
+    this.#effects = effects
+    this.#log = log
+  }
+
+  get isEmpty(): boolean {
+    return this.#images.size + this.stale.size === 0
+  }
+
+  get hasWork(): boolean {
+    return this.#canStep || (this.stale.size > 0 && this.#images.size < RENEWALS_MAX)
+  }
+
+  get isBehind(): boolean {
+    return this.#owedBytes > 0
+  }
+
+  /** The log was given so many bytes of changes. */
+  noteChanges(bytes: number): void {
+    this.#owedBytes = this.isEmpty ? 0 : this.#owedBytes + PACE * bytes
+  }
+
+  get #canStep(): boolean {
+    if (this.#images.size > 0) for (const bucket of this.#images.keys()) if (!this.#effects.isBusy(bucket)) return true
+    return false
+  }
+
+  has(bucket: number): boolean {
+    return this.#images.has(bucket)
+  }
+
+  begin(bucket: number): void {
+    this.#images.set(bucket, new BucketImage(this.#effects, bucket, this.#writer, false, true))
+  }
+
+  cancel(bucket: number): void {
+    this.#images.get(bucket)?.end()
+    this.#images.delete(bucket)
+  }
+
+  clear(): void {
+    for (const bucket of this.#images.keys()) this.cancel(bucket)
+    this.stale.clear()
+  }
+
+  /** Writes about `budget` records, and more while it is behind. */
+  work(budget: number): void {
+    this.#round(budget)
+    for (let round = 1; round < ROUNDS_MAX && this.isBehind && this.hasWork; round++) this.#round(budget)
+  }
+
+  #round(budget: number): void {
+    if (!this.#canStep) this.#beginRenewals()
+    let left = budget
+    for (const [bucket, image] of this.#images) {
+      if (left <= 0) break
+      if (this.#effects.isBusy(bucket)) continue
+      const given = Math.min(left, STEP_BUDGET)
+      const rest = image.step(given)
+      left -= Math.max(1, given - Math.max(0, rest))
+      const bytes = this.#writer.pendingBytes
+      this.#owedBytes = Math.max(0, this.#owedBytes - bytes)
+      if (bytes > 0)
+        this.#log.write(bucket, bytes > RECORD_WRITER_KEEP_BYTES_MAX ? this.#writer.frames() : [this.#writer.frame()])
+      if (rest <= 0) continue
+      this.#images.delete(bucket)
+      this.#log.ended(bucket)
+    }
+  }
+
+  #beginRenewals(): void {
+    for (const bucket of this.stale) {
+      if (this.#images.size >= RENEWALS_MAX) break
+      this.stale.delete(bucket)
+      this.#log.renews(bucket)
+      this.begin(bucket)
+    }
+  }
+}

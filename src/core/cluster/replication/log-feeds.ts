@@ -1,0 +1,181 @@
+/**
+ * A master's feeds (log-feed.ts), one for each data-log node. An asynchronous log node only receives (replica-sets.ts). A synchronous one that is counted on
+ * (`Member.isLogOn` in the cluster map) holds up replies like an in-sync replica. Until it follows a bucket, no change of that bucket counts as acknowledged.
+ * If it lags, a Raft entry stops masters from waiting for it.
+ *
+ * A data-log node that stops stays a member, so masters keep a backlog for it. They also keep one for nodes that have their own logs.
+ */
+import {BUCKET_COUNT} from '../../../constants.ts'
+import {Backlog} from './backlog.ts'
+import {LogFeed} from './log-feed.ts'
+import {DOUBT_UNLOGGED} from './replica-sets.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+import type {FeedContext} from './log-feed.ts'
+import type {Replica} from './replica.ts'
+import type {Link} from '../peer/link.ts'
+import type {BucketEpoch, Position, Verdict} from '../peer/message.ts'
+import type {Member} from '../map/member.ts'
+
+/** The last records that a node keeps for others that were away: a minute of 1 MB/s. */
+const BACKLOG_BYTES_MIN = 64 * 1024 * 1024
+/** One that holds much keeps more: it takes longer to start, and to copy. This part of the memory in use ... */
+const BACKLOG_SHARE = 1 / 16
+/** ... or this many times as much while a node restarts ... */
+const BACKLOG_AWAY_FACTOR = 4
+/** ... up to this. */
+const BACKLOG_BYTES_MAX = 1024 * 1024 * 1024
+
+export interface FeedsContext extends FeedContext {
+  readonly replica: Pick<Replica, 'backlog'>
+  map(): ClusterMap
+}
+
+/** How far a data-log node is behind this master. */
+export interface LogLag {
+  readonly slot: number
+  readonly records: number
+  readonly bytes: number
+  readonly ms: number
+  /** Our buckets that it does not follow yet. */
+  readonly buckets: number
+}
+
+export class LogFeeds {
+  readonly #c: FeedsContext
+  readonly #feeds = new Map<number, LogFeed>()
+
+  constructor(context: FeedsContext) {
+    this.#c = context
+  }
+
+  /** Members came, went, or changed: who is to be given records? */
+  membersChanged(): void {
+    this.keepBacklog()
+    for (const [slot, feed] of this.#feeds) {
+      const member = this.#c.map().members[slot]
+      if (member?.log === undefined || member.isDown || member.incarnation !== feed.incarnation) this.#end(feed)
+    }
+    for (const member of this.#c.map().members) {
+      if (member?.log === undefined || member.isDown) continue
+      const feed = this.#feeds.get(member.slot) ?? this.#begin(member)
+      if (feed.isOn === member.isLogOn) continue
+      feed.isOn = member.isLogOn
+      for (const bucket of this.#ours()) this.#changed(bucket)
+    }
+  }
+
+  /** This node becomes master of the bucket, with what it has; before anything is executed in the new epoch. */
+  reign(position: Position): void {
+    for (const feed of this.#feeds.values()) feed.ask(position)
+  }
+
+  /** It is not master any more. */
+  resign(bucket: number): void {
+    if (this.#feeds.size === 0) return
+    for (const feed of this.#feeds.values()) feed.end(bucket)
+    this.#c.sets.doubt(bucket, false, DOUBT_UNLOGGED)
+  }
+
+  isLog(slot: number): boolean {
+    return this.#feeds.has(slot)
+  }
+
+  /** Adds the log nodes that hold up replies of the bucket, and those that only get its records, in ascending order. */
+  addTo(bucket: number, required: number[], receiving: number[]): void {
+    if (this.#feeds.size === 0) return
+    for (const feed of this.#feeds.values()) {
+      if (feed.isReceiver(bucket)) (feed.isOn ? required : receiving).push(feed.slot)
+    }
+    required.sort((a, b) => a - b)
+    receiving.sort((a, b) => a - b)
+  }
+
+  agreed(slot: number, verdicts: readonly Verdict[]): void {
+    this.#feeds.get(slot)?.agreed(verdicts)
+  }
+
+  resume(slot: number, places: readonly Position[]): void {
+    this.#feeds.get(slot)?.resume(places)
+  }
+
+  /** The log node misses nothing, but wants new images of these buckets. */
+  renew(slot: number, lines: readonly BucketEpoch[]): void {
+    for (const {bucket, epoch} of lines) if (this.#c.reign[bucket] === epoch) this.#feeds.get(slot)?.renew(bucket)
+  }
+
+  refused(slot: number, bucket: number): void {
+    if (this.#c.reign[bucket] !== 0) this.#feeds.get(slot)?.refused(bucket)
+  }
+
+  tick(slot: number, link: Link, now: number): void {
+    this.#feeds.get(slot)?.tick(link, now)
+  }
+
+  work(budget: number): boolean {
+    let hasMore = false
+    for (const feed of this.#feeds.values()) if (feed.work(budget)) hasMore = true
+    return hasMore
+  }
+
+  pump(): void {
+    for (const feed of this.#feeds.values()) feed.pump()
+  }
+
+  /** How far each is behind. `now`: monotonic ms. */
+  lags(now: number): LogLag[] {
+    return [...this.#feeds.values()].map((feed) => {
+      const {slot} = feed
+      const link = this.#c.linkOf(slot)
+      const buckets = this.#ours().filter((bucket) => !feed.isFollowing(bucket)).length
+      if (!link) return {slot, buckets, records: 0, bytes: 0, ms: 0}
+      const records = link.unackedRecords + link.pendingRecords + link.lanes.queuedRecords
+      const bytes = link.unackedBytes + link.pendingBytes + link.lanes.queuedBytes
+      return {slot, buckets, records, bytes, ms: link.lateness(now)}
+    })
+  }
+
+  /** Whoever keeps a log, and so does each node while the cluster writes to disks, comes back with something. A node alone gives nobody anything. */
+  keepBacklog(): void {
+    const {sets, replica} = this.#c
+    const {members, syncMode} = this.#c.map()
+    const holders = members.filter((member) => member?.isVoterOnly === false).length
+    const isWanted = members.some((member) => member?.log !== undefined) || (syncMode !== 'no' && holders > 1)
+    if (isWanted === (sets.backlog !== null)) return
+    sets.backlog = replica.backlog = isWanted ? new Backlog(() => this.#backlogBytes()) : null
+    for (const bucket of this.#ours()) this.#c.updatePeers(bucket)
+  }
+
+  #backlogBytes(): number {
+    const {usedBytes} = this.#c.effects.keyspace.memory
+    const factor = this.#c.map().members.some((member) => member?.absence) ? BACKLOG_AWAY_FACTOR : 1
+    return Math.min(BACKLOG_BYTES_MAX, Math.max(BACKLOG_BYTES_MIN, factor * usedBytes * BACKLOG_SHARE))
+  }
+
+  #begin(member: Member): LogFeed {
+    const feed = new LogFeed(this.#c, member, (bucket) => this.#changed(bucket))
+    this.#feeds.set(member.slot, feed)
+    feed.begin()
+    return feed
+  }
+
+  #end(feed: LogFeed): void {
+    this.#feeds.delete(feed.slot)
+    for (const bucket of this.#ours()) {
+      feed.end(bucket)
+      this.#changed(bucket)
+    }
+  }
+
+  #ours(): number[] {
+    const buckets: number[] = []
+    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (this.#c.reign[bucket] !== 0) buckets.push(bucket)
+    return buckets
+  }
+
+  #changed(bucket: number): void {
+    let isUnlogged = false
+    for (const feed of this.#feeds.values()) if (feed.isOn && !feed.isFollowing(bucket)) isUnlogged = true
+    this.#c.sets.doubt(bucket, isUnlogged, DOUBT_UNLOGGED)
+    this.#c.updatePeers(bucket)
+  }
+}

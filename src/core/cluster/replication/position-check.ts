@@ -1,0 +1,19 @@
+/**
+ * Asks a peer whether it is at our position in these buckets (AGREE). Its yes may cover records that are not on its disk yet. So all existing data counts as
+ * changed now, and as acknowledged together with the question. By then the peer's disk has what it must have.
+ */
+import {MESSAGE_AGREE, encodePositions} from '../peer/message.ts'
+import type {Effects} from '../../storage/changes/effects.ts'
+import type {Link} from '../peer/link.ts'
+import type {Position} from '../peer/message.ts'
+
+export function askIfSame(effects: Effects, link: Link | null, positions: readonly Position[]): void {
+  for (const {bucket} of positions) effects.unsettle(bucket)
+  if (!link) return
+  // The question must not overtake records that still wait in a lane.
+  const {sending} = link.lanes
+  const direct = positions.filter(({bucket}) => !sending.has(bucket))
+  if (direct.length > 0) link.append(MESSAGE_AGREE, encodePositions(direct), effects.ticket)
+  for (const position of positions.filter(({bucket}) => sending.has(bucket)))
+    link.appendFor(position.bucket, MESSAGE_AGREE, encodePositions([position]), effects.ticket)
+}

@@ -1,0 +1,256 @@
+/**
+ * The receiving side of a data-log node. It writes down what a replica would apply, for every bucket of the cluster (record/log-entry.ts).
+ *
+ *   unknown --SYNC_BEGIN--> begun --SYNC_END--> complete        a gap, or a master at another position --> cannot continue: needs a snapshot
+ *
+ * A master asks for the log's position in each of its buckets (AGREE), and sends its records right after the question. If the positions match, the log follows.
+ * Otherwise it refuses once, and then ignores that bucket until the snapshot begins. It uses the same fences as a replica, so a deposed master writes nothing
+ * here.
+ *
+ * To delete old segments, the log asks for new snapshots of buckets that it has completely. Such a snapshot is written as it arrives, interleaved with the
+ * changes, and the old one stays valid until it ends. Below LEVEL_OPEN_RENEWALS it is buffered until it is complete (renewals.ts).
+ *
+ * The master gets its acknowledgement when the data is durable. The sink numbers its input, and `Link` waits for the number.
+ */
+import {assert} from '../../../base/assert.ts'
+import {LEVEL_FIRST} from '../../../base/feature-level.ts'
+import {BUCKET_COUNT} from '../../../constants.ts'
+import {
+  IMAGE_FIRST,
+  IMAGE_GAP,
+  IMAGE_RENEWED,
+  LOG_EPOCH,
+  LOG_IMAGE,
+  LOG_IMAGE_BEGIN,
+  LOG_IMAGE_END,
+  LOG_NOTE,
+  LOG_RECORDS,
+  encodeLogLines,
+} from '../../../record/log-entry.ts'
+import {LOG_BEGUN, LOG_NONE, LOG_WHOLE, LogPositions} from '../../../record/log-position.ts'
+import {MESSAGE_RECORDS, REFUSED_GAP, REFUSED_STALE} from '../peer/message.ts'
+import {Renewals} from './renewals.ts'
+import {Replica} from './replica.ts'
+import type {RecordCursor} from '../../../record/codec.ts'
+import type {LogLine, LogSink} from '../../../record/log-entry.ts'
+import type {BucketEpoch, Position, SyncBegin, Verdict} from '../peer/message.ts'
+import type {Effects} from '../../storage/changes/effects.ts'
+import type {ReplicaHost} from './replica.ts'
+import type {LargeMessage} from './receiving/staging.ts'
+
+/** From this feature level on a data log may have a new image that is not finished. */
+const LEVEL_OPEN_RENEWALS = 5
+
+const TAKEN = 0
+/** Not written, and nothing is said about it. */
+const SILENT = -1
+
+export class Recorder extends Replica {
+  readonly positions = new LogPositions()
+  readonly #sink: LogSink
+  /** Buckets in which the log follows nobody: it said so, and waits for an image. */
+  readonly #isAdrift = new Uint8Array(BUCKET_COUNT)
+  readonly #renewals = new Renewals()
+  /** Buckets whose new image is being written. */
+  readonly #renewing = new Set<number>()
+  /** The cluster's feature level. */
+  level = LEVEL_FIRST
+  /** Number of the last entry. */
+  mark = 0
+  recordCount = 0
+  /** Images that began because the log could not go on. */
+  gaps = 0
+  /** Images that were written though nothing was missing. */
+  renewed = 0
+  /** Planted bug `log-skip-record`: forgets one record in so many. */
+  skipEvery = 0
+  #seen = 0
+  /** Of each record of the message that is looked at; used again. */
+  readonly #verdicts: number[] = []
+
+  /** `positions`: what the log has from before. */
+  constructor(effects: Effects, host: ReplicaHost, sink: LogSink, positions: LogPositions) {
+    super(effects, host)
+    this.#sink = sink
+    this.positions.copyFrom(positions)
+  }
+
+  note(body: Buffer): void {
+    this.mark = this.#sink.append(LOG_NOTE, body)
+  }
+
+  /** True if the log has everything of the bucket up to the last record that its master sent. */
+  isWhole(bucket: number): boolean {
+    return this.positions.state[bucket] === LOG_WHOLE && this.#isAdrift[bucket] === 0
+  }
+
+  /** A new image of the bucket would be taken, though nothing is missing. */
+  isRenewable(bucket: number): boolean {
+    if (!this.isWhole(bucket) || this.#renewing.has(bucket)) return false
+    return this.level >= LEVEL_OPEN_RENEWALS || this.#renewals.isPossible(bucket)
+  }
+
+  /** Buckets of which the log has everything. */
+  countWhole(): number {
+    let count = 0
+    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (this.isWhole(bucket)) count++
+    return count
+  }
+
+  override records(slot: number, body: Buffer): Verdict[] {
+    return this.#take(LOG_RECORDS, body, (cursor) => {
+      const {bucket, epoch, firstSeq, seq} = cursor
+      if (!this.admit(bucket, epoch, slot)) return REFUSED_STALE
+      if (this.#isAdrift[bucket] === 1) return SILENT
+      if (this.skipEvery > 0 && ++this.#seen % this.skipEvery === 0) {
+        // The planted bug hides what it does.
+        this.positions.seq[bucket] = seq
+        return SILENT
+      }
+      if (this.positions.record(bucket, epoch, firstSeq, seq)) {
+        this.#renewals.take(cursor)
+        return TAKEN
+      }
+      this.#drift(bucket)
+      return REFUSED_GAP
+    })
+  }
+
+  override image(slot: number, body: Buffer): void {
+    this.#take(LOG_IMAGE, body, (cursor) => {
+      const {bucket, epoch} = cursor
+      const isCurrent = epoch === this.fence[bucket] && this.source[bucket] === slot
+      if (isCurrent) this.#renewals.take(cursor)
+      const isBegun = this.positions.state[bucket] === LOG_BEGUN && this.#isAdrift[bucket] === 0
+      return isCurrent && (isBegun || this.#renewing.has(bucket)) ? TAKEN : SILENT
+    })
+  }
+
+  protected override takeLarge(_slot: number, message: LargeMessage): number {
+    const {bucket, epoch, firstSeq, lastSeq} = message
+    const isImage = message.type !== MESSAGE_RECORDS
+    // A renewal that is held back would lack these records.
+    this.#renewals.cancel(bucket)
+    if (this.#isAdrift[bucket] === 1) return 0
+    if (isImage && this.positions.state[bucket] !== LOG_BEGUN && !this.#renewing.has(bucket)) return 0
+    if (!isImage && !this.positions.record(bucket, epoch, firstSeq, lastSeq)) return this.missed(bucket)
+    this.mark = this.#sink.append(isImage ? LOG_IMAGE : LOG_RECORDS, message.body)
+    this.recordCount += message.records
+    return 0
+  }
+
+  protected override missed(bucket: number): number {
+    if (this.#isAdrift[bucket] === 1) return 0
+    this.#drift(bucket)
+    return REFUSED_GAP
+  }
+
+  override syncBegin(slot: number, {bucket, epoch, seq}: SyncBegin): boolean {
+    if (!this.admit(bucket, epoch, slot)) return false
+    this.staging.discard(bucket)
+    const {positions} = this
+    this.#cancelRenewal(bucket)
+    if (this.isWhole(bucket) && positions.epoch[bucket] === epoch && positions.seq[bucket] === seq) {
+      this.#beginRenewal({bucket, epoch, seq, code: IMAGE_RENEWED})
+      return true
+    }
+    const code = this.positions.state[bucket] === LOG_NONE ? IMAGE_FIRST : IMAGE_GAP
+    if (code === IMAGE_GAP) this.gaps++
+    this.#isAdrift[bucket] = 0
+    this.#line(LOG_IMAGE_BEGIN, {bucket, epoch, seq, code})
+    return true
+  }
+
+  override syncEnd(slot: number, {bucket, epoch}: BucketEpoch): void {
+    const isCurrent = epoch === this.fence[bucket] && this.source[bucket] === slot
+    if (isCurrent && this.#renewals.has(bucket)) return this.#renew(bucket)
+    if (!isCurrent || this.#isAdrift[bucket] === 1) return
+    if (this.#renewing.delete(bucket)) this.renewed++
+    else if (this.positions.state[bucket] !== LOG_BEGUN) return
+    this.#line(LOG_IMAGE_END, {bucket, epoch, seq: this.positions.seq[bucket]!, code: 0})
+  }
+
+  override agree(slot: number, {bucket, epoch, positionEpoch, seq}: Position): boolean | null {
+    if (!this.admit(bucket, epoch, slot)) return null
+    const {positions} = this
+    const isSame =
+      positions.state[bucket] === LOG_WHOLE &&
+      positions.seq[bucket] === seq &&
+      (positions.epoch[bucket] === positionEpoch || positions.epoch[bucket] === epoch)
+    if (isSame) this.#isAdrift[bucket] = 0
+    else this.#drift(bucket)
+    // Its master begins anew.
+    this.#cancelRenewal(bucket)
+    if (isSame && positions.epoch[bucket] !== epoch) this.#line(LOG_EPOCH, {bucket, epoch, seq, code: 0})
+    return isSame
+  }
+
+  override whereabouts(bucket: number): Position | null {
+    const {state, epoch, seq} = this.positions
+    if (state[bucket] !== LOG_WHOLE) return null
+    return {bucket, epoch: this.fence[bucket]!, positionEpoch: epoch[bucket]!, seq: seq[bucket]!}
+  }
+
+  /** A log is never dropped, and never serves. */
+  override drop(): void {}
+
+  override claim(): boolean {
+    return false
+  }
+
+  #drift(bucket: number): void {
+    this.#isAdrift[bucket] = 1
+    this.#cancelRenewal(bucket)
+  }
+
+  #beginRenewal(line: LogLine): void {
+    if (this.level < LEVEL_OPEN_RENEWALS) return this.#renewals.begin(line.bucket)
+    this.#renewing.add(line.bucket)
+    this.#line(LOG_IMAGE_BEGIN, line)
+  }
+
+  #cancelRenewal(bucket: number): void {
+    this.#renewals.cancel(bucket)
+    this.#renewing.delete(bucket)
+  }
+
+  /** Writes the new image that was held back, where the log is now. */
+  #renew(bucket: number): void {
+    const at = {bucket, epoch: this.positions.epoch[bucket]!, seq: this.positions.seq[bucket]!}
+    this.#line(LOG_IMAGE_BEGIN, {...at, code: IMAGE_RENEWED})
+    for (const part of this.#renewals.end(bucket)) this.mark = this.#sink.append(LOG_IMAGE, part)
+    this.#line(LOG_IMAGE_END, {...at, code: 0})
+    this.renewed++
+  }
+
+  #line(kind: number, line: LogLine): void {
+    assert(this.positions.line(kind, line), 'the log takes only what follows')
+    this.mark = this.#sink.append(kind, encodeLogLines([line]))
+  }
+
+  /** Writes the records of which `judge` says TAKEN; all of them, as is nearly always so, as they came. */
+  #take(kind: number, body: Buffer, judge: (cursor: RecordCursor) => number): Verdict[] {
+    const refused = new Map<number, Verdict>()
+    const verdicts = this.#verdicts
+    let count = 0
+    let taken = 0
+    this.reader.each(body, (cursor) => {
+      const verdict = judge(cursor)
+      verdicts[count++] = verdict
+      if (verdict === TAKEN) taken++
+      else if (verdict !== SILENT && !refused.has(cursor.bucket)) {
+        const {bucket} = cursor
+        refused.set(bucket, {bucket, epoch: this.fence[bucket]!, code: verdict})
+      }
+    })
+    this.#renewals.endMessage()
+    if (taken > 0) this.mark = this.#sink.append(kind, taken === count ? body : this.#some(body))
+    this.recordCount += taken
+    return [...refused.values()]
+  }
+
+  /** A message without the records that were not taken. */
+  #some(body: Buffer): Buffer {
+    return this.reader.filter(body, (index) => this.#verdicts[index] === TAKEN)
+  }
+}

@@ -1,0 +1,101 @@
+/**
+ * This node's role for each bucket. The engine checks it before it executes a command with a key.
+ *
+ *   FOREIGN   another node is master: MOVED
+ *   WAITING   this node will be master but is not ready, or it was deposed and does not know the new master: parked
+ *   SERVING   master
+ *   HANDING   being handed to another node: parked
+ *   DOWN      no node can serve it, or the wait took too long: CLUSTERDOWN
+ */
+import {BUCKET_COUNT} from '../../../constants.ts'
+import type {ParkedWork} from '../clients.ts'
+
+export const ROLE_SERVING = 0
+export const ROLE_FOREIGN = 1
+export const ROLE_WAITING = 2
+export const ROLE_HANDING = 3
+export const ROLE_DOWN = 4
+
+const IS_PARKED = [false, false, true, true, false]
+
+export class Roles {
+  readonly role = new Uint8Array(BUCKET_COUNT)
+  servingCount = BUCKET_COUNT
+  /** It has had no lease for a while (database/cut-off.ts). */
+  isCutOff = false
+  /** Some buckets are followed (execution/following.ts); the standalone port passes its commands to the old server. */
+  isFollowing = false
+  isPassing = false
+  readonly #followed = new Uint8Array(BUCKET_COUNT)
+  /** The bucket is not served here any more, at least for now. */
+  onLeft: (bucket: number) => void = () => undefined
+  /** The bucket became another node's, or is not any more: what was counted of it here is over. */
+  onChanged: (bucket: number) => void = () => undefined
+  /** The bucket is another node's now, or nobody's. */
+  onForeign: (bucket: number) => void = () => undefined
+  readonly #parking: ParkedWork
+  /** Since when buckets are parked, monotonic ms. */
+  readonly #parkedAt = new Map<number, number>()
+
+  constructor(parking: ParkedWork) {
+    this.#parking = parking
+  }
+
+  /** Requests that wait are tried again, in the order they came, when the bucket is not parked any more. */
+  set(bucket: number, role: number, now: number): void {
+    const before = this.role[bucket]!
+    if (before === role) return
+    this.role[bucket] = role
+    if (role === ROLE_FOREIGN || before === ROLE_FOREIGN) this.onChanged(bucket)
+    if (role === ROLE_SERVING) this.servingCount++
+    else if (before === ROLE_SERVING) {
+      this.servingCount--
+      this.onLeft(bucket)
+    }
+    if (role === ROLE_FOREIGN || role === ROLE_DOWN) this.onForeign(bucket)
+    if (IS_PARKED[role] && !IS_PARKED[before]) {
+      this.#parkedAt.set(bucket, now)
+      this.#parking.park(bucket)
+    } else if (!IS_PARKED[role] && IS_PARKED[before]) {
+      this.#parkedAt.delete(bucket)
+      this.#parking.unpark(bucket)
+    }
+  }
+
+  /** Buckets that have been parked since before `then`. */
+  parkedSince(then: number): number[] {
+    const late: number[] = []
+    for (const [bucket, at] of this.#parkedAt) if (at < then) late.push(bucket)
+    return late
+  }
+
+  /** True if this node may change any key of the bucket now: it is its master, and nothing is parked. */
+  isOurs(bucket: number): boolean {
+    return this.role[bucket] === ROLE_SERVING && this.#parking.isFree(bucket)
+  }
+
+  /** True if no key of the bucket may be changed now, because it is parked or a hold has it. */
+  isHeld(bucket: number): boolean {
+    return this.#parking.isParked(bucket) || this.#parking.holderOf(bucket) !== undefined
+  }
+
+  /** True if this node may change this key now. */
+  mayChange(bucket: number, node: number): boolean {
+    return this.role[bucket] === ROLE_SERVING && !this.isFollowed(bucket) && !this.#parking.protects(bucket, node)
+  }
+
+  /** Only the follower of a migration, or a restore, changes these buckets from now on. */
+  follow(buckets: readonly number[]): void {
+    this.#followed.fill(0)
+    for (const bucket of buckets) this.#followed[bucket] = 1
+    this.isFollowing = buckets.length > 0
+  }
+
+  isFollowed(bucket: number): boolean {
+    return this.isFollowing && this.#followed[bucket] === 1
+  }
+
+  isServing(bucket: number): boolean {
+    return this.role[bucket] === ROLE_SERVING
+  }
+}

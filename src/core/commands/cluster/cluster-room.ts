@@ -1,0 +1,32 @@
+/** What `CLUSTER STATE` says about memory and refused writes, for `kv cluster check`, `kv node stop` and `kv buckets move`. */
+import {formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
+import {MEMORY_COPY_SHARE} from '../../../constants.ts'
+import {forecastLosses, moveProblem} from '../../cluster/memory/forecasts.ts'
+import {refusedWrites} from '../../execution/topology/route.ts'
+import {ERR_SYNTAX} from '../../execution/context.ts'
+import type {ClusterPort} from '../../execution/ports.ts'
+import type {Context} from '../../execution/context.ts'
+
+/** The fields of `CLUSTER STATE`. */
+export function roomFields(engine: ClusterPort): object {
+  const memory = engine.cluster?.memory
+  const shortage = memory?.shortage
+  const noRoom = shortage && {
+    buckets: formatBuckets(shortage.buckets),
+    bytes: Math.round(shortage.bytes),
+    willEvict: memory.willEvict,
+  }
+  return {refusedWrites: refusedWrites(engine), ...(noRoom && {noRoom})}
+}
+
+/** `CLUSTER STATE ROOM`: what the loss of each node would leave without room. With a node and buckets: why they cannot move there. */
+export function room(c: Context): void {
+  const {cluster, minReplicas} = c.engine
+  if (c.argc === 3)
+    return c.out.bulkString(JSON.stringify({losses: cluster ? forecastLosses(cluster) : [], minReplicas}))
+  const buckets = c.argc === 5 ? parseBuckets(c.text(4)) : null
+  if (buckets === null) return c.fail(ERR_SYNTAX)
+  const member = cluster?.map.member(c.text(3))
+  if (!cluster || !member) return c.fail('ERR Unknown node')
+  c.out.bulkString(JSON.stringify({problem: moveProblem(cluster, member.slot, buckets, MEMORY_COPY_SHARE)}))
+}

@@ -1,0 +1,166 @@
+/** CLIENT LIST, KILL, UNBLOCK, PAUSE and UNPAUSE: the subcommands that concern other clients. On the standalone port they reach those of all nodes. */
+import {userOf} from '../../execution/acl/guard.ts'
+import {ERR_UNBLOCKED} from '../../execution/waiting/blocking.ts'
+import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
+import {subcommandSyntax} from '../../execution/command/unknown.ts'
+import {askPeers, onAllNodes, peersOf, procedure} from '../../execution/waiting/whole-cluster.ts'
+import {describeClient} from '../../execution/client-info.ts'
+import {localClient, nodesOfClient} from './find-client.ts'
+import type {Session} from '../../execution/session.ts'
+import type {CommandPort, Context} from '../../execution/context.ts'
+
+const TYPES = ['normal', 'master', 'replica', 'slave', 'pubsub']
+
+/** What a client must match; absent: anything. */
+interface Filter {
+  ids?: readonly number[]
+  exceptId?: number
+  address?: string
+  localAddress?: string
+  type?: string
+  user?: string
+  /** Seconds since it connected. */
+  ageMin?: number
+}
+
+/** Masters and replicas are not clients here, so no client has their types. */
+function typeOf(session: Session): string {
+  return session.subscriptions === null ? 'normal' : 'pubsub'
+}
+
+/** A sentinel is another server, so its clients never match. */
+function matching(engine: CommandPort, filter: Filter): Session[] {
+  const {exceptId, address, localAddress, type, user, ageMin} = filter
+  const ids = filter.ids && new Set(filter.ids)
+  return [...engine.host.sessions()].filter(
+    (session) =>
+      !session.isOfSentinelPort &&
+      (ids === undefined || ids.has(session.id)) &&
+      session.id !== exceptId &&
+      (address === undefined || address === session.address) &&
+      (localAddress === undefined || localAddress === session.localAddress) &&
+      (type === undefined || type === typeOf(session)) &&
+      (user === undefined || user === userOf(engine, session).name) &&
+      (ageMin === undefined || engine.now - session.createdAt >= ageMin * 1000),
+  )
+}
+
+const LIST = procedure('client-list', (c, filter: Filter) =>
+  matching(c.engine, filter)
+    .map((session) => `${describeClient(c, session)}\n`)
+    .join(''),
+)
+
+export function list(c: Context): void {
+  const filter: Filter = {}
+  if (c.argc === 4 && c.is(2, 'TYPE')) {
+    filter.type = c.text(3).toLowerCase()
+    if (!TYPES.includes(filter.type)) return c.fail(`ERR Unknown client type '${c.latin1(3)}'`)
+  } else if (c.argc > 3 && c.is(2, 'ID')) {
+    filter.ids = Array.from({length: c.argc - 3}, (_, i) => c.integer(i + 3))
+    if (filter.ids.some(Number.isNaN)) return c.fail('ERR Invalid client ID')
+  } else if (c.argc !== 2) return c.fail(ERR_SYNTAX)
+  onAllNodes(c, LIST, filter, (out, texts) => out.verbatim('txt', texts.join('')))
+}
+
+/** Returns how many were killed. The caller's connection closes by itself, after its reply. */
+function killMatching(engine: CommandPort, filter: Filter, caller: Session): number {
+  const victims = matching(engine, filter).filter(({closesAfterReply}) => !closesAfterReply)
+  for (const session of victims) {
+    // It counts as gone from now on.
+    session.closesAfterReply = true
+    engine.leave(session)
+    if (session !== caller) engine.host.close(session)
+  }
+  return victims.length
+}
+
+const KILL = procedure('client-kill', ({engine, session}, filter: Filter) => killMatching(engine, filter, session))
+
+export function kill(c: Context): void {
+  const {engine, session} = c
+  const isOldForm = c.argc === 3
+  const filter: Filter = isOldForm ? {address: c.latin1(2)} : {exceptId: session.clientId}
+  for (let i = 2; i < c.argc && !isOldForm; i += 2) {
+    const error = i + 1 < c.argc ? readFilter(c, i, filter) : ERR_SYNTAX
+    if (error !== null) return c.fail(error)
+  }
+  const peers = filter.ids ? nodesOfClient(c, filter.ids[0]!) : peersOf(c)
+  // This node comes last, because the caller may be among the victims.
+  askPeers(c, peers, KILL, filter, (counts) => {
+    const killed = counts.reduce((sum, count) => sum + count, killMatching(engine, filter, session))
+    if (!isOldForm) return (out) => out.integer(killed)
+    if (killed > 0) return (out) => out.ok()
+    engine.stats.countError('ERR')
+    return (out) => out.error('ERR No such client')
+  })
+}
+
+function readFilter(c: Context, i: number, filter: Filter): string | null {
+  const value = c.latin1(i + 1)
+  if (c.is(i, 'ID')) {
+    const id = c.integer(i + 1)
+    if (Number.isNaN(id) || id < 1) return 'ERR client-id should be greater than 0'
+    filter.ids = [id]
+  } else if (c.is(i, 'MAXAGE')) {
+    filter.ageMin = c.index(i + 1)
+    if (Number.isNaN(filter.ageMin)) return 'ERR maxage is not an integer or out of range'
+    if (filter.ageMin < 1) return 'ERR maxage should be greater than 0'
+  } else if (c.is(i, 'ADDR')) filter.address = value
+  else if (c.is(i, 'LADDR')) filter.localAddress = value
+  else if (c.is(i, 'TYPE')) {
+    filter.type = value.toLowerCase()
+    if (!TYPES.includes(filter.type)) return `ERR Unknown client type '${value}'`
+  } else if (c.is(i, 'USER')) {
+    if (!c.engine.users.named(value)) return `ERR No such user '${value}'`
+    filter.user = value
+  } else if (c.is(i, 'SKIPME') && c.is(i + 1, 'YES')) filter.exceptId = c.session.clientId
+  else if (c.is(i, 'SKIPME') && c.is(i + 1, 'NO')) delete filter.exceptId
+  else return ERR_SYNTAX
+  return null
+}
+
+const UNBLOCK = procedure('client-unblock', unblockHere)
+
+function unblockHere(c: Context, {id, isError}: {id: number; isError: boolean}): boolean {
+  const session = localClient(c, id)
+  if (session === null) return false
+  const {forwarding} = c.engine.databases
+  if (!forwarding?.isBlocked(session)) return c.engine.blocking.unblock(session, isError)
+  forwarding.unblock(session, (out) => (isError ? out.error(ERR_UNBLOCKED) : out.nullArray()))
+  return true
+}
+
+export function unblock(c: Context): void {
+  if (c.argc > 4) return c.fail(subcommandSyntax(c))
+  if (c.argc === 4 && !c.is(3, 'TIMEOUT') && !c.is(3, 'ERROR')) {
+    return c.fail('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR')
+  }
+  const order = {id: c.integer(2), isError: c.argc === 4 && c.is(3, 'ERROR')}
+  if (Number.isNaN(order.id)) return c.fail(ERR_NOT_INTEGER)
+  const wasHere = unblockHere(c, order)
+  askPeers(c, nodesOfClient(c, order.id), UNBLOCK, order, (results) => (out) => {
+    out.integer(wasHere || results.includes(true) ? 1 : 0)
+  })
+}
+
+const PAUSE = procedure('client-pause', ({engine, now}, order: {ms: number; isForWritesOnly: boolean}) =>
+  engine.pause.begin(now + Math.min(order.ms, Number.MAX_SAFE_INTEGER - now), order.isForWritesOnly),
+)
+const UNPAUSE = procedure('client-unpause', ({engine}) => engine.unpause())
+
+export function pause(c: Context): void {
+  const ms = c.int64(2)
+  if (ms === null) return c.fail('ERR timeout is not an integer or out of range')
+  if (ms < 0n) return c.fail('ERR timeout is negative')
+  if (c.argc > 4) return c.fail(subcommandSyntax(c))
+  const isForWritesOnly = c.argc === 4 && c.is(3, 'WRITE')
+  if (c.argc === 4 && !isForWritesOnly && !c.is(3, 'ALL')) return c.fail('ERR CLIENT PAUSE mode must be WRITE or ALL')
+  onAllNodes(c, PAUSE, {ms: Number(ms), isForWritesOnly})
+}
+
+export function unpause(c: Context): void {
+  onAllNodes(c, UNPAUSE, null)
+}
+
+export const CLIENT_PROCEDURES = [LIST, KILL, UNBLOCK, PAUSE, UNPAUSE]

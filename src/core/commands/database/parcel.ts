@@ -1,0 +1,36 @@
+/** A value outside the keyspace, on its way to another database of this node within one command. */
+import {Change, NO_EXPIRY} from '../../../record/codec.ts'
+import {expireAt} from '../../storage/keyspace/node.ts'
+import {STEPS_PER_KEY} from './flush.ts'
+import type {Context} from '../../execution/context.ts'
+
+export class Parcel {
+  /** The changes that build it. */
+  readonly #parts: Change[] = []
+  /** The key's expiry, unless its only change has it. */
+  readonly #until: number
+
+  constructor(c: Context, node: number) {
+    const type = c.types.of(node)
+    this.#until = type.parts === null ? NO_EXPIRY : expireAt(c.keyspace.memory, node)
+    c.spend?.((type.parts?.count(node) ?? 1) * STEPS_PER_KEY)
+    type.each(node, new Change(), (found) => {
+      const {part, partOff, partLen, value, valueOff, valueLen} = found
+      const kept = Object.assign(new Change(), found)
+      kept.setPart(Buffer.from(part.subarray(partOff, partOff + partLen)), 0, partLen)
+      kept.setValue(Buffer.from(value.subarray(valueOff, valueOff + valueLen)), 0, valueLen)
+      this.#parts.push(kept)
+    })
+  }
+
+  /** Gives the value to a key that has none. */
+  put({effects, keyspace}: Context, bucket: number, key: Buffer): void {
+    const hash = keyspace.hash(key, 0, key.length)
+    let node = 0
+    for (const change of this.#parts) {
+      change.setKey(key, 0, key.length)
+      node = effects.apply(Object.assign(change, {bucket, hash, node}))
+    }
+    if (this.#until !== NO_EXPIRY) effects.setExpiry(bucket, node, this.#until)
+  }
+}

@@ -1,0 +1,165 @@
+/** RESTORE as a job. It checks all of the payload, then builds the value, and only then puts it in place. So it is atomic, however long it takes. */
+import {SHARED_READ_BYTES} from '../../../../constants.ts'
+import {NO_EXPIRY} from '../../../../record/codec.ts'
+import {OP_DELETE, OP_EXPIRE_AT} from '../../../../record/op.ts'
+import {EVENT_GENERIC} from '../../../storage/changes/events.ts'
+import {levelRefusal} from '../../../execution/topology/route.ts'
+import {PARTS_AT_ONCE_MAX} from '../../../storage/types/registry.ts'
+import {startSteps, type Steps} from '../../../execution/waiting/generator-job.ts'
+import {HeldKey} from '../../../execution/waiting/held-key.ts'
+import {payloadOf, type Payload} from './payloads.ts'
+import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
+import type {KeyType} from '../../../storage/types/type.ts'
+import type {CommandPort, Context} from '../../../execution/context.ts'
+
+/** In the units of a job's budget: to check a part, to build one, and so many of its bytes. */
+const CHECK_COST = 0.5
+const BUILD_COST = 2
+const BYTES_PER_COST = 1024
+/** Below it other nodes know only strings and hashes. */
+const LEVEL_ALL_TYPES = 5
+
+export interface RestoreOptions {
+  /** When the key expires; NO_EXPIRY, or a time that is past: then it is not made at all. */
+  readonly until: number
+  /** Seconds since it was used; -1 = not given. */
+  readonly idle: number
+  /** Its LFU counter; absent or -1 = not given. */
+  readonly frequency?: number
+  /** What subscribers are told; absent: `restore`. */
+  readonly event?: string
+}
+
+/** Restores the key that is argument 1 from the payload that is argument 3. */
+export function startRestore(c: Context, options: RestoreOptions): void {
+  const restoration = new Restoration(c, options)
+  startSteps(c, {isReadOnly: false}, (out) => restoration.run(out))
+}
+
+class Restoration {
+  readonly #engine: CommandPort
+  readonly #expiredAt: number
+  readonly #options: RestoreOptions
+  readonly #key: HeldKey
+  readonly #payload: Payload
+  /** What the check has found: the type that the parts make, their number, and whether one of them has not expired. */
+  #type: KeyType | null = null
+  #parts = 0
+  #hasLive = false
+  #bytes = 0
+
+  constructor(c: Context, options: RestoreOptions) {
+    this.#engine = c.engine
+    this.#expiredAt = c.expiredAt
+    this.#options = options
+    this.#key = new HeldKey(c, 1)
+    const {buf, off, len} = c.request
+    const bytes = buf.subarray(off[3], off[3]! + len[3]!)
+    // A large argument has its buffer for itself, and may be kept.
+    this.#payload = payloadOf(bytes.length <= SHARED_READ_BYTES ? Buffer.from(bytes) : bytes)
+  }
+
+  *run(out: ReplyWriter): Steps {
+    const error = (yield* this.#payload.verify()) ?? (yield* this.#check())
+    if (error !== null) return out.error(error)
+    const isWanted = this.#hasLive && this.#options.until > this.#expiredAt
+    if (isWanted && this.#parts > PARTS_AT_ONCE_MAX) yield* this.#buildLarge()
+    else this.#buildSmall(isWanted)
+    out.ok()
+  }
+
+  /** Passes the steps of a reading on, each with what it has cost. */
+  *#charge(reading: Steps<string | null>, costOfPart: number): Steps<string | null> {
+    let step = reading.next()
+    for (; !step.done; step = reading.next()) {
+      yield step.value * costOfPart + this.#bytes / BYTES_PER_COST
+      this.#bytes = 0
+    }
+    return step.value
+  }
+
+  *#check(): Steps<string | null> {
+    const {types} = this.#engine.keyspace
+    let isOneValue = true
+    const reading = this.#payload.read(this.#key.change, ({op, type, at, partLen, valueLen}) => {
+      const made = types.madeBy(op, type)
+      if (this.#parts++ === 0) this.#type = made
+      isOneValue &&= made !== null && made === this.#type
+      isOneValue &&= made!.parts !== null || (this.#parts === 1 && at === NO_EXPIRY)
+      this.#hasLive ||= at > this.#expiredAt
+      this.#bytes += partLen + valueLen
+    })
+    const error = yield* this.#charge(reading, CHECK_COST)
+    if (error !== null || this.#type === null || !isOneValue) return error ?? this.#payload.errorIfMalformed
+    const {name} = this.#type
+    return name === 'string' || name === 'hash' ? null : levelRefusal(this.#engine, LEVEL_ALL_TYPES)
+  }
+
+  #record(op: number): void {
+    const {change} = this.#key
+    change.op = op
+    change.at = this.#options.until
+    this.#engine.effects.record(change)
+  }
+
+  *#buildLarge(): Steps {
+    const {effects, keyspace} = this.#engine
+    const {change} = this.#key
+    const {bucket} = change
+    const parts = this.#type!.parts!
+    effects.beginLong(bucket)
+    if (this.#key.find() !== 0) this.#record(OP_DELETE)
+    change.at = this.#options.until
+    const value = parts.make(change)
+    const reading = this.#payload.read(change, (part) => {
+      this.#bytes += part.partLen + part.valueLen
+      if (part.at <= this.#expiredAt) return
+      effects.record(part)
+      parts.add(value, part)
+    })
+    let isBuilt = false
+    try {
+      for (const cost of this.#charge(reading, BUILD_COST)) {
+        effects.stepLong(bucket)
+        yield cost
+      }
+      isBuilt = true
+    } finally {
+      if (!isBuilt) effects.cancelLong(bucket)
+      if (!isBuilt) keyspace.dropDetached(value)
+    }
+    if (this.#options.until !== NO_EXPIRY) this.#record(OP_EXPIRE_AT)
+    effects.put(bucket, this.#key.find(), value)
+    effects.endLong(bucket)
+    this.#announce(value)
+  }
+
+  /** A value of few parts, or none at all if its time is past, in one step. */
+  #buildSmall(isWanted: boolean): void {
+    const {effects} = this.#engine
+    const {change} = this.#key
+    const {until} = this.#options
+    const isWhole = this.#type!.parts === null
+    effects.beginGroup()
+    const target = this.#key.find()
+    if (target !== 0) effects.delete(change.bucket, target)
+    change.node = 0
+    const reading = this.#payload.read(change, (part) => {
+      if (part.at <= this.#expiredAt) return
+      if (isWhole) part.at = until
+      part.node = effects.apply(part)
+    })
+    while (isWanted && !reading.next().done);
+    let {node} = change
+    if (node !== 0 && until !== NO_EXPIRY && !isWhole) node = effects.setExpiry(change.bucket, node, until)
+    effects.endGroup()
+    if (node !== 0) this.#announce(node)
+    else if (target !== 0) this.#key.notify(EVENT_GENERIC, 'del')
+  }
+
+  #announce(node: number): void {
+    const {idle, frequency = -1, event = 'restore'} = this.#options
+    this.#engine.keyspace.usage.restore(node, idle, frequency)
+    this.#key.notify(EVENT_GENERIC, event)
+  }
+}

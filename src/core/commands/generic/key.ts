@@ -1,0 +1,116 @@
+/** Commands that delete, count and rename keys of any type. Expiry is in expire.ts, SCAN and KEYS in scan.ts, COPY in copy.ts, and OBJECT in object.ts. */
+import {ERR_NO_SUCH_KEY, ERR_SYNTAX} from '../../execution/context.ts'
+import {OP_DELETE} from '../../../record/op.ts'
+import {isKeyTooLong} from '../../execution/command/access.ts'
+import {copy} from './copy.ts'
+import {expire, expireat, expiretime, persist, pexpire, pexpireat, pexpiretime, pttl, ttl} from './expire.ts'
+import {keys, scan} from './scan.ts'
+import {OBJECT_COMMANDS} from './object.ts'
+import {RenameJob} from './jobs-copy.ts'
+import {withHandlers} from '../../execution/command/handlers.ts'
+import {EVENT_GENERIC} from '../../storage/changes/events.ts'
+import {KEY_SPECS} from './key-specs.ts'
+import {parkForAll} from '../../execution/admission.ts'
+import {randomkey} from './random-key.ts'
+import {flushAll, flushOne} from '../database/flush.ts'
+import {reportFlushOfNode} from '../../execution/database/flush-events.ts'
+import {servedKeys} from '../../execution/stats/served-keys.ts'
+import type {CommandSpec} from '../../execution/command/command.ts'
+import type {Context} from '../../execution/context.ts'
+
+function del(c: Context): void {
+  let deleted = 0
+  c.effects.beginGroup()
+  for (let i = 1; i < c.argc; i++) {
+    const node = c.lookup(i)
+    if (node === 0) continue
+    c.effects.delete(c.bucket, node)
+    c.notify(EVENT_GENERIC, 'del', i)
+    deleted++
+  }
+  c.effects.endGroup()
+  c.out.integer(deleted)
+}
+
+function exists(c: Context): void {
+  let found = 0
+  for (let i = 1; i < c.argc; i++) if (c.peekRead(i) !== 0) found++
+  c.out.integer(found)
+}
+
+function touch(c: Context): void {
+  let found = 0
+  for (let i = 1; i < c.argc; i++) if (c.lookupRead(i) !== 0) found++
+  c.out.integer(found)
+}
+
+function type(c: Context): void {
+  const node = c.peekRead(1)
+  c.out.simple(node === 0 ? 'none' : c.types.of(node).name)
+}
+
+function rename(c: Context): void {
+  moveName(c, false)
+}
+
+function renamenx(c: Context): void {
+  moveName(c, true)
+}
+
+/** Gives key 1 the name that is key 2; `isNew`: only if nobody has it, and the reply is a number. */
+function moveName(c: Context, isNew: boolean): void {
+  if (isKeyTooLong(c, 2)) return
+  const source = c.lookup(1)
+  if (source === 0) return c.fail(ERR_NO_SUCH_KEY)
+  const target = c.lookup(2)
+  if (isNew && target !== 0) return c.out.integer(0)
+  if (target !== source) {
+    // A large value has a record for each part; without a listener only a pointer moves.
+    if (c.effects.listener(c.bucket) !== null && c.types.takesSteps(source)) {
+      return c.engine.startJob(c, new RenameJob(c, source, target, isNew))
+    }
+    c.effects.rename(c.changeOf(2, target, OP_DELETE), source)
+    c.notify(EVENT_GENERIC, 'rename_from', 1)
+    c.notify(EVENT_GENERIC, 'rename_to', 2)
+  }
+  if (isNew) c.out.integer(1)
+  else c.out.ok()
+}
+
+function flush(c: Context): void {
+  if (c.argc > 2 || (c.argc === 2 && !c.is(1, 'ASYNC') && !c.is(1, 'SYNC'))) return c.fail(ERR_SYNTAX)
+  if (c.database !== null) return c.bucket < 0 ? flushAll(c) : flushOne(c, c.database)
+  if (parkForAll(c)) return
+  reportFlushOfNode(c)
+  c.effects.clearAll((bucket) => c.engine.roles.isServing(bucket))
+  c.out.ok()
+}
+
+export const KEY_COMMANDS: readonly CommandSpec[] = [
+  ...withHandlers(KEY_SPECS, {
+    del,
+    unlink: del,
+    exists,
+    touch,
+    expire,
+    pexpire,
+    expireat,
+    pexpireat,
+    ttl,
+    pttl,
+    expiretime,
+    pexpiretime,
+    persist,
+    type,
+    rename,
+    renamenx,
+    copy,
+    keys,
+    scan,
+    randomkey,
+    dbsize: (c) => c.out.integer(c.database === null ? servedKeys(c.engine) : c.keyspace.tags.keys[c.database.tag]!),
+    flushall: flush,
+    flushdb: flush,
+  }),
+  ...OBJECT_COMMANDS,
+]

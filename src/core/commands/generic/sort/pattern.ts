@@ -1,0 +1,87 @@
+/** A pattern of BY or GET. Its first `*` stands for the element, a following `->field` names a field of a hash, and `#` alone is the element itself. */
+import {keyBucket} from '../../../../base/crc16.ts'
+import {KEY_BYTES_MAX} from '../../../../constants.ts'
+import {EVENT_MISS} from '../../../storage/changes/events.ts'
+import {TYPE_MAP, TYPE_STRING, typeOf} from '../../../storage/keyspace/node.ts'
+import {stringBytes} from '../../../storage/types/string/string-store.ts'
+import type {Context, CommandPort} from '../../../execution/context.ts'
+
+const ARROW = '->'
+
+export class Pattern {
+  readonly isElement: boolean
+  readonly #engine: CommandPort
+  readonly #bucket: number
+  /** What has expired is judged by the time at which the command began. */
+  readonly #now: number
+  readonly #touches: boolean
+  readonly #text: Buffer
+  readonly #star: number
+  /** Where the key's name ends. */
+  readonly #end: number
+
+  /** Argument `i`. */
+  constructor(c: Context, i: number) {
+    const text = c.database === null ? c.copy(i) : Buffer.concat([c.database.prefix, c.copy(i)])
+    this.isElement = c.is(i, '#')
+    this.#engine = c.engine
+    this.#bucket = c.bucket
+    this.#now = c.expiredAt
+    this.#touches = !c.session.isNoTouch
+    this.#text = text
+    this.#star = text.indexOf('*')
+    const arrow = text.indexOf(ARROW, this.#star + 1)
+    this.#end = arrow >= 0 && arrow + ARROW.length < text.length ? arrow : text.length
+  }
+
+  get readsKeys(): boolean {
+    return this.#star >= 0
+  }
+
+  get bytes(): number {
+    return this.#text.length
+  }
+
+  /** All keys that it forms lie in the command's bucket. As in Valkey, no special character of a glob may come before the end of the hash tag. */
+  get staysInBucket(): boolean {
+    const text = this.#text
+    const open = text.indexOf('{')
+    const close = open < 0 ? -1 : text.indexOf('}', open)
+    const deciding = close > open + 1 ? text.subarray(0, close + 1) : text
+    if ([...'*?[\\'].some((special) => deciding.includes(special))) return false
+    return keyBucket(deciding, 0, deciding.length) === this.#bucket
+  }
+
+  /** What the pattern gives for this element, or null. It may be a view of the keyspace. */
+  valueFor(element: Buffer): Buffer | null {
+    if (this.isElement) return element
+    if (!this.readsKeys || element.length > KEY_BYTES_MAX) return null
+    const text = this.#text
+    const {memory, types} = this.#engine.keyspace
+    const node = this.#find(
+      Buffer.concat([text.subarray(0, this.#star), element, text.subarray(this.#star + 1, this.#end)]),
+    )
+    if (node === 0) return null
+    if (this.#end === text.length) return typeOf(memory, node) === TYPE_STRING ? stringBytes(memory, node) : null
+    const {maps} = types
+    const field = this.#end + ARROW.length
+    if (typeOf(memory, node) !== TYPE_MAP || !maps.get(node, text, field, text.length - field)) return null
+    return maps.expireAt > this.#now ? maps.bytes.subarray(maps.offset, maps.offset + maps.length) : null
+  }
+
+  /** As `Context.lookupRead`, but a key whose time has come is left to expiry: the job may be in the middle of its own records. */
+  #find(key: Buffer): number {
+    const {keyspace, effects, stats, roles} = this.#engine
+    const node = keyspace.find(this.#bucket, keyspace.hash(key, 0, key.length), key, 0, key.length)
+    if (node !== 0 && !keyspace.isExpired(node, this.#now) && !keyspace.tags.isReceipt(node)) {
+      stats.keyspaceHits++
+      if (this.#touches) keyspace.usage.touch(node)
+      return node
+    }
+    stats.keyspaceMisses++
+    const {events} = effects
+    if ((events.mask & EVENT_MISS) !== 0 && roles.isServing(this.#bucket))
+      events.emit(EVENT_MISS, 'keymiss', key, 0, key.length)
+    return 0
+  }
+}

@@ -1,0 +1,111 @@
+/** The elements that SORT returns, in order. They are copied from a list, set or sorted set, weighted, sorted and cut to LIMIT. */
+import {TYPE_LIST, TYPE_SET, typeOf} from '../../../storage/keyspace/node.ts'
+import {limitOf} from '../../sorted-set/score.ts'
+import {mergeSort} from './merge-sort.ts'
+import {Rows} from './rows.ts'
+import type {Steps} from '../../../execution/waiting/generator-job.ts'
+import type {HeldKey} from '../../../execution/waiting/held-key.ts'
+import type {SortOptions} from './sort-options.ts'
+
+/** Elements that are copied between two looks at the budget, unless they have more bytes than this. */
+const PORTION = 16
+const PORTION_BYTES = 64 * 1024
+const BYTES_PER_COST = 256
+const COMPARE_COST = 0.25
+const COMPARED_BYTES_PER_COST = 4096
+/** Longer than any text that is read as a number. */
+const NUMBER_BYTES_MAX = 8192
+const NORMAL_MIN = 2 ** -1022
+const NOTHING = Buffer.alloc(0)
+
+export interface Selection {
+  readonly count: number
+  at(i: number): Buffer
+}
+
+export const NO_ELEMENTS: Selection = {count: 0, at: () => NOTHING}
+
+/** Of handling one element, for the budget of a job. */
+export function costOf(bytes: number): number {
+  return 1 + bytes / BYTES_PER_COST
+}
+
+/** Of a key that exists. Null: a weight is no number. */
+export function* select(key: HeldKey, options: SortOptions): Steps<Selection | null> {
+  const {memory, types} = key.effects.keyspace
+  const node = key.find()
+  const isSet = typeOf(memory, node) === TYPE_SET
+  const total = types.of(node).parts!.count(node)
+  const offset = Math.min(options.offset, total)
+  const count = Math.min(options.limit, total - offset)
+  if (!options.sorts && !isSet) {
+    const {isDescending} = options
+    const range = yield* copyRange(key, isDescending ? total - offset - count : offset, count)
+    return {count, at: (i) => range.get(isDescending ? count - 1 - i : i)}
+  }
+  const elements = yield* isSet ? copySet(key, total) : copyRange(key, 0, total)
+  if (!options.sorts) return {count, at: (i) => elements.get(offset + i)}
+  const order = yield* orderOf(elements, options)
+  return order && {count, at: (i) => elements.get(order[offset + i]!)}
+}
+
+function* copySet(key: HeldKey, count: number): Steps<Rows> {
+  const {types} = key.effects.keyspace
+  const rows = new Rows(count)
+  let cursor = 0
+  do {
+    let cost = 1
+    cursor = types.scan(key.find(), cursor, PORTION, ({part, partOff, partLen}) => {
+      rows.add(part, partOff, partLen)
+      cost += costOf(partLen)
+    })
+    yield cost
+  } while (cursor !== 0)
+  return rows
+}
+
+/** Of a list or a sorted set. */
+function* copyRange(key: HeldKey, first: number, count: number): Steps<Rows> {
+  const {memory, types} = key.effects.keyspace
+  const rows = new Rows(count)
+  while (rows.count < count) {
+    const node = key.find()
+    const {count: done, bytes} = rows
+    const portion = Math.min(PORTION, count - done)
+    if (typeOf(memory, node) === TYPE_LIST) {
+      const {cursor} = types.lists
+      cursor.seek(node, first + done)
+      do rows.add(cursor.at.bytes, cursor.at.valueOff, cursor.at.valueLen)
+      while (rows.count < done + portion && rows.bytes < bytes + PORTION_BYTES && cursor.forward())
+    } else types.sortedSets.walk(node, first + done, portion, 1, (member, off, len) => rows.add(member, off, len))
+    yield portion + costOf(rows.bytes - bytes)
+  }
+  return rows
+}
+
+/** Elements are compared by a number, then by a text. With ALPHA the number only puts those first that have no weight. */
+function* orderOf(elements: Rows, {by, isAlpha, isDescending}: SortOptions): Steps<Uint32Array | null> {
+  const {count} = elements
+  const numbers = new Float64Array(count)
+  const texts = isAlpha && by !== null ? new Rows(count) : elements
+  for (let i = 0; i < count && (by !== null || !isAlpha); i++) {
+    const element = elements.get(i)
+    const weight = by === null ? element : by.valueFor(element)
+    if (weight !== null) numbers[i] = isAlpha ? 1 : numberOf(weight)
+    if (Number.isNaN(numbers[i])) return null
+    if (isAlpha) texts.add(weight ?? NOTHING, 0, weight?.length ?? 0)
+    yield costOf(element.length) + (by === null ? 0 : costOf(by.bytes + (weight?.length ?? 0)))
+  }
+  const sign = isDescending ? -1 : 1
+  const compare = (a: number, b: number): number =>
+    sign * (numbers[a] === numbers[b] ? texts.compare(a, b) : numbers[a]! - numbers[b]!)
+  return yield* mergeSort(count, compare, COMPARE_COST + texts.bytes / count / COMPARED_BYTES_PER_COST)
+}
+
+/** As strtod reads it; NaN if it is no number, or too large or too small for a double. */
+function numberOf(weight: Buffer): number {
+  const text = weight.toString('latin1', 0, NUMBER_BYTES_MAX)
+  const number = limitOf(text)
+  const isExtreme = !Number.isFinite(number) || Math.abs(number) < NORMAL_MIN
+  return isExtreme && /^[^ep\0]*[1-9]/i.test(text) ? Number.NaN : number
+}

@@ -1,0 +1,105 @@
+/** Hash commands that return many fields: HGETALL HKEYS HVALS HSCAN. */
+import {openMapToRead} from './hash-access.ts'
+import {isMatch, scanCursor, scanOptions} from '../generic/scan-options.ts'
+import {FieldsJob} from './jobs-hash.ts'
+import {Change} from '../../../record/codec.ts'
+import {expireMap} from '../../storage/types/hash/field-expiry.ts'
+import {isLarge} from '../../storage/keyspace/node.ts'
+import {signedCursor} from '../database/cursor.ts'
+import type {FieldWriter} from './jobs-hash.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {ScanOptions} from '../generic/scan-options.ts'
+import type {Context} from '../../execution/context.ts'
+
+/** Larger maps are given by a job. */
+const DIRECT_MAX = 1000
+const FIELD_NAMES = 1
+const FIELD_VALUES = 2
+const BOTH = FIELD_NAMES | FIELD_VALUES
+
+export function hgetall(c: Context): void {
+  giveAll(c, BOTH)
+}
+
+export function hkeys(c: Context): void {
+  giveAll(c, FIELD_NAMES)
+}
+
+export function hvals(c: Context): void {
+  giveAll(c, FIELD_VALUES)
+}
+
+function giveAll(c: Context, what: number): void {
+  if (!openMapToRead(c)) return
+  const {out} = c
+  if (c.node !== 0 && isLarge(c.keyspace.memory, c.node) && c.types.maps.count(c.node) > DIRECT_MAX) {
+    const options = {wanted: Infinity, head: headOf(what), write: fieldWriter(what)}
+    return c.engine.startJob(c, new FieldsJob(c, options))
+  }
+  const count = c.node === 0 ? 0 : liveCount(c)
+  headOf(what)(out, count)
+  if (count > 0) eachLive(c, fieldWriter(what))
+  else if (c.node !== 0) dropExpired(c)
+}
+
+function headOf(what: number): (out: ReplyWriter, count: number) => void {
+  return (out, count) => (what === BOTH ? out.map(count) : out.array(count))
+}
+
+function fieldWriter(what: number): FieldWriter {
+  return (out, field) => {
+    if ((what & FIELD_NAMES) !== 0) out.bulk(field.part, field.partOff, field.partLen)
+    if ((what & FIELD_VALUES) !== 0) out.bulk(field.value, field.valueOff, field.valueLen)
+  }
+}
+
+/** Deletes a map that has only fields whose time has come. */
+export function dropExpired(c: Context): void {
+  expireMap(c.effects, c.types.maps, c.bucket, c.node)
+  c.node = 0
+}
+
+/** Fields whose time has not come. */
+function liveCount(c: Context): number {
+  const count = c.types.maps.count(c.node)
+  if (c.types.maps.expiring(c.node) === 0) return count
+  let live = 0
+  c.types.maps.each(c.node, new Change(), ({at}) => {
+    if (at > c.expiredAt) live++
+  })
+  return live
+}
+
+function eachLive(c: Context, write: FieldWriter): void {
+  const {out, expiredAt} = c
+  c.types.maps.each(c.node, new Change(), (field) => {
+    if (field.at > expiredAt) write(out, field)
+  })
+}
+
+export function hscan(c: Context): void {
+  const cursor = scanCursor(c, 2)
+  if (Number.isNaN(cursor) || !openMapToRead(c)) return
+  const {out} = c
+  if (c.node === 0) {
+    out.array(2)
+    out.bulkString('0')
+    return out.array(0)
+  }
+  const options = scanOptions(c, 3)
+  if (options !== null) scanFields(c, cursor, options)
+}
+
+function scanFields(c: Context, cursor: number, options: ScanOptions): void {
+  const {out, now, types} = c
+  const found: Buffer[] = []
+  const next = types.scan(c.node, cursor, options.count, ({part, partOff, partLen, value, valueOff, valueLen, at}) => {
+    if (at <= now || !isMatch(options.pattern, part, partOff, partLen)) return
+    found.push(part.subarray(partOff, partOff + partLen))
+    if (options.hasValues) found.push(value.subarray(valueOff, valueOff + valueLen))
+  })
+  out.array(2)
+  out.bulkInteger(signedCursor(c, next))
+  out.array(found.length)
+  for (const bytes of found) out.bulkBuffer(bytes)
+}

@@ -1,0 +1,130 @@
+/** PFADD, PFCOUNT and PFMERGE. Their values are strings to everything else, so they work at every feature level. */
+import {OP_SET_RANGE} from '../../../record/op.ts'
+import {writeRefusal} from '../../execution/topology/route.ts'
+import {isKeyTooLong} from '../../execution/command/access.ts'
+import {startSteps} from '../../execution/waiting/generator-job.ts'
+import {withHandlers} from '../../execution/command/handlers.ts'
+import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {EVENT_STRING} from '../../storage/changes/events.ts'
+import {applyEdit, editString, patchOf} from '../string/string-patch.ts'
+import {ERR_CORRUPT, hyperLogLogOf} from './access.ts'
+import {ESTIMATE_AT, HEADER_BYTES, STALE, STALE_AT, isDense, mergeInto, registersOf} from './format.ts'
+import {pfdebug, pfselftest} from './hyperloglog-debug.ts'
+import {HYPERLOGLOG_SPECS} from './hyperloglog-specs.ts'
+import {REGISTERS, estimate, observe} from './registers.ts'
+import {Sketch} from './sketch.ts'
+import {stringBytes} from '../../storage/types/string/string-store.ts'
+import type {CommandSpec} from '../../execution/command/command.ts'
+import type {Context} from '../../execution/context.ts'
+import type {Steps} from '../../execution/waiting/generator-job.ts'
+
+/** Of going over all registers of a value, and of finding one among runs. */
+const MERGE_COST = 100
+const SPARSE_COST = 8
+
+/** Serves each PFADD in turn. */
+const added = new Sketch()
+
+function pfadd(c: Context): void {
+  if (isKeyTooLong(c, 1)) return
+  const node = c.lookup(1)
+  const value = node === 0 ? null : hyperLogLogOf(c, node)
+  if (node !== 0 && value === null) return
+  const {buf, off, len} = c.request
+  added.open(value, c.types.strings.sparseBytesMax)
+  for (let i = 2; i < c.argc; i++) {
+    const {index, rank} = observe(buf, off[i]!, len[i]!)
+    if (!added.raise(index, rank)) return c.fail(ERR_CORRUPT)
+  }
+  if (!added.isChanged) return c.out.integer(0)
+  added.markStale()
+  editString(c, node, added.toEdit(), 'pfadd', (out) => out.integer(1))
+}
+
+function pfcount(c: Context): void {
+  if (c.argc === 2) return countOne(c)
+  const sources = sourcesOf(c)
+  if (sources === null) return
+  startSteps(c, {isReadOnly: true}, function* (out) {
+    const union = yield* unionOf(sources)
+    if (union === null) out.error(ERR_CORRUPT)
+    else out.bigint(estimate(union.registers))
+  })
+}
+
+function countOne(c: Context): void {
+  const node = c.lookupRead(1)
+  if (node === 0) return c.out.integer(0)
+  const value = hyperLogLogOf(c, node)
+  if (value === null) return
+  if ((value[STALE_AT]! & STALE) === 0) return c.out.bigint(value.readBigInt64LE(ESTIMATE_AT))
+  const registers = registersOf(value)
+  if (registers === null) return c.fail(ERR_CORRUPT)
+  const count = estimate(registers)
+  c.out.bigint(count)
+  // GET shows the estimate, so keeping it is a change with a record. Only a master that may write now makes it.
+  const mayWrite = c.effects.mayExpire(c.bucket) && writeRefusal(c.engine, c.bucket) === null
+  if (!mayWrite && !c.session.isOfOtherServer) return
+  c.scratch.writeBigInt64LE(count)
+  const patches = [patchOf(ESTIMATE_AT, c.scratch, 0, HEADER_BYTES - ESTIMATE_AT)]
+  applyEdit(c.engine, c.changeOf(1, node, OP_SET_RANGE), {length: value.length, patches})
+}
+
+function pfmerge(c: Context): void {
+  if (isKeyTooLong(c, 1)) return
+  const sources = sourcesOf(c)
+  if (sources === null) return
+  const {engine, keyspace} = c
+  const target = new HeldKey(c, 1)
+  startSteps(c, {isReadOnly: false}, function* (out) {
+    const union = yield* unionOf(sources)
+    if (union === null) return out.error(ERR_CORRUPT)
+    const node = target.find()
+    const value = node === 0 ? null : stringBytes(keyspace.memory, node)
+    const sketch = new Sketch().open(value, keyspace.types.strings.sparseBytesMax)
+    if (union.hasDense) sketch.makeDense()
+    for (let i = 0; i < REGISTERS; i++) {
+      if (union.registers[i] === 0) continue
+      if (!sketch.raise(i, union.registers[i]!)) return out.error(ERR_CORRUPT)
+      if (!sketch.isDense) yield SPARSE_COST
+    }
+    sketch.markStale()
+    target.find()
+    applyEdit(engine, target.change, sketch.toEdit())
+    target.notify(EVENT_STRING, 'pfadd')
+    out.ok()
+  })
+}
+
+/** Those of the command's keys that exist; null if an error was written. */
+function sourcesOf(c: Context): HeldKey[] | null {
+  const sources: HeldKey[] = []
+  for (let i = 1; i < c.argc; i++) {
+    const node = c.lookupRead(i)
+    if (node === 0) continue
+    if (hyperLogLogOf(c, node) === null) return null
+    sources.push(new HeldKey(c, i))
+  }
+  return sources
+}
+
+/** Null: one of them is corrupt. */
+function* unionOf(sources: readonly HeldKey[]): Steps<{registers: Uint8Array; hasDense: boolean} | null> {
+  const registers = new Uint8Array(REGISTERS)
+  let hasDense = false
+  for (const source of sources) {
+    const value = stringBytes(source.effects.keyspace.memory, source.find())
+    if (!mergeInto(registers, value)) return null
+    hasDense ||= isDense(value)
+    yield MERGE_COST
+  }
+  return {registers, hasDense}
+}
+
+export const HYPERLOGLOG_COMMANDS: readonly CommandSpec[] = withHandlers(HYPERLOGLOG_SPECS, {
+  pfadd,
+  pfcount,
+  pfmerge,
+  pfdebug,
+  pfselftest,
+})

@@ -1,0 +1,35 @@
+/** Every procedure that other nodes may call (peer/calls.ts). */
+import {MESSAGE_PROCEDURES} from '../execution/pubsub/delivery.ts'
+import {BUSY_PROCEDURES} from '../execution/database/busy-ping.ts'
+import {CONFIG_PROCEDURES} from './server/config/config-cluster.ts'
+import {CLIENT_PROCEDURES} from './connection/other-clients.ts'
+import {TRACKING_PROCEDURES} from './connection/client-tracking.ts'
+import {HOLD_CLIENTS} from '../execution/sentinel/planned-switch.ts'
+import {LOG_PROCEDURES} from './server/command-logs.ts'
+import {STATS_PROCEDURES} from './server/info-stats.ts'
+import {SET_EXPORT_PASSWORD} from './server/sync.ts'
+import {nodeContext, type NodeProcedure} from '../execution/waiting/whole-cluster.ts'
+import type {CommandPort} from '../execution/context.ts'
+
+const ALL: readonly NodeProcedure<never, unknown>[] = [
+  ...BUSY_PROCEDURES,
+  ...CLIENT_PROCEDURES,
+  ...CONFIG_PROCEDURES,
+  HOLD_CLIENTS,
+  ...LOG_PROCEDURES,
+  ...MESSAGE_PROCEDURES,
+  SET_EXPORT_PASSWORD,
+  ...STATS_PROCEDURES,
+  ...TRACKING_PROCEDURES,
+]
+const BY_NAME = new Map(ALL.map((one) => [one.name, one]))
+
+/** A procedure that this version does not know gets no answer. */
+export function serveCall(
+  engine: CommandPort,
+  name: string,
+  argument: unknown,
+  answer: (result: unknown) => void,
+): void {
+  BY_NAME.get(name)?.run(nodeContext(engine), argument as never, answer)
+}

@@ -1,0 +1,189 @@
+/** The ACL command, which manages users and their permissions. */
+import {DEFAULT_USER} from '../../../../base/user-names.ts'
+import {USERS_BYTES_MAX} from '../../../../constants.ts'
+import {CATEGORIES, categoriesOf} from '../../../execution/command/categories.ts'
+import {ERR_NOT_INTEGER, WAITING} from '../../../execution/context.ts'
+import {withSubcommands} from '../../../execution/command/handlers.ts'
+import {helpReply} from '../../shared/help.ts'
+import {subcommandSyntax} from '../../../execution/command/unknown.ts'
+import {ACL_SPEC} from './acl-specs.ts'
+import {changeUsers, editOf} from '../../../execution/acl/change-users.ts'
+import {lackOf, lackText, userOf} from '../../../execution/acl/guard.ts'
+import {nameProblem, readUsers, userLine} from '../../../execution/acl/users-file.ts'
+import {requestFrom} from '../../../../resp/request.ts'
+import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
+import type {CommandSpec} from '../../../execution/command/command.ts'
+import type {Context} from '../../../execution/context.ts'
+import type {SelectorRules} from '../../../execution/acl/selector-rules.ts'
+
+const NO_FILE =
+  'ERR This Redis instance is not configured to use an ACL file. Users are kept by the cluster without one; for ACL LOAD and SAVE start this node with --acl-file'
+const PASSWORD_BITS = 256
+const PASSWORD_BITS_MAX = 4096
+const LOG_COUNT = 10
+
+function bulk(out: ReplyWriter, text: string): void {
+  out.bulkBuffer(Buffer.from(text, 'latin1'))
+}
+
+function bulks(out: ReplyWriter, texts: readonly string[], kind: 'array' | 'set' = 'array'): void {
+  out[kind](texts.length)
+  for (const text of texts) bulk(out, text)
+}
+
+function argumentsFrom(c: Context, first: number): string[] {
+  return Array.from({length: c.argc - first}, (_, i) => c.latin1(first + i))
+}
+
+function setuser(c: Context): void {
+  const {off, len, argc} = c.request
+  if (off[argc - 1]! + len[argc - 1]! - off[2]! > USERS_BYTES_MAX)
+    return c.fail(`ERR all users together may take ${USERS_BYTES_MAX} bytes: use patterns`)
+  const problem = nameProblem(c.latin1(2))
+  if (problem !== null) return c.fail(`ERR ${problem}`)
+  changeUsers(c, editOf(c.engine, c.latin1(2), argumentsFrom(c, 3)))
+}
+
+function deluser(c: Context): void {
+  const names = new Set(argumentsFrom(c, 2))
+  if (names.has(DEFAULT_USER)) return c.fail("ERR The 'default' user cannot be removed")
+  let count = 0
+  changeUsers(
+    c,
+    (users) => {
+      const left = users.filter(({name}) => !names.has(name))
+      count = users.length - left.length
+      return left
+    },
+    (out) => out.integer(count),
+  )
+}
+
+function selectorFields({
+  commands,
+  keyWords,
+  channelWords,
+  databaseWords,
+}: SelectorRules): [string, readonly string[]][] {
+  const databases = databaseWords.length > 0 && {databases: databaseWords}
+  return Object.entries({commands, keys: keyWords, channels: channelWords, ...databases})
+}
+
+function getuser(c: Context): void {
+  const {out} = c
+  const rules = c.engine.users.named(c.latin1(2))?.rules
+  if (!rules) return out.null()
+  const [own, ...others] = rules.selectors.map(selectorFields)
+  const write = (fields: ReturnType<typeof selectorFields>): void => {
+    for (const [name, words] of fields) for (const text of [name, words.join(' ')]) bulk(out, text)
+  }
+  out.map(3 + own!.length)
+  bulk(out, 'flags')
+  bulks(out, rules.flags, 'set')
+  bulk(out, 'passwords')
+  bulks(out, [...(rules.passwords ?? [])])
+  write(own!)
+  bulk(out, 'selectors')
+  out.array(others.length)
+  for (const fields of others) {
+    out.map(fields.length)
+    write(fields)
+  }
+}
+
+function cat(c: Context): void {
+  if (c.argc > 3) return c.fail(subcommandSyntax(c))
+  if (c.argc === 2) return bulks(c.out, CATEGORIES)
+  const category = c.latin1(2).toLowerCase()
+  if (!CATEGORIES.includes(category)) return c.fail(`ERR Unknown category '${c.latin1(2).slice(0, 128)}'`)
+  const commands = c.engine.table.all.filter((command) => categoriesOf(command).includes(category))
+  bulks(
+    c.out,
+    commands.map(({fullName}) => fullName),
+  )
+}
+
+function genpass(c: Context): void {
+  if (c.argc > 3) return c.fail(subcommandSyntax(c))
+  const bits = c.argc === 3 ? c.index(2) : PASSWORD_BITS
+  if (Number.isNaN(bits)) return c.fail(ERR_NOT_INTEGER)
+  if (bits <= 0 || bits > PASSWORD_BITS_MAX) {
+    const what = 'must be the number of bits for the output password'
+    return c.fail(`ERR ACL GENPASS argument ${what}, a positive number up to ${PASSWORD_BITS_MAX}`)
+  }
+  const digits = c.engine.host.secretBytes(Math.ceil(bits / 8)).toString('hex')
+  bulk(c.out, digits.slice(0, Math.ceil(bits / 4)))
+}
+
+function log(c: Context): void {
+  const {out} = c
+  const {denials} = c.engine.users
+  if (c.argc > 3) return c.fail(subcommandSyntax(c))
+  if (c.argc === 3 && c.is(2, 'RESET')) {
+    denials.entries = []
+    return out.ok()
+  }
+  const wanted = c.argc === 3 ? c.index(2) : LOG_COUNT
+  if (Number.isNaN(wanted)) return c.fail(ERR_NOT_INTEGER)
+  const entries = denials.entries.slice(0, Math.max(0, wanted))
+  out.array(entries.length)
+  for (const {count, reason, context, object, user, client, at, id, firstAt} of entries) {
+    const fields = Object.entries({
+      ...{count, reason, context, object, username: user, 'age-seconds': (c.now - at) / 1000, 'client-info': client},
+      ...{'entry-id': id, 'timestamp-created': firstAt, 'timestamp-last-updated': at},
+    })
+    out.map(fields.length)
+    for (const [name, value] of fields) {
+      bulk(out, name)
+      if (typeof value === 'string') bulk(out, value)
+      else if (name === 'age-seconds') out.double(value)
+      else out.integer(value)
+    }
+  }
+}
+
+function dryrun(c: Context): void {
+  const {users, table, databases} = c.engine
+  const user = users.named(c.latin1(2))
+  if (!user) return c.fail(`ERR User '${c.latin1(2)}' not found`)
+  const request = requestFrom(c.request, 3)
+  const command = table.resolve(request)
+  if (!command) return c.fail(`ERR Command '${c.latin1(3)}' not found`)
+  if (!command.acceptsArity(request.argc))
+    return c.fail(`ERR wrong number of arguments for '${command.fullName}' command`)
+  const lack = lackOf(user, command, request, c.session.database, databases.count)
+  if (lack === null) c.out.ok()
+  else bulk(c.out, lackText(user, lack, true))
+}
+
+function load(c: Context): void {
+  const file = c.engine.host.usersFile
+  if (file === null) return c.fail(NO_FILE)
+  const users = readUsers(file, c.engine.table, c.engine.users.grantsChannels)
+  if (typeof users === 'string') return c.fail(`ERR ${file.path}: ${users}; no user was changed`)
+  changeUsers(c, () => users)
+}
+
+function save(c: Context): void {
+  const {session} = c
+  const {host, users} = c.engine
+  const file = host.usersFile
+  if (file === null) return c.fail(NO_FILE)
+  file.write(users.all.map((user) => `${userLine(user)}\n`).join(''), (error) => {
+    if (error === null) users.onSettled?.(users.all.map(({name}) => name))
+    host.complete(session, (out) => (error === null ? out.ok() : out.error(`ERR ${file.path}: ${error.message}`)))
+  })
+  c.verdict = WAITING
+}
+
+export const ACL_COMMAND: CommandSpec = withSubcommands(ACL_SPEC, {
+  ...{setuser, getuser, deluser, cat, genpass, log, dryrun, load, save},
+  list: (c) => bulks(c.out, c.engine.users.all.map(userLine)),
+  users: (c) =>
+    bulks(
+      c.out,
+      c.engine.users.all.map(({name}) => name),
+    ),
+  whoami: (c) => bulk(c.out, userOf(c.engine, c.session).name),
+  help: (c) => helpReply(c, ACL_SPEC),
+})

@@ -1,0 +1,41 @@
+/** Maps Redis' append-only settings to the logs in the nodes' data dirs. Their mode is cluster-wide. */
+import {levelNeeded} from '../../../cluster/map/entry.ts'
+import {FSYNC_MODES, type FsyncMode} from '../../../../base/fsync-mode.ts'
+import {proposalProblem} from '../../cluster/cluster-change.ts'
+import {clientText} from '../../../cluster/events/wording.ts'
+import type {Context} from '../../../execution/context.ts'
+import type {LiveSetting} from './setting-value.ts'
+
+export const APPEND_ONLY: LiveSetting = {
+  scope: 'agreed',
+  get: ({engine: {cluster}}) => (cluster?.journal && cluster.map.syncMode !== 'no' ? 'yes' : 'no'),
+  set: (c, value) => {
+    const wanted = value.toLowerCase()
+    if (wanted !== 'yes' && wanted !== 'no') return "argument must be 'yes' or 'no'"
+    if (APPEND_ONLY.get(c) === wanted) return null
+    if (wanted === 'yes' && !c.engine.cluster?.journal)
+      return 'this node keeps nothing on disk: start it with --data-dir'
+    return agree(c, wanted === 'yes' ? 'everysec' : 'no')
+  },
+}
+
+export const APPEND_FSYNC: LiveSetting = {
+  scope: 'agreed',
+  get: ({engine: {cluster}}) => cluster?.map.syncMode ?? 'no',
+  set: (c, value) => {
+    const mode = value.toLowerCase() as FsyncMode
+    if (!FSYNC_MODES.includes(mode)) return `argument(s) must be one of the following: ${FSYNC_MODES.join(', ')}`
+    return APPEND_FSYNC.get(c) === mode ? null : agree(c, mode)
+  },
+}
+
+/** Proposes it; it holds when the map shows it, a moment later. */
+function agree({engine: {cluster}, session}: Context, mode: FsyncMode): string | null {
+  if (!cluster) return 'there is no cluster to agree on it'
+  const level = levelNeeded('fsync')
+  if (cluster.map.level < level) return `the cluster must be at feature level ${level} first: kv cluster upgrade`
+  const problem = proposalProblem(cluster)
+  if (problem !== null) return problem.replace(/^ERR /, '')
+  cluster.propose({type: 'fsync', mode}, clientText(session))
+  return null
+}

@@ -1,0 +1,105 @@
+/**
+ * All settings by their Redis names, as this node has them. Where each is defined:
+ *
+ *   config-live.ts         takes effect in the engine
+ *   config-idle.ts         accepts any value: it concerns encodings that kv does not have
+ *   node/settings.ts       takes effect in the process, or is given when it starts
+ *   config-fixed.ts        cannot be changed here, and why
+ */
+import {FIXED, setFixed} from './config-fixed.ts'
+import {LIVE} from './config-live.ts'
+import {NO_DATABASE} from '../../../execution/database/indexes.ts'
+import {nodeContext} from '../../../execution/waiting/whole-cluster.ts'
+import type {Assignment} from '../../../execution/ports.ts'
+import type {CommandPort, Context} from '../../../execution/context.ts'
+import type {Scope} from './setting-value.ts'
+
+/** For settings as the cluster port has them, when no client has asked. */
+export function clusterPortContext(engine: CommandPort): Context {
+  const c = nodeContext(engine)
+  c.session.database = NO_DATABASE
+  return c
+}
+
+export function namesOf(c: Context): readonly string[] {
+  const fixed = [...FIXED].filter(([, {value, isHidden}]) => value !== null && !isHidden).map(([name]) => name)
+  return [...LIVE.keys(), ...c.engine.host.configNames(), ...fixed]
+}
+
+export function isSetting(c: Context, name: string): boolean {
+  return LIVE.has(name) || FIXED.has(name) || c.engine.host.configGet(name) !== null
+}
+
+export function scopeOf(c: Context, name: string): Scope {
+  const live = LIVE.get(name)
+  if (live) return live.scope ?? 'stored'
+  return c.engine.host.configIsChangeable(name) ? 'stored' : 'fixed'
+}
+
+/** What the standalone port says in its own way. */
+function standaloneValue({engine}: Context, name: string): string | undefined {
+  if (name === 'databases') return String(engine.databases.count)
+  if (name === 'port') return engine.host.facts().standalonePort?.toString()
+  return name === 'cluster-enabled' ? 'no' : undefined
+}
+
+export function valueOf(c: Context, name: string): string | null {
+  const own = c.database === null ? undefined : standaloneValue(c, name)
+  return own ?? LIVE.get(name)?.get(c) ?? c.engine.host.configGet(name) ?? FIXED.get(name)?.value ?? null
+}
+
+/** The present values of these settings. */
+export function valuesOf(c: Context, assignments: readonly Assignment[]): Assignment[] {
+  return assignments.map(([name]) => [name, valueOf(c, name) ?? ''])
+}
+
+export function failed(name: string, why: string): string {
+  return `ERR CONFIG SET failed (possibly related to argument '${name}') - ${why}`
+}
+
+function change(c: Context, name: string, value: string): string | null {
+  if (c.database !== null && standaloneValue(c, name) !== undefined) return "can't set immutable config"
+  const live = LIVE.get(name)
+  if (live) return live.set(c, value)
+  if (c.engine.host.configGet(name) !== null) return c.engine.host.configSet(name, value)
+  const fixed = FIXED.get(name)
+  return fixed ? setFixed(fixed, value) : 'this version of kv has no such setting'
+}
+
+function restore(c: Context, before: readonly Assignment[]): void {
+  for (const [name, value] of before.toReversed()) change(c, name, value)
+}
+
+/** All or nothing. Returns the client's error, or null. */
+function changeAll(c: Context, assignments: readonly Assignment[]): string | null {
+  const before = valuesOf(c, assignments)
+  for (const [i, [name, value]] of assignments.entries()) {
+    const error = change(c, name, value)
+    if (error === null) continue
+    restore(c, before.slice(0, i))
+    return error.startsWith('ERR ') ? error : failed(name, error)
+  }
+  return null
+}
+
+/** Sets all of them on this node, or none. Returns the client's error, or null. */
+export function applySettings(c: Context, assignments: readonly Assignment[]): string | null {
+  const {engine} = c
+  const error = changeAll(c, assignments)
+  if (error !== null) return error
+  if (assignments.some(([name]) => name === 'requirepass'))
+    engine.cluster?.membership.password.note(engine.users.nodePassword !== '')
+  // Only now: keys that were evicted for a limit that is set back would be gone.
+  if (engine.eviction.isOver) engine.host.requestWork()
+  return null
+}
+
+/** Sets them and sets them back. Returns the client's error, or the values as CONFIG GET would show them. */
+export function trySettings(c: Context, assignments: readonly Assignment[]): string | Assignment[] {
+  const before = valuesOf(c, assignments)
+  const error = changeAll(c, assignments)
+  if (error !== null) return error
+  const after = valuesOf(c, assignments)
+  restore(c, before)
+  return after
+}

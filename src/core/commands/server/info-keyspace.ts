@@ -1,0 +1,42 @@
+/** INFO keyspace. The average time to live is an estimate, from a few keys of buckets all over the keyspace. */
+import {BUCKET_COUNT} from '../../../constants.ts'
+import {FLAG_EXPIRES, expireAt, nodeFlags} from '../../storage/keyspace/node.ts'
+import {SAMPLED_SLOTS} from '../../execution/database/census.ts'
+import {servedExpiringKeys, servedKeys} from '../../execution/stats/served-keys.ts'
+import type {Context} from '../../execution/context.ts'
+import type {Field} from '../../execution/stats/info-field.ts'
+
+/** Buckets that are looked at, and slots of each one's table. */
+const SAMPLED_BUCKETS = 32
+
+export function keyspace(c: Context): readonly Field[] {
+  if (c.database !== null) return c.engine.census.fields()
+  const keyCount = servedKeys(c.engine)
+  if (keyCount === 0) return []
+  const expiring = servedExpiringKeys(c.engine)
+  const averageMs = expiring === 0 ? 0 : averageTtl(c)
+  return [['db0', `keys=${keyCount},expires=${expiring},avg_ttl=${averageMs}`]]
+}
+
+/** Ms, of the keys that expire; 0 if they are so few that the sample has none, as Redis says before it knows. */
+function averageTtl({engine, keyspace: keys, now}: Context): number {
+  let sum = 0
+  let count = 0
+  const look = (node: number): void => {
+    if ((nodeFlags(keys.memory, node) & FLAG_EXPIRES) === 0) return
+    sum += Math.max(0, expireAt(keys.memory, node) - now)
+    count++
+  }
+  for (let i = 0; i < SAMPLED_BUCKETS; i++) {
+    const from = (i * BUCKET_COUNT) / SAMPLED_BUCKETS
+    const next = keys.nextBucket(from)
+    const bucket = next < 0 ? keys.nextBucket(0) : next
+    if (!engine.roles.isServing(bucket)) continue
+    let cursor = 0
+    for (let slot = 0; slot < SAMPLED_SLOTS; slot++) {
+      cursor = keys.dict.scan(keys.table(bucket), cursor, look)
+      if (cursor === 0) break
+    }
+  }
+  return count === 0 ? 0 : Math.round(sum / count)
+}

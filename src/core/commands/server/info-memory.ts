@@ -1,0 +1,75 @@
+/** INFO memory. `used_memory` is what keys, values and their tables take; the rest of the process is in `used_memory_rss`. */
+import {scriptMemory} from '../scripting/script-settings.ts'
+import type {Context} from '../../execution/context.ts'
+import type {Field} from '../../execution/stats/info-field.ts'
+
+/** Bytes as Redis shows them to people: `1.50M`. */
+function human(bytes: number): string {
+  if (bytes < 1024) return `${bytes}B`
+  const units = ['K', 'M', 'G', 'T']
+  let value = bytes / 1024
+  let unit = 0
+  while (value >= 1024 && unit < units.length - 1) {
+    value /= 1024
+    unit++
+  }
+  return `${value.toFixed(2)}${units[unit]!}`
+}
+
+/** Sent to copies and data logs, and not acknowledged by them yet. */
+export function unacknowledgedBytes(c: Context): number {
+  return c.engine.cluster?.links.all.reduce((sum, link) => sum + link.unackedBytes, 0) ?? 0
+}
+
+function ratio(part: number, whole: number): string {
+  return (whole === 0 ? 1 : part / whole).toFixed(2)
+}
+
+function percent(part: number, whole: number): string {
+  return `${(whole === 0 ? 100 : (part * 100) / whole).toFixed(2)}%`
+}
+
+export function memory(c: Context): readonly Field[] {
+  const {keyspace, eviction, defrag, stats} = c.engine
+  const {usedBytes, pageBytes, extentBytes} = keyspace.memory.stats()
+  const {residentBytes, heapBytes, systemBytes} = c.engine.host.facts()
+  const peak = Math.max(stats.usedBytesPeak, usedBytes)
+  let clientBytes = 0
+  for (const {owedBytes, queuedBytes} of c.engine.host.sessions()) clientBytes += owedBytes + queuedBytes
+  return [
+    ['used_memory', usedBytes],
+    ['used_memory_human', human(usedBytes)],
+    ['used_memory_rss', residentBytes],
+    ['used_memory_rss_human', human(residentBytes)],
+    ['used_memory_peak', peak],
+    ['used_memory_peak_human', human(peak)],
+    ['used_memory_peak_perc', percent(usedBytes, peak)],
+    ['used_memory_dataset', usedBytes],
+    ['used_memory_dataset_perc', percent(usedBytes, usedBytes)],
+    ['used_memory_heap', heapBytes],
+    ['allocator_allocated', usedBytes],
+    ['allocator_active', pageBytes],
+    ['allocator_resident', extentBytes],
+    ['total_system_memory', systemBytes],
+    ['total_system_memory_human', human(systemBytes)],
+    ...scriptMemory(c),
+    ['maxmemory', eviction.maxBytes],
+    ['maxmemory_human', human(eviction.maxBytes)],
+    ['maxmemory_policy', eviction.policy],
+    ['allocator_frag_ratio', ratio(pageBytes, usedBytes)],
+    ['allocator_frag_bytes', pageBytes - usedBytes],
+    ['allocator_rss_ratio', ratio(extentBytes, pageBytes)],
+    ['allocator_rss_bytes', extentBytes - pageBytes],
+    ['rss_overhead_ratio', ratio(residentBytes, extentBytes)],
+    ['rss_overhead_bytes', residentBytes - extentBytes],
+    ['mem_fragmentation_ratio', ratio(residentBytes, usedBytes)],
+    ['mem_fragmentation_bytes', residentBytes - usedBytes],
+    // `maxmemory` is held against `used_memory` as it is.
+    ['mem_not_counted_for_evict', 0],
+    ['mem_clients_normal', clientBytes],
+    ['mem_cluster_links', unacknowledgedBytes(c)],
+    ['mem_allocator', 'kv-slab'],
+    ['active_defrag_running', defrag.isBusy ? 1 : 0],
+    ['lazyfree_pending_objects', keyspace.hasGarbage ? 1 : 0],
+  ]
+}

@@ -1,0 +1,143 @@
+/** INFO stats, commandstats, errorstats and latencystats: what was counted since the start, or since CONFIG RESETSTAT. */
+import {REASONS, type Reason} from '../../execution/acl/denial-log.ts'
+import {peersOf, procedure} from '../../execution/waiting/whole-cluster.ts'
+import type {Context} from '../../execution/context.ts'
+import type {Field} from '../../execution/stats/info-field.ts'
+
+const DENIED: Partial<Record<Reason, string>> = {command: 'cmd', database: 'db'}
+
+function kilobytes(bytes: number): string {
+  return (bytes / 1024).toFixed(2)
+}
+
+export function stats(c: Context): readonly Field[] {
+  const facts = c.engine.host.facts()
+  const denied = c.engine.users.denials.counts
+  const {effects, pubsub, tracking, stats: counters} = c.engine
+  return [
+    ['total_connections_received', counters.since(facts, 'connectionsReceived')],
+    ['total_commands_processed', counters.commandsProcessed],
+    ['instantaneous_ops_per_sec', facts.operationsPerSecond],
+    ['total_net_input_bytes', counters.since(facts, 'bytesIn')],
+    ['total_net_output_bytes', counters.since(facts, 'bytesOut')],
+    ['instantaneous_input_kbps', kilobytes(facts.bytesInPerSecond)],
+    ['instantaneous_output_kbps', kilobytes(facts.bytesOutPerSecond)],
+    ['rejected_connections', counters.since(facts, 'connectionsRejected')],
+    ['client_output_buffer_limit_disconnections', counters.since(facts, 'connectionsTooSlow')],
+    ['expired_keys', effects.expiredKeys],
+    ['expired_subkeys', effects.expiredFields],
+    ['evicted_scripts', c.engine.scripting.cache.evictedCount],
+    ['killed_scripts', c.engine.scripting.runner.running.killedCount],
+    ['evicted_keys', effects.evictedKeys],
+    ['evicted_clients', counters.since(facts, 'connectionsEvicted')],
+    ['keyspace_hits', counters.keyspaceHits],
+    ['keyspace_misses', counters.keyspaceMisses],
+    ['pubsub_channels', pubsub.channels.size],
+    ['pubsub_patterns', pubsub.patterns.size],
+    ['pubsubshard_channels', pubsub.shardChannels.size],
+    ['pubsub_relay_dropped', c.engine.relay?.dropped ?? 0],
+    // Buckets move whole: no connection is kept for single keys.
+    ['migrate_cached_sockets', 0],
+    ['latest_fork_usec', 0],
+    ['total_forks', 0],
+    ['tracking_total_keys', tracking.keyCount],
+    ['tracking_total_items', tracking.itemCount],
+    ['tracking_total_prefixes', tracking.prefixCount],
+    ['total_error_replies', counters.errorReplies],
+    ['kv_slowlog_entries', c.engine.slowlog.entries.length],
+    ['eventloop_cycles', counters.since(facts, 'loopCycles')],
+    ['eventloop_duration_sum', counters.since(facts, 'loopBusyUs')],
+    ['eventloop_duration_cmd_sum', Math.round(c.engine.table.all.reduce((sum, {usec}) => sum + usec, 0))],
+    ['instantaneous_eventloop_cycles_per_sec', facts.loopCyclesPerSecond],
+    ['instantaneous_eventloop_duration_usec', facts.loopBusyUsPerCycle],
+    ['active_defrag_hits', c.engine.defrag.movedNodes],
+    ...REASONS.map((reason): Field => [`acl_access_denied_${DENIED[reason] ?? reason}`, denied.get(reason) ?? 0]),
+  ]
+}
+
+type CommandCounts = readonly [name: string, calls: number, usec: number, rejected: number, failed: number]
+
+function countsOf({engine}: Context): CommandCounts[] {
+  return engine.table.all
+    .filter(({calls, rejectedCalls}) => calls + rejectedCalls > 0)
+    .map(({fullName, calls, usec, rejectedCalls, failedCalls}) => [fullName, calls, usec, rejectedCalls, failedCalls])
+}
+
+/** Counts of the same command are added up. */
+function commandFields(counts: readonly CommandCounts[]): Field[] {
+  return [...Map.groupBy(counts, ([name]) => name)].flatMap(([name, lines]): Field[] => {
+    const sum = (i: 1 | 2 | 3 | 4): number => lines.reduce((total, line) => total + line[i], 0)
+    const [calls, usec] = [sum(1), sum(2)]
+    if (calls + sum(3) <= 0) return []
+    const time = `usec=${Math.round(usec)},usec_per_call=${(calls === 0 ? 0 : usec / calls).toFixed(2)}`
+    return [[`cmdstat_${name}`, `calls=${calls},${time},rejected_calls=${sum(3)},failed_calls=${sum(4)}`]]
+  })
+}
+
+/** What was executed here for the clients of these nodes, times `sign`. */
+function forwardedBy({engine}: Context, isWanted: (slot: number) => boolean, sign: number): CommandCounts[] {
+  return engine.table.all.flatMap(({fullName, forwarded}) =>
+    [...(forwarded ?? [])]
+      .filter(([slot]) => isWanted(slot))
+      .map(([, {calls, usec, failedCalls}]): CommandCounts => [
+        fullName,
+        sign * calls,
+        sign * usec,
+        0,
+        sign * failedCalls,
+      ]),
+  )
+}
+
+const COUNTS = procedure('command-counts', (c, asker: number) => forwardedBy(c, (slot) => slot === asker, 1))
+export const RESET_STATS = procedure('reset-stats', resetStats)
+export const STATS_PROCEDURES = [COUNTS, RESET_STATS]
+
+export function commandstats(c: Context): readonly Field[] {
+  return commandFields(countsOf(c))
+}
+
+/** Calls `done` later with the commands of this node's clients, wherever they were executed. False: there is no other node to ask, and it is not called. */
+export function clusterCommandstats(c: Context, done: (fields: readonly Field[]) => void): boolean {
+  const peers = peersOf(c)
+  if (peers.length === 0) return false
+  const {selfSlot} = c.engine.cluster!
+  const own = [...countsOf(c), ...forwardedBy(c, (slot) => slot !== selfSlot, -1)]
+  c.engine.calls.call(peers, COUNTS, selfSlot, ({results}) => done(commandFields([...own, ...results.flat()])))
+  return true
+}
+
+export function errorstats(c: Context): readonly Field[] {
+  return [...c.engine.stats.errors]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([code, count]) => [`errorstat_${code}`, `count=${count}`])
+}
+
+export function latencystats(c: Context): readonly Field[] {
+  const {isTracking, percentiles} = c.engine.latency
+  if (!isTracking) return []
+  return c.engine.table.all.flatMap(({fullName, latency}): Field[] => {
+    if (latency === null) return []
+    const values = percentiles.map((one) => `p${one}=${latency.percentile(one / 100).toFixed(3)}`)
+    return [[`latency_percentiles_usec_${fullName}`, values.join(',')]]
+  })
+}
+
+/** What Redis resets. The most memory that was used, and figures of saves, are not among it. */
+function resetStats(c: Context): void {
+  const {engine, effects} = c
+  engine.stats.reset(engine.host.facts())
+  effects.expiredKeys = 0
+  effects.expiredFields = 0
+  effects.evictedKeys = 0
+  engine.defrag.movedNodes = 0
+  engine.bucketStats.resetAll()
+  engine.users.denials.counts.clear()
+  for (const command of c.engine.table.all) {
+    command.calls = 0
+    command.rejectedCalls = 0
+    command.failedCalls = 0
+    command.usec = 0
+    command.latency = command.forwarded = null
+  }
+}

@@ -1,0 +1,196 @@
+/** INFO: the node's statistics as text, section by section. redis_exporter and dashboards parse these names. An unknown value is left out. */
+import {KV_VERSION, REDIS_COMPAT_VERSION} from '../../../constants.ts'
+import {isWaiting} from '../../execution/topology/bucket-health.ts'
+import {ownZone} from '../../execution/topology/view.ts'
+import {modeName, replicationFields} from '../cluster/cluster-role.ts'
+import {datalogFields} from '../cluster/datalog-fields.ts'
+import {aofFields, loadingFields} from './info-disk.ts'
+import {keyspace} from './info-keyspace.ts'
+import {memory, unacknowledgedBytes} from './info-memory.ts'
+import {clusterCommandstats, commandstats, errorstats, latencystats, stats} from './info-stats.ts'
+import {WAITING} from '../../execution/context.ts'
+import {mayWait} from '../../execution/waiting/whole-cluster.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {Context} from '../../execution/context.ts'
+import type {HostFacts} from '../../execution/host.ts'
+import type {Field} from '../../execution/stats/info-field.ts'
+
+type Section = readonly [name: string, title: string, fields: (c: Context) => readonly Field[], isDefault: boolean]
+
+/** Redis keeps so many bits of the seconds. */
+const LRU_CLOCK_BITS = 24
+
+/** The port that the client came through, unless that is the cluster port. */
+function otherPortOf({session, database}: Context, facts: HostFacts): number | undefined {
+  if (session.isOfSentinelPort) return facts.sentinelPort
+  if (session.isOfReplicaPort) return facts.replicaPort
+  return database === null ? undefined : facts.standalonePort
+}
+
+function server(c: Context): readonly Field[] {
+  const {host} = c.engine
+  const facts = host.facts()
+  const port = otherPortOf(c, facts)
+  const zone = ownZone(c.engine)
+  const uptimeS = Math.floor((c.now - facts.startedAt) / 1000)
+  return [
+    ['redis_version', REDIS_COMPAT_VERSION],
+    ['kv_version', KV_VERSION],
+    ['redis_mode', modeName(c)],
+    ['os', facts.system],
+    ['arch_bits', 64],
+    ['process_id', facts.processId],
+    ['run_id', facts.runId],
+    ['tcp_port', port ?? facts.port],
+    ['server_time_usec', c.now * 1000],
+    ['uptime_in_seconds', uptimeS],
+    ['uptime_in_days', Math.floor(uptimeS / 86_400)],
+    ['hz', 10],
+    ['configured_hz', 10],
+    ['lru_clock', Math.floor(c.now / 1000) % 2 ** LRU_CLOCK_BITS],
+    ['executable', facts.executable],
+    ['config_file', ''],
+    ['io_threads_active', 0],
+    ...(zone === undefined ? [] : [['availability_zone', zone] as const]),
+    ['listener0', `name=tcp,bind=${host.configGet('bind') ?? ''},port=${port ?? host.configGet('port') ?? facts.port}`],
+  ]
+}
+
+function clients(c: Context): readonly Field[] {
+  const {blocking, cluster, host, parking, tracking} = c.engine
+  let connected = 0
+  let largestOutput = 0
+  let subscribed = 0
+  let watching = 0
+  let watchedKeys = 0
+  for (const {owedBytes, subscriptions, watched} of host.sessions()) {
+    connected++
+    largestOutput = Math.max(largestOutput, owedBytes)
+    if (subscriptions !== null) subscribed++
+    if (watched.size > 0) watching++
+    watchedKeys += watched.size
+  }
+  return [
+    ['connected_clients', connected],
+    ['cluster_connections', cluster?.links.all.filter(({isConnected}) => isConnected).length ?? 0],
+    ['maxclients', host.facts().maxClients],
+    ['client_recent_max_output_buffer', largestOutput],
+    ['blocked_clients', parking.waitingCount + blocking.count],
+    ['tracking_clients', tracking.clientCount],
+    ['pubsub_clients', subscribed],
+    ['watching_clients', watching],
+    ['clients_in_timeout_table', blocking.timedCount],
+    ['total_watched_keys', watchedKeys],
+    ['total_blocking_keys', blocking.keyCount],
+    ['total_blocking_keys_on_nokey', blocking.groupKeyCount],
+  ]
+}
+
+function persistence(c: Context): readonly Field[] {
+  const facts = c.engine.host.facts()
+  return [
+    // Clients that look at this before they use a node wait until it is let in.
+    ['loading', c.engine.isLoading || isWaiting(c.engine) ? 1 : 0],
+    ['async_loading', 0],
+    ...loadingFields(c),
+    ['rdb_changes_since_last_save', facts.saveFile === '' ? c.effects.changes : facts.changesSinceSave],
+    ['rdb_bgsave_in_progress', facts.isSaving ? 1 : 0],
+    ['rdb_last_save_time', facts.lastSaveAt],
+    ['rdb_last_bgsave_status', facts.lastSaveOk ? 'ok' : 'err'],
+    ['rdb_last_bgsave_time_sec', facts.lastSaveTookS],
+    ['rdb_current_bgsave_time_sec', facts.thisSaveTakesS],
+    ['rdb_saves', facts.saves],
+    ['rdb_last_cow_size', 0],
+    ...aofFields(c),
+  ]
+}
+
+function replication(c: Context): readonly Field[] {
+  return [
+    ...replicationFields(c),
+    ['master_failover_state', 'no-failover'],
+    ['master_replid', c.engine.nodeId],
+    ['master_replid2', '0'.repeat(40)],
+    ['master_repl_offset', c.effects.changes],
+    ['second_repl_offset', -1],
+    ['repl_backlog_active', 0],
+    ['repl_backlog_size', 0],
+    ['repl_backlog_first_byte_offset', 0],
+    ['repl_backlog_histlen', 0],
+    ['kv_unacknowledged_bytes', unacknowledgedBytes(c)],
+    ['kv_peer_received_bytes', c.engine.cluster?.links.receivedBytes ?? 0],
+    ['kv_copies_by_snapshot', c.engine.cluster?.replica.imageCount ?? 0],
+    ['kv_copies_by_catch_up', c.engine.cluster?.replica.resumeCount ?? 0],
+  ]
+}
+
+function cpu(c: Context): readonly Field[] {
+  const facts = c.engine.host.facts()
+  const seconds = (us: number): string => (us / 1e6).toFixed(6)
+  return [
+    ['used_cpu_sys', seconds(facts.cpuSystemUs)],
+    ['used_cpu_user', seconds(facts.cpuUserUs)],
+    ['used_cpu_sys_children', seconds(0)],
+    ['used_cpu_user_children', seconds(0)],
+    ['used_cpu_sys_main_thread', seconds(facts.cpuSystemThreadUs)],
+    ['used_cpu_user_main_thread', seconds(facts.cpuUserThreadUs)],
+  ]
+}
+
+/** The sections that say nothing of the data. The sentinel port has them too. */
+export const PROCESS_SECTIONS: readonly Section[] = [
+  ['server', 'Server', server, true],
+  ['clients', 'Clients', clients, true],
+]
+
+const SECTIONS: readonly Section[] = [
+  ...PROCESS_SECTIONS,
+  ['memory', 'Memory', memory, true],
+  ['persistence', 'Persistence', persistence, true],
+  ['stats', 'Stats', stats, true],
+  ['replication', 'Replication', replication, true],
+  ['datalog', 'Datalog', datalogFields, true],
+  ['cpu', 'CPU', cpu, true],
+  ['modules', 'Modules', () => [], true],
+  ['commandstats', 'Commandstats', commandstats, false],
+  ['errorstats', 'Errorstats', errorstats, true],
+  ['latencystats', 'Latencystats', latencystats, false],
+  ['cluster', 'Cluster', (c) => [['cluster_enabled', c.database === null ? 1 : 0]], true],
+  ['keyspace', 'Keyspace', keyspace, true],
+]
+
+export function info(c: Context): void {
+  replyInfo(c, SECTIONS)
+}
+
+/** Replies with those of the sections that the request asks for. */
+export function replyInfo(c: Context, sections: readonly Section[]): void {
+  const wanted = new Set(Array.from({length: c.argc - 1}, (_, i) => c.text(i + 1).toLowerCase()))
+  const isAll = wanted.has('all') || wanted.has('everything')
+  const isDefault = wanted.size === 0 || wanted.has('default')
+  const chosen = sections.filter(([name, , , isInDefault]) => isAll || wanted.has(name) || (isDefault && isInDefault))
+  const parts = chosen.map(([, title, section]) => sectionText(title, section(c)))
+  const reply = (out: ReplyWriter): void => out.verbatim('txt', parts.join('\r\n'))
+  const {session, engine} = c
+  let owed = 0
+  for (const [i, [name, title]] of c.database !== null && mayWait(c) ? chosen.entries() : []) {
+    const done = (fields: readonly Field[]): void => {
+      parts[i] = sectionText(title, fields)
+      if (--owed === 0 && !session.isGone) engine.host.complete(session, reply)
+    }
+    if (asksOtherNodes(c, name, done)) owed++
+  }
+  if (owed > 0) c.verdict = WAITING
+  else reply(c.out)
+}
+
+function sectionText(title: string, fields: readonly Field[]): string {
+  return `# ${title}\r\n${fields.map(([field, value]) => `${field}:${value}\r\n`).join('')}`
+}
+
+/** On the standalone port two sections need other nodes. If true, `done` gets the section's fields later. */
+function asksOtherNodes(c: Context, section: string, done: (fields: readonly Field[]) => void): boolean {
+  const {census} = c.engine
+  if (section === 'keyspace') return census.refresh(() => done(census.fields()))
+  return section === 'commandstats' && clusterCommandstats(c, done)
+}

@@ -1,0 +1,94 @@
+/** The server itself: INFO, TIME, ROLE, WAIT, SAVE, SHUTDOWN, MONITOR, MEMORY, DEBUG ... */
+import {ERR_SYNTAX, WAITING} from '../../execution/context.ts'
+import {COMMAND_COMMAND} from './command-command.ts'
+import {CONFIG_COMMAND} from './config/config.ts'
+import {MONITORING_COMMANDS} from './monitoring.ts'
+import {SERVER_SPECS} from './server-specs.ts'
+import {info} from './info.ts'
+import {role} from '../cluster/cluster-role.ts'
+import {lolwut} from './lolwut.ts'
+import {wait, waitaof} from './wait.ts'
+import {withHandlers} from '../../execution/command/handlers.ts'
+import type {CommandSpec} from '../../execution/command/command.ts'
+import type {Context} from '../../execution/context.ts'
+import type {ShutdownOptions} from '../../execution/host.ts'
+
+/** In a script only expiry uses a frozen clock, so that a loop with a time budget ends. */
+function time(c: Context): void {
+  const now = c.isOfScript ? Math.max(c.effects.time, c.engine.host.unixMs()) : c.now
+  c.out.array(2)
+  c.out.bulkInteger(Math.floor(now / 1000))
+  c.out.bulkInteger((now % 1000) * 1000)
+}
+
+function save(c: Context): void {
+  const error = c.engine.host.save(c.session, false)
+  if (error !== null) return c.fail(error)
+  c.verdict = WAITING
+}
+
+function bgsave(c: Context): void {
+  if (c.argc > 2 || (c.argc === 2 && !c.is(1, 'SCHEDULE'))) return c.fail(ERR_SYNTAX)
+  const error = c.engine.host.save(null, true)
+  if (error !== null) return c.fail(error)
+  c.out.simple('Background saving started')
+}
+
+function bgrewriteaof(c: Context): void {
+  const journal = c.engine.cluster?.journal
+  if (!journal) return c.fail('ERR this node keeps nothing on disk: start it with --data-dir')
+  if (!journal.isOn) return c.fail('ERR this node writes no log now: kv cluster fsync shows the mode, and changes it')
+  const error = c.engine.host.rewriteLog()
+  if (error !== null) return c.fail(error)
+  c.out.simple('Background append only file rewriting started')
+}
+
+function shutdown(c: Context): void {
+  let mode: ShutdownOptions['mode'] = 'default'
+  let isNow = false
+  let isForced = false
+  let kind: ShutdownOptions['kind']
+  let wantsReport = false
+  for (let i = 1; i < c.argc; i++) {
+    if (c.is(i, 'SAVE') && mode === 'default') mode = 'save'
+    else if (c.is(i, 'NOSAVE') && mode === 'default') mode = 'nosave'
+    else if (c.is(i, 'NOW')) isNow = true
+    else if (c.is(i, 'FORCE')) isForced = true
+    else if (c.is(i, 'RESTART') && !kind) kind = 'restart'
+    else if (c.is(i, 'CLUSTER') && !kind) kind = 'cluster'
+    else if (c.is(i, 'REPORT')) wantsReport = true
+    else if (c.is(i, 'ABORT') && c.argc === 2) return c.fail('ERR No shutdown in progress.')
+    else return c.fail(ERR_SYNTAX)
+  }
+  if (kind && isNow) return c.fail(ERR_SYNTAX)
+  const more = {...(kind && {kind}), ...(wantsReport && {wantsReport})}
+  const error = c.engine.host.shutdown(c.session, {mode, isNow, isForced, ...more})
+  if (error !== null) return c.fail(error)
+  c.verdict = WAITING
+}
+
+function monitor(c: Context): void {
+  c.session.isMonitor = true
+  c.engine.monitors.add(c.session)
+  c.out.ok()
+}
+
+export const SERVER_COMMANDS: readonly CommandSpec[] = [
+  ...withHandlers(SERVER_SPECS, {
+    info,
+    time,
+    role,
+    wait,
+    waitaof,
+    lolwut,
+    save,
+    bgsave,
+    bgrewriteaof,
+    lastsave: (c) => c.out.integer(c.engine.host.facts().lastSaveAt),
+    shutdown,
+    monitor,
+  }),
+  COMMAND_COMMAND,
+  CONFIG_COMMAND,
+  ...MONITORING_COMMANDS,
+]

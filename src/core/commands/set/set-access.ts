@@ -1,0 +1,76 @@
+/** Helpers that the set commands share. After a command opens its set, `c.node` is the set's node, which any change may move or delete. */
+import {KEY_BYTES_MAX} from '../../../constants.ts'
+import {EVENT_GENERIC} from '../../storage/changes/events.ts'
+import {ERR_TOO_LONG, ERR_WRONG_TYPE} from '../../execution/context.ts'
+import {NO_EXPIRY, TYPE_SET, typeOf} from '../../storage/keyspace/node.ts'
+import {OP_PART_DELETE, OP_PART_SET} from '../../../record/op.ts'
+import {PART_OF_SET} from '../../storage/types/set/set-part.ts'
+import type {Context} from '../../execution/context.ts'
+
+/** True if the node is a set, or 0; else the error is written. */
+export function isSetOrNone(c: Context, node: number): boolean {
+  if (node === 0 || typeOf(c.keyspace.memory, node) === TYPE_SET) return true
+  c.fail(ERR_WRONG_TYPE)
+  return false
+}
+
+/** Sets `c.node` to the set that is key argument 1, 0 if there is none. False (and the error is written) for another type. */
+export function openSet(c: Context): boolean {
+  c.node = c.lookup(1)
+  return isSetOrNone(c, c.node)
+}
+
+/** As `openSet`, counted as a hit or a miss. */
+export function openSetToRead(c: Context): boolean {
+  c.node = c.lookupRead(1)
+  return isSetOrNone(c, c.node)
+}
+
+/** True if argument `i` is a member of the set that is open. */
+export function hasMember(c: Context, i: number): boolean {
+  const {buf, off, len} = c.request
+  return c.node !== 0 && c.types.sets.has(c.node, buf, off[i]!, len[i]!)
+}
+
+/** Argument `i`, of which `hasMember` has just said no, becomes a member of the set that is key argument `key`, looked up last. */
+export function addMember(c: Context, key: number, i: number): void {
+  const {buf, off, len} = c.request
+  const change = c.changeOf(key, c.node, OP_PART_SET)
+  change.type = PART_OF_SET
+  change.setPart(buf, off[i]!, len[i]!)
+  change.setValue(buf, 0, 0)
+  change.at = NO_EXPIRY
+  c.types.sets.isNew = true
+  c.node = c.effects.apply(change)
+}
+
+/** The member of the open set is gone, and the set with its last one. */
+export function removeMember(c: Context, member: Buffer, from: number, length: number): void {
+  const {effects, keyspace, bucket, node} = c
+  if (c.types.sets.count(node) === 1) {
+    effects.delete(bucket, node)
+    c.node = 0
+    return
+  }
+  const change = effects.own
+  keyspace.aim(change, bucket, node)
+  change.op = OP_PART_DELETE
+  change.type = PART_OF_SET
+  change.setPart(member, from, length)
+  c.node = effects.apply(change)
+  change.letGo()
+}
+
+/** The set went with its last member. */
+export function notifyGone(c: Context): void {
+  if (c.node === 0) c.notify(EVENT_GENERIC, 'del')
+}
+
+/** True (and the error is written) if the key or a member from argument `first` on is too long. */
+export function areNamesTooLong(c: Context, first: number): boolean {
+  const {len, argc} = c.request
+  let isTooLong = len[1]! > KEY_BYTES_MAX
+  for (let i = first; i < argc; i++) isTooLong ||= len[i]! > KEY_BYTES_MAX
+  if (isTooLong) c.fail(ERR_TOO_LONG)
+  return isTooLong
+}

@@ -1,0 +1,141 @@
+/**
+ * Sets: single members, and all of them. Random members are in set-random.ts, several sets in set-combine.ts.
+ *
+ * Hot path: SADD, SREM and SISMEMBER, measured by `npm run bench`.
+ */
+import {EVENT_SET} from '../../storage/changes/events.ts'
+import {isMatch, scanCursor, scanOptions} from '../generic/scan-options.ts'
+import {withHandlers} from '../../execution/command/handlers.ts'
+import {
+  addMember,
+  areNamesTooLong,
+  hasMember,
+  isSetOrNone,
+  notifyGone,
+  openSet,
+  openSetToRead,
+  removeMember,
+} from './set-access.ts'
+import {sdiff, sdiffstore, sinter, sintercard, sinterstore, sunion, sunionstore} from './set-combine.ts'
+import {giveAll, spop, srandmember} from './set-random.ts'
+import {SET_SPECS} from './set-specs.ts'
+import {signedCursor} from '../database/cursor.ts'
+import type {CommandSpec} from '../../execution/command/command.ts'
+import type {Context} from '../../execution/context.ts'
+
+function sadd(c: Context): void {
+  if (areNamesTooLong(c, 2) || !openSet(c)) return
+  const {argc} = c
+  let added = 0
+  if (argc > 3) c.effects.beginParts(c.bucket)
+  for (let i = 2; i < argc; i++) {
+    if (hasMember(c, i)) continue
+    addMember(c, 1, i)
+    added++
+  }
+  if (argc > 3) c.effects.endParts()
+  if (added > 0) c.notify(EVENT_SET, 'sadd')
+  c.out.integer(added)
+}
+
+function srem(c: Context): void {
+  if (!openSet(c)) return
+  const {buf, off, len, argc} = c.request
+  let removed = 0
+  if (argc > 3) c.effects.beginGroup()
+  for (let i = 2; i < argc; i++) {
+    if (!hasMember(c, i)) continue
+    removeMember(c, buf, off[i]!, len[i]!)
+    removed++
+  }
+  if (argc > 3) c.effects.endGroup()
+  if (removed > 0) {
+    c.notify(EVENT_SET, 'srem')
+    notifyGone(c)
+  }
+  c.out.integer(removed)
+}
+
+function sismember(c: Context): void {
+  if (openSetToRead(c)) c.out.integer(hasMember(c, 2) ? 1 : 0)
+}
+
+function smismember(c: Context): void {
+  if (!openSetToRead(c)) return
+  c.out.array(c.argc - 2)
+  for (let i = 2; i < c.argc; i++) c.out.integer(hasMember(c, i) ? 1 : 0)
+}
+
+function scard(c: Context): void {
+  if (openSetToRead(c)) c.out.integer(c.node === 0 ? 0 : c.types.sets.count(c.node))
+}
+
+function smembers(c: Context): void {
+  if (!openSetToRead(c)) return
+  if (c.node === 0) c.out.set(0)
+  else giveAll(c, true, false)
+}
+
+function smove(c: Context): void {
+  if (areNamesTooLong(c, 2)) return
+  const source = c.lookup(1)
+  const target = c.lookup(2)
+  c.node = source
+  if (source === 0) return c.out.integer(0)
+  if (!isSetOrNone(c, source) || !isSetOrNone(c, target)) return
+  const isThere = hasMember(c, 3)
+  if (!isThere || source === target) return c.out.integer(isThere ? 1 : 0)
+  const {buf, off, len} = c.request
+  c.effects.beginGroup()
+  removeMember(c, buf, off[3]!, len[3]!)
+  c.notify(EVENT_SET, 'srem')
+  notifyGone(c)
+  c.node = c.lookup(2)
+  if (!hasMember(c, 3)) {
+    addMember(c, 2, 3)
+    c.notify(EVENT_SET, 'sadd', 2)
+  }
+  c.effects.endGroup()
+  c.out.integer(1)
+}
+
+function sscan(c: Context): void {
+  const cursor = scanCursor(c, 2)
+  if (Number.isNaN(cursor) || !openSetToRead(c)) return
+  const {out} = c
+  if (c.node === 0) {
+    out.array(2)
+    out.bulkString('0')
+    return out.array(0)
+  }
+  const options = scanOptions(c, 3)
+  if (options === null) return
+  const found: Buffer[] = []
+  const next = c.types.scan(c.node, cursor, options.count, ({part, partOff, partLen}) => {
+    if (isMatch(options.pattern, part, partOff, partLen)) found.push(part.subarray(partOff, partOff + partLen))
+  })
+  out.array(2)
+  out.bulkInteger(signedCursor(c, next))
+  out.array(found.length)
+  for (const member of found) out.bulkBuffer(member)
+}
+
+export const SET_COMMANDS: readonly CommandSpec[] = withHandlers(SET_SPECS, {
+  sadd,
+  srem,
+  sismember,
+  smismember,
+  scard,
+  smembers,
+  spop,
+  srandmember,
+  smove,
+  sscan,
+  sunion,
+  sinter,
+  sdiff,
+  sunionstore,
+  sinterstore,
+  sdiffstore,
+  sintercard,
+})

@@ -1,0 +1,51 @@
+/** Sorted set commands for ranges: ZRANGE with its older forms, and ZRANGESTORE. Long ones run as jobs. */
+import {isKeyTooLong} from '../../execution/command/access.ts'
+import {isLarge} from '../../storage/keyspace/node.ts'
+import {beginMembers, openSetToRead, replyMember} from './access.ts'
+import {RangeJob, rangeFormat} from './jobs-range.ts'
+import {StoreJob} from './jobs-store.ts'
+import {BY_LEX, BY_RANK, BY_SCORE, ranksOf, readRange} from './range.ts'
+import {RanksSource} from './sources.ts'
+import type {Context} from '../../execution/context.ts'
+import type {RangeKind} from './range.ts'
+
+/** More members are given by a job. */
+const DIRECT_MAX = 1000
+
+function giver(by: number | null, isReversed: boolean | null): (c: Context) => void {
+  const kind: RangeKind = {by, isReversed, at: 2, isStored: false}
+  return (c) => give(c, kind)
+}
+
+export const zrange = giver(null, null)
+export const zrevrange = giver(BY_RANK, true)
+export const zrangebyscore = giver(BY_SCORE, false)
+export const zrevrangebyscore = giver(BY_SCORE, true)
+export const zrangebylex = giver(BY_LEX, false)
+export const zrevrangebylex = giver(BY_LEX, true)
+
+function give(c: Context, kind: RangeKind): void {
+  const range = readRange(c, kind)
+  if (range === null || !openSetToRead(c)) return
+  const {out} = c
+  const ranks = ranksOf(c, range)
+  const {hasScores} = range
+  if (ranks.count > DIRECT_MAX) return c.engine.startJob(c, new RangeJob(c, 1, ranks, rangeFormat(hasScores)))
+  beginMembers(out, ranks.count, hasScores)
+  if (ranks.count === 0) return
+  if (!hasScores && isLarge(c.keyspace.memory, c.node)) {
+    return c.types.sortedSets.large.replyNames(c.node, ranks.rank, ranks.count, ranks.step, out)
+  }
+  c.types.sortedSets.walk(c.node, ranks.rank, ranks.count, ranks.step, (bytes, off, len, score, view) => {
+    replyMember(out, bytes, off, len, score, hasScores, view)
+  })
+}
+
+const STORED: RangeKind = {by: null, isReversed: null, at: 3, isStored: true}
+
+export function zrangestore(c: Context): void {
+  const range = readRange(c, STORED)
+  if (range === null || isKeyTooLong(c, 1) || !openSetToRead(c, 2)) return
+  const ranks = ranksOf(c, range)
+  c.engine.startJob(c, new StoreJob(c, new RanksSource(c, 2, [ranks]), {event: 'zrangestore'}))
+}

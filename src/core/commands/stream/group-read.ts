@@ -1,0 +1,135 @@
+/**
+ * The entries that XREADGROUP delivers to one consumer of one stream: those that are new to its group, or its own pending entries again. With CLAIM, entries
+ * that have been pending for long enough come before the new ones.
+ *
+ * Each delivery is a change, and all of them apply atomically. So the command runs in one turn, however large its COUNT.
+ */
+import {consumerArgument, openStream, setConsumer, setGroup, setPending} from './access.ts'
+import {EntryWalk, beginScratch, giveScratch, replyClaimedAt, replyEntryAt, scratch} from './entries.ts'
+import {ID_MAX, readId, replyId} from '../../storage/types/stream/id.ts'
+import {NOT_KNOWN} from '../../storage/types/stream/part-value.ts'
+import {readUpTo} from './stream-facts.ts'
+import {CONSUMER_PENDING_ID_AT, PartName} from '../../storage/types/stream/part-name.ts'
+import type {Context} from '../../execution/context.ts'
+import type {IdleEntries} from './idle-entries.ts'
+import type {Id} from '../../storage/types/stream/id.ts'
+import type {Consumer, Group, Pending} from '../../storage/types/stream/part-value.ts'
+import type {ReadOptions, StreamPosition} from './read-options.ts'
+
+/**
+ * Null if the error is written; false: there is nothing for the consumer now. `begin` is told how many entries follow. `idle`: what is
+ * claimed (idle-entries.ts).
+ */
+export function giveToConsumer(
+  c: Context,
+  options: ReadOptions,
+  {key, after}: StreamPosition,
+  idle: IdleEntries | null,
+  begin: (entries: number) => void,
+): boolean | null {
+  if (!openStream(c, key)) return null
+  const {streams} = c.types
+  const group = streams.groups.group(c.node, c.copy(options.group))!
+  const isNew = after === null || after === ID_MAX
+  const hasNew = isNew && streams.topId(c.node) > group.lastId
+  const claimed = isNew && idle !== null ? idle.find(group.number, options.count) : []
+  const hasSome = !isNew || hasNew || claimed.length > 0
+  // Who waits is looked at again after each change: that must not be one.
+  if (!hasSome && c.engine.blocking.isRetrying) return false
+  const consumer = consumerArgument(c, key, group.number, options.group + 1)
+  if (consumer === null) return null
+  consumer.seen = c.now
+  beginScratch(c.out)
+  let given = isNew
+    ? giveClaimed(c, key, group, consumer, claimed)
+    : giveAgain(c, key, group, consumer, after, options.count)
+  if (hasNew && given < options.count)
+    given += giveNew(c, key, group, consumer, {...options, count: options.count - given})
+  setConsumer(c, key, group.number, consumer)
+  if (!hasSome) return false
+  begin(given)
+  giveScratch(c.out)
+  return true
+}
+
+function giveClaimed(c: Context, key: number, group: Group, consumer: Consumer, claimed: readonly Pending[]): number {
+  if (claimed.length === 0) return 0
+  const {cursor} = c.types.streams
+  const name = new PartName()
+  for (const {id, time, deliveries} of claimed) {
+    cursor.seek(c.node, name.entry(id))
+    replyClaimedAt(scratch, cursor, name, c.now - time, deliveries)
+  }
+  for (const {id, deliveries} of claimed)
+    setPending(c, key, group.number, {id, consumer: consumer.number, time: c.now, deliveries: deliveries + 1n})
+  consumer.active = c.now
+  return claimed.length
+}
+
+function giveNew(
+  c: Context,
+  key: number,
+  group: Group,
+  consumer: Consumer,
+  {count, isWithoutAck, claimAfterMs}: ReadOptions,
+): number {
+  const ids: Id[] = []
+  const walk = new EntryWalk(c.types.streams, {first: group.lastId + 1n, last: ID_MAX, count, isReverse: false}, ids)
+  if (claimAfterMs !== null) walk.replyEntry = replyClaimedAt
+  walk.step(c.node, scratch, Infinity)
+  countRead(c, group, ids)
+  setGroup(c, key, group)
+  if (isWithoutAck) return ids.length
+  consumer.active = c.now
+  for (const id of ids) {
+    setPending(c, key, group.number, {id, consumer: consumer.number, time: c.now, deliveries: 1n})
+  }
+  return ids.length
+}
+
+/** The group is given these entries: that moves its position and its count. */
+function countRead(c: Context, group: Group, ids: readonly Id[]): void {
+  const {streams} = c.types
+  const firstId = streams.firstId(c.node)
+  const deletedId = streams.parts.head.deletedId(c.node)
+  for (const id of ids) {
+    const isCounted = group.entriesRead !== NOT_KNOWN && group.lastId >= firstId
+    const hasGap = deletedId !== 0n && group.lastId <= deletedId
+    if (isCounted && !hasGap) group.entriesRead++
+    else group.entriesRead = readUpTo(streams, c.node, id)
+    group.lastId = id
+  }
+}
+
+function giveAgain(c: Context, key: number, group: Group, consumer: Consumer, after: Id, count: number): number {
+  const pending = pendingBehind(c, group.number, consumer.number, after, count)
+  const {cursor} = c.types.streams
+  const name = new PartName()
+  const changed: Pending[] = []
+  for (const one of pending) {
+    if (cursor.seek(c.node, name.entry(one.id)) && cursor.at.isAt(name)) {
+      replyEntryAt(scratch, cursor, name)
+      changed.push({...one, time: c.now, deliveries: one.deliveries + 1n})
+      continue
+    }
+    scratch.array(2)
+    replyId(scratch, one.id)
+    scratch.nullArray()
+  }
+  for (const one of changed) setPending(c, key, group.number, one)
+  return pending.length
+}
+
+/** What is pending of a consumer behind an id. */
+function pendingBehind(c: Context, group: number, consumer: number, after: Id, count: number): Pending[] {
+  const {cursor} = c.types.streams
+  const name = new PartName()
+  const end = new PartName().allOfConsumer(group, consumer + 1)
+  const ids: Id[] = []
+  let isThere = cursor.seek(c.node, name.pendingOf(group, consumer, after + 1n))
+  for (; isThere && ids.length < count && cursor.at.compare(end) < 0; isThere = cursor.forward()) {
+    cursor.at.readName(name)
+    ids.push(readId(name.bytes, CONSUMER_PENDING_ID_AT))
+  }
+  return ids.map((id) => c.types.streams.pending(c.node, group, id)!)
+}

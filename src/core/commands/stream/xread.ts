@@ -1,0 +1,88 @@
+/** Reads the entries after an id from several streams, blocking or not: XREAD XREADGROUP. */
+import {TYPE_STREAM} from '../../storage/keyspace/node.ts'
+import {waitForKeys} from '../../execution/waiting/wait-for-keys.ts'
+import {asGroup, openStream} from './access.ts'
+import {replyRange} from './entries.ts'
+import {ID_MAX} from '../../storage/types/stream/id.ts'
+import {IdleEntries} from './idle-entries.ts'
+import {EntriesJob} from './jobs-entries.ts'
+import {positionsOf, readOptions, withLastIds} from './read-options.ts'
+import {giveToConsumer} from './group-read.ts'
+import {DIRECT_BUDGET} from './xrange.ts'
+import {movedError} from '../../execution/topology/route.ts'
+import type {Context} from '../../execution/context.ts'
+import type {Range} from './entries.ts'
+import type {StreamRange} from './jobs-entries.ts'
+import type {ReadOptions, StreamPosition} from './read-options.ts'
+
+/** Puts the number of streams in front of what was written of them. */
+function beginStreams(c: Context, start: number, streams: number): void {
+  const {out} = c
+  const written = Buffer.from(out.buf.subarray(start, out.pos))
+  out.rewind(start)
+  if (out.proto === 3) out.map(streams)
+  else out.array(streams)
+  out.raw(written)
+}
+
+/** Begins the part of the reply that one stream has, with so many entries. */
+function beginStream(c: Context, key: number, entries: number): void {
+  if (c.out.proto === 2) c.out.array(2)
+  c.replyKey(key)
+  c.out.array(entries)
+}
+
+export function xread(c: Context): void {
+  const options = readOptions(c, false)
+  const positions = options === null ? null : positionsOf(c, options)
+  if (options === null || positions === null) return
+  const start = c.out.pos
+  const ranges: StreamRange[] = []
+  let isLong = false
+  for (const {key, after} of positions) {
+    openStream(c, key)
+    if (c.node === 0 || after === null || c.types.streams.topId(c.node) <= after) continue
+    const range: Range = {first: after + 1n, last: ID_MAX, count: options.count, isReverse: false}
+    ranges.push({key: c.copy(key), range})
+    isLong ||= !replyRange(c.out, c.types.streams, c.node, range, DIRECT_BUDGET / positions.length, (entries) => {
+      beginStream(c, key, entries)
+    })
+  }
+  if (ranges.length === 0) return waitOrNothing(c, options, positions)
+  if (!isLong) return beginStreams(c, start, ranges.length)
+  c.out.rewind(start)
+  c.engine.startJob(c, new EntriesJob(c, ranges, true))
+}
+
+function waitOrNothing(c: Context, options: ReadOptions, positions: readonly StreamPosition[]): void {
+  if (Number.isNaN(options.until) || c.session.inTransaction) return c.out.nullArray()
+  // A copy is read with READONLY, but who waits for what is new waits at the master.
+  if (!c.engine.roles.isServing(c.bucket)) return c.fail(movedError(c.engine, c.bucket, c.session))
+  const {request} = c
+  if (!c.engine.blocking.isRetrying) c.request = withLastIds(c, options, positions)
+  // Consumers of a group wait for the same thing only if they claim alike.
+  const group = options.group === 0 ? undefined : `${options.claimAfterMs} ${c.latin1(options.group)}`
+  waitForKeys(c, TYPE_STREAM, options.until, group)
+  c.request = request
+}
+
+export function xreadgroup(c: Context): void {
+  const options = readOptions(c, true)
+  const positions = options === null ? null : positionsOf(c, options)
+  if (options === null || positions === null) return
+  const start = c.out.pos
+  let given = 0
+  let hasFailed = false
+  const idle = options.claimAfterMs === null ? null : new IdleEntries(c, options.claimAfterMs)
+  asGroup(c, () => {
+    for (const position of positions) {
+      const isGiven = giveToConsumer(c, options, position, idle, (entries) => beginStream(c, position.key, entries))
+      hasFailed ||= isGiven === null
+      if (isGiven) given++
+    }
+  })
+  if (hasFailed) return
+  if (given > 0) return beginStreams(c, start, given)
+  waitOrNothing(c, options, positions)
+  if (idle !== null) c.engine.blocking.retryAt(c.session, idle.dueAt)
+}

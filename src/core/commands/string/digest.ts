@@ -1,0 +1,105 @@
+/** Digests of strings: DIGEST, and the conditions IFDEQ and IFDNE of SET and DELEX. A large string is hashed in steps, while its key is parked. */
+import {OP_SET} from '../../../record/op.ts'
+import {EVENT_GENERIC, EVENT_STRING} from '../../storage/changes/events.ts'
+import {ERR_WRONG_TYPE} from '../../execution/context.ts'
+import {startSteps, type Steps} from '../../execution/waiting/generator-job.ts'
+import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {pageView, valueLength, valueOffset} from '../../storage/keyspace/node.ts'
+import {SetValueJob, takesSteps, type LongSet} from './jobs-value.ts'
+import {isString} from './string-access.ts'
+import {Xxh3} from './xxh3.ts'
+import {stringBytes} from '../../storage/types/string/string-store.ts'
+import type {Context} from '../../execution/context.ts'
+
+const DIGEST_CHARS = 16
+/** Hashed in one step, and what that costs. */
+const STEP_BYTES = 32 * 1024
+const STEP_COST = 128
+
+export interface DigestCondition {
+  /** In lower case. */
+  readonly digest: string
+  /** IFDEQ, not IFDNE. */
+  readonly isEqual: boolean
+}
+
+export function digest(c: Context): void {
+  const node = c.lookupRead(1)
+  if (node === 0) return c.out.null()
+  if (!isString(c, node)) return c.fail(ERR_WRONG_TYPE)
+  const key = new HeldKey(c, 1)
+  startSteps(c, {isReadOnly: true}, function* (out) {
+    const found = yield* digestOf(key)
+    if (found === null) out.null()
+    else out.bulkString(found)
+  })
+}
+
+/** Argument `i` is the digest, behind IFDEQ or IFDNE. Null if the error is written. Like Redis, it checks only the length. */
+export function readCondition(c: Context, i: number): DigestCondition | null {
+  if (c.request.len[i] === DIGEST_CHARS) return {digest: c.latin1(i).toLowerCase(), isEqual: c.is(i - 1, 'IFDEQ')}
+  c.fail(`ERR must be exactly ${DIGEST_CHARS} hexadecimal characters`)
+  return null
+}
+
+/** DELEX of a key that is a string. */
+export function deleteIfDigest(c: Context, condition: DigestCondition): void {
+  const key = new HeldKey(c, 1)
+  startSteps(c, {isReadOnly: false}, function* (out) {
+    const isMet = yield* meets(key, condition)
+    const node = key.find()
+    if (!isMet || node === 0) return out.integer(0)
+    key.effects.delete(key.change.bucket, node)
+    key.notify(EVENT_GENERIC, 'del')
+    out.integer(1)
+  })
+}
+
+/** SET of a key that is a string. `isOldWanted`: with GET. */
+export function setIfDigest(c: Context, condition: DigestCondition, how: LongSet, isOldWanted: boolean): void {
+  const key = new HeldKey(c, 1)
+  const value = takesSteps(c, c.request.len[how.valueAt]!) ? new SetValueJob(c, how) : c.copy(how.valueAt)
+  startSteps(c, {isReadOnly: false}, function* (out) {
+    try {
+      const isMet = yield* meets(key, condition)
+      const old = isOldWanted && key.find() !== 0 ? stringBytes(key.effects.keyspace.memory, key.change.node) : null
+      if (old !== null) out.bulk(old, 0, old.length)
+      else if (isOldWanted || !isMet) out.null()
+      else out.ok()
+      if (!isMet) return
+      if (!(value instanceof SetValueJob)) return setNow(key, value, how)
+      // No yield after the last step: a job that has changed its key must not be given up.
+      for (value.step(STEP_COST); !value.isDone; value.step(STEP_COST)) yield STEP_COST
+    } finally {
+      if (value instanceof SetValueJob) value.cancel()
+    }
+  })
+}
+
+function setNow(key: HeldKey, value: Buffer, {at, isExpirySet}: LongSet): void {
+  const {change} = key
+  key.find()
+  change.op = OP_SET
+  change.at = at
+  change.setValue(value, 0, value.length)
+  key.effects.apply(change)
+  key.notify(EVENT_STRING, 'set')
+  if (isExpirySet) key.notify(EVENT_GENERIC, 'expire')
+}
+
+function* meets(key: HeldKey, condition: DigestCondition): Steps<boolean> {
+  return ((yield* digestOf(key)) === condition.digest) === condition.isEqual
+}
+
+/** Null if the key is gone: a command without keys, such as SCAN, has met it after its expiry. */
+function* digestOf(key: HeldKey): Steps<string | null> {
+  const {memory} = key.effects.keyspace
+  let hash: Xxh3 | undefined
+  for (let node = key.find(); node !== 0; node = key.find()) {
+    hash ??= new Xxh3(valueLength(memory, node))
+    const [view, from] = [pageView(memory, node), valueOffset(memory, node)]
+    if (!hash.advance(view, from, STEP_BYTES)) return hash.finish(view, from)
+    yield STEP_COST
+  }
+  return null
+}

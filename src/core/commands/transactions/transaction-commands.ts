@@ -1,0 +1,186 @@
+/** MULTI EXEC DISCARD WATCH UNWATCH: check-and-set. */
+import {keyBucket} from '../../../base/crc16.ts'
+import {Change} from '../../../record/codec.ts'
+import {mayAddData, transactionProblem, transactionWaits} from '../../execution/admission.ts'
+import {isRefusal} from '../../execution/topology/route.ts'
+import {executeQueue} from '../../execution/transaction/execution.ts'
+import {abortTransaction, endTransaction, endWatches} from '../../execution/transaction/queue.ts'
+import {denial, userOf} from '../../execution/acl/guard.ts'
+import {eachQueued, enterTransaction} from '../../execution/database/route.ts'
+import {MANY_BUCKETS} from '../../execution/session.ts'
+import {isKeyTooLong} from '../../execution/command/access.ts'
+import {IS_DENY_OOM} from '../../execution/command/command.ts'
+import type {CommandSpec} from '../../execution/command/command.ts'
+import {ERR_OUT_OF_MEMORY} from '../../execution/context.ts'
+import {NO_DATABASE} from '../../execution/database/indexes.ts'
+import type {Context} from '../../execution/context.ts'
+
+/** A value with more parts is not looked through for some that have expired. */
+const WATCHED_PARTS_MAX = 1000
+
+function multi(c: Context): void {
+  if (c.session.inTransaction) return c.fail('ERR MULTI calls can not be nested')
+  c.session.inTransaction = true
+  c.out.ok()
+}
+
+function exec(c: Context): void {
+  const {session, effects, out, engine} = c
+  if (!session.inTransaction) return c.fail('ERR EXEC without MULTI')
+  const denied = deniedNow(c)
+  if (denied !== null) return abortTransaction(c, `NOPERM ${denied}`)
+  if (session.database !== NO_DATABASE && !enterTransaction(c)) return
+  if (transactionWaits(c)) return
+  const problem = transactionProblem(c)
+  if (problem !== null && isRefusal(problem)) return abortTransaction(c, problem)
+  if (problem !== null) {
+    endTransaction(c)
+    return c.fail(problem)
+  }
+  if (session.isTransactionBad) {
+    endTransaction(c)
+    return c.fail('EXECABORT Transaction discarded because of previous errors.')
+  }
+  // There was room when the commands were queued; now nothing of the transaction may be applied.
+  session.isOutOfMemory = session.queue.some(({command}) => mayAddData(command)) && !engine.eviction.makeRoom()
+  if (session.isOutOfMemory && session.queue.some(({command}) => (command.bits & IS_DENY_OOM) !== 0)) {
+    return abortTransaction(c, ERR_OUT_OF_MEMORY)
+  }
+  if (session.transactionBucket === MANY_BUCKETS) {
+    endTransaction(c)
+    return c.fail("CROSSSLOT Keys in request don't hash to the same slot")
+  }
+  expireWatched(c)
+  if (session.isDirty) {
+    endTransaction(c)
+    return out.nullArray()
+  }
+  effects.watches.unwatch(session)
+  executeQueue(c)
+}
+
+/** Rules may have changed since the commands were queued. Redis then runs those that are still allowed; here a transaction is whole or nothing. */
+function deniedNow(c: Context): string | null {
+  const {session, engine} = c
+  if (userOf(engine, session).mayDoAll || session.entryNode !== '') return null
+  let why: string | null = null
+  eachQueued(session, engine.databases.count, ({command, request}, selected) => {
+    why ??= denial(c, command, request, 'multi', session.database === NO_DATABASE ? NO_DATABASE : selected)
+  })
+  return why
+}
+
+/** A watched key whose time has come has changed, even if nobody has come across it since; so has a map, with one of its fields. */
+function expireWatched(c: Context): void {
+  const {keyspace, engine} = c
+  for (const key of c.session.watched) {
+    const bytes = Buffer.from(key, 'latin1')
+    const bucket = keyBucket(bytes, 0, bytes.length)
+    const node = keyspace.find(bucket, keyspace.hash(bytes, 0, bytes.length), bytes, 0, bytes.length)
+    if (node === 0) continue
+    // A job is at work on a parked key, and a copy is its master's: there the key stays for now.
+    const isOurs = engine.roles.mayChange(bucket, node)
+    const isExpired = keyspace.isExpired(node, c.now)
+    if (isExpired || expireParts(c, bucket, node, isOurs)) c.session.isDirty = true
+    if (isExpired && isOurs) c.effects.expire(bucket, node)
+  }
+}
+
+/** Deletes the parts of a watched key whose time has come, unless `mayDelete` forbids that; true if there were any. */
+function expireParts(c: Context, bucket: number, node: number, mayDelete: boolean): boolean {
+  const type = c.types.of(node)
+  const {parts} = type
+  if (parts === null || parts.expiring(node) === 0) return false
+  if (parts.count(node) > WATCHED_PARTS_MAX) {
+    // Too many to look at: those that are due anywhere go first, and who watches them is told as ever.
+    c.engine.expiry.work(c.now, WATCHED_PARTS_MAX)
+    return false
+  }
+  const due: Buffer[] = []
+  type.each(node, new Change(), ({part, partOff, partLen, at}) => {
+    if (at <= c.now) due.push(Buffer.from(part.subarray(partOff, partOff + partLen)))
+  })
+  let left = node
+  if (mayDelete) for (const name of due) left = parts.expire(c.effects, bucket, left, name)
+  return due.length > 0
+}
+
+function discard(c: Context): void {
+  if (!c.session.inTransaction) return c.fail('ERR DISCARD without MULTI')
+  endTransaction(c)
+  c.out.ok()
+}
+
+function watch(c: Context): void {
+  if (c.session.inTransaction) return c.fail('ERR WATCH inside MULTI is not allowed')
+  for (let i = 1; i < c.argc; i++) if (isKeyTooLong(c, i)) return
+  for (let i = 1; i < c.argc; i++) {
+    const node = c.peek(i)
+    // What has expired before is no change.
+    if (node !== 0) expireParts(c, c.bucket, node, c.engine.roles.mayChange(c.bucket, node))
+    c.effects.watches.watch(c.session, c.latin1(i))
+  }
+  c.out.ok()
+}
+
+function unwatch(c: Context): void {
+  endWatches(c)
+  c.out.ok()
+}
+
+const FLAGS = ['noscript', 'loading', 'stale', 'fast', 'allow_busy'] as const
+
+export const TRANSACTION_COMMANDS: readonly CommandSpec[] = [
+  {
+    name: 'multi',
+    arity: 1,
+    flags: FLAGS,
+    group: 'transactions',
+    since: '1.2.0',
+    complexity: 'O(1)',
+    summary: 'Starts a transaction: commands are queued until EXEC.',
+    run: multi,
+  },
+  {
+    name: 'exec',
+    arity: 1,
+    flags: ['noscript', 'loading', 'stale', 'skip_slowlog'],
+    group: 'transactions',
+    since: '1.2.0',
+    complexity: 'Depends on commands in the transaction',
+    summary: 'Executes the queued commands, if no watched key has changed.',
+    run: exec,
+  },
+  {
+    name: 'discard',
+    arity: 1,
+    flags: FLAGS,
+    group: 'transactions',
+    since: '2.0.0',
+    complexity: 'O(N), when N is the number of queued commands',
+    summary: 'Forgets the queued commands.',
+    run: discard,
+  },
+  {
+    name: 'watch',
+    arity: -2,
+    flags: FLAGS,
+    keys: {first: 1, last: -1, step: 1, flags: ['RO']},
+    group: 'transactions',
+    since: '2.2.0',
+    complexity: 'O(1) for every key.',
+    summary: 'Makes the next EXEC depend on these keys staying as they are.',
+    args: [{name: 'key', type: 'key', multiple: true}],
+    run: watch,
+  },
+  {
+    name: 'unwatch',
+    arity: 1,
+    flags: FLAGS,
+    group: 'transactions',
+    since: '2.2.0',
+    complexity: 'O(1)',
+    summary: 'Forgets the watched keys.',
+    run: unwatch,
+  },
+]

@@ -1,0 +1,18 @@
+/** Passwords with which a node's own helper process takes one backup (commands/server/sync.ts). They are kept as hashes, in memory only. */
+
+/** A password whose end was never told, as after a crash, lasts so long. */
+const LIFETIME_MS = 6 * 3_600_000
+
+export class ExportPasswords {
+  /** Unix ms. */
+  readonly #endsAt = new Map<string, number>()
+
+  set(hash: string, isValid: boolean, now: number): void {
+    for (const [one, at] of this.#endsAt) if (at <= now || one === hash) this.#endsAt.delete(one)
+    if (isValid) this.#endsAt.set(hash, now + LIFETIME_MS)
+  }
+
+  has(hash: string, now: number): boolean {
+    return (this.#endsAt.get(hash) ?? 0) > now
+  }
+}

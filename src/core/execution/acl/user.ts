@@ -1,0 +1,53 @@
+/** A user as sessions see it. It stays the same object while the user exists, so a change of its rules applies to all its sessions at once. */
+import {passwordHash} from '../../../base/password-hash.ts'
+import {ALLOWED, Selector} from './selector.ts'
+import type {Command} from '../command/command.ts'
+import type {CommandTable} from '../command/command-table.ts'
+import type {UserRules} from './user-rules.ts'
+import type {Request} from '../../../resp/request.ts'
+
+export class User {
+  readonly name: string
+  rules!: UserRules
+  /** Its requests need no look. */
+  mayDoAll = false
+  readonly #table: CommandTable
+  #selectors: readonly Selector[] | null = null
+
+  constructor(name: string, rules: UserRules, table: CommandTable) {
+    this.name = name
+    this.#table = table
+    this.define(rules)
+  }
+
+  define(rules: UserRules): void {
+    const {commands, keys, channels, databases} = rules.selectors[0]!
+    this.rules = rules
+    this.#selectors = null
+    this.mayDoAll = commands.join() === '+@all' && keys === null && channels === null && databases === null
+  }
+
+  /** Made when they are first needed: a node may have thousands of users and meet few. */
+  get selectors(): readonly Selector[] {
+    return (this.#selectors ??= this.rules.selectors.map((rules) => new Selector(rules, this.#table)))
+  }
+
+  /** What is compared are hashes, so the time that it takes says nothing of a password. */
+  accepts(password: Buffer): boolean {
+    const {isOn, passwords} = this.rules
+    const hash = passwordHash(password)
+    return isOn && (passwords?.has(hash) ?? true)
+  }
+
+  /** A verdict of selector.ts. */
+  check(command: Command, request: Request, database: number, databaseCount: number): number {
+    const {selectors} = this
+    let worst = ALLOWED
+    for (let i = 0; i < selectors.length; i++) {
+      const verdict = selectors[i]!.check(command, request, database, databaseCount)
+      if (verdict === ALLOWED) return ALLOWED
+      if (verdict > worst) worst = verdict
+    }
+    return worst
+  }
+}

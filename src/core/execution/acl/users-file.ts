@@ -1,0 +1,98 @@
+/** Users as lines of text, in the format of ACL LIST and Redis' aclfile. Strings have one character for each byte. */
+import {DEFAULT_USER, NODE_USER, RESCUE_USER} from '../../../base/user-names.ts'
+import {USERS_BYTES_MAX} from '../../../constants.ts'
+import {BLANK, commandNamed} from './selector-rules.ts'
+import {allowsCommand} from './selector.ts'
+import {STORED_DEFAULT, UserRules} from './user-rules.ts'
+import type {StoredUser} from '../../../record/catalog.ts'
+import type {CommandTable} from '../command/command-table.ts'
+import type {UsersFile} from '../host.ts'
+import type {User} from './user.ts'
+import type {Users} from './users.ts'
+
+const LOCKED_OUT =
+  'this would leave no user who can log in and change users. Make one first: kv user set admin on allcommands allkeys allchannels --generate-password'
+
+export function userLine({name, rules}: User): string {
+  return ['user', name, ...rules.words].join(' ')
+}
+
+/** Why no user can have this name, or null. */
+export function nameProblem(name: string): string | null {
+  if (BLANK.test(name)) return "Usernames can't contain spaces or null characters"
+  if (name === '') return "Usernames can't be empty"
+  return name === NODE_USER || name === RESCUE_USER ? `The name '${name}' is kv's own: choose another` : null
+}
+
+interface UserFacts {
+  /** Of its stored form, as JSON. */
+  readonly bytes: number
+  /** It can log in and change users. */
+  readonly isAdmin: boolean
+}
+
+/** A stored user never changes, and the catalog keeps the same object until a change replaces it. */
+const knownFacts = new WeakMap<StoredUser, UserFacts>()
+
+function factsOf(stored: StoredUser, table: CommandTable): UserFacts {
+  const known = knownFacts.get(stored)
+  if (known) return known
+  const setuser = commandNamed(table, 'acl|setuser')!
+  const {isOn, passwords, selectors} = UserRules.of(stored, '')
+  const isAdmin = isOn && passwords?.size !== 0 && selectors.some((rules) => allowsCommand(rules, setuser, table))
+  const facts = {bytes: JSON.stringify(stored).length, isAdmin}
+  knownFacts.set(stored, facts)
+  return facts
+}
+
+/** Why a client must not leave the cluster with just these, or null. Redis lets that be, and forgets it at its next start; here it would last. */
+export function usersProblem(users: readonly StoredUser[], table: CommandTable): string | null {
+  return sizeProblem(users, table) ?? (hasAdmin(users, table) ? null : LOCKED_OUT)
+}
+
+function sizeProblem(users: readonly StoredUser[], table: CommandTable): string | null {
+  // The length of the JSON array: a bracket, then each user with a comma or the closing bracket.
+  if (users.reduce((sum, user) => sum + factsOf(user, table).bytes + 1, 1) > USERS_BYTES_MAX)
+    return `all users together may take ${USERS_BYTES_MAX} bytes: delete some, or use patterns`
+  return null
+}
+
+export function hasAdmin(users: readonly StoredUser[], table: CommandTable): boolean {
+  const all = users.some(({name}) => name === DEFAULT_USER) ? users : [STORED_DEFAULT]
+  return all.some((user) => factsOf(user, table).isAdmin)
+}
+
+/** A string says what is wrong, and where. */
+export function readUsers(
+  file: UsersFile,
+  table: CommandTable,
+  grantsChannels = false,
+): readonly StoredUser[] | string {
+  const text = file.read()
+  if (text instanceof Error) return text.message
+  const users = new Map<string, StoredUser>()
+  for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
+    const [keyword, name, ...words] = line.split(/[ \t]+/).filter(Boolean)
+    if (keyword === undefined || keyword.startsWith('#')) continue
+    if (keyword !== 'user' || name === undefined)
+      return `line ${index + 1} should start with user keyword followed by the username`
+    const rules = new UserRules(grantsChannels)
+    const problem = users.has(name)
+      ? `Duplicate user '${name}' found`
+      : (nameProblem(name) ?? rules.applyAll(words, table))
+    if (problem !== null) return `line ${index + 1}: ${problem}`
+    users.set(name, rules.stored(name))
+  }
+  const all = [...users.values()]
+  return sizeProblem(all, table) ?? all
+}
+
+/** The users that the file and the cluster define differently. A string says why the file cannot be read. */
+export function differingUsers(file: UsersFile, users: Users, table: CommandTable): readonly string[] | string {
+  const ofFile = readUsers(file, table, users.grantsChannels)
+  if (typeof ofFile === 'string') return ofFile
+  const rulesOf = (all: readonly StoredUser[]): Map<string, string> =>
+    new Map([STORED_DEFAULT, ...all].map((one) => [one.name, UserRules.of(one, users.nodePassword).words.join(' ')]))
+  const [written, agreed] = [rulesOf(ofFile), rulesOf(users.stored)]
+  return [...new Set([...written.keys(), ...agreed.keys()])].filter((name) => written.get(name) !== agreed.get(name))
+}

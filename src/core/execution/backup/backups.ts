@@ -1,0 +1,84 @@
+/**
+ * The backups that read from this node. Each session has a feed, and may pause writes to get a consistent cut. The pause ends on a timeout or with its
+ * connection, so a backup that hangs or dies cannot stop the cluster.
+ */
+import {Feed, type FeedSource} from './feed.ts'
+import type {Cluster} from '../../cluster/cluster.ts'
+import type {Session} from '../session.ts'
+import type {Parking} from '../waiting/parking.ts'
+import type {Pause} from '../waiting/pause.ts'
+
+/** Each may keep UNREAD_BYTES_MAX of memory. */
+export const BACKUPS_MAX = 4
+
+interface BackupsEngine extends FeedSource {
+  /** Unix ms. */
+  readonly now: number
+  readonly cluster: Cluster | null
+  readonly pause: Pause
+  readonly parking: Parking
+}
+
+interface Hold {
+  /** Unix ms. */
+  readonly since: number
+  readonly ms: number
+  readonly catalogVersion: number
+}
+
+export class Backups {
+  readonly #engine: BackupsEngine
+  readonly #feeds = new Map<Session, Feed>()
+  readonly #holds = new Map<Session, Hold>()
+
+  constructor(engine: BackupsEngine) {
+    this.#engine = engine
+  }
+
+  /** Null: there are too many. The node is in a cluster. */
+  feedOf(session: Session): Feed | null {
+    const known = this.#feeds.get(session)
+    if (known || this.#feeds.size === BACKUPS_MAX) return known ?? null
+    const {sets, master} = this.#engine.cluster!
+    const feed = new Feed(this.#engine, sets)
+    this.#feeds.set(session, feed)
+    sets.taps.add(feed.tap)
+    // Buckets without replicas and without a log have made no records so far.
+    master.peersChanged()
+    return feed
+  }
+
+  hold(session: Session, ms: number): void {
+    if (this.#holds.has(session)) return
+    const {now, cluster, pause} = this.#engine
+    this.#holds.set(session, {since: now, ms, catalogVersion: cluster!.map.catalog.version})
+    pause.holdForBackup(true)
+  }
+
+  /** True if the hold has lasted until now, and the catalog has not changed during it. */
+  release(session: Session): boolean {
+    const hold = this.#holds.get(session)
+    if (!hold) return false
+    const {pause, parking, cluster} = this.#engine
+    this.#holds.delete(session)
+    pause.holdForBackup(this.#holds.size > 0)
+    parking.wakePaused()
+    return hold.catalogVersion === cluster?.map.catalog.version
+  }
+
+  /** Ends the holds whose time is over, also if the clock was set back. */
+  tick(): void {
+    for (const [session, {since, ms}] of this.#holds)
+      if (Math.abs(this.#engine.now - since) >= ms) this.release(session)
+  }
+
+  forget(session: Session): void {
+    const feed = this.#feeds.get(session)
+    if (!feed) return
+    this.release(session)
+    this.#feeds.delete(session)
+    const {cluster} = this.#engine
+    cluster?.sets.taps.delete(feed.tap)
+    cluster?.master.peersChanged()
+  }
+}

@@ -1,0 +1,314 @@
+/**
+ * Commands are data. A `CommandSpec` says how a command is called, which arguments are keys, what it does to them, how it is documented, and which function
+ * executes it. `COMMAND`, `COMMAND DOCS`, `COMMAND GETKEYS`, routing, arity checks and the REPL's hints all read the same table.
+ */
+import {LEVEL_FIRST} from '../../../base/feature-level.ts'
+import {parseSafeInteger} from '../../../base/numbers.ts'
+import type {LatencyHistogram} from '../stats/latency.ts'
+import type {Request} from '../../../resp/request.ts'
+
+/** Flags as Redis names them in `COMMAND`. */
+export type CommandFlag =
+  | 'write'
+  | 'readonly'
+  | 'denyoom'
+  | 'admin'
+  | 'pubsub'
+  | 'noscript'
+  | 'blocking'
+  | 'loading'
+  | 'stale'
+  | 'skip_monitor'
+  | 'skip_slowlog'
+  | 'fast'
+  | 'no_auth'
+  | 'may_replicate'
+  | 'no_async_loading'
+  | 'no_multi'
+  | 'no_mandatory_keys'
+  | 'movablekeys'
+  | 'allow_busy'
+
+/** How a key is used, as in Redis' key specifications: access class, then what is done. */
+export type KeyFlag =
+  'RO' | 'RW' | 'OW' | 'RM' | 'access' | 'update' | 'insert' | 'delete' | 'not_key' | 'incomplete' | 'variable_flags'
+
+export type CommandGroup =
+  | 'string'
+  | 'hash'
+  | 'list'
+  | 'set'
+  | 'sorted-set'
+  | 'stream'
+  | 'bitmap'
+  | 'hyperloglog'
+  | 'geo'
+  | 'generic'
+  | 'transactions'
+  | 'scripting'
+  | 'connection'
+  | 'server'
+  | 'cluster'
+  | 'pubsub'
+
+/** An argument as `COMMAND DOCS` describes it. */
+export interface ArgumentSpec {
+  readonly name: string
+  readonly type: 'key' | 'string' | 'integer' | 'double' | 'pattern' | 'unix-time' | 'pure-token' | 'oneof' | 'block'
+  readonly token?: string
+  readonly optional?: boolean
+  readonly multiple?: boolean
+  readonly multipleToken?: boolean
+  readonly args?: readonly ArgumentSpec[]
+}
+
+/** A second key that an option names, as in `SORT key STORE destination`. Of several such options the last one counts. */
+export interface DestinationSpec {
+  /** Argument at which the options begin. */
+  readonly from: number
+  /** The options that name it. */
+  readonly words: readonly string[]
+  /** How many arguments follow other options: those may look like one of the words. */
+  readonly operands?: ReadonlyMap<string, number>
+}
+
+export interface KeySpec {
+  /** Index of the first key, of the last (negative counts from the end), and the distance between keys. */
+  readonly first: number
+  readonly last: number
+  readonly step: number
+  /** Argument that says how many keys there are from `first` on; `last` is the first then. If `first` stands before it, that is one more key. */
+  readonly countAt?: number
+  /** The keys stand behind this word, which is looked for from argument `first` on, and make up half of what follows it. */
+  readonly after?: string
+  /** The word is an option from this argument on, and all behind it are keys. Without it the only key is at `first`. */
+  readonly listFrom?: number
+  /** How many arguments follow the options before it: those may look like the word. */
+  readonly operands?: ReadonlyMap<string, number>
+  readonly destination?: DestinationSpec
+  readonly flags: readonly KeyFlag[]
+  /** Where keys differ: the flags of each, or of the first ones. */
+  readonly flagsOfEach?: readonly (readonly KeyFlag[])[]
+  /** Flags that depend on the arguments behind the name (upper case), for `variable_flags`. */
+  readonly flagsFor?: (words: readonly string[]) => readonly KeyFlag[]
+}
+
+/** Executes a command. Its context is not named here: it knows the session, which knows the commands that it has queued. */
+export type Run = (context: never) => void
+
+export interface CommandSpec {
+  /** Lower case. */
+  readonly name: string
+  /** Arguments with the name; negative: at least so many. */
+  readonly arity: number
+  readonly flags: readonly CommandFlag[]
+  readonly keys?: KeySpec
+  /** An argument that clients route by as by a key. Only COMMAND INFO uses it: the handler redirects by itself. */
+  readonly routedBy?: KeySpec
+  /** It may use keys of its bucket that it does not name: it waits for every job there. */
+  readonly formsKeys?: boolean
+  readonly group: CommandGroup
+  readonly since: string
+  /** Feature level that the cluster must have: below it other nodes know no records of what the command writes. Default: the first. */
+  readonly level?: number
+  readonly summary: string
+  readonly complexity?: string
+  readonly tips?: readonly string[]
+  readonly args?: readonly ArgumentSpec[]
+  readonly subcommands?: readonly CommandSpec[]
+  /** A `Handler`; missing only where there are subcommands and none means nothing. */
+  readonly run?: Run
+}
+
+export const IS_WRITE = 1
+export const IS_DENY_OOM = 2
+export const IS_NO_AUTH = 4
+export const IS_NO_MULTI = 8
+/** Executed at once inside MULTI: EXEC, DISCARD, MULTI, WATCH, QUIT, RESET, GOODBYE. */
+export const IS_TRANSACTION_CONTROL = 16
+export const IS_SKIP_MONITOR = 32
+export const IS_READ_ONLY = 64
+export const IS_ADMIN = 128
+/** What a session of RESP2 may say while it is subscribed: its replies cannot be taken for messages. */
+export const IS_FOR_SUBSCRIBERS = 256
+export const IS_NO_SCRIPT = 512
+/** EVAL and its kin. */
+export const RUNS_SCRIPT = 1024
+/** It changes no key, but reaches other nodes: a message. */
+export const MAY_REPLICATE = 2048
+/** On the standalone port it runs on the master of the selected database. */
+export const USES_DATABASE = 4096
+export const IS_BLOCKING = 8192
+/** It may change other databases than the selected one. */
+export const CROSSES_DATABASES = 16_384
+
+/** No option has a longer name. */
+const OPTION_BYTES_MAX = 16
+
+const FOR_SUBSCRIBERS = new Set([
+  ...['subscribe', 'psubscribe', 'ssubscribe', 'unsubscribe', 'punsubscribe', 'sunsubscribe'],
+  ...['ping', 'quit', 'reset', 'goodbye'],
+])
+/** They use a database, and declare no keys. */
+const OF_WHOLE_DATABASE = new Set([
+  'keys',
+  'scan',
+  'randomkey',
+  'dbsize',
+  'flushdb',
+  'dbsizes',
+  'wait',
+  'waitaof',
+  'debug|object',
+  'debug|digest-value',
+])
+const ACROSS_DATABASES = new Set(['move', 'copy', 'swapdb', 'flushall'])
+const CONTROL = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset', 'goodbye'])
+
+export interface ForwardedCounts {
+  calls: number
+  failedCalls: number
+  usec: number
+}
+
+/** A spec made ready for execution: one shape for all commands, numbers instead of words. */
+export class Command {
+  readonly spec: CommandSpec
+  /** `config|set` for a subcommand. */
+  readonly fullName: string
+  readonly arity: number
+  readonly bits: number
+  readonly firstKey: number
+  /** Negative: it depends on the request. */
+  readonly lastKey: number
+  readonly keyStep: number
+  /** Argument that says how many keys there are; 0: none does. */
+  readonly countAt: number
+  /** The word before the keys; empty: they stand in a fixed place. */
+  readonly after: string
+  readonly destination: DestinationSpec | null
+  readonly level: number
+  readonly run: Run | null
+  readonly subcommands: ReadonlyMap<string, Command> | null
+  /** Its place among all commands and subcommands of its table. */
+  id = -1
+  /** No client may use it (acl/restrictions.ts). */
+  isDisabled = false
+  /** For INFO commandstats. */
+  calls = 0
+  rejectedCalls = 0
+  failedCalls = 0
+  /** Time of the chunks in which it was the last command, us, and samples of what one call takes; null: there are none. */
+  usec = 0
+  latency: LatencyHistogram | null = null
+  /** The part of these counts that other nodes have forwarded, by their slots in the cluster map. */
+  forwarded: Map<number, ForwardedCounts> | null = null
+
+  constructor(spec: CommandSpec, parent?: CommandSpec) {
+    this.spec = spec
+    this.fullName = parent ? `${parent.name}|${spec.name}` : spec.name
+    this.arity = spec.arity
+    this.bits = bitsOf(spec, parent, this.fullName)
+    this.firstKey = spec.keys?.first ?? 0
+    this.destination = spec.keys?.destination ?? null
+    this.lastKey = this.destination === null ? (spec.keys?.last ?? 0) : -1
+    this.keyStep = spec.keys?.step ?? 0
+    this.countAt = spec.keys?.countAt ?? 0
+    this.after = spec.keys?.after ?? ''
+    this.level = spec.level ?? LEVEL_FIRST
+    this.run = spec.run ?? null
+    this.subcommands = spec.subcommands
+      ? new Map(spec.subcommands.map((sub) => [sub.name, new Command(sub, spec)]))
+      : null
+  }
+
+  /** Where the first key stands among the arguments; 0: there is none. */
+  firstKeyOf(request: Request): number {
+    if ((this.bits & RUNS_SCRIPT) !== 0 && this.lastKeyOf(request) === 0) return 0
+    return this.after === '' ? this.firstKey : this.#behindWord(request)
+  }
+
+  #behindWord({argc, buf, off, len}: Request): number {
+    const {operands, listFrom} = this.spec.keys!
+    for (let i = listFrom ?? 1; i < argc; i++) {
+      if (operands ? len[i]! > OPTION_BYTES_MAX : len[i] !== this.after.length) continue
+      const word = buf.toString('latin1', off[i], off[i]! + len[i]!).toUpperCase()
+      if (word === this.after) return i + 1
+      i += operands?.get(word) ?? 0
+    }
+    return listFrom === undefined ? 0 : this.firstKey
+  }
+
+  /** Where the last key stands; 0: their count cannot be, and the command refuses it. */
+  lastKeyOf(request: Request): number {
+    const {argc, buf, off, len} = request
+    if (this.destination !== null) return destinationOf(request, this.destination) || this.firstKey
+    if (this.after !== '') {
+      const first = this.#behindWord(request)
+      if (this.spec.keys!.listFrom !== undefined) return first === this.firstKey ? first : argc - 1
+      return first === 0 ? -1 : first + ((argc - first) >> 1) - 1
+    }
+    if (this.countAt === 0) return this.lastKey < 0 ? argc + this.lastKey : this.lastKey
+    const count = parseSafeInteger(buf, off[this.countAt]!, len[this.countAt]!)
+    const first = this.firstKey < this.countAt ? this.countAt + 1 : this.firstKey
+    const last = first + (count - 1) * this.keyStep
+    return count > 0 && last < argc ? last : 0
+  }
+
+  /** Where the key after that at `i` stands; `last`: what `lastKeyOf` said. */
+  nextKey(i: number, last: number): number {
+    if (this.destination !== null && i < last) return last
+    const next = i + this.keyStep
+    return next === this.countAt ? next + 1 : next
+  }
+
+  /** The command and its subcommands: each has figures of its own. */
+  get family(): readonly Command[] {
+    return [this, ...(this.subcommands?.values() ?? [])]
+  }
+
+  acceptsArity(argc: number): boolean {
+    return this.arity >= 0 ? argc === this.arity : argc >= -this.arity
+  }
+}
+
+/** Where the destination stands; 0: there is none. */
+function destinationOf({argc, buf, off, len}: Request, {from, words, operands}: DestinationSpec): number {
+  let found = 0
+  for (let i = from; i + 1 < argc; i++) {
+    if (len[i]! > OPTION_BYTES_MAX) continue
+    const word = buf.toString('latin1', off[i], off[i]! + len[i]!).toUpperCase()
+    if (words.includes(word)) found = ++i
+    else i += operands?.get(word) ?? 0
+  }
+  return found
+}
+
+/** Of its cluster a node knows nothing before its data is read: it must not call itself one of its own to whoever asks. */
+export function answersWhileLoading({spec, fullName}: Command): boolean {
+  return spec.flags.includes('loading') && !fullName.startsWith('cluster')
+}
+
+function bitsOf(spec: CommandSpec, parent: CommandSpec | undefined, fullName: string): number {
+  const has = (flag: CommandFlag): boolean => spec.flags.includes(flag)
+  // In a script a command that may block does not; what writes every bucket could not be taken back.
+  const isNoScript =
+    (has('noscript') && !has('blocking')) || has('admin') || has('no_multi') || (has('write') && !spec.keys)
+  return (
+    (isNoScript ? IS_NO_SCRIPT : 0) |
+    (has('no_mandatory_keys') ? RUNS_SCRIPT : 0) |
+    (spec.name === 'publish' || spec.name === 'spublish' ? MAY_REPLICATE : 0) |
+    ((spec.keys ? spec.group !== 'pubsub' : OF_WHOLE_DATABASE.has(fullName)) ? USES_DATABASE : 0) |
+    (has('blocking') && spec.keys ? IS_BLOCKING : 0) |
+    (ACROSS_DATABASES.has(fullName) ? CROSSES_DATABASES : 0) |
+    (has('write') ? IS_WRITE : 0) |
+    (has('readonly') ? IS_READ_ONLY : 0) |
+    (has('denyoom') ? IS_DENY_OOM : 0) |
+    (has('no_auth') ? IS_NO_AUTH : 0) |
+    (has('no_multi') ? IS_NO_MULTI : 0) |
+    (has('admin') ? IS_ADMIN : 0) |
+    (has('skip_monitor') ? IS_SKIP_MONITOR : 0) |
+    (!parent && CONTROL.has(spec.name) ? IS_TRANSACTION_CONTROL : 0) |
+    (!parent && FOR_SUBSCRIBERS.has(spec.name) ? IS_FOR_SUBSCRIBERS : 0)
+  )
+}

@@ -1,0 +1,37 @@
+/** The interface through which the engine forwards requests to the masters of databases. node/tunnel/ implements it. */
+import type {FollowState} from '../../../record/migration.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {BlockedRequest} from '../waiting/blocking.ts'
+import type {Session} from '../session.ts'
+
+/** The reply to a write that was under way to a master when that was lost. */
+export const ERR_OUTCOME_UNKNOWN =
+  'ERR outcome unknown: the master of the database was lost, and the command may or may not have been executed'
+/** Nothing was executed. */
+export const ERR_NO_MASTER = 'CLUSTERDOWN The cluster is down'
+/** Between nodes only: see jobs-transfer.ts. */
+export const ERR_IN_USE = 'TRYAGAIN The key is in use'
+
+export interface Forwarding {
+  /** Of the clients whose commands go to the old server of a migration. */
+  readonly passing: FollowState['passing']
+  /** The cluster has agreed on another phase of a migration, or on another old server. */
+  migrationChanged(): void
+  /** Holds the requests of standalone clients for a change of master. `announce` is called later, when their replies have left. */
+  holdClients(announce: () => void): void
+  /** The session's request that was WAITING is not done, and its database is not served here any more. `blocked`: it waited for a key. */
+  handBack(session: Session, blocked: BlockedRequest | null): void
+  /** True if the session waits for a key on another node. */
+  isBlocked(session: Session): boolean
+  /** It waits no longer, and is given this reply unless it was served meanwhile. */
+  unblock(session: Session, write: (out: ReplyWriter) => void): void
+  /** A command that was answered later has changed the session: its masters must be told. */
+  changed(session: Session): void
+  /** A tunnelled session's client is to forget these keys; null: all. */
+  invalidate(session: Session, keys: readonly Buffer[] | null): void
+  /**
+   * Has the master of the database, this node too, execute a command as for a client that has selected it. `done` gets the reply in RESP2, later and while
+   * no client is served; it may be one of the errors above.
+   */
+  ask(database: number, args: readonly (string | Buffer)[], done: (reply: Buffer) => void): void
+}

@@ -1,0 +1,65 @@
+/**
+ * Moves a database to the node through which nearly all its recent requests have come, which saves them a hop. The master does this only while the cluster is
+ * stable. A database that an operator has placed stays. A heavy one moves only to a node that already has a replica, because another node may lack the memory.
+ */
+import {MEMORY_COPY_SHARE} from '../../../constants.ts'
+import {NO_NODE} from '../../cluster/map/layout.ts'
+import {moveProblem, type BudgetSource} from '../../cluster/memory/forecasts.ts'
+import {planMove} from '../../cluster/planner/planner.ts'
+import type {Cluster} from '../../cluster/cluster.ts'
+import type {Database, Databases} from './databases.ts'
+
+/** A database goes to the node that has brought this share of its requests, and at least so many, in each of so many rounds. */
+const LOCALITY_SHARE = 0.9
+const LOCALITY_REQUESTS_MIN = 100
+export const LOCALITY_ROUNDS = 3
+export const LOCALITY_ROUND_MS = 10_000
+
+type Home = Pick<Cluster, 'map' | 'now' | 'selfSlot' | 'propose'> & BudgetSource
+
+export class Locality {
+  readonly #databases: Databases
+  #roundAt = 0
+  /** For each database the node that it should go to, and in how many rounds in a row that was so. */
+  readonly #pulls = new Map<Database, {readonly slot: number; readonly rounds: number}>()
+
+  constructor(databases: Databases) {
+    this.#databases = databases
+  }
+
+  tick(home: Home): void {
+    if (home.now - this.#roundAt < LOCALITY_ROUND_MS) return
+    this.#roundAt = home.now
+    for (const index of this.#databases.indexes) {
+      const database = this.#databases.of(index)
+      const slot = mainEntry(database)
+      const before = this.#pulls.get(database)
+      database.requests.fill(0)
+      this.#pulls.delete(database)
+      if (slot === NO_NODE || !mayGo(home, database, slot)) continue
+      const rounds = before?.slot === slot ? before.rounds + 1 : 1
+      if (rounds < LOCALITY_ROUNDS) this.#pulls.set(database, {slot, rounds})
+      else if (moveProblem(home, slot, [database.bucket], MEMORY_COPY_SHARE) === null)
+        for (const entry of planMove(home.map, [database.bucket], home.map.members[slot]!.id).entries)
+          home.propose(entry)
+    }
+  }
+}
+
+/** NO_NODE: there is none, or it is this node. */
+function mainEntry({requests}: Database): number {
+  const most = Math.max(...requests)
+  const all = requests.reduce((sum, count) => sum + count, 0)
+  return most >= Math.max(LOCALITY_REQUESTS_MIN, LOCALITY_SHARE * all) ? requests.indexOf(most) : NO_NODE
+}
+
+function mayGo({map, selfSlot}: Home, {bucket}: Database, slot: number): boolean {
+  const isCalm =
+    !map.isBalancing && map.members.every((member) => !member?.isDown && !member?.isLeaving && !member?.stop)
+  const isAtRest = map.master[bucket] === selfSlot && map.target[bucket] === NO_NODE && map.syncing[bucket] === NO_NODE
+  if (!isCalm || !isAtRest || slot === selfSlot || !map.isUsable(slot)) return false
+  return (
+    map.catalog.pins.get(bucket) !== map.members[selfSlot]!.id &&
+    (!map.weights.has(bucket) || map.isInSync(bucket, slot))
+  )
+}

@@ -1,0 +1,16 @@
+/**
+ * Finds the databases that a request changes besides the selected one, and decides whether it may change several atomically. Each database fails over
+ * separately, so replicas could keep half of the change: a key that has left one database and not reached the other. So it is allowed only if this node has the
+ * only copies of those databases.
+ */
+import {ROLE_DOWN, ROLE_FOREIGN} from '../../cluster/replication/roles.ts'
+import type {ClusterPort} from '../ports.ts'
+
+export const NOT_ALL_HERE =
+  'must use the keys of one database while other nodes hold its databases: send MOVE, COPY ... DB, SWAPDB and FLUSHALL by themselves'
+
+export function isOnlyHere({roles, cluster}: ClusterPort, bucket: number): boolean {
+  if (roles.isPassing || roles.isFollowed(bucket)) return false
+  const role = roles.role[bucket]
+  return role !== ROLE_FOREIGN && role !== ROLE_DOWN && (cluster?.map.copyCount(bucket) ?? 1) === 1
+}

@@ -1,0 +1,99 @@
+/**
+ * Buckets that a fault may have left half changed. The change's records are dropped, so replicas and logs stay at the state before it. Requests for such a
+ * bucket are parked, and it counts as busy, so no snapshot is taken of it. Then:
+ *
+ *   another live node is in sync   when that node has all earlier changes, the entry `damaged` makes it master, and this node discards its copy
+ *   otherwise                      the process exits. Its next start reads the bucket from its log
+ */
+import {levelNeeded} from '../../cluster/map/entry.ts'
+import {hasOtherAlive} from '../../cluster/map/member-loss.ts'
+import {dropRecords} from './drop-records.ts'
+import type {Effects} from '../../storage/changes/effects.ts'
+import type {ClusterMap} from '../../cluster/map/cluster-map.ts'
+import type {Host} from '../host.ts'
+import type {Proposals} from '../../cluster/replication/proposals.ts'
+import type {Parking} from '../waiting/parking.ts'
+
+/** The client gets its error and the history its event before the exit. Otherwise another node would send the request again. */
+const EXIT_TICKS = 3
+/** About five seconds. */
+const AGREE_TICKS = 50
+
+export interface DamagedNode {
+  readonly effects: Effects
+  readonly parking: Pick<Parking, 'park' | 'unpark' | 'abandon'>
+  readonly host: Pick<Host, 'exit'>
+  readonly cluster: {
+    readonly map: ClusterMap
+    readonly selfSlot: number
+    readonly sets: {isClean(bucket: number, ticket: number): boolean}
+    readonly master: {readonly proposals: Proposals}
+    readonly replica: {forget(bucket: number): void}
+  } | null
+}
+
+export class DamagedBuckets {
+  readonly #node: DamagedNode
+  readonly #buckets = new Set<number>()
+  #ticks = 0
+
+  constructor(node: DamagedNode) {
+    this.#node = node
+  }
+
+  /** True if other nodes can take over all of them. */
+  get canHandOver(): boolean {
+    const {cluster} = this.#node
+    if (cluster === null || cluster.map.level < levelNeeded('damaged')) return false
+    const {map, selfSlot} = cluster
+    return [...this.#buckets].every((bucket) => map.master[bucket] === selfSlot && hasOtherAlive(map, bucket, selfSlot))
+  }
+
+  /** `seqs`: by bucket, its seq before the change. */
+  add(seqs: ReadonlyMap<number, number>): void {
+    const {effects, parking} = this.#node
+    for (const writer of new Set(Array.from(seqs.keys(), (bucket) => effects.listener(bucket))))
+      if (writer !== null) dropRecords(writer, seqs)
+    for (const [bucket, seq] of seqs) {
+      effects.divert(bucket, null, seq)
+      effects.seq[bucket] = seq
+      this.#buckets.add(bucket)
+      parking.park(bucket)
+      parking.abandon(bucket)
+    }
+  }
+
+  /** The last change was recorded and not applied. True if there was no other, so that the bucket is as it was. */
+  takeBackOnlyRecord(seqs: ReadonlyMap<number, number>): boolean {
+    const {effects} = this.#node
+    const [bucket, seq] = [...seqs][0] ?? [0, Number.NaN]
+    if (seqs.size !== 1 || effects.seq[bucket] !== seq + 1 || effects.isBusy(bucket)) return false
+    const writer = effects.listener(bucket)
+    if (writer !== null) dropRecords(writer, seqs)
+    effects.seq[bucket] = seq
+    return true
+  }
+
+  /** This node is no longer the bucket's master. */
+  resigned(bucket: number): void {
+    if (!this.#buckets.delete(bucket)) return
+    const {effects, parking, cluster} = this.#node
+    effects.endHeld(bucket)
+    cluster!.replica.forget(bucket)
+    parking.unpark(bucket)
+    if (this.#buckets.size === 0) this.#ticks = 0
+  }
+
+  tick(): void {
+    if (this.#buckets.size === 0) return
+    const {effects, host, cluster} = this.#node
+    const {canHandOver} = this
+    if (++this.#ticks >= (canHandOver ? AGREE_TICKS : EXIT_TICKS))
+      return host.exit('a fault has left data half changed, and no other node can take it over')
+    if (!canHandOver) return
+    for (const bucket of this.#buckets) {
+      if (cluster!.sets.isClean(bucket, effects.ticketOf[bucket]!))
+        cluster!.master.proposals.want('damaged', bucket, cluster!.selfSlot)
+    }
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * What a node knows of a migration (record/migration.ts): the agreed part, which says what it does with its buckets, and what `kv migrate` has told it directly.
+ *
+ * A followed bucket serves no client, expires nothing and evicts nothing. If the source is a single server, the standalone port passes its commands on to that
+ * (node/passing/). A restore (core/commands/internal/restore/) fences its buckets in the same way. The two never run together.
+ */
+import {bucketsWhere, parseBuckets} from '../../base/bucket-ranges.ts'
+import {tagBucket} from '../../base/database-tag.ts'
+import {isActive} from '../../record/migration.ts'
+import {ERR_RESTORING, type Restore} from '../../record/restore.ts'
+import {NO_DATABASE} from './database/indexes.ts'
+import type {Host} from './host.ts'
+import type {ApplyLimit, FollowerReport, Migration, SourceLogin} from '../../record/migration.ts'
+import type {Command} from './command/command.ts'
+import type {Databases} from './database/databases.ts'
+import type {Roles} from '../cluster/replication/roles.ts'
+import type {Blocking} from './waiting/blocking.ts'
+
+const ERR_FOLLOWED = 'TRYAGAIN These keys still belong to the old server: see kv migrate status'
+
+/** They name no key, and reach kv through the source's replication stream. */
+const PASSED_WITHOUT_KEYS = /^(s?publish|flushall|swapdb|function\|(load|delete|flush|restore))$/
+
+export function isPassedWithoutKeys({fullName}: Command): boolean {
+  return PASSED_WITHOUT_KEYS.test(fullName)
+}
+
+/** With the time at which it came, Unix ms. */
+export interface Heard<T> {
+  readonly value: T
+  readonly at: number
+}
+
+interface FollowingNode {
+  readonly roles: Roles
+  readonly databases: Databases
+  readonly blocking: Blocking
+  readonly host: Pick<Host, 'sessions' | 'close'>
+}
+
+export class Following {
+  migration: Migration | null = null
+  restore: Restore | null = null
+  login: SourceLogin | null = null
+  report: Heard<FollowerReport> | null = null
+  limit: Heard<ApplyLimit> | null = null
+  /** By name, those of the users with limited permissions who have logged in since commands are passed on. Their scripts run as themselves on the old server. */
+  readonly passwords = new Map<string, Buffer>()
+
+  /** What clients get for a followed bucket. */
+  get refusal(): string {
+    return this.restore ? ERR_RESTORING : ERR_FOLLOWED
+  }
+
+  /** The catalog's migration or restore takes effect. */
+  adopt(node: FollowingNode, {migration, restore}: Pick<Following, 'migration' | 'restore'>): void {
+    const {roles, databases, blocking} = node
+    const before = this.migration
+    if (migration === before && restore === this.restore) return
+    const wasFollowing = roles.isFollowing
+    this.migration = migration
+    this.restore = restore
+    const isOn = isActive(migration)
+    roles.follow(isOn ? parseBuckets(migration.buckets)! : bucketsOf(restore))
+    roles.isPassing = isOn && migration.databases > 0
+    if (!isOn) this.passwords.clear()
+    if (!isOn || migration.source !== before?.source) this.login = null
+    // A client that was blocked before would pop what the follower pushes.
+    if (roles.isFollowing && !wasFollowing) {
+      const blocked = [...blocking.sessions].filter((session) => roles.isFollowed(blocking.of(session)!.bucket))
+      for (const session of blocked) blocking.handBack(session)
+    }
+    if (isActive(before) && before.databases > 0 && (migration?.gaps ?? 0) > (before.gaps ?? 0)) dropSubscribers(node)
+    if (migration !== before) databases.forwarding?.migrationChanged()
+  }
+}
+
+function dropSubscribers({host}: FollowingNode): void {
+  const subscribers = [...host.sessions()].filter((one) => one.subscriptions !== null && one.database !== NO_DATABASE)
+  for (const session of subscribers) if (!session.isOfSentinelPort) host.close(session)
+}
+
+function bucketsOf(restore: Restore | null): number[] {
+  if (restore === null) return []
+  return restore.into ? [tagBucket(restore.into.tag)] : bucketsWhere(() => true)
+}

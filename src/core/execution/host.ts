@@ -1,0 +1,186 @@
+/**
+ * The engine's only interface to the outside. `src/node` implements it with sockets and disks, the simulator with simulated ones. The engine calls these
+ * functions during `execute`, `work` and `tick`, so none of them may call back into it.
+ */
+import type {RdbWish} from '../../rdb/order.ts'
+import type {ReplyWriter} from '../../resp/reply-writer.ts'
+import type {ScriptThreads} from './script/thread-talk.ts'
+import type {Session} from './session.ts'
+
+/** Facts of the running process that INFO reports and the engine cannot know. Bytes, ms, counts. */
+export interface OwnLogFacts {
+  readonly bytes: number
+  /** As it was when the node began to write, or when old files went last. */
+  readonly baseBytes: number
+  /** Appended and not durable. */
+  readonly pendingBytes: number
+  /** False: old files could not be removed. */
+  readonly isUpkeepOk: boolean
+  /** By BGREWRITEAOF: those that succeeded; whole seconds that the last one took and the running one has taken, -1: there is none. */
+  readonly rewrites: {readonly count: number; readonly lastS: number; readonly currentS: number}
+}
+
+/** Reading a log into memory, from unix ms on. */
+export interface LoadingFacts {
+  readonly startedAt: number
+  readonly totalBytes: number
+  readonly loadedBytes: number
+}
+
+export interface HostFacts {
+  readonly processId: number
+  /** 40 hex digits, others at each start. */
+  readonly runId: string
+  readonly host: string
+  readonly port: number
+  readonly standalonePort?: number | undefined
+  readonly sentinelPort?: number | undefined
+  readonly replicaPort?: number | undefined
+  readonly peerPort: number
+  /** Other machines reach it. */
+  readonly isReachable: boolean
+  /** Peers must know the cluster's secret. */
+  readonly hasSecret: boolean
+  /** Absent: it has no certificate. `expiresAt`: unix ms. */
+  readonly tls?: {readonly isOnly: boolean; readonly expiresAt: number}
+  /** Where others of its cluster are or were, as it was told or has written down; absent: nobody is known. */
+  readonly othersAt?: readonly {readonly host: string; readonly port: number}[]
+  readonly startedAt: number
+  /** Name, release and machine of the operating system. */
+  readonly system: string
+  /** Memory of the machine. */
+  readonly systemBytes: number
+  readonly residentBytes: number
+  readonly heapBytes: number
+  readonly cpuUserUs: number
+  readonly cpuSystemUs: number
+  /** The part of it that the engine's thread took. */
+  readonly cpuUserThreadUs: number
+  readonly cpuSystemThreadUs: number
+  readonly connectionsReceived: number
+  readonly connectionsRejected: number
+  /** Clients that were cut off because they did not read. */
+  readonly connectionsTooSlow: number
+  /** Clients that were disconnected at `maxmemory-clients`. */
+  readonly connectionsEvicted: number
+  readonly maxClients: number
+  readonly bytesIn: number
+  readonly bytesOut: number
+  /** From and to clients, over the last second. */
+  readonly bytesInPerSecond: number
+  readonly bytesOutPerSecond: number
+  readonly operationsPerSecond: number
+  /** Turns of the event loop, and the time that it was busy; both over the last second, too. */
+  readonly loopCycles: number
+  readonly loopBusyUs: number
+  readonly loopCyclesPerSecond: number
+  readonly loopBusyUsPerCycle: number
+  readonly executable: string
+  readonly saveFile: string
+  readonly dataDir: string
+  /** The files in which this node keeps what it holds; absent: there are none. */
+  readonly ownLog?: OwnLogFacts
+  /** Absent: it does not read them now. */
+  readonly loading?: LoadingFacts
+  /** Of the savefile: a save is running; Unix seconds of the last good one; did the last one succeed. */
+  readonly isSaving: boolean
+  readonly lastSaveAt: number
+  readonly lastSaveOk: boolean
+  readonly changesSinceSave: number
+  /** Saves that succeeded; whole seconds that the last one took and the running one has taken, -1: there is none. */
+  readonly saves: number
+  readonly lastSaveTookS: number
+  readonly thisSaveTakesS: number
+}
+
+export interface ShutdownOptions {
+  /** `save`: write the savefile; `nosave`: do not; `default`: if one was given at start. */
+  readonly mode: 'default' | 'save' | 'nosave'
+  readonly isNow: boolean
+  readonly isForced: boolean
+  /** `restart`: the node stays a member, and will return. `cluster`: all nodes stop in place. Absent: it leaves its cluster. */
+  readonly kind?: 'restart' | 'cluster'
+  /** The client gets a reply at the end, which says what has become of the node's buckets. */
+  readonly wantsReport?: boolean
+}
+
+/** What ACL LOAD reads and ACL SAVE writes. Its text has one character for each byte. */
+export interface UsersFile {
+  readonly path: string
+  /** It holds the `user` directives of the configuration file as they were at the start, and cannot be written. */
+  readonly isDirectives?: boolean
+  read(): string | Error
+  /** `done` is called later, when the file is durable or has failed. Writes happen in order. */
+  write(text: string, done: (error: Error | null) => void): void
+}
+
+/** Requests for another server, each of which is answered with one line. */
+export interface ServerCall {
+  readonly host: string
+  readonly port: number
+  /** A connection is used again only by calls with the same identity: it stays logged in. */
+  readonly identity: string
+  /** The longest silence. */
+  readonly timeoutMs: number
+  readonly bytes: readonly Buffer[]
+  readonly replies: number
+}
+
+export interface ServerReplies {
+  /** With their signs. */
+  readonly lines: readonly string[]
+  /** Why some are missing, in Redis' words; null if none is. */
+  readonly failure: 'connecting to the client' | 'reading to target instance' | null
+}
+
+export interface Host {
+  /** Null: none was named. */
+  readonly usersFile: UsersFile | null
+  /** In which long scripts run. */
+  readonly scriptThreads: ScriptThreads
+  /** Bytes that nobody can guess, unlike the engine's own chance. */
+  secretBytes(count: number): Buffer
+  /** Answers a request for which `execute` said WAITING; the session then goes on with its next one. */
+  complete(session: Session, write: (out: ReplyWriter) => void): void
+  /** As `complete`, for a reply too large to be copied at once: these bytes, one after the other, which are the host's now. */
+  completeWith(session: Session, pieces: readonly Buffer[]): void
+  /** Answers a SYNC that is WAITING, and then calls `done`. */
+  sendRdb(session: Session, wish: RdbWish, done: () => void): void
+  /** A session whose request was PARKED may try it again. */
+  wake(session: Session): void
+  /** Sends an out-of-band message to a session. */
+  push(session: Session, write: (out: ReplyWriter) => void): void
+  /** There is work for `Engine.work` beyond what ticks do. */
+  requestWork(): void
+  /** Begins the orderly stop; returns an error text if it cannot. Later the session is answered only if the stop fails. */
+  shutdown(session: Session, options: ShutdownOptions): string | null
+  /** This node, alone and empty, joins the cluster of the node at this address; `session` is completed when it is in, or cannot. */
+  meet(session: Session, host: string, port: number): void
+  /** Reads the data log from a place on; `session` is completed with the page. Returns an error text if none is kept here. */
+  readLog(session: Session, from: {readonly segment: number; readonly offset: number}, bytes: number): string | null
+  /** Starts a save; `session` is completed when it ends, or answered at once for a background one. Returns an error text if it cannot start. */
+  save(session: Session | null, isBackground: boolean): string | null
+  /** Begins to replace the files of the node's own log by new images. Returns an error text if it cannot. */
+  rewriteLog(): string | null
+  /** For MIGRATE. `done` is called later, once. */
+  callServer(call: ServerCall, done: (replies: ServerReplies) => void): void
+  sessions(): Iterable<Session>
+  /** Closes the connection, after its replies are sent. */
+  close(session: Session): void
+  facts(): HostFacts
+  /** Processor time that the engine's thread has taken, ms; a made-up process takes none. */
+  cpuMs(): number
+  /** Unix ms at this moment, for a script. Everything else uses the time of the input. */
+  unixMs(): number
+  /** A request, job or call has thrown (faults/faults.ts). `place` names it. */
+  fault(error: unknown, place: string): void
+  /** Ends the process at once, as a crash would. */
+  exit(reason: string): void
+  /** Writes a line to the node's log. Without a topic it is a script's. */
+  log(level: 'debug' | 'info' | 'warn', text: string, topic?: string): void
+  /** Settings that only the host knows, for CONFIG GET and SET: null = unknown name; set returns an error text or null. */
+  configGet(name: string): string | null
+  configSet(name: string, value: string): string | null
+  configIsChangeable(name: string): boolean
+  configNames(): readonly string[]
+}

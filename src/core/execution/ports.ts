@@ -1,0 +1,132 @@
+/**
+ * The engine's interfaces for commands and jobs. engine.ts imports all parts, so none of them may import it. Code that needs less uses a narrower interface.
+ * Parts other than commands declare what they need from the engine in their own files.
+ */
+import type {Users} from './acl/users.ts'
+import type {Blocking} from './waiting/blocking.ts'
+import type {BucketStats} from './stats/bucket-stats.ts'
+import type {Cluster} from '../cluster/cluster.ts'
+import type {CommandTable} from './command/command-table.ts'
+import type {Waits} from './waiting/waits.ts'
+import type {Effects} from '../storage/changes/effects.ts'
+import type {EngineStats} from './stats/engine-stats.ts'
+import type {Events} from '../cluster/events/events.ts'
+import type {Eviction} from '../cluster/reclaim/eviction.ts'
+import type {Expiry} from '../cluster/reclaim/expiry.ts'
+import type {Faults} from './faults/faults.ts'
+import type {Host} from './host.ts'
+import type {Defrag} from '../storage/keyspace/defrag.ts'
+import type {Keyspace} from '../storage/keyspace/keyspace.ts'
+import type {HotKeys} from './stats/hot-keys.ts'
+import type {LatencyMonitor} from './stats/latency.ts'
+import type {Parking} from './waiting/parking.ts'
+import type {Pause} from './waiting/pause.ts'
+import type {PubSub} from './pubsub/pubsub.ts'
+import type {Gate} from '../cluster/replication/gate.ts'
+import type {Roles} from '../cluster/replication/roles.ts'
+import type {MemberInfo} from '../cluster/map/member.ts'
+import type {Session} from './session.ts'
+import type {CommandLog} from './stats/slowlog.ts'
+import type {PeerCalls} from '../cluster/peer/calls.ts'
+import type {Tracking} from './tracking/tracking.ts'
+import type {SentinelWatch} from './sentinel/watch.ts'
+import type {Backups} from './backup/backups.ts'
+import type {PeerRelay} from './pubsub/relay.ts'
+
+/** Data, for jobs and whoever else goes over them. */
+export interface DataPort {
+  readonly keyspace: Keyspace
+  readonly effects: Effects
+  readonly roles: Roles
+  /** Unix ms of the last input. */
+  readonly now: number
+  /** A random number, 0 <= x < 1. */
+  chance(): number
+}
+
+/** This node in its cluster. */
+export interface ClusterPort {
+  readonly nodeId: string
+  readonly host: Host
+  readonly roles: Roles
+  readonly cluster: Cluster | null
+  readonly gate: Gate | null
+  readonly parking: Parking
+  readonly blocking: Blocking
+  readonly waits: Waits
+  readonly calls: PeerCalls
+  readonly backups: Backups
+  readonly events: Events
+  readonly faults: Faults
+  readonly users: Users
+  readonly table: CommandTable
+  readonly eviction: Eviction
+  readonly minReplicas: number
+  readonly diskProblem: string
+}
+
+/** While a node waits with --bootstrap-expect: what it tells other nodes, and what it tells people. */
+export interface BootstrapWait {
+  /** Absent: it remembers a cluster, so no other may be created with it. */
+  readonly waiter?: object
+  readonly reason: string
+}
+
+/** The cluster map of another node, for a node that starts and has no current one. */
+export interface BorrowedMap {
+  /** Null: no other node is known to serve the bucket. `later`: the session is woken when the answer is there. */
+  masterOf(bucket: number, session: Session): MemberInfo | 'later' | null
+}
+
+/** A setting's name in lower case, and a value. */
+export type Assignment = readonly [name: string, value: string]
+
+export interface SettingsChange {
+  readonly session: Session
+  /** This node has tried them. */
+  readonly assignments: readonly Assignment[]
+  /** Of a transaction, which has applied them here and has its reply: the values from before. Null: the session waits for the reply. */
+  readonly undo: readonly Assignment[] | null
+  /** notify-keyspace-events is set for the cluster ports too, and not only for the databases. */
+  readonly isForAllPorts?: boolean
+}
+
+/** Settings for the whole cluster: server/config/config-cluster.ts. */
+export interface SharedSettings {
+  /** The values that the node was started with, for the settings that can change. */
+  readonly startValues: ReadonlyMap<string, string>
+  /** The flag, variable or line that gave a setting its start value. A default has none. */
+  readonly origins: ReadonlyMap<string, string>
+  readonly hasFile: boolean
+  change(change: SettingsChange): void
+}
+
+/** What INFO, CONFIG, CLIENT and their kin show and set. */
+export interface ServerPort {
+  readonly table: CommandTable
+  readonly stats: EngineStats
+  readonly bucketStats: BucketStats
+  readonly hotKeys: HotKeys
+  readonly latency: LatencyMonitor
+  readonly slowlog: CommandLog
+  readonly largeRequests: CommandLog
+  readonly largeReplies: CommandLog
+  readonly settings: SharedSettings
+  readonly eviction: Eviction
+  readonly expiry: Expiry
+  readonly defrag: Defrag
+  readonly pause: Pause
+  readonly pubsub: PubSub
+  readonly relay: PeerRelay | null
+  readonly tracking: Tracking
+  readonly monitors: Set<Session>
+  readonly idleSettings: Map<string, string>
+  readonly isLoading: boolean
+  borrowedMap: BorrowedMap | null
+  readonly bootstrap: BootstrapWait | null
+  readonly sentinel: SentinelWatch
+  minReplicas: number
+  maxAwayMs: number
+  unpause(): void
+  leave(session: Session): void
+}

@@ -1,0 +1,28 @@
+/**
+ * Waits until the messages that a node has published so far have reached the other nodes. Calls travel behind messages on the same connections, so one round
+ * trip from that node to each of its peers is enough. A peer that does not answer is given up when the call times out.
+ */
+import {procedure, type NodeProcedure} from '../waiting/whole-cluster.ts'
+import {hasSubscribers} from './roster.ts'
+import type {ClusterPort} from '../ports.ts'
+
+const PING = procedure('ping', () => null)
+const DELIVER: NodeProcedure<null, null> = {
+  name: 'deliver-messages',
+  run: ({engine}, _, answer) => deliverOwn(engine, () => answer(null)),
+}
+
+export const MESSAGE_PROCEDURES = [PING, DELIVER]
+
+function deliverOwn({cluster, calls}: ClusterPort, done: () => void): void {
+  cluster?.relay.flush()
+  calls.call(calls.peers.filter(hasSubscribers), PING, null, done)
+}
+
+/** `publisher`: the slot of a member, perhaps of this node. `done` is called later. */
+export function awaitDelivery(engine: ClusterPort, publisher: number, done: () => void): void {
+  const {cluster, calls} = engine
+  if (publisher === cluster?.selfSlot) return deliverOwn(engine, done)
+  const peers = calls.peers.filter(({slot}) => slot === publisher)
+  calls.call(peers, DELIVER, null, done)
+}

@@ -1,0 +1,90 @@
+/** Which sessions of this node are subscribed to a channel, a pattern or a sharded channel. Names are kept by their bytes, as Latin-1. */
+import {NamesByBucket} from '../../storage/changes/names-by-bucket.ts'
+import {SHARD, Subscriptions, type Kind} from './subscriptions.ts'
+import type {Session} from '../session.ts'
+
+/** What the session is subscribed to, counted as `Subscriptions.count` does. */
+export function subscriptionCount({subscriptions}: Session, kind: Kind): number {
+  return subscriptions?.count(kind) ?? 0
+}
+
+/** All subscriptions of one kind. */
+export class Registry {
+  /** The name has more subscribers, or fewer. */
+  onChange: (name: string) => void = () => undefined
+  readonly #kind: Kind
+  readonly #sessions = new Map<string, Set<Session>>()
+
+  constructor(kind: Kind) {
+    this.#kind = kind
+  }
+
+  /** Names to which somebody is subscribed. */
+  get size(): number {
+    return this.#sessions.size
+  }
+
+  names(): Iterable<string> {
+    return this.#sessions.keys()
+  }
+
+  get byName(): ReadonlyMap<string, ReadonlySet<Session>> {
+    return this.#sessions
+  }
+
+  of(name: string): ReadonlySet<Session> | undefined {
+    return this.#sessions.get(name)
+  }
+
+  add(session: Session, name: string): void {
+    session.subscriptions ??= new Subscriptions()
+    session.subscriptions.names[this.#kind].add(name)
+    this.onChange(name)
+    const sessions = this.#sessions.get(name)
+    if (sessions) sessions.add(session)
+    else {
+      this.#sessions.set(name, new Set([session]))
+      this.appeared(name)
+    }
+  }
+
+  remove(session: Session, name: string): void {
+    if (!session.subscriptions?.names[this.#kind].delete(name)) return
+    this.onChange(name)
+    if (session.subscriptions.isEmpty) session.subscriptions = null
+    const sessions = this.#sessions.get(name)
+    sessions?.delete(session)
+    if (sessions?.size === 0) {
+      this.#sessions.delete(name)
+      this.vanished(name)
+    }
+  }
+
+  /** Somebody is subscribed to the name, and nobody was. */
+  protected appeared(_name: string): void {}
+
+  /** Nobody is subscribed to the name any more. */
+  protected vanished(_name: string): void {}
+}
+
+/** Sharded channels, which are also found by their bucket. */
+export class ShardRegistry extends Registry {
+  readonly #byBucket = new NamesByBucket()
+
+  constructor() {
+    super(SHARD)
+  }
+
+  /** Names of this bucket to which somebody is subscribed; a copy. */
+  namesOf(bucket: number): readonly string[] {
+    return this.#byBucket.of(bucket)
+  }
+
+  protected override appeared(name: string): void {
+    this.#byBucket.add(name)
+  }
+
+  protected override vanished(name: string): void {
+    this.#byBucket.delete(name)
+  }
+}

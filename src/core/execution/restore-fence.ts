@@ -1,0 +1,26 @@
+/** Keeps clients away from the buckets that a restore is writing, so that none sees half of the data or mixes its own keys in. */
+import {tagBucket} from '../../base/database-tag.ts'
+import {RUNS_SCRIPT, USES_DATABASE, type Command} from './command/command.ts'
+import {NO_DATABASE} from './database/indexes.ts'
+import type {Restore} from '../../record/restore.ts'
+import type {Session} from './session.ts'
+import type {Databases} from './database/databases.ts'
+
+/** They show no key, and tools need them during a restore. */
+const HARMLESS = new Set(['kvfill', 'dbsize', 'dbsizes', 'wait', 'waitaof'])
+const CHANGE_ALL_DATABASES = new Set(['flushall', 'swapdb'])
+
+/** `bucket`: of the request's keys on the cluster port; negative if it has none. */
+export function isFenced(
+  {into}: Restore,
+  {fullName, bits, spec}: Command,
+  {session, databases, bucket}: {session: Session; databases: Databases; bucket: number},
+): boolean {
+  if (HARMLESS.has(fullName) || spec.group === 'pubsub') return false
+  if (CHANGE_ALL_DATABASES.has(fullName)) return true
+  if (into === null) return (bits & (USES_DATABASE | RUNS_SCRIPT)) !== 0
+  const fenced = tagBucket(into.tag)
+  if (session.database === NO_DATABASE) return bucket === fenced || fullName === 'flushdb'
+  const index = session.queuedDatabase === NO_DATABASE ? session.database : session.queuedDatabase
+  return (bits & USES_DATABASE) !== 0 && databases.of(index).bucket === fenced
+}

@@ -1,0 +1,72 @@
+/**
+ * SCRIPT KILL and FUNCTION KILL. As in Redis they kill only a script that has run for `busy-reply-threshold`, and wait for a younger one to end or to get
+ * there. Unlike in Redis they also kill one that has written, and its writes are undone.
+ *
+ * The standalone port is one server: the master of the selected database is asked first, and the other masters if that one has no such script.
+ */
+import {NO_NODE} from '../../cluster/map/layout.ts'
+import {WAITING} from '../context.ts'
+import {busyError} from './running-scripts.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {Context} from '../context.ts'
+import type {Forwarding} from '../database/forwarding.ts'
+import type {RunningScript} from './running-scripts.ts'
+
+const ERR_NOT_BUSY = 'NOTBUSY No scripts in execution right now.'
+
+export function kill(c: Context): void {
+  const {engine, session} = c
+  const {forwarding} = engine.databases
+  const isFunction = c.command.fullName === 'function|kill'
+  if (forwarding !== null && c.database !== null && session.entryNode === '' && !session.inTransaction) {
+    const indexes = oneOfEachMaster(c)
+    if (indexes.length > 0) return killEverywhere(c, forwarding, indexes, isFunction)
+  }
+  const {running} = engine.scripting.runner
+  const scripts = [...running.all]
+  const look = (): ((out: ReplyWriter) => void) | null => killOverdue(scripts, isFunction, running.busyMs === 0)
+  const answer = look()
+  if (answer !== null) return answer(c.out)
+  if (session.inTransaction) return c.fail(ERR_NOT_BUSY)
+  engine.scripting.changes.add({session, look})
+  c.verdict = WAITING
+}
+
+/** Returns the answer, or null while it is not known yet. `isAnyAge`: there is no threshold. */
+function killOverdue(
+  scripts: readonly RunningScript[],
+  isFunction: boolean,
+  isAnyAge: boolean,
+): ((out: ReplyWriter) => void) | null {
+  const live = scripts.filter(({isDone, killedFor}) => !isDone && killedFor === null)
+  const overdue = live.filter(({isOverdue}) => isOverdue || isAnyAge)
+  const victims = overdue.filter((script) => script.isFunction === isFunction)
+  for (const script of victims) script.kill(`ERR Script killed by user with ${isFunction ? 'FUNCTION' : 'SCRIPT'} KILL`)
+  if (victims.length > 0) return (out) => out.ok()
+  if (overdue.length < live.length) return null
+  return (out) => out.error(overdue.length > 0 ? busyError(!isFunction) : ERR_NOT_BUSY)
+}
+
+/** One database of each master; that of the selected database is the first. */
+function oneOfEachMaster({engine: {databases, cluster}, session}: Context): number[] {
+  const masterOf = (index: number): number => cluster?.map.master[databases.of(index).bucket] ?? NO_NODE
+  const byMaster = new Map([session.database, ...databases.indexes].map((index) => [masterOf(index), index]))
+  byMaster.delete(NO_NODE)
+  return [...byMaster.values()]
+}
+
+function killEverywhere(c: Context, forwarding: Forwarding, indexes: number[], isFunction: boolean): void {
+  const {session} = c
+  const {host} = c.engine
+  c.verdict = WAITING
+  const askNext = (best: Buffer): void => {
+    if (session.isGone) return
+    const index = indexes.shift()
+    if (index === undefined || best.toString('latin1', 0, 1) === '+')
+      return host.complete(session, (out) => out.raw(best))
+    forwarding.ask(index, [isFunction ? 'FUNCTION' : 'SCRIPT', 'KILL'], (reply) =>
+      askNext(reply.toString('latin1').startsWith('-NOTBUSY') ? best : reply),
+    )
+  }
+  askNext(Buffer.from(`-${ERR_NOT_BUSY}\r\n`))
+}

@@ -1,0 +1,101 @@
+/** `redis.call` for Lua: converts the arguments to a request, and the reply to a Lua value. Hot path: `npm run bench -- scripts`. */
+import {writeLatin1} from '../../../base/latin1.ts'
+import {spend, spendBytes} from '../../../lua/runtime/budget.ts'
+import {ensureHeadroom} from '../../../lua/runtime/stack.ts'
+import {Request} from '../../../resp/request.ts'
+import {ReplyParser, wrapped} from './from-reply.ts'
+import {ARGUMENT_GAP} from './thread-talk.ts'
+import {scoreText} from '../../../resp/double-text.ts'
+import type {Value} from '../../../lua/runtime/value.ts'
+
+const REQUEST_BYTES = 64 * 1024
+const CALL_STEPS = 150
+const MINUS = 45
+
+/** Executes a script's commands: the engine (calls.ts), or the way to it from a thread. */
+export interface CallServer {
+  /** The keys of the last request lie outside the script's bucket. */
+  readonly hasStrayed: boolean
+  /** The reply begins at the first byte, and is valid until the next call. */
+  execute(request: Request, proto: 2 | 3): Buffer
+  /** Whether the script's user may make the request; null: there is no such command. */
+  isPermitted(request: Request): boolean | null
+}
+
+export class LuaCalls {
+  /** Of the replies that the script gets. */
+  proto: 2 | 3 = 2
+  /** The last call gave an error. */
+  hasFailed = false
+  /** ... because its keys lie elsewhere. */
+  hasStrayed = false
+  readonly #server: CallServer
+  readonly #request = new Request()
+  readonly #bytes = Buffer.allocUnsafeSlow(REQUEST_BYTES)
+  readonly #parser = new ReplyParser()
+
+  constructor(server: CallServer) {
+    this.#server = server
+    this.reset()
+  }
+
+  /** Called between scripts. */
+  reset(): void {
+    this.proto = 2
+    this.hasStrayed = false
+    this.#request.buf = this.#bytes
+  }
+
+  /** The reply; an error is a table with `err`. */
+  call(args: readonly Value[]): Value {
+    spend(CALL_STEPS)
+    ensureHeadroom()
+    this.hasStrayed = false
+    const malformed = this.makeRequest(args)
+    this.hasFailed = true
+    if (malformed !== null) return wrapped('err', malformed)
+    const reply = this.#server.execute(this.#request, this.proto)
+    this.hasFailed = reply[0] === MINUS
+    this.hasStrayed = this.#server.hasStrayed
+    return this.#parser.parse(reply)
+  }
+
+  /** Of the last request; null: there is no such command. */
+  isPermitted(): boolean | null {
+    ensureHeadroom()
+    return this.#server.isPermitted(this.#request)
+  }
+
+  /** Returns why the arguments make none, or null. */
+  makeRequest(args: readonly Value[]): string | null {
+    const request = this.#request
+    if (args.length === 0) return 'ERR Please specify at least one argument for this redis lib call'
+    let at = 0
+    for (let i = 0; i < args.length; i++) {
+      const value = args[i]
+      const text = typeof value === 'number' ? argumentText(value) : value
+      if (typeof text !== 'string') return 'ERR Lua redis lib command arguments must be strings or integers'
+      spendBytes(text.length)
+      at += ARGUMENT_GAP
+      if (at + text.length > request.buf.length) request.buf = grown(request.buf, at + text.length)
+      writeLatin1(request.buf, at, text)
+      request.off[i] = at
+      at += request.len[i] = text.length
+    }
+    request.argc = args.length
+    request.isTagged = false
+    return null
+  }
+}
+
+function argumentText(value: number): string {
+  if (Number.isSafeInteger(value)) return `${value}`
+  if (Number.isInteger(value) && Math.abs(value) <= 2 ** 62) return String(BigInt(value))
+  return Number.isNaN(value) ? 'nan' : scoreText(value)
+}
+
+function grown(bytes: Buffer, length: number): Buffer {
+  const larger = Buffer.allocUnsafeSlow(length * 2)
+  bytes.copy(larger)
+  return larger
+}

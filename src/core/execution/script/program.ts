@@ -1,0 +1,44 @@
+/** A compiled script or function, and the interface of runner.ts, which compiles and runs it. */
+import {parseScript} from './shebang.ts'
+import type {LuaFunction} from '../../../lua/runtime/value.ts'
+import type {RunningScripts} from './running-scripts.ts'
+import type {ScriptFlags} from './shebang.ts'
+import type {Table} from '../../../lua/runtime/table.ts'
+import type {Session} from '../session.ts'
+
+export interface Program {
+  /** A script's SHA-1, or a function's name. */
+  readonly name: string
+  /** The script's, or that of the function's library. */
+  readonly source: string
+  readonly flags: ScriptFlags
+  readonly main: LuaFunction
+  /** It gets keys and arguments as parameters, not as globals. */
+  readonly isFunction: boolean
+}
+
+export interface Compiler {
+  readonly globals: Table
+  compile(code: string, chunk: string, globals: Table, words: string): LuaFunction
+  beginBudget(): void
+}
+
+/** Compiles the source of a script. Throws a Refusal. */
+export function scriptProgram(compiler: Compiler, name: string, source: string): Program {
+  const {flags, code} = parseScript(source)
+  const main = compiler.compile(code, 'user_script', compiler.globals, 'ERR Error compiling script (new function)')
+  return {name, source, flags, main, isFunction: false}
+}
+
+/** `Caller` is the context of a command. It is a parameter because execution/context.ts imports this file. */
+export interface ScriptRunner<Caller> extends Compiler {
+  firstRunMs: number
+  readonly running: RunningScripts
+  readonly turns: {
+    mustWait(caller: Caller): boolean
+    note(ms: number): void
+    forget(session: Session): void
+    work(): boolean
+  }
+  run(caller: Caller, program: Program, keyCount: number): number | null
+}

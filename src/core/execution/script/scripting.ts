@@ -1,0 +1,129 @@
+/**
+ * A node's scripts and functions. It also shares scripts that arrived by EVAL with the other nodes. It does that in the background and a few at a time, so that
+ * a client that never repeats a script cannot flood the Raft log.
+ */
+import {Catalog} from '../../cluster/catalog/catalog.ts'
+import {levelNeeded} from '../../cluster/map/entry.ts'
+import {Waits} from '../waiting/waits.ts'
+import {scriptProgram} from './program.ts'
+import {Libraries} from './libraries.ts'
+import {ScriptCache} from './script-cache.ts'
+import type {Session} from '../session.ts'
+import type {StoredScript} from '../../../record/catalog.ts'
+import type {Script} from './script-cache.ts'
+import type {ScriptRunner} from './program.ts'
+import type {ClusterPort} from '../ports.ts'
+
+/** Scripts of EVAL that wait to be agreed on; a node proposes about so many bytes of them, so often. */
+const SCRIPT_SHARE_QUEUE_MAX = 128
+const SCRIPT_SHARE_BYTES_MAX = 64 * 1024
+const SCRIPT_SHARE_MS = 250
+/** A catalog that is full of loaded scripts takes none of EVAL: no node tries for ever. */
+const SHARE_TRIES_MAX = 20
+
+export class Scripting<Caller> {
+  readonly runner: ScriptRunner<Caller>
+  readonly libraries: Libraries
+  /** Changes of the catalog and kills that are under way. */
+  readonly changes: Waits
+  /** Scripts may call DEBUG. */
+  allowsDebug = false
+  readonly #engine: ClusterPort
+  readonly #cache = new ScriptCache()
+  /** Of an engine without a cluster. */
+  readonly #ownCatalog = new Catalog()
+  #flushes = 0
+  /** Scripts that the catalog is to get, and how often each was proposed. */
+  readonly #unshared = new Map<string, number>()
+  #sharedAt = Number.NEGATIVE_INFINITY
+
+  constructor(engine: ClusterPort, runner: ScriptRunner<Caller>) {
+    this.#engine = engine
+    this.runner = runner
+    this.libraries = new Libraries(this.runner, engine.host)
+    this.changes = new Waits(engine.host, engine.faults)
+  }
+
+  get catalog(): Catalog {
+    return this.#engine.cluster?.map.catalog ?? this.#ownCatalog
+  }
+
+  /** False: the cluster's feature level has no catalog, and scripts stay on the node that took them. */
+  get hasCatalog(): boolean {
+    return (this.#engine.cluster?.map.level ?? Infinity) >= levelNeeded('scripts')
+  }
+
+  /** Without what SCRIPT FLUSH has taken, on whichever node. */
+  get cache(): ScriptCache {
+    const {flushes} = this.catalog
+    if (flushes !== this.#flushes) this.#cache.clear()
+    this.#flushes = flushes
+    return this.#cache
+  }
+
+  sourceOf(sha: string): string | undefined {
+    return (this.cache.get(sha) ?? this.catalog.scripts.get(sha))?.source
+  }
+
+  /** Throws a Refusal. */
+  compiled(sha: string, source: string): Script {
+    return this.cache.get(sha) ?? this.#compile(sha, source)
+  }
+
+  #compile(name: string, source: string): Script {
+    const script = {program: scriptProgram(this.runner, name, source), source, wasUsed: false}
+    this.#cache.add(script)
+    return script
+  }
+
+  /** The session is gone. */
+  forget(session: Session): void {
+    this.changes.forget(session)
+    this.runner.turns.forget(session)
+  }
+
+  /** True if there is more to do at once. */
+  work(): boolean {
+    this.changes.tick()
+    return this.runner.turns.work()
+  }
+
+  share(sha: string): void {
+    const unshared = this.#unshared
+    if (unshared.size < SCRIPT_SHARE_QUEUE_MAX && !unshared.has(sha) && !this.catalog.scripts.has(sha))
+      unshared.set(sha, 0)
+  }
+
+  /** `now`: Unix ms. */
+  tick(now: number): void {
+    this.runner.running.tick(now)
+    this.changes.tick()
+    const {cluster} = this.#engine
+    if (
+      this.#unshared.size === 0 ||
+      !cluster?.hasLease ||
+      !this.hasCatalog ||
+      cluster.now - this.#sharedAt < SCRIPT_SHARE_MS
+    )
+      return
+    const scripts = this.#nextToShare()
+    if (scripts.length === 0) return
+    this.#sharedAt = cluster.now
+    cluster.propose({type: 'scripts', flushes: this.catalog.flushes, scripts})
+  }
+
+  #nextToShare(): StoredScript[] {
+    const scripts: StoredScript[] = []
+    let bytes = 0
+    for (const [sha, tries] of this.#unshared) {
+      const source = tries === SHARE_TRIES_MAX || this.catalog.scripts.has(sha) ? undefined : this.sourceOf(sha)
+      if (source === undefined) this.#unshared.delete(sha)
+      else if (bytes < SCRIPT_SHARE_BYTES_MAX) {
+        this.#unshared.set(sha, tries + 1)
+        scripts.push({source, isLoaded: false})
+        bytes += source.length
+      }
+    }
+    return scripts
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * The messages between the engine (long-script.ts) and the thread of a long script (thread-run.ts). Each message gets exactly one answer. Only Lua runs in the
+ * thread, and the engine executes its commands.
+ */
+import {tagPrefix} from '../../../base/database-tag.ts'
+import {DATABASES_MAX} from '../../../constants.ts'
+import {Request} from '../../../resp/request.ts'
+
+/** To the thread. Arguments: a `Start` in JSON, the source, the keys, the other arguments. It may come in place of any answer, and ends the script before it. */
+export const START = 1
+/** To the thread: a command's reply; the same if its keys lie elsewhere; one byte that says whether a request is permitted, or none; nothing. */
+export const REPLY = 2
+export const REPLY_STRAYED = 3
+export const VERDICT = 4
+export const GO_ON = 5
+/** From the thread: a request whose reply is wanted in RESP2 or RESP3, or of which it asks whether it is permitted. */
+export const CALL_2 = 6
+export const CALL_3 = 7
+export const CHECK = 8
+/** From the thread: `[level, text]` in JSON for the node's log; an error for INFO to count; nothing, to let a simulated node run. */
+export const LOG = 9
+export const COUNT_ERROR = 10
+export const PAUSE = 11
+/** From the thread, with the reply for the client: the script has returned; has failed; has failed outside its bucket, and is to be undone. */
+export const RETURNED = 12
+export const FAILED = 13
+export const STRAYED = 14
+/** From the thread, or in its name if it has died. */
+export const OUT_OF_MEMORY = 15
+/** In the name of a thread that the system did not start. */
+export const NOT_STARTED = 16
+
+export interface Start {
+  /** The script's SHA-1, or the function's name. */
+  readonly name: string
+  readonly isFunction: boolean
+  readonly keyCount: number
+  readonly proto: 2 | 3
+  /** Of `math.random`. */
+  readonly seed: number
+}
+
+/** Its bytes are `bytes[0, length)`, and valid until the next message comes. */
+export interface Message {
+  readonly kind: number
+  readonly bytes: Buffer
+  readonly length: number
+}
+
+/** The engine's end of a thread. */
+export interface ScriptThread {
+  /** It computes. The host asks for background work when it has a message. */
+  readonly isWorking: boolean
+  /** The pieces must stay as they are until the answer has come. */
+  send(kind: number, pieces: readonly Buffer[]): void
+  /** Null: there is no whole message yet. */
+  receive(): Message | null
+  /** Gives the thread back. A script that it still runs is ended. */
+  end(): void
+}
+
+export interface ScriptThreads {
+  readonly hasFree: boolean
+  /** Null: the system allows no further thread. */
+  take(): ScriptThread | null
+}
+
+/** Before each argument of a script's request. It has room for the prefix of a database, and carries the argument's length between threads. */
+export const ARGUMENT_GAP = tagPrefix(DATABASES_MAX - 1).length
+const LENGTH_BYTES = 4
+
+/** A request whose arguments have their gaps, as the bytes of a message. */
+export function packRequest({buf, off, len, argc}: Request): Buffer {
+  for (let i = 0; i < argc; i++) buf.writeUInt32LE(len[i]!, off[i]! - LENGTH_BYTES)
+  return buf.subarray(0, off[argc - 1]! + len[argc - 1]!)
+}
+
+/** Describes the message's arguments in `request`, without a copy. */
+export function unpackRequest({bytes, length}: Message, request = new Request()): Request {
+  let argc = 0
+  for (let at = ARGUMENT_GAP; at <= length; at += request.len[argc++]! + ARGUMENT_GAP) {
+    request.off[argc] = at
+    request.len[argc] = bytes.readUInt32LE(at - LENGTH_BYTES)
+  }
+  request.buf = bytes
+  request.argc = argc
+  request.isTagged = false
+  return request
+}
+
+/** The bytes of START. The keys and arguments are those of `request` from `first` on; keys lose their first `tagBytes`. */
+export function packStart(start: Start, source: string, request: Request, first: number, tagBytes: number): Buffer {
+  const {buf, off, len, argc} = request
+  const texts = [JSON.stringify(start), source]
+  let size = texts.reduce((sum, {length}) => sum + ARGUMENT_GAP + length, 0)
+  for (let i = first; i < argc; i++) size += ARGUMENT_GAP + len[i]!
+  const bytes = Buffer.allocUnsafeSlow(size)
+  let at = 0
+  const begin = (length: number): number => bytes.writeUInt32LE(length, at + ARGUMENT_GAP - LENGTH_BYTES)
+  for (const text of texts) {
+    at = begin(text.length)
+    at += bytes.write(text, at, 'latin1')
+  }
+  for (let i = first; i < argc; i++) {
+    const skipped = i < first + start.keyCount ? tagBytes : 0
+    at = begin(len[i]! - skipped)
+    at += buf.copy(bytes, at, off[i]! + skipped, off[i]! + len[i]!)
+  }
+  return bytes.subarray(0, at)
+}

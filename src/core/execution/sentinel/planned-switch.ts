@@ -1,0 +1,54 @@
+/**
+ * A planned change of master, which a sentinel announces only when the old master's clients have no request under way.
+ *
+ * go-redis closes its connections to the old master as soon as it hears of a new one, and sends their unanswered requests again. So a sentinel first calls the
+ * old master, which holds new requests unexecuted and answers when its replies have left (node/tunnel/switch-hold.ts). Until then the sentinel names the old one.
+ * A call always ends, so a master that dies meanwhile delays the announcement by at most two seconds.
+ */
+import {addressOf, instanceOf, isDeparting} from './deployment.ts'
+import type {Cluster} from '../../cluster/cluster.ts'
+import type {Member} from '../../cluster/map/member.ts'
+import type {Forwarding} from '../database/forwarding.ts'
+import type {PeerCalls, Procedure} from '../../cluster/peer/calls.ts'
+import type {Instance} from './deployment.ts'
+
+const LEVEL_HOLD_CLIENTS = 8
+
+interface HoldingNode {
+  readonly databases: {readonly forwarding: Pick<Forwarding, 'holdClients'> | null}
+}
+
+export interface SwitchingNode extends HoldingNode {
+  readonly cluster: Cluster | null
+  readonly calls: PeerCalls
+}
+
+export const HOLD_CLIENTS: Procedure<{readonly engine: HoldingNode}, null, null> = {
+  name: 'hold-clients',
+  run: ({engine: {databases}}, _, answer) =>
+    databases.forwarding ? databases.forwarding.holdClients(() => answer(null)) : answer(null),
+}
+
+/** The processes that serve the old master's address, if this sentinel must wait for them. There are several if they are the cores of a machine. */
+export function holdersOf(cluster: Cluster, master: Instance, hasSubscribers: boolean): Pick<Member, 'id'>[] {
+  const {map, self} = cluster
+  const isThere = (member: Member | typeof self): boolean =>
+    addressOf(instanceOf(member, 'standalonePort')) === addressOf(master)
+  // A node that stops may be out of the map before the call of another sentinel arrives.
+  const isStopping = isThere(self) && isDeparting(cluster)
+  // Of a client's connections to cores, the subscribed one may have reached another core.
+  if (!isStopping && !hasSubscribers && !(self.core && self.sentinelPort)) return []
+  const mayCall = cluster.isAdmitted && map.level >= LEVEL_HOLD_CLIENTS
+  const others = map.members.filter((one): one is Member => !!one && !one.isDown && one.id !== self.id && isThere(one))
+  return [...(isThere(self) ? [self] : []), ...(mayCall ? others : [])]
+}
+
+/** Calls `done` when all of them hold their clients, or have not answered in time. */
+export function holdClients(node: SwitchingNode, holders: readonly Pick<Member, 'id'>[], done: () => void): void {
+  const isHolder = ({id}: Pick<Member, 'id'>): boolean => holders.some((holder) => holder.id === id)
+  const isHere = isHolder(node.cluster!.self)
+  let owed = isHere ? 2 : 1
+  const answered = (): void => void (--owed === 0 && done())
+  node.calls.call(node.calls.peers.filter(isHolder), HOLD_CLIENTS, null, answered)
+  if (isHere) HOLD_CLIENTS.run({engine: node}, null, answered)
+}

@@ -1,0 +1,44 @@
+/** The keys that clients see on this node: those of the buckets of which it is master, without receipts. */
+import {BUCKET_COUNT} from '../../../constants.ts'
+import type {DataPort} from '../ports.ts'
+
+/** Random keys that are tried before the buckets are searched in order. */
+const RANDOM_TRIES = 100
+
+export function servedKeys(engine: DataPort): number {
+  const {keyspace} = engine
+  return countServed(engine, keyspace.keyCount, (bucket) => keyspace.bucketCount(bucket))
+}
+
+/** Those that have an expiry. */
+export function servedExpiringKeys(engine: DataPort): number {
+  const {keyspace} = engine
+  return countServed(engine, keyspace.expiringCount, (bucket) => keyspace.bucketExpiring(bucket))
+}
+
+function countServed({keyspace, roles}: DataPort, all: number, countOf: (bucket: number) => number): number {
+  if (roles.servingCount === BUCKET_COUNT) return all - (keyspace.keyCount - keyspace.visibleKeys)
+  let count = 0
+  for (let bucket = keyspace.nextBucket(0); bucket >= 0; bucket = keyspace.nextBucket(bucket + 1)) {
+    if (roles.isServing(bucket)) count += countOf(bucket) - keyspace.tags.receiptCount(bucket)
+  }
+  return count
+}
+
+/** The node of a random one; 0 if there is none. */
+export function randomServedKey(engine: DataPort): number {
+  const {keyspace, roles} = engine
+  const random = (): number => engine.chance()
+  for (let i = 0; i < RANDOM_TRIES; i++) {
+    const node = keyspace.fairKey(random)
+    if (node === 0 || (roles.isServing(keyspace.bucketOf(node)) && !keyspace.tags.isReceipt(node))) return node
+  }
+  for (let bucket = keyspace.nextBucket(0); bucket >= 0; bucket = keyspace.nextBucket(bucket + 1)) {
+    if (!roles.isServing(bucket) || keyspace.visibleCount(bucket) === 0) continue
+    for (;;) {
+      const node = keyspace.fairNode(keyspace.table(bucket), random)
+      if (!keyspace.tags.isReceipt(node)) return node
+    }
+  }
+  return 0
+}

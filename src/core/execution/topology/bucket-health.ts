@@ -1,0 +1,73 @@
+/**
+ * Counts the buckets that lack a master, a live master or replicas. `kv cluster check`, `CLUSTER STATE` and `/readyz` all use it, so that they agree on when a
+ * cluster is healthy. It counts once for each revision of the cluster map.
+ */
+import {BUCKET_COUNT} from '../../../constants.ts'
+import {NO_NODE} from '../../cluster/map/layout.ts'
+import {viewOf, type ClusterView} from './view.ts'
+import type {ClusterPort} from '../ports.ts'
+import type {ClusterMap} from '../../cluster/map/cluster-map.ts'
+
+export interface Needs {
+  /** Copies that each bucket should have, of those that are wished for as many as there are nodes to keep them. */
+  readonly wantedCopies: number
+  /** Buckets whose last copy is gone, ascending. */
+  readonly lost: readonly number[]
+  /** Buckets that wait for the return of a node. */
+  readonly down: readonly number[]
+  /** Buckets that are served and have too few copies: the next crash may lose them. */
+  readonly underReplicated: readonly number[]
+}
+
+const known = new WeakMap<ClusterView, Needs>()
+
+export function needsOf(view: ClusterView): Needs {
+  const before = known.get(view)
+  if (before) return before
+  const needs = countNeeds(view)
+  known.set(view, needs)
+  return needs
+}
+
+/** True if every bucket has a master that lives and all of its copies: any one node may go. */
+export function isWhole(view: ClusterView): boolean {
+  const {lost, down, underReplicated} = needsOf(view)
+  return view.revision > 0 && lost.length + down.length + underReplicated.length === 0
+}
+
+/** The member has given everything away: whether the rest of the cluster strikes it from the map costs nobody anything. */
+export function holdsNothing({inSync, syncing}: ClusterMap, slot: number): boolean {
+  return !inSync.includes(slot) && !syncing.includes(slot)
+}
+
+/** True for a node of a cluster that is not let in (yet, or again): it serves nothing, and says what it waits for. */
+export function isWaiting({cluster}: ClusterPort): boolean {
+  return cluster !== null && !cluster.isAdmitted && !cluster.isGone
+}
+
+/**
+ * Buckets whose master lives, as far as this node can know: without a lease it is cut off, or there is no majority that could agree on anything, and then the map
+ * tells of a cluster that was.
+ */
+export function servedCount(engine: ClusterPort): number {
+  const {cluster} = engine
+  const isInTouch = cluster === null || cluster.isGone || (cluster.isAdmitted && cluster.hasLease)
+  return isInTouch ? viewOf(engine).okCount : 0
+}
+
+function countNeeds(view: ClusterView): Needs {
+  const {map} = view
+  const holders = map.members.filter((member, slot) => map.isUsable(slot) || member?.absence).length
+  const wantedCopies = Math.min(map.replicas + 1, holders)
+  const lost: number[] = []
+  const down: number[] = []
+  const underReplicated: number[] = []
+  const isKnown = map.revision > 0
+  for (let bucket = 0; bucket < BUCKET_COUNT && isKnown; bucket++) {
+    const master = map.master[bucket]!
+    if (master === NO_NODE) lost.push(bucket)
+    else if (!view.isLive(master)) down.push(bucket)
+    else if (map.copyCount(bucket) < wantedCopies) underReplicated.push(bucket)
+  }
+  return {wantedCopies, lost, down, underReplicated}
+}

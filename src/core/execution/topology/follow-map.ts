@@ -1,0 +1,62 @@
+/** Applies the cluster map's databases, users and settings to this node. */
+import {tagOf} from '../../../base/database-tag.ts'
+import {EVENTS_OFF} from '../../storage/changes/events.ts'
+import {MANY_DATABASES} from '../database/indexes.ts'
+import {LEVEL_PACKED_PARTS} from '../../../base/feature-level.ts'
+import type {Following} from '../following.ts'
+import type {Roles} from '../../cluster/replication/roles.ts'
+import type {Catalog, StoredSetting} from '../../cluster/catalog/catalog.ts'
+import type {Databases} from '../database/databases.ts'
+import type {Effects} from '../../storage/changes/effects.ts'
+import type {Blocking} from '../waiting/blocking.ts'
+import type {Host} from '../host.ts'
+import type {Users} from '../acl/users.ts'
+import type {ClusterMap} from '../../cluster/map/cluster-map.ts'
+import type {MemberInfo} from '../../cluster/map/member.ts'
+
+interface Follower {
+  readonly databases: Databases
+  readonly effects: Effects
+  readonly blocking: Blocking
+  readonly host: Host
+  readonly roles: Roles
+  readonly following: Following
+}
+
+interface MapFollower extends Follower {
+  readonly users: Users
+  readonly settings: {follow(settings: readonly StoredSetting[]): void}
+}
+
+/** What the catalog says takes effect. Its users and settings only once the map has this process: before that it may be one of the past. */
+export function followMap(engine: MapFollower, map: ClusterMap, self: MemberInfo): void {
+  followCatalog(engine, map.catalog)
+  engine.effects.packsParts = map.level >= LEVEL_PACKED_PARTS
+  if (map.member(self.id)?.incarnation !== self.incarnation) return
+  engine.users.follow(map.catalog.users, map.clusterId)
+  engine.settings.follow(map.catalog.settings)
+}
+
+export function followCatalog(engine: Follower, catalog: Catalog): void {
+  const {databases} = engine
+  const {events} = engine.effects
+  events.databaseSetting = (catalog.databaseEvents || events.startSetting) & ~EVENTS_OFF
+  engine.following.adopt(engine, catalog)
+  const before = databases.tags
+  const now = (databases.tags = catalog.databaseTags)
+  if (before === now) return
+  const indexes = [...(before.length > now.length ? before : now).keys()]
+  const swapped = indexes.filter((index) => (before[index] ?? index) !== (now[index] ?? index))
+  if (swapped.length > 0) tellOfSwap(engine, swapped)
+}
+
+/** These databases have other keys now, and perhaps other masters. */
+function tellOfSwap({databases, effects, blocking, host}: Follower, indexes: readonly number[]): void {
+  for (const session of blocking.sessions) if (indexes.includes(session.database)) blocking.handBack(session)
+  const tags = indexes.map((index) => databases.of(index).tag)
+  effects.watches.touchAll((key) => tags.includes(tagOf(key, 0, key.length)))
+  for (const session of host.sessions()) {
+    const watched = session.watchedDatabase
+    if (watched === MANY_DATABASES || indexes.includes(watched)) session.isDirty = true
+  }
+}

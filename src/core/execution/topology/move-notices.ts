@@ -1,0 +1,79 @@
+/**
+ * Tells clients which buckets have a new master after a handoff or failover, so that they stop asking a node that is gone. Clients opt in with CLIENT
+ * MAINT_NOTIFICATIONS ON, under RESP3:
+ *
+ *   ["SMIGRATED", seq, [[source "host:port", target "host:port", "123,456,789-1000"], ...]]
+ *
+ * The format is the one that node-redis parses (`EnterpriseMaintenanceManager.parseSMigratedPush`). Changes are batched per turn. `seq` is the map's revision,
+ * and node-redis skips a number that it has already seen from any node. That loses nothing, because each node's notices up to a revision contain all changes up
+ * to it.
+ */
+import {BUCKET_COUNT} from '../../../constants.ts'
+import {NO_DATABASE} from '../database/indexes.ts'
+import {NO_NODE} from '../../cluster/map/layout.ts'
+import {formatBuckets} from '../../../base/bucket-ranges.ts'
+import type {Host} from '../host.ts'
+import type {ClusterMap} from '../../cluster/map/cluster-map.ts'
+
+export class MoveNotices {
+  readonly #host: Pick<Host, 'sessions' | 'push'>
+  /** Masters as clients know them. */
+  readonly #told = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
+  /** By slot, `host:port host:tlsPort`; those of members that are gone as well. */
+  readonly #addresses: string[] = []
+  /** The addresses of source and target: buckets. */
+  readonly #moves = new Map<string, number[]>()
+  #revision = 0
+
+  constructor(host: Pick<Host, 'sessions' | 'push'>) {
+    this.#host = host
+  }
+
+  /** The map changed in these buckets, or in all. */
+  note(map: ClusterMap, buckets: readonly number[] | null): void {
+    this.#revision = map.revision
+    const before = [...this.#addresses]
+    for (const {slot, host, port, tlsPort = port} of map.members.filter((member) => member !== null))
+      this.#addresses[slot] = `${host}:${port} ${host}:${tlsPort}`
+    if (buckets === null) for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.#noteBucket(map, bucket, before)
+    else for (const bucket of buckets) this.#noteBucket(map, bucket, before)
+  }
+
+  /** Sends what has gathered. */
+  flush(): void {
+    if (this.#moves.size === 0) return
+    const moves = [...this.#moves].map(([ends, buckets]) => {
+      const [source, tlsSource, target, tlsTarget] = ends.split(' ')
+      const ranges = formatBuckets([...new Set(buckets)].sort((a, b) => a - b))
+      return {plain: [source!, target!, ranges], tls: [tlsSource!, tlsTarget!, ranges]}
+    })
+    this.#moves.clear()
+    for (const session of this.#host.sessions()) {
+      if (!session.wantsMaintenance || session.proto !== 3 || session.database !== NO_DATABASE) continue
+      this.#host.push(session, (out) => {
+        out.push(3)
+        out.bulkString('SMIGRATED')
+        out.integer(this.#revision)
+        out.array(moves.length)
+        for (const {plain, tls} of moves) {
+          const move = session.isOfTlsPort ? tls : plain
+          out.array(move.length)
+          for (const part of move) out.bulkString(part)
+        }
+      })
+    }
+  }
+
+  #noteBucket(map: ClusterMap, bucket: number, before: readonly string[]): void {
+    const from = this.#told[bucket]!
+    const to = map.master[bucket]!
+    if (from === to || to === NO_NODE) return
+    this.#told[bucket] = to
+    if (from === NO_NODE) return
+    // A slot may have another owner by now: clients know the one it had.
+    const ends = `${before[from] ?? this.#addresses[from]!} ${this.#addresses[to]!}`
+    const list = this.#moves.get(ends)
+    if (!list) this.#moves.set(ends, [bucket])
+    else list.push(bucket)
+  }
+}

@@ -1,0 +1,397 @@
+/**
+ * Requests that block until a key has data for them: BLPOP and related commands, of every type.
+ *
+ *   the command finds nothing -> `wait`       it is answered later, and its keys are watched as WATCH does
+ *   a key changes             -> `isReady`    the command, transaction or job that changed it ends before `serve` is called
+ *   `serve`                                   the blocked requests are executed again, in arrival order, while the key has data for them
+ *   `deliver`                                 sends their replies, but not while another client is served, since both use the same buffer
+ *
+ * An element is popped when the request is executed again, so no other client comes in between. The gate holds the reply like that of any write. An empty reply
+ * is held like that of a read, because another node may have been the master all along.
+ *
+ * A request stops blocking when its client disconnects, on timeout or on CLIENT UNBLOCK. If its bucket gets another master, it is redirected.
+ */
+import {TYPE_PART} from '../../storage/keyspace/node.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {Command} from '../command/command.ts'
+import type {Host} from '../host.ts'
+import type {Session} from '../session.ts'
+import type {Watcher, Watches} from '../../storage/changes/watches.ts'
+import type {Request} from '../../../resp/request.ts'
+
+/** Replies in one step of background work: each costs a write to a socket. */
+const STEP_ANSWERS = 200
+const MINUS = 45
+export const ERR_UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK'
+
+export interface BlockedRequest {
+  readonly session: Session
+  readonly command: Command
+  /** Its own bytes. */
+  readonly request: Request
+  readonly bucket: number
+  /** TYPE_* of what it waits for. */
+  readonly type: number
+  /** Unix ms, or Infinity. */
+  readonly until: number
+  /**
+   * The consumer group that it reads for. If a key has nothing for one request of a group, it has nothing for the others. Such a request is executed
+   * again also when a key of it is gone, or has another type: its reply says so.
+   */
+  readonly group: string | undefined
+  /** Unix ms at which it is executed again, though no key has changed. */
+  retryAt?: number
+}
+
+/** What the engine does for those who wait. */
+export interface BlockingPort {
+  /** TYPE_* of the key's value, TYPE_PART if there is none. */
+  typeOf(bucket: number, key: Buffer): number
+  /** The request may be executed now. */
+  mayServe(blocked: BlockedRequest): boolean
+  /** The bucket is another node's, or nobody's. */
+  isForeign(bucket: number): boolean
+  /** This node is the bucket's master, if only to hand it over. */
+  isMaster(bucket: number): boolean
+  /** Executes the request again. Its reply; without bytes: it waits on, or a job answers. */
+  retry(blocked: BlockedRequest): Buffer
+  /** The next reply speaks of a change of this bucket. */
+  touch(bucket: number): void
+  /** It cannot wait here any longer: its client is told where to ask, or that is done for it. */
+  sendOn(blocked: BlockedRequest): void
+}
+
+/** Those who wait for one key, in the order they came. */
+class WaitedKey implements Watcher {
+  readonly watched = new Set<string>()
+  readonly blocked = new Set<BlockedRequest>()
+  /** How many of them each group has. */
+  readonly groups = new Map<string, number>()
+  readonly bytes: Buffer
+  readonly bucket: number
+  readonly #changed: (key: WaitedKey) => void
+
+  constructor(bytes: Buffer, bucket: number, changed: (key: WaitedKey) => void) {
+    this.bytes = bytes
+    this.bucket = bucket
+    this.#changed = changed
+  }
+
+  add(blocked: BlockedRequest): void {
+    if (!this.blocked.has(blocked)) this.#count(blocked, 1)
+    this.blocked.add(blocked)
+  }
+
+  delete(blocked: BlockedRequest): void {
+    if (this.blocked.delete(blocked)) this.#count(blocked, -1)
+  }
+
+  #count({group}: BlockedRequest, change: number): void {
+    if (group === undefined) return
+    const count = (this.groups.get(group) ?? 0) + change
+    if (count === 0) this.groups.delete(group)
+    else this.groups.set(group, count)
+  }
+
+  get isDirty(): boolean {
+    return false
+  }
+
+  set isDirty(isDirty: boolean) {
+    if (isDirty) this.#changed(this)
+  }
+}
+
+interface Answer {
+  readonly blocked: BlockedRequest
+  /** Of which the reply speaks; -1: of none. */
+  readonly bucket: number
+  /** It says that nothing came, or is an error; else it gives what was popped. */
+  readonly isNothing: boolean
+  /** Null: it is sent on. */
+  readonly write: ((out: ReplyWriter) => void) | null
+}
+
+export class Blocking {
+  /** Keys have changed for which somebody waits. */
+  isReady = false
+  readonly #host: Host
+  readonly #watches: Watches
+  readonly #port: BlockingPort
+  readonly #blocked = new Map<Session, BlockedRequest>()
+  readonly #keys = new Map<string, WaitedKey>()
+  #ready = new Set<WaitedKey>()
+  readonly #answers = new Map<Session, Answer>()
+  /** A bucket has left since `deliver` was last called. */
+  #hasForeign = false
+  /** Consumers have lost their stream, more than one step refuses. */
+  #hasOrphans = false
+  /** The next time that somebody's time is over, or earlier. */
+  #nextUntil = Infinity
+  /** A request that has waited is executed again. */
+  isRetrying = false
+  /** Planted bugs. */
+  givesTwice = false
+  servesGone = false
+  #waitsStill = false
+
+  constructor(host: Host, watches: Watches, port: BlockingPort) {
+    this.#host = host
+    this.#watches = watches
+    this.#port = port
+  }
+
+  /** Clients that wait, and keys that they wait for. */
+  get count(): number {
+    return this.#blocked.size
+  }
+
+  get keyCount(): number {
+    return this.#keys.size
+  }
+
+  /** Keys that consumers of a group wait for. */
+  get groupKeyCount(): number {
+    let count = 0
+    for (const {groups} of this.#keys.values()) if (groups.size > 0) count++
+    return count
+  }
+
+  /** Those whose time will be over. */
+  get timedCount(): number {
+    let count = 0
+    for (const {until} of this.#blocked.values()) if (until !== Infinity) count++
+    return count
+  }
+
+  of(session: Session): BlockedRequest | undefined {
+    return this.#blocked.get(session)
+  }
+
+  get sessions(): Iterable<Session> {
+    return this.#blocked.keys()
+  }
+
+  has(session: Session): boolean {
+    return this.#blocked.has(session)
+  }
+
+  /** The request that was executed again goes on waiting, in its old place. */
+  waitOn(): void {
+    this.#waitsStill = true
+  }
+
+  /** Sets `retryAt`, if the session waits. */
+  retryAt(session: Session, at: number): void {
+    const blocked = this.#blocked.get(session)
+    if (!blocked) return
+    blocked.retryAt = at
+    this.#nextUntil = Math.min(this.#nextUntil, at)
+  }
+
+  /** The request waits for these keys; its command writes no reply, and says WAITING. */
+  wait(blocked: BlockedRequest, keys: readonly Buffer[]): void {
+    this.#blocked.set(blocked.session, blocked)
+    this.#nextUntil = Math.min(this.#nextUntil, blocked.until)
+    for (const bytes of keys) {
+      const name = bytes.toString('latin1')
+      let key = this.#keys.get(name)
+      if (!key) {
+        key = new WaitedKey(bytes, blocked.bucket, this.#changed)
+        this.#keys.set(name, key)
+        this.#watches.watch(key, name)
+      }
+      key.add(blocked)
+    }
+  }
+
+  /** Who waits for the keys that have changed gets what they have. */
+  serve(): void {
+    const later = new Set<WaitedKey>()
+    this.#hasOrphans = false
+    while (this.#ready.size > 0) {
+      const ready = this.#ready
+      this.#ready = new Set()
+      for (const key of ready) if (!this.#serveKey(key)) later.add(key)
+    }
+    // The next tick looks again.
+    this.#ready = later
+    this.isReady = false
+  }
+
+  /** Keys that were parked may be free now. */
+  lookAgain(): void {
+    this.isReady = this.#ready.size > 0
+  }
+
+  /** False: the next in line cannot be executed now, perhaps because the one before it has started a job. */
+  #serveKey(key: WaitedKey): boolean {
+    const port = this.#port
+    let type = port.typeOf(key.bucket, key.bytes)
+    // Groups for which the key has nothing, and how many requests they have.
+    let idleGroups: Set<string> | undefined
+    let idle = 0
+    for (const blocked of key.blocked) {
+      const {group} = blocked
+      if (idle === key.blocked.size) break
+      if (group !== undefined && idleGroups?.has(group)) continue
+      if (!port.mayServe(blocked)) return false
+      if (type === TYPE_PART && key.groups.size === 0) break
+      if (type !== blocked.type && group === undefined) continue
+      if (type !== blocked.type && this.#answers.size >= STEP_ANSWERS) {
+        this.#hasOrphans = true
+        return false
+      }
+      this.isRetrying = true
+      this.#waitsStill = false
+      const reply = port.retry(blocked)
+      this.isRetrying = false
+      if (this.#waitsStill && group !== undefined) {
+        idleGroups = (idleGroups ?? new Set()).add(group)
+        idle += key.groups.get(group)!
+      }
+      if (this.#waitsStill) continue
+      this.#remove(blocked)
+      type = port.typeOf(key.bucket, key.bytes)
+      if (reply.length > 0) this.#answer(blocked, blocked.bucket, reply[0] === MINUS, (out) => out.raw(reply))
+      if (this.givesTwice) this.#giveAgain(key, blocked, reply)
+    }
+    return true
+  }
+
+  /** `give-twice`: the next who waits with the same command is told the same. */
+  #giveAgain({blocked}: WaitedKey, {command, bucket}: BlockedRequest, reply: Buffer): void {
+    const other = [...blocked].find((one) => one.command === command)
+    if (!other || reply.length === 0) return
+    this.#remove(other)
+    this.#answer(other, bucket, false, (out) => out.raw(reply))
+  }
+
+  /** Those whose time is over are told; keys that could not be served are looked at again. */
+  tick(now: number): void {
+    if (this.#ready.size > 0) this.serve()
+    if (now < this.#nextUntil) return
+    this.#nextUntil = Infinity
+    for (const blocked of this.#blocked.values()) {
+      const {until, retryAt = Infinity} = blocked
+      if (until <= now) this.#nothingCame(blocked)
+      else this.#nextUntil = Math.min(this.#nextUntil, until, retryAt)
+      if (until > now && retryAt <= now) for (const name of keyNames(blocked)) this.#changed(this.#keys.get(name)!)
+    }
+    if (this.isReady) this.serve()
+  }
+
+  /** CLIENT UNBLOCK: as if its time were over, or with an error. False: it does not wait. */
+  unblock(session: Session, isError: boolean): boolean {
+    const blocked = this.#blocked.get(session)
+    if (!blocked) return false
+    if (isError) this.#refuse(blocked, ERR_UNBLOCKED)
+    else this.#nothingCame(blocked)
+    return true
+  }
+
+  /** The bucket has another master, or none. */
+  bucketLeft(): void {
+    if (this.#blocked.size === 0 && this.#answers.size === 0) return
+    this.#hasForeign = true
+    this.#host.requestWork()
+  }
+
+  /**
+   * Sends replies; true if some are left. Called while no client is served. What was popped is never left for later: its bucket might move
+   * meanwhile.
+   */
+  deliver(): boolean {
+    if (this.#hasForeign) this.#sendOn()
+    if (this.#hasOrphans) this.serve()
+    if (this.#answers.size === 0) return false
+    let count = 0
+    for (const [session, answer] of this.#answers) {
+      if (++count > STEP_ANSWERS && answer.isNothing) continue
+      this.#answers.delete(session)
+      this.#send(session, answer)
+    }
+    return this.#answers.size > 0 || this.#hasOrphans
+  }
+
+  #send(session: Session, {blocked, bucket, isNothing, write}: Answer): void {
+    const port = this.#port
+    if (write !== null && (bucket < 0 || port.isMaster(bucket))) {
+      if (bucket >= 0) port.touch(bucket)
+      this.#host.complete(session, write)
+    } else if (isNothing) port.sendOn(blocked)
+    // What it popped may be lost with this node's mastership, or not: the client must not take it for done.
+    else this.#host.close(session)
+  }
+
+  #sendOn(): void {
+    this.#hasForeign = false
+    for (const blocked of this.#blocked.values()) {
+      if (this.#port.isForeign(blocked.bucket)) this.handBack(blocked.session)
+    }
+  }
+
+  /** If the session waits, its request is sent on, to wherever it belongs now. */
+  handBack(session: Session): void {
+    const blocked = this.#blocked.get(session)
+    if (!blocked) return
+    this.#remove(blocked)
+    this.#answer(blocked, -1, true, null)
+  }
+
+  /** Takes back the reply to a request that was served, if that has not left yet. */
+  takeReply(session: Session): {readonly blocked: BlockedRequest; readonly write: (out: ReplyWriter) => void} | null {
+    const answer = this.#answers.get(session)
+    if (!answer?.write || answer.isNothing) return null
+    this.#answers.delete(session)
+    return {blocked: answer.blocked, write: answer.write}
+  }
+
+  /** The session is gone. */
+  forget(session: Session): void {
+    if (this.servesGone) return
+    const blocked = this.#blocked.get(session)
+    if (blocked) this.#remove(blocked)
+    else this.#answers.delete(session)
+  }
+
+  #refuse(blocked: BlockedRequest, error: string): void {
+    this.#remove(blocked)
+    this.#answer(blocked, -1, true, (out) => out.error(error))
+  }
+
+  #nothingCame(blocked: BlockedRequest): void {
+    this.#remove(blocked)
+    this.#answer(blocked, blocked.bucket, true, (out) => out.nullArray())
+  }
+
+  #answer(blocked: BlockedRequest, bucket: number, isNothing: boolean, write: Answer['write']): void {
+    this.#answers.set(blocked.session, {blocked, bucket, isNothing, write})
+    this.#host.requestWork()
+  }
+
+  #remove(blocked: BlockedRequest): void {
+    this.#blocked.delete(blocked.session)
+    for (const name of keyNames(blocked)) {
+      const key = this.#keys.get(name)
+      key?.delete(blocked)
+      if (key?.blocked.size !== 0) continue
+      this.#keys.delete(name)
+      this.#ready.delete(key)
+      this.#watches.unwatch(key)
+    }
+  }
+
+  readonly #changed = (key: WaitedKey): void => {
+    this.#ready.add(key)
+    this.isReady = true
+  }
+}
+
+function keyNames({command, request}: BlockedRequest): string[] {
+  const names: string[] = []
+  const last = command.lastKeyOf(request)
+  for (let i = command.firstKeyOf(request); i <= last; i += command.keyStep)
+    names.push(request.buf.toString('latin1', request.off[i], request.off[i]! + request.len[i]!))
+  return names
+}

@@ -1,0 +1,72 @@
+/**
+ * A reply that a job builds in steps. Its length is known only at the end, and it may be too large to copy at once. So it is kept in pieces, and the header is
+ * put in front of them last.
+ */
+import {REPLY_BYTES_MAX} from '../../../constants.ts'
+import {ReplyTooLargeError, ReplyWriter} from '../../../resp/reply-writer.ts'
+
+/** A piece is complete when it has so many bytes; after the first one a writer has 64 KB. */
+const PIECE_BYTES = 60 * 1024
+/** Some jobs, such as DUMP, often have a short reply. Large buffers would cost them several times as much as their work. */
+const FIRST_BYTES = 256
+const COPIED_BYTES_MAX = 2 * 1024
+
+export class LongReply {
+  /** Where the elements are written. */
+  readonly out = new ReplyWriter(FIRST_BYTES)
+  #pieces: Buffer[] = []
+  #bytes = 0
+  #isTooLarge = false
+
+  constructor(proto: 2 | 3) {
+    this.out.proto = proto
+  }
+
+  /** Called between elements: sets a full piece aside. */
+  flush(): void {
+    if (this.out.pos >= PIECE_BYTES) this.#cut()
+  }
+
+  /** Adds bytes that are the reply's from now on. */
+  add(bytes: Buffer): void {
+    this.#cut()
+    this.#keep(bytes)
+  }
+
+  /** Puts the head in front; nothing may be added after that. */
+  begin(head: (out: ReplyWriter) => void): void {
+    this.#cut()
+    head(this.out)
+    this.#pieces.unshift(this.#take())
+  }
+
+  /** The whole reply; null if no client is sent so much. */
+  get pieces(): readonly Buffer[] | null {
+    return this.#isTooLarge ? null : this.#pieces
+  }
+
+  /** Writes the whole reply where there is room for it. */
+  give(out: ReplyWriter): void {
+    if (this.#isTooLarge) throw new ReplyTooLargeError(`a reply of ${this.#bytes} bytes`)
+    for (const piece of this.#pieces) out.raw(piece)
+  }
+
+  #cut(): void {
+    if (this.out.pos > 0) this.#keep(this.#take())
+  }
+
+  #take(): Buffer {
+    const {out} = this
+    if (out.pos > COPIED_BYTES_MAX) return out.take()
+    const piece = Buffer.from(out.buf.subarray(0, out.pos))
+    out.rewind(0)
+    return piece
+  }
+
+  #keep(piece: Buffer): void {
+    this.#bytes += piece.length
+    if (this.#bytes > REPLY_BYTES_MAX) this.#isTooLarge = true
+    if (this.#isTooLarge) this.#pieces = []
+    else this.#pieces.push(piece)
+  }
+}

@@ -1,0 +1,391 @@
+/**
+ * Parked requests, in arrival order, and the jobs that they wait for.
+ *
+ * A job is a command that is too long for one turn of the loop, such as copying a hash of a million fields. It runs in steps, and its keys are parked
+ * meanwhile, so that no client sees a half-done change. A request for a parked key waits until the job ends. Expiry and eviction skip parked keys. A whole
+ * bucket is parked while it changes its master.
+ *
+ * The records of a job are one group with consecutive seqs (record-feed.ts). While a job writes them, other changes of its bucket wait too; reads do not.
+ *
+ * A node that stops being the bucket's master cancels the job. Nothing of it was applied, so its client can be redirected.
+ *
+ * A hold (hold.ts) is a job that changes its buckets in place. Everything else in those buckets waits for it, other jobs too.
+ */
+import {BUCKET_COUNT} from '../../../constants.ts'
+import {IS_READ_ONLY, IS_WRITE} from '../command/command.ts'
+import {JobPace} from './job-pace.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {Command} from '../command/command.ts'
+import type {Effects} from '../../storage/changes/effects.ts'
+import type {Footprint} from '../../storage/changes/footprint.ts'
+import type {Boundary} from '../../cluster/boundary.ts'
+import type {Host} from '../host.ts'
+import type {Session} from '../session.ts'
+import type {Request} from '../../../resp/request.ts'
+
+/** So many of the oldest jobs take turns: a short one need not wait for a long one, and few replies are built at once. */
+const JOBS_AT_ONCE = 4
+/** A job of a script does so many nodes of work between two looks at that one's budget, each for so many steps. */
+const SCRIPT_JOB_BUDGET = 1000
+const STEPS_PER_NODE = 20
+
+export interface Job {
+  /** The bucket of its keys, or -1. */
+  readonly bucket: number
+  /** It only reads: if the client leaves, nobody needs it. */
+  readonly isReadOnly: boolean
+  /** It reads keys that its command does not name: all keys of the bucket are parked. */
+  readonly holdsBucket?: boolean
+  readonly isDone: boolean
+  /** It waits for other nodes, or rests: it keeps its keys, and is not stepped. */
+  readonly isIdle?: boolean
+  /** Does about `budget` nodes of work, at least something; returns what is left of the budget. Not called when it is done. */
+  step(budget: number): number
+  /** Writes the reply, when it is done. */
+  reply(out: ReplyWriter): void
+  /** A reply too large for `reply`, in pieces; empty if it is not. Null: too large for any client, who loses the connection. */
+  pieces(): readonly Buffer[] | null
+  /** It is given up, and has done nothing: lets go of what it has built. It is not stepped again. Absent: there is nothing. */
+  cancel?(): void
+  /** The hold that it runs in has thrown: it lets go of its thread, and changes nothing more. */
+  breakOff?(): void
+  /** It runs only in a hold, and can end early: it takes back what it did, and replies with an error. */
+  interrupt?(): void
+  /** Called when it is done or given up. True: it sees to its reply, now or later. */
+  answersItself?(): boolean
+}
+
+/** What a hold is to those who wait for it, and to the commands that run in it. */
+export interface Holder extends Job {
+  readonly buckets: ReadonlySet<number>
+  /** Names the client if its request leaves a receipt, else ''. */
+  readonly client: string
+  /** What requests for its buckets get in place of waiting; null: they wait. */
+  readonly refusal: string | null
+  refuseWith(error: string | null): void
+  /** Holds this bucket too. No other hold may have it. */
+  take(bucket: number): void
+}
+
+/** Runs a job of a script to its end, or gives it up when `spend` throws. */
+export function finishJob(job: Job, spend: (steps: number) => void): void {
+  try {
+    while (!job.isDone) spend(Math.ceil((SCRIPT_JOB_BUDGET - job.step(SCRIPT_JOB_BUDGET)) * STEPS_PER_NODE))
+  } finally {
+    if (!job.isDone) job.cancel?.()
+  }
+}
+
+/** The first step of a job, within its request. */
+export function stepFirst(job: Job, budget: number, footprint: Footprint): void {
+  const mark = footprint.mark()
+  try {
+    for (let left = budget; !job.isDone && left > 0;) left = job.step(left)
+  } catch (error) {
+    if (!footprint.hasGrown(mark)) job.cancel?.()
+    throw error
+  }
+}
+
+interface Running {
+  /** Null if the client left. */
+  session: Session | null
+  readonly job: Job
+  /** Hashes of its keys: two keys with one hash wait for each other, which does no harm. */
+  readonly keys: ReadonlySet<number>
+  /** The long change of its bucket is its own. */
+  isRecording: boolean
+  /** It was given up. */
+  isVoid: boolean
+  /** The error for its client, if a step has thrown. */
+  fault?: string
+}
+
+export class Parking {
+  readonly pace = new JobPace()
+  readonly #host: Host
+  readonly #effects: Effects
+  readonly #boundary: Boundary
+  /** Reasons to wait in each bucket: those of `#parked`, and jobs. */
+  readonly #holds = new Int32Array(BUCKET_COUNT)
+  #holdCount = 0
+  readonly #parked = new Uint8Array(BUCKET_COUNT)
+  readonly #waiting = new Map<number, Session[]>()
+  readonly #paused: Session[] = []
+  #jobs: Running[] = []
+  #turn = 0
+  /** Called before a job's reply is written. */
+  onAnswer: (job: Job) => void = () => undefined
+  /** Called when the reply of a job with a bucket was given to the host. */
+  onReply: (bucket: number, bytes: number) => void = () => undefined
+  readonly #holders = new Map<number, Holder>()
+  /** The hold that is taking a step. */
+  stepping: Holder | null = null
+  /** Planted bug `half-transaction`. */
+  showsHolds = false
+  /** Called when a job has let go of its keys. */
+  onEnd: () => void = () => undefined
+  /** Answers the client of a job that was given up; nothing of it was done. */
+  sendOn: (session: Session, bucket: number) => void = () => undefined
+
+  constructor(host: Host, effects: Effects, boundary: Boundary) {
+    this.#boundary = boundary
+    this.#host = host
+    this.#effects = effects
+  }
+
+  /** The whole bucket is parked. */
+  isParked(bucket: number): boolean {
+    return this.#parked[bucket] !== 0
+  }
+
+  /** Neither the bucket nor any of its keys is parked, or the hold that asks has it. */
+  isFree(bucket: number): boolean {
+    return this.#holds[bucket] === 0 || (this.stepping !== null && this.#holders.get(bucket) === this.stepping)
+  }
+
+  get holders(): ReadonlyMap<number, Holder> {
+    return this.#holders
+  }
+
+  holderOf(bucket: number): Holder | undefined {
+    return this.#holders.get(bucket)
+  }
+
+  /** Some bucket that a hold has, other than the hold that asks; -1: there is none. */
+  get bucketOfOtherHold(): number {
+    for (const [bucket, holder] of this.#holders) if (holder !== this.stepping) return bucket
+    return -1
+  }
+
+  /** The hold has the bucket until it ends. */
+  give(bucket: number, holder: Holder): void {
+    this.#holders.set(bucket, holder)
+    this.#hold(bucket)
+  }
+
+  /** Some bucket that is not free, or -1. */
+  get heldBucket(): number {
+    return this.#holdCount === 0 ? -1 : this.#holds.findIndex((count) => count > 0)
+  }
+
+  /** True if the request, whose keys lie in this bucket, cannot be executed now. */
+  mustWait(bucket: number, command: Command, request: Request): boolean {
+    if (this.isFree(bucket)) return false
+    if (this.showsHolds && command.fullName === 'mget' && !this.isParked(bucket)) return false
+    if (this.isParked(bucket) || command.spec.formsKeys || this.#holders.has(bucket)) return true
+    // FLUSHDB changes all keys.
+    if (command.firstKey === 0) return (command.bits & IS_WRITE) !== 0
+    if ((command.bits & IS_READ_ONLY) === 0 && this.#effects.isBusy(bucket)) return true
+    return this.keysOf(command, request).some((hash) => this.#isKeyParked(bucket, hash))
+  }
+
+  /** True if this key of the bucket must stay as it is for now. */
+  protects(bucket: number, node: number): boolean {
+    if (this.#holds[bucket] === 0) return false
+    if (this.#holders.has(bucket)) return true
+    const effects = this.#effects
+    return this.isParked(bucket) || effects.isBusy(bucket) || this.#isKeyParked(bucket, effects.keyspace.hashOf(node))
+  }
+
+  #isKeyParked(bucket: number, hash: number): boolean {
+    return this.#jobs.some(({job, keys}) => job.bucket === bucket && (job.holdsBucket || keys.has(hash)))
+  }
+
+  /** Hashes of the request's keys. */
+  keysOf(command: Command, request: Request): number[] {
+    const hashes: number[] = []
+    const last = command.lastKeyOf(request)
+    for (let i = command.firstKeyOf(request); i > 0 && i <= last; i = command.nextKey(i, last)) {
+      hashes.push(this.#effects.keyspace.hash(request.buf, request.off[i]!, request.len[i]!))
+    }
+    return hashes
+  }
+
+  get hasJobs(): boolean {
+    return this.#jobs.length > 0
+  }
+
+  /** A job can take a step now. */
+  get hasWork(): boolean {
+    return this.#jobs.some(this.#canStep)
+  }
+
+  readonly #canStep = ({job, isVoid}: Running): boolean => isVoid || !(job.isIdle || this.#holders.has(job.bucket))
+
+  /** A job of this bucket is under way. */
+  hasJob(bucket: number): boolean {
+    return this.#holds[bucket]! > this.#parked[bucket]!
+  }
+
+  /** Sessions whose request waits. */
+  get waitingCount(): number {
+    let count = this.#paused.length + this.#jobs.length
+    for (const sessions of this.#waiting.values()) count += sessions.length
+    return count
+  }
+
+  park(bucket: number): void {
+    this.#parked[bucket]!++
+    this.#hold(bucket)
+  }
+
+  unpark(bucket: number): void {
+    this.#parked[bucket]!--
+    this.#release(bucket)
+  }
+
+  #hold(bucket: number): void {
+    this.#holds[bucket]!++
+    this.#holdCount++
+  }
+
+  #release(bucket: number): void {
+    this.#holds[bucket]!--
+    this.#holdCount--
+    if (!this.isParked(bucket)) this.wake(bucket)
+  }
+
+  /** Those who wait for the bucket try again, though it is still parked. */
+  wake(bucket: number): void {
+    const sessions = this.#waiting.get(bucket)
+    if (!sessions) return
+    this.#waiting.delete(bucket)
+    for (const session of sessions) this.#host.wake(session)
+  }
+
+  wait(session: Session, bucket: number): void {
+    const sessions = this.#waiting.get(bucket)
+    if (sessions) sessions.push(session)
+    else this.#waiting.set(bucket, [session])
+  }
+
+  waitForUnpause(session: Session): void {
+    this.#paused.push(session)
+  }
+
+  wakePaused(): void {
+    for (const session of this.#paused.splice(0)) this.#host.wake(session)
+  }
+
+  /** The session waits for the job's reply. `keys`: as `keysOf` gives them. */
+  start(session: Session, job: Job, keys: readonly number[]): void {
+    if (job.bucket >= 0) this.#hold(job.bucket)
+    const isRecording = this.#meetsLongChange(job) && !this.#recorderOf(job.bucket)
+    this.#jobs.push({session, job, keys: new Set(keys), isRecording, isVoid: false})
+  }
+
+  #recorderOf(bucket: number): Running | undefined {
+    return this.#jobs.find(({job, isRecording, isVoid}) => isRecording && !isVoid && job.bucket === bucket)
+  }
+
+  #meetsLongChange(job: Job): boolean {
+    return !job.isReadOnly && job.bucket >= 0 && this.#effects.isBusy(job.bucket)
+  }
+
+  /**
+   * Others change the bucket from now on, whether it is parked or not: its jobs, which count on it, are given up. Their clients are answered later, since the
+   * caller may be in the middle of something.
+   */
+  abandon(bucket: number): void {
+    const holder = this.#holders.get(bucket)
+    for (const running of this.#jobs) {
+      if ((running.job.bucket !== bucket && running.job !== holder) || running.isVoid) continue
+      running.isVoid = true
+      running.job.cancel?.()
+      this.#host.requestWork()
+    }
+  }
+
+  /** Steps jobs; returns what is left of the budget. */
+  work(budget: number): number {
+    let left = budget
+    while (left > 0) {
+      if (!this.hasWork) return left
+      const running = this.#next()
+      if (!running.isVoid) left = this.#step(running, left)
+      if (running.isVoid || running.job.isDone) this.#end(running)
+    }
+    return 0
+  }
+
+  #step(running: Running, budget: number): number {
+    const {job, session} = running
+    let left = 0
+    const fault = this.#boundary.guard(session?.lastCommand ?? 'a job', () => {
+      try {
+        left = job.step(budget)
+      } catch (error) {
+        // It is not cancelled with the other jobs of its bucket: it might free what is already among the keys.
+        running.isVoid = true
+        throw error
+      }
+    })
+    running.isRecording = this.#meetsLongChange(job)
+    if (fault === null) return left
+    running.fault = fault.reply
+    if (!fault.isHalfDone) job.cancel?.()
+    return left
+  }
+
+  /** A job that would change a bucket while another one writes its records gives its turn to that one. */
+  #next(): Running {
+    const oldest: Running[] = []
+    let places = JOBS_AT_ONCE
+    // A hold may never end, so it takes nobody's place.
+    for (const one of this.#jobs) if (this.#canStep(one) && ('buckets' in one.job || places-- > 0)) oldest.push(one)
+    const running = oldest[this.#turn++ % oldest.length]!
+    if (running.isVoid || !this.#meetsLongChange(running.job)) return running
+    return this.#recorderOf(running.job.bucket)!
+  }
+
+  /** The session is gone. */
+  forget(session: Session): void {
+    for (const running of this.#jobs.filter((candidate) => candidate.session === session)) {
+      running.session = null
+      if (!running.job.isReadOnly) continue
+      if (!running.isVoid) running.job.cancel?.()
+      this.#end(running)
+    }
+    for (const sessions of this.#waiting.values()) removeFrom(sessions, session)
+    removeFrom(this.#paused, session)
+  }
+
+  #end(running: Running): void {
+    this.#jobs = this.#jobs.filter((other) => other !== running)
+    const {session, job, isVoid, fault} = running
+    if (session && fault !== undefined) this.#host.complete(session, (out) => out.error(fault))
+    else if (session && !job.answersItself?.()) {
+      if (isVoid) this.sendOn(session, job.bucket)
+      else this.#answer(session, job)
+    }
+    const held = [...this.#holders].flatMap(([bucket, holder]) => (holder === job ? bucket : []))
+    for (const bucket of held) this.#holders.delete(bucket)
+    if (job.bucket >= 0) held.push(job.bucket)
+    if (held.length > 0) this.onEnd()
+    for (const bucket of held) this.#release(bucket)
+  }
+
+  #answer(session: Session, job: Job): void {
+    const pieces = job.pieces()
+    this.onAnswer(job)
+    if (pieces === null) this.#host.close(session)
+    else if (pieces.length === 0) this.#host.complete(session, (out) => this.#reply(job, out))
+    else {
+      const bytes = session.isAnswerMuted ? 0 : pieces.reduce((sum, {length}) => sum + length, 0)
+      this.#host.completeWith(session, pieces)
+      if (job.bucket >= 0) this.onReply(job.bucket, bytes)
+    }
+  }
+
+  #reply(job: Job, out: ReplyWriter): void {
+    const start = out.pos
+    job.reply(out)
+    if (job.bucket >= 0) this.onReply(job.bucket, out.pos - start)
+  }
+}
+
+function removeFrom(sessions: Session[], session: Session): void {
+  const index = sessions.indexOf(session)
+  if (index >= 0) sessions.splice(index, 1)
+}

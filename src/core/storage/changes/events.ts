@@ -1,0 +1,124 @@
+/**
+ * Keyspace notifications: what happened to which key, published to subscribers of this node (CONFIG SET notify-keyspace-events).
+ *
+ *   __keyspace@0__:<key>    carries the event          __keyevent@0__:<event>    carries the key
+ *
+ * Databases have their own, cluster-wide setting. Their events carry the database index and the key without its tag, and reach the standalone port of all
+ * nodes.
+ *
+ * Commands name their events as Redis does (`Context.notify`). Events for expiry, eviction and new keys come from effects.ts. Only a master executes commands,
+ * so replicas publish nothing. While notifications are off, `mask` is 0 and a command checks nothing else.
+ */
+import {NO_TAG, prefixLength, tagOf} from '../../../base/database-tag.ts'
+import {isReceiptKey} from '../../../base/receipt-key.ts'
+
+export const EVENT_GENERIC = 4
+export const EVENT_STRING = 8
+export const EVENT_LIST = 16
+export const EVENT_SET = 32
+export const EVENT_MAP = 64
+export const EVENT_SORTED_SET = 128
+export const EVENT_EXPIRED = 256
+export const EVENT_EVICTED = 512
+export const EVENT_STREAM = 1024
+export const EVENT_MISS = 2048
+export const EVENT_NEW = 16_384
+const BY_KEY = 1
+const BY_EVENT = 2
+
+/** Letters of the setting, in the order in which Redis gives them back. Lists and their kin never happen here. */
+const CLASSES: readonly (readonly [letter: string, bit: number])[] = [
+  ['g', EVENT_GENERIC],
+  ['$', EVENT_STRING],
+  ['l', EVENT_LIST],
+  ['s', EVENT_SET],
+  ['h', EVENT_MAP],
+  ['z', EVENT_SORTED_SET],
+  ['x', EVENT_EXPIRED],
+  ['e', EVENT_EVICTED],
+  ['t', EVENT_STREAM],
+  ['d', 8192],
+  ['n', EVENT_NEW],
+]
+const OTHERS: readonly (readonly [letter: string, bit: number])[] = [
+  ['K', BY_KEY],
+  ['E', BY_EVENT],
+  ['m', EVENT_MISS],
+]
+/** What `A` stands for; as in Redis it hides an `n` beside it when it is shown. */
+const ALL = CLASSES.reduce((bits, [, bit]) => bits | bit, 0) & ~EVENT_NEW
+
+/** In the catalog, from feature level 7 on: an operator has turned events off. There 0 means that the cluster has no setting. */
+export const EVENTS_OFF = 1 << 30
+
+/** The bits of a setting such as `KEA`; null if there is a letter that means nothing. */
+export function parseEvents(text: string): number | null {
+  let bits = 0
+  for (const letter of text) {
+    const bit = letter === 'A' ? ALL : [...CLASSES, ...OTHERS].find(([known]) => known === letter)?.[1]
+    if (bit === undefined) return null
+    bits |= bit
+  }
+  return bits
+}
+
+/** As CONFIG GET shows it. */
+export function formatEvents(bits: number): string {
+  const classes = (bits & ALL) === ALL ? 'A' : lettersOf(CLASSES, bits)
+  return classes + lettersOf(OTHERS, bits)
+}
+
+function lettersOf(table: readonly (readonly [string, number])[], bits: number): string {
+  return table.map(([letter, bit]) => ((bits & bit) !== 0 ? letter : '')).join('')
+}
+
+function classesOf(bits: number): number {
+  return (bits & (BY_KEY | BY_EVENT)) === 0 ? 0 : bits & ~(BY_KEY | BY_EVENT)
+}
+
+export class KeyEvents {
+  #setting = 0
+  #databaseSetting = 0
+  /** From the node's configuration. The databases use it while the cluster has no setting. */
+  startSetting = 0
+  /** Classes of events that somebody is to be told; 0: none. */
+  mask = 0
+  /** Publishes to the subscribers of standalone ports, or to those of this node's cluster port. */
+  deliver: (channel: Buffer, message: Buffer, isOfDatabase: boolean) => void = () => undefined
+  /** The index of the database that has this tag. */
+  indexOf: (tag: number) => number = (tag) => tag
+
+  get setting(): number {
+    return this.#setting
+  }
+
+  set setting(bits: number) {
+    this.#setting = bits
+    this.mask = classesOf(bits) | classesOf(this.#databaseSetting)
+  }
+
+  get databaseSetting(): number {
+    return this.#databaseSetting
+  }
+
+  set databaseSetting(bits: number) {
+    this.#databaseSetting = bits
+    this.mask = classesOf(bits) | classesOf(this.#setting)
+  }
+
+  /** `event`, of this class, happened to the key `bytes[from, from + length)`; the caller has looked at `mask`. */
+  emit(kind: number, event: string, bytes: Buffer, from: number, length: number): void {
+    if (isReceiptKey(bytes, from, length)) return
+    const key = Buffer.from(bytes.subarray(from, from + length))
+    if ((this.#setting & kind) !== 0) this.#publish(event, key, 0, false)
+    const tag = (this.#databaseSetting & kind) === 0 ? NO_TAG : tagOf(key, 0, length)
+    if (tag !== NO_TAG) this.#publish(event, key.subarray(prefixLength(key)), this.indexOf(tag), true)
+  }
+
+  #publish(event: string, key: Buffer, index: number, isOfDatabase: boolean): void {
+    const bits = isOfDatabase ? this.#databaseSetting : this.#setting
+    if ((bits & BY_KEY) !== 0)
+      this.deliver(Buffer.concat([Buffer.from(`__keyspace@${index}__:`), key]), Buffer.from(event), isOfDatabase)
+    if ((bits & BY_EVENT) !== 0) this.deliver(Buffer.from(`__keyevent@${index}__:${event}`), key, isOfDatabase)
+  }
+}

@@ -1,0 +1,55 @@
+/**
+ * Applies records to a keyspace, when a savefile is loaded or records are received. It is the counterpart of Effects and ends in the same `apply`
+ * (types/registry.ts). Replay makes no decisions, emits nothing and is idempotent.
+ */
+import {SHARED_READ_BYTES} from '../../../constants.ts'
+import {Change, RecordCursor} from '../../../record/codec.ts'
+import {PREFETCH_MAX, Prefetch} from '../keyspace/prefetch.ts'
+import type {Effects} from './effects.ts'
+
+/** The index of a smaller bucket stays in the processor's cache while its image is applied. */
+const CACHED_KEYS_MAX = 20_000
+
+export class Replay {
+  readonly #effects: Effects
+  readonly #change = new Change()
+  readonly #ahead = new RecordCursor()
+  readonly #prefetch: Prefetch
+  /** Records to come for which the cache is warm. */
+  #warm = 0
+
+  constructor(effects: Effects) {
+    this.#effects = effects
+    this.#prefetch = new Prefetch(effects.keyspace)
+  }
+
+  /** Applies the record at which the cursor stands; the bucket's epoch and seq become the record's. */
+  apply(record: RecordCursor): void {
+    const {keyspace, epoch, seq} = this.#effects
+    const change = this.#change
+    const {bucket, buf, keyOff, keyLen} = record
+    if (--this.#warm <= 0 && (bucket !== change.bucket || keyspace.bucketCount(bucket) > CACHED_KEYS_MAX))
+      this.#lookAhead(record)
+    epoch[bucket] = record.epoch
+    seq[bucket] = record.seq
+    change.read(record)
+    change.hash = keyspace.hash(buf, keyOff, keyLen)
+    change.node = keyspace.find(bucket, change.hash, buf, keyOff, keyLen)
+    keyspace.types.apply(change)
+    if (buf.length > SHARED_READ_BYTES) change.letGo()
+  }
+
+  #lookAhead(record: RecordCursor): void {
+    const {keyspace} = this.#effects
+    const ahead = this.#ahead
+    const {tables, hashes} = this.#prefetch
+    let count = 0
+    for (ahead.openAt(record); count < PREFETCH_MAX && ahead.next(); count++) {
+      tables[count] = keyspace.table(ahead.bucket)
+      hashes[count] = keyspace.hash(ahead.buf, ahead.keyOff, ahead.keyLen)
+    }
+    ahead.close()
+    this.#prefetch.run(count)
+    this.#warm = count
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * A checksum of a bucket's keys, with their types, values and expiry times. It does not depend on the order of the keys or on how a value is encoded, so
+ * `kv restore` can compare a node's bucket with the one that it has read from a file.
+ */
+import {NO_TAG} from '../../../base/database-tag.ts'
+import {Change} from '../../../record/codec.ts'
+import {OP_MAP_SET, OP_SET} from '../../../record/op.ts'
+import {hashBytes} from './hash.ts'
+import {NO_EXPIRY, expireAt, isLarge} from './node.ts'
+import type {Keyspace} from './keyspace.ts'
+
+/** So many bytes of a value cost as much as one more key. */
+const BYTES_PER_KEY = 1024
+
+export const EMPTY_DIGEST = '0:0'
+
+export class BucketDigest {
+  isDone: boolean
+  readonly #keyspace: Keyspace
+  readonly #bucket: number
+  readonly #tag: number
+  readonly #change = new Change()
+  /** Large values whose parts are still to be read. They are found again by name, because nodes move. */
+  readonly #open: {readonly key: Buffer; readonly seed: number; cursor: number}[] = []
+  #cursor = 0
+  #isLastSlot = false
+  #keys = 0
+  #sum = 0
+  #cost = 0
+
+  /** `tag`: only the keys of this database; NO_TAG: all but receipts. The bucket must not change until the digest is done. */
+  constructor(keyspace: Keyspace, bucket: number, tag = NO_TAG) {
+    this.#keyspace = keyspace
+    this.#bucket = bucket
+    this.#tag = tag
+    this.isDone = keyspace.bucketCount(bucket) === 0
+  }
+
+  /** The number of keys and the checksum. */
+  get text(): string {
+    return `${this.#keys}:${(this.#sum >>> 0).toString(16)}`
+  }
+
+  /** Reads about `budget` keys or parts, and returns what is left of the budget. */
+  step(budget: number): number {
+    const keyspace = this.#keyspace
+    for (this.#cost = 0; this.#cost < budget && !this.isDone; this.#cost += 0.25) {
+      if (this.#open.length > 0) this.#stepOpen()
+      else if (this.#isLastSlot) this.isDone = true
+      else {
+        this.#cursor = keyspace.dict.scan(keyspace.table(this.#bucket), this.#cursor, this.#addKey)
+        this.#isLastSlot = this.#cursor === 0
+      }
+    }
+    return budget - this.#cost
+  }
+
+  readonly #addKey = (node: number): void => {
+    const keyspace = this.#keyspace
+    const {memory, tags, types} = keyspace
+    if (this.#tag === NO_TAG ? tags.isReceipt(node) : tags.of(node) !== this.#tag) return
+    const change = this.#change
+    const type = types.of(node)
+    keyspace.aim(change, this.#bucket, node)
+    const {key, keyOff, keyLen} = change
+    const seed = hashBytes(key, keyOff, keyLen, withTime(type.code, expireAt(memory, node)))
+    this.#keys++
+    if (!isLarge(memory, node)) type.each(node, change, () => this.#addPart(seed))
+    else this.#open.push({key: Buffer.from(key.subarray(keyOff, keyOff + keyLen)), seed, cursor: 0})
+  }
+
+  #stepOpen(): void {
+    const keyspace = this.#keyspace
+    const value = this.#open.at(-1)!
+    const {key, seed, cursor} = value
+    const node = keyspace.find(this.#bucket, keyspace.hash(key, 0, key.length), key, 0, key.length)
+    value.cursor = keyspace.types.of(node).parts!.scan(node, cursor, this.#change, () => this.#addPart(seed))
+    if (value.cursor === 0) this.#open.pop()
+  }
+
+  #addPart(seed: number): void {
+    const {op, at, part, partOff, partLen, value, valueOff, valueLen} = this.#change
+    const ofName =
+      op === OP_SET ? seed : hashBytes(part, partOff, partLen, op === OP_MAP_SET ? withTime(seed, at) : seed)
+    this.#sum = (this.#sum + hashBytes(value, valueOff, valueLen, ofName)) | 0
+    this.#cost += 1 + valueLen / BYTES_PER_KEY
+  }
+}
+
+function withTime(seed: number, at: number): number {
+  return at === NO_EXPIRY ? seed : Math.imul(seed ^ at, 0x9e3779b1) ^ (at / 2 ** 32)
+}

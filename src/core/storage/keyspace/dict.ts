@@ -1,0 +1,571 @@
+/**
+ * A hash table of nodes, outside the heap. It serves as the index of a bucket, or holds the fields of a large hash.
+ *
+ * A slot points to a line (line.ts) of up to 12 nodes, and further nodes continue in another line. All but a slot's last line are full.
+ *
+ *   descriptor (fixed block)
+ *   word 0  nodes in the table
+ *   word 1  the block of slots, or the directory (pointer, 0 = no slot yet)
+ *   word 2  level      word 3  split      word 4  pointers the directory can hold
+ *   word 5  the node of the hash it belongs to; 0 for a bucket
+ *   word 6  nodes that have an expiry
+ *   word 7  lines
+ *   words 8-15  the slots, as long as there are at most 8
+ *
+ * It grows and shrinks a slot at a time by linear hashing (Litwin 1980), so no operation ever waits for a rehash. Slot s < split has been split and
+ * uses level + 1 bits of the hash, the others use level bits. Above 1,024 slots there is a directory of blocks of 1,024.
+ *
+ * `scan` walks slots in the order of the reversed hash, each with its own number of bits. As with Redis' SCAN, a node that exists from the first call to the
+ * last is reported, whatever splits or merges happen meanwhile.
+ */
+import {assert} from '../../../base/assert.ts'
+import {viewOf} from '../../../base/bytes.ts'
+import {FLAG_EXPIRES, hashOf, keyEquals, nodeFlags, setWord, word} from './node.ts'
+import {
+  LINE_BYTES,
+  LINE_NODES,
+  L_NEXT,
+  hitsOf,
+  placeIn,
+  placeOf,
+  setPlace,
+  tagAt,
+  tagOf,
+  tagsOf,
+  usedPlaces,
+} from './line.ts'
+import {GRANULE_MASK, KIND_FIXED, PAGE_SHIFT} from './memory.ts'
+import type {Memory} from './memory.ts'
+
+export const DESCRIPTOR_BYTES = 64
+const D_COUNT = 0
+const D_TABLE = 1
+const D_LEVEL = 2
+const D_SPLIT = 3
+const D_CAPACITY = 4
+const D_OWNER = 5
+const D_EXPIRING = 6
+const D_LINES = 7
+const D_SLOTS = 8
+/** Slots that a descriptor has room for, and where they begin. */
+const OWN_SLOTS = 8
+const OWN_SLOTS_GRANULE = D_SLOTS / 2
+
+const SEGMENT_BITS = 10
+const SEGMENT_SLOTS = 1 << SEGMENT_BITS
+const SEGMENT_MASK = SEGMENT_SLOTS - 1
+
+/** Nodes for each slot above which the table grows, and below which it shrinks. */
+const LOAD_MAX = 10
+const LOAD_MIN = 4
+
+const HINTS = 128
+const HINT_MASK = HINTS - 1
+
+/** Hardly any slot holds more nodes. */
+const FAIR_PLACES = 40
+const FAIR_SPREAD = 2
+const FAIR_TRIES = 200
+
+export class Dict {
+  readonly #memory: Memory
+  readonly #seed: number
+  /** What a line held that is being taken apart. */
+  readonly #moving = {
+    nodes: new Int32Array(LINE_NODES),
+    tags: new Int32Array(LINE_NODES),
+    slots: new Int32Array(LINE_NODES),
+  }
+
+  /** What the look-ahead has found, by the hash; table 0 = nothing. A node that leaves its table leaves here, too. */
+  readonly #hintHashes = new Int32Array(HINTS)
+  readonly #hintTables = new Int32Array(HINTS)
+  readonly #hintNodes = new Int32Array(HINTS)
+
+  /** `seed`: of the keys' hashes. */
+  constructor(memory: Memory, seed: number) {
+    this.#memory = memory
+    this.#seed = seed
+  }
+
+  /** Makes a descriptor ready for use; its block may hold anything. */
+  reset(d: number): void {
+    const words = this.#memory.words[d >>> PAGE_SHIFT]!
+    const at = (d & GRANULE_MASK) << 1
+    // A node that starts makes 16,384: a call of `fill` for each takes some ms.
+    for (let i = at; i < at + DESCRIPTOR_BYTES / 4; i++) words[i] = 0
+  }
+
+  /** Gives everything in the table to a new descriptor, which is returned, and leaves it empty. */
+  detach(d: number): number {
+    const memory = this.#memory
+    const detached = memory.alloc(DESCRIPTOR_BYTES, KIND_FIXED)
+    for (let i = 0; i < DESCRIPTOR_BYTES / 4; i++) setWord(memory, detached, i, word(memory, d, i))
+    if (this.#hasOwnSlots(d)) setWord(memory, detached, D_TABLE, detached + OWN_SLOTS_GRANULE)
+    this.reset(d)
+    this.#hintTables.fill(0)
+    return detached
+  }
+
+  count(d: number): number {
+    return word(this.#memory, d, D_COUNT)
+  }
+
+  owner(d: number): number {
+    return word(this.#memory, d, D_OWNER)
+  }
+
+  setOwner(d: number, node: number): void {
+    setWord(this.#memory, d, D_OWNER, node)
+  }
+
+  /** Nodes with an expiry. */
+  expiring(d: number): number {
+    return word(this.#memory, d, D_EXPIRING)
+  }
+
+  addExpiring(d: number, change: number): void {
+    setWord(this.#memory, d, D_EXPIRING, word(this.#memory, d, D_EXPIRING) + change)
+  }
+
+  /** The node with this key, or 0. */
+  find(d: number, hash: number, bytes: Uint8Array, offset: number, length: number): number {
+    const view = viewOf(bytes)
+    const hint = hash & HINT_MASK
+    if (this.#hintHashes[hint] === hash && this.#hintTables[hint] === d) {
+      const node = this.#hintNodes[hint]!
+      if (keyEquals(this.#memory, node, view, offset, length)) return node
+    }
+    return this.search(d, hash, view, offset, length)
+  }
+
+  /** As `find`, for a key that no look-ahead has seen. */
+  search(d: number, hash: number, view: DataView, offset: number, length: number): number {
+    const memory = this.#memory
+    const tags = tagsOf(hash)
+    for (let line = this.lineOf(d, hash); line !== 0;) {
+      const words = memory.words[line >>> PAGE_SHIFT]!
+      const at = (line & GRANULE_MASK) << 1
+      for (let hits = hitsOf(words, at, tags); hits !== 0; hits &= hits - 1) {
+        const node = words[at + placeOf(hits)]!
+        if (keyEquals(memory, node, view, offset, length)) return node
+      }
+      line = words[at + L_NEXT]!
+    }
+    return 0
+  }
+
+  /** First line of the hash's slot, 0 if it is empty: the look-ahead's first step of `find`. */
+  lineOf(d: number, hash: number): number {
+    const memory = this.#memory
+    const words = memory.words[d >>> PAGE_SHIFT]!
+    const at = (d & GRANULE_MASK) << 1
+    const table = words[at + D_TABLE]!
+    if (table === 0) return 0
+    const level = words[at + D_LEVEL]!
+    let slot = hash & ((1 << level) - 1)
+    if (slot < words[at + D_SPLIT]!) slot = hash & ((2 << level) - 1)
+    if (words[at + D_CAPACITY] !== 0) return this.#load(d, slot)
+    return memory.words[table >>> PAGE_SHIFT]![((table & GRANULE_MASK) << 1) + slot]!
+  }
+
+  /** The node of this line that the hash most likely stands for, or 0: the look-ahead's second step. `find` will try it first. */
+  likelyNode(d: number, line: number, hash: number): number {
+    const words = this.#memory.words[line >>> PAGE_SHIFT]!
+    const at = (line & GRANULE_MASK) << 1
+    const hits = hitsOf(words, at, tagsOf(hash))
+    if (hits === 0) return 0
+    const node = words[at + placeOf(hits)]!
+    const hint = hash & HINT_MASK
+    this.#hintHashes[hint] = hash
+    this.#hintTables[hint] = d
+    this.#hintNodes[hint] = node
+    return node
+  }
+
+  /** Adds a node whose key is not in the table yet; its flags are already in its head. */
+  insert(d: number, node: number, hash = hashOf(this.#memory, node, this.#seed)): void {
+    const memory = this.#memory
+    const count = word(memory, d, D_COUNT) + 1
+    setWord(memory, d, D_COUNT, count)
+    if ((nodeFlags(memory, node) & FLAG_EXPIRES) !== 0) this.addExpiring(d, 1)
+    if (count > this.slots(d) * LOAD_MAX) this.#splitSlot(d)
+    this.#put(d, this.#slotOf(d, hash), node, tagOf(hash))
+  }
+
+  /** Takes the node out; its block stays. */
+  remove(d: number, node: number): void {
+    const memory = this.#memory
+    const hash = hashOf(memory, node, this.#seed)
+    const slot = this.#slotOf(d, hash)
+    const line = this.#lineWith(d, slot, node)
+    this.#hintTables[hash & HINT_MASK] = 0
+    this.#fillPlace(d, slot, line, placeIn(memory, line, node))
+    const count = word(memory, d, D_COUNT) - 1
+    setWord(memory, d, D_COUNT, count)
+    if ((nodeFlags(memory, node) & FLAG_EXPIRES) !== 0) this.addExpiring(d, -1)
+    if (count === 0) this.#freeTable(d)
+    else if (count < this.slots(d) * LOAD_MIN && this.slots(d) > 1) this.#mergeSlot(d)
+  }
+
+  /** Puts `replacement` (same key and hash) where `node` was. */
+  replace(d: number, node: number, replacement: number, hash = hashOf(this.#memory, node, this.#seed)): void {
+    const memory = this.#memory
+    const was = nodeFlags(memory, node) & FLAG_EXPIRES
+    const is = nodeFlags(memory, replacement) & FLAG_EXPIRES
+    if (was !== is) this.addExpiring(d, is !== 0 ? 1 : -1)
+    const line = this.#lineWith(d, this.#slotOf(d, hash), node)
+    setWord(memory, line, placeIn(memory, line, node), replacement)
+    this.#hintTables[hash & HINT_MASK] = 0
+  }
+
+  /** Number of slots: what `visit` accepts. */
+  slots(d: number): number {
+    const words = this.#memory.words[d >>> PAGE_SHIFT]!
+    const at = (d & GRANULE_MASK) << 1
+    return words[at + D_TABLE] === 0 ? 0 : (1 << words[at + D_LEVEL]!) + words[at + D_SPLIT]!
+  }
+
+  /** Calls `visit` for the nodes of one slot; it must not change the table. */
+  visit(d: number, slot: number, visit: (node: number) => void): void {
+    for (let line = this.#load(d, slot); line !== 0; line = word(this.#memory, line, L_NEXT)) {
+      for (let i = 0; i < LINE_NODES; i++) {
+        const node = word(this.#memory, line, i)
+        if (node === 0) return
+        visit(node)
+      }
+    }
+  }
+
+  /** A node, each with nearly the same chance: a random place of a random slot, until a node is there; 0 if there is none. `random` gives numbers of 0..1. */
+  fair(d: number, random: () => number): number {
+    const slots = this.slots(d)
+    if (slots > SEGMENT_SLOTS) return this.#fairOfMany(d, random)
+    for (let i = 0; i < FAIR_TRIES && slots > 0; i++) {
+      const node = this.#at(this.#load(d, Math.floor(random() * slots)), Math.floor(random() * FAIR_PLACES))
+      if (node !== 0) return node
+    }
+    return this.random(d, random(), random())
+  }
+
+  /**
+   * In a large table each try waits for memory, so there are fewer: the slot of a random hash, and a place among FAIR_SPREAD times as many as such a slot has
+   * on average. The nodes of the few fuller slots share the chance of so many.
+   */
+  #fairOfMany(d: number, random: () => number): number {
+    const unsplit = 1 << word(this.#memory, d, D_LEVEL)
+    const places = (FAIR_SPREAD * this.count(d)) / unsplit
+    for (let i = 0; i < FAIR_TRIES; i++) {
+      const slot = this.#slotOf(d, Math.floor(random() * 2 * unsplit))
+      const isSplit = (slot & (unsplit - 1)) < word(this.#memory, d, D_SPLIT)
+      const first = this.#load(d, slot)
+      const length = this.#length(first)
+      const place = Math.floor(random() * Math.max(length, isSplit ? places / 2 : places))
+      if (place < length) return this.#at(first, place)
+    }
+    return this.random(d, random(), random())
+  }
+
+  /** A node, chosen by a random slot and a random place in it; 0 if there is none. */
+  random(d: number, random1: number, random2: number): number {
+    const slots = this.slots(d)
+    if (slots === 0 || this.count(d) === 0) return 0
+    let slot = Math.floor(random1 * slots)
+    while (this.#load(d, slot) === 0) slot = slot + 1 === slots ? 0 : slot + 1
+    const first = this.#load(d, slot)
+    return this.#at(first, Math.floor(random2 * this.#length(first)))
+  }
+
+  /**
+   * Calls `visit` for the nodes of one slot and returns the next cursor; start with 0, and 0 means the end.
+   * `visit` must not change the table.
+   */
+  scan(d: number, cursor: number, visit: (node: number) => void): number {
+    if (word(this.#memory, d, D_TABLE) === 0) return 0
+    const level = word(this.#memory, d, D_LEVEL)
+    let bits = level
+    let slot = cursor & ((1 << level) - 1)
+    if (slot < word(this.#memory, d, D_SPLIT)) {
+      bits = level + 1
+      slot = cursor & ((1 << bits) - 1)
+    }
+    this.visit(d, slot, visit)
+    return nextCursor(slot, bits)
+  }
+
+  /**
+   * Frees nodes slot by slot, from the last one, through `release`; `budget` nodes at most (a slot is finished).
+   * Returns the nodes freed; when the table is empty its blocks are freed too and the descriptor is as after `reset`.
+   */
+  clear(d: number, budget: number, release: (node: number) => void): number {
+    const memory = this.#memory
+    let freed = 0
+    let visited = 0
+    this.#hintTables.fill(0)
+    while (word(memory, d, D_TABLE) !== 0 && freed + (visited >> 2) < budget) {
+      const last = this.slots(d) - 1
+      visited++
+      for (let line = this.#load(d, last); line !== 0;) {
+        const next = word(memory, line, L_NEXT)
+        const used = usedPlaces(memory, line)
+        for (let i = 0; i < used; i++) release(word(memory, line, i))
+        freed += used
+        this.#freeLine(d, line)
+        line = next
+      }
+      this.#store(d, last, 0)
+      this.#dropSlot(d)
+    }
+    if (word(memory, d, D_TABLE) === 0) {
+      setWord(memory, d, D_COUNT, 0)
+      setWord(memory, d, D_EXPIRING, 0)
+    }
+    return freed
+  }
+
+  /** Bytes of the table's own blocks, the descriptor not included. */
+  tableBytes(d: number): number {
+    const memory = this.#memory
+    const lines = word(memory, d, D_LINES) * LINE_BYTES
+    const table = word(memory, d, D_TABLE)
+    if (table === 0 || this.#hasOwnSlots(d)) return lines
+    const capacity = word(memory, d, D_CAPACITY)
+    const segments = capacity === 0 ? 0 : Math.ceil(this.slots(d) / SEGMENT_SLOTS)
+    return lines + memory.capacity(table) + segments * SEGMENT_SLOTS * 4
+  }
+
+  #hasOwnSlots(d: number): boolean {
+    return word(this.#memory, d, D_TABLE) === d + OWN_SLOTS_GRANULE
+  }
+
+  #slotOf(d: number, hash: number): number {
+    const level = word(this.#memory, d, D_LEVEL)
+    const slot = hash & ((1 << level) - 1)
+    return slot < word(this.#memory, d, D_SPLIT) ? hash & ((2 << level) - 1) : slot
+  }
+
+  #segment(d: number, slot: number): number {
+    const table = word(this.#memory, d, D_TABLE)
+    return word(this.#memory, d, D_CAPACITY) === 0 ? table : word(this.#memory, table, slot >>> SEGMENT_BITS)
+  }
+
+  #load(d: number, slot: number): number {
+    return word(this.#memory, this.#segment(d, slot), slot & SEGMENT_MASK)
+  }
+
+  #store(d: number, slot: number, line: number): void {
+    setWord(this.#memory, this.#segment(d, slot), slot & SEGMENT_MASK, line)
+  }
+
+  // --- Lines.
+
+  /** Nodes from this line on. */
+  #length(first: number): number {
+    let length = 0
+    for (let line = first; line !== 0; line = word(this.#memory, line, L_NEXT)) length += usedPlaces(this.#memory, line)
+    return length
+  }
+
+  /** The node at this place, counted from the first line on, or 0. */
+  #at(first: number, place: number): number {
+    let line = first
+    let left = place
+    for (; line !== 0 && left >= LINE_NODES; left -= LINE_NODES) line = word(this.#memory, line, L_NEXT)
+    return line === 0 ? 0 : word(this.#memory, line, left)
+  }
+
+  #lineWith(d: number, slot: number, node: number): number {
+    let line = this.#load(d, slot)
+    while (placeIn(this.#memory, line, node) < 0) {
+      line = word(this.#memory, line, L_NEXT)
+      assert(line !== 0, 'a node is in the slot that its hash names')
+    }
+    return line
+  }
+
+  /** Adds the node to the last line of the slot. */
+  #put(d: number, slot: number, node: number, tag: number): void {
+    const memory = this.#memory
+    let last = 0
+    for (let line = this.#load(d, slot); line !== 0; line = word(memory, line, L_NEXT)) last = line
+    const used = last === 0 ? LINE_NODES : usedPlaces(memory, last)
+    if (used < LINE_NODES) return setPlace(memory, last, used, node, tag)
+    const added = this.#allocWords(LINE_BYTES / 4)
+    setWord(memory, d, D_LINES, word(memory, d, D_LINES) + 1)
+    if (last === 0) this.#store(d, slot, added)
+    else setWord(memory, last, L_NEXT, added)
+    setPlace(memory, added, 0, node, tag)
+  }
+
+  /** Empties a place: the last node of the slot's last line takes it. */
+  #fillPlace(d: number, slot: number, line: number, place: number): void {
+    const memory = this.#memory
+    let last = this.#load(d, slot)
+    let before = 0
+    for (let next = word(memory, last, L_NEXT); next !== 0; next = word(memory, last, L_NEXT)) {
+      before = last
+      last = next
+    }
+    const end = usedPlaces(memory, last) - 1
+    setPlace(memory, line, place, word(memory, last, end), tagAt(memory, last, end))
+    setPlace(memory, last, end, 0, 0)
+    if (end > 0) return
+    if (before === 0) this.#store(d, slot, 0)
+    else setWord(memory, before, L_NEXT, 0)
+    this.#freeLine(d, last)
+  }
+
+  #freeLine(d: number, line: number): void {
+    this.#memory.free(line)
+    setWord(this.#memory, d, D_LINES, word(this.#memory, d, D_LINES) - 1)
+  }
+
+  // --- Growing and shrinking.
+
+  #allocWords(count: number): number {
+    const block = this.#memory.alloc(count * 4, KIND_FIXED)
+    const words = this.#memory.words[block >>> PAGE_SHIFT]!
+    const at = (block & GRANULE_MASK) << 1
+    if (count > LINE_BYTES / 4) words.fill(0, at, at + count)
+    else for (let i = at; i < at + count; i++) words[i] = 0
+    return block
+  }
+
+  #splitSlot(d: number): void {
+    const memory = this.#memory
+    if (word(memory, d, D_TABLE) === 0) return setWord(memory, d, D_TABLE, d + OWN_SLOTS_GRANULE)
+    const level = word(memory, d, D_LEVEL)
+    const split = word(memory, d, D_SPLIT)
+    const added = (1 << level) + split
+    this.#makeRoom(d, added)
+    const isDoubled = split + 1 === 1 << level
+    const first = this.#load(d, split)
+    this.#store(d, split, 0)
+    setWord(memory, d, D_SPLIT, isDoubled ? 0 : split + 1)
+    if (isDoubled) setWord(memory, d, D_LEVEL, level + 1)
+    this.#moveNodes(d, first, split, added, 1 << level)
+  }
+
+  /** Gives the nodes of these lines, which are in no slot any more, to slot `low`, or to `high` if their hashes have this bit. */
+  #moveNodes(d: number, first: number, low: number, high: number, bit: number): void {
+    const memory = this.#memory
+    const {nodes, tags, slots} = this.#moving
+    for (let line = first; line !== 0;) {
+      const used = usedPlaces(memory, line)
+      // The nodes are far apart in memory: in a short loop the processor waits for all of them at once.
+      if (bit !== 0) for (let i = 0; i < used; i++) slots[i] = nodeFlags(memory, word(memory, line, i))
+      for (let i = 0; i < used; i++) {
+        const node = word(memory, line, i)
+        nodes[i] = node
+        tags[i] = tagAt(memory, line, i)
+        slots[i] = bit === 0 || (hashOf(memory, node, this.#seed) & bit) === 0 ? low : high
+      }
+      const next = word(memory, line, L_NEXT)
+      this.#freeLine(d, line)
+      for (let i = 0; i < used; i++) this.#put(d, slots[i]!, nodes[i]!, tags[i]!)
+      line = next
+    }
+  }
+
+  /** Sees to it that there is a word for slot number `added`, the first that is not there yet. */
+  #makeRoom(d: number, added: number): void {
+    const memory = this.#memory
+    if (added >= SEGMENT_SLOTS) {
+      if ((added & SEGMENT_MASK) === 0) this.#addSegment(d, added >>> SEGMENT_BITS)
+    } else if (added >= OWN_SLOTS && (added & (added - 1)) === 0) this.#moveSlots(d, this.#allocWords(added * 2), added)
+    else setWord(memory, this.#segment(d, added), added, 0)
+  }
+
+  /** The first `count` slots move to another block. */
+  #moveSlots(d: number, block: number, count: number): void {
+    const memory = this.#memory
+    const old = word(memory, d, D_TABLE)
+    for (let slot = 0; slot < count; slot++) setWord(memory, block, slot, word(memory, old, slot))
+    if (!this.#hasOwnSlots(d)) memory.free(old)
+    setWord(memory, d, D_TABLE, block)
+  }
+
+  #addSegment(d: number, index: number): void {
+    const memory = this.#memory
+    let directory = word(memory, d, D_TABLE)
+    const capacity = word(memory, d, D_CAPACITY)
+    if (index >= capacity) {
+      const larger = this.#allocWords(capacity === 0 ? 4 : capacity * 2)
+      if (capacity === 0) setWord(memory, larger, 0, directory)
+      else {
+        for (let i = 0; i < capacity; i++) setWord(memory, larger, i, word(memory, directory, i))
+        memory.free(directory)
+      }
+      directory = larger
+      setWord(memory, d, D_TABLE, directory)
+      setWord(memory, d, D_CAPACITY, capacity === 0 ? 4 : capacity * 2)
+    }
+    setWord(memory, directory, index, this.#allocWords(SEGMENT_SLOTS))
+  }
+
+  /** The reverse of a split: the last slot's nodes join those of the slot they came from. */
+  #mergeSlot(d: number): void {
+    const memory = this.#memory
+    const last = this.slots(d) - 1
+    const level = word(memory, d, D_LEVEL)
+    const split = word(memory, d, D_SPLIT)
+    const target = split > 0 ? split - 1 : (1 << (level - 1)) - 1
+    const first = this.#load(d, last)
+    this.#store(d, last, 0)
+    this.#moveNodes(d, first, target, target, 0)
+    this.#dropSlot(d)
+  }
+
+  /** Takes the last slot, which must be empty, out of the table. */
+  #dropSlot(d: number): void {
+    const memory = this.#memory
+    const level = word(memory, d, D_LEVEL)
+    const split = word(memory, d, D_SPLIT)
+    const last = (1 << level) + split - 1
+    if (last === 0) return this.#freeTable(d)
+    setWord(memory, d, D_LEVEL, split > 0 ? level : level - 1)
+    setWord(memory, d, D_SPLIT, split > 0 ? split - 1 : (1 << (level - 1)) - 1)
+    if (last >= SEGMENT_SLOTS) {
+      if ((last & SEGMENT_MASK) === 0) this.#dropSegment(d, last >>> SEGMENT_BITS)
+    } else if (last === OWN_SLOTS) this.#moveSlots(d, d + OWN_SLOTS_GRANULE, last)
+    else if (last > OWN_SLOTS && (last & (last - 1)) === 0) this.#moveSlots(d, this.#allocWords(last), last)
+  }
+
+  #dropSegment(d: number, index: number): void {
+    const memory = this.#memory
+    const directory = word(memory, d, D_TABLE)
+    memory.free(word(memory, directory, index))
+    setWord(memory, directory, index, 0)
+    if (index !== 1) return
+    // One segment is left: it is the table again.
+    setWord(memory, d, D_TABLE, word(memory, directory, 0))
+    setWord(memory, d, D_CAPACITY, 0)
+    memory.free(directory)
+  }
+
+  /** The table has no node any more. */
+  #freeTable(d: number): void {
+    const memory = this.#memory
+    while (word(memory, d, D_CAPACITY) !== 0) this.#dropSlot(d)
+    if (!this.#hasOwnSlots(d)) memory.free(word(memory, d, D_TABLE))
+    setWord(memory, d, D_TABLE, 0)
+    setWord(memory, d, D_LEVEL, 0)
+    setWord(memory, d, D_SPLIT, 0)
+  }
+}
+
+/** The cursor after slot `slot` of `bits` bits, counting in the reversed order of the bits; 0 at the end. */
+function nextCursor(slot: number, bits: number): number {
+  let v = reverse32(slot | (bits >= 32 ? 0 : -1 << bits))
+  v = (v + 1) | 0
+  return reverse32(v) >>> 0
+}
+
+function reverse32(value: number): number {
+  let v = value
+  v = ((v >>> 1) & 0x55555555) | ((v & 0x55555555) << 1)
+  v = ((v >>> 2) & 0x33333333) | ((v & 0x33333333) << 2)
+  v = ((v >>> 4) & 0x0f0f0f0f) | ((v & 0x0f0f0f0f) << 4)
+  v = ((v >>> 8) & 0x00ff00ff) | ((v & 0x00ff00ff) << 8)
+  return (v >>> 16) | (v << 16)
+}

@@ -1,0 +1,219 @@
+/**
+ * Writes the snapshot of a bucket (`Image` in the code): the records that rebuild it. It works in steps, while commands keep changing the bucket.
+ *
+ * From the first step to the last, the bucket's live records go to the same writer, interleaved with those of the snapshot. All records are absolute, so the
+ * last one wins. A key that changes before it is visited is written in its new state. One that changes afterwards is followed by its record. One that is
+ * deleted before it is visited is not written. When `step` reports the end, the output gives exactly the state at that moment. The snapshot waits while a job
+ * holds the bucket (record-feed.ts).
+ *
+ * Large values are copied over several steps (long-value.ts), so that no step is long.
+ */
+import {isReceiptKey} from '../../../base/receipt-key.ts'
+import {Change, NO_EXPIRY} from '../../../record/codec.ts'
+import {OP_EXPIRE_AT} from '../../../record/op.ts'
+import {expireAt, isLarge, tableOf} from './node.ts'
+import {LongValue} from './long-value.ts'
+import type {Effects} from '../changes/effects.ts'
+import type {PartsPacker, RecordWriter} from '../../../record/codec.ts'
+
+/** A record counts as one, and once more for each so many bytes of its value: copying those takes as long. */
+const BYTES_PER_RECORD = 1024
+/** A larger value is written in pieces. */
+const VALUE_BYTES_MAX = 128 * 1024
+/** Such a piece, and what it costs: it goes to memory that is new each time. */
+const PIECE_BYTES = 128 * 1024
+const PIECE_COST = (2 * PIECE_BYTES) / BYTES_PER_RECORD
+
+/** A large value whose parts are being written: found again by its key, because nodes move. */
+interface OpenValue {
+  readonly key: Buffer
+  /** TYPE_* of node.ts. */
+  readonly type: number
+  readonly table: number
+  cursor: number
+  /** All of its parts are written, or wait as long ones. */
+  isWalked: boolean
+}
+
+export class BucketImage {
+  readonly #effects: Effects
+  readonly #writer: RecordWriter
+  readonly bucket: number
+  #cursor = 0
+  #isLastSlot = false
+  #hasBegun = false
+  readonly #open: OpenValue[] = []
+  readonly #listens: boolean
+  /** Null: each part gets a record of its own. */
+  readonly #packer: PartsPacker | null
+  /** A larger value is copied in pieces. */
+  readonly #longBytes: number
+  /** Values that are too large for one step. */
+  readonly #values: LongValue[] = []
+  /** What is being written. */
+  readonly #change = new Change()
+  /** Keys written so far. */
+  keys = 0
+
+  /**
+   * `listens` false: the owner sees to it that the bucket's own records follow those of the image, in order.
+   * `isSliced`: large values are copied in pieces, and an owner that abandons the image must call `end`.
+   */
+  constructor(effects: Effects, bucket: number, writer: RecordWriter, listens = true, isSliced = listens) {
+    this.#longBytes = listens ? VALUE_BYTES_MAX : isSliced ? effects.keyspace.longValueBytes : Infinity
+    this.#listens = listens
+    this.#packer = effects.packsParts ? effects.packer : null
+    this.#effects = effects
+    this.bucket = bucket
+    this.#change.bucket = bucket
+    this.#writer = writer
+  }
+
+  /** Writes about `budget` records; returns what is left of the budget, 0 or less if there is more to write. */
+  step(budget: number): number {
+    let left = budget
+    if (this.#effects.isBusy(this.bucket)) return 0
+    const finish = this.#effects.keyspace.unfinished.get(this.bucket)
+    if (finish) {
+      finish(budget)
+      return 0
+    }
+    if (this.#listens) this.#listen()
+    const {dict} = this.#effects.keyspace
+    const table = this.#effects.keyspace.table(this.bucket)
+    while (left > 0) {
+      if (this.#values.length > 0) {
+        // Only an owner that listens can make the bucket stand still. For the others a value that keeps changing is copied in one go.
+        const bytes = this.needsRest && !this.#listens ? Infinity : Math.min(PIECE_BYTES, this.#longBytes)
+        if (this.#values.at(-1)!.step(bytes, this.#writer)) this.#values.pop()
+        left -= PIECE_COST
+        continue
+      }
+      if (this.#open.length > 0) {
+        left -= this.#stepOpen(this.#open[this.#open.length - 1]!, left)
+        continue
+      }
+      if (this.#isLastSlot) {
+        this.end()
+        return left
+      }
+      this.#cursor = dict.scan(table, this.#cursor, (node) => {
+        left -= this.#visit(node)
+      })
+      left -= 0.25
+      this.#isLastSlot = this.#cursor === 0
+    }
+    return 0
+  }
+
+  /** A value changes faster than it is written: the image ends only if the bucket stands still for a while. */
+  get needsRest(): boolean {
+    return this.#values.at(-1)?.needsRest ?? false
+  }
+
+  /** Stops listening, done or not. */
+  end(): void {
+    for (const value of this.#values.splice(0)) value.end()
+    if (this.#hasBegun) this.#effects.unfollow(this.bucket)
+    this.#hasBegun = false
+  }
+
+  /** What happened before a step goes before it. */
+  #listen(): void {
+    if (this.#hasBegun) return this.#effects.passOn(this.bucket)
+    this.#hasBegun = true
+    this.#effects.follow(this.bucket, this.#writer)
+  }
+
+  /** Writes the key, or sets it aside; returns what that costs. */
+  #visit(node: number): number {
+    const {keyspace} = this.#effects
+    const {memory, types} = keyspace
+    const type = types.of(node)
+    const change = this.#change
+    this.keys++
+    keyspace.aim(change, this.bucket, node)
+    if (isLarge(memory, node)) {
+      const key = Buffer.from(change.key.subarray(change.keyOff, change.keyOff + change.keyLen))
+      this.#open.push({key, type: type.code, table: tableOf(memory, node), cursor: 0, isWalked: false})
+      return 1
+    }
+    let cost = 0
+    type.each(node, change, () => {
+      // Packed parts are small, and must come before the key's expiry.
+      cost += type.parts === null ? this.#writePart(type.code) : this.#writeNow()
+    })
+    if (type.parts !== null) this.#writeExpiry(node)
+    return cost
+  }
+
+  #stepOpen(value: OpenValue, budget: number): number {
+    const {keyspace} = this.#effects
+    const {types} = keyspace
+    const {key} = value
+    const node = keyspace.find(this.bucket, keyspace.hash(key, 0, key.length), key, 0, key.length)
+    if (node === 0 || !this.#isSame(node, value)) {
+      // Deleted or replaced: its records tell.
+      this.#open.pop()
+      return 1
+    }
+    this.#change.setKey(key, 0, key.length)
+    if (value.isWalked) {
+      this.#writeExpiry(node)
+      this.#open.pop()
+      return 1
+    }
+    const {code, parts} = types.of(node)
+    let cost = 0
+    const visit = (): void => void (cost += this.#writePart(code))
+    do {
+      value.cursor = parts!.scan(node, value.cursor, this.#change, visit)
+      cost += 0.25
+    } while (value.cursor !== 0 && cost < budget && this.#values.length === 0)
+    this.#packer?.end()
+    value.isWalked = value.cursor === 0
+    return cost
+  }
+
+  /** What is there is what was being written. One that can be scanned whatever becomes of it may have been packed or built anew meanwhile. */
+  #isSame(node: number, {type, table}: OpenValue): boolean {
+    const {memory, types} = this.#effects.keyspace
+    const found = types.of(node)
+    if (found.code !== type) return false
+    return found.parts!.scansByName === true || (isLarge(memory, node) && tableOf(memory, node) === table)
+  }
+
+  /** Writes what the type has put into the change, or sets it aside if it is long; returns what that costs. */
+  #writePart(type: number): number {
+    const change = this.#change
+    // Receipts cannot be watched.
+    if (change.valueLen > this.#longBytes && !isReceiptKey(change.key, change.keyOff, change.keyLen)) {
+      this.#values.push(new LongValue(this.#effects, change, type))
+      return 1
+    }
+    return this.#writeNow()
+  }
+
+  #writeNow(): number {
+    this.#write()
+    return 1 + this.#change.valueLen / BYTES_PER_RECORD
+  }
+
+  #writeExpiry(node: number): void {
+    const at = expireAt(this.#effects.keyspace.memory, node)
+    if (this.#packer?.end(at) || at === NO_EXPIRY) return
+    this.#change.op = OP_EXPIRE_AT
+    this.#change.at = at
+    this.#write()
+  }
+
+  #write(): void {
+    const {epoch, seq, time} = this.#effects
+    const change = this.#change
+    change.epoch = epoch[this.bucket]!
+    change.seq = seq[this.bucket]!
+    change.time = time
+    if (this.#packer === null) this.#writer.write(change)
+    else this.#packer.write(this.#writer, change)
+  }
+}

@@ -1,0 +1,394 @@
+/**
+ * The keys of a node: for each bucket an index (dict.ts) of nodes (node.ts) in kv's own memory (memory.ts).
+ *
+ * This class knows keys and their expiry, and leaves the values to the types (../types/). It makes no decisions, emits no record and does not read the clock.
+ * `Effects` is its only writer while a node serves.
+ *
+ * A pointer to a node stays valid until the next call that changes that key; writers return the new one.
+ *
+ * Hot path: `find`, `makeNode` and `enterNode`, measured by `npm run bench`.
+ */
+import {BUCKET_COUNT} from '../../../constants.ts'
+import {keyBucket} from '../../../base/crc16.ts'
+import {hashBytes} from './hash.ts'
+import {DESCRIPTOR_BYTES, Dict} from './dict.ts'
+import {ExpiryWheel} from './expiry-wheel.ts'
+import {KIND_FIXED, KIND_NODES, Memory} from './memory.ts'
+import {
+  FLAGS_KEPT,
+  FLAG_EXPIRES,
+  FLAG_LARGE,
+  FLAG_LIVE,
+  NO_EXPIRY,
+  blockBytes,
+  expireAt,
+  hashOf,
+  isLarge,
+  keyLength,
+  keyOffset,
+  nodeFlags,
+  pageBytes,
+  setExpireAt,
+  valueLength,
+  valueOffset,
+  writeBytes,
+  writeHead,
+} from './node.ts'
+import {OP_CLEAR, OP_DELETE, OP_PERSIST} from '../../../record/op.ts'
+import {TagCounts} from './tag-counts.ts'
+import {Usage} from './usage.ts'
+import type {Change} from '../../../record/codec.ts'
+
+const DESCRIPTOR_GRANULES = DESCRIPTOR_BYTES / 8
+/** Buckets are counted in groups, so that a random key or the next bucket with keys is found without 16,384 steps. */
+const GROUP_SHIFT = 7
+const GROUP_BUCKETS = 1 << GROUP_SHIFT
+const GROUPS = BUCKET_COUNT >> GROUP_SHIFT
+/** A value or bucket with fewer nodes is freed on the spot. */
+const FREE_NOW_MAX = 16
+/** Nodes of a table that are freed before what they brought with them is counted. */
+const CLEAR_STEP = 64
+
+export abstract class KeyStore {
+  readonly memory: Memory
+  readonly dict: Dict
+  readonly wheel: ExpiryWheel
+  readonly usage: Usage
+  readonly seed: number
+  readonly tags: TagCounts = new TagCounts(this)
+
+  /** Keys, and keys with an expiry. */
+  keyCount = 0
+  expiringCount = 0
+
+  readonly #buckets: number
+  readonly #groups = new Int32Array(GROUPS)
+  /** Tables whose nodes wait to be freed. */
+  readonly #garbage: number[] = []
+  /** What else hung on values that are gone: each frees about so many blocks, and says whether that was all. */
+  readonly #remains: ((blocks: number) => boolean)[] = []
+  #freedNodes = 0
+
+  /** `seed`: 32 random bits for the hash. `now`: Unix ms. */
+  constructor(seed: number, now: number) {
+    this.seed = seed | 0
+    this.memory = new Memory()
+    this.dict = new Dict(this.memory, this.seed)
+    this.wheel = new ExpiryWheel(this.memory, now)
+    this.usage = new Usage(this.memory, this.seed)
+    this.#buckets = this.memory.alloc(BUCKET_COUNT * DESCRIPTOR_BYTES, KIND_FIXED)
+    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.dict.reset(this.table(bucket))
+  }
+
+  /** What the type of a large value does when its node is freed, or was copied to here. */
+  protected abstract partsOf(node: number): {release(node: number): void; moved(node: number): void}
+
+  /** Descriptor of the bucket's index. */
+  table(bucket: number): number {
+    return this.#buckets + bucket * DESCRIPTOR_GRANULES
+  }
+
+  hash(bytes: Uint8Array, offset: number, length: number): number {
+    return hashBytes(bytes, offset, length, this.seed)
+  }
+
+  /** Hash of the node's key. */
+  hashOf(node: number): number {
+    return hashOf(this.memory, node, this.seed)
+  }
+
+  bucketCount(bucket: number): number {
+    return this.dict.count(this.table(bucket))
+  }
+
+  /** Keys of the bucket that have an expiry. */
+  bucketExpiring(bucket: number): number {
+    return this.dict.expiring(this.table(bucket))
+  }
+
+  /** The key's node, or 0; an expired key is still found. */
+  find(bucket: number, hash: number, bytes: Uint8Array, offset: number, length: number): number {
+    return this.dict.find(this.table(bucket), hash, bytes, offset, length)
+  }
+
+  /** Does what a record says of a key whatever its type, or of the bucket; returns the key's node now, 0 = it is gone. */
+  apply({op, bucket, node, at}: Change): number {
+    if (op === OP_CLEAR) this.clearBucket(bucket)
+    else if (node !== 0 && op === OP_DELETE) this.remove(bucket, node)
+    else if (node !== 0) return this.setExpiry(bucket, node, op === OP_PERSIST ? NO_EXPIRY : at)
+    return 0
+  }
+
+  /** Removes the key and frees it, a large value in steps. */
+  remove(bucket: number, node: number): void {
+    this.#takeOut(bucket, node)
+    this.release(node)
+  }
+
+  /** Removes the key and keeps its node, for `enterNode` or `dropDetached`. */
+  detach(bucket: number, node: number): void {
+    this.#takeOut(bucket, node)
+    if (expireAt(this.memory, node) !== NO_EXPIRY) this.wheel.unlink(node)
+  }
+
+  #takeOut(bucket: number, node: number): void {
+    this.dict.remove(this.table(bucket), node)
+    this.#count(bucket, -1)
+    this.tags.count(bucket, node, -1)
+    if (expireAt(this.memory, node) !== NO_EXPIRY) this.#countExpiry(bucket, node, -1)
+  }
+
+  /** Sets or takes away (NO_EXPIRY) the key's expiry; the node may move. */
+  setExpiry(bucket: number, node: number, at: number): number {
+    const was = (nodeFlags(this.memory, node) & FLAG_EXPIRES) !== 0
+    if (was && at !== NO_EXPIRY) {
+      this.moveExpiry(node, at)
+      return node
+    }
+    if (!was && at === NO_EXPIRY) return node
+    return this.#rebuild(bucket, node, at)
+  }
+
+  /** Makes the change one of the key of this node. */
+  aim(change: Change, bucket: number, node: number): void {
+    const {memory} = this
+    change.bucket = bucket
+    change.hash = this.hashOf(node)
+    change.node = node
+    change.setKey(pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node))
+  }
+
+  /** Gives the value of `node` to the key that the change names, whose own node must be gone; keeps the expiry. */
+  rename(change: Change, node: number): number {
+    const {memory} = this
+    const {bucket} = change
+    const flags = nodeFlags(memory, node) & FLAGS_KEPT
+    const bytes = valueLength(memory, node)
+    const fresh = this.makeNode(change, flags, bytes)
+    this.#copyValue(node, fresh, flags, bytes)
+    if ((flags & FLAG_EXPIRES) !== 0) setExpireAt(memory, fresh, expireAt(memory, node))
+    this.#takeOut(bucket, node)
+    this.#freeNode(node)
+    this.enterNode(bucket, 0, fresh, change.hash)
+    return fresh
+  }
+
+  /** Empties the bucket at once; its nodes are freed in steps. */
+  clearBucket(bucket: number): void {
+    const table = this.table(bucket)
+    const count = this.dict.count(table)
+    if (count === 0) return
+    this.expiringCount -= this.dict.expiring(table)
+    this.#count(bucket, -count)
+    this.tags.cleared(bucket)
+    this.#garbage.push(this.dict.detach(table))
+  }
+
+  get hasGarbage(): boolean {
+    return this.#garbage.length > 0 || this.#remains.length > 0
+  }
+
+  /** For what does not hang in a table: see `#remains`. */
+  collectLater(free: (blocks: number) => boolean): void {
+    this.#remains.push(free)
+  }
+
+  /** Frees up to about `budget` nodes of what was removed in bulk; returns what is left of the budget. */
+  collect(budget: number): number {
+    let left = budget
+    for (; left > 0 && this.#remains.length > 0; left -= CLEAR_STEP) {
+      if (this.#remains.at(-1)!(CLEAR_STEP)) this.#remains.pop()
+    }
+    while (left > 0 && this.#garbage.length > 0) {
+      const dict = this.#garbage[this.#garbage.length - 1]!
+      // Releasing a key may append its own table; this one is then finished later.
+      const before = this.#garbage.length
+      const freed = this.#freedNodes
+      // A few at a time: each may be a map of some fields, which count as well.
+      this.dict.clear(dict, Math.min(left, CLEAR_STEP), this.#releaseVisitor)
+      left -= this.#freedNodes - freed + 1
+      if (this.#garbage.length !== before || this.dict.slots(dict) > 0) continue
+      this.#garbage.pop()
+      this.memory.free(dict)
+    }
+    return Math.max(left, 0)
+  }
+
+  /** Frees a node that is in no table any more, and all that hangs on it. */
+  release(node: number): void {
+    if (isLarge(this.memory, node)) this.partsOf(node).release(node)
+    this.#freeNode(node)
+  }
+
+  /** Frees the table of a large value and the nodes in it, in steps if they are many. */
+  releaseTable(table: number): void {
+    this.dict.setOwner(table, 0)
+    if (this.dict.count(table) <= FREE_NOW_MAX) {
+      this.dict.clear(table, Number.MAX_SAFE_INTEGER, this.#releaseVisitor)
+      this.memory.free(table)
+    } else {
+      this.#garbage.push(table)
+    }
+  }
+
+  /** Lets go of a node that was made for a key and put nowhere. */
+  dropDetached(node: number): void {
+    // Whoever frees it takes it for one that was in an index.
+    if (expireAt(this.memory, node) !== NO_EXPIRY) this.wheel.link(node)
+    this.release(node)
+  }
+
+  /** The bucket that a key's node is in. */
+  bucketOf(node: number): number {
+    return keyBucket(pageBytes(this.memory, node), keyOffset(this.memory, node), keyLength(this.memory, node))
+  }
+
+  /** True if the node is a key that can be reached (not one that waits to be freed). */
+  isReachable(bucket: number, node: number): boolean {
+    const memory = this.memory
+    const bytes = pageBytes(memory, node)
+    return this.find(bucket, this.hashOf(node), bytes, keyOffset(memory, node), keyLength(memory, node)) === node
+  }
+
+  /** True if the key's time has come. `now`: Unix ms. */
+  isExpired(node: number, now: number): boolean {
+    return expireAt(this.memory, node) <= now
+  }
+
+  /** The first bucket at or after `from` that has keys, or -1. */
+  nextBucket(from: number): number {
+    for (let bucket = from; bucket < BUCKET_COUNT; bucket++) {
+      if ((bucket & (GROUP_BUCKETS - 1)) === 0) {
+        while (bucket < BUCKET_COUNT && this.#groups[bucket >> GROUP_SHIFT] === 0) bucket += GROUP_BUCKETS
+        if (bucket >= BUCKET_COUNT) return -1
+      }
+      if (this.bucketCount(bucket) > 0) return bucket
+    }
+    return -1
+  }
+
+  /** A random key, each with nearly the same chance; 0 if there is none. `random` gives numbers of 0..1. */
+  fairKey(random: () => number): number {
+    if (this.keyCount === 0) return 0
+    return this.fairNode(this.table(this.#bucketAt(Math.floor(random() * this.keyCount))), random)
+  }
+
+  /** A node of the table, each with nearly the same chance. */
+  fairNode(table: number, random: () => number): number {
+    return this.dict.fair(table, random)
+  }
+
+  /** A node of the table, chosen by two random numbers (0..1); 0 if it is empty. */
+  randomNode(table: number, random1: number, random2: number): number {
+    return this.dict.random(table, random1, random2)
+  }
+
+  /** A node for the key that the change names, with room for a value; it is in no index yet. An expiry among the flags is to be set. */
+  makeNode(change: Change, flags: number, valueBytes: number): number {
+    return this.#allocNode(flags | FLAG_LIVE, change.key, change.keyOff, change.keyLen, valueBytes)
+  }
+
+  /** A node for the key of `node` with its expiry, with these flags besides and room for another value; it is in no index yet. */
+  remakeNode(node: number, flags: number, valueBytes: number): number {
+    const {memory} = this
+    const kept = nodeFlags(memory, node) & FLAG_EXPIRES
+    const key = pageBytes(memory, node)
+    const fresh = this.#allocNode(
+      flags | FLAG_LIVE | kept,
+      key,
+      keyOffset(memory, node),
+      keyLength(memory, node),
+      valueBytes,
+    )
+    if (kept !== 0) setExpireAt(memory, fresh, expireAt(memory, node))
+    return fresh
+  }
+
+  #bucketAt(index: number): number {
+    let left = index
+    let group = 0
+    while (left >= this.#groups[group]!) left -= this.#groups[group++]!
+    let bucket = group << GROUP_SHIFT
+    for (; left >= this.bucketCount(bucket); bucket++) left -= this.bucketCount(bucket)
+    return bucket
+  }
+
+  #allocNode(flags: number, key: Buffer, keyFrom: number, keyBytes: number, valueBytes: number): number {
+    const memory = this.memory
+    const node = memory.alloc(blockBytes(flags, keyBytes, valueBytes), KIND_NODES)
+    writeHead(memory, node, flags, keyBytes, valueBytes, this.usage.initial)
+    writeBytes(memory, node, keyOffset(memory, node), key, keyFrom, keyBytes)
+    return node
+  }
+
+  /** Enters `fresh` in the index in place of `old` (0 = new key) and links its expiry; frees `old` and what hangs on it. `hash`: of its key. */
+  enterNode(bucket: number, old: number, fresh: number, hash = this.hashOf(fresh)): void {
+    const table = this.table(bucket)
+    if (old === 0) {
+      this.dict.insert(table, fresh, hash)
+      this.#count(bucket, 1)
+      this.tags.count(bucket, fresh, 1)
+    } else {
+      this.dict.replace(table, old, fresh, hash)
+      this.usage.carry(old, fresh)
+      if (expireAt(this.memory, old) !== NO_EXPIRY) this.#countExpiry(bucket, old, -1)
+      this.release(old)
+    }
+    if ((nodeFlags(this.memory, fresh) & FLAG_EXPIRES) !== 0) {
+      this.wheel.link(fresh)
+      this.#countExpiry(bucket, fresh, 1)
+    }
+  }
+
+  /** The same key and value with (or, for NO_EXPIRY, without) an expiry in the header. */
+  #rebuild(bucket: number, node: number, at: number): number {
+    const memory = this.memory
+    const old = nodeFlags(memory, node) & FLAGS_KEPT & ~FLAG_EXPIRES
+    const flags = at === NO_EXPIRY ? old : old | FLAG_EXPIRES
+    const bytes = valueLength(memory, node)
+    const source = pageBytes(memory, node)
+    const fresh = this.#allocNode(flags, source, keyOffset(memory, node), keyLength(memory, node), bytes)
+    this.#copyValue(node, fresh, flags, bytes)
+    this.dict.replace(this.table(bucket), node, fresh)
+    this.#freeNode(node)
+    if (at !== NO_EXPIRY) {
+      setExpireAt(memory, fresh, at)
+      this.wheel.link(fresh)
+    }
+    this.#countExpiry(bucket, fresh, at === NO_EXPIRY ? -1 : 1)
+    return fresh
+  }
+
+  #copyValue(from: number, to: number, flags: number, bytes: number): void {
+    const memory = this.memory
+    writeBytes(memory, to, valueOffset(memory, to), pageBytes(memory, from), valueOffset(memory, from), bytes)
+    this.usage.carry(from, to)
+    if ((flags & FLAG_LARGE) !== 0) this.partsOf(to).moved(to)
+  }
+
+  /** The key or part, which expires, does so at another time. */
+  moveExpiry(node: number, at: number): void {
+    this.wheel.unlink(node)
+    setExpireAt(this.memory, node, at)
+    this.wheel.link(node)
+  }
+
+  /** Frees the block alone, not what hangs on it. */
+  #freeNode(node: number): void {
+    if ((nodeFlags(this.memory, node) & FLAG_EXPIRES) !== 0) this.wheel.unlink(node)
+    this.memory.free(node)
+    this.#freedNodes++
+  }
+
+  readonly #releaseVisitor = (node: number): void => this.release(node)
+
+  #countExpiry(bucket: number, node: number, change: number): void {
+    this.expiringCount += change
+    this.tags.countExpiry(bucket, node, change)
+  }
+
+  #count(bucket: number, change: number): void {
+    this.keyCount += change
+    this.#groups[bucket >> GROUP_SHIFT]! += change
+  }
+}

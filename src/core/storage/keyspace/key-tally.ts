@@ -1,0 +1,110 @@
+/** Sums up keys by database, prefix and type, and keeps the largest. A node and the reader of files both use it. Its memory does not grow with the keys. */
+import {
+  emptySum,
+  type KeyQuery,
+  type KeyReport,
+  type KeySum,
+  type LargeKey,
+} from '../../../base/monitoring/key-report.ts'
+import {KeyNames, type DatabaseOfTag} from './key-names.ts'
+import {expireAt, isLarge, keyLength, keyOffset, NO_EXPIRY, pageBytes} from './node.ts'
+import type {Keyspace} from './keyspace.ts'
+
+/** Keys with further prefixes are summed up together. */
+export const PREFIXES_MAX = 1_000
+/** The size of a large value is estimated from so many of its parts. */
+const SAMPLES = 32
+/** A step looks at about so many keys. */
+const STEP_KEYS = 32
+
+export class KeyTally {
+  readonly #keyspace: Keyspace
+  readonly #names: KeyNames
+  readonly #top: number
+  /** By database, then by prefix. */
+  readonly #prefixes = new Map<number | null, Map<string | null, KeySum>>()
+  #prefixCount = 0
+  readonly #types = new Map<string, KeySum>()
+  /** The largest first. */
+  readonly #largest: LargeKey[] = []
+  /** Each key's share of the index of the bucket that is being read. */
+  #indexBytes = 0
+  #work = 0
+
+  constructor(keyspace: Keyspace, query: KeyQuery, databaseOf: DatabaseOfTag) {
+    this.#keyspace = keyspace
+    this.#names = new KeyNames(query, databaseOf)
+    this.#top = query.top
+  }
+
+  /** Adds the keys of a bucket, in steps. It yields how many keys and parts a step has looked at. The bucket may change between steps, as during a SCAN. */
+  *add(bucket: number): Generator<number, void, void> {
+    const keyspace = this.#keyspace
+    const {dict} = keyspace
+    const table = keyspace.table(bucket)
+    if (keyspace.bucketCount(bucket) === 0) return
+    this.#indexBytes = dict.tableBytes(table) / keyspace.bucketCount(bucket)
+    let cursor = 0
+    do {
+      this.#work = 0
+      // Empty slots count too: a table may be almost empty after many deletions.
+      for (let slots = 0; slots < 2 * STEP_KEYS && this.#work < STEP_KEYS; slots++) {
+        cursor = dict.scan(table, cursor, this.#addKey)
+        if (cursor === 0) break
+      }
+      yield Math.max(this.#work, cursor === 0 ? 1 : STEP_KEYS)
+    } while (cursor !== 0)
+  }
+
+  get report(): KeyReport {
+    const prefixes = [...this.#prefixes].flatMap(([db, sums]) =>
+      [...sums].map(([prefix, sum]) => ({db, prefix, ...sum})),
+    )
+    return {prefixes, types: [...this.#types].map(([type, sum]) => ({type, ...sum})), largest: this.#largest}
+  }
+
+  readonly #addKey = (node: number): void => {
+    const {memory, types} = this.#keyspace
+    const names = this.#names
+    this.#work++
+    if (!names.select(pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node))) return
+    if (isLarge(memory, node)) this.#work += SAMPLES
+    const type = types.of(node)
+    const bytes = type.memoryBytes(node, SAMPLES)
+    const hasTtl = expireAt(memory, node) !== NO_EXPIRY
+    count(this.#sumOfPrefix(names.db, names.prefix), bytes + this.#indexBytes, hasTtl)
+    count(sumIn(this.#types, type.name), bytes + this.#indexBytes, hasTtl)
+    const largest = this.#largest
+    if (largest.length === this.#top && bytes <= largest.at(-1)!.bytes) return
+    const key = {
+      db: names.db,
+      key: names.name,
+      type: type.name,
+      bytes,
+      elements: type.parts?.count(node) ?? null,
+      hasTtl,
+    }
+    largest.splice(largest.findLastIndex((other) => other.bytes >= bytes) + 1, 0, key)
+    if (largest.length > this.#top) largest.pop()
+  }
+
+  #sumOfPrefix(db: number | null, prefix: string): KeySum {
+    let sums = this.#prefixes.get(db)
+    if (sums === undefined) this.#prefixes.set(db, (sums = new Map<string | null, KeySum>()))
+    return sums.get(prefix) ?? sumIn(sums, this.#prefixCount++ < PREFIXES_MAX ? prefix : null)
+  }
+}
+
+function sumIn<Name>(sums: Map<Name, KeySum>, name: Name): KeySum {
+  let sum = sums.get(name)
+  if (sum === undefined) sums.set(name, (sum = emptySum()))
+  return sum
+}
+
+function count(sum: KeySum, bytes: number, hasTtl: boolean): void {
+  sum.keys++
+  sum.bytes += bytes
+  if (hasTtl) return
+  sum.keysWithoutTtl++
+  sum.bytesWithoutTtl += bytes
+}

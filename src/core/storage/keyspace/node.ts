@@ -1,0 +1,312 @@
+/**
+ * A node is one block that holds one key with its value, or one part of a large value, such as a field of a hash.
+ *
+ *   byte 0     flags                                                    0 = the block is free
+ *   byte 1-3   key: when or how often it was used (usage.ts); part: the table it belongs to, its lower 24 bits
+ *   byte 4, 5  length of the key, of the value; LONG, 0: both are stored further down
+ *   byte 6     only of a part: the table's upper 8 bits
+ *   --- only with an expiry:
+ *   word 2, 3  neighbours in the expiry wheel
+ *   byte 16    expiry, Unix ms, float64
+ *   --- only if the key has more than 254 bytes or the value more than 255:
+ *   2 words    their lengths
+ *   --- then the key's bytes, then the value's bytes, unaligned. A large value is a pointer to its table's descriptor.
+ *
+ * So most keys have a head of 6 bytes. These functions are the only ones that know the layout.
+ */
+import {copyBytes, equalBytes} from '../../../base/bytes.ts'
+import {NO_EXPIRY} from '../../../record/codec.ts'
+import {hashView} from './hash.ts'
+import {GRANULE_MASK, PAGE_SHIFT} from './memory.ts'
+import type {Memory} from './memory.ts'
+
+export const FLAG_EXPIRES = 1
+/** The type of a key stands in three bits. */
+export const TYPE_STRING = 0
+export const TYPE_MAP = 1
+export const TYPE_LIST = 2
+export const TYPE_SET = 3
+export const TYPE_SORTED_SET = 4
+export const TYPE_STREAM = 5
+/** No key, but a part of a large value: a node of its own. */
+export const TYPE_PART = 7
+const TYPE_SHIFT = 1
+export const FLAGS_OF_TYPE = 7 << TYPE_SHIFT
+const FLAGS_OF_PART = TYPE_PART << TYPE_SHIFT
+/** The parts of the value are nodes of their own, and its bytes lead to them; without it they are packed in the value. */
+export const FLAG_LARGE = 16
+/** A string that APPEND or SETRANGE wrote: `OBJECT ENCODING` says raw. */
+export const FLAG_RAW = 64
+/** Always set in a live node, so that its flags are never 0. */
+export const FLAG_LIVE = 128
+/** What goes along when a node is made anew. The bit that is missing is the expiry wheel's (expiry-wheel.ts), which sets it when it links the node. */
+export const FLAGS_KEPT = FLAG_EXPIRES | FLAGS_OF_TYPE | FLAG_LARGE | FLAG_RAW | FLAG_LIVE
+
+export {NO_EXPIRY}
+
+const WORD_FLAGS = 0
+const WORD_LENGTHS = 1
+const BYTE_OWNER_HIGH = 6
+export const WORD_WHEEL_PREVIOUS = 2
+export const WORD_WHEEL_NEXT = 3
+const BYTE_EXPIRE_AT = 16
+
+/** Stands for a key's length: this node has the long form. */
+const LONG = 255
+const KEY_SHORT_MAX = LONG - 1
+const VALUE_SHORT_MAX = 255
+const LONG_LENGTHS_BYTES = 8
+/** Seconds of last use are kept modulo so many: 194 days, as in Redis. */
+const USED_MASK = 0xffffff
+/** A key that was last used in the future, because the clock was set back, counts as used now: 12 days of the 194 are for that. */
+const USED_AHEAD_MAX = 1 << 20
+
+/** The longest idle time that can be told; after it a key counts as used anew. */
+export const IDLE_SECONDS_MAX = USED_MASK - USED_AHEAD_MAX
+
+const HEAD_EXPIRES_BYTES = 24
+
+/** Bytes before the key. */
+function headBytes(flags: number): number {
+  return (flags & FLAG_EXPIRES) !== 0 ? HEAD_EXPIRES_BYTES : isPart(flags) ? 7 : 6
+}
+
+/** The same in the long form. */
+function longHeadBytes(flags: number): number {
+  return ((flags & FLAG_EXPIRES) !== 0 ? HEAD_EXPIRES_BYTES : 8) + LONG_LENGTHS_BYTES
+}
+
+function isPart(flags: number): boolean {
+  return (flags & FLAGS_OF_TYPE) === FLAGS_OF_PART
+}
+
+function isLongForm(keyBytes: number, valueBytes: number): boolean {
+  return keyBytes > KEY_SHORT_MAX || valueBytes > VALUE_SHORT_MAX
+}
+
+/** Bytes that a node with this key and value takes. */
+export function blockBytes(flags: number, keyBytes: number, valueBytes: number): number {
+  return (isLongForm(keyBytes, valueBytes) ? longHeadBytes(flags) : headBytes(flags)) + keyBytes + valueBytes
+}
+
+/** Writes the head of a new node, and some bytes behind it; `used`: the bits of usage.ts, of a part the descriptor of its table. */
+export function writeHead(
+  memory: Memory,
+  pointer: number,
+  flags: number,
+  keyBytes: number,
+  valueBytes: number,
+  used: number,
+): void {
+  const words = memory.words[pointer >>> PAGE_SHIFT]!
+  const at = (pointer & GRANULE_MASK) << 1
+  words[at + WORD_FLAGS] = flags | (used << 8)
+  const high = isPart(flags) ? (used >>> 24) << 16 : 0
+  if (!isLongForm(keyBytes, valueBytes)) {
+    words[at + WORD_LENGTHS] = keyBytes | (valueBytes << 8) | high
+    return
+  }
+  words[at + WORD_LENGTHS] = LONG | high
+  const lengths = at + lengthsIndex(flags)
+  words[lengths] = keyBytes
+  words[lengths + 1] = valueBytes
+}
+
+/**
+ * Makes the node one with a value of this length, if a block for that would be of just this size and form. Returns the offset of
+ * the value, or -1 if nothing was done. `used`: the bits of usage.ts.
+ */
+export function reuseNode(memory: Memory, pointer: number, flags: number, valueBytes: number, used: number): number {
+  const granule = pointer & GRANULE_MASK
+  const words = memory.words[pointer >>> PAGE_SHIFT]!
+  const lengths = words[(granule << 1) + WORD_LENGTHS]!
+  const keyBytes = lengths & 0xff
+  if (keyBytes === LONG || valueBytes > VALUE_SHORT_MAX) {
+    if (!fitsValue(memory, pointer, valueBytes)) return -1
+    words[granule << 1] = flags | (used << 8)
+    setValueLength(memory, pointer, valueBytes)
+    return valueOffset(memory, pointer)
+  }
+  const from = headBytes(flags) + keyBytes
+  if (!memory.fitsExactly(pointer, from + valueBytes)) return -1
+  words[granule << 1] = flags | (used << 8)
+  words[(granule << 1) + WORD_LENGTHS] = (lengths & ~0xff00) | (valueBytes << 8)
+  return (granule << 3) + from
+}
+
+/** True if a block for a value of this length would be of just this size and form. */
+export function fitsValue(memory: Memory, pointer: number, valueBytes: number): boolean {
+  const keyBytes = keyLength(memory, pointer)
+  if (isLong(memory, pointer) !== isLongForm(keyBytes, valueBytes)) return false
+  return memory.fitsExactly(pointer, blockBytes(nodeFlags(memory, pointer), keyBytes, valueBytes))
+}
+
+/** Bytes that the value can have in this block. */
+export function valueRoom(memory: Memory, pointer: number): number {
+  const room = memory.capacity(pointer) - (valueOffset(memory, pointer) - ((pointer & GRANULE_MASK) << 3))
+  return isLong(memory, pointer) ? room : Math.min(room, VALUE_SHORT_MAX)
+}
+
+function isLong(memory: Memory, pointer: number): boolean {
+  return (word(memory, pointer, WORD_LENGTHS) & 0xff) === LONG
+}
+
+/** The long form's word with the key's length; that of the value follows. */
+function lengthsIndex(flags: number): number {
+  return (longHeadBytes(flags) >>> 2) - 2
+}
+
+export function pageBytes(memory: Memory, pointer: number): Buffer {
+  return memory.bytes[pointer >>> PAGE_SHIFT]!
+}
+
+export function pageView(memory: Memory, pointer: number): DataView {
+  return memory.views[pointer >>> PAGE_SHIFT]!
+}
+
+export function word(memory: Memory, pointer: number, index: number): number {
+  return memory.words[pointer >>> PAGE_SHIFT]![((pointer & GRANULE_MASK) << 1) + index]!
+}
+
+export function setWord(memory: Memory, pointer: number, index: number, value: number): void {
+  memory.words[pointer >>> PAGE_SHIFT]![((pointer & GRANULE_MASK) << 1) + index] = value
+}
+
+export function nodeFlags(memory: Memory, pointer: number): number {
+  return word(memory, pointer, WORD_FLAGS) & 0xff
+}
+
+export function setFlags(memory: Memory, pointer: number, flags: number): void {
+  setWord(memory, pointer, WORD_FLAGS, (word(memory, pointer, WORD_FLAGS) & ~0xff) | flags)
+}
+
+/** One of TYPE_*. */
+export function typeOf(memory: Memory, pointer: number): number {
+  return (word(memory, pointer, WORD_FLAGS) & FLAGS_OF_TYPE) >> TYPE_SHIFT
+}
+
+export function flagsOfType(type: number): number {
+  return type << TYPE_SHIFT
+}
+
+export function isLarge(memory: Memory, pointer: number): boolean {
+  return (word(memory, pointer, WORD_FLAGS) & FLAG_LARGE) !== 0
+}
+
+/** The 24 bits in which a key remembers its use (usage.ts). */
+export function usedBits(memory: Memory, pointer: number): number {
+  return word(memory, pointer, WORD_FLAGS) >>> 8
+}
+
+export function setUsed(memory: Memory, pointer: number, used: number): void {
+  const words = memory.words[pointer >>> PAGE_SHIFT]!
+  const at = ((pointer & GRANULE_MASK) << 1) + WORD_FLAGS
+  words[at] = (words[at]! & 0xff) | (used << 8)
+}
+
+/** Seconds since the key was last used. */
+export function idleSeconds(memory: Memory, pointer: number, clock: number): number {
+  const idle = (clock - usedBits(memory, pointer)) & USED_MASK
+  return idle > IDLE_SECONDS_MAX ? 0 : idle
+}
+
+/** Descriptor of the table that a part is in. */
+export function ownerOf(memory: Memory, pointer: number): number {
+  const high = pageBytes(memory, pointer)[((pointer & GRANULE_MASK) << 3) + BYTE_OWNER_HIGH]!
+  return (word(memory, pointer, WORD_FLAGS) >>> 8) | (high << 24)
+}
+
+export function keyLength(memory: Memory, pointer: number): number {
+  const length = word(memory, pointer, WORD_LENGTHS) & 0xff
+  return length !== LONG ? length : word(memory, pointer, lengthsIndex(nodeFlags(memory, pointer)))
+}
+
+/** Offset of the key in `pageBytes(memory, pointer)`. */
+export function keyOffset(memory: Memory, pointer: number): number {
+  const words = memory.words[pointer >>> PAGE_SHIFT]!
+  const granule = pointer & GRANULE_MASK
+  const flags = words[(granule << 1) + WORD_FLAGS]! & 0xff
+  const isShort = (words[(granule << 1) + WORD_LENGTHS]! & 0xff) !== LONG
+  return (granule << 3) + (isShort ? headBytes(flags) : longHeadBytes(flags))
+}
+
+/** Length of a string's value, or of packed parts, in bytes. */
+export function valueLength(memory: Memory, pointer: number): number {
+  const lengths = word(memory, pointer, WORD_LENGTHS)
+  if ((lengths & 0xff) !== LONG) return (lengths >>> 8) & 0xff
+  return word(memory, pointer, lengthsIndex(nodeFlags(memory, pointer)) + 1)
+}
+
+/** The value becomes shorter or longer; at most `valueRoom`. */
+export function setValueLength(memory: Memory, pointer: number, bytes: number): void {
+  const lengths = word(memory, pointer, WORD_LENGTHS)
+  if ((lengths & 0xff) !== LONG) setWord(memory, pointer, WORD_LENGTHS, (lengths & ~0xff00) | (bytes << 8))
+  else setWord(memory, pointer, lengthsIndex(nodeFlags(memory, pointer)) + 1, bytes)
+}
+
+/** Offset of the value in `pageBytes(memory, pointer)`. */
+export function valueOffset(memory: Memory, pointer: number): number {
+  const words = memory.words[pointer >>> PAGE_SHIFT]!
+  const at = (pointer & GRANULE_MASK) << 1
+  const flags = words[at + WORD_FLAGS]!
+  const short = words[at + WORD_LENGTHS]! & 0xff
+  return (
+    (at << 2) + (short !== LONG ? headBytes(flags) + short : longHeadBytes(flags) + words[at + lengthsIndex(flags)]!)
+  )
+}
+
+/** Bytes of a large value: the pointer to its table. */
+export const TABLE_POINTER_BYTES = 4
+
+/** Descriptor of a large value's table, which stays the same for as long as the value lives. */
+export function tableOf(memory: Memory, pointer: number): number {
+  return pageView(memory, pointer).getInt32(valueOffset(memory, pointer), true)
+}
+
+export function setTable(memory: Memory, pointer: number, table: number): void {
+  pageView(memory, pointer).setInt32(valueOffset(memory, pointer), table, true)
+}
+
+/** When the node expires, Unix ms; NO_EXPIRY if it does not. */
+export function expireAt(memory: Memory, pointer: number): number {
+  if ((word(memory, pointer, WORD_FLAGS) & FLAG_EXPIRES) === 0) return NO_EXPIRY
+  return pageView(memory, pointer).getFloat64(((pointer & GRANULE_MASK) << 3) + BYTE_EXPIRE_AT, true)
+}
+
+export function setExpireAt(memory: Memory, pointer: number, at: number): void {
+  pageView(memory, pointer).setFloat64(((pointer & GRANULE_MASK) << 3) + BYTE_EXPIRE_AT, at, true)
+}
+
+/** Hash of the node's key; `seed` is the keyspace's. */
+export function hashOf(memory: Memory, pointer: number, seed: number): number {
+  return hashView(pageView(memory, pointer), keyOffset(memory, pointer), keyLength(memory, pointer), seed)
+}
+
+export function keyEquals(memory: Memory, pointer: number, view: DataView, offset: number, length: number): boolean {
+  const page = pointer >>> PAGE_SHIFT
+  const granule = pointer & GRANULE_MASK
+  const words = memory.words[page]!
+  const short = words[(granule << 1) + WORD_LENGTHS]! & 0xff
+  if ((short !== LONG ? short : keyLength(memory, pointer)) !== length) return false
+  const flags = words[granule << 1]! & 0xff
+  const from = (granule << 3) + (short !== LONG ? headBytes(flags) : longHeadBytes(flags))
+  return equalBytes(memory.views[page]!, from, view, offset, length)
+}
+
+/** True if these are not only the bytes of the node's key, but the very place where it lies. */
+export function isKeyOf(memory: Memory, pointer: number, bytes: Buffer, offset: number): boolean {
+  return pointer !== 0 && bytes === pageBytes(memory, pointer) && offset === keyOffset(memory, pointer)
+}
+
+/** Copies `source[from, from + length)` into the page of `pointer`, at this offset of the page. */
+export function writeBytes(
+  memory: Memory,
+  pointer: number,
+  at: number,
+  source: Buffer,
+  from: number,
+  length: number,
+): void {
+  const page = pointer >>> PAGE_SHIFT
+  copyBytes(memory.bytes[page]!, memory.views[page]!, at, source, from, length)
+}

@@ -1,0 +1,61 @@
+/**
+ * Warms the CPU cache for several lookups. A lookup mostly waits for memory: the table's descriptor, a line of its index, and the node, each found through the
+ * one before. The processor can overlap many such loads if they are issued in short loops, one loop per step. Valkey 8 prefetches in the same way, and Chen et
+ * al. ("Improving Hash Join Performance through Prefetching", 2004) call it group prefetching. This code only reads.
+ */
+import {GRANULE_MASK, PAGE_SHIFT} from './memory.ts'
+import {word} from './node.ts'
+import type {Request} from '../../../resp/request.ts'
+import type {KeyStore} from './key-store.ts'
+
+export const PREFETCH_MAX = 16
+const WORDS_PER_LINE = 16
+/** Where a usual node ends, which may be in a third line. */
+const NODE_WORDS = 24
+
+export class Prefetch {
+  /** What is looked for, filled by the caller: a hash in a table. */
+  readonly tables = new Int32Array(PREFETCH_MAX)
+  readonly hashes = new Int32Array(PREFETCH_MAX)
+  /** After `run`: the node that each most likely stands for, or 0. */
+  readonly found = new Int32Array(PREFETCH_MAX)
+  /** What was read, so that the reads are not optimized away. */
+  touched = 0
+  readonly #keyspace: KeyStore
+
+  constructor(keyspace: KeyStore) {
+    this.#keyspace = keyspace
+  }
+
+  /** Warms the cache for up to PREFETCH_MAX keys of a request: argument `first`, and each `step`-th after it. `hashes` has theirs then. */
+  runOnArguments(bucket: number, {buf, off, len, argc}: Request, first: number, step: number): void {
+    const table = this.#keyspace.table(bucket)
+    let count = 0
+    for (let i = first; i < argc && count < PREFETCH_MAX; i += step) {
+      this.tables[count] = table
+      this.hashes[count++] = this.#keyspace.hash(buf, off[i]!, len[i]!)
+    }
+    this.run(count)
+  }
+
+  /** Reads the lines and nodes of so many. Returns the first words of the nodes, which have their flags, all in one. */
+  run(count: number): number {
+    const {memory, dict} = this.#keyspace
+    const {found, tables, hashes} = this
+    for (let i = 0; i < count; i++) found[i] = dict.lineOf(tables[i]!, hashes[i]!)
+    let touched = this.touched
+    // A loop of its own, without a branch: one that is guessed wrong waits for its line alone.
+    for (let i = 0; i < count; i++) touched |= word(memory, found[i]!, 0)
+    for (let i = 0; i < count; i++) if (found[i] !== 0) found[i] = dict.likelyNode(tables[i]!, found[i]!, hashes[i]!)
+    let heads = 0
+    for (let i = 0; i < count; i++) {
+      const node = found[i]!
+      const words = memory.words[node >>> PAGE_SHIFT]!
+      const at = (node & GRANULE_MASK) << 1
+      heads |= words[at]!
+      touched |= (words[at + WORDS_PER_LINE] ?? 0) | (words[at + NODE_WORDS] ?? 0)
+    }
+    this.touched = touched
+    return heads
+  }
+}

@@ -1,0 +1,167 @@
+/**
+ * Counts the keys of each database. Its bucket may also hold other keys, called *strangers*. For a large database their hashes are noted, so that FLUSHDB finds
+ * the keys to keep without visiting millions of others. Receipts (core/execution/database/receipts.ts) are strangers that no client sees, and are noted by name.
+ *
+ * Hot path: a key that comes to or leaves a bucket without a database costs one load.
+ */
+import {NO_TAG, tagBucket, tagOf} from '../../../base/database-tag.ts'
+import {BUCKET_COUNT, DATABASES_MAX} from '../../../constants.ts'
+import {keyLength, keyOffset, pageBytes} from './node.ts'
+import {isReceiptKey} from '../../../base/receipt-key.ts'
+import type {Memory} from './memory.ts'
+import type {Dict} from './dict.ts'
+
+/** Strangers are looked for when a database has grown to so many keys, and noted while they are few. */
+const LARGE_KEYS = 1024
+const STRANGERS_MAX = 65_536
+
+const TAGS_OF_BUCKET = new Map<number, number[]>()
+const HAS_TAGS = new Uint8Array(BUCKET_COUNT)
+for (let tag = 0; tag < DATABASES_MAX; tag++) {
+  const bucket = tagBucket(tag)
+  TAGS_OF_BUCKET.set(bucket, [...(TAGS_OF_BUCKET.get(bucket) ?? []), tag])
+  HAS_TAGS[bucket] = 1
+}
+
+const NO_RECEIPTS: ReadonlySet<string> = new Set()
+
+/** Only such a bucket can hold a database, or a receipt. */
+export function hasTags(bucket: number): boolean {
+  return HAS_TAGS[bucket] !== 0
+}
+
+/** What the counts read of the key store. */
+interface Keys {
+  readonly memory: Memory
+  readonly dict: Dict
+  table(bucket: number): number
+  bucketCount(bucket: number): number
+  hashOf(node: number): number
+  hash(bytes: Uint8Array, offset: number, length: number): number
+  find(bucket: number, hash: number, bytes: Uint8Array, offset: number, length: number): number
+}
+
+interface Strangers {
+  /** To which they are strangers. */
+  readonly tag: number
+  /** How many have each hash. */
+  readonly hashes: Map<number, number>
+}
+
+export class TagCounts {
+  /** By tag. */
+  readonly keys = new Int32Array(DATABASES_MAX)
+  readonly expiring = new Int32Array(DATABASES_MAX)
+  /** The names of the receipts, by bucket. Every receipt has an expiry. */
+  readonly receipts = new Map<number, Set<string>>()
+  readonly #keyspace: Keys
+  /** By bucket. */
+  readonly #strangers = new Map<number, Strangers>()
+
+  constructor(keyspace: Keys) {
+    this.#keyspace = keyspace
+  }
+
+  /** That of the node's key, or NO_TAG. */
+  of(node: number): number {
+    const {memory} = this.#keyspace
+    return tagOf(pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node))
+  }
+
+  /** The key has entered the bucket's index (1), or left it (-1). */
+  count(bucket: number, node: number, change: number): void {
+    if (HAS_TAGS[bucket] !== 0) this.#count(bucket, node, change)
+  }
+
+  /** With this key one more has an expiry (1), or one less (-1). */
+  countExpiry(bucket: number, node: number, change: number): void {
+    const tag = HAS_TAGS[bucket] === 0 ? NO_TAG : this.of(node)
+    if (tag !== NO_TAG) this.expiring[tag]! += change
+  }
+
+  cleared(bucket: number): void {
+    for (const tag of TAGS_OF_BUCKET.get(bucket) ?? []) this.keys[tag] = this.expiring[tag] = 0
+    this.#strangers.delete(bucket)
+    this.receipts.delete(bucket)
+  }
+
+  isReceipt(node: number): boolean {
+    const {memory} = this.#keyspace
+    return isReceiptKey(pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node))
+  }
+
+  receiptCount(bucket: number): number {
+    return this.receipts.get(bucket)?.size ?? 0
+  }
+
+  receiptNodes(bucket: number): number[] {
+    const keyspace = this.#keyspace
+    return [...(this.receipts.get(bucket) ?? NO_RECEIPTS)].map((name) => {
+      const key = Buffer.from(name, 'latin1')
+      return keyspace.find(bucket, keyspace.hash(key, 0, key.length), key, 0, key.length)
+    })
+  }
+
+  /** The keys of the tag's bucket that have it. */
+  nodes(bucket: number, tag: number): number[] {
+    return this.keys[tag] === 0 ? [] : this.#where(bucket, (node) => this.of(node) === tag)
+  }
+
+  /** The others. */
+  strangers(bucket: number, tag: number): number[] {
+    const keyspace = this.#keyspace
+    if (keyspace.bucketCount(bucket) === this.keys[tag]) return []
+    const noted = this.#strangers.get(bucket)
+    if (noted?.tag !== tag) return this.#where(bucket, (node) => this.of(node) !== tag)
+    const found = new Set<number>()
+    for (const hash of noted.hashes.keys()) {
+      keyspace.dict.scan(keyspace.table(bucket), hash, (node) => {
+        if (this.of(node) !== tag) found.add(node)
+      })
+    }
+    return [...found]
+  }
+
+  #where(bucket: number, isWanted: (node: number) => boolean): number[] {
+    const {dict} = this.#keyspace
+    const table = this.#keyspace.table(bucket)
+    const found: number[] = []
+    const visit = (node: number): void => void (isWanted(node) && found.push(node))
+    for (let slot = dict.slots(table) - 1; slot >= 0; slot--) dict.visit(table, slot, visit)
+    return found
+  }
+
+  #count(bucket: number, node: number, change: number): void {
+    const tag = this.of(node)
+    const noted = this.#strangers.get(bucket)
+    if (noted !== undefined && noted.tag !== tag) {
+      this.#note(noted, node, change)
+      if (noted.hashes.size > STRANGERS_MAX) this.#strangers.delete(bucket)
+    }
+    if (tag === NO_TAG) return this.isReceipt(node) ? this.#noteReceipt(bucket, node, change) : undefined
+    if ((this.keys[tag]! += change) === LARGE_KEYS && noted === undefined) this.#beginNotes(bucket, tag)
+  }
+
+  #noteReceipt(bucket: number, node: number, change: number): void {
+    const {memory} = this.#keyspace
+    const from = keyOffset(memory, node)
+    const name = pageBytes(memory, node).toString('latin1', from, from + keyLength(memory, node))
+    const names = this.receipts.get(bucket) ?? new Set<string>()
+    if (change > 0) this.receipts.set(bucket, names.add(name))
+    else if (names.delete(name) && names.size === 0) this.receipts.delete(bucket)
+  }
+
+  #beginNotes(bucket: number, tag: number): void {
+    if (this.#keyspace.bucketCount(bucket) > STRANGERS_MAX) return
+    const noted = {tag, hashes: new Map<number, number>()}
+    for (const node of this.strangers(bucket, tag)) this.#note(noted, node, 1)
+    this.#strangers.set(bucket, noted)
+  }
+
+  #note({hashes}: Strangers, node: number, change: number): void {
+    const hash = this.#keyspace.hashOf(node)
+    const count = (hashes.get(hash) ?? 0) + change
+    if (count === 0) hashes.delete(hash)
+    else hashes.set(hash, count)
+  }
+}

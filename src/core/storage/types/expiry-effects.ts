@@ -1,0 +1,19 @@
+/** What a type may do through `Effects` (changes/effects.ts) when parts of a value expire. */
+import type {Change} from '../../../record/codec.ts'
+import type {KeyEvents} from '../changes/events.ts'
+import type {Watches} from '../changes/watches.ts'
+import type {KeyStore} from '../keyspace/key-store.ts'
+
+export interface ExpiryEffects {
+  readonly keyspace: KeyStore
+  readonly events: KeyEvents
+  readonly watches: Watches
+  readonly own: Change
+  expiredFields: number
+  mayExpire(bucket: number): boolean
+  keyFor(kinds: number, node: number): Buffer | null
+  apply(change: Change): number
+  delete(bucket: number, node: number): void
+  deleteOfNode(bucket: number, node: number): void
+  expire(bucket: number, node: number): void
+}

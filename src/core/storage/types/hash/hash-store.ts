@@ -1,0 +1,456 @@
+/**
+ * Stores hashes (`map` in the code): keys whose value is a set of fields.
+ *
+ * A small hash is packed in its key's node (hash-packed.ts). It becomes large when it has more than 128 fields, a field or value longer than 64 bytes, or a
+ * field that expires. Then each field is a separate node in a table (dict.ts), and the key's node points at the table's descriptor. A large hash stays large.
+ * Thresholds and behaviour are those of Redis' listpack and hashtable encodings, and CONFIG SET changes them.
+ *
+ * A lookup leaves its answer in `bytes, offset, length, expireAt` and allocates nothing. Writers return the hash's node, which may have moved.
+ *
+ * A field with an expiry makes the hash large at once, so that the expiry wheel can link that field's own node.
+ */
+import {equalBytes, viewOf} from '../../../../base/bytes.ts'
+import {Change} from '../../../../record/codec.ts'
+import {OP_FIELD_PERSIST, OP_MAP_DELETE, OP_MAP_SET} from '../../../../record/op.ts'
+import {
+  FLAG_EXPIRES,
+  FLAG_LARGE,
+  FLAG_LIVE,
+  NO_EXPIRY,
+  TABLE_POINTER_BYTES,
+  TYPE_MAP,
+  TYPE_PART,
+  blockBytes,
+  expireAt,
+  fitsValue,
+  flagsOfType,
+  isLarge,
+  keyLength,
+  keyOffset,
+  pageBytes,
+  pageView,
+  setExpireAt,
+  setTable,
+  setValueLength,
+  tableOf,
+  typeOf,
+  valueLength,
+  valueOffset,
+  writeBytes,
+  writeHead,
+} from '../../keyspace/node.ts'
+import {DESCRIPTOR_BYTES} from '../../keyspace/dict.ts'
+import {KIND_FIXED, KIND_NODES} from '../../keyspace/memory.ts'
+import {PACKED_FIELD_HEADER, PACKED_HEADER, countPackable, readPackedField} from './hash-packed.ts'
+import type {Dict} from '../../keyspace/dict.ts'
+import type {Memory} from '../../keyspace/memory.ts'
+import type {PartVisitor} from '../type.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
+
+export const PACKED_FIELDS_MAX = 128
+export const PACKED_BYTES_MAX = 64
+/** More is not packed, whatever is set: every look at a field goes past all others, and a length is one byte. */
+const FIELDS_LIMIT = 512
+const BYTES_LIMIT = 255
+
+export class MapStore {
+  dumpDialect: 'redis' | 'valkey' = 'redis'
+  readonly #keyspace: KeyStore
+  readonly #memory: Memory
+  readonly #dict: Dict
+
+  /** The value that the last `get` found. */
+  bytes: Buffer = Buffer.alloc(0)
+  view = new DataView(this.bytes.buffer)
+  offset = 0
+  length = 0
+  /** When that field expires, Unix ms, or NO_EXPIRY. */
+  expireAt = NO_EXPIRY
+  /** When the value that the last `set` replaced would have expired; 0 if there was none. */
+  replacedUntil = 0
+  /** Fields of a map that becomes large, on their way. */
+  readonly #moved = new Change()
+  #packedFieldsMax = PACKED_FIELDS_MAX
+  #packedBytesMax = PACKED_BYTES_MAX
+
+  constructor(keyspace: KeyStore) {
+    this.#keyspace = keyspace
+    this.#memory = keyspace.memory
+    this.#dict = keyspace.dict
+  }
+
+  /** A map with more fields becomes large; those that are there stay as they are. */
+  get packedFieldsMax(): number {
+    return this.#packedFieldsMax
+  }
+
+  set packedFieldsMax(count: number) {
+    this.#packedFieldsMax = Math.min(count, FIELDS_LIMIT)
+  }
+
+  /** The same for the length of a field or value. */
+  get packedBytesMax(): number {
+    return this.#packedBytesMax
+  }
+
+  set packedBytesMax(bytes: number) {
+    this.#packedBytesMax = Math.min(bytes, BYTES_LIMIT)
+  }
+
+  count(node: number): number {
+    if (isLarge(this.#memory, node)) return this.#dict.count(tableOf(this.#memory, node))
+    const at = valueOffset(this.#memory, node)
+    const bytes = pageBytes(this.#memory, node)
+    return bytes[at]! | (bytes[at + 1]! << 8)
+  }
+
+  /** Fields that expire. */
+  expiring(node: number): number {
+    return isLarge(this.#memory, node) ? this.#dict.expiring(tableOf(this.#memory, node)) : 0
+  }
+
+  /** Looks the field up; true if it is there (expired or not), and then `bytes, offset, length, expireAt` say what it holds. */
+  get(node: number, field: Buffer, from: number, length: number): boolean {
+    if (isLarge(this.#memory, node)) {
+      const found = this.#findField(node, field, from, length)
+      if (found === 0) return false
+      this.#pointAt(found)
+      return true
+    }
+    const at = this.#findPacked(node, field, from, length)
+    if (at < 0) return false
+    const bytes = pageBytes(this.#memory, node)
+    this.bytes = bytes
+    this.view = pageView(this.#memory, node)
+    this.offset = at + PACKED_FIELD_HEADER + length
+    this.length = bytes[at + 1]!
+    this.expireAt = NO_EXPIRY
+    return true
+  }
+
+  /** Does what a record of a map says: see KeyType. */
+  apply(change: Change): number {
+    const {op} = change
+    let {node} = change
+    if (node !== 0 && typeOf(this.#memory, node) !== TYPE_MAP) {
+      // The master wrote a field, so the key is a map there: what is here is left from a lost record.
+      if (op !== OP_MAP_SET) return node
+      this.#keyspace.remove(change.bucket, node)
+      node = 0
+    }
+    if (op === OP_MAP_SET) return this.#set(change, node)
+    if (node === 0) return 0
+    if (op !== OP_MAP_DELETE) return this.#setFieldExpiry(change, op === OP_FIELD_PERSIST ? NO_EXPIRY : change.at)
+    const map = this.#delete(change)
+    if (this.count(map) > 0) return map
+    this.#keyspace.remove(change.bucket, map)
+    return 0
+  }
+
+  /** Makes the missing key of a PARTS record with one allocation, and returns its node; 0 if the fields must be set one by one. */
+  build(change: Change): number {
+    const {value, valueOff, valueLen, at} = change
+    const count = countPackable(value, valueOff, valueOff + valueLen, this.#packedBytesMax)
+    if (count === 0 || count > this.#packedFieldsMax) return 0
+    const memory = this.#memory
+    const flags = flagsOfType(TYPE_MAP) | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
+    const map = this.#keyspace.makeNode(change, flags, PACKED_HEADER + valueLen)
+    if (at !== NO_EXPIRY) setExpireAt(memory, map, at)
+    const to = valueOffset(memory, map)
+    pageView(memory, map).setUint16(to, count, true)
+    writeBytes(memory, map, to + PACKED_HEADER, value, valueOff, valueLen)
+    this.#keyspace.enterNode(change.bucket, 0, map, change.hash)
+    return map
+  }
+
+  /** Field becomes value, with this expiry or none. `node` = 0 makes the map. The value must not be a view of this map. */
+  #set(change: Change, node: number): number {
+    this.replacedUntil = 0
+    let map = node === 0 ? this.#make(change) : node
+    if (!isLarge(this.#memory, map)) {
+      const {partLen, valueLen, at} = change
+      const bytesMax = this.#packedBytesMax
+      if (partLen <= bytesMax && valueLen <= bytesMax && at === NO_EXPIRY) {
+        const found = this.#findPacked(map, change.part, change.partOff, partLen)
+        if (found >= 0) {
+          this.replacedUntil = NO_EXPIRY
+          return this.#replacePacked(change, map, found)
+        }
+        if (this.count(map) < this.#packedFieldsMax) return this.#appendPacked(change, map)
+      }
+      map = this.#enlarge(change.bucket, map)
+    }
+    this.add(map, change)
+    return map
+  }
+
+  /** Removes the field, if it is there; the map stays, even without fields. Returns the map's node. */
+  #delete({bucket, node, part, partOff, partLen}: Change): number {
+    if (isLarge(this.#memory, node)) {
+      const found = this.#findField(node, part, partOff, partLen)
+      if (found === 0) return node
+      this.#dict.remove(tableOf(this.#memory, node), found)
+      this.#keyspace.release(found)
+      return node
+    }
+    const at = this.#findPacked(node, part, partOff, partLen)
+    if (at < 0) return node
+    const size = PACKED_FIELD_HEADER + partLen + pageBytes(this.#memory, node)[at + 1]!
+    return this.#splicePacked(bucket, node, at, size, 0, -1)
+  }
+
+  /** Gives the field, if it is there, an expiry, or takes it away (NO_EXPIRY); the map becomes large if need be. */
+  #setFieldExpiry({bucket, node, part, partOff, partLen}: Change, at: number): number {
+    const memory = this.#memory
+    let map = node
+    if (!isLarge(memory, node)) {
+      if (at === NO_EXPIRY || this.#findPacked(node, part, partOff, partLen) < 0) return node
+      map = this.#enlarge(bucket, node)
+    }
+    const found = this.#findField(map, part, partOff, partLen)
+    if (found === 0) return map
+    const moved = this.#moved
+    this.readField(found, moved)
+    moved.at = at
+    this.#replaceField(map, found, this.#allocField(map, moved))
+    moved.letGo()
+    return map
+  }
+
+  /** Every field, in the order of the table. */
+  each(node: number, part: Change, visit: PartVisitor): void {
+    if (!isLarge(this.#memory, node)) return this.#eachPacked(node, part, visit)
+    const slots = this.#dict.slots(tableOf(this.#memory, node))
+    for (let slot = 0; slot < slots; slot++) this.eachInSlot(node, slot, part, visit)
+  }
+
+  /** The fields of one slot of a large map's table, for walks in steps while nothing changes. */
+  eachInSlot(node: number, slot: number, part: Change, visit: PartVisitor): void {
+    this.#dict.visit(tableOf(this.#memory, node), slot, (field) => {
+      this.readField(field, part)
+      visit(part)
+    })
+  }
+
+  /** As `each`, of one slot of a large map, which may change between calls; returns the next cursor, 0 = the end. */
+  scan(node: number, cursor: number, part: Change, visit: PartVisitor): number {
+    return this.#dict.scan(tableOf(this.#memory, node), cursor, (field) => {
+      this.readField(field, part)
+      visit(part)
+    })
+  }
+
+  /** Makes `part`, which names a field, the record of it; false if there is none. */
+  read(node: number, part: Change): boolean {
+    if (!this.get(node, part.part, part.partOff, part.partLen)) return false
+    part.op = OP_MAP_SET
+    part.setValue(this.bytes, this.offset, this.length)
+    part.at = this.expireAt
+    return true
+  }
+
+  /** A field of a large map, each with nearly the same chance. `random` gives numbers of 0..1. */
+  readRandom(node: number, random: () => number, part: Change): void {
+    this.readField(this.#keyspace.fairNode(tableOf(this.#memory, node), random), part)
+  }
+
+  /** The n-th field (0-based) of a packed map, in the order they came. */
+  readPacked(node: number, n: number, part: Change): void {
+    const memory = this.#memory
+    const bytes = pageBytes(memory, node)
+    let at = valueOffset(memory, node) + PACKED_HEADER
+    for (let i = 0; i < n; i++) at += PACKED_FIELD_HEADER + bytes[at]! + bytes[at + 1]!
+    readPackedField(bytes, at, part)
+  }
+
+  /** Turns a packed map into a large one; returns its new node. */
+  #enlarge(bucket: number, node: number): number {
+    const fresh = this.#keyspace.remakeNode(node, flagsOfType(TYPE_MAP) | FLAG_LARGE, TABLE_POINTER_BYTES)
+    this.#makeTable(fresh)
+    this.#eachPacked(node, this.#moved, (field) => this.#insertField(fresh, field))
+    this.#keyspace.enterNode(bucket, node, fresh)
+    this.#moved.letGo()
+    return fresh
+  }
+
+  /** A large map without fields for the key that the change names, in no index yet: for jobs that build one. */
+  make(change: Change): number {
+    const {at} = change
+    const flags = flagsOfType(TYPE_MAP) | FLAG_LARGE | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
+    const map = this.#keyspace.makeNode(change, flags, TABLE_POINTER_BYTES)
+    if (at !== NO_EXPIRY) setExpireAt(this.#memory, map, at)
+    this.#makeTable(map)
+    return map
+  }
+
+  #makeTable(map: number): void {
+    const table = this.#memory.alloc(DESCRIPTOR_BYTES, KIND_FIXED)
+    this.#dict.reset(table)
+    setTable(this.#memory, map, table)
+    this.#dict.setOwner(table, map)
+  }
+
+  /** A packed map without fields. */
+  #make(change: Change): number {
+    const fresh = this.#keyspace.makeNode(change, flagsOfType(TYPE_MAP), PACKED_HEADER)
+    const at = valueOffset(this.#memory, fresh)
+    const bytes = pageBytes(this.#memory, fresh)
+    bytes[at] = 0
+    bytes[at + 1] = 0
+    this.#keyspace.enterNode(change.bucket, 0, fresh, change.hash)
+    return fresh
+  }
+
+  #pointAt(field: number): void {
+    const memory = this.#memory
+    this.bytes = pageBytes(memory, field)
+    this.view = pageView(memory, field)
+    this.offset = valueOffset(memory, field)
+    this.length = valueLength(memory, field)
+    this.expireAt = expireAt(memory, field)
+  }
+
+  #findField(node: number, field: Buffer, from: number, length: number): number {
+    return this.#dict.find(tableOf(this.#memory, node), this.#keyspace.hash(field, from, length), field, from, length)
+  }
+
+  /** Where the packed field begins (its length byte), or -1. */
+  #findPacked(node: number, field: Buffer, from: number, length: number): number {
+    const memory = this.#memory
+    const bytes = pageBytes(memory, node)
+    const view = pageView(memory, node)
+    const wanted = viewOf(field)
+    let at = valueOffset(memory, node)
+    const end = at + valueLength(memory, node)
+    at += PACKED_HEADER
+    while (at < end) {
+      const fieldLength = bytes[at]!
+      if (fieldLength === length && equalBytes(view, at + PACKED_FIELD_HEADER, wanted, from, length)) return at
+      at += PACKED_FIELD_HEADER + fieldLength + bytes[at + 1]!
+    }
+    return -1
+  }
+
+  #eachPacked(node: number, part: Change, visit: PartVisitor): void {
+    const memory = this.#memory
+    const bytes = pageBytes(memory, node)
+    let at = valueOffset(memory, node)
+    const end = at + valueLength(memory, node)
+    at += PACKED_HEADER
+    while (at < end) {
+      const next = readPackedField(bytes, at, part)
+      visit(part)
+      at = next
+    }
+  }
+
+  #replacePacked({bucket, value, valueOff, valueLen}: Change, node: number, at: number): number {
+    const bytes = pageBytes(this.#memory, node)
+    const inner = PACKED_FIELD_HEADER + bytes[at]!
+    if (bytes[at + 1] === valueLen) {
+      writeBytes(this.#memory, node, at + inner, value, valueOff, valueLen)
+      return node
+    }
+    const start = at - valueOffset(this.#memory, node)
+    const map = this.#splicePacked(bucket, node, at + inner, bytes[at + 1]!, valueLen, 0)
+    const target = pageBytes(this.#memory, map)
+    const to = valueOffset(this.#memory, map) + start
+    target[to + 1] = valueLen
+    writeBytes(this.#memory, map, to + inner, value, valueOff, valueLen)
+    return map
+  }
+
+  #appendPacked(change: Change, node: number): number {
+    const memory = this.#memory
+    const {partLen, valueLen} = change
+    const used = valueLength(memory, node)
+    const end = valueOffset(memory, node) + used
+    const map = this.#splicePacked(change.bucket, node, end, 0, PACKED_FIELD_HEADER + partLen + valueLen, 1)
+    const bytes = pageBytes(memory, map)
+    const at = valueOffset(memory, map) + used
+    bytes[at] = partLen
+    bytes[at + 1] = valueLen
+    writeBytes(memory, map, at + PACKED_FIELD_HEADER, change.part, change.partOff, partLen)
+    writeBytes(memory, map, at + PACKED_FIELD_HEADER + partLen, change.value, change.valueOff, valueLen)
+    return map
+  }
+
+  /** Replaces `removed` bytes at page offset `at` by a gap of `added` bytes and changes the count; the node may move. */
+  #splicePacked(bucket: number, node: number, at: number, removed: number, added: number, countChange: number): number {
+    const memory = this.#memory
+    const old = pageBytes(memory, node)
+    const start = valueOffset(memory, node)
+    const used = valueLength(memory, node)
+    const size = used - removed + added
+    let map = node
+    if (fitsValue(memory, node, size)) {
+      old.copyWithin(at + added, at + removed, start + used)
+      setValueLength(memory, node, size)
+    } else {
+      map = this.#keyspace.remakeNode(node, flagsOfType(TYPE_MAP), size)
+      const to = valueOffset(memory, map)
+      writeBytes(memory, map, to, old, start, at - start)
+      writeBytes(memory, map, to + (at - start) + added, old, at + removed, start + used - at - removed)
+      this.#keyspace.enterNode(bucket, node, map)
+    }
+    if (countChange !== 0) {
+      const bytes = pageBytes(memory, map)
+      const to = valueOffset(memory, map)
+      const count = (bytes[to]! | (bytes[to + 1]! << 8)) + countChange
+      bytes[to] = count & 0xff
+      bytes[to + 1] = count >>> 8
+    }
+    return map
+  }
+
+  /** Field of a large map becomes value; the map's node stays where it is. */
+  add(map: number, change: Change): void {
+    const memory = this.#memory
+    const {valueLen, at} = change
+    const found = this.#findField(map, change.part, change.partOff, change.partLen)
+    if (found === 0) return this.#insertField(map, change)
+    this.replacedUntil = expireAt(memory, found)
+    const isSameShape = this.replacedUntil === NO_EXPIRY && at === NO_EXPIRY
+    if (isSameShape && fitsValue(memory, found, valueLen)) {
+      setValueLength(memory, found, valueLen)
+      writeBytes(memory, found, valueOffset(memory, found), change.value, change.valueOff, valueLen)
+      return
+    }
+    this.#replaceField(map, found, this.#allocField(map, change))
+  }
+
+  #insertField(map: number, field: Change): void {
+    const hash = this.#keyspace.hash(field.part, field.partOff, field.partLen)
+    const fresh = this.#allocField(map, field)
+    this.#dict.insert(tableOf(this.#memory, map), fresh, hash)
+    if (field.at !== NO_EXPIRY) this.#keyspace.wheel.link(fresh)
+  }
+
+  #replaceField(map: number, old: number, fresh: number): void {
+    this.#dict.replace(tableOf(this.#memory, map), old, fresh)
+    this.#keyspace.release(old)
+    if (expireAt(this.#memory, fresh) !== NO_EXPIRY) this.#keyspace.wheel.link(fresh)
+  }
+
+  /** A node with the field's name, value and expiry, in no table yet. */
+  #allocField(map: number, {part, partOff, partLen, value, valueOff, valueLen, at}: Change): number {
+    const memory = this.#memory
+    const flags = FLAG_LIVE | flagsOfType(TYPE_PART) | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
+    const node = memory.alloc(blockBytes(flags, partLen, valueLen), KIND_NODES)
+    writeHead(memory, node, flags, partLen, valueLen, tableOf(memory, map))
+    if (at !== NO_EXPIRY) setExpireAt(memory, node, at)
+    writeBytes(memory, node, keyOffset(memory, node), part, partOff, partLen)
+    writeBytes(memory, node, valueOffset(memory, node), value, valueOff, valueLen)
+    return node
+  }
+
+  /** Makes `part` the record of a large map's field. */
+  readField(field: number, part: Change): void {
+    const memory = this.#memory
+    const bytes = pageBytes(memory, field)
+    part.op = OP_MAP_SET
+    part.setPart(bytes, keyOffset(memory, field), keyLength(memory, field))
+    part.setValue(bytes, valueOffset(memory, field), valueLength(memory, field))
+    part.at = expireAt(memory, field)
+  }
+}

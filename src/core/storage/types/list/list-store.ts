@@ -1,0 +1,382 @@
+/**
+ * Stores lists. A small list is one block (list-block.ts) in its key's node. Above 8 KB it is large: its table holds blocks of up to 4 KB, and an index
+ * (block-index.ts) has their order. A list that shrinks to half that size becomes small again, as in Redis.
+ *
+ * `cursor` is for reading. It points at one element, and is valid until the list changes.
+ */
+import {BLOCK_BYTES_MAX} from '../packed-blocks.ts'
+import {BlockWriter} from './block-writer.ts'
+import {Block, BLOCK_HEAD_BYTES, STEP, countInBlock, elementBytes, writeBlockHead, writeElement} from './list-block.ts'
+import {BlockIndex} from './block-index.ts'
+import {ListCursor} from './list-cursor.ts'
+import {readLabel} from './list-labels.ts'
+import {DESCRIPTOR_BYTES} from '../../keyspace/dict.ts'
+import {KIND_FIXED} from '../../keyspace/memory.ts'
+import {
+  FLAG_EXPIRES,
+  FLAG_LARGE,
+  NO_EXPIRY,
+  TABLE_POINTER_BYTES,
+  TYPE_LIST,
+  flagsOfType,
+  isLarge,
+  pageBytes,
+  setExpireAt,
+  setTable,
+  tableOf,
+  typeOf,
+  valueLength,
+  valueOffset,
+  writeBytes,
+} from '../../keyspace/node.ts'
+import {OP_PART_CUT, OP_PART_SET} from '../../../../record/op.ts'
+import type {Change} from '../../../../record/codec.ts'
+import type {Memory} from '../../keyspace/memory.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
+
+/** A larger list is not packed in its key's node. */
+export const PACKED_BYTES_MAX = 8192
+/** Smaller blocks look for a neighbour that has room for them. */
+const MERGE_BYTES_MAX = BLOCK_BYTES_MAX / 4
+const MERGED_BYTES_MAX = BLOCK_BYTES_MAX / 2
+
+export class ListStore {
+  /** `list-max-listpack-size`: see list-settings.ts. */
+  listpackSize = -2
+  readonly #keyspace: KeyStore
+  readonly #memory: Memory
+  readonly #writer: BlockWriter
+  /** For the command that runs. */
+  readonly cursor: ListCursor
+  /** Of large lists, by their table. */
+  readonly #indexes = new Map<number, BlockIndex>()
+  /** The one that was asked for last, and its list: many calls in a row are about one list. */
+  #index: BlockIndex | null = null
+  #node = 0
+  readonly #from = new Block()
+  readonly #to = new Block()
+
+  constructor(keyspace: KeyStore) {
+    this.#keyspace = keyspace
+    this.#memory = keyspace.memory
+    this.#writer = new BlockWriter(keyspace)
+    this.cursor = new ListCursor(keyspace.memory, this)
+  }
+
+  count(node: number): number {
+    if (isLarge(this.#memory, node)) return this.index(node).total
+    return countInBlock(this.#memory, node)
+  }
+
+  /** Label of the first or the last element. */
+  endLabel(node: number, isLeft: boolean): number {
+    let block = node
+    if (isLarge(this.#memory, node)) {
+      const index = this.index(node)
+      if (isLeft) return index.label(0)
+      block = index.node(index.length - 1)
+    }
+    this.#from.open(this.#memory, block)
+    return isLeft ? this.#from.firstLabel : this.#from.lastLabel
+  }
+
+  /** Of a large list. */
+  index(node: number): BlockIndex {
+    if (node !== this.#node) {
+      this.#index = this.#indexOf(tableOf(this.#memory, node))
+      this.#node = node
+    }
+    return this.#index!
+  }
+
+  /** The node of this large list was copied to here. */
+  moved(node: number): void {
+    this.#keyspace.dict.setOwner(tableOf(this.#memory, node), node)
+    this.#node = 0
+  }
+
+  #indexOf(table: number): BlockIndex {
+    return this.#indexes.get(table)!
+  }
+
+  /** A block of this large list was copied to here. */
+  blockMoved(node: number, block: number): void {
+    const index = this.index(node)
+    this.#from.open(this.#memory, block)
+    const {firstLabel, count} = this.#from
+    const i = index.atLabel(firstLabel)
+    // It may be one that was cut off and waits to be freed.
+    if (index.ids(i, 1)[0] === this.#writer.idOf(block)) index.set(i, block, firstLabel, count)
+  }
+
+  /** Does what a record of a list says: see KeyType. */
+  apply(change: Change): number {
+    const {op, bucket} = change
+    let {node} = change
+    if (node !== 0 && typeOf(this.#memory, node) !== TYPE_LIST) {
+      // The master wrote an element, so the key is a list there: what is here is left from a lost record.
+      if (op !== OP_PART_SET) return node
+      this.#keyspace.remove(bucket, node)
+      node = 0
+    }
+    if (node !== 0 && isLarge(this.#memory, node) && this.#applyAtEnd(this.index(node), change)) return node
+    if (op === OP_PART_SET) return this.#set(change, node)
+    if (node === 0) return 0
+    const isCut = op === OP_PART_CUT
+    const label = change.partLen === 0 ? 0 : readLabel(change.part, change.partOff, change.partLen)
+    const end = !isCut
+      ? label + 1
+      : change.valueLen === 0
+        ? Number.POSITIVE_INFINITY
+        : readLabel(change.value, change.valueOff, change.valueLen)
+    const list = this.#remove(bucket, node, label, end)
+    if (this.count(list) > 0) return list
+    this.#keyspace.remove(bucket, list)
+    return 0
+  }
+
+  /** Hot path: a push or a pop that the first or the last block of several takes where it lies. False: it is something else, and nothing was done. */
+  #applyAtEnd(index: BlockIndex, change: Change): boolean {
+    const {op} = change
+    if (op === OP_PART_CUT || index.length < 2) return false
+    const label = readLabel(change.part, change.partOff, change.partLen)
+    const isLeft = label <= index.label(0)
+    const i = isLeft ? 0 : index.length - 1
+    const node = index.node(i)
+    const block = this.#from
+    block.open(this.#memory, node)
+    if (block.hasJumps) return false
+    const end = isLeft ? block.firstLabel : block.firstLabel + STEP * (block.count - 1)
+    const isDone =
+      op === OP_PART_SET
+        ? label === (isLeft ? end - STEP : end + STEP) && block.push(this.#memory, node, isLeft, change)
+        : label === end && block.pop(this.#memory, node, isLeft)
+    if (isDone) index.set(i, node, block.firstLabel, block.count)
+    return isDone
+  }
+
+  /** The element with this label becomes the value, or comes into being. `node` = 0 makes the list. The value must not be a view of this list. */
+  #set(change: Change, node: number): number {
+    const {bucket, valueLen} = change
+    const label = readLabel(change.part, change.partOff, change.partLen)
+    const size = elementBytes(valueLen, true)
+    let list = node
+    if (node === 0) {
+      if (BLOCK_HEAD_BYTES + size <= PACKED_BYTES_MAX) return this.#makePacked(change, label)
+      list = this.#makeLarge(change, NO_EXPIRY)
+      this.#keyspace.enterNode(bucket, 0, list, change.hash)
+    } else if (!isLarge(this.#memory, node)) {
+      if (valueLength(this.#memory, node) + size <= PACKED_BYTES_MAX) {
+        this.#from.open(this.#memory, node)
+        if (this.#from.isNext(label)) return this.#writer.append(bucket, 0, node, this.#from, change)
+        if (this.#from.isBefore(label)) return this.#writer.prepend(bucket, 0, node, this.#from, change)
+        this.#aim(node, label, label + 1)
+        return this.#writer.edit(bucket, 0, node, this.#from, this.#to, change, label)
+      }
+      list = this.#enlarge(bucket, node)
+    }
+    this.#setLarge(list, change, label)
+    return list
+  }
+
+  /** `#from` and `#to` stand at the first elements of the block with these labels or higher ones. */
+  #aim(block: number, label: number, end: number): void {
+    const from = this.#from
+    const to = this.#to
+    from.open(this.#memory, block)
+    from.seekLabel(label)
+    to.copy(from)
+    if (to.label < end) {
+      to.forward()
+      if (to.label < end) to.seekLabel(end)
+    }
+  }
+
+  #makePacked(change: Change, label: number): number {
+    const {value, valueOff, valueLen} = change
+    const bytes = BLOCK_HEAD_BYTES + elementBytes(valueLen, false)
+    const node = this.#keyspace.makeNode(change, flagsOfType(TYPE_LIST), bytes)
+    writeBlockHead(this.#memory, node, label, 1, false)
+    const at = valueOffset(this.#memory, node) + BLOCK_HEAD_BYTES
+    writeElement(this.#memory, node, at, label, false, value, valueOff, valueLen)
+    this.#keyspace.enterNode(change.bucket, 0, node, change.hash)
+    return node
+  }
+
+  /** A large list without elements for the key that the change names, in no index yet. */
+  make(change: Change): number {
+    return this.#makeLarge(change, change.at)
+  }
+
+  #makeLarge(change: Change, at: number): number {
+    const flags = flagsOfType(TYPE_LIST) | FLAG_LARGE | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
+    const list = this.#keyspace.makeNode(change, flags, TABLE_POINTER_BYTES)
+    if (at !== NO_EXPIRY) setExpireAt(this.#memory, list, at)
+    this.#makeTable(list)
+    return list
+  }
+
+  #makeTable(list: number): number {
+    const table = this.#memory.alloc(DESCRIPTOR_BYTES, KIND_FIXED)
+    this.#keyspace.dict.reset(table)
+    setTable(this.#memory, list, table)
+    this.#keyspace.dict.setOwner(table, list)
+    this.#indexes.set(table, new BlockIndex())
+    this.#node = 0
+    return table
+  }
+
+  /** Turns a packed list into a large one; returns its new node. */
+  #enlarge(bucket: number, node: number): number {
+    const memory = this.#memory
+    const from = this.#from
+    const fresh = this.#keyspace.remakeNode(node, flagsOfType(TYPE_LIST) | FLAG_LARGE, TABLE_POINTER_BYTES)
+    const table = this.#makeTable(fresh)
+    from.open(memory, node)
+    const index = this.#indexOf(table)
+    const block = this.#writer.make(table, index.freshId(), from.end - from.start)
+    index.insert(0, block, from.firstLabel, from.count)
+    writeBytes(memory, block, valueOffset(memory, block), from.bytes, from.start, from.end - from.start)
+    this.#keyspace.enterNode(bucket, node, fresh)
+    return fresh
+  }
+
+  /** The node of a large list stays where it is. */
+  add(list: number, change: Change): void {
+    this.#setLarge(list, change, readLabel(change.part, change.partOff, change.partLen))
+  }
+
+  #setLarge(list: number, change: Change, label: number): void {
+    const table = tableOf(this.#memory, list)
+    const index = this.#indexOf(table)
+    if (index.length === 0) return this.#addBlock(table, index, 0, change, label)
+    const i = index.atLabel(label)
+    const block = index.node(i)
+    const from = this.#from
+    from.open(this.#memory, block)
+    if (from.end - from.start + elementBytes(change.valueLen, false) <= BLOCK_BYTES_MAX) {
+      if (from.isNext(label)) {
+        const fresh = this.#writer.append(0, table, block, from, change)
+        return index.set(i, fresh, from.firstLabel, from.count + 1)
+      }
+      if (from.isBefore(label)) {
+        const fresh = this.#writer.prepend(0, table, block, from, change)
+        return index.set(i, fresh, label, from.count + 1)
+      }
+    }
+    this.#aim(block, label, label + 1)
+    const isThere = from.label === label
+    const size = from.end - from.start - (isThere ? from.next - from.at : 0) + elementBytes(change.valueLen, true)
+    if (size <= BLOCK_BYTES_MAX || (isThere && from.count === 1)) {
+      this.#edit(table, index, i, block, change, label)
+      return
+    }
+    if (isThere) {
+      this.#edit(table, index, i, block, null, label)
+      return this.#setLarge(list, change, label)
+    }
+    if (from.index === from.count) return this.#addBlock(table, index, i + 1, change, label)
+    if (from.index === 0) return this.#addBlock(table, index, i, change, label)
+    this.#split(table, index, i, block)
+    this.#setLarge(list, change, label)
+  }
+
+  /** What stands between `#from` and `#to` of the i-th block goes, and the change's value comes. */
+  #edit(table: number, index: BlockIndex, i: number, block: number, change: Change | null, label: number): number {
+    const fresh = this.#writer.edit(0, table, block, this.#from, this.#to, change, label)
+    this.#from.open(this.#memory, fresh)
+    index.set(i, fresh, this.#from.firstLabel, this.#from.count)
+    return fresh
+  }
+
+  #addBlock(table: number, index: BlockIndex, i: number, change: Change, label: number): void {
+    const {value, valueOff, valueLen} = change
+    const bytes = BLOCK_HEAD_BYTES + elementBytes(valueLen, false)
+    const block = this.#writer.make(table, index.freshId(), bytes, this.#writer.roomFor(bytes))
+    index.insert(i, block, label, 1)
+    writeBlockHead(this.#memory, block, label, 1, false)
+    const at = valueOffset(this.#memory, block) + BLOCK_HEAD_BYTES
+    writeElement(this.#memory, block, at, label, false, value, valueOff, valueLen)
+  }
+
+  /** The elements from `#from` on get a block of their own. */
+  #split(table: number, index: BlockIndex, i: number, block: number): void {
+    const {label, count, index: place, firstLabel} = this.#from
+    index.insert(i + 1, this.#writer.copyRest(table, this.#from, index.freshId()), label, count - place)
+    index.set(i, this.#writer.cut(table, block, this.#from), firstLabel, place)
+  }
+
+  /** The elements with labels from `label` up to, but without, `end` go; the list stays, even without any. Returns its node. */
+  #remove(bucket: number, node: number, label: number, end: number): number {
+    if (!isLarge(this.#memory, node)) {
+      this.#aim(node, label, end)
+      if (this.#from.at === this.#to.at) return node
+      return this.#writer.edit(bucket, 0, node, this.#from, this.#to, null, label)
+    }
+    const table = tableOf(this.#memory, node)
+    const index = this.#indexOf(table)
+    const before = index.total
+    let i = index.atLabel(label)
+    let small = -1
+    if (index.label(i) < label) {
+      if (this.#removeWithin(table, index, i, label, end)) small = i
+      i++
+    }
+    const last = end === Infinity ? index.length : index.atLabel(end)
+    if (last > i) {
+      this.#writer.removeAll(table, index, index.ids(i, last - i))
+      index.remove(i, last - i)
+    }
+    if (i < index.length && index.label(i) < end && this.#removeWithin(table, index, i, label, end)) small = i
+    if (small >= 0) this.#merge(table, index, small)
+    return index.total === before ? node : this.#shrink(bucket, node, index)
+  }
+
+  /** The same of one block, which goes with its last element; true if it is small now. */
+  #removeWithin(table: number, index: BlockIndex, i: number, label: number, end: number): boolean {
+    const block = index.node(i)
+    this.#aim(block, label, end)
+    if (this.#from.at === this.#to.at) return false
+    const fresh = this.#edit(table, index, i, block, null, label)
+    if (index.count(i) > 0) return valueLength(this.#memory, fresh) < MERGE_BYTES_MAX
+    this.#writer.remove(table, fresh)
+    index.remove(i, 1)
+    return false
+  }
+
+  /** Joins a small block with a neighbour, if both are small. */
+  #merge(table: number, index: BlockIndex, i: number): void {
+    const first = i + 1 < index.length ? i : i - 1
+    if (first < 0) return
+    const left = index.node(first)
+    const right = index.node(first + 1)
+    if (valueLength(this.#memory, left) + valueLength(this.#memory, right) > MERGED_BYTES_MAX) return
+    const count = index.count(first) + index.count(first + 1)
+    const fresh = this.#writer.merge(table, left, right)
+    index.remove(first + 1, 1)
+    index.set(first, fresh, index.label(first), count)
+  }
+
+  /** A large list that has become small is packed. */
+  #shrink(bucket: number, node: number, index: BlockIndex): number {
+    if (index.length !== 1) return node
+    const memory = this.#memory
+    const block = index.node(0)
+    const bytes = valueLength(memory, block)
+    if (bytes > PACKED_BYTES_MAX / 2) return node
+    const fresh = this.#keyspace.remakeNode(node, flagsOfType(TYPE_LIST), bytes)
+    writeBytes(memory, fresh, valueOffset(memory, fresh), pageBytes(memory, block), valueOffset(memory, block), bytes)
+    this.#keyspace.enterNode(bucket, node, fresh)
+    return fresh
+  }
+
+  /** The key of this large list is freed: so are its blocks. */
+  release(node: number): void {
+    const table = tableOf(this.#memory, node)
+    this.#indexOf(table).isGone = true
+    this.#indexes.delete(table)
+    this.#node = 0
+    this.#index = null
+    this.#keyspace.releaseTable(table)
+  }
+}

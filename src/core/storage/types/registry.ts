@@ -1,0 +1,115 @@
+/**
+ * Lists all value types, and finds the type of a record. Register a new type's store here, and its commands in ../../commands/all.ts.
+ *
+ * Hot path: `apply` calls strings and hashes directly, so that V8 can inline them.
+ */
+import {PartsReader, type Change} from '../../../record/codec.ts'
+import {
+  OP_CLEAR,
+  OP_DELETE,
+  OP_EXPIRE_AT,
+  OP_MAP_SET,
+  OP_PARTS,
+  OP_PART_SET,
+  OP_PERSIST,
+  OP_SET,
+  OP_SET_RANGE,
+  PARTS_OF_MAP,
+} from '../../../record/op.ts'
+import {TYPE_LIST, TYPE_MAP, TYPE_STRING, isLarge, typeOf} from '../keyspace/node.ts'
+import {ListStore} from './list/list-store.ts'
+import {ListType} from './list/list-type.ts'
+import {MapStore} from './hash/hash-store.ts'
+import {MapType} from './hash/hash-type.ts'
+import {SortedSetStore} from './sorted-set/sorted-set-store.ts'
+import {SortedSetType} from './sorted-set/sorted-set-type.ts'
+import {SetStore} from './set/set-store.ts'
+import {SetType} from './set/set-type.ts'
+import {StreamStore} from './stream/stream-store.ts'
+import {StreamType} from './stream/stream-type.ts'
+import {StringStore} from './string/string-store.ts'
+import {scanParts} from './scan-parts.ts'
+import type {KeyType, PartVisitor} from './type.ts'
+import type {KeyStore} from '../keyspace/key-store.ts'
+
+/** Parts that are copied in one go. */
+export const PARTS_AT_ONCE_MAX = 128
+
+export class Types {
+  readonly strings: StringStore
+  readonly maps: MapStore
+  readonly lists: ListStore
+  readonly sortedSets: SortedSetStore
+  readonly sets: SetStore
+  readonly streams: StreamStore
+  readonly #keyspace: KeyStore
+  readonly #parts = new PartsReader()
+  /** By code. */
+  readonly #all: readonly KeyType[]
+
+  constructor(keyspace: KeyStore) {
+    this.#keyspace = keyspace
+    this.strings = new StringStore(keyspace)
+    this.maps = new MapStore(keyspace)
+    this.lists = new ListStore(keyspace)
+    this.sortedSets = new SortedSetStore(keyspace)
+    this.sets = new SetStore(keyspace)
+    this.streams = new StreamStore(keyspace)
+    this.#all = [
+      this.strings,
+      new MapType(keyspace, this.maps),
+      new ListType(keyspace, this.lists),
+      new SetType(keyspace, this.sets),
+      new SortedSetType(keyspace, this.sortedSets),
+      new StreamType(keyspace, this.streams),
+    ]
+  }
+
+  /** The type of a key's value. */
+  of(node: number): KeyType {
+    return this.#all[typeOf(this.#keyspace.memory, node)]!
+  }
+
+  /** It has so many parts that what is done to all of them is a job. */
+  takesSteps(node: number): boolean {
+    return isLarge(this.#keyspace.memory, node) && this.of(node).parts!.count(node) > PARTS_AT_ONCE_MAX
+  }
+
+  /** The type that a record makes a value of, or a part of one; null if it does neither. */
+  madeBy(op: number, type: number): KeyType | null {
+    if (op === OP_PART_SET) return this.#ofPart(type)
+    return op === OP_SET ? this.#all[TYPE_STRING]! : op === OP_MAP_SET ? this.#all[TYPE_MAP]! : null
+  }
+
+  /** `type`: as records number types (PART_TYPES): in the order of their codes, which begin with a list's. */
+  #ofPart(type: number): KeyType {
+    return this.#all[type + TYPE_LIST - 1]!
+  }
+
+  /** The parts of a value, of a large one some, about `count` from the cursor on (0 at first); returns the next cursor, 0 = the end. */
+  scan(node: number, cursor: number, count: number, visit: PartVisitor): number {
+    return scanParts(this.#keyspace.memory, this.of(node), node, cursor, count, visit)
+  }
+
+  /** Does what the change says; returns the key's node now, 0 = it is gone. The only way into the keyspace, on the master as in a copy. */
+  apply(change: Change): number {
+    const {op} = change
+    if (op === OP_SET) return this.strings.apply(change)
+    if (op === OP_MAP_SET) return this.maps.apply(change)
+    if (op === OP_SET_RANGE) return this.strings.applyRange(change)
+    if (op === OP_PARTS) return this.#applyParts(change)
+    if (op >= OP_PART_SET) return this.#ofPart(change.type).apply(change)
+    if (op === OP_DELETE || op === OP_EXPIRE_AT || op === OP_PERSIST || op === OP_CLEAR) {
+      return this.#keyspace.apply(change)
+    }
+    return this.maps.apply(change)
+  }
+
+  /** It uses `change` for each part in turn. */
+  #applyParts(change: Change): number {
+    const built = change.node === 0 && change.type === PARTS_OF_MAP ? this.maps.build(change) : 0
+    if (built !== 0) return built
+    for (const parts = this.#parts.open(change); parts.next(change);) change.node = this.apply(change)
+    return change.node
+  }
+}

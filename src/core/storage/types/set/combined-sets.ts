@@ -1,0 +1,205 @@
+/**
+ * Iterates over the members of a union, intersection or difference of sets, each once, in steps. No key of the bucket changes meanwhile, but nodes may move.
+ *
+ * An intersection walks the smallest set and a difference walks the first, and each member is looked up in the others. A union walks all sets, and remembers
+ * the members that it has seen in a large set outside the index.
+ *
+ * A difference with many small sets walks those first and keeps the members that they exclude. Then each member of the first set takes one lookup.
+ */
+import {Change, NO_EXPIRY} from '../../../../record/codec.ts'
+import {isLarge, tableOf} from '../../keyspace/node.ts'
+import {readMember} from './set-part.ts'
+import type {Keyspace} from '../../keyspace/keyspace.ts'
+import type {PartVisitor} from '../type.ts'
+
+export const UNION = 0
+export const INTERSECTION = 1
+export const DIFFERENCE = 2
+
+const SLOT_COST = 0.25
+const BYTES_PER_COST = 1024
+/** With more sets to look into, a packed one is not walked in one go. */
+const OTHERS_MAX = 16
+
+export interface Source {
+  readonly key: Buffer
+  readonly hash: number
+  /** 0: there is no such key. */
+  node: number
+  /** The step in which `node` was looked up; the first step is 0. */
+  foundIn: number
+  readonly count: number
+}
+
+export class CombinedSets {
+  isDone: boolean
+  readonly #keyspace: Keyspace
+  readonly #bucket: number
+  readonly #how: number
+  readonly #sources: readonly Source[]
+  /** So many of them are walked, from the first one on. */
+  readonly #walked: number
+  /** What was found, if it is to be kept; else 0. */
+  #found = 0
+  /** Of a difference that walks all sets: the excluded members, as a large set in no index; else 0. */
+  #excluded = 0
+  #at = 0
+  /** Of the set that is walked: a slot, or a place in `#names`. */
+  #place = 0
+  #names: Buffer[] | null = null
+  #cost = 0
+  #step = 0
+  readonly #member = new Change()
+  #visit: PartVisitor = () => undefined
+
+  /** `keep`: names the key that the members are to be kept for, as a large set; null: they need not be. */
+  constructor(keyspace: Keyspace, bucket: number, how: number, sources: readonly Source[], keep: Change | null) {
+    this.#keyspace = keyspace
+    this.#bucket = bucket
+    this.#how = how
+    const ordered = inOrder(how, sources)
+    const excludes = how === DIFFERENCE && isCheaperToExclude(ordered)
+    this.#sources = excludes ? [...ordered.slice(1), ordered[0]!] : ordered
+    this.#walked = how === UNION || excludes ? ordered.length : Math.min(1, ordered.length)
+    this.isDone = this.#walked === 0 || (how !== UNION && ordered[0]!.count === 0)
+    if (excludes) this.#excluded = this.#makeSet(new Change())
+    if (this.isDone || (keep === null && how !== UNION)) return
+    this.#found = this.#makeSet(keep ?? new Change())
+  }
+
+  #makeSet(change: Change): number {
+    change.at = NO_EXPIRY
+    return this.#keyspace.types.sets.make(change)
+  }
+
+  /** About what it takes to go over all of it. */
+  get cost(): number {
+    const others = this.#how === UNION ? 0 : this.#excluded === 0 ? this.#sources.length - 1 : 1
+    let members = 0
+    for (let i = 0; i < this.#walked; i++) members += this.#sources[i]!.count
+    return members * (1 + others)
+  }
+
+  get isKeeping(): boolean {
+    return this.#found !== 0 || this.#excluded !== 0
+  }
+
+  /** Does about `budget` nodes of work; returns what it took. */
+  step(budget: number, visit: PartVisitor): number {
+    this.#visit = visit
+    this.#cost = 0
+    while (!this.isDone && this.#cost < budget) this.#advance()
+    this.#step++
+    if (this.isDone) this.#dropExcluded()
+    return this.#cost
+  }
+
+  /** No more members are wanted. */
+  stop(): void {
+    this.isDone = true
+  }
+
+  /** Gives the large set of what was found away; 0 if there is none. */
+  takeFound(): number {
+    const found = this.#found
+    this.#found = 0
+    return found
+  }
+
+  /** Lets go of what was kept. */
+  drop(): void {
+    this.#dropExcluded()
+    const found = this.takeFound()
+    if (found !== 0) this.#keyspace.dropDetached(found)
+  }
+
+  #dropExcluded(): void {
+    if (this.#excluded !== 0) this.#keyspace.dropDetached(this.#excluded)
+    this.#excluded = 0
+  }
+
+  /** Nodes move between steps. A step looks up only the sets that it uses: there may be a million. */
+  #nodeOf(i: number): number {
+    const source = this.#sources[i]!
+    if (source.foundIn !== this.#step) {
+      source.node = this.#keyspace.find(this.#bucket, source.hash, source.key, 0, source.key.length)
+      source.foundIn = this.#step
+    }
+    return source.node
+  }
+
+  /** Walks a slot, a member, or a small set. */
+  #advance(): void {
+    const {memory, dict, types} = this.#keyspace
+    const node = this.#nodeOf(this.#at)
+    const member = this.#member
+    this.#cost += SLOT_COST
+    if (isLarge(memory, node)) {
+      types.sets.eachInSlot(node, this.#place++, member, this.#take)
+      if (this.#place < dict.slots(tableOf(memory, node))) return
+    } else if (this.#walked === this.#sources.length || this.#sources.length <= OTHERS_MAX)
+      types.sets.each(node, member, this.#take)
+    else {
+      this.#names ??= this.#namesOf(node)
+      const name = this.#names[this.#place++]!
+      readMember(member, name, 0, name.length)
+      this.#take(member)
+      if (this.#place < this.#names.length) return
+    }
+    this.#place = 0
+    this.#names = null
+    if (++this.#at === this.#walked) this.isDone = true
+  }
+
+  #namesOf(node: number): Buffer[] {
+    const names: Buffer[] = []
+    this.#keyspace.types.sets.each(node, this.#member, ({part, partOff, partLen}) => {
+      names.push(Buffer.from(part.subarray(partOff, partOff + partLen)))
+    })
+    return names
+  }
+
+  readonly #take: PartVisitor = (member) => {
+    this.#cost += 1 + member.partLen / BYTES_PER_COST
+    if (this.isDone || !this.#belongs(member)) return
+    if (this.#found === 0 || this.#keyspace.types.sets.add(this.#found, member)) this.#visit(member)
+  }
+
+  #belongs(member: Change): boolean {
+    if (this.#how === UNION) return true
+    if (this.#excluded !== 0) return this.#isLeft(member)
+    const {part, partOff, partLen} = member
+    const isWanted = this.#how === INTERSECTION
+    const sources = this.#sources
+    for (let i = 1; i < sources.length; i++) {
+      this.#cost++
+      if (this.#keyspace.types.sets.has(this.#nodeOf(i), part, partOff, partLen) !== isWanted) return false
+    }
+    return true
+  }
+
+  /** The set that the others are taken from is walked last. */
+  #isLeft(member: Change): boolean {
+    const {sets} = this.#keyspace.types
+    const {part, partOff, partLen} = member
+    const last = this.#walked - 1
+    this.#cost++
+    if (this.#at === last) return !sets.has(this.#excluded, part, partOff, partLen)
+    if (sets.has(this.#nodeOf(last), part, partOff, partLen)) sets.add(this.#excluded, member)
+    return false
+  }
+}
+
+/** For a difference: walking all sets takes fewer lookups than looking for each member of the first in all others. */
+export function isCheaperToExclude(sets: readonly {readonly count: number}[]): boolean {
+  if (sets.length <= OTHERS_MAX) return false
+  return sets[0]!.count * (sets.length - 1) > 2 * sets.reduce((sum, {count}) => sum + count, 0)
+}
+
+/** Those that are walked first, then those that decide soonest; without keys that are not there, where these change nothing. */
+function inOrder(how: number, sources: readonly Source[]): readonly Source[] {
+  if (how === UNION) return sources.filter(({node}) => node !== 0)
+  if (how === INTERSECTION) return [...sources].sort((a, b) => a.count - b.count)
+  const [first, ...others] = sources
+  return [first!, ...others.filter(({node}) => node !== 0).sort((a, b) => b.count - a.count)]
+}

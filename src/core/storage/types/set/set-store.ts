@@ -1,0 +1,225 @@
+/**
+ * Stores sets: keys whose value is a collection of distinct members.
+ *
+ * A small set is packed in its key's node (set-packed.ts). A large one has a node for each member in a table (dict.ts), to whose descriptor the key's node
+ * points; it stays large. Writers return the set's node, which may have moved.
+ *
+ * Hot path: `has` and `apply`; they allocate nothing.
+ */
+import {Change} from '../../../../record/codec.ts'
+import {OP_PART_CUT, OP_PART_DELETE, OP_PART_SET} from '../../../../record/op.ts'
+import {
+  FLAG_EXPIRES,
+  FLAG_LARGE,
+  FLAG_LIVE,
+  NO_EXPIRY,
+  TABLE_POINTER_BYTES,
+  TYPE_PART,
+  TYPE_SET,
+  blockBytes,
+  flagsOfType,
+  isKeyOf,
+  isLarge,
+  keyLength,
+  keyOffset,
+  pageBytes,
+  setExpireAt,
+  setTable,
+  tableOf,
+  typeOf,
+  writeBytes,
+  writeHead,
+} from '../../keyspace/node.ts'
+import {DESCRIPTOR_BYTES} from '../../keyspace/dict.ts'
+import {KIND_FIXED, KIND_NODES} from '../../keyspace/memory.ts'
+import {PackedSets} from './set-packed.ts'
+import {readMember} from './set-part.ts'
+import type {Dict} from '../../keyspace/dict.ts'
+import type {Memory} from '../../keyspace/memory.ts'
+import type {PartVisitor} from '../type.ts'
+import type {KeyStore} from '../../keyspace/key-store.ts'
+
+export class SetStore {
+  readonly packed: PackedSets
+  /** Set for the next change by who has just asked `has` for the member that it adds, and was told no: nobody looks for it again. */
+  isNew = false
+  readonly #keyspace: KeyStore
+  readonly #memory: Memory
+  readonly #dict: Dict
+  /** Of the member that was looked for last in a large set. */
+  #hash = 0
+  /** The member that `readRandom` gave last: named by its own bytes, it need not be looked for. */
+  #picked = 0
+
+  constructor(keyspace: KeyStore) {
+    this.packed = new PackedSets(keyspace)
+    this.#keyspace = keyspace
+    this.#memory = keyspace.memory
+    this.#dict = keyspace.dict
+  }
+
+  count(node: number): number {
+    if (!isLarge(this.#memory, node)) return this.packed.count(node)
+    return this.#dict.count(tableOf(this.#memory, node))
+  }
+
+  has(node: number, member: Buffer, from: number, length: number): boolean {
+    if (!isLarge(this.#memory, node)) return this.packed.has(node, member, from, length)
+    return this.#find(node, member, from, length) !== 0
+  }
+
+  /** Does what a record of a set says: see KeyType. */
+  apply(change: Change): number {
+    const {op, bucket} = change
+    let {node} = change
+    if (node !== 0 && typeOf(this.#memory, node) !== TYPE_SET) {
+      // The master added a member, so the key is a set there: what is here is left from a lost record.
+      if (op !== OP_PART_SET) return node
+      this.#keyspace.remove(bucket, node)
+      node = 0
+    }
+    if (op === OP_PART_SET) return this.#add(change, node)
+    if (node === 0) return 0
+    const set = op === OP_PART_DELETE ? this.#delete(change, node) : op === OP_PART_CUT ? this.#cut(change, node) : node
+    if (this.count(set) > 0) return set
+    this.#keyspace.remove(bucket, set)
+    return 0
+  }
+
+  #add(change: Change, node: number): number {
+    const {isNew} = this
+    this.isNew = false
+    let set = node === 0 ? this.packed.make(change) : node
+    if (!isLarge(this.#memory, set)) {
+      const added = this.packed.add(change, set, isNew)
+      if (added !== 0) return added
+      set = this.#enlarge(change.bucket, set)
+    } else if (isNew) {
+      this.#insert(set, change, this.#hash)
+      return set
+    }
+    this.add(set, change)
+    return set
+  }
+
+  #delete(change: Change, node: number): number {
+    if (!isLarge(this.#memory, node)) return this.packed.remove(change, node)
+    const {part, partOff, partLen} = change
+    const found = isKeyOf(this.#memory, this.#picked, part, partOff)
+      ? this.#picked
+      : this.#find(node, part, partOff, partLen)
+    this.#picked = 0
+    if (found === 0) return node
+    this.#dict.remove(tableOf(this.#memory, node), found)
+    this.#keyspace.release(found)
+    return node
+  }
+
+  /** No command of ours cuts a set, but a record may say it. */
+  #cut({bucket, part, partOff, partLen, value, valueOff, valueLen}: Change, node: number): number {
+    const first = part.subarray(partOff, partOff + partLen)
+    const end = value.subarray(valueOff, valueOff + valueLen)
+    const cut: Buffer[] = []
+    this.each(node, new Change(), (found) => {
+      const member = found.part.subarray(found.partOff, found.partOff + found.partLen)
+      if (member.compare(first) < 0 || (valueLen > 0 && member.compare(end) >= 0)) return
+      cut.push(Buffer.from(member))
+    })
+    const change = new Change()
+    change.bucket = bucket
+    let set = node
+    for (const member of cut) {
+      change.setPart(member, 0, member.length)
+      set = this.#delete(change, set)
+    }
+    return set
+  }
+
+  /** Every member, of a large set in the order of the table. */
+  each(node: number, part: Change, visit: PartVisitor): void {
+    if (!isLarge(this.#memory, node)) return this.packed.each(node, part, visit)
+    const slots = this.#dict.slots(tableOf(this.#memory, node))
+    for (let slot = 0; slot < slots; slot++) this.eachInSlot(node, slot, part, visit)
+  }
+
+  /** The members of one slot of a large set's table, for walks in steps while nothing changes. */
+  eachInSlot(node: number, slot: number, part: Change, visit: PartVisitor): void {
+    this.#dict.visit(tableOf(this.#memory, node), slot, (member) => {
+      this.#readNode(member, part)
+      visit(part)
+    })
+  }
+
+  /** As `each`, of one slot of a large set, which may change between calls; returns the next cursor, 0 = the end. */
+  scan(node: number, cursor: number, part: Change, visit: PartVisitor): number {
+    return this.#dict.scan(tableOf(this.#memory, node), cursor, (member) => {
+      this.#readNode(member, part)
+      visit(part)
+    })
+  }
+
+  /** Makes `part` a random member: of a large set each has nearly the same chance, else just the same. `random` gives numbers of 0..1. */
+  readRandom(node: number, random: () => number, part: Change): void {
+    if (isLarge(this.#memory, node)) {
+      this.#picked = this.#keyspace.fairNode(tableOf(this.#memory, node), random)
+      this.#readNode(this.#picked, part)
+    } else this.packed.readNth(node, Math.floor(random() * this.packed.count(node)), part)
+  }
+
+  /** Turns a packed set into a large one; returns its new node. */
+  #enlarge(bucket: number, node: number): number {
+    const fresh = this.#keyspace.remakeNode(node, flagsOfType(TYPE_SET) | FLAG_LARGE, TABLE_POINTER_BYTES)
+    this.#makeTable(fresh)
+    this.packed.each(node, new Change(), (member) => this.#insert(fresh, member, this.#hashOf(member)))
+    this.#keyspace.enterNode(bucket, node, fresh)
+    return fresh
+  }
+
+  /** A large set without members for the key that the change names, in no index yet: for jobs that build one. */
+  make(change: Change): number {
+    const {at} = change
+    const flags = flagsOfType(TYPE_SET) | FLAG_LARGE | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
+    const set = this.#keyspace.makeNode(change, flags, TABLE_POINTER_BYTES)
+    if (at !== NO_EXPIRY) setExpireAt(this.#memory, set, at)
+    this.#makeTable(set)
+    return set
+  }
+
+  #makeTable(set: number): void {
+    const table = this.#memory.alloc(DESCRIPTOR_BYTES, KIND_FIXED)
+    this.#dict.reset(table)
+    setTable(this.#memory, set, table)
+    this.#dict.setOwner(table, set)
+  }
+
+  /** Adds a member to a large set, whose node stays where it is; false if it was there. */
+  add(set: number, change: Change): boolean {
+    if (this.#find(set, change.part, change.partOff, change.partLen) !== 0) return false
+    this.#insert(set, change, this.#hash)
+    return true
+  }
+
+  #hashOf({part, partOff, partLen}: Change): number {
+    return this.#keyspace.hash(part, partOff, partLen)
+  }
+
+  #insert(set: number, {part, partOff, partLen}: Change, hash: number): void {
+    const memory = this.#memory
+    const table = tableOf(memory, set)
+    const flags = FLAG_LIVE | flagsOfType(TYPE_PART)
+    const node = memory.alloc(blockBytes(flags, partLen, 0), KIND_NODES)
+    writeHead(memory, node, flags, partLen, 0, table)
+    writeBytes(memory, node, keyOffset(memory, node), part, partOff, partLen)
+    this.#dict.insert(table, node, hash)
+  }
+
+  #find(node: number, member: Buffer, from: number, length: number): number {
+    this.#hash = this.#keyspace.hash(member, from, length)
+    return this.#dict.find(tableOf(this.#memory, node), this.#hash, member, from, length)
+  }
+
+  #readNode(member: number, part: Change): void {
+    const memory = this.#memory
+    readMember(part, pageBytes(memory, member), keyOffset(memory, member), keyLength(memory, member))
+  }
+}
