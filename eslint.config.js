@@ -7,7 +7,15 @@ import {defineConfig, globalIgnores} from 'eslint/config'
 import tseslint from 'typescript-eslint'
 
 /** Layers that must be deterministic: time, chance and the outside world come in as arguments. */
-const PURE = ['src/core/**', 'src/resp/**', 'src/record/**', 'src/rdb/**', 'src/base/**', 'src/lua/**']
+const PURE = [
+  'src/core/**',
+  'src/resp/**',
+  'src/record/**',
+  'src/protocol/**',
+  'src/rdb/**',
+  'src/base/**',
+  'src/lua/**',
+]
 
 const IMPURE_GLOBALS = [
   ['Date', 'Time is an argument here.'],

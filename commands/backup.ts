@@ -21,7 +21,7 @@ import {Progress} from '../src/cli/output/progress.ts'
 import {shellQuote} from '../src/cli/output/shell-quote.ts'
 import {BUCKET_COUNT} from '../src/constants.ts'
 import {KvError} from '../src/errors.ts'
-import {HOLD_MS_MAX, WAS_WRITTEN} from '../src/record/backup-talk.ts'
+import {HOLD_MS_MAX, WAS_WRITTEN} from '../src/protocol/backup.ts'
 
 /** So that the outcome fits the text of an event. */
 const NAME_CHARS_MAX = 200

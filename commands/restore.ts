@@ -13,7 +13,7 @@ import {progressLine, restoreJson, restoreLines, restoreRemarks} from '../src/cl
 import {abortRestore, restore, type RestoreOptions} from '../src/cli/restore/restore.ts'
 import {DATABASES_MAX} from '../src/constants.ts'
 import {KvError} from '../src/errors.ts'
-import {restoreInWords} from '../src/record/restore.ts'
+import {restoreInWords} from '../src/protocol/restore.ts'
 
 const DATABASE = {min: 0, max: DATABASES_MAX - 1, helpValue: 'number'}
 

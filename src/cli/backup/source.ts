@@ -6,7 +6,7 @@ import {isError, isList, replyText, type Reply} from '../../client/protocol/repl
 import {KvError} from '../../errors.ts'
 import {PASSING} from '../cluster/wait.ts'
 import type {Access} from '../../client/connection/access.ts'
-import type {PageHead, Released} from '../../record/backup-talk.ts'
+import type {PageHead, Released} from '../../protocol/backup.ts'
 
 const CONNECT_MS = 2_000
 /** A node that is silent for so long is given up. The cluster has replaced it by then. */

@@ -1,6 +1,6 @@
 /** What a cutover or an abort of a migration has left behind if it did not reach its end. */
 import {formatAddress} from '../../base/address.ts'
-import {isHeld, type Migration} from '../../record/migration.ts'
+import {isHeld, type Migration} from '../../protocol/migration.ts'
 import type {Asked, Problem} from './problem.ts'
 
 export function migrationProblems(

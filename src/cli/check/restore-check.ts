@@ -1,5 +1,5 @@
 /** A restore that runs, or was interrupted, keeps clients away from its keys. */
-import {restoreInWords, type Restore} from '../../record/restore.ts'
+import {restoreInWords, type Restore} from '../../protocol/restore.ts'
 import type {Asked, Problem} from './problem.ts'
 
 export function restoreProblems({restore}: {readonly restore?: Restore}, {nodeFlag}: Asked): Problem[] {

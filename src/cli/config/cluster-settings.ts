@@ -7,7 +7,7 @@ import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
 import {memberName, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
 import {formatAddress} from '../../base/address.ts'
-import {mainName, type SettingReport} from '../../record/settings-talk.ts'
+import {mainName, type SettingReport} from '../../protocol/settings.ts'
 import {FLAG_OF} from './redis-names.ts'
 import type {ClusterLink} from '../connection/cluster-link.ts'
 

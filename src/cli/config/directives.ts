@@ -10,7 +10,7 @@
  */
 import {resolve} from 'node:path'
 import {nearest} from '../../base/suggest.ts'
-import {FENCE_REPLICAS} from '../../record/migration.ts'
+import {FENCE_REPLICAS} from '../../protocol/migration.ts'
 import {configError, isYes, onlyArgument, type ConfigFile, type Directive} from './config-file.ts'
 import {FileValues, type FlagShapes} from './file-values.ts'
 import {readAccess} from './redis-access.ts'

@@ -3,7 +3,7 @@
  * Redis does (the cluster port, the peer port), the file's protection has to cover that too.
  */
 import {randomBytes} from 'node:crypto'
-import {mayDisable} from '../../record/settings-talk.ts'
+import {mayDisable} from '../../protocol/settings.ts'
 import {isExposed} from '../../node/security/exposure.ts'
 import {coresIn} from '../cores/folder-names.ts'
 import {configError, isYes, onlyArgument, type Directive} from './config-file.ts'

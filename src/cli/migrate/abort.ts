@@ -1,7 +1,7 @@
 /** `kv migrate abort`: lifts a fence, stops the follower, and deletes the copy, which would only grow stale. Each step may be repeated. */
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {KvError} from '../../errors.ts'
-import {isActive, isHeld, withSubscribersDropped, type Fenced, type Migration} from '../../record/migration.ts'
+import {isActive, isHeld, withSubscribersDropped, type Fenced, type Migration} from '../../protocol/migration.ts'
 import {counted} from '../input/units.ts'
 import {removeMarks} from './cutover.ts'
 import {giveUpCutover, liftCommand} from './fence.ts'

@@ -1,7 +1,7 @@
 /** Finds what a login may do in kv and may not do on the old server. A migration does not begin or end with such a gain unless the operator agrees. */
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {isList, replyEntries, replyText} from '../../client/protocol/reply.ts'
-import {mayDisable} from '../../record/settings-talk.ts'
+import {mayDisable} from '../../protocol/settings.ts'
 import {commandsOf, isWithin, mayRun, rulesOf, type Rules} from '../../redis-files/permissions.ts'
 import {askMembers} from '../check/cluster-check.ts'
 import {printable, type Source} from './source.ts'

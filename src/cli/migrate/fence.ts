@@ -16,7 +16,7 @@ import {
   markName,
   type Fenced,
   type Migration,
-} from '../../record/migration.ts'
+} from '../../protocol/migration.ts'
 import {shellQuote} from '../output/shell-quote.ts'
 import {printable, type Shard, type Source} from './source.ts'
 import type {Target} from './target.ts'

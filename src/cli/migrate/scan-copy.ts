@@ -13,7 +13,7 @@ import {slotHasMoved} from './follower/snapshot-load.ts'
 import {NO_TAG, impatientLanes, type Lanes} from './lanes.ts'
 import {newId} from './target.ts'
 import type {Connection} from '../../client/connection/connection.ts'
-import type {Migration, ShardReport} from '../../record/migration.ts'
+import type {Migration, ShardReport} from '../../protocol/migration.ts'
 import type {FollowerOptions} from './follower/follower.ts'
 import type {MasterFacts} from './survey.ts'
 

@@ -13,7 +13,7 @@ import {KvError} from '../../errors.ts'
 import {cleanTyped} from '../input/pasted-text.ts'
 import {readPasswordLine} from '../input/secret-file.ts'
 import {Source, type SourceSpec} from './source.ts'
-import type {Migration} from '../../record/migration.ts'
+import type {Migration} from '../../protocol/migration.ts'
 
 const LOGIN_FILE = 'login.json'
 const URL_PARTS = /^(?:(?:redis|valkey)(s?)([+-]sentinel)?:\/\/)?(?:(.*)@)?([^@/?#]+)(?:\/([^/?#]*))?$/i

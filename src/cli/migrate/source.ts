@@ -5,7 +5,7 @@ import {Connection} from '../../client/connection/connection.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {isError, isList, replyPairs, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
-import {OWN_CLIENT_NAME, type SourceLogin} from '../../record/migration.ts'
+import {OWN_CLIENT_NAME, type SourceLogin} from '../../protocol/migration.ts'
 import type {Argument} from '../../client/protocol/encoder.ts'
 
 const CONNECT_MS = 2_000

@@ -7,7 +7,7 @@ import {
   type Migration,
   type Phase,
   type ShardReport,
-} from '../../record/migration.ts'
+} from '../../protocol/migration.ts'
 import {migrationProblems} from '../check/migration-check.ts'
 import {counted, formatBytes, formatCount} from '../input/units.ts'
 import {progressBar} from '../output/progress.ts'

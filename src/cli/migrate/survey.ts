@@ -1,7 +1,7 @@
 /** What the source says of itself. Nothing here changes it. */
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {isError, isList, replyText} from '../../client/protocol/reply.ts'
-import {OWN_CLIENT_NAME} from '../../record/migration.ts'
+import {OWN_CLIENT_NAME} from '../../protocol/migration.ts'
 import {printable, type Info, type Shard, type Source} from './source.ts'
 import type {Address} from '../../base/address.ts'
 

@@ -3,7 +3,7 @@
  * the follower are lost, as in a failover of Redis.
  */
 import {KvError} from '../../errors.ts'
-import {withSubscribersDropped, type Fenced, type Migration, type ShardReport} from '../../record/migration.ts'
+import {withSubscribersDropped, type Fenced, type Migration, type ShardReport} from '../../protocol/migration.ts'
 import {counted} from '../input/units.ts'
 import {
   CATCH_UP_MS,

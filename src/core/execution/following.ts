@@ -1,16 +1,16 @@
 /**
- * What a node knows of a migration (record/migration.ts): the agreed part, which says what it does with its buckets, and what `kv migrate` has told it directly.
+ * What a node knows of a migration (protocol/migration.ts): the agreed part, which says what it does with its buckets, and what `kv migrate` has told it directly.
  *
  * A followed bucket serves no client, expires nothing and evicts nothing. If the source is a single server, the standalone port passes its commands on to that
  * (node/passing/). A restore (core/commands/internal/restore/) fences its buckets in the same way. The two never run together.
  */
 import {bucketsWhere, parseBuckets} from '../../base/bucket-ranges.ts'
 import {tagBucket} from '../../base/database-tag.ts'
-import {isActive} from '../../record/migration.ts'
-import {ERR_RESTORING, type Restore} from '../../record/restore.ts'
+import {isActive} from '../../protocol/migration.ts'
+import {ERR_RESTORING, type Restore} from '../../protocol/restore.ts'
 import {NO_DATABASE} from './database/indexes.ts'
 import type {Host} from './host.ts'
-import type {ApplyLimit, FollowerReport, Migration, SourceLogin} from '../../record/migration.ts'
+import type {ApplyLimit, FollowerReport, Migration, SourceLogin} from '../../protocol/migration.ts'
 import type {Command} from './command/command.ts'
 import type {Databases} from './database/databases.ts'
 import type {Roles} from '../cluster/replication/roles.ts'

@@ -2,7 +2,7 @@
 import {tagBucket} from '../../base/database-tag.ts'
 import {RUNS_SCRIPT, USES_DATABASE, type Command} from './command/command.ts'
 import {NO_DATABASE} from './database/indexes.ts'
-import type {Restore} from '../../record/restore.ts'
+import type {Restore} from '../../protocol/restore.ts'
 import type {Session} from './session.ts'
 import type {Databases} from './database/databases.ts'
 

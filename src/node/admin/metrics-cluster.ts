@@ -5,7 +5,7 @@ import {EVENT_KINDS, type EventKind} from '../../base/monitoring/cluster-event.t
 import {BUCKET_COUNT} from '../../constants.ts'
 import {NO_NODE} from '../../core/cluster/map/layout.ts'
 import {servedCount} from '../../core/execution/topology/bucket-health.ts'
-import {WAS_WRITTEN} from '../../record/backup-talk.ts'
+import {WAS_WRITTEN} from '../../protocol/backup.ts'
 import {refusedWrites, WRITE_REFUSALS} from '../../core/execution/topology/route.ts'
 import {flag, sum, type Metric, type Sources} from './metric.ts'
 import type {Member} from '../../core/cluster/map/member.ts'

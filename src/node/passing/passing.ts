@@ -1,16 +1,16 @@
 /**
- * While kv follows a single server, the standalone port passes its commands to that server (record/migration.ts).
+ * While kv follows a single server, the standalone port passes its commands to that server (protocol/migration.ts).
  *
  * To a courier (tunnel/courier.ts) the old server is one more master, behind a tunnel that ends in this process. So a cutover is a change of master like any
  * other: requests are handed back, wait, and go to the database's own master.
  */
 import {formatAddress} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'
-import {isActive, isHeld} from '../../record/migration.ts'
+import {isActive, isHeld} from '../../protocol/migration.ts'
 import {loopTunnel, type Tunnel} from '../tunnel/tunnel.ts'
 import {CONNECT_MS, Passer, type PassingTarget} from './passer.ts'
 import type {Engine} from '../../core/engine.ts'
-import type {FollowState} from '../../record/migration.ts'
+import type {FollowState} from '../../protocol/migration.ts'
 import type {NodeLog} from '../log.ts'
 
 /** A source that cannot be reached is logged no more often than this. */

@@ -11,7 +11,7 @@ import {kvProgram, requirePeer} from '../programs.ts'
 import {figure, printTable} from '../report.ts'
 import {PATIENCE, ask, withServers, type Server} from '../server.ts'
 import {Values, keyOf} from '../table/values.ts'
-import type {FollowState} from '../../../src/record/migration.ts'
+import type {FollowState} from '../../../src/protocol/migration.ts'
 import type {PartOptions} from '../options.ts'
 
 const WRITES_PER_SECOND = 100_000

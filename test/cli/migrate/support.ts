@@ -18,7 +18,7 @@ import {freePort} from '../../support/ports.ts'
 import {startRedis} from '../../support/redis.ts'
 import {waitFor} from '../../support/wait.ts'
 import type {Content} from '../../redis-files/content.ts'
-import type {Migration} from '../../../src/record/migration.ts'
+import type {Migration} from '../../../src/protocol/migration.ts'
 import type {TestServer} from '../../support/server.ts'
 
 export const urlOf = (port: number, login = ''): string => `redis://${login}127.0.0.1:${port}`

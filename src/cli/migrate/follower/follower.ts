@@ -19,7 +19,7 @@ import {
   type FollowState,
   type FollowerReport,
   type Migration,
-} from '../../../record/migration.ts'
+} from '../../../protocol/migration.ts'
 import {giveUpCutover} from '../fence.ts'
 import {isPassing, type Target} from '../target.ts'
 import {ShardFollower, type ShardOwner} from './shard-follower.ts'

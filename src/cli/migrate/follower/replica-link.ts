@@ -9,7 +9,7 @@ import {loginOf} from '../../../client/connection/handshake.ts'
 import {openSocket} from '../../../client/connection/socket.ts'
 import {encodeRequest, type Argument} from '../../../client/protocol/encoder.ts'
 import {KvError} from '../../../errors.ts'
-import {OWN_CLIENT_NAME, type SourceLogin} from '../../../record/migration.ts'
+import {OWN_CLIENT_NAME, type SourceLogin} from '../../../protocol/migration.ts'
 import {ofSource, printable} from '../source.ts'
 import type {Socket} from 'node:net'
 

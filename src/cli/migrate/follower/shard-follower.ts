@@ -14,7 +14,7 @@ import {ReplicaLink} from './replica-link.ts'
 import {refuseShrunk} from './shrunk-source.ts'
 import {loadSnapshot} from './snapshot-load.ts'
 import {NeedsSnapshot, StreamReplay, markAt} from './stream-replay.ts'
-import type {ShardReport, SourceLogin} from '../../../record/migration.ts'
+import type {ShardReport, SourceLogin} from '../../../protocol/migration.ts'
 import type {Shard} from '../source.ts'
 import type {Checkpoint, Spool} from './spool.ts'
 

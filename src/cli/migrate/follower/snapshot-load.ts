@@ -1,7 +1,7 @@
 /** Loads the snapshot of one master into its buckets. It reads the file twice, so that nothing is written unless all of it fits. */
 import {KvError} from '../../../errors.ts'
 import {RecordCursor, RecordWriter, walkSealed} from '../../../record/codec.ts'
-import {keyOfBucket, markName} from '../../../record/migration.ts'
+import {keyOfBucket, markName} from '../../../protocol/migration.ts'
 import {RedisData} from '../../../redis-files/redis-data.ts'
 import {KeySizes, REQUEST_CHANGES} from '../../transfer/key-sizes.ts'
 import {requireRoom} from '../../transfer/target-room.ts'

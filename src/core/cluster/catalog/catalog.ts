@@ -12,8 +12,8 @@ import {
 } from '../../../constants.ts'
 import {isCatalogContent, isTextList} from '../../../record/catalog.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
-import {isMigration, type Migration} from '../../../record/migration.ts'
-import {isRestore, type Restore} from '../../../record/restore.ts'
+import {isMigration, type Migration} from '../../../protocol/migration.ts'
+import {isRestore, type Restore} from '../../../protocol/restore.ts'
 import type {CatalogContent, StoredLibrary, StoredScript, StoredUser} from '../../../record/catalog.ts'
 
 /** By these a proposer knows that a change was its own, also when a snapshot has brought it. */

@@ -4,8 +4,8 @@
  */
 import {formatAddress} from '../../../base/address.ts'
 import {DEFAULT_USER} from '../../../base/user-names.ts'
-import {PHASE_WORDS} from '../../../record/migration.ts'
-import {restoreInWords} from '../../../record/restore.ts'
+import {PHASE_WORDS} from '../../../protocol/migration.ts'
+import {restoreInWords} from '../../../protocol/restore.ts'
 import {formatEvents} from '../../storage/changes/events.ts'
 import {MEMBER_ENTRIES, type ApplyResult, type ClusterMap} from '../map/cluster-map.ts'
 import {MemberEvents} from './member-events.ts'

@@ -21,8 +21,8 @@ import {
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import {isRestoredCatalog, isSettingList, type CatalogEntry, type StoredSetting} from '../catalog/catalog.ts'
 import {isEventList, type ReportsEntry} from '../events/history.ts'
-import {isMigration} from '../../../record/migration.ts'
-import {LEVEL_RESTORE, isRestore} from '../../../record/restore.ts'
+import {isMigration} from '../../../protocol/migration.ts'
+import {LEVEL_RESTORE, isRestore} from '../../../protocol/restore.ts'
 import type {MemberInfo} from './member.ts'
 
 /** Buckets and the epoch that the proposer knows of them: if it is another by now, the proposal is void for them. */

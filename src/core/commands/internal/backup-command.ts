@@ -7,7 +7,7 @@
  *   RELEASE         ends the pause. Its reply, `Released`, is sent when the replicas have everything that was read
  */
 import {formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
-import {HOLD_MS_MAX, type PageHead, type Released} from '../../../record/backup-talk.ts'
+import {HOLD_MS_MAX, type PageHead, type Released} from '../../../protocol/backup.ts'
 import {requireAllKeys} from '../../execution/acl/guard.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {BACKUPS_MAX} from '../../execution/backup/backups.ts'

@@ -1,6 +1,6 @@
 /** Reports FLUSHDB and FLUSHALL. The event of a database names the flush's first record, so that `kv restore --before-event` can stop exactly before it. */
 import {formatPosition} from '../../../record/log-position.ts'
-import {LEVEL_RESTORE} from '../../../record/restore.ts'
+import {LEVEL_RESTORE} from '../../../protocol/restore.ts'
 import {servedKeys} from '../stats/served-keys.ts'
 import {clientText, countText} from '../../cluster/events/wording.ts'
 import type {EventFacts} from '../../../base/monitoring/cluster-event.ts'

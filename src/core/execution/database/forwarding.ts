@@ -1,5 +1,5 @@
 /** The interface through which the engine forwards requests to the masters of databases. node/tunnel/ implements it. */
-import type {FollowState} from '../../../record/migration.ts'
+import type {FollowState} from '../../../protocol/migration.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {BlockedRequest} from '../waiting/blocking.ts'
 import type {Session} from '../session.ts'

@@ -4,7 +4,7 @@ import {tagBucket} from '../../../../src/base/database-tag.ts'
 import {BucketDigest} from '../../../../src/core/storage/keyspace/bucket-digest.ts'
 import {BucketImage} from '../../../../src/core/storage/keyspace/image.ts'
 import {RecordWriter} from '../../../../src/record/codec.ts'
-import {ERR_RESTORE_CHANGED, ERR_RESTORING, type Restore} from '../../../../src/record/restore.ts'
+import {ERR_RESTORE_CHANGED, ERR_RESTORING, type Restore} from '../../../../src/protocol/restore.ts'
 import {START_MS, TestEngine, error, type Argument, type Client, type Plain} from '../../support.ts'
 
 const INTO_3 = {database: 3, tag: 3}

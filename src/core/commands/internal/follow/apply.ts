@@ -15,7 +15,7 @@
  */
 import {isReceiptKey} from '../../../../base/receipt-key.ts'
 import {RECEIPT_MS} from '../../../../constants.ts'
-import {ERR_NOT_FOLLOWER, MARK_ANY, MARK_FAILED, markName} from '../../../../record/migration.ts'
+import {ERR_NOT_FOLLOWER, MARK_ANY, MARK_FAILED, markName} from '../../../../protocol/migration.ts'
 import {OP_SET} from '../../../../record/op.ts'
 import {requireAllKeys} from '../../../execution/acl/guard.ts'
 import {ERR_OUT_OF_MEMORY, ERR_SYNTAX, type Context} from '../../../execution/context.ts'

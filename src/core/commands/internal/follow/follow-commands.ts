@@ -1,5 +1,5 @@
 /**
- * The commands with which `kv migrate` works. Internal. Their arguments and replies are JSON (record/migration.ts).
+ * The commands with which `kv migrate` works. Internal. Their arguments and replies are JSON (protocol/migration.ts).
  *
  *   KVFOLLOW STATE                      replies with the `FollowState`, as all but the next do
  *   KVFOLLOW SET token migration [tags] has the cluster agree on the migration, and on the databases' tags, if the present one has this token
@@ -8,14 +8,14 @@
  */
 import {LEVEL_RDB} from '../../../../base/feature-level.ts'
 import {isPermutation} from '../../../../record/catalog.ts'
-import {ERR_MIGRATION_CHANGED, FOLLOWER_SILENCE_MS, isActive, isMigration} from '../../../../record/migration.ts'
+import {ERR_MIGRATION_CHANGED, FOLLOWER_SILENCE_MS, isActive, isMigration} from '../../../../protocol/migration.ts'
 import {requireAllKeys} from '../../../execution/acl/guard.ts'
 import {levelRefusal} from '../../../execution/topology/route.ts'
 import {ERR_SYNTAX} from '../../../execution/context.ts'
 import {changeCatalog} from '../../../execution/script/catalog-change.ts'
 import {Refusal} from '../../../execution/script/shebang.ts'
 import {kvapply} from './apply.ts'
-import type {ApplyLimit, FollowState, FollowerReport, SourceLogin} from '../../../../record/migration.ts'
+import type {ApplyLimit, FollowState, FollowerReport, SourceLogin} from '../../../../protocol/migration.ts'
 import type {ArgumentSpec, CommandSpec} from '../../../execution/command/command.ts'
 import type {Context} from '../../../execution/context.ts'
 import type {Heard} from '../../../execution/following.ts'

@@ -9,7 +9,7 @@
  * Records are absolute, so a request may be sent again after a failover. A late CLEAR does no harm either, because loading has a later revision.
  */
 import {NO_TAG} from '../../../../base/database-tag.ts'
-import {ERR_RESTORE_CHANGED, type Restore} from '../../../../record/restore.ts'
+import {ERR_RESTORE_CHANGED, type Restore} from '../../../../protocol/restore.ts'
 import {requireAllKeys} from '../../../execution/acl/guard.ts'
 import {ERR_OUT_OF_MEMORY, ERR_SYNTAX, type Context} from '../../../execution/context.ts'
 import {loadRecords, recordsProblem} from '../../generic/dump/load.ts'

@@ -3,8 +3,8 @@
  * function that both define differently is an error, because either choice would break an application.
  */
 import {DEFAULT_USER} from '../../../../base/user-names.ts'
-import {isMemoryLimit, type RestoreOutlook, type SkippedSetting} from '../../../../record/restore.ts'
-import {mainName} from '../../../../record/settings-talk.ts'
+import {isMemoryLimit, type RestoreOutlook, type SkippedSetting} from '../../../../protocol/restore.ts'
+import {mainName} from '../../../../protocol/settings.ts'
 import {isOpenWith} from '../../../execution/acl/user-rules.ts'
 import {usersProblem} from '../../../execution/acl/users-file.ts'
 import {formatEvents} from '../../../storage/changes/events.ts'

@@ -1,5 +1,5 @@
 /**
- * The commands with which `kv restore` works. Internal. `restore` and `catalog` are JSON (record/restore.ts, record/catalog.ts). `revision` is that of the
+ * The commands with which `kv restore` works. Internal. `restore` and `catalog` are JSON (protocol/restore.ts, record/catalog.ts). `revision` is that of the
  * restore under way, or 0 if there is none.
  *
  *   KVRESTORE CHECK catalog                     replies with a `RestoreOutlook`, and changes nothing
@@ -8,8 +8,8 @@
  *   KVRESTORE ABORT revision token              lifts the fence
  */
 import {isCatalogContent, isRecordedConfig, type RecordedCatalog} from '../../../../record/catalog.ts'
-import {isActive} from '../../../../record/migration.ts'
-import {ERR_RESTORE_CHANGED, LEVEL_RESTORE, isRestore} from '../../../../record/restore.ts'
+import {isActive} from '../../../../protocol/migration.ts'
+import {ERR_RESTORE_CHANGED, LEVEL_RESTORE, isRestore} from '../../../../protocol/restore.ts'
 import {requireAllKeys} from '../../../execution/acl/guard.ts'
 import {levelRefusal} from '../../../execution/topology/route.ts'
 import {mayUse} from '../../server/config/config-operator.ts'

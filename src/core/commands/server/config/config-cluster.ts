@@ -10,7 +10,7 @@
  * A transaction cannot wait: its values take effect on its node at once, and are set back there if the cluster refuses them.
  */
 import {formatAddress} from '../../../../base/address.ts'
-import {mainName} from '../../../../record/settings-talk.ts'
+import {mainName} from '../../../../protocol/settings.ts'
 import {EVENTS_OFF, formatEvents, parseEvents} from '../../../storage/changes/events.ts'
 import {clientText} from '../../../cluster/events/wording.ts'
 import {CatalogChange, newToken} from '../../../execution/script/catalog-change.ts'

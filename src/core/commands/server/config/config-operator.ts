@@ -7,7 +7,7 @@
  *
  * A user also needs the permission for CONFIG GET or CONFIG SET. Otherwise a rule such as `-config` would protect nothing.
  */
-import {mainName, type SettingReport} from '../../../../record/settings-talk.ts'
+import {mainName, type SettingReport} from '../../../../protocol/settings.ts'
 import {lackText, noteDenial, userOf} from '../../../execution/acl/guard.ts'
 import {commandNamed} from '../../../execution/acl/selector-rules.ts'
 import {proposalProblem} from '../../cluster/cluster-change.ts'

@@ -1,6 +1,6 @@
 /** The settings of acl/restrictions.ts. */
 import {BULK_BYTES_MAX, REQUEST_BYTES_MAX} from '../../../../constants.ts'
-import {mayDisable} from '../../../../record/settings-talk.ts'
+import {mayDisable} from '../../../../protocol/settings.ts'
 import {parseBytes, setBoolean, setBytes, type LiveSetting} from './setting-value.ts'
 import type {Context} from '../../../execution/context.ts'
 

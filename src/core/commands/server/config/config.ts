@@ -1,7 +1,7 @@
 /** CONFIG. config-table.ts has the settings. CONFIG SET changes this node on the cluster port, and all nodes on the standalone port (config-cluster.ts). */
 import {formatAddress} from '../../../../base/address.ts'
 import {matchesGlob} from '../../../../base/glob.ts'
-import {mainName} from '../../../../record/settings-talk.ts'
+import {mainName} from '../../../../protocol/settings.ts'
 import {ERR_NO_MASTER} from '../../../execution/database/forwarding.ts'
 import {assignmentText} from '../../../cluster/events/entry-events.ts'
 import {clientText} from '../../../cluster/events/wording.ts'

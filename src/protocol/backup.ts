@@ -1,5 +1,5 @@
 /** A node's replies to KVBACKUP (core/commands/internal/backup-command.ts), as JSON. */
-import type {RecordedCatalog} from './catalog.ts'
+import type {RecordedCatalog} from '../record/catalog.ts'
 
 /** A node looks this often for holds whose time is over. */
 export const HOLD_TICK_MS = 25
