@@ -30,6 +30,12 @@ async function run(node: NodeChild, ...args: string[]): Promise<{exit: unknown; 
   return {exit, text: stdout + stderr}
 }
 
+/** A healthy cluster may still move buckets: a new node is master of none yet, and a sum of DBSIZE misses those on their way. */
+async function untilAtRest(node: NodeChild): Promise<void> {
+  await waitFor('the cluster is healthy', async () => (await run(node, 'cluster', 'check')).exit === 0, WAIT)
+  await waitFor('no bucket moves', async () => isAtRest(await call(node, 'CLUSTER', 'STATE')), WAIT)
+}
+
 async function fullCluster(replicas: number): Promise<{nodes: NodeChild[]; options: Partial<NodeOptions>[]}> {
   const first = await nodeChild({dataDir: makeFolder(), replicas})
   const client = await connectTo(first.port)
@@ -66,7 +72,7 @@ test('moves and stops leave fewer copies or are refused, and the commands say so
 
   const adminPort = await freePort()
   const added = await nodeChild({dataDir: makeFolder(), join: [{host: HOST, port: first.port}], adminPort})
-  await waitFor('all copies are back', async () => (await run(first, 'cluster', 'check')).exit === 0, WAIT)
+  await untilAtRest(first)
   expect(await keyCount([first, second, added])).toBe(KEYS)
 
   await call(second, 'CONFIG', 'SET', 'maxmemory', '2mb')
@@ -100,6 +106,6 @@ test('a node whose last copies fit nowhere refuses the command, and stops in pla
   for (const node of [first, second])
     expect(await figure(node, 'used_memory')).toBeLessThan(await figure(node, 'maxmemory'))
   const back = await nodeChild({...options[1], port: third.port})
-  await waitFor('the cluster is healthy', async () => (await run(first, 'cluster', 'check')).exit === 0, WAIT)
+  await untilAtRest(first)
   expect(await keyCount([first, second, back])).toBe(KEYS)
 })
