@@ -1,12 +1,12 @@
 import {dirname, resolve} from 'node:path'
-import {Flags} from '@oclif/core'
+import {Flags, type Interfaces} from '@oclif/core'
 import {checkStart, configText, reportConfig} from '../../src/cli/config/check-config.ts'
 import {StartSources, unrelated} from '../../src/cli/config/start-sources.ts'
 import {starterOfCores} from '../../src/cli/cores/start.ts'
 import {amountOf, wholeNumber} from '../../src/cli/framework/flags.ts'
 import {nodeBanner} from '../../src/cli/node/banner.ts'
 import {NodeCommand} from '../../src/cli/node/node-command.ts'
-import {networkOptions, nodeFlags, type NodeFlags} from '../../src/cli/node/node-flags.ts'
+import {networkOptions, nodeFlags} from '../../src/cli/node/node-flags.ts'
 import {memoryLimit, requireConsistent, socketMode} from '../../src/cli/node/start-values.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {RDB_PROGRAM} from '../../src/cli/transfer/rdb-program.ts'
@@ -15,7 +15,7 @@ import {typedList} from '../../src/cli/input/pasted-text.ts'
 import {readPasswordLine} from '../../src/cli/input/secret-file.ts'
 import {CORES_MAX, DATABASES_MAX, REDIRECT_MS, REPLICAS_MAX} from '../../src/constants.ts'
 import {KvError} from '../../src/errors.ts'
-import {FSYNC_MODES, type FsyncMode} from '../../src/base/fsync-mode.ts'
+import {FSYNC_MODES} from '../../src/base/fsync-mode.ts'
 import {makeFolder} from '../../src/disk/durable-file.ts'
 import type {NodeLog} from '../../src/node/log.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
@@ -266,38 +266,7 @@ async function makeFolderOf(saveFile: string): Promise<void> {
   }
 }
 
-interface StartFlags extends NodeFlags {
-  readonly 'data-dir': string | undefined
-  readonly 'save-file': string | undefined
-  readonly load: string[] | undefined
-  readonly 'allow-open': boolean
-  readonly 'cluster-keys': boolean
-  readonly 'skip-unsupported': boolean
-  readonly 'standalone-port': number | undefined
-  readonly 'unix-socket': string | undefined
-  readonly 'unix-socket-mode': string | undefined
-  readonly 'standalone-tls-port': number | undefined
-  readonly 'bootstrap-expect': number | undefined
-  readonly databases: number | undefined
-  readonly 'sentinel-port': number | undefined
-  readonly 'sentinel-password-file': string | undefined
-  readonly 'replica-port': number | undefined
-  readonly 'sentinel-name': string | undefined
-  readonly 'sentinel-open': boolean
-  readonly replicas: number | undefined
-  readonly fsync: FsyncMode | undefined
-  readonly 'min-replicas': number
-  readonly 'on-stop': 'leave' | 'restart'
-  readonly 'max-away': string
-  readonly 'voter-only': boolean
-  readonly 'accept-loss': boolean
-  readonly 'max-memory': string
-  readonly 'max-memory-policy': (typeof POLICIES)[number]
-  readonly 'max-clients': number
-  readonly 'idle-timeout': string
-  readonly 'tcp-keepalive': string
-  readonly 'redirect-time': string
-}
+type StartFlags = Interfaces.InferredFlags<typeof NodeStart.flags>
 
 /** Errors: E_USAGE. */
 function sentinelOptions(flags: StartFlags): Partial<NodeOptions> {

@@ -40,24 +40,20 @@ import {Expiry} from './cluster/reclaim/expiry.ts'
 import {Faults} from './execution/faults/faults.ts'
 import {failRequest} from './execution/faults/fail-request.ts'
 import {Keyspace} from './storage/keyspace/keyspace.ts'
+import {jobListener, roleListener} from './execution/listeners.ts'
 import {LookAhead} from './execution/look-ahead.ts'
 import {countForwarded} from './execution/stats/forwarded.ts'
 import {monitorLine, asSent} from './execution/stats/monitor.ts'
 import {Parking, finishJob, stepFirst} from './execution/waiting/parking.ts'
-import {Gate} from './cluster/replication/gate.ts'
+import type {Gate} from './cluster/replication/gate.ts'
 import {Roles} from './cluster/replication/roles.ts'
-import {movedError} from './execution/topology/route.ts'
 import {PubSub, TO_CLUSTER_PORT, TO_STANDALONE} from './execution/pubsub/pubsub.ts'
 import {Tracking} from './execution/tracking/tracking.ts'
 import {Pause} from './execution/waiting/pause.ts'
 import {Waits} from './execution/waiting/waits.ts'
-import {CommandLog, LARGE_BYTES_DEFAULT, SLOW_US_DEFAULT} from './execution/stats/slowlog.ts'
 import {PeerCalls} from './cluster/peer/calls.ts'
 import {serveCall} from './commands/procedures.ts'
 import {ClusterSettings} from './commands/server/config/config-cluster.ts'
-import {BucketStats} from './execution/stats/bucket-stats.ts'
-import {HotKeys} from './execution/stats/hot-keys.ts'
-import {LatencyMonitor} from './execution/stats/latency.ts'
 import {admit, rejectUnknown} from './execution/admission.ts'
 import {Defrag} from './storage/keyspace/defrag.ts'
 import {Scripting} from './execution/script/scripting.ts'
@@ -83,8 +79,6 @@ import {followMap} from './execution/topology/follow-map.ts'
 import {findSentinel} from './commands/sentinel/sentinel.ts'
 import type {Session} from './execution/session.ts'
 import type {Cluster} from './cluster/cluster.ts'
-import type {GateHost} from './cluster/replication/gate.ts'
-import type {ReplicaSets} from './cluster/replication/replica-sets.ts'
 import type {Request} from '../resp/request.ts'
 import type {RelayContext} from './cluster/engine-port.ts'
 import type {ClusterMap} from './cluster/map/cluster-map.ts'
@@ -107,6 +101,8 @@ export interface EngineOptions {
   readonly seed: number
   /** Unix ms. */
   readonly now: number
+  /** It never deletes what has expired: it replays another server's commands, which say when. */
+  readonly keepsExpired?: boolean
 }
 
 export class Engine {
@@ -122,7 +118,7 @@ export class Engine {
   readonly parking: Parking
   /** Requests that wait for keys. */
   readonly blocking: Blocking
-  /** Requests that wait for the cluster to agree on something. */
+  /** Requests that are answered later, and wait for no key. */
   readonly waits: Waits
   /** What this node answers for each bucket: without a cluster, it is master of all. */
   readonly roles: Roles
@@ -138,17 +134,11 @@ export class Engine {
   readonly pause = new Pause()
   readonly pubsub: PubSub
   readonly tracking: Tracking
-  readonly slowlog = new CommandLog(SLOW_US_DEFAULT)
-  readonly largeRequests = new CommandLog(LARGE_BYTES_DEFAULT)
-  readonly largeReplies = new CommandLog(LARGE_BYTES_DEFAULT)
   readonly calls: PeerCalls = new PeerCalls(this, (...call) => serveCall(this, ...call))
   readonly settings: ClusterSettings = new ClusterSettings(this)
   readonly random: Prng
   readonly table = new CommandTable(ALL_COMMANDS)
   readonly stats = new EngineStats()
-  readonly bucketStats = new BucketStats()
-  readonly hotKeys = new HotKeys()
-  readonly latency = new LatencyMonitor()
   /** Sessions that sent MONITOR. */
   readonly monitors = new Set<Session>()
   readonly users: Users = new Users(this.table, (changes) => revoke(this, changes))
@@ -163,8 +153,6 @@ export class Engine {
   minReplicas = 0
   /** How long the cluster waits for this node when it restarts. */
   maxAwayMs = AWAY_MS
-  /** What was set of config-idle.ts. */
-  readonly idleSettings = new Map<string, string>()
   /** Why this node cannot write what its cluster agrees on, and what to do; '' = it can. It has no vote meanwhile. */
   diskProblem = ''
   /** Nodes of work that a job does before its session must wait for the rest. */
@@ -184,39 +172,23 @@ export class Engine {
     this.host = host
     this.random = new Prng(options.seed)
     this.keyspace = new Keyspace(this.random.next32(), options.now)
-    this.lookAhead = new LookAhead(this.keyspace, this.bucketStats)
-    this.effects = new Effects(this.keyspace)
-    this.effects.mayExpire = (bucket) =>
-      (this.roles.isServing(bucket) || this.effects.held !== null) &&
-      !this.#isStill &&
-      !this.roles.isFollowed(bucket) &&
-      this.effects.takesChanges(bucket)
-    this.parking = new Parking(host, this.effects, this.faults)
+    this.lookAhead = new LookAhead(this.keyspace, this.stats.buckets)
+    this.effects = new Effects(this.keyspace, {
+      mayExpire: options.keepsExpired ? () => false : (bucket) => this.#mayExpire(bucket),
+      publish: (channel, message, isOfDatabase) =>
+        void this.pubsub.publish(channel, message, isOfDatabase ? TO_STANDALONE : TO_CLUSTER_PORT),
+      indexOf: (tag) => this.databases.indexOf(tag),
+    })
+    this.parking = new Parking(host, this.effects, this.faults, jobListener(this))
     this.events = new Events(this, options.now)
     this.waits = new Waits(host, this.faults)
-    this.roles = new Roles(this.parking)
-    this.roles.onChanged = (bucket) => this.bucketStats.reset(bucket)
-    this.parking.sendOn = (session, bucket) => {
-      const {forwarding} = this.databases
-      if (session.database !== NO_DATABASE && forwarding) forwarding.handBack(session, null)
-      else host.complete(session, (out) => out.error(movedError(this, bucket, session)))
-    }
-    this.parking.onReply = (bucket, bytes) => this.bucketStats.countReply(bucket, bytes)
+    this.roles = new Roles(this.parking, roleListener(this))
     this.pubsub = new PubSub(host)
     this.sentinel = new SentinelWatch(this, host)
     this.blocking = new Blocking(host, this.effects.watches, new BlockedRequests(this))
-    this.parking.onEnd = () => this.blocking.lookAgain()
-    this.roles.onForeign = (bucket) => {
-      this.pubsub.bucketLeft(bucket)
-      this.blocking.bucketLeft()
-    }
-    this.effects.events.deliver = (channel, message, isOfDatabase) =>
-      this.pubsub.publish(channel, message, isOfDatabase ? TO_STANDALONE : TO_CLUSTER_PORT)
-    this.effects.events.indexOf = (tag) => this.databases.indexOf(tag)
     this.tracking = new Tracking(this, this.effects.watches)
-    this.roles.onLeft = (bucket) => this.effects.watches.bucketLeft(bucket)
-    this.eviction = new Eviction(this.effects, this.random.fork(), this.roles, this.pause)
-    this.eviction.spare = () => this.cluster?.bucketRoles.stale.makeRoom() ?? false
+    const spare = (): boolean => this.cluster?.bucketRoles.stale.makeRoom() ?? false
+    this.eviction = new Eviction(this.effects, this.random.fork(), this.roles, this.pause, spare)
     this.expiry = new Expiry(this.effects, this.roles, this.pause)
     this.defrag = new Defrag(this.keyspace)
     this.#context = new Context(this, this.effects)
@@ -234,17 +206,6 @@ export class Engine {
   /** The data is not all in memory, or not all in the log: only commands that need none are answered. */
   get isLoading(): boolean {
     return this.isReading || (this.cluster !== null && this.cluster.replica.isLoading)
-  }
-
-  /** Replies are held back from now on until the copies have what they speak of. */
-  openGate(sets: ReplicaSets, host: GateHost): Gate {
-    const gate = new Gate(this.effects, sets, host)
-    this.gate = gate
-    this.parking.onAnswer = (job) => {
-      if (job.bucket >= 0) gate.touch(job.bucket, !job.isReadOnly)
-      else gate.touchAll(!job.isReadOnly)
-    }
-    return gate
   }
 
   openRelay(context: RelayContext): PeerRelay {
@@ -293,6 +254,7 @@ export class Engine {
     const start = out.pos
     const {footprint} = this.effects
     const mark = footprint.open()
+    this.waits.isInRequest = true
     try {
       this.#dispatch(context, session, request, out)
     } catch (error) {
@@ -300,6 +262,7 @@ export class Engine {
       if (error instanceof ReplyTooLargeError && (footprint.hasGrown(mark) || !isOutOfMemory(error))) throw error
       failRequest(context, error, start, mark)
     } finally {
+      this.waits.isInRequest = false
       footprint.close(mark)
     }
     if (session.isOfSentinelPort) return context.verdict
@@ -403,11 +366,11 @@ export class Engine {
     if (++this.#ticks % TRIM_TICKS === 0) trimReceipts(this)
     this.faults.damaged.tick()
     this.defrag.tick()
-    this.waits.tick()
+    this.waits.look('tick')
     this.calls.tick()
     this.backups.tick()
     this.events.tick()
-    this.hotKeys.tick(unixMs)
+    this.stats.hotKeys.tick(unixMs)
     this.sentinel.tick()
     if (this.cluster) this.#locality.tick(this.cluster)
     this.#scripting?.tick(unixMs)
@@ -423,6 +386,12 @@ export class Engine {
 
   get hasWork(): boolean {
     return this.#isBusy || this.eviction.isOver || this.keyspace.wheel.size > 0
+  }
+
+  #mayExpire(bucket: number): boolean {
+    const {roles, effects} = this
+    const isOurs = roles.isServing(bucket) || effects.held !== null
+    return isOurs && !this.#isStill && !roles.isFollowed(bucket) && effects.takesChanges(bucket)
   }
 
   /** Writes are paused. One that runs all the same, in a transaction with CLIENT PAUSE, needs what has expired out of its way. */
@@ -452,6 +421,7 @@ export class Engine {
     if (this.blocking.isReady) this.blocking.serve()
     this.calls.work()
     const owesAnswers = this.blocking.deliver()
+    this.waits.look('work')
     const isResting = this.#scripting?.work() ?? false
     left -= left * SHARE - this.expiry.work(this.now, left * SHARE)
     left -= left * SHARE - this.keyspace.collect(left * SHARE)
@@ -540,8 +510,8 @@ export class Engine {
   }
 
   #countInBucket({bucket, request, session, out, command}: Context, replyStart: number): void {
-    if (this.hotKeys.isOn) this.hotKeys.count(command, request)
-    this.bucketStats.count(bucket, request, session.replyMode === REPLY_ON ? out.pos - replyStart : 0)
+    if (this.stats.hotKeys.isOn) this.stats.hotKeys.count(command, request)
+    this.stats.buckets.count(bucket, request, session.replyMode === REPLY_ON ? out.pos - replyStart : 0)
   }
 
   /** The client may keep what it was just told; of what is not told yet (PARKED) that is decided later. */

@@ -2,7 +2,17 @@
 import {randomBytes} from 'node:crypto'
 import {machine, release, totalmem, type} from 'node:os'
 import type {Address} from '../base/address.ts'
-import type {Host, HostFacts, ServerCall, ServerReplies, ShutdownOptions, UsersFile} from '../core/execution/host.ts'
+import type {
+  Host,
+  HostFacts,
+  ServerCall,
+  ServerReplies,
+  ShutdownOptions,
+  UsersFile,
+  LogPage,
+  ProcessSetting,
+  ShutdownResult,
+} from '../core/execution/host.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
 import type {Session} from '../core/execution/session.ts'
 import {EXIT} from '../errors.ts'
@@ -13,14 +23,13 @@ import {SaveTimes} from './savefile/save-times.ts'
 import {Threads} from '../threads/threads.ts'
 import {RdbTransfers} from './clients/rdb-transfers.ts'
 import {ServerCalls} from './clients/server-calls.ts'
-import {Settings} from './settings.ts'
+import {processSettings} from './settings.ts'
 import {NOTE_MESSAGE, writeNote} from './tunnel/protocol.ts'
 import {usersFileOf} from './security/users-file.ts'
 import {threadCpuUsage} from '../threads/thread-cpu.ts'
-import {withoutPasswords} from '../record/catalog.ts'
 import type {RdbWish} from '../rdb/order.ts'
 import type {ClientServer} from './clients/server.ts'
-import type {DataLog, LogPage} from './journal/data-log.ts'
+import type {DataLog} from './journal/data-log.ts'
 import type {JournalFolder} from './journal/journal-folder.ts'
 import type {LogPlace} from '../datalog/types.ts'
 import type {NodeLog} from './log.ts'
@@ -44,7 +53,7 @@ export interface HostParts {
   readonly dataLog: DataLog | null
   readonly journal: JournalFolder | null
   /** A client sent SHUTDOWN. Resolves with an error text if the node goes on. */
-  readonly shutdown: (options: ShutdownOptions) => Promise<{readonly error: string} | {readonly report: string}>
+  readonly shutdown: (options: ShutdownOptions) => Promise<ShutdownResult>
 }
 
 export class EngineHost implements Host {
@@ -54,7 +63,7 @@ export class EngineHost implements Host {
   #startedAt = Date.now()
   readonly #runId = randomBytes(20).toString('hex')
   #parts: HostParts | null = null
-  #allSettings: Settings | null = null
+  #settings: ReadonlyMap<string, ProcessSetting> | null = null
   readonly #saveTimes = new SaveTimes()
   readonly #serverCalls = new ServerCalls()
   readonly #rdbTransfers: RdbTransfers
@@ -115,61 +124,46 @@ export class EngineHost implements Host {
     this.#parts?.ticker.requestWork()
   }
 
-  shutdown(session: Session, options: ShutdownOptions): string | null {
+  shutdown(session: Session, options: ShutdownOptions, done: (result: ShutdownResult) => void): string | null {
     const {server, saver, journal} = this.#live
     if (options.mode === 'save' && !saver && !journal?.isOn) return journal ? NO_LOG : NO_SAVEFILE
     const connection = server.find(session)
     if (connection) connection.awaitsStop = true
     void this.#live.shutdown(options).then((result) => {
       if (connection) connection.awaitsStop = false
-      if ('error' in result) return this.complete(session, (out) => out.error(result.error))
-      if (options.wantsReport) this.complete(session, (out) => out.simple(result.report))
-      connection?.end()
+      done(result)
+      if ('report' in result) connection?.end()
     })
     return null
   }
 
-  meet(session: Session, host: string, port: number): void {
+  meet(host: string, port: number, done: (error: string | null) => void): void {
     this.#live.meet({host, port}).then(
-      () => this.complete(session, (out) => out.ok()),
-      (error: unknown) => {
-        const message = error instanceof Error ? error.message : String(error)
-        this.complete(session, (out) => out.error(`ERR ${message}`))
-      },
+      () => done(null),
+      (error: unknown) => done(`ERR ${messageOf(error)}`),
     )
   }
 
-  readLog(session: Session, from: LogPlace, bytes: number): string | null {
+  readLog(from: LogPlace, bytes: number, done: (page: LogPage | string) => void): string | null {
     const {dataLog} = this.#live
-    if (!dataLog) return 'ERR this node keeps no data log'
-    dataLog.read(from, bytes).then(
-      (page) => this.complete(session, (out) => writePage(out, page)),
-      (error: unknown) => {
-        const message = error instanceof Error ? error.message : String(error)
-        this.complete(session, (out) => out.error(`ERR ${message}`))
-      },
-    )
-    return null
+    dataLog?.read(from, bytes).then(done, (error: unknown) => done(`ERR ${messageOf(error)}`))
+    return dataLog ? null : 'ERR this node keeps no data log'
   }
 
-  save(session: Session | null, isBackground: boolean): string | null {
+  save(done: (error: string | null) => void): string | null {
     const {dumper: saver} = this.#live
     if (!saver) return NO_SAVEFILE
     if (saver.isDone) return 'ERR the node is stopping, and all of its data is saved'
     if (!saver.maySave) return 'ERR this node is not part of its cluster yet, and has nothing to save'
     if (saver.isSaving) return 'ERR Background save already in progress'
-    const answer = (error: string | null): void => {
-      if (session && !isBackground) this.complete(session, (out) => (error === null ? out.ok() : out.error(error)))
-    }
     this.#saveTimes.of(saver.save('snapshot', false)).then(
       () => {
         this.#log.info({file: saver.path}, 'saved')
-        answer(null)
+        done(null)
       },
       (error: unknown) => {
-        const message = error instanceof Error ? error.message : String(error)
-        this.#log.error({file: saver.path, error: message}, 'the save failed')
-        answer(`ERR ${message}`)
+        this.#log.error({file: saver.path, error: messageOf(error)}, 'the save failed')
+        done(`ERR ${messageOf(error)}`)
       },
     )
     return null
@@ -286,39 +280,15 @@ export class EngineHost implements Host {
     }
   }
 
-  configGet(name: string): string | null {
-    return this.#settings.get(name)
-  }
-
-  configSet(name: string, value: string): string | null {
-    return this.#settings.set(name, value)
-  }
-
-  configIsChangeable(name: string): boolean {
-    return this.#settings.isChangeable(name)
-  }
-
-  configNames(): readonly string[] {
-    return this.#settings.names()
-  }
-
-  get #settings(): Settings {
+  get settings(): ReadonlyMap<string, ProcessSetting> {
     const {server, saver} = this.#live
-    return (this.#allSettings ??= new Settings({
+    return (this.#settings ??= processSettings({
       ...{options: this.#options, log: this.#log, server},
       ...{saveFile: saver?.path ?? '', address: () => this.address},
     }))
   }
 }
 
-function writePage(out: ReplyWriter, {next, lastSegment, entries}: LogPage): void {
-  out.array(3 + entries.length)
-  out.integer(next.segment)
-  out.integer(next.offset)
-  out.integer(lastSegment)
-  for (const {segment, offset, time, kind, body} of entries) {
-    out.array(5)
-    for (const number of [segment, offset, time, kind]) out.integer(number)
-    out.bulkBuffer(withoutPasswords(kind, body))
-  }
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
 }

@@ -53,7 +53,7 @@ import {lacksPassword} from './security/password-guard.ts'
 import {openWhenLate, openWhileLoading, serve} from './lifecycle/until-serving.ts'
 import {loadSaved, whomToJoin} from './savefile/start-savefile.ts'
 import {discardUnfinishedLoad, noteLoadBegins, noteLoadEnded} from './lifecycle/unfinished-load.ts'
-import type {ShutdownOptions} from '../core/execution/host.ts'
+import type {ShutdownOptions, ShutdownResult} from '../core/execution/host.ts'
 import type {NodeLog} from './log.ts'
 import type {NodeAddress, NodeOptions, RunningNode} from './options.ts'
 
@@ -124,7 +124,7 @@ async function startWith(
   const watched = {engine, phase: () => ({...phase, isStopping: shutdown.isStopping}), clients: server.connections}
   const admin = options.adminPort === undefined ? null : new Admin(watched, certificates)
   const parts: Parts = {engine, server, ticker, saver, dumper, dataDir, driver, admin, certificates, supervisor, edits}
-  const shutdown = makeShutdown(log, parts, () => host.configGet('on-stop'))
+  const shutdown = makeShutdown(log, parts, () => host.settings.get('on-stop')!.get())
   supervisor?.attach(controlOf(engine, shutdown, admin))
   host.connect({
     ...{server, ticker, saver, dumper, ...disks},
@@ -239,7 +239,7 @@ async function shutDownFor(
   shutdown: Shutdown,
   options: ShutdownOptions,
   cause = 'SHUTDOWN',
-): Promise<{error: string} | {report: string}> {
+): Promise<ShutdownResult> {
   try {
     const refusal = shutdown.isStopping || options === CLUSTER_STOP ? null : await announceStop(engine, options)
     if (refusal !== null) return {error: `REFUSED ${refusal}`}

@@ -41,7 +41,7 @@ class WaitingHost extends BareHost implements Host {
 
 export class AofEngine {
   readonly #host = new WaitingHost()
-  readonly #engine = new Engine({nodeId: '0'.repeat(40), seed: 1, now: Date.now()}, this.#host)
+  readonly #engine = new Engine({nodeId: '0'.repeat(40), seed: 1, now: Date.now(), keepsExpired: true}, this.#host)
   readonly #session = new Session(1, 'aof', '', Date.now(), true)
   readonly #out = new ReplyWriter()
   readonly #sink = new KeyspaceSink(this.#engine.effects)
@@ -50,7 +50,6 @@ export class AofEngine {
   constructor() {
     this.#engine.databases.count = DATABASES_MAX
     this.#engine.firstStepBudget = Number.MAX_SAFE_INTEGER
-    this.#engine.effects.mayExpire = () => false
     this.#session.isOfOtherServer = true
     this.beginFile()
   }

@@ -7,6 +7,7 @@ import type {Session} from '../core/execution/session.ts'
 
 export class BareHost {
   readonly usersFile = null
+  readonly settings = new Map<string, never>()
   readonly scriptThreads = new Threads(null)
 
   secretBytes(_count: number): Buffer {
@@ -67,21 +68,5 @@ export class BareHost {
 
   facts(): HostFacts {
     throw new Error('a made-up process has no facts')
-  }
-
-  configGet(): string | null {
-    return null
-  }
-
-  configSet(): string | null {
-    return null
-  }
-
-  configIsChangeable(): boolean {
-    return false
-  }
-
-  configNames(): readonly string[] {
-    return []
   }
 }

@@ -266,7 +266,7 @@ test('CONFIG GET lists the parameters once for many unknown names', () => {
   const stage = new Stage()
   const get = (): void =>
     expect(stage.connect().call('CONFIG', 'GET', ...names('none', 50), 'maxclient?')).toEqual(['maxclients', '1000'])
-  expect(callsOf([vi.spyOn(stage, 'configNames')], get)).toBe(1)
+  expect(callsOf([vi.spyOn(stage.settings, 'keys')], get)).toBe(1)
 })
 
 test('COMMAND GETKEYSANDFLAGS does not copy the request for each key', () => {

@@ -202,16 +202,16 @@ export class Stage implements Host {
     return this.refusal
   }
 
-  meet(session: Session, host: string, port: number): void {
-    this.asked.push(`meet ${session.id} ${host} ${port}`)
+  meet(host: string, port: number): void {
+    this.asked.push(`meet ${host} ${port}`)
   }
 
   readLog(): string | null {
     return 'ERR this node keeps no data log'
   }
 
-  save(session: Session | null, isBackground: boolean): string | null {
-    this.asked.push(`save ${session?.id ?? '-'} ${isBackground ? 'background' : 'foreground'}`)
+  save(): string | null {
+    this.asked.push('save')
     return this.refusal
   }
 
@@ -285,21 +285,11 @@ export class Stage implements Host {
     }
   }
 
-  configGet(name: string): string | null {
-    return name === 'maxclients' ? '1000' : null
-  }
+  readonly settings = new Map([['maxclients', {get: () => '1000', set: (value: string) => this.#setMaxClients(value)}]])
 
-  configSet(name: string, value: string): string | null {
-    this.asked.push(`set ${name} ${value}`)
+  #setMaxClients(value: string): string | null {
+    this.asked.push(`set maxclients ${value}`)
     return value === '0' ? 'argument must be between 1 and 4294967295 inclusive' : null
-  }
-
-  configIsChangeable(name: string): boolean {
-    return this.configGet(name) !== null
-  }
-
-  configNames(): readonly string[] {
-    return ['maxclients']
   }
 }
 

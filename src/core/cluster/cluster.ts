@@ -39,11 +39,11 @@ import {Membership} from './membership/membership.ts'
 import {OwnDisk} from './recovery/own-disk.ts'
 import {parseEntry, type MapEntry} from './map/entry.ts'
 import {fillLost, plantBugs, splitTransactions} from './plants.ts'
+import {Gate} from './replication/gate.ts'
 import type {ClusterHost, ClusterOptions} from './cluster-host.ts'
 import type {RaftEntry, RaftSnapshot} from './consensus/types.ts'
 import type {Link} from './peer/link.ts'
 import type {Journal} from './replication/journal.ts'
-import type {Gate} from './replication/gate.ts'
 import type {Roles} from './replication/roles.ts'
 import type {MemberInfo} from './map/member.ts'
 import type {ClusterEngine, MessageRelay, MoveListener} from './engine-port.ts'
@@ -118,7 +118,10 @@ export class Cluster {
     this.eviction = new SharedEviction(engine, shared)
     this.roles = engine.roles
     this.sets = new ReplicaSets(effects, shared.linkOf)
-    this.gate = engine.openGate(this.sets, host)
+    this.gate = engine.gate = new Gate(engine.effects, this.sets, host, (at) => {
+      this.#advance(at)
+      this.membership.renewOwn()
+    })
     const replicaHost = {parking, fenced: (bucket: number): void => this.bucketRoles.fenced(bucket)}
     this.recorder = log ? new Recorder(effects, replicaHost, log.sink, log.positions) : null
     this.replica = this.recorder ?? new Replica(effects, replicaHost)
@@ -147,10 +150,6 @@ export class Cluster {
     this.catalogDuty = new CatalogDuty({...shared, recorder: this.recorder, journal: this.journal})
     // It begins with what is on the disk: the snapshot's map, if there is one, is told of at once.
     this.raft = this.#makeRaft(options)
-    gate.renew = (at) => {
-      this.#advance(at)
-      this.membership.renewOwn()
-    }
     this.#plantBugs(plants)
   }
 
@@ -315,6 +314,7 @@ export class Cluster {
     for (const link of this.links.all) link.endTurn(this.#now)
     this.gate.progress(this.#now)
     this.syncs.flush()
+    this.#engine.waits.look('turn')
     this.relay.flush()
     this.#engine.tracking.flush()
     this.#notices.flush()

@@ -7,8 +7,7 @@ import type {Link} from './peer/link.ts'
 import type {PeerCalls} from './peer/calls.ts'
 import type {Events} from './events/events.ts'
 import type {Eviction} from './reclaim/eviction.ts'
-import type {Gate, GateHost} from './replication/gate.ts'
-import type {ReplicaSets} from './replication/replica-sets.ts'
+import type {Gate} from './replication/gate.ts'
 import type {Roles} from './replication/roles.ts'
 import type {ClusterHost} from './cluster-host.ts'
 import type {ParkedWork} from './clients.ts'
@@ -49,14 +48,16 @@ export interface ClusterEngine {
   readonly calls: PeerCalls
   readonly events: Events
   readonly tracking: {noteLease(hasLease: boolean): void; flush(): void}
+  readonly waits: {look(pace: 'turn'): void}
   readonly host: {requestWork(): void}
   readonly users: {readonly nodePassword: string}
   readonly faults: {readonly damaged: {resigned(bucket: number): void}}
   readonly diskProblem: string
   readonly maxAwayMs: number
+  /** The cluster sets it. From then on replies wait until the copies have what they speak of. */
+  gate: Gate | null
   /** The map has changed: its databases, users and settings take effect. */
   followMap(map: ClusterMap, self: MemberInfo): void
-  openGate(sets: ReplicaSets, host: GateHost): Gate
   openRelay(context: RelayContext): MessageRelay
   openMoveNotices(): MoveListener
 }

@@ -26,6 +26,7 @@ import type {Scripting} from './script/scripting.ts'
 import type {Restrictions} from './acl/restrictions.ts'
 import type {Census} from './database/census.ts'
 import type {Job} from './waiting/parking.ts'
+import type {LateReply, Pace, Wait} from './waiting/waits.ts'
 
 export const ERR_SYNTAX = 'ERR syntax error'
 export const ERR_NOT_INTEGER = 'ERR value is not an integer or out of range'
@@ -86,7 +87,7 @@ export class Context {
   node = 0
   /** Unix ms. */
   now = 0
-  /** What the engine answers to the driver; a command that is answered later sets WAITING. */
+  /** What the engine answers to the driver. */
   verdict = DONE
   /** The command wrote an error: for statistics. */
   hasFailed = false
@@ -271,6 +272,26 @@ export class Context {
   index(i: number): number {
     const value = this.integer(i)
     return Number.isNaN(value) ? Number(this.int64(i) ?? Number.NaN) : value
+  }
+
+  /** The command writes no reply now. The function that it gets answers later, once (waiting/waits.ts). */
+  defer(): LateReply {
+    this.verdict = WAITING
+    return this.engine.waits.defer(this.session)
+  }
+
+  /** As `defer`, for work that may refuse to begin: `begin` then returns the error. */
+  deferOrFail(begin: (reply: LateReply) => string | null): void {
+    const error = begin(this.defer())
+    if (error === null) return
+    this.verdict = DONE
+    this.fail(error)
+  }
+
+  /** The command writes no reply now. It is answered when the wait is over. */
+  answerWhen(wait: Wait, pace?: Pace): void {
+    this.verdict = WAITING
+    this.engine.waits.add(this.session, wait, pace)
   }
 
   fail(error: string): void {

@@ -7,7 +7,6 @@ import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {ScriptThreads} from './script/thread-talk.ts'
 import type {Session} from './session.ts'
 
-/** Facts of the running process that INFO reports and the engine cannot know. Bytes, ms, counts. */
 export interface OwnLogFacts {
   readonly bytes: number
   /** As it was when the node began to write, or when old files went last. */
@@ -27,6 +26,7 @@ export interface LoadingFacts {
   readonly loadedBytes: number
 }
 
+/** Facts of the running process that INFO reports and the engine cannot know. Bytes, ms, counts. */
 export interface HostFacts {
   readonly processId: number
   /** 40 hex digits, others at each start. */
@@ -104,6 +104,16 @@ export interface ShutdownOptions {
   readonly wantsReport?: boolean
 }
 
+export type ShutdownResult = {readonly error: string} | {readonly report: string}
+
+export interface ProcessSetting {
+  readonly get: () => string
+  /** Returns what is wrong with the value, in Redis' words, or null. */
+  readonly set: (value: string) => string | null
+  /** It keeps the value of the start. */
+  readonly scope?: 'fixed'
+}
+
 /** What ACL LOAD reads and ACL SAVE writes. Its text has one character for each byte. */
 export interface UsersFile {
   readonly path: string
@@ -133,14 +143,21 @@ export interface ServerReplies {
   readonly failure: 'connecting to the client' | 'reading to target instance' | null
 }
 
-export interface Host {
-  /** Null: none was named. */
-  readonly usersFile: UsersFile | null
-  /** In which long scripts run. */
-  readonly scriptThreads: ScriptThreads
-  /** Bytes that nobody can guess, unlike the engine's own chance. */
-  secretBytes(count: number): Buffer
-  /** Answers a request for which `execute` said WAITING; the session then goes on with its next one. */
+/** A page of a data log, as DATALOG READ returns it. */
+export interface LogPage {
+  readonly next: LogPlace
+  readonly lastSegment: number
+  readonly entries: readonly (LogPlace & {readonly time: number; readonly kind: number; readonly body: Buffer})[]
+}
+
+interface LogPlace {
+  readonly segment: number
+  readonly offset: number
+}
+
+/** The connections of clients. */
+export interface ConnectionHost {
+  /** Answers a request for which `execute` said WAITING; the session then goes on with its next one. Handlers use `Context.defer`. */
   complete(session: Session, write: (out: ReplyWriter) => void): void
   /** As `complete`, for a reply too large to be copied at once: these bytes, one after the other, which are the host's now. */
   completeWith(session: Session, pieces: readonly Buffer[]): void
@@ -150,23 +167,38 @@ export interface Host {
   wake(session: Session): void
   /** Sends an out-of-band message to a session. */
   push(session: Session, write: (out: ReplyWriter) => void): void
-  /** There is work for `Engine.work` beyond what ticks do. */
-  requestWork(): void
-  /** Begins the orderly stop; returns an error text if it cannot. Later the session is answered only if the stop fails. */
-  shutdown(session: Session, options: ShutdownOptions): string | null
-  /** This node, alone and empty, joins the cluster of the node at this address; `session` is completed when it is in, or cannot. */
-  meet(session: Session, host: string, port: number): void
-  /** Reads the data log from a place on; `session` is completed with the page. Returns an error text if none is kept here. */
-  readLog(session: Session, from: {readonly segment: number; readonly offset: number}, bytes: number): string | null
-  /** Starts a save; `session` is completed when it ends, or answered at once for a background one. Returns an error text if it cannot start. */
-  save(session: Session | null, isBackground: boolean): string | null
-  /** Begins to replace the files of the node's own log by new images. Returns an error text if it cannot. */
-  rewriteLog(): string | null
-  /** For MIGRATE. `done` is called later, once. */
-  callServer(call: ServerCall, done: (replies: ServerReplies) => void): void
   sessions(): Iterable<Session>
   /** Closes the connection, after its replies are sent. */
   close(session: Session): void
+  /** For MIGRATE. `done` is called later, once. */
+  callServer(call: ServerCall, done: (replies: ServerReplies) => void): void
+}
+
+/** The node's files. Each function returns an error text if it cannot begin; otherwise it calls `done` later, once. */
+export interface StorageHost {
+  /** Null: none was named. */
+  readonly usersFile: UsersFile | null
+  /** Reads the data log from a place on. `done` gets the page or an error text. */
+  readLog(from: LogPlace, bytes: number, done: (page: LogPage | string) => void): string | null
+  save(done: (error: string | null) => void): string | null
+  /** Begins to replace the files of the node's own log by new images. */
+  rewriteLog(): string | null
+}
+
+/** The process that the engine runs in. */
+export interface ProcessHost {
+  /** In which long scripts run. */
+  readonly scriptThreads: ScriptThreads
+  /** The settings that only the process knows, by their names in CONFIG. */
+  readonly settings: ReadonlyMap<string, ProcessSetting>
+  /** Bytes that nobody can guess, unlike the engine's own chance. */
+  secretBytes(count: number): Buffer
+  /** There is work for `Engine.work` beyond what ticks do. */
+  requestWork(): void
+  /** Begins the orderly stop, or returns an error text. `done` gets the error if the node goes on; otherwise the session's connection ends after it. */
+  shutdown(session: Session, options: ShutdownOptions, done: (result: ShutdownResult) => void): string | null
+  /** This node, alone and empty, joins the cluster of the node at this address. */
+  meet(host: string, port: number, done: (error: string | null) => void): void
   facts(): HostFacts
   /** Processor time that the engine's thread has taken, ms; a made-up process takes none. */
   cpuMs(): number
@@ -178,9 +210,6 @@ export interface Host {
   exit(reason: string): void
   /** Writes a line to the node's log. Without a topic it is a script's. */
   log(level: 'debug' | 'info' | 'warn', text: string, topic?: string): void
-  /** Settings that only the host knows, for CONFIG GET and SET: null = unknown name; set returns an error text or null. */
-  configGet(name: string): string | null
-  configSet(name: string, value: string): string | null
-  configIsChangeable(name: string): boolean
-  configNames(): readonly string[]
 }
+
+export interface Host extends ConnectionHost, StorageHost, ProcessHost {}

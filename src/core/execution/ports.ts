@@ -4,10 +4,9 @@
  */
 import type {Users} from './acl/users.ts'
 import type {Blocking} from './waiting/blocking.ts'
-import type {BucketStats} from './stats/bucket-stats.ts'
 import type {Cluster} from '../cluster/cluster.ts'
 import type {CommandTable} from './command/command-table.ts'
-import type {Waits} from './waiting/waits.ts'
+import type {LateReply, Waits} from './waiting/waits.ts'
 import type {Effects} from '../storage/changes/effects.ts'
 import type {EngineStats} from './stats/engine-stats.ts'
 import type {Events} from '../cluster/events/events.ts'
@@ -17,8 +16,6 @@ import type {Faults} from './faults/faults.ts'
 import type {Host} from './host.ts'
 import type {Defrag} from '../storage/keyspace/defrag.ts'
 import type {Keyspace} from '../storage/keyspace/keyspace.ts'
-import type {HotKeys} from './stats/hot-keys.ts'
-import type {LatencyMonitor} from './stats/latency.ts'
 import type {Parking} from './waiting/parking.ts'
 import type {Pause} from './waiting/pause.ts'
 import type {PubSub} from './pubsub/pubsub.ts'
@@ -26,7 +23,6 @@ import type {Gate} from '../cluster/replication/gate.ts'
 import type {Roles} from '../cluster/replication/roles.ts'
 import type {MemberInfo} from '../cluster/map/member.ts'
 import type {Session} from './session.ts'
-import type {CommandLog} from './stats/slowlog.ts'
 import type {PeerCalls} from '../cluster/peer/calls.ts'
 import type {Tracking} from './tracking/tracking.ts'
 import type {SentinelWatch} from './sentinel/watch.ts'
@@ -85,8 +81,10 @@ export interface SettingsChange {
   readonly session: Session
   /** This node has tried them. */
   readonly assignments: readonly Assignment[]
-  /** Of a transaction, which has applied them here and has its reply: the values from before. Null: the session waits for the reply. */
+  /** Of a transaction, which has applied them here and has its reply: the values from before. Null: it is in none. */
   readonly undo: readonly Assignment[] | null
+  /** Null in a transaction. */
+  readonly reply: LateReply | null
   /** notify-keyspace-events is set for the cluster ports too, and not only for the databases. */
   readonly isForAllPorts?: boolean
 }
@@ -105,12 +103,6 @@ export interface SharedSettings {
 export interface ServerPort {
   readonly table: CommandTable
   readonly stats: EngineStats
-  readonly bucketStats: BucketStats
-  readonly hotKeys: HotKeys
-  readonly latency: LatencyMonitor
-  readonly slowlog: CommandLog
-  readonly largeRequests: CommandLog
-  readonly largeReplies: CommandLog
   readonly settings: SharedSettings
   readonly eviction: Eviction
   readonly expiry: Expiry
@@ -120,7 +112,6 @@ export interface ServerPort {
   readonly relay: PeerRelay | null
   readonly tracking: Tracking
   readonly monitors: Set<Session>
-  readonly idleSettings: Map<string, string>
   readonly isLoading: boolean
   borrowedMap: BorrowedMap | null
   readonly bootstrap: BootstrapWait | null

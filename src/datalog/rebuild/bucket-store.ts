@@ -4,7 +4,7 @@
  */
 import {assert} from '../../base/assert.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
-import {Effects} from '../../core/storage/changes/effects.ts'
+import {Effects, NO_OWNER} from '../../core/storage/changes/effects.ts'
 import {Keyspace} from '../../core/storage/keyspace/keyspace.ts'
 import {expireAt, keyLength, keyOffset, NO_EXPIRY, pageBytes} from '../../core/storage/keyspace/node.ts'
 import {Replay} from '../../core/storage/changes/replay.ts'
@@ -33,7 +33,7 @@ export class BucketStore {
 
   constructor() {
     const keyspace = new Keyspace(SEED, 0)
-    this.effects = new Effects(keyspace)
+    this.effects = new Effects(keyspace, NO_OWNER)
     this.#replay = new Replay(this.effects)
   }
 

@@ -33,7 +33,7 @@ export class Admin {
     const {engine} = parts
     this.#parts = parts
     this.#readiness = new Readiness(engine, parts.phase)
-    this.#meter = new ProcessMeter((ms) => engine.latency.note('gc', Date.now(), ms))
+    this.#meter = new ProcessMeter((ms) => engine.stats.latency.note('gc', Date.now(), ms))
     this.routes = {
       '/metrics': () => this.#metrics(),
       '/livez': () => textAnswer(200, 'alive\n'),

@@ -117,7 +117,7 @@ const COMMAND_METRICS: readonly Metric[] = [
     labels: 'le',
     read: requestDurations,
   },
-  counter('kv_slowlog_entries_total', 'Entries added to the slow log.', ({engine}) => engine.slowlog.added),
+  counter('kv_slowlog_entries_total', 'Entries added to the slow log.', ({engine}) => engine.stats.slowlog.added),
 ]
 
 const DATA_METRICS: readonly Metric[] = [

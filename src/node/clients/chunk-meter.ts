@@ -27,7 +27,8 @@ export function meterChunk(
   count: number,
   tookUs: number,
 ): void {
-  const {slowlog, latency, now, lastCommand} = engine
+  const {now, lastCommand} = engine
+  const {slowlog, latency} = engine.stats
   lastCommand.usec += tookUs
   countForwarded(lastCommand, session, 'usec', tookUs)
   if (latency.isTracking) (lastCommand.latency ??= new LatencyHistogram()).add(tookUs / count)
@@ -49,17 +50,17 @@ export function meterSizes(engine: Engine, session: Session, request: Request, r
   const {argc, off, len} = request
   // Without a name it is a control request of a tunnel.
   if (argc === 0 || len[0] === 0) return
-  if (engine.largeRequests.takes(off[argc - 1]! + len[argc - 1]! - off[0]! + FRAME_BYTES_MAX))
+  if (engine.stats.largeRequests.takes(off[argc - 1]! + len[argc - 1]! - off[0]! + FRAME_BYTES_MAX))
     meterRequest(engine, session, request)
-  if (engine.largeReplies.takes(replyBytes) && replyBytes > 0)
-    engine.largeReplies.add(session, engine.now, replyBytes, shown(engine, request))
+  if (engine.stats.largeReplies.takes(replyBytes) && replyBytes > 0)
+    engine.stats.largeReplies.add(session, engine.now, replyBytes, shown(engine, request))
 }
 
 function meterRequest(engine: Engine, session: Session, request: Request): void {
   const bytes = requestBytes(request)
   // The entry node has logged what a tunnelled transaction queues.
-  if (engine.largeRequests.takes(bytes) && !(session.inTransaction && session.entryNode !== ''))
-    engine.largeRequests.add(session, engine.now, bytes, shown(engine, request))
+  if (engine.stats.largeRequests.takes(bytes) && !(session.inTransaction && session.entryNode !== ''))
+    engine.stats.largeRequests.add(session, engine.now, bytes, shown(engine, request))
 }
 
 export function lateRequest(engine: Engine, session: Session, request: Request): LateRequest {
@@ -67,7 +68,8 @@ export function lateRequest(engine: Engine, session: Session, request: Request):
 }
 
 export function meterLateReply(engine: Engine, session: Session, late: LateRequest, bytes: number): void {
-  const {slowlog, largeReplies, now} = engine
+  const {now} = engine
+  const {slowlog, largeReplies} = engine.stats
   const {blockedUs} = session
   session.blockedUs = 0
   const isSlow = !Array.isArray(late) && slowlog.takes(blockedUs)

@@ -20,6 +20,7 @@ import type {LogDuty} from '../../core/cluster/log-duty.ts'
 import type {LoggedEntry, LogPlace, LogReader} from '../../datalog/types.ts'
 import type {NodeLog} from '../log.ts'
 import type {LogSink} from '../../record/log-entry.ts'
+import type {LogPage} from '../../core/execution/host.ts'
 
 const END_MS = 2_000
 const POLL_MS = 10
@@ -35,13 +36,6 @@ export interface DataLogHost {
   renew(buckets: readonly number[]): void
   /** Nothing more will be: the node must stop. Told once. */
   failed(error: Error): void
-}
-
-/** Entries of the log, and where the next ones are. */
-export interface LogPage {
-  readonly next: LogPlace
-  readonly lastSegment: number
-  readonly entries: readonly LoggedEntry[]
 }
 
 export class DataLog implements LogSink {

@@ -70,7 +70,7 @@ export class Ticker {
     const began = performance.now()
     if (engine.work(WORK_BUDGET)) this.requestWork()
     const ended = this.#nodeClock.now()
-    engine.latency.note('background-work', engine.now, ended - began)
+    engine.stats.latency.note('background-work', engine.now, ended - began)
     const restMs = engine.cluster?.master.copier.pace.worked(began, ended) ?? 0
     if (restMs > 0) this.#restTimer ??= setTimeout(this.#endRest, Math.ceil(restMs))
     if (engine.parking.pace.hasWorked) this.#restJobs()
@@ -103,7 +103,7 @@ export class Ticker {
     const now = Date.now()
     const monotonic = performance.now()
     // A tick that is late waited for something that held the loop up.
-    this.#engine.latency.note('loop-stall', now, monotonic - this.#tickedAt - TICK_MS)
+    this.#engine.stats.latency.note('loop-stall', now, monotonic - this.#tickedAt - TICK_MS)
     this.#tickedAt = monotonic
     this.#engine.tick(now)
     this.#collector.tick(now)

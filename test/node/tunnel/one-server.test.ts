@@ -6,7 +6,7 @@
  */
 import {join} from 'node:path'
 import {afterAll, beforeAll, describe, expect, test, vi} from 'vitest'
-import {Settings} from '../../../src/node/settings.ts'
+import {EngineHost} from '../../../src/node/engine-host.ts'
 import {PeerNet} from '../../../src/node/peer/peer-net.ts'
 import {DatabaseNodes, callOnce} from '../../support/database-nodes.ts'
 import {freePort} from '../../support/ports.ts'
@@ -40,9 +40,11 @@ function dropPackets({nodeId}: RunningNode, text: string): Disposable & {count: 
 
 /** The node refuses to change the settings of its process, as it does for more clients than it has descriptors for. */
 function refuseSettings({address}: RunningNode): Disposable {
-  const set = Reflect.get(Settings.prototype, 'set')
-  return vi.spyOn(Settings.prototype, 'set').mockImplementation(function (this: Settings, name, value) {
-    return this.get('port') === String(address.port) ? 'not here' : set.call(this, name, value)
+  const own = Reflect.getOwnPropertyDescriptor(EngineHost.prototype, 'settings')!.get!
+  return vi.spyOn(EngineHost.prototype, 'settings', 'get').mockImplementation(function (this: EngineHost) {
+    const settings = own.call(this)
+    if (this.address.port !== address.port) return settings
+    return new Map([...settings].map(([name, setting]) => [name, {...setting, set: () => 'not here'}]))
   })
 }
 

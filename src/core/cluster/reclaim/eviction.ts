@@ -47,7 +47,7 @@ export class Eviction {
   /** What holds that have not ended have added. */
   uncountedBytes = 0
   /** Drops data that no node relies on; false if there is none. */
-  spare: () => boolean = () => false
+  readonly spare: () => boolean
   /** Null without a cluster. */
   helpers: Helpers | null = null
   /** All keys that this node is master of. */
@@ -58,7 +58,8 @@ export class Eviction {
   readonly #roles: Roles
   readonly #pause: WritePause
 
-  constructor(effects: Effects, random: Prng, roles: Roles, pause: WritePause) {
+  constructor(effects: Effects, random: Prng, roles: Roles, pause: WritePause, spare: () => boolean) {
+    this.spare = spare
     this.#effects = effects
     this.random = random
     this.#roles = roles

@@ -42,16 +42,15 @@ export class OwnDisk {
     replica: Replica,
     sets: ReplicaSets,
   ) {
-    this.journal = new Journal(effects, sink, whole)
-    this.journal.flushChanges = () => sets.flush()
-    this.journal.window.onFull = (isFull) => {
+    const onFull = (isFull: boolean): void => {
       pause.holdForDisk(isFull)
       if (isFull) return
       parking.wakePaused()
       blocking.lookAgain()
     }
+    this.journal = new Journal(effects, sink, whole, {flushChanges: () => sets.flush(), onFull})
     // The disk of an earlier cluster may have held writes.
-    this.journal.window.onFull(false)
+    onFull(false)
     this.kept = {lives, whole: formatBuckets(whole)}
     this.#replica = replica
     this.#sets = sets

@@ -31,16 +31,10 @@ export class DiskSyncs {
   readonly #questions = new WeakMap<Link, Question>()
   /** Of each peer, the question that waits for this node's disk. A later one is ignored meanwhile, and the peer repeats it. */
   readonly #owed = new Map<Link, {readonly number: number; readonly mark: number}>()
-  readonly #waits = new Set<() => boolean>()
   #number = 0
 
   constructor(owner: SyncOwner) {
     this.#owner = owner
-  }
-
-  /** Calls `isOver` at the end of each turn, until it returns true. */
-  wait(isOver: () => boolean): void {
-    this.#waits.add(isOver)
   }
 
   /** The number of a question about all that replicas have acknowledged until now. */
@@ -74,13 +68,12 @@ export class DiskSyncs {
 
   /** At the end of each turn, after its records have gone to the log. */
   flush(): void {
-    if (this.#owed.size + this.#waits.size === 0) return
+    if (this.#owed.size === 0) return
     for (const [link, {number, mark}] of this.#owed) {
       const isDone = isDurable(this.#owner.journal, mark)
       if (isDone) send(link, MESSAGE_FSYNCED, number)
       if (isDone || link.isClosed) this.#owed.delete(link)
     }
-    for (const isOver of this.#waits) if (isOver()) this.#waits.delete(isOver)
   }
 }
 

@@ -16,17 +16,21 @@ export class DiskWindow {
   /** The simulator lowers it. */
   portionBytes = PORTION_BYTES
   /** Told when changes must begin to wait, and when they may go on. */
-  onFull: (isFull: boolean) => void = () => undefined
+  readonly #onFull: (isFull: boolean) => void
   /** The last entry of each portion that is not durable. */
   #marks: number[] = []
   #bytes = 0
+
+  constructor(onFull: (isFull: boolean) => void) {
+    this.#onFull = onFull
+  }
 
   /** Counts the entry with this number. True: it ends a portion, which is to be synced now. */
   add(mark: number, bytes: number): boolean {
     this.#bytes += bytes
     if (this.#bytes < this.portionBytes) return false
     this.#bytes = 0
-    if (this.#marks.push(mark) === PORTIONS_FOR_CHANGES) this.onFull(true)
+    if (this.#marks.push(mark) === PORTIONS_FOR_CHANGES) this.#onFull(true)
     return true
   }
 
@@ -39,6 +43,6 @@ export class DiskWindow {
   release(mark: number): void {
     const before = this.#marks.length
     if (before > 0) this.#marks = this.#marks.filter((other) => other > mark)
-    if (before >= PORTIONS_FOR_CHANGES && this.#marks.length < PORTIONS_FOR_CHANGES) this.onFull(false)
+    if (before >= PORTIONS_FOR_CHANGES && this.#marks.length < PORTIONS_FOR_CHANGES) this.#onFull(false)
   }
 }

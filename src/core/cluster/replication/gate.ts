@@ -42,6 +42,7 @@ export class Gate {
   readonly #effects: Effects
   readonly #sets: ReplicaSets
   readonly #host: GateHost
+  readonly #renewLease: (now: number) => void
   #barriers: Barrier[] = []
   #buckets: number[] = []
   /** Of these the first `#touchedCount` count: an array that is emptied gives its room away, and each chunk would make it anew. */
@@ -58,14 +59,14 @@ export class Gate {
   sealCount = 0
   /** Monotonic ms until which reads may be answered. */
   leaseUntil = Number.NEGATIVE_INFINITY
-  /** Called when the lease has run out at the moment of an answer: may renew it at once. */
-  renew: (now: number) => void = () => undefined
   /** Planted bugs. */
   isAckEarly = false
   isReadDirty = false
   isLeaseIgnored = false
 
-  constructor(effects: Effects, sets: ReplicaSets, host: GateHost) {
+  /** `renewLease` is called when the lease has run out at the moment of an answer, and may renew it at once. */
+  constructor(effects: Effects, sets: ReplicaSets, host: GateHost, renewLease: (now: number) => void) {
+    this.#renewLease = renewLease
     this.#effects = effects
     this.#sets = sets
     this.#host = host
@@ -129,7 +130,7 @@ export class Gate {
     this.#touchedCount = 0
     this.sealCount++
     this.#cutOff()
-    if (now >= this.leaseUntil && !this.isLeaseIgnored) this.renew(now)
+    if (now >= this.leaseUntil && !this.isLeaseIgnored) this.#renewLease(now)
     const hasLease = now < this.leaseUntil || this.isLeaseIgnored
     if (this.#buckets.length === 0 && hasLease) return null
     const unproven = hasLease ? [] : this.#touched.slice(0, count)

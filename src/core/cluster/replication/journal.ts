@@ -47,6 +47,13 @@ const OFF = 0
 const BEGUN = 1
 const WHOLE = 2
 
+export interface JournalOwner {
+  /** Called before an image begins or goes on: changes that were made before it go before it. */
+  readonly flushChanges: () => void
+  /** Changes must begin to wait for the disk, or may go on. */
+  readonly onFull: (isFull: boolean) => void
+}
+
 export class Journal {
   mode: FsyncMode = 'no'
   /** The disk takes nothing. */
@@ -66,7 +73,7 @@ export class Journal {
   #receivedMark = 0
   readonly turns = new AwaitedTurns()
   readonly #images: JournalImages
-  readonly window = new DiskWindow()
+  readonly window: DiskWindow
   /** Buckets whose image is not durable, with its mark when that is known. */
   readonly #unsaved = new Map<number, number>()
   /** Buckets of which masters were told less than they wait for: no copy is acknowledged until their images are durable. */
@@ -80,11 +87,12 @@ export class Journal {
   acksEarly = false
   renewsLate = false
   readonly #late: Buffer[] = []
-  /** Called before an image begins or goes on: changes that were made before it go before it. */
-  flushChanges: () => void = () => undefined
+  readonly #owner: JournalOwner
 
   /** `whole`: buckets that the log has, and that were loaded from it. */
-  constructor(effects: Effects, sink: JournalSink, whole: readonly number[]) {
+  constructor(effects: Effects, sink: JournalSink, whole: readonly number[], owner: JournalOwner) {
+    this.#owner = owner
+    this.window = new DiskWindow(owner.onFull)
     this.#effects = effects
     this.#sink = sink
     this.#images = new JournalImages(effects, {
@@ -107,7 +115,7 @@ export class Journal {
   follow(mode: FsyncMode, copies: Uint8Array): void {
     if (mode === this.mode) return
     // They belong to the mode in which they were made: an image that begins now has them already.
-    this.flushChanges()
+    this.#owner.flushChanges()
     const wasOn = this.isOn
     if (mode === 'no') this.#end()
     this.mode = mode
@@ -358,7 +366,7 @@ export class Journal {
   /** Goes on with images. True if there is more to do at once. */
   work(budget: number): boolean {
     if (!this.hasWork) return false
-    this.flushChanges()
+    this.#owner.flushChanges()
     this.#images.work(budget)
     return this.hasWork
   }

@@ -18,6 +18,15 @@ export const ROLE_DOWN = 4
 
 const IS_PARKED = [false, false, true, true, false]
 
+export interface RoleListener {
+  /** The bucket became another node's, or is not any more. */
+  changedOwner(bucket: number): void
+  /** The bucket is not served here any more, at least for now. */
+  stoppedServing(bucket: number): void
+  /** The bucket is another node's now, or nobody's. */
+  becameForeign(bucket: number): void
+}
+
 export class Roles {
   readonly role = new Uint8Array(BUCKET_COUNT)
   servingCount = BUCKET_COUNT
@@ -27,17 +36,13 @@ export class Roles {
   isFollowing = false
   isPassing = false
   readonly #followed = new Uint8Array(BUCKET_COUNT)
-  /** The bucket is not served here any more, at least for now. */
-  onLeft: (bucket: number) => void = () => undefined
-  /** The bucket became another node's, or is not any more: what was counted of it here is over. */
-  onChanged: (bucket: number) => void = () => undefined
-  /** The bucket is another node's now, or nobody's. */
-  onForeign: (bucket: number) => void = () => undefined
+  readonly #listener: RoleListener
   readonly #parking: ParkedWork
   /** Since when buckets are parked, monotonic ms. */
   readonly #parkedAt = new Map<number, number>()
 
-  constructor(parking: ParkedWork) {
+  constructor(parking: ParkedWork, listener: RoleListener) {
+    this.#listener = listener
     this.#parking = parking
   }
 
@@ -46,13 +51,13 @@ export class Roles {
     const before = this.role[bucket]!
     if (before === role) return
     this.role[bucket] = role
-    if (role === ROLE_FOREIGN || before === ROLE_FOREIGN) this.onChanged(bucket)
+    if (role === ROLE_FOREIGN || before === ROLE_FOREIGN) this.#listener.changedOwner(bucket)
     if (role === ROLE_SERVING) this.servingCount++
     else if (before === ROLE_SERVING) {
       this.servingCount--
-      this.onLeft(bucket)
+      this.#listener.stoppedServing(bucket)
     }
-    if (role === ROLE_FOREIGN || role === ROLE_DOWN) this.onForeign(bucket)
+    if (role === ROLE_FOREIGN || role === ROLE_DOWN) this.#listener.becameForeign(bucket)
     if (IS_PARKED[role] && !IS_PARKED[before]) {
       this.#parkedAt.set(bucket, now)
       this.#parking.park(bucket)

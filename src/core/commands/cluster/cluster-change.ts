@@ -11,9 +11,10 @@ import {moveProblem} from '../../cluster/memory/forecasts.ts'
 import {selfOf, viewOf} from '../../execution/topology/view.ts'
 import {COPY_STALE} from '../../cluster/replication/copy-state.ts'
 import {memberArgument} from './cluster-topology.ts'
-import {ERR_SYNTAX, WAITING} from '../../execution/context.ts'
+import {ERR_SYNTAX} from '../../execution/context.ts'
 import {formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
 import {clientText} from '../../cluster/events/wording.ts'
+import {okUnless} from '../../execution/waiting/waits.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
 import type {MapEntry} from '../../cluster/map/entry.ts'
 import type {Context} from '../../execution/context.ts'
@@ -168,8 +169,8 @@ export function meet(c: Context): void {
     return c.fail('ERR this node has functions: only an empty one can join another cluster')
   if (c.engine.users.stored.length > 0)
     return c.fail('ERR this node has users: only an empty one can join another cluster')
-  c.verdict = WAITING
-  c.engine.host.meet(c.session, host, port)
+  const reply = c.defer()
+  c.engine.host.meet(host, port, (error) => reply(okUnless(error)))
 }
 
 /** Failures are agreed on, not voted on by reports: all know it, or none. */

@@ -9,14 +9,12 @@ import {moveProblem} from '../../cluster/memory/forecasts.ts'
 import {planMove} from '../../cluster/planner/planner.ts'
 import {viewOf} from '../../execution/topology/view.ts'
 import {proposalProblem} from './cluster-change.ts'
-import {ERR_NOT_INTEGER, WAITING} from '../../execution/context.ts'
+import {ERR_NOT_INTEGER} from '../../execution/context.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
 import type {ClusterMap} from '../../cluster/map/cluster-map.ts'
 import type {ClusterPort} from '../../execution/ports.ts'
-import type {ReplyWriter} from '../../../resp/reply-writer.ts'
-import type {Session} from '../../execution/session.ts'
 import type {Context} from '../../execution/context.ts'
-import type {Wait} from '../../execution/waiting/waits.ts'
+import type {Wait, Answer} from '../../execution/waiting/waits.ts'
 import type {Member} from '../../cluster/map/member.ts'
 
 /** DUMPBUCKET waits no longer than this for the bucket; its move goes on. */
@@ -89,8 +87,7 @@ export function dumpbucket(c: Context): void {
   const error = whyNotHere(cluster, bucket)
   if (error !== null) return c.fail(`ERR ${error}`)
   wantMove(c.engine, cluster, bucket, cluster.self.id)
-  c.engine.waits.add(new Arrival(c.session, cluster, bucket))
-  c.verdict = WAITING
+  c.answerWhen(new Arrival(cluster, bucket))
 }
 
 function whyNotHere(cluster: Cluster, bucket: number): string | null {
@@ -140,21 +137,19 @@ class Order {
 
 /** Somebody waits until this node is master of a bucket. */
 class Arrival implements Wait {
-  readonly session: Session
   readonly #cluster: Cluster
   readonly #bucket: number
   readonly #order: Order
   readonly #until: number
 
-  constructor(session: Session, cluster: Cluster, bucket: number) {
-    this.session = session
+  constructor(cluster: Cluster, bucket: number) {
     this.#cluster = cluster
     this.#bucket = bucket
     this.#order = new Order(cluster, bucket, cluster.self.id)
     this.#until = cluster.now + BUCKET_MOVE_TIMEOUT_MS
   }
 
-  look(): ((out: ReplyWriter) => void) | null {
+  look(): Answer | null {
     const cluster = this.#cluster
     const bucket = this.#bucket
     if (!cluster.isAdmitted || cluster.isGone) return (out) => out.error('ERR this node is not a member any more')
@@ -177,7 +172,6 @@ interface Wanted {
 
 /** All moves that were asked for here and are not done, by bucket; a later wish replaces an earlier one. */
 class WantedMoves implements Wait {
-  readonly session = null
   readonly #cluster: Cluster
   readonly #wanted = new Map<number, Wanted>()
   #proposedAt = Number.NEGATIVE_INFINITY
@@ -230,6 +224,6 @@ class WantedMoves implements Wait {
 function wantMove(engine: ClusterPort, cluster: Cluster, bucket: number, to: string): void {
   const known = engine.waits.find((wait) => wait instanceof WantedMoves)
   const wanted = known ?? new WantedMoves(cluster)
-  if (!known) engine.waits.add(wanted)
+  if (!known) engine.waits.add(null, wanted)
   wanted.want(bucket, to)
 }

@@ -14,17 +14,16 @@ import {isWaiting, needsOf} from '../../execution/topology/bucket-health.ts'
 import {describeBalance, plan} from '../../cluster/planner/planner.ts'
 import {portFor} from '../../execution/topology/route.ts'
 import {viewOf} from '../../execution/topology/view.ts'
-import {ERR_SYNTAX, WAITING} from '../../execution/context.ts'
+import {ERR_SYNTAX} from '../../execution/context.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
 import {room, roomFields} from './cluster-room.ts'
 import {differingUsers} from '../../execution/acl/users-file.ts'
 import type {MemberBalance} from '../../cluster/planner/planner.ts'
 import type {ClusterPort} from '../../execution/ports.ts'
-import type {ReplyWriter} from '../../../resp/reply-writer.ts'
-import type {Session} from '../../execution/session.ts'
 import type {Context} from '../../execution/context.ts'
-import type {Wait} from '../../execution/waiting/waits.ts'
+import type {Wait, Answer} from '../../execution/waiting/waits.ts'
 import {isAway, type Member} from '../../cluster/map/member.ts'
+import type {Session} from '../../execution/session.ts'
 
 /** Rounds of the planner that are played to show what a rebalance would do. */
 const PLAN_ROUNDS_MAX = 50
@@ -85,8 +84,7 @@ export function state(c: Context): void {
   if (c.argc === 2) return c.out.bulkString(JSON.stringify(describeCluster(c.engine, c.session)))
   if (c.is(2, 'ROOM')) return room(c)
   if (c.argc !== 3 || !c.is(2, 'PLAN')) return c.fail(ERR_SYNTAX)
-  c.engine.waits.add(new Rehearsal(c.session, c.engine))
-  c.verdict = WAITING
+  c.answerWhen(new Rehearsal(c.engine, c.session))
 }
 
 /** What CLUSTER STATE says. */
@@ -239,16 +237,16 @@ class Moves {
 
 /** A rebalance on a copy of the map: every order is carried out at once. */
 class Rehearsal implements Wait {
-  readonly session: Session
   readonly #engine: ClusterPort
+  readonly #asker: Session
   readonly #before: ClusterMap
   readonly #after: ClusterMap
   #rounds = 0
   /** The last round wanted a copy that did not fit. */
   #lacksRoom = false
 
-  constructor(session: Session, engine: ClusterPort) {
-    this.session = session
+  constructor(engine: ClusterPort, asker: Session) {
+    this.#asker = asker
     this.#engine = engine
     const {map} = viewOf(engine)
     this.#before = copyOf(map)
@@ -256,7 +254,7 @@ class Rehearsal implements Wait {
     this.#after.isBalancing = map.revision > 0
   }
 
-  look(): ((out: ReplyWriter) => void) | null {
+  look(): Answer | null {
     const map = this.#after
     if (map.isBalancing && this.#rounds++ < PLAN_ROUNDS_MAX) {
       for (let i = 0; i <= Math.min(map.weights.size, HEAVY_ROUNDS_MAX) && map.isBalancing; i++) {
@@ -271,7 +269,7 @@ class Rehearsal implements Wait {
       return null
     }
     const planned = {...difference(this.#before, map), ...(this.#lacksRoom && {lacksRoom: true})}
-    const answer = JSON.stringify({...describeCluster(this.#engine, this.session), plan: planned})
+    const answer = JSON.stringify({...describeCluster(this.#engine, this.#asker), plan: planned})
     return (out) => out.bulkString(answer)
   }
 }

@@ -4,10 +4,13 @@
  *
  *   reply: [segment, offset of the next READ, number of the last segment, then one array for each entry: segment, offset, time, kind, body]
  */
-import {ERR_SYNTAX, WAITING} from '../../execution/context.ts'
+import {ERR_SYNTAX} from '../../execution/context.ts'
 import {requireAllKeys} from '../../execution/acl/guard.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import {withoutPasswords} from '../../../record/catalog.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
+import type {LogPage} from '../../execution/host.ts'
 
 /** Bytes of entries, about, that DATALOG READ gives if nothing is said. */
 const LOG_PAGE_BYTES = 1024 * 1024
@@ -24,9 +27,23 @@ function read(c: Context): void {
   }
   const isPlace = segment >= 0 && offset >= 0 && bytes >= 0
   if (!isPlace) return c.fail('ERR segment, offset and COUNT are not negative integers')
-  const error = c.engine.host.readLog(c.session, {segment, offset}, Math.min(bytes, LOG_PAGE_BYTES_MAX))
-  if (error === null) c.verdict = WAITING
-  else c.fail(error)
+  c.deferOrFail((reply) =>
+    c.engine.host.readLog({segment, offset}, Math.min(bytes, LOG_PAGE_BYTES_MAX), (page) =>
+      reply((out) => (typeof page === 'string' ? out.error(page) : writePage(out, page))),
+    ),
+  )
+}
+
+function writePage(out: ReplyWriter, {next, lastSegment, entries}: LogPage): void {
+  out.array(3 + entries.length)
+  out.integer(next.segment)
+  out.integer(next.offset)
+  out.integer(lastSegment)
+  for (const {segment, offset, time, kind, body} of entries) {
+    out.array(5)
+    for (const number of [segment, offset, time, kind]) out.integer(number)
+    out.bulkBuffer(withoutPasswords(kind, body))
+  }
 }
 
 export const DATALOG_COMMANDS: readonly CommandSpec[] = [

@@ -13,9 +13,9 @@ type Metric = (c: Context, bucket: number) => number
 
 const METRICS: readonly (readonly [name: string, metric: Metric])[] = [
   ['key-count', (c, bucket) => c.keyspace.visibleCount(bucket)],
-  ['network-bytes-in', (c, bucket) => c.engine.bucketStats.get(bucket, BYTES_IN)],
-  ['network-bytes-out', (c, bucket) => c.engine.bucketStats.get(bucket, BYTES_OUT)],
-  ['operations', (c, bucket) => c.engine.bucketStats.get(bucket, OPERATIONS)],
+  ['network-bytes-in', (c, bucket) => c.engine.stats.buckets.get(bucket, BYTES_IN)],
+  ['network-bytes-out', (c, bucket) => c.engine.stats.buckets.get(bucket, BYTES_OUT)],
+  ['operations', (c, bucket) => c.engine.stats.buckets.get(bucket, OPERATIONS)],
 ]
 
 export function slotStats(c: Context): void {

@@ -5,7 +5,6 @@
 import {tagOf} from '../../../base/database-tag.ts'
 import {SAMPLES_DEFAULT} from '../../storage/types/type.ts'
 import {park} from '../../execution/admission.ts'
-import {WAITING} from '../../execution/context.ts'
 import {reportFlush} from '../../execution/database/flush-events.ts'
 import {ERR_NO_MASTER} from '../../execution/database/forwarding.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
@@ -25,8 +24,7 @@ export function flushOne(c: Context, database: Database): void {
 
 /** At once if all databases are here; else each master empties its own, and the client is told the first error, if any. */
 export function flushAll(c: Context): void {
-  const {session, engine} = c
-  const {databases, roles, parking, host} = engine
+  const {databases, roles, parking} = c.engine
   const all = databases.indexes.map((index) => databases.of(index))
   if (all.every(({bucket}) => roles.isServing(bucket))) {
     const held = all.find(({bucket}) => !parking.isFree(bucket))
@@ -36,12 +34,11 @@ export function flushAll(c: Context): void {
     return c.out.ok()
   }
   if (databases.forwarding === null) return c.fail(ERR_NO_MASTER)
-  c.verdict = WAITING
+  const answer = c.defer()
   const replies: Buffer[] = []
   for (const index of databases.indexes) {
     databases.forwarding.ask(index, ['FLUSHDB'], (reply) => {
-      if (replies.push(reply) === all.length && !session.isGone)
-        host.complete(session, (out) => replyOfAll(out, replies))
+      if (replies.push(reply) === all.length) answer((out) => replyOfAll(out, replies))
     })
   }
 }

@@ -2,7 +2,6 @@
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import {isKeyQuery, SAMPLE_MS_MAX, type KeyQuery} from '../../../base/monitoring/key-report.ts'
 import {requireAllKeys} from '../../execution/acl/guard.ts'
-import {WAITING} from '../../execution/context.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
 import {KeyNames, type DatabaseOfTag} from '../../storage/keyspace/key-names.ts'
 import {KeyTally} from '../../storage/keyspace/key-tally.ts'
@@ -40,17 +39,16 @@ export function hotkeys(c: Context): void {
   if (query === null) return
   const ms = c.integer(2)
   if (!(ms > 0 && ms <= SAMPLE_MS_MAX)) return c.fail(`ERR a count lasts 1 to ${SAMPLE_MS_MAX} ms`)
-  const {engine, session} = c
+  const {engine} = c
   const count = new KeyCount(new KeyNames(query, databasesOf(c)), query, ms, c.now, engine.chance() * 2 ** 32)
-  if (!engine.hotKeys.start(count)) return c.fail(`ERR ${COUNTS_MAX} other clients are counting hot keys on this node`)
-  engine.waits.add({
-    session,
+  if (!engine.stats.hotKeys.start(count))
+    return c.fail(`ERR ${COUNTS_MAX} other clients are counting hot keys on this node`)
+  c.answerWhen({
     look: () => {
       const {report} = count
       return report && ((out) => out.bulkBuffer(Buffer.from(JSON.stringify(report))))
     },
   })
-  c.verdict = WAITING
 }
 
 /** Null: the error is written. */

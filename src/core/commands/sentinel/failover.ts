@@ -3,18 +3,18 @@ import {formatBuckets} from '../../../base/bucket-ranges.ts'
 import {levelNeeded} from '../../cluster/map/entry.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {planMove} from '../../cluster/planner/manual-moves.ts'
-import {WAITING} from '../../execution/context.ts'
 import {MASTER_BUCKET} from '../../execution/sentinel/deployment.ts'
+import {OK} from '../../execution/waiting/waits.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
-import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context} from '../../execution/context.ts'
+import type {Answer} from '../../execution/waiting/waits.ts'
 
 const AGREEMENT_TIMEOUT_MS = 5_000
 const ERR_NOT_AGREED = 'NOQUORUM the cluster has not agreed on the failover in time; it may still happen'
 
 /** The node must be in contact with a majority. */
 export function failover(c: Context): void {
-  const {session, engine} = c
+  const {engine} = c
   const cluster = engine.cluster!
   const {map} = cluster
   if (map.target[MASTER_BUCKET] !== NO_NODE) return c.fail('INPROG Failover already in progress')
@@ -22,15 +22,14 @@ export function failover(c: Context): void {
   const successor = others.find(({id}) => planMove(map, [MASTER_BUCKET], id).error === null)
   if (!successor) return c.fail('NOGOODSLAVE No suitable replica to promote')
   const deadline = cluster.now + AGREEMENT_TIMEOUT_MS
-  const look = (): ((out: ReplyWriter) => void) | null => {
-    if (isAgreed(cluster, successor.id)) return (out) => out.ok()
+  const look = (): Answer | null => {
+    if (isAgreed(cluster, successor.id)) return OK
     if (cluster.now > deadline) return (out) => out.error(ERR_NOT_AGREED)
     propose(cluster, successor.id)
     return null
   }
   propose(cluster, successor.id)
-  engine.waits.add({session, look})
-  c.verdict = WAITING
+  c.answerWhen({look})
 }
 
 function isAgreed({map}: Cluster, node: string): boolean {

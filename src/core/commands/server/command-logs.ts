@@ -2,7 +2,6 @@
  * COMMANDLOG, and SLOWLOG, which is its log `slow`. A command is logged on the node that executes it. On the standalone port the logs of all nodes are merged
  * by time, and the entries are numbered as if one server had logged them.
  */
-import {setInteger} from './config/setting-value.ts'
 import {withSubcommands} from '../../execution/command/handlers.ts'
 import {helpReply} from '../shared/help.ts'
 import {subcommandSyntax} from '../../execution/command/unknown.ts'
@@ -11,13 +10,12 @@ import {COMMANDLOG_SPEC, SLOWLOG_SPEC} from './command-log-specs.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {CommandLog, LoggedCommand} from '../../execution/stats/slowlog.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
-import type {LiveSetting} from './config/setting-value.ts'
 import type {Context} from '../../execution/context.ts'
 
 const ENTRIES_DEFAULT = 10
 const ERR_COUNT = 'ERR count should be greater than or equal to -1'
 
-/** The engine's field for each type of log. */
+/** The field of the statistics for each type of log. */
 const LOGS = {slow: 'slowlog', 'large-request': 'largeRequests', 'large-reply': 'largeReplies'} as const
 type LogType = keyof typeof LOGS
 
@@ -29,7 +27,7 @@ interface Page {
 }
 
 function logOf({engine}: Context, type: LogType): CommandLog {
-  return engine[LOGS[type]]
+  return engine.stats[LOGS[type]]
 }
 
 const GET = procedure('log-get', (c, {type, count}: {type: LogType; count: number}): Page => {
@@ -102,22 +100,4 @@ export const LOG_COMMANDS: readonly CommandSpec[] = [
     reset: (c) => withType(c, (type) => onAllNodes(c, RESET, type)),
     help: (c) => helpReply(c, COMMANDLOG_SPEC),
   }),
-]
-
-function setting(type: LogType, field: 'threshold' | 'lengthMax'): LiveSetting {
-  return {
-    get: (c) => String(logOf(c, type)[field]),
-    set: (c, value) => setInteger(value, (number) => (logOf(c, type)[field] = number), field === 'threshold' ? -1 : 0),
-  }
-}
-
-export const LOG_SETTINGS: readonly (readonly [string, LiveSetting])[] = [
-  ['slowlog-log-slower-than', setting('slow', 'threshold')],
-  ['slowlog-max-len', setting('slow', 'lengthMax')],
-  ['commandlog-execution-slower-than', setting('slow', 'threshold')],
-  ['commandlog-slow-execution-max-len', setting('slow', 'lengthMax')],
-  ['commandlog-request-larger-than', setting('large-request', 'threshold')],
-  ['commandlog-large-request-max-len', setting('large-request', 'lengthMax')],
-  ['commandlog-reply-larger-than', setting('large-reply', 'threshold')],
-  ['commandlog-large-reply-max-len', setting('large-reply', 'lengthMax')],
 ]

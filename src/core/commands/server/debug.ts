@@ -2,12 +2,13 @@
 import {NO_EXPIRY, expireAt, isLarge, valueLength} from '../../storage/keyspace/node.ts'
 import {withoutSecrets} from '../../execution/stats/monitor.ts'
 import {shownArguments} from '../../execution/stats/slowlog.ts'
-import {ERR_NOT_INTEGER, ERR_NO_SUCH_KEY, WAITING} from '../../execution/context.ts'
+import {ERR_NOT_INTEGER, ERR_NO_SUCH_KEY} from '../../execution/context.ts'
 import {withSubcommands} from '../../execution/command/handlers.ts'
 import {DEBUG_SPEC} from './debug-specs.ts'
 import {helpReply} from '../shared/help.ts'
 import {SAMPLES_DEFAULT} from '../../storage/types/type.ts'
 import {tagArgument} from '../../execution/database/tagging.ts'
+import {OK, okUnless} from '../../execution/waiting/waits.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 
@@ -62,22 +63,20 @@ function sleep(c: Context): void {
   const ms = Math.round(seconds * 1000)
   engine.pause.begin(now + ms, false)
   c.command.usec += ms * 1000
-  engine.latency.note('command', now, ms)
-  if (engine.slowlog.takes(ms * 1000)) {
-    engine.slowlog.add(session, now, ms * 1000, shownArguments(withoutSecrets(c.request)))
+  engine.stats.latency.note('command', now, ms)
+  if (engine.stats.slowlog.takes(ms * 1000)) {
+    engine.stats.slowlog.add(session, now, ms * 1000, shownArguments(withoutSecrets(c.request)))
   }
   // EXEC answers for all of its commands at once.
   if (ms === 0 || session.inTransaction) return c.out.ok()
-  c.verdict = WAITING
   let left = ms
   let seenAt = now
-  engine.waits.add({
-    session,
+  c.answerWhen({
     look: () => {
       // A clock that was set back costs one look, no more.
       left -= Math.max(0, engine.now - seenAt)
       seenAt = engine.now
-      return left > 0 ? null : (out) => out.ok()
+      return left > 0 ? null : OK
     },
   })
 }
@@ -96,9 +95,7 @@ function reload(c: Context): void {
   const {host} = c.engine
   const {saveFile, ownLog} = host.facts()
   if (saveFile === '' && ownLog === undefined) return c.out.ok()
-  const error = host.save(c.session, false)
-  if (error !== null) return c.fail(error)
-  c.verdict = WAITING
+  c.deferOrFail((reply) => host.save((error) => reply(okUnless(error))))
 }
 
 function setSwitch(c: Context, set: (isOn: boolean) => void): void {

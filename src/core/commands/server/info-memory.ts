@@ -1,5 +1,4 @@
 /** INFO memory. `used_memory` is what keys, values and their tables take; the rest of the process is in `used_memory_rss`. */
-import {scriptMemory} from '../scripting/script-settings.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Field} from '../../execution/stats/info-field.ts'
 
@@ -71,5 +70,18 @@ export function memory(c: Context): readonly Field[] {
     ['mem_allocator', 'kv-slab'],
     ['active_defrag_running', defrag.isBusy ? 1 : 0],
     ['lazyfree_pending_objects', keyspace.hasGarbage ? 1 : 0],
+  ]
+}
+
+function scriptMemory(c: Context): Field[] {
+  const {cache, catalog} = c.engine.scripting
+  const {scripts, scriptBytes, libraries} = catalog
+  return [
+    // Both count sources: compiled code is part of used_memory_heap.
+    ['used_memory_lua', cache.bytes],
+    ['used_memory_scripts_eval', scriptBytes],
+    ['number_of_cached_scripts', scripts.size + [...cache.shas].filter((sha) => !scripts.has(sha)).length],
+    ['number_of_functions', libraries.flatMap(({functions}) => functions).length],
+    ['number_of_libraries', libraries.length],
   ]
 }

@@ -44,7 +44,7 @@ export function stats(c: Context): readonly Field[] {
     ['tracking_total_items', tracking.itemCount],
     ['tracking_total_prefixes', tracking.prefixCount],
     ['total_error_replies', counters.errorReplies],
-    ['kv_slowlog_entries', c.engine.slowlog.entries.length],
+    ['kv_slowlog_entries', c.engine.stats.slowlog.entries.length],
     ['eventloop_cycles', counters.since(facts, 'loopCycles')],
     ['eventloop_duration_sum', counters.since(facts, 'loopBusyUs')],
     ['eventloop_duration_cmd_sum', Math.round(c.engine.table.all.reduce((sum, {usec}) => sum + usec, 0))],
@@ -114,7 +114,7 @@ export function errorstats(c: Context): readonly Field[] {
 }
 
 export function latencystats(c: Context): readonly Field[] {
-  const {isTracking, percentiles} = c.engine.latency
+  const {isTracking, percentiles} = c.engine.stats.latency
   if (!isTracking) return []
   return c.engine.table.all.flatMap(({fullName, latency}): Field[] => {
     if (latency === null) return []
@@ -131,7 +131,7 @@ function resetStats(c: Context): void {
   effects.expiredFields = 0
   effects.evictedKeys = 0
   engine.defrag.movedNodes = 0
-  engine.bucketStats.resetAll()
+  engine.stats.buckets.resetAll()
   engine.users.denials.counts.clear()
   for (const command of c.engine.table.all) {
     command.calls = 0

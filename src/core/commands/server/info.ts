@@ -8,12 +8,12 @@ import {aofFields, loadingFields} from './info-disk.ts'
 import {keyspace} from './info-keyspace.ts'
 import {memory, unacknowledgedBytes} from './info-memory.ts'
 import {clusterCommandstats, commandstats, errorstats, latencystats, stats} from './info-stats.ts'
-import {WAITING} from '../../execution/context.ts'
 import {mayWait} from '../../execution/waiting/whole-cluster.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context} from '../../execution/context.ts'
 import type {HostFacts} from '../../execution/host.ts'
 import type {Field} from '../../execution/stats/info-field.ts'
+import type {LateReply} from '../../execution/waiting/waits.ts'
 
 type Section = readonly [name: string, title: string, fields: (c: Context) => readonly Field[], isDefault: boolean]
 
@@ -52,7 +52,10 @@ function server(c: Context): readonly Field[] {
     ['config_file', ''],
     ['io_threads_active', 0],
     ...(zone === undefined ? [] : [['availability_zone', zone] as const]),
-    ['listener0', `name=tcp,bind=${host.configGet('bind') ?? ''},port=${port ?? host.configGet('port') ?? facts.port}`],
+    [
+      'listener0',
+      `name=tcp,bind=${host.settings.get('bind')?.get() ?? ''},port=${port ?? host.settings.get('port')?.get() ?? facts.port}`,
+    ],
   ]
 }
 
@@ -171,16 +174,16 @@ export function replyInfo(c: Context, sections: readonly Section[]): void {
   const chosen = sections.filter(([name, , , isInDefault]) => isAll || wanted.has(name) || (isDefault && isInDefault))
   const parts = chosen.map(([, title, section]) => sectionText(title, section(c)))
   const reply = (out: ReplyWriter): void => out.verbatim('txt', parts.join('\r\n'))
-  const {session, engine} = c
+  let later: LateReply | undefined
   let owed = 0
   for (const [i, [name, title]] of c.database !== null && mayWait(c) ? chosen.entries() : []) {
     const done = (fields: readonly Field[]): void => {
       parts[i] = sectionText(title, fields)
-      if (--owed === 0 && !session.isGone) engine.host.complete(session, reply)
+      if (--owed === 0) later?.(reply)
     }
     if (asksOtherNodes(c, name, done)) owed++
   }
-  if (owed > 0) c.verdict = WAITING
+  if (owed > 0) later = c.defer()
   else reply(c.out)
 }
 

@@ -9,7 +9,7 @@ import type {Context} from '../../execution/context.ts'
 import type {LatencyEvent} from '../../execution/stats/latency.ts'
 
 function latest(c: Context): void {
-  const {events} = c.engine.latency
+  const {events} = c.engine.stats.latency
   c.out.array(events.length)
   for (const event of events) {
     c.out.array(4)
@@ -21,7 +21,7 @@ function latest(c: Context): void {
 }
 
 function history(c: Context): void {
-  const samples = c.engine.latency.event(c.text(2))?.samples ?? []
+  const samples = c.engine.stats.latency.event(c.text(2))?.samples ?? []
   c.out.array(samples.length)
   for (const {time, ms} of samples) {
     c.out.array(2)
@@ -31,13 +31,13 @@ function history(c: Context): void {
 }
 
 function graph(c: Context): void {
-  const event = c.engine.latency.event(c.text(2))
+  const event = c.engine.stats.latency.event(c.text(2))
   if (!event) return c.fail(`ERR No samples available for event '${c.text(2)}'`)
   c.out.verbatim('txt', latencyGraph(event, c.now))
 }
 
 function doctor(c: Context): void {
-  const {events, thresholdMs} = c.engine.latency
+  const {events, thresholdMs} = c.engine.stats.latency
   c.out.verbatim('txt', `${diagnosis(events, thresholdMs, c.now)}\n`)
 }
 
@@ -91,7 +91,7 @@ export const LATENCY_COMMAND: CommandSpec = withSubcommands(LATENCY_SPEC, {
   history,
   reset: (c) => {
     const names = Array.from({length: c.argc - 2}, (_, i) => c.text(i + 2))
-    c.out.integer(c.engine.latency.reset(names))
+    c.out.integer(c.engine.stats.latency.reset(names))
   },
   graph,
   doctor,

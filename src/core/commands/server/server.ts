@@ -1,5 +1,5 @@
 /** The server itself: INFO, TIME, ROLE, WAIT, SAVE, SHUTDOWN, MONITOR, MEMORY, DEBUG ... */
-import {ERR_SYNTAX, WAITING} from '../../execution/context.ts'
+import {ERR_SYNTAX} from '../../execution/context.ts'
 import {COMMAND_COMMAND} from './command-command.ts'
 import {CONFIG_COMMAND} from './config/config.ts'
 import {MONITORING_COMMANDS} from './monitoring.ts'
@@ -9,6 +9,7 @@ import {role} from '../cluster/cluster-role.ts'
 import {lolwut} from './lolwut.ts'
 import {wait, waitaof} from './wait.ts'
 import {withHandlers} from '../../execution/command/handlers.ts'
+import {okUnless} from '../../execution/waiting/waits.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 import type {ShutdownOptions} from '../../execution/host.ts'
@@ -22,14 +23,12 @@ function time(c: Context): void {
 }
 
 function save(c: Context): void {
-  const error = c.engine.host.save(c.session, false)
-  if (error !== null) return c.fail(error)
-  c.verdict = WAITING
+  c.deferOrFail((reply) => c.engine.host.save((error) => reply(okUnless(error))))
 }
 
 function bgsave(c: Context): void {
   if (c.argc > 2 || (c.argc === 2 && !c.is(1, 'SCHEDULE'))) return c.fail(ERR_SYNTAX)
-  const error = c.engine.host.save(null, true)
+  const error = c.engine.host.save(() => undefined)
   if (error !== null) return c.fail(error)
   c.out.simple('Background saving started')
 }
@@ -62,9 +61,12 @@ function shutdown(c: Context): void {
   }
   if (kind && isNow) return c.fail(ERR_SYNTAX)
   const more = {...(kind && {kind}), ...(wantsReport && {wantsReport})}
-  const error = c.engine.host.shutdown(c.session, {mode, isNow, isForced, ...more})
-  if (error !== null) return c.fail(error)
-  c.verdict = WAITING
+  c.deferOrFail((reply) =>
+    c.engine.host.shutdown(c.session, {mode, isNow, isForced, ...more}, (result) => {
+      if ('error' in result) reply(okUnless(result.error))
+      else if (wantsReport) reply((out) => out.simple(result.report))
+    }),
+  )
 }
 
 function monitor(c: Context): void {

@@ -9,11 +9,12 @@ import {levelRefusal} from '../../execution/topology/route.ts'
 import {viewOf} from '../../execution/topology/view.ts'
 import {LEVEL_FSYNC} from '../../cluster/peer/message.ts'
 import {isDurable} from '../../cluster/replication/disk-syncs.ts'
-import {ERR_NOT_INTEGER, WAITING} from '../../execution/context.ts'
+import {ERR_NOT_INTEGER} from '../../execution/context.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Copies} from '../../execution/written-buckets.ts'
 import type {CommandPort, Context} from '../../execution/context.ts'
+import type {Answer} from '../../execution/waiting/waits.ts'
 
 /** In ms; negative if the error is written. */
 function timeoutArgument(c: Context, i: number): number {
@@ -100,7 +101,7 @@ function diskCounter({syncs, journal, links, map, selfSlot}: Cluster, writes: Wr
 
 interface Progress {
   readonly isReached: boolean
-  readonly write: (out: ReplyWriter) => void
+  readonly write: Answer
 }
 
 function answerWhenReached(c: Context, wanted: Copies, timeoutMs: number, look: () => Progress): void {
@@ -115,15 +116,13 @@ function answerLater(c: Context, wanted: Copies, timeoutMs: number, look: () => 
   const {session, engine} = c
   const cluster = engine.cluster!
   const deadline = timeoutMs === 0 ? Infinity : cluster.now + timeoutMs
-  c.verdict = WAITING
-  cluster.syncs.wait(() => {
-    if (session.isGone) return true
+  const wait = (): Answer | null => {
     const {isReached, write} = look()
-    if (!isReached && cluster.now < deadline && !cluster.isGone) return false
+    if (!isReached && cluster.now < deadline && !cluster.isGone) return null
     if (isReached && wanted.replicas > 0) session.written?.confirm(wanted)
-    engine.host.complete(session, write)
-    return true
-  })
+    return write
+  }
+  c.answerWhen({look: wait}, 'turn')
 }
 
 /** The changes made until now to the buckets that a wait is about. */

@@ -11,8 +11,7 @@ import type {Amendment} from './users.ts'
 export function amendUsers(engine: CommandPort, amendment: Amendment, onAgreed: () => void): void {
   let proposedAt = Number.NEGATIVE_INFINITY
   engine.users.amend(amendment)
-  engine.waits.add({
-    session: null,
+  engine.waits.add(null, {
     look() {
       const {cluster} = engine
       if (!cluster?.isAdmitted) return null

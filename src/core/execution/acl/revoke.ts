@@ -1,6 +1,7 @@
 /** Handles the sessions of users that have changed. Most sessions continue under the new rules. */
 import {PATTERN} from '../pubsub/subscriptions.ts'
 import {userOf} from './guard.ts'
+import {CatalogChange} from '../script/catalog-change.ts'
 import type {Session} from '../session.ts'
 import type {User} from './user.ts'
 import type {UserChange} from './users.ts'
@@ -28,7 +29,7 @@ function mayListen(user: User, {subscriptions}: Session): boolean {
 
 /** Who has made the change is answered first. */
 function close(engine: CommandPort, session: Session): void {
-  const isAuthor = engine.scripting.changes.has(session)
+  const isAuthor = engine.waits.of(session) instanceof CatalogChange
   session.closesAfterReply = true
   engine.leave(session)
   if (!isAuthor) engine.host.close(session)

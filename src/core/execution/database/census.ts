@@ -81,8 +81,7 @@ export class Census {
     if (owed === 0) return false
     this.#round = round
     const until = cluster.now + CENSUS_PATIENCE_MS
-    waits.add({
-      session: null,
+    waits.add(null, {
       look: () => {
         if (cluster.now > until) this.#end(round)
         return this.#round === round ? null : (): void => undefined

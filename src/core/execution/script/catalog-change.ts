@@ -3,29 +3,26 @@
  * transaction it replies at once, and the change follows.
  */
 import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
-import {WAITING} from '../context.ts'
 import {Refusal} from './shebang.ts'
 import {followCatalog} from '../topology/follow-map.ts'
 import {clientText} from '../../cluster/events/wording.ts'
-import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import {OK} from '../waiting/waits.ts'
 import type {Catalog, CatalogEntry} from '../../cluster/catalog/catalog.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
 import type {Context} from '../context.ts'
-import type {Wait} from '../waiting/waits.ts'
-import type {Session} from '../session.ts'
+import type {Wait, Answer} from '../waiting/waits.ts'
 
 /** How long SCRIPT LOAD and related commands wait for the cluster. */
 const CATALOG_CHANGE_MS_MAX = 5_000
 
-type Answer = (out: ReplyWriter) => void
 /** The entry that brings the change about in this catalog; null: it is done. Throws a Refusal. */
 type Plan = (catalog: Catalog) => CatalogEntry | null
 
 const ERR_NOT_AGREED = 'CLUSTERDOWN The cluster has not agreed on it in time, but still may: see kv cluster status'
 
 /** Throws a Refusal. */
-export function changeCatalog(c: Context, plan: Plan, answer: Answer = (out) => out.ok()): void {
-  const {cluster, scripting, host} = c.engine
+export function changeCatalog(c: Context, plan: Plan, answer = OK): void {
+  const {cluster, scripting, waits} = c.engine
   const entry = plan(scripting.catalog)
   if (entry !== null && cluster === null) {
     scripting.catalog.apply(entry)
@@ -34,11 +31,10 @@ export function changeCatalog(c: Context, plan: Plan, answer: Answer = (out) => 
   // Another client may have made the same change a moment ago, and some nodes may still lack it.
   const isDone = entry === null && (cluster === null || !scripting.hasCatalog || hasSpread(c, cluster))
   if (isDone || cluster === null) return answer(c.out)
-  const session = c.session.inTransaction ? null : c.session
-  scripting.changes.add(new CatalogChange(session, cluster, plan, answer, clientText(c.session)))
-  host.requestWork()
-  if (session === null) answer(c.out)
-  else c.verdict = WAITING
+  const change = new CatalogChange(cluster, plan, answer, clientText(c.session))
+  if (!c.session.inTransaction) return c.answerWhen(change, 'work')
+  waits.add(null, change, 'work')
+  answer(c.out)
 }
 
 function hasSpread({session}: Context, cluster: Cluster): boolean {
@@ -51,7 +47,6 @@ export function newToken({engine}: Context): string {
 }
 
 export class CatalogChange implements Wait {
-  readonly session: Session | null
   readonly #cluster: Cluster
   readonly #plan: Plan
   readonly #answer: Answer
@@ -63,8 +58,7 @@ export class CatalogChange implements Wait {
   #index = 0
 
   /** `by`: the client, for the cluster's history. */
-  constructor(session: Session | null, cluster: Cluster, plan: Plan, answer: Answer, by: string) {
-    this.session = session
+  constructor(cluster: Cluster, plan: Plan, answer: Answer, by: string) {
     this.#cluster = cluster
     this.#plan = plan
     this.#answer = answer

@@ -5,12 +5,12 @@
  * The standalone port is one server: the master of the selected database is asked first, and the other masters if that one has no such script.
  */
 import {NO_NODE} from '../../cluster/map/layout.ts'
-import {WAITING} from '../context.ts'
 import {busyError} from './running-scripts.ts'
-import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import {OK} from '../waiting/waits.ts'
 import type {Context} from '../context.ts'
 import type {Forwarding} from '../database/forwarding.ts'
 import type {RunningScript} from './running-scripts.ts'
+import type {Answer} from '../waiting/waits.ts'
 
 const ERR_NOT_BUSY = 'NOTBUSY No scripts in execution right now.'
 
@@ -24,25 +24,20 @@ export function kill(c: Context): void {
   }
   const {running} = engine.scripting.runner
   const scripts = [...running.all]
-  const look = (): ((out: ReplyWriter) => void) | null => killOverdue(scripts, isFunction, running.busyMs === 0)
+  const look = (): Answer | null => killOverdue(scripts, isFunction, running.busyMs === 0)
   const answer = look()
   if (answer !== null) return answer(c.out)
   if (session.inTransaction) return c.fail(ERR_NOT_BUSY)
-  engine.scripting.changes.add({session, look})
-  c.verdict = WAITING
+  c.answerWhen({look}, 'work')
 }
 
 /** Returns the answer, or null while it is not known yet. `isAnyAge`: there is no threshold. */
-function killOverdue(
-  scripts: readonly RunningScript[],
-  isFunction: boolean,
-  isAnyAge: boolean,
-): ((out: ReplyWriter) => void) | null {
+function killOverdue(scripts: readonly RunningScript[], isFunction: boolean, isAnyAge: boolean): Answer | null {
   const live = scripts.filter(({isDone, killedFor}) => !isDone && killedFor === null)
   const overdue = live.filter(({isOverdue}) => isOverdue || isAnyAge)
   const victims = overdue.filter((script) => script.isFunction === isFunction)
   for (const script of victims) script.kill(`ERR Script killed by user with ${isFunction ? 'FUNCTION' : 'SCRIPT'} KILL`)
-  if (victims.length > 0) return (out) => out.ok()
+  if (victims.length > 0) return OK
   if (overdue.length < live.length) return null
   return (out) => out.error(overdue.length > 0 ? busyError(!isFunction) : ERR_NOT_BUSY)
 }
@@ -57,13 +52,11 @@ function oneOfEachMaster({engine: {databases, cluster}, session}: Context): numb
 
 function killEverywhere(c: Context, forwarding: Forwarding, indexes: number[], isFunction: boolean): void {
   const {session} = c
-  const {host} = c.engine
-  c.verdict = WAITING
+  const answer = c.defer()
   const askNext = (best: Buffer): void => {
     if (session.isGone) return
     const index = indexes.shift()
-    if (index === undefined || best.toString('latin1', 0, 1) === '+')
-      return host.complete(session, (out) => out.raw(best))
+    if (index === undefined || best.toString('latin1', 0, 1) === '+') return answer((out) => out.raw(best))
     forwarding.ask(index, [isFunction ? 'FUNCTION' : 'SCRIPT', 'KILL'], (reply) =>
       askNext(reply.toString('latin1').startsWith('-NOTBUSY') ? best : reply),
     )

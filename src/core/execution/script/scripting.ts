@@ -4,7 +4,6 @@
  */
 import {Catalog} from '../../cluster/catalog/catalog.ts'
 import {levelNeeded} from '../../cluster/map/entry.ts'
-import {Waits} from '../waiting/waits.ts'
 import {scriptProgram} from './program.ts'
 import {Libraries} from './libraries.ts'
 import {ScriptCache} from './script-cache.ts'
@@ -24,8 +23,6 @@ const SHARE_TRIES_MAX = 20
 export class Scripting<Caller> {
   readonly runner: ScriptRunner<Caller>
   readonly libraries: Libraries
-  /** Changes of the catalog and kills that are under way. */
-  readonly changes: Waits
   /** Scripts may call DEBUG. */
   allowsDebug = false
   readonly #engine: ClusterPort
@@ -41,7 +38,6 @@ export class Scripting<Caller> {
     this.#engine = engine
     this.runner = runner
     this.libraries = new Libraries(this.runner, engine.host)
-    this.changes = new Waits(engine.host, engine.faults)
   }
 
   get catalog(): Catalog {
@@ -78,13 +74,11 @@ export class Scripting<Caller> {
 
   /** The session is gone. */
   forget(session: Session): void {
-    this.changes.forget(session)
     this.runner.turns.forget(session)
   }
 
   /** True if there is more to do at once. */
   work(): boolean {
-    this.changes.tick()
     return this.runner.turns.work()
   }
 
@@ -97,7 +91,6 @@ export class Scripting<Caller> {
   /** `now`: Unix ms. */
   tick(now: number): void {
     this.runner.running.tick(now)
-    this.changes.tick()
     const {cluster} = this.#engine
     if (
       this.#unshared.size === 0 ||

@@ -1,4 +1,8 @@
 /** Counters for INFO and metrics. They only grow, until CONFIG RESETSTAT sets them to zero as it does in Redis. */
+import {BucketStats} from './bucket-stats.ts'
+import {HotKeys} from './hot-keys.ts'
+import {LatencyMonitor} from './latency.ts'
+import {CommandLog, LARGE_BYTES_DEFAULT, SLOW_US_DEFAULT} from './slowlog.ts'
 import type {HostFacts} from '../host.ts'
 
 /** Of what the process counts, the part that CONFIG RESETSTAT resets: it goes on counting, so what there was is subtracted. */
@@ -18,6 +22,12 @@ const CODES_MAX = 128
 const CODE_CHARS_MAX = 32
 
 export class EngineStats {
+  readonly buckets = new BucketStats()
+  readonly hotKeys = new HotKeys()
+  readonly latency = new LatencyMonitor()
+  readonly slowlog = new CommandLog(SLOW_US_DEFAULT)
+  readonly largeRequests = new CommandLog(LARGE_BYTES_DEFAULT)
+  readonly largeReplies = new CommandLog(LARGE_BYTES_DEFAULT)
   /** Since the start, whatever was reset. */
   commandsEver = 0
   #commandsBefore = 0

@@ -215,7 +215,7 @@ class Hold implements Holder {
   answersItself(): boolean {
     const {session, engine} = this.#c
     const pieces = this.pieces()
-    if (this.#isSentOn) engine.parking.sendOn(session, [...this.buckets][0]!)
+    if (this.#isSentOn) engine.parking.listener.sendOn(session, [...this.buckets][0]!)
     else if (this.#isAbandoned || pieces === null) engine.host.close(session)
     else {
       for (const bucket of this.buckets) engine.gate?.touch(bucket, true)

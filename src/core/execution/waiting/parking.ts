@@ -87,6 +87,17 @@ export function stepFirst(job: Job, budget: number, footprint: Footprint): void 
   }
 }
 
+export interface JobListener {
+  /** The job's reply is about to be written. */
+  answering(job: Job): void
+  /** The reply of a job with a bucket was given to the host. */
+  replied(bucket: number, bytes: number): void
+  /** A job has let go of its keys. */
+  released(): void
+  /** Answers the client of a job that was given up; nothing of it was done. */
+  sendOn(session: Session, bucket: number): void
+}
+
 interface Running {
   /** Null if the client left. */
   session: Session | null
@@ -103,6 +114,7 @@ interface Running {
 
 export class Parking {
   readonly pace = new JobPace()
+  readonly listener: JobListener
   readonly #host: Host
   readonly #effects: Effects
   readonly #boundary: Boundary
@@ -114,21 +126,14 @@ export class Parking {
   readonly #paused: Session[] = []
   #jobs: Running[] = []
   #turn = 0
-  /** Called before a job's reply is written. */
-  onAnswer: (job: Job) => void = () => undefined
-  /** Called when the reply of a job with a bucket was given to the host. */
-  onReply: (bucket: number, bytes: number) => void = () => undefined
   readonly #holders = new Map<number, Holder>()
   /** The hold that is taking a step. */
   stepping: Holder | null = null
   /** Planted bug `half-transaction`. */
   showsHolds = false
-  /** Called when a job has let go of its keys. */
-  onEnd: () => void = () => undefined
-  /** Answers the client of a job that was given up; nothing of it was done. */
-  sendOn: (session: Session, bucket: number) => void = () => undefined
 
-  constructor(host: Host, effects: Effects, boundary: Boundary) {
+  constructor(host: Host, effects: Effects, boundary: Boundary, listener: JobListener) {
+    this.listener = listener
     this.#boundary = boundary
     this.#host = host
     this.#effects = effects
@@ -356,32 +361,32 @@ export class Parking {
     const {session, job, isVoid, fault} = running
     if (session && fault !== undefined) this.#host.complete(session, (out) => out.error(fault))
     else if (session && !job.answersItself?.()) {
-      if (isVoid) this.sendOn(session, job.bucket)
+      if (isVoid) this.listener.sendOn(session, job.bucket)
       else this.#answer(session, job)
     }
     const held = [...this.#holders].flatMap(([bucket, holder]) => (holder === job ? bucket : []))
     for (const bucket of held) this.#holders.delete(bucket)
     if (job.bucket >= 0) held.push(job.bucket)
-    if (held.length > 0) this.onEnd()
+    if (held.length > 0) this.listener.released()
     for (const bucket of held) this.#release(bucket)
   }
 
   #answer(session: Session, job: Job): void {
     const pieces = job.pieces()
-    this.onAnswer(job)
+    this.listener.answering(job)
     if (pieces === null) this.#host.close(session)
     else if (pieces.length === 0) this.#host.complete(session, (out) => this.#reply(job, out))
     else {
       const bytes = session.isAnswerMuted ? 0 : pieces.reduce((sum, {length}) => sum + length, 0)
       this.#host.completeWith(session, pieces)
-      if (job.bucket >= 0) this.onReply(job.bucket, bytes)
+      if (job.bucket >= 0) this.listener.replied(job.bucket, bytes)
     }
   }
 
   #reply(job: Job, out: ReplyWriter): void {
     const start = out.pos
     job.reply(out)
-    if (job.bucket >= 0) this.onReply(job.bucket, out.pos - start)
+    if (job.bucket >= 0) this.listener.replied(job.bucket, out.pos - start)
   }
 }
 

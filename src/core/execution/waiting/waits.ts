@@ -1,23 +1,43 @@
 /**
- * Requests whose reply depends on a decision of the cluster. The engine checks them at each tick, and replies when the change has happened, has become
- * impossible, or has timed out. Proposals may be lost, so each check may propose again.
+ * Requests that are done later and need no key: they wait for the cluster, another node, the disk or the clock. A handler has two ways to answer later:
+ *
+ *   c.defer()             returns a function that answers once, and does nothing if the client has left
+ *   c.answerWhen(look)    the engine calls `look` until it returns the answer. Proposals may be lost, so each call may propose again
+ *
+ * Parked requests have not begun, blocked ones wait for data, and those at the gate are done but unconfirmed. A failover treats each kind differently, so
+ * they are not here.
  */
 import type {Boundary} from '../../cluster/boundary.ts'
-import type {Host} from '../host.ts'
+import type {ConnectionHost, ProcessHost} from '../host.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Session} from '../session.ts'
 
+export type Answer = (out: ReplyWriter) => void
+export type LateReply = (answer: Answer) => void
+
+/** When a wait is looked at. `tick`: ten times a second. `work`: also with each step of background work. `turn`: at the end of each turn of a cluster. */
+export type Pace = 'tick' | 'work' | 'turn'
+
 export interface Wait {
-  /** Who is answered; null: nobody, it is only seen to. */
-  readonly session: Session | null
-  /** Does what can be done now. When it is over: the function that writes the answer; else null. */
-  look(): ((out: ReplyWriter) => void) | null
+  /** Does what can be done now. Returns the answer when it is over, else null. */
+  look(): Answer | null
 }
 
+export const OK: Answer = (out) => out.ok()
+
+export function okUnless(error: string | null): Answer {
+  return error === null ? OK : (out) => out.error(error)
+}
+
+type Host = Pick<ConnectionHost & ProcessHost, 'complete' | 'requestWork'>
+
 export class Waits {
+  /** A request is writing its reply. An answer to another client would land in the middle of it, so it is queued. */
+  isInRequest = false
   readonly #host: Host
   readonly #boundary: Boundary
-  #waits: Wait[] = []
+  readonly #waits = new Map<Wait, {readonly session: Session | null; readonly pace: Pace}>()
+  readonly #owed = new Map<Session, LateReply>()
 
   constructor(host: Host, boundary: Boundary) {
     this.#boundary = boundary
@@ -25,38 +45,50 @@ export class Waits {
   }
 
   get count(): number {
-    return this.#waits.length
+    return this.#waits.size
   }
 
-  /** The one that the test says yes to; undefined if there is none. */
   find<T extends Wait>(test: (wait: Wait) => wait is T): T | undefined {
-    return this.#waits.find(test)
+    return [...this.#waits.keys()].find(test)
   }
 
-  has(session: Session): boolean {
-    return this.#waits.some((wait) => wait.session === session)
+  /** What the session waits for. */
+  of(session: Session): Wait | undefined {
+    return [...this.#waits].find(([, one]) => one.session === session)?.[0]
   }
 
-  /** Looked at for the first time with the next tick. */
-  add(wait: Wait): void {
-    this.#waits.push(wait)
+  defer(session: Session): LateReply {
+    const reply: LateReply = (answer) => {
+      if (this.#owed.get(session) !== reply) return
+      this.#owed.delete(session)
+      if (this.isInRequest) this.add(session, {look: () => answer}, 'work')
+      else this.#host.complete(session, answer)
+    }
+    this.#owed.set(session, reply)
+    return reply
   }
 
-  tick(): void {
-    if (this.#waits.length === 0) return
-    const waits = this.#waits
-    this.#waits = []
-    for (const wait of waits) {
-      let answer = null as ReturnType<Wait['look']>
-      const fault = this.#boundary.guard(wait.session?.lastCommand ?? 'a request', () => (answer = wait.look()))
-      if (fault !== null) answer = (out) => out.error(fault.cause)
-      if (answer === null) this.#waits.push(wait)
-      else if (wait.session) this.#host.complete(wait.session, answer)
+  /** Without a session nobody is answered, and the wait goes on whoever leaves. */
+  add(session: Session | null, wait: Wait, pace: Pace = 'tick'): void {
+    this.#waits.set(wait, {session, pace})
+    if (pace === 'work') this.#host.requestWork()
+  }
+
+  look(now: Pace): void {
+    if (this.#waits.size === 0) return
+    for (const [wait, {session, pace}] of [...this.#waits]) {
+      const isDue = pace === now || (pace === 'work' && now === 'tick')
+      if (!isDue || !this.#waits.has(wait)) continue
+      let answer = null as Answer | null
+      const fault = this.#boundary.guard(session?.lastCommand ?? 'a request', () => (answer = wait.look()))
+      if (fault !== null) answer = okUnless(fault.cause)
+      if (answer !== null && this.#waits.delete(wait) && session) this.#host.complete(session, answer)
     }
   }
 
   /** The session is gone. */
   forget(session: Session): void {
-    this.#waits = this.#waits.filter((wait) => wait.session !== session)
+    this.#owed.delete(session)
+    for (const [wait, one] of this.#waits) if (one.session === session) this.#waits.delete(wait)
   }
 }

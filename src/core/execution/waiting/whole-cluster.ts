@@ -1,10 +1,12 @@
 /** Commands about the server. On the cluster port they concern one node; on the standalone port they also ask the other nodes (peer/calls.ts). */
 import {Session} from '../session.ts'
-import {Context, WAITING} from '../context.ts'
+import {Context} from '../context.ts'
+import {okUnless} from './waits.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Member} from '../../cluster/map/member.ts'
 import type {Procedure} from '../../cluster/peer/calls.ts'
 import type {CommandPort} from '../context.ts'
+import type {Answer} from './waits.ts'
 
 /** A procedure that other nodes may call. procedures.ts lists them all. */
 export type NodeProcedure<Argument, Result> = Procedure<Context, Argument, Result>
@@ -45,19 +47,19 @@ export function askPeers<Argument, Result>(
   peers: readonly Member[],
   called: NodeProcedure<Argument, Result>,
   argument: Argument,
-  reply: (results: readonly Result[]) => (out: ReplyWriter) => void,
+  reply: (results: readonly Result[]) => Answer,
 ): void {
-  const {session, engine} = c
+  const {engine} = c
   if (peers.length === 0 || !mayWait(c)) {
     if (peers.length > 0) engine.calls.call(peers, called, argument)
     return reply([])(c.out)
   }
-  c.verdict = WAITING
+  const answer = c.defer()
   engine.calls.call(peers, called, argument, ({results, error}) => {
     let write = (out: ReplyWriter): void => out.error(error!)
     const fault = error === null ? engine.faults.guard(called.name, () => (write = reply(results))) : null
     if (error !== null) engine.stats.countError(error)
-    engine.host.complete(session, fault === null ? write : (out) => out.error(fault.cause))
+    answer(fault === null ? write : okUnless(fault.cause))
   })
 }
 

@@ -19,7 +19,7 @@ import {keyBucket} from '../../../base/crc16.ts'
 import {Change, NO_EXPIRY, PartsReader, type LongFrame} from '../../../record/codec.ts'
 import {OP_DELETE, OP_EXPIRE_AT, OP_PERSIST, OP_SET, OP_SET_RANGE} from '../../../record/op.ts'
 import {expireAt, keyLength, keyOffset, pageBytes} from '../keyspace/node.ts'
-import {EVENT_EVICTED, EVENT_EXPIRED, EVENT_NEW, KeyEvents} from './events.ts'
+import {EVENT_EVICTED, EVENT_EXPIRED, EVENT_NEW, KeyEvents, type KeyEventListener} from './events.ts'
 import {NotApplied, isOutOfMemory} from './not-applied.ts'
 import {RecordFeed} from './record-feed.ts'
 import {Watches} from './watches.ts'
@@ -28,11 +28,19 @@ import type {HeldRecords} from './held-records.ts'
 import type {UndoLog} from './undo-log.ts'
 import type {Types} from '../types/registry.ts'
 
+export interface EffectsOwner extends KeyEventListener {
+  /** False: the bucket stays as it is, since another node is its master or writes are paused; what has expired is only hidden. */
+  mayExpire(bucket: number): boolean
+}
+
+/** For a keyspace that serves no client. */
+export const NO_OWNER: EffectsOwner = {mayExpire: () => true, publish: () => undefined, indexOf: (tag) => tag}
+
 export class Effects extends RecordFeed {
   readonly keyspace: Keyspace
   readonly #types: Types
   readonly watches = new Watches()
-  readonly events = new KeyEvents()
+  readonly events: KeyEvents
   /** For the command that runs: it fills it when it has looked everything up, and applies it at once. */
   readonly change = new Change()
   /** For what happens to a key that is there, by a look at it too: it is deleted, or it expires, or a part of it does. */
@@ -40,8 +48,7 @@ export class Effects extends RecordFeed {
   expiredKeys = 0
   expiredFields = 0
   evictedKeys = 0
-  /** False: the bucket stays as it is, since another node is its master or writes are paused; what has expired is only hidden. */
-  mayExpire: (bucket: number) => boolean = () => true
+  readonly #owner: EffectsOwner
   /** The bucket whose changes can still be taken back, or -1. */
   #tentative = -1
   #undo: UndoLog | null = null
@@ -51,10 +58,16 @@ export class Effects extends RecordFeed {
   /** Planted bug `script-twice`. */
   undoesNothing = false
 
-  constructor(keyspace: Keyspace) {
+  constructor(keyspace: Keyspace, owner: EffectsOwner) {
     super()
+    this.#owner = owner
+    this.events = new KeyEvents(owner)
     this.keyspace = keyspace
     this.#types = keyspace.types
+  }
+
+  mayExpire(bucket: number): boolean {
+    return this.#owner.mayExpire(bucket)
   }
 
   /** Brings the change about. `change.node`: the key's node now, or 0. Returns its new node, 0 = the key is gone. */

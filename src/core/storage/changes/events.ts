@@ -76,6 +76,13 @@ function classesOf(bits: number): number {
   return (bits & (BY_KEY | BY_EVENT)) === 0 ? 0 : bits & ~(BY_KEY | BY_EVENT)
 }
 
+export interface KeyEventListener {
+  /** Publishes to the subscribers of standalone ports, or to those of this node's cluster port. */
+  publish(channel: Buffer, message: Buffer, isOfDatabase: boolean): void
+  /** The index of the database that has this tag. */
+  indexOf(tag: number): number
+}
+
 export class KeyEvents {
   #setting = 0
   #databaseSetting = 0
@@ -83,10 +90,11 @@ export class KeyEvents {
   startSetting = 0
   /** Classes of events that somebody is to be told; 0: none. */
   mask = 0
-  /** Publishes to the subscribers of standalone ports, or to those of this node's cluster port. */
-  deliver: (channel: Buffer, message: Buffer, isOfDatabase: boolean) => void = () => undefined
-  /** The index of the database that has this tag. */
-  indexOf: (tag: number) => number = (tag) => tag
+  readonly listener: KeyEventListener
+
+  constructor(listener: KeyEventListener) {
+    this.listener = listener
+  }
 
   get setting(): number {
     return this.#setting
@@ -112,13 +120,17 @@ export class KeyEvents {
     const key = Buffer.from(bytes.subarray(from, from + length))
     if ((this.#setting & kind) !== 0) this.#publish(event, key, 0, false)
     const tag = (this.#databaseSetting & kind) === 0 ? NO_TAG : tagOf(key, 0, length)
-    if (tag !== NO_TAG) this.#publish(event, key.subarray(prefixLength(key)), this.indexOf(tag), true)
+    if (tag !== NO_TAG) this.#publish(event, key.subarray(prefixLength(key)), this.listener.indexOf(tag), true)
   }
 
   #publish(event: string, key: Buffer, index: number, isOfDatabase: boolean): void {
     const bits = isOfDatabase ? this.#databaseSetting : this.#setting
     if ((bits & BY_KEY) !== 0)
-      this.deliver(Buffer.concat([Buffer.from(`__keyspace@${index}__:`), key]), Buffer.from(event), isOfDatabase)
-    if ((bits & BY_EVENT) !== 0) this.deliver(Buffer.from(`__keyevent@${index}__:${event}`), key, isOfDatabase)
+      this.listener.publish(
+        Buffer.concat([Buffer.from(`__keyspace@${index}__:`), key]),
+        Buffer.from(event),
+        isOfDatabase,
+      )
+    if ((bits & BY_EVENT) !== 0) this.listener.publish(Buffer.from(`__keyevent@${index}__:${event}`), key, isOfDatabase)
   }
 }

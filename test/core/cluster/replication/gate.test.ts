@@ -14,7 +14,7 @@ function makeGate(): {gate: Gate; session: Session; told: string[]; setClean: (i
   const effects = new RecordFeed() as Effects
   const sets = {isClean: () => isClean} as unknown as ReplicaSets
   const host = {release: () => told.push('release'), abort: () => told.push('abort')}
-  const gate = new Gate(effects, sets, host)
+  const gate = new Gate(effects, sets, host, () => undefined)
   gate.leaseUntil = 100
   effects.ticketOf[BUCKET] = 1
   const session = new Session(1, 'client', 'here', 0, true)

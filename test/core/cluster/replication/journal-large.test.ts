@@ -16,7 +16,7 @@ const BUCKET = keyBucket(Buffer.from('a'), 0, 1)
 const WINDOW_BYTES = PORTION_BYTES * PORTIONS_FOR_IMAGES
 const VALUE_BYTES = 64_000
 
-function makeJournal(bytes: number): {journal: Journal; entries: LogEntry[]} {
+function makeJournal(bytes: number): {journal: Journal; entries: LogEntry[]; told: boolean[]} {
   const subject = new TestEngine()
   for (let i = 0; i * VALUE_BYTES < bytes; i++) subject.run('SETRANGE', `{a}${i}`, `${VALUE_BYTES}`, 'v')
   const entries: LogEntry[] = []
@@ -24,9 +24,11 @@ function makeJournal(bytes: number): {journal: Journal; entries: LogEntry[]} {
     append: (kind: number, body: Buffer) => entries.push({kind, body: Buffer.from(body)}),
     hurry: () => undefined,
   }
-  const journal = new Journal(subject.engine.effects, sink, [BUCKET])
+  const told: boolean[] = []
+  const owner = {flushChanges: () => undefined, onFull: (isFull: boolean) => void told.push(isFull)}
+  const journal = new Journal(subject.engine.effects, sink, [BUCKET], owner)
   journal.follow('everysec', new Uint8Array(BUCKET_COUNT))
-  return {journal, entries}
+  return {journal, entries, told}
 }
 
 function work(journal: Journal): void {
@@ -59,10 +61,8 @@ test("a master's image is acknowledged only while the disk keeps up", () => {
 })
 
 test('a disk that is behind holds writes and acknowledgements back until it has caught up', () => {
-  const {journal} = makeJournal(0)
-  const told: boolean[] = []
+  const {journal, told} = makeJournal(0)
   journal.window.portionBytes = 10
-  journal.window.onFull = (isFull) => told.push(isFull)
   for (let i = 0; i < PORTIONS_FOR_CHANGES; i++) {
     expect([journal.ackMark, told]).toEqual([0, []])
     journal.received(LOG_RECORDS, Buffer.alloc(10))

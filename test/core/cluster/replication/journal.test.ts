@@ -12,6 +12,8 @@ import {LOG_BEGUN, LOG_WHOLE} from '../../../../src/record/log-position.ts'
 import {COPY_WHOLE} from '../../../../src/core/cluster/replication/copy-state.ts'
 import type {LogEntry} from '../../../../src/record/log-entry.ts'
 
+const ALONE = {flushChanges: () => undefined, onFull: () => undefined}
+
 const KEPT = 7
 const MOVED = 8
 
@@ -24,7 +26,7 @@ test('old files can go though buckets have moved away: those are not waited for,
     expect(table.takeOwn(kind, [body], 1, 0)).toBeNull()
     return entries.push({kind, body: Buffer.from(body)})
   }
-  const journal = new Journal(engine.effects, {append, hurry: () => undefined}, [])
+  const journal = new Journal(engine.effects, {append, hurry: () => undefined}, [], ALONE)
   journal.follow('everysec', new Uint8Array(BUCKET_COUNT))
   for (const bucket of [KEPT, MOVED]) {
     engine.effects.epoch[bucket] = 1
@@ -56,7 +58,7 @@ test('the image of an empty bucket ends where it began, and not at all if a copy
     expect(table.takeOwn(kind, [body], 1, 0)).toBeNull()
     return table.blocks
   }
-  const journal = new Journal(effects, {append, hurry: () => undefined}, [])
+  const journal = new Journal(effects, {append, hurry: () => undefined}, [], ALONE)
   journal.follow('everysec', new Uint8Array(BUCKET_COUNT))
   for (const bucket of [KEPT, MOVED]) journal.hold(bucket)
   // A replica applies a record before it writes it down.
@@ -75,10 +77,12 @@ test('a change of the turn in which the log is switched on is in the image, and 
     return table.blocks
   }
   const bucket = keyBucket(Buffer.from('n'), 0, 1)
-  const journal = new Journal(effects, {append, hurry: () => undefined}, [])
   const sets = new ReplicaSets(effects, () => null)
+  const journal = new Journal(effects, {append, hurry: () => undefined}, [], {
+    ...ALONE,
+    flushChanges: () => sets.flush(),
+  })
   sets.journal = journal
-  journal.flushChanges = () => sets.flush()
   sets.assign(bucket, [1], [])
   const client = stage.connect()
   client.call('INCR', 'n')

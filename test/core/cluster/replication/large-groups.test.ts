@@ -130,9 +130,11 @@ class Logged {
       append: (kind: number, body: Buffer) => this.entries.push({kind, body: Buffer.from(body)}),
       hurry: () => undefined,
     }
-    this.journal = this.sets.journal = new Journal(this.subject.engine.effects, sink, [])
+    this.journal = this.sets.journal = new Journal(this.subject.engine.effects, sink, [], {
+      flushChanges: () => this.sets.flush(),
+      onFull: () => undefined,
+    })
     this.journal.follow('everysec', new Uint8Array(BUCKET_COUNT))
-    this.journal.flushChanges = () => this.sets.flush()
     this.sets.largeBytes = this.subject.engine.keyspace.longValueBytes = PART_BYTES
     for (const bucket of buckets) {
       this.journal.hold(bucket)

@@ -3,7 +3,7 @@ import {beforeEach, describe, expect, test} from 'vitest'
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {RecordWriter} from '../../../../src/record/codec.ts'
 import {Stage, type Client} from '../../server-support.ts'
-import type {Gate} from '../../../../src/core/cluster/replication/gate.ts'
+import {Gate} from '../../../../src/core/cluster/replication/gate.ts'
 import type {ReplicaSets} from '../../../../src/core/cluster/replication/replica-sets.ts'
 
 const TAG = Buffer.from('{room}')
@@ -31,7 +31,8 @@ beforeEach(() => {
   const {effects} = stage.engine
   clean = Infinity
   const sets = {isClean: (_: number, ticket: number) => ticket <= clean} as unknown as ReplicaSets
-  gate = stage.engine.openGate(sets, {release: () => undefined, abort: () => undefined})
+  const host = {release: () => undefined, abort: () => undefined}
+  gate = stage.engine.gate = new Gate(stage.engine.effects, sets, host, () => undefined)
   gate.leaseUntil = Infinity
   effects.listen(BUCKET, new RecordWriter())
   for (const setUp of ['SET {room}a 1', 'SET {room}b 1', 'HSET {room}map f 1 g 1']) client.call(...setUp.split(' '))

@@ -1,5 +1,5 @@
 /** What came back with a node's disk, and is not in step any more: it counts for nothing, may be gone on with, and goes when it is not wanted. */
-import {beforeEach, expect, test} from 'vitest'
+import {beforeEach, expect, test, vi} from 'vitest'
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {Replica} from '../../../../src/core/cluster/replication/replica.ts'
 import {REFUSED_GAP, REFUSED_STALE} from '../../../../src/core/cluster/peer/message.ts'
@@ -82,7 +82,7 @@ test('it goes when its bucket is lost', () => {
 
 test('it goes before a write is refused for want of memory', () => {
   const {eviction, keyspace} = subject.engine
-  eviction.spare = () => replica.forgetStale()
+  vi.spyOn(eviction, 'spare').mockImplementation(() => replica.forgetStale())
   eviction.maxBytes = keyspace.memory.usedBytes - 1
   expect(subject.run('set', 'other', 'v')).toBe('OK')
   expect(replica.copy[BUCKET]).toBe(COPY_NONE)

@@ -68,7 +68,7 @@ test('a hot key is found among many cold ones, under the default policy', () => 
   expect(keys[0]).toMatchObject({db: 2, key: 'hot'})
   expect(Math.abs(keys[0]!.requests - 1_000)).toBeLessThan(150)
   expect(Math.abs(requests - 10_000)).toBeLessThan(500)
-  expect(subject.engine.hotKeys.isOn).toBe(false)
+  expect(subject.engine.stats.hotKeys.isOn).toBe(false)
 })
 
 test('bad arguments are refused', () => {

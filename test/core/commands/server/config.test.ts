@@ -60,7 +60,7 @@ describe('CONFIG', () => {
       "-ERR CONFIG SET failed (possibly related to argument 'maxclients') - argument must be between 1 and 4294967295 inclusive"
     expect(client.call('CONFIG', 'SET', 'maxmemory', '1gb', 'slowlog-max-len', '3', 'maxclients', '0')).toBe(failed)
     expect(stage.engine.eviction.maxBytes).toBe(100 * 1024 * 1024)
-    expect(stage.engine.slowlog.lengthMax).toBe(128)
+    expect(stage.engine.stats.slowlog.lengthMax).toBe(128)
   })
 
   it('SET that fails costs no keys', () => {
@@ -257,7 +257,7 @@ describe('CONFIG', () => {
 
 describe('SLOWLOG', () => {
   const add = (stage: Stage, client: Client, us: number, ...args: Arg[]): void => {
-    const {slowlog} = stage.engine
+    const {slowlog} = stage.engine.stats
     if (slowlog.takes(us)) slowlog.add(client.session, stage.now, us, shownArguments(requestOf(...args)))
   }
 
@@ -296,7 +296,7 @@ describe('SLOWLOG', () => {
     add(stage, client, 9, 'GET')
     expect(client.call('SLOWLOG', 'LEN')).toBe(0)
     client.call('CONFIG', 'SET', 'slowlog-log-slower-than', '-1')
-    expect(stage.engine.slowlog.takes(1e12)).toBe(false)
+    expect(stage.engine.stats.slowlog.takes(1e12)).toBe(false)
   })
 
   it('cuts arguments as Redis does', () => {

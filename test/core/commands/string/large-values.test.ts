@@ -18,7 +18,7 @@ function make(isStepped = true): {subject: TestEngine; writer: RecordWriter; eve
   engine.firstStepBudget = subject.workBudget = 10
   engine.effects.listen(BUCKET, writer)
   subject.run('CONFIG', 'SET', 'notify-keyspace-events', 'EAn')
-  engine.effects.events.deliver = (channel) => void events.push(String(channel))
+  engine.effects.events.listener.publish = (channel) => void events.push(String(channel))
   return {subject, writer, events}
 }
 
@@ -62,7 +62,7 @@ test('a SET that is abandoned leaves the old value, no record and no memory behi
   const {parking, keyspace} = subject.engine
   subject.run('SET', 'a', 'old')
   const {usedBytes} = keyspace.memory
-  parking.sendOn = () => undefined
+  parking.listener.sendOn = () => undefined
   subject.connect().send('SET', 'a', VALUE, 'EX', 5)
   parking.abandon(BUCKET)
   subject.settle()

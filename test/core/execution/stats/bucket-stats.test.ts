@@ -106,7 +106,7 @@ describe('figures of a bucket', () => {
     stage.join(1)
     stage.apply({type: 'replicas', count: 0})
     stage.call('SET', 'foo', 'v')
-    const {bucketStats} = stage.stage.engine
+    const bucketStats = stage.stage.engine.stats.buckets
     expect(bucketStats.get(FOO, 0)).toBe(1)
     stage.copy(1, String(FOO))
     expect(bucketStats.get(FOO, 0)).toBe(1)

@@ -41,7 +41,7 @@ describe('LATENCY', () => {
   it('keeps what is long enough, one sample a second, the worst of it', () => {
     const stage = new Stage()
     const client = stage.connect()
-    const {latency} = stage.engine
+    const {latency} = stage.engine.stats
     latency.note('command', START_MS, 500)
     expect(client.call('LATENCY', 'LATEST')).toEqual([])
     client.call('CONFIG', 'SET', 'latency-monitor-threshold', '100')
@@ -70,9 +70,9 @@ describe('LATENCY', () => {
 
   it('is bounded, however long it goes on', () => {
     const stage = new Stage()
-    stage.engine.latency.thresholdMs = 1
-    for (let i = 0; i < 1000; i++) stage.engine.latency.note('command', START_MS + i * 1000, 5)
-    for (let i = 0; i < 1000; i++) stage.engine.latency.note(`kind${i}`, START_MS, 5)
+    stage.engine.stats.latency.thresholdMs = 1
+    for (let i = 0; i < 1000; i++) stage.engine.stats.latency.note('command', START_MS + i * 1000, 5)
+    for (let i = 0; i < 1000; i++) stage.engine.stats.latency.note(`kind${i}`, START_MS, 5)
     const client = stage.connect()
     expect(client.call('LATENCY', 'HISTORY', 'command')).toHaveLength(160)
     expect(client.call('LATENCY', 'LATEST')).toHaveLength(16)
@@ -82,10 +82,10 @@ describe('LATENCY', () => {
     const stage = new Stage()
     const client = stage.connect()
     expect(client.call('LATENCY', 'DOCTOR')).toContain('CONFIG SET latency-monitor-threshold 100')
-    stage.engine.latency.thresholdMs = 100
+    stage.engine.stats.latency.thresholdMs = 100
     expect(client.call('LATENCY', 'DOCTOR')).toBe('No event took 100 ms or longer.\n')
     stage.pass(5000)
-    for (const name of Object.keys(ADVICE)) stage.engine.latency.note(name, START_MS, 200)
+    for (const name of Object.keys(ADVICE)) stage.engine.stats.latency.note(name, START_MS, 200)
     const text = String(client.call('LATENCY', 'DOCTOR'))
     expect(text).toContain('1. command: seen in 1 second, 200 ms on average, 200 ms at worst, the last 5 s ago.\n')
     for (const advice of Object.values(ADVICE)) expect(text).toContain(advice)
@@ -125,7 +125,7 @@ describe('what a chunk of input took', () => {
 
   it('is an event if it took long: of a quick command alone, or of anything else', () => {
     const stage = new Stage()
-    stage.engine.latency.thresholdMs = 10
+    stage.engine.stats.latency.thresholdMs = 10
     const client = stage.connect()
     chunk(stage, client, 12_000, ['GET', 'k'])
     chunk(stage, client, 20_000, ['KEYS', '*'])
@@ -135,6 +135,6 @@ describe('what a chunk of input took', () => {
       ['fast-command', START_MS / 1000, 12, 12],
       ['command', START_MS / 1000, 30, 30],
     ])
-    expect(stage.engine.slowlog.entries.map(({value}) => value)).toEqual([30_000, 20_000, 12_000])
+    expect(stage.engine.stats.slowlog.entries.map(({value}) => value)).toEqual([30_000, 20_000, 12_000])
   })
 })

@@ -24,7 +24,7 @@ export class HeldEngine extends TestEngine {
     this.engine.firstStepBudget = 1
     this.workBudget = 40
     this.engine.effects.listen(this.bucket, this.writer)
-    this.engine.parking.sendOn = (session) => this.sentOn.push(session)
+    this.engine.parking.listener.sendOn = (session) => this.sentOn.push(session)
     this.host.close = (session) => this.closed.push(session)
   }
 

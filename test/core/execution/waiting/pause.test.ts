@@ -312,9 +312,9 @@ describe('SAVE and SHUTDOWN', () => {
     expect(client.send('SHUTDOWN', 'nosave', 'now', 'force')).toBe(WAITING)
     expect(client.send('SHUTDOWN', 'SAVE')).toBe(WAITING)
     expect(stage.asked).toEqual([
-      'save 1 foreground',
-      'save - background',
-      'save - background',
+      'save',
+      'save',
+      'save',
       'shutdown 1 default',
       'shutdown 1 nosave now force',
       'shutdown 1 save',

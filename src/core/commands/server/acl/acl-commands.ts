@@ -2,7 +2,7 @@
 import {DEFAULT_USER} from '../../../../base/user-names.ts'
 import {USERS_BYTES_MAX} from '../../../../constants.ts'
 import {CATEGORIES, categoriesOf} from '../../../execution/command/categories.ts'
-import {ERR_NOT_INTEGER, WAITING} from '../../../execution/context.ts'
+import {ERR_NOT_INTEGER} from '../../../execution/context.ts'
 import {withSubcommands} from '../../../execution/command/handlers.ts'
 import {helpReply} from '../../shared/help.ts'
 import {subcommandSyntax} from '../../../execution/command/unknown.ts'
@@ -11,6 +11,7 @@ import {changeUsers, editOf} from '../../../execution/acl/change-users.ts'
 import {lackOf, lackText, userOf} from '../../../execution/acl/guard.ts'
 import {nameProblem, readUsers, userLine} from '../../../execution/acl/users-file.ts'
 import {requestFrom} from '../../../../resp/request.ts'
+import {okUnless} from '../../../execution/waiting/waits.ts'
 import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
 import type {CommandSpec} from '../../../execution/command/command.ts'
 import type {Context} from '../../../execution/context.ts'
@@ -165,15 +166,14 @@ function load(c: Context): void {
 }
 
 function save(c: Context): void {
-  const {session} = c
   const {host, users} = c.engine
   const file = host.usersFile
   if (file === null) return c.fail(NO_FILE)
+  const reply = c.defer()
   file.write(users.all.map((user) => `${userLine(user)}\n`).join(''), (error) => {
     if (error === null) users.onSettled?.(users.all.map(({name}) => name))
-    host.complete(session, (out) => (error === null ? out.ok() : out.error(`ERR ${file.path}: ${error.message}`)))
+    reply(okUnless(error && `ERR ${file.path}: ${error.message}`))
   })
-  c.verdict = WAITING
 }
 
 export const ACL_COMMAND: CommandSpec = withSubcommands(ACL_SPEC, {

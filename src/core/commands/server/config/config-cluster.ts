@@ -150,7 +150,7 @@ export class ClusterSettings implements SharedSettings {
   }
 
   #agree(change: SettingsChange, c: Context): void {
-    const {cluster, scripting, host, calls, events} = this.#engine
+    const {cluster, waits, calls, events} = this.#engine
     const {assignments} = change
     const [stored, secrets] = [inScope(c, assignments, 'stored'), inScope(c, assignments, 'secret')]
     if (change.isForAllPorts) stored.push(...storedEvents(assignments))
@@ -158,33 +158,30 @@ export class ClusterSettings implements SharedSettings {
     const [first, second] = [newToken(c), newToken(c)]
     const plan = (catalog: Catalog): CatalogEntry | null =>
       eventsEntry(this.#engine, catalog, assignments, first) ?? settingsEntry(catalog, stored, second)
-    const agreement = new CatalogChange(null, cluster!, plan, OK, by)
+    const agreement = new CatalogChange(cluster!, plan, OK, by)
     const agreed = (answer: Answer): void => {
       if (answer !== OK || secrets.length === 0) return this.#end(change, answer)
       applySettings(c, secrets)
       events.report({kind: 'setting', text: `Changed ${secrets.map(([name]) => name).join(', ')} on all nodes`, by})
       calls.call(calls.peers, APPLY, secrets, () => this.#end(change, OK))
     }
+    const look = (): Answer | null => {
+      const answer = agreement.look()
+      if (answer !== null) agreed(answer)
+      return answer
+    }
     // It has no session, so that it goes on when the client disconnects.
-    scripting.changes.add({
-      session: null,
-      look: () => {
-        const answer = agreement.look()
-        if (answer !== null) agreed(answer)
-        return answer
-      },
-    })
-    host.requestWork()
+    waits.add(null, {look}, 'work')
   }
 
-  #end({session, undo}: SettingsChange, answer: Answer): void {
-    const {host, eviction} = this.#engine
+  #end({undo, reply}: SettingsChange, answer: Answer): void {
+    const {eviction} = this.#engine
     if (undo && answer !== OK) this.#setBack(undo)
     this.#queue.shift()
     if (this.#queue[0]) this.#check(this.#queue[0])
-    if (undo) return
+    if (!reply) return
     if (eviction.isOver) eviction.makeRoom()
-    host.complete(session, answer)
+    reply(answer)
   }
 
   /** The cluster may have agreed on other values meanwhile. */

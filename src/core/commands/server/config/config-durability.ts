@@ -4,12 +4,12 @@ import {FSYNC_MODES, type FsyncMode} from '../../../../base/fsync-mode.ts'
 import {proposalProblem} from '../../cluster/cluster-change.ts'
 import {clientText} from '../../../cluster/events/wording.ts'
 import type {Context} from '../../../execution/context.ts'
-import type {LiveSetting} from './setting-value.ts'
+import {notOneOf, type Setting} from './setting-value.ts'
 
-export const APPEND_ONLY: LiveSetting = {
+export const APPEND_ONLY: Setting = {
   scope: 'agreed',
   get: ({engine: {cluster}}) => (cluster?.journal && cluster.map.syncMode !== 'no' ? 'yes' : 'no'),
-  set: (c, value) => {
+  set: (value, c) => {
     const wanted = value.toLowerCase()
     if (wanted !== 'yes' && wanted !== 'no') return "argument must be 'yes' or 'no'"
     if (APPEND_ONLY.get(c) === wanted) return null
@@ -19,12 +19,12 @@ export const APPEND_ONLY: LiveSetting = {
   },
 }
 
-export const APPEND_FSYNC: LiveSetting = {
+export const APPEND_FSYNC: Setting = {
   scope: 'agreed',
   get: ({engine: {cluster}}) => cluster?.map.syncMode ?? 'no',
-  set: (c, value) => {
+  set: (value, c) => {
     const mode = value.toLowerCase() as FsyncMode
-    if (!FSYNC_MODES.includes(mode)) return `argument(s) must be one of the following: ${FSYNC_MODES.join(', ')}`
+    if (!FSYNC_MODES.includes(mode)) return notOneOf(FSYNC_MODES)
     return APPEND_FSYNC.get(c) === mode ? null : agree(c, mode)
   },
 }

@@ -4,9 +4,9 @@
  */
 import {LEASE_MS} from '../../../../constants.ts'
 import {SAMPLES} from '../../../cluster/reclaim/candidates.ts'
-import {parseBytes} from './setting-value.ts'
+import {parseBytes, type Setting} from './setting-value.ts'
 
-export interface FixedSetting {
+interface FixedSetting {
   /** Null: it has none, and CONFIG GET does not find it. */
   readonly value: string | null
   readonly why: string
@@ -122,7 +122,7 @@ const WITHOUT: readonly (readonly [why: string, names: string])[] = [
   ['a payload of RESTORE is always checked in full', 'sanitize-dump-payload'],
 ]
 
-export const FIXED: ReadonlyMap<string, FixedSetting> = new Map<string, FixedSetting>([
+const ROWS = new Map<string, FixedSetting>([
   ...WITH_VALUES.flatMap(([why, values]) =>
     Object.entries(values).map(([name, value]) => [name, {value: String(value), why}] as const),
   ),
@@ -133,8 +133,17 @@ export const FIXED: ReadonlyMap<string, FixedSetting> = new Map<string, FixedSet
   ...WITHOUT.flatMap(([why, names]) => names.split(' ').map((name) => [name, {value: null, why}] as const)),
 ])
 
+export const FIXED: ReadonlyMap<string, Setting> = new Map(
+  [...ROWS].map(([name, row]) => [name, {scope: 'fixed', get: () => row.value, set: (value) => setFixed(row, value)}]),
+)
+
+/** Those that CONFIG GET finds by a pattern. */
+export const FIXED_SHOWN = [...ROWS]
+  .filter(([, {value, isHidden}]) => value !== null && !isHidden)
+  .map(([name]) => name)
+
 /** Null if the parameter has this value already; else what is wrong, in Redis' words as far as they go. */
-export function setFixed({value, why, isLimit = false}: FixedSetting, wanted: string): string | null {
+function setFixed({value, why, isLimit = false}: FixedSetting, wanted: string): string | null {
   if (value === 'yes' || value === 'no') {
     if (!/^(yes|no)$/i.test(wanted)) return "argument must be 'yes' or 'no'"
     if (wanted.toLowerCase() === value) return null

@@ -1,158 +1,158 @@
-/** Parameters of Redis that take effect in the engine at once. Those of the process are in src/node/settings.ts. */
-import {LFU_SETTINGS} from './lfu-settings.ts'
+/** The settings that take effect in the engine at once, one row for each. Those of the process are in node/settings.ts. */
+import {BULK_BYTES_MAX, REQUEST_BYTES_MAX} from '../../../../constants.ts'
+import {mayDisable} from '../../../../protocol/settings.ts'
 import {MAX_MEMORY_POLICIES} from '../../../cluster/reclaim/policy.ts'
-import {APPEND_FSYNC, APPEND_ONLY} from './config-durability.ts'
-import {IDLE} from './config-idle.ts'
-import {RESTRICTION_SETTINGS} from './config-restrictions.ts'
-import {formatEvents, parseEvents} from '../../../storage/changes/events.ts'
-import {setBytes, setBoolean, setInteger, setPercentiles} from './setting-value.ts'
-import {HYPERLOGLOG_SETTINGS} from '../../hyperloglog/hyperloglog-settings.ts'
-import {LIST_SETTINGS} from '../../list/list-settings.ts'
-import {MAP_SETTINGS} from '../../hash/hash-settings.ts'
-import {SET_SETTINGS} from '../../set/set-settings.ts'
-import {SORTED_SET_SETTINGS} from '../../sorted-set/sorted-set-settings.ts'
-import {STREAM_SETTINGS} from '../../stream/stream-settings.ts'
-import {SCRIPT_SETTINGS} from '../../scripting/script-settings.ts'
-import {LOG_SETTINGS} from '../command-logs.ts'
+import {LEVEL_DATABASES} from '../../../execution/database/databases.ts'
 import {levelRefusal} from '../../../execution/topology/route.ts'
 import {ownZone} from '../../../execution/topology/view.ts'
-import {LEVEL_DATABASES} from '../../../execution/database/databases.ts'
-import type {LiveSetting} from './setting-value.ts'
-import type {MaxMemoryPolicy} from '../../../cluster/reclaim/policy.ts'
+import {formatEvents, parseEvents} from '../../../storage/changes/events.ts'
+import {APPEND_FSYNC, APPEND_ONLY} from './config-durability.ts'
+import {bytes, integer, oneOf, parseBytes, setBytes, setInteger, yesOrNo, type Setting} from './setting-value.ts'
+import type {Context} from '../../../execution/context.ts'
 
 const INT32_MAX = 2_147_483_647
+const LIMIT_BYTES_MIN = 1024 * 1024
 
-const MIN_REPLICAS: LiveSetting = {
-  get: (c) => String(c.engine.minReplicas),
-  set: (c, value) => setInteger(value, (count) => (c.engine.minReplicas = count), 0, INT32_MAX),
+const EVENTS: Setting = {
+  scope: 'agreed',
+  get: (c) => formatEvents(c.database === null ? c.effects.events.setting : c.effects.events.databaseSetting),
+  set: (value, c) => {
+    const bits = parseEvents(value)
+    if (bits === null) return "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."
+    // That of databases is proposed when all values of the command are good (config.ts).
+    if (c.database !== null) return levelRefusal(c.engine, LEVEL_DATABASES)
+    c.effects.events.setting = bits
+    return null
+  },
 }
 
-export const LIVE: ReadonlyMap<string, LiveSetting> = new Map<string, LiveSetting>([
-  [
-    'notify-keyspace-events',
-    {
-      scope: 'agreed',
-      get: (c) => formatEvents(c.database === null ? c.effects.events.setting : c.effects.events.databaseSetting),
-      set: (c, value) => {
-        const bits = parseEvents(value)
-        if (bits === null) return "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."
-        // That of databases is proposed when all values of the command are good (config.ts).
-        if (c.database !== null) return levelRefusal(c.engine, LEVEL_DATABASES)
-        c.effects.events.setting = bits
-        return null
-      },
-    },
-  ],
-  ...LOG_SETTINGS,
-  [
-    'latency-monitor-threshold',
-    {
-      get: (c) => String(c.engine.latency.thresholdMs),
-      set: (c, value) => setInteger(value, (ms) => (c.engine.latency.thresholdMs = ms), 0),
-    },
-  ],
-  [
-    'latency-tracking',
-    {
-      get: (c) => (c.engine.latency.isTracking ? 'yes' : 'no'),
-      set: (c, value) => setBoolean(value, (isOn) => (c.engine.latency.isTracking = isOn)),
-    },
-  ],
-  [
-    'latency-tracking-info-percentiles',
-    {
-      get: (c) => c.engine.latency.percentiles.join(' '),
-      set: (c, value) => setPercentiles(value, (percentiles) => (c.engine.latency.percentiles = percentiles)),
-    },
-  ],
-  [
-    'tracking-table-max-keys',
-    {
-      get: (c) => String(c.engine.tracking.keysMax),
-      set: (c, value) => setInteger(value, (count) => (c.engine.tracking.keysMax = count), 0),
-    },
-  ],
-  [
-    'maxmemory',
-    {
-      get: (c) => String(c.engine.eviction.maxBytes),
-      set: (c, value) => setBytes(value, (bytes) => (c.engine.eviction.maxBytes = bytes)),
-    },
-  ],
-  [
-    'maxmemory-policy',
-    {
-      get: (c) => c.engine.eviction.policy,
-      set: (c, value) => {
-        const policy = value.toLowerCase() as MaxMemoryPolicy
-        if (!MAX_MEMORY_POLICIES.includes(policy)) {
-          return `argument(s) must be one of the following: ${MAX_MEMORY_POLICIES.join(', ')}`
-        }
-        c.engine.eviction.policy = policy
-        return null
-      },
-    },
-  ],
-  [
-    'availability-zone',
-    {
-      scope: 'fixed',
-      get: (c) => ownZone(c.engine) ?? '',
-      set: (c, value) => (value === (ownZone(c.engine) ?? '') ? null : 'copies are placed by it: restart with --zone'),
-    },
-  ],
-  ['appendonly', APPEND_ONLY],
-  ['appendfsync', APPEND_FSYNC],
-  ...LFU_SETTINGS,
-  ...MAP_SETTINGS,
-  ...LIST_SETTINGS,
-  ...SET_SETTINGS,
-  ...SORTED_SET_SETTINGS,
-  ...STREAM_SETTINGS,
-  ...SCRIPT_SETTINGS,
-  ...HYPERLOGLOG_SETTINGS,
-  ...IDLE,
-  ...RESTRICTION_SETTINGS,
-  [
-    'max-away-seconds',
-    {
-      get: (c) => String(Math.ceil(c.engine.maxAwayMs / 1000)),
-      set: (c, value) => setInteger(value, (seconds) => (c.engine.maxAwayMs = seconds * 1000), 0, INT32_MAX),
-    },
-  ],
-  ['min-replicas-to-write', MIN_REPLICAS],
-  ['min-slaves-to-write', MIN_REPLICAS],
-  [
-    'requirepass',
-    {
-      scope: 'secret',
-      get: (c) => c.engine.users.nodePassword,
-      set: (c, value) => {
-        const {users} = c.engine
-        if (users.storedDefault && !users.storedDefault.hasNodePassword)
-          return "the passwords of the user 'default' are set for the whole cluster: kv user set default resetpass --new-password-file FILE"
-        users.nodePassword = value
-        return null
-      },
-    },
-  ],
-  [
-    'acl-pubsub-default',
-    {
-      get: (c) => (c.engine.users.grantsChannels ? 'allchannels' : 'resetchannels'),
-      set: (c, value) => {
-        if (!/^(all|reset)channels$/i.test(value))
-          return 'argument(s) must be one of the following: allchannels, resetchannels'
-        c.engine.users.grantsChannels = value.toLowerCase() === 'allchannels'
-        return null
-      },
-    },
-  ],
-  [
-    'acllog-max-len',
-    {
-      get: (c) => String(c.engine.users.denials.lengthMax),
-      set: (c, value) => setInteger(value, (length) => (c.engine.users.denials.lengthMax = length), 0),
-    },
-  ],
-])
+/** From 0 to 100, with spaces between them; none is allowed. */
+const PERCENTILES: Setting = {
+  get: (c) => c.engine.stats.latency.percentiles.join(' '),
+  set: (value, c) => {
+    const words = value === '' ? [] : value.split(' ')
+    if (!words.every((word) => /^\d+(\.\d+)?$/.test(word)))
+      return 'Invalid latency-tracking-info-percentiles parameters'
+    if (words.some((word) => Number(word) > 100))
+      return 'latency-tracking-info-percentiles parameters should sit between [0.0,100.0]'
+    c.engine.stats.latency.percentiles = words.map(Number)
+    return null
+  },
+}
+
+const ZONE: Setting = {
+  scope: 'fixed',
+  get: (c) => ownZone(c.engine) ?? '',
+  set: (value, c) => (value === ZONE.get(c) ? null : 'copies are placed by it: restart with --zone'),
+}
+
+/** kv has no such encoding. It keeps the value, because scripts and test suites that set it restore it afterwards. */
+const COMPRESS_DEPTH: Setting = {
+  get: (c) => c.types.lists.compressDepth,
+  set: (value, c) => {
+    if (!/^-?\d+([kmg]b?|b)?$/i.test(value)) return "argument couldn't be parsed into an integer"
+    c.types.lists.compressDepth = value
+    return null
+  },
+}
+
+/** A value above kv's own limit counts as that limit, so that the file of a Redis with larger ones still starts a node. */
+function sizeLimit(field: 'bulkBytesMax' | 'requestBytesMax', most: number): Setting {
+  return {
+    get: (c) => String(c.engine.restrictions[field]),
+    set: (value, c) =>
+      parseBytes(value) < LIMIT_BYTES_MIN
+        ? `argument must be between ${LIMIT_BYTES_MIN} and ${most} inclusive`
+        : setBytes(value, (size) => (c.engine.restrictions[field] = Math.min(size, most))),
+  }
+}
+
+const DISABLED: Setting = {
+  get: (c) => c.engine.restrictions.disabled.join(' '),
+  set: (value, {engine}) => {
+    const names = [...new Set(value.toLowerCase().split(' '))].filter(Boolean).sort()
+    for (const name of names) {
+      if (!engine.table.byName.has(name)) return 'argument must be names of commands, with spaces between them'
+      if (!mayDisable(name)) return `kv itself needs ${name}: deny it with the rule -${name} for each user instead`
+    }
+    engine.restrictions.disabled = names
+    return null
+  },
+}
+
+const DEBUG: Setting = {
+  scope: 'fixed',
+  get: (c) => (c.engine.table.byName.get('debug')!.isDisabled ? 'no' : 'yes'),
+  set: (value, c) => (value.toLowerCase() === DEBUG.get(c) ? null : "can't set immutable config"),
+}
+
+const MAX_AWAY: Setting = {
+  get: (c) => String(Math.ceil(c.engine.maxAwayMs / 1000)),
+  set: (value, c) => setInteger(value, (seconds) => (c.engine.maxAwayMs = seconds * 1000), 0, INT32_MAX),
+}
+
+const PASSWORD: Setting = {
+  scope: 'secret',
+  get: (c) => c.engine.users.nodePassword,
+  set: (value, {engine: {users}}) => {
+    if (users.storedDefault && !users.storedDefault.hasNodePassword)
+      return "the passwords of the user 'default' are set for the whole cluster: kv user set default resetpass --new-password-file FILE"
+    users.nodePassword = value
+    return null
+  },
+}
+
+const scripts = (c: Context): {busyMs: number; timeLimitMs: number} => c.engine.scripting.runner.running
+
+/** By their names, in the order of CONFIG GET. Where Redis or Valkey renamed a setting, `mainName` (protocol/settings.ts) knows it too. */
+const ROWS: Readonly<Record<string, Setting>> = {
+  'notify-keyspace-events': EVENTS,
+  'slowlog-log-slower-than': integer((c) => c.engine.stats.slowlog, 'threshold', -1),
+  'slowlog-max-len': integer((c) => c.engine.stats.slowlog, 'lengthMax'),
+  'commandlog-execution-slower-than': integer((c) => c.engine.stats.slowlog, 'threshold', -1),
+  'commandlog-slow-execution-max-len': integer((c) => c.engine.stats.slowlog, 'lengthMax'),
+  'commandlog-request-larger-than': integer((c) => c.engine.stats.largeRequests, 'threshold', -1),
+  'commandlog-large-request-max-len': integer((c) => c.engine.stats.largeRequests, 'lengthMax'),
+  'commandlog-reply-larger-than': integer((c) => c.engine.stats.largeReplies, 'threshold', -1),
+  'commandlog-large-reply-max-len': integer((c) => c.engine.stats.largeReplies, 'lengthMax'),
+  'latency-monitor-threshold': integer((c) => c.engine.stats.latency, 'thresholdMs'),
+  'latency-tracking': yesOrNo((c) => c.engine.stats.latency, 'isTracking'),
+  'latency-tracking-info-percentiles': PERCENTILES,
+  'tracking-table-max-keys': integer((c) => c.engine.tracking, 'keysMax'),
+  maxmemory: bytes((c) => c.engine.eviction, 'maxBytes'),
+  'maxmemory-policy': oneOf((c) => c.engine.eviction, 'policy', MAX_MEMORY_POLICIES),
+  'availability-zone': ZONE,
+  appendonly: APPEND_ONLY,
+  appendfsync: APPEND_FSYNC,
+  'lfu-log-factor': integer((c) => c.keyspace.usage, 'logFactor', 0, INT32_MAX),
+  'lfu-decay-time': integer((c) => c.keyspace.usage, 'decayMinutes', 0, INT32_MAX),
+  'dump-field-expiry': oneOf((c) => c.types.maps, 'dumpDialect', ['redis', 'valkey']),
+  'hash-max-listpack-entries hash-max-ziplist-entries': integer((c) => c.types.maps, 'packedFieldsMax'),
+  'hash-max-listpack-value hash-max-ziplist-value': bytes((c) => c.types.maps, 'packedBytesMax'),
+  'list-max-listpack-size list-max-ziplist-size': integer((c) => c.types.lists, 'listpackSize', -(2 ** 31), INT32_MAX),
+  'set-max-intset-entries': integer((c) => c.types.sets.packed, 'integersMax'),
+  'set-max-listpack-entries': integer((c) => c.types.sets.packed, 'membersMax'),
+  'set-max-listpack-value': bytes((c) => c.types.sets.packed, 'bytesMax'),
+  'zset-max-listpack-entries zset-max-ziplist-entries': integer((c) => c.types.sortedSets, 'packedMembersMax'),
+  'zset-max-listpack-value zset-max-ziplist-value': bytes((c) => c.types.sortedSets, 'packedBytesMax'),
+  'stream-node-max-entries': integer((c) => c.types.streams, 'nodeEntries'),
+  'stream-node-max-bytes': bytes((c) => c.types.streams, 'nodeBytes'),
+  'busy-reply-threshold lua-time-limit': integer(scripts, 'busyMs'),
+  'script-time-limit': integer(scripts, 'timeLimitMs'),
+  'hll-sparse-max-bytes': bytes((c) => c.types.strings, 'sparseBytesMax'),
+  'list-compress-depth': COMPRESS_DEPTH,
+  'protected-mode': yesOrNo((c) => c.engine.restrictions, 'isProtectedMode'),
+  'proto-max-bulk-len': sizeLimit('bulkBytesMax', BULK_BYTES_MAX),
+  'client-query-buffer-limit': sizeLimit('requestBytesMax', REQUEST_BYTES_MAX),
+  'disabled-commands': DISABLED,
+  'enable-debug-command': DEBUG,
+  'max-away-seconds': MAX_AWAY,
+  'min-replicas-to-write min-slaves-to-write': integer((c) => c.engine, 'minReplicas', 0, INT32_MAX),
+  requirepass: PASSWORD,
+  'acl-pubsub-default': yesOrNo((c) => c.engine.users, 'grantsChannels', ['allchannels', 'resetchannels']),
+  'acllog-max-len': integer((c) => c.engine.users.denials, 'lengthMax'),
+}
+
+export const LIVE: ReadonlyMap<string, Setting> = new Map(
+  Object.entries(ROWS).flatMap(([names, setting]) => names.split(' ').map((name) => [name, setting] as const)),
+)

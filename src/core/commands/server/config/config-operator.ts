@@ -12,7 +12,7 @@ import {lackText, noteDenial, userOf} from '../../../execution/acl/guard.ts'
 import {commandNamed} from '../../../execution/acl/selector-rules.ts'
 import {proposalProblem} from '../../cluster/cluster-change.ts'
 import {changeCatalog, newToken} from '../../../execution/script/catalog-change.ts'
-import {ERR_SYNTAX, WAITING} from '../../../execution/context.ts'
+import {ERR_SYNTAX} from '../../../execution/context.ts'
 import {nodeContext} from '../../../execution/waiting/whole-cluster.ts'
 import {EVENTS, inScope} from './config-cluster.ts'
 import {clusterPortContext, failed, isSetting, namesOf, scopeOf, trySettings, valueOf} from './config-table.ts'
@@ -67,8 +67,7 @@ function set(c: Context, wanted: readonly Assignment[]): void {
   const tried = trySettings(node, inScope(node, wanted, 'stored', 'fixed'))
   if (typeof tried === 'string') return c.fail(tried)
   const assignments = [...inScope(node, tried, 'stored'), ...inScope(node, wanted, 'agreed')]
-  engine.settings.change({session, assignments, undo: null, isForAllPorts: true})
-  c.verdict = WAITING
+  engine.settings.change({session, assignments, undo: null, reply: c.defer(), isForAllPorts: true})
 }
 
 function unset(c: Context, names: readonly string[]): void {

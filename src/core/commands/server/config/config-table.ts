@@ -2,17 +2,16 @@
  * All settings by their Redis names, as this node has them. Where each is defined:
  *
  *   config-live.ts         takes effect in the engine
- *   config-idle.ts         accepts any value: it concerns encodings that kv does not have
  *   node/settings.ts       takes effect in the process, or is given when it starts
  *   config-fixed.ts        cannot be changed here, and why
  */
-import {FIXED, setFixed} from './config-fixed.ts'
+import {FIXED, FIXED_SHOWN} from './config-fixed.ts'
 import {LIVE} from './config-live.ts'
 import {NO_DATABASE} from '../../../execution/database/indexes.ts'
 import {nodeContext} from '../../../execution/waiting/whole-cluster.ts'
 import type {Assignment} from '../../../execution/ports.ts'
 import type {CommandPort, Context} from '../../../execution/context.ts'
-import type {Scope} from './setting-value.ts'
+import type {Scope, Setting} from './setting-value.ts'
 
 /** For settings as the cluster port has them, when no client has asked. */
 export function clusterPortContext(engine: CommandPort): Context {
@@ -22,18 +21,20 @@ export function clusterPortContext(engine: CommandPort): Context {
 }
 
 export function namesOf(c: Context): readonly string[] {
-  const fixed = [...FIXED].filter(([, {value, isHidden}]) => value !== null && !isHidden).map(([name]) => name)
-  return [...LIVE.keys(), ...c.engine.host.configNames(), ...fixed]
+  return [...LIVE.keys(), ...c.engine.host.settings.keys(), ...FIXED_SHOWN]
+}
+
+function settingOf(c: Context, name: string): Setting | undefined {
+  return LIVE.get(name) ?? c.engine.host.settings.get(name) ?? FIXED.get(name)
 }
 
 export function isSetting(c: Context, name: string): boolean {
-  return LIVE.has(name) || FIXED.has(name) || c.engine.host.configGet(name) !== null
+  return settingOf(c, name) !== undefined
 }
 
 export function scopeOf(c: Context, name: string): Scope {
-  const live = LIVE.get(name)
-  if (live) return live.scope ?? 'stored'
-  return c.engine.host.configIsChangeable(name) ? 'stored' : 'fixed'
+  const setting = settingOf(c, name)
+  return setting ? (setting.scope ?? 'stored') : 'fixed'
 }
 
 /** What the standalone port says in its own way. */
@@ -45,7 +46,7 @@ function standaloneValue({engine}: Context, name: string): string | undefined {
 
 export function valueOf(c: Context, name: string): string | null {
   const own = c.database === null ? undefined : standaloneValue(c, name)
-  return own ?? LIVE.get(name)?.get(c) ?? c.engine.host.configGet(name) ?? FIXED.get(name)?.value ?? null
+  return own ?? settingOf(c, name)?.get(c) ?? null
 }
 
 /** The present values of these settings. */
@@ -59,11 +60,8 @@ export function failed(name: string, why: string): string {
 
 function change(c: Context, name: string, value: string): string | null {
   if (c.database !== null && standaloneValue(c, name) !== undefined) return "can't set immutable config"
-  const live = LIVE.get(name)
-  if (live) return live.set(c, value)
-  if (c.engine.host.configGet(name) !== null) return c.engine.host.configSet(name, value)
-  const fixed = FIXED.get(name)
-  return fixed ? setFixed(fixed, value) : 'this version of kv has no such setting'
+  const setting = settingOf(c, name)
+  return setting ? setting.set(value, c) : 'this version of kv has no such setting'
 }
 
 function restore(c: Context, before: readonly Assignment[]): void {

@@ -6,7 +6,7 @@ import {ERR_NO_MASTER} from '../../../execution/database/forwarding.ts'
 import {assignmentText} from '../../../cluster/events/entry-events.ts'
 import {clientText} from '../../../cluster/events/wording.ts'
 import {changeCatalog, newToken} from '../../../execution/script/catalog-change.ts'
-import {ERR_SYNTAX, WAITING} from '../../../execution/context.ts'
+import {ERR_SYNTAX} from '../../../execution/context.ts'
 import {withSubcommands} from '../../../execution/command/handlers.ts'
 import {helpReply} from '../../shared/help.ts'
 import {RESET_STATS} from '../info-stats.ts'
@@ -92,10 +92,10 @@ function setEverywhere(c: Context, wanted: readonly Assignment[]): void {
   if (session.inTransaction) {
     const undo = valuesOf(c, shared)
     setHere(c, wanted)
-    if (!c.hasFailed) engine.settings.change({session, assignments: shared, undo})
+    if (!c.hasFailed) engine.settings.change({session, assignments: shared, undo, reply: null})
   } else {
-    engine.settings.change({session, assignments: [...shared, ...inScope(c, wanted, 'agreed')], undo: null})
-    c.verdict = WAITING
+    const assignments = [...shared, ...inScope(c, wanted, 'agreed')]
+    engine.settings.change({session, assignments, undo: null, reply: c.defer()})
   }
 }
 

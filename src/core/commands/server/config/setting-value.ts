@@ -1,4 +1,4 @@
-/** Parses the values of CONFIG SET as Redis does, with Redis' error texts. */
+/** The kinds of setting. They parse the values of CONFIG SET as Redis does, with Redis' error texts. */
 import type {Context} from '../../../execution/context.ts'
 
 /**
@@ -11,14 +11,17 @@ import type {Context} from '../../../execution/context.ts'
  */
 export type Scope = 'stored' | 'secret' | 'agreed' | 'fixed'
 
-/** A parameter that takes effect in the engine at once. */
-export interface LiveSetting {
-  readonly get: (c: Context) => string
+export interface Setting {
+  /** Null: it has no value, and CONFIG GET does not find it. */
+  readonly get: (c: Context) => string | null
   /** Returns what is wrong with the value, or null. To check a value, a node sets it and at once sets the old one again. */
-  readonly set: (c: Context, value: string) => string | null
+  readonly set: (value: string, c: Context) => string | null
   /** Default: `stored`. */
   readonly scope?: Scope
 }
+
+/** Finds the object whose field holds a setting's value. */
+type Owner<Field extends string, Value> = (c: Context) => Record<NoInfer<Field>, Value>
 
 const KB = 1024
 const UNITS: Readonly<Record<string, number>> = {b: 1, k: 1e3, kb: KB, m: 1e6, mb: KB ** 2, g: 1e9, gb: KB ** 3}
@@ -52,20 +55,56 @@ export function setBytes(value: string, set: (bytes: number) => void): string | 
   return null
 }
 
-export function setBoolean(value: string, set: (isOn: boolean) => void): string | null {
-  if (!/^(yes|no)$/i.test(value)) return "argument must be 'yes' or 'no'"
-  set(value.toLowerCase() === 'yes')
-  return null
+export function notOneOf(words: readonly string[]): string {
+  return `argument(s) must be one of the following: ${words.join(', ')}`
 }
 
-/** Percentiles from 0 to 100, with spaces between them; none is allowed. */
-export function setPercentiles(value: string, set: (percentiles: readonly number[]) => void): string | null {
-  const words = value === '' ? [] : value.split(' ')
-  if (!words.every((word) => /^\d+(\.\d+)?$/.test(word))) return 'Invalid latency-tracking-info-percentiles parameters'
-  const percentiles = words.map(Number)
-  if (percentiles.some((one) => one > 100)) {
-    return 'latency-tracking-info-percentiles parameters should sit between [0.0,100.0]'
+export function integer<Field extends string>(
+  owner: Owner<Field, number>,
+  field: Field,
+  min = 0,
+  max?: number,
+): Setting {
+  return {
+    get: (c) => String(owner(c)[field]),
+    set: (value, c) => setInteger(value, (number) => (owner(c)[field] = number), min, max),
   }
-  set(percentiles)
-  return null
+}
+
+export function bytes<Field extends string>(owner: Owner<Field, number>, field: Field): Setting {
+  return {get: (c) => String(owner(c)[field]), set: (value, c) => setBytes(value, (size) => (owner(c)[field] = size))}
+}
+
+/** `words`: for true and for false. */
+export function yesOrNo<Field extends string>(
+  owner: Owner<Field, boolean>,
+  field: Field,
+  words?: [string, string],
+): Setting {
+  const [yes, no] = words ?? ['yes', 'no']
+  return {
+    get: (c) => (owner(c)[field] ? yes : no),
+    set: (value, c) => {
+      const word = value.toLowerCase()
+      if (word !== yes && word !== no) return words ? notOneOf(words) : "argument must be 'yes' or 'no'"
+      owner(c)[field] = word === yes
+      return null
+    },
+  }
+}
+
+export function oneOf<Field extends string, Word extends string>(
+  owner: Owner<Field, NoInfer<Word>>,
+  field: Field,
+  words: readonly Word[],
+): Setting {
+  return {
+    get: (c) => owner(c)[field],
+    set: (value, c) => {
+      const word = words.find((one) => one === value.toLowerCase())
+      if (word === undefined) return notOneOf(words)
+      owner(c)[field] = word
+      return null
+    },
+  }
 }

@@ -41,8 +41,9 @@ const MERGE_BYTES_MAX = BLOCK_BYTES_MAX / 4
 const MERGED_BYTES_MAX = BLOCK_BYTES_MAX / 2
 
 export class ListStore {
-  /** `list-max-listpack-size`: see list-settings.ts. */
+  /** Up to which size OBJECT ENCODING calls a list a listpack, as Redis would. How kv keeps the list depends on neither setting. */
   listpackSize = -2
+  compressDepth = '0'
   readonly #keyspace: KeyStore
   readonly #memory: Memory
   readonly #writer: BlockWriter
