@@ -29,7 +29,7 @@ export interface BucketRolesContext {
   readonly stalls: Stalls
   map(): ClusterMap
   /** NO_NODE: this node is not in the map. */
-  selfSlot(): number
+  selfIndex(): number
   appliedIndex(): number
   now(): number
 }
@@ -59,8 +59,8 @@ export class BucketRoles {
   membersChanged(): void {
     const {roles} = this.#c
     const map = this.#c.map()
-    const self = this.#c.selfSlot()
-    const roleOf = Uint8Array.from({length: NO_NODE + 1}, (_, slot) => this.#foreignRole(slot))
+    const self = this.#c.selfIndex()
+    const roleOf = Uint8Array.from({length: NO_NODE + 1}, (_, index) => this.#foreignRole(index))
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
       const role = roles.role[bucket]!
       const master = map.master[bucket]!
@@ -96,20 +96,20 @@ export class BucketRoles {
   #refresh(bucket: number, kind: MapEntry['type'] | 'snapshot'): void {
     const {master, replica} = this.#c
     const map = this.#c.map()
-    const self = this.#c.selfSlot()
-    const slot = map.master[bucket]!
+    const self = this.#c.selfIndex()
+    const index = map.master[bucket]!
     if (self === NO_NODE) {
       master.resign(bucket, false)
-      return this.#set(bucket, this.#foreignRole(slot))
+      return this.#set(bucket, this.#foreignRole(index))
     }
     // A peer has told of something newer: the log will, soon.
-    if (!replica.learn(bucket, map.epoch[bucket]!, slot)) return
+    if (!replica.learn(bucket, map.epoch[bucket]!, index)) return
     if (map.members[self]!.isRecovering) {
       if (!map.isInSync(bucket, self)) this.stale.drop(bucket)
-      return this.#set(bucket, slot === self ? ROLE_DOWN : this.#foreignRole(slot))
+      return this.#set(bucket, index === self ? ROLE_DOWN : this.#foreignRole(index))
     }
     if (this.keepsSeat && map.isInSync(bucket, self)) replica.begin(bucket)
-    if (slot === self) {
+    if (index === self) {
       // What was loaded of it is not what was lost.
       if (kind === 'accept-loss') replica.dropLoaded(bucket)
       if (kind === 'genesis' ? this.isFounder : kind === 'accept-loss' || kind === 'restore') {
@@ -119,13 +119,13 @@ export class BucketRoles {
       return master.reignOver(bucket, kind)
     }
     master.resign(bucket, kind === 'move')
-    master.noteMaster(bucket, slot)
+    master.noteMaster(bucket, index)
     if (!map.isInSync(bucket, self) && map.syncing[bucket] !== self) this.stale.drop(bucket)
-    this.#set(bucket, master.isDeparted(bucket) ? ROLE_HANDING : this.#foreignRole(slot))
+    this.#set(bucket, master.isDeparted(bucket) ? ROLE_HANDING : this.#foreignRole(index))
   }
 
-  #foreignRole(slot: number): number {
-    const member = this.#c.map().members[slot]
+  #foreignRole(index: number): number {
+    const member = this.#c.map().members[index]
     return member && !member.isDown ? ROLE_FOREIGN : ROLE_DOWN
   }
 

@@ -73,7 +73,7 @@ export class Cluster {
   readonly #inbox: Inbox
   readonly bucketRoles: BucketRoles
   #now: number
-  #selfSlot = NO_NODE
+  #selfIndex = NO_NODE
   #wasAdmitted = false
   #appliedIndex = 0
   /** A starting node replays its Raft log. It acts only on the last map: the earlier ones would make it drop its peers. */
@@ -103,16 +103,16 @@ export class Cluster {
     const shared = {
       stalls: this.stalls,
       map: (): ClusterMap => this.map,
-      selfSlot: (): number => this.#selfSlot,
+      selfIndex: (): number => this.#selfIndex,
       appliedIndex: (): number => this.#appliedIndex,
       now: (): number => this.#now,
       propose: (entry: MapEntry): void => this.propose(entry),
-      linkOf: (slot: number): Link | null => this.links.ofSlot(slot),
+      linkOf: (index: number): Link | null => this.links.ofMember(index),
       requestWork: (): void => engine.host.requestWork(),
       resigned: (bucket: number): void => engine.faults.damaged.resigned(bucket),
     }
     this.#notices = engine.openMoveNotices()
-    const ordered: LinkOwner['ordered'] = (link, slot, type, body) => this.#inbox.receive(link, slot, type, body)
+    const ordered: LinkOwner['ordered'] = (link, index, type, body) => this.#inbox.receive(link, index, type, body)
     this.links = new Links((id, incarnation) => makeLink(this, {host, calls, events, ordered}, id, incarnation))
     this.relay = engine.openRelay({...shared, links: this.links, selfId: self.id, host})
     this.eviction = new SharedEviction(engine, shared)
@@ -173,8 +173,8 @@ export class Cluster {
     return this.disk?.journal ?? null
   }
 
-  get selfSlot(): number {
-    return this.#selfSlot
+  get selfIndex(): number {
+    return this.#selfIndex
   }
 
   get appliedIndex(): number {
@@ -187,7 +187,7 @@ export class Cluster {
 
   /** The agreed map has this incarnation in it. */
   get isAdmitted(): boolean {
-    return this.#selfSlot !== NO_NODE
+    return this.#selfIndex !== NO_NODE
   }
 
   get hasLease(): boolean {
@@ -399,11 +399,11 @@ export class Cluster {
 
   #membersChanged(): void {
     const own = this.map.member(this.self.id)
-    this.#selfSlot = own?.incarnation === this.self.incarnation ? own.slot : NO_NODE
+    this.#selfIndex = own?.incarnation === this.self.incarnation ? own.index : NO_NODE
     if (this.isAdmitted && !this.#wasAdmitted) {
       this.#wasAdmitted = true
       this.membership.admitted()
-      this.#host.event('admitted', {slot: this.#selfSlot})
+      this.#host.event('admitted', {slot: this.#selfIndex})
     }
     if (this.#wasAdmitted && own === null) this.#begone()
     this.links.follow(this.map, this.self.id)

@@ -25,7 +25,7 @@ export interface LogDutyContext {
   readonly recorder: Recorder
   map(): ClusterMap
   propose(entry: MapEntry): void
-  linkOf(slot: number): Link | null
+  linkOf(index: number): Link | null
 }
 
 export class LogDuty {
@@ -50,14 +50,14 @@ export class LogDuty {
     const {master, epoch} = this.#c.map()
     const lines = new Map<number, BucketEpoch[]>()
     for (const bucket of buckets) {
-      const slot = master[bucket]!
-      if (slot === NO_NODE || !this.#c.recorder.isRenewable(bucket)) continue
+      const index = master[bucket]!
+      if (index === NO_NODE || !this.#c.recorder.isRenewable(bucket)) continue
       const line = {bucket, epoch: epoch[bucket]!}
-      const others = lines.get(slot)
+      const others = lines.get(index)
       if (others) others.push(line)
-      else lines.set(slot, [line])
+      else lines.set(index, [line])
     }
-    for (const [slot, own] of lines) this.#c.linkOf(slot)?.append(MESSAGE_LOG_RENEW, encodeEpochs(own))
+    for (const [index, own] of lines) this.#c.linkOf(index)?.append(MESSAGE_LOG_RENEW, encodeEpochs(own))
   }
 
   tick(now: number): void {
@@ -111,8 +111,8 @@ interface LaggedCluster {
 
 /** How far each data-log node is behind this node. */
 export function memberLags({map, master, now}: LaggedCluster): MemberLag[] {
-  return master.logs.lags(now).flatMap(({slot, records, bytes, ms, buckets}) => {
-    const member = map.members[slot]
+  return master.logs.lags(now).flatMap(({index, records, bytes, ms, buckets}) => {
+    const member = map.members[index]
     if (!member?.log) return []
     const {id, log: mode, isLogOn: isOn} = member
     return [{id, mode, isOn, records, bytes, seconds: ms / 1000, buckets}]

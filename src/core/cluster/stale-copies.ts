@@ -20,7 +20,7 @@ export interface StaleCopiesContext {
   readonly replica: Replica
   map(): ClusterMap
   /** NO_NODE: this node is not in the map. */
-  selfSlot(): number
+  selfIndex(): number
   appliedIndex(): number
 }
 
@@ -39,7 +39,7 @@ export class StaleCopies {
   drop(bucket: number): void {
     const {replica} = this.#c
     const {master, members, isBalancing, syncMode} = this.#c.map()
-    const {stop, isLeaving} = members[this.#c.selfSlot()]!
+    const {stop, isLeaving} = members[this.#c.selfIndex()]!
     const isNeeded = this.#isNeeded(bucket)
     if (!isNeeded) replica.journal?.release(bucket)
     else if (stop !== undefined || isLeaving) replica.journal?.keep(bucket)
@@ -53,7 +53,7 @@ export class StaleCopies {
     const {level, isBalancing} = this.#c.map()
     replica.keepsStale = level >= LEVEL_STALE
     this.#maySpare = true
-    if (this.#c.selfSlot() === NO_NODE) return
+    if (this.#c.selfIndex() === NO_NODE) return
     for (const bucket of replica.journal?.kept ?? []) if (!this.#isNeeded(bucket)) replica.journal!.release(bucket)
     if (!isBalancing) this.makeRoom()
   }
@@ -84,7 +84,7 @@ export class StaleCopies {
   }
 
   #awaitedBuckets({members}: ClusterMap): ReadonlySet<number> {
-    const absence = members[this.#c.selfSlot()]?.absence
+    const absence = members[this.#c.selfIndex()]?.absence
     if (absence !== this.#absence) this.#awaited = new Set(parseBuckets(absence?.copies ?? ''))
     this.#absence = absence
     return this.#awaited

@@ -1,11 +1,11 @@
-/** Client ids are unique in a cluster: the lowest byte of an id is the slot of the node in the cluster map, and the rest counts that node's connections. */
+/** Client ids are unique in a cluster: the lowest byte of an id is the index of the node in the cluster map, and the rest counts that node's connections. */
 
-const SLOTS = 256
+const MEMBER_INDEXES = 256
 
-export function clientId(count: number, slot: number): number {
-  return count * SLOTS + slot
+export function clientId(count: number, index: number): number {
+  return count * MEMBER_INDEXES + index
 }
 
-export function slotOfClient(id: number): number {
-  return id % SLOTS
+export function memberOfClient(id: number): number {
+  return id % MEMBER_INDEXES
 }

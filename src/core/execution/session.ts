@@ -54,8 +54,8 @@ export class Session implements Watcher {
   database = NO_DATABASE
   /** Of a tunnelled session: the id of the node that its client is connected to. Else empty. */
   entryNode = ''
-  /** That node's slot in the map. */
-  entrySlot = NO_NODE
+  /** That node's index in the map. */
+  entryIndex = NO_NODE
   /** Of a tunnelled session whose next request leaves a receipt; else null. */
   attempt: Attempt | null = null
 

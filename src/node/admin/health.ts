@@ -73,7 +73,7 @@ export class Readiness {
     const {cluster} = this.#engine
     const problem = cluster?.disk?.problem ?? ''
     if (!cluster || problem === '') return []
-    const isNeeded = !cluster.isAdmitted || cluster.map.isUsable(cluster.selfSlot)
+    const isNeeded = !cluster.isAdmitted || cluster.map.isUsable(cluster.selfIndex)
     const text = `this node cannot write its data to disk: ${problem}`
     return [check('own-disk', isNeeded, `${text}; writes are refused, reads still work`, `${text}; others take over`)]
   }

@@ -84,9 +84,9 @@ export const CLUSTER_METRICS: readonly Metric[] = [
     'kv_buckets',
     'Buckets of which this node is master or replica.',
     (s) => {
-      const slot = selfSlot(s)
-      const masters = s.view.masters[slot] ?? 0
-      const copies = s.view.copies[slot] ?? 0
+      const index = selfIndex(s)
+      const masters = s.view.masters[index] ?? 0
+      const copies = s.view.copies[index] ?? 0
       return [
         {value: masters, labels: {role: 'master'}},
         {value: copies - masters, labels: {role: 'replica'}},
@@ -173,13 +173,13 @@ function lastBackup({view: {map}}: Sources): number | null {
   return map.history.findLast(({kind}) => kind === 'backup') ? 0 : null
 }
 
-function selfSlot({engine, view}: Sources): number {
-  return view.map.member(engine.nodeId)?.slot ?? NO_NODE
+function selfIndex({engine, view}: Sources): number {
+  return view.map.member(engine.nodeId)?.index ?? NO_NODE
 }
 
 function underReplicated({view}: Sources): number {
   const {map, groups} = view
-  const usable = map.members.filter((_, slot) => map.isUsable(slot)).length
+  const usable = map.members.filter((_, index) => map.isUsable(index)).length
   const wanted = Math.min(map.replicas + 1, usable)
   const lacking = groups.filter(({master, replicas}) => master !== NO_NODE && replicas.length + 1 < wanted)
   return sum(lacking.map(({count}) => count))
@@ -200,7 +200,7 @@ function perPeer(
   return view.members
     .filter(({id}) => id !== engine.nodeId)
     .sort(livingFirst)
-    .map((member) => ({value: read(cluster.links.state(member.slot)), labels: {peer: formatAddress(member)}}))
+    .map((member) => ({value: read(cluster.links.state(member.index)), labels: {peer: formatAddress(member)}}))
 }
 
 function perLog({engine, view}: Sources, read: (lag: MemberLag) => number): Point[] {

@@ -212,10 +212,10 @@ export class ClientServer implements ConnectionPool {
     return session
   }
 
-  /** Before the node has a slot, chance keeps its ids apart from those of other such nodes. */
+  /** Before the node has an index, chance keeps its ids apart from those of other such nodes. */
   #newId(): number {
-    const slot = this.engine.cluster?.selfSlot ?? NO_NODE
-    return clientId(this.#nextId++ + (slot === NO_NODE ? this.#idOffset : 0), slot)
+    const index = this.engine.cluster?.selfIndex ?? NO_NODE
+    return clientId(this.#nextId++ + (index === NO_NODE ? this.#idOffset : 0), index)
   }
 
   find(session: Session): Connection | undefined {

@@ -75,9 +75,9 @@ export class MapBorrower implements BorrowedMap {
     if (!state.isAdmitted || !state.hasLease || (clusterId !== '' && state.clusterId !== clusterId))
       throw new Error('its map is not the current one')
     const serving = state.members.filter((member) => !member.isDown && member.id !== id && !this.#isOwn(member))
-    const bySlot = new Map(serving.map((member) => [member.slot, member]))
+    const byIndex = new Map(serving.map((member) => [member.slot, member]))
     const masters = new Array<MemberInfo | undefined>(BUCKET_COUNT)
-    for (const [first, last, slot] of state.ranges) masters.fill(bySlot.get(slot), first, last + 1)
+    for (const [first, last, index] of state.ranges) masters.fill(byIndex.get(index), first, last + 1)
     return masters
   }
 }

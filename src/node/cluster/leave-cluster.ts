@@ -40,7 +40,7 @@ export async function leaveCluster(cluster: Cluster, leaving: Leaving): Promise<
     cluster.leave()
     await untilRelieved(cluster, leaving)
   }
-  const hasLeft = cluster.isGone || (!wasLast && holdsNothing(cluster.map, cluster.selfSlot) && !isForced())
+  const hasLeft = cluster.isGone || (!wasLast && holdsNothing(cluster.map, cluster.selfIndex) && !isForced())
   if (!hasLeft) await untilAllHungUp(cluster, isForced)
   return hasLeft
 }
@@ -52,7 +52,7 @@ export async function leaveCluster(cluster: Cluster, leaving: Leaving): Promise<
  */
 export function outlives({map, self, raft}: Cluster): boolean {
   const others = map.members.flatMap((other) => (other && other.id !== self.id ? [other] : []))
-  if (others.some(({isDown, slot}) => !isDown || map.master.includes(slot))) return true
+  if (others.some(({isDown, index}) => !isDown || map.master.includes(index))) return true
   return others.some(({log}) => log !== undefined) && raft.committedConfig.voters.every((id) => id === self.id)
 }
 
@@ -74,7 +74,7 @@ async function untilRelieved(cluster: Cluster, leaving: Leaving): Promise<void> 
     if (cluster.raft.leader !== null) leaderSeenAt = now
     if (now - leaderSeenAt > LEADERLESS_MS) {
       // Those who would strike it from the map may have left, too.
-      if (holdsNothing(cluster.map, cluster.selfSlot)) return
+      if (holdsNothing(cluster.map, cluster.selfIndex)) return
       if (!isTold) leaving.stranded()
       isTold = true
     } else isTold = false

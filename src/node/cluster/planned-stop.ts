@@ -67,7 +67,7 @@ export async function depart(
   if (isIn('cluster-stop')) return {path: 'cluster'}
   const note = stop.problem !== '' && {note: stop.problem}
   if (note) parts.log.warn({}, `the cluster needs this node's data dir to serve everything again: ${note.note}`)
-  const isRelieved = isIn('handed-over') && !cluster.map.master.includes(cluster.selfSlot)
+  const isRelieved = isIn('handed-over') && !cluster.map.master.includes(cluster.selfIndex)
   return {path: isRelieved ? 'away' : 'in-place', ...note}
 }
 

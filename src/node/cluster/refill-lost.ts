@@ -49,8 +49,8 @@ async function refill(cluster: Cluster, wanted: Refill, log: NodeLog): Promise<v
   if (acceptsLoss && (!brought?.isNamed || cluster.bucketRoles.isFounder)) await giveUp(cluster, log, isOver)
   if (isOver() || !brought) return
   noteStillLost(cluster, log)
-  const {map, selfSlot, replica} = cluster
-  for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (map.master[bucket] !== selfSlot) replica.dropLoaded(bucket)
+  const {map, selfIndex, replica} = cluster
+  for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (map.master[bucket] !== selfIndex) replica.dropLoaded(bucket)
   while (replica.isLoading && !isOver()) await sleep(LOGGED_POLL_MS)
   if (!isOver()) await brought.placed()
 }

@@ -64,7 +64,7 @@ export function isAlone({map, self}: Cluster): boolean {
 }
 
 function servesAll({map, roles, hasLease}: Cluster): boolean {
-  return hasLease && roles.servingCount === map.master.reduce((count, slot) => count + Number(slot !== NO_NODE), 0)
+  return hasLease && roles.servingCount === map.master.reduce((count, index) => count + Number(index !== NO_NODE), 0)
 }
 
 /** Clients are served from now on. */

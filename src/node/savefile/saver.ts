@@ -188,7 +188,7 @@ export class Saver {
     return (
       this.#hasCopies &&
       cluster !== null &&
-      cluster.map.isInSync(bucket, cluster.selfSlot) &&
+      cluster.map.isInSync(bucket, cluster.selfIndex) &&
       cluster.replica.isComplete(bucket)
     )
   }

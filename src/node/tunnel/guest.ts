@@ -53,7 +53,7 @@ export class Guest implements Router, StreamReader {
     this.#stream = stream
     this.#session = pool.newSession(address, '', 0)
     this.#session.entryNode = entryNode
-    this.#session.entrySlot = pool.engine.cluster?.map.member(entryNode)?.slot ?? NO_NODE
+    this.#session.entryIndex = pool.engine.cluster?.map.member(entryNode)?.index ?? NO_NODE
     this.#session.isAuthenticated = true
     this.connection = new Connection(pool, this.#session, stream)
     this.connection.router = this

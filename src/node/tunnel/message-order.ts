@@ -61,6 +61,6 @@ export class MessageOrder {
     let database = (bits & RUNS_SCRIPT) === 0 ? NO_DATABASE : session.database
     if (session.inTransaction) database = transactionDatabase(session, databases.count)
     // A transaction over several databases runs here or nowhere.
-    return database < 0 ? cluster.selfSlot : cluster.map.master[databases.of(database).bucket]!
+    return database < 0 ? cluster.selfIndex : cluster.map.master[databases.of(database).bucket]!
   }
 }

@@ -331,7 +331,7 @@ export class Simulation implements SimCluster {
     for (const bucket of this.workload.buckets) {
       const slot = map.master[bucket]!
       if (slot === NO_NODE) continue
-      const master = nodes.find(({cluster}) => cluster.selfSlot === slot)
+      const master = nodes.find(({cluster}) => cluster.selfIndex === slot)
       if (!master) return `the master of bucket ${bucket} does not run`
       if (master.cluster.roles.role[bucket] !== ROLE_SERVING) return `bucket ${bucket} is not served`
       if (map.copyCount(bucket) !== wanted) return `bucket ${bucket} has ${map.copyCount(bucket)} copies`

@@ -103,7 +103,7 @@ export class Stage {
 
   /** In the newest map; -1 if it is not there. */
   slot(i: number): number {
-    return this.member(i)?.slot ?? -1
+    return this.member(i)?.index ?? -1
   }
 
   /** The node of this slot of the newest map; -1 if there is none. */

@@ -255,7 +255,7 @@ describe('moving buckets', () => {
       ...{timeoutMs: options.timeoutMs ?? 5_000, signal: options.signal ?? never},
     })
   const mastersOf = (n: number): number => {
-    const {slot} = fake.stage.cluster.map.member(idOf(n))!
+    const {index: slot} = fake.stage.cluster.map.member(idOf(n))!
     return fake.stage.cluster.map.master.filter((master) => master === slot).length
   }
 

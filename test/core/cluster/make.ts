@@ -97,7 +97,7 @@ export function completions(map: ClusterMap, isDone: (bucket: number) => boolean
     const master = map.members[map.master[bucket]!]
     if (slot === NO_NODE || !master || master.isDown || !isDone(bucket)) continue
     const isMove = map.syncing[bucket] === NO_NODE
-    const key = `${isMove} ${master.slot} ${slot}`
+    const key = `${isMove} ${master.index} ${slot}`
     const group = byKey.get(key) ?? {master, other: map.members[slot]!, isMove, groups: new Map<string, number[]>()}
     byKey.set(key, group)
     const line = `${map.epoch[bucket]} ${map.assignment[bucket]}`

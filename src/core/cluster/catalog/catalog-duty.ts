@@ -20,10 +20,10 @@ const PASSWORD_LEVEL = levelNeeded('password')
 
 interface CatalogOwner {
   map(): ClusterMap
-  selfSlot(): number
+  selfIndex(): number
   appliedIndex(): number
   now(): number
-  linkOf(slot: number): Link | null
+  linkOf(index: number): Link | null
   requestWork(): void
   readonly recorder: Recorder | null
   readonly journal: Journal | null
@@ -48,7 +48,7 @@ export class CatalogDuty {
     const late = c
       .map()
       .members.flatMap((member) =>
-        member && !member.isDown && member.slot !== c.selfSlot() ? (c.linkOf(member.slot) ?? []) : [],
+        member && !member.isDown && member.index !== c.selfIndex() ? (c.linkOf(member.index) ?? []) : [],
       )
       .filter((link) => (this.#applied.get(link) ?? 0) < index)
     if (index > this.#asked.index || c.now() - this.#asked.at >= HEARTBEAT_MS) {
@@ -79,7 +79,7 @@ export class CatalogDuty {
   }
 
   #writeToLog(): void {
-    if (this.#c.selfSlot() === NO_NODE) return
+    if (this.#c.selfIndex() === NO_NODE) return
     const {recorder, journal} = this.#c
     const log = journal?.isOn && !journal.isBroken ? journal : recorder
     if (!log) return void (this.#logged = null)

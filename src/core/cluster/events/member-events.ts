@@ -69,7 +69,7 @@ export class MemberEvents {
   }
 
   #wentAway(member: Member): EventFacts {
-    const waiting = bucketsWhere((bucket) => this.#map.master[bucket] === member.slot)
+    const waiting = bucketsWhere((bucket) => this.#map.master[bucket] === member.index)
     const wait = member.absence ? `. The cluster waits ${durationText(member.absence.waitMs)} for it` : ''
     const outage = waiting.length === 0 ? '' : `. It has the last copy of ${countText(waiting.length, 'bucket')}`
     const text = `${formatAddress(member)} stopped for a restart${wait}${outage}`
@@ -116,7 +116,7 @@ export class MemberEvents {
     const why = cause === undefined ? '' : `: ${CAUSES[cause as keyof typeof CAUSES]}`
     const when = durationMs === undefined ? '' : `. Its last answer came ${durationText(durationMs)} ago`
     const {isDown, isRecovering} = this.#map.member(member.id)!
-    const waiting = isDown ? bucketsWhere((bucket) => this.#map.master[bucket] === member.slot) : []
+    const waiting = isDown ? bucketsWhere((bucket) => this.#map.master[bucket] === member.index) : []
     const state = isRecovering ? 'Its new process is recovering' : 'No replica can take over'
     const outage = waiting.length === 0 ? '' : `. ${state} ${countText(waiting.length, 'bucket')}`
     return {
@@ -129,14 +129,14 @@ export class MemberEvents {
   /** What became of the buckets of a master that has failed. */
   #ofBuckets(member: Member, failure: Failure): EventFacts[] {
     const {master, members} = this.#map
-    const taken = bucketsWhere((bucket) => this.#master[bucket] === member.slot && master[bucket] !== member.slot)
+    const taken = bucketsWhere((bucket) => this.#master[bucket] === member.index && master[bucket] !== member.index)
     const promoted = taken.filter((bucket) => members[master[bucket]!]?.isDown === false)
     const lost = taken.filter((bucket) => master[bucket] === NO_NODE)
     const from = formatAddress(member)
     const events: EventFacts[] = []
     if (promoted.length > 0) {
-      const slots = new Set(promoted.map((bucket) => master[bucket]!))
-      const to = listText([...slots].map((slot) => formatAddress(members[slot]!)))
+      const indexes = new Set(promoted.map((bucket) => master[bucket]!))
+      const to = listText([...indexes].map((index) => formatAddress(members[index]!)))
       const after = failure.durationMs === undefined ? '' : ` after ${durationText(failure.durationMs)}`
       const text = `${countText(promoted.length, 'bucket')} failed over from ${from} to ${to}${after}`
       events.push({kind: 'failover', text, ...aboutNode(member), ...failure, ...aboutBuckets(promoted)})

@@ -59,7 +59,7 @@ function begin(now: number): Move {
 }
 
 function isUnderWay({isBalancing, syncing, target}: MapState): boolean {
-  return isBalancing || syncing.some((slot) => slot !== NO_NODE) || target.some((slot) => slot !== NO_NODE)
+  return isBalancing || syncing.some((index) => index !== NO_NODE) || target.some((index) => index !== NO_NODE)
 }
 
 function eventOf({beganAt, lastAt, buckets, to, isBalancing, by}: Move): EventFacts | null {

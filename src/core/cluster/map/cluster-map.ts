@@ -146,8 +146,8 @@ export class ClusterMap extends MapState {
   }
 
   #weigh({node, weights}: Entry<'weights'>): string | null {
-    const slot = this.member(node)?.slot
-    const own = weights.filter(({bucket}) => this.master[bucket] === slot)
+    const index = this.member(node)?.index
+    const own = weights.filter(({bucket}) => this.master[bucket] === index)
     if (own.length === 0) return 'it is master of none of these buckets any more'
     this.weights = withWeights(this.weights, own)
     return null
@@ -196,10 +196,10 @@ export class ClusterMap extends MapState {
       this.#joinedAgain(known, member)
       return null
     }
-    let slot = this.members.findIndex((other) => other === null)
-    if (slot < 0) slot = this.members.length
-    if (slot >= MEMBERS_MAX) return `a cluster has at most ${MEMBERS_MAX} members`
-    this.members[slot] = newcomer(member, slot)
+    let index = this.members.findIndex((other) => other === null)
+    if (index < 0) index = this.members.length
+    if (index >= MEMBERS_MAX) return `a cluster has at most ${MEMBERS_MAX} members`
+    this.members[index] = newcomer(member, index)
     this.isBalancing = true
     // It may replace a node that has lost its disk.
     if (!member.isVoterOnly) endWaits(this)
@@ -207,18 +207,18 @@ export class ClusterMap extends MapState {
   }
 
   #joinedAgain(known: Member, member: MemberInfo): void {
-    const {slot, isDown} = known
+    const {index, isDown} = known
     if (known.incarnation !== member.incarnation && !this.plants.has('keep-seat')) {
       // A new process: what the old one had in memory is gone.
-      strike(this, slot, true)
+      strike(this, index, true)
       this.isBalancing = true
-      this.members[slot] = newcomer(member, slot)
+      this.members[index] = newcomer(member, index)
       return
     }
     // The same process: it has another address, or its request came twice. What it is and does stays as it is.
     if (isDown) this.isBalancing = true
     const {incarnation, host, port, peerHost, peerPort} = member
-    this.members[slot] = {...known, incarnation, host, port, peerHost, peerPort, isDown: false}
+    this.members[index] = {...known, incarnation, host, port, peerHost, peerPort, isDown: false}
   }
 
   /** A log node that is in step is waited for from now on; one that is late not any more: never without this entry, or its being down. */
@@ -254,7 +254,7 @@ export class ClusterMap extends MapState {
       this.isBalancing = true
     }
     // One that is back is the heir of those that are not: before, nobody was there to be it.
-    for (const other of this.members) if (other?.isDown) strike(this, other.slot, false)
+    for (const other of this.members) if (other?.isDown) strike(this, other.index, false)
     return null
   }
 
@@ -283,16 +283,16 @@ export class ClusterMap extends MapState {
     if (!member) return 'no such member'
     // It left, was killed before it was out, and has come back as a new process: what was meant for the old one must not hit that.
     if (incarnation !== undefined && (member.incarnation !== incarnation || !member.isLeaving)) return 'it stays'
-    if (!member.isDown && this.#holdsCopies(member.slot)) return 'it is alive and holds buckets: stop it first'
-    strike(this, member.slot, true)
-    this.members[member.slot] = null
+    if (!member.isDown && this.#holdsCopies(member.index)) return 'it is alive and holds buckets: stop it first'
+    strike(this, member.index, true)
+    this.members[member.index] = null
     while (this.members.length > 0 && this.members[this.members.length - 1] === null) this.members.pop()
     this.isBalancing = true
     return null
   }
 
-  #holdsCopies(slot: number): boolean {
-    for (let i = 0; i < this.inSync.length; i++) if (this.inSync[i] === slot) return true
+  #holdsCopies(index: number): boolean {
+    for (let i = 0; i < this.inSync.length; i++) if (this.inSync[i] === index) return true
     return false
   }
 
@@ -303,7 +303,7 @@ export class ClusterMap extends MapState {
     return this.#each(entry.buckets, (bucket) => {
       if (this.master[bucket] !== NO_NODE) return false
       this.epoch[bucket]!++
-      this.setCopies(bucket, member.slot, [])
+      this.setCopies(bucket, member.index, [])
       return true
     })
   }
@@ -312,56 +312,56 @@ export class ClusterMap extends MapState {
   #order({type, node, buckets}: Entry<'assign' | 'unassign' | 'target' | 'drop'>): string | null {
     const member = this.member(node)
     if (!member) return 'no such member'
-    const {slot} = member
-    if (type === 'unassign') return this.#each(buckets, (bucket) => this.#unassign(bucket, slot))
+    const {index} = member
+    if (type === 'unassign') return this.#each(buckets, (bucket) => this.#unassign(bucket, index))
     if (type === 'drop') {
       const wanted = this.wantedCopies()
-      return this.#each(buckets, (bucket) => this.#aliveCopies(bucket) > wanted && this.#drop(bucket, slot))
+      return this.#each(buckets, (bucket) => this.#aliveCopies(bucket) > wanted && this.#drop(bucket, index))
     }
-    if (!this.isUsable(slot)) return 'that member is down, leaving, or holds no buckets'
+    if (!this.isUsable(index)) return 'that member is down, leaving, or holds no buckets'
     if (member.stop !== undefined && !member.isLeaving) return 'that member is stopping'
-    if (type === 'assign') return this.#each(buckets, (bucket) => this.#assign(bucket, slot))
+    if (type === 'assign') return this.#each(buckets, (bucket) => this.#assign(bucket, index))
     return this.#each(buckets, (bucket) => {
-      const isCandidate = this.isInSync(bucket, slot) || this.syncing[bucket] === slot
-      return isCandidate && this.master[bucket] !== slot && this.#setTarget(bucket, slot)
+      const isCandidate = this.isInSync(bucket, index) || this.syncing[bucket] === index
+      return isCandidate && this.master[bucket] !== index && this.#setTarget(bucket, index)
     })
   }
 
-  #assign(bucket: number, slot: number): boolean {
+  #assign(bucket: number, index: number): boolean {
     if (this.master[bucket] === NO_NODE || this.syncing[bucket] !== NO_NODE) return false
-    if (this.isInSync(bucket, slot) || this.copyCount(bucket) >= COPIES_MAX) return false
-    this.beginSyncing(bucket, slot)
+    if (this.isInSync(bucket, index) || this.copyCount(bucket) >= COPIES_MAX) return false
+    this.beginSyncing(bucket, index)
     return true
   }
 
-  #unassign(bucket: number, slot: number): boolean {
-    if (this.syncing[bucket] !== slot) return false
+  #unassign(bucket: number, index: number): boolean {
+    if (this.syncing[bucket] !== index) return false
     this.endSyncing(bucket)
-    if (this.target[bucket] === slot) this.target[bucket] = NO_NODE
+    if (this.target[bucket] === index) this.target[bucket] = NO_NODE
     return true
   }
 
   /** An order to drop that comes late, after another copy went, would leave fewer than there should be. */
   #aliveCopies(bucket: number): number {
-    return this.copies(bucket).filter((slot) => !this.members[slot]!.isDown).length
+    return this.copies(bucket).filter((index) => !this.members[index]!.isDown).length
   }
 
-  #drop(bucket: number, slot: number): boolean {
-    if (this.master[bucket] === slot || !this.isInSync(bucket, slot)) return false
-    this.removeCopy(bucket, slot)
+  #drop(bucket: number, index: number): boolean {
+    if (this.master[bucket] === index || !this.isInSync(bucket, index)) return false
+    this.removeCopy(bucket, index)
     return true
   }
 
-  #setTarget(bucket: number, slot: number): boolean {
-    if (this.target[bucket] === slot) return false
-    this.target[bucket] = slot
+  #setTarget(bucket: number, index: number): boolean {
+    if (this.target[bucket] === index) return false
+    this.target[bucket] = index
     return true
   }
 
   #fromMaster(entry: Entry<'in-sync' | 'out-of-sync' | 'move' | 'damaged'>): string | null {
     const from = this.member(entry.from)
     if (from?.incarnation !== entry.incarnation) return 'its proposer is no member any more'
-    if (entry.type === 'damaged') return this.#eachOf(entry.groups, from.slot, deposer(this, from.slot))
+    if (entry.type === 'damaged') return this.#eachOf(entry.groups, from.index, deposer(this, from.index))
     const other = this.member(entry.type === 'in-sync' ? entry.add : entry.type === 'move' ? entry.to : entry.remove)
     if (!other) return 'no such member'
     if (entry.type === 'out-of-sync' && isInClusterStop(from)) return 'the cluster is stopping'
@@ -369,38 +369,38 @@ export class ClusterMap extends MapState {
     const act =
       entry.type === 'move'
         ? (bucket: number) => this.#move(bucket, other)
-        : (bucket: number) => this.#takeOut(bucket, other.slot)
-    return this.#eachOf(entry.groups, from.slot, act)
+        : (bucket: number) => this.#takeOut(bucket, other.index)
+    return this.#eachOf(entry.groups, from.index, act)
   }
 
-  #takeOut(bucket: number, slot: number): boolean {
-    if (!this.#drop(bucket, slot)) return false
-    if (!this.members[slot]!.isDown) keepSyncing(this, bucket, slot)
+  #takeOut(bucket: number, index: number): boolean {
+    if (!this.#drop(bucket, index)) return false
+    if (!this.members[index]!.isDown) keepSyncing(this, bucket, index)
     return true
   }
 
   #addCopies({groups}: Entry<'in-sync'>, from: Member, other: Member): null {
     for (const group of groups) {
-      this.#eachOf([group], from.slot, (bucket) => this.#addCopy(bucket, other, group.assignment))
+      this.#eachOf([group], from.index, (bucket) => this.#addCopy(bucket, other, group.assignment))
     }
     // A word of one who is down by now: its new copies need not wait for it.
-    if (from.isDown) strike(this, from.slot, false)
+    if (from.isDown) strike(this, from.index, false)
     return null
   }
 
   #addCopy(bucket: number, member: Member, assignment: number): boolean {
-    if (this.syncing[bucket] !== member.slot || this.assignment[bucket] !== assignment || member.isDown) return false
+    if (this.syncing[bucket] !== member.index || this.assignment[bucket] !== assignment || member.isDown) return false
     this.endSyncing(bucket)
-    this.setCopies(bucket, this.master[bucket]!, [...this.copies(bucket), member.slot])
+    this.setCopies(bucket, this.master[bucket]!, [...this.copies(bucket), member.index])
     return true
   }
 
   #move(bucket: number, member: Member): boolean {
-    const {slot} = member
-    if (this.target[bucket] !== slot || member.isDown || !this.isInSync(bucket, slot)) return false
+    const {index} = member
+    if (this.target[bucket] !== index || member.isDown || !this.isInSync(bucket, index)) return false
     this.epoch[bucket]!++
     this.target[bucket] = NO_NODE
-    this.setCopies(bucket, slot, this.copies(bucket))
+    this.setCopies(bucket, index, this.copies(bucket))
     return true
   }
 

@@ -26,8 +26,8 @@ export function giveUp(map: MapState, {nodes, older, mark}: GivenUp): string | n
   if (gone.length === map.members.filter((member) => member !== null).length) return 'no node would be left'
   if (map.epoch.some((epoch) => epoch > EPOCH_MAX - 2 * EPOCH_LEAP)) return 'it was done too often'
   for (const member of gone) {
-    strike(map, member!.slot, true)
-    map.members[member!.slot] = null
+    strike(map, member!.index, true)
+    map.members[member!.index] = null
   }
   while (map.members.at(-1) === null) map.members.pop()
   seatOlder(map, older)
@@ -48,9 +48,9 @@ function seatOlder(map: MapState, older: GivenUp['older']): void {
     for (const bucket of parseBuckets(buckets) ?? []) {
       const copies = map.copies(bucket)
       // Who of them is furthest is found out when all are back (recovery.ts).
-      if (copies.length < COPIES_MAX && !copies.includes(member.slot))
-        map.setCopies(bucket, copies[0] ?? member.slot, [...copies, member.slot])
-      if (map.syncing[bucket] === member.slot) map.endSyncing(bucket)
+      if (copies.length < COPIES_MAX && !copies.includes(member.index))
+        map.setCopies(bucket, copies[0] ?? member.index, [...copies, member.index])
+      if (map.syncing[bucket] === member.index) map.endSyncing(bucket)
       map.target[bucket] = NO_NODE
     }
   }

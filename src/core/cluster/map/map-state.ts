@@ -2,12 +2,12 @@
  * The content of the cluster map: the members, and for each bucket `{epoch, master, inSync[], syncing, target}`. Only entries of the Raft log change it
  * (cluster-map.ts).
  *
- *   epoch    +1 whenever the master changes         master   a slot; NO_NODE = the bucket is lost
+ *   epoch    +1 whenever the master changes         master   an index; NO_NODE = the bucket is lost
  *   inSync   the copies that have every acknowledged change; the master first, then the others ascending
  *   syncing  the member that is being given a copy  target   the member that becomes master once it is in sync
  *   assignment   identifies the order to make that copy: the revision that it led to, 0 = none. A copy made for an older order does not count
  *
- * A slot is a member's small number, kept as long as it is a member.
+ * An index is a member's small number, kept as long as it is a member.
  */
 import {LEVEL_FIRST} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
@@ -60,9 +60,9 @@ export class MapState {
     return null
   }
 
-  isInSync(bucket: number, slot: number): boolean {
+  isInSync(bucket: number, index: number): boolean {
     const end = (bucket + 1) * COPIES_MAX
-    for (let i = bucket * COPIES_MAX; i < end; i++) if (this.inSync[i] === slot) return true
+    for (let i = bucket * COPIES_MAX; i < end; i++) if (this.inSync[i] === index) return true
     return false
   }
 
@@ -77,12 +77,12 @@ export class MapState {
    * Members that may hold buckets: there, staying, and with a disk that works. If all are leaving, one keeps everything: the last one saves it. If no disk
    * works, none counts: memory is better than nothing.
    */
-  isUsable(slot: number): boolean {
-    const member = this.members[slot]
+  isUsable(index: number): boolean {
+    const member = this.members[index]
     if (!member || member.isDown || member.isVoterOnly) return false
     if (member.stop === 'restart' && member.absence?.copiesFirst) return false
     if (member.hasBadDisk && this.members.some((other) => other !== null && isSound(other))) return false
-    return !member.isLeaving || this.#keeper() === slot
+    return !member.isLeaving || this.#keeper() === index
   }
 
   /**
@@ -93,10 +93,10 @@ export class MapState {
     const candidates = this.members.filter((member) => member !== null && !member.isDown && !member.isVoterOnly)
     if (candidates.some((member) => !member!.isLeaving)) return NO_NODE
     const copies = new Uint32Array(NO_NODE + 1)
-    for (const slot of this.inSync) copies[slot]!++
+    for (const index of this.inSync) copies[index]!++
     return candidates.reduce((best, member) => {
-      const {slot} = member!
-      return best === NO_NODE || copies[slot]! > copies[best]! ? slot : best
+      const {index} = member!
+      return best === NO_NODE || copies[index]! > copies[best]! ? index : best
     }, NO_NODE)
   }
 
@@ -108,7 +108,7 @@ export class MapState {
   /** Copies that each bucket should have: as many as are wished for and there are members to hold them. */
   wantedCopies(): number {
     if (this.#keeper() !== NO_NODE) return 1
-    return Math.min(this.replicas + 1, this.members.filter((_member, slot) => this.isUsable(slot)).length)
+    return Math.min(this.replicas + 1, this.members.filter((_member, index) => this.isUsable(index)).length)
   }
 
   /** Marks a bucket's line as changed. */
@@ -125,11 +125,11 @@ export class MapState {
     if (master !== NO_NODE) inSync[end++] = master
     const first = end
     // An insertion sort in place: one entry may call this for every bucket.
-    for (const slot of others) {
-      if (slot === master) continue
+    for (const index of others) {
+      if (index === master) continue
       let at = end++
-      for (; at > first && inSync[at - 1]! > slot; at--) inSync[at] = inSync[at - 1]!
-      inSync[at] = slot
+      for (; at > first && inSync[at - 1]! > index; at--) inSync[at] = inSync[at - 1]!
+      inSync[at] = index
     }
     while (end < start + COPIES_MAX) inSync[end++] = NO_NODE
   }
@@ -142,8 +142,8 @@ export class MapState {
   }
 
   /** The entry that is being applied orders a copy. */
-  beginSyncing(bucket: number, slot: number): void {
-    this.syncing[bucket] = slot
+  beginSyncing(bucket: number, index: number): void {
+    this.syncing[bucket] = index
     this.assignment[bucket] = this.revision + 1
   }
 
@@ -154,10 +154,10 @@ export class MapState {
   }
 
   /** Takes a copy out that is not the master's. */
-  removeCopy(bucket: number, slot: number): void {
-    const others = this.copies(bucket).filter((copy) => copy !== slot)
+  removeCopy(bucket: number, index: number): void {
+    const others = this.copies(bucket).filter((copy) => copy !== index)
     this.setCopies(bucket, this.master[bucket]!, others)
-    if (this.target[bucket] === slot) this.target[bucket] = NO_NODE
+    if (this.target[bucket] === index) this.target[bucket] = NO_NODE
   }
 }
 

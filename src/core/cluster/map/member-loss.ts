@@ -14,45 +14,45 @@ import {COPIES_MAX, NO_NODE} from './layout.ts'
 import type {MapState} from './map-state.ts'
 
 /** `isGone`: what it had is, of all buckets or of some. */
-export function strike(map: MapState, slot: number, isGone: boolean | ((bucket: number) => boolean)): void {
-  if (!isAnywhere(map, slot)) return
+export function strike(map: MapState, index: number, isGone: boolean | ((bucket: number) => boolean)): void {
+  if (!isAnywhere(map, index)) return
   const masters = countMasters(map)
-  const {isRecovering, stop} = map.members[slot]!
+  const {isRecovering, stop} = map.members[index]!
   const mayGoOn = isGone === false && !isRecovering && stop !== 'restart'
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
-    const wasSyncing = map.syncing[bucket] === slot
+    const wasSyncing = map.syncing[bucket] === index
     if (wasSyncing && mayGoOn && map.weights.has(bucket)) continue
-    const wasMaster = map.master[bucket] === slot
-    const wasTarget = map.target[bucket] === slot
+    const wasMaster = map.master[bucket] === index
+    const wasTarget = map.target[bucket] === index
     if (wasSyncing) map.endSyncing(bucket)
     if (wasTarget) map.target[bucket] = NO_NODE
     const isGoneHere = typeof isGone === 'boolean' ? isGone : isGone(bucket)
-    const isCopy = map.isInSync(bucket, slot) && strikeCopy(map, bucket, slot, isGoneHere, masters)
+    const isCopy = map.isInSync(bucket, index) && strikeCopy(map, bucket, index, isGoneHere, masters)
     if (isCopy) map.isRestoring = true
-    if (isCopy && mayGoOn && !wasMaster) keepSyncing(map, bucket, slot)
+    if (isCopy && mayGoOn && !wasMaster) keepSyncing(map, bucket, index)
     if (isCopy || wasSyncing || wasTarget) map.touch(bucket)
   }
 }
 
 /** A replica was just taken out of the in-sync set: of a heavy bucket it is the one that is being given a copy now, unless another node is. */
-export function keepSyncing(map: MapState, bucket: number, slot: number): void {
+export function keepSyncing(map: MapState, bucket: number, index: number): void {
   const isWorthIt = map.weights.has(bucket) && isAlive(map, map.master[bucket]!)
-  if (isWorthIt && map.syncing[bucket] === NO_NODE) map.beginSyncing(bucket, slot)
+  if (isWorthIt && map.syncing[bucket] === NO_NODE) map.beginSyncing(bucket, index)
 }
 
 /** False for most who are struck again because another came back: then nothing need be counted. */
-function isAnywhere({inSync, syncing, target}: MapState, slot: number): boolean {
-  return inSync.includes(slot) || syncing.includes(slot) || target.includes(slot)
+function isAnywhere({inSync, syncing, target}: MapState, index: number): boolean {
+  return inSync.includes(index) || syncing.includes(index) || target.includes(index)
 }
 
 /** True if the bucket's line changed. */
-function strikeCopy(map: MapState, bucket: number, slot: number, isGone: boolean, masters: number[]): boolean {
-  if (!isGone && !hasOtherAlive(map, bucket, slot)) return false
-  if (map.master[bucket] !== slot) {
-    map.removeCopy(bucket, slot)
+function strikeCopy(map: MapState, bucket: number, index: number, isGone: boolean, masters: number[]): boolean {
+  if (!isGone && !hasOtherAlive(map, bucket, index)) return false
+  if (map.master[bucket] !== index) {
+    map.removeCopy(bucket, index)
     return true
   }
-  const others = map.copies(bucket).filter((copy) => copy !== slot)
+  const others = map.copies(bucket).filter((copy) => copy !== index)
   const alive = others.filter((copy) => isAlive(map, copy))
   map.epoch[bucket]!++
   map.target[bucket] = NO_NODE
@@ -70,24 +70,24 @@ function strikeCopy(map: MapState, bucket: number, slot: number, isGone: boolean
 }
 
 /** Returns a function that takes a bucket from this master, if a live replica can take over. It returns true if it did. */
-export function deposer(map: MapState, slot: number): (bucket: number) => boolean {
+export function deposer(map: MapState, index: number): (bucket: number) => boolean {
   const masters = countMasters(map)
   return (bucket) => {
-    if (!hasOtherAlive(map, bucket, slot)) return false
+    if (!hasOtherAlive(map, bucket, index)) return false
     map.isRestoring = map.isBalancing = true
-    return strikeCopy(map, bucket, slot, true, masters)
+    return strikeCopy(map, bucket, index, true, masters)
   }
 }
 
-export function hasOtherAlive(map: MapState, bucket: number, slot: number): boolean {
+export function hasOtherAlive(map: MapState, bucket: number, index: number): boolean {
   const {inSync} = map
   for (let i = bucket * COPIES_MAX; i < (bucket + 1) * COPIES_MAX && inSync[i] !== NO_NODE; i++)
-    if (inSync[i] !== slot && isAlive(map, inSync[i]!)) return true
+    if (inSync[i] !== index && isAlive(map, inSync[i]!)) return true
   return false
 }
 
-function isAlive(map: MapState, slot: number): boolean {
-  const member = map.members[slot]
+function isAlive(map: MapState, index: number): boolean {
+  const member = map.members[index]
   return member !== null && member !== undefined && !member.isDown
 }
 
@@ -97,8 +97,8 @@ function countMasters(map: MapState): number[] {
   return counts
 }
 
-function fewest(slots: readonly number[], masters: readonly number[]): number {
-  return slots.reduce((best, slot) => (masters[slot]! < masters[best]! ? slot : best))
+function fewest(indexes: readonly number[], masters: readonly number[]): number {
+  return indexes.reduce((best, index) => (masters[index]! < masters[best]! ? index : best))
 }
 
 /** Throws if the map contradicts itself: for tests and the simulator. */
@@ -118,9 +118,9 @@ export function checkMap(map: MapState): void {
     if (syncing !== NO_NODE && (copies.includes(syncing) || master === NO_NODE)) fail('syncing a copy that is in sync')
     if (target !== NO_NODE && (target === master || !(copies.includes(target) || syncing === target)))
       fail('bad target')
-    for (const slot of [...copies, syncing, target]) {
-      const member = map.members[slot]
-      if (slot !== NO_NODE && (!member || member.isVoterOnly)) fail(`slot ${slot} holds no buckets`)
+    for (const index of [...copies, syncing, target]) {
+      const member = map.members[index]
+      if (index !== NO_NODE && (!member || member.isVoterOnly)) fail(`member ${index} holds no buckets`)
     }
     if ((syncing === NO_NODE) !== (map.assignment[bucket] === 0)) fail('an assignment of nobody, or none')
     if (map.revision > 0 && map.epoch[bucket] === 0) fail('no epoch')

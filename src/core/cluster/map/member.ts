@@ -47,7 +47,8 @@ export interface Absence {
 }
 
 export interface Member extends MemberInfo {
-  readonly slot: number
+  /** Its place in the map's list, one byte. Snapshots and JSON call it `slot`. */
+  readonly index: number
   isDown: boolean
   /** Back with what it has on its disk, and down until it is decided who goes on with that (returning-members.ts). */
   isRecovering?: boolean
@@ -71,6 +72,6 @@ export function isInClusterStop({stop}: Member): boolean {
 }
 
 /** A member as it begins. */
-export function newcomer(member: MemberInfo, slot: number): Member {
-  return {...member, slot, isDown: false, isLeaving: false, isLogOn: false}
+export function newcomer(member: MemberInfo, index: number): Member {
+  return {...member, index, isDown: false, isLeaving: false, isLogOn: false}
 }

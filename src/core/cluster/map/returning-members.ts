@@ -33,24 +33,24 @@ export function takeBack(map: MapState, entry: Returned): string | null {
   const known = map.member(member.id)
   if (known?.incarnation !== previous || known.isVoterOnly !== member.isVoterOnly)
     return 'its last incarnation was a different one'
-  const {slot} = known
+  const {index} = known
   const isWhole = new Set(parseBuckets(whole))
-  if (map.plants.has('outsider-serves')) takeOutsider(map, slot, isWhole)
+  if (map.plants.has('outsider-serves')) takeOutsider(map, index, isWhole)
   // Down, so that it is nobody's heir, nor its own.
-  const back = {...newcomer(member, slot), ...absenceAfterReturn(known, entry)}
-  map.members[slot] = {...back, isDown: true, isRecovering: true}
-  strike(map, slot, (bucket) => !isWhole.has(bucket))
-  if (!map.inSync.includes(slot)) map.members[slot] = back
+  const back = {...newcomer(member, index), ...absenceAfterReturn(known, entry)}
+  map.members[index] = {...back, isDown: true, isRecovering: true}
+  strike(map, index, (bucket) => !isWhole.has(bucket))
+  if (!map.inSync.includes(index)) map.members[index] = back
   if (!back.absence) map.isBalancing = true
   return null
 }
 
 /** Planted bug: what it has on its disk counts, in sync or not. */
-function takeOutsider(map: MapState, slot: number, buckets: ReadonlySet<number>): void {
+function takeOutsider(map: MapState, index: number, buckets: ReadonlySet<number>): void {
   for (const bucket of buckets) {
     const copies = map.copies(bucket)
-    const isOut = copies.length > 0 && copies.length < COPIES_MAX && !copies.includes(slot)
-    if (isOut && map.syncing[bucket] !== slot) map.setCopies(bucket, copies[0]!, [...copies, slot])
+    const isOut = copies.length > 0 && copies.length < COPIES_MAX && !copies.includes(index)
+    if (isOut && map.syncing[bucket] !== index) map.setCopies(bucket, copies[0]!, [...copies, index])
   }
 }
 
@@ -60,14 +60,14 @@ export function recover(map: MapState, {revision, nodes, masters, behind = []}: 
   const back = nodes.map(({node, incarnation}) => memberIn(map, node, incarnation))
   if (!back.every((member) => member?.isRecovering)) return 'no such process is recovering any more'
   const heirs = heirsOf(map, masters)
-  const isBack = new Set(back.map((member) => member!.slot))
+  const isBack = new Set(back.map((member) => member!.index))
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
     const heir = heirs[bucket]!
-    const isTheirs = map.copies(bucket).some((slot) => isBack.has(slot))
+    const isTheirs = map.copies(bucket).some((index) => isBack.has(index))
     const isRight = isTheirs ? isBack.has(heir) && map.isInSync(bucket, heir) : heir === NO_NODE
     if (!isRight) return `bucket ${bucket} has no copy among them to promote, or needs none`
   }
-  for (const member of back) map.members[member!.slot] = {...member!, isDown: false, isRecovering: false}
+  for (const member of back) map.members[member!.index] = {...member!, isDown: false, isRecovering: false}
   heirs.forEach((heir, bucket) => {
     if (heir === NO_NODE) return
     map.epoch[bucket]!++
@@ -78,7 +78,7 @@ export function recover(map: MapState, {revision, nodes, masters, behind = []}: 
   })
   if (map.level >= LEVEL_BEHIND) takeOutBehind(map, behind)
   // Who is not back by now has less, or the same.
-  for (const other of map.members) if (other?.isDown) strike(map, other.slot, false)
+  for (const other of map.members) if (other?.isDown) strike(map, other.index, false)
   if (back.some((member) => !member!.absence)) map.isBalancing = true
   return null
 }
@@ -86,10 +86,10 @@ export function recover(map: MapState, {revision, nodes, masters, behind = []}: 
 /** Else one of them could be the next heir. */
 function takeOutBehind(map: MapState, behind: Recovered['masters']): void {
   for (const {node, buckets} of behind) {
-    const slot = map.member(node)?.slot ?? NO_NODE
+    const index = map.member(node)?.index ?? NO_NODE
     for (const bucket of parseBuckets(buckets) ?? []) {
-      if (map.master[bucket] === slot || !map.isInSync(bucket, slot)) continue
-      map.removeCopy(bucket, slot)
+      if (map.master[bucket] === index || !map.isInSync(bucket, index)) continue
+      map.removeCopy(bucket, index)
       map.isRestoring = true
     }
   }
@@ -104,8 +104,8 @@ function memberIn(map: MapState, id: string, incarnation: string): Member | null
 function heirsOf(map: MapState, masters: Recovered['masters']): Uint8Array {
   const heirs = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
   for (const {node, buckets} of masters) {
-    const slot = map.member(node)?.slot ?? NO_NODE
-    for (const bucket of parseBuckets(buckets) ?? []) heirs[bucket] = slot
+    const index = map.member(node)?.index ?? NO_NODE
+    for (const bucket of parseBuckets(buckets) ?? []) heirs[bucket] = index
   }
   return heirs
 }

@@ -15,6 +15,8 @@ import type {MapState} from './map-state.ts'
 /** [first, last, epoch, copies, syncing, target, assignment] */
 type Run = readonly [number, number, number, readonly number[], number, number, number]
 
+type StoredMember = Omit<Member, 'index'> & {readonly slot: number}
+
 interface Snapshot {
   readonly clusterId: string
   readonly replicas: number
@@ -35,12 +37,13 @@ interface Snapshot {
   readonly history?: HistorySnapshot | undefined
   readonly revision: number
   readonly isBalancing: boolean
-  readonly members: readonly (Member | null)[]
+  readonly members: readonly (StoredMember | null)[]
   readonly runs: readonly Run[]
 }
 
 export function writeSnapshot(map: MapState): string {
-  const {clusterId, replicas, level, revision, isBalancing, members} = map
+  const {clusterId, replicas, level, revision, isBalancing} = map
+  const members = map.members.map((member) => member && (renamed(member, 'index', 'slot') as StoredMember))
   const runs: Run[] = []
   for (let first = 0; first < BUCKET_COUNT;) {
     let last = first
@@ -60,6 +63,11 @@ export function writeSnapshot(map: MapState): string {
   }
   const snapshot: Snapshot = {clusterId, replicas, ...raised, revision, isBalancing, members, runs}
   return JSON.stringify(snapshot)
+}
+
+/** The field keeps its place, so that all versions write the same text. */
+function renamed(member: object, from: string, to: string): object {
+  return Object.fromEntries(Object.entries(member).map(([name, value]) => [name === from ? to : name, value]))
 }
 
 function isSameLine(map: MapState, a: number, b: number): boolean {
@@ -92,8 +100,9 @@ export function readSnapshot(map: MapState, text: string): void {
   map.givenUp = givenUp
   map.revision = revision
   map.isBalancing = map.isRestoring = isBalancing
-  members.forEach((member, slot) => {
-    must(member === null || (member.slot === slot && isMember(member)), `member ${slot}`)
+  members.forEach((stored, index) => {
+    const member = stored === null ? null : (renamed(stored, 'slot', 'index') as Member)
+    must(member === null || (member.index === index && isMember(member)), `member ${index}`)
     map.members.push(member)
   })
   map.weights = readWeights(snapshot)
@@ -116,9 +125,9 @@ function readRun(map: MapState, run: Run, next: number): number {
   const [first, last, epoch, copies, syncing, target, assignment] = run
   must(first === next && Number.isInteger(last) && last >= first && last < BUCKET_COUNT, `bucket ${next}`)
   must(Array.isArray(copies) && Number.isInteger(epoch) && epoch >= 0 && epoch <= EPOCH_MAX, `bucket ${first}`)
-  const slots = [...copies, syncing, target]
-  const isKnown = (slot: number): boolean => slot === NO_NODE || Boolean(map.members[slot])
-  must(copies.length <= COPIES_MAX && slots.every(isKnown), `the line of bucket ${first}`)
+  const indexes = [...copies, syncing, target]
+  const isKnown = (index: number): boolean => index === NO_NODE || Boolean(map.members[index])
+  must(copies.length <= COPIES_MAX && indexes.every(isKnown), `the line of bucket ${first}`)
   must(!copies.includes(NO_NODE), `a copy of bucket ${first}`)
   must(
     Number.isInteger(assignment) && assignment >= 0 && assignment <= map.revision,

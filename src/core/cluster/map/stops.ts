@@ -76,7 +76,7 @@ function goAway(map: MapState, member: Member, entry: StopEntry): string | null 
   if (member.stop !== 'restart') return 'it does not restart'
   member.isDown = true
   noteDown(map, [member], entry)
-  strike(map, member.slot, false)
+  strike(map, member.index, false)
   return null
 }
 
@@ -113,12 +113,12 @@ function sinceOf(entry: MapEntry): Pick<Absence, 'since'> {
 }
 
 /** What the member has now, and what it still has to get back from an earlier restart. It claims no master that it keeps for another node, or is handing over. */
-function absenceOf(map: MapState, {slot, absence: earlier}: Member, waitMs: number): Absence {
+function absenceOf(map: MapState, {index, absence: earlier}: Member, waitMs: number): Absence {
   const isLent = new Set(map.members.flatMap((other) => (other?.absence ? parseBuckets(other.absence.masters)! : [])))
   const hadCopy = new Set(parseBuckets(earlier?.copies ?? ''))
   const wasMaster = new Set(parseBuckets(earlier?.masters ?? ''))
-  const copies = bucketsWhere((bucket) => hadCopy.has(bucket) || map.isInSync(bucket, slot))
-  const keeps = (one: number): boolean => map.master[one] === slot && map.target[one] === NO_NODE && !isLent.has(one)
+  const copies = bucketsWhere((bucket) => hadCopy.has(bucket) || map.isInSync(bucket, index))
+  const keeps = (one: number): boolean => map.master[one] === index && map.target[one] === NO_NODE && !isLent.has(one)
   const masters = copies.filter((one) => wasMaster.has(one) || keeps(one))
   return {copies: formatBuckets(copies), masters: formatBuckets(masters), waitMs}
 }
@@ -153,12 +153,12 @@ export function hasMajorityWithout(map: MapState, member: Member, voters: readon
 
 /** The buckets of the member, or of its supervisor's other cores, that would be left with fewer than `count` copies. */
 export function shortWithout(map: MapState, member: Member, count: number): number[] {
-  const remains = new Set(remainingWithout(map, member).map(({slot}) => slot))
-  const goes = new Set(liveMembers(map).flatMap((other) => (stopTogether(member, other) ? [other.slot] : [])))
+  const remains = new Set(remainingWithout(map, member).map(({index}) => index))
+  const goes = new Set(liveMembers(map).flatMap((other) => (stopTogether(member, other) ? [other.index] : [])))
   const short: number[] = []
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
     const copies = map.copies(bucket)
-    if (copies.some((slot) => goes.has(slot)) && copies.filter((slot) => remains.has(slot)).length < count)
+    if (copies.some((index) => goes.has(index)) && copies.filter((index) => remains.has(index)).length < count)
       short.push(bucket)
   }
   return short
@@ -166,7 +166,7 @@ export function shortWithout(map: MapState, member: Member, count: number): numb
 
 /** True if writes need every configured copy, and other nodes can hold that many. */
 function mustCopyFirst(map: MapState, member: Member, minCopies: number): boolean {
-  const holders = remainingWithout(map, member).filter(({slot}) => map.isUsable(slot))
+  const holders = remainingWithout(map, member).filter(({index}) => map.isUsable(index))
   return minCopies > 1 && minCopies === map.replicas + 1 && holders.length >= minCopies
 }
 

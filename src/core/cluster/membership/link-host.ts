@@ -62,8 +62,8 @@ export interface LinkOwner {
   readonly host: ClusterHost
   readonly calls: PeerCalls
   readonly events: Events
-  /** A message of the stream, from the member at `slot`. */
-  ordered(link: Link, slot: number, type: number, body: Buffer): void
+  /** A message of the stream, from the member at `index`. */
+  ordered(link: Link, index: number, type: number, body: Buffer): void
 }
 
 /** The link to this incarnation of a peer. */
@@ -75,9 +75,9 @@ export function makeLink(cluster: LinkedCluster, owner: LinkOwner, id: string, i
     // Not before both are in the map: what is executed is acknowledged.
     canExecute: () => cluster.isAdmitted && cluster.map.member(id)?.incarnation === incarnation,
     message: (type, body) => {
-      const {slot} = cluster.map.member(id)!
-      if (type === MESSAGE_EVICT || type === MESSAGE_EVICTED) return cluster.eviction.receive(link, slot, type, body)
-      owner.ordered(link, slot, type, body)
+      const {index} = cluster.map.member(id)!
+      if (type === MESSAGE_EVICT || type === MESSAGE_EVICTED) return cluster.eviction.receive(link, index, type, body)
+      owner.ordered(link, index, type, body)
       const reason = cluster.replica.takeUnreadable()
       if (reason === null) return
       // Nothing that it sends is acknowledged any more, so its master goes on without this copy.
@@ -93,8 +93,8 @@ export function makeLink(cluster: LinkedCluster, owner: LinkOwner, id: string, i
     takesParts: () => cluster.map.level >= LEVEL_PARTS,
     broken: () => {
       host.event('link-broken', {peer: id})
-      const slot = cluster.map.member(id)?.slot
-      if (slot !== undefined) cluster.master.linkBroken(slot)
+      const index = cluster.map.member(id)?.index
+      if (index !== undefined) cluster.master.linkBroken(index)
     },
   })
   return link

@@ -15,7 +15,7 @@ export class Links {
   readonly #make: (id: string, incarnation: string) => Link
   /** By node id, then incarnation. */
   readonly #byId = new Map<string, Map<string, Link>>()
-  readonly #bySlot: (Link | null)[] = []
+  readonly #byIndex: (Link | null)[] = []
   /** All of them; null when one came or went. */
   #all: readonly Link[] | null = null
   /** What has this mark, and all before it, may be acknowledged. */
@@ -34,8 +34,8 @@ export class Links {
   }
 
   /** The link with the incarnation that the map has for this member. */
-  ofSlot(slot: number): Link | null {
-    return this.#bySlot[slot] ?? null
+  ofMember(index: number): Link | null {
+    return this.#byIndex[index] ?? null
   }
 
   /** The link with whichever incarnation is connected. */
@@ -44,8 +44,8 @@ export class Links {
     return null
   }
 
-  state(slot: number): LinkState {
-    const link = this.ofSlot(slot)
+  state(index: number): LinkState {
+    const link = this.ofMember(index)
     return {isConnected: link?.isConnected ?? false, unackedBytes: link?.unackedBytes ?? 0}
   }
 
@@ -88,9 +88,9 @@ export class Links {
 
   /** Members came, went, or were started anew: links of incarnations that are neither in the map nor connected are closed. */
   follow(map: ClusterMap, selfId: string): void {
-    this.#bySlot.length = 0
+    this.#byIndex.length = 0
     for (const member of map.members) {
-      if (member && member.id !== selfId) this.#bySlot[member.slot] = this.of(member.id, member.incarnation)
+      if (member && member.id !== selfId) this.#byIndex[member.index] = this.of(member.id, member.incarnation)
     }
     for (const [id, links] of this.#byId) {
       for (const [incarnation, link] of links) {

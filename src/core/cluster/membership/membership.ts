@@ -51,7 +51,7 @@ export interface MembershipContext {
   readonly disk: OwnDisk | null
   /** What is agreed on cannot be written down here. */
   isMute(): boolean
-  selfSlot(): number
+  selfIndex(): number
   /** Clients of this node need one. */
   hasPassword(): boolean
   /** The leader does not know this node any more. */
@@ -159,7 +159,7 @@ export class Membership {
     const link = leader ? null : this.#c.links.connectedTo(this.#c.raft().leader ?? '')
     if (!leader && !link) return
     this.#heldAt = now
-    const positions = this.#c.disk?.held(this.#c.map(), this.#c.selfSlot()) ?? []
+    const positions = this.#c.disk?.held(this.#c.map(), this.#c.selfIndex()) ?? []
     if (leader) leader.recovery.note(incarnation, positions)
     else link?.sendLoose(MESSAGE_HELD, encodePositions(positions))
   }

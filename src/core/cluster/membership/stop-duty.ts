@@ -183,7 +183,7 @@ export class StopDuty {
   #isNeeded(own: Member): boolean {
     const {map} = this.#c
     if (map.revision === this.#busyRevision) return true
-    const isNeeded = map.master.includes(own.slot) || shortWithout(map, own, this.#wish!.minCopies).length > 0
+    const isNeeded = map.master.includes(own.index) || shortWithout(map, own, this.#wish!.minCopies).length > 0
     if (isNeeded) this.#busyRevision = map.revision
     return isNeeded
   }
@@ -215,8 +215,8 @@ export class StopDuty {
     const isReplaced = ({id, incarnation}: Member): boolean =>
       (links.connectedTo(id)?.incarnation ?? incarnation) !== incarnation
     this.isDone = isLate || live.every((member) => member.stop !== 'cluster' || isReplaced(member))
-    const isAcked = ({slot}: Member): boolean => {
-      const link = links.ofSlot(slot)
+    const isAcked = ({index}: Member): boolean => {
+      const link = links.ofMember(index)
       return !link?.isConnected || link.unackedBytes + link.pendingBytes + link.lanes.queuedBytes === 0
     }
     if (own.stop === 'cluster' && live.every(isAcked))
@@ -257,8 +257,8 @@ export class StopDuty {
 }
 
 /** True while a copy or a master of one of the member's buckets is on its way to a live node. */
-function hasOrders(map: ClusterMap, {slot}: Member): boolean {
+function hasOrders(map: ClusterMap, {index}: Member): boolean {
   const isOrder = (to: number, bucket: number): boolean =>
-    to !== NO_NODE && map.members[to]?.isDown === false && map.isInSync(bucket, slot)
+    to !== NO_NODE && map.members[to]?.isDown === false && map.isInSync(bucket, index)
   return map.target.some(isOrder) || map.syncing.some(isOrder)
 }

@@ -31,11 +31,11 @@ export function wantedVoters(map: ClusterMap, voters: readonly string[], restart
 function chooseVoters(map: ClusterMap, members: readonly Member[], voters: readonly string[]): string[] {
   const live = members.filter(({isDown}) => !isDown)
   // If all are leaving, one of them keeps the buckets to the end, and decides alone when the others are gone.
-  const staying = live.filter(({isLeaving, slot}) => !isLeaving || map.isUsable(slot))
+  const staying = live.filter(({isLeaving, index}) => !isLeaving || map.isUsable(index))
   const pool = staying.length > 0 ? staying : live
   const rank = ({id, isVoterOnly}: Member): number =>
     (pool.length === 2 && isVoterOnly ? 2 : 0) + (voters.includes(id) ? 0 : 1)
-  const ranked = zoneByZone([...pool].sort((a, b) => rank(a) - rank(b) || a.slot - b.slot))
+  const ranked = zoneByZone([...pool].sort((a, b) => rank(a) - rank(b) || a.index - b.index))
   const spare = members.find(({id, isDown, isLeaving}) => isDown && !isLeaving && voters.includes(id))
   if (ranked.length % 2 === 0) {
     // Two voters would survive no crash at all, one survives that of the other.

@@ -32,7 +32,7 @@ const WATCH_MS = 500
 interface MemoryCluster {
   readonly self: MemberInfo
   readonly map: ClusterMap
-  readonly selfSlot: number
+  readonly selfIndex: number
   readonly now: number
   readonly master: Master
   readonly replica: Replica
@@ -74,7 +74,7 @@ export class ClusterMemory {
       eviction: engine.eviction,
       replica: cluster.replica,
       map,
-      selfSlot: () => cluster.selfSlot,
+      selfIndex: () => cluster.selfIndex,
       now: () => cluster.now,
       isLeaderOld: () => this.#isLeaderOld,
       mayOverflow: (bucket) => this.#mayOverflow(bucket),
@@ -103,7 +103,7 @@ export class ClusterMemory {
 
   /** This node is leaving, and no other node has room for its last copies. */
   get isStranded(): boolean {
-    return this.shortage?.stranded.includes(this.#cluster.selfSlot) ?? false
+    return this.shortage?.stranded.includes(this.#cluster.selfIndex) ?? false
   }
 
   /** Missing replicas will be made when the wait is over, by evicting. */
@@ -131,10 +131,10 @@ export class ClusterMemory {
   }
 
   #mayOverflow(bucket: number): boolean {
-    const {map, selfSlot} = this.#cluster
+    const {map, selfIndex} = this.#cluster
     // An older leader cannot keep a last copy where it is.
-    if (this.#isOff || (this.#isLeaderOld && !map.copies(bucket).some((slot) => map.isUsable(slot)))) return true
-    return this.#look().budget?.mayOverflow(selfSlot, bucket, map.wantedCopies()) ?? false
+    if (this.#isOff || (this.#isLeaderOld && !map.copies(bucket).some((index) => map.isUsable(index)))) return true
+    return this.#look().budget?.mayOverflow(selfIndex, bucket, map.wantedCopies()) ?? false
   }
 
   #head(): MemoryHead {
@@ -168,7 +168,7 @@ export class ClusterMemory {
     if (map.revision === this.#lackRevision) return
     this.#lackRevision = map.revision
     const wanted = Math.min(map.replicas + 1, map.members.filter((member) => member && !member.isVoterOnly).length)
-    const isLacking = map.master.some((slot, bucket) => slot !== NO_NODE && map.copyCount(bucket) < wanted)
+    const isLacking = map.master.some((index, bucket) => index !== NO_NODE && map.copyCount(bucket) < wanted)
     this.#lackSince = isLacking ? (this.#lackSince ?? now) : null
     if (!isLacking && !map.isBalancing) this.#isAnnounced = false
   }

@@ -14,23 +14,23 @@ export interface BudgetSource {
   readonly memory: {readonly reports: Pick<MemoryReports, 'budget'>}
 }
 
-/** Why the member at `slot` cannot get copies of these buckets without passing `share` of its limit; null if it can. */
+/** Why the member at `index` cannot get copies of these buckets without passing `share` of its limit; null if it can. */
 export function moveProblem(
   {map, memory}: BudgetSource,
-  slot: number,
+  index: number,
   buckets: readonly number[],
   share: number,
 ): string | null {
-  const wanted = buckets.filter((bucket) => !map.isInSync(bucket, slot) && map.syncing[bucket] !== slot)
+  const wanted = buckets.filter((bucket) => !map.isInSync(bucket, index) && map.syncing[bucket] !== index)
   const budget = wanted.length > 0 ? memory.reports.budget() : null
   // A node that has not reported yet still guards its own limit.
-  if (!budget || budget.limitBytes[slot] === 0) return null
-  const name = formatAddress(map.members[slot]!)
-  const [bytes, free] = [sum(wanted.map((bucket) => budget.costOf(slot, bucket))), budget.freeBytes(slot, share)]
+  if (!budget || budget.limitBytes[index] === 0) return null
+  const name = formatAddress(map.members[index]!)
+  const [bytes, free] = [sum(wanted.map((bucket) => budget.costOf(index, bucket))), budget.freeBytes(index, share)]
   const limit = `${Math.round(100 * share)}% of its memory limit`
   if (bytes > free)
     return `${name} has no room: the buckets need about ${mb(bytes)}, and it has ${mb(free)} left below ${limit}`
-  const refused = wanted.find((bucket) => !budget.fits(slot, bucket, share))
+  const refused = wanted.find((bucket) => !budget.fits(index, bucket, share))
   return refused === undefined
     ? null
     : `${name} has no room: it reached its memory limit while it copied bucket ${refused}`
@@ -38,10 +38,11 @@ export function moveProblem(
 
 /** One for each node whose copies would not all fit the other nodes. */
 export function forecastLosses({map, memory}: BudgetSource): LossForecast[] {
-  const usable = map.members.flatMap((member) => (member && map.isUsable(member.slot) ? [member] : []))
+  const usable = map.members.flatMap((member) => (member && map.isUsable(member.index) ? [member] : []))
   return [...Map.groupBy(usable, ({id, core}) => core?.of ?? id).values()].flatMap((group) => {
-    const others = usable.filter((member) => !group.includes(member)).map(({slot}) => slot)
-    const lack = others.length > 0 && placeElsewhere(map, memory.reports, new Set(group.map(({slot}) => slot)), others)
+    const others = usable.filter((member) => !group.includes(member)).map(({index}) => index)
+    const lack =
+      others.length > 0 && placeElsewhere(map, memory.reports, new Set(group.map(({index}) => index)), others)
     return lack ? [{nodes: group.map(({id}) => id), ...lack}] : []
   })
 }
@@ -54,21 +55,21 @@ function placeElsewhere(
   others: readonly number[],
 ): Omit<LossForecast, 'nodes'> | null {
   const budget = reports.budget()
-  if (!budget || others.some((slot) => budget.limitBytes[slot] === 0)) return null
+  if (!budget || others.some((index) => budget.limitBytes[index] === 0)) return null
   const wanted = Math.min(map.replicas + 1, others.length)
   const held = bucketsWhere((bucket) => map.master[bucket] !== NO_NODE && map.copies(bucket).some((at) => gone.has(at)))
   const lines = held.map((bucket) => {
-    const holders = [...map.copies(bucket), map.syncing[bucket]!].filter((slot) => others.includes(slot))
+    const holders = [...map.copies(bucket), map.syncing[bucket]!].filter((index) => others.includes(index))
     return {bucket, holders, bytes: budget.sizes[bucket]!}
   })
   lines.sort((a, b) => b.bytes - a.bytes)
-  const free = (slot: number): number => budget.freeBytes(slot, MEMORY_NEEDED_SHARE)
+  const free = (index: number): number => budget.freeBytes(index, MEMORY_NEEDED_SHARE)
   for (let count = 0; count < wanted; count++) {
     for (const {bucket, holders} of lines) {
       if (holders.length !== count) continue
-      const takers = others.filter((slot) => !holders.includes(slot) && budget.costOf(slot, bucket) <= free(slot))
+      const takers = others.filter((index) => !holders.includes(index) && budget.costOf(index, bucket) <= free(index))
       if (takers.length === 0) continue
-      const taker = takers.reduce((best, slot) => (free(slot) > free(best) ? slot : best))
+      const taker = takers.reduce((best, index) => (free(index) > free(best) ? index : best))
       budget.take(taker, bucket)
       holders.push(taker)
     }

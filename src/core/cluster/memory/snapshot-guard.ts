@@ -30,7 +30,7 @@ export interface GuardContext {
   readonly eviction: Eviction
   readonly replica: Replica
   map(): ClusterMap
-  selfSlot(): number
+  selfIndex(): number
   /** Monotonic ms. */
   now(): number
   /** The leader plans without regard to memory. */
@@ -77,12 +77,12 @@ export class SnapshotGuard {
     return true
   }
 
-  /** A piece of a snapshot has come from `slot`, and `moreBytes` are announced. Returns the buckets that were abandoned, of which the sender must be told. */
-  check(slot: number, moreBytes: number): readonly number[] {
+  /** A piece of a snapshot has come from `index`, and `moreBytes` are announced. Returns the buckets that were abandoned, of which the sender must be told. */
+  check(index: number, moreBytes: number): readonly number[] {
     const {replica} = this.#c
     if (this.#c.eviction.maxBytes === 0 || this.#hasRoom(moreBytes)) return []
-    const own = [...this.#begun].filter((bucket) => replica.source[bucket] === slot)
-    const abandoned = own.filter((bucket) => !this.#c.mayOverflow(bucket) && replica.abandonSnapshot(slot, bucket))
+    const own = [...this.#begun].filter((bucket) => replica.source[bucket] === index)
+    const abandoned = own.filter((bucket) => !this.#c.mayOverflow(bucket) && replica.abandonSnapshot(index, bucket))
     if (abandoned.length === 0) return abandoned
     for (const bucket of abandoned) {
       const ms = Math.min(REFUSE_MS_MAX, 2 * (this.#refusals.get(bucket)?.ms ?? 0) || REFUSE_MS_MIN)
@@ -128,7 +128,7 @@ export class SnapshotGuard {
 
   #takeOrdersBack(): void {
     const map = this.#c.map()
-    const self = this.#c.selfSlot()
+    const self = this.#c.selfIndex()
     this.#proposedAt = this.#c.now()
     const ordered = [...this.#refusals.keys()].filter((bucket) => map.syncing[bucket] === self)
     const buckets = ordered.filter((bucket) => this.#isRefused(bucket)).sort((a, b) => a - b)

@@ -49,9 +49,9 @@ interface CallingNode {
   readonly faults: Boundary
   readonly cluster: {
     readonly map: ClusterMap
-    readonly selfSlot: number
+    readonly selfIndex: number
     readonly isAdmitted: boolean
-    readonly links: {ofSlot(slot: number): Link | null}
+    readonly links: {ofMember(index: number): Link | null}
   } | null
 }
 
@@ -89,8 +89,8 @@ export class PeerCalls {
   /** The other members that can be called and are not down. */
   get peers(): Member[] {
     if (!this.isOn) return []
-    const {map, selfSlot} = this.#node.cluster!
-    return map.members.filter((member): member is Member => !!member && !member.isDown && member.slot !== selfSlot)
+    const {map, selfIndex} = this.#node.cluster!
+    return map.members.filter((member): member is Member => !!member && !member.isDown && member.index !== selfIndex)
   }
 
   /** The member as the cluster map has it now; null if that process was replaced or removed. */
@@ -117,7 +117,7 @@ export class PeerCalls {
 
   #send({unsent, body}: Call): void {
     for (const peer of unsent) {
-      const link = this.#node.cluster?.links.ofSlot(peer.slot)
+      const link = this.#node.cluster?.links.ofMember(peer.index)
       if (!link?.isConnected || link.incarnation !== peer.incarnation) continue
       unsent.delete(peer)
       link.sendLoose(MESSAGE_CALL, body)

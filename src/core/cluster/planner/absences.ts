@@ -38,7 +38,7 @@ export function planAbsences(survey: Survey, orders: Orders): MapEntry[] {
   relieveStopping(survey, orders)
   const absent = absentOf(map)
   const back = absent.filter(({isDown, stop}) => !isDown && !stop)
-  const done = back.filter((member) => survey.usable[member.slot] === 0 || giveBack(survey, orders, member) === 0)
+  const done = back.filter((member) => survey.usable[member.index] === 0 || giveBack(survey, orders, member) === 0)
   reserve(survey, orders, absent)
   return done.map(({id: node, incarnation}) => ({type: 'away-ended', node, incarnation, isOverdue: false}))
 }
@@ -46,15 +46,15 @@ export function planAbsences(survey: Survey, orders: Orders): MapEntry[] {
 /** A handover copies nothing, so all masters are ordered at once. */
 function relieveStopping(survey: Survey, orders: Orders): void {
   const {map, usable, masters} = survey
-  const isStopping = (slot: number): boolean => map.members[slot]?.stop !== undefined
+  const isStopping = (index: number): boolean => map.members[index]?.stop !== undefined
   if (!survey.nodes.some(isStopping)) return
   for (let bucket = 0, last = NO_NODE; bucket < BUCKET_COUNT; bucket++) {
     const master = map.master[bucket]!
     if (usable[master] === 0 || !isStopping(master) || map.target[bucket] !== NO_NODE || orders.has(bucket)) continue
-    const replicas = map.copies(bucket).filter((slot) => usable[slot] === 1 && !isStopping(slot))
+    const replicas = map.copies(bucket).filter((index) => usable[index] === 1 && !isStopping(index))
     if (replicas.length === 0) continue
     // The same node for neighbouring buckets keeps CLUSTER SLOTS short.
-    const fewest = replicas.reduce((best, slot) => (masters[slot]! < masters[best]! ? slot : best))
+    const fewest = replicas.reduce((best, index) => (masters[index]! < masters[best]! ? index : best))
     if (!replicas.includes(last) || masters[last]! > masters[fewest]! + RANGE_BUCKETS) last = fewest
     orders.add('target', last, bucket)
     survey.moveMaster(master, last)
@@ -62,29 +62,29 @@ function relieveStopping(survey: Survey, orders: Orders): void {
 }
 
 /** Returns how many buckets the member still has to get. */
-function giveBack(survey: Survey, orders: Orders, {slot, absence}: Absent): number {
+function giveBack(survey: Survey, orders: Orders, {index, absence}: Absent): number {
   const {map, room} = survey
   let open = 0
   for (const bucket of parseBuckets(absence.copies)!) {
-    if (survey.isServed[bucket] === 0 || map.isInSync(bucket, slot)) continue
-    if (map.syncing[bucket] !== slot && survey.usableCopies[bucket]! >= survey.wanted) continue
+    if (survey.isServed[bucket] === 0 || map.isInSync(bucket, index)) continue
+    if (map.syncing[bucket] !== index && survey.usableCopies[bucket]! >= survey.wanted) continue
     // It has come back without this copy, or with a lower limit.
-    const lacksMemory = map.syncing[bucket] !== slot && !survey.hasMemory(slot, bucket)
+    const lacksMemory = map.syncing[bucket] !== index && !survey.hasMemory(index, bucket)
     if (!lacksMemory || !survey.memory!.isCurrent) open++
-    if (lacksMemory || map.syncing[bucket] !== NO_NODE || orders.has(bucket) || room[slot]! <= 0) continue
-    orders.add('assign', slot, bucket)
-    survey.addCopy(slot, bucket)
+    if (lacksMemory || map.syncing[bucket] !== NO_NODE || orders.has(bucket) || room[index]! <= 0) continue
+    orders.add('assign', index, bucket)
+    survey.addCopy(index, bucket)
   }
   // Copies first: until it has them all, another failure can lose data.
   if (open > 0) return open
   for (const bucket of parseBuckets(absence.masters)!) {
     const master = map.master[bucket]!
     const isPlaced = survey.homeOf(bucket) !== NO_NODE
-    if (survey.isServed[bucket] === 0 || master === slot || !map.isInSync(bucket, slot) || isPlaced) continue
+    if (survey.isServed[bucket] === 0 || master === index || !map.isInSync(bucket, index) || isPlaced) continue
     open++
     if (map.target[bucket] !== NO_NODE || orders.has(bucket)) continue
-    orders.add('target', slot, bucket)
-    survey.moveMaster(master, slot)
+    orders.add('target', index, bucket)
+    survey.moveMaster(master, index)
   }
   return open
 }
@@ -94,8 +94,8 @@ function reserve(survey: Survey, orders: Orders, absent: readonly Absent[]): voi
   if (absent.length === 0) return
   const {map, usableCopies, leavingCopies, wanted} = survey
   const awaited = new Uint8Array(BUCKET_COUNT)
-  for (const {slot, absence} of absent) {
-    for (const bucket of parseBuckets(absence.copies)!) if (!map.isInSync(bucket, slot)) awaited[bucket]!++
+  for (const {index, absence} of absent) {
+    for (const bucket of parseBuckets(absence.copies)!) if (!map.isInSync(bucket, index)) awaited[bucket]!++
   }
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
     const lack = wanted - usableCopies[bucket]!

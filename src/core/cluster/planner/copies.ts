@@ -50,9 +50,9 @@ function shedLeaving(survey: Survey, orders: Orders, bucket: number): void {
   let spare = isReplaced ? leaving : survey.usableCopies[bucket]! + leaving - (map.replicas + 1)
   const start = bucket * COPIES_MAX
   for (let i = start + 1; i < start + COPIES_MAX && map.inSync[i] !== NO_NODE && spare > 0; i++) {
-    const slot = map.inSync[i]!
-    if (survey.usable[slot] === 1 || map.members[slot]!.isDown) continue
-    orders.add('drop', slot, bucket)
+    const index = map.inSync[i]!
+    if (survey.usable[index] === 1 || map.members[index]!.isDown) continue
+    orders.add('drop', index, bucket)
     spare--
   }
 }
@@ -109,12 +109,12 @@ function victimAt(survey: Survey, bucket: number, taken: number, last: number): 
   let replicaAt = -1
   let masterAt = -1
   for (let at = 0; at < COPIES_MAX && map.inSync[start + at] !== NO_NODE; at++) {
-    const slot = map.inSync[start + at]!
-    if (usable[slot] === 0 || taken & (1 << at) || slot === home) continue
-    if (isAnyShared && !zones.isShared(slot)) continue
-    if (slot === master) masterAt = at
-    else if (slot === last && survey.hasTooMany(slot)) return at
-    else if (replicaAt < 0 || survey.over(slot) > survey.over(map.inSync[start + replicaAt]!)) replicaAt = at
+    const index = map.inSync[start + at]!
+    if (usable[index] === 0 || taken & (1 << at) || index === home) continue
+    if (isAnyShared && !zones.isShared(index)) continue
+    if (index === master) masterAt = at
+    else if (index === last && survey.hasTooMany(index)) return at
+    else if (replicaAt < 0 || survey.over(index) > survey.over(map.inSync[start + replicaAt]!)) replicaAt = at
   }
   if (masterAt < 0 || !map.isBalancing) return replicaAt
   const rank = (at: number): number => (at < 0 ? -1 : rankOf(survey, map.inSync[start + at]!))
@@ -122,8 +122,8 @@ function victimAt(survey: Survey, bucket: number, taken: number, last: number): 
 }
 
 /** 2: has too much for sure. 1: may have too much. 0: has not. */
-function rankOf(survey: Survey, slot: number): number {
-  return survey.hasTooMany(slot) ? 2 : survey.over(slot) > 0 ? 1 : 0
+function rankOf(survey: Survey, index: number): number {
+  return survey.hasTooMany(index) ? 2 : survey.over(index) > 0 ? 1 : 0
 }
 
 /** Makes copies where some are missing: first (`isUrgent`) where changes have fewer holders than they should, then where holders are leaving. */
@@ -141,11 +141,11 @@ export function fillUp(survey: Survey, orders: Orders, isUrgent: boolean): void 
     const back = returner(survey, bucket)
     // It is there sooner than a new copy would be.
     if (back !== NO_NODE && survey.room[back]! <= 0) continue
-    const to = back === NO_NODE ? receiver(survey, bucket, last) : {slot: back, isWorthWaiting: false}
-    if (to.slot === NO_NODE || (!isUrgent && to.isWorthWaiting)) continue
-    orders.add('assign', to.slot, bucket)
-    survey.addCopy(to.slot, bucket)
-    last = to.slot
+    const to = back === NO_NODE ? receiver(survey, bucket, last) : {index: back, isWorthWaiting: false}
+    if (to.index === NO_NODE || (!isUrgent && to.isWorthWaiting)) continue
+    orders.add('assign', to.index, bucket)
+    survey.addCopy(to.index, bucket)
+    last = to.index
   }
 }
 
@@ -160,13 +160,13 @@ export function spreadOut(survey: Survey, orders: Orders): void {
     if (orders.has(bucket) || !survey.mayMoveCopy(bucket)) continue
     zones.look(bucket, NO_NODE)
     if (!zones.isTooClose) continue
-    const shared = map.copies(bucket).filter((slot) => zones.isShared(slot))
-    const {slot} = receiver(survey, bucket, last)
-    if (slot === NO_NODE) continue
-    orders.add('assign', slot, bucket)
-    survey.addCopy(slot, bucket)
+    const shared = map.copies(bucket).filter((index) => zones.isShared(index))
+    const {index} = receiver(survey, bucket, last)
+    if (index === NO_NODE) continue
+    orders.add('assign', index, bucket)
+    survey.addCopy(index, bucket)
     surplus[shared.reduce((best, other) => (surplus[other]! > surplus[best]! ? other : best))]!--
-    last = slot
+    last = index
   }
 }
 
@@ -208,13 +208,13 @@ function moveCopy(
     const at = giverAt(survey, bucket, isMaster, tried)
     if (at < 0) return last
     const from = survey.map.inSync[bucket * COPIES_MAX + at]!
-    const slot = isReturn ? returner(survey, bucket, from, true) : receiver(survey, bucket, last, from).slot
+    const index = isReturn ? returner(survey, bucket, from, true) : receiver(survey, bucket, last, from).index
     // Of two in different zones both may have one more than the smaller number: moved to and fro, it would never rest.
-    if (slot !== NO_NODE && surplus[slot]! < 0 && survey.over(from) > survey.over(slot) + 1) {
-      orders.add('assign', slot, bucket)
-      survey.addCopy(slot, bucket)
+    if (index !== NO_NODE && surplus[index]! < 0 && survey.over(from) > survey.over(index) + 1) {
+      orders.add('assign', index, bucket)
+      survey.addCopy(index, bucket)
       surplus[from]!--
-      return slot
+      return index
     }
     // Without zones it makes no difference to the taker who gives.
     if (!zones) return last
@@ -238,7 +238,7 @@ function giverAt(survey: Survey, bucket: number, isMaster: boolean, tried: numbe
 
 interface Receiver {
   /** NO_NODE: nobody can take it now. */
-  slot: number
+  index: number
   /** It has enough already, while another that has too little is only too busy. */
   isWorthWaiting: boolean
 }
@@ -250,19 +250,19 @@ interface Receiver {
 function receiver(survey: Survey, bucket: number, last: number, from = NO_NODE): Receiver {
   const {map, surplus, room, nodes, zones} = survey
   zones?.look(bucket, from)
-  const mayTake = (slot: number): boolean =>
-    !map.isInSync(bucket, slot) && (!zones || zones.mayTake(slot)) && survey.hasMemory(slot, bucket)
+  const mayTake = (index: number): boolean =>
+    !map.isInSync(bucket, index) && (!zones || zones.mayTake(index)) && survey.hasMemory(index, bucket)
   if (last !== NO_NODE && surplus[last]! < 0 && room[last]! > 0 && mayTake(last)) {
-    return {slot: last, isWorthWaiting: false}
+    return {index: last, isWorthWaiting: false}
   }
   let best = NO_NODE
   let isBusyLacking = false
-  for (const slot of nodes) {
-    const isBusy = room[slot]! <= 0
-    const isInteresting = isBusy ? surplus[slot]! < 0 : best === NO_NODE || surplus[slot]! < surplus[best]!
-    if (!isInteresting || !mayTake(slot)) continue
+  for (const index of nodes) {
+    const isBusy = room[index]! <= 0
+    const isInteresting = isBusy ? surplus[index]! < 0 : best === NO_NODE || surplus[index]! < surplus[best]!
+    if (!isInteresting || !mayTake(index)) continue
     if (isBusy) isBusyLacking = true
-    else best = slot
+    else best = index
   }
-  return {slot: best, isWorthWaiting: isBusyLacking && best !== NO_NODE && surplus[best]! >= 0}
+  return {index: best, isWorthWaiting: isBusyLacking && best !== NO_NODE && surplus[best]! >= 0}
 }

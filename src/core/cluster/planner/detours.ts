@@ -21,7 +21,7 @@ const WORTH = 2
 export function balanceOverOthers(survey: Survey, orders: Orders): void {
   const {surplus, room} = survey
   if (!survey.zones || survey.copiesUnderWay > 0 || orders.hasAny('assign')) return
-  const takers = survey.nodes.filter((slot) => surplus[slot]! < 0 && survey.over(slot) <= -WORTH)
+  const takers = survey.nodes.filter((index) => surplus[index]! < 0 && survey.over(index) <= -WORTH)
   if (takers.length === 0) return
   const gifts = giftsOf(survey, orders, takers)
   eachCopy(survey, orders, (bucket, from) => {
@@ -49,7 +49,7 @@ function giftsOf(survey: Survey, orders: Orders, takers: readonly number[]): Map
   const gifts = new Map<number, Gift[]>()
   eachCopy(survey, orders, (bucket, from) => {
     if (survey.surplus[from] !== 0) return
-    const to = takers.find((slot) => mayTake(survey, bucket, slot))
+    const to = takers.find((index) => mayTake(survey, bucket, index))
     if (to === undefined) return
     const list = gifts.get(from)
     if (list) list.push({bucket, to})
@@ -82,6 +82,6 @@ function eachCopy(survey: Survey, orders: Orders, visit: (bucket: number, from: 
   }
 }
 
-function mayTake({map, zones, hasMemory}: Survey, bucket: number, slot: number): boolean {
-  return !map.isInSync(bucket, slot) && zones!.mayTake(slot) && hasMemory(slot, bucket)
+function mayTake({map, zones, hasMemory}: Survey, bucket: number, index: number): boolean {
+  return !map.isInSync(bucket, index) && zones!.mayTake(index) && hasMemory(index, bucket)
 }

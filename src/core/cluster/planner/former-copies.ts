@@ -13,7 +13,7 @@ interface Former {
   readonly buckets: Uint8Array
 }
 
-/** By slot. */
+/** By member index. */
 export type Formers = ReadonlyMap<number, Uint8Array>
 
 export class FormerCopies {
@@ -35,7 +35,7 @@ export class FormerCopies {
     for (const [id, {incarnation, buckets}] of this.#byId) {
       const member = map.member(id)
       if (member?.incarnation !== incarnation) continue
-      if (map.isBalancing) formers.set(member.slot, buckets)
+      if (map.isBalancing) formers.set(member.index, buckets)
       else this.#byId.delete(id)
     }
     return formers.size === 0 ? null : formers

@@ -33,8 +33,8 @@ export function placeHeavy(survey: Survey, orders: Orders): void {
     zones?.look(bucket, NO_NODE)
     const isTooClose = zones?.isTooClose === true && survey.isFree(bucket)
     if (survey.usableCopies[bucket]! >= survey.wanted && !isTooClose) continue
-    const takers = takersOf(survey, bucket, NO_NODE).filter((slot) => survey.hasMemory(slot, bucket))
-    assign(survey, orders, heavy, takers.find((slot) => survey.formers?.get(slot)?.[bucket] === 1) ?? takers[0])
+    const takers = takersOf(survey, bucket, NO_NODE).filter((index) => survey.hasMemory(index, bucket))
+    assign(survey, orders, heavy, takers.find((index) => survey.formers?.get(index)?.[bucket] === 1) ?? takers[0])
   }
 }
 
@@ -55,7 +55,7 @@ export function balanceHeavy(survey: Survey, orders: Orders): boolean {
 /** The move of a copy that lowers the sum of squares most; null: none is worth it. */
 function bestMove(survey: Survey, orders: Orders): HeavyMove | null {
   const {buckets, copies} = survey.burdens
-  const total = (slot: number): number => copies[slot]! + survey.floor[slot]!
+  const total = (index: number): number => copies[index]! + survey.floor[index]!
   let best: HeavyMove | null = null
   for (const heavy of buckets) {
     const {bucket, weight} = heavy
@@ -80,7 +80,7 @@ function spreadMasters(survey: Survey, orders: Orders): void {
   for (const {bucket, weight} of buckets) {
     if (!survey.isSettled(bucket) || survey.homeOf(bucket) !== NO_NODE) continue
     const from = survey.map.master[bucket]!
-    const to = survey.map.copies(bucket).reduce((best, slot) => (masters[slot]! < masters[best]! ? slot : best))
+    const to = survey.map.copies(bucket).reduce((best, index) => (masters[index]! < masters[best]! ? index : best))
     if (masters[from]! - masters[to]! < MARGIN * weight || survey.room[to]! <= 0) continue
     orders.add('target', to, bucket)
     survey.moveMaster(from, to)
@@ -93,7 +93,7 @@ function spreadMasters(survey: Survey, orders: Orders): void {
 function takersOf({map, nodes, zones, burdens}: Survey, bucket: number, from: number): number[] {
   zones?.look(bucket, from)
   return nodes
-    .filter((slot) => !map.isInSync(bucket, slot) && (!zones || zones.mayTake(slot)))
+    .filter((index) => !map.isInSync(bucket, index) && (!zones || zones.mayTake(index)))
     .sort((a, b) => burdens.copies[a]! - burdens.copies[b]!)
 }
 

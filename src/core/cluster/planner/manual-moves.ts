@@ -16,7 +16,7 @@ export interface MovePlan {
 
 export interface MemberBalance {
   readonly id: string
-  readonly slot: number
+  readonly index: number
   /** Buckets of which it is master now. */
   readonly masters: number
   /** Buckets that it holds in sync, as master or replica. */
@@ -39,11 +39,11 @@ export function planMove(map: ClusterMap, buckets: readonly number[], toId: stri
   for (const bucket of new Set(buckets)) {
     assert(Number.isInteger(bucket) && bucket >= 0 && bucket < BUCKET_COUNT, 'buckets are checked where they are read')
     const {master, target} = map
-    const isThere = master[bucket] === to.slot && target[bucket] === NO_NODE
-    const obstacle = isThere ? null : obstacleOf(map, bucket, to.slot)
+    const isThere = master[bucket] === to.index && target[bucket] === NO_NODE
+    const obstacle = isThere ? null : obstacleOf(map, bucket, to.index)
     if (obstacle !== null) blocked.push(obstacle)
     else if (!isThere) moving++
-    if (!isThere && obstacle === null) orderMove(map, orders, bucket, to.slot)
+    if (!isThere && obstacle === null) orderMove(map, orders, bucket, to.index)
   }
   if (moving > 0) return {entries: orders.entries(), error: null}
   return {entries: [], error: blocked[0] ?? 'no bucket needs to move: that node is master of all of them already'}
@@ -79,7 +79,7 @@ function orderMove(map: ClusterMap, orders: Orders, bucket: number, to: number):
   if (target !== to) orders.add('target', to, bucket)
 }
 
-/** How much each member has, by slot. */
+/** How much each member has, by member index. */
 export function describeBalance(map: ClusterMap): MemberBalance[] {
   const masters = new Uint32Array(NO_NODE + 1)
   const copies = new Uint32Array(NO_NODE + 1)
@@ -88,8 +88,8 @@ export function describeBalance(map: ClusterMap): MemberBalance[] {
     masters[map.master[bucket]!]!++
     syncing[map.syncing[bucket]!]!++
   }
-  for (const slot of map.inSync) copies[slot]!++
+  for (const index of map.inSync) copies[index]!++
   return map.members
     .filter((member) => member !== null)
-    .map(({id, slot}) => ({id, slot, masters: masters[slot]!, copies: copies[slot]!, syncing: syncing[slot]!}))
+    .map(({id, index}) => ({id, index, masters: masters[index]!, copies: copies[index]!, syncing: syncing[index]!}))
 }

@@ -23,10 +23,10 @@ export function heir(survey: Survey, bucket: number, last: number): number {
   const start = bucket * COPIES_MAX
   let best = NO_NODE
   for (let i = start + 1; i < start + COPIES_MAX && map.inSync[i] !== NO_NODE; i++) {
-    const slot = map.inSync[i]!
-    if (usable[slot] === 0 || room[slot]! <= 0) continue
-    if (slot === last && masters[slot]! < survey.mastersFloor) return slot
-    if (best === NO_NODE || masters[slot]! < masters[best]!) best = slot
+    const index = map.inSync[i]!
+    if (usable[index] === 0 || room[index]! <= 0) continue
+    if (index === last && masters[index]! < survey.mastersFloor) return index
+    if (best === NO_NODE || masters[index]! < masters[best]!) best = index
   }
   return best
 }

@@ -32,13 +32,13 @@ export interface NodeMemory {
   readonly refused: ReadonlySet<number>
 }
 
-/** By slot. `silent`: the node's version sends no reports. Undefined: its first report has not come yet. */
-export type MemoryBySlot = readonly (NodeMemory | 'silent' | undefined)[]
+/** By member index. `silent`: the node's version sends no reports. Undefined: its first report has not come yet. */
+export type MemoryByMember = readonly (NodeMemory | 'silent' | undefined)[]
 
 export class MemoryBudget {
   /** Estimated bytes of each bucket. */
   readonly sizes = new Float64Array(BUCKET_COUNT)
-  /** By slot. Infinity: no limit. */
+  /** By member index. Infinity: no limit. */
   readonly limitBytes = new Float64Array(NO_NODE + 1)
   readonly usedBytes = new Float64Array(NO_NODE + 1)
   /** Every usable node has reported since the map last changed. */
@@ -51,53 +51,53 @@ export class MemoryBudget {
   readonly #isOverdue: boolean
 
   /** A silent node is assumed to be set up like the node with the largest limit, since the manual asks for equal nodes. */
-  constructor(map: ClusterMap, nodes: MemoryBySlot) {
+  constructor(map: ClusterMap, nodes: MemoryByMember) {
     this.#map = map
     this.#reports = nodes.map((node) => (node === 'silent' ? undefined : node))
-    const known = this.#reports.filter((report, slot) => report && !map.members[slot]!.isVoterOnly) as NodeMemory[]
+    const known = this.#reports.filter((report, index) => report && !map.members[index]!.isVoterOnly) as NodeMemory[]
     const limitOf = (report: NodeMemory | undefined): number => report?.limitBytes || Infinity
     const model = known.toSorted((a, b) => limitOf(a) - limitOf(b) || 0).at(-1)
     const alike = nodes.map((node) => (node === 'silent' ? model : node))
     this.#isCache = alike.map((report) => report?.isCache ?? false)
-    this.#isOverdue = this.#reports.some((report, slot) => report?.isOverdue && !map.members[slot]!.isDown)
-    for (const [slot, node] of nodes.entries()) {
-      this.limitBytes[slot] = node === undefined ? 0 : limitOf(alike[slot])
-      this.usedBytes[slot] = this.#reports[slot]?.usedBytes ?? 0
+    this.#isOverdue = this.#reports.some((report, index) => report?.isOverdue && !map.members[index]!.isDown)
+    for (const [index, node] of nodes.entries()) {
+      this.limitBytes[index] = node === undefined ? 0 : limitOf(alike[index])
+      this.usedBytes[index] = this.#reports[index]?.usedBytes ?? 0
     }
     this.isCurrent = nodes.every(
-      (node, slot) => node === 'silent' || !map.isUsable(slot) || (node?.revision === map.revision && node.isSteady),
+      (node, index) => node === 'silent' || !map.isUsable(index) || (node?.revision === map.revision && node.isSteady),
     )
     this.#estimateSizes()
     this.#reserve()
   }
 
-  costOf(slot: number, bucket: number): number {
-    return this.#reports[slot]?.held.has(bucket) ? 0 : this.sizes[bucket]!
+  costOf(index: number, bucket: number): number {
+    return this.#reports[index]?.held.has(bucket) ? 0 : this.sizes[bucket]!
   }
 
   /** Until the node is at this share of its limit; 0 if it is above. */
-  freeBytes(slot: number, share = MEMORY_COPY_SHARE): number {
-    return Math.max(0, share * this.limitBytes[slot]! - this.usedBytes[slot]!)
+  freeBytes(index: number, share = MEMORY_COPY_SHARE): number {
+    return Math.max(0, share * this.limitBytes[index]! - this.usedBytes[index]!)
   }
 
-  fits(slot: number, bucket: number, share = MEMORY_COPY_SHARE): boolean {
-    if (this.limitBytes[slot] === 0 || this.#reports[slot]?.refused.has(bucket)) return false
-    return this.costOf(slot, bucket) <= this.freeBytes(slot, share)
+  fits(index: number, bucket: number, share = MEMORY_COPY_SHARE): boolean {
+    if (this.limitBytes[index] === 0 || this.#reports[index]?.refused.has(bucket)) return false
+    return this.costOf(index, bucket) <= this.freeBytes(index, share)
   }
 
   /** Counts a copy that is being ordered. */
-  take(slot: number, bucket: number): void {
-    this.usedBytes[slot]! += this.costOf(slot, bucket)
+  take(index: number, bucket: number): void {
+    this.usedBytes[index]! += this.costOf(index, bucket)
   }
 
   /**
    * The two cases in which a copy is made although it does not fit. A cache is always full, and would never get a missing replica back. And a leaving node
    * without a log would take the whole bucket with it.
    */
-  mayOverflow(slot: number, bucket: number, wanted: number): boolean {
+  mayOverflow(index: number, bucket: number, wanted: number): boolean {
     const map = this.#map
     const master = map.master[bucket]!
-    const isCache = this.#isCache[slot] === true && this.#isCache[master] === true
+    const isCache = this.#isCache[index] === true && this.#isCache[master] === true
     if (this.#isOverdue && isCache && map.copyCount(bucket) < wanted) return true
     return map.copies(bucket).every((copy) => map.members[copy]!.isLeaving && !this.#reports[copy]?.hasLog)
   }

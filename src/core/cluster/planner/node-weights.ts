@@ -30,7 +30,7 @@ export interface HeavyBucket {
 export class Burdens {
   /** Those that are served, the heaviest first. */
   readonly buckets: readonly HeavyBucket[]
-  /** By slot: the weight of its heavy copies, and of those of which it is master. */
+  /** By member index: the weight of its heavy copies, and of those of which it is master. */
   readonly copies = new Float64Array(NO_NODE + 1)
   readonly masters = new Float64Array(NO_NODE + 1)
   /** By bucket: the places of its copies that are too many, in the order in which they go. */
@@ -44,7 +44,7 @@ export class Burdens {
       .map(({bucket, bytes}) => ({bucket, weight: Math.ceil(bytes / unit)}))
       .sort((a, b) => b.weight - a.weight)
     for (const {bucket, weight} of this.buckets) {
-      for (const slot of [...map.copies(bucket), map.syncing[bucket]!]) this.copies[slot]! += weight
+      for (const index of [...map.copies(bucket), map.syncing[bucket]!]) this.copies[index]! += weight
       this.masters[survey.futureMaster(bucket)]! += weight
     }
     for (const heavy of this.buckets) this.victims.set(heavy.bucket, this.#shed(survey, heavy))
@@ -55,13 +55,13 @@ export class Burdens {
     const {map, usable, zones} = survey
     const holders = map.copies(bucket)
     const master = survey.futureMaster(bucket)
-    const count = [...holders, map.syncing[bucket]!].filter((slot) => usable[slot] === 1).length
+    const count = [...holders, map.syncing[bucket]!].filter((index) => usable[index] === 1).length
     const places: number[] = []
     for (let taken = 0; count - places.length > survey.wanted;) {
       zones?.look(bucket, NO_NODE, taken)
       const [victim] = holders
-        .filter((slot, at) => usable[slot] === 1 && !places.includes(at) && slot !== survey.homeOf(bucket))
-        .filter((slot) => (slot !== master || map.isBalancing) && (!zones?.isAnyShared || zones.isShared(slot)))
+        .filter((index, at) => usable[index] === 1 && !places.includes(at) && index !== survey.homeOf(bucket))
+        .filter((index) => (index !== master || map.isBalancing) && (!zones?.isAnyShared || zones.isShared(index)))
         .sort((a, b) => this.copies[b]! - this.copies[a]! || Number(a === master) - Number(b === master))
       if (victim === undefined) break
       places.push(holders.indexOf(victim))
@@ -80,13 +80,13 @@ export function handicaps(
   nodes: readonly number[],
   burden: Float64Array,
   total: number,
-  most: (slot: number) => number,
+  most: (index: number) => number,
 ): number[] {
-  const heaviest = Math.max(...nodes.map((slot) => burden[slot]!))
+  const heaviest = Math.max(...nodes.map((index) => burden[index]!))
   if (heaviest === 0) return nodes.map(() => 0)
   const least = (PLAN_SHARE_MIN * total) / nodes.length
   const sharesAt = (level: number): number[] =>
-    nodes.map((slot) => Math.min(most(slot), Math.max(least, level - burden[slot]!)))
+    nodes.map((index) => Math.min(most(index), Math.max(least, level - burden[index]!)))
   let [low, high] = [0, heaviest + total]
   for (let i = 0; i < BISECTIONS; i++) {
     const level = (low + high) / 2

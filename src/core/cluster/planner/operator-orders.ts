@@ -16,7 +16,7 @@ import type {MapEntry} from '../map/entry.ts'
 export const ORDERS_KEPT_MS = 5_000
 
 export class OperatorOrders {
-  /** By bucket: the slot of the node that shall be its master; NO_NODE: the planner may decide. */
+  /** By bucket: the index of the node that shall be its master; NO_NODE: the planner may decide. */
   readonly #homes = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
   #hasAny = false
   /** Monotonic ms; null: not counted yet. */
@@ -26,8 +26,8 @@ export class OperatorOrders {
   note(entry: MapEntry, map: ClusterMap): void {
     if (entry.type === 'rebalance') this.#forget()
     if (entry.type !== 'target') return
-    const slot = map.member(entry.node)?.slot ?? NO_NODE
-    for (const bucket of parseBuckets(entry.buckets) ?? []) this.#homes[bucket] = slot
+    const index = map.member(entry.node)?.index ?? NO_NODE
+    for (const bucket of parseBuckets(entry.buckets) ?? []) this.#homes[bucket] = index
     this.#hasAny = true
     this.#keptUntil = null
   }
@@ -41,7 +41,7 @@ export class OperatorOrders {
   /** What still counts, for the planner; null: nothing. */
   standing(map: ClusterMap): Uint8Array | null {
     if (!this.#hasAny) return null
-    const isVoid = Uint8Array.from({length: NO_NODE + 1}, (_, slot) => Number(!map.isUsable(slot)))
+    const isVoid = Uint8Array.from({length: NO_NODE + 1}, (_, index) => Number(!map.isUsable(index)))
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++)
       if (isVoid[this.#homes[bucket]!] === 1) this.#homes[bucket] = NO_NODE
     return this.#homes

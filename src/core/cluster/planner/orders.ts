@@ -12,7 +12,7 @@ const TYPES: readonly OrderType[] = ['untarget', 'unassign', 'assign', 'target',
 export class Orders {
   readonly #map: ClusterMap
   readonly #isOrdered = new Uint8Array(BUCKET_COUNT)
-  /** By type, then by slot. */
+  /** By type, then by member index. */
   readonly #buckets = new Map<OrderType, Map<number, number[]>>()
 
   constructor(map: ClusterMap) {
@@ -33,25 +33,25 @@ export class Orders {
     this.#isOrdered[bucket] = 1
   }
 
-  /** `slot`: the node that the order is about; for `untarget` who was the target. */
-  add(type: OrderType, slot: number, bucket: number): void {
+  /** `index`: the node that the order is about; for `untarget` who was the target. */
+  add(type: OrderType, index: number, bucket: number): void {
     this.#isOrdered[bucket] = 1
-    const bySlot = this.#buckets.get(type) ?? new Map<number, number[]>()
-    this.#buckets.set(type, bySlot)
-    const list = bySlot.get(slot)
+    const byIndex = this.#buckets.get(type) ?? new Map<number, number[]>()
+    this.#buckets.set(type, byIndex)
+    const list = byIndex.get(index)
     if (list) list.push(bucket)
-    else bySlot.set(slot, [bucket])
+    else byIndex.set(index, [bucket])
   }
 
   entries(): MapEntry[] {
     return TYPES.flatMap((type) => {
-      const bySlot = [...(this.#buckets.get(type) ?? [])].sort(([a], [b]) => a - b)
-      return bySlot.map(([slot, list]) => this.#entry(type, slot, formatBuckets(list.sort((a, b) => a - b))))
+      const byIndex = [...(this.#buckets.get(type) ?? [])].sort(([a], [b]) => a - b)
+      return byIndex.map(([index, list]) => this.#entry(type, index, formatBuckets(list.sort((a, b) => a - b))))
     })
   }
 
-  #entry(type: OrderType, slot: number, buckets: string): MapEntry {
+  #entry(type: OrderType, index: number, buckets: string): MapEntry {
     if (type === 'untarget') return {type, buckets}
-    return {type, node: this.#map.members[slot]!.id, buckets}
+    return {type, node: this.#map.members[index]!.id, buckets}
   }
 }

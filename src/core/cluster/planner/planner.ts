@@ -39,7 +39,7 @@ export type {MemberBalance, MovePlan} from './manual-moves.ts'
 export interface PlanOptions {
   /** Buckets with a copy or a master on the way to one node at once, at most. */
   readonly moving: number
-  /** Who shall be master of a bucket because an operator wants it, by slot; NO_NODE: whoever suits the balance. Null: nothing is wanted. */
+  /** Who shall be master of a bucket because an operator wants it, by member index; NO_NODE: whoever suits the balance. Null: nothing is wanted. */
   readonly homes?: Uint8Array | null
   /** Who still has some past of a bucket, and so can have a copy for little; null: nobody. */
   readonly formers?: Formers | null
@@ -110,7 +110,7 @@ function giveOrders(survey: Survey, orders: Orders): void {
 /** Those who are leaving and hold nothing any more. Somebody stays. */
 function removals(survey: Survey): MapEntry[] {
   const members = survey.map.members.filter((member) => member !== null)
-  const done = members.filter(({isLeaving, slot}) => isLeaving && survey.held[slot] === 0)
+  const done = members.filter(({isLeaving, index}) => isLeaving && survey.held[index] === 0)
   if (done.length === members.length) done.pop()
   return done.map(({id, incarnation}) => ({type: 'removed', node: id, incarnation}))
 }

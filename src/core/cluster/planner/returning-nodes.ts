@@ -11,11 +11,11 @@ import type {Survey} from './survey.ts'
 export function returner(survey: Survey, bucket: number, from = NO_NODE, hasRoom = false): number {
   const {formers, map, zones, usable, surplus, room} = survey
   if (!formers) return NO_NODE
-  for (const [slot, buckets] of formers) {
-    if (buckets[bucket] !== 1 || usable[slot] === 0 || surplus[slot]! >= 0 || map.isInSync(bucket, slot)) continue
-    if (hasRoom && room[slot]! <= 0) continue
+  for (const [index, buckets] of formers) {
+    if (buckets[bucket] !== 1 || usable[index] === 0 || surplus[index]! >= 0 || map.isInSync(bucket, index)) continue
+    if (hasRoom && room[index]! <= 0) continue
     zones?.look(bucket, from)
-    if ((!zones || zones.mayTake(slot)) && survey.hasMemory(slot, bucket)) return slot
+    if ((!zones || zones.mayTake(index)) && survey.hasMemory(index, bucket)) return index
   }
   return NO_NODE
 }
@@ -27,16 +27,16 @@ export function returner(survey: Survey, bucket: number, from = NO_NODE, hasRoom
 export function keepingRoom(survey: Survey, orders: Orders, balance: () => void): void {
   const {room} = survey
   const kept = [...(survey.formers ?? [])].filter((former) => awaitsAny(survey, orders, ...former))
-  const before = kept.map(([slot]) => room[slot]!)
-  for (const [slot] of kept) room[slot] = 0
+  const before = kept.map(([index]) => room[index]!)
+  for (const [index] of kept) room[index] = 0
   balance()
-  for (const [i, [slot]] of kept.entries()) room[slot] = before[i]!
+  for (const [i, [index]] of kept.entries()) room[index] = before[i]!
 }
 
-function awaitsAny({map}: Survey, orders: Orders, slot: number, buckets: Uint8Array): boolean {
+function awaitsAny({map}: Survey, orders: Orders, index: number, buckets: Uint8Array): boolean {
   const {syncing, target} = map
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
-    if (buckets[bucket] !== 1 || syncing[bucket] === slot || map.isInSync(bucket, slot)) continue
+    if (buckets[bucket] !== 1 || syncing[bucket] === index || map.isInSync(bucket, index)) continue
     if (syncing[bucket] !== NO_NODE || target[bucket] !== NO_NODE || orders.has(bucket)) return true
   }
   return false

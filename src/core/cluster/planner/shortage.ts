@@ -24,7 +24,7 @@ export interface Shortage {
   readonly buckets: readonly number[]
   /** Of all missing copies, estimated. */
   readonly bytes: number
-  /** Slots of leaving nodes that are masters of buckets which no other node has or can take. */
+  /** Member indexes of leaving nodes that are masters of buckets which no other node has or can take. */
   readonly stranded: readonly number[]
 }
 
@@ -32,7 +32,7 @@ export interface Shortage {
 export function placeLastCopies(survey: Survey, orders: Orders): void {
   if (!survey.memory || !survey.hasLeavingMaster) return
   const {hasMemory} = survey
-  survey.hasMemory = (slot, bucket) => survey.usableCopies[bucket] === 0 && hasMemory(slot, bucket)
+  survey.hasMemory = (index, bucket) => survey.usableCopies[bucket] === 0 && hasMemory(index, bucket)
   placeMissing(survey, orders)
   survey.hasMemory = hasMemory
 }
@@ -44,14 +44,14 @@ export function stretchMemory(survey: Survey, orders: Orders): Shortage | null {
   const lacking = bucketsWhere((bucket) => survey.isDenied[bucket] === 1 && usableCopies[bucket]! < wanted)
   if (lacking.length === 0) return null
   const bytes = sum(lacking.map((bucket) => memory.sizes[bucket]! * (wanted - usableCopies[bucket]!)))
-  const doAllFit = bytes <= sum(nodes.map((slot) => memory.freeBytes(slot, MEMORY_NEEDED_SHARE)))
+  const doAllFit = bytes <= sum(nodes.map((index) => memory.freeBytes(index, MEMORY_NEEDED_SHARE)))
   const isLacking = new Set(lacking)
   const steps: readonly Survey['hasMemory'][] = [
-    (slot, bucket) => (doAllFit || usableCopies[bucket] === 0) && memory.fits(slot, bucket, MEMORY_NEEDED_SHARE),
-    (slot, bucket) => memory.mayOverflow(slot, bucket, wanted),
+    (index, bucket) => (doAllFit || usableCopies[bucket] === 0) && memory.fits(index, bucket, MEMORY_NEEDED_SHARE),
+    (index, bucket) => memory.mayOverflow(index, bucket, wanted),
   ]
   for (const hasMemory of steps) {
-    survey.hasMemory = (slot, bucket) => isLacking.has(bucket) && hasMemory(slot, bucket)
+    survey.hasMemory = (index, bucket) => isLacking.has(bucket) && hasMemory(index, bucket)
     placeLastCopies(survey, orders)
     placeMissing(survey, orders)
     if (orders.hasAny('assign')) return null
@@ -73,13 +73,13 @@ function placeMissing(survey: Survey, orders: Orders): void {
  * them, and they are void once the bucket has another master.
  */
 export function releaseLeaving(map: ClusterMap, buckets: readonly number[]): MapEntry[] {
-  const isUsable = map.members.map((_, slot) => map.isUsable(slot))
+  const isUsable = map.members.map((_, index) => map.isUsable(index))
   const led = buckets.filter((bucket) => isUsable[map.master[bucket]!] && map.target[bucket] === NO_NODE)
-  const leaving = map.members.filter((member) => member?.isLeaving && !isUsable[member.slot])
+  const leaving = map.members.filter((member) => member?.isLeaving && !isUsable[member.index])
   return leaving.flatMap((member) => {
-    const held = led.filter((bucket) => map.isInSync(bucket, member!.slot))
-    return [...Map.groupBy(held, (bucket) => map.master[bucket]!)].map(([slot, own]): MapEntry => {
-      const {id: from, incarnation} = map.members[slot]!
+    const held = led.filter((bucket) => map.isInSync(bucket, member!.index))
+    return [...Map.groupBy(held, (bucket) => map.master[bucket]!)].map(([index, own]): MapEntry => {
+      const {id: from, incarnation} = map.members[index]!
       const byEpoch = [...Map.groupBy(own, (bucket) => map.epoch[bucket]!)]
       const groups = byEpoch.map(([epoch, list]) => ({epoch, buckets: formatBuckets(list)}))
       return {type: 'out-of-sync', from, incarnation, groups, remove: member!.id}

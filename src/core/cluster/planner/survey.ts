@@ -13,8 +13,8 @@ import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Formers} from './former-copies.ts'
 import type {MemoryBudget} from './memory-budget.ts'
 
-/** Slots are bytes, and NO_NODE is one of them: it may be used as an index, and is nobody. */
-const SLOTS = 256
+/** Member indexes are bytes, and NO_NODE is one of them: it may be used like the others, and is nobody. */
+const MEMBER_INDEXES = 256
 /** Buckets are visited in runs: long enough to keep ranges whole, short enough to have many masters send at once. */
 const RUN_BUCKETS = 64
 const RUNS = BUCKET_COUNT / RUN_BUCKETS
@@ -28,9 +28,9 @@ const VISITS = Uint16Array.from({length: BUCKET_COUNT}, (_, i) => {
 
 export class Survey {
   readonly map: ClusterMap
-  readonly usable = new Uint8Array(SLOTS)
+  readonly usable = new Uint8Array(MEMBER_INDEXES)
   /** Those that live and are to hold nothing: they are leaving, or only vote. */
-  readonly isLeaving = new Uint8Array(SLOTS)
+  readonly isLeaving = new Uint8Array(MEMBER_INDEXES)
   /** The usable ones, ascending. */
   readonly nodes: number[] = []
   /** Copies that a bucket should have. */
@@ -41,19 +41,19 @@ export class Survey {
   /** 1: heavy-buckets.ts places the bucket. */
   readonly isHeavy = new Uint8Array(BUCKET_COUNT)
   /** Copies that each node shall have, or one more. */
-  readonly floor = new Int32Array(SLOTS)
+  readonly floor = new Int32Array(MEMBER_INDEXES)
   /** 1: its pool's copies cannot be shared evenly, so one more is right, too. */
-  readonly isOneMoreRight = new Uint8Array(SLOTS)
+  readonly isOneMoreRight = new Uint8Array(MEMBER_INDEXES)
   /** Copies of each node when all that is ordered has happened. */
-  readonly load = new Int32Array(SLOTS)
+  readonly load = new Int32Array(MEMBER_INDEXES)
   /** Buckets of which each node will be master, and as many more as it shall have fewer for its heavy ones. */
-  readonly masters = new Int32Array(SLOTS)
+  readonly masters = new Int32Array(MEMBER_INDEXES)
   /** Copies of each node now, under way included, whatever its state. */
-  readonly held = new Int32Array(SLOTS)
+  readonly held = new Int32Array(MEMBER_INDEXES)
   /** Buckets that may still be ordered to each node. */
-  readonly room = new Int32Array(SLOTS)
+  readonly room = new Int32Array(MEMBER_INDEXES)
   /** Copies above (or, negative, below) what each node shall have; valid after `setGoals`. */
-  readonly surplus = new Int32Array(SLOTS)
+  readonly surplus = new Int32Array(MEMBER_INDEXES)
   /** In-sync copies of each bucket on usable nodes, and on leaving ones. */
   readonly usableCopies = new Uint8Array(BUCKET_COUNT)
   readonly leavingCopies = new Uint8Array(BUCKET_COUNT)
@@ -90,13 +90,13 @@ export class Survey {
     this.formers = formers
     for (const member of map.members) {
       if (member === null) continue
-      if (map.isUsable(member.slot)) this.nodes.push(member.slot)
-      else if (!member.isDown) this.isLeaving[member.slot] = 1
+      if (map.isUsable(member.index)) this.nodes.push(member.index)
+      else if (!member.isDown) this.isLeaving[member.index] = 1
     }
-    for (const slot of this.nodes) this.usable[slot] = 1
+    for (const index of this.nodes) this.usable[index] = 1
     this.wanted = map.wantedCopies()
     this.room.fill(moving)
-    for (const member of map.members) if (member?.stop && !member.isLeaving) this.room[member.slot] = 0
+    for (const member of map.members) if (member?.stop && !member.isLeaving) this.room[member.index] = 0
     this.zones = Zones.of(map, this.nodes, this.usable, this.wanted)
     this.#countBuckets()
     this.burdens = new Burdens(this)
@@ -119,13 +119,13 @@ export class Survey {
   }
 
   /** Above what it shall have for sure. */
-  hasTooMany(slot: number): boolean {
-    return this.over(slot) > this.isOneMoreRight[slot]!
+  hasTooMany(index: number): boolean {
+    return this.over(index) > this.isOneMoreRight[index]!
   }
 
   /** Copies above the smaller of the numbers that it may have. */
-  over(slot: number): number {
-    return this.load[slot]! - this.floor[slot]!
+  over(index: number): number {
+    return this.load[index]! - this.floor[index]!
   }
 
   get mastersFloor(): number {
@@ -175,8 +175,8 @@ export class Survey {
     const goal = this.#copiesGoal
     const pools = this.zones?.pools(goal, this.#served, this.wanted) ?? [{nodes: this.nodes, copies: goal}]
     this.#pools = pools.map((pool) => this.#shareCopies(pool))
-    const fewer = handicaps(this.nodes, this.burdens.masters, this.#served, (slot) => this.floor[slot]!)
-    for (const [i, slot] of this.nodes.entries()) this.masters[slot]! += fewer[i]!
+    const fewer = handicaps(this.nodes, this.burdens.masters, this.#served, (index) => this.floor[index]!)
+    for (const [i, index] of this.nodes.entries()) this.masters[index]! += fewer[i]!
     this.#mastersHandicap = sum(fewer)
   }
 
@@ -184,9 +184,9 @@ export class Survey {
   #shareCopies({nodes, copies: real}: Pool): Pool {
     const fewer = handicaps(nodes, this.burdens.copies, real, () => this.#served)
     const copies = real + sum(fewer)
-    for (const [i, slot] of nodes.entries()) {
-      this.floor[slot] = Math.floor(copies / nodes.length) - fewer[i]!
-      this.isOneMoreRight[slot] = Number(copies % nodes.length > 0)
+    for (const [i, index] of nodes.entries()) {
+      this.floor[index] = Math.floor(copies / nodes.length) - fewer[i]!
+      this.isOneMoreRight[index] = Number(copies % nodes.length > 0)
     }
     return {nodes, copies}
   }
@@ -199,24 +199,24 @@ export class Survey {
     for (const {nodes, copies} of this.#pools) {
       let larger = copies % nodes.length
       const byLoad = [...nodes].sort((a, b) => this.over(b) - this.over(a) || a - b)
-      for (const slot of byLoad) this.surplus[slot] = this.over(slot) - (larger-- > 0 ? 1 : 0)
+      for (const index of byLoad) this.surplus[index] = this.over(index) - (larger-- > 0 ? 1 : 0)
     }
   }
 
   /** True if the node has the memory for a copy of the bucket. Ask this last: a no counts as a shortage. shortage.ts replaces the rule for its passes. */
-  hasMemory = (slot: number, bucket: number): boolean => {
-    if (!this.memory || this.memory.fits(slot, bucket)) return true
+  hasMemory = (index: number, bucket: number): boolean => {
+    if (!this.memory || this.memory.fits(index, bucket)) return true
     this.memory.isDenied = true
     this.isDenied[bucket] = 1
     return false
   }
 
   /** Counts a copy that is being ordered. */
-  addCopy(slot: number, bucket: number): void {
-    this.memory?.take(slot, bucket)
-    this.load[slot]!++
-    this.surplus[slot]!++
-    this.room[slot]!--
+  addCopy(index: number, bucket: number): void {
+    this.memory?.take(index, bucket)
+    this.load[index]!++
+    this.surplus[index]!++
+    this.room[index]!--
   }
 
   /** Counts a mastership that is being ordered. */
@@ -236,12 +236,12 @@ export class Survey {
       let copies = 0
       let leaving = 0
       for (let i = bucket * COPIES_MAX, end = i + COPIES_MAX; i < end; i++) {
-        const slot = inSync[i]!
-        if (slot === NO_NODE) break
-        held[slot]!++
-        load[slot]!++
-        copies += usable[slot]!
-        leaving += isLeaving[slot]!
+        const index = inSync[i]!
+        if (index === NO_NODE) break
+        held[index]!++
+        load[index]!++
+        copies += usable[index]!
+        leaving += isLeaving[index]!
       }
       usableCopies[bucket] = copies
       leavingCopies[bucket] = leaving

@@ -12,7 +12,7 @@ import {zoneOf} from '../../../base/zone.ts'
 import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 
-const SLOTS = 256
+const MEMBER_INDEXES = 256
 
 /** Nodes that shall have as many copies as each other, or one more. */
 export interface Pool {
@@ -26,10 +26,10 @@ export class Zones {
   readonly #usable: Uint8Array
   /** Usable nodes of each zone. */
   readonly #nodes: readonly (readonly number[])[]
-  /** By slot: the number of its zone. */
-  readonly #zoneOf = new Uint8Array(SLOTS)
+  /** By member index: the number of its zone. */
+  readonly #zoneOf = new Uint8Array(MEMBER_INDEXES)
   /** By zone: copies of the bucket that was looked at last. */
-  readonly #copies = new Uint8Array(SLOTS)
+  readonly #copies = new Uint8Array(MEMBER_INDEXES)
   /** Zones that have any. */
   #used = 0
   #counted = 0
@@ -39,24 +39,24 @@ export class Zones {
     this.#usable = usable
     this.#nodes = zones
     zones.forEach((nodes, zone) => {
-      for (const slot of nodes) this.#zoneOf[slot] = zone
+      for (const index of nodes) this.#zoneOf[index] = zone
     })
   }
 
   /** Null if copies cannot but lie as they should: there is one of each bucket, one zone, or one node in each zone. */
   static of(map: ClusterMap, nodes: readonly number[], usable: Uint8Array, wanted: number): Zones | null {
     const byName = new Map<string, number[]>()
-    for (const slot of nodes) {
-      const name = zoneOf(map.members[slot]!)
+    for (const index of nodes) {
+      const name = zoneOf(map.members[index]!)
       const others = byName.get(name)
-      if (others) others.push(slot)
-      else byName.set(name, [slot])
+      if (others) others.push(index)
+      else byName.set(name, [index])
     }
     if (wanted < 2 || byName.size < 2 || byName.size === nodes.length) return null
     return new Zones(map, usable, [...byName.values()])
   }
 
-  /** Looks at the copies of a bucket, those under way included. `but`: the slot of one that does not count; `gone`: bits of places that do not. */
+  /** Looks at the copies of a bucket, those under way included. `but`: the index of one that does not count; `gone`: bits of places that do not. */
   look(bucket: number, but: number, gone = 0): void {
     const {inSync, syncing} = this.#map
     this.#copies.fill(0, 0, this.#nodes.length)
@@ -69,10 +69,10 @@ export class Zones {
     this.#count(syncing[bucket]!)
   }
 
-  #count(slot: number): void {
-    if (this.#usable[slot] === 0) return
+  #count(index: number): void {
+    if (this.#usable[index] === 0) return
     this.#counted++
-    if (this.#copies[this.#zoneOf[slot]!]!++ === 0) this.#used++
+    if (this.#copies[this.#zoneOf[index]!]!++ === 0) this.#used++
   }
 
   /** Of the bucket that was looked at: some copies share a zone. */
@@ -86,13 +86,13 @@ export class Zones {
   }
 
   /** ... and one that this node has is among them. */
-  isShared(slot: number): boolean {
-    return this.#copies[this.#zoneOf[slot]!]! > 1
+  isShared(index: number): boolean {
+    return this.#copies[this.#zoneOf[index]!]! > 1
   }
 
   /** ... and one more may go to this node. */
-  mayTake(slot: number): boolean {
-    return this.#copies[this.#zoneOf[slot]!] === 0 || this.#used === this.#nodes.length
+  mayTake(index: number): boolean {
+    return this.#copies[this.#zoneOf[index]!] === 0 || this.#used === this.#nodes.length
   }
 
   /**

@@ -35,10 +35,10 @@ const RETRY_MS = 5
 
 export interface SharedEvictionHost {
   map(): ClusterMap
-  selfSlot(): number
+  selfIndex(): number
   /** Monotonic ms. */
   now(): number
-  linkOf(slot: number): Link | null
+  linkOf(index: number): Link | null
   requestWork(): void
 }
 
@@ -65,7 +65,7 @@ export class SharedEviction implements Helpers {
   #usedBytes = 0
   /** As a helper: what each peer's replicas hold, the requests that are to be done, and the answers that are to be sent. */
   readonly #candidates = new WeakMap<Link, Candidates>()
-  readonly #requests = new Map<Link, Evict & {readonly slot: number}>()
+  readonly #requests = new Map<Link, Evict & {readonly index: number}>()
   readonly #answers = new Map<Link, Buffer>()
   #retryAt = Number.NEGATIVE_INFINITY
 
@@ -103,11 +103,11 @@ export class SharedEviction implements Helpers {
     return true
   }
 
-  /** Takes an EVICT or EVICTED of the member at `slot`. */
-  receive(link: Link, slot: number, type: number, body: Buffer): void {
+  /** Takes an EVICT or EVICTED of the member at `index`. */
+  receive(link: Link, index: number, type: number, body: Buffer): void {
     if (type === MESSAGE_EVICT) {
       const request = decodeEvict(body)
-      if (request) this.#requests.set(link, {...request, slot})
+      if (request) this.#requests.set(link, {...request, index})
       return
     }
     const answer = decodeEvicted(body)
@@ -156,11 +156,11 @@ export class SharedEviction implements Helpers {
   get #helpers(): readonly Helper[] {
     const map = this.#host.map()
     if (map.revision === this.#revision) return this.#helperList
-    const self = this.#host.selfSlot()
-    const slots = new Set<number>()
-    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (holds(map, self, bucket)) slots.add(map.master[bucket]!)
-    if (self === NO_NODE || map.level < LEVEL_SHARED_EVICTION) slots.clear()
-    const links = [...slots].flatMap((slot) => this.#host.linkOf(slot) ?? [])
+    const self = this.#host.selfIndex()
+    const indexes = new Set<number>()
+    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (holds(map, self, bucket)) indexes.add(map.master[bucket]!)
+    if (self === NO_NODE || map.level < LEVEL_SHARED_EVICTION) indexes.clear()
+    const links = [...indexes].flatMap((index) => this.#host.linkOf(index) ?? [])
     this.#helpersByLink = new Map(links.map((link) => [link, this.#helpersByLink.get(link) ?? new Helper(link)]))
     this.#helperList = [...this.#helpersByLink.values()]
     this.#revision = map.revision
@@ -205,9 +205,9 @@ export class SharedEviction implements Helpers {
   #help(): void {
     const {eviction} = this.#engine
     for (const [link, request] of this.#requests) {
-      const {slot, serial} = request
+      const {index, serial} = request
       const candidates =
-        this.#candidates.get(link) ?? eviction.candidatesIn((bucket) => holds(this.#host.map(), slot, bucket))
+        this.#candidates.get(link) ?? eviction.candidatesIn((bucket) => holds(this.#host.map(), index, bucket))
       this.#candidates.set(link, candidates)
       const freedBytes = link.isClosed || link.isBroken ? 0 : eviction.evict(candidates, request)
       const offer = eviction.offer(candidates)
@@ -231,7 +231,7 @@ export class SharedEviction implements Helpers {
   }
 }
 
-/** The member at `slot` has a copy of the bucket, or is getting one. */
-function holds(map: ClusterMap, slot: number, bucket: number): boolean {
-  return map.isInSync(bucket, slot) || map.syncing[bucket] === slot
+/** The member at `index` has a copy of the bucket, or is getting one. */
+function holds(map: ClusterMap, index: number, bucket: number): boolean {
+  return map.isInSync(bucket, index) || map.syncing[bucket] === index
 }

@@ -79,8 +79,8 @@ export class OwnDisk {
   }
 
   /** How far the copies are that came with the disk, of buckets that the map says are here. */
-  held(map: ClusterMap, slot: number): Position[] {
-    const held = bucketsWhere((bucket) => map.isInSync(bucket, slot) && this.#replica.isComplete(bucket))
+  held(map: ClusterMap, index: number): Position[] {
+    const held = bucketsWhere((bucket) => map.isInSync(bucket, index) && this.#replica.isComplete(bucket))
     return held.map((bucket) => this.#replica.position(bucket, map.epoch[bucket]!))
   }
 
@@ -121,13 +121,13 @@ export class OwnDisk {
   }
 
   /** True if a change of this bucket would be on no disk in the time that the mode of the cluster promises. */
-  refuses(bucket: number, map: ClusterMap, selfSlot: number, now: number): boolean {
+  refuses(bucket: number, map: ClusterMap, selfIndex: number, now: number): boolean {
     if (this.problem === '' || !this.journal.isOn) return false
     if (this.journal.mode === 'always') return true
     if (!this.#isOverdue(now)) return false
-    return !map.copies(bucket).some((slot) => {
-      const member = map.members[slot]
-      return slot !== selfSlot && member !== null && !member!.isDown && !member!.hasBadDisk
+    return !map.copies(bucket).some((index) => {
+      const member = map.members[index]
+      return index !== selfIndex && member !== null && !member!.isDown && !member!.hasBadDisk
     })
   }
 

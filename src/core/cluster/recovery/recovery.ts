@@ -79,18 +79,18 @@ export class Recovery {
     const back = map.members.filter(isBack)
     this.awaited = missingCopies(map, back)
     if (back.length === 0 || (this.awaited.length > 0 && this.#isWorthWaiting(map, now - this.#since, now))) return null
-    const promoted = new Map<number, number[]>(back.map(({slot}) => [slot, []]))
-    const behind = new Map<number, number[]>(back.map(({slot}) => [slot, []]))
+    const promoted = new Map<number, number[]>(back.map(({index}) => [index, []]))
+    const behind = new Map<number, number[]>(back.map(({index}) => [index, []]))
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
-      const candidates = map.copies(bucket).filter((slot) => promoted.has(slot))
+      const candidates = map.copies(bucket).filter((index) => promoted.has(index))
       if (candidates.length === 0) continue
       const master = this.#furthest(map, bucket, candidates)
       promoted.get(master)!.push(bucket)
-      for (const slot of candidates) if (this.#isBehind(map, bucket, slot, master)) behind.get(slot)!.push(bucket)
+      for (const index of candidates) if (this.#isBehind(map, bucket, index, master)) behind.get(index)!.push(bucket)
     }
     const nodes = back.map(({id: node, incarnation}) => ({node, incarnation}))
     const linesOf = (buckets: ReadonlyMap<number, readonly number[]>): {node: string; buckets: string}[] =>
-      back.map(({id: node, slot}) => ({node, buckets: formatBuckets(buckets.get(slot)!)}))
+      back.map(({id: node, index}) => ({node, buckets: formatBuckets(buckets.get(index)!)}))
     const less = map.level >= LEVEL_BEHIND && map.syncMode !== 'always' ? {behind: linesOf(behind)} : {}
     return {type: 'recovered', revision: map.revision, nodes, masters: linesOf(promoted), ...less}
   }
@@ -102,20 +102,20 @@ export class Recovery {
     return waitedMs < RETURN_EVERYSEC_MS || this.awaited.some(isReading)
   }
 
-  #placeOf(map: ClusterMap, bucket: number, slot: number): Position | undefined {
-    return this.#held.get(map.members[slot]!.incarnation)?.get(bucket)
+  #placeOf(map: ClusterMap, bucket: number, index: number): Position | undefined {
+    return this.#held.get(map.members[index]!.incarnation)?.get(bucket)
   }
 
-  #isBehind(map: ClusterMap, bucket: number, slot: number, master: number): boolean {
-    return isFurther(this.#placeOf(map, bucket, master), this.#placeOf(map, bucket, slot))
+  #isBehind(map: ClusterMap, bucket: number, index: number, master: number): boolean {
+    return isFurther(this.#placeOf(map, bucket, master), this.#placeOf(map, bucket, index))
   }
 
   /** Of equals the first: the master that was. */
-  #furthest(map: ClusterMap, bucket: number, slots: readonly number[]): number {
-    const place = (slot: number): Position | undefined => this.#placeOf(map, bucket, slot)
+  #furthest(map: ClusterMap, bucket: number, indexes: readonly number[]): number {
+    const place = (index: number): Position | undefined => this.#placeOf(map, bucket, index)
     const isBetter = (a: number, b: number): boolean =>
       map.plants.has('older-copy-serves') ? isFurther(place(b), place(a)) : isFurther(place(a), place(b))
-    return slots.reduce((best, slot) => (isBetter(slot, best) ? slot : best))
+    return indexes.reduce((best, index) => (isBetter(index, best) ? index : best))
   }
 }
 
@@ -124,14 +124,14 @@ function missingCopies({inSync, members}: ClusterMap, back: readonly Member[]): 
   if (back.length === 0) return []
   const isBack = new Uint8Array(NO_NODE + 1)
   const shares = new Uint8Array(NO_NODE + 1)
-  for (const {slot} of back) isBack[slot] = 1
+  for (const {index} of back) isBack[index] = 1
   for (let start = 0; start < inSync.length; start += COPIES_MAX) {
     let end = start
     let isTheirs = 0
     while (end < start + COPIES_MAX && inSync[end] !== NO_NODE) isTheirs |= isBack[inSync[end++]!]!
     for (let i = start; i < end; i++) shares[inSync[i]!]! |= isTheirs
   }
-  return members.filter((member) => member !== null).filter(({slot}) => shares[slot] === 1 && isBack[slot] === 0)
+  return members.filter((member) => member !== null).filter(({index}) => shares[index] === 1 && isBack[index] === 0)
 }
 
 function isFurther(a: Position | undefined, b: Position | undefined): boolean {

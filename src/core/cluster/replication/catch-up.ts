@@ -72,8 +72,8 @@ export class CatchUp {
   }
 
   /** True if this member may have come back with something. */
-  isFor({members, syncMode}: ClusterMap, slot: number): boolean {
-    const {id = '', absence} = members[slot] ?? {}
+  isFor({members, syncMode}: ClusterMap, index: number): boolean {
+    const {id = '', absence} = members[index] ?? {}
     return syncMode !== 'no' && (absence !== undefined || this.#lives.get(id)?.isLater === true)
   }
 

@@ -44,7 +44,7 @@ export const SYNC_GATHER_MS = 500
 const SYNC_GATHER_BUCKETS = 128
 
 interface Copy extends Asked {
-  readonly slot: number
+  readonly index: number
   /** The number of the map's order to make it (cluster-map.ts): a later order for the same peer wants a later copy. */
   readonly assignment: number
   /** The peer had the whole bucket, and has been sent every record since. */
@@ -62,22 +62,22 @@ interface Copy extends Asked {
 }
 
 export interface CopierContext {
-  linkOf(slot: number): Link | null
+  linkOf(index: number): Link | null
   epochOf(bucket: number): number
   /** Index of the agreed log up to which this node has applied. */
   appliedIndex(): number
   /** Peers of the bucket changed: its records go to the peer from now on, or not any more. */
   updatePeers(bucket: number): void
   /** The peer has the image: from now on it counts. */
-  count(bucket: number, slot: number, assignment: number): void
+  count(bucket: number, index: number, assignment: number): void
   /** It has everything that was ever acknowledged. */
-  inStep(bucket: number, slot: number, assignment: number): void
+  inStep(bucket: number, index: number, assignment: number): void
   /** The map's present order for this bucket. */
   assignmentOf(bucket: number): number
   /** What the peer should know beside the image, in case that it becomes master. */
   pastOf(bucket: number): readonly Position[]
   /** For a peer that may have something already; else null. */
-  catchUp(slot: number): CatchUp | null
+  catchUp(index: number): CatchUp | null
   /** There is something to send again. */
   requestWork(): void
   /** A count that rises while clients use this node, as master or as replica. Absent: the pace is the same with and without clients. */
@@ -100,7 +100,7 @@ export class Copier {
   /** Of those the ones that wait for acknowledgements. */
   readonly #sent = new Set<Copy>()
   readonly #writer = new RecordWriter()
-  /** By slot. */
+  /** By member index. */
   readonly #endings = new Map<number, Ending>()
   readonly pace = new CopyPace()
   /** Planted bug `early-join`: the end of the image is taken for everything. */
@@ -115,7 +115,7 @@ export class Copier {
   /** The peer that gets the bucket's records while it is being copied, or -1. */
   receiver(bucket: number): number {
     const copy = this.#copies.get(bucket)
-    return copy?.image || copy?.isSent || copy?.isFollowing ? copy.slot : -1
+    return copy?.image || copy?.isSent || copy?.isFollowing ? copy.index : -1
   }
 
   get isBusy(): boolean {
@@ -127,31 +127,31 @@ export class Copier {
   }
 
   /** The peer shall get a copy; again, if it was being given one. `isFollowing`: see `Copy`. */
-  start(bucket: number, slot: number, isFollowing = false): void {
+  start(bucket: number, index: number, isFollowing = false): void {
     this.cancel(bucket)
     const assignment = this.#context.assignmentOf(bucket)
     const begun = {image: null, position: 0, laneMark: 0, isSent: false, isCounted: false, askedAt: null, place: null}
-    const copy = {bucket, slot, assignment, isFollowing, turnBytes: 0, progress: null, ...begun}
+    const copy = {bucket, index, assignment, isFollowing, turnBytes: 0, progress: null, ...begun}
     this.#copies.set(bucket, copy)
-    const queue = this.#queues.get(slot)
+    const queue = this.#queues.get(index)
     if (queue) queue.push(copy)
-    else this.#queues.set(slot, [copy])
+    else this.#queues.set(index, [copy])
   }
 
   /** The peer says where it is with buckets of which it is to have copies. */
-  answered(slot: number, places: readonly Position[]): void {
+  answered(index: number, places: readonly Position[]): void {
     for (const place of places) {
       const copy = this.#copies.get(place.bucket)
-      if (copy?.slot !== slot || copy.isFollowing) continue
+      if (copy?.index !== index || copy.isFollowing) continue
       if (place.epoch === this.#context.epochOf(place.bucket)) copy.place = place
     }
     this.#context.requestWork()
   }
 
   /** True if the copy that the map's present order asks for is being made. */
-  isCopying(bucket: number, slot: number): boolean {
+  isCopying(bucket: number, index: number): boolean {
     const copy = this.#copies.get(bucket)
-    return copy?.slot === slot && copy.assignment === this.#context.assignmentOf(bucket)
+    return copy?.index === index && copy.assignment === this.#context.assignmentOf(bucket)
   }
 
   cancel(bucket: number): void {
@@ -159,20 +159,20 @@ export class Copier {
     if (!copy) return
     this.#copies.delete(bucket)
     this.#sent.delete(copy)
-    const queue = this.#queues.get(copy.slot)
-    const index = queue?.indexOf(copy) ?? -1
-    if (index >= 0) queue!.splice(index, 1)
+    const queue = this.#queues.get(copy.index)
+    const at = queue?.indexOf(copy) ?? -1
+    if (at >= 0) queue!.splice(at, 1)
     copy.image?.end()
     copy.image = null
     copy.isSent = false
   }
 
   /** What was sent to this peer is lost. Returns the buckets that it was to have. */
-  restart(slot: number): readonly number[] {
-    const link = this.#context.linkOf(slot)
+  restart(index: number): readonly number[] {
+    const link = this.#context.linkOf(index)
     if (link) this.pace.forget(link)
-    const lost = [...this.#copies.values()].filter((copy) => copy.slot === slot).map(({bucket}) => bucket)
-    for (const bucket of lost) this.start(bucket, slot)
+    const lost = [...this.#copies.values()].filter((copy) => copy.index === index).map(({bucket}) => bucket)
+    for (const bucket of lost) this.start(bucket, index)
     return lost
   }
 
@@ -181,14 +181,14 @@ export class Copier {
     if (!this.#mayWork()) return false
     let left = this.#context.activity ? this.pace.scale(budget) : budget
     let hasMore = false
-    for (const [slot, queue] of this.#queues) {
+    for (const [index, queue] of this.#queues) {
       if (queue.length === 0) {
-        this.#queues.delete(slot)
+        this.#queues.delete(index)
         continue
       }
-      const link = this.#context.linkOf(slot)
+      const link = this.#context.linkOf(index)
       if (!link || link.isBroken || !link.isConnected) continue
-      const catchUp = this.#context.catchUp(slot)
+      const catchUp = this.#context.catchUp(index)
       if (catchUp) this.#resume(link, queue, catchUp)
       left = this.#send(link, queue, left)
       if (queue.length > 0 && left <= 0) hasMore = true
@@ -203,16 +203,16 @@ export class Copier {
    */
   progress(): void {
     if (this.#copies.size + this.#endings.size === 0) return
-    for (const [slot, ending] of this.#endings) if (this.#isDue(slot, ending)) this.#sendEnds(slot, ending)
+    for (const [index, ending] of this.#endings) if (this.#isDue(index, ending)) this.#sendEnds(index, ending)
     const counted: Copy[] = []
     for (const copy of this.#sent) {
       if (copy.position === 0) continue
-      if (!this.joinsEarly && !isAcked(copy, this.#context.linkOf(copy.slot))) continue
+      if (!this.joinsEarly && !isAcked(copy, this.#context.linkOf(copy.index))) continue
       if (!copy.isCounted) counted.push(copy)
       else {
         this.#copies.delete(copy.bucket)
         this.#sent.delete(copy)
-        this.#context.inStep(copy.bucket, copy.slot, copy.assignment)
+        this.#context.inStep(copy.bucket, copy.index, copy.assignment)
       }
     }
     if (counted.length > 0) this.#count(counted)
@@ -223,14 +223,14 @@ export class Copier {
     return this.#queues.size > 0 && this.pace.mayWork(this.#context.activity?.() ?? 0, this.#context.now())
   }
 
-  #isDue(slot: number, {since, copies}: Ending): boolean {
-    const isLast = (this.#queues.get(slot)?.length ?? 0) === 0
+  #isDue(index: number, {since, copies}: Ending): boolean {
+    const isLast = (this.#queues.get(index)?.length ?? 0) === 0
     return isLast || copies.length >= SYNC_GATHER_BUCKETS || this.#context.now() - since >= SYNC_GATHER_MS
   }
 
-  #sendEnds(slot: number, {copies}: Ending): void {
-    const link = this.#context.linkOf(slot)
-    this.#endings.delete(slot)
+  #sendEnds(index: number, {copies}: Ending): void {
+    const link = this.#context.linkOf(index)
+    this.#endings.delete(index)
     const wanted = copies.filter((copy) => this.#sent.has(copy))
     if (!link || wanted.length === 0) return
     this.#sets.flush()
@@ -243,14 +243,14 @@ export class Copier {
   /** The backlog has no part in this copy: the peer follows, or what it has of the bucket is no use, or cannot be. */
   #isDirect(copy: Copy): boolean {
     if (copy.image !== null || copy.isFollowing) return true
-    return this.#context.catchUp(copy.slot)?.needsImage(copy, this.#context.linkOf(copy.slot)) ?? true
+    return this.#context.catchUp(copy.index)?.needsImage(copy, this.#context.linkOf(copy.index)) ?? true
   }
 
   /** A copy waits, not for an answer, and what its peer was sent before is half acknowledged. */
   #hasRoom(): boolean {
     const isReady = (copy: Copy): boolean => copy.askedAt === null || hasPlace(copy) || this.#isDirect(copy)
-    for (const [slot, queue] of this.#queues) {
-      const link = this.#context.linkOf(slot)
+    for (const [index, queue] of this.#queues) {
+      const link = this.#context.linkOf(index)
       if (!link?.isConnected || link.isBroken || !this.pace.hasRoom(link, 1 / 2)) continue
       if (queue.some((copy) => isReady(copy) && !link.lanes.sending.has(copy.bucket))) return true
     }
@@ -260,11 +260,12 @@ export class Copier {
   #count(copies: readonly Copy[]): void {
     for (const copy of copies) {
       copy.isCounted = true
-      this.#context.count(copy.bucket, copy.slot, copy.assignment)
+      this.#context.count(copy.bucket, copy.index, copy.assignment)
     }
     this.#sets.flush()
-    for (const slot of new Set(copies.map((copy) => copy.slot))) this.#context.linkOf(slot)?.flush(this.#context.now())
-    for (const copy of copies) notePosition(copy, this.#context.linkOf(copy.slot))
+    for (const index of new Set(copies.map((copy) => copy.index)))
+      this.#context.linkOf(index)?.flush(this.#context.now())
+    for (const copy of copies) notePosition(copy, this.#context.linkOf(copy.index))
   }
 
   #send(link: Link, queue: Copy[], budget: number): number {
@@ -332,8 +333,8 @@ export class Copier {
       const epoch = this.#context.epochOf(bucket)
       const positionEpoch = this.#effects.epoch[bucket]!
       const seq = this.#effects.seq[bucket]!
-      const index = this.#context.appliedIndex()
-      link.appendFor(bucket, MESSAGE_SYNC_BEGIN, encodeSyncBegin({bucket, epoch, positionEpoch, seq, index}))
+      const logIndex = this.#context.appliedIndex()
+      link.appendFor(bucket, MESSAGE_SYNC_BEGIN, encodeSyncBegin({bucket, epoch, positionEpoch, seq, index: logIndex}))
       const past = this.#context.pastOf(bucket)
       if (past.length > 0) link.appendFor(bucket, MESSAGE_PAST, encodePositions(past))
       copy.image = new BucketImage(this.#effects, bucket, this.#writer, false, true)
@@ -346,9 +347,9 @@ export class Copier {
       link.give({bucket, type: MESSAGE_IMAGE, rows: this.#writer.frames(), largeEpoch: this.#effects.epoch[bucket]!})
     else if (this.#writer.pendingBytes > 0) link.appendFor(bucket, MESSAGE_IMAGE, this.#writer.frame())
     if (left > 0) {
-      const ending = this.#endings.get(copy.slot) ?? {since: this.#context.now(), copies: []}
+      const ending = this.#endings.get(copy.index) ?? {since: this.#context.now(), copies: []}
       ending.copies.push(copy)
-      this.#endings.set(copy.slot, ending)
+      this.#endings.set(copy.index, ending)
       this.#ended(copy)
     }
     return budget - Math.max(1, given - Math.max(0, left))

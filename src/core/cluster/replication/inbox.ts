@@ -47,30 +47,30 @@ export class Inbox {
     this.#guard = guard
   }
 
-  /** Executes a message of the member at `slot`. */
-  receive(link: Link, slot: number, type: number, body: Buffer): void {
+  /** Executes a message of the member at `index`. */
+  receive(link: Link, index: number, type: number, body: Buffer): void {
     const replica = this.#replica
     const master = this.#master
-    if (type === MESSAGE_RECORDS) refuse(link, replica.records(slot, body))
-    else if (type === MESSAGE_IMAGE) this.#image(link, slot, body)
-    else if (type === MESSAGE_PART) this.#part(link, slot, body)
-    else if (type === MESSAGE_SYNC_BEGIN) this.#syncBegin(link, slot, body)
-    else if (type === MESSAGE_SYNC_END) for (const line of decodeEpochs(body) ?? []) replica.syncEnd(slot, line)
+    if (type === MESSAGE_RECORDS) refuse(link, replica.records(index, body))
+    else if (type === MESSAGE_IMAGE) this.#image(link, index, body)
+    else if (type === MESSAGE_PART) this.#part(link, index, body)
+    else if (type === MESSAGE_SYNC_BEGIN) this.#syncBegin(link, index, body)
+    else if (type === MESSAGE_SYNC_END) for (const line of decodeEpochs(body) ?? []) replica.syncEnd(index, line)
     else if (type === MESSAGE_WHERE) this.#where(link, body)
-    else if (type === MESSAGE_PLACES) master.copier.answered(slot, decodePositions(body) ?? [])
-    else if (type === MESSAGE_SYNC_RESUME) this.#syncResume(link, slot, body)
-    else if (type === MESSAGE_PAST) replica.past(slot, decodePositions(body) ?? [])
-    else if (type === MESSAGE_AGREE) this.#agree(link, slot, body)
-    else if (type === MESSAGE_AGREED) master.agreed(slot, decodeVerdicts(body) ?? [])
+    else if (type === MESSAGE_PLACES) master.copier.answered(index, decodePositions(body) ?? [])
+    else if (type === MESSAGE_SYNC_RESUME) this.#syncResume(link, index, body)
+    else if (type === MESSAGE_PAST) replica.past(index, decodePositions(body) ?? [])
+    else if (type === MESSAGE_AGREE) this.#agree(link, index, body)
+    else if (type === MESSAGE_AGREED) master.agreed(index, decodeVerdicts(body) ?? [])
     else if (type === MESSAGE_SERVING) master.serving(decodeEpochs(body) ?? [])
-    else if (type === MESSAGE_LOG_AT) master.logs.resume(slot, decodePositions(body) ?? [])
-    else if (type === MESSAGE_LOG_RENEW) master.logs.renew(slot, decodeEpochs(body) ?? [])
-    else if (type === MESSAGE_REFUSED) this.#refused(slot, body)
+    else if (type === MESSAGE_LOG_AT) master.logs.resume(index, decodePositions(body) ?? [])
+    else if (type === MESSAGE_LOG_RENEW) master.logs.renew(index, decodeEpochs(body) ?? [])
+    else if (type === MESSAGE_REFUSED) this.#refused(index, body)
   }
 
-  #image(link: Link, slot: number, body: Buffer): void {
-    this.#replica.image(slot, body)
-    this.#refuseCopies(link, this.#guard.check(slot, 0))
+  #image(link: Link, index: number, body: Buffer): void {
+    this.#replica.image(index, body)
+    this.#refuseCopies(link, this.#guard.check(index, 0))
   }
 
   #refuseCopies(link: Link, buckets: readonly number[]): void {
@@ -78,24 +78,24 @@ export class Inbox {
     refuse(link, buckets.map(gap))
   }
 
-  #part(link: Link, slot: number, body: Buffer): void {
+  #part(link: Link, index: number, body: Buffer): void {
     const part = decodePart(body)
     assert(part !== null, 'a peer writes no bad parts')
-    if (part.type === MESSAGE_IMAGE) this.#refuseCopies(link, this.#guard.check(slot, part.totalBytes))
-    const code = this.#replica.part(slot, part)
+    if (part.type === MESSAGE_IMAGE) this.#refuseCopies(link, this.#guard.check(index, part.totalBytes))
+    const code = this.#replica.part(index, part)
     if (code !== 0) refuse(link, [{bucket: part.bucket, epoch: this.#replica.fence[part.bucket]!, code}])
   }
 
-  #syncBegin(link: Link, slot: number, body: Buffer): void {
+  #syncBegin(link: Link, index: number, body: Buffer): void {
     const line = decodeSyncBegin(body)
     if (line && !this.#guard.mayBegin(line.bucket)) this.#refuseCopies(link, [line.bucket])
-    else if (line && !this.#replica.syncBegin(slot, line)) refuse(link, [this.#stale(line.bucket)])
+    else if (line && !this.#replica.syncBegin(index, line)) refuse(link, [this.#stale(line.bucket)])
   }
 
-  #syncResume(link: Link, slot: number, body: Buffer): void {
-    const {index, places} = decodeResume(body) ?? {index: 0, places: []}
+  #syncResume(link: Link, index: number, body: Buffer): void {
+    const {index: logIndex, places} = decodeResume(body) ?? {index: 0, places: []}
     const verdicts = places.map((place) => {
-      const code = this.#replica.resume(slot, {...place, index})
+      const code = this.#replica.resume(index, {...place, index: logIndex})
       return {bucket: place.bucket, epoch: this.#replica.fence[place.bucket]!, code}
     })
     refuse(
@@ -109,12 +109,12 @@ export class Inbox {
     if (places.length > 0) link.append(MESSAGE_PLACES, encodePositions(places))
   }
 
-  #agree(link: Link, slot: number, body: Buffer): void {
+  #agree(link: Link, index: number, body: Buffer): void {
     const verdicts: Verdict[] = []
     const stale: Verdict[] = []
     const elsewhere: Position[] = []
     for (const line of decodePositions(body) ?? []) {
-      const isSame = this.#replica.agree(slot, line)
+      const isSame = this.#replica.agree(index, line)
       const {bucket, epoch} = line
       if (isSame === null) stale.push(this.#stale(bucket))
       else verdicts.push({bucket, epoch, code: isSame ? 1 : 0})
@@ -127,8 +127,8 @@ export class Inbox {
     if (verdicts.length > 0) link.append(MESSAGE_AGREED, encodeVerdicts(verdicts))
   }
 
-  #refused(slot: number, body: Buffer): void {
-    const newer = this.#master.refused(slot, decodeVerdicts(body) ?? [])
+  #refused(index: number, body: Buffer): void {
+    const newer = this.#master.refused(index, decodeVerdicts(body) ?? [])
     for (const {bucket, epoch} of newer) this.#replica.raise(bucket, epoch)
   }
 

@@ -50,7 +50,7 @@ export interface FeedContext {
   readonly sets: ReplicaSets
   /** The epoch in which we are master of each bucket; 0 = we are not. */
   readonly reign: Uint32Array
-  linkOf(slot: number): Link | null
+  linkOf(index: number): Link | null
   appliedIndex(): number
   now(): number
   requestWork(): void
@@ -60,7 +60,7 @@ export interface FeedContext {
 }
 
 export class LogFeed {
-  readonly slot: number
+  readonly index: number
   readonly incarnation: string
   readonly #id: string
   /** It is waited for (`Member.isLogOn`). */
@@ -79,14 +79,14 @@ export class LogFeed {
   #asks: Position[] = []
   #gaveUpAt = Number.NEGATIVE_INFINITY
 
-  constructor(context: FeedContext, {id, slot, incarnation}: Member, changed: (bucket: number) => void) {
+  constructor(context: FeedContext, {id, index, incarnation}: Member, changed: (bucket: number) => void) {
     this.#c = context
     this.#id = id
-    this.slot = slot
+    this.index = index
     this.incarnation = incarnation
     this.#changed = changed
     this.#copier = new Copier(context.effects, context.sets, {
-      linkOf: (slot) => context.linkOf(slot),
+      linkOf: (index) => context.linkOf(index),
       epochOf: (bucket) => context.reign[bucket]!,
       appliedIndex: () => context.appliedIndex(),
       updatePeers: (bucket) => context.updatePeers(bucket),
@@ -137,7 +137,7 @@ export class LogFeed {
   /** Answers to our questions. */
   agreed(verdicts: readonly Verdict[]): void {
     // It executes what we send; from now on only its disk is waited for.
-    const link = this.#c.linkOf(this.slot)
+    const link = this.#c.linkOf(this.index)
     if (link) link.resendMs = LOG_RESEND_MS
     for (const {bucket, epoch, code} of verdicts) {
       if (this.#c.reign[bucket] === epoch) this.#answered(bucket, code === 1)
@@ -156,7 +156,7 @@ export class LogFeed {
 
   /** It is behind us, at these places: it gets what it missed, if that is still there. */
   resume(places: readonly Position[]): void {
-    const link = this.#c.linkOf(this.slot)
+    const link = this.#c.linkOf(this.index)
     const {effects, reign, sets} = this.#c
     if (!link || !sets.backlog) return
     // All that was executed is in the backlog then.
@@ -184,7 +184,7 @@ export class LogFeed {
 
   /** It misses nothing, but wants a new image. */
   renew(bucket: number): void {
-    if (this.#state[bucket] !== FOLLOWING || this.#copier.isCopying(bucket, this.slot)) return
+    if (this.#state[bucket] !== FOLLOWING || this.#copier.isCopying(bucket, this.index)) return
     this.#renewals.add(bucket)
     this.#c.requestWork()
   }
@@ -208,7 +208,7 @@ export class LogFeed {
 
   /** Sends questions, begins images that wait, takes note of what has arrived. */
   pump(): void {
-    const link = this.#c.linkOf(this.slot)
+    const link = this.#c.linkOf(this.index)
     if (this.#asks.length > 0) {
       askIfSame(this.#c.effects, link, this.#asks)
       this.#asks = []
@@ -232,7 +232,7 @@ export class LogFeed {
     for (const bucket of queue) {
       if (this.#copier.count >= LOG_IMAGES_MAX) return
       queue.delete(bucket)
-      this.#copier.start(bucket, this.slot)
+      this.#copier.start(bucket, this.index)
       this.#c.requestWork()
     }
   }

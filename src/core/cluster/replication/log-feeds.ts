@@ -32,7 +32,7 @@ export interface FeedsContext extends FeedContext {
 
 /** How far a data-log node is behind this master. */
 export interface LogLag {
-  readonly slot: number
+  readonly index: number
   readonly records: number
   readonly bytes: number
   readonly ms: number
@@ -51,13 +51,13 @@ export class LogFeeds {
   /** Members came, went, or changed: who is to be given records? */
   membersChanged(): void {
     this.keepBacklog()
-    for (const [slot, feed] of this.#feeds) {
-      const member = this.#c.map().members[slot]
+    for (const [index, feed] of this.#feeds) {
+      const member = this.#c.map().members[index]
       if (member?.log === undefined || member.isDown || member.incarnation !== feed.incarnation) this.#end(feed)
     }
     for (const member of this.#c.map().members) {
       if (member?.log === undefined || member.isDown) continue
-      const feed = this.#feeds.get(member.slot) ?? this.#begin(member)
+      const feed = this.#feeds.get(member.index) ?? this.#begin(member)
       if (feed.isOn === member.isLogOn) continue
       feed.isOn = member.isLogOn
       for (const bucket of this.#ours()) this.#changed(bucket)
@@ -76,39 +76,39 @@ export class LogFeeds {
     this.#c.sets.doubt(bucket, false, DOUBT_UNLOGGED)
   }
 
-  isLog(slot: number): boolean {
-    return this.#feeds.has(slot)
+  isLog(index: number): boolean {
+    return this.#feeds.has(index)
   }
 
   /** Adds the log nodes that hold up replies of the bucket, and those that only get its records, in ascending order. */
   addTo(bucket: number, required: number[], receiving: number[]): void {
     if (this.#feeds.size === 0) return
     for (const feed of this.#feeds.values()) {
-      if (feed.isReceiver(bucket)) (feed.isOn ? required : receiving).push(feed.slot)
+      if (feed.isReceiver(bucket)) (feed.isOn ? required : receiving).push(feed.index)
     }
     required.sort((a, b) => a - b)
     receiving.sort((a, b) => a - b)
   }
 
-  agreed(slot: number, verdicts: readonly Verdict[]): void {
-    this.#feeds.get(slot)?.agreed(verdicts)
+  agreed(index: number, verdicts: readonly Verdict[]): void {
+    this.#feeds.get(index)?.agreed(verdicts)
   }
 
-  resume(slot: number, places: readonly Position[]): void {
-    this.#feeds.get(slot)?.resume(places)
+  resume(index: number, places: readonly Position[]): void {
+    this.#feeds.get(index)?.resume(places)
   }
 
   /** The log node misses nothing, but wants new images of these buckets. */
-  renew(slot: number, lines: readonly BucketEpoch[]): void {
-    for (const {bucket, epoch} of lines) if (this.#c.reign[bucket] === epoch) this.#feeds.get(slot)?.renew(bucket)
+  renew(index: number, lines: readonly BucketEpoch[]): void {
+    for (const {bucket, epoch} of lines) if (this.#c.reign[bucket] === epoch) this.#feeds.get(index)?.renew(bucket)
   }
 
-  refused(slot: number, bucket: number): void {
-    if (this.#c.reign[bucket] !== 0) this.#feeds.get(slot)?.refused(bucket)
+  refused(index: number, bucket: number): void {
+    if (this.#c.reign[bucket] !== 0) this.#feeds.get(index)?.refused(bucket)
   }
 
-  tick(slot: number, link: Link, now: number): void {
-    this.#feeds.get(slot)?.tick(link, now)
+  tick(index: number, link: Link, now: number): void {
+    this.#feeds.get(index)?.tick(link, now)
   }
 
   work(budget: number): boolean {
@@ -124,13 +124,13 @@ export class LogFeeds {
   /** How far each is behind. `now`: monotonic ms. */
   lags(now: number): LogLag[] {
     return [...this.#feeds.values()].map((feed) => {
-      const {slot} = feed
-      const link = this.#c.linkOf(slot)
+      const {index} = feed
+      const link = this.#c.linkOf(index)
       const buckets = this.#ours().filter((bucket) => !feed.isFollowing(bucket)).length
-      if (!link) return {slot, buckets, records: 0, bytes: 0, ms: 0}
+      if (!link) return {index, buckets, records: 0, bytes: 0, ms: 0}
       const records = link.unackedRecords + link.pendingRecords + link.lanes.queuedRecords
       const bytes = link.unackedBytes + link.pendingBytes + link.lanes.queuedBytes
-      return {slot, buckets, records, bytes, ms: link.lateness(now)}
+      return {index, buckets, records, bytes, ms: link.lateness(now)}
     })
   }
 
@@ -153,13 +153,13 @@ export class LogFeeds {
 
   #begin(member: Member): LogFeed {
     const feed = new LogFeed(this.#c, member, (bucket) => this.#changed(bucket))
-    this.#feeds.set(member.slot, feed)
+    this.#feeds.set(member.index, feed)
     feed.begin()
     return feed
   }
 
   #end(feed: LogFeed): void {
-    this.#feeds.delete(feed.slot)
+    this.#feeds.delete(feed.index)
     for (const bucket of this.#ours()) {
       feed.end(bucket)
       this.#changed(bucket)

@@ -63,8 +63,8 @@ export interface MasterContext {
   readonly selfId: string
   readonly incarnation: string
   map(): ClusterMap
-  selfSlot(): number
-  linkOf(slot: number): Link | null
+  selfIndex(): number
+  linkOf(index: number): Link | null
   appliedIndex(): number
   now(): number
   propose(entry: MapEntry): void
@@ -129,15 +129,15 @@ export class Master {
     const {effects, sets, replica, selfId, incarnation} = context
     this.#catchUp = new CatchUp(effects, sets, replica.history)
     this.copier = new Copier(effects, sets, {
-      linkOf: (slot) => context.linkOf(slot),
+      linkOf: (index) => context.linkOf(index),
       epochOf: (bucket) => this.reign[bucket]!,
       appliedIndex: () => context.appliedIndex(),
       updatePeers: (bucket) => this.#updatePeers(bucket),
       assignmentOf: (bucket) => context.map().assignment[bucket]!,
-      count: (bucket, slot, assignment) => this.#count(bucket, slot, assignment),
-      inStep: (bucket, slot, assignment) => this.#inStep(bucket, slot, assignment),
+      count: (bucket, index, assignment) => this.#count(bucket, index, assignment),
+      inStep: (bucket, index, assignment) => this.#inStep(bucket, index, assignment),
       pastOf: (bucket) => (context.map().syncMode === 'no' ? [] : replica.history.ends(bucket)),
-      catchUp: (slot) => (this.#catchUp.isFor(context.map(), slot) ? this.#catchUp : null),
+      catchUp: (index) => (this.#catchUp.isFor(context.map(), index) ? this.#catchUp : null),
       requestWork: () => context.requestWork(),
       activity: () => context.gate.sealCount + replica.messageCount,
       now: () => context.now(),
@@ -153,7 +153,7 @@ export class Master {
       assignmentOf: (bucket) => this.#addingBy[bucket]!,
       selfId,
       incarnation,
-      idOf: (slot) => context.map().members[slot]?.id ?? null,
+      idOf: (index) => context.map().members[index]?.id ?? null,
       propose: (entry) => context.propose(entry),
     })
   }
@@ -162,7 +162,7 @@ export class Master {
   reignOver(bucket: number, kind: MapEntry['type'] | 'snapshot'): void {
     const map = this.#c.map()
     const epoch = map.epoch[bucket]!
-    this.proposals.settle(bucket, (kind, slot) => this.reign[bucket] === epoch && this.#isOpen(kind, bucket, slot))
+    this.proposals.settle(bucket, (kind, index) => this.reign[bucket] === epoch && this.#isOpen(kind, bucket, index))
     if (this.reign[bucket] !== epoch) this.#become(bucket, epoch)
     else this.#follow(bucket, kind)
     const target = map.target[bucket]!
@@ -171,17 +171,17 @@ export class Master {
   }
 
   /** True if the map's line does not show yet what was proposed. */
-  #isOpen(kind: Wish, bucket: number, slot: number): boolean {
+  #isOpen(kind: Wish, bucket: number, index: number): boolean {
     const map = this.#c.map()
-    if (kind === 'in-sync') return this.#isAdding(bucket, slot)
-    if (kind === 'out-of-sync') return map.isInSync(bucket, slot)
-    return map.target[bucket] === slot
+    if (kind === 'in-sync') return this.#isAdding(bucket, index)
+    if (kind === 'out-of-sync') return map.isInSync(bucket, index)
+    return map.target[bucket] === index
   }
 
   /** The peer counts because it was given the copy that the map wants: not one that was assigned to it before. */
-  #isAdding(bucket: number, slot: number): boolean {
+  #isAdding(bucket: number, index: number): boolean {
     const {syncing, assignment} = this.#c.map()
-    if (this.#adding[bucket] !== slot || syncing[bucket] !== slot) return false
+    if (this.#adding[bucket] !== index || syncing[bucket] !== index) return false
     return this.#addingBy[bucket] === assignment[bucket]
   }
 
@@ -219,48 +219,48 @@ export class Master {
   }
 
   /** Answers of copies to our question. */
-  agreed(slot: number, verdicts: readonly Verdict[]): void {
-    if (this.logs.isLog(slot)) return this.logs.agreed(slot, verdicts)
+  agreed(index: number, verdicts: readonly Verdict[]): void {
+    if (this.logs.isLog(index)) return this.logs.agreed(index, verdicts)
     for (const {bucket, epoch, code} of verdicts) {
       const agreement = this.#agreements.get(bucket)
       if (!agreement || this.reign[bucket] !== epoch) continue
-      if (code === 1) agreement.pending.delete(slot)
+      if (code === 1) agreement.pending.delete(index)
       else {
         // It has another past: out of the map with it, then a new copy.
-        agreement.different.add(slot)
-        this.proposals.want('out-of-sync', bucket, slot)
+        agreement.different.add(index)
+        this.proposals.want('out-of-sync', bucket, index)
       }
       this.#tryReady(bucket)
     }
   }
 
   /** A peer did not apply our records. Returns what it knows of newer epochs. */
-  refused(slot: number, verdicts: readonly Verdict[]): BucketEpoch[] {
+  refused(index: number, verdicts: readonly Verdict[]): BucketEpoch[] {
     const newer: BucketEpoch[] = []
     for (const {bucket, epoch, code} of verdicts) {
       const reign = this.reign[bucket]!
       if (reign === 0) continue
       if (code !== REFUSED_GAP && epoch > reign) newer.push({bucket, epoch})
-      else if (code === REFUSED_GAP && this.logs.isLog(slot)) this.logs.refused(slot, bucket)
-      else if (code === REFUSED_GAP) this.#lostCopy(bucket, slot)
+      else if (code === REFUSED_GAP && this.logs.isLog(index)) this.logs.refused(index, bucket)
+      else if (code === REFUSED_GAP) this.#lostCopy(bucket, index)
     }
     return newer
   }
 
   /** Everything on its way to this peer is lost. */
-  linkBroken(slot: number): void {
-    this.copier.restart(slot)
+  linkBroken(index: number): void {
+    this.copier.restart(index)
     const map = this.#c.map()
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
-      if (this.reign[bucket] !== 0 && map.isInSync(bucket, slot)) this.proposals.want('out-of-sync', bucket, slot)
+      if (this.reign[bucket] !== 0 && map.isInSync(bucket, index)) this.proposals.want('out-of-sync', bucket, index)
     }
   }
 
   /** True if no bucket of ours counts on this peer. */
-  isFreeOf(slot: number): boolean {
+  isFreeOf(index: number): boolean {
     const map = this.#c.map()
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
-      if (this.reign[bucket] !== 0 && (map.isInSync(bucket, slot) || this.#adding[bucket] === slot)) return false
+      if (this.reign[bucket] !== 0 && (map.isInSync(bucket, index) || this.#adding[bucket] === index)) return false
     }
     return true
   }
@@ -285,15 +285,15 @@ export class Master {
       if (now - agreement.askedAt >= ACK_TIMEOUT_MS) this.#askAgain(bucket, agreement, now)
     }
     for (const member of map.members) {
-      if (!member || member.slot === this.#c.selfSlot()) continue
-      const link = this.#c.linkOf(member.slot)
+      if (!member || member.index === this.#c.selfIndex()) continue
+      const link = this.#c.linkOf(member.index)
       if (!link || this.#isExcused(link, now)) continue
-      if (this.logs.isLog(member.slot)) this.logs.tick(member.slot, link, now)
-      else if (link.isBroken && this.isFreeOf(member.slot)) {
+      if (this.logs.isLog(member.index)) this.logs.tick(member.index, link, now)
+      else if (link.isBroken && this.isFreeOf(member.index)) {
         link.restart()
-        for (const bucket of this.copier.restart(member.slot)) this.#updatePeers(bucket)
+        for (const bucket of this.copier.restart(member.index)) this.#updatePeers(bucket)
       } else if (link.isBroken || link.lateness(now) > ACK_TIMEOUT_MS || this.#isMute(member))
-        this.#giveUpOn(member.slot)
+        this.#giveUpOn(member.index)
     }
   }
 
@@ -317,7 +317,7 @@ export class Master {
   #become(bucket: number, epoch: number): void {
     const {roles, replica, effects} = this.#c
     const map = this.#c.map()
-    const self = this.#c.selfSlot()
+    const self = this.#c.selfIndex()
     const isOurs = this.reign[bucket] !== 0
     if (isOurs) this.resign(bucket, false)
     this.reign[bucket] = epoch
@@ -328,7 +328,7 @@ export class Master {
     }
     const position = replica.position(bucket, epoch)
     const pending = new Set<number>()
-    for (const slot of this.#others(bucket)) pending.add(slot)
+    for (const index of this.#others(bucket)) pending.add(index)
     const previous = this.#previous[bucket]!
     this.#previous[bucket] = self
     replica.history.goOn(bucket, epoch)
@@ -339,7 +339,7 @@ export class Master {
     if (map.syncing[bucket] !== NO_NODE) this.copier.start(bucket, map.syncing[bucket]!)
     roles.set(bucket, ROLE_WAITING, this.#c.now())
     this.#agreements.set(bucket, {...this.#newAgreement(previous), pending: this.skipsAgreement ? new Set() : pending})
-    for (const slot of pending) push(this.#asks, slot, position)
+    for (const index of pending) push(this.#asks, index, position)
     this.#tryReady(bucket)
   }
 
@@ -347,9 +347,9 @@ export class Master {
   #askAgain(bucket: number, agreement: Agreement, now: number): void {
     agreement.askedAt = now
     const position = this.#c.replica.position(bucket, this.reign[bucket]!)
-    for (const slot of agreement.pending) {
-      const lateness = this.#c.linkOf(slot)?.lateness(now) ?? ACK_TIMEOUT_MS
-      if (lateness < ACK_TIMEOUT_MS && !agreement.different.has(slot)) push(this.#asks, slot, position)
+    for (const index of agreement.pending) {
+      const lateness = this.#c.linkOf(index)?.lateness(now) ?? ACK_TIMEOUT_MS
+      if (lateness < ACK_TIMEOUT_MS && !agreement.different.has(index)) push(this.#asks, index, position)
     }
   }
 
@@ -366,8 +366,8 @@ export class Master {
   }
 
   /** Remembers who was master, for when it is our turn. */
-  noteMaster(bucket: number, slot: number): void {
-    this.#previous[bucket] = slot
+  noteMaster(bucket: number, index: number): void {
+    this.#previous[bucket] = index
   }
 
   #follow(bucket: number, kind: MapEntry['type'] | 'snapshot'): void {
@@ -398,11 +398,11 @@ export class Master {
   /** Copies that the map does not have any more need not agree. */
   #pruneAgreement(bucket: number, agreement: Agreement, kind: MapEntry['type'] | 'snapshot'): void {
     const map = this.#c.map()
-    for (const slot of [...agreement.pending]) {
-      if (map.isInSync(bucket, slot)) continue
-      agreement.pending.delete(slot)
+    for (const index of [...agreement.pending]) {
+      if (map.isInSync(bucket, index)) continue
+      agreement.pending.delete(index)
       // Declared down: the leader has waited for its lease. Away: it has given that up. Else it may still answer reads, if it has not heard of the new epoch.
-      if (kind !== 'down' && kind !== 'away' && !agreement.different.has(slot)) {
+      if (kind !== 'down' && kind !== 'away' && !agreement.different.has(index)) {
         agreement.readyAt = this.#c.now() + LEASE_MS * (1 + 2 * CLOCK_DRIFT)
       }
     }
@@ -421,7 +421,7 @@ export class Master {
     this.#c.roles.set(bucket, this.#handing.has(bucket) ? ROLE_HANDING : ROLE_SERVING, this.#c.now())
     const epoch = this.reign[bucket]!
     const {previous} = agreement
-    if (previous !== NO_NODE && previous !== this.#c.selfSlot()) push(this.#notices, previous, {bucket, epoch})
+    if (previous !== NO_NODE && previous !== this.#c.selfIndex()) push(this.#notices, previous, {bucket, epoch})
   }
 
   #updatePeers(bucket: number): void {
@@ -436,7 +436,7 @@ export class Master {
 
   #others(bucket: number): number[] {
     const {inSync} = this.#c.map()
-    const self = this.#c.selfSlot()
+    const self = this.#c.selfIndex()
     const others: number[] = []
     for (let i = bucket * COPIES_MAX; i < (bucket + 1) * COPIES_MAX && inSync[i] !== NO_NODE; i++) {
       if (inSync[i] === self) continue
@@ -446,52 +446,52 @@ export class Master {
     return others
   }
 
-  #count(bucket: number, slot: number, assignment: number): void {
+  #count(bucket: number, index: number, assignment: number): void {
     const map = this.#c.map()
-    if (map.syncing[bucket] !== slot || map.assignment[bucket] !== assignment) return
-    this.#adding[bucket] = slot
+    if (map.syncing[bucket] !== index || map.assignment[bucket] !== assignment) return
+    this.#adding[bucket] = index
     this.#addingBy[bucket] = assignment
     this.#updatePeers(bucket)
   }
 
-  #inStep(bucket: number, slot: number, assignment: number): void {
-    if (this.#isAdding(bucket, slot) && this.#addingBy[bucket] === assignment)
-      this.proposals.want('in-sync', bucket, slot)
+  #inStep(bucket: number, index: number, assignment: number): void {
+    if (this.#isAdding(bucket, index) && this.#addingBy[bucket] === assignment)
+      this.proposals.want('in-sync', bucket, index)
   }
 
   /** The peer's copy has a hole. */
-  #lostCopy(bucket: number, slot: number): void {
+  #lostCopy(bucket: number, index: number): void {
     const map = this.#c.map()
-    if (map.isInSync(bucket, slot)) {
+    if (map.isInSync(bucket, index)) {
       // Its acknowledgements are worth nothing. Who waits for them waits until the map does not have it any more: the others have it all.
       this.#c.sets.doubt(bucket, true)
       const agreement = this.#agreements.get(bucket) ?? this.#newAgreement(NO_NODE)
-      agreement.pending.add(slot)
-      agreement.different.add(slot)
+      agreement.pending.add(index)
+      agreement.different.add(index)
       this.#agreements.set(bucket, agreement)
       this.#c.roles.set(bucket, ROLE_WAITING, this.#c.now())
-      this.proposals.want('out-of-sync', bucket, slot)
-    } else if (map.syncing[bucket] === slot) {
+      this.proposals.want('out-of-sync', bucket, index)
+    } else if (map.syncing[bucket] === index) {
       this.#adding[bucket] = NO_NODE
-      this.copier.start(bucket, slot)
+      this.copier.start(bucket, index)
       this.#updatePeers(bucket)
     }
   }
 
-  #giveUpOn(slot: number): void {
+  #giveUpOn(index: number): void {
     const map = this.#c.map()
     const now = this.#c.now()
     // What is wanted stays wanted: only buckets that came since are new.
-    if (now - (this.#gaveUpAt.get(slot) ?? Number.NEGATIVE_INFINITY) < PROPOSAL_RETRY_MS) return
-    this.#gaveUpAt.set(slot, now)
+    if (now - (this.#gaveUpAt.get(index) ?? Number.NEGATIVE_INFINITY) < PROPOSAL_RETRY_MS) return
+    this.#gaveUpAt.set(index, now)
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
-      if (this.reign[bucket] === 0 || !map.isInSync(bucket, slot)) continue
-      this.proposals.want('out-of-sync', bucket, slot)
+      if (this.reign[bucket] === 0 || !map.isInSync(bucket, index)) continue
+      this.proposals.want('out-of-sync', bucket, index)
       if (this.shrinksEarly) this.#updatePeers(bucket)
     }
     // A new copy holds up replies before it is in sync, and may be proposed already: only the map can end that.
-    const buckets = formatBuckets(bucketsWhere((bucket) => this.#adding[bucket] === slot))
-    if (buckets !== '') this.#c.propose({type: 'unassign', node: map.members[slot]!.id, buckets})
+    const buckets = formatBuckets(bucketsWhere((bucket) => this.#adding[bucket] === index))
+    if (buckets !== '') this.#c.propose({type: 'unassign', node: map.members[index]!.id, buckets})
   }
 
   #pumpHandoffs(now: number): void {
@@ -537,15 +537,15 @@ export class Master {
 
   #sendLines(): void {
     if (this.#asks.size + this.#notices.size === 0) return
-    for (const [slot, positions] of this.#asks) askIfSame(this.#c.effects, this.#c.linkOf(slot), positions)
-    for (const [slot, lines] of this.#notices) this.#c.linkOf(slot)?.append(MESSAGE_SERVING, encodeEpochs(lines))
+    for (const [index, positions] of this.#asks) askIfSame(this.#c.effects, this.#c.linkOf(index), positions)
+    for (const [index, lines] of this.#notices) this.#c.linkOf(index)?.append(MESSAGE_SERVING, encodeEpochs(lines))
     this.#asks = new Map()
     this.#notices = new Map()
   }
 }
 
-function push<T>(lists: Map<number, T[]>, slot: number, item: T): void {
-  const list = lists.get(slot)
+function push<T>(lists: Map<number, T[]>, index: number, item: T): void {
+  const list = lists.get(index)
   if (list) list.push(item)
-  else lists.set(slot, [item])
+  else lists.set(index, [item])
 }

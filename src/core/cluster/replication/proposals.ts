@@ -11,7 +11,7 @@ export type Wish = 'damaged' | 'in-sync' | 'out-of-sync' | 'move' | 'untarget'
 
 interface Wanted {
   readonly kind: Wish
-  readonly slot: number
+  readonly index: number
   /** In the entry that is under way. */
   readonly open: Set<number>
   /** For the next one. */
@@ -25,7 +25,7 @@ export interface ProposalContext {
   assignmentOf(bucket: number): number
   readonly selfId: string
   readonly incarnation: string
-  idOf(slot: number): string | null
+  idOf(index: number): string | null
   propose(entry: MapEntry): void
 }
 
@@ -37,18 +37,18 @@ export class Proposals {
     this.#context = context
   }
 
-  want(kind: Wish, bucket: number, slot: number): void {
-    const key = `${kind} ${slot}`
+  want(kind: Wish, bucket: number, index: number): void {
+    const key = `${kind} ${index}`
     let wanted = this.#wanted.get(key)
     if (!wanted) {
-      wanted = {kind, slot, open: new Set(), waiting: new Set(), proposedAt: Number.NEGATIVE_INFINITY}
+      wanted = {kind, index, open: new Set(), waiting: new Set(), proposedAt: Number.NEGATIVE_INFINITY}
       this.#wanted.set(key, wanted)
     }
     if (!wanted.open.has(bucket)) wanted.waiting.add(bucket)
   }
 
-  isWanted(kind: Wish, bucket: number, slot: number): boolean {
-    const wanted = this.#wanted.get(`${kind} ${slot}`)
+  isWanted(kind: Wish, bucket: number, index: number): boolean {
+    const wanted = this.#wanted.get(`${kind} ${index}`)
     return wanted !== undefined && (wanted.open.has(bucket) || wanted.waiting.has(bucket))
   }
 
@@ -59,9 +59,9 @@ export class Proposals {
   }
 
   /** The bucket's line changed: forgets what came true or became pointless. */
-  settle(bucket: number, isOpen: (kind: Wish, slot: number) => boolean): void {
-    for (const [key, {kind, slot, open, waiting}] of this.#wanted) {
-      if (!(open.has(bucket) || waiting.has(bucket)) || isOpen(kind, slot)) continue
+  settle(bucket: number, isOpen: (kind: Wish, index: number) => boolean): void {
+    for (const [key, {kind, index, open, waiting}] of this.#wanted) {
+      if (!(open.has(bucket) || waiting.has(bucket)) || isOpen(kind, index)) continue
       open.delete(bucket)
       waiting.delete(bucket)
       if (open.size + waiting.size === 0) this.#wanted.delete(key)
@@ -80,11 +80,11 @@ export class Proposals {
     }
   }
 
-  #propose({kind, slot}: Wanted, buckets: number[]): void {
+  #propose({kind, index}: Wanted, buckets: number[]): void {
     const {selfId: from, incarnation} = this.#context
     buckets.sort((a, b) => a - b)
     if (kind === 'untarget') return this.#context.propose({type: 'untarget', buckets: formatBuckets(buckets)})
-    const id = this.#context.idOf(slot)
+    const id = this.#context.idOf(index)
     if (id === null) return
     if (kind === 'in-sync') {
       const groups = this.#assignedGroups(buckets)

@@ -97,10 +97,10 @@ export class Recorder extends Replica {
     return count
   }
 
-  override records(slot: number, body: Buffer): Verdict[] {
+  override records(index: number, body: Buffer): Verdict[] {
     return this.#take(LOG_RECORDS, body, (cursor) => {
       const {bucket, epoch, firstSeq, seq} = cursor
-      if (!this.admit(bucket, epoch, slot)) return REFUSED_STALE
+      if (!this.admit(bucket, epoch, index)) return REFUSED_STALE
       if (this.#isAdrift[bucket] === 1) return SILENT
       if (this.skipEvery > 0 && ++this.#seen % this.skipEvery === 0) {
         // The planted bug hides what it does.
@@ -116,17 +116,17 @@ export class Recorder extends Replica {
     })
   }
 
-  override image(slot: number, body: Buffer): void {
+  override image(index: number, body: Buffer): void {
     this.#take(LOG_IMAGE, body, (cursor) => {
       const {bucket, epoch} = cursor
-      const isCurrent = epoch === this.fence[bucket] && this.source[bucket] === slot
+      const isCurrent = epoch === this.fence[bucket] && this.source[bucket] === index
       if (isCurrent) this.#renewals.take(cursor)
       const isBegun = this.positions.state[bucket] === LOG_BEGUN && this.#isAdrift[bucket] === 0
       return isCurrent && (isBegun || this.#renewing.has(bucket)) ? TAKEN : SILENT
     })
   }
 
-  protected override takeLarge(_slot: number, message: LargeMessage): number {
+  protected override takeLarge(_index: number, message: LargeMessage): number {
     const {bucket, epoch, firstSeq, lastSeq} = message
     const isImage = message.type !== MESSAGE_RECORDS
     // A renewal that is held back would lack these records.
@@ -145,8 +145,8 @@ export class Recorder extends Replica {
     return REFUSED_GAP
   }
 
-  override syncBegin(slot: number, {bucket, epoch, seq}: SyncBegin): boolean {
-    if (!this.admit(bucket, epoch, slot)) return false
+  override syncBegin(index: number, {bucket, epoch, seq}: SyncBegin): boolean {
+    if (!this.admit(bucket, epoch, index)) return false
     this.staging.discard(bucket)
     const {positions} = this
     this.#cancelRenewal(bucket)
@@ -161,8 +161,8 @@ export class Recorder extends Replica {
     return true
   }
 
-  override syncEnd(slot: number, {bucket, epoch}: BucketEpoch): void {
-    const isCurrent = epoch === this.fence[bucket] && this.source[bucket] === slot
+  override syncEnd(index: number, {bucket, epoch}: BucketEpoch): void {
+    const isCurrent = epoch === this.fence[bucket] && this.source[bucket] === index
     if (isCurrent && this.#renewals.has(bucket)) return this.#renew(bucket)
     if (!isCurrent || this.#isAdrift[bucket] === 1) return
     if (this.#renewing.delete(bucket)) this.renewed++
@@ -170,8 +170,8 @@ export class Recorder extends Replica {
     this.#line(LOG_IMAGE_END, {bucket, epoch, seq: this.positions.seq[bucket]!, code: 0})
   }
 
-  override agree(slot: number, {bucket, epoch, positionEpoch, seq}: Position): boolean | null {
-    if (!this.admit(bucket, epoch, slot)) return null
+  override agree(index: number, {bucket, epoch, positionEpoch, seq}: Position): boolean | null {
+    if (!this.admit(bucket, epoch, index)) return null
     const {positions} = this
     const isSame =
       positions.state[bucket] === LOG_WHOLE &&
@@ -251,6 +251,6 @@ export class Recorder extends Replica {
 
   /** A message without the records that were not taken. */
   #some(body: Buffer): Buffer {
-    return this.reader.filter(body, (index) => this.#verdicts[index] === TAKEN)
+    return this.reader.filter(body, (i) => this.#verdicts[i] === TAKEN)
   }
 }

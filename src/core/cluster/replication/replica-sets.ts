@@ -30,13 +30,13 @@ const LARGE_GROUP_BYTES = 1024 * 1024
 
 interface ReplicaSet {
   readonly required: readonly number[]
-  readonly slots: readonly number[]
+  readonly indexes: readonly number[]
   readonly writer: RecordWriter
 }
 
 export class ReplicaSets {
   readonly #effects: Effects
-  readonly #linkOf: (slot: number) => Link | null
+  readonly #linkOf: (index: number) => Link | null
   readonly #sets = new Map<string, ReplicaSet>()
   /** Some bucket has had required peers. */
   #hasPeers = false
@@ -64,7 +64,7 @@ export class ReplicaSets {
   /** Planted bug `ack-majority`. */
   acksMajority = false
 
-  constructor(effects: Effects, linkOf: (slot: number) => Link | null) {
+  constructor(effects: Effects, linkOf: (index: number) => Link | null) {
     this.#effects = effects
     this.#linkOf = linkOf
   }
@@ -112,7 +112,7 @@ export class ReplicaSets {
 
   /** True while a large group of the bucket is being sent to a peer that holds up replies. */
   isSending(bucket: number): boolean {
-    return this.#setOf[bucket]?.required.some((slot) => this.#linkOf(slot)?.lanes.sending.has(bucket)) ?? false
+    return this.#setOf[bucket]?.required.some((index) => this.#linkOf(index)?.lanes.sending.has(bucket)) ?? false
   }
 
   /** Whatever is changed, no reply has to wait: there are no copies, and the disk follows later. */
@@ -130,8 +130,8 @@ export class ReplicaSets {
       return false
     if (isOnDisk && (this.journal!.turns.cleanTicket < ticket || this.journal!.isUnsaved(bucket))) return false
     let missing = 0
-    for (const slot of set.required) {
-      const link = this.#linkOf(slot)
+    for (const index of set.required) {
+      const link = this.#linkOf(index)
       if (!link || link.cleanTicket < ticket || link.lanes.cleanTicket(bucket) < ticket) missing++
     }
     return missing <= (this.acksMajority ? set.required.length / 2 : 0)
@@ -160,19 +160,19 @@ export class ReplicaSets {
     const {ticket} = this.#effects
     this.journal?.changed(frames, ticket)
     for (const tap of this.taps) tap(frames)
-    for (const slot of set.slots) this.#linkOf(slot)?.append(MESSAGE_RECORDS, frames, ticket, recordCount)
+    for (const index of set.indexes) this.#linkOf(index)?.append(MESSAGE_RECORDS, frames, ticket, recordCount)
   }
 
-  #hasLanes({slots}: ReplicaSet): boolean {
-    for (const slot of slots) if ((this.#linkOf(slot)?.lanes.sending.size ?? 0) > 0) return true
+  #hasLanes({indexes}: ReplicaSet): boolean {
+    for (const index of indexes) if ((this.#linkOf(index)?.lanes.sending.size ?? 0) > 0) return true
     return false
   }
 
-  #flushSorted({slots, writer}: ReplicaSet): void {
+  #flushSorted({indexes, writer}: ReplicaSet): void {
     const {ticket} = this.#effects
     const {recordCount} = writer
     const rows = writer.frames()
-    const links = slots.flatMap((slot) => this.#linkOf(slot) ?? [])
+    const links = indexes.flatMap((index) => this.#linkOf(index) ?? [])
     const sending = links.flatMap((link) => [...link.lanes.sending])
     const fitsLog = bytesOf(rows) <= this.entryBytesMax
     const sorted =
@@ -216,7 +216,7 @@ export class ReplicaSets {
     if (required.length > 0) this.#hasPeers = true
     if (!set) {
       if (this.#sets.size >= this.#setsMax) this.#forgetUnused()
-      set = {required: [...required], slots: [...required, ...receiving], writer: new RecordWriter()}
+      set = {required: [...required], indexes: [...required, ...receiving], writer: new RecordWriter()}
       this.#sets.set(key, set)
     }
     return set

@@ -92,10 +92,10 @@ export class Replica {
   }
 
   /** The agreed map says who is master of the bucket in this epoch; false if something newer is known already. */
-  learn(bucket: number, epoch: number, slot: number): boolean {
+  learn(bucket: number, epoch: number, index: number): boolean {
     if (epoch < this.fence[bucket]!) return false
     this.fence[bucket] = epoch
-    this.source[bucket] = slot
+    this.source[bucket] = index
     this.staging.discard(bucket, epoch)
     return true
   }
@@ -137,9 +137,9 @@ export class Replica {
     return true
   }
 
-  /** This node is not to have a copy, says the entry at `index`. `mayReturn`: it may be wanted here again soon. */
-  drop(bucket: number, index: number, mayReturn = false): void {
-    if (this.copy[bucket] === COPY_NONE || index < this.#keepFrom[bucket]!) return
+  /** This node is not to have a copy, says the entry at `logIndex`. `mayReturn`: it may be wanted here again soon. */
+  drop(bucket: number, logIndex: number, mayReturn = false): void {
+    if (this.copy[bucket] === COPY_NONE || logIndex < this.#keepFrom[bucket]!) return
     if (mayReturn && this.copy[bucket] !== COPY_WHOLE && this.#isSomePast(bucket)) this.#shelve(bucket)
     else this.forget(bucket)
   }
@@ -199,14 +199,14 @@ export class Replica {
   }
 
   /** Applies a message of records; returns what was refused, a line for each bucket. */
-  records(slot: number, body: Buffer): Verdict[] {
+  records(index: number, body: Buffer): Verdict[] {
     this.messageCount++
     const refused = new Map<number, Verdict>()
     let left = this.#countToApply(body)
     this.#take(LOG_RECORDS, body, (cursor) => {
       const {bucket, epoch, firstSeq} = cursor
       if (refused.has(bucket) || left-- === 0) return false
-      const code = this.#judge(bucket, epoch, slot, firstSeq)
+      const code = this.#judge(bucket, epoch, index, firstSeq)
       if (code === 0) this.#apply(cursor)
       else refused.set(bucket, {bucket, epoch: this.fence[bucket]!, code})
       return code === 0
@@ -215,21 +215,21 @@ export class Replica {
   }
 
   /** Takes a part of a large message. Returns why the message is refused (REFUSED_*), or 0. */
-  part(slot: number, part: Part): number {
+  part(index: number, part: Part): number {
     const {bucket, epoch, offset, bytes, totalBytes} = part
     const isLast = offset + bytes.length === totalBytes
-    if (!this.admit(bucket, epoch, slot)) return offset === 0 || isLast ? REFUSED_STALE : 0
+    if (!this.admit(bucket, epoch, index)) return offset === 0 || isLast ? REFUSED_STALE : 0
     const message = this.staging.add(part)
-    if (message) return this.takeLarge(slot, message)
+    if (message) return this.takeLarge(index, message)
     return isLast ? this.missed(bucket) : 0
   }
 
   /** A large message is complete, and its sender is the bucket's master. Returns as `part` does. */
-  protected takeLarge(slot: number, message: LargeMessage): number {
+  protected takeLarge(index: number, message: LargeMessage): number {
     const {bucket, epoch, firstSeq, body} = message
     const isImage = message.type !== MESSAGE_RECORDS
     if (isImage && this.copy[bucket] !== COPY_SYNCING) return 0
-    const code = isImage ? 0 : this.#judge(bucket, epoch, slot, firstSeq)
+    const code = isImage ? 0 : this.#judge(bucket, epoch, index, firstSeq)
     if (code !== 0) return code
     if (this.#host.parking.hasJobs) this.#host.parking.abandon(bucket)
     this.applier.takeLarge(message)
@@ -255,7 +255,7 @@ export class Replica {
     // All of it: nobody is given what did not come true (history.ts).
     if (kind === LOG_RECORDS) this.backlog?.push(body)
     if (!this.journal?.isOn || passedOver.size === count) return
-    const applied = passedOver.size === 0 ? body : this.reader.filter(body, (index) => !passedOver.has(index))
+    const applied = passedOver.size === 0 ? body : this.reader.filter(body, (i) => !passedOver.has(i))
     this.journal.received(kind, applied)
   }
 
@@ -267,10 +267,10 @@ export class Replica {
     return count - 1
   }
 
-  image(slot: number, body: Buffer): void {
+  image(index: number, body: Buffer): void {
     this.#take(LOG_IMAGE, body, (cursor) => {
       const {bucket, epoch} = cursor
-      const isCurrent = epoch === this.fence[bucket] && this.source[bucket] === slot
+      const isCurrent = epoch === this.fence[bucket] && this.source[bucket] === index
       if (this.copy[bucket] !== COPY_SYNCING || !isCurrent) return false
       this.applier.take(cursor)
       return true
@@ -278,8 +278,8 @@ export class Replica {
   }
 
   /** A copy of the bucket begins; false if the sender is not its master any more. */
-  syncBegin(slot: number, {bucket, epoch, positionEpoch, seq, index}: SyncBegin): boolean {
-    if (!this.admit(bucket, epoch, slot)) return false
+  syncBegin(index: number, {bucket, epoch, positionEpoch, seq, index: logIndex}: SyncBegin): boolean {
+    if (!this.admit(bucket, epoch, index)) return false
     // The master may die before its snapshot is complete.
     if (this.keepsStale && this.#isSomePast(bucket)) this.journal?.keep(bucket)
     this.forget(bucket)
@@ -287,27 +287,27 @@ export class Replica {
     this.copy[bucket] = COPY_SYNCING
     this.#effects.epoch[bucket] = positionEpoch
     this.#effects.seq[bucket] = seq
-    this.#keepFrom[bucket] = index
+    this.#keepFrom[bucket] = logIndex
     this.journal?.copyBegins(bucket)
     return true
   }
 
-  /** Discards the part of a snapshot that `slot` has sent so far; false if none is under way. The sender must be told of the gap. */
-  abandonSnapshot(slot: number, bucket: number): boolean {
-    if (this.copy[bucket] !== COPY_SYNCING || this.#isPast[bucket] === 1 || this.source[bucket] !== slot) return false
+  /** Discards the part of a snapshot that `index` has sent so far; false if none is under way. The sender must be told of the gap. */
+  abandonSnapshot(index: number, bucket: number): boolean {
+    if (this.copy[bucket] !== COPY_SYNCING || this.#isPast[bucket] === 1 || this.source[bucket] !== index) return false
     this.forget(bucket)
     return true
   }
 
   /** What came before the copy that has just begun: whoever is master here may be asked for it. */
-  past(slot: number, ends: readonly Position[]): void {
+  past(index: number, ends: readonly Position[]): void {
     const [last] = ends
-    if (!last || this.copy[last.bucket] !== COPY_SYNCING || this.source[last.bucket] !== slot) return
+    if (!last || this.copy[last.bucket] !== COPY_SYNCING || this.source[last.bucket] !== index) return
     if (last.epoch === this.fence[last.bucket]) this.history.learn(ends)
   }
 
-  syncEnd(slot: number, {bucket, epoch}: BucketEpoch): void {
-    const isCurrent = epoch === this.fence[bucket] && this.source[bucket] === slot
+  syncEnd(index: number, {bucket, epoch}: BucketEpoch): void {
+    const isCurrent = epoch === this.fence[bucket] && this.source[bucket] === index
     if (!isCurrent || this.copy[bucket] !== COPY_SYNCING) return
     this.copy[bucket] = COPY_WHOLE
     this.#isPast[bucket] = 0
@@ -320,15 +320,15 @@ export class Replica {
   }
 
   /** What this copy lacks from there on follows. Returns why not (REFUSED_*), or 0. */
-  resume(slot: number, {bucket, epoch, positionEpoch, seq, index}: SyncBegin): number {
-    if (!this.admit(bucket, epoch, slot)) return REFUSED_STALE
+  resume(index: number, {bucket, epoch, positionEpoch, seq, index: logIndex}: SyncBegin): number {
+    if (!this.admit(bucket, epoch, index)) return REFUSED_STALE
     const place = this.placeOf({bucket, epoch})
     if (place.positionEpoch !== positionEpoch || place.seq !== seq) return REFUSED_GAP
     this.resumeCount++
     this.staging.discard(bucket)
     this.copy[bucket] = COPY_SYNCING
     this.#isPast[bucket] = 1
-    this.#keepFrom[bucket] = index
+    this.#keepFrom[bucket] = logIndex
     this.history.goOn(bucket, epoch)
     this.journal?.hold(bucket)
     return 0
@@ -340,8 +340,8 @@ export class Replica {
   }
 
   /** A new master asks whether this copy is where its own is. Null: it is not master any more. */
-  agree(slot: number, {bucket, epoch, positionEpoch, seq}: Position): boolean | null {
-    if (!this.admit(bucket, epoch, slot)) return null
+  agree(index: number, {bucket, epoch, positionEpoch, seq}: Position): boolean | null {
+    if (!this.admit(bucket, epoch, index)) return null
     const effects = this.#effects
     const isSame = this.isComplete(bucket) && effects.epoch[bucket] === positionEpoch && effects.seq[bucket] === seq
     if (!isSame) this.#spoil(bucket)
@@ -353,8 +353,8 @@ export class Replica {
     return isSame
   }
 
-  #judge(bucket: number, epoch: number, slot: number, seq: number): number {
-    if (!this.admit(bucket, epoch, slot)) return REFUSED_STALE
+  #judge(bucket: number, epoch: number, index: number, seq: number): number {
+    if (!this.admit(bucket, epoch, index)) return REFUSED_STALE
     const copy = this.copy[bucket]
     if (copy !== COPY_SYNCING && copy !== COPY_WHOLE) return REFUSED_GAP
     if (seq === this.#effects.seq[bucket]! + 1) return 0
@@ -362,14 +362,14 @@ export class Replica {
     return REFUSED_GAP
   }
 
-  /** True if `slot` may speak for the bucket in this epoch. */
-  protected admit(bucket: number, epoch: number, slot: number): boolean {
+  /** True if `index` may speak for the bucket in this epoch. */
+  protected admit(bucket: number, epoch: number, index: number): boolean {
     if (this.isFenceIgnored) return true
     const fence = this.fence[bucket]!
     if (epoch < fence) return false
     if (epoch > fence) this.raise(bucket, epoch)
-    if (this.source[bucket] === NO_SOURCE) this.source[bucket] = slot
-    return this.source[bucket] === slot
+    if (this.source[bucket] === NO_SOURCE) this.source[bucket] = index
+    return this.source[bucket] === index
   }
 
   #apply(cursor: RecordCursor): void {

@@ -88,7 +88,7 @@ function entryProblem(c: Context, entry: MapEntry): string | null {
   if (entry.type === 'restore') return staleProblem(c, entry)
   if (entry.type === 'assign') {
     // `kv buckets move` has checked the whole move against the lower mark. The margin is for estimates that change meanwhile.
-    const problem = moveProblem(c.engine.cluster!, member.slot, parseBuckets(entry.buckets)!, MEMORY_NEEDED_SHARE)
+    const problem = moveProblem(c.engine.cluster!, member.index, parseBuckets(entry.buckets)!, MEMORY_NEEDED_SHARE)
     return problem && `ERR ${problem}`
   }
   return entry.type === 'removed' ? removalProblem(c, member) : null
@@ -105,8 +105,8 @@ function staleProblem(
   return lacking === undefined ? null : `ERR this node has no stale copy of bucket ${lacking}`
 }
 
-function removalProblem(c: Context, {id, slot, isDown}: Member): string | null {
-  if (isDown || viewOf(c.engine).copies[slot] === 0) return null
+function removalProblem(c: Context, {id, index, isDown}: Member): string | null {
+  if (isDown || viewOf(c.engine).copies[index] === 0) return null
   return `ERR node ${id} is alive and holds buckets: stop it with kv node stop`
 }
 
@@ -131,14 +131,14 @@ export function failover(c: Context): void {
   const {cluster} = c.engine
   const view = viewOf(c.engine)
   const self = view.map.member(c.engine.nodeId)
-  const main = self ? view.mainMaster(self.slot) : NO_NODE
+  const main = self ? view.mainMaster(self.index) : NO_NODE
   if (!cluster || !self || main === NO_NODE) return c.fail('ERR You should send CLUSTER FAILOVER to a replica')
   if (self.isLeaving) return c.fail('ERR this node is leaving')
   const problem = proposalProblem(cluster)
   if (problem !== null) return c.fail(problem)
   const buckets: number[] = []
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
-    if (view.map.master[bucket] === main && view.map.isInSync(bucket, self.slot)) buckets.push(bucket)
+    if (view.map.master[bucket] === main && view.map.isInSync(bucket, self.index)) buckets.push(bucket)
   }
   cluster.propose({type: 'target', node: self.id, buckets: formatBuckets(buckets)}, clientText(c.session))
   c.out.ok()

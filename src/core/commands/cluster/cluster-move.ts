@@ -26,13 +26,13 @@ const ERR_ALONE = 'ERR this node is a cluster of its own: there is no node to ha
 /** What this node is master (M) of, or has an in-sync copy (S) of. */
 export function listbuckets(c: Context): void {
   const {map} = viewOf(c.engine)
-  const slot = map.member(c.engine.nodeId)?.slot ?? -1
+  const index = map.member(c.engine.nodeId)?.index ?? -1
   const held: number[] = []
-  for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (map.isInSync(bucket, slot)) held.push(bucket)
+  for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (map.isInSync(bucket, index)) held.push(bucket)
   c.out.array(held.length * 2)
   for (const bucket of held) {
     c.out.bulkInteger(bucket)
-    c.out.bulkString(map.master[bucket] === slot ? 'M' : 'S')
+    c.out.bulkString(map.master[bucket] === index ? 'M' : 'S')
   }
 }
 
@@ -67,7 +67,7 @@ export function requestmove(c: Context): void {
   const {cluster} = c.engine
   const bucket = c.integer(1)
   const to = memberAt(c, 2)
-  if (cluster && to && cluster.map.master[bucket] === cluster.selfSlot) wantMove(c.engine, cluster, bucket, to.id)
+  if (cluster && to && cluster.map.master[bucket] === cluster.selfIndex) wantMove(c.engine, cluster, bucket, to.id)
   c.out.ok()
 }
 
@@ -80,8 +80,8 @@ export function dumpbucket(c: Context): void {
   const from = memberAt(c, 2)
   const {map} = cluster
   if (!from) return c.fail(`ERR no member of the cluster has the address ${c.latin1(2)}:${c.latin1(3)}`)
-  if (cluster.isAdmitted && map.master[bucket] === cluster.selfSlot) return c.out.ok()
-  if (map.master[bucket] !== from.slot) return c.fail(elsewhere(map.members[map.master[bucket]!], bucket))
+  if (cluster.isAdmitted && map.master[bucket] === cluster.selfIndex) return c.out.ok()
+  if (map.master[bucket] !== from.index) return c.fail(elsewhere(map.members[map.master[bucket]!], bucket))
   const problem = proposalProblem(cluster)
   if (problem !== null) return c.fail(problem)
   const error = whyNotHere(cluster, bucket)
@@ -92,7 +92,7 @@ export function dumpbucket(c: Context): void {
 
 function whyNotHere(cluster: Cluster, bucket: number): string | null {
   const {error} = planMove(cluster.map, [bucket], cluster.self.id)
-  return error ?? moveProblem(cluster, cluster.selfSlot, [bucket], MEMORY_COPY_SHARE)
+  return error ?? moveProblem(cluster, cluster.selfIndex, [bucket], MEMORY_COPY_SHARE)
 }
 
 function elsewhere(master: Member | null | undefined, bucket: number): string {
@@ -125,12 +125,12 @@ class Order {
 
   look(): 'done' | 'under way' | 'missing' | 'void' {
     const map = this.#map()
-    const slot = map.member(this.to)?.slot
+    const index = map.member(this.to)?.index
     const target = map.target[this.#bucket]!
-    if (slot === undefined) return 'void'
-    if (map.master[this.#bucket] === slot) return 'done'
-    if (target !== slot && target !== NO_NODE && this.#wasStanding) return 'void'
-    this.#wasStanding = target === slot
+    if (index === undefined) return 'void'
+    if (map.master[this.#bucket] === index) return 'done'
+    if (target !== index && target !== NO_NODE && this.#wasStanding) return 'void'
+    this.#wasStanding = target === index
     return this.#wasStanding ? 'under way' : 'missing'
   }
 }
@@ -191,7 +191,7 @@ class WantedMoves implements Wait {
     this.#proposedAt = now
     this.#claim()
     for (const [to, buckets] of this.#missing(now)) {
-      if (moveProblem(this.#cluster, this.#cluster.map.member(to)!.slot, buckets, MEMORY_COPY_SHARE) !== null) continue
+      if (moveProblem(this.#cluster, this.#cluster.map.member(to)!.index, buckets, MEMORY_COPY_SHARE) !== null) continue
       for (const entry of planMove(this.#cluster.map, buckets, to).entries) this.#cluster.propose(entry)
     }
     return this.#wanted.size === 0 ? () => undefined : null

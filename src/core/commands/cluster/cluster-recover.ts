@@ -31,7 +31,7 @@ function describe(cluster: Cluster): object {
   const {raft, self, disk, links} = cluster
   const map = furthestMap(cluster)
   const {voters} = raft.config
-  const line = (slot: number): number => (slot === NO_NODE ? -1 : slot)
+  const line = (index: number): number => (index === NO_NODE ? -1 : index)
   return {
     version: VERSION,
     clusterId: map.clusterId,
@@ -44,7 +44,7 @@ function describe(cluster: Cluster): object {
         ? [
             {
               ...memberJson(member),
-              slot: member.slot,
+              slot: member.index,
               isVoter: voters.includes(member.id),
               isConnected: isThere(member.id),
             },

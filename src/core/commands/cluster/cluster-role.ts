@@ -26,18 +26,18 @@ function positionOf(c: Context): Position {
   // The standalone port takes writes on every node.
   if (c.database !== null) return {master: null, replicas: databaseReplicas(c.engine.cluster.map, c.database.bucket)}
   const view = viewOf(c.engine)
-  const slot = view.map.member(c.engine.nodeId)?.slot ?? NO_NODE
-  const master = view.map.members[view.mainMaster(slot)] ?? null
-  const lacksReplica = view.groups.some((group) => group.master === slot && group.replicas.length === 0)
-  if (master === null) return {master, replicas: lacksReplica ? [] : view.replicasOf(slot)}
+  const index = view.map.member(c.engine.nodeId)?.index ?? NO_NODE
+  const master = view.map.members[view.mainMaster(index)] ?? null
+  const lacksReplica = view.groups.some((group) => group.master === index && group.replicas.length === 0)
+  if (master === null) return {master, replicas: lacksReplica ? [] : view.replicasOf(index)}
   return {master: {host: master.host, port: master.port, isLinked: isLinked(c, master)}, replicas: []}
 }
 
 /** Each under the port that a standalone client can use. */
 function databaseReplicas(map: ClusterMap, bucket: number): Member[] {
-  return map.copies(bucket).flatMap((slot) => {
-    const member = map.members[slot]
-    if (!member || member.isDown || slot === map.master[bucket]) return []
+  return map.copies(bucket).flatMap((index) => {
+    const member = map.members[index]
+    if (!member || member.isDown || index === map.master[bucket]) return []
     return [{...member, port: member.replicaPort ?? member.standalonePort ?? member.port}]
   })
 }
@@ -111,12 +111,12 @@ export function replicationFields(c: Context): (readonly [string, string | numbe
   ]
 }
 
-function isLinked({engine}: Context, {id, slot}: Member): boolean {
-  return id === engine.nodeId || (engine.cluster?.links.state(slot).isConnected ?? false)
+function isLinked({engine}: Context, {id, index}: Member): boolean {
+  return id === engine.nodeId || (engine.cluster?.links.state(index).isConnected ?? false)
 }
 
 function isSyncing(c: Context): boolean {
   const {map} = viewOf(c.engine)
-  const slot = map.member(c.engine.nodeId)?.slot ?? NO_NODE
-  return slot !== NO_NODE && map.syncing.includes(slot)
+  const index = map.member(c.engine.nodeId)?.index ?? NO_NODE
+  return index !== NO_NODE && map.syncing.includes(index)
 }

@@ -28,5 +28,5 @@ export function room(c: Context): void {
   if (buckets === null) return c.fail(ERR_SYNTAX)
   const member = cluster?.map.member(c.text(3))
   if (!cluster || !member) return c.fail('ERR Unknown node')
-  c.out.bulkString(JSON.stringify({problem: moveProblem(cluster, member.slot, buckets, MEMORY_COPY_SHARE)}))
+  c.out.bulkString(JSON.stringify({problem: moveProblem(cluster, member.index, buckets, MEMORY_COPY_SHARE)}))
 }

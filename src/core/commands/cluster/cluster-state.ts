@@ -113,7 +113,7 @@ export function describeCluster(engine: ClusterPort, asker = {isOfTlsPort: false
     // Its map may be empty, and name nobody who could help.
     ...(isWaiting(engine) && {waitsFor: engine.host.facts().othersAt ?? []}),
     members: describeBalance(map).map((balance) => {
-      const member = map.members[balance.slot]!
+      const member = map.members[balance.index]!
       return membersLine(engine, {...member, port: portFor(asker, member)}, balance)
     }),
     ...{wantedCopies, lost: formatBuckets(lost), down: formatBuckets(down)},
@@ -128,7 +128,7 @@ export function describeCluster(engine: ClusterPort, asker = {isOfTlsPort: false
       masters: cluster?.master.waitingCount ?? 0,
       requests: engine.parking.waitingCount,
     },
-    // First, last, master's slot (-1: lost), slots of the replicas.
+    // First, last, master's index (-1: lost), indexes of the replicas.
     ranges: view.ranges.map(({first, last, group: {master, replicas}}) => [
       ...[first, last, master === NO_NODE ? -1 : master],
       replicas,
@@ -157,12 +157,12 @@ function membersLine(
   member: Member,
   {masters, copies, syncing}: MemberBalance,
 ): object {
-  const {id, slot, incarnation, version, standalonePort, sentinelPort, replicaPort, tlsPort, core} = member
+  const {id, index, incarnation, version, standalonePort, sentinelPort, replicaPort, tlsPort, core} = member
   const isVoter = (cluster?.raft.config.voters ?? [id]).includes(id)
-  const link = cluster?.links.state(slot)
+  const link = cluster?.links.state(index)
   return {
     ...memberJson(member),
-    slot,
+    slot: index,
     incarnation,
     ...(version !== undefined && {version}),
     ...(standalonePort !== undefined && {standalonePort}),
@@ -314,8 +314,8 @@ function difference(before: ClusterMap, after: ClusterMap): object {
     const from = before.master[bucket]!
     const to = after.master[bucket]!
     if (from !== to) masterMoves.add(from, to, bucket)
-    for (const slot of after.copies(bucket)) if (!before.isInSync(bucket, slot)) newCopies.add(from, slot, bucket)
-    for (const slot of before.copies(bucket)) if (!after.isInSync(bucket, slot)) drops.add(slot, NO_NODE, bucket)
+    for (const index of after.copies(bucket)) if (!before.isInSync(bucket, index)) newCopies.add(from, index, bucket)
+    for (const index of before.copies(bucket)) if (!after.isInSync(bucket, index)) drops.add(index, NO_NODE, bucket)
   }
   const moves = [
     ...masterMoves.list('master', before),

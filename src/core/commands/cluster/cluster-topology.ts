@@ -55,10 +55,10 @@ function writeSlots(out: ReplyWriter, view: ClusterView, session: Session): void
   const written = new Map<number, {count: number; from: number; length: number}>()
   for (const {master, replicas} of view.shards) {
     const from = parts.pos
-    const isComplete = ({slot}: Member): boolean => view.held(slot, master.slot) === view.masters[master.slot]
+    const isComplete = ({index}: Member): boolean => view.held(index, master.index) === view.masters[master.index]
     const listed = [master, ...replicas.filter((replica) => !replica.isDown && isComplete(replica))]
     for (const member of listed) writeSlotsNode(parts, member, session)
-    written.set(master.slot, {count: listed.length, from, length: parts.pos - from})
+    written.set(master.index, {count: listed.length, from, length: parts.pos - from})
   }
   const ranges = view.masterRanges.filter(({master}) => view.isLive(master))
   out.array(ranges.length)
@@ -125,8 +125,8 @@ function writeShardNode(out: ReplyWriter, shard: Shard, member: Member, offset: 
 /** A shard has the id of its master. */
 export function myshardid(c: Context): void {
   const view = viewOf(c.engine)
-  const slot = view.map.member(c.engine.nodeId)?.slot ?? NO_NODE
-  c.out.bulkString(view.map.members[view.mainMaster(slot)]?.id ?? c.engine.nodeId)
+  const index = view.map.member(c.engine.nodeId)?.index ?? NO_NODE
+  c.out.bulkString(view.map.members[view.mainMaster(index)]?.id ?? c.engine.nodeId)
 }
 
 export function nodes(c: Context): void {
@@ -142,21 +142,21 @@ function strangerLine({id, host, port, peerPort}: MemberInfo): string {
 }
 
 function nodeLine(c: Context, view: ClusterView, member: Member): string {
-  const {id, host, peerPort, slot, isDown} = member
+  const {id, host, peerPort, index, isDown} = member
   const port = portFor(c.session, member)
   const isSelf = id === c.engine.nodeId
-  const main = view.mainMaster(slot)
+  const main = view.mainMaster(index)
   const flags = [...(isSelf ? ['myself'] : []), main === NO_NODE ? 'master' : 'slave', ...(isDown ? ['fail'] : [])]
   const masterId = view.map.members[main]?.id ?? '-'
-  const epoch = view.epochs[main === NO_NODE ? slot : main]!
-  const isConnected = isSelf || c.engine.cluster?.links.state(slot).isConnected === true
+  const epoch = view.epochs[main === NO_NODE ? index : main]!
+  const isConnected = isSelf || c.engine.cluster?.links.state(index).isConnected === true
   const state = isConnected ? 'connected' : 'disconnected'
-  const ranges = slotRanges(view, slot).map((range) => ` ${range}`)
+  const ranges = slotRanges(view, index).map((range) => ` ${range}`)
   return `${id} ${host}:${port}@${peerPort} ${flags.join(',')} ${masterId} 0 0 ${epoch} ${state}${ranges.join('')}\n`
 }
 
-function slotRanges(view: ClusterView, slot: number): string[] {
-  const own = view.masterRanges.filter(({master}) => master === slot)
+function slotRanges(view: ClusterView, index: number): string[] {
+  const own = view.masterRanges.filter(({master}) => master === index)
   return own.map(({first, last}) => (first === last ? `${first}` : `${first}-${last}`))
 }
 
@@ -175,9 +175,9 @@ export function info(c: Context): void {
     ['cluster_slots_fail', view.revision === 0 ? 0 : BUCKET_COUNT - okCount],
     ['cluster_slots_lost', lost],
     ['cluster_known_nodes', self ? members.length : members.length + 1],
-    ['cluster_size', members.filter(({slot}) => masters[slot]! > 0).length],
+    ['cluster_size', members.filter(({index}) => masters[index]! > 0).length],
     ['cluster_current_epoch', epochs.reduce((a, b) => Math.max(a, b), 0)],
-    ['cluster_my_epoch', self ? epochs[self.slot]! : 0],
+    ['cluster_my_epoch', self ? epochs[self.index]! : 0],
     ['cluster_revision', view.revision],
     ['cluster_stats_messages_sent', 0],
     ['cluster_stats_messages_received', 0],
@@ -198,7 +198,7 @@ export function replicas(c: Context): void {
   const member = memberArgument(c, 2)
   if (member === null) return
   const view = viewOf(c.engine)
-  const found = view.replicasOf(member.slot)
+  const found = view.replicasOf(member.index)
   c.out.array(found.length)
   for (const replica of found) c.out.bulkString(nodeLine(c, view, replica).trimEnd())
 }
@@ -207,10 +207,10 @@ export function replicas(c: Context): void {
 export function links(c: Context): void {
   const {cluster} = c.engine
   const peers = viewOf(c.engine).members.filter(({id}) => id !== c.engine.nodeId)
-  const linked = cluster ? peers.filter(({slot}) => cluster.links.state(slot).isConnected) : []
+  const linked = cluster ? peers.filter(({index}) => cluster.links.state(index).isConnected) : []
   c.out.array(linked.length)
-  for (const {id, slot} of linked) {
-    const bytes = cluster!.links.state(slot).unackedBytes
+  for (const {id, index} of linked) {
+    const bytes = cluster!.links.state(index).unackedBytes
     const fields: readonly Field[] = [
       ['direction', 'to'],
       ['node', id],

@@ -34,8 +34,8 @@ function keyslot(c: Context): void {
 /** A master hides its replicas of other masters' buckets, unless the client has sent READONLY: redis-cli takes a master with keys of a slot for its owner. */
 function showsKeys({engine, session}: Context, bucket: number): boolean {
   const {cluster} = engine
-  if (cluster === null || cluster.map.master[bucket] === cluster.selfSlot || session.isReadonly) return true
-  return viewOf(engine).mainMaster(cluster.selfSlot) !== NO_NODE
+  if (cluster === null || cluster.map.master[bucket] === cluster.selfIndex || session.isReadonly) return true
+  return viewOf(engine).mainMaster(cluster.selfIndex) !== NO_NODE
 }
 
 function countkeysinslot(c: Context): void {

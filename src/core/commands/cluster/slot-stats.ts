@@ -43,7 +43,7 @@ function bucketArgument(c: Context, i: number): number {
 /** Of others there is nothing to tell here. */
 function heldBuckets(c: Context, first: number, last: number): number[] {
   const {map} = viewOf(c.engine)
-  const slot = map.member(c.engine.nodeId)?.slot ?? -1
+  const slot = map.member(c.engine.nodeId)?.index ?? -1
   const held: number[] = []
   for (let bucket = first; bucket <= last; bucket++) if (map.isInSync(bucket, slot)) held.push(bucket)
   return held

@@ -1,5 +1,5 @@
 /** Finds a client by its id: on this node, or else the nodes that may have it. */
-import {slotOfClient} from '../../execution/client-id.ts'
+import {memberOfClient} from '../../execution/client-id.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {peersOf} from '../../execution/waiting/whole-cluster.ts'
 import type {Member} from '../../cluster/map/member.ts'
@@ -11,9 +11,9 @@ export function localClient({engine}: Context, id: number): Session | null {
   return null
 }
 
-/** A client that connected before its node had a slot may be on any node. */
+/** A client that connected before its node had an index may be on any node. */
 export function nodesOfClient(c: Context, id: number): Member[] {
   if (localClient(c, id) !== null) return []
-  const wanted = slotOfClient(id)
-  return peersOf(c).filter(({slot}) => slot === wanted || wanted === NO_NODE)
+  const wanted = memberOfClient(id)
+  return peersOf(c).filter(({index}) => index === wanted || wanted === NO_NODE)
 }

@@ -33,8 +33,8 @@ export function failover(c: Context): void {
 }
 
 function isAgreed({map}: Cluster, node: string): boolean {
-  const slot = map.member(node)?.slot
-  return map.target[MASTER_BUCKET] === slot || map.master[MASTER_BUCKET] === slot
+  const index = map.member(node)?.index
+  return map.target[MASTER_BUCKET] === index || map.master[MASTER_BUCKET] === index
 }
 
 /** The pin keeps the database from following its remaining clients back. */

@@ -75,10 +75,10 @@ function commandFields(counts: readonly CommandCounts[]): Field[] {
 }
 
 /** What was executed here for the clients of these nodes, times `sign`. */
-function forwardedBy({engine}: Context, isWanted: (slot: number) => boolean, sign: number): CommandCounts[] {
+function forwardedBy({engine}: Context, isWanted: (index: number) => boolean, sign: number): CommandCounts[] {
   return engine.table.all.flatMap(({fullName, forwarded}) =>
     [...(forwarded ?? [])]
-      .filter(([slot]) => isWanted(slot))
+      .filter(([index]) => isWanted(index))
       .map(([, {calls, usec, failedCalls}]): CommandCounts => [
         fullName,
         sign * calls,
@@ -89,7 +89,7 @@ function forwardedBy({engine}: Context, isWanted: (slot: number) => boolean, sig
   )
 }
 
-const COUNTS = procedure('command-counts', (c, asker: number) => forwardedBy(c, (slot) => slot === asker, 1))
+const COUNTS = procedure('command-counts', (c, asker: number) => forwardedBy(c, (index) => index === asker, 1))
 export const RESET_STATS = procedure('reset-stats', resetStats)
 export const STATS_PROCEDURES = [COUNTS, RESET_STATS]
 
@@ -101,9 +101,9 @@ export function commandstats(c: Context): readonly Field[] {
 export function clusterCommandstats(c: Context, done: (fields: readonly Field[]) => void): boolean {
   const peers = peersOf(c)
   if (peers.length === 0) return false
-  const {selfSlot} = c.engine.cluster!
-  const own = [...countsOf(c), ...forwardedBy(c, (slot) => slot !== selfSlot, -1)]
-  c.engine.calls.call(peers, COUNTS, selfSlot, ({results}) => done(commandFields([...own, ...results.flat()])))
+  const {selfIndex} = c.engine.cluster!
+  const own = [...countsOf(c), ...forwardedBy(c, (index) => index !== selfIndex, -1)]
+  c.engine.calls.call(peers, COUNTS, selfIndex, ({results}) => done(commandFields([...own, ...results.flat()])))
   return true
 }
 

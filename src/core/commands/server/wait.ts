@@ -83,13 +83,16 @@ function writeDisks(out: ReplyWriter, local: number, replicas: number): void {
 }
 
 /** Returns a function that counts the disks with the writes: this node's, and those of replicas. */
-function diskCounter({syncs, journal, links, map, selfSlot}: Cluster, writes: Writes): () => readonly [number, number] {
+function diskCounter(
+  {syncs, journal, links, map, selfIndex}: Cluster,
+  writes: Writes,
+): () => readonly [number, number] {
   let mark: number | undefined
   let question: number | undefined
-  const hasSynced = (slot: number): boolean => {
+  const hasSynced = (index: number): boolean => {
     // The bucket has moved since, and this node is one of its replicas.
-    if (slot === selfSlot) return isDurable(journal, mark!)
-    const link = links.ofSlot(slot)
+    if (index === selfIndex) return isDurable(journal, mark!)
+    const link = links.ofMember(index)
     return link !== null && question !== undefined && syncs.isAnswered(link, question)
   }
   return () => {
@@ -147,8 +150,8 @@ class Writes {
 
   /** A bucket moves only when its changes are acknowledged. If it fails over instead, the gate closes the connections that wait for them. */
   #isPending(bucket: number, ticket: number): boolean {
-    const {map, selfSlot, sets} = this.#cluster
-    return ticket !== 0 && map.master[bucket] === selfSlot && !sets.isClean(bucket, ticket, false)
+    const {map, selfIndex, sets} = this.#cluster
+    return ticket !== 0 && map.master[bucket] === selfIndex && !sets.isClean(bucket, ticket, false)
   }
 
   /** Every replica that is still in sync has them. */
@@ -157,22 +160,24 @@ class Writes {
     return this.#unacknowledged.length === 0
   }
 
-  fewestReplicas(counts: (slot: number) => boolean = () => true): number {
-    const {map, links, selfSlot} = this.#cluster
-    const isPresent = (slot: number): boolean =>
-      map.members[slot]?.isDown === false && (slot === selfSlot || links.state(slot).isConnected)
+  fewestReplicas(counts: (index: number) => boolean = () => true): number {
+    const {map, links, selfIndex} = this.#cluster
+    const isPresent = (index: number): boolean =>
+      map.members[index]?.isDown === false && (index === selfIndex || links.state(index).isConnected)
     if (this.#replicas?.revision !== map.revision)
       this.#replicas = {revision: map.revision, lists: this.#replicaLists()}
-    const sizes = this.#replicas.lists.map((slots) => slots.filter((slot) => isPresent(slot) && counts(slot)).length)
+    const sizes = this.#replicas.lists.map(
+      (indexes) => indexes.filter((index) => isPresent(index) && counts(index)).length,
+    )
     return sizes.length === 0 ? 0 : Math.min(...sizes)
   }
 
   /** The different sets of in-sync replicas that the buckets have. */
   #replicaLists(): (readonly number[])[] {
-    const {map, selfSlot} = this.#cluster
+    const {map, selfIndex} = this.#cluster
     if (this.#buckets === null)
-      return viewOf(this.#engine).groups.flatMap(({master, replicas}) => (master === selfSlot ? [replicas] : []))
-    const lists = this.#buckets.map((bucket) => map.copies(bucket).filter((slot) => slot !== map.master[bucket]))
-    return [...new Map(lists.map((slots) => [slots.join(), slots])).values()]
+      return viewOf(this.#engine).groups.flatMap(({master, replicas}) => (master === selfIndex ? [replicas] : []))
+    const lists = this.#buckets.map((bucket) => map.copies(bucket).filter((index) => index !== map.master[bucket]))
+    return [...new Map(lists.map((indexes) => [indexes.join(), indexes])).values()]
   }
 }

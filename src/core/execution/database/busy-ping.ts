@@ -37,7 +37,7 @@ export function answersBusy(c: Context): boolean {
   const refusal = refusalOf(engine, bucket)
   if (refusal !== null) c.fail(refusal)
   if (refusal !== null || Math.abs(c.now - engine.databases.busyWarnedAt) > WARNED_MS) return refusal !== null
-  const master = engine.calls.peers.filter(({slot}) => slot === engine.cluster!.map.master[bucket])
+  const master = engine.calls.peers.filter(({index}) => index === engine.cluster!.map.master[bucket])
   const echo = c.argc === 2 ? c.copy(1) : null
   askPeers(c, master, ASK, bucket, ([error]) => (out) => {
     if (error) out.error(error)

@@ -17,7 +17,7 @@ export class Database {
   readonly bucket: number
   /** A client has sent this node a command for it that may wait for a key. */
   hasQueue = false
-  /** Requests that were served here lately, by `Session.entrySlot`. */
+  /** Requests that were served here lately, by `Session.entryIndex`. */
   readonly requests = new Uint32Array(NO_NODE + 1)
 
   constructor(tag: number) {

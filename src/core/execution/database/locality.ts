@@ -15,13 +15,13 @@ const LOCALITY_REQUESTS_MIN = 100
 export const LOCALITY_ROUNDS = 3
 export const LOCALITY_ROUND_MS = 10_000
 
-type Home = Pick<Cluster, 'map' | 'now' | 'selfSlot' | 'propose'> & BudgetSource
+type Home = Pick<Cluster, 'map' | 'now' | 'selfIndex' | 'propose'> & BudgetSource
 
 export class Locality {
   readonly #databases: Databases
   #roundAt = 0
   /** For each database the node that it should go to, and in how many rounds in a row that was so. */
-  readonly #pulls = new Map<Database, {readonly slot: number; readonly rounds: number}>()
+  readonly #pulls = new Map<Database, {readonly index: number; readonly rounds: number}>()
 
   constructor(databases: Databases) {
     this.#databases = databases
@@ -30,17 +30,17 @@ export class Locality {
   tick(home: Home): void {
     if (home.now - this.#roundAt < LOCALITY_ROUND_MS) return
     this.#roundAt = home.now
-    for (const index of this.#databases.indexes) {
-      const database = this.#databases.of(index)
-      const slot = mainEntry(database)
+    for (const number of this.#databases.indexes) {
+      const database = this.#databases.of(number)
+      const index = mainEntry(database)
       const before = this.#pulls.get(database)
       database.requests.fill(0)
       this.#pulls.delete(database)
-      if (slot === NO_NODE || !mayGo(home, database, slot)) continue
-      const rounds = before?.slot === slot ? before.rounds + 1 : 1
-      if (rounds < LOCALITY_ROUNDS) this.#pulls.set(database, {slot, rounds})
-      else if (moveProblem(home, slot, [database.bucket], MEMORY_COPY_SHARE) === null)
-        for (const entry of planMove(home.map, [database.bucket], home.map.members[slot]!.id).entries)
+      if (index === NO_NODE || !mayGo(home, database, index)) continue
+      const rounds = before?.index === index ? before.rounds + 1 : 1
+      if (rounds < LOCALITY_ROUNDS) this.#pulls.set(database, {index, rounds})
+      else if (moveProblem(home, index, [database.bucket], MEMORY_COPY_SHARE) === null)
+        for (const entry of planMove(home.map, [database.bucket], home.map.members[index]!.id).entries)
           home.propose(entry)
     }
   }
@@ -53,13 +53,13 @@ function mainEntry({requests}: Database): number {
   return most >= Math.max(LOCALITY_REQUESTS_MIN, LOCALITY_SHARE * all) ? requests.indexOf(most) : NO_NODE
 }
 
-function mayGo({map, selfSlot}: Home, {bucket}: Database, slot: number): boolean {
+function mayGo({map, selfIndex}: Home, {bucket}: Database, index: number): boolean {
   const isCalm =
     !map.isBalancing && map.members.every((member) => !member?.isDown && !member?.isLeaving && !member?.stop)
-  const isAtRest = map.master[bucket] === selfSlot && map.target[bucket] === NO_NODE && map.syncing[bucket] === NO_NODE
-  if (!isCalm || !isAtRest || slot === selfSlot || !map.isUsable(slot)) return false
+  const isAtRest = map.master[bucket] === selfIndex && map.target[bucket] === NO_NODE && map.syncing[bucket] === NO_NODE
+  if (!isCalm || !isAtRest || index === selfIndex || !map.isUsable(index)) return false
   return (
-    map.catalog.pins.get(bucket) !== map.members[selfSlot]!.id &&
-    (!map.weights.has(bucket) || map.isInSync(bucket, slot))
+    map.catalog.pins.get(bucket) !== map.members[selfIndex]!.id &&
+    (!map.weights.has(bucket) || map.isInSync(bucket, index))
   )
 }

@@ -43,7 +43,7 @@ export function enterDatabase(c: Context, command: Command): boolean {
     c.verdict = ELSEWHERE
     return false
   }
-  database.requests[session.entrySlot]!++
+  database.requests[session.entryIndex]!++
   c.bucket = database.bucket
   if (c.request.tag !== database.tag) c.request.bucket = -1
   tagKeys(command, c.request, database.prefix)
@@ -80,7 +80,7 @@ export function enterTransaction(c: Context): boolean {
     c.verdict = ELSEWHERE
     return false
   }
-  requests[session.entrySlot]!++
+  requests[session.entryIndex]!++
   session.transactionBucket = bucket
   for (const {command, request} of session.queue.filter(usesDatabase)) tagKeys(command, request, prefix)
   return true

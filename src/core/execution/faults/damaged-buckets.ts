@@ -25,7 +25,7 @@ export interface DamagedNode {
   readonly host: Pick<Host, 'exit'>
   readonly cluster: {
     readonly map: ClusterMap
-    readonly selfSlot: number
+    readonly selfIndex: number
     readonly sets: {isClean(bucket: number, ticket: number): boolean}
     readonly master: {readonly proposals: Proposals}
     readonly replica: {forget(bucket: number): void}
@@ -45,8 +45,10 @@ export class DamagedBuckets {
   get canHandOver(): boolean {
     const {cluster} = this.#node
     if (cluster === null || cluster.map.level < levelNeeded('damaged')) return false
-    const {map, selfSlot} = cluster
-    return [...this.#buckets].every((bucket) => map.master[bucket] === selfSlot && hasOtherAlive(map, bucket, selfSlot))
+    const {map, selfIndex} = cluster
+    return [...this.#buckets].every(
+      (bucket) => map.master[bucket] === selfIndex && hasOtherAlive(map, bucket, selfIndex),
+    )
   }
 
   /** `seqs`: by bucket, its seq before the change. */
@@ -93,7 +95,7 @@ export class DamagedBuckets {
     if (!canHandOver) return
     for (const bucket of this.#buckets) {
       if (cluster!.sets.isClean(bucket, effects.ticketOf[bucket]!))
-        cluster!.master.proposals.want('damaged', bucket, cluster!.selfSlot)
+        cluster!.master.proposals.want('damaged', bucket, cluster!.selfIndex)
     }
   }
 }

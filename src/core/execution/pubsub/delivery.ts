@@ -19,10 +19,10 @@ function deliverOwn({cluster, calls}: ClusterPort, done: () => void): void {
   calls.call(calls.peers.filter(hasSubscribers), PING, null, done)
 }
 
-/** `publisher`: the slot of a member, perhaps of this node. `done` is called later. */
+/** `publisher`: the index of a member, perhaps of this node. `done` is called later. */
 export function awaitDelivery(engine: ClusterPort, publisher: number, done: () => void): void {
   const {cluster, calls} = engine
-  if (publisher === cluster?.selfSlot) return deliverOwn(engine, done)
-  const peers = calls.peers.filter(({slot}) => slot === publisher)
+  if (publisher === cluster?.selfIndex) return deliverOwn(engine, done)
+  const peers = calls.peers.filter(({index}) => index === publisher)
   calls.call(peers, DELIVER, null, done)
 }

@@ -93,7 +93,7 @@ export class Roster {
     const {members, level} = this.#c.map()
     const isWanted = level >= LEVEL_DATABASES && members.some((member) => member?.standalonePort !== undefined)
     this.#peers = (isWanted ? members : []).flatMap((member) => {
-      const link = member && !member.isDown && hasSubscribers(member) && this.#c.links.ofSlot(member.slot)
+      const link = member && !member.isDown && hasSubscribers(member) && this.#c.links.ofMember(member.index)
       return link && link.isConnected ? [link] : []
     })
     for (const link of this.#heard.keys()) if (link.isClosed) this.#heard.delete(link)

@@ -62,8 +62,8 @@ export function isDeparting({map, self, membership, isGone}: Cluster): boolean {
 export function deploymentOf(map: ClusterMap): Deployment {
   const copies = map.copies(MASTER_BUCKET)
   const up = map.members.flatMap((member) => (member?.standalonePort && !member.isDown ? [member] : []))
-  const rank = (slot: number): number => (copies.includes(slot) ? copies.indexOf(slot) : copies.length)
-  const ranked = up.toSorted((a, b) => rank(a.slot) - rank(b.slot) || Number(a.isVoterOnly) - Number(b.isVoterOnly))
+  const rank = (index: number): number => (copies.includes(index) ? copies.indexOf(index) : copies.length)
+  const ranked = up.toSorted((a, b) => rank(a.index) - rank(b.index) || Number(a.isVoterOnly) - Number(b.isVoterOnly))
   const staying = ranked.filter(stays)
   const servers = instancesOf(staying, 'standalonePort')
   const replicas = instancesOf(staying, 'replicaPort')

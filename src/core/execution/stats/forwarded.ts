@@ -5,13 +5,13 @@ import type {Command, ForwardedCounts} from '../command/command.ts'
 /** Adds to a command's counts for the session's entry node, if it has one. */
 export function countForwarded(
   command: Command,
-  {entrySlot}: {readonly entrySlot: number},
+  {entryIndex}: {readonly entryIndex: number},
   field: keyof ForwardedCounts,
   amount = 1,
 ): void {
-  if (entrySlot === NO_NODE) return
-  const bySlot = (command.forwarded ??= new Map<number, ForwardedCounts>())
-  let counts = bySlot.get(entrySlot)
-  if (!counts) bySlot.set(entrySlot, (counts = {calls: 0, failedCalls: 0, usec: 0}))
+  if (entryIndex === NO_NODE) return
+  const byIndex = (command.forwarded ??= new Map<number, ForwardedCounts>())
+  let counts = byIndex.get(entryIndex)
+  if (!counts) byIndex.set(entryIndex, (counts = {calls: 0, failedCalls: 0, usec: 0}))
   counts[field] += amount
 }

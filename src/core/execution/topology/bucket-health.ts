@@ -36,8 +36,8 @@ export function isWhole(view: ClusterView): boolean {
 }
 
 /** The member has given everything away: whether the rest of the cluster strikes it from the map costs nobody anything. */
-export function holdsNothing({inSync, syncing}: ClusterMap, slot: number): boolean {
-  return !inSync.includes(slot) && !syncing.includes(slot)
+export function holdsNothing({inSync, syncing}: ClusterMap, index: number): boolean {
+  return !inSync.includes(index) && !syncing.includes(index)
 }
 
 /** True for a node of a cluster that is not let in (yet, or again): it serves nothing, and says what it waits for. */
@@ -57,7 +57,7 @@ export function servedCount(engine: ClusterPort): number {
 
 function countNeeds(view: ClusterView): Needs {
   const {map} = view
-  const holders = map.members.filter((member, slot) => map.isUsable(slot) || member?.absence).length
+  const holders = map.members.filter((member, index) => map.isUsable(index) || member?.absence).length
   const wantedCopies = Math.min(map.replicas + 1, holders)
   const lost: number[] = []
   const down: number[] = []

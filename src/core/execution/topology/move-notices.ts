@@ -19,7 +19,7 @@ export class MoveNotices {
   readonly #host: Pick<Host, 'sessions' | 'push'>
   /** Masters as clients know them. */
   readonly #told = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
-  /** By slot, `host:port host:tlsPort`; those of members that are gone as well. */
+  /** By member index, `host:port host:tlsPort`; those of members that are gone as well. */
   readonly #addresses: string[] = []
   /** The addresses of source and target: buckets. */
   readonly #moves = new Map<string, number[]>()
@@ -33,8 +33,8 @@ export class MoveNotices {
   note(map: ClusterMap, buckets: readonly number[] | null): void {
     this.#revision = map.revision
     const before = [...this.#addresses]
-    for (const {slot, host, port, tlsPort = port} of map.members.filter((member) => member !== null))
-      this.#addresses[slot] = `${host}:${port} ${host}:${tlsPort}`
+    for (const {index, host, port, tlsPort = port} of map.members.filter((member) => member !== null))
+      this.#addresses[index] = `${host}:${port} ${host}:${tlsPort}`
     if (buckets === null) for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.#noteBucket(map, bucket, before)
     else for (const bucket of buckets) this.#noteBucket(map, bucket, before)
   }
@@ -70,7 +70,7 @@ export class MoveNotices {
     if (from === to || to === NO_NODE) return
     this.#told[bucket] = to
     if (from === NO_NODE) return
-    // A slot may have another owner by now: clients know the one it had.
+    // An index may have another owner by now: clients know the one it had.
     const ends = `${before[from] ?? this.#addresses[from]!} ${this.#addresses[to]!}`
     const list = this.#moves.get(ends)
     if (!list) this.#moves.set(ends, [bucket])

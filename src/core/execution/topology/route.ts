@@ -75,10 +75,10 @@ export function isRefusal(problem: string): boolean {
 
 /** True if this node's disk fails, and a change of the bucket would be on no other in time. */
 function lacksDisk({cluster, roles}: ClusterPort, bucket: number): boolean {
-  const {disk, map, selfSlot, now} = cluster!
-  if (bucket >= 0) return disk!.refuses(bucket, map, selfSlot, now)
+  const {disk, map, selfIndex, now} = cluster!
+  if (bucket >= 0) return disk!.refuses(bucket, map, selfIndex, now)
   for (let one = 0; one < BUCKET_COUNT; one++) {
-    if (roles.isServing(one) && disk!.refuses(one, map, selfSlot, now)) return true
+    if (roles.isServing(one) && disk!.refuses(one, map, selfIndex, now)) return true
   }
   return false
 }

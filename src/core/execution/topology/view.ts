@@ -20,9 +20,9 @@ import type {Member, MemberInfo} from '../../cluster/map/member.ts'
 export interface CopyGroup {
   /** Place in `ClusterView.groups`. */
   readonly index: number
-  /** A slot; NO_NODE = lost. */
+  /** A member's index; NO_NODE = lost. */
   readonly master: number
-  /** Slots of the other in-sync copies, ascending. */
+  /** Member indexes of the other in-sync copies, ascending. */
   readonly replicas: readonly number[]
   /** Buckets. */
   count: number
@@ -49,8 +49,8 @@ export interface Shard {
   readonly ranges: readonly MasterRange[]
 }
 
-/** Slots are bytes, and NO_NODE is one of them. */
-const SLOTS = 256
+/** Member indexes are bytes, and NO_NODE is one of them. */
+const MEMBER_INDEXES = 256
 
 export class ClusterView {
   readonly map: ClusterMap
@@ -58,15 +58,15 @@ export class ClusterView {
   readonly members: readonly Member[]
   readonly ranges: readonly BucketRange[]
   readonly groups: readonly CopyGroup[]
-  /** By slot: buckets of which it is master, of which it has a copy in sync, and its newest epoch. */
-  readonly masters = new Uint32Array(SLOTS)
-  readonly copies = new Uint32Array(SLOTS)
-  readonly epochs = new Uint32Array(SLOTS)
+  /** By member index: buckets of which it is master, of which it has a copy in sync, and its newest epoch. */
+  readonly masters = new Uint32Array(MEMBER_INDEXES)
+  readonly copies = new Uint32Array(MEMBER_INDEXES)
+  readonly epochs = new Uint32Array(MEMBER_INDEXES)
   /** Buckets whose master lives. */
   readonly okCount: number
   /** Replies that were made from this view, by name. */
   readonly replies = new Map<string, Buffer>()
-  /** Buckets of a master that a node has a copy of, by `slot * SLOTS + master`. */
+  /** Buckets of a master that a node has a copy of, by `index * MEMBER_INDEXES + master`. */
   readonly #held = new Map<number, number>()
   #shards: readonly Shard[] | null = null
   #masterRanges: readonly MasterRange[] | null = null
@@ -83,9 +83,9 @@ export class ClusterView {
       if (this.isLive(master)) okCount += count
       this.masters[master]! += count
       this.copies[master]! += count
-      for (const slot of replicas) {
-        this.copies[slot]! += count
-        this.#held.set(slot * SLOTS + master, this.held(slot, master) + count)
+      for (const index of replicas) {
+        this.copies[index]! += count
+        this.#held.set(index * MEMBER_INDEXES + master, this.held(index, master) + count)
       }
     }
     this.okCount = okCount
@@ -96,23 +96,23 @@ export class ClusterView {
   }
 
   /** A member, and not down. */
-  isLive(slot: number): boolean {
-    return this.map.members[slot]?.isDown === false
+  isLive(index: number): boolean {
+    return this.map.members[index]?.isDown === false
   }
 
-  /** Buckets of `master` that `slot` has a copy of as a replica. */
-  held(slot: number, master: number): number {
-    return this.#held.get(slot * SLOTS + master) ?? 0
+  /** Buckets of `master` that `index` has a copy of as a replica. */
+  held(index: number, master: number): number {
+    return this.#held.get(index * MEMBER_INDEXES + master) ?? 0
   }
 
   /** For a node that is master of nothing: of whose buckets it has most; NO_NODE if it is master, or has none. */
-  mainMaster(slot: number): number {
-    if (this.masters[slot]! > 0) return NO_NODE
+  mainMaster(index: number): number {
+    if (this.masters[index]! > 0) return NO_NODE
     let best = NO_NODE
     let most = 0
-    for (const {slot: master} of this.members) {
-      if (this.held(slot, master) <= most) continue
-      most = this.held(slot, master)
+    for (const {index: master} of this.members) {
+      if (this.held(index, master) <= most) continue
+      most = this.held(index, master)
       best = master
     }
     return best
@@ -120,7 +120,7 @@ export class ClusterView {
 
   /** Who has a copy of a bucket of this master. */
   replicasOf(master: number): readonly Member[] {
-    return this.members.filter(({slot}) => this.held(slot, master) > 0)
+    return this.members.filter(({index}) => this.held(index, master) > 0)
   }
 
   /** Ascending. Lost buckets are left out. */
@@ -147,7 +147,7 @@ function rangesOf(map: ClusterMap): BucketRange[] {
     let group = groups.get(key)
     if (!group) {
       const master = map.master[first]!
-      const replicas = map.copies(first).filter((slot) => slot !== master)
+      const replicas = map.copies(first).filter((index) => index !== master)
       group = {index: groups.size, master, replicas, count: 0}
       groups.set(key, group)
     }
@@ -173,7 +173,7 @@ function isSameLine({inSync}: ClusterMap, a: number, b: number): boolean {
 /** The copies as one number: six bytes are fewer than 2^53. */
 function lineKey({inSync}: ClusterMap, bucket: number): number {
   let key = 0
-  for (let i = 0; i < COPIES_MAX; i++) key = key * SLOTS + inSync[bucket * COPIES_MAX + i]!
+  for (let i = 0; i < COPIES_MAX; i++) key = key * MEMBER_INDEXES + inSync[bucket * COPIES_MAX + i]!
   return key
 }
 assert(COPIES_MAX <= 6, 'the copies of a bucket are told apart by one number')
@@ -190,10 +190,10 @@ function masterRangesOf(ranges: readonly BucketRange[]): MasterRange[] {
 
 function shardsOf(view: ClusterView): Shard[] {
   const ranges = Map.groupBy(view.masterRanges, ({master}) => master)
-  const byMaster = Map.groupBy(view.members, ({slot}) => view.mainMaster(slot))
+  const byMaster = Map.groupBy(view.members, ({index}) => view.mainMaster(index))
   const firstBucket = ({ranges: [range]}: Shard): number => range?.first ?? BUCKET_COUNT
   return (byMaster.get(NO_NODE) ?? [])
-    .map((master) => ({master, replicas: byMaster.get(master.slot) ?? [], ranges: ranges.get(master.slot) ?? []}))
+    .map((master) => ({master, replicas: byMaster.get(master.index) ?? [], ranges: ranges.get(master.index) ?? []}))
     .sort((a, b) => firstBucket(a) - firstBucket(b))
 }
 

@@ -29,7 +29,7 @@ export function compareJournals(sim: SimCluster, journals: ReadonlyMap<string, S
     if (!journal || !cluster.journal?.isComplete) continue
     const loaded = journal.reload()
     for (const bucket of sim.workload.buckets) {
-      if (!cluster.map.isInSync(bucket, cluster.selfSlot)) continue
+      if (!cluster.map.isInSync(bucket, cluster.selfIndex)) continue
       const isSame = canonicalImage(engine.keyspace, bucket).equals(loaded(bucket) ?? Buffer.alloc(0))
       if (!isSame) sim.violated(`46: bucket ${bucket} of ${id.slice(0, 4)} differs from what its disk gives`)
     }

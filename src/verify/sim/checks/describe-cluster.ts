@@ -4,9 +4,9 @@ import type {SimCluster} from '../sim-cluster.ts'
 /** Into the trace. */
 export function describeCluster(sim: SimCluster): void {
   for (const {id, incarnation, cluster, isPaused} of sim.running()) {
-    const {raft, map, selfSlot, isAdmitted, isGone, appliedIndex, hasLease} = cluster
+    const {raft, map, selfIndex, isAdmitted, isGone, appliedIndex, hasLease} = cluster
     const {role, term, leader, commitIndex, lastIndex, config} = raft
-    const facts = {incarnation, role, term, leader, commitIndex, lastIndex, appliedIndex, config, selfSlot}
+    const facts = {incarnation, role, term, leader, commitIndex, lastIndex, appliedIndex, config, selfIndex}
     sim.trace(`${id.slice(0, 4)} ${JSON.stringify({...facts, isAdmitted, isGone, hasLease, isPaused})}`)
     sim.trace(`  revision ${map.revision}, members ${JSON.stringify(map.members)}`)
   }

@@ -123,7 +123,7 @@ export class Invariants {
     }
     for (const other of this.#nodes()) {
       const member = map.member(other.id)
-      if (other.id === id || member?.incarnation !== other.incarnation || !map.isInSync(bucket, member.slot)) continue
+      if (other.id === id || member?.incarnation !== other.incarnation || !map.isInSync(bucket, member.index)) continue
       if (other.engine.effects.epoch[bucket]! >= epoch) continue
       this.#violated(
         `R5: ${id.slice(0, 4)} serves bucket ${bucket} in epoch ${epoch}; ${other.id.slice(0, 4)} has not agreed`,

@@ -199,12 +199,12 @@ export class Faults {
   #canLose(node: SimNode): boolean {
     const sim = this.#sim
     const map = sim.newestMap()
-    const slot = map?.member(node.id)?.slot
+    const slot = map?.member(node.id)?.index
     if (!map || slot === undefined) return false
     const alive = new Set<number>()
     for (const {id, incarnation, isPaused} of sim.running()) {
       const member = map.member(id)
-      if (member?.incarnation === incarnation && !member.isDown && !isPaused) alive.add(member.slot)
+      if (member?.incarnation === incarnation && !member.isDown && !isPaused) alive.add(member.index)
     }
     alive.delete(slot)
     if (alive.size < sim.options.nodes - 1 || sim.network.isCut || sim.schedule.now - this.#killedAt < 1_500)
@@ -340,7 +340,7 @@ export class Faults {
     const copies = map?.copies(bucket) ?? []
     if (!map || copies.length === 0 || sim.running().length < sim.options.nodes) return false
     for (const node of sim.running()) {
-      const slot = map.member(node.id)?.slot
+      const slot = map.member(node.id)?.index
       if (slot === undefined || !copies.includes(slot)) continue
       sim.trace(`fault: kill ${node.id.slice(0, 4)}, so that bucket ${bucket} is lost`)
       node.kill()
@@ -380,12 +380,12 @@ export class Faults {
     const to = members[this.#random.below(Math.max(1, members.length))]
     const proposer = sim.running().find(({cluster}) => cluster.isAdmitted)
     if (!map || !to || !proposer) return false
-    const slot = proposer.cluster.map.member(to.id)?.slot ?? NO_NODE
+    const slot = proposer.cluster.map.member(to.id)?.index ?? NO_NODE
     for (const bucket of sim.workload.buckets) {
       if (this.#random.below(2) === 0) continue
       if (moveProblem(proposer.cluster, slot, [bucket], MEMORY_COPY_SHARE) !== null) continue
       const buckets = String(bucket)
-      if (!map.isInSync(bucket, to.slot)) proposer.cluster.propose({type: 'assign', node: to.id, buckets})
+      if (!map.isInSync(bucket, to.index)) proposer.cluster.propose({type: 'assign', node: to.id, buckets})
       proposer.cluster.propose({type: 'target', node: to.id, buckets})
     }
     return true

@@ -56,7 +56,7 @@ export class Power {
     const sim = this.#sim
     const map = sim.newestMap()!
     const isWhole = ({cluster}: SimNode, bucket: number): boolean =>
-      map.isInSync(bucket, cluster.selfSlot) && cluster.replica.copy[bucket] === COPY_WHOLE
+      map.isInSync(bucket, cluster.selfIndex) && cluster.replica.copy[bucket] === COPY_WHOLE
     const others = sim.running().filter((node) => node !== victim)
     return sim.workload.buckets.every((bucket) => others.some((node) => isWhole(node, bucket)))
   }

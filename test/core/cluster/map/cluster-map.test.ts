@@ -45,10 +45,10 @@ describe('genesis', () => {
 })
 
 describe('joined', () => {
-  test('a new member gets the lowest free slot, and holds nothing', () => {
+  test('a new member gets the lowest free index, and holds nothing', () => {
     const map = makeMap(4)
     mustApply(map, {type: 'removed', node: nodeId(2)}, {type: 'joined', member: makeMember(9)})
-    expect(map.member(nodeId(9))).toMatchObject({slot: 2, isDown: false, isLeaving: false})
+    expect(map.member(nodeId(9))).toMatchObject({index: 2, isDown: false, isLeaving: false})
     expect(map.inSync.includes(2)).toBe(false)
     expect(map.isBalancing).toBe(true)
   })
@@ -94,7 +94,7 @@ describe('joined', () => {
     expect(line(map, 1)).toBe('2 2,1 - -')
     expect(line(map, 2)).toBe('2 lost - -')
     expect(line(map, 3)).toBe('2 lost - -')
-    expect(map.member(nodeId(0))).toMatchObject({slot: 0, incarnation: makeMember(0, 2).incarnation})
+    expect(map.member(nodeId(0))).toMatchObject({index: 0, incarnation: makeMember(0, 2).incarnation})
     checkMap(map)
   })
 

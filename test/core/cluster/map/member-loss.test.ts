@@ -12,8 +12,8 @@ const broken: readonly [string, (map: ClusterMap) => void, RegExp][] = [
   ['a syncing copy that is in sync', (map) => (map.syncing[0] = 1), /syncing/],
   ['a master as target', (map) => (map.target[5] = 0), /bad target/],
   ['a target without a copy', (map) => (map.target[5] = 1), /bad target/],
-  ['a slot without member', (map) => (map.syncing[5] = 77), /slot 77/],
-  ['a copy on a node that only votes', (map) => (map.syncing[5] = 2), /slot 2/],
+  ['an index without member', (map) => (map.syncing[5] = 77), /member 77/],
+  ['a copy on a node that only votes', (map) => (map.syncing[5] = 2), /member 2/],
   ['no epoch', (map) => (map.epoch[5] = 0), /no epoch/],
 ]
 test.each(broken)('the check finds %s', (_what, breakIt, message) => {

@@ -33,7 +33,7 @@ function randomEvent(map: ClusterMap, random: Random): MapEntry | null {
   const member = map.member(nodeId(n))
   const usable = map.members.filter((_member, slot) => map.isUsable(slot)).length
   if (!member) return {type: 'joined', member: makeMember(n, 1, random.chance(0.1))}
-  const {id, incarnation, slot} = member
+  const {id, incarnation, index: slot} = member
   const isSpare = !map.isUsable(slot) || usable > 1
   switch (random.below(4)) {
     case 0:
@@ -52,7 +52,7 @@ function heal(map: ClusterMap): void {
   const members = map.members.filter((member): member is Member => member !== null)
   for (const {id, incarnation, isDown} of members) if (isDown) mustApply(map, {type: 'up', node: id, incarnation})
   const lost = Array.from({length: BUCKET_COUNT}, (_, i) => i).filter((bucket) => map.master[bucket] === NO_NODE)
-  const heir = members.find(({slot}) => map.isUsable(slot))!
+  const heir = members.find(({index: slot}) => map.isUsable(slot))!
   if (lost.length > 0) mustApply(map, {type: 'accept-loss', node: heir.id, buckets: formatBuckets(lost)})
   if (!map.isBalancing) mustApply(map, {type: 'rebalance'})
 }

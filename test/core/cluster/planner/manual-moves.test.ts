@@ -93,8 +93,8 @@ test('the balance names what each member has', () => {
   mustApply(map, {type: 'assign', node: nodeId(2), buckets: '0-4'}, {type: 'removed', node: nodeId(2)})
   mustApply(map, {type: 'joined', member: makeMember(5)}, {type: 'assign', node: nodeId(5), buckets: '7'})
   expect(describeBalance(map)).toEqual([
-    {id: nodeId(0), slot: 0, masters: BUCKET_COUNT, copies: BUCKET_COUNT, syncing: 0},
-    {id: nodeId(1), slot: 1, masters: 0, copies: 10, syncing: 0},
-    {id: nodeId(5), slot: 2, masters: 0, copies: 0, syncing: 1},
+    {id: nodeId(0), index: 0, masters: BUCKET_COUNT, copies: BUCKET_COUNT, syncing: 0},
+    {id: nodeId(1), index: 1, masters: 0, copies: 10, syncing: 0},
+    {id: nodeId(5), index: 2, masters: 0, copies: 0, syncing: 1},
   ])
 })

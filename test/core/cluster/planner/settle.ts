@@ -93,7 +93,7 @@ export function expectBalanced(map: ClusterMap): void {
   expect(map.isBalancing).toBe(false)
   expect(plan(map, {moving: 64})).toEqual([])
   expectEnoughCopies(map)
-  const usable = describeBalance(map).filter(({slot}) => map.isUsable(slot))
+  const usable = describeBalance(map).filter(({index: slot}) => map.isUsable(slot))
   const wanted = map.wantedCopies()
   for (const [what, total] of [
     ['masters', BUCKET_COUNT],
@@ -101,8 +101,8 @@ export function expectBalanced(map: ClusterMap): void {
   ] as const) {
     const mean = total / usable.length
     for (const node of usable) {
-      expect(node[what], `${what} of slot ${node.slot}`).toBeGreaterThanOrEqual(Math.floor(mean))
-      expect(node[what], `${what} of slot ${node.slot}`).toBeLessThanOrEqual(Math.ceil(mean))
+      expect(node[what], `${what} of slot ${node.index}`).toBeGreaterThanOrEqual(Math.floor(mean))
+      expect(node[what], `${what} of slot ${node.index}`).toBeLessThanOrEqual(Math.ceil(mean))
     }
   }
 }

@@ -33,7 +33,7 @@ function zonesOf(map: ClusterMap, bucket: number): Set<string> {
 
 /** Buckets with copies in fewer zones than there could be. */
 function countTooClose(map: ClusterMap): number {
-  const usable = map.members.filter((member) => member && map.isUsable(member.slot))
+  const usable = map.members.filter((member) => member && map.isUsable(member.index))
   const possible = Math.min(map.wantedCopies(), new Set(usable.map((member) => zoneOf(member!))).size)
   return Array.from({length: BUCKET_COUNT}, (_, bucket) => zonesOf(map, bucket).size).filter((n) => n < possible).length
 }

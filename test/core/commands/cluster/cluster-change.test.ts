@@ -20,7 +20,7 @@ function change(stage: ClusterStage, entry: unknown): Plain {
 
 /** The buckets that shall become this member's. */
 function targets(stage: ClusterStage, n: number): number[] {
-  const slot = stage.cluster.map.member(idOf(n))!.slot
+  const slot = stage.cluster.map.member(idOf(n))!.index
   return [...stage.cluster.map.target.entries()].filter(([, target]) => target === slot).map(([bucket]) => bucket)
 }
 

@@ -192,7 +192,8 @@ describe('the view of any map', () => {
           .reduce((sum, {first, last}) => sum + last - first + 1, 0)
         expect(total).toBe(BUCKET_COUNT)
         expect(view.masters.reduce((a, b) => a + b)).toBe(BUCKET_COUNT)
-        for (const {slot} of view.members) expect(view.mainMaster(slot) === NO_NODE).toBe(isMasterOrNothing(view, slot))
+        for (const {index: slot} of view.members)
+          expect(view.mainMaster(slot) === NO_NODE).toBe(isMasterOrNothing(view, slot))
       }),
       {numRuns: 30},
     )

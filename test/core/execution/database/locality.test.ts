@@ -37,7 +37,7 @@ test.each<[string, rounds: number[][], MapEntry[], master: number]>([
     locality.tick({
       map,
       memory,
-      selfSlot: 0,
+      selfIndex: 0,
       now: (i + 1) * LOCALITY_ROUND_MS,
       propose: (entry) => mustApply(map, entry),
     })

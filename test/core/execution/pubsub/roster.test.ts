@@ -12,7 +12,7 @@ function nodeWith(patterns: readonly string[], send: (packet: Buffer) => void): 
   const stage = new Stage()
   const link = {isConnected: true, sendLoose: (_: number, packet: Buffer) => send(packet)} as unknown as Link
   const roster = new Roster(stage.engine.pubsub, {
-    links: {ofSlot: () => link},
+    links: {ofMember: () => link},
     host: {queuedBytes: () => 0, flushSoon: () => undefined},
     map: () => ({level: LEVEL_DATABASES, members: [{slot: 1, standalonePort: 1}]}),
   } as unknown as RelayContext)

@@ -60,7 +60,7 @@ export const busy: readonly Scenario[] = [
     *script(stage) {
       const {bucket, source, copies} = stage.cast()
       const replica = copies[0]!
-      const link = stage.node(source).cluster.links.ofSlot(stage.slot(replica))!
+      const link = stage.node(source).cluster.links.ofMember(stage.slot(replica))!
       yield stage.until('it owes no acknowledgement', () => link.unackedRecords === 0)
       yield stage.until('a write is on its way to it', () => link.unackedRecords > 0)
       makeBusy(stage.sim, stage.node(replica))

@@ -128,7 +128,7 @@ function* breakAtEnd(stage: Stage, isPair: boolean): Script {
   yield stage.until(name, () => HANDOFF_STEPS[name](stage, {bucket, source, target}))
   // The acknowledgement still arrives; a message that is sent before it does not reach the target.
   stage.sim.network.cut(stage.sim.ids[source]!, stage.sim.ids[target]!)
-  stage.node(source).cluster.links.ofSlot(stage.slot(target))!.append(MESSAGE_SERVING, Buffer.alloc(0))
+  stage.node(source).cluster.links.ofMember(stage.slot(target))!.append(MESSAGE_SERVING, Buffer.alloc(0))
   yield stage.wait(10)
   if (!isPair) stage.lose(target, 'cut')
   yield stage.wait(LONG_MS)

@@ -149,7 +149,7 @@ function* lateGoodbye(stage: Stage): Script {
   const {cluster} = stage.node(leaver)
   yield stage.until(
     'it holds nothing',
-    () => holdsNothing(cluster.map, cluster.selfSlot) && stage.member(leaver) !== null,
+    () => holdsNothing(cluster.map, cluster.selfIndex) && stage.member(leaver) !== null,
   )
   // From here on nothing reaches it, until its next process is there.
   network.holdsBack = true

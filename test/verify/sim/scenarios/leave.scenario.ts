@@ -16,7 +16,7 @@ const STEPS = {
   'it has asked': (s: Stage, leaver: number) => s.member(leaver)?.isLeaving === true,
   'its buckets move': (s: Stage, leaver: number) => bucketOnItsWay(s, s.slot(leaver)) !== undefined,
   'it holds nothing but is in the map': (s: Stage, leaver: number) =>
-    holdsNothing(s.node(leaver).cluster.map, s.node(leaver).cluster.selfSlot) && s.member(leaver) !== null,
+    holdsNothing(s.node(leaver).cluster.map, s.node(leaver).cluster.selfIndex) && s.member(leaver) !== null,
   'it is removed': (s: Stage, leaver: number) => s.member(leaver) === null,
 } as const
 type LeaveStep = keyof typeof STEPS
