@@ -44,7 +44,6 @@ export const TYPE_ARRAY = 28
 export const OPCODE_243 = 243
 export const OPCODE_SLOT_INFO = 244
 export const OPCODE_FUNCTION = 245
-export const OPCODE_FUNCTION_RC = 246
 export const OPCODE_MODULE_AUX = 247
 export const OPCODE_IDLE = 248
 export const OPCODE_FREQUENCY = 249

@@ -2,20 +2,12 @@
  * The entry point of the record codec. layout.ts describes a record's bytes, batch.ts a frame's bytes, and op.ts what a record does. To write, use `Change` and
  * `RecordWriter`. To read, use `readFrame`, then `FrameChain` and `checkFrame`, then `RecordCursor`. `walkFrames` does all of these.
  */
-export {
-  FRAME_HEAD_BYTES,
-  FRAME_VERSION,
-  readFrame,
-  sealFrame,
-  type Frame,
-  type FrameFaultCode,
-  type FrameVerdict,
-} from './batch.ts'
+export {FRAME_HEAD_BYTES, readFrame, sealFrame, type Frame, type FrameVerdict} from './batch.ts'
 export {Change} from './change.ts'
-export {RecordCursor, type RecordFaultCode} from './cursor.ts'
+export {RecordCursor} from './cursor.ts'
 export {checkFrame, FrameChain} from './frame-chain.ts'
 export {walkFrames, walkSealed} from './frame-walk.ts'
-export {NO_EXPIRY, RECORD_HEAD_BYTES, type Fault} from './layout.ts'
+export {NO_EXPIRY, type Fault} from './layout.ts'
 export {LongFrame} from './long-frame.ts'
 export {PartsPacker, PartsReader} from './parts.ts'
 export {RecordPicker} from './record-picker.ts'

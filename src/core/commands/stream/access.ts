@@ -160,11 +160,6 @@ export function setConsumer(c: Context, key: number, group: number, consumer: Co
   set(c, key, consumerValue(consumer))
 }
 
-export function deleteConsumer(c: Context, key: number, group: number, consumer: number): void {
-  name.consumer(group, consumer)
-  remove(c, key)
-}
-
 export function setPending(c: Context, key: number, group: number, pending: Pending): void {
   name.pending(group, pending.id)
   set(c, key, pendingValue(pending))

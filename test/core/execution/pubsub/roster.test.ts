@@ -14,7 +14,7 @@ function nodeWith(patterns: readonly string[], send: (packet: Buffer) => void): 
   const roster = new Roster(stage.engine.pubsub, {
     links: {ofMember: () => link},
     host: {queuedBytes: () => 0, flushSoon: () => undefined},
-    map: () => ({level: LEVEL_DATABASES, members: [{slot: 1, standalonePort: 1}]}),
+    map: () => ({level: LEVEL_DATABASES, members: [{index: 1, standalonePort: 1}]}),
   } as unknown as RelayContext)
   stage.connect().send('PSUBSCRIBE', ...patterns)
   roster.tick(0)
