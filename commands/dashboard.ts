@@ -1,6 +1,6 @@
-import {untilInterrupted} from '../src/cli/cluster/wait.ts'
+import {untilInterrupted} from '../src/tools/cluster/wait.ts'
 import {clusterFlags} from '../src/cli/connection/cluster-flags.ts'
-import {withCluster} from '../src/cli/connection/cluster-link.ts'
+import {withCluster} from '../src/cli/connection/connect.ts'
 import {DASHBOARD_PORT, startDashboard} from '../src/cli/dashboard/dashboard.ts'
 import {BaseCommand} from '../src/cli/framework/base-command.ts'
 import {wholeNumber} from '../src/cli/framework/flags.ts'

@@ -1,13 +1,13 @@
 import {Flags} from '@oclif/core'
 import {formatAddress} from '../src/base/address.ts'
-import {untilInterrupted} from '../src/cli/cluster/wait.ts'
+import {untilInterrupted} from '../src/tools/cluster/wait.ts'
 import {clusterFlags} from '../src/cli/connection/cluster-flags.ts'
-import {ClusterLink} from '../src/cli/connection/cluster-link.ts'
 import {eventRow, KIND_NAMES, requireKinds} from '../src/cli/events/event-text.ts'
-import {HistoryReader} from '../src/cli/events/history.ts'
+import {HistoryReader} from '../src/tools/cluster/history.ts'
 import {BaseCommand} from '../src/cli/framework/base-command.ts'
 import {prose} from '../src/cli/framework/help-text.ts'
 import {timeOf} from '../src/cli/log/log-flags.ts'
+import {linkTo} from '../src/cli/connection/connect.ts'
 import type {HistoryEvent} from '../src/base/monitoring/cluster-event.ts'
 
 /** After this, another node is asked. */
@@ -42,7 +42,7 @@ export default class Events extends BaseCommand {
     const since = timeOf('since', flags.since) ?? 0
     const kinds = flags.kind === undefined ? null : requireKinds(flags.kind)
     const isWanted = ({time, kind}: HistoryEvent): boolean => time >= since && (kinds?.includes(kind) ?? true)
-    const link = new ClusterLink(flags, ASK_TIMEOUT_MS)
+    const link = linkTo(flags, ASK_TIMEOUT_MS)
     const reader = new HistoryReader(link)
     try {
       const events = (await reader.next()).filter(isWanted)

@@ -1,21 +1,20 @@
 import {Args, Flags} from '@oclif/core'
 import {DEPTH_MAX, SAMPLE_MS_MAX, TOP_MAX, type KeyQuery} from '../src/base/monitoring/key-report.ts'
-import {countOf} from '../src/cli/cluster/cluster-state.ts'
-import {untilInterrupted} from '../src/cli/cluster/wait.ts'
+import {countOf} from '../src/tools/cluster/cluster-state.ts'
+import {untilInterrupted} from '../src/tools/cluster/wait.ts'
 import {clusterFlags} from '../src/cli/connection/cluster-flags.ts'
-import {ClusterLink} from '../src/cli/connection/cluster-link.ts'
 import {BaseCommand} from '../src/cli/framework/base-command.ts'
 import {amountOf, wholeNumber} from '../src/cli/framework/flags.ts'
 import {prose} from '../src/cli/framework/help-text.ts'
-import {counted, formatCount} from '../src/cli/input/units.ts'
+import {counted, formatCount} from '../src/tools/text/units.ts'
 import {readClusterKeys} from '../src/cli/keys/cluster-keys.ts'
 import {KeyMerger} from '../src/cli/keys/key-totals.ts'
 import {keysJson, keysText, type KeysResult} from '../src/cli/keys/keys-text.ts'
 import {Progress} from '../src/cli/output/progress.ts'
-import {shellQuote} from '../src/cli/output/shell-quote.ts'
+import {shellQuote} from '../src/tools/text/shell-quote.ts'
 import {BUCKET_COUNT, DATABASES_MAX} from '../src/constants.ts'
 import {EXIT, KvError} from '../src/errors.ts'
-import type {ConnectFlags} from '../src/cli/connection/connect.ts'
+import {linkTo, type ConnectFlags} from '../src/cli/connection/connect.ts'
 
 /** After this, another node is asked for the state of the cluster. */
 const ASK_TIMEOUT_MS = 3_000
@@ -110,7 +109,7 @@ async function ofCluster(
       () =>
         `${formatCount(BUCKET_COUNT - left)} of ${counted(BUCKET_COUNT, 'bucket')}, ${counted(merger.keyCount, 'key')}`,
     )
-  const link = new ClusterLink(flags, ASK_TIMEOUT_MS)
+  const link = linkTo(flags, ASK_TIMEOUT_MS)
   const more = await readClusterKeys({link, query, merger, sampleMs, signal, onProgress}).finally(() => link.close())
   return {...merger.totals, ...more}
 }

@@ -1,19 +1,20 @@
 import {Args, Flags} from '@oclif/core'
 import {parsePosition, type RecordPosition} from '../src/record/log-position.ts'
-import {untilInterrupted} from '../src/cli/cluster/wait.ts'
+import {untilInterrupted} from '../src/tools/cluster/wait.ts'
 import {clusterFlags} from '../src/cli/connection/cluster-flags.ts'
-import {withCluster} from '../src/cli/connection/cluster-link.ts'
+import {withCluster} from '../src/cli/connection/connect.ts'
 import {BaseCommand} from '../src/cli/framework/base-command.ts'
 import {amountOf, wholeNumber} from '../src/cli/framework/flags.ts'
 import {prose} from '../src/cli/framework/help-text.ts'
 import {requireFixedTime} from '../src/cli/log/log-flags.ts'
 import {Progress} from '../src/cli/output/progress.ts'
-import {flushEvent} from '../src/cli/restore/flush-event.ts'
+import {flushEvent} from '../src/tools/restore/flush-event.ts'
 import {progressLine, restoreJson, restoreLines, restoreRemarks} from '../src/cli/restore/restore-report.ts'
-import {abortRestore, restore, type RestoreOptions} from '../src/cli/restore/restore.ts'
+import {abortRestore, restore, type RestoreOptions} from '../src/tools/restore/restore.ts'
 import {DATABASES_MAX} from '../src/constants.ts'
 import {KvError} from '../src/errors.ts'
 import {restoreInWords} from '../src/protocol/restore.ts'
+import {setFsync} from '../src/cli/cluster/fsync.ts'
 
 const DATABASE = {min: 0, max: DATABASES_MAX - 1, helpValue: 'number'}
 
@@ -101,11 +102,12 @@ export default class Restore extends BaseCommand {
     )
   }
 
-  async #restore(options: Omit<RestoreOptions, 'onProgress'>): Promise<unknown> {
+  async #restore(options: Omit<RestoreOptions, 'onProgress' | 'setFsync'>): Promise<unknown> {
     const {into = options.database, isDryRun} = options
     const [progress, beganMs] = [new Progress(), performance.now()]
     const result = await restore({
       ...options,
+      setFsync,
       onProgress: (...now) => progress.update(() => progressLine(...now)),
     }).finally(() => progress.done())
     for (const line of restoreLines(result, into, isDryRun)) this.print(line)

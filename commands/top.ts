@@ -1,12 +1,13 @@
 import {Flags} from '@oclif/core'
 import {BaseCommand} from '../src/cli/framework/base-command.ts'
 import {clusterFlags} from '../src/cli/connection/cluster-flags.ts'
-import {ClusterLink} from '../src/cli/connection/cluster-link.ts'
 import {amountOf} from '../src/cli/framework/flags.ts'
 import {prose} from '../src/cli/framework/help-text.ts'
 import {isRichTerminal} from '../src/cli/output/style.ts'
 import {models, plainText, showLive, topDocument} from '../src/cli/top/run.ts'
-import {untilInterrupted} from '../src/cli/cluster/wait.ts'
+import {untilInterrupted} from '../src/tools/cluster/wait.ts'
+import {askRedisCluster} from '../src/cli/cluster/redis-state.ts'
+import {linkTo} from '../src/cli/connection/connect.ts'
 import type {TopModel} from '../src/cli/top/model.ts'
 
 const LOOK_TIMEOUT_MS = 1_000
@@ -46,7 +47,7 @@ export default class Top extends BaseCommand {
   async run(): Promise<unknown> {
     const {flags} = await this.parse(Top)
     const intervalMs = Math.max(50, amountOf('milliseconds', 'interval', flags.interval))
-    const link = new ClusterLink(flags, LOOK_TIMEOUT_MS).allowRedis()
+    const link = linkTo(flags, LOOK_TIMEOUT_MS).allowRedis(askRedisCluster)
     try {
       return await untilInterrupted((signal) => this.#show({link, intervalMs, signal}, flags.once))
     } finally {

@@ -34,7 +34,7 @@ describe('purity of the core', () => {
     ['no-restricted-syntax', 'export const wait = new Promise<void>((resolve) => resolve())'],
   ])('%s refuses %j', async (rule, line) => {
     expect(await brokenRules('src/base/assert.ts', line)).toContain(rule)
-    expect(await brokenRules('src/cli/input/units.ts', line)).not.toContain(rule)
+    expect(await brokenRules('src/tools/text/units.ts', line)).not.toContain(rule)
   })
 
   test('crc32 and Buffer are let in', async () => {

@@ -4,6 +4,7 @@ import {bucketsByNode, bucketsTable, rangesTable} from '../../src/cli/cluster/cl
 import {databasesTable, listDatabases, requireDatabases} from '../../src/cli/cluster/databases.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {WatchCommand, watchFlags} from '../../src/cli/framework/watch-command.ts'
+import {askRedisCluster} from '../../src/cli/cluster/redis-state.ts'
 
 export default class BucketsList extends WatchCommand {
   static override summary = 'Show which node has which buckets.'
@@ -33,7 +34,7 @@ export default class BucketsList extends WatchCommand {
     const {args, flags} = await this.parse(BucketsList)
     const wanted = args.databases === undefined ? undefined : requireDatabases(args.databases)
     return this.show(flags, async (link) => {
-      const state = await link.allowRedis().state()
+      const state = await link.allowRedis(askRedisCluster).state()
       const databases = await listDatabases(state, link, wanted)
       const table = databases && databasesTable(state, databases, this.style, this.columns, flags.wide || !!wanted)
       if (wanted && table) return {text: table, document: {revision: state.revision, databases}}

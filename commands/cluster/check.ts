@@ -2,15 +2,16 @@ import {Flags} from '@oclif/core'
 import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
 import {checkCluster, onceUp, whenWell, type Checked} from '../../src/cli/check/cluster-health.ts'
 import {problemLines, shownCommand} from '../../src/cli/cluster/cluster-report.ts'
-import {withCluster} from '../../src/cli/connection/cluster-link.ts'
+import {withCluster} from '../../src/cli/connection/connect.ts'
 import {amountOf} from '../../src/cli/framework/flags.ts'
 import {levelNote, levelsOf} from '../../src/cli/cluster/upgrade.ts'
-import {personalHint} from '../../src/cli/output/shell-quote.ts'
+import {personalHint} from '../../src/tools/text/shell-quote.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {failureJson, failureLine, toFailure} from '../../src/cli/framework/error-report.ts'
-import {formatCount} from '../../src/cli/input/units.ts'
+import {formatCount} from '../../src/tools/text/units.ts'
 import {WatchCommand, watchFlags, type View} from '../../src/cli/framework/watch-command.ts'
 import {EXIT} from '../../src/errors.ts'
+import {askRedisCluster} from '../../src/cli/cluster/redis-state.ts'
 
 const TIMEOUT = '60s'
 
@@ -51,9 +52,13 @@ export default class ClusterCheck extends WatchCommand {
   async run(): Promise<unknown> {
     const {flags} = await this.parse(ClusterCheck)
     if (!flags.wait)
-      return this.show(flags, async (link) => this.#viewOf(await onceUp(() => checkCluster(link.allowRedis(), flags))))
+      return this.show(flags, async (link) =>
+        this.#viewOf(await onceUp(() => checkCluster(link.allowRedis(askRedisCluster), flags))),
+      )
     const timeoutMs = amountOf('milliseconds', 'timeout', flags.timeout ?? TIMEOUT)
-    const {checked, late} = await withCluster(flags, (link) => whenWell(link.allowRedis(), flags, timeoutMs))
+    const {checked, late} = await withCluster(flags, (link) =>
+      whenWell(link.allowRedis(askRedisCluster), flags, timeoutMs),
+    )
     const document = this.showOnce(this.#viewOf(checked))
     if (!late) return document
     const failure = toFailure(late, {commandId: this.id})

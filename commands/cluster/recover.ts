@@ -2,10 +2,10 @@ import {Flags} from '@oclif/core'
 import {formatAddress} from '../../src/base/address.ts'
 import {BaseCommand} from '../../src/cli/framework/base-command.ts'
 import {clusterFlags, problemsFor} from '../../src/cli/connection/cluster-flags.ts'
-import {withCluster} from '../../src/cli/connection/cluster-link.ts'
 import {problemLines} from '../../src/cli/cluster/cluster-report.ts'
 import {confirm} from '../../src/cli/input/confirm.ts'
-import {nodeAddresses, readAccess} from '../../src/cli/connection/connect.ts'
+import {readAccess, withCluster} from '../../src/cli/connection/connect.ts'
+import {nodeAddresses} from '../../src/tools/text/addresses.ts'
 import {amountOf} from '../../src/cli/framework/flags.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {
@@ -16,7 +16,7 @@ import {
   type RecoveryPlan,
 } from '../../src/cli/cluster/recover.ts'
 import {survey} from '../../src/cli/cluster/recover-survey.ts'
-import {untilInterrupted} from '../../src/cli/cluster/wait.ts'
+import {untilInterrupted} from '../../src/tools/cluster/wait.ts'
 import {KvError} from '../../src/errors.ts'
 
 export default class ClusterRecover extends BaseCommand {

@@ -4,6 +4,7 @@ import {databasesTable, listDatabases} from '../../src/cli/cluster/databases.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {WatchCommand, watchFlags} from '../../src/cli/framework/watch-command.ts'
 import {EXIT} from '../../src/errors.ts'
+import {askRedisCluster} from '../../src/cli/cluster/redis-state.ts'
 
 export default class ClusterStatus extends WatchCommand {
   static override summary = 'Show the status of the cluster.'
@@ -30,7 +31,7 @@ export default class ClusterStatus extends WatchCommand {
   async run(): Promise<unknown> {
     const {flags} = await this.parse(ClusterStatus)
     return this.show(flags, async (link) => {
-      const state = await link.allowRedis().state()
+      const state = await link.allowRedis(askRedisCluster).state()
       const problems = problemsFor(state, flags, link.address)
       const health = healthOf(problems)
       const parts = [summaryLines(state, problems, this.style), membersTable(state, this.style, this.columns)]

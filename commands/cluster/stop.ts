@@ -1,14 +1,13 @@
 import {Flags} from '@oclif/core'
 import {BaseCommand} from '../../src/cli/framework/base-command.ts'
 import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
-import {withCluster} from '../../src/cli/connection/cluster-link.ts'
-import {readAccess} from '../../src/cli/connection/connect.ts'
-import {addressOf} from '../../src/cli/cluster/cluster-state.ts'
+import {readAccess, withCluster} from '../../src/cli/connection/connect.ts'
+import {addressOf} from '../../src/tools/cluster/cluster-state.ts'
 import {requireClusterStop, stopCluster, stopNotes} from '../../src/cli/cluster/stop.ts'
 import {amountOf} from '../../src/cli/framework/flags.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {confirm} from '../../src/cli/input/confirm.ts'
-import {counted} from '../../src/cli/input/units.ts'
+import {counted} from '../../src/tools/text/units.ts'
 import {EXIT} from '../../src/errors.ts'
 
 export default class ClusterStop extends BaseCommand {

@@ -1,13 +1,13 @@
 import {Flags} from '@oclif/core'
 import {BaseCommand} from '../../src/cli/framework/base-command.ts'
 import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
-import {withCluster} from '../../src/cli/connection/cluster-link.ts'
+import {withCluster} from '../../src/cli/connection/connect.ts'
 import {confirm} from '../../src/cli/input/confirm.ts'
 import {amountOf} from '../../src/cli/framework/flags.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {levelsOf, raiseLevel, requireLevel} from '../../src/cli/cluster/upgrade.ts'
-import {requireCluster} from '../../src/cli/buckets/rebalance.ts'
-import {untilInterrupted} from '../../src/cli/cluster/wait.ts'
+import {requireCluster} from '../../src/tools/cluster/rebalance.ts'
+import {untilInterrupted} from '../../src/tools/cluster/wait.ts'
 
 export default class ClusterUpgrade extends BaseCommand {
   static override summary = 'Enable the features of a new version in the cluster.'

@@ -2,7 +2,7 @@ import {Args} from '@oclif/core'
 import {changeSettings, rowsOf, settingName} from '../../src/cli/config/cluster-settings.ts'
 import {settingsView} from '../../src/cli/config/settings-table.ts'
 import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
-import {withCluster} from '../../src/cli/connection/cluster-link.ts'
+import {withCluster} from '../../src/cli/connection/connect.ts'
 import {BaseCommand} from '../../src/cli/framework/base-command.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 

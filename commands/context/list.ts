@@ -1,7 +1,7 @@
 import {BaseCommand} from '../../src/cli/framework/base-command.ts'
 import {contextsPath, readContexts} from '../../src/cli/connection/contexts.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
-import {personalHint} from '../../src/cli/output/shell-quote.ts'
+import {personalHint} from '../../src/tools/text/shell-quote.ts'
 import {renderTable} from '../../src/cli/output/table.ts'
 
 export default class ContextList extends BaseCommand {

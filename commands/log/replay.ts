@@ -6,14 +6,14 @@ import {bucketsOf, keyMatcher, requireFixedTime} from '../../src/cli/log/log-fla
 import {Progress} from '../../src/cli/output/progress.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {replayExit, replayJson, replayLines, replayRemarks} from '../../src/cli/log/replay-report.ts'
-import {formatCount, formatRate} from '../../src/cli/input/units.ts'
-import {untilInterrupted} from '../../src/cli/cluster/wait.ts'
+import {formatCount, formatRate} from '../../src/tools/text/units.ts'
+import {untilInterrupted} from '../../src/tools/cluster/wait.ts'
 import {DATABASES_MAX} from '../../src/constants.ts'
 import {KvError} from '../../src/errors.ts'
 import {openContent, type Content} from '../../src/datalog/rebuild/open-content.ts'
-import {rebuildDatabase} from '../../src/datalog/replay/database.ts'
-import {ReplayTarget} from '../../src/datalog/replay/target.ts'
-import {replay, type ReplayMode, type ReplayOptions} from '../../src/datalog/replay/replay.ts'
+import {rebuildDatabase} from '../../src/tools/replay/database.ts'
+import {ReplayTarget} from '../../src/tools/replay/target.ts'
+import {replay, type ReplayMode, type ReplayOptions} from '../../src/tools/replay/replay.ts'
 
 const MODES = ['into-empty', 'overwrite', 'if-newer'] as const
 

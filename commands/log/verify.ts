@@ -3,7 +3,7 @@ import {BaseCommand} from '../../src/cli/framework/base-command.ts'
 import {reportLines, reportJson} from '../../src/cli/log/log-report.ts'
 import {Progress} from '../../src/cli/output/progress.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
-import {formatBytes} from '../../src/cli/input/units.ts'
+import {formatBytes} from '../../src/tools/text/units.ts'
 import {EXIT} from '../../src/errors.ts'
 import {verifySources} from '../../src/datalog/rebuild/verify-sources.ts'
 

@@ -1,16 +1,17 @@
 import {Flags} from '@oclif/core'
-import {untilInterrupted} from '../../src/cli/cluster/wait.ts'
+import {untilInterrupted} from '../../src/tools/cluster/wait.ts'
 import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {BaseCommand} from '../../src/cli/framework/base-command.ts'
 import {confirm} from '../../src/cli/input/confirm.ts'
-import {parseSource, sourceArg, sourceFlags} from '../../src/cli/migrate/source-flags.ts'
-import {Source} from '../../src/cli/migrate/source.ts'
-import {startMigration, type StartOptions} from '../../src/cli/migrate/start.ts'
+import {parseSource} from '../../src/tools/migrate/source-login.ts'
+import {sourceArg, sourceFlags} from '../../src/cli/migrate/source-flags.ts'
+import {Source} from '../../src/tools/migrate/source.ts'
+import {startMigration, type StartOptions} from '../../src/tools/migrate/start.ts'
 import {progressInWords} from '../../src/cli/migrate/status.ts'
-import {withTarget} from '../../src/cli/migrate/target.ts'
+import {withTarget, storeSettings} from '../../src/cli/migrate/with-target.ts'
 import {Progress} from '../../src/cli/output/progress.ts'
-import {personalHint} from '../../src/cli/output/shell-quote.ts'
+import {personalHint} from '../../src/tools/text/shell-quote.ts'
 import {KvError} from '../../src/errors.ts'
 
 export default class MigrateStart extends BaseCommand {
@@ -68,7 +69,7 @@ export default class MigrateStart extends BaseCommand {
       confirm: (text: string) => confirm({text, isGiven: flags.yes}),
     }
     const {phase} = await withTarget(flags, (target) =>
-      untilInterrupted((signal) => startMigration({...options, target, signal})),
+      untilInterrupted((signal) => startMigration({...options, target, signal, storeSettings})),
     ).finally(() => {
       progress.done()
       source.close()

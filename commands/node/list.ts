@@ -7,6 +7,7 @@ import {shownCommand} from '../../src/cli/cluster/cluster-report.ts'
 import {nodeJson, nodesTable} from '../../src/cli/node/node-report.ts'
 import {WatchCommand, watchFlags} from '../../src/cli/framework/watch-command.ts'
 import {EXIT} from '../../src/errors.ts'
+import {askRedisCluster} from '../../src/cli/cluster/redis-state.ts'
 
 export default class NodeList extends WatchCommand {
   static override summary = 'Show all nodes of the cluster in one table.'
@@ -37,7 +38,7 @@ export default class NodeList extends WatchCommand {
   async run(): Promise<unknown> {
     const {flags} = await this.parse(NodeList)
     return this.show(flags, async (link) => {
-      const state = await link.allowRedis().state()
+      const state = await link.allowRedis(askRedisCluster).state()
       const rows = await listNodes(state, link.access, link.address)
       const silent = rows.flatMap(({error}) => (error ? [error.message] : []))
       const problems = hiddenProblems(problemsFor(state, flags, link.address))

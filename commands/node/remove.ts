@@ -1,13 +1,13 @@
 import {Args, Flags} from '@oclif/core'
 import {BaseCommand} from '../../src/cli/framework/base-command.ts'
 import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
-import {withCluster} from '../../src/cli/connection/cluster-link.ts'
-import {findMember, memberName} from '../../src/cli/cluster/cluster-state.ts'
+import {withCluster} from '../../src/cli/connection/connect.ts'
+import {findMember, memberName} from '../../src/tools/cluster/cluster-state.ts'
 import {confirm} from '../../src/cli/input/confirm.ts'
 import {amountOf} from '../../src/cli/framework/flags.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {removalText, removeNode} from '../../src/cli/node/remove.ts'
-import {untilInterrupted} from '../../src/cli/cluster/wait.ts'
+import {untilInterrupted} from '../../src/tools/cluster/wait.ts'
 
 export default class NodeRemove extends BaseCommand {
   static override summary = 'Remove a permanently failed node from the cluster.'

@@ -1,7 +1,7 @@
 import {Args, Flags} from '@oclif/core'
 import {BaseCommand} from '../../src/cli/framework/base-command.ts'
 import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
-import {withCluster} from '../../src/cli/connection/cluster-link.ts'
+import {withCluster} from '../../src/cli/connection/connect.ts'
 import {confirm} from '../../src/cli/input/confirm.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {deleteUser, requireUser} from '../../src/cli/cluster/users.ts'

@@ -1,6 +1,6 @@
 import {BaseCommand} from '../../src/cli/framework/base-command.ts'
 import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
-import {withCluster} from '../../src/cli/connection/cluster-link.ts'
+import {withCluster} from '../../src/cli/connection/connect.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {listUsers, usersTable} from '../../src/cli/cluster/users.ts'
 

@@ -1,9 +1,9 @@
 import {Args, Flags} from '@oclif/core'
 import {BaseCommand} from '../../src/cli/framework/base-command.ts'
 import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
-import {withCluster} from '../../src/cli/connection/cluster-link.ts'
+import {withCluster} from '../../src/cli/connection/connect.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
-import {personalHint} from '../../src/cli/output/shell-quote.ts'
+import {personalHint} from '../../src/tools/text/shell-quote.ts'
 import {setUser, userNote, usersTable} from '../../src/cli/cluster/users.ts'
 
 export default class UserSet extends BaseCommand {

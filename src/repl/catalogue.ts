@@ -5,7 +5,7 @@
  *
  * `watch` has two meanings: `watch 1 node list` repeats a command, and `watch balance` is Redis' WATCH. It is the first if seconds and a known command follow.
  */
-import {parseDurationMs} from '../cli/input/units.ts'
+import {parseDurationMs} from '../tools/text/units.ts'
 import type {CommandDocs, Docs} from './command-docs.ts'
 
 export interface AdminFlag {

@@ -2,7 +2,7 @@
 import {accessSync, chmodSync, closeSync, constants, mkdirSync, openSync} from 'node:fs'
 import {dirname, join} from 'node:path'
 import {mayHavePassword} from '../cli/input/secret-words.ts'
-import {xdgFolder} from '../cli/connection/xdg.ts'
+import {xdgFolder} from '../disk/xdg.ts'
 import {describeErrno} from '../disk/durable-file.ts'
 
 /** `KV_HISTORY` names another one; empty: none is kept. */

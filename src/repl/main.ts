@@ -2,7 +2,7 @@
 import type {ChalkInstance} from 'chalk'
 import {formatAddress, type Address} from '../base/address.ts'
 import {accessEnv, type AccessFlags} from '../cli/connection/connect.ts'
-import {counted} from '../cli/input/units.ts'
+import {counted} from '../tools/text/units.ts'
 import {isRichTerminal} from '../cli/output/style.ts'
 import {KV_VERSION} from '../constants.ts'
 import {askPerson} from './ask-person.ts'

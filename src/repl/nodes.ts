@@ -1,6 +1,6 @@
 /** The members of the cluster as the console's home node sees them, refreshed periodically. */
 import {parseAddress, type Address} from '../base/address.ts'
-import {addressOf, parseState, shortId, type MemberState} from '../cli/cluster/cluster-state.ts'
+import {addressOf, parseState, shortId, type MemberState} from '../tools/cluster/cluster-state.ts'
 import {replyText} from '../client/protocol/reply.ts'
 import type {ClusterSession} from './cluster-session.ts'
 

@@ -5,7 +5,7 @@
 import type {ChalkInstance} from 'chalk'
 import {doubleText, formatReply, isScored} from '../cli/output/format-reply.ts'
 import {renderTable, type Column} from '../cli/output/table.ts'
-import {counted, formatCount} from '../cli/input/units.ts'
+import {counted, formatCount} from '../tools/text/units.ts'
 import {streamTables, type StreamTable} from './stream-tables.ts'
 import {quoteBytes} from '../resp/quote.ts'
 import {isError, isList, isTagged, replyPairs, type Reply} from '../client/protocol/reply.ts'

@@ -1,7 +1,7 @@
 /** The command line of `npm run bench`, which all parts share. */
 import {resolve} from 'node:path'
 import {parseArgs} from 'node:util'
-import {parseBytes} from '../../src/cli/input/units.ts'
+import {parseBytes} from '../../src/tools/text/units.ts'
 
 /** A mistake of the caller, or a missing program. The benchmark prints the message and exits 2. */
 export class UsageError extends Error {}

@@ -4,7 +4,7 @@
  * @module-tag ci
  */
 import {expect, onTestFinished, test} from 'vitest'
-import {oldGroup} from '../cli/migrate/support.ts'
+import {oldGroup} from '../tools/migrate/support.ts'
 import {tempDir} from '../support/temp.ts'
 import {blocksOf, Typist} from './typed.ts'
 

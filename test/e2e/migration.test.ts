@@ -6,7 +6,7 @@
  */
 import {Cluster} from 'ioredis'
 import {expect, onTestFinished, test} from 'vitest'
-import {oldCluster, oldGroup, urlOf} from '../cli/migrate/support.ts'
+import {oldCluster, oldGroup, urlOf} from '../tools/migrate/support.ts'
 import {runAll} from '../redis-files/content.ts'
 import {newPath} from '../redis-files/support.ts'
 import {startChild, type Child} from '../support/child.ts'

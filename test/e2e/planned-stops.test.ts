@@ -11,7 +11,7 @@ import {freePort} from '../support/ports.ts'
 import {waitFor} from '../support/wait.ts'
 import {connectTo, pipeline} from '../node/live-node.ts'
 import {ALL, Trio} from './support/trio.ts'
-import type {ClusterState} from '../../src/cli/cluster/cluster-state.ts'
+import type {ClusterState} from '../../src/tools/cluster/cluster-state.ts'
 
 const OPTIONS = {timeout: 180_000}
 const KEYS = Array.from({length: 600}, (_, i) => `key:${i}`)

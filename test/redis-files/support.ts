@@ -1,9 +1,9 @@
 /** Real servers and kv nodes for tests of Redis' files. All are gone when the test ends. */
 import {basename, dirname, join} from 'node:path'
 import {onTestFinished} from 'vitest'
-import {withCluster} from '../../src/cli/connection/cluster-link.ts'
-import {exportCluster, type ExportResult, type SourceOptions} from '../../src/cli/transfer/export.ts'
-import {importFiles, type ImportOptions, type ImportResult} from '../../src/cli/transfer/import.ts'
+import {withCluster} from '../../src/cli/connection/connect.ts'
+import {exportCluster, type ExportResult, type SourceOptions} from '../../src/tools/transfer/export.ts'
+import {importFiles, type ImportOptions, type ImportResult} from '../../src/tools/transfer/import.ts'
 import {connectTo, isAtRest, liveNode} from '../node/live-node.ts'
 import {withConnection} from '../support/raw-connection.ts'
 import {startRedis} from '../support/redis.ts'

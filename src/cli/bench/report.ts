@@ -2,7 +2,7 @@
 import type {ChalkInstance} from 'chalk'
 import {formatAddress} from '../../base/address.ts'
 import {renderTable, type Column} from '../output/table.ts'
-import {formatCount} from '../input/units.ts'
+import {formatCount} from '../../tools/text/units.ts'
 import type {BenchOutcome, BenchPlan, BenchProgress} from './bench.ts'
 import type {Latency} from './stats.ts'
 

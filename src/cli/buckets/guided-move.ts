@@ -1,7 +1,6 @@
 /** `kv buckets move` for a person who does not know yet which buckets, or where to. */
-import {shortRanges} from '../check/cluster-check.ts'
-import {withCluster} from '../connection/cluster-link.ts'
-import {findMember} from '../cluster/cluster-state.ts'
+import {shortRanges} from '../../tools/text/ranges.ts'
+import {findMember} from '../../tools/cluster/cluster-state.ts'
 import {requireNamedBuckets} from '../cluster/databases.ts'
 import {
   askChoice,
@@ -13,8 +12,8 @@ import {
   sameCommand,
 } from '../input/prompts.ts'
 import {planBuckets} from './move.ts'
-import {counted} from '../input/units.ts'
-import type {ConnectFlags} from '../connection/connect.ts'
+import {counted} from '../../tools/text/units.ts'
+import {withCluster, type ConnectFlags} from '../connection/connect.ts'
 
 export interface MoveFlags extends ConnectFlags {
   readonly to?: string | undefined

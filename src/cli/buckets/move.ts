@@ -9,11 +9,11 @@
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {COPIES_MAX, PLAN_BUCKETS_MAX} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
-import {BucketTable, isAlone, memberById, memberName} from '../cluster/cluster-state.ts'
-import {formatCount} from '../input/units.ts'
-import {untilState} from '../cluster/wait.ts'
-import type {ClusterLink} from '../connection/cluster-link.ts'
-import type {ClusterState, MemberState} from '../cluster/cluster-state.ts'
+import {BucketTable, isAlone, memberById, memberName} from '../../tools/cluster/cluster-state.ts'
+import {formatCount} from '../../tools/text/units.ts'
+import {untilState} from '../../tools/cluster/wait.ts'
+import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
+import type {ClusterState, MemberState} from '../../tools/cluster/cluster-state.ts'
 
 const NOBODY = -1
 const PAUSE_MS_MIN = 25

@@ -1,12 +1,11 @@
 /** Finds the stale copies of lost buckets, and orders them served. Each node reports only its own (core/cluster/stale-copies.ts). */
 import {formatBuckets} from '../../base/bucket-ranges.ts'
-import {askMembers} from '../check/cluster-check.ts'
-import {addressOf, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
-import {untilState, type WatchOptions} from '../cluster/wait.ts'
-import {withCluster} from '../connection/cluster-link.ts'
+import {askMembers} from '../../tools/cluster/witnesses.ts'
+import {addressOf, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
+import {untilState, type WatchOptions} from '../../tools/cluster/wait.ts'
 import {lostAmong} from '../node/remove.ts'
 import type {Access} from '../../client/connection/access.ts'
-import type {ConnectFlags} from '../connection/connect.ts'
+import {withCluster, type ConnectFlags} from '../connection/connect.ts'
 
 export interface StaleHolder {
   readonly member: MemberState

@@ -10,11 +10,11 @@ import {isError, isList, replyEntries, replyText, type Reply} from '../../client
 import {ReplyError} from '../../client/errors.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
-import {addressOf, BucketTable, memberName} from '../cluster/cluster-state.ts'
+import {addressOf, BucketTable, memberName} from '../../tools/cluster/cluster-state.ts'
 import {shown} from '../log/log-lines.ts'
 import {renderTable, type Column} from '../output/table.ts'
-import {formatBytes, formatCount} from '../input/units.ts'
-import type {ClusterState, MemberState} from '../cluster/cluster-state.ts'
+import {formatBytes, formatCount} from '../../tools/text/units.ts'
+import type {ClusterState, MemberState} from '../../tools/cluster/cluster-state.ts'
 import type {Address} from '../../base/address.ts'
 import type {Access} from '../../client/connection/access.ts'
 
@@ -53,7 +53,7 @@ export function emptySample(atMs: number): BucketSample {
   return {atMs, keys: figures(), operations: figures(), bytesIn: figures(), bytesOut: figures()}
 }
 
-/** The busiest first, those with nothing left out. A counter that is smaller than before began anew. */
+/** The busiest first, those with nothing left out. A counter that is smaller than before was reset. */
 export function busiest(before: BucketSample, after: BucketSample, by: TopMetric, limit: number): BusyBucket[] {
   const seconds = Math.max(after.atMs - before.atMs, 1) / 1_000
   const rate = (name: 'operations' | 'bytesIn' | 'bytesOut', bucket: number): number => {

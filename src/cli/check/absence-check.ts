@@ -1,5 +1,5 @@
 /** Nodes that are away on purpose, or are getting their buckets back. Neither needs a repair, but no other node should stop meanwhile. */
-import {memberName, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
+import {memberName, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import type {Asked, Problem} from './problem.ts'
 
 export function absenceProblems({members}: ClusterState, {nodeFlag}: Asked): Problem[] {

@@ -2,29 +2,21 @@
  * Finds a cluster's problems, from the cluster's state and from each node's report on itself. Each problem comes with the command that fixes it. An `outage`
  * keeps clients from some of their data now, and a `risk` does not yet.
  */
-import {Connection} from '../../client/connection/connection.ts'
-import {isError, replyText} from '../../client/protocol/reply.ts'
-import {KvError} from '../../errors.ts'
 import {absenceProblems} from './absence-check.ts'
-import {clockProblems, readClock, type Clocked} from './clock-check.ts'
-import {countOf, isAlone, memberById, memberName, parseState, shortId} from '../cluster/cluster-state.ts'
+import {clockProblems} from './clock-check.ts'
+import type {Witness} from '../../tools/cluster/witnesses.ts'
+import {countOf, isAlone, memberById, memberName, shortId} from '../../tools/cluster/cluster-state.ts'
 import {contactProblems} from './contact-check.ts'
-import {shellAddress} from '../output/shell-quote.ts'
-import {formatBytes, formatCount} from '../input/units.ts'
+import {shellAddress} from '../../tools/text/shell-quote.ts'
+import {formatBytes, formatCount} from '../../tools/text/units.ts'
 import {redisProblems} from './redis-check.ts'
 import {writeProblems} from './write-check.ts'
 import {zoneProblems} from './zone-check.ts'
 import {migrationProblems} from './migration-check.ts'
 import {restoreProblems} from './restore-check.ts'
-import type {ClusterState, MemberState} from '../cluster/cluster-state.ts'
-import type {Access} from '../../client/connection/access.ts'
+import {shortRanges} from '../../tools/text/ranges.ts'
+import type {ClusterState, MemberState} from '../../tools/cluster/cluster-state.ts'
 import type {Problem, Asked} from './problem.ts'
-
-const ASK_TIMEOUT_MS = 2_000
-/** Longer lists of ranges are for `--json`. */
-const RANGES_CHARS_MAX = 60
-/** `,+999 more`. */
-const MORE_CHARS = 10
 
 /** Problems that one node's description shows, the worst first. */
 export function problemsOf(state: ClusterState, asked: Asked): Problem[] {
@@ -165,54 +157,6 @@ export function hiddenProblems(problems: readonly Problem[]): Problem[] {
 function bucketText(ranges: string): string {
   const count = countOf(ranges)
   return `${count === 1 ? 'bucket' : `${formatCount(count)} buckets`} (${shortRanges(ranges)})`
-}
-
-/** The first ranges, if there are many. */
-export function shortRanges(ranges: string, charsMax = RANGES_CHARS_MAX): string {
-  if (ranges.length <= charsMax) return ranges
-  const kept = ranges
-    .slice(0, charsMax + 1)
-    .split(',')
-    .slice(0, -1)
-  const count = ranges.split(',').length
-  return kept.length === 0
-    ? `${formatCount(count)} ranges`
-    : `${kept.join(',')},+${formatCount(count - kept.length)} more`
-}
-
-/** The same for a column that is so wide. */
-export function rangesWithin(ranges: string, chars: number): string {
-  const isWhole = ranges.length <= Math.min(chars, RANGES_CHARS_MAX)
-  return isWhole ? ranges : shortRanges(ranges, Math.max(0, Math.min(chars - MORE_CHARS, RANGES_CHARS_MAX)))
-}
-
-/** What a member says of itself, or why it says nothing. */
-export interface Witness extends Clocked {
-  readonly state?: ClusterState
-  readonly error?: KvError
-}
-
-/** Asks every member that is not down, all at once. Errors: none, they are part of the answer. */
-export function askMembers(state: ClusterState, access: Access): Promise<Witness[]> {
-  const living = state.members.filter(({isDown}) => !isDown)
-  return Promise.all(living.map((member) => askMember(member, access)))
-}
-
-async function askMember(member: MemberState, access: Access): Promise<Witness> {
-  let connection: Connection | undefined
-  try {
-    const options = {...access, connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS}
-    connection = await Connection.connect({host: member.host, port: member.port}, options)
-    const clock = await readClock(connection)
-    const reply = await connection.send(['CLUSTER', 'STATE'])
-    if (isError(reply)) return {member, error: new KvError('E_REPLY', reply.text)}
-    return {member, state: parseState(replyText(reply) ?? '', member), ...(clock && {clock})}
-  } catch (error) {
-    if (error instanceof KvError) return {member, error}
-    throw error
-  } finally {
-    connection?.close()
-  }
 }
 
 const LACKS: readonly (readonly [what: string, danger: string, flag: string])[] = [

@@ -3,8 +3,8 @@
  * nothing about the rest of the cluster.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
-import {addressOf, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
-import {shellAddress} from '../output/shell-quote.ts'
+import {addressOf, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
+import {shellAddress} from '../../tools/text/shell-quote.ts'
 import type {Asked, Problem} from './problem.ts'
 
 /** Longer lists of nodes are of no use: one or two are missing for a majority. */

@@ -1,8 +1,8 @@
 /** Finds the problems of a Redis or Valkey cluster. kv changes nothing there, so each suggested command is one of that server's own. */
-import {addressOf, countOf, memberById, memberName} from '../cluster/cluster-state.ts'
-import {counted} from '../input/units.ts'
-import {shellAddress, shellQuote} from '../output/shell-quote.ts'
-import type {ClusterState, MemberState} from '../cluster/cluster-state.ts'
+import {addressOf, countOf, memberById, memberName} from '../../tools/cluster/cluster-state.ts'
+import {counted} from '../../tools/text/units.ts'
+import {shellAddress, shellQuote} from '../../tools/text/shell-quote.ts'
+import type {ClusterState, MemberState} from '../../tools/cluster/cluster-state.ts'
 import type {Asked, Problem} from './problem.ts'
 
 /** Longer lists of ranges are for `--json`. */

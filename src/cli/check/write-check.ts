@@ -1,6 +1,6 @@
 /** Finds the nodes that refuse writes now. Each node says so itself. */
-import {memberName, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
-import {shellAddress} from '../output/shell-quote.ts'
+import {memberName, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
+import {shellAddress} from '../../tools/text/shell-quote.ts'
 import type {Problem} from './problem.ts'
 
 /** By the node's word for the reason: what clients get and why, and the first step. */

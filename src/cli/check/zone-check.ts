@@ -1,9 +1,9 @@
 /** Finds buckets whose copies share a zone although the cluster has several zones, and reports how many, why, and what helps. */
 import {formatBuckets} from '../../base/bucket-ranges.ts'
-import {isAlone} from '../cluster/cluster-state.ts'
-import {shellAddress, shellQuote} from '../output/shell-quote.ts'
-import {formatCount} from '../input/units.ts'
-import type {ClusterState, MemberState} from '../cluster/cluster-state.ts'
+import {isAlone} from '../../tools/cluster/cluster-state.ts'
+import {shellAddress, shellQuote} from '../../tools/text/shell-quote.ts'
+import {formatCount} from '../../tools/text/units.ts'
+import type {ClusterState, MemberState} from '../../tools/cluster/cluster-state.ts'
 import type {Asked, Problem} from './problem.ts'
 
 /** What fails together with a node; older ones do not say it. */

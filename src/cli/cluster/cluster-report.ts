@@ -2,13 +2,13 @@
 import type {ChalkInstance} from 'chalk'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {formatBuckets} from '../../base/bucket-ranges.ts'
-import {rangesWithin, shortRanges} from '../check/cluster-check.ts'
-import {addressOf, countOf, isAlone, memberById, memberName, shortId} from './cluster-state.ts'
+import {rangesWithin, shortRanges} from '../../tools/text/ranges.ts'
+import {addressOf, countOf, isAlone, memberById, memberName, shortId} from '../../tools/cluster/cluster-state.ts'
 import {levelsOf, versionOf} from './upgrade.ts'
-import {personalHint} from '../output/shell-quote.ts'
+import {personalHint} from '../../tools/text/shell-quote.ts'
 import {renderTable, type Column} from '../output/table.ts'
-import {formatBytes, formatCount} from '../input/units.ts'
-import type {ClusterState, MemberState, RebalancePlan} from './cluster-state.ts'
+import {formatBytes, formatCount} from '../../tools/text/units.ts'
+import type {ClusterState, MemberState, RebalancePlan} from '../../tools/cluster/cluster-state.ts'
 import type {Problem} from '../check/problem.ts'
 
 const HEAVY_SHOWN = 3

@@ -1,11 +1,11 @@
 /** Shows and changes a cluster's fsync mode. */
 import {KvError} from '../../errors.ts'
-import {untilState} from './wait.ts'
-import {askMembers} from '../check/cluster-check.ts'
+import {untilState} from '../../tools/cluster/wait.ts'
+import {askMembers} from '../../tools/cluster/witnesses.ts'
 import {listNodes} from '../node/info-fields.ts'
-import {memberName} from './cluster-state.ts'
-import type {ClusterLink} from '../connection/cluster-link.ts'
-import type {ClusterState} from './cluster-state.ts'
+import {memberName} from '../../tools/cluster/cluster-state.ts'
+import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
+import type {ClusterState} from '../../tools/cluster/cluster-state.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 
 /** The feature level that knows it. */

@@ -4,9 +4,9 @@ import {formatAddress, type Address} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {isError, replyText} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
-import {countOf, parseState} from './cluster-state.ts'
-import {formatCount} from '../input/units.ts'
-import {fromClusterPort} from '../connection/cluster-port.ts'
+import {countOf, parseState} from '../../tools/cluster/cluster-state.ts'
+import {formatCount} from '../../tools/text/units.ts'
+import {fromClusterPort} from '../../tools/cluster/cluster-port.ts'
 import type {Access} from '../../client/connection/access.ts'
 
 export interface JoinOptions {

@@ -3,8 +3,8 @@ import {formatAddress, type Address} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {isError, replyText} from '../../client/protocol/reply.ts'
 import {KvError, type ErrorCode} from '../../errors.ts'
-import {fromClusterPort} from '../connection/cluster-port.ts'
-import type {MemberState, RangeState} from './cluster-state.ts'
+import {fromClusterPort} from '../../tools/cluster/cluster-port.ts'
+import type {MemberState, RangeState} from '../../tools/cluster/cluster-state.ts'
 import type {Access} from '../../client/connection/access.ts'
 
 const ASK_TIMEOUT_MS = 2_000

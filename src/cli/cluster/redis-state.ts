@@ -8,7 +8,7 @@ import {parseFigures} from '../node/info-fields.ts'
 import {parseNodes, type NodeLine} from './redis-nodes.ts'
 import type {Address} from '../../base/address.ts'
 import type {Access} from '../../client/connection/access.ts'
-import type {ClusterState, MemberState, Move, RangeState, RedisMember} from './cluster-state.ts'
+import type {ClusterState, MemberState, Move, RangeState, RedisMember} from '../../tools/cluster/cluster-state.ts'
 
 const ASK_TIMEOUT_MS = 1_000
 

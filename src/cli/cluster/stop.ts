@@ -2,7 +2,7 @@
 import {Connection} from '../../client/connection/connection.ts'
 import {KvError} from '../../errors.ts'
 import {LEVEL_PLANNED_STOPS, portClosed, requestShutdown} from '../node/shutdown-request.ts'
-import {memberName, type ClusterState, type MemberState} from './cluster-state.ts'
+import {memberName, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import type {Access} from '../../client/connection/access.ts'
 
 const IN_TURN = 'Stop one node after the other with `kv node stop`.'

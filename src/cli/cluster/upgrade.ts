@@ -4,9 +4,9 @@
  */
 import {LEVEL_FIRST, levelOf} from '../../base/feature-level.ts'
 import {KvError} from '../../errors.ts'
-import {memberName, type ClusterState, type MemberState} from './cluster-state.ts'
-import {untilState} from './wait.ts'
-import type {ClusterLink} from '../connection/cluster-link.ts'
+import {memberName, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
+import {untilState} from '../../tools/cluster/wait.ts'
+import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 
 export interface Levels {
   /** Agreed on. */

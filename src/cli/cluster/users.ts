@@ -5,9 +5,9 @@ import {quoteBytes} from '../../resp/quote.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {isList, replyText} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
-import {readPasswordLine} from '../input/secret-file.ts'
+import {readPasswordLine} from '../../tools/text/secret-file.ts'
 import {renderTable} from '../output/table.ts'
-import type {ClusterLink} from '../connection/cluster-link.ts'
+import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 
 const PASSWORD_BYTES = 32
 

@@ -3,10 +3,9 @@
  * pressed, so it is quick and ignores all errors.
  */
 import {formatAddress} from '../../base/address.ts'
-import {nodeAddresses} from '../input/addresses.ts'
-import {ClusterLink} from '../connection/cluster-link.ts'
-import {addressOf} from '../cluster/cluster-state.ts'
-import type {AccessFlags} from '../connection/connect.ts'
+import {nodeAddresses} from '../../tools/text/addresses.ts'
+import {addressOf} from '../../tools/cluster/cluster-state.ts'
+import {linkTo, type AccessFlags} from '../connection/connect.ts'
 import {accessFlagsOf, chosenContext, readContexts} from '../connection/contexts.ts'
 import {DEFAULT_PORT} from '../../constants.ts'
 
@@ -38,7 +37,7 @@ async function members(typed: readonly string[]): Promise<string[]> {
     tls: known.tls ?? (typed.includes('--tls') || !!env['KV_TLS'] || /(redis|valkey)s:/i.test(named ?? '')),
   }
   const node = named || (chosen?.node ?? `127.0.0.1:${DEFAULT_PORT}`)
-  const link = new ClusterLink({node, ...access}, ANSWER_MS_MAX)
+  const link = linkTo({node, ...access}, ANSWER_MS_MAX)
   try {
     return (await link.state()).members.map(addressOf)
   } finally {

@@ -17,7 +17,7 @@ export interface ConfigReport {
 
 /** Checks what only a node or a supervisor of cores can check. It takes no port and writes no file. Errors: E_CONFIG, E_USAGE, E_TLS. */
 export async function checkStart(options: NodeOptions, cores: number): Promise<void> {
-  if (cores > 1) (await import('../cores/layout.ts')).requireFitFlags(options, cores)
+  if (cores > 1) (await import('../../supervisor/layout.ts')).requireFitFlags(options, cores)
   const {checkOptions} = await import('../../node/node.ts')
   checkOptions(options)
 }

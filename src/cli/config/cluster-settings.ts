@@ -5,11 +5,11 @@ import {Connection} from '../../client/connection/connection.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
-import {memberName, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
+import {memberName, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import {formatAddress} from '../../base/address.ts'
 import {mainName, type SettingReport} from '../../protocol/settings.ts'
 import {FLAG_OF} from './redis-names.ts'
-import type {ClusterLink} from '../connection/cluster-link.ts'
+import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 
 const ASK_TIMEOUT_MS = 2_000
 /** The feature level from which a cluster stores settings. */

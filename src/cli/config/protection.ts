@@ -5,7 +5,7 @@
 import {randomBytes} from 'node:crypto'
 import {mayDisable} from '../../protocol/settings.ts'
 import {isExposed} from '../../node/security/exposure.ts'
-import {coresIn} from '../cores/folder-names.ts'
+import {coresIn} from '../../supervisor/folder-names.ts'
 import {configError, isYes, onlyArgument, type Directive} from './config-file.ts'
 import {closesTcp} from './redis-network.ts'
 import type {NodeOptions, Protection} from '../../node/options.ts'

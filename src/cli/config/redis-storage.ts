@@ -6,7 +6,7 @@
 import {accessSync, constants, existsSync, globSync} from 'node:fs'
 import {dirname, join, resolve} from 'node:path'
 import {FSYNC_MODES} from '../../base/fsync-mode.ts'
-import {shellQuote} from '../output/shell-quote.ts'
+import {shellQuote} from '../../tools/text/shell-quote.ts'
 import {configError, isYes, onlyArgument} from './config-file.ts'
 import type {NodeOptions} from '../../node/options.ts'
 import type {FileValues} from './file-values.ts'

@@ -2,10 +2,10 @@
 import {secureContextOf} from '../../client/connection/tls.ts'
 import {readPem, type PemKind} from '../../disk/pem-file.ts'
 import {KvError} from '../../errors.ts'
-import {readPasswordLine} from '../input/secret-file.ts'
+import {readPasswordLine} from '../../tools/text/secret-file.ts'
+import {ClusterLink} from '../../tools/cluster/cluster-link.ts'
+import {nodeAddresses} from '../../tools/text/addresses.ts'
 import type {Access} from '../../client/connection/access.ts'
-
-export {nodeAddresses, requireAddress} from '../input/addresses.ts'
 
 export interface AccessFlags {
   readonly user?: string | undefined
@@ -57,4 +57,20 @@ export function accessEnv(
 ): Readonly<Record<string, string>> {
   const {ca = '', cert = '', 'cert-key': key = ''} = flags
   return {KV_USER: user, KV_PASSWORD: password, KV_TLS: tls ? 'true' : '', KV_CA: ca, KV_CERT: cert, KV_CERT_KEY: key}
+}
+
+/** `timeoutMs`: as for `ClusterLink`. Errors: E_USAGE, E_TLS. */
+export function linkTo(flags: ConnectFlags, timeoutMs?: number): ClusterLink {
+  const access = readAccess(flags)
+  return new ClusterLink(nodeAddresses(flags.node), access, timeoutMs)
+}
+
+/** Runs `work` with a link that is closed afterwards, whatever happens. Errors: those of `work`, E_USAGE. */
+export async function withCluster<T>(flags: ConnectFlags, work: (link: ClusterLink) => Promise<T>): Promise<T> {
+  const link = linkTo(flags)
+  try {
+    return await work(link)
+  } finally {
+    link.close()
+  }
 }

@@ -8,10 +8,10 @@ import {chmodSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync} f
 import {dirname, join, resolve} from 'node:path'
 import {savedText, strangeWords, type StrangeLine} from '../../base/saved-text.ts'
 import {KvError} from '../../errors.ts'
-import {nodeAddresses} from '../input/addresses.ts'
+import {nodeAddresses} from '../../tools/text/addresses.ts'
 import {wantsTls, type AccessFlags, type ConnectFlags} from './connect.ts'
-import {shellQuote} from '../output/shell-quote.ts'
-import {xdgFolder} from './xdg.ts'
+import {shellQuote} from '../../tools/text/shell-quote.ts'
+import {xdgFolder} from '../../disk/xdg.ts'
 
 const VERSION = 1
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/

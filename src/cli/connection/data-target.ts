@@ -3,8 +3,9 @@ import {chosenDatabase, isUrl, parseServerUrl, serversOf, type Servers} from '..
 import {ClientError} from '../../client/errors.ts'
 import {KvError} from '../../errors.ts'
 import {findStandalonePorts} from '../../client/routing/standalone-ports.ts'
-import {nodeAddresses, readAccess, requireAddress, type ConnectFlags} from './connect.ts'
-import {cleanTyped, typedList} from '../input/pasted-text.ts'
+import {readAccess, type ConnectFlags} from './connect.ts'
+import {nodeAddresses, requireAddress} from '../../tools/text/addresses.ts'
+import {cleanTyped, typedList} from '../../tools/text/pasted-text.ts'
 import type {Address} from '../../base/address.ts'
 import type {Access} from '../../client/connection/access.ts'
 

@@ -8,18 +8,18 @@ import {setTimeout as sleep} from 'node:timers/promises'
 import {KvError} from '../../errors.ts'
 import {checkMembers} from '../check/cluster-health.ts'
 import {healthOf, shownCommand} from '../cluster/cluster-report.ts'
-import {addressOf, memberById, type ClusterState} from '../cluster/cluster-state.ts'
+import {addressOf, memberById, type ClusterState} from '../../tools/cluster/cluster-state.ts'
 import {listDatabases, placeOf, type DatabaseRow} from '../cluster/databases.ts'
 import {problemsFor} from '../connection/cluster-flags.ts'
-import {ClusterLink} from '../connection/cluster-link.ts'
-import {HistoryReader} from '../events/history.ts'
+import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
+import {HistoryReader} from '../../tools/cluster/history.ts'
 import {nextModel, type TopModel, type TopNode} from '../top/model.ts'
 import {ClusterPoller} from '../top/snapshot.ts'
 import {SAMPLES_MAX, type Frame, type FrameNode, type Sample, type Verdict} from './frame.ts'
 import {readSlowLog} from './slow-log.ts'
 import type {HistoryEvent} from '../../base/monitoring/cluster-event.ts'
 import type {Problem} from '../check/problem.ts'
-import type {ConnectFlags} from '../connection/connect.ts'
+import {linkTo, type ConnectFlags} from '../connection/connect.ts'
 
 const LOOK_MS = 1_000
 const ASK_TIMEOUT_MS = 1_000
@@ -52,7 +52,7 @@ export class Observer {
   /** Errors: E_USAGE, E_TLS. */
   constructor(flags: ConnectFlags) {
     this.#flags = flags
-    this.#link = new ClusterLink(flags, ASK_TIMEOUT_MS)
+    this.#link = linkTo(flags, ASK_TIMEOUT_MS)
     this.#poller = new ClusterPoller(this.#link, (command) => !OWN_COMMANDS.test(command))
     this.#history = new HistoryReader(this.#link)
   }

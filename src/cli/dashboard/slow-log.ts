@@ -1,7 +1,7 @@
 /** The slow logs of all nodes as one list. */
 import {printable} from '../../base/monitoring/printable.ts'
 import {isError, isList, replyText, type Reply} from '../../client/protocol/reply.ts'
-import {addressOf, type MemberState} from '../cluster/cluster-state.ts'
+import {addressOf, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import type {ClusterPoller} from '../top/snapshot.ts'
 import type {SlowRequest} from './frame.ts'
 

@@ -18,11 +18,11 @@ import {Connection} from '../../client/connection/connection.ts'
 import {replyText} from '../../client/protocol/reply.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {ERROR_KINDS, KvError, type ErrorCode} from '../../errors.ts'
-import {parseState} from '../cluster/cluster-state.ts'
+import {parseState} from '../../tools/cluster/cluster-state.ts'
 import {isRunning, watchNodes, type Ending} from './demo-nodes.ts'
 import {isPortFree} from './free-port.ts'
-import {shellAddress} from '../output/shell-quote.ts'
-import {counted, formatCount} from '../input/units.ts'
+import {shellAddress} from '../../tools/text/shell-quote.ts'
+import {counted, formatCount} from '../../tools/text/units.ts'
 import {withoutNodeVariables} from '../config/variables.ts'
 import {launcher} from '../framework/launcher.ts'
 import type {NodeEvent} from '../node/run.ts'
@@ -85,7 +85,7 @@ const POLL_MS = 25
  * Nothing of a throw-away cluster is worth handing over, and a second signal skips the handover; but a node takes a second one that comes at once for an echo, and one that is busy
  * sees several as one. So they are repeated, and at last it is killed.
  */
-const HASTE_MS = 300
+const SIGNAL_INTERVAL_MS = 300
 const KILL_MS = 10_000
 
 interface Started {
@@ -155,7 +155,10 @@ export async function startDemo(options: DemoOptions): Promise<Demo> {
 function end(child: ChildProcess): void {
   const sinceMs = performance.now()
   child.kill('SIGTERM')
-  const timer = setInterval(() => child.kill(performance.now() - sinceMs < KILL_MS ? 'SIGTERM' : 'SIGKILL'), HASTE_MS)
+  const timer = setInterval(
+    () => child.kill(performance.now() - sinceMs < KILL_MS ? 'SIGTERM' : 'SIGKILL'),
+    SIGNAL_INTERVAL_MS,
+  )
   if (isRunning(child)) child.once('exit', () => clearInterval(timer))
   else clearInterval(timer)
 }

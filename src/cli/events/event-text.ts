@@ -9,7 +9,7 @@ import {
 } from '../../base/monitoring/cluster-event.ts'
 import {printable} from '../../base/monitoring/printable.ts'
 import {KvError} from '../../errors.ts'
-import {typedList} from '../input/pasted-text.ts'
+import {typedList} from '../../tools/text/pasted-text.ts'
 
 export const KIND_NAMES = Object.keys(EVENT_KINDS)
 const KIND_CHARS = Math.max(...KIND_NAMES.map((name) => name.length))

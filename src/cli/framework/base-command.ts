@@ -13,7 +13,7 @@ import {choicesAsListed} from './argv.ts'
 import {accessFlagsOf, chosenContext} from '../connection/contexts.ts'
 import {failureJson, failureLine, toFailure} from './error-report.ts'
 import {styleFor} from '../output/style.ts'
-import {cleanTyped, typedList} from '../input/pasted-text.ts'
+import {cleanTyped, typedList} from '../../tools/text/pasted-text.ts'
 
 /** Names of keys, which may have no letter, and a context, of which none is the current one. */
 const MAY_BE_EMPTY: ReadonlySet<string> = new Set(['context', 'key', 'prefix'])

@@ -2,7 +2,7 @@
 import type {Hook} from '@oclif/core'
 import {KvError} from '../../errors.ts'
 import {flagFor} from './misplaced-arguments.ts'
-import {shellQuote} from '../output/shell-quote.ts'
+import {shellQuote} from '../../tools/text/shell-quote.ts'
 import {meantCommands} from './suggest-command.ts'
 
 /** Data commands that people type straight after `kv`; they want `kv exec`. */

@@ -5,7 +5,7 @@
  */
 import {EXIT, KvError, type ErrorCode} from '../../errors.ts'
 import {flagFor} from './misplaced-arguments.ts'
-import {personalHint} from '../output/shell-quote.ts'
+import {personalHint} from '../../tools/text/shell-quote.ts'
 import {nearest} from '../../base/suggest.ts'
 
 export interface Failure {

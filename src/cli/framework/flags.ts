@@ -5,8 +5,8 @@
 import {Args, Flags} from '@oclif/core'
 import {DEFAULT_PORT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
-import {cleanTyped} from '../input/pasted-text.ts'
-import {parseBytes, parseCount, parseDurationMs} from '../input/units.ts'
+import {cleanTyped} from '../../tools/text/pasted-text.ts'
+import {parseBytes, parseCount, parseDurationMs} from '../../tools/text/units.ts'
 
 const AMOUNTS = {
   bytes: {parse: parseBytes, what: 'a size', example: '512mb or 2gb'},

@@ -1,5 +1,5 @@
 /** Suggests a command for one that does not exist. It handles typos, two swapped words, a missing topic, and other programs' names for the same thing. */
-import {shellQuote} from '../output/shell-quote.ts'
+import {shellQuote} from '../../tools/text/shell-quote.ts'
 import {nearest} from '../../base/suggest.ts'
 
 /** Words of other programs, and what is called so here. */

@@ -8,15 +8,15 @@
 import {setTimeout as sleep} from 'node:timers/promises'
 import {Flags} from '@oclif/core'
 import {BaseCommand} from './base-command.ts'
-import {ClusterLink, withCluster} from '../connection/cluster-link.ts'
+import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 import {amountOf} from './flags.ts'
 import {fitRows} from '../output/screen-rows.ts'
 import {isRichTerminal} from '../output/style.ts'
 import {Terminal} from '../top/terminal.ts'
 import {clock} from '../top/view.ts'
-import {PASSING, untilInterrupted} from '../cluster/wait.ts'
+import {PASSING, untilInterrupted} from '../../tools/cluster/wait.ts'
 import {KvError, type EXIT} from '../../errors.ts'
-import type {ConnectFlags} from '../connection/connect.ts'
+import {withCluster, linkTo, type ConnectFlags} from '../connection/connect.ts'
 
 /** A node that hangs holds a look up no longer than this. */
 const LOOK_TIMEOUT_MS = 2_000
@@ -62,7 +62,7 @@ export abstract class WatchCommand extends BaseCommand {
   protected async show(flags: WatchFlags, look: Look): Promise<unknown> {
     if (!flags.watch) return this.showOnce(await withCluster(flags, look))
     const intervalMs = Math.max(INTERVAL_MS_MIN, amountOf('milliseconds', 'interval', flags.interval ?? INTERVAL))
-    const link = new ClusterLink(flags, LOOK_TIMEOUT_MS)
+    const link = linkTo(flags, LOOK_TIMEOUT_MS)
     try {
       await untilInterrupted((signal) => this.#watch(link, look, intervalMs, signal))
     } finally {

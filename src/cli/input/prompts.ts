@@ -3,10 +3,16 @@
  * equivalent command without prompts.
  */
 import {KvError} from '../../errors.ts'
-import {addressOf, requireBuckets, shortId, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
-import {requireAddress} from '../connection/connect.ts'
-import {selfCommand, shellQuote} from '../output/shell-quote.ts'
-import {counted} from './units.ts'
+import {
+  addressOf,
+  requireBuckets,
+  shortId,
+  type ClusterState,
+  type MemberState,
+} from '../../tools/cluster/cluster-state.ts'
+import {requireAddress} from '../../tools/text/addresses.ts'
+import {selfCommand, shellQuote} from '../../tools/text/shell-quote.ts'
+import {counted} from '../../tools/text/units.ts'
 
 const CHOICES_SHOWN = 12
 

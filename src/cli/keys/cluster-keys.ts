@@ -9,11 +9,11 @@ import {Connection} from '../../client/connection/connection.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {isError, replyText} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
-import {BucketTable, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
-import {PASSING} from '../cluster/wait.ts'
+import {BucketTable, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
+import {PASSING} from '../../tools/cluster/wait.ts'
 import {hottestOf, type HotKey, type KeyMerger} from './key-totals.ts'
 import type {HotKeyReport, KeyQuery, KeyReport} from '../../base/monitoring/key-report.ts'
-import type {ClusterLink} from '../connection/cluster-link.ts'
+import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 
 const BUCKETS_PER_REQUEST = 256
 const RETRY_MS = 200

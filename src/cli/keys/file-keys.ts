@@ -2,7 +2,7 @@
 import {keyReports} from '../../datalog/rebuild/content-keys.ts'
 import {openContent, pathsIn} from '../../datalog/rebuild/open-content.ts'
 import {KvError} from '../../errors.ts'
-import {shellQuote} from '../output/shell-quote.ts'
+import {shellQuote} from '../../tools/text/shell-quote.ts'
 import type {KeyQuery} from '../../base/monitoring/key-report.ts'
 import type {KeyMerger} from './key-totals.ts'
 

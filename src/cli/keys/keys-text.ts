@@ -2,7 +2,7 @@
 import {isUtf8} from 'node:buffer'
 import type {ChalkInstance} from 'chalk'
 import {NO_PREFIX, type KeySum, type NamedKey} from '../../base/monitoring/key-report.ts'
-import {counted, formatBytes, formatCount} from '../input/units.ts'
+import {counted, formatBytes, formatCount} from '../../tools/text/units.ts'
 import {quoteBytes} from '../output/format-reply.ts'
 import {renderTable, type Column} from '../output/table.ts'
 import type {ClusterKeys} from './cluster-keys.ts'

@@ -1,9 +1,9 @@
 /** Flags of the commands that read data logs: times, buckets, keys. */
 import {matchesGlob} from '../../base/glob.ts'
 import {KvError} from '../../errors.ts'
-import {requireBuckets} from '../cluster/cluster-state.ts'
-import {cleanTyped} from '../input/pasted-text.ts'
-import {parseDurationMs} from '../input/units.ts'
+import {requireBuckets} from '../../tools/cluster/cluster-state.ts'
+import {cleanTyped} from '../../tools/text/pasted-text.ts'
+import {parseDurationMs} from '../../tools/text/units.ts'
 
 const ISO = /^(\d{4})-(\d{2})-(\d{2})(?:[T ](\d{2}:\d{2}(?::\d{2}(?:\.\d{1,3})?)?))?\s*(Z|UTC|GMT|[+-]\d{2}:?\d{2})?$/i
 /** Of our time: fewer digits are no date, more or others are a date without its dashes. */

@@ -27,7 +27,7 @@ import {
   OP_SET,
   OP_SET_RANGE,
 } from '../../record/op.ts'
-import {formatCount} from '../input/units.ts'
+import {formatCount} from '../../tools/text/units.ts'
 import type {LoggedEntry} from '../../datalog/types.ts'
 import type {TailSink} from '../../datalog/reader/tail.ts'
 

@@ -1,10 +1,10 @@
 /** A data log as tables and lines for people: its segments, and what is wrong with it. */
 import type {ChalkInstance} from 'chalk'
 import {renderTable, type Column} from '../output/table.ts'
-import {counted, formatBytes, formatCount} from '../input/units.ts'
+import {counted, formatBytes, formatCount} from '../../tools/text/units.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {formatBuckets} from '../../base/bucket-ranges.ts'
-import {shortRanges} from '../check/cluster-check.ts'
+import {shortRanges} from '../../tools/text/ranges.ts'
 import type {SegmentInfo} from '../../datalog/reader/log-list.ts'
 import type {LogFinding, LogReport} from '../../datalog/reader/log-verify.ts'
 import type {SourcesReport} from '../../datalog/rebuild/verify-sources.ts'

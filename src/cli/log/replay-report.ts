@@ -1,8 +1,8 @@
 /** The summary of a completed `kv log replay`, for a person and for a program, and its exit code. */
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {EXIT} from '../../errors.ts'
-import type {Named, ReplayReport} from '../../datalog/replay/result.ts'
-import {counted, formatBytes, formatCount} from '../input/units.ts'
+import type {Named, ReplayReport} from '../../tools/replay/result.ts'
+import {counted, formatBytes, formatCount} from '../../tools/text/units.ts'
 
 /** 0: all is there. 7: something could not be brought over. 8: what is there is not what was sent. */
 export function replayExit(report: ReplayReport): 0 | 7 | 8 {

@@ -9,12 +9,12 @@ import {
   type ShardReport,
 } from '../../protocol/migration.ts'
 import {migrationProblems} from '../check/migration-check.ts'
-import {counted, formatBytes, formatCount} from '../input/units.ts'
+import {counted, formatBytes, formatCount} from '../../tools/text/units.ts'
 import {progressBar} from '../output/progress.ts'
-import {liftCommand} from './fence.ts'
-import {sourceOf, type SourceFlags} from './source-flags.ts'
-import {clientsInWords, directClients, type DirectClient} from './survey.ts'
-import type {Target} from './target.ts'
+import {liftCommand} from '../../tools/migrate/fence.ts'
+import {sourceOf, type SourceFlags} from '../../tools/migrate/source-login.ts'
+import {clientsInWords, directClients, type DirectClient} from '../../tools/migrate/survey.ts'
+import type {Target} from '../../tools/migrate/target.ts'
 
 export interface Status {
   readonly phase: Phase | 'none'

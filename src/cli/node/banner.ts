@@ -4,8 +4,8 @@ import {formatAddress, type Address} from '../../base/address.ts'
 import {KV_VERSION} from '../../constants.ts'
 import {announced} from '../../node/listen.ts'
 import type {NodeOptions, RunningNode} from '../../node/options.ts'
-import {selfCommand, shellAddress, shellQuote} from '../output/shell-quote.ts'
-import {formatBytes, formatCount} from '../input/units.ts'
+import {selfCommand, shellAddress, shellQuote} from '../../tools/text/shell-quote.ts'
+import {formatBytes, formatCount} from '../../tools/text/units.ts'
 
 /** Several lines, with a blank one before and after. */
 export function nodeBanner(node: RunningNode, options: NodeOptions, style: ChalkInstance): string {

@@ -2,7 +2,7 @@
 import {Connection} from '../../client/connection/connection.ts'
 import {replyText} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
-import {isAlone, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
+import {isAlone, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import type {Address} from '../../base/address.ts'
 import type {Access} from '../../client/connection/access.ts'
 

@@ -1,7 +1,7 @@
 /** The base of the commands that start a node. It keeps the node in the foreground and reports its address, to a person or as JSON events. */
 import {flushCompileCache} from 'node:module'
 import {BaseCommand} from '../framework/base-command.ts'
-import {makeLogger} from '../output/logger.ts'
+import {makeLogger} from '../../node/logger.ts'
 import {outliveReader} from '../output/closed-pipe.ts'
 import {runNode, type StartNode} from './run.ts'
 import type {NodeFlags} from './node-flags.ts'

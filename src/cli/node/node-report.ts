@@ -2,12 +2,12 @@
 import type {ChalkInstance} from 'chalk'
 import {formatAddress} from '../../base/address.ts'
 import {MEMBER_COLUMNS, memberCells, roleText} from '../cluster/cluster-report.ts'
-import {addressOf, memberById, memberName} from '../cluster/cluster-state.ts'
+import {addressOf, memberById, memberName} from '../../tools/cluster/cluster-state.ts'
 import {keysOf, versionIn, type Figures, type NodeRow} from './info-fields.ts'
 import {renderTable, type Column} from '../output/table.ts'
-import {formatBytes, formatCount, formatUptime} from '../input/units.ts'
+import {formatBytes, formatCount, formatUptime} from '../../tools/text/units.ts'
 import {hasNamedZones, zoneOfMember} from '../check/zone-check.ts'
-import type {ClusterState, MemberState} from '../cluster/cluster-state.ts'
+import type {ClusterState, MemberState} from '../../tools/cluster/cluster-state.ts'
 
 const COLUMNS: readonly Column[] = [
   ...MEMBER_COLUMNS,

@@ -1,12 +1,12 @@
 /** Removes what is lost for good: a node that will not return, and the buckets whose last copy it had. */
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {KvError} from '../../errors.ts'
-import {BucketTable, memberById, memberName} from '../cluster/cluster-state.ts'
-import {shellAddress} from '../output/shell-quote.ts'
-import {formatCount} from '../input/units.ts'
-import {untilState, type WatchOptions} from '../cluster/wait.ts'
-import type {ClusterLink} from '../connection/cluster-link.ts'
-import type {ClusterState, MemberState} from '../cluster/cluster-state.ts'
+import {BucketTable, memberById, memberName} from '../../tools/cluster/cluster-state.ts'
+import {shellAddress} from '../../tools/text/shell-quote.ts'
+import {formatCount} from '../../tools/text/units.ts'
+import {untilState, type WatchOptions} from '../../tools/cluster/wait.ts'
+import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
+import type {ClusterState, MemberState} from '../../tools/cluster/cluster-state.ts'
 
 /** What is lost with a node, as a sentence to say yes to. Errors: E_USAGE if it is up. */
 export function removalText(member: MemberState): string {

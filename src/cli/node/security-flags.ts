@@ -4,7 +4,7 @@ import {Flags} from '@oclif/core'
 import {KvError} from '../../errors.ts'
 import {readPassword} from '../connection/connect.ts'
 import {wholeNumber} from '../framework/flags.ts'
-import {readPasswordLine, readSecretLine} from '../input/secret-file.ts'
+import {readPasswordLine, readSecretLine} from '../../tools/text/secret-file.ts'
 import type {NodeOptions, TlsSettings} from '../../node/options.ts'
 
 const helpGroup = 'SECURITY'

@@ -5,7 +5,7 @@ import {ReplyError} from '../../client/errors.ts'
 import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {openSocket} from '../../client/connection/socket.ts'
 import {EXIT, KvError} from '../../errors.ts'
-import {shellAddress} from '../output/shell-quote.ts'
+import {shellAddress} from '../../tools/text/shell-quote.ts'
 import type {Connection} from '../../client/connection/connection.ts'
 import type {Departure} from '../../node/cluster/planned-stop.ts'
 

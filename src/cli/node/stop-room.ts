@@ -3,7 +3,7 @@ import {formatAddress, type Address} from '../../base/address.ts'
 import {replyText} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
 import {askLosses, MORE_ROOM} from '../cluster/room.ts'
-import {counted} from '../input/units.ts'
+import {counted} from '../../tools/text/units.ts'
 import type {Connection} from '../../client/connection/connection.ts'
 
 interface Stop {

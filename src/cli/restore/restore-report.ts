@@ -1,7 +1,7 @@
 /** What `kv restore` says while it works and when it is done. */
-import {counted, formatBytes, formatCount} from '../input/units.ts'
+import {counted, formatBytes, formatCount} from '../../tools/text/units.ts'
 import {progressBar} from '../output/progress.ts'
-import type {RestorePhase, RestoreResult} from './restore.ts'
+import type {RestorePhase, RestoreResult} from '../../tools/restore/restore.ts'
 
 export function progressLine(phase: RestorePhase, done: number, total: number): string {
   if (phase === 'read') return `Reading ${progressBar(done, total)}`

@@ -2,11 +2,11 @@
  * The state of `kv top` across polls. It is pure: a snapshot goes in, and the data to show comes out. Rates are the growth between two polls. A counter that
  * fell (CONFIG RESETSTAT, a restarted node) starts from zero. Events are the differences between polls.
  */
-import {addressOf, countOf, memberById, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
+import {addressOf, countOf, memberById, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import {movesText, roleText} from '../cluster/cluster-report.ts'
 import {keysOf, versionIn} from '../node/info-fields.ts'
 import {logLag} from '../node/node-report.ts'
-import {formatCount} from '../input/units.ts'
+import {formatCount} from '../../tools/text/units.ts'
 import type {Durations, NodeWords, Snapshot} from './snapshot.ts'
 
 const EVENTS_MAX = 100

@@ -2,14 +2,14 @@
 import {setTimeout as sleep} from 'node:timers/promises'
 import type {ChalkInstance} from 'chalk'
 import {BucketSampler, busiest, type BucketSample} from '../buckets/top.ts'
-import {addressOf, isAlone} from '../cluster/cluster-state.ts'
+import {addressOf, isAlone} from '../../tools/cluster/cluster-state.ts'
 import {KvError} from '../../errors.ts'
 import {nextModel, type TopModel, type TopNode} from './model.ts'
 import {ClusterPoller} from './snapshot.ts'
 import {Terminal} from './terminal.ts'
 import {FIRST_UI, press, shownNodes, type Ui} from './ui.ts'
 import {clock, frameLines, nodeTable, type BucketRow} from './view.ts'
-import type {ClusterLink} from '../connection/cluster-link.ts'
+import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 
 const BUCKETS_SHOWN = 100
 /** Lines are not cut where no terminal says how long they may be. */

@@ -2,9 +2,9 @@
 import {Connection} from '../../client/connection/connection.ts'
 import {isError, replyEntries, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
-import {isAlone, type ClusterState, type MemberState} from '../cluster/cluster-state.ts'
+import {isAlone, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import {parseFigures, type Figures} from '../node/info-fields.ts'
-import type {ClusterLink} from '../connection/cluster-link.ts'
+import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 
 const ASK_TIMEOUT_MS = 1_000
 

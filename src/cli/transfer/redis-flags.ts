@@ -2,7 +2,7 @@
 import {Flags} from '@oclif/core'
 import {KvError} from '../../errors.ts'
 import {isRedisPath} from '../../redis-files/locate.ts'
-import {shellQuote} from '../output/shell-quote.ts'
+import {shellQuote} from '../../tools/text/shell-quote.ts'
 
 export const redisFileFlags = {
   'cluster-keys': Flags.boolean({

@@ -1,5 +1,5 @@
 /** The summary of keys that `kv import` and `kv export` print. */
-import {counted, formatCount} from '../input/units.ts'
+import {counted, formatCount} from '../../tools/text/units.ts'
 
 /** `counts`: keys by database, with holes. */
 export function byDatabase(...counts: (readonly number[])[]): Record<string, number> {

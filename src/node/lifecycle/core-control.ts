@@ -1,4 +1,4 @@
-/** The messages between a node that is one core of `kv node start --cores` and its supervisor (cli/cores/). */
+/** The messages between a node that is one core of `kv node start --cores` and its supervisor (supervisor/). */
 import type {Engine} from '../../core/engine.ts'
 import type {ShutdownOptions} from '../../core/execution/host.ts'
 import type {Answer} from '../admin/admin-server.ts'

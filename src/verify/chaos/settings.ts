@@ -1,6 +1,6 @@
 /** A run's settings, parsed from the flags, with an error message for each invalid value. */
 import {nearest} from '../../base/suggest.ts'
-import {typedList} from '../../cli/input/pasted-text.ts'
+import {typedList} from '../../tools/text/pasted-text.ts'
 import {KvError} from '../../errors.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import {ALL_KINDS, type Kind} from '../workload/kinds.ts'

@@ -1,5 +1,5 @@
 /** A cluster of ours for benchmarks: ready only when nothing moves any more, so that nothing but what is measured goes on in it. */
-import {parseState, type ClusterState} from '../../../src/cli/cluster/cluster-state.ts'
+import {parseState, type ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
 import {replyText} from '../../../src/client/protocol/reply.ts'
 import {waitFor} from '../../support/wait.ts'
 import {ProcessCluster} from '../../e2e/support/processes.ts'

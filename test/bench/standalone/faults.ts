@@ -1,5 +1,5 @@
 /** What clients see of a move and of a kill: a few on a large database, and 10,000 through one node. */
-import {formatBytes} from '../../../src/cli/input/units.ts'
+import {formatBytes} from '../../../src/tools/text/units.ts'
 import {ERR_OUTCOME_UNKNOWN} from '../../../src/core/execution/database/forwarding.ts'
 import {moveDatabase} from '../../e2e/support/moves.ts'
 import {encodeCommand, rawConnection, withConnection, type RawConnection} from '../../support/raw-connection.ts'

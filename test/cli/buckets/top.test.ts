@@ -30,7 +30,7 @@ describe('busiest', () => {
     4: {keys: 9},
   })
 
-  test('by ops: what grew, a second; a counter that fell began anew; those with nothing are left out', () => {
+  test('by ops: what grew, a second; a counter that fell was reset; those with nothing are left out', () => {
     expect(busiest(before, after, 'ops', 10)).toEqual([
       {bucket: 1, opsPerSecond: 20, bytesInPerSecond: 200, bytesOutPerSecond: 5, keys: 3},
       {bucket: 3, opsPerSecond: 15, bytesInPerSecond: 0, bytesOutPerSecond: 0, keys: 7},

@@ -5,7 +5,8 @@
  */
 import {expect, onTestFinished, test} from 'vitest'
 import {onceUp, whenWell} from '../../../src/cli/check/cluster-health.ts'
-import {StillReading, withCluster} from '../../../src/cli/connection/cluster-link.ts'
+import {StillReading} from '../../../src/tools/cluster/cluster-link.ts'
+import {withCluster} from '../../../src/cli/connection/connect.ts'
 import {KvError} from '../../../src/errors.ts'
 import {startScriptedServer} from '../../client/scripted-server.ts'
 

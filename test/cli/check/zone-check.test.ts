@@ -4,7 +4,7 @@ import {expect, test} from 'vitest'
 import {problemsOf} from '../../../src/cli/check/cluster-check.ts'
 import {nodesTable} from '../../../src/cli/node/node-report.ts'
 import {member, state} from '../top/make.ts'
-import type {ClusterState, MemberState, RangeState} from '../../../src/cli/cluster/cluster-state.ts'
+import type {ClusterState, MemberState, RangeState} from '../../../src/tools/cluster/cluster-state.ts'
 import type {Problem} from '../../../src/cli/check/problem.ts'
 
 const asked = {address: {host: '10.0.0.1', port: 7379}, nodeFlag: ''}

@@ -1,18 +1,21 @@
 import {Chalk} from 'chalk'
 import {afterEach, beforeEach, describe, expect, test} from 'vitest'
 import {parseBuckets} from '../../../src/base/bucket-ranges.ts'
-import {askMembers, disagreements, problemsOf, shortRanges} from '../../../src/cli/check/cluster-check.ts'
+import {disagreements, problemsOf} from '../../../src/cli/check/cluster-check.ts'
+import {askMembers} from '../../../src/tools/cluster/witnesses.ts'
+import {shortRanges} from '../../../src/tools/text/ranges.ts'
 import {clockProblems} from '../../../src/cli/check/clock-check.ts'
 import {summaryLines} from '../../../src/cli/cluster/cluster-report.ts'
-import {ClusterLink} from '../../../src/cli/connection/cluster-link.ts'
-import {nodeAddresses} from '../../../src/cli/connection/connect.ts'
-import {findMember, parseState, requireBuckets, type ClusterState} from '../../../src/cli/cluster/cluster-state.ts'
+import type {ClusterLink} from '../../../src/tools/cluster/cluster-link.ts'
+import {nodeAddresses} from '../../../src/tools/text/addresses.ts'
+import {findMember, parseState, requireBuckets, type ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
 import {moveBuckets, planBuckets, type MoveResult} from '../../../src/cli/buckets/move.ts'
-import {rebalance} from '../../../src/cli/buckets/rebalance.ts'
+import {rebalance} from '../../../src/tools/cluster/rebalance.ts'
 import {removeNode} from '../../../src/cli/node/remove.ts'
 import {memberInfo, idOf, SELF_ID} from '../../core/commands/cluster/cluster-support.ts'
 import {freePort} from '../../support/ports.ts'
 import {down, joinDeaf, loseCopies, startClusterServer, type ClusterServer} from './cluster-server.ts'
+import {linkTo} from '../../../src/cli/connection/connect.ts'
 import type {Problem} from '../../../src/cli/check/problem.ts'
 
 let fake: ClusterServer
@@ -20,7 +23,7 @@ let link: ClusterLink
 
 beforeEach(async () => {
   fake = await startClusterServer()
-  link = new ClusterLink({node: fake.address})
+  link = linkTo({node: fake.address})
 })
 afterEach(async () => {
   link.close()
@@ -226,10 +229,10 @@ describe('reading', () => {
 
   test('the first node that answers is asked; without one the first is blamed', async () => {
     const dead = `127.0.0.1:${await freePort()}`
-    const other = new ClusterLink({node: `${dead}, ${fake.address}`})
+    const other = linkTo({node: `${dead}, ${fake.address}`})
     expect((await other.state()).self).toBe(SELF_ID)
     other.close()
-    const none = new ClusterLink({node: dead})
+    const none = linkTo({node: dead})
     await expect(none.state()).rejects.toMatchObject({
       code: 'E_CONNECT',
       message: expect.stringContaining(dead) as string,

@@ -11,7 +11,7 @@ import {ProcessCluster} from '../../e2e/support/processes.ts'
 import {startKv} from '../../support/kv.ts'
 import {tempDir} from '../../support/temp.ts'
 import {kv} from '../kv-command.ts'
-import type {MemberState} from '../../../src/cli/cluster/cluster-state.ts'
+import type {MemberState} from '../../../src/tools/cluster/cluster-state.ts'
 import type {DatabaseRow} from '../../../src/cli/cluster/databases.ts'
 
 let cluster: ProcessCluster

@@ -15,7 +15,7 @@ import {rawConnection} from '../../support/raw-connection.ts'
 import {rounds} from '../../support/scale.ts'
 import {waitFor} from '../../support/wait.ts'
 import {startKv} from '../kv-command.ts'
-import {Mover, urlOf} from '../migrate/support.ts'
+import {Mover, urlOf} from '../../tools/migrate/support.ts'
 import {allowedAt, gainsAt, MOVER, PROBES, randomFiles} from './logins.ts'
 import {folderWith} from './support.ts'
 

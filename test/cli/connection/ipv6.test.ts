@@ -5,7 +5,7 @@
  */
 import {networkInterfaces} from 'node:os'
 import {expect, onTestFinished, test} from 'vitest'
-import {nodeAddresses} from '../../../src/cli/connection/connect.ts'
+import {nodeAddresses} from '../../../src/tools/text/addresses.ts'
 import {ClusterClient} from '../../../src/client/routing/cluster-client.ts'
 import {connect} from '../../../src/client/index.ts'
 import {formatAddress} from '../../../src/base/address.ts'

@@ -2,9 +2,9 @@
 import {describe, expect, test} from 'vitest'
 import {choicesAsListed, flagsBehind} from '../../../src/cli/framework/argv.ts'
 import {problemsOf} from '../../../src/cli/check/cluster-check.ts'
-import {findMember, parseState, type ClusterState} from '../../../src/cli/cluster/cluster-state.ts'
+import {findMember, parseState, type ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
 import {flagFor} from '../../../src/cli/framework/misplaced-arguments.ts'
-import {shellAddress} from '../../../src/cli/output/shell-quote.ts'
+import {shellAddress} from '../../../src/tools/text/shell-quote.ts'
 import {meantCommands} from '../../../src/cli/framework/suggest-command.ts'
 import {kv} from '../kv-command.ts'
 

@@ -5,7 +5,7 @@
  */
 import {beforeAll, expect, test} from 'vitest'
 import {ProcessCluster} from '../../e2e/support/processes.ts'
-import {withCluster} from '../../../src/cli/connection/cluster-link.ts'
+import {withCluster} from '../../../src/cli/connection/connect.ts'
 import {onScreen, type Screen} from '../../support/tmux.ts'
 import {startKvChild} from '../../support/kv.ts'
 

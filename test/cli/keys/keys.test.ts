@@ -5,7 +5,7 @@
  */
 import {expect, test} from 'vitest'
 import {connectTo, fill, HOST, liveNode} from '../../node/live-node.ts'
-import {backUp} from '../backup/support.ts'
+import {backUp} from '../../tools/backup/support.ts'
 import {hasEscapes, kv} from '../kv-command.ts'
 import type {KeysResult} from '../../../src/cli/keys/keys-text.ts'
 

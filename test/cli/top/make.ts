@@ -1,6 +1,6 @@
 /** Made-up clusters and what their nodes say. */
 import {durationsOf, type NodeWords, type Snapshot} from '../../../src/cli/top/snapshot.ts'
-import type {ClusterState, MemberState} from '../../../src/cli/cluster/cluster-state.ts'
+import type {ClusterState, MemberState} from '../../../src/tools/cluster/cluster-state.ts'
 
 export function member(n: number, fields: Partial<MemberState> = {}): MemberState {
   return {

@@ -47,7 +47,7 @@ describe('rates', () => {
     })
   })
 
-  test('counters that fell began anew', () => {
+  test('counters that fell were reset', () => {
     const [node] = play(snapshot(1, state([member(1)]), {1: after}), snapshot(2, state([member(1)]), {1: before})).nodes
     expect(node).toMatchObject({opsPerSecond: 1_000, p50Us: 63})
   })

@@ -222,7 +222,7 @@ describe('the content of a log', () => {
   })
 
   test.each([false, true])(
-    'old segments that are removed between the two readings: it is read anew (salvage: %s)',
+    'old segments that are removed between the two readings: it is read again (salvage: %s)',
     async (isSalvage) => {
       const log = new MemoryLog()
       log.entriesPerSegment = 3

@@ -1,10 +1,10 @@
 /** `kv node start` as a user types it, with all of its cores. */
-import {withCluster} from '../../../src/cli/connection/cluster-link.ts'
+import {withCluster} from '../../../src/cli/connection/connect.ts'
 import {run, startChild, type Child, type Finished} from '../../support/child.ts'
 import {REPO_ROOT} from '../../support/paths.ts'
 import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
-import type {ClusterState} from '../../../src/cli/cluster/cluster-state.ts'
+import type {ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
 import type {NodeEvent} from '../../../src/cli/node/run.ts'
 
 const KV = `${REPO_ROOT}/bin/kv`

@@ -2,7 +2,7 @@
 import {expect} from 'vitest'
 import {tagBucket} from '../../../src/base/database-tag.ts'
 import {moveBuckets} from '../../../src/cli/buckets/move.ts'
-import {rebalance} from '../../../src/cli/buckets/rebalance.ts'
+import {rebalance} from '../../../src/tools/cluster/rebalance.ts'
 import type {NodeProcess, ProcessCluster} from './processes.ts'
 
 const MOVE_TIMEOUT_MS = 60_000

@@ -13,7 +13,7 @@ import {IMAGE_FIRST, LOG_IMAGE_BEGIN, LOG_IMAGE_END} from '../../../src/record/l
 import type {TestEngine} from '../../core/support.ts'
 import {folderOf} from '../../datalog/log-folder.ts'
 import {Recorder} from '../../datalog/recorder.ts'
-import {dumpEngine, dumpServer} from '../../datalog/replay/replay-support.ts'
+import {dumpEngine, dumpServer} from '../../tools/replay/replay-support.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
 import {connectTo, HOST, isAtRest, liveNode, nodeChild, refusalOf} from '../live-node.ts'

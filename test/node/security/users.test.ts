@@ -17,7 +17,7 @@ import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
 import {connectTo, liveNode, nodeChild, pipeline, refusalOf} from '../live-node.ts'
 import {checkCluster} from '../../../src/cli/check/cluster-health.ts'
-import {withCluster} from '../../../src/cli/connection/cluster-link.ts'
+import {withCluster} from '../../../src/cli/connection/connect.ts'
 import type {NodeOptions, RunningNode} from '../../../src/node/options.ts'
 import type {RawConnection} from '../../support/raw-connection.ts'
 

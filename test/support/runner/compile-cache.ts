@@ -9,7 +9,7 @@ import {nodeBinary, REPO_ROOT} from '../paths.ts'
 export function setup(): void {
   process.env['NODE_COMPILE_CACHE'] ??= join(REPO_ROOT, 'node_modules/.cache/kv-tests')
   // It is written when a process ends by itself, which those that tests kill do not.
-  const imports = ['node/node', 'verify/sim/seed', 'client/index', 'cli/connection/cluster-link']
+  const imports = ['node/node', 'verify/sim/seed', 'client/index', 'cli/connection/connect']
     .map((name) => `await import('./src/${name}.ts');`)
     .join('')
   execFileSync(nodeBinary(), ['--input-type=module', '--eval', imports], {cwd: REPO_ROOT})

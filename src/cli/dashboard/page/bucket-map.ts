@@ -3,7 +3,7 @@
  * buckets, so each run is a square tile, and the tiles go row by row.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
-import {counted, formatCount} from '../../input/units.ts'
+import {counted, formatCount} from '../../../tools/text/units.ts'
 import {byId, show, themeColour} from './dom.ts'
 import {nodeColour} from './format.ts'
 import type {Buckets, Frame, FrameNode} from '../frame.ts'

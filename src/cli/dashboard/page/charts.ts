@@ -1,6 +1,6 @@
 /** The charts of requests, latency and memory. Each event is a mark on all three, and the pointer shows what it was. */
 import uPlot from 'uplot'
-import {formatBytes, formatCount} from '../../input/units.ts'
+import {formatBytes, formatCount} from '../../../tools/text/units.ts'
 import {byId, element, themeColour} from './dom.ts'
 import {clockText, compact, known, latencyText, toneOf} from './format.ts'
 import type {HistoryEvent} from '../../../base/monitoring/cluster-event.ts'

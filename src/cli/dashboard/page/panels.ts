@@ -1,6 +1,6 @@
 /** The parts of the page that are text: the verdict and the tables. */
 import {BUCKET_COUNT} from '../../../constants.ts'
-import {counted, formatBytes, formatCount} from '../../input/units.ts'
+import {counted, formatBytes, formatCount} from '../../../tools/text/units.ts'
 import {byId, element, show, table, type Column, type Content} from './dom.ts'
 import {known, latencyText, nodeColour, timeText, toneOf} from './format.ts'
 import type {HistoryEvent} from '../../../base/monitoring/cluster-event.ts'

@@ -3,7 +3,7 @@
  * after a kill. Only error replies and ended connections decide the verdict; times depend on the machine, and are reported.
  */
 import {formatAddress, type Address} from '../../../base/address.ts'
-import {counted, formatCount} from '../../../cli/input/units.ts'
+import {counted, formatCount} from '../../../tools/text/units.ts'
 import {databaseOf} from './databases.ts'
 import {median} from '../report/figures.ts'
 import {CHAOS_OUTAGE_MS} from '../limits.ts'

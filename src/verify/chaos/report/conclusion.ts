@@ -2,7 +2,7 @@
 import type {ChalkInstance} from 'chalk'
 import {NO_JOBS, operationCount} from '../../checker/totals.ts'
 import {renderTable} from '../../../cli/output/table.ts'
-import {counted, formatCount} from '../../../cli/input/units.ts'
+import {counted, formatCount} from '../../../tools/text/units.ts'
 import {timeFor} from '../faults.ts'
 import type {FaultRecord} from '../driver.ts'
 import type {WrittenReport} from './write-report.ts'

@@ -4,7 +4,7 @@
 import type {ChalkInstance} from 'chalk'
 import {operationCount} from '../../checker/totals.ts'
 import {isRichTerminal} from '../../../cli/output/style.ts'
-import {counted, formatCount} from '../../../cli/input/units.ts'
+import {counted, formatCount} from '../../../tools/text/units.ts'
 import type {FaultRecord, Place} from '../driver.ts'
 import type {Status} from '../run/status.ts'
 

@@ -5,9 +5,9 @@
  */
 import {join} from 'node:path'
 import {Prng} from '../../../base/prng.ts'
-import {takeBackup} from '../../../cli/backup/take-backup.ts'
-import {counted} from '../../../cli/input/units.ts'
-import {restore} from '../../../cli/restore/restore.ts'
+import {takeBackup} from '../../../tools/backup/take-backup.ts'
+import {counted} from '../../../tools/text/units.ts'
+import {restore} from '../../../tools/restore/restore.ts'
 import {KvError} from '../../../errors.ts'
 import {ChaosClient} from '../clients/client.ts'
 import {StandaloneWatch} from '../clients/standalone-watch.ts'
@@ -15,6 +15,7 @@ import {workAddresses, type DriverOptions} from '../driver.ts'
 import {KvDriver} from '../drivers/kv/kv-driver.ts'
 import {BACKUP_NODE} from '../limits.ts'
 import {FRESH, checked} from './aftermath.ts'
+import {setFsync} from '../../../cli/cluster/fsync.ts'
 import type {Kind} from '../../workload/kinds.ts'
 import type {WorkClient} from '../../workload/types.ts'
 import type {Workload} from '../../workload/workload.ts'
@@ -55,7 +56,7 @@ export async function backUpUnderLoad(
           throw new KvError('E_CONNECT', `The fresh cluster did not come up: ${(error as Error).message}`)
         })
         const choice = {paths: [path], acceptsLoss: false, allowsOpen: false, isDryRun: false}
-        const {keys} = await fresh.linked((link) => restore({link, ...choice, ...limits, ...NO_PROGRESS}))
+        const {keys} = await fresh.linked((link) => restore({link, setFsync, ...choice, ...limits, ...NO_PROGRESS}))
         const count = reads.length
         await answer(reads, fresh, options)
         return `${counted(keys, 'key')}, ${counted(count, 'read')}`

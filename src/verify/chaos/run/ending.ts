@@ -7,7 +7,7 @@
 import {formatAddress, type Address} from '../../../base/address.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {operationCount} from '../../checker/totals.ts'
-import {formatCount} from '../../../cli/input/units.ts'
+import {formatCount} from '../../../tools/text/units.ts'
 import {bucketKeys, writeAll} from './writable-buckets.ts'
 import {endsWithin, pause} from '../deadline.ts'
 import {workAddresses} from '../driver.ts'

@@ -8,7 +8,7 @@
 import {mkdir, rm} from 'node:fs/promises'
 import {availableParallelism, cpus, release, totalmem, type} from 'node:os'
 import {join} from 'node:path'
-import {formatBytes} from '../../../cli/input/units.ts'
+import {formatBytes} from '../../../tools/text/units.ts'
 import {describeErrno, errnoCode} from '../../../disk/durable-file.ts'
 import {EXIT, KvError} from '../../../errors.ts'
 import {checkAftermath} from './aftermath.ts'

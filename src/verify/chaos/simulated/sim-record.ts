@@ -1,5 +1,5 @@
 /** A run of simulated clusters as a record like any other: the same verdict, the same report. */
-import {formatCount} from '../../../cli/input/units.ts'
+import {formatCount} from '../../../tools/text/units.ts'
 import {wrongs, type SimTotals} from './sim-run.ts'
 import {CHAOS_OPERATIONS_MIN} from '../limits.ts'
 import type {ChaosPlan} from '../plan.ts'

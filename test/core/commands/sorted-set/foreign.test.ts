@@ -5,7 +5,7 @@
  */
 import {expect, test} from 'vitest'
 import {Recorder} from '../../../datalog/recorder.ts'
-import {plainRedis, replayTo} from '../../../datalog/replay/replay-support.ts'
+import {plainRedis, replayTo} from '../../../tools/replay/replay-support.ts'
 import {encodeCommand, rawConnection} from '../../../support/raw-connection.ts'
 import {TestEngine} from '../../support.ts'
 

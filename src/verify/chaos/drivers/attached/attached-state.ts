@@ -2,7 +2,7 @@
 import {type Address} from '../../../../base/address.ts'
 import {Connection} from '../../../../client/connection/connection.ts'
 import {isError, replyText} from '../../../../client/protocol/reply.ts'
-import {parseState, type ClusterState} from '../../../../cli/cluster/cluster-state.ts'
+import {parseState, type ClusterState} from '../../../../tools/cluster/cluster-state.ts'
 import {KvError} from '../../../../errors.ts'
 import {parseNodes, type NodeLine} from '../../../../cli/cluster/redis-nodes.ts'
 import type {Access} from '../../../../client/connection/access.ts'

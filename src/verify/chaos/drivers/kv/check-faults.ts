@@ -4,12 +4,12 @@
  */
 import {formatAddress} from '../../../../base/address.ts'
 import {checkCluster} from '../../../../cli/check/cluster-health.ts'
-import {ClusterLink} from '../../../../cli/connection/cluster-link.ts'
 import {KvError} from '../../../../errors.ts'
 import {pause} from '../../deadline.ts'
 import {freeData} from '../cluster.ts'
 import {drawTime, pick} from '../draws.ts'
 import {claim, drawVictim, KILLED_MS_MAX, KILLED_MS_MIN, seconds} from '../process-faults.ts'
+import {linkTo} from '../../../../cli/connection/connect.ts'
 import type {FaultPlan} from '../fault-book.ts'
 import type {ProcessPlace} from '../place.ts'
 import type {KvFaultTools} from './kv-cluster.ts'
@@ -47,7 +47,7 @@ export async function planRestartAfterCheck(tools: KvFaultTools): Promise<FaultP
 /** Errors: E_TIMEOUT if it is not content in time. */
 async function untilContent({cluster}: KvFaultTools, {address}: ProcessPlace): Promise<void> {
   const flags = {node: formatAddress(address), ...cluster.tls}
-  const link = new ClusterLink(flags)
+  const link = linkTo(flags)
   const until = performance.now() + TIMEOUT_MS
   let problems = ['no node answers']
   try {

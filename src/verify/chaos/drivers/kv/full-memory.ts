@@ -5,7 +5,7 @@
  * with them. A run whose own keys are large is left without a limit, because its clients could reach the limit by themselves.
  */
 import {nodeFigures} from '../../../../cli/node/info-fields.ts'
-import {formatBytes} from '../../../../cli/input/units.ts'
+import {formatBytes} from '../../../../tools/text/units.ts'
 import {Connection} from '../../../../client/connection/connection.ts'
 import {isError, type Reply} from '../../../../client/protocol/reply.ts'
 import {ClusterClient} from '../../../../client/routing/cluster-client.ts'

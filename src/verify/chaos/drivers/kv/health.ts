@@ -1,5 +1,5 @@
 /** Checks that a cluster of kv processes is healthy. It asks every node that should be running, and all must agree. */
-import {countOf, type ClusterState} from '../../../../cli/cluster/cluster-state.ts'
+import {countOf, type ClusterState} from '../../../../tools/cluster/cluster-state.ts'
 import {newestOf, statesOf} from './kv-states.ts'
 import type {KvCluster} from './kv-cluster.ts'
 import type {KvPlace} from './kv-place.ts'

@@ -7,7 +7,7 @@ import {existsSync} from 'node:fs'
 import {join} from 'node:path'
 import {formatAddress, type Address} from '../../../../base/address.ts'
 import {removeNode} from '../../../../cli/node/remove.ts'
-import {ClusterLink} from '../../../../cli/connection/cluster-link.ts'
+import type {ClusterLink} from '../../../../tools/cluster/cluster-link.ts'
 import {LEASE_MS} from '../../../../constants.ts'
 import {DATABASE_BUCKETS} from '../../clients/databases.ts'
 import {pause} from '../../deadline.ts'
@@ -19,8 +19,9 @@ import type {ProcessPlace} from '../place.ts'
 import {Ports} from '../ports.ts'
 import {Processes} from '../processes.ts'
 import {Network, type LinkEffect, type LinkName} from '../proxy.ts'
+import {linkTo} from '../../../../cli/connection/connect.ts'
 import type {FsyncMode} from '../../../../base/fsync-mode.ts'
-import type {ClusterState} from '../../../../cli/cluster/cluster-state.ts'
+import type {ClusterState} from '../../../../tools/cluster/cluster-state.ts'
 import type {FaultyCluster, FaultTools} from '../cluster.ts'
 import type {DriverOptions} from '../../driver.ts'
 
@@ -214,7 +215,7 @@ export class KvCluster implements FaultyCluster {
   /** A link for the operator's commands, to nodes that are up. */
   link(): ClusterLink {
     const up = this.dataPlaces.filter(({state}) => state === 'up')
-    return new ClusterLink({node: up.map(({address}) => formatAddress(address)).join(','), ...this.tls})
+    return linkTo({node: up.map(({address}) => formatAddress(address)).join(','), ...this.tls})
   }
 
   /** The cluster forgets the node that will not come back, once it has noticed that it is gone. Errors: E_TIMEOUT. */

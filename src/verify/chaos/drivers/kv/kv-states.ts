@@ -1,7 +1,7 @@
 /** Collects the cluster's state from each kv process separately, because some may be wrong, slow or silent. */
 import {Connection} from '../../../../client/connection/connection.ts'
 import {isError, replyText} from '../../../../client/protocol/reply.ts'
-import {parseState, type ClusterState} from '../../../../cli/cluster/cluster-state.ts'
+import {parseState, type ClusterState} from '../../../../tools/cluster/cluster-state.ts'
 import {BUCKET_COUNT, COPYHASH_BUCKETS_MAX} from '../../../../constants.ts'
 import {KvError} from '../../../../errors.ts'
 import type {Address} from '../../../../base/address.ts'

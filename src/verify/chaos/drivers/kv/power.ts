@@ -5,7 +5,7 @@
  *   always     clients work to the last moment, and nothing that was acknowledged may be missing
  *   everysec   a bucket that loses all its copies may lose its last second. So clients pause for that long first, and then nothing may be missing
  */
-import {formatBytes} from '../../../../cli/input/units.ts'
+import {formatBytes} from '../../../../tools/text/units.ts'
 import {LOG_LAZY_SYNC_MS} from '../../../../constants.ts'
 import {pause} from '../../deadline.ts'
 import {drawSome, drawTime} from '../draws.ts'

@@ -1,0 +1,46 @@
+/** One admin port for all cores: each is asked, and the answers are joined. */
+import {AdminServer, textAnswer, type Answer} from '../node/admin/admin-server.ts'
+import {METRICS_CONTENT_TYPE} from '../node/admin/metrics-text.ts'
+import type {Certificates} from '../node/tls/certificates.ts'
+
+/** By core; null: it does not answer. */
+type Answers = readonly (Answer | null)[]
+
+export function coresAdmin(
+  ask: (path: string, query: string) => Promise<Answers>,
+  certificates: Certificates | null,
+): AdminServer {
+  return new AdminServer(
+    {
+      '/metrics': async () => ({status: 200, type: METRICS_CONTENT_TYPE, body: joinMetrics(await ask('/metrics', ''))}),
+      '/livez': () => textAnswer(200, 'alive\n'),
+      '/readyz': async (query) => joinReadiness(await ask('/readyz', query.toString()), query.has('verbose')),
+      '/cluster': async () => (await ask('/cluster', '')).find(Boolean) ?? textAnswer(503, 'no core answers\n'),
+    },
+    certificates,
+  )
+}
+
+/** Each point gets the label `core`. The format wants the points of a family together, under one head. */
+function joinMetrics(answers: Answers): string {
+  const families = new Map<string, string[]>()
+  for (const [core, answer] of answers.entries()) {
+    for (const family of answer?.body.split(/^(?=# HELP )/m) ?? []) {
+      const [help, type, ...points] = family.trimEnd().split('\n')
+      const head = `${help}\n${type}`
+      const label = (found: string): string => `{core="${core}"${found === '{' ? ',' : '} '}`
+      families.set(head, [...(families.get(head) ?? []), ...points.map((point) => point.replace(/[{ ]/, label))])
+    }
+  }
+  return [...families].map(([head, points]) => `${head}\n${points.join('\n')}\n`).join('')
+}
+
+function joinReadiness(answers: Answers, isVerbose: boolean): Answer {
+  const isReady = answers.every((answer) => answer?.status === 200)
+  if (isReady && !isVerbose) return textAnswer(200, 'ready\n')
+  const bodies = answers.map((answer) => answer?.body ?? 'not ready (it does not answer)\n')
+  return textAnswer(
+    isReady ? 200 : 503,
+    bodies.map((body, core) => body.replace(/^(?=.)/gm, `core ${core}: `)).join(''),
+  )
+}

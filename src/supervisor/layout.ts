@@ -1,0 +1,143 @@
+/** The list of cores, with each one's ports, folder and start options. */
+import {createServer, type Server} from 'node:net'
+import {formatAddress, type Address} from '../base/address.ts'
+import {KvError} from '../errors.ts'
+import {
+  announced,
+  clearSocketPath,
+  CLIENT_PORT,
+  listenOn,
+  REPLICA_PORT,
+  SENTINEL_PORT,
+  STANDALONE_PORT,
+  TLS_PORT,
+  type Purpose,
+} from '../node/listen.ts'
+import {coresIn, folderOf} from './folder-names.ts'
+import {clearAway, readPast, type CorePast} from './folders.ts'
+import type {NodeLog} from '../node/log.ts'
+import type {NodeOptions} from '../node/options.ts'
+
+const PORT_MAX = 65_535
+
+export interface Seat {
+  readonly index: number
+  readonly folder: string
+  readonly past: CorePast
+  readonly port: number
+  readonly tlsPort?: number
+  /** Left from a start with more cores: it runs until it has handed its buckets over. */
+  readonly isSurplus: boolean
+}
+
+export interface Layout {
+  /** Of the whole; the ports that the cores share are not 0 any more. */
+  readonly options: NodeOptions
+  readonly count: number
+  readonly seats: readonly Seat[]
+}
+
+/** Errors: E_USAGE. */
+export function requireFitFlags(options: NodeOptions, count: number): void {
+  const {saveFile, isVoterOnly, port, peerPort, tlsPort, standalonePort, sentinelPort, replicaPort, adminPort} = options
+  if (saveFile !== undefined) {
+    const hint = `Keep the data with --data-dir instead; to begin with what the file has, add --load ${saveFile} once.`
+    throw new KvError('E_USAGE', '--save-file does not go with --cores: no core has all keys to write it.', hint)
+  }
+  if (isVoterOnly) throw new KvError('E_USAGE', 'A node that only votes needs one core.', 'Leave --cores out.')
+  const ranges = Object.entries({'--port': port, '--peer-port': peerPort, '--tls-port': tlsPort})
+  for (const [flag, first] of ranges) {
+    if (!first) continue
+    const last = first + count - 1
+    const single = [standalonePort, options.standaloneTlsPort, sentinelPort, replicaPort, adminPort]
+    const others = [...single, ...ranges.flatMap(([other, its]) => (other === flag ? [] : [its]))]
+    const taken = others.find((other = 0) => other >= first && other <= last)
+    if (last <= PORT_MAX && taken === undefined) continue
+    const why = taken === undefined ? `ports end at ${PORT_MAX}` : `another flag names ${taken}`
+    throw new KvError('E_USAGE', `The cores need ports ${first} to ${last}, but ${why}.`, `Choose another ${flag}.`)
+  }
+}
+
+/** Errors: those of a port, and of a data dir. */
+export async function layOut(options: NodeOptions, count: number, dataDir: string, log: NodeLog): Promise<Layout> {
+  const tried: Server[] = []
+  const take = (port: number, purpose: Purpose): Promise<number> => {
+    tried.push(createServer((socket) => socket.destroy()))
+    return listenOn(tried.at(-1)!, {host: options.host, port}, purpose)
+  }
+  try {
+    const seats: Seat[] = []
+    for (const index of new Set([...Array(count).keys(), ...(await coresIn(dataDir))])) {
+      const folder = folderOf(dataDir, index)
+      const past = await readPast(folder, log)
+      const isSurplus = index >= count
+      if (isSurplus && past.standing !== 'member') {
+        await clearAway(folder, log)
+        continue
+      }
+      const purpose = index === 0 ? CLIENT_PORT : {...CLIENT_PORT, name: `core ${index}'s port`}
+      const port = await take(options.port && options.port + index, purpose)
+      const {tlsPort} = options
+      const tls = tlsPort !== undefined && {tlsPort: await take(tlsPort && tlsPort + index, TLS_PORT)}
+      seats.push({index, folder, past, isSurplus, port, ...tls})
+    }
+    const {standalonePort, sentinelPort, replicaPort, unixSocket} = options
+    if (unixSocket !== undefined) await clearSocketPath(unixSocket)
+    const shared = {
+      ...(standalonePort !== undefined && {standalonePort: await take(standalonePort, STANDALONE_PORT)}),
+      ...(sentinelPort !== undefined && {sentinelPort: await take(sentinelPort, SENTINEL_PORT)}),
+      ...(replicaPort !== undefined && {replicaPort: await take(replicaPort, REPLICA_PORT)}),
+    }
+    return {options: {...options, ...shared}, count, seats}
+  } finally {
+    await Promise.all(tried.map((server) => new Promise((resolve) => server.close(resolve))))
+  }
+}
+
+/** Where others find the core. */
+function addressOf({announce, host}: NodeOptions, {port, index}: Seat): Address {
+  const first = announced(announce ?? host, port - index)
+  return {host: first.host, port: first.port + index}
+}
+
+export interface Launch {
+  /** The cores through which it finds its cluster. */
+  readonly via: readonly Seat[]
+  /** `first`: no core serves yet. `later`: some do. `again`: it has died. */
+  readonly turn: 'first' | 'later' | 'again'
+  readonly maxMemoryBytes: number
+}
+
+export function optionsOf({options, seats}: Layout, seat: Seat, {via, turn, maxMemoryBytes}: Launch): NodeOptions {
+  const {load, standalonePort, sentinelPort, replicaPort, unixSocket, peerPort, join = [], ...rest} = options
+  const {bootstrapExpect, standaloneTlsPort, ...common} = rest
+  const {index, past} = seat
+  const siblings = via.filter((other) => other !== seat).map((other) => addressOf(options, other))
+  const known = [...siblings, ...join, ...(siblings.length > 0 && past.standing === 'member' ? past.others : [])]
+  const loads = load !== undefined && index === 0 && turn !== 'again'
+  return {
+    ...common,
+    port: seat.port,
+    dataDir: seat.folder,
+    maxMemoryBytes,
+    join: [...new Map(known.map((address) => [formatAddress(address), address])).values()],
+    // Beside --load the flag only allows that: another core would take it to give up what is lost.
+    acceptsLoss: options.acceptsLoss === true && (load === undefined || loads),
+    ...(loads && {load}),
+    // The first core stands for the machine, and the others join it.
+    ...(bootstrapExpect !== undefined && turn === 'first' && {bootstrapExpect}),
+    ...(options.announce !== undefined && {announce: formatAddress(addressOf(options, seat))}),
+    ...(peerPort === undefined ? options.port === 0 && {peerPort: 0} : {peerPort: peerPort + index}),
+    ...(standalonePort !== undefined && !seat.isSurplus && {standalonePort}),
+    ...(standaloneTlsPort !== undefined && !seat.isSurplus && {standaloneTlsPort}),
+    ...(sentinelPort !== undefined && !seat.isSurplus && {sentinelPort}),
+    ...(replicaPort !== undefined && !seat.isSurplus && {replicaPort}),
+    ...(unixSocket !== undefined && !seat.isSurplus && {unixSocket}),
+    ...(seat.tlsPort !== undefined && {tlsPort: seat.tlsPort}),
+    core: {
+      place: {of: formatAddress(addressOf(options, seats[0]!)), index},
+      keepsData: options.dataDir !== undefined,
+      isLate: turn !== 'first',
+    },
+  }
+}

@@ -1,0 +1,152 @@
+/**
+ * The connection of the commands that manage a cluster. It uses any one node, and switches to another when that one fails. All its requests are idempotent, so
+ * one whose reply was lost is sent again to another node.
+ */
+import {formatAddress, type Address} from '../../base/address.ts'
+import {Connection} from '../../client/connection/connection.ts'
+import {ReplyError} from '../../client/errors.ts'
+import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
+import {WAITS_FOR_CLUSTER} from '../../constants.ts'
+import {KvError, type ErrorCode} from '../../errors.ts'
+import {parseState, type ClusterState} from './cluster-state.ts'
+import {fromClusterPort} from './cluster-port.ts'
+import type {Access} from '../../client/connection/access.ts'
+
+/** Another node may do better. */
+const ELSEWHERE: ReadonlySet<ErrorCode> = new Set(['E_CONNECT', 'E_CLOSED_UNSENT', 'E_CLOSED_MAYBE', 'E_TIMEOUT'])
+/** What a node says when a change cannot be taken down at this moment. */
+const NO_LEADER = 'has no leader at the moment'
+
+/** `nodes`: the reply of the node at `asked` to CLUSTER NODES. */
+type DescribeRedis = (nodes: string, asked: Address, access: Access) => Promise<ClusterState>
+
+/** The node was started, and will answer. */
+export class StillReading extends KvError {}
+
+export class ClusterLink {
+  readonly access: Access
+  readonly #seeds: readonly Address[]
+  readonly #timeoutMs: number | undefined
+  #members: readonly Address[] = []
+  #connection: Connection | undefined
+  #describeRedis: DescribeRedis | undefined
+
+  /** Connects with its first request. `timeoutMs`: for a connection, and for a reply; default: the usual ones. */
+  constructor(seeds: readonly Address[], access: Access, timeoutMs?: number) {
+    this.#timeoutMs = timeoutMs
+    this.#seeds = seeds
+    this.access = access
+  }
+
+  /** The node that answered last. */
+  get address(): Address {
+    return this.#connection?.address ?? this.#seeds[0]!
+  }
+
+  get isConnected(): boolean {
+    return this.#connection?.isOpen === true
+  }
+
+  /** Errors: E_CONNECT and its kin if no node answers, E_REPLY if what answers is no node of a cluster, E_PROTOCOL. */
+  async state(options: {readonly withPlan?: boolean} = {}): Promise<ClusterState> {
+    const reply = await this.#send(['CLUSTER', 'STATE', ...(options.withPlan ? ['PLAN'] : [])])
+    if (isError(reply) && /^ERR unknown subcommand/i.test(reply.text)) return this.#redisState()
+    if (isError(reply)) {
+      const lacksRight = reply.text.startsWith('NOPERM') ? 'Name a user with that permission: --user NAME.' : undefined
+      const hint = reply.text.includes('unknown') ? 'Is that a kv node?' : lacksRight
+      throw new ReplyError(`${formatAddress(this.address)} does not describe its cluster: ${reply.text}`, hint)
+    }
+    const state = parseState(replyText(reply) ?? '', this.address)
+    this.#members = state.members.filter(({isDown}) => !isDown).map(({host, port}) => ({host, port}))
+    return state
+  }
+
+  /** For a command that only looks: `state` then describes a Redis or Valkey cluster too. */
+  allowRedis(describe: DescribeRedis): this {
+    this.#describeRedis = describe
+    return this
+  }
+
+  async #redisState(): Promise<ClusterState> {
+    if (!this.#describeRedis) {
+      const text = `${formatAddress(this.address)} is a node of a Redis or Valkey cluster, and this command needs kv.`
+      throw new ReplyError(
+        text,
+        'On such a cluster kv supports only node list, cluster status, cluster check, buckets list and top.',
+      )
+    }
+    const state = await this.#describeRedis(
+      replyText(await this.call(['CLUSTER', 'NODES'])) ?? '',
+      this.address,
+      this.access,
+    )
+    this.#members = state.members.filter(({isDown}) => !isDown).map(({host, port}) => ({host, port}))
+    return state
+  }
+
+  /**
+   * Proposes an entry of the cluster map. True: it was taken down, and may still be lost; false: there is no leader right now. Either
+   * way look at the state, and propose it again if it is still missing. Errors: E_REPLY if it is refused.
+   */
+  async change(entry: Readonly<Record<string, unknown>>): Promise<boolean> {
+    const reply = await this.#send(['CLUSTER', 'CHANGE', JSON.stringify(entry)])
+    if (!isError(reply)) return true
+    if (reply.text.includes(NO_LEADER)) return false
+    throw new ReplyError(reply.text)
+  }
+
+  /** For a request that may be sent twice. Errors: E_REPLY, and as `state`. */
+  async call(args: readonly (string | Buffer)[]): Promise<Reply> {
+    const reply = await this.#send(args)
+    if (isError(reply)) throw new ReplyError(reply.text)
+    return reply
+  }
+
+  close(): void {
+    this.#connection?.close()
+    this.#connection = undefined
+  }
+
+  async #send(args: readonly (string | Buffer)[]): Promise<Reply> {
+    const last = this.#connection
+    // It may have been closed while nobody asked anything; its node is tried once more then, as the first of all.
+    const candidates = [...(last ? [last.address] : []), ...this.#seeds, ...this.#members]
+    const names = candidates.map((address) => formatAddress(address))
+    const attempts: (Connection | Address)[] = candidates.filter((_, i) => names.indexOf(names[i]!) === i)
+    if (last?.isOpen) attempts.unshift(last)
+    let firstError: unknown
+    for (const attempt of attempts) {
+      try {
+        return await this.#sendBy(attempt, args)
+      } catch (error) {
+        this.close()
+        if (!(error instanceof KvError) || !ELSEWHERE.has(error.code)) throw error
+        // The node that was named is the one to be told of.
+        firstError ??= error
+      }
+    }
+    throw firstError
+  }
+
+  /** Errors: also E_CONNECT of a node that still reads its data: another may know more. */
+  async #sendBy(attempt: Connection | Address, args: readonly (string | Buffer)[]): Promise<Reply> {
+    const reply = fromClusterPort(await this.#ask(attempt, args), this.address)
+    if (!isError(reply) || !reply.text.startsWith('LOADING')) return reply
+    const name = formatAddress(attempt instanceof Connection ? attempt.address : attempt)
+    if (reply.text.includes(WAITS_FOR_CLUSTER)) {
+      const text = `${name} is ${reply.text.slice('LOADING '.length)}.`
+      throw new KvError('E_CONNECT', text, 'Start every node that its --join names.')
+    }
+    throw new StillReading('E_CONNECT', `${name} still reads its data from disk.`, 'Try again when it has finished.')
+  }
+
+  async #ask(attempt: Connection | Address, args: readonly (string | Buffer)[]): Promise<Reply> {
+    if (!(attempt instanceof Connection)) {
+      const ms = this.#timeoutMs
+      const limits = ms === undefined ? {} : {connectTimeoutMs: ms, replyTimeoutMs: ms}
+      this.#connection = await Connection.connect(attempt, {...this.access, ...limits})
+      return this.#connection.send(args)
+    }
+    return attempt.send(args)
+  }
+}

@@ -1,0 +1,105 @@
+/** Whether a cluster can take data: its feature level, its number of databases, and the memory of each node that will hold a copy. */
+import {formatAddress} from '../../base/address.ts'
+import {LEVEL_RDB} from '../../base/feature-level.ts'
+import {Connection} from '../../client/connection/connection.ts'
+import {isList, replyText, type Reply} from '../../client/protocol/reply.ts'
+import {standalonePorts} from '../../client/routing/standalone-ports.ts'
+import {KvError} from '../../errors.ts'
+import {formatBytes} from '../text/units.ts'
+import type {Address} from '../../base/address.ts'
+import type {ClusterState, MemberState} from './cluster-state.ts'
+import type {ClusterLink} from './cluster-link.ts'
+
+/** Buckets of a node that are asked whether they have keys already. */
+const ASKED_BUCKETS_MAX = 64
+
+/** Errors: E_LEVEL. */
+export function requireLevel({level = 1}: ClusterState, needed = LEVEL_RDB): void {
+  if (level >= needed) return
+  const text = `This needs feature level ${needed}, and the cluster is at ${level}.`
+  throw new KvError('E_LEVEL', text, 'When all nodes run this version, type kv cluster upgrade.')
+}
+
+/** Replies that are errors, or missing because the node does not answer, say nothing. */
+async function ask(
+  address: Address,
+  {access}: ClusterLink,
+  requests: readonly (string | number)[][],
+): Promise<Reply[]> {
+  const connection = await Connection.connect(address, {...access, resp: 2}).catch(() => null)
+  if (connection === null) return []
+  return Promise.all(requests.map((request) => connection.send(request)))
+    .catch(() => [])
+    .finally(() => connection.close())
+}
+
+/** `count`: the highest database that is needed, and one. Errors: E_TARGET. */
+export async function requireDatabases(state: ClusterState, link: ClusterLink, count: number): Promise<void> {
+  const [port] = standalonePorts(state, link.address, 0)
+  const [setting] = port && count > 1 ? await ask(port, link, [['CONFIG', 'GET', 'databases']]) : []
+  const has = setting && isList(setting) ? Number(replyText(setting[1])) : Infinity
+  if (!(has < count)) return
+  const text = `The data has keys in database ${count - 1}, and the cluster has only ${has} databases. Nothing was written.`
+  throw new KvError('E_TARGET', text, `Restart the nodes, one by one, with --databases ${count}.`)
+}
+
+/** As `ask`. The node that the link uses is reached by the link's address, because its own may be one for others. */
+export function askMember(
+  state: ClusterState,
+  member: MemberState,
+  link: ClusterLink,
+  requests: readonly (string | number)[][],
+): Promise<Reply[]> {
+  return ask(member.id === state.self ? link.address : member, link, requests)
+}
+
+/** The memory of one node. Its numbers are NaN if it does not answer. */
+export interface Room {
+  readonly member: MemberState
+  /** For its copies of the new data. */
+  readonly needed: number
+  readonly used: number
+  readonly limit: number
+  readonly limitName: string
+  /** Some of the buckets that get data have keys already. */
+  readonly hasKeys: boolean
+}
+
+/** Of each node that is up and holds buckets. `bytes`: the memory that the data needs, by bucket. */
+export function roomsFor(state: ClusterState, link: ClusterLink, bytes: ArrayLike<number>): Promise<Room[]> {
+  const holders = state.members.filter(({isDown, copies}) => !isDown && copies > 0)
+  return Promise.all(
+    holders.map(async (member) => {
+      const buckets = state.ranges
+        .filter(([, , master, replicas]) => master === member.slot || replicas.includes(member.slot))
+        .flatMap(([first, last]) => Array.from({length: last - first + 1}, (_, i) => first + i))
+        .filter((bucket) => bytes[bucket]! > 0)
+      const counting = buckets.slice(0, ASKED_BUCKETS_MAX).map((bucket) => ['CLUSTER', 'COUNTKEYSINSLOT', bucket])
+      const [info, ...counts] = await askMember(state, member, link, [['INFO', 'memory'], ...counting])
+      const field = (name: string): number =>
+        Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(replyText(info) ?? '')?.[1])
+      return {
+        member,
+        needed: buckets.reduce((sum, bucket) => sum + bytes[bucket]!, 0),
+        used: field('used_memory'),
+        limit: field('maxmemory') || field('total_system_memory'),
+        limitName: field('maxmemory') > 0 ? 'its maxmemory' : "its machine's memory",
+        hasKeys: counts.some((count) => count !== 0),
+      }
+    }),
+  )
+}
+
+/** `bytes`: the memory that the data needs, by bucket. Errors: E_TARGET. */
+export async function requireRoom(state: ClusterState, link: ClusterLink, bytes: ArrayLike<number>): Promise<void> {
+  for (const {member, needed, used, limit, limitName, hasKeys} of await roomsFor(state, link, bytes)) {
+    // Keys that are there may be these same ones, from an import that was interrupted.
+    const left = hasKeys ? limit : limit - used
+    if (needed === 0 || !(needed > left)) continue
+    throw new KvError(
+      'E_TARGET',
+      `${formatAddress(member)} would hold at least ${formatBytes(needed)} of this data, and has ${formatBytes(Math.max(0, left))} left of ${limitName}. Nothing was written.`,
+      "Raise the nodes' limit with CONFIG SET maxmemory, or use larger machines. One database must fit one node.",
+    )
+  }
+}

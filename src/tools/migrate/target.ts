@@ -1,0 +1,140 @@
+/** The kv cluster, as `kv migrate` talks to it. Every change of a migration, and so of its phase, goes through `Target.change`. */
+import {randomBytes} from 'node:crypto'
+import {setTimeout as sleep} from 'node:timers/promises'
+import {ReplyError} from '../../client/errors.ts'
+import {isError, replyText} from '../../client/protocol/reply.ts'
+import {ClusterClient} from '../../client/routing/cluster-client.ts'
+import {KvError} from '../../errors.ts'
+import {isActive, type FollowState, type Migration} from '../../protocol/migration.ts'
+import {PASSING} from '../cluster/wait.ts'
+import type {ClusterLink} from '../cluster/cluster-link.ts'
+import {requireLevel} from '../cluster/target-room.ts'
+import type {Address} from '../../base/address.ts'
+import type {ClusterState} from '../cluster/cluster-state.ts'
+
+/** A change waits out a failover of kv, but no more. */
+const CHANGE_MS = 30_000
+const RETRY_MS = 20
+/** A node that takes longer to tell its state counts as silent. */
+const STATE_MS = 1_000
+const PASSING_WORDS = /^(CLUSTERDOWN|TRYAGAIN|MOVED|LOADING|BUSY|NOREPLICAS|MISCONF|OOM|CHANGED)\b/
+
+/** True for what ends by itself, or when an operator makes room. */
+export function isPassing(error: unknown): error is KvError {
+  return error instanceof KvError && (PASSING.has(error.code) || PASSING_WORDS.test(error.message))
+}
+
+export function newId(): string {
+  return randomBytes(8).toString('hex')
+}
+
+export class Target {
+  readonly link: ClusterLink
+  /** For keys. */
+  readonly client: ClusterClient
+  /** As of the last `refresh`. */
+  state: ClusterState
+  readonly #nodes: ClusterClient
+
+  private constructor(link: ClusterLink, state: ClusterState) {
+    this.link = link
+    this.state = state
+    const seeds = this.nodes
+    this.client = new ClusterClient(seeds, link.access)
+    this.#nodes = new ClusterClient(seeds, {...link.access, connectTimeoutMs: STATE_MS, replyTimeoutMs: STATE_MS})
+  }
+
+  /** `close` it in the end. Errors: those of the connection; E_LEVEL. */
+  static async over(link: ClusterLink): Promise<Target> {
+    const state = await link.state()
+    requireLevel(state)
+    const target = new Target(link, state)
+    await target.client.refresh().catch(() => undefined)
+    return target
+  }
+
+  async refresh(): Promise<ClusterState> {
+    return (this.state = await this.link.state())
+  }
+
+  /** Those that are not down. */
+  get nodes(): Address[] {
+    const {members, self} = this.state
+    const up = members.filter(({isDown, log}) => !isDown && log === undefined)
+    const asked = members.length === 1 && members[0]!.id === self
+    return asked || up.length === 0 ? [this.link.address] : up.map(({host, port}) => ({host, port}))
+  }
+
+  /** Sends KVFOLLOW to one node. Null: it does not answer. */
+  async ask(node: Address, ...args: string[]): Promise<FollowState | null> {
+    const sent = await this.#nodes.sendTo(node, ['KVFOLLOW', ...args]).catch(() => null)
+    return sent === null || isError(sent.reply) ? null : (JSON.parse(replyText(sent.reply)!) as FollowState)
+  }
+
+  askAll(...args: string[]): Promise<(FollowState | null)[]> {
+    return Promise.all(this.nodes.map((node) => this.ask(node, ...args)))
+  }
+
+  /** What any one node says. Errors: those of the link. */
+  async follow(): Promise<FollowState> {
+    return JSON.parse(replyText(await this.link.call(['KVFOLLOW', 'STATE']))!) as FollowState
+  }
+
+  /** Errors: E_NOT_FOUND if there is none. */
+  async activeMigration(): Promise<Migration> {
+    const {migration} = await this.follow()
+    if (isActive(migration)) return migration
+    const text = migration?.phase === 'done' ? 'The cutover is done.' : 'No migration is under way.'
+    throw new KvError('E_NOT_FOUND', text, 'Type `kv migrate start URL` to begin one.')
+  }
+
+  /**
+   * Has the cluster agree on what `plan` makes of the migration; null leaves it as it is. If another process changes it first, `plan` is asked again.
+   * Returns the migration afterwards. `tags`: of the databases. Errors: those of `plan` and of the link. The change may still happen after one of the latter.
+   */
+  async change(
+    plan: (migration: Migration | null) => Partial<Migration> | null,
+    tags?: readonly number[],
+  ): Promise<Migration> {
+    const endMs = performance.now() + CHANGE_MS
+    const tried = new Set<string>()
+    for (;;) {
+      try {
+        const {migration} = await this.follow()
+        const changes = migration && tried.has(migration.token) ? null : plan(migration)
+        if (changes === null) return migration!
+        const next = {...migration, ...changes, token: newId(), revision: (migration?.revision ?? 0) + 1} as Migration
+        tried.add(next.token)
+        const json = [next, ...(tags ? [tags] : [])].map((value) => JSON.stringify(value))
+        await this.link.call(['KVFOLLOW', 'SET', migration?.token ?? '', ...json])
+        return next
+      } catch (error) {
+        if (!isPassing(error) || performance.now() > endMs) throw withRightsHint(error)
+        await sleep(RETRY_MS)
+      }
+    }
+  }
+
+  /** Errors: E_MIGRATION if a bucket is not served, and those of the connections. */
+  async countKeys(buckets: readonly number[]): Promise<number> {
+    const {client, link} = this
+    const counting = buckets.map(async (bucket) => {
+      const request = ['CLUSTER', 'COUNTKEYSINSLOT', bucket]
+      const {reply} = await client.sendTo(client.map.ownerOf(bucket) ?? link.address, request)
+      if (isError(reply) || client.map.ownerOf(bucket) === undefined)
+        throw new KvError('E_MIGRATION', `kv does not serve bucket ${bucket} now.`, 'See `kv cluster check`.')
+      return Number(reply)
+    })
+    return (await Promise.all(counting)).reduce((sum, count) => sum + count, 0)
+  }
+
+  close(): void {
+    this.client.cut()
+    this.#nodes.cut()
+  }
+}
+
+function withRightsHint(error: unknown): unknown {
+  if (!(error instanceof ReplyError && error.word === 'NOPERM')) return error
+  return new ReplyError(error.message, 'A migration needs a user of kv with +@all and all keys: --user NAME.')
+}

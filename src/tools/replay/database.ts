@@ -1,0 +1,43 @@
+/** One database out of a log or savefile: its bucket alone is rebuilt, and its keys lose their tag. */
+import {prefixLength, tagBucket, tagOf} from '../../base/database-tag.ts'
+import type {BucketStore, RebuiltKey} from '../../datalog/rebuild/bucket-store.ts'
+import type {Content} from '../../datalog/rebuild/open-content.ts'
+import type {Rebuilt, RebuildOptions} from '../../datalog/rebuild/rebuild.ts'
+
+/** `db` undefined: all that the options choose. Errors: as `Content.rebuild`. */
+export async function rebuildDatabase(
+  content: Content,
+  db: number | undefined,
+  options: RebuildOptions,
+): Promise<Rebuilt> {
+  if (db === undefined) return content.rebuild(options)
+  const rebuild = (tag: number): Promise<Rebuilt> => content.rebuild({...options, buckets: new Set([tagBucket(tag)])})
+  const rebuilt = await rebuild(db)
+  const tag = tagIn(rebuilt, db)
+  if (tag === db) return rebuilt
+  // That SWAPDB gave it another tag shows only when the log has been read.
+  await rebuilt.close()
+  return rebuild(tag)
+}
+
+/** The keys of a bucket; with `db` only those of that database, as its clients name them. */
+export function* keysOf(
+  store: BucketStore,
+  bucket: number,
+  rebuilt: Rebuilt,
+  db: number | undefined,
+): Generator<RebuiltKey, void> {
+  if (db === undefined) {
+    yield* store.keys(bucket)
+    return
+  }
+  const tag = tagIn(rebuilt, db)
+  for (const entry of store.keys(bucket)) {
+    const {key} = entry
+    if (tagOf(key, 0, key.length) === tag) yield {...entry, key: key.subarray(prefixLength(key))}
+  }
+}
+
+function tagIn({catalog}: Rebuilt, db: number): number {
+  return catalog?.databaseTags?.[db] ?? db
+}

@@ -1,0 +1,50 @@
+/**
+ * Refuses a replay whose keys clients would not find again. A replay writes stored names, such as `{3}foo` for `foo` of database 3. A standalone server takes
+ * that for a name in the selected database. A kv cluster takes it for a key of the database that has this tag there, which after SWAPDB is another one.
+ */
+import {NO_TAG, tagOf} from '../../base/database-tag.ts'
+import {DATABASES_MAX} from '../../constants.ts'
+import {hasTags} from '../../core/storage/keyspace/tag-counts.ts'
+import {KvError} from '../../errors.ts'
+import {databaseOfTag} from '../../record/catalog.ts'
+import {partitionOf} from '../../datalog/rebuild/partition-files.ts'
+import type {Rebuilt} from '../../datalog/rebuild/rebuild.ts'
+import type {TargetFacts} from './target.ts'
+
+/** `matches`: which keys are written. Errors: E_TARGET, E_TEMP_FILE. */
+export async function refuseMisplacing(
+  rebuilt: Rebuilt,
+  {isCluster, databaseTags}: TargetFacts,
+  matches: (key: Buffer) => boolean = () => true,
+): Promise<void> {
+  const {databaseTags: own = [], config: {databases = DATABASES_MAX} = {}} = rebuilt.catalog ?? {}
+  const isMisplaced = (tag: number): boolean => {
+    const database = databaseOfTag(own, tag)
+    if (database >= databases) return false
+    return !isCluster || (databaseTags !== undefined && databaseOfTag(databaseTags, tag) !== database)
+  }
+  if (!Array.from({length: DATABASES_MAX}, (_, tag) => tag).some(isMisplaced)) return
+  const key = await findKey(rebuilt, (name) => {
+    const tag = tagOf(name, 0, name.length)
+    return tag !== NO_TAG && isMisplaced(tag) && matches(name)
+  })
+  if (key === undefined) return
+  const tag = tagOf(key, 0, key.length)
+  const database = databaseOfTag(own, tag)
+  const what = isCluster
+    ? `After SWAPDB, the keys of database ${database} would land in database ${databaseOfTag(databaseTags!, tag)} of the target`
+    : `The target is a standalone server, where the keys of database ${database} would get names such as ${key.toString('utf8', 0, 60)}`
+  throw new KvError(
+    'E_TARGET',
+    `${what}; nothing was written.`,
+    `Use kv restore for a kv cluster, or replay each database by itself with --db ${database}. To write the stored names, add --cluster-keys.`,
+  )
+}
+
+async function findKey(rebuilt: Rebuilt, isWanted: (key: Buffer) => boolean): Promise<Buffer | undefined> {
+  for (const [partition, buckets] of Map.groupBy(rebuilt.summary.known.filter(hasTags), partitionOf)) {
+    const store = await rebuilt.load(partition)
+    for (const bucket of buckets) for (const {key} of store.keys(bucket)) if (isWanted(key)) return Buffer.from(key)
+  }
+  return undefined
+}

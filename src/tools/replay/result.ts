@@ -1,0 +1,44 @@
+/** What a replay has written, left out and found. */
+import type {RebuildSummary} from '../../datalog/rebuild/rebuild.ts'
+import type {TargetFacts} from './target.ts'
+
+/** A count, and the first few names. */
+export interface Named {
+  count: number
+  readonly names: string[]
+}
+
+export interface ReplayReport {
+  readonly summary: RebuildSummary
+  readonly target: TargetFacts
+  /** It went on with what an earlier run had begun. */
+  readonly isResumed: boolean
+  readonly isDryRun: boolean
+  /** Of this run; with `isDryRun`, what would be written. */
+  readonly written: {
+    keys: number
+    strings: number
+    maps: number
+    lists: number
+    sortedSets: number
+    sets: number
+    streams: number
+    fields: number
+    bytes: number
+    expiring: number
+  }
+  /** Names of the libraries of functions that were loaded, or would be. */
+  readonly libraries: string[]
+  /** Databases whose keys were written with another one's tag, which SWAPDB had given them. */
+  readonly swapped: {readonly db: number; readonly tag: number}[]
+  /** Not written: their time has come. */
+  readonly expired: {keys: number; fields: number}
+  /** Keys that the target evicted meanwhile: its own, or those of the replay. */
+  evicted: number
+  /** Fields with an expiry that the target cannot express: left out. */
+  readonly leftOut: Named
+  /** Keys that the target refused, and why. */
+  readonly refused: Named
+  /** Keys read back, and those that differ. Buckets: that have a difference. */
+  readonly verified: {keys: number; buckets: number; readonly differing: Named; readonly differingBuckets: number[]}
+}

@@ -1,0 +1,138 @@
+/** Reads and checks all of the files that `kv restore` was given, before the cluster is changed. */
+import {createWriteStream} from 'node:fs'
+import {join} from 'node:path'
+import {pipeline} from 'node:stream/promises'
+import {backupHeader} from '../../backup/reader.ts'
+import {formatBuckets} from '../../base/bucket-ranges.ts'
+import {tagBucket} from '../../base/database-tag.ts'
+import {formatPosition, type RecordPosition} from '../../record/log-position.ts'
+import {chooseNewest, withSources} from '../../datalog/rebuild/sources.ts'
+import {rebuildDatabase} from '../replay/database.ts'
+import {describeErrno} from '../../disk/durable-file.ts'
+import {KvError} from '../../errors.ts'
+import {STDIN} from '../../redis-files/file-bytes.ts'
+import {shortRanges} from '../text/ranges.ts'
+import {counted} from '../text/units.ts'
+import {withTempFolder} from '../transfer/temp-folder.ts'
+import type {Content} from '../../datalog/rebuild/open-content.ts'
+import type {Rebuilt} from '../../datalog/rebuild/rebuild.ts'
+import type {RecordedCatalog} from '../../record/catalog.ts'
+
+export interface SourceChoice {
+  /** `-` is standard input. */
+  readonly paths: readonly string[]
+  /** Only this database. */
+  readonly database?: number | undefined
+  /** Of a log: its content at this time in Unix ms, or before this record. */
+  readonly until?: number | undefined
+  readonly before?: RecordPosition | undefined
+  /** The files must be of this cluster. */
+  readonly clusterId?: string | undefined
+  /** Buckets that the files lack start empty. */
+  readonly acceptsLoss: boolean
+  readonly signal: AbortSignal
+}
+
+export interface RestoreSource {
+  readonly all: readonly Rebuilt[]
+  readonly sourceOf: Int16Array
+  readonly kind: Content['kind']
+  readonly catalog: RecordedCatalog | undefined
+  /** Of the chosen database at the chosen moment. */
+  readonly tag: number | undefined
+  /** The same for the same data, whatever its path. A log stays the same source while it grows. */
+  readonly identity: string
+  /** Unix ms. */
+  readonly asOf: number
+  readonly remarks: readonly string[]
+}
+
+/** Runs `work` with the source, and removes the temporary files. Errors: E_USAGE, those of the files and of `work`. */
+export async function withRestoreSource<T>(
+  choice: SourceChoice,
+  work: (source: RestoreSource) => Promise<T>,
+): Promise<T> {
+  const all: Rebuilt[] = []
+  const read = (paths: readonly string[]): Promise<RestoreSource> =>
+    withSources(paths, (contents) => readAll(contents, choice, all))
+  try {
+    return await work(await (choice.paths.includes(STDIN) ? fromStandardInput(choice, read) : read(choice.paths)))
+  } finally {
+    for (const rebuilt of all) await rebuilt.close()
+  }
+}
+
+/** A backup's catalog is in its last block, so the stream is stored first. */
+function fromStandardInput<T>({paths, signal}: SourceChoice, read: (paths: string[]) => Promise<T>): Promise<T> {
+  if (paths.length > 1) throw new KvError('E_USAGE', 'Standard input cannot be restored together with files.')
+  if (process.stdin.isTTY)
+    throw new KvError('E_USAGE', 'Standard input is a terminal.', 'Pipe a backup into this command, or name a file.')
+  return withTempFolder('restore', async (folder) => {
+    const path = join(folder, 'backup')
+    await pipeline(process.stdin, createWriteStream(path, {mode: 0o600}), {signal}).catch((error: unknown) => {
+      if (signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted; nothing was written.')
+      const text = `Standard input cannot be stored in ${folder}: ${describeErrno(error)}.`
+      throw new KvError('E_TEMP_FILE', text, 'Name a folder with more room in the variable TMPDIR.')
+    })
+    try {
+      if ((await backupHeader(path)) !== null) return await read([path])
+      const hint = 'Check the command that writes to the pipe. For files of Redis use kv import.'
+      throw new KvError('E_BACKUP', 'Standard input is empty, or is not a kv backup.', hint)
+    } catch (error) {
+      if (!(error instanceof KvError)) throw error
+      throw new KvError(error.code, error.message.replace(path, 'on standard input'), error.hint)
+    }
+  })
+}
+
+async function readAll(contents: readonly Content[], choice: SourceChoice, all: Rebuilt[]): Promise<RestoreSource> {
+  const {database, until, before, signal} = choice
+  refuseUnfit(contents, choice)
+  const isOne = contents.length === 1
+  for (const content of contents) {
+    const options = {until, before, signal, mayBeEmpty: !isOne}
+    all.push(await (isOne ? rebuildDatabase(content, database, options) : content.rebuild(options)))
+  }
+  const {sourceOf, missing, unfinished, newest} = chooseNewest(all)
+  const {catalog} = all[newest]!
+  const {kind, clusterId} = contents[newest]!
+  const tag = database === undefined ? undefined : (catalog?.databaseTags?.[database] ?? database)
+  if (before && tagBucket(tag!) !== before.bucket) {
+    const text = `The record ${formatPosition(before)} is not of database ${database}, which was in bucket ${tagBucket(tag!)} then.`
+    throw new KvError('E_USAGE', text)
+  }
+  const isWanted = (bucket: number): boolean => tag === undefined || bucket === tagBucket(tag)
+  const remarks = lossRemarks(missing.filter(isWanted), unfinished.filter(isWanted), choice)
+  const lastTime = Math.max(...all.map(({summary}) => summary.lastTime))
+  const identity = [clusterId, kind === 'log' ? kind : lastTime, database, until, before && formatPosition(before)]
+  const asOf = Math.min(until ?? Infinity, lastTime)
+  return {all, sourceOf, kind, catalog, tag, identity: identity.join(' '), asOf, remarks}
+}
+
+function refuseUnfit(contents: readonly Content[], {until, before, clusterId}: SourceChoice): void {
+  for (const {path, kind, clusterId: own} of contents) {
+    if (kind === 'redis') throw new KvError('E_USAGE', `${path} is a file of Redis or Valkey.`, 'Use kv import.')
+    if (clusterId !== undefined && own !== clusterId)
+      throw new KvError('E_USAGE', `${path} is of another cluster than the event.`, 'Choose the moment with --until.')
+  }
+  if (contents.length > 1 && (until !== undefined || before !== undefined))
+    throw new KvError(
+      'E_USAGE',
+      'An earlier moment is restored from one data log, and these are several logs or files.',
+    )
+}
+
+/** Errors: E_USAGE unless the loss is accepted. */
+function lossRemarks(missing: number[], unfinished: number[], {paths, acceptsLoss}: SourceChoice): string[] {
+  const say = (buckets: number[], what: string): string[] =>
+    buckets.length === 0
+      ? []
+      : [
+          `${paths.join(' ')} has ${what} of ${counted(buckets.length, 'bucket')} (${shortRanges(formatBuckets(buckets))}).`,
+        ]
+  const remarks = [...say(missing, 'no complete snapshot'), ...say(unfinished, 'only an older state')]
+  if (remarks.length === 0 || acceptsLoss) return remarks
+  const hint =
+    "A node's log or savefile has only that node's buckets: name those of all nodes. To go on without that data, add --accept-loss."
+  throw new KvError('E_USAGE', `${remarks.join(' ')} Nothing was written.`, hint)
+}

@@ -1,0 +1,130 @@
+/** The cluster, as `kv restore` talks to it (core/commands/internal/restore/). Every request may be sent again, so each one outlasts a failover. */
+import {setTimeout as sleep} from 'node:timers/promises'
+import {ReplyError} from '../../client/errors.ts'
+import {replyText, type Reply} from '../../client/protocol/reply.ts'
+import {ReplayTarget} from '../replay/target.ts'
+import {ReplayWindow} from '../replay/window.ts'
+import {KvError} from '../../errors.ts'
+import {keyOfBucket} from '../../protocol/migration.ts'
+import {LEVEL_RESTORE, type Restore, type RestoreOutlook} from '../../protocol/restore.ts'
+import {isPassing, newId} from '../migrate/target.ts'
+import {requireLevel} from '../cluster/target-room.ts'
+import type {RecordedCatalog} from '../../record/catalog.ts'
+import type {ClusterState} from '../cluster/cluster-state.ts'
+import type {ClusterLink} from '../cluster/cluster-link.ts'
+
+const RETRY_MS = 100
+/** No argument is larger. */
+const PIECE_BYTES = 256 * 1024 * 1024
+
+export interface TargetOptions {
+  readonly link: ClusterLink
+  /** How long the cluster may fail to answer. */
+  readonly timeoutMs: number
+  readonly signal: AbortSignal
+}
+
+/** Its methods throw the errors of the connection if they last, E_REPLY and E_INTERRUPTED. */
+export class RestoreTarget {
+  /** As of the start. */
+  readonly state: ClusterState
+  /** The one that this process has found or made. */
+  restore: Restore | null
+  readonly #options: TargetOptions
+  readonly #keys: ReplayTarget
+
+  private constructor(options: TargetOptions, state: ClusterState, keys: ReplayTarget) {
+    this.#options = options
+    this.state = state
+    this.restore = state.restore ?? null
+    this.#keys = keys
+  }
+
+  /** Runs `work`, and closes the connections. Errors: also E_LEVEL, E_TARGET. */
+  static async with<T>(options: TargetOptions, work: (target: RestoreTarget) => Promise<T>): Promise<T> {
+    const {link, timeoutMs, signal} = options
+    const state = await link.state()
+    requireLevel(state, LEVEL_RESTORE)
+    const others = state.members.filter(({isDown}) => !isDown).map(({host, port}) => ({host, port}))
+    const keys = await ReplayTarget.connect([link.address, ...others], {
+      access: link.access,
+      signal,
+      retryMs: timeoutMs,
+    })
+    return work(new RestoreTarget(options, state, keys)).finally(() => keys.close())
+  }
+
+  /** Keys of the database with this tag in its bucket, or else of the whole cluster as of the start. */
+  async keyCount(database: {readonly bucket: number; readonly tag: number} | null): Promise<number> {
+    return database ? Number(await this.#fill(database.bucket, 'COUNT', database.tag)) : this.#keys.facts.keys
+  }
+
+  async outlook(catalog: RecordedCatalog): Promise<RestoreOutlook> {
+    return JSON.parse(replyText(await this.#agree('CHECK', JSON.stringify(catalog)))!) as RestoreOutlook
+  }
+
+  /** Begins a restore, or a new step of one. Requests of earlier steps are refused from then on. */
+  async set(wanted: Omit<Restore, 'token' | 'revision'>): Promise<void> {
+    const next = {...wanted, token: newId(), revision: 0}
+    const revision = Number(await this.#agree('SET', this.#revision, JSON.stringify(next)))
+    this.restore = {...next, revision}
+  }
+
+  /** Lifts the fence. `catalog` is installed in the same step. */
+  async end(how: 'FINISH' | 'ABORT', catalog?: RecordedCatalog): Promise<void> {
+    await this.#agree(how, this.#revision, newId(), ...(catalog ? [JSON.stringify(catalog)] : []))
+    this.restore = null
+  }
+
+  /** By bucket. */
+  async digests(buckets: readonly number[]): Promise<Map<number, string>> {
+    const digests = new Map<number, string>()
+    await this.#each(
+      buckets,
+      async (bucket) => void digests.set(bucket, replyText(await this.#fill(bucket, 'DIGEST'))!),
+    )
+    return digests
+  }
+
+  clear(buckets: readonly number[]): Promise<void> {
+    return this.#each(buckets, async (bucket) => void (await this.#fill(bucket, 'CLEAR')))
+  }
+
+  async load(bucket: number, records: Buffer): Promise<void> {
+    const pieces: Buffer[] = []
+    for (let at = 0; at < records.length; at += PIECE_BYTES) pieces.push(records.subarray(at, at + PIECE_BYTES))
+    await this.#fill(bucket, 'LOAD', ...pieces)
+  }
+
+  get #revision(): string {
+    return String(this.restore?.revision ?? 0)
+  }
+
+  async #each(buckets: readonly number[], work: (bucket: number) => Promise<void>): Promise<void> {
+    const window = new ReplayWindow(0)
+    for (const bucket of buckets) {
+      if (window.isClosed(0)) await window.admit(0)
+      window.begin(0, work(bucket))
+    }
+    await window.drain()
+  }
+
+  async #fill(bucket: number, ...args: (string | number | Buffer)[]): Promise<Reply> {
+    if (this.#options.signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')
+    const key = Buffer.from(keyOfBucket(bucket))
+    return this.#keys.call(['KVFILL', key, this.#revision, ...args], key)
+  }
+
+  async #agree(...args: string[]): Promise<Reply> {
+    const {link, timeoutMs, signal} = this.#options
+    for (const endMs = performance.now() + timeoutMs; ; await sleep(RETRY_MS)) {
+      try {
+        return await link.call(['KVRESTORE', ...args])
+      } catch (error) {
+        if (isPassing(error) && performance.now() < endMs && !signal.aborted) continue
+        if (!(error instanceof ReplyError && error.word === 'NOPERM')) throw error
+        throw new ReplyError(error.message, 'A restore needs a user with +@all and all keys: --user NAME.')
+      }
+    }
+  }
+}
