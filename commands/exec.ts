@@ -14,7 +14,7 @@ import {prose} from '../src/cli/framework/help-text.ts'
 import {readStdin} from '../src/cli/input/stdin.ts'
 import {evalRequest} from '../src/cli/exec/script-file.ts'
 import {KvError} from '../src/errors.ts'
-import {ClusterClient, type RoutedReply} from '../src/client/routing/cluster-client.ts'
+import {Router, type RoutedReply} from '../src/client/routing/router.ts'
 import type {Argument} from '../src/client/protocol/encoder.ts'
 
 export default class Exec extends BaseCommand {
@@ -92,9 +92,8 @@ export default class Exec extends BaseCommand {
     const target = await dataTarget(flags)
     const {seeds, access, db} = target
     await refuseWideFlush(target, words[0]!)
-    const client = new ClusterClient(seeds, {...access, db, replyTimeoutMs})
-    const {reply: answer, from} = await client
-      .reachableSeed()
+    const client = Router.forTool(seeds, {...access, db, replyTimeoutMs})
+    const {reply: answer, from} = await reachableSeed(client, seeds)
       .then((seed) => (isAboutAllKeys(words[0]!) ? askCluster(client, seed, request) : askOwner(client, seed, request)))
       .catch((error: unknown) => {
         client.cut()
@@ -122,8 +121,22 @@ export default class Exec extends BaseCommand {
   }
 }
 
+/** Errors: that of the first seed, if none can be reached. */
+async function reachableSeed(client: Router, seeds: readonly Address[]): Promise<Address> {
+  let firstError: unknown
+  for (const seed of seeds) {
+    try {
+      await client.connectionTo(seed)
+      return seed
+    } catch (error) {
+      firstError ??= error
+    }
+  }
+  throw firstError
+}
+
 /** A request that waits is sent again when its key moves, and must mean the same then. Errors: those of any request. */
-async function askOwner(client: ClusterClient, seed: Address, request: readonly Argument[]): Promise<RoutedReply> {
+async function askOwner(client: Router, seed: Address, request: readonly Argument[]): Promise<RoutedReply> {
   const waiting = waitingCommand(request)
   if (!waiting) return client.sendTo(seed, request)
   const pinned = await pinnedArgs(waiting, async ({args, convert}) => {
@@ -141,7 +154,7 @@ function patienceMs(request: readonly Argument[], timeoutMs: number): number {
 }
 
 /** Errors: those of any request; E_PARTIAL. */
-async function askCluster(client: ClusterClient, seed: Address, request: readonly Argument[]): Promise<RoutedReply> {
+async function askCluster(client: Router, seed: Address, request: readonly Argument[]): Promise<RoutedReply> {
   // A server that does not tell its masters is asked alone.
   await client.refresh().catch(() => undefined)
   const addresses = client.map.masters

@@ -82,6 +82,8 @@ export interface Settings {
   readonly db: number | undefined
   readonly backoff: Required<BackoffOptions>
   readonly signal: AbortSignal | undefined
+  /** For kv's own tools: errors keep the hints that name flags, and connections ask for no pushes and stay open. */
+  readonly isTool?: boolean
 }
 
 /** Errors: E_USAGE, with the name of the option. */

@@ -9,14 +9,14 @@
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../base/address.ts'
 import {keyBucket} from '../base/crc16.ts'
-import {ClusterClient, type RoutedReply} from '../client/routing/cluster-client.ts'
 import {Connection, type ConnectionOptions} from '../client/connection/connection.ts'
 import {ClientError, ReplyError} from '../client/errors.ts'
 import {readOptions} from '../client/options.ts'
 import {isError, replyText, type Reply} from '../client/protocol/reply.ts'
-import {Router} from '../client/routing/router.ts'
+import {Router, type RoutedReply} from '../client/routing/router.ts'
 import {parseMoved} from '../client/routing/slot-map.ts'
 import {KvError} from '../errors.ts'
+import {classify, isUnreachable} from '../client/routing/retry.ts'
 import type {Command} from '../client/commands/command.ts'
 import type {Argument} from '../client/protocol/encoder.ts'
 
@@ -39,7 +39,7 @@ interface Transaction {
 }
 
 export class ClusterSession {
-  #client: ClusterClient
+  #client: Router
   #options: ConnectionOptions
   #seeds: readonly Address[] = []
   #named: readonly Address[] = []
@@ -58,7 +58,7 @@ export class ClusterSession {
   ): Promise<ClusterSession> {
     let firstError: unknown
     for (const seed of seeds) {
-      const client = new ClusterClient([seed, ...seeds], options)
+      const client = Router.forTool([seed, ...seeds], options)
       try {
         await client.connectionTo(seed)
         await client.refresh()
@@ -75,7 +75,7 @@ export class ClusterSession {
     throw firstError
   }
 
-  private constructor(client: ClusterClient, home: Address, options: ConnectionOptions, note: (text: string) => void) {
+  private constructor(client: Router, home: Address, options: ConnectionOptions, note: (text: string) => void) {
     this.#client = client
     this.#home = home
     this.#options = options
@@ -132,8 +132,7 @@ export class ClusterSession {
       } catch (error) {
         // Counted from the first failure: a node that hangs fails late.
         until = Math.min(until, performance.now() + REPL_RETRY_MS)
-        const isRepeatable = isSafe(error) || (request.isReadOnly === true && isPassing(error))
-        if (!isRepeatable || performance.now() >= until) throw error
+        if (!isRepeatable(error, request) || performance.now() >= until) throw error
         await this.#look()
         await sleep(RETRY_PAUSE_MS)
       }
@@ -280,7 +279,7 @@ export class ClusterSession {
   #select(db: number): void {
     this.#client.cut()
     this.#options = {...this.#options, db}
-    this.#client = new ClusterClient(this.#candidates, this.#options)
+    this.#client = Router.forTool(this.#candidates, this.#options)
   }
 
   async #pin(address: Address): Promise<Transaction> {
@@ -294,13 +293,7 @@ export class ClusterSession {
   }
 }
 
-/** A node hangs, or went away before it answered. */
-function isPassing(error: unknown): boolean {
-  return error instanceof KvError && (error.code === 'E_TIMEOUT' || error.code === 'E_CLOSED_MAYBE')
-}
-
-/** The request was surely not carried out. */
-function isSafe(error: unknown): boolean {
-  if (error instanceof ClientError) return error.outcome === 'none'
-  return error instanceof KvError && error.code === 'E_CONNECT'
+function isRepeatable(error: unknown, {isReadOnly = false}: Request): boolean {
+  if (!(error instanceof ClientError)) return isUnreachable(error)
+  return classify(error) !== 'unknown' || (isReadOnly && isUnreachable(error))
 }

@@ -6,7 +6,7 @@
 import {createCluster} from 'redis'
 import {afterEach, describe, expect, test} from 'vitest'
 import {keyBucket} from '../../src/base/crc16.ts'
-import {ClusterClient} from '../../src/client/routing/cluster-client.ts'
+import {Router} from '../../src/client/routing/router.ts'
 import {CachingReader} from './support/caching-reader.ts'
 import type {Reply} from '../../src/client/protocol/reply.ts'
 import {moveSome} from './support/moves.ts'
@@ -67,7 +67,7 @@ function shown(reply: Reply): string | null {
 /** Writers and a caching reader, until `stop`; then what is kept is compared with what is there. */
 class Hammer {
   readonly reader = new CachingReader(() => nodes.ports)
-  readonly #clients: ClusterClient[] = []
+  readonly #clients: Router[] = []
   #isOver = false
   #written = 0
   #work: Promise<void>[] = []
@@ -75,11 +75,11 @@ class Hammer {
   async start(): Promise<void> {
     this.#isOver = false
     const seeds = nodes.ports.map((port) => ({host: HOST, port}))
-    for (let i = 0; i < 3; i++) this.#clients.push(await ClusterClient.connect(seeds))
+    for (let i = 0; i < 3; i++) this.#clients.push(await Router.connect(seeds))
     this.#work = [...this.#clients.map((client) => this.#write(client)), ...[1, 2, 3, 4].map(() => this.#read())]
   }
 
-  async #write(client: ClusterClient): Promise<void> {
+  async #write(client: Router): Promise<void> {
     while (!this.#isOver) {
       const key = KEYS[Math.floor(Math.random() * KEYS.length)]!
       // What fails is not known to have happened; the next one goes on. A map that is old is learnt anew.
@@ -112,7 +112,7 @@ class Hammer {
     for (const client of this.#clients.splice(0)) client.cut()
     await this.reader.settle()
     const kept = [...this.reader.cache]
-    const client = await ClusterClient.connect(nodes.ports.map((port) => ({host: HOST, port})))
+    const client = await Router.connect(nodes.ports.map((port) => ({host: HOST, port})))
     const there = await Promise.all(kept.map(async ([key]) => [key, shown(await client.send(['GET', key], key))]))
     client.cut()
     expect(kept.map(([key, {value}]) => [key, value])).toEqual(there)

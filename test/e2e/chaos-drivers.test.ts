@@ -9,7 +9,7 @@ import {afterEach, expect, test} from 'vitest'
 import {Prng} from '../../src/base/prng.ts'
 import {createDriver, type CreateDriverOptions} from '../../src/verify/chaos/drivers/create.ts'
 import {findLeftovers} from '../../src/verify/chaos/drivers/leftovers.ts'
-import {ClusterClient} from '../../src/client/routing/cluster-client.ts'
+import {Router} from '../../src/client/routing/router.ts'
 import {replyText} from '../../src/client/protocol/reply.ts'
 import {BUCKET_COUNT} from '../../src/constants.ts'
 import {tempDir} from '../support/temp.ts'
@@ -62,8 +62,8 @@ async function injected(driver: Driver, kind: FaultKind, seed = 1): Promise<Faul
   return record
 }
 
-async function withClient<T>(driver: Driver, work: (client: ClusterClient) => Promise<T>): Promise<T> {
-  const client = await ClusterClient.connect(driver.addresses())
+async function withClient<T>(driver: Driver, work: (client: Router) => Promise<T>): Promise<T> {
+  const client = await Router.connect(driver.addresses())
   try {
     return await work(client)
   } finally {

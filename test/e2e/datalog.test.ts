@@ -7,7 +7,7 @@
 import {cpSync, readdirSync, statSync, truncateSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, it, onTestFinished} from 'vitest'
-import {ClusterClient} from '../../src/client/routing/cluster-client.ts'
+import {Router} from '../../src/client/routing/router.ts'
 import {RedisCluster} from '../bench/cluster/redis-cluster.ts'
 import {tempDir} from '../support/temp.ts'
 import {sleep} from '../support/wait.ts'
@@ -99,7 +99,7 @@ async function disturb(
 
 /** Writes two keys at a time into one bucket, one after the other, so that their order in the log is known. */
 async function writeLate(ports: readonly number[], round: number): Promise<void> {
-  const client = new ClusterClient(ports.map((port) => ({host: '127.0.0.1', port})))
+  const client = Router.forTool(ports.map((port) => ({host: '127.0.0.1', port})))
   for (let i = 0; i < LATE_WRITES; i++) {
     const reply = await client.send(['MSET', `{late}:${round}:${i}`, 'x', '{late}:last', `${round}:${i}`], '{late}')
     expect(reply).toBe('OK')

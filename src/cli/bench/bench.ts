@@ -3,7 +3,7 @@
  * only its keys, so no request is redirected. While buckets move, a cluster client follows the redirected requests, and its map tells the lanes where to go.
  */
 import type {Address} from '../../base/address.ts'
-import {ClusterClient} from '../../client/routing/cluster-client.ts'
+import {Router} from '../../client/routing/router.ts'
 import {KvError} from '../../errors.ts'
 import {drive, type DriveOptions, type DriveOutcome} from './drive.ts'
 import {Lane, type Follow} from './lane.ts'
@@ -58,14 +58,14 @@ export interface BenchOutcome extends DriveOutcome {
 interface Bench {
   readonly plan: BenchPlan
   readonly watch: BenchWatch
-  readonly client: ClusterClient
+  readonly client: Router
   readonly clients: number
   readonly value: Buffer
 }
 
-/** Errors: those of `ClusterClient.connect`, and E_CLOSED_MAYBE or E_TIMEOUT while loading. */
+/** Errors: those of `Router.connect`, and E_CLOSED_MAYBE or E_TIMEOUT while loading. */
 export async function runBench(plan: BenchPlan, watch: BenchWatch): Promise<BenchOutcome> {
-  const client = await ClusterClient.connect(plan.nodes, {...plan.access, db: plan.db})
+  const client = await Router.connect(plan.nodes, {...plan.access, db: plan.db})
   try {
     const masters = client.map.masters.length
     if (masters === 0) throw new KvError('E_CONNECT', 'No node serves any bucket.')

@@ -13,7 +13,7 @@ import {join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
 import {createInterface} from 'node:readline'
 import {formatAddress, type Address} from '../../base/address.ts'
-import {ClusterClient} from '../../client/routing/cluster-client.ts'
+import {Router} from '../../client/routing/router.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {replyText} from '../../client/protocol/reply.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
@@ -285,7 +285,7 @@ async function startChild(
 
 /** Buckets of each address, once they are dealt out evenly. On a busy machine that takes longer: it waits for as long as they move. */
 async function sharedOut(address: Address, nodes: number): Promise<ReadonlyMap<string, number>> {
-  const client = await ClusterClient.connect([address])
+  const client = await Router.connect([address])
   let until = performance.now() + SHARE_MS
   let mostBefore = BUCKET_COUNT
   try {
@@ -324,7 +324,7 @@ async function followed({host, port}: Address, logId: string): Promise<void> {
   }
 }
 
-function countBuckets(client: ClusterClient): Map<string, number> {
+function countBuckets(client: Router): Map<string, number> {
   const counts = new Map<string, number>()
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
     const owner = client.map.ownerOf(bucket)

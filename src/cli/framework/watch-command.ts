@@ -14,9 +14,10 @@ import {fitRows} from '../output/screen-rows.ts'
 import {isRichTerminal} from '../output/style.ts'
 import {Terminal} from '../top/terminal.ts'
 import {clock} from '../top/view.ts'
-import {PASSING, untilInterrupted} from '../../tools/cluster/wait.ts'
+import {untilInterrupted} from '../../tools/cluster/wait.ts'
 import {KvError, type EXIT} from '../../errors.ts'
 import {withCluster, linkTo, type ConnectFlags} from '../connection/connect.ts'
+import {isUnreachable} from '../../client/routing/retry.ts'
 
 /** A node that hangs holds a look up no longer than this. */
 const LOOK_TIMEOUT_MS = 2_000
@@ -137,7 +138,7 @@ async function lookOnce(link: ClusterLink, look: Look, isFirst: boolean): Promis
   try {
     return {time, view: await look(link), error: null}
   } catch (error) {
-    if (isFirst || !(error instanceof KvError) || !PASSING.has(error.code)) throw error
+    if (isFirst || !(error instanceof KvError) || !isUnreachable(error)) throw error
     return {time, view: null, error}
   }
 }

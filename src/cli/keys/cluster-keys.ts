@@ -10,8 +10,8 @@ import {ReplyError} from '../../client/errors.ts'
 import {isError, replyText} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
 import {BucketTable, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
-import {PASSING} from '../../tools/cluster/wait.ts'
 import {hottestOf, type HotKey, type KeyMerger} from './key-totals.ts'
+import {isUnreachable} from '../../client/routing/retry.ts'
 import type {HotKeyReport, KeyQuery, KeyReport} from '../../base/monitoring/key-report.ts'
 import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 
@@ -130,7 +130,7 @@ class Reading {
         await work(connection, member)
       } catch (error) {
         if (this.#signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')
-        if (!(error instanceof KvError) || !PASSING.has(error.code)) throw error
+        if (!(error instanceof KvError) || !isUnreachable(error)) throw error
       } finally {
         if (connection) this.#connections.delete(connection)
         connection?.close()

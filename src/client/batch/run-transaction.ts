@@ -16,12 +16,11 @@ import {commonBucket, crossSlot, MANY_BUCKETS, usage, type Command} from '../com
 import {Deadline} from '../routing/deadline.ts'
 import {ClientError, ReplyError} from '../errors.ts'
 import {callLimitMs, type CallOptions} from '../options.ts'
-import {isHopeless, isPassing} from '../routing/operation.ts'
 import {plainReply, toList, type KvReply} from '../protocol/plain-reply.ts'
 import {isError, type Reply} from '../protocol/reply.ts'
-import {parseMoved} from '../routing/slot-map.ts'
 import {Transaction} from './transaction.ts'
-import {CLIENT_REDIRECTS_MAX, CLIENT_RETRY_MAX_MS} from '../limits.ts'
+import {CLIENT_REDIRECTS_MAX} from '../limits.ts'
+import {backoffMs, classify, isHopeless, noNodeServes} from '../routing/retry.ts'
 import type {Connection} from '../connection/connection.ts'
 import type {Key} from '../routing/key-bucket.ts'
 import type {Router} from '../routing/router.ts'
@@ -106,10 +105,9 @@ class Pauses {
     const error = isConflict ? conflict(count) : reason
     if (isConflict && count >= this.#tries) throw error
     this.#deadline.lastError = error
-    if (error instanceof ReplyError && error.word === 'MOVED' && count <= CLIENT_REDIRECTS_MAX) return
+    if (classify(error) === 'redirected' && count <= CLIENT_REDIRECTS_MAX) return
     if (!isConflict) this.#router.refreshSoon()
-    const {baseMs, jitter} = this.#router.settings.backoff
-    const delayMs = Math.min(CLIENT_RETRY_MAX_MS, baseMs * 2 ** Math.min(count, 10)) * (1 - jitter * Math.random())
+    const delayMs = backoffMs(this.#router.settings.backoff, count)
     const {signal} = this.#deadline
     await sleep(delayMs, undefined, {signal}).catch(() => signal.throwIfAborted())
   }
@@ -143,7 +141,7 @@ class Run {
     const {signal} = this.#deadline
     signal.throwIfAborted()
     const link = this.#router.linkFor(this.#bucket)
-    if (!link) throw new Void(new ClientError('E_CONNECT', 'none', `No node serves bucket ${this.#bucket}.`))
+    if (!link) throw new Void(noNodeServes(this.#bucket))
     const connection = await this.#lease(link)
     this.#connection = connection
     const tx = new Transaction(this.#bucket, async (command) => command.convert(await this.#ask(command), connection))
@@ -246,11 +244,8 @@ class Run {
   /** If nothing was applied and it can be otherwise in a moment, or elsewhere, there is another try. */
   #refused(text: string): Error {
     const error = new ReplyError(text)
-    const moved = parseMoved(text, this.#connection!.address)
-    if (moved) this.#router.moved(moved.bucket, moved.to)
-    if (error.outcome === 'maybe' && !this.#isExecuting) return new Void(error)
-    if (isPassing(error)) this.#router.topology.shun(this.#connection!)
-    return moved || isPassing(error) ? new Void(error) : error
+    const failure = this.#router.topology.learnFrom(error, this.#connection!)
+    return failure === 'final' || (failure === 'unknown' && this.#isExecuting) ? error : new Void(error)
   }
 }
 

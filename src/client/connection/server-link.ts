@@ -11,6 +11,7 @@
 import {formatAddress, type Address} from '../../base/address.ts'
 import {KvError} from '../../errors.ts'
 import {ClientError, ReplyError} from '../errors.ts'
+import {backoffMs} from '../routing/retry.ts'
 import type {Connection} from './connection.ts'
 import type {ConnectionEvents, ConnectionSet} from './connection-set.ts'
 import type {Settings} from '../options.ts'
@@ -132,7 +133,7 @@ export class ServerLink {
       this.#connection = connection
       this.#openedMs = performance.now()
       // A server that does not know it says so; then MOVED has to tell.
-      void connection.send(['CLIENT', 'MAINT_NOTIFICATIONS', 'ON']).catch(() => undefined)
+      if (!this.#settings.isTool) void connection.send(['CLIENT', 'MAINT_NOTIFICATIONS', 'ON']).catch(() => undefined)
     }
     return connection
   }
@@ -143,7 +144,7 @@ export class ServerLink {
     } catch (error) {
       const cause = connectFailure(error, this.name)
       this.#fail(cause)
-      throw cause
+      throw this.#settings.isTool ? error : cause
     }
   }
 
@@ -157,10 +158,9 @@ export class ServerLink {
   }
 
   #fail(error: ClientError): void {
-    const {baseMs, maxMs, jitter} = this.#settings.backoff
-    const delayMs = Math.min(maxMs, baseMs * 2 ** Math.min(this.#failures++, 30))
+    const {backoff} = this.#settings
     this.#lastError = error
-    this.#retryAtMs = performance.now() + delayMs * (1 - jitter * Math.random())
+    this.#retryAtMs = performance.now() + backoffMs(backoff, this.#failures++, backoff.maxMs)
   }
 
   #refuseIfEarly(): void {

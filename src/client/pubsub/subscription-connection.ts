@@ -2,11 +2,10 @@
 import {KvError} from '../../errors.ts'
 import {Deadline} from '../routing/deadline.ts'
 import {ClientError, ReplyError} from '../errors.ts'
-import {isHopeless, isPassing} from '../routing/operation.ts'
 import {callLimitMs, type CallOptions} from '../options.ts'
 import {replyText, type Push} from '../protocol/reply.ts'
-import {parseMoved} from '../routing/slot-map.ts'
-import {CLIENT_PING_INTERVAL_MS, CLIENT_RETRY_MAX_MS} from '../limits.ts'
+import {CLIENT_PING_INTERVAL_MS, CLIENT_REDIRECTS_MAX} from '../limits.ts'
+import {backoffMs, classify, isHopeless, noNodeServes} from '../routing/retry.ts'
 import type {Connection} from '../connection/connection.ts'
 import type {Router} from '../routing/router.ts'
 import type {SubscriptionEvent} from './events.ts'
@@ -60,19 +59,17 @@ export class SubscriptionLine {
     void this.#connection?.goodbye()
   }
 
-  /** Tries until it listens. Errors: those that another try does not mend. */
+  /** Tries until it listens. Errors: those that another try does not fix. */
   async #connect(onFailure: (error: KvError) => void): Promise<void> {
-    const {baseMs, jitter} = this.#router.settings.backoff
     for (let delays = 0; !this.#isClosed;) {
       try {
         return await this.#tryOnce()
       } catch (error) {
         if (!(error instanceof KvError) || isFinal(error)) throw error
         onFailure(error)
-        if (error instanceof ReplyError && error.word === 'MOVED' && ++delays < 8) continue
+        if (classify(error) === 'redirected' && ++delays < CLIENT_REDIRECTS_MAX) continue
         this.#router.refreshSoon()
-        const delayMs = Math.min(CLIENT_RETRY_MAX_MS, baseMs * 2 ** Math.min(delays++, 10))
-        await this.#pause(delayMs * (1 - jitter * Math.random()))
+        await this.#pause(backoffMs(this.#router.settings.backoff, delays++))
       }
     }
     throw new ClientError('E_CLOSED_UNSENT', 'none', 'The subscription is closed.')
@@ -80,7 +77,7 @@ export class SubscriptionLine {
 
   async #tryOnce(): Promise<void> {
     const link = this.#router.linkFor(this.#bucket)
-    if (!link) throw new ClientError('E_CONNECT', 'none', `No node serves bucket ${this.#bucket}.`)
+    if (!link) throw noNodeServes(this.#bucket)
     const own: {connection?: Connection; isEnded?: boolean} = {}
     // The node can end it in the same breath in which it confirms it.
     const ended = (why?: string): void => {
@@ -97,8 +94,7 @@ export class SubscriptionLine {
       await connection.subscribe([`${this.#kind}SUBSCRIBE`.toUpperCase(), ...this.#names])
     } catch (error) {
       connection.close()
-      const moved = error instanceof ReplyError ? parseMoved(error.message, link.address) : undefined
-      if (moved) this.#router.moved(moved.bucket, moved.to)
+      if (error instanceof ReplyError) this.#router.topology.learnFrom(error, connection)
       throw error
     }
     if (own.isEnded) throw new ClientError('E_CONNECT', 'none', `${link.name} ended the subscription at once.`)
@@ -119,7 +115,7 @@ export class SubscriptionLine {
     if (this.#isClosed) return
     this.#router.refreshSoon()
     const listens = (): void => void this.#deliver({type: 'gap', reason: 'lost', detail: why})
-    // It tries until it is closed; what no other try mends (a password that was changed) is tried again all the same.
+    // It tries until it is closed; it also retries final errors, such as a changed password.
     const again = (): void => {
       this.#connect(() => undefined).then(listens, () => void (this.#isClosed || this.#pause(1_000).then(again)))
     }
@@ -160,6 +156,6 @@ export class SubscriptionLine {
 }
 
 function isFinal(error: KvError): boolean {
-  if (error instanceof ReplyError) return error.word !== 'MOVED' && !isPassing(error)
+  if (error instanceof ReplyError) return classify(error) === 'final'
   return isHopeless(error) || error.code === 'E_USAGE'
 }

@@ -16,11 +16,10 @@ import {setTimeout as sleep} from 'node:timers/promises'
 import {nameOf, pinnedArgs, type Command, type Wait} from '../commands/command.ts'
 import {givenUp} from './deadline.ts'
 import {ClientError, ReplyError} from '../errors.ts'
-import {isHopeless, isPassing} from './operation.ts'
 import {callLimitMs, type CallOptions} from '../options.ts'
 import {isError, type Reply} from '../protocol/reply.ts'
-import {parseMoved} from './slot-map.ts'
 import {CLIENT_REDIRECTS_MAX, CLIENT_RETRY_MAX_MS, CLIENT_GOODBYE_TIMEOUT_MS} from '../limits.ts'
+import {backoffMs, classify, isHopeless, noNodeServes, withDoubt} from './retry.ts'
 import type {Connection} from '../connection/connection.ts'
 import type {Argument} from '../protocol/encoder.ts'
 import type {KvError} from '../../errors.ts'
@@ -82,6 +81,8 @@ export class WaitingCall<T> {
     if (signal?.aborted) this.#abort()
     try {
       return await this.#run()
+    } catch (error) {
+      throw error instanceof ClientError ? withDoubt(error, this.#isDoubtful) : error
     } finally {
       signal?.removeEventListener('abort', this.#abort)
       this.#router.stopWaiting(this)
@@ -126,7 +127,7 @@ export class WaitingCall<T> {
       try {
         if (this.#end) throw this.#end
         const link = this.#router.linkFor(this.#command.bucket)
-        if (!link) throw new Again(noNode(this.#command.bucket))
+        if (!link) throw new Again(noNodeServes(this.#command.bucket))
         const value = first ? await this.#askNow(link, first) : await this.#askWaiting(link, args)
         const isOver = !first && performance.now() >= this.#untilMs
         if (value !== null || isOver) return value
@@ -134,18 +135,10 @@ export class WaitingCall<T> {
         this.#failures = 0
         this.#troubleMs = Infinity
       } catch (error) {
-        if (!(error instanceof Again)) throw this.#told(error)
-        await this.#pause(error.reason).catch((end: unknown) => {
-          throw this.#told(end)
-        })
+        if (!(error instanceof Again)) throw error
+        await this.#pause(error.reason)
       }
     }
-  }
-
-  /** Of an earlier try nobody knows, whatever this one came to. */
-  #told(error: unknown): unknown {
-    if (!this.#isDoubtful || !(error instanceof ClientError) || error.outcome !== 'none') return error
-    return new ClientError(error.code, 'maybe', error.message, error.hint)
   }
 
   /** On the connection that all share. */
@@ -291,12 +284,10 @@ export class WaitingCall<T> {
   #judge(reply: Reply, connection: Connection): Reply {
     if (!isError(reply)) return reply
     const error = new ReplyError(reply.text)
-    if (error.outcome === 'maybe') throw this.#lost(error)
-    if (isPassing(error)) this.#router.topology.shun(connection)
     if (error.word === 'UNBLOCKED') return null
-    const moved = parseMoved(reply.text, connection.address)
-    if (moved) this.#router.moved(moved.bucket, moved.to)
-    throw moved || isPassing(error) ? new Again(error) : error
+    const failure = this.#router.topology.learnFrom(error, connection)
+    if (failure === 'unknown') throw this.#lost(error)
+    throw failure === 'final' ? error : new Again(error)
   }
 
   async #pause(reason: KvError): Promise<void> {
@@ -304,13 +295,11 @@ export class WaitingCall<T> {
     this.#troubleMs = Math.min(this.#troubleMs, nowMs)
     if (nowMs - this.#troubleMs >= this.#limitMs) throw this.#timedOut(reason)
     const failures = ++this.#failures
-    if (reason instanceof ReplyError && reason.word === 'MOVED' && failures <= CLIENT_REDIRECTS_MAX) return
+    if (classify(reason) === 'redirected' && failures <= CLIENT_REDIRECTS_MAX) return
     this.#router.refreshSoon()
-    const {baseMs, jitter} = this.#router.settings.backoff
-    const delayMs = Math.min(CLIENT_RETRY_MAX_MS, baseMs * 2 ** Math.min(failures, 10)) * (1 - jitter * Math.random())
     const pause = Promise.withResolvers<void>()
     this.#onChange = pause.resolve
-    const timer = setTimeout(pause.resolve, delayMs)
+    const timer = setTimeout(pause.resolve, backoffMs(this.#router.settings.backoff, failures))
     await this.#race(pause.promise).finally(() => {
       clearTimeout(timer)
       this.#onChange = nothing
@@ -321,10 +310,6 @@ export class WaitingCall<T> {
     const text = `${nameOf(this.#command)} found no node to ask for ${Math.round(this.#limitMs)} ms. The last try: ${message}`
     return new ClientError('E_TIMEOUT', 'none', text, hint)
   }
-}
-
-function noNode(bucket: number): ClientError {
-  return new ClientError('E_CONNECT', 'none', `No node serves bucket ${bucket}.`)
 }
 
 /** Of a server that does not say it, the wait cannot be ended without a doubt. */

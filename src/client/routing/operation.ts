@@ -12,33 +12,20 @@
  * The timeout starts at the write, not at the call. They differ by less than a turn, and this saves a clock read per operation. While a request is in flight,
  * its connection's timer is enough (`patienceMs`). Only a waiting operation has its own timer.
  *
- * Only three kinds of request are retried: those that the node refused before applying anything, those that were never sent, and reads.
+ * retry.ts says which failures are retried.
  */
 import {givenUp} from './deadline.ts'
-import {ClientError, isOutcomeUnknown, ReplyError} from '../errors.ts'
+import {ClientError, ReplyError} from '../errors.ts'
 import {isError, type Reply} from '../protocol/reply.ts'
 import {checkArguments} from '../protocol/request-writer.ts'
-import {parseMoved} from './slot-map.ts'
 import {callLimitMs, type CallOptions} from '../options.ts'
 import {mayHaveWritten, nameOf, type Command} from '../commands/command.ts'
-import {CLIENT_REDIRECTS_MAX, CLIENT_RETRY_MAX_MS} from '../limits.ts'
+import {CLIENT_REDIRECTS_MAX} from '../limits.ts'
+import {backoffMs, classify, isHopeless, noNodeServes, withDoubt} from './retry.ts'
 import type {Connection, Pending, ReplySink} from '../connection/connection.ts'
 import type {Argument} from '../protocol/encoder.ts'
 import type {KvError} from '../../errors.ts'
 import type {Routes} from './routes.ts'
-
-/** First words of errors that say "not now", and nothing was applied. */
-const PASSING_WORDS: ReadonlySet<string> = new Set(['CLUSTERDOWN', 'LOADING', 'MASTERDOWN', 'READONLY', 'TRYAGAIN'])
-
-/** Nothing was applied, and in a moment it may be otherwise. */
-export function isPassing({word}: ReplyError): boolean {
-  return PASSING_WORDS.has(word)
-}
-
-/** A server that turns us away is not asked again and again: the password does not become right. */
-export function isHopeless({code}: KvError): boolean {
-  return code === 'E_AUTH' || code === 'E_TLS' || code === 'E_PROTOCOL'
-}
 
 export class Operation<T> implements ReplySink {
   readonly #router: Routes
@@ -133,8 +120,7 @@ export class Operation<T> implements ReplySink {
     if (link?.connection) return this.#sendOn(link.connection)
     // Only now a clock is needed.
     this.patienceMs(performance.now())
-    if (!link)
-      return this.#again(new ClientError('E_CONNECT', 'none', `No node serves bucket ${this.#command.bucket}.`))
+    if (!link) return this.#again(noNodeServes(this.#command.bucket))
     this.#wait(Infinity)
     const step = this.#step
     const settle = (then: () => void): void => {
@@ -168,17 +154,14 @@ export class Operation<T> implements ReplySink {
   }
 
   #judge(text: string, connection: Connection): void {
-    if (isOutcomeUnknown(text)) return this.onLoss(new ReplyError(text), connection)
-    if (mayHaveWritten(this.#command, text)) return this.#fail(new ReplyError(text, undefined, 'maybe'))
-    const moved = parseMoved(text, connection.address)
-    if (moved) {
-      this.#router.moved(moved.bucket, moved.to)
-      if (++this.#redirects % (CLIENT_REDIRECTS_MAX + 1) !== 0) return this.#try()
-    }
     const error = new ReplyError(text)
-    if (isPassing(error)) this.#router.topology.shun(connection)
-    if (moved || isPassing(error)) this.#again(error)
-    else this.#fail(error)
+    if (classify(error) === 'unknown') return this.onLoss(error, connection)
+    // A script's own error may begin with any word.
+    if (mayHaveWritten(this.#command, text)) return this.#fail(new ReplyError(text, undefined, 'maybe'))
+    const failure = this.#router.topology.learnFrom(error, connection)
+    if (failure === 'redirected' && ++this.#redirects % (CLIENT_REDIRECTS_MAX + 1) !== 0) return this.#try()
+    if (failure === 'final') this.#fail(error)
+    else this.#again(error)
   }
 
   #connectFailed(error: KvError): void {
@@ -194,9 +177,7 @@ export class Operation<T> implements ReplySink {
     const leftMs = this.patienceMs(nowMs)
     if (leftMs === 0) return this.#timedOut()
     this.#router.refreshSoon()
-    const {baseMs, jitter} = this.#router.settings.backoff
-    const delayMs = Math.min(CLIENT_RETRY_MAX_MS, baseMs * 2 ** Math.min(this.#delays++, 10))
-    this.#wait(delayMs * (1 - jitter * Math.random()))
+    this.#wait(backoffMs(this.#router.settings.backoff, this.#delays++))
   }
 
   /** Looks again after the delay (Infinity: when woken), or gives up when the time of the operation is over. */
@@ -245,11 +226,7 @@ export class Operation<T> implements ReplySink {
       // Who gives up by a signal sooner than the connection would must not keep one that hangs for ever. What the socket has is read first.
       setImmediate(() => this.#router.suspect(connection))
     }
-    const isSure = error instanceof ClientError
-    // Of an earlier try nobody knows, whatever this one said.
-    const known = isSure && !(this.#isDoubtful && error.outcome === 'none')
-    const outcome = this.#isDoubtful ? 'maybe' : 'none'
-    this.#reject(known ? error : new ClientError(error.code, outcome, error.message, error.hint))
+    this.#reject(withDoubt(error, this.#isDoubtful))
   }
 
   #end(): void {

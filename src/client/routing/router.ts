@@ -1,16 +1,34 @@
-/** The state that all operations of a client share: the servers, the settings, and the operations that wait for the cluster. */
+/**
+ * The state that all operations of a client share: the servers, the settings, and the operations that wait for the cluster.
+ *
+ * `run` carries a command to its end, with retries. `send` and `sendTo` follow only `MOVED`, which sends nothing twice. The tools, the console and the
+ * testers use those, because they must see every other failure.
+ */
 import {crossSlot, MANY_BUCKETS, nameOf, type Command} from '../commands/command.ts'
 import {ClientError} from '../errors.ts'
 import {Operation} from './operation.ts'
 import {Topology} from './topology.ts'
 import {WaitingCall} from './blocking-call.ts'
-import {CLIENT_GOODBYE_TIMEOUT_MS} from '../limits.ts'
+import {CLIENT_GOODBYE_TIMEOUT_MS, CLIENT_CONNECT_TIMEOUT_MS, CLIENT_REDIRECTS_MAX} from '../limits.ts'
+import {CLIENT_REPLY_TIMEOUT_MS} from '../../constants.ts'
+import {bucketOf, type Key} from './key-bucket.ts'
+import {isError, type Reply} from '../protocol/reply.ts'
 import type {Address} from '../../base/address.ts'
-import type {Connection} from '../connection/connection.ts'
+import type {Connection, ConnectionOptions} from '../connection/connection.ts'
 import type {KvError} from '../../errors.ts'
 import type {CallOptions, Settings} from '../options.ts'
 import type {ServerLink} from '../connection/server-link.ts'
 import type {Part, Waiter, Routes} from './routes.ts'
+import type {Argument} from '../protocol/encoder.ts'
+import type {SlotMap} from './slot-map.ts'
+
+export type ToolOptions = Omit<ConnectionOptions, 'signal' | 'onPush' | 'onClose'>
+
+/** A reply and the node that gave it, after redirects. */
+export interface RoutedReply {
+  readonly reply: Reply
+  readonly from: Address
+}
 
 export class Router implements Routes {
   readonly settings: Settings
@@ -20,6 +38,28 @@ export class Router implements Routes {
   readonly #attached = new Set<Part>()
   #closed: ClientError | undefined
   #closing: Promise<void> | undefined
+
+  /** Knows no map yet: the first requests go to a seed, and `MOVED` teaches the rest. A failed node may be tried again at once. */
+  static forTool(seeds: readonly Address[], options: ToolOptions = {}): Router {
+    const {
+      connectTimeoutMs = CLIENT_CONNECT_TIMEOUT_MS,
+      replyTimeoutMs = CLIENT_REPLY_TIMEOUT_MS,
+      db,
+      ...access
+    } = options
+    const limits = {connectTimeoutMs, replyTimeoutMs, timeoutMs: Infinity, backoff: {baseMs: 0, maxMs: 0, jitter: 0}}
+    return new Router(seeds, {...limits, access, db, signal: undefined, isTool: true})
+  }
+
+  /** As `forTool`, and loads the map. Errors: those of `ready`. */
+  static async connect(seeds: readonly Address[], options?: ToolOptions): Promise<Router> {
+    const router = Router.forTool(seeds, options)
+    await router.ready().catch((error: unknown) => {
+      router.cut()
+      throw error
+    })
+    return router
+  }
 
   constructor(seeds: readonly Address[], settings: Settings) {
     this.settings = settings
@@ -76,8 +116,36 @@ export class Router implements Routes {
     return bucket < 0 ? this.topology.anyone() : this.topology.ownerOf(bucket)
   }
 
-  moved(bucket: number, to: Address): void {
-    this.topology.moved(bucket, to)
+  /** Sends a request to the master of `key`. Errors: those of `Connection.connect` and `send`; an error reply is a value. */
+  async send(args: readonly Argument[], key: Key): Promise<Reply> {
+    // Without an owner any node will do: it knows better, or says CLUSTERDOWN.
+    const {address} = this.topology.ownerOf(bucketOf(key)) ?? this.topology.anyone()
+    return (await this.sendTo(address, args)).reply
+  }
+
+  /** As `send`, but begins at this node. */
+  async sendTo(address: Address, args: readonly Argument[]): Promise<RoutedReply> {
+    for (let from = address, redirects = 0; ; redirects++) {
+      const reply = await (await this.connectionTo(from)).send(args)
+      const to = isError(reply) && redirects < CLIENT_REDIRECTS_MAX && this.topology.follow(reply.text, from)
+      if (!to) return {reply, from}
+      from = to
+    }
+  }
+
+  /** The shared connection to one node; opened if there is none. */
+  connectionTo(address: Address): Promise<Connection> {
+    return this.#closed ? Promise.reject(this.#closed) : this.topology.linkTo(address).connect()
+  }
+
+  /** The map as known now. */
+  get map(): SlotMap {
+    return this.topology.map
+  }
+
+  /** Loads the map again. Errors: those of the last node that was asked. */
+  refresh(): Promise<void> {
+    return this.topology.refresh()
   }
 
   refreshSoon(): void {
@@ -122,7 +190,7 @@ export class Router implements Routes {
   }
 
   /** Ends everything now. */
-  cut(reason: string): void {
+  cut(reason = 'The client is closed.'): void {
     void this.#close(new ClientError('E_INTERRUPTED', 'none', reason))
     this.topology.cut()
   }

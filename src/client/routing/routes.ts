@@ -1,6 +1,5 @@
 /** What an operation needs from its client. `Router` implements it. */
 import type {ClientError} from '../errors.ts'
-import type {Address} from '../../base/address.ts'
 import type {Command} from '../commands/command.ts'
 import type {Connection} from '../connection/connection.ts'
 import type {ServerLink} from '../connection/server-link.ts'
@@ -25,7 +24,6 @@ export interface Routes {
   readonly closed: ClientError | undefined
   run<T>(make: () => Command<T>, options?: CallOptions): Promise<T>
   linkFor(bucket: number): ServerLink | undefined
-  moved(bucket: number, to: Address): void
   refreshSoon(): void
   suspect(connection: Connection): void
   wait(waiter: Waiter): void

@@ -11,9 +11,10 @@
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {ConnectionSet} from '../connection/connection-set.ts'
-import {ClientError} from '../errors.ts'
+import {ClientError, type ReplyError} from '../errors.ts'
 import {ServerLink} from '../connection/server-link.ts'
-import {emptyMap, parseMigrated, parseSlots, type SlotMap} from './slot-map.ts'
+import {emptyMap, parseMigrated, parseSlots, parseMoved, type SlotMap} from './slot-map.ts'
+import {classify, type Failure} from './retry.ts'
 import type {Connection} from '../connection/connection.ts'
 import type {Settings} from '../options.ts'
 import type {Push} from '../protocol/reply.ts'
@@ -47,6 +48,10 @@ export class Topology {
     this.#settings = settings
     this.#connections = new ConnectionSet(settings)
     this.#seeds = seeds.map((seed) => this.linkTo(seed))
+  }
+
+  get map(): SlotMap {
+    return this.#map
   }
 
   get masters(): readonly ServerLink[] {
@@ -91,19 +96,31 @@ export class Topology {
     this.#links.get(formatAddress(connection.address))?.suspect(connection)
   }
 
+  /** Classifies an error reply, and learns from it where the next try should go. */
+  learnFrom(error: ReplyError, connection: Connection): Failure {
+    const failure = classify(error)
+    if (failure === 'not-executed') this.#shun(connection)
+    if (failure !== 'redirected') return failure
+    return this.follow(error.message, connection.address) ? failure : 'final'
+  }
+
   /** The server of this connection cannot serve now; a standalone port may be cut off from its cluster, so the next refresh prefers another one. */
-  shun({address}: Connection): void {
+  #shun({address}: Connection): void {
     if (!this.isStandalone) return
     const link = this.linkTo(address)
     if (this.#seeds.every((seed) => seed === link || seed.isFailed || this.#shunned.has(seed))) this.#shunned.clear()
     this.#shunned.add(link)
   }
 
-  /** A `MOVED` said so. */
-  moved(bucket: number, to: Address): void {
+  /** If this error reply of the node `from` is a `MOVED`, corrects the map and returns the new master. */
+  follow(text: string, from: Address): Address | undefined {
+    const moved = parseMoved(text, from)
+    if (!moved) return undefined
+    const {bucket, to} = moved
     // Of many requests that are turned away at once the first one has told.
     if (this.ownerOf(bucket) !== this.linkTo(to)) this.#use(this.#map.withOwner(bucket, to))
     this.refreshSoon()
+    return to
   }
 
   /** Asks for the map. Errors: those of the last node that was asked, if none answers. */
@@ -194,7 +211,8 @@ export class Topology {
       throw new ClientError('E_USAGE', 'none', `${link.name} and ${current.name} are ports of different kinds.`)
     if (map.isStandalone && current?.connection && !this.#shunned.has(current)) return
     this.#use(map)
-    this.#prune()
+    // A tool also talks to nodes without buckets, and the console's connections have state.
+    if (!this.#settings.isTool) this.#prune()
   }
 
   #takePush(push: Push): void {

@@ -4,7 +4,7 @@ import {formatBuckets, parseBuckets} from '../../base/bucket-ranges.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {isError, isList, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
-import {PASSING} from '../cluster/wait.ts'
+import {isUnreachable} from '../../client/routing/retry.ts'
 import type {Access} from '../../client/connection/access.ts'
 import type {PageHead, Released} from '../../protocol/backup.ts'
 
@@ -36,7 +36,7 @@ export class Source {
         await Connection.connect(address, {...access, connectTimeoutMs: CONNECT_MS, replyTimeoutMs: REPLY_MS}),
       )
     } catch (error) {
-      if (error instanceof KvError && PASSING.has(error.code)) return null
+      if (isUnreachable(error)) return null
       throw error
     }
   }
@@ -79,7 +79,7 @@ export class Source {
   async #send(...words: string[]): Promise<Reply> {
     if (this.isGone) return null
     const reply = await this.#connection.send(['KVBACKUP', ...words]).catch((error: unknown) => {
-      if (error instanceof KvError && PASSING.has(error.code)) return undefined
+      if (isUnreachable(error)) return undefined
       throw error
     })
     if (reply !== undefined && !isError(reply)) return reply

@@ -19,9 +19,9 @@ import {PHASE_WORDS} from '../../protocol/migration.ts'
 import {KvError} from '../../errors.ts'
 import {HOLD_TICK_MS, type Released} from '../../protocol/backup.ts'
 import {countOf, type ClusterState} from '../cluster/cluster-state.ts'
-import {PASSING} from '../cluster/wait.ts'
 import {counted} from '../text/units.ts'
 import {Source} from './source.ts'
+import {isUnreachable} from '../../client/routing/retry.ts'
 import type {BackupEnd} from '../../backup/format.ts'
 import type {ClusterLink} from '../cluster/cluster-link.ts'
 
@@ -149,7 +149,7 @@ class Copy {
   async #assign(): Promise<void> {
     const {link} = this.#options
     const state = await link.state().catch((error: unknown) => {
-      if (error instanceof KvError && PASSING.has(error.code)) return null
+      if (isUnreachable(error)) return null
       throw error
     })
     const members = state?.clusterId === this.#clusterId ? refuseLost(state).members : []

@@ -7,13 +7,12 @@ import {Connection} from '../../client/connection/connection.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {WAITS_FOR_CLUSTER} from '../../constants.ts'
-import {KvError, type ErrorCode} from '../../errors.ts'
+import {KvError} from '../../errors.ts'
 import {parseState, type ClusterState} from './cluster-state.ts'
 import {fromClusterPort} from './cluster-port.ts'
+import {isUnreachable} from '../../client/routing/retry.ts'
 import type {Access} from '../../client/connection/access.ts'
 
-/** Another node may do better. */
-const ELSEWHERE: ReadonlySet<ErrorCode> = new Set(['E_CONNECT', 'E_CLOSED_UNSENT', 'E_CLOSED_MAYBE', 'E_TIMEOUT'])
 /** What a node says when a change cannot be taken down at this moment. */
 const NO_LEADER = 'has no leader at the moment'
 
@@ -120,7 +119,7 @@ export class ClusterLink {
         return await this.#sendBy(attempt, args)
       } catch (error) {
         this.close()
-        if (!(error instanceof KvError) || !ELSEWHERE.has(error.code)) throw error
+        if (!isUnreachable(error)) throw error
         // The node that was named is the one to be told of.
         firstError ??= error
       }

@@ -4,7 +4,7 @@ import {formatAddress} from '../../base/address.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {replyText} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
-import {PASSING} from './wait.ts'
+import {isUnreachable} from '../../client/routing/retry.ts'
 import type {CLIENT_EVENT_KINDS, HistoryEvent, HistoryPage} from '../../base/monitoring/cluster-event.ts'
 import type {ClusterLink} from './cluster-link.ts'
 
@@ -70,7 +70,7 @@ export class HistoryReader {
         isLost = false
         yield* events
       } catch (error) {
-        if (!(error instanceof KvError) || !PASSING.has(error.code)) throw error
+        if (!(error instanceof KvError) || !isUnreachable(error)) throw error
         if (!isLost) onContact(error)
         isLost = true
       }

@@ -1,12 +1,11 @@
 /** Polls a cluster until it reaches the wanted state. Nodes may fail or join meanwhile. A timeout or Ctrl-C ends the wait. */
 import {setTimeout as sleep} from 'node:timers/promises'
-import {KvError, type ErrorCode} from '../../errors.ts'
+import {KvError} from '../../errors.ts'
+import {isUnreachable} from '../../client/routing/retry.ts'
 import type {ClusterLink} from './cluster-link.ts'
 import type {ClusterState} from './cluster-state.ts'
 
 const POLL_MS = 100
-/** What a failover looks like from outside. */
-export const PASSING: ReadonlySet<ErrorCode> = new Set(['E_CONNECT', 'E_CLOSED_UNSENT', 'E_CLOSED_MAYBE', 'E_TIMEOUT'])
 
 export interface WatchOptions {
   readonly timeoutMs: number
@@ -34,8 +33,7 @@ export async function untilState<T>(
       const found = await look(await link.state())
       if (found !== undefined) return found
     } catch (error) {
-      const isPassing = error instanceof KvError && PASSING.has(error.code) && !isFirst
-      if (!isPassing) throw error
+      if (isFirst || !isUnreachable(error)) throw error
     }
     if (performance.now() >= endMs) throw ending('E_TIMEOUT', options)
     await sleep(options.pauseMs?.() ?? POLL_MS, undefined, {signal: options.signal}).catch(() => undefined)

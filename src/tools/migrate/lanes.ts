@@ -9,11 +9,12 @@ import {KvError} from '../../errors.ts'
 import {MARK_ANY, keyOfBucket} from '../../protocol/migration.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {isPassing, type Target} from './target.ts'
+import {backoffMs} from '../../client/routing/retry.ts'
 import type {Argument} from '../../client/protocol/encoder.ts'
 
 /** In place of a database's tag: keys have their stored names. */
 export const NO_TAG = -1
-const RETRY_MS_MIN = 10
+const BACKOFF = {baseMs: 10, jitter: 0}
 const RETRY_MS_MAX = 500
 /** No argument is larger. */
 const PIECE_BYTES = 256 * 1024 * 1024
@@ -132,19 +133,19 @@ export class Lanes {
     const key = keyOfBucket(bucket)
     const args: Argument[] = ['KVAPPLY', key, follower, from, to]
     for (let at = 0; at < commands.length; at += PIECE_BYTES) args.push(commands.subarray(at, at + PIECE_BYTES))
-    for (let pauseMs = RETRY_MS_MIN; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS_MAX)) {
+    for (let failures = 0; ; failures++) {
       signal?.throwIfAborted()
       try {
         const reply = await target.client.send(args, key)
         if (isError(reply)) throw errorOf(reply.text)
-        if (pauseMs > RETRY_MS_MIN) onProblem?.('')
+        if (failures > 0) onProblem?.('')
         return reply
       } catch (error) {
         if (!isPassing(error)) throw error
         onProblem?.(`kv: ${error.message}`)
       }
       target.client.refreshSoon()
-      await sleep(pauseMs)
+      await sleep(backoffMs(BACKOFF, failures, RETRY_MS_MAX))
     }
   }
 }

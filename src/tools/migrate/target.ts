@@ -3,12 +3,12 @@ import {randomBytes} from 'node:crypto'
 import {setTimeout as sleep} from 'node:timers/promises'
 import {ReplyError} from '../../client/errors.ts'
 import {isError, replyText} from '../../client/protocol/reply.ts'
-import {ClusterClient} from '../../client/routing/cluster-client.ts'
+import {Router} from '../../client/routing/router.ts'
 import {KvError} from '../../errors.ts'
 import {isActive, type FollowState, type Migration} from '../../protocol/migration.ts'
-import {PASSING} from '../cluster/wait.ts'
 import type {ClusterLink} from '../cluster/cluster-link.ts'
 import {requireLevel} from '../cluster/target-room.ts'
+import {isTemporary} from '../../client/routing/retry.ts'
 import type {Address} from '../../base/address.ts'
 import type {ClusterState} from '../cluster/cluster-state.ts'
 
@@ -17,11 +17,10 @@ const CHANGE_MS = 30_000
 const RETRY_MS = 20
 /** A node that takes longer to tell its state counts as silent. */
 const STATE_MS = 1_000
-const PASSING_WORDS = /^(CLUSTERDOWN|TRYAGAIN|MOVED|LOADING|BUSY|NOREPLICAS|MISCONF|OOM|CHANGED)\b/
 
 /** True for what ends by itself, or when an operator makes room. */
 export function isPassing(error: unknown): error is KvError {
-  return error instanceof KvError && (PASSING.has(error.code) || PASSING_WORDS.test(error.message))
+  return isTemporary(error, ['BUSY', 'NOREPLICAS', 'MISCONF', 'OOM', 'CHANGED'])
 }
 
 export function newId(): string {
@@ -31,17 +30,17 @@ export function newId(): string {
 export class Target {
   readonly link: ClusterLink
   /** For keys. */
-  readonly client: ClusterClient
+  readonly client: Router
   /** As of the last `refresh`. */
   state: ClusterState
-  readonly #nodes: ClusterClient
+  readonly #nodes: Router
 
   private constructor(link: ClusterLink, state: ClusterState) {
     this.link = link
     this.state = state
     const seeds = this.nodes
-    this.client = new ClusterClient(seeds, link.access)
-    this.#nodes = new ClusterClient(seeds, {...link.access, connectTimeoutMs: STATE_MS, replyTimeoutMs: STATE_MS})
+    this.client = Router.forTool(seeds, link.access)
+    this.#nodes = Router.forTool(seeds, {...link.access, connectTimeoutMs: STATE_MS, replyTimeoutMs: STATE_MS})
   }
 
   /** `close` it in the end. Errors: those of the connection; E_LEVEL. */

@@ -8,24 +8,21 @@
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
-import {KvError, type ErrorCode} from '../../errors.ts'
-import {ClusterClient} from '../../client/routing/cluster-client.ts'
+import {KvError} from '../../errors.ts'
+import {Router} from '../../client/routing/router.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {watchEvictions} from './evictions.ts'
+import {backoffMs, isTemporary} from '../../client/routing/retry.ts'
 import type {Argument} from '../../client/protocol/encoder.ts'
 import type {Access} from '../../client/connection/access.ts'
 
 /** A replay waits so long for a target that is away for a moment, or in a failover, before it gives up. */
 const REPLAY_RETRY_MS = 15_000
-/** Pause before it tries again: it begins here and doubles. */
-const REPLAY_RETRY_PAUSE_MS = 20
-
-/** What ends by itself: a node that is gone for a moment, or what a server says meanwhile. */
-const PASSING_CODES: ReadonlySet<ErrorCode> = new Set(['E_CONNECT', 'E_CLOSED_UNSENT', 'E_CLOSED_MAYBE', 'E_TIMEOUT'])
-const PASSING_WORDS: ReadonlySet<string> = new Set([
-  ...['CLUSTERDOWN', 'TRYAGAIN', 'ASK', 'MOVED', 'LOADING', 'MASTERDOWN', 'READONLY', 'NOREPLICAS', 'BUSY'],
-])
+const BACKOFF = {baseMs: 20, jitter: 0}
+const PAUSE_MS_MAX = 1_000
+/** Error replies that also end by themselves. */
+const WAITED_OUT = ['ASK', 'NOREPLICAS', 'BUSY']
 
 export interface TargetFacts {
   /** `kv 0.1.0`, `Redis 7.0.15`, `Valkey 8.0.1`: of one of its nodes. */
@@ -56,10 +53,10 @@ export interface TargetOptions {
 
 export class ReplayTarget {
   readonly facts: TargetFacts
-  readonly #client: ClusterClient
+  readonly #client: Router
   readonly #options: TargetOptions
 
-  private constructor(client: ClusterClient, facts: TargetFacts, options: TargetOptions) {
+  private constructor(client: Router, facts: TargetFacts, options: TargetOptions) {
     this.#client = client
     this.facts = facts
     this.#options = options
@@ -67,7 +64,7 @@ export class ReplayTarget {
 
   /** Connects and asks. Errors: those of the connection, E_TARGET if it cannot take the data. */
   static async connect(seeds: readonly Address[], options: TargetOptions = {}): Promise<ReplayTarget> {
-    const client = await ClusterClient.connect(seeds, {...options.access, db: options.db})
+    const client = await Router.connect(seeds, {...options.access, db: options.db})
     try {
       return new ReplayTarget(client, await ask(client), options)
     } catch (error) {
@@ -80,25 +77,20 @@ export class ReplayTarget {
   async call(args: readonly Argument[], key: Uint8Array): Promise<Reply> {
     const {signal, retryMs = REPLAY_RETRY_MS} = this.#options
     let endMs = 0
-    for (let pauseMs = REPLAY_RETRY_PAUSE_MS; ; pauseMs = Math.min(pauseMs * 2, 1_000)) {
-      const failure = await this.#try(args, key)
-      if (!(failure instanceof KvError)) return failure
-      endMs ||= performance.now() + retryMs
-      if (!isPassing(failure) || performance.now() + pauseMs > endMs) throw failure
-      // Not cut short in the middle of a key if it can be helped: Ctrl-C ends it at the next key.
-      if (signal?.aborted) throw new KvError('E_INTERRUPTED', `Interrupted while this lasted: ${failure.message}`)
-      await sleep(pauseMs)
+    for (let failures = 0; ; failures++) {
+      try {
+        const reply = await this.#client.send(args, key)
+        if (isError(reply)) throw new ReplyError(reply.text)
+        return reply
+      } catch (error) {
+        endMs ||= performance.now() + retryMs
+        const pauseMs = backoffMs(BACKOFF, failures, PAUSE_MS_MAX)
+        if (!isTemporary(error, WAITED_OUT) || performance.now() + pauseMs > endMs) throw error
+        // Not cut short in the middle of a key if it can be helped: Ctrl-C ends it at the next key.
+        if (signal?.aborted) throw new KvError('E_INTERRUPTED', `Interrupted while this lasted: ${error.message}`)
+        await sleep(pauseMs)
+      }
       await this.#client.refresh().catch(() => undefined)
-    }
-  }
-
-  async #try(args: readonly Argument[], key: Uint8Array): Promise<Exclude<Reply, null> | null | KvError> {
-    try {
-      const reply = await this.#client.send(args, key)
-      return isError(reply) ? new ReplyError(reply.text) : reply
-    } catch (error) {
-      if (error instanceof KvError) return error
-      throw error
     }
   }
 
@@ -132,13 +124,7 @@ export class ReplayTarget {
   }
 }
 
-function isPassing(error: KvError): boolean {
-  return error instanceof ReplyError
-    ? PASSING_WORDS.has(error.word) || error.outcome === 'maybe'
-    : PASSING_CODES.has(error.code)
-}
-
-async function ask(client: ClusterClient): Promise<TargetFacts> {
+async function ask(client: Router): Promise<TargetFacts> {
   const {masters} = client.map
   const isCluster = await hasClusterMode(client)
   let unserved = 0
@@ -167,17 +153,17 @@ async function ask(client: ClusterClient): Promise<TargetFacts> {
 }
 
 /** A user who may not ask is taken to have a cluster without SWAPDB. */
-async function databaseTagsOf(client: ClusterClient): Promise<readonly number[]> {
+async function databaseTagsOf(client: Router): Promise<readonly number[]> {
   const reply = await (await client.connectionTo(client.map.masters[0]!)).send(['CLUSTER', 'STATE'])
   return isError(reply) ? [] : ((JSON.parse(replyText(reply)!) as Partial<TargetFacts>).databaseTags ?? [])
 }
 
-async function callAt(client: ClusterClient, address: Address, args: readonly Argument[]): Promise<Reply> {
+async function callAt(client: Router, address: Address, args: readonly Argument[]): Promise<Reply> {
   const connection = await client.connectionTo(address)
   return connection.call(args)
 }
 
-async function hasClusterMode(client: ClusterClient): Promise<boolean> {
+async function hasClusterMode(client: Router): Promise<boolean> {
   const connection = await client.connectionTo(client.map.masters[0] ?? failNoMaster())
   return !isError(await connection.send(['CLUSTER', 'COUNTKEYSINSLOT', 0]))
 }
@@ -186,14 +172,14 @@ function failNoMaster(): never {
   throw new KvError('E_TARGET', 'The target has no master that could be written to.')
 }
 
-async function idsOf(client: ClusterClient, isCluster: boolean): Promise<string[]> {
+async function idsOf(client: Router, isCluster: boolean): Promise<string[]> {
   const reply = await callAt(client, client.map.masters[0]!, isCluster ? ['CLUSTER', 'NODES'] : ['INFO', 'server'])
   const ids = isCluster ? /^[0-9a-f]{40}(?= )/gm : /(?<=^run_id:)[0-9a-f]{40}/gm
   return [...new Set(replyText(reply)?.match(ids) ?? [])]
 }
 
 /** True if every master knows the command; MOVED and the like are said by those who do. */
-async function hasCommand(client: ClusterClient, probe: readonly Argument[]): Promise<boolean> {
+async function hasCommand(client: Router, probe: readonly Argument[]): Promise<boolean> {
   for (const master of client.map.masters) {
     const reply = await (await client.connectionTo(master)).send(probe)
     if (isError(reply) && /unknown command/i.test(reply.text)) return false
@@ -202,7 +188,7 @@ async function hasCommand(client: ClusterClient, probe: readonly Argument[]): Pr
 }
 
 /** Errors: E_TARGET if it is too old. */
-async function productOf(client: ClusterClient): Promise<string> {
+async function productOf(client: Router): Promise<string> {
   const [master] = client.map.masters
   const info = replyText(await callAt(client, master!, ['INFO', 'server'])) ?? ''
   const versionOf = (name: string): string | undefined => new RegExp(`^${name}_version:(\\S+)`, 'm').exec(info)?.[1]

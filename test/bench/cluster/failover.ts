@@ -6,7 +6,7 @@
  *   npm run bench -- cluster failover [--rounds 10]
  */
 import {setTimeout as sleep} from 'node:timers/promises'
-import {ClusterClient} from '../../../src/client/routing/cluster-client.ts'
+import {Router} from '../../../src/client/routing/router.ts'
 import {isError} from '../../../src/client/protocol/reply.ts'
 import {median} from '../processes.ts'
 import {keyIn} from './keys.ts'
@@ -116,7 +116,7 @@ async function round(contender: Contender): Promise<void> {
 async function untilWritten(ports: readonly number[], key: string): Promise<void> {
   const seeds = ports.map((port) => ({host: HOST, port}))
   for (const untilMs = performance.now() + GIVE_UP_MS; performance.now() < untilMs;) {
-    const client = new ClusterClient(seeds, {replyTimeoutMs: 300, connectTimeoutMs: 100})
+    const client = Router.forTool(seeds, {replyTimeoutMs: 300, connectTimeoutMs: 100})
     const reply = await client.send(['SET', key, 'v'], key).catch(() => null)
     client.cut()
     if (reply !== null && !isError(reply)) return

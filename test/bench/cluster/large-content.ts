@@ -1,6 +1,6 @@
 /** The content of one large bucket: numbered values, of which the oldest are taken as new ones are added, so that what it must hold is always known. */
 import {keyBucket} from '../../../src/base/crc16.ts'
-import {ClusterClient} from '../../../src/client/routing/cluster-client.ts'
+import {Router} from '../../../src/client/routing/router.ts'
 import {isError, isList, type Reply} from '../../../src/client/protocol/reply.ts'
 
 const TAG = '{large}'
@@ -21,7 +21,7 @@ export class LargeContent {
   /** Number of the oldest value, and of the next one. */
   #head = 0
   #tail = 0
-  #client: ClusterClient | null = null
+  #client: Router | null = null
 
   constructor(shape: Shape, bytes: number) {
     this.#shape = shape
@@ -31,7 +31,7 @@ export class LargeContent {
 
   async connect(port: number): Promise<void> {
     this.close()
-    this.#client = await ClusterClient.connect([{host: '127.0.0.1', port}], {replyTimeoutMs: 0})
+    this.#client = await Router.connect([{host: '127.0.0.1', port}], {replyTimeoutMs: 0})
   }
 
   close(): void {

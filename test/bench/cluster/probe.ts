@@ -7,7 +7,7 @@
 import {createHistogram, type RecordableHistogram} from 'node:perf_hooks'
 import {setTimeout as sleep} from 'node:timers/promises'
 import {parseAddress} from '../../../src/base/address.ts'
-import {ClusterClient} from '../../../src/client/routing/cluster-client.ts'
+import {Router} from '../../../src/client/routing/router.ts'
 import {isError, type Reply} from '../../../src/client/protocol/reply.ts'
 import {startWorker, serve} from './worker.ts'
 
@@ -40,7 +40,7 @@ export interface ProbeReport {
 
 class Probe {
   readonly #options: ProbeOptions
-  readonly #client: ClusterClient
+  readonly #client: Router
   #histogram: RecordableHistogram = createHistogram()
   readonly #sinceStart = createHistogram()
   #failures = 0
@@ -51,7 +51,7 @@ class Probe {
   constructor(options: ProbeOptions) {
     this.#options = options
     const seeds = options.ports.map((port) => ({host: HOST, port}))
-    this.#client = new ClusterClient(seeds, {replyTimeoutMs: 20_000, connectTimeoutMs: 1_000})
+    this.#client = Router.forTool(seeds, {replyTimeoutMs: 20_000, connectTimeoutMs: 1_000})
   }
 
   async start(): Promise<void> {

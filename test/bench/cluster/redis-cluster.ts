@@ -4,7 +4,7 @@
  */
 import {mkdirSync} from 'node:fs'
 import {join} from 'node:path'
-import {ClusterClient} from '../../../src/client/routing/cluster-client.ts'
+import {Router} from '../../../src/client/routing/router.ts'
 import {isError, isList, replyText, type Reply} from '../../../src/client/protocol/reply.ts'
 import {run, startChild, type Child} from '../../support/child.ts'
 import {freePort} from '../../support/ports.ts'
@@ -118,7 +118,7 @@ async function redisCli(...words: string[]): Promise<string> {
 /** One request on a connection of its own, to this very node. */
 export async function askRedis(port: number, args: readonly string[]): Promise<Reply> {
   const address = {host: HOST, port}
-  const client = new ClusterClient([address], {connectTimeoutMs: 1_000, replyTimeoutMs: 5_000})
+  const client = Router.forTool([address], {connectTimeoutMs: 1_000, replyTimeoutMs: 5_000})
   try {
     return await (await client.connectionTo(address)).call(args)
   } finally {

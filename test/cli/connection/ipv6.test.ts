@@ -6,7 +6,7 @@
 import {networkInterfaces} from 'node:os'
 import {expect, onTestFinished, test} from 'vitest'
 import {nodeAddresses} from '../../../src/tools/text/addresses.ts'
-import {ClusterClient} from '../../../src/client/routing/cluster-client.ts'
+import {Router} from '../../../src/client/routing/router.ts'
 import {connect} from '../../../src/client/index.ts'
 import {formatAddress} from '../../../src/base/address.ts'
 import {replyText} from '../../../src/client/protocol/reply.ts'
@@ -23,7 +23,7 @@ test('nodes join, MOVED is followed, and each is named in brackets', async (cont
   const second = await liveNode({host: HOST, join: [address]})
   const node = formatAddress(address)
   expect(node).toBe(`[::1]:${address.port}`)
-  const client = new ClusterClient(nodeAddresses(node))
+  const client = Router.forTool(nodeAddresses(node))
   onTestFinished(() => client.close())
   await waitFor('both have buckets', async () => {
     await client.refresh()

@@ -8,7 +8,7 @@ import {existsSync, rmSync} from 'node:fs'
 import {createServer} from 'node:net'
 import {afterEach, describe, expect, onTestFinished, test} from 'vitest'
 import {parseAddress} from '../../../src/base/address.ts'
-import {ClusterClient} from '../../../src/client/routing/cluster-client.ts'
+import {Router} from '../../../src/client/routing/router.ts'
 import {demoLines} from '../../../src/cli/demo/demo.ts'
 import {startScriptedServer} from '../../client/scripted-server.ts'
 import type {Child} from '../../support/child.ts'
@@ -170,7 +170,7 @@ describe('kv cluster demo', () => {
     const {child, demo} = await startDemo(await freePort(), ['--log-node'])
     expect(demo.nodes.map(({name}) => name)).toEqual(['n1', 'n2', 'n3', 'log'])
     const keys = Array.from({length: 100}, (_, i) => `k${i}`)
-    const client = await ClusterClient.connect([parseAddress(demo.nodes[0]!.address)!])
+    const client = await Router.connect([parseAddress(demo.nodes[0]!.address)!])
     await Promise.all(keys.map((key) => client.send(['SET', key, 'at once'], key)))
     await client.close()
     const tail = demo.try.at(-1)!.replace(' -f', '')

@@ -2,7 +2,7 @@
  * Clients that write and read registers all the time and write down what they were told; at the end the history must be linearizable. Each has
  * one request in flight, and nothing is sent twice.
  */
-import {ClusterClient} from '../../../src/client/routing/cluster-client.ts'
+import {Router} from '../../../src/client/routing/router.ts'
 import {KvError} from '../../../src/errors.ts'
 import {isError, replyText} from '../../../src/client/protocol/reply.ts'
 import {OnlineChecker} from '../../../src/verify/checker/online-checker.ts'
@@ -71,9 +71,9 @@ export class Load {
     return this.#checker.findings
   }
 
-  #client(): ClusterClient {
+  #client(): Router {
     const seeds = this.#options.ports().map((port) => ({host: '127.0.0.1', port}))
-    return new ClusterClient(seeds, {replyTimeoutMs: REPLY_TIMEOUT_MS, connectTimeoutMs: 1_000})
+    return Router.forTool(seeds, {replyTimeoutMs: REPLY_TIMEOUT_MS, connectTimeoutMs: 1_000})
   }
 
   async #work(number: number): Promise<void> {
@@ -94,7 +94,7 @@ export class Load {
     client.cut()
   }
 
-  async #write(client: ClusterClient, key: string): Promise<boolean> {
+  async #write(client: Router, key: string): Promise<boolean> {
     const value = `v${++this.#value}`
     const start = ++this.#stamp
     const outcome = await this.#send(client, ['SET', key, value], key)
@@ -109,7 +109,7 @@ export class Load {
     return true
   }
 
-  async #read(client: ClusterClient, key: string): Promise<boolean> {
+  async #read(client: Router, key: string): Promise<boolean> {
     const start = ++this.#stamp
     const outcome = await this.#send(client, ['GET', key], key)
     if (outcome.kind !== 'ok') return false
@@ -120,7 +120,7 @@ export class Load {
   }
 
   async #send(
-    client: ClusterClient,
+    client: Router,
     args: readonly string[],
     key: string,
   ): Promise<{kind: 'ok'; value: string | null} | {kind: 'failed' | 'unknown'}> {

@@ -5,7 +5,7 @@
  */
 import {Prng} from '../../../src/base/prng.ts'
 import {keyBucket} from '../../../src/base/crc16.ts'
-import {ClusterClient} from '../../../src/client/routing/cluster-client.ts'
+import {Router} from '../../../src/client/routing/router.ts'
 import {isError, isList} from '../../../src/client/protocol/reply.ts'
 import {sleep, waitFor} from '../../support/wait.ts'
 
@@ -54,9 +54,9 @@ export class MixedLoad {
     await sleep(SHORT_TIME_MS_MAX + 200)
   }
 
-  #client(): ClusterClient {
+  #client(): Router {
     const seeds = this.#options.ports.map((port) => ({host: '127.0.0.1', port}))
-    return new ClusterClient(seeds, {replyTimeoutMs: REPLY_TIMEOUT_MS, connectTimeoutMs: 1_000})
+    return Router.forTool(seeds, {replyTimeoutMs: REPLY_TIMEOUT_MS, connectTimeoutMs: 1_000})
   }
 
   async #work(number: number): Promise<void> {
@@ -76,13 +76,13 @@ export class MixedLoad {
     client.cut()
   }
 
-  async #change(client: ClusterClient, changes: Changes): Promise<boolean> {
+  async #change(client: Router, changes: Changes): Promise<boolean> {
     if (changes.isTransactionNext()) return this.#transact(client, changes)
     const request = changes.next()
     return !isError(await client.send(request, request[1]!))
   }
 
-  async #transact(client: ClusterClient, changes: Changes): Promise<boolean> {
+  async #transact(client: Router, changes: Changes): Promise<boolean> {
     const {tag, requests} = changes.transaction()
     const key = Buffer.from(tag)
     if (client.map.masters.length === 0) await client.refresh()

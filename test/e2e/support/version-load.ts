@@ -3,7 +3,7 @@
  * judged by it. Each has one request in flight, nothing is sent twice, and a version whose fate is unknown is never used again.
  */
 import {keyBucket} from '../../../src/base/crc16.ts'
-import {ClusterClient} from '../../../src/client/routing/cluster-client.ts'
+import {Router} from '../../../src/client/routing/router.ts'
 import {isError, isList} from '../../../src/client/protocol/reply.ts'
 import {waitFor} from '../../support/wait.ts'
 import type {Contents} from './contents.ts'
@@ -31,7 +31,7 @@ export interface Verdict {
 }
 
 export class VersionLoad {
-  readonly #clients: ClusterClient[] = []
+  readonly #clients: Router[] = []
   readonly #registers: Register[] = []
   readonly #workers: Promise<void>[] = []
   #isStopped = false
@@ -43,7 +43,7 @@ export class VersionLoad {
     const seeds = ports.map((port) => ({host: '127.0.0.1', port}))
     for (let i = 0; i < clients; i++) {
       if (i % CLIENTS_PER_CONNECTION === 0) {
-        load.#clients.push(await ClusterClient.connect(seeds, {replyTimeoutMs: REPLY_TIMEOUT_MS}))
+        load.#clients.push(await Router.connect(seeds, {replyTimeoutMs: REPLY_TIMEOUT_MS}))
       }
       load.#workers.push(load.#work(i, load.#clients.at(-1)!))
     }
@@ -80,7 +80,7 @@ export class VersionLoad {
   }
 
   /** Until it is ended, or its node is gone: what became of the write is unknown then, and of more nobody would learn. */
-  async #work(number: number, client: ClusterClient): Promise<void> {
+  async #work(number: number, client: Router): Promise<void> {
     const own = Array.from({length: KEYS_PER_CLIENT}, (_, i): Register => {
       const kind = (['string', 'field', 'pair'] as const)[i % 3]!
       return {kind, name: `{${kind}:${number}:${i}}`, sent: 0, acknowledged: []}
@@ -105,7 +105,7 @@ function recordsOf(kind: Register['kind']): number {
   return kind === 'pair' ? 2 : 1
 }
 
-async function write(client: ClusterClient, {kind, name, sent}: Register): Promise<boolean> {
+async function write(client: Router, {kind, name, sent}: Register): Promise<boolean> {
   if (kind === 'string') return !isError(await client.send(['SET', name, `${sent}`], name))
   if (kind === 'field') return !isError(await client.send(['HSET', `${name}:map`, 'field', `${sent}`], name))
   const key = Buffer.from(name)

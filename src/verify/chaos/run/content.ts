@@ -1,5 +1,5 @@
 /** Reads the tester's keys from a cluster with an ordinary client, and compares two such readings. */
-import {ClusterClient} from '../../../client/routing/cluster-client.ts'
+import {Router} from '../../../client/routing/router.ts'
 import {isError, isList, replyText, type Reply} from '../../../client/protocol/reply.ts'
 import {pause} from '../deadline.ts'
 import {storedKey} from '../clients/databases.ts'
@@ -39,7 +39,7 @@ async function readOnce(
   isStandalone: boolean,
   access: Access | undefined,
 ): Promise<Content> {
-  const client = await ClusterClient.connect(addresses, {resp: 2, ...access})
+  const client = await Router.connect(addresses, {resp: 2, ...access})
   try {
     const requests = keys.flatMap(readingsOf).map(({name, key, request}) => {
       const stored = storedKey(key, isStandalone)

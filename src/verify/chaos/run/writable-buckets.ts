@@ -2,7 +2,7 @@
 import {keyBucket} from '../../../base/crc16.ts'
 import {pause} from '../deadline.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
-import {ClusterClient} from '../../../client/routing/cluster-client.ts'
+import {Router} from '../../../client/routing/router.ts'
 import {isError} from '../../../client/protocol/reply.ts'
 import {CHAOS_CONNECT_TIMEOUT_MS, CHAOS_REPLY_TIMEOUT_MS} from '../limits.ts'
 import type {Driver} from '../driver.ts'
@@ -31,7 +31,7 @@ export async function writeAll(
 ): Promise<readonly string[]> {
   const until = performance.now() + timeoutMs
   let left = keys
-  let client: ClusterClient | null = null
+  let client: Router | null = null
   try {
     while (left.length > 0 && performance.now() < until) {
       client ??= await open(driver)
@@ -50,7 +50,7 @@ export async function writeAll(
   }
 }
 
-async function open(driver: Pick<Driver, 'addresses' | 'access'>): Promise<ClusterClient | null> {
+async function open(driver: Pick<Driver, 'addresses' | 'access'>): Promise<Router | null> {
   const addresses = driver.addresses()
   if (addresses.length === 0) return null
   const timeouts = {
@@ -59,11 +59,11 @@ async function open(driver: Pick<Driver, 'addresses' | 'access'>): Promise<Clust
     resp: 2,
     ...driver.access,
   } as const
-  return ClusterClient.connect(addresses, timeouts).catch(() => null)
+  return Router.connect(addresses, timeouts).catch(() => null)
 }
 
 /** All at once: in turns, the time of a turn on a busy machine would be taken for that of the buckets. */
-async function writeOnce(client: ClusterClient, keys: readonly string[]): Promise<string[]> {
+async function writeOnce(client: Router, keys: readonly string[]): Promise<string[]> {
   const replies = await Promise.all(keys.map((key) => client.send(['SET', key, '1'], key).catch(() => null)))
   return keys.filter((_, i) => {
     const reply = replies[i]!

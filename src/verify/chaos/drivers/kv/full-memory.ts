@@ -8,7 +8,7 @@ import {nodeFigures} from '../../../../cli/node/info-fields.ts'
 import {formatBytes} from '../../../../tools/text/units.ts'
 import {Connection} from '../../../../client/connection/connection.ts'
 import {isError, type Reply} from '../../../../client/protocol/reply.ts'
-import {ClusterClient} from '../../../../client/routing/cluster-client.ts'
+import {Router} from '../../../../client/routing/router.ts'
 import {MEMORY_COPY_SHARE} from '../../../../constants.ts'
 import {KvError} from '../../../../errors.ts'
 import {pause} from '../../deadline.ts'
@@ -121,7 +121,7 @@ export class FullMemory {
   async #sendToAll(requestOf: (key: string) => string[]): Promise<Reply[]> {
     const up = this.#cluster.dataPlaces.filter(({state}) => state === 'up')
     const addresses = up.map(({address}) => address)
-    const client = await ClusterClient.connect(addresses, {resp: 2, ...up[0]?.access})
+    const client = await Router.connect(addresses, {resp: 2, ...up[0]?.access})
     try {
       const replies: Reply[] = []
       for (let at = 0; at < this.#keys.length; at += AT_A_TIME) {

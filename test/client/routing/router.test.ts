@@ -1,14 +1,14 @@
 import {afterEach, describe, expect, test} from 'vitest'
 import {keyBucket} from '../../../src/base/crc16.ts'
 import {formatAddress, type Address} from '../../../src/base/address.ts'
-import {ClusterClient} from '../../../src/client/routing/cluster-client.ts'
+import {Router} from '../../../src/client/routing/router.ts'
 import {parseMoved, parseSlots} from '../../../src/client/routing/slot-map.ts'
 import {freePort} from '../../support/ports.ts'
 import {startScriptedServer, type Request, type ScriptedServer} from '../scripted-server.ts'
 import {CLIENT_REDIRECTS_MAX} from '../../../src/client/limits.ts'
 
 const servers: ScriptedServer[] = []
-const clients: ClusterClient[] = []
+const clients: Router[] = []
 
 afterEach(async () => {
   for (const client of clients.splice(0)) await client.close()
@@ -47,8 +47,8 @@ function slotsReply(ranges: [number, number, Address][]): string {
   return `*${rows.length}\r\n${rows.join('')}`
 }
 
-async function connect(...seeds: Address[]): Promise<ClusterClient> {
-  const client = await ClusterClient.connect(seeds, {replyTimeoutMs: 2_000})
+async function connect(...seeds: Address[]): Promise<Router> {
+  const client = await Router.connect(seeds, {replyTimeoutMs: 2_000})
   clients.push(client)
   return client
 }
@@ -100,7 +100,7 @@ describe('routing', () => {
     const dead = {host: '127.0.0.1', port: await freePort()}
     const client = await connect(dead, a.address)
     expect(await client.send(['GET', BAR], BAR)).toBe('a')
-    await expect(ClusterClient.connect([dead])).rejects.toMatchObject({code: 'E_CONNECT'})
+    await expect(Router.connect([dead])).rejects.toMatchObject({code: 'E_CONNECT'})
   })
 
   test('connects again after a node closed, without sending anything twice', async () => {
@@ -115,7 +115,7 @@ describe('routing', () => {
 
   test('a client that was not connected learns the map from MOVED', async () => {
     const {a, b} = await twoNodes()
-    const client = new ClusterClient([a.address])
+    const client = Router.forTool([a.address])
     clients.push(client)
     expect(await client.send(['GET', FOO], FOO)).toBe('b')
     expect(await client.send(['GET', FOO], FOO)).toBe('b')
@@ -126,7 +126,7 @@ describe('routing', () => {
   test('an error instead of the map is said as it is', async () => {
     const server = await startScriptedServer(([name]) => (name === 'CLUSTER' ? '-LOADING the dataset\r\n' : undefined))
     servers.push(server)
-    await expect(ClusterClient.connect([server.address])).rejects.toMatchObject({
+    await expect(Router.connect([server.address])).rejects.toMatchObject({
       code: 'E_REPLY',
       message: 'LOADING the dataset',
     })
