@@ -1,89 +1,44 @@
 /** The specs of SLOWLOG and COMMANDLOG. */
-import type {ArgumentSpec, CommandSpec} from '../../execution/command/command.ts'
+import {ANY_STATE, integer, oneOf, optional, specsOf} from '../shared/spec-builders.ts'
+import type {CommandFlag} from '../../execution/command/command.ts'
 
-export const SLOWLOG_SPEC: CommandSpec = {
-  name: 'slowlog',
-  arity: -2,
-  flags: [],
-  group: 'server',
-  since: '2.2.12',
+const {spec} = specsOf('server')
+
+export const SLOWLOG_SPEC = spec('slowlog', -2, [], '2.2.12', {
   summary: 'Slow commands.',
   subcommands: [
-    {
-      name: 'get',
-      arity: -2,
-      flags: ['admin', 'loading', 'stale'],
-      group: 'server',
-      since: '2.2.12',
+    spec('get', -2, ['admin', 'loading', 'stale'], '2.2.12', {
       summary: 'Returns the latest slow commands.',
-      args: [{name: 'count', type: 'integer', optional: true}],
-    },
-    {
-      name: 'len',
-      arity: 2,
-      flags: ['admin', 'loading', 'stale'],
-      group: 'server',
-      since: '2.2.12',
-      summary: 'Counts the slow commands.',
-    },
-    {
-      name: 'reset',
-      arity: 2,
-      flags: ['admin', 'loading', 'stale'],
-      group: 'server',
-      since: '2.2.12',
-      summary: 'Forgets the slow commands.',
-    },
-    {
-      name: 'help',
-      arity: 2,
-      flags: ['loading', 'stale'],
-      group: 'server',
-      since: '6.2.0',
-      summary: 'Shows the subcommands.',
-    },
+      args: [optional(integer('count'))],
+    }),
+    spec('len', 2, ['admin', 'loading', 'stale'], '2.2.12', {summary: 'Counts the slow commands.'}),
+    spec('reset', 2, ['admin', 'loading', 'stale'], '2.2.12', {summary: 'Forgets the slow commands.'}),
+    spec('help', 2, ANY_STATE, '6.2.0', {summary: 'Shows the subcommands.'}),
   ],
-}
+})
 
-const TYPE: ArgumentSpec = {
-  name: 'type',
-  type: 'oneof',
-  args: ['slow', 'large-request', 'large-reply'].map((name) => ({name, type: 'pure-token', token: name.toUpperCase()})),
-}
-const COMMON = {flags: ['admin', 'loading', 'stale'], group: 'server', since: '8.1.0'} as const
+const TYPE = oneOf('type', 'SLOW', 'LARGE-REQUEST', 'LARGE-REPLY')
+const LOG_FLAGS: readonly CommandFlag[] = ['admin', ...ANY_STATE]
 const ALL_NODES = 'request_policy:all_nodes'
 
-export const COMMANDLOG_SPEC: CommandSpec = {
-  ...COMMON,
-  name: 'commandlog',
-  arity: -2,
-  flags: [],
+export const COMMANDLOG_SPEC = spec('commandlog', -2, [], '8.1.0', {
   summary: 'Slow commands, large requests and large replies.',
   subcommands: [
-    {
-      ...COMMON,
-      name: 'get',
-      arity: 4,
-      tips: [ALL_NODES, 'nondeterministic_output'],
+    spec('get', 4, LOG_FLAGS, '8.1.0', {
       summary: 'Returns the latest entries of a log.',
-      args: [{name: 'count', type: 'integer'}, TYPE],
-    },
-    {
-      ...COMMON,
-      name: 'len',
-      arity: 3,
-      tips: [ALL_NODES, 'response_policy:agg_sum', 'nondeterministic_output'],
+      tips: [ALL_NODES, 'nondeterministic_output'],
+      args: [integer('count'), TYPE],
+    }),
+    spec('len', 3, LOG_FLAGS, '8.1.0', {
       summary: 'Counts the entries of a log.',
+      tips: [ALL_NODES, 'response_policy:agg_sum', 'nondeterministic_output'],
       args: [TYPE],
-    },
-    {
-      ...COMMON,
-      name: 'reset',
-      arity: 3,
-      tips: [ALL_NODES, 'response_policy:all_succeeded'],
+    }),
+    spec('reset', 3, LOG_FLAGS, '8.1.0', {
       summary: 'Empties a log.',
+      tips: [ALL_NODES, 'response_policy:all_succeeded'],
       args: [TYPE],
-    },
-    {...COMMON, name: 'help', arity: 2, flags: ['loading', 'stale'], summary: 'Shows the subcommands.'},
+    }),
+    spec('help', 2, ANY_STATE, '8.1.0', {summary: 'Shows the subcommands.'}),
   ],
-}
+})

@@ -1,257 +1,83 @@
 /** The specs of the server commands with subcommands. */
-import type {CommandSpec} from '../../execution/command/command.ts'
+import {
+  ADMIN,
+  ANY_STATE,
+  integer,
+  KEY,
+  keyRange,
+  many,
+  optional,
+  READ,
+  specsOf,
+  text,
+  VALUE,
+} from '../shared/spec-builders.ts'
 
-export const COMMAND_SPEC: CommandSpec = {
-  name: 'command',
-  arity: -2,
-  flags: ['loading', 'stale'],
-  group: 'server',
-  since: '2.8.13',
+const {spec, keyed} = specsOf('server')
+
+export const COMMAND_SPEC = spec('command', -2, ANY_STATE, '2.8.13', {
   summary: 'The commands of this server.',
   subcommands: [
-    {
-      name: 'count',
-      arity: 2,
-      flags: ['loading', 'stale'],
-      group: 'server',
-      since: '2.8.13',
-      summary: 'Counts the commands.',
-    },
-    {
-      name: 'info',
-      arity: -2,
-      flags: ['loading', 'stale'],
-      group: 'server',
-      since: '2.8.13',
+    spec('count', 2, ANY_STATE, '2.8.13', {summary: 'Counts the commands.'}),
+    spec('info', -2, ANY_STATE, '2.8.13', {
       summary: 'Describes commands.',
-      args: [{name: 'command-name', type: 'string', multiple: true, optional: true}],
-    },
-    {
-      name: 'docs',
-      arity: -2,
-      flags: ['loading', 'stale'],
-      group: 'server',
-      since: '7.0.0',
+      args: [optional(many(text('command-name')))],
+    }),
+    spec('docs', -2, ANY_STATE, '7.0.0', {
       summary: 'Documents commands.',
-      args: [{name: 'command-name', type: 'string', multiple: true, optional: true}],
-    },
-    {
-      name: 'list',
-      arity: -2,
-      flags: ['loading', 'stale'],
-      group: 'server',
-      since: '7.0.0',
-      summary: 'Lists the names of commands.',
-      args: [{name: 'filterby', type: 'string', optional: true}],
-    },
-    {
-      name: 'getkeys',
-      arity: -3,
-      flags: ['loading', 'stale'],
-      group: 'server',
-      since: '2.8.13',
+      args: [optional(many(text('command-name')))],
+    }),
+    spec('list', -2, ANY_STATE, '7.0.0', {summary: 'Lists the names of commands.', args: [optional(text('filterby'))]}),
+    spec('getkeys', -3, ANY_STATE, '2.8.13', {
       summary: 'Finds the keys in a command.',
-      args: [
-        {name: 'command', type: 'string'},
-        {name: 'arg', type: 'string', multiple: true, optional: true},
-      ],
-    },
-    {
-      name: 'getkeysandflags',
-      arity: -3,
-      flags: ['loading', 'stale'],
-      group: 'server',
-      since: '7.0.0',
+      args: [text('command'), optional(many(text('arg')))],
+    }),
+    spec('getkeysandflags', -3, ANY_STATE, '7.0.0', {
       summary: 'Finds the keys in a command and how they are used.',
-      args: [
-        {name: 'command', type: 'string'},
-        {name: 'arg', type: 'string', multiple: true, optional: true},
-      ],
-    },
-    {
-      name: 'help',
-      arity: 2,
-      flags: ['loading', 'stale'],
-      group: 'server',
-      since: '5.0.0',
-      summary: 'Shows the subcommands.',
-    },
+      args: [text('command'), optional(many(text('arg')))],
+    }),
+    spec('help', 2, ANY_STATE, '5.0.0', {summary: 'Shows the subcommands.'}),
   ],
-}
+})
 
-export const CONFIG_SPEC: CommandSpec = {
-  name: 'config',
-  arity: -2,
-  flags: [],
-  group: 'server',
-  since: '2.0.0',
+export const CONFIG_SPEC = spec('config', -2, [], '2.0.0', {
   summary: 'Settings of this server.',
   subcommands: [
-    {
-      name: 'get',
-      arity: -3,
-      flags: ['admin', 'noscript', 'loading', 'stale'],
-      group: 'server',
-      since: '2.0.0',
-      summary: 'Returns settings by pattern.',
-      args: [{name: 'parameter', type: 'string', multiple: true}],
-    },
-    {
-      name: 'set',
-      arity: -4,
-      flags: ['admin', 'noscript', 'loading', 'stale'],
-      group: 'server',
-      since: '2.0.0',
-      summary: 'Changes settings.',
-      args: [
-        {name: 'parameter', type: 'string'},
-        {name: 'value', type: 'string'},
-      ],
-    },
-    {
-      name: 'resetstat',
-      arity: 2,
-      flags: ['admin', 'noscript', 'loading', 'stale'],
-      group: 'server',
-      since: '2.0.0',
-      summary: 'Sets the counters of INFO to zero.',
-    },
-    {
-      name: 'rewrite',
-      arity: 2,
-      flags: ['admin', 'noscript', 'loading', 'stale'],
-      group: 'server',
-      since: '2.0.0',
-      summary: 'Writes the settings to a file; there is none.',
-    },
-    {
-      name: 'help',
-      arity: 2,
-      flags: ['loading', 'stale'],
-      group: 'server',
-      since: '5.0.0',
-      summary: 'Shows the subcommands.',
-    },
+    spec('get', -3, ADMIN, '2.0.0', {summary: 'Returns settings by pattern.', args: [many(text('parameter'))]}),
+    spec('set', -4, ADMIN, '2.0.0', {summary: 'Changes settings.', args: [text('parameter'), VALUE]}),
+    spec('resetstat', 2, ADMIN, '2.0.0', {summary: 'Sets the counters of INFO to zero.'}),
+    spec('rewrite', 2, ADMIN, '2.0.0', {summary: 'Writes the settings to a file; there is none.'}),
+    spec('help', 2, ANY_STATE, '5.0.0', {summary: 'Shows the subcommands.'}),
   ],
-}
+})
 
-export const LATENCY_SPEC: CommandSpec = {
-  name: 'latency',
-  arity: -2,
-  flags: [],
-  group: 'server',
-  since: '2.8.13',
+export const LATENCY_SPEC = spec('latency', -2, [], '2.8.13', {
   summary: 'Latency events.',
   subcommands: [
-    {
-      name: 'latest',
-      arity: 2,
-      flags: ['admin', 'noscript', 'loading', 'stale'],
-      group: 'server',
-      since: '2.8.13',
-      summary: 'Returns the latest event of each kind.',
-    },
-    {
-      name: 'history',
-      arity: 3,
-      flags: ['admin', 'noscript', 'loading', 'stale'],
-      group: 'server',
-      since: '2.8.13',
-      summary: 'Returns the events of a kind.',
-      args: [{name: 'event', type: 'string'}],
-    },
-    {
-      name: 'reset',
-      arity: -2,
-      flags: ['admin', 'noscript', 'loading', 'stale'],
-      group: 'server',
-      since: '2.8.13',
-      summary: 'Forgets events.',
-      args: [{name: 'event', type: 'string', multiple: true, optional: true}],
-    },
-    {
-      name: 'graph',
-      arity: 3,
-      flags: ['admin', 'noscript', 'loading', 'stale'],
-      group: 'server',
-      since: '2.8.13',
-      summary: 'Draws the events of a kind.',
-      args: [{name: 'event', type: 'string'}],
-    },
-    {
-      name: 'doctor',
-      arity: 2,
-      flags: ['admin', 'noscript', 'loading', 'stale'],
-      group: 'server',
-      since: '2.8.13',
-      summary: 'Says what the events mean.',
-    },
-    {
-      name: 'histogram',
-      arity: -2,
-      flags: ['admin', 'noscript', 'loading', 'stale'],
-      group: 'server',
-      since: '7.0.0',
+    spec('latest', 2, ADMIN, '2.8.13', {summary: 'Returns the latest event of each kind.'}),
+    spec('history', 3, ADMIN, '2.8.13', {summary: 'Returns the events of a kind.', args: [text('event')]}),
+    spec('reset', -2, ADMIN, '2.8.13', {summary: 'Forgets events.', args: [optional(many(text('event')))]}),
+    spec('graph', 3, ADMIN, '2.8.13', {summary: 'Draws the events of a kind.', args: [text('event')]}),
+    spec('doctor', 2, ADMIN, '2.8.13', {summary: 'Says what the events mean.'}),
+    spec('histogram', -2, ADMIN, '7.0.0', {
       summary: 'Returns latencies by command.',
-      args: [{name: 'command', type: 'string', multiple: true, optional: true}],
-    },
-    {
-      name: 'help',
-      arity: 2,
-      flags: ['loading', 'stale'],
-      group: 'server',
-      since: '2.8.13',
-      summary: 'Shows the subcommands.',
-    },
+      args: [optional(many(text('command')))],
+    }),
+    spec('help', 2, ANY_STATE, '2.8.13', {summary: 'Shows the subcommands.'}),
   ],
-}
+})
 
-export const MEMORY_SPEC: CommandSpec = {
-  name: 'memory',
-  arity: -2,
-  flags: [],
-  group: 'server',
-  since: '4.0.0',
+export const MEMORY_SPEC = spec('memory', -2, [], '4.0.0', {
   summary: 'Memory of keys and server.',
   subcommands: [
-    {
-      name: 'usage',
-      arity: -3,
-      flags: ['readonly'],
-      keys: {first: 2, last: 2, step: 1, flags: ['RO']},
-      group: 'server',
-      since: '4.0.0',
+    keyed('usage', -3, READ, keyRange(2, 2, 'RO'), '4.0.0', {
       summary: 'Returns the bytes that a key takes.',
-      args: [
-        {name: 'key', type: 'key'},
-        {name: 'count', type: 'integer', token: 'SAMPLES', optional: true},
-      ],
-    },
-    {name: 'stats', arity: 2, flags: [], group: 'server', since: '4.0.0', summary: 'Returns memory statistics.'},
-    {name: 'doctor', arity: 2, flags: [], group: 'server', since: '4.0.0', summary: 'Explains the memory statistics.'},
-    {
-      name: 'purge',
-      arity: 2,
-      flags: [],
-      group: 'server',
-      since: '4.0.0',
-      summary: 'Releases unused memory to the system.',
-    },
-    {
-      name: 'malloc-stats',
-      arity: 2,
-      flags: [],
-      group: 'server',
-      since: '4.0.0',
-      summary: 'Returns allocator statistics.',
-    },
-    {
-      name: 'help',
-      arity: 2,
-      flags: ['loading', 'stale'],
-      group: 'server',
-      since: '4.0.0',
-      summary: 'Shows the subcommands.',
-    },
+      args: [KEY, optional(integer('count', 'SAMPLES'))],
+    }),
+    spec('stats', 2, [], '4.0.0', {summary: 'Returns memory statistics.'}),
+    spec('doctor', 2, [], '4.0.0', {summary: 'Explains the memory statistics.'}),
+    spec('purge', 2, [], '4.0.0', {summary: 'Releases unused memory to the system.'}),
+    spec('malloc-stats', 2, [], '4.0.0', {summary: 'Returns allocator statistics.'}),
+    spec('help', 2, ANY_STATE, '4.0.0', {summary: 'Shows the subcommands.'}),
   ],
-}
+})

@@ -1,122 +1,52 @@
 /** The specs of the server commands. The handlers are in server.ts. */
+import {ADMIN, ANY_STATE, integer, many, optional, READ_FAST, specsOf, text} from '../shared/spec-builders.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 
+const {spec} = specsOf('server')
+
 export const SERVER_SPECS: readonly CommandSpec[] = [
-  {
-    name: 'info',
-    arity: -1,
-    flags: ['loading', 'stale'],
-    group: 'server',
-    since: '1.0.0',
+  spec('info', -1, ANY_STATE, '1.0.0', {
     summary: 'Describes the server, by sections.',
-    args: [{name: 'section', type: 'string', optional: true, multiple: true}],
-  },
-  {
-    name: 'time',
-    arity: 1,
-    flags: ['loading', 'stale', 'fast'],
-    group: 'server',
-    since: '2.6.0',
-    summary: 'Returns the time: Unix seconds and microseconds.',
-  },
-  {
-    name: 'role',
-    arity: 1,
-    flags: ['noscript', 'loading', 'stale', 'fast'],
-    group: 'server',
-    since: '2.8.12',
-    summary: 'Says whether this node is a master.',
-  },
-  {
-    name: 'wait',
-    arity: 3,
-    flags: ['blocking'],
-    group: 'generic',
-    since: '3.0.0',
+    args: [optional(many(text('section')))],
+  }),
+  spec('time', 1, ['loading', 'stale', 'fast'], '2.6.0', {summary: 'Returns the time: Unix seconds and microseconds.'}),
+  spec('role', 1, ['noscript', 'loading', 'stale', 'fast'], '2.8.12', {summary: 'Says whether this node is a master.'}),
+  spec('wait', 3, ['blocking'], '3.0.0', {
     summary: 'Waits until replicas have what was written.',
-    args: [
-      {name: 'numreplicas', type: 'integer'},
-      {name: 'timeout', type: 'integer'},
-    ],
-  },
-  {
-    name: 'waitaof',
-    arity: 4,
-    flags: ['blocking'],
     group: 'generic',
-    since: '7.2.0',
+    args: [integer('numreplicas'), integer('timeout')],
+  }),
+  spec('waitaof', 4, ['blocking'], '7.2.0', {
     summary: 'Waits until what was written is on the disks of the master and its replicas.',
+    group: 'generic',
     tips: ['request_policy:all_shards', 'response_policy:agg_min'],
-    args: [
-      {name: 'numlocal', type: 'integer'},
-      {name: 'numreplicas', type: 'integer'},
-      {name: 'timeout', type: 'integer'},
-    ],
-  },
-  {
-    name: 'lolwut',
-    arity: -1,
-    flags: ['readonly', 'fast'],
-    group: 'server',
-    since: '5.0.0',
+    args: [integer('numlocal'), integer('numreplicas'), integer('timeout')],
+  }),
+  spec('lolwut', -1, READ_FAST, '5.0.0', {
     summary: 'Shows a picture and the version.',
-    args: [{name: 'version', type: 'integer', token: 'VERSION', optional: true}],
-  },
-  {
-    name: 'save',
-    arity: 1,
-    flags: ['admin', 'noscript', 'no_async_loading', 'no_multi'],
-    group: 'server',
-    since: '1.0.0',
+    args: [optional(integer('version', 'VERSION'))],
+  }),
+  spec('save', 1, ['admin', 'noscript', 'no_async_loading', 'no_multi'], '1.0.0', {
     summary: 'Writes the savefile and answers when it is done.',
-  },
-  {
-    name: 'bgsave',
-    arity: -1,
-    flags: ['admin', 'noscript', 'no_async_loading'],
-    group: 'server',
-    since: '1.0.0',
+  }),
+  spec('bgsave', -1, ['admin', 'noscript', 'no_async_loading'], '1.0.0', {
     summary: 'Writes the savefile in the background.',
-    args: [{name: 'schedule', type: 'pure-token', token: 'SCHEDULE', optional: true}],
-  },
-  {
-    name: 'bgrewriteaof',
-    arity: 1,
-    flags: ['admin', 'noscript', 'no_async_loading'],
-    group: 'server',
-    since: '1.0.0',
+    args: [optional('SCHEDULE')],
+  }),
+  spec('bgrewriteaof', 1, ['admin', 'noscript', 'no_async_loading'], '1.0.0', {
     summary: "Replaces the files of this node's log by snapshots, in the background.",
-  },
-  {
-    name: 'lastsave',
-    arity: 1,
-    flags: ['loading', 'stale', 'fast'],
-    group: 'server',
-    since: '1.0.0',
-    summary: 'Returns the Unix time of the last save.',
-  },
-  {
-    name: 'shutdown',
-    arity: -1,
-    flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi', 'allow_busy'],
-    group: 'server',
-    since: '1.0.0',
+  }),
+  spec('lastsave', 1, ['loading', 'stale', 'fast'], '1.0.0', {summary: 'Returns the Unix time of the last save.'}),
+  spec('shutdown', -1, ['admin', 'noscript', 'loading', 'stale', 'no_multi', 'allow_busy'], '1.0.0', {
     summary: 'Stops this node gracefully.',
     args: [
-      {name: 'save-selector', type: 'string', optional: true},
-      {name: 'now', type: 'pure-token', token: 'NOW', optional: true},
-      {name: 'force', type: 'pure-token', token: 'FORCE', optional: true},
-      {name: 'restart', type: 'pure-token', token: 'RESTART', optional: true},
-      {name: 'cluster', type: 'pure-token', token: 'CLUSTER', optional: true},
-      {name: 'report', type: 'pure-token', token: 'REPORT', optional: true},
+      optional(text('save-selector')),
+      optional('NOW'),
+      optional('FORCE'),
+      optional('RESTART'),
+      optional('CLUSTER'),
+      optional('REPORT'),
     ],
-  },
-  {
-    name: 'monitor',
-    arity: 1,
-    flags: ['admin', 'noscript', 'loading', 'stale'],
-    group: 'server',
-    since: '1.0.0',
-    summary: 'Shows every command as it is executed.',
-  },
+  }),
+  spec('monitor', 1, ADMIN, '1.0.0', {summary: 'Shows every command as it is executed.'}),
 ]

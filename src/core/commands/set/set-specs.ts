@@ -1,177 +1,137 @@
 /** The specs of the commands on sets. The handlers are in set-commands.ts and its neighbours. */
-import type {ArgumentSpec, CommandFlag, CommandSpec, KeyFlag, KeySpec} from '../../execution/command/command.ts'
+import {
+  allKeys,
+  COUNT,
+  countedKeys,
+  GROW,
+  GROW_FAST,
+  integer,
+  key,
+  KEY,
+  KEYS,
+  many,
+  MATCH,
+  MEMBER,
+  NUMKEYS,
+  oneKey,
+  optional,
+  RANDOM,
+  READ,
+  READ_FAST,
+  READS_KEY,
+  specsOf,
+  twoKeys,
+  UNORDERED,
+  WRITE_FAST,
+} from '../shared/spec-builders.ts'
+import type {CommandSpec, KeySpec} from '../../execution/command/command.ts'
 
-const KEY: ArgumentSpec = {name: 'key', type: 'key'}
-const KEYS: ArgumentSpec = {name: 'key', type: 'key', multiple: true}
-const MEMBER: ArgumentSpec = {name: 'member', type: 'string'}
-const MEMBERS: ArgumentSpec = {name: 'member', type: 'string', multiple: true}
-const COUNT: ArgumentSpec = {name: 'count', type: 'integer', optional: true}
-const DESTINATION: ArgumentSpec = {name: 'destination', type: 'key'}
-
-const READ: readonly CommandFlag[] = ['readonly', 'fast']
-const READ_SLOW: readonly CommandFlag[] = ['readonly']
-const WRITE: readonly CommandFlag[] = ['write', 'fast']
-const WRITE_GROWS: readonly CommandFlag[] = ['write', 'denyoom', 'fast']
-const STORE: readonly CommandFlag[] = ['write', 'denyoom']
+const MEMBERS = many(MEMBER)
+const BARE_COUNT = optional(integer('count'))
+const DESTINATION = key('destination')
 
 const EACH_MEMBER = 'O(N) where N is the number of members given.'
 const WHOLE_SET = 'O(N) where N is the number of members of the set.'
 const ALL_SETS = 'O(N) where N is the number of members of all sets.'
 const SMALLEST = 'O(N*M) where N is the number of members of the smallest set and M the number of sets.'
-const UNORDERED = ['nondeterministic_output_order']
-const RANDOM = ['nondeterministic_output']
 /** Nodes of lower levels know no records of sets. */
 const LEVEL_OF_SETS = 5
 
-const ONE_KEY = (flags: readonly KeyFlag[]): KeySpec => ({first: 1, last: 1, step: 1, flags})
-const ALL_KEYS: KeySpec = {first: 1, last: -1, step: 1, flags: ['RO', 'access']}
+const {keyed} = specsOf('set', {complexity: 'O(1)', level: LEVEL_OF_SETS})
+
+const ALL_KEYS = allKeys('RO', 'access')
 const STORED_KEYS: KeySpec = {...ALL_KEYS, flagsOfEach: [['OW', 'update']]}
 
-interface More {
-  readonly tips?: readonly string[]
-  readonly complexity?: string
-}
-
-function spec(
-  name: string,
-  arity: number,
-  flags: readonly CommandFlag[],
-  keys: KeySpec,
-  since: string,
-  summary: string,
-  args: readonly ArgumentSpec[],
-  more: More = {},
-): CommandSpec {
-  const level = flags.includes('write') ? {level: LEVEL_OF_SETS} : {}
-  return {name, arity, flags, keys, group: 'set', since, summary, args, complexity: 'O(1)', ...level, ...more}
-}
-
 const SINGLE_SPECS: readonly CommandSpec[] = [
-  spec('sadd', -3, WRITE_GROWS, ONE_KEY(['RW', 'insert']), '1.0.0', 'Adds members to a set.', [KEY, MEMBERS], {
+  keyed('sadd', -3, GROW_FAST, oneKey('RW', 'insert'), '1.0.0', {
+    summary: 'Adds members to a set.',
     complexity: EACH_MEMBER,
+    args: [KEY, MEMBERS],
   }),
-  spec(
-    'srem',
-    -3,
-    WRITE,
-    ONE_KEY(['RW', 'delete']),
-    '1.0.0',
-    'Removes members; the set goes with its last one.',
-    [KEY, MEMBERS],
-    {complexity: EACH_MEMBER},
-  ),
-  spec('sismember', 3, READ, ONE_KEY(['RO']), '1.0.0', 'Says whether a set has a member.', [KEY, MEMBER]),
-  spec(
-    'smismember',
-    -3,
-    READ,
-    ONE_KEY(['RO', 'access']),
-    '6.2.0',
-    'Says which of these members a set has.',
-    [KEY, MEMBERS],
-    {
-      complexity: EACH_MEMBER,
-    },
-  ),
-  spec('scard', 2, READ, ONE_KEY(['RO']), '1.0.0', 'Counts the members of a set.', [KEY]),
-  spec('smembers', 2, READ_SLOW, ONE_KEY(['RO', 'access']), '1.0.0', 'Returns all members of a set.', [KEY], {
+  keyed('srem', -3, WRITE_FAST, oneKey('RW', 'delete'), '1.0.0', {
+    summary: 'Removes members; the set goes with its last one.',
+    complexity: EACH_MEMBER,
+    args: [KEY, MEMBERS],
+  }),
+  keyed('sismember', 3, READ_FAST, oneKey('RO'), '1.0.0', {
+    summary: 'Says whether a set has a member.',
+    args: [KEY, MEMBER],
+  }),
+  keyed('smismember', -3, READ_FAST, READS_KEY, '6.2.0', {
+    summary: 'Says which of these members a set has.',
+    complexity: EACH_MEMBER,
+    args: [KEY, MEMBERS],
+  }),
+  keyed('scard', 2, READ_FAST, oneKey('RO'), '1.0.0', {summary: 'Counts the members of a set.', args: [KEY]}),
+  keyed('smembers', 2, READ, READS_KEY, '1.0.0', {
+    summary: 'Returns all members of a set.',
     complexity: WHOLE_SET,
     tips: UNORDERED,
+    args: [KEY],
   }),
-  spec(
-    'spop',
-    -2,
-    WRITE,
-    ONE_KEY(['RW', 'access', 'delete']),
-    '1.0.0',
-    'Returns random members of a set and removes them.',
-    [KEY, COUNT],
-    {complexity: 'O(N) where N is the count; of more than 1,000, the number of members.', tips: RANDOM},
-  ),
-  spec(
-    'srandmember',
-    -2,
-    READ_SLOW,
-    ONE_KEY(['RO', 'access']),
-    '1.0.0',
-    'Returns random members of a set; with a negative count some may come more than once.',
-    [KEY, COUNT],
-    {complexity: 'O(N) where N is the count.', tips: RANDOM},
-  ),
-  spec(
-    'smove',
-    4,
-    WRITE,
-    {
-      first: 1,
-      last: 2,
-      step: 1,
-      flags: ['RW', 'access', 'delete'],
-      flagsOfEach: [
-        ['RW', 'access', 'delete'],
-        ['RW', 'insert'],
-      ],
-    },
-    '1.0.0',
-    'Moves a member from one set to another.',
-    [{name: 'source', type: 'key'}, DESTINATION, MEMBER],
-  ),
-  spec(
-    'sscan',
-    -3,
-    READ_SLOW,
-    ONE_KEY(['RO', 'access']),
-    '2.8.0',
-    'Iterates over the members of a set, some with each call.',
-    [
-      KEY,
-      {name: 'cursor', type: 'integer'},
-      {name: 'pattern', type: 'pattern', token: 'MATCH', optional: true},
-      {name: 'count', type: 'integer', token: 'COUNT', optional: true},
-    ],
-    {complexity: 'O(1) for each call, O(N) for all N members.', tips: RANDOM},
-  ),
+  keyed('spop', -2, WRITE_FAST, oneKey('RW', 'access', 'delete'), '1.0.0', {
+    summary: 'Returns random members of a set and removes them.',
+    complexity: 'O(N) where N is the count; of more than 1,000, the number of members.',
+    tips: RANDOM,
+    args: [KEY, BARE_COUNT],
+  }),
+  keyed('srandmember', -2, READ, READS_KEY, '1.0.0', {
+    summary: 'Returns random members of a set; with a negative count some may come more than once.',
+    complexity: 'O(N) where N is the count.',
+    tips: RANDOM,
+    args: [KEY, BARE_COUNT],
+  }),
+  keyed('smove', 4, WRITE_FAST, twoKeys(['RW', 'access', 'delete'], ['RW', 'insert']), '1.0.0', {
+    summary: 'Moves a member from one set to another.',
+    args: [key('source'), DESTINATION, MEMBER],
+  }),
+  keyed('sscan', -3, READ, READS_KEY, '2.8.0', {
+    summary: 'Iterates over the members of a set, some with each call.',
+    complexity: 'O(1) for each call, O(N) for all N members.',
+    tips: RANDOM,
+    args: [KEY, integer('cursor'), MATCH, COUNT],
+  }),
 ]
 
 const SEVERAL_SPECS: readonly CommandSpec[] = [
-  spec('sunion', -2, READ_SLOW, ALL_KEYS, '1.0.0', 'Returns what is in any of the sets.', [KEYS], {
+  keyed('sunion', -2, READ, ALL_KEYS, '1.0.0', {
+    summary: 'Returns what is in any of the sets.',
     complexity: ALL_SETS,
     tips: UNORDERED,
+    args: [KEYS],
   }),
-  spec('sinter', -2, READ_SLOW, ALL_KEYS, '1.0.0', 'Returns what is in all of the sets.', [KEYS], {
+  keyed('sinter', -2, READ, ALL_KEYS, '1.0.0', {
+    summary: 'Returns what is in all of the sets.',
     complexity: SMALLEST,
     tips: UNORDERED,
+    args: [KEYS],
   }),
-  spec('sdiff', -2, READ_SLOW, ALL_KEYS, '1.0.0', 'Returns what is in the first set and in no other.', [KEYS], {
+  keyed('sdiff', -2, READ, ALL_KEYS, '1.0.0', {
+    summary: 'Returns what is in the first set and in no other.',
     complexity: ALL_SETS,
     tips: UNORDERED,
+    args: [KEYS],
   }),
-  spec('sunionstore', -3, STORE, STORED_KEYS, '1.0.0', 'Stores the union of sets.', [DESTINATION, KEYS], {
+  keyed('sunionstore', -3, GROW, STORED_KEYS, '1.0.0', {
+    summary: 'Stores the union of sets.',
     complexity: ALL_SETS,
+    args: [DESTINATION, KEYS],
   }),
-  spec('sinterstore', -3, STORE, STORED_KEYS, '1.0.0', 'Stores the intersection of sets.', [DESTINATION, KEYS], {
+  keyed('sinterstore', -3, GROW, STORED_KEYS, '1.0.0', {
+    summary: 'Stores the intersection of sets.',
     complexity: SMALLEST,
+    args: [DESTINATION, KEYS],
   }),
-  spec(
-    'sdiffstore',
-    -3,
-    STORE,
-    STORED_KEYS,
-    '1.0.0',
-    'Stores the difference between the first set and the others.',
-    [DESTINATION, KEYS],
-    {complexity: ALL_SETS},
-  ),
-  spec(
-    'sintercard',
-    -3,
-    ['readonly', 'movablekeys'],
-    {first: 2, last: 2, step: 1, countAt: 1, flags: ['RO', 'access']},
-    '7.0.0',
-    'Counts what is in all of the sets, up to a limit.',
-    [{name: 'numkeys', type: 'integer'}, KEYS, {name: 'limit', type: 'integer', token: 'LIMIT', optional: true}],
-    {complexity: SMALLEST},
-  ),
+  keyed('sdiffstore', -3, GROW, STORED_KEYS, '1.0.0', {
+    summary: 'Stores the difference between the first set and the others.',
+    complexity: ALL_SETS,
+    args: [DESTINATION, KEYS],
+  }),
+  keyed('sintercard', -3, ['readonly', 'movablekeys'], countedKeys(1, 'RO', 'access'), '7.0.0', {
+    summary: 'Counts what is in all of the sets, up to a limit.',
+    complexity: SMALLEST,
+    args: [NUMKEYS, KEYS, optional(integer('limit', 'LIMIT'))],
+  }),
 ]
 
 export const SET_SPECS: readonly CommandSpec[] = [...SINGLE_SPECS, ...SEVERAL_SPECS]

@@ -1,44 +1,34 @@
 /** The specs of the commands on several sorted sets. */
-import {KEY, WITHSCORES, spec} from './spec.ts'
-import type {ArgumentSpec, CommandSpec, KeyFlag, KeySpec} from '../../execution/command/command.ts'
+import {keyed, WITHSCORES} from './spec.ts'
+import {
+  after,
+  countedKeys,
+  GROW,
+  integer,
+  key,
+  KEYS,
+  many,
+  NUMKEYS,
+  oneOf,
+  optional,
+  READ,
+  READS_KEY,
+} from '../shared/spec-builders.ts'
+import type {ArgumentSpec, CommandSpec, KeySpec} from '../../execution/command/command.ts'
 
-const KEYS: readonly ArgumentSpec[] = [
-  {name: 'numkeys', type: 'integer'},
-  {...KEY, multiple: true},
-]
-const WEIGHTS: ArgumentSpec = {name: 'weight', type: 'integer', token: 'WEIGHTS', optional: true, multiple: true}
-const AGGREGATE: ArgumentSpec = {
-  name: 'aggregate',
-  type: 'oneof',
-  token: 'AGGREGATE',
-  optional: true,
-  args: [
-    {name: 'sum', type: 'pure-token', token: 'SUM'},
-    {name: 'min', type: 'pure-token', token: 'MIN'},
-    {name: 'max', type: 'pure-token', token: 'MAX'},
-    {name: 'count', type: 'pure-token', token: 'COUNT'},
-  ],
-}
+const WEIGHTS = optional(many(integer('weight', 'WEIGHTS')))
+const AGGREGATE = optional(after('AGGREGATE', oneOf('aggregate', 'SUM', 'MIN', 'MAX', 'COUNT')))
 const COST = 'O(N+M log(M)) for N members looked at and M in the result.'
 
-function counted(flags: readonly KeyFlag[]): KeySpec {
-  return {first: 2, last: 2, step: 1, countAt: 1, flags}
-}
-
 function readSpec(name: string, since: string, summary: string, args: readonly ArgumentSpec[]): CommandSpec {
-  return {
-    ...spec(name, -3, ['readonly', 'movablekeys'], [], since, summary, [], {complexity: COST}),
-    keys: counted(['RO', 'access']),
-    args: [...KEYS, ...args],
-  }
+  const details = {summary, complexity: COST, args: [NUMKEYS, KEYS, ...args]}
+  return keyed(name, -3, [...READ, 'movablekeys'], countedKeys(1, 'RO', 'access'), since, details)
 }
 
 function storeSpec(name: string, since: string, summary: string, args: readonly ArgumentSpec[]): CommandSpec {
-  return {
-    ...spec(name, -4, ['write', 'denyoom', 'movablekeys'], [], since, summary, [], {complexity: COST}),
-    keys: {first: 1, last: 1, step: 1, countAt: 2, flags: ['RO', 'access'], flagsOfEach: [['OW', 'update']]},
-    args: [{...KEY, name: 'destination'}, ...KEYS, ...args],
-  }
+  const keys: KeySpec = {...READS_KEY, countAt: 2, flagsOfEach: [['OW', 'update']]}
+  const details = {summary, complexity: COST, args: [key('destination'), NUMKEYS, KEYS, ...args]}
+  return keyed(name, -4, [...GROW, 'movablekeys'], keys, since, details)
 }
 
 export const COMBINE_SPECS: readonly CommandSpec[] = [
@@ -46,7 +36,7 @@ export const COMBINE_SPECS: readonly CommandSpec[] = [
   readSpec('zinter', '6.2.0', 'Returns the members that several sorted sets share.', [WEIGHTS, AGGREGATE, WITHSCORES]),
   readSpec('zdiff', '6.2.0', 'Returns the members of a sorted set that others do not have.', [WITHSCORES]),
   readSpec('zintercard', '7.0.0', 'Counts the members that several sorted sets share.', [
-    {name: 'limit', type: 'integer', token: 'LIMIT', optional: true},
+    optional(integer('limit', 'LIMIT')),
   ]),
   storeSpec('zunionstore', '2.0.0', 'Stores the union of sorted sets.', [WEIGHTS, AGGREGATE]),
   storeSpec('zinterstore', '2.0.0', 'Stores the members that several sorted sets share.', [WEIGHTS, AGGREGATE]),

@@ -1,124 +1,67 @@
 /** The specs of the commands on streams. The handlers are in stream-commands.ts. */
-import type {ArgumentSpec, CommandFlag, CommandSpec, KeyFlag, KeySpec} from '../../execution/command/command.ts'
+import {
+  after,
+  allKeys,
+  ANY_STATE,
+  block,
+  COUNT,
+  GROW,
+  GROW_FAST,
+  integer,
+  KEY,
+  keyRange,
+  KEYS,
+  many,
+  oneKey,
+  oneOf,
+  optional,
+  RANDOM,
+  READ,
+  READ_FAST,
+  READS_KEY,
+  specsOf,
+  text,
+  unixTime,
+  UPDATES_KEY,
+  VALUE,
+  word,
+  WRITE,
+  WRITE_FAST,
+} from '../shared/spec-builders.ts'
+import type {ArgumentSpec, CommandFlag, CommandSpec, KeyFlag} from '../../execution/command/command.ts'
 
 /** Below it other nodes know no records of streams. */
 const LEVEL = 5
+const GROUP = text('group')
+const CONSUMER = text('consumer')
+const ID = text('id')
+const IDS = many(text('id'))
+const START = text('start')
+const END = text('end')
+const BLOCK = optional(integer('milliseconds', 'BLOCK'))
+const MIN_IDLE = text('min-idle-time')
+const JUSTID = optional('JUSTID')
+const ENTRIES_READ = optional(integer('entries-read', 'ENTRIESREAD'))
 
-const KEY: ArgumentSpec = {name: 'key', type: 'key'}
-const GROUP: ArgumentSpec = {name: 'group', type: 'string'}
-const CONSUMER: ArgumentSpec = {name: 'consumer', type: 'string'}
-const ID: ArgumentSpec = {name: 'id', type: 'string'}
-const IDS: ArgumentSpec = {name: 'id', type: 'string', multiple: true}
-const START: ArgumentSpec = {name: 'start', type: 'string'}
-const END: ArgumentSpec = {name: 'end', type: 'string'}
-const COUNT: ArgumentSpec = {name: 'count', type: 'integer', token: 'COUNT', optional: true}
-const BLOCK: ArgumentSpec = {name: 'milliseconds', type: 'integer', token: 'BLOCK', optional: true}
-const MIN_IDLE: ArgumentSpec = {name: 'min-idle-time', type: 'string'}
-const JUSTID = flag('JUSTID')
-const ENTRIES_READ: ArgumentSpec = {name: 'entries-read', type: 'integer', token: 'ENTRIESREAD', optional: true}
-
-function flag(token: string): ArgumentSpec {
-  return {name: token.toLowerCase(), type: 'pure-token', token, optional: true}
-}
-
-function oneOf(name: string, args: readonly ArgumentSpec[], isOptional = false): ArgumentSpec {
-  return {name, type: 'oneof', args, ...(isOptional ? {optional: true} : {})}
-}
-
-function trim(isOptional: boolean): ArgumentSpec {
-  const args: readonly ArgumentSpec[] = [
-    oneOf('strategy', [
-      {name: 'maxlen', type: 'pure-token', token: 'MAXLEN'},
-      {name: 'minid', type: 'pure-token', token: 'MINID'},
-    ]),
-    oneOf(
-      'operator',
-      [
-        {name: 'equal', type: 'pure-token', token: '='},
-        {name: 'approximately', type: 'pure-token', token: '~'},
-      ],
-      true,
-    ),
-    {name: 'threshold', type: 'string'},
-    {name: 'count', type: 'integer', token: 'LIMIT', optional: true},
-  ]
-  return {name: 'trim', type: 'block', args, ...(isOptional ? {optional: true} : {})}
-}
-
-const NEW_ID = oneOf('id-selector', [{name: 'auto-id', type: 'pure-token', token: '*'}, ID])
-const GROUP_ID = oneOf('id-selector', [ID, {name: 'new-id', type: 'pure-token', token: '$'}])
-const REFERENCES = oneOf(
-  'condition',
-  ['KEEPREF', 'DELREF', 'ACKED'].map((token) => ({name: token.toLowerCase(), type: 'pure-token', token})),
-  true,
+const TRIM = block(
+  'trim',
+  oneOf('strategy', 'MAXLEN', 'MINID'),
+  optional(oneOf('operator', word('=', 'equal'), word('~', 'approximately'))),
+  text('threshold'),
+  optional(integer('count', 'LIMIT')),
 )
-const COUNTED_IDS: ArgumentSpec = {
-  name: 'ids',
-  type: 'block',
-  token: 'IDS',
-  args: [{name: 'numids', type: 'integer'}, IDS],
-}
-const FIELDS: ArgumentSpec = {
-  name: 'data',
-  type: 'block',
-  multiple: true,
-  args: [
-    {name: 'field', type: 'string'},
-    {name: 'value', type: 'string'},
-  ],
-}
-const STREAMS: ArgumentSpec = {
-  name: 'streams',
-  type: 'block',
-  token: 'STREAMS',
-  args: [{...KEY, multiple: true}, IDS],
-}
+const NEW_ID = oneOf('id-selector', word('*', 'auto-id'), ID)
+const GROUP_ID = oneOf('id-selector', ID, word('$', 'new-id'))
+const REFERENCES = optional(oneOf('condition', 'KEEPREF', 'DELREF', 'ACKED'))
+const COUNTED_IDS = after('IDS', block('ids', integer('numids'), IDS))
+const FIELDS = many(block('data', text('field'), VALUE))
+const GROUP_KEYS = {...keyRange(4, -1, 'RO', 'access'), after: 'STREAMS', operands: new Map([['GROUP', 2]])}
+const STREAMS = after('STREAMS', block('streams', KEYS, IDS))
 
-const READ: readonly CommandFlag[] = ['readonly']
-const READ_FAST: readonly CommandFlag[] = ['readonly', 'fast']
-const WRITE: readonly CommandFlag[] = ['write']
-const WRITE_FAST: readonly CommandFlag[] = ['write', 'fast']
-const GROW: readonly CommandFlag[] = ['write', 'denyoom']
-const GROW_FAST: readonly CommandFlag[] = ['write', 'denyoom', 'fast']
-
-const ACCESS: readonly KeyFlag[] = ['RO', 'access']
-const UPDATE: readonly KeyFlag[] = ['RW', 'update']
-const INSERT: readonly KeyFlag[] = ['RW', 'insert']
-const DELETE: readonly KeyFlag[] = ['RW', 'delete']
-
-const BY_TIME = ['nondeterministic_output'] as const
 const EACH = 'O(log(N)) for each entry, where N is the number of entries of the stream.'
 const RANGE = 'O(log(N)+M) where M is the number of entries given.'
 
-interface More {
-  readonly tips?: readonly string[]
-  readonly complexity?: string
-}
-
-function spec(
-  name: string,
-  arity: number,
-  flags: readonly CommandFlag[],
-  keys: readonly KeyFlag[] | KeySpec,
-  since: string,
-  summary: string,
-  args: readonly ArgumentSpec[],
-  {tips, complexity = EACH}: More = {},
-): CommandSpec {
-  return {
-    name,
-    arity,
-    flags,
-    keys: 'first' in keys ? keys : {first: 1, last: 1, step: 1, flags: keys},
-    group: 'stream',
-    since,
-    ...(flags.includes('write') ? {level: LEVEL} : {}),
-    summary,
-    complexity,
-    ...(tips ? {tips} : {}),
-    args,
-  }
-}
+const {spec, keyed} = specsOf('stream', {complexity: EACH, level: LEVEL})
 
 /** Of a container: its key stands behind the subcommand. */
 function sub(
@@ -129,213 +72,161 @@ function sub(
   since: string,
   summary: string,
   args: readonly ArgumentSpec[],
-  more: More = {complexity: 'O(1)'},
+  more: Pick<CommandSpec, 'tips'> = {},
 ): CommandSpec {
-  return spec(name, arity, flags, {first: 2, last: 2, step: 1, flags: keys}, since, summary, [KEY, ...args], more)
+  return keyed(name, arity, flags, keyRange(2, 2, ...keys), since, {
+    summary,
+    complexity: 'O(1)',
+    ...more,
+    args: [KEY, ...args],
+  })
 }
 
 function help(): CommandSpec {
-  return {
-    name: 'help',
-    arity: 2,
-    flags: ['loading', 'stale'],
-    group: 'stream',
-    since: '5.0.0',
-    complexity: 'O(1)',
+  return spec('help', 2, ANY_STATE, '5.0.0', {
     summary: 'Returns helpful text about the subcommands.',
-  }
+    complexity: 'O(1)',
+  })
 }
 
-export const XGROUP_SPEC: CommandSpec = {
-  name: 'xgroup',
-  arity: -2,
-  flags: [],
-  group: 'stream',
-  since: '5.0.0',
-  complexity: 'Depends on subcommand.',
+export const XGROUP_SPEC = spec('xgroup', -2, [], '5.0.0', {
   summary: 'A container for commands on consumer groups.',
+  complexity: 'Depends on subcommand.',
   subcommands: [
-    sub('create', -5, GROW, INSERT, '5.0.0', 'Creates a consumer group.', [
+    sub('create', -5, GROW, ['RW', 'insert'], '5.0.0', 'Creates a consumer group.', [
       GROUP,
       GROUP_ID,
-      flag('MKSTREAM'),
+      optional('MKSTREAM'),
       ENTRIES_READ,
     ]),
-    sub('createconsumer', 5, GROW, INSERT, '6.2.0', 'Creates a consumer in a group.', [GROUP, CONSUMER]),
-    sub('delconsumer', 5, WRITE, DELETE, '5.0.0', 'Deletes a consumer, with all that is pending of it.', [
+    sub('createconsumer', 5, GROW, ['RW', 'insert'], '6.2.0', 'Creates a consumer in a group.', [GROUP, CONSUMER]),
+    sub('delconsumer', 5, WRITE, ['RW', 'delete'], '5.0.0', 'Deletes a consumer, with all that is pending of it.', [
       GROUP,
       CONSUMER,
     ]),
-    sub('destroy', 4, WRITE, DELETE, '5.0.0', 'Deletes a consumer group.', [GROUP]),
-    sub('setid', -5, WRITE, UPDATE, '5.0.0', 'Sets the last entry that a group was given.', [
+    sub('destroy', 4, WRITE, ['RW', 'delete'], '5.0.0', 'Deletes a consumer group.', [GROUP]),
+    sub('setid', -5, WRITE, ['RW', 'update'], '5.0.0', 'Sets the last entry that a group was given.', [
       GROUP,
       GROUP_ID,
       ENTRIES_READ,
     ]),
     help(),
   ],
-}
+})
 
-export const XINFO_SPEC: CommandSpec = {
-  name: 'xinfo',
-  arity: -2,
-  flags: [],
-  group: 'stream',
-  since: '5.0.0',
-  complexity: 'Depends on subcommand.',
+export const XINFO_SPEC = spec('xinfo', -2, [], '5.0.0', {
   summary: 'A container for commands that tell of streams.',
+  complexity: 'Depends on subcommand.',
   subcommands: [
-    sub('consumers', 4, READ, ACCESS, '5.0.0', 'Describes the consumers of a group.', [GROUP], {
-      tips: BY_TIME,
-      complexity: 'O(1)',
+    sub('consumers', 4, READ, ['RO', 'access'], '5.0.0', 'Describes the consumers of a group.', [GROUP], {
+      tips: RANDOM,
     }),
-    sub('groups', 3, READ, ACCESS, '5.0.0', 'Describes the consumer groups of a stream.', []),
-    sub('stream', -3, READ, ACCESS, '5.0.0', 'Describes a stream.', [
-      {
-        name: 'full-block',
-        type: 'block',
-        optional: true,
-        args: [{name: 'full', type: 'pure-token', token: 'FULL'}, COUNT],
-      },
+    sub('groups', 3, READ, ['RO', 'access'], '5.0.0', 'Describes the consumer groups of a stream.', []),
+    sub('stream', -3, READ, ['RO', 'access'], '5.0.0', 'Describes a stream.', [
+      optional(block('full-block', 'FULL', COUNT)),
     ]),
     help(),
   ],
-}
+})
 
 export const STREAM_SPECS: readonly CommandSpec[] = [
-  spec('xack', -4, WRITE_FAST, UPDATE, '5.0.0', 'Acknowledges entries: they are pending no more.', [KEY, GROUP, IDS]),
-  spec('xackdel', -6, WRITE_FAST, DELETE, '8.2.0', 'Acknowledges entries and deletes them.', [
-    KEY,
-    GROUP,
-    REFERENCES,
-    COUNTED_IDS,
-  ]),
-  spec(
-    'xadd',
-    -5,
-    GROW_FAST,
-    UPDATE,
-    '5.0.0',
-    'Appends an entry to a stream.',
-    [KEY, flag('NOMKSTREAM'), REFERENCES, trim(true), NEW_ID, FIELDS],
-    {tips: BY_TIME, complexity: 'O(1) for the entry, O(N) for N entries that are trimmed.'},
-  ),
-  spec(
-    'xautoclaim',
-    -6,
-    WRITE_FAST,
-    ['RW', 'delete'],
-    '6.2.0',
-    'Transfers entries that have been pending for long to a consumer.',
-    [KEY, GROUP, CONSUMER, MIN_IDLE, START, COUNT, JUSTID],
-    {tips: BY_TIME},
-  ),
-  spec(
-    'xclaim',
-    -6,
-    WRITE_FAST,
-    UPDATE,
-    '5.0.0',
-    'Transfers pending entries to a consumer.',
-    [
+  keyed('xack', -4, WRITE_FAST, UPDATES_KEY, '5.0.0', {
+    summary: 'Acknowledges entries: they are pending no more.',
+    args: [KEY, GROUP, IDS],
+  }),
+  keyed('xackdel', -6, WRITE_FAST, oneKey('RW', 'delete'), '8.2.0', {
+    summary: 'Acknowledges entries and deletes them.',
+    args: [KEY, GROUP, REFERENCES, COUNTED_IDS],
+  }),
+  keyed('xadd', -5, GROW_FAST, UPDATES_KEY, '5.0.0', {
+    summary: 'Appends an entry to a stream.',
+    tips: RANDOM,
+    complexity: 'O(1) for the entry, O(N) for N entries that are trimmed.',
+    args: [KEY, optional('NOMKSTREAM'), REFERENCES, optional(TRIM), NEW_ID, FIELDS],
+  }),
+  keyed('xautoclaim', -6, WRITE_FAST, oneKey('RW', 'delete'), '6.2.0', {
+    summary: 'Transfers entries that have been pending for long to a consumer.',
+    tips: RANDOM,
+    args: [KEY, GROUP, CONSUMER, MIN_IDLE, START, COUNT, JUSTID],
+  }),
+  keyed('xclaim', -6, WRITE_FAST, UPDATES_KEY, '5.0.0', {
+    summary: 'Transfers pending entries to a consumer.',
+    tips: RANDOM,
+    args: [
       KEY,
       GROUP,
       CONSUMER,
       MIN_IDLE,
       IDS,
-      {name: 'ms', type: 'integer', token: 'IDLE', optional: true},
-      {name: 'unix-time-milliseconds', type: 'unix-time', token: 'TIME', optional: true},
-      {name: 'count', type: 'integer', token: 'RETRYCOUNT', optional: true},
-      flag('FORCE'),
+      optional(integer('ms', 'IDLE')),
+      optional(unixTime('unix-time-milliseconds', 'TIME')),
+      optional(integer('count', 'RETRYCOUNT')),
+      optional('FORCE'),
       JUSTID,
-      {name: 'lastid', type: 'string', token: 'LASTID', optional: true},
+      optional(text('lastid', 'LASTID')),
     ],
-    {tips: BY_TIME},
-  ),
-  spec('xdel', -3, WRITE_FAST, DELETE, '5.0.0', 'Deletes entries.', [KEY, IDS]),
-  spec('xdelex', -5, WRITE_FAST, DELETE, '8.2.0', 'Deletes entries, and minds what is pending of them.', [
-    KEY,
-    REFERENCES,
-    COUNTED_IDS,
-  ]),
-  spec('xlen', 2, READ_FAST, ['RO'], '5.0.0', 'Returns the number of entries.', [KEY], {complexity: 'O(1)'}),
-  spec(
-    'xpending',
-    -3,
-    READ,
-    ACCESS,
-    '5.0.0',
-    'Lists entries that were delivered to consumers and not acknowledged.',
-    [
+  }),
+  keyed('xdel', -3, WRITE_FAST, oneKey('RW', 'delete'), '5.0.0', {summary: 'Deletes entries.', args: [KEY, IDS]}),
+  keyed('xdelex', -5, WRITE_FAST, oneKey('RW', 'delete'), '8.2.0', {
+    summary: 'Deletes entries, and minds what is pending of them.',
+    args: [KEY, REFERENCES, COUNTED_IDS],
+  }),
+  keyed('xlen', 2, READ_FAST, oneKey('RO'), '5.0.0', {
+    summary: 'Returns the number of entries.',
+    complexity: 'O(1)',
+    args: [KEY],
+  }),
+  keyed('xpending', -3, READ, READS_KEY, '5.0.0', {
+    summary: 'Lists entries that were delivered to consumers and not acknowledged.',
+    tips: RANDOM,
+    complexity: RANGE,
+    args: [
       KEY,
       GROUP,
-      {
-        name: 'filters',
-        type: 'block',
-        optional: true,
-        args: [
-          {name: 'min-idle-time', type: 'integer', token: 'IDLE', optional: true},
-          START,
-          END,
-          {name: 'count', type: 'integer'},
-          {...CONSUMER, optional: true},
-        ],
-      },
+      optional(
+        block('filters', optional(integer('min-idle-time', 'IDLE')), START, END, integer('count'), optional(CONSUMER)),
+      ),
     ],
-    {tips: BY_TIME, complexity: RANGE},
-  ),
-  spec('xrange', -4, READ, ACCESS, '5.0.0', 'Returns the entries between two ids.', [KEY, START, END, COUNT], {
-    complexity: RANGE,
   }),
-  spec(
-    'xread',
-    -4,
-    ['readonly', 'blocking', 'movablekeys'],
-    {first: 1, last: -1, step: 1, after: 'STREAMS', flags: ACCESS},
-    '5.0.0',
-    'Returns the entries after an id, from one or more streams; can block.',
-    [COUNT, BLOCK, STREAMS],
-    {complexity: RANGE},
-  ),
-  spec(
-    'xreadgroup',
-    -7,
-    ['write', 'blocking', 'movablekeys'],
-    {first: 4, last: -1, step: 1, after: 'STREAMS', operands: new Map([['GROUP', 2]]), flags: ACCESS},
-    '5.0.0',
-    'Delivers new or pending entries to a consumer of a group; can block.',
-    [
-      {name: 'group-block', type: 'block', token: 'GROUP', args: [GROUP, CONSUMER]},
+  keyed('xrange', -4, READ, READS_KEY, '5.0.0', {
+    summary: 'Returns the entries between two ids.',
+    complexity: RANGE,
+    args: [KEY, START, END, COUNT],
+  }),
+  keyed('xread', -4, ['readonly', 'blocking', 'movablekeys'], {...allKeys('RO', 'access'), after: 'STREAMS'}, '5.0.0', {
+    summary: 'Returns the entries after an id, from one or more streams; can block.',
+    complexity: RANGE,
+    args: [COUNT, BLOCK, STREAMS],
+  }),
+  keyed('xreadgroup', -7, ['write', 'blocking', 'movablekeys'], GROUP_KEYS, '5.0.0', {
+    summary: 'Delivers new or pending entries to a consumer of a group; can block.',
+    complexity: RANGE,
+    args: [
+      after('GROUP', block('group-block', GROUP, CONSUMER)),
       COUNT,
       BLOCK,
-      {name: 'min-idle-time', type: 'integer', token: 'CLAIM', optional: true},
-      flag('NOACK'),
+      optional(integer('min-idle-time', 'CLAIM')),
+      optional('NOACK'),
       STREAMS,
     ],
-    {complexity: RANGE},
-  ),
-  spec('xrevrange', -4, READ, ACCESS, '5.0.0', 'Returns the entries between two ids, the last one first.', [
-    KEY,
-    END,
-    START,
-    COUNT,
-  ]),
-  spec(
-    'xsetid',
-    -3,
-    GROW_FAST,
-    UPDATE,
-    '5.0.0',
-    'Sets the last id of a stream.',
-    [
+  }),
+  keyed('xrevrange', -4, READ, READS_KEY, '5.0.0', {
+    summary: 'Returns the entries between two ids, the last one first.',
+    args: [KEY, END, START, COUNT],
+  }),
+  keyed('xsetid', -3, GROW_FAST, UPDATES_KEY, '5.0.0', {
+    summary: 'Sets the last id of a stream.',
+    complexity: 'O(1)',
+    args: [
       KEY,
-      {name: 'last-id', type: 'string'},
-      {name: 'entries-added', type: 'integer', token: 'ENTRIESADDED', optional: true},
-      {name: 'max-deleted-id', type: 'string', token: 'MAXDELETEDID', optional: true},
+      text('last-id'),
+      optional(integer('entries-added', 'ENTRIESADDED')),
+      optional(text('max-deleted-id', 'MAXDELETEDID')),
     ],
-    {complexity: 'O(1)'},
-  ),
-  spec('xtrim', -4, WRITE, DELETE, '5.0.0', 'Deletes the first entries of a stream.', [KEY, trim(false), REFERENCES], {
+  }),
+  keyed('xtrim', -4, WRITE, oneKey('RW', 'delete'), '5.0.0', {
+    summary: 'Deletes the first entries of a stream.',
     complexity: 'O(N) where N is the number of entries that go.',
+    args: [KEY, TRIM, REFERENCES],
   }),
 ]

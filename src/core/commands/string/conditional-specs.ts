@@ -1,101 +1,77 @@
 /** The specs of the string commands that newer servers have. */
-import {EXPIRATION_KEEP, EXPIRATION_PERSIST, KEY, NX, PAIRS, XX} from './string-specs.ts'
-import type {ArgumentSpec, CommandSpec} from '../../execution/command/command.ts'
+import {PAIRS} from './string-specs.ts'
+import {
+  countedKeys,
+  double,
+  EXPIRATION_KEEP,
+  EXPIRATION_PERSIST,
+  GROW_FAST,
+  integer,
+  KEY,
+  NUMKEYS,
+  oneKey,
+  oneOf,
+  optional,
+  READ_FAST,
+  READS_KEY,
+  specsOf,
+  text,
+  VALUE,
+  WRITE_FAST,
+} from '../shared/spec-builders.ts'
+import type {ArgumentSpec, CommandSpec, KeySpec} from '../../execution/command/command.ts'
 
-const ONE_KEY = {first: 1, last: 1, step: 1}
+const {keyed} = specsOf('string')
+
+const DELEX_KEY: KeySpec = {...oneKey('RW', 'delete', 'variable_flags'), flagsFor: () => ['RM', 'delete']}
 
 function bound(name: string, token: string): ArgumentSpec {
-  return {name, type: 'double', token, optional: true}
+  return optional(double(name, token))
 }
 
 export const CONDITIONAL_SPECS: readonly CommandSpec[] = [
-  {
-    name: 'delifeq',
-    arity: 3,
-    flags: ['write', 'fast'],
-    keys: {...ONE_KEY, flags: ['RM', 'delete']},
-    group: 'string',
-    since: '9.0.0',
-    complexity: 'O(1)',
+  keyed('delifeq', 3, WRITE_FAST, oneKey('RM', 'delete'), '9.0.0', {
     summary: 'Deletes a key if it is this string: releases a lock that is still ours.',
-    args: [KEY, {name: 'value', type: 'string'}],
-  },
-  {
-    name: 'delex',
-    arity: -2,
-    flags: ['write', 'fast'],
-    keys: {...ONE_KEY, flags: ['RW', 'delete', 'variable_flags'], flagsFor: () => ['RM', 'delete']},
-    group: 'string',
-    since: '8.4.0',
-    complexity: 'O(1); O(N) with a digest, where N is the length of the string.',
-    summary: 'Deletes a key, depending on its value or its digest.',
-    args: [
-      KEY,
-      {
-        name: 'condition',
-        type: 'oneof',
-        optional: true,
-        args: [
-          {name: 'ifeq-value', type: 'string', token: 'IFEQ'},
-          {name: 'ifne-value', type: 'string', token: 'IFNE'},
-          {name: 'ifdeq-digest', type: 'string', token: 'IFDEQ'},
-          {name: 'ifdne-digest', type: 'string', token: 'IFDNE'},
-        ],
-      },
-    ],
-  },
-  {
-    name: 'digest',
-    arity: 2,
-    flags: ['readonly', 'fast'],
-    keys: {...ONE_KEY, flags: ['RO', 'access']},
-    group: 'string',
-    since: '8.4.0',
-    complexity: 'O(N) where N is the length of the string.',
-    summary: 'Returns the XXH3 hash of a string, for IFDEQ and IFDNE.',
-    args: [KEY],
-  },
-  {
-    name: 'msetex',
-    arity: -4,
-    flags: ['write', 'denyoom', 'movablekeys'],
-    keys: {first: 2, last: 2, step: 2, countAt: 1, flags: ['OW', 'update']},
-    group: 'string',
-    since: '8.4.0',
-    complexity: 'O(N) where N is the number of keys to set.',
-    summary: 'Sets several keys with one expiry, all of them or none.',
-    args: [
-      {name: 'numkeys', type: 'integer'},
-      PAIRS,
-      {name: 'condition', type: 'oneof', optional: true, args: [NX, XX]},
-      EXPIRATION_KEEP,
-    ],
-  },
-  {
-    name: 'increx',
-    arity: -2,
-    flags: ['write', 'denyoom', 'fast'],
-    keys: {...ONE_KEY, flags: ['RW', 'access', 'update']},
-    group: 'string',
-    since: '8.8.0',
     complexity: 'O(1)',
-    summary: 'Adds to a number within bounds, and sets when it expires.',
+    args: [KEY, VALUE],
+  }),
+  keyed('delex', -2, WRITE_FAST, DELEX_KEY, '8.4.0', {
+    summary: 'Deletes a key, depending on its value or its digest.',
+    complexity: 'O(1); O(N) with a digest, where N is the length of the string.',
     args: [
       KEY,
-      {
-        name: 'increment',
-        type: 'oneof',
-        optional: true,
-        args: [
-          {name: 'float', type: 'double', token: 'BYFLOAT'},
-          {name: 'integer', type: 'integer', token: 'BYINT'},
-        ],
-      },
+      optional(
+        oneOf(
+          'condition',
+          text('ifeq-value', 'IFEQ'),
+          text('ifne-value', 'IFNE'),
+          text('ifdeq-digest', 'IFDEQ'),
+          text('ifdne-digest', 'IFDNE'),
+        ),
+      ),
+    ],
+  }),
+  keyed('digest', 2, READ_FAST, READS_KEY, '8.4.0', {
+    summary: 'Returns the XXH3 hash of a string, for IFDEQ and IFDNE.',
+    complexity: 'O(N) where N is the length of the string.',
+    args: [KEY],
+  }),
+  keyed('msetex', -4, ['write', 'denyoom', 'movablekeys'], {...countedKeys(1, 'OW', 'update'), step: 2}, '8.4.0', {
+    summary: 'Sets several keys with one expiry, all of them or none.',
+    complexity: 'O(N) where N is the number of keys to set.',
+    args: [NUMKEYS, PAIRS, optional(oneOf('condition', 'NX', 'XX')), EXPIRATION_KEEP],
+  }),
+  keyed('increx', -2, GROW_FAST, oneKey('RW', 'access', 'update'), '8.8.0', {
+    summary: 'Adds to a number within bounds, and sets when it expires.',
+    complexity: 'O(1)',
+    args: [
+      KEY,
+      optional(oneOf('increment', double('float', 'BYFLOAT'), integer('integer', 'BYINT'))),
       bound('lowerbound', 'LBOUND'),
       bound('upperbound', 'UBOUND'),
-      {name: 'saturate', type: 'pure-token', token: 'SATURATE', optional: true},
+      optional('SATURATE'),
       EXPIRATION_PERSIST,
-      {name: 'enx', type: 'pure-token', token: 'ENX', optional: true},
+      optional('ENX'),
     ],
-  },
+  }),
 ]

@@ -1,55 +1,44 @@
 /** The specs of SORT and SORT_RO. */
-import type {ArgumentSpec, CommandSpec, KeySpec} from '../../../execution/command/command.ts'
+import {
+  GROW,
+  key,
+  KEY,
+  LIMIT,
+  oneOf,
+  optional,
+  pattern,
+  READ,
+  READS_KEY,
+  repeated,
+  specsOf,
+  word,
+} from '../../shared/spec-builders.ts'
+import type {CommandSpec} from '../../../execution/command/command.ts'
 
 /** Below it other nodes know no records of lists. */
 const LEVEL = 5
-const KEYS: KeySpec = {first: 1, last: 1, step: 1, flags: ['RO', 'access']}
+const {keyed} = specsOf('generic', {complexity: 'O(N*log(N)) for N elements.', level: LEVEL})
+
 const OPERANDS = new Map(Object.entries({BY: 1, GET: 1, LIMIT: 2}))
-const ARGS: readonly ArgumentSpec[] = [
-  {name: 'key', type: 'key'},
-  {name: 'by-pattern', type: 'pattern', token: 'BY', optional: true},
-  {
-    name: 'limit',
-    type: 'block',
-    token: 'LIMIT',
-    optional: true,
-    args: [
-      {name: 'offset', type: 'integer'},
-      {name: 'count', type: 'integer'},
-    ],
-  },
-  {name: 'get-pattern', type: 'pattern', token: 'GET', optional: true, multiple: true, multipleToken: true},
-  {
-    name: 'order',
-    type: 'oneof',
-    optional: true,
-    args: [
-      {name: 'asc', type: 'pure-token', token: 'ASC'},
-      {name: 'desc', type: 'pure-token', token: 'DESC'},
-    ],
-  },
-  {name: 'sorting', type: 'pure-token', token: 'ALPHA', optional: true},
+const ARGS = [
+  KEY,
+  optional(pattern('by-pattern', 'BY')),
+  LIMIT,
+  optional(repeated(pattern('get-pattern', 'GET'))),
+  optional(oneOf('order', 'ASC', 'DESC')),
+  optional(word('ALPHA', 'sorting')),
 ]
-const BOTH = {arity: -2, formsKeys: true, group: 'generic', complexity: 'O(N*log(N)) for N elements.'} as const
+const SORT_KEYS = {...READS_KEY, destination: {from: 2, words: ['STORE'], operands: OPERANDS}}
 
 export const SORT_SPECS: readonly CommandSpec[] = [
-  {
-    ...BOTH,
-    name: 'sort',
-    flags: ['write', 'denyoom', 'movablekeys'],
-    keys: {...KEYS, destination: {from: 2, words: ['STORE'], operands: OPERANDS}},
-    level: LEVEL,
-    since: '1.0.0',
+  keyed('sort', -2, [...GROW, 'movablekeys'], SORT_KEYS, '1.0.0', {
     summary: 'Returns or stores the elements of a list, set or sorted set in order.',
-    args: [...ARGS, {name: 'destination', type: 'key', token: 'STORE', optional: true}],
-  },
-  {
-    ...BOTH,
-    name: 'sort_ro',
-    flags: ['readonly', 'movablekeys'],
-    keys: KEYS,
-    since: '7.0.0',
+    formsKeys: true,
+    args: [...ARGS, optional(key('destination', 'STORE'))],
+  }),
+  keyed('sort_ro', -2, [...READ, 'movablekeys'], READS_KEY, '7.0.0', {
     summary: 'Returns the elements of a list, set or sorted set in order.',
+    formsKeys: true,
     args: ARGS,
-  },
+  }),
 ]
