@@ -1,0 +1,206 @@
+/**
+ * The target of a replay: a kv cluster, or any Redis or Valkey, with or without cluster mode. The replay first asks what the target supports. It then pipelines
+ * ordinary commands to the master of each key.
+ *
+ * Everything that a replay sends is idempotent. So after a lost connection, a failover or a bucket move it retries for a while, and only then reports the
+ * error.
+ */
+import {setTimeout as sleep} from 'node:timers/promises'
+import {formatAddress, type Address} from '../../base/address.ts'
+import {BUCKET_COUNT} from '../../constants.ts'
+import {KvError} from '../../errors.ts'
+import {Router} from '../../client/routing/router.ts'
+import {ReplyError} from '../../client/errors.ts'
+import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
+import {watchEvictions} from './evictions.ts'
+import {backoffMs, isTemporary} from '../../client/routing/retry.ts'
+import type {Argument} from '../../client/protocol/encoder.ts'
+import type {Access} from '../../client/connection/access.ts'
+
+/** A replay waits so long for a target that is away for a moment, or in a failover, before it gives up. */
+const REPLAY_RETRY_MS = 15_000
+const BACKOFF = {baseMs: 20, jitter: 0}
+const PAUSE_MS_MAX = 1_000
+/** Error replies that also end by themselves. */
+const WAITED_OUT = ['ASK', 'NOREPLICAS', 'BUSY']
+
+export interface TargetFacts {
+  /** `kv 0.1.0`, `Redis 7.0.15`, `Valkey 8.0.1`: of one of its nodes. */
+  readonly product: string
+  readonly isCluster: boolean
+  readonly masters: number
+  /** HPEXPIREAT and its kin are there. */
+  readonly hasFieldExpiry: boolean
+  /** PEXPIRETIME is there; else only PTTL, which is less exact. */
+  readonly hasExpireTime: boolean
+  /** Ids of its nodes; of a server without cluster mode, that of its process. Who has none of them is another target. */
+  readonly ids: readonly string[]
+  /** Keys on all masters when it was asked. */
+  readonly keys: number
+  /** Of a kv cluster: the tag of each database that SWAPDB has changed. */
+  readonly databaseTags?: readonly number[]
+}
+
+export interface TargetOptions {
+  readonly access?: Access
+  /** Of a standalone server. */
+  readonly db?: number | undefined
+  /** Aborted: nothing is waited out any more. */
+  readonly signal?: AbortSignal | undefined
+  /** How long a target that is away is waited for; default REPLAY_RETRY_MS. */
+  readonly retryMs?: number
+}
+
+export class ReplayTarget {
+  readonly facts: TargetFacts
+  readonly #client: Router
+  readonly #options: TargetOptions
+
+  private constructor(client: Router, facts: TargetFacts, options: TargetOptions) {
+    this.#client = client
+    this.facts = facts
+    this.#options = options
+  }
+
+  /** Connects and asks. Errors: those of the connection, E_TARGET if it cannot take the data. */
+  static async connect(seeds: readonly Address[], options: TargetOptions = {}): Promise<ReplayTarget> {
+    const client = await Router.connect(seeds, {...options.access, db: options.db})
+    try {
+      return new ReplayTarget(client, await ask(client), options)
+    } catch (error) {
+      client.cut()
+      throw error
+    }
+  }
+
+  /** The reply to a request about this key. Errors: ReplyError, those of the connection, if they last; E_INTERRUPTED. */
+  async call(args: readonly Argument[], key: Uint8Array): Promise<Reply> {
+    const {signal, retryMs = REPLAY_RETRY_MS} = this.#options
+    let endMs = 0
+    for (let failures = 0; ; failures++) {
+      try {
+        const reply = await this.#client.send(args, key)
+        if (isError(reply)) throw new ReplyError(reply.text)
+        return reply
+      } catch (error) {
+        endMs ||= performance.now() + retryMs
+        const pauseMs = backoffMs(BACKOFF, failures, PAUSE_MS_MAX)
+        if (!isTemporary(error, WAITED_OUT) || performance.now() + pauseMs > endMs) throw error
+        // Not cut short in the middle of a key if it can be helped: Ctrl-C ends it at the next key.
+        if (signal?.aborted) throw new KvError('E_INTERRUPTED', `Interrupted while this lasted: ${error.message}`)
+        await sleep(pauseMs)
+      }
+      await this.#client.refresh().catch(() => undefined)
+    }
+  }
+
+  /** Keys that there are now: of one bucket in a cluster, of everything (`bucket` is ignored) without. Errors: as `call`. */
+  async countKeys(bucket: number): Promise<number> {
+    const {map} = this.#client
+    const owner = map.ownerOf(bucket) ?? map.masters[0]!
+    const command = this.facts.isCluster ? ['CLUSTER', 'COUNTKEYSINSLOT', bucket] : ['DBSIZE']
+    const {reply} = await this.#client.sendTo(owner, command)
+    if (isError(reply)) throw new ReplyError(reply.text)
+    return Number(reply)
+  }
+
+  /** Starts to count the keys that the masters evict. The function that it returns gives the count. Neither throws: a silent master counts nothing. */
+  watchEvictions(): Promise<() => Promise<number>> {
+    return watchEvictions(
+      () => this.#client.map.masters,
+      (master) => callAt(this.#client, master, ['INFO']),
+    )
+  }
+
+  /** Gives a library of functions to every master, in place of one with its name. Errors: ReplyError, those of the connection. */
+  async loadLibrary(source: Buffer): Promise<void> {
+    for (const master of this.#client.map.masters)
+      await callAt(this.#client, master, ['FUNCTION', 'LOAD', 'REPLACE', source])
+  }
+
+  /** Never throws. */
+  close(): Promise<void> {
+    return this.#client.close()
+  }
+}
+
+async function ask(client: Router): Promise<TargetFacts> {
+  const {masters} = client.map
+  const isCluster = await hasClusterMode(client)
+  let unserved = 0
+  for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (!client.map.ownerOf(bucket)) unserved++
+  if (unserved > 0 || masters.length === 0) {
+    throw new KvError(
+      'E_TARGET',
+      `The target does not serve ${unserved} of the ${BUCKET_COUNT} buckets (hash slots) now.`,
+      'Fix it first: `kv cluster check` for a kv cluster, `redis-cli --cluster check` for a Redis cluster.',
+    )
+  }
+  const sizes = await Promise.all(masters.map(async (master) => Number(await callAt(client, master, ['DBSIZE']))))
+  const hasFieldExpiry = await hasCommand(client, ['HPEXPIRETIME', 'kv', 'FIELDS', 1, 'f'])
+  const hasExpireTime = await hasCommand(client, ['PEXPIRETIME', 'kv'])
+  const product = await productOf(client)
+  return {
+    product,
+    ids: await idsOf(client, isCluster),
+    isCluster,
+    masters: masters.length,
+    hasFieldExpiry,
+    hasExpireTime,
+    keys: sizes.reduce((sum, size) => sum + size, 0),
+    ...(isCluster && product.startsWith('kv ') && {databaseTags: await databaseTagsOf(client)}),
+  }
+}
+
+/** A user who may not ask is taken to have a cluster without SWAPDB. */
+async function databaseTagsOf(client: Router): Promise<readonly number[]> {
+  const reply = await (await client.connectionTo(client.map.masters[0]!)).send(['CLUSTER', 'STATE'])
+  return isError(reply) ? [] : ((JSON.parse(replyText(reply)!) as Partial<TargetFacts>).databaseTags ?? [])
+}
+
+async function callAt(client: Router, address: Address, args: readonly Argument[]): Promise<Reply> {
+  const connection = await client.connectionTo(address)
+  return connection.call(args)
+}
+
+async function hasClusterMode(client: Router): Promise<boolean> {
+  const connection = await client.connectionTo(client.map.masters[0] ?? failNoMaster())
+  return !isError(await connection.send(['CLUSTER', 'COUNTKEYSINSLOT', 0]))
+}
+
+function failNoMaster(): never {
+  throw new KvError('E_TARGET', 'The target has no master that could be written to.')
+}
+
+async function idsOf(client: Router, isCluster: boolean): Promise<string[]> {
+  const reply = await callAt(client, client.map.masters[0]!, isCluster ? ['CLUSTER', 'NODES'] : ['INFO', 'server'])
+  const ids = isCluster ? /^[0-9a-f]{40}(?= )/gm : /(?<=^run_id:)[0-9a-f]{40}/gm
+  return [...new Set(replyText(reply)?.match(ids) ?? [])]
+}
+
+/** True if every master knows the command; MOVED and the like are said by those who do. */
+async function hasCommand(client: Router, probe: readonly Argument[]): Promise<boolean> {
+  for (const master of client.map.masters) {
+    const reply = await (await client.connectionTo(master)).send(probe)
+    if (isError(reply) && /unknown command/i.test(reply.text)) return false
+  }
+  return true
+}
+
+/** Errors: E_TARGET if it is too old. */
+async function productOf(client: Router): Promise<string> {
+  const [master] = client.map.masters
+  const info = replyText(await callAt(client, master!, ['INFO', 'server'])) ?? ''
+  const versionOf = (name: string): string | undefined => new RegExp(`^${name}_version:(\\S+)`, 'm').exec(info)?.[1]
+  const redis = versionOf('redis')
+  const [major = 0, minor = 0] = (redis ?? '').split('.').map(Number)
+  if (redis !== undefined && (major < 6 || (major === 6 && minor < 2))) {
+    throw new KvError(
+      'E_TARGET',
+      `${formatAddress(master!)} is Redis ${redis}; a replay needs 6.2 or later (SET with PXAT).`,
+    )
+  }
+  const [kv, valkey] = [versionOf('kv'), versionOf('valkey')]
+  if (kv !== undefined) return `kv ${kv}`
+  return valkey !== undefined ? `Valkey ${valkey}` : `Redis ${redis ?? '(of unknown version)'}`
+}
