@@ -6,7 +6,9 @@ import {pageBytes, valueLength, valueOffset} from '../../storage/keyspace/node.t
 import {ERR_OFFSET, bitfield, bitfieldRo} from './bit-field.ts'
 import {BIT_SPECS} from './bit-specs.ts'
 import {AND, ANDOR, DIFF, DIFF1, NOT, ONE, OR, XOR, setsFirstApart} from '../../storage/types/string/bits.ts'
-import {CountBitsJob, FindBitJob, JoinBitsJob} from './jobs-bits.ts'
+import {startSteps} from '../../execution/waiting/generator-job.ts'
+import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {countRange, findBit, joinStrings} from './jobs-bits.ts'
 import {isString} from '../string/string-access.ts'
 import {editString, patchOf} from '../string/string-patch.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
@@ -97,8 +99,9 @@ function bitcount(c: Context): void {
   if (node !== 0 && !isString(c, node)) return c.fail(ERR_WRONG_TYPE)
   const isBackwards = start < 0 && end < 0 && start > end
   const range = node === 0 || isBackwards ? null : rangeOf(valueLength(c.keyspace.memory, node), start, end, unit)
-  if (range === null) c.out.integer(0)
-  else c.engine.startJob(c, new CountBitsJob(c, range))
+  if (range === null) return c.out.integer(0)
+  const key = new HeldKey(c, 1)
+  startSteps(c, {isReadOnly: true}, (job) => countRange(job, key, range))
 }
 
 function bitpos(c: Context): void {
@@ -121,7 +124,9 @@ function bitpos(c: Context): void {
   const range = rangeOf(bytes, start, end, unit)
   if (range === null) return c.out.integer(-1)
   // So is what follows a string, unless an end was named.
-  c.engine.startJob(c, new FindBitJob(c, range, bit, bit === 0 && argc < 5 ? bytes * 8 : -1))
+  const otherwise = bit === 0 && argc < 5 ? bytes * 8 : -1
+  const key = new HeldKey(c, 1)
+  startSteps(c, {isReadOnly: true}, (job) => findBit(job, key, range, bit, otherwise))
 }
 
 const JOINS: readonly (readonly [word: string, how: number])[] = [
@@ -142,15 +147,16 @@ function bitop(c: Context): void {
   if (setsFirstApart(how) && c.argc < 5)
     return c.fail(`ERR BITOP ${name!} must be called with at least two source keys.`)
   if (isKeyTooLong(c, 2)) return
-  const sources: {key: Buffer; hash: number}[] = []
+  const sources: HeldKey[] = []
   let bytes = 0
   for (let i = 3; i < c.argc; i++) {
     const node = c.lookupRead(i)
     if (node !== 0 && !isString(c, node)) return c.fail(ERR_WRONG_TYPE)
     if (node !== 0) bytes = Math.max(bytes, valueLength(c.keyspace.memory, node))
-    sources.push({key: c.copy(i), hash: c.hash})
+    sources.push(new HeldKey(c, i))
   }
-  c.engine.startJob(c, new JoinBitsJob(c, how, sources, bytes))
+  const target = new HeldKey(c, 2)
+  startSteps(c, {isReadOnly: false}, (job) => joinStrings(job, target, how, sources, bytes))
 }
 
 export const BIT_COMMANDS: readonly CommandSpec[] = withHandlers(BIT_SPECS, {

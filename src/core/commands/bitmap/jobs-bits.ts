@@ -1,5 +1,5 @@
 /** Jobs that go over all bits of strings: a string may have 512 MB. */
-import {Change, NO_EXPIRY} from '../../../record/codec.ts'
+import {NO_EXPIRY} from '../../../record/codec.ts'
 import {EVENT_GENERIC, EVENT_STRING} from '../../storage/changes/events.ts'
 import {OP_SET} from '../../../record/op.ts'
 import {FLAG_RAW, pageBytes, pageView, valueLength, valueOffset, writeBytes} from '../../storage/keyspace/node.ts'
@@ -14,10 +14,9 @@ import {
   joinBits,
   setsFirstApart,
 } from '../../storage/types/string/bits.ts'
-import type {Context} from '../../execution/context.ts'
-import type {DataPort} from '../../execution/ports.ts'
-import type {Job} from '../../execution/waiting/parking.ts'
-import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
+import type {HeldKey} from '../../execution/waiting/held-key.ts'
+import type {Memory} from '../../storage/keyspace/memory.ts'
 
 /** So many bytes cost as much to look at as a node to find. */
 const BYTES_PER_COST = 1024
@@ -41,214 +40,138 @@ export interface BitRange {
   after: number
 }
 
-abstract class RangeJob implements Job {
-  readonly bucket: number
-  readonly isReadOnly = true
-  isDone = false
-  protected readonly range: BitRange
-  readonly #engine: DataPort
-  readonly #key: Buffer
-  #at: number
+/** Where a slice of the range that begins at `from` ends. It spends the cost of that slice. */
+function sliceEnd(job: JobContext, from: number, range: BitRange): number {
+  const end = Math.min(from + Math.ceil(Math.max(job.left, 1) * BYTES_PER_COST), range.to + 1)
+  job.spend(Math.ceil((end - from) / BYTES_PER_COST))
+  return end
+}
 
-  /** Of the string that is key argument 1. */
-  constructor(c: Context, range: BitRange) {
-    this.bucket = c.bucket
-    this.range = range
-    this.#engine = c.engine
-    this.#key = c.copy(1)
-    this.#at = range.from
-  }
-
-  step(budget: number): number {
-    const {keyspace} = this.#engine
-    const {memory} = keyspace
-    const key = this.#key
-    const node = keyspace.find(this.bucket, keyspace.hash(key, 0, key.length), key, 0, key.length)
-    const room = Math.max(Math.min(budget, 2 ** 20), 1) * BYTES_PER_COST
-    const end = Math.min(this.#at + room, this.range.to + 1)
+/** BITCOUNT. */
+export function* countRange(job: JobContext, key: HeldKey, range: BitRange): Steps<ReplyHead> {
+  const {memory} = key.effects.keyspace
+  for (let from = range.from, count = 0; ;) {
+    const node = key.find()
+    const view = pageView(memory, node)
     const start = valueOffset(memory, node)
-    this.isDone = this.look(pageView(memory, node), start, this.#at, end) || end > this.range.to
-    const cost = Math.ceil((end - this.#at) / BYTES_PER_COST)
-    this.#at = end
-    return budget - cost
-  }
-
-  abstract reply(out: ReplyWriter): void
-
-  pieces(): readonly Buffer[] {
-    return []
-  }
-
-  /** Looks at the bytes `from..end` of the value, which begins at `start`; true if that is enough. */
-  protected abstract look(view: DataView, start: number, from: number, end: number): boolean
-}
-
-export class CountBitsJob extends RangeJob {
-  #count = 0
-
-  reply(out: ReplyWriter): void {
-    out.integer(this.#count)
-  }
-
-  protected look(view: DataView, start: number, from: number, end: number): boolean {
-    const {range} = this
-    this.#count += countBits(view, start + from, end - from)
-    if (from === range.from) this.#count -= bitsOfByte(view.getUint8(start + from) & range.before)
-    if (end > range.to) this.#count -= bitsOfByte(view.getUint8(start + range.to) & range.after)
-    return false
-  }
-}
-
-export class FindBitJob extends RangeJob {
-  readonly #bit: number
-  #found: number
-
-  /** `otherwise`: the reply if there is no such bit. */
-  constructor(c: Context, range: BitRange, bit: number, otherwise: number) {
-    super(c, range)
-    this.#bit = bit
-    this.#found = otherwise
-  }
-
-  reply(out: ReplyWriter): void {
-    out.integer(this.#found)
-  }
-
-  protected look(view: DataView, start: number, from: number, end: number): boolean {
-    for (let at = from; at < end; at++) {
-      at = findByte(view, start + at, start + end, this.#bit) - start
-      if (at === end) return false
-      const place = firstBit(this.#inRange(view.getUint8(start + at), at), this.#bit)
-      if (place === 8) continue
-      this.#found = at * 8 + place
-      return true
+    const end = sliceEnd(job, from, range)
+    count += countBits(view, start + from, end - from)
+    if (from === range.from) count -= bitsOfByte(view.getUint8(start + from) & range.before)
+    if (end > range.to) {
+      const total = count - bitsOfByte(view.getUint8(start + range.to) & range.after)
+      return (out) => out.integer(total)
     }
-    return false
-  }
-
-  /** The byte; bits beyond the range are such as are not looked for. */
-  #inRange(byte: number, at: number): number {
-    const {from, to, before, after} = this.range
-    const beyond = (at === from ? before : 0) | (at === to ? after : 0)
-    return this.#bit === 1 ? byte & ~beyond : byte | beyond
+    from = end
+    yield 0
   }
 }
 
-interface Joined {
-  readonly key: Buffer
-  readonly hash: number
+/** BITPOS. `otherwise`: the reply if there is no such bit. */
+export function* findBit(
+  job: JobContext,
+  key: HeldKey,
+  range: BitRange,
+  bit: number,
+  otherwise: number,
+): Steps<ReplyHead> {
+  const {memory} = key.effects.keyspace
+  for (let at = range.from; ;) {
+    const node = key.find()
+    const view = pageView(memory, node)
+    const start = valueOffset(memory, node)
+    const end = sliceEnd(job, at, range)
+    for (; (at = findByte(view, start + at, start + end, bit) - start) < end; at++) {
+      // Bits outside the range are made such as are not looked for.
+      const outside = (at === range.from ? range.before : 0) | (at === range.to ? range.after : 0)
+      const byte = view.getUint8(start + at)
+      const place = firstBit(bit === 1 ? byte & ~outside : byte | outside, bit)
+      const found = at * 8 + place
+      if (place < 8) return (out) => out.integer(found)
+    }
+    if (end > range.to) return (out) => out.integer(otherwise)
+    yield 0
+  }
 }
 
-/** Makes the key that is argument 2 the joined bits of others; it is built beside what is there. */
-export class JoinBitsJob implements Job {
-  readonly bucket: number
-  readonly isReadOnly = false
-  isDone = false
-  readonly #engine: DataPort
-  readonly #how: number
-  /** In the order in which they are joined. One that is set apart comes last. */
-  readonly #sources: readonly Joined[]
-  readonly #bytes: number
-  /** Names the key. */
-  readonly #change = new Change()
-  /** What is built, 0 = nothing. */
-  readonly #value: number
-  #at = 0
+/** The next bytes of BITOP's result. */
+interface Window {
+  readonly memory: Memory
+  readonly how: number
+  /** The node of the result. */
+  readonly value: number
+  at: number
+  length: number
+}
 
-  /** `bytes`: of the longest source. */
-  constructor(c: Context, how: number, sources: readonly Joined[], bytes: number) {
-    const key = c.copy(2)
-    this.bucket = c.bucket
-    this.#engine = c.engine
-    this.#how = how
-    this.#sources = setsFirstApart(how) ? [...sources.slice(1), sources[0]!] : sources
-    this.#bytes = bytes
-    this.#change.bucket = c.bucket
-    this.#change.hash = c.keyspace.hash(key, 0, key.length)
-    this.#change.setKey(key, 0, key.length)
-    this.#value = bytes > 0 ? c.keyspace.makeNode(this.#change, FLAG_RAW, bytes) : 0
+/** BITOP. The result is built outside the index. `bytes`: of the longest source. */
+export function* joinStrings(
+  job: JobContext,
+  target: HeldKey,
+  how: number,
+  sources: readonly HeldKey[],
+  bytes: number,
+): Steps<ReplyHead> {
+  const {effects, change} = target
+  const {keyspace} = effects
+  const {memory} = keyspace
+  if (bytes === 0) {
+    if (target.find() === 0) return (out) => out.integer(0)
+    effects.delete(change.bucket, change.node)
+    target.notify(EVENT_GENERIC, 'del')
+    return (out) => out.integer(0)
   }
+  const ordered = setsFirstApart(how) ? [...sources.slice(1), sources[0]!] : sources
+  const value = keyspace.makeNode(change, FLAG_RAW, bytes)
+  const window: Window = {memory, how, value, at: 0, length: 0}
+  try {
+    while (joinSlice(job, window, ordered, bytes)) yield 0
+  } finally {
+    if (window.at < bytes) keyspace.dropDetached(value)
+  }
+  change.op = OP_SET
+  change.at = NO_EXPIRY
+  change.setValue(pageBytes(memory, value), valueOffset(memory, value), bytes)
+  effects.record(change)
+  effects.put(change.bucket, target.find(), value)
+  target.notify(EVENT_STRING, 'set')
+  return (out) => out.integer(bytes)
+}
 
-  step(budget: number): number {
-    let left = budget
-    const nodes = this.#sources.map(({key, hash}) => this.#find(key, hash))
-    while (this.#at < this.#bytes && left > 0) {
-      const length = Math.min(WINDOW_BYTES, this.#bytes - this.#at)
-      this.#joinWindow(nodes, length)
-      this.#at += length
-      left -= Math.ceil((length * nodes.length) / JOINED_PER_COST)
-    }
-    if (this.#at === this.#bytes) this.#end()
-    return left
+/** True if there is more to join. */
+function joinSlice(job: JobContext, window: Window, sources: readonly HeldKey[], bytes: number): boolean {
+  const nodes = sources.map((source) => source.find())
+  for (; window.at < bytes && job.left > 0; window.at += window.length) {
+    window.length = Math.min(WINDOW_BYTES, bytes - window.at)
+    joinWindow(window, nodes)
+    job.spend(Math.ceil((window.length * nodes.length) / JOINED_PER_COST))
   }
+  return window.at < bytes
+}
 
-  reply(out: ReplyWriter): void {
-    out.integer(this.#bytes)
-  }
+/** `nodes`: in the order in which they are joined. One that is set apart comes last. */
+function joinWindow(window: Window, nodes: readonly number[]): void {
+  const {memory, how, value, length} = window
+  const [view, to] = [pageView(memory, value), valueOffset(memory, value) + window.at]
+  const count = setsFirstApart(how) ? nodes.length - 1 : nodes.length
+  if (how === ONE) SHARED.fill(0, 0, length)
+  for (let i = 0; i < count; i++) joinSource(window, nodes[i]!, i === 0 ? COPY : how === AND || how === XOR ? how : OR)
+  if (how === NOT || how === DIFF || how === DIFF1) invertBits(view, to, length)
+  if (how === ONE) joinBits(XOR, view, to, SHARED_VIEW, 0, length)
+  if (setsFirstApart(how)) joinSource(window, nodes[count]!, how === DIFF1 ? OR : AND)
+  // Others and not first = not (not others or first).
+  if (how === DIFF1) invertBits(view, to, length)
+}
 
-  pieces(): readonly Buffer[] {
-    return []
-  }
-
-  cancel(): void {
-    if (this.#value !== 0) this.#engine.keyspace.dropDetached(this.#value)
-  }
-
-  #find(key: Buffer, hash: number): number {
-    return this.#engine.keyspace.find(this.bucket, hash, key, 0, key.length)
-  }
-
-  /** Builds the next bytes of the result. */
-  #joinWindow(nodes: readonly number[], length: number): void {
-    const {memory} = this.#engine.keyspace
-    const how = this.#how
-    const [view, to] = [pageView(memory, this.#value), valueOffset(memory, this.#value) + this.#at]
-    const count = setsFirstApart(how) ? nodes.length - 1 : nodes.length
-    if (how === ONE) SHARED.fill(0, 0, length)
-    for (let i = 0; i < count; i++)
-      this.#join(nodes[i]!, i === 0 ? COPY : how === AND || how === XOR ? how : OR, length)
-    if (how === NOT || how === DIFF || how === DIFF1) invertBits(view, to, length)
-    if (how === ONE) joinBits(XOR, view, to, SHARED_VIEW, 0, length)
-    if (setsFirstApart(how)) this.#join(nodes[count]!, how === DIFF1 ? OR : AND, length)
-    // Others and not first = not (not others or first).
-    if (how === DIFF1) invertBits(view, to, length)
-  }
-
-  /** Joins the next bytes with those of one source, which has zeros behind its end. `how`: COPY, AND, OR or XOR. */
-  #join(node: number, how: number, length: number): void {
-    const {memory} = this.#engine.keyspace
-    const to = valueOffset(memory, this.#value) + this.#at
-    const there = node === 0 ? 0 : Math.max(0, Math.min(length, valueLength(memory, node) - this.#at))
-    const from = node === 0 ? 0 : valueOffset(memory, node) + this.#at
-    const view = pageView(memory, this.#value)
-    if (how === COPY || how === AND) pageBytes(memory, this.#value).fill(0, to + there, to + length)
-    if (there === 0) return
-    if (how === COPY) return writeBytes(memory, this.#value, to, pageBytes(memory, node), from, there)
-    if (this.#how === ONE) addSharedBits(SHARED_VIEW, view, to, pageView(memory, node), from, there)
-    joinBits(how, view, to, pageView(memory, node), from, there)
-  }
-
-  #end(): void {
-    const {effects, keyspace} = this.#engine
-    const change = this.#change
-    const target = this.#find(change.key, change.hash)
-    this.isDone = true
-    if (this.#bytes === 0) {
-      if (target === 0) return
-      effects.delete(this.bucket, target)
-      return this.#notify(EVENT_GENERIC, 'del')
-    }
-    const {memory} = keyspace
-    change.op = OP_SET
-    change.at = NO_EXPIRY
-    change.setValue(pageBytes(memory, this.#value), valueOffset(memory, this.#value), this.#bytes)
-    effects.record(change)
-    effects.put(this.bucket, target, this.#value)
-    this.#notify(EVENT_STRING, 'set')
-  }
-
-  #notify(kind: number, event: string): void {
-    const {events} = this.#engine.effects
-    if ((events.mask & kind) !== 0) events.emit(kind, event, this.#change.key, 0, this.#change.keyLen)
-  }
+/** Joins the window with one source, which has zeros behind its end. `how`: COPY, AND, OR or XOR. */
+function joinSource(window: Window, node: number, how: number): void {
+  const {memory, value, at, length} = window
+  const to = valueOffset(memory, value) + at
+  const there = node === 0 ? 0 : Math.max(0, Math.min(length, valueLength(memory, node) - at))
+  const from = node === 0 ? 0 : valueOffset(memory, node) + at
+  const view = pageView(memory, value)
+  if (how === COPY || how === AND) pageBytes(memory, value).fill(0, to + there, to + length)
+  if (there === 0) return
+  if (how === COPY) return writeBytes(memory, value, to, pageBytes(memory, node), from, there)
+  if (window.how === ONE) addSharedBits(SHARED_VIEW, view, to, pageView(memory, node), from, there)
+  joinBits(how, view, to, pageView(memory, node), from, there)
 }

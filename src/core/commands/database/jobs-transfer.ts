@@ -10,7 +10,7 @@
  */
 import {VALUE_BYTES_MAX} from '../../../constants.ts'
 import {HeldKey} from '../../execution/waiting/held-key.ts'
-import {DumpJob} from '../generic/dump/records-dump.ts'
+import {recordsDumpJob} from '../generic/dump/records-dump.ts'
 import {isReplicated} from '../generic/dump/replicated.ts'
 import {EVENT_GENERIC} from '../../storage/changes/events.ts'
 import {NO_EXPIRY, expireAt} from '../../storage/keyspace/node.ts'
@@ -46,7 +46,7 @@ export class TransferJob implements Job {
   readonly #session: Session
   readonly #to: Destination
   readonly #key: HeldKey
-  readonly #dump: DumpJob
+  readonly #dump: Job
   /** Of the key's last change. */
   readonly #ticket: number
   #isSent = false
@@ -60,7 +60,7 @@ export class TransferJob implements Job {
     this.#session = c.session
     this.#to = to
     this.#key = new HeldKey(c, 1)
-    this.#dump = new DumpJob(c)
+    this.#dump = recordsDumpJob(c)
     this.#ticket = c.effects.ticketOfKey(c.bucket, this.#key.change.hash)
   }
 

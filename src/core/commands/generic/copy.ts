@@ -2,7 +2,7 @@
 import {ERR_SYNTAX, ERR_NOT_INTEGER} from '../../execution/context.ts'
 import {Change, NO_EXPIRY} from '../../../record/codec.ts'
 import {expireAt} from '../../storage/keyspace/node.ts'
-import {CopyJob} from './jobs-copy.ts'
+import {startCopy} from './jobs-copy.ts'
 import {EVENT_GENERIC, EVENT_NEW} from '../../storage/changes/events.ts'
 import {isKeyTooLong} from '../../execution/command/access.ts'
 import {ERR_SAME_OBJECT, databaseArgument, transfer} from '../database/transfer.ts'
@@ -38,7 +38,7 @@ export function copy(c: Context): void {
   if (source === 0) return c.out.integer(0)
   const target = c.lookup(2)
   if (target !== 0 && !isReplace) return c.out.integer(0)
-  if (c.types.takesSteps(source)) return c.engine.startJob(c, new CopyJob(c, source, target))
+  if (c.types.takesSteps(source)) return startCopy(c)
   c.effects.beginGroup()
   copyValue(c, source, target)
   c.effects.endGroup()

@@ -6,124 +6,78 @@
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {keyLength, keyOffset, pageBytes} from '../../storage/keyspace/node.ts'
-import {LongReply} from '../../execution/waiting/long-reply.ts'
+import {startSteps} from '../../execution/waiting/generator-job.ts'
 import {isMatch} from './scan-options.ts'
 import type {Database} from '../../execution/database/databases.ts'
 import type {CommandPort, Context} from '../../execution/context.ts'
-import type {Holder, Job} from '../../execution/waiting/parking.ts'
-import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
+import type {Holder} from '../../execution/waiting/parking.ts'
 
 const WHOLE_BUCKET_MAX = 1000
 const SLOT_COST = 0.25
 /** So many bytes of names cost as much to match as a key to find. */
 const BYTES_PER_COST = 64
 
-export class KeysJob implements Job {
-  readonly bucket: number
-  readonly holdsBucket = true
-  readonly isReadOnly = true
-  isDone = false
-  readonly #engine: CommandPort
-  readonly #pattern: Buffer | null
-  readonly #reply: LongReply
-  readonly #database: Database | null
-  #bucket = 0
-  #cursor = 0
-  #cost = 0
-  #found = 0
+interface Listing {
+  readonly engine: CommandPort
+  readonly database: Database | null
+  /** Null for all keys. */
+  readonly pattern: Buffer | null
   /** The hold that it is part of, if any. */
-  readonly #holder: Holder | null
+  readonly holder: Holder | null
   /** It began in a transaction that is no hold yet. If that becomes one, it takes all buckets. */
-  readonly #isInNewTransaction: boolean
+  readonly isInNewTransaction: boolean
+}
 
-  /** `pattern`: null for all keys. */
-  constructor(c: Context, pattern: Buffer | null) {
-    this.#database = c.database
-    this.bucket = c.database?.bucket ?? -1
-    this.#engine = c.engine
-    this.#pattern = pattern
-    this.#holder = c.engine.parking.stepping
-    this.#isInNewTransaction = c.session.inTransaction && this.#holder === null
-    this.#reply = new LongReply(c.session.proto)
-  }
+export function startKeys(c: Context, pattern: Buffer | null): void {
+  const {engine, database} = c
+  const holder = engine.parking.stepping
+  const listing = {engine, database, pattern, holder, isInNewTransaction: c.session.inTransaction && holder === null}
+  startSteps(c, {isReadOnly: true, holdsBucket: true, bucket: database?.bucket ?? -1}, (job) => listKeys(job, listing))
+}
 
-  /** It waits while another's hold has a bucket that it has not passed, even one that is empty for the moment. */
-  get isIdle(): boolean {
-    const {parking, roles} = this.#engine
-    if (this.#database !== null || this.#isInNewTransaction) return false
-    for (const [bucket, holder] of parking.holders)
-      if (holder !== this.#holder && bucket >= this.#bucket && roles.isServing(bucket)) return true
-    return false
-  }
-
-  step(budget: number): number {
-    const {keyspace} = this.#engine
-    if (this.isIdle) return 0
-    this.#cost = 0
-    while (this.#cost < budget) {
-      const bucket = this.#nextBucket()
-      if (bucket < 0) {
-        this.isDone = true
-        this.#reply.begin((out) => out.array(this.#found))
-        break
-      }
-      if (bucket !== this.#bucket) this.#cursor = 0
-      if (this.#database === null && !this.#engine.roles.isServing(bucket)) {
-        this.#bucket = bucket + 1
-        this.#cursor = 0
-        this.#cost += SLOT_COST
-        continue
-      }
-      this.#bucket = bucket
-      this.#cost += 1
-      if (this.#cursor === 0 && keyspace.bucketCount(bucket) <= WHOLE_BUCKET_MAX) this.#visitBucket()
-      else this.#visitSlot()
-    }
-    return budget - this.#cost
-  }
-
-  reply(out: ReplyWriter): void {
-    this.#reply.give(out)
-  }
-
-  pieces(): readonly Buffer[] | null {
-    return this.#reply.pieces
-  }
-
-  /** -1: there is none. */
-  #nextBucket(): number {
-    if (this.#database !== null) return this.#bucket > this.bucket ? -1 : this.bucket
-    return this.#bucket < BUCKET_COUNT ? this.#engine.keyspace.nextBucket(this.#bucket) : -1
-  }
-
-  #visitBucket(): void {
-    const {dict} = this.#engine.keyspace
-    const table = this.#engine.keyspace.table(this.#bucket)
-    const slots = dict.slots(table)
-    for (let slot = 0; slot < slots; slot++) dict.visit(table, slot, this.#visit)
-    this.#cost += slots * SLOT_COST
-    this.#bucket++
-  }
-
-  #visitSlot(): void {
-    const {keyspace} = this.#engine
-    this.#cursor = keyspace.dict.scan(keyspace.table(this.#bucket), this.#cursor, this.#visit)
-    if (this.#cursor === 0) this.#bucket++
-  }
-
-  readonly #visit = (node: number): void => {
-    const {keyspace, now} = this.#engine
-    const {memory} = keyspace
+function* listKeys(job: JobContext, listing: Listing): Steps<ReplyHead> {
+  const {engine, database, pattern} = listing
+  const {keyspace, roles} = engine
+  const {memory, dict, tags} = keyspace
+  const {long, out} = job
+  const hidden = database?.prefix.length ?? 0
+  let [bucket, cursor, found] = [database?.bucket ?? 0, 0, 0]
+  const visit = (node: number): void => {
     const bytes = pageBytes(memory, node)
-    const hidden = this.#database?.prefix.length ?? 0
     const from = keyOffset(memory, node) + hidden
     const length = keyLength(memory, node) - hidden
-    this.#cost += 1 + length / BYTES_PER_COST
-    const {tags} = keyspace
-    if (this.#database === null ? tags.isReceipt(node) : tags.of(node) !== this.#database.tag) return
-    if (keyspace.isExpired(node, now) || !isMatch(this.#pattern, bytes, from, length)) return
-    this.#found++
-    this.#reply.out.bulk(bytes, from, length)
-    this.#reply.flush()
+    job.spend(1 + length / BYTES_PER_COST)
+    if (database === null ? tags.isReceipt(node) : tags.of(node) !== database.tag) return
+    if (keyspace.isExpired(node, engine.now) || !isMatch(pattern, bytes, from, length)) return
+    found++
+    out.bulk(bytes, from, length)
+    long.flush()
   }
+  if (database === null && !listing.isInNewTransaction) yield* job.waitWhile(() => isHeldAhead(listing, bucket))
+  yield* job.repeat(null, () => {
+    const next = database === null ? keyspace.nextBucket(bucket) : bucket
+    if (next < 0) return false
+    if (next !== bucket) cursor = 0
+    bucket = next
+    const table = keyspace.table(bucket)
+    const isListed = database !== null || roles.isServing(bucket)
+    job.spend(isListed ? 1 : SLOT_COST)
+    if (!isListed) cursor = 0
+    else if (cursor !== 0 || keyspace.bucketCount(bucket) > WHOLE_BUCKET_MAX) cursor = dict.scan(table, cursor, visit)
+    else {
+      const slots = dict.slots(table)
+      for (let slot = 0; slot < slots; slot++) dict.visit(table, slot, visit)
+      job.spend(slots * SLOT_COST)
+    }
+    return cursor !== 0 || (database === null && ++bucket < BUCKET_COUNT)
+  })
+  return (head) => head.array(found)
+}
+
+/** True if another client's hold has a bucket from this one on, even one that is empty for the moment. */
+function isHeldAhead({engine: {parking, roles}, holder}: Listing, first: number): boolean {
+  for (const [bucket, other] of parking.holders)
+    if (other !== holder && bucket >= first && roles.isServing(bucket)) return true
+  return false
 }

@@ -6,7 +6,7 @@ import {copy} from './copy.ts'
 import {expire, expireat, expiretime, persist, pexpire, pexpireat, pexpiretime, pttl, ttl} from './expire.ts'
 import {keys, scan} from './scan.ts'
 import {OBJECT_COMMANDS} from './object.ts'
-import {RenameJob} from './jobs-copy.ts'
+import {startRename} from './jobs-copy.ts'
 import {withHandlers} from '../../execution/command/handlers.ts'
 import {EVENT_GENERIC} from '../../storage/changes/events.ts'
 import {KEY_SPECS} from './key-specs.ts'
@@ -66,9 +66,7 @@ function moveName(c: Context, isNew: boolean): void {
   if (isNew && target !== 0) return c.out.integer(0)
   if (target !== source) {
     // A large value has a record for each part; without a listener only a pointer moves.
-    if (c.effects.listener(c.bucket) !== null && c.types.takesSteps(source)) {
-      return c.engine.startJob(c, new RenameJob(c, source, target, isNew))
-    }
+    if (c.effects.listener(c.bucket) !== null && c.types.takesSteps(source)) return startRename(c, isNew)
     c.effects.rename(c.changeOf(2, target, OP_DELETE), source)
     c.notify(EVENT_GENERIC, 'rename_from', 1)
     c.notify(EVENT_GENERIC, 'rename_to', 2)

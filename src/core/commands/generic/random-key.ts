@@ -26,7 +26,7 @@ export function randomkey(c: Context): void {
     const node = sample(engine, database, c.now)
     if (node >= NO_KEYS) return reply(c.out, engine, database, node)
   }
-  startSteps(c, {isReadOnly: true}, function* (out) {
+  startSteps(c, {isReadOnly: true}, function* ({out}) {
     reply(out, engine, database, yield* search(engine, database))
   })
 }

@@ -5,7 +5,7 @@
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {keyLength, keyOffset, pageBytes} from '../../storage/keyspace/node.ts'
 import {isMatch, patternOf, scanCursor, scanOptions} from './scan-options.ts'
-import {KeysJob} from './jobs-keys.ts'
+import {startKeys} from './jobs-keys.ts'
 import {scanDatabase} from '../database/walks.ts'
 import type {ScanOptions} from './scan-options.ts'
 import type {Context} from '../../execution/context.ts'
@@ -92,5 +92,5 @@ function replyKey(c: Context, node: number): void {
 }
 
 export function keys(c: Context): void {
-  c.engine.startJob(c, new KeysJob(c, patternOf(c, 1)))
+  startKeys(c, patternOf(c, 1))
 }

@@ -5,7 +5,7 @@ import {HeldKey} from '../../execution/waiting/held-key.ts'
 import {mergeSort} from '../generic/sort/merge-sort.ts'
 import {openSetToRead} from '../sorted-set/access.ts'
 import {Bound} from '../../storage/types/sorted-set/bound.ts'
-import {StoreJob} from '../sorted-set/jobs-store.ts'
+import {startStore} from '../sorted-set/jobs-store.ts'
 import {cover} from './cover.ts'
 import {replyDistance, replyPosition} from './geo-text.ts'
 import {positionOf} from './geohash.ts'
@@ -14,7 +14,7 @@ import {distance} from './shapes.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Steps} from '../../execution/waiting/generator-job.ts'
-import type {Source} from '../sorted-set/sources.ts'
+import type {SortedSetStore} from '../../storage/types/sorted-set/sorted-set-store.ts'
 import type {SearchForm, SearchOptions} from './search-options.ts'
 import type {Shape} from './shapes.ts'
 
@@ -34,12 +34,13 @@ export function search(c: Context, form: SearchForm): void {
   if (options === null) return
   const matches = new Matches(new HeldKey(c, source), c.node === 0 ? null : options.shape, options)
   const key = options.destination
-  if (key === 0) return startSteps(c, {isReadOnly: true}, (out) => give(out, matches, options))
+  if (key === 0) return startSteps(c, {isReadOnly: true}, ({out}) => give(out, matches, options))
   if (isKeyTooLong(c, key)) return
   // A destination whose time has come expires first.
   c.lookup(key)
   const event = form.lead === 'options' ? 'geosearchstore' : 'georadiusstore'
-  c.engine.startJob(c, new StoreJob(c, sourceOf(c, matches, options), {event, key}))
+  const {sortedSets} = c.types
+  startStore(c, key, (_job, set) => fill(sortedSets, set, matches, options), event)
 }
 
 function* give(out: ReplyWriter, matches: Matches, {hasDistances, hasScores, hasPositions}: SearchOptions): Steps {
@@ -54,25 +55,11 @@ function* give(out: ReplyWriter, matches: Matches, {hasDistances, hasScores, has
   })
 }
 
-function sourceOf({types}: Context, matches: Matches, {storesDistances}: SearchOptions): Source {
-  let result = 0
-  function* fill(): Steps {
-    yield* matches.find()
-    yield* matches.each((bytes, off, len, score, length) => {
-      types.sortedSets.large.set(result, bytes, off, len, storesDistances ? length : score)
-    })
-  }
-  const steps = fill()
-  const source = {
-    isDone: false,
-    step: (target: number): number => {
-      result = target
-      const step = steps.next()
-      source.isDone = step.done === true
-      return step.value ?? 0
-    },
-  }
-  return source
+function* fill({large}: SortedSetStore, set: number, matches: Matches, {storesDistances}: SearchOptions): Steps {
+  yield* matches.find()
+  yield* matches.each((bytes, off, len, score, length) => {
+    large.set(set, bytes, off, len, storesDistances ? length : score)
+  })
 }
 
 class Matches {

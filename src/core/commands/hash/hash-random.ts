@@ -10,7 +10,7 @@ import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
 import {Change} from '../../../record/codec.ts'
 import {isLarge} from '../../storage/keyspace/node.ts'
 import {FieldPicker} from './field-picker.ts'
-import {FieldsJob, PickJob} from './jobs-hash.ts'
+import {startFields, startPicks} from './jobs-hash.ts'
 import {openMapToRead} from './hash-access.ts'
 import {INT64_MAX} from '../../../base/numbers.ts'
 import type {FieldsOptions} from './jobs-hash.ts'
@@ -39,7 +39,7 @@ export function hrandfield(c: Context): void {
   if (c.node === 0 || count === 0n) return c.out.array(0)
   if (count < -REPEATED_MAX) return c.fail(ERR_RANGE)
   const options = fieldsOptions(Math.abs(Number(count)), hasValues)
-  if (count < 0n) c.engine.startJob(c, new PickJob(c, options, new FieldPicker(c)))
+  if (count < 0n) startPicks(c, options)
   else giveDifferent(c, options)
 }
 
@@ -67,9 +67,7 @@ function giveDifferent(c: Context, options: FieldsOptions): void {
   const {maps} = c.types
   if (!isLarge(c.keyspace.memory, c.node)) return giveOfPacked(c, options)
   const count = maps.count(c.node)
-  if (options.wanted > PICKED_MAX || options.wanted * WALK_SHARE > count) {
-    return c.engine.startJob(c, new FieldsJob(c, options))
-  }
+  if (options.wanted > PICKED_MAX || options.wanted * WALK_SHARE > count) return startFields(c, options)
   // Only fields without an expiry are certainly there.
   if (options.wanted * WALK_SHARE > count - maps.expiring(c.node)) return giveOfExpiring(c, options)
   options.head(out, options.wanted)
@@ -104,7 +102,7 @@ function giveOfExpiring(c: Context, options: FieldsOptions): void {
   // The picks deleted expired fields, perhaps the last one.
   c.node = c.peek(1)
   if (c.node === 0) c.out.array(0)
-  else c.engine.startJob(c, new FieldsJob(c, options))
+  else startFields(c, options)
 }
 
 /** The fields of a packed map do not expire. */

@@ -1,7 +1,7 @@
 /** Hash commands that return many fields: HGETALL HKEYS HVALS HSCAN. */
 import {openMapToRead} from './hash-access.ts'
 import {isMatch, scanCursor, scanOptions} from '../generic/scan-options.ts'
-import {FieldsJob} from './jobs-hash.ts'
+import {startFields} from './jobs-hash.ts'
 import {Change} from '../../../record/codec.ts'
 import {expireMap} from '../../storage/types/hash/field-expiry.ts'
 import {isLarge} from '../../storage/keyspace/node.ts'
@@ -33,8 +33,7 @@ function giveAll(c: Context, what: number): void {
   if (!openMapToRead(c)) return
   const {out} = c
   if (c.node !== 0 && isLarge(c.keyspace.memory, c.node) && c.types.maps.count(c.node) > DIRECT_MAX) {
-    const options = {wanted: Infinity, head: headOf(what), write: fieldWriter(what)}
-    return c.engine.startJob(c, new FieldsJob(c, options))
+    return startFields(c, {wanted: Infinity, head: headOf(what), write: fieldWriter(what)})
   }
   const count = c.node === 0 ? 0 : liveCount(c)
   headOf(what)(out, count)

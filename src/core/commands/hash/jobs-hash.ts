@@ -1,19 +1,16 @@
 /** Jobs that read a large hash: they return all its fields, some of them, or random ones with repeats. */
-import {Change} from '../../../record/codec.ts'
 import {expireMap} from '../../storage/types/hash/field-expiry.ts'
 import {tableOf} from '../../storage/keyspace/node.ts'
-import {LongReply} from '../../execution/waiting/long-reply.ts'
+import {startSteps} from '../../execution/waiting/generator-job.ts'
+import {costOfPart, walkTable} from '../shared/walk-parts.ts'
+import {FieldPicker} from './field-picker.ts'
+import type {Change} from '../../../record/codec.ts'
 import type {Context} from '../../execution/context.ts'
 import type {DataPort} from '../../execution/ports.ts'
-import type {Job} from '../../execution/waiting/parking.ts'
-import type {FieldPicker} from './field-picker.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
 import type {PartVisitor} from '../../storage/types/type.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 
-/** Looking at an empty slot costs less than a field. */
-const SLOT_COST = 0.25
-/** So many bytes cost as much to copy as a field to find. */
-const BYTES_PER_COST = 1024
 const PICK_COST = 5
 
 /** Writes one field as an element of the reply. */
@@ -27,140 +24,72 @@ export interface FieldsOptions {
   readonly wanted: number
 }
 
-/** Walks the slots of a large map's table; the key is parked, so they stay as they are. */
-export class FieldsJob implements Job {
+interface LargeHash {
+  readonly engine: DataPort
   readonly bucket: number
-  readonly isReadOnly = true
-  isDone = false
-  readonly #engine: DataPort
-  readonly #table: number
-  readonly #now: number
-  readonly #options: FieldsOptions
-  readonly #reply: LongReply
-  readonly #field = new Change()
-  #isCounting: boolean
-  #slot = 0
-  #cost = 0
-  /** Fields that have not expired: as many were counted, so many of them are still to come and to be given. */
-  #live = 0
-  #left = 0
-  #wanted = 0
-  #hasLive = false
-  #given = 0
-
-  constructor(c: Context, options: FieldsOptions) {
-    this.bucket = c.bucket
-    this.#engine = c.engine
-    this.#table = tableOf(c.keyspace.memory, c.node)
-    this.#now = c.expiredAt
-    this.#options = options
-    this.#reply = new LongReply(c.session.proto)
-    this.#isCounting = options.wanted !== Infinity && c.types.maps.expiring(c.node) > 0
-    if (!this.#isCounting) this.#choose(c.types.maps.count(c.node))
-  }
-
-  step(budget: number): number {
-    const {dict, types} = this.#engine.keyspace
-    const slots = dict.slots(this.#table)
-    const node = dict.owner(this.#table)
-    this.#cost = 0
-    const visit = this.#isCounting ? this.#count : this.#give
-    while (this.#slot < slots && this.#cost < budget) {
-      types.maps.eachInSlot(node, this.#slot++, this.#field, visit)
-      this.#cost += SLOT_COST
-    }
-    if (this.#slot === slots) this.#endOfWalk()
-    return budget - this.#cost
-  }
-
-  reply(out: ReplyWriter): void {
-    this.#reply.give(out)
-  }
-
-  pieces(): readonly Buffer[] | null {
-    return this.#reply.pieces
-  }
-
-  #endOfWalk(): void {
-    if (this.#isCounting) {
-      this.#isCounting = false
-      this.#slot = 0
-      this.#choose(this.#live)
-      return
-    }
-    this.isDone = true
-    const {effects, keyspace} = this.#engine
-    if (!this.#hasLive) expireMap(effects, keyspace.types.maps, this.bucket, keyspace.dict.owner(this.#table))
-    this.#reply.begin((out) => this.#options.head(out, this.#given))
-  }
-
-  #choose(live: number): void {
-    this.#left = live
-    this.#wanted = Math.min(this.#options.wanted, live)
-  }
-
-  readonly #count: PartVisitor = ({at}) => {
-    this.#cost++
-    if (at > this.#now) this.#live++
-  }
-
-  /** Takes each field with the chance that leaves exactly enough (Knuth, algorithm S); all of them if all are wanted. */
-  readonly #give: PartVisitor = (field) => {
-    this.#cost += 1 + (field.partLen + field.valueLen) / BYTES_PER_COST
-    if (field.at <= this.#now) return
-    this.#hasLive = true
-    if (this.#options.wanted !== Infinity && this.#engine.chance() * this.#left-- >= this.#wanted) return
-    this.#wanted--
-    this.#given++
-    this.#options.write(this.#reply.out, field)
-    this.#reply.flush()
-  }
+  readonly table: number
+  /** Fields that expire at this time or before are gone. */
+  readonly now: number
 }
 
-/** Gives random fields of a map, which may repeat. */
-export class PickJob implements Job {
-  readonly bucket: number
-  readonly isReadOnly = true
-  isDone = false
-  readonly #picker: FieldPicker
-  readonly #options: FieldsOptions
-  readonly #reply: LongReply
-  #left: number
-  #given = 0
+/** Of the large hash `c.node`. */
+export function startFields(c: Context, options: FieldsOptions): void {
+  const hash = {engine: c.engine, bucket: c.bucket, table: tableOf(c.keyspace.memory, c.node), now: c.expiredAt}
+  startSteps(c, {isReadOnly: true}, (job) => giveFields(job, hash, options))
+}
 
-  constructor(c: Context, options: FieldsOptions, picker: FieldPicker) {
-    this.bucket = c.bucket
-    this.#picker = picker
-    this.#options = options
-    this.#reply = new LongReply(c.session.proto)
-    this.#left = options.wanted
-  }
+/** Gives random fields of the hash that is key argument 1, which may repeat. */
+export function startPicks(c: Context, options: FieldsOptions): void {
+  const picker = new FieldPicker(c)
+  startSteps(c, {isReadOnly: true}, (job) => pickFields(job, picker, options))
+}
 
-  step(budget: number): number {
-    let left = budget
-    while (this.#left > 0 && left > 0) {
-      // Nothing is left when the last field expired: then the reply ends here.
-      this.#left = this.#picker.pick(this.#give) ? this.#left - 1 : 0
-      this.#reply.flush()
-      left -= PICK_COST
-    }
-    if (this.#left === 0) {
-      this.isDone = true
-      this.#reply.begin((out) => this.#options.head(out, this.#given))
-    }
-    return left
-  }
+/** Takes each field with the chance that leaves exactly enough (Knuth, algorithm S); all of them if all are wanted. */
+function* giveFields(job: JobContext, hash: LargeHash, {wanted, write, head}: FieldsOptions): Steps<ReplyHead> {
+  const {engine, bucket, table, now} = hash
+  const {keyspace, effects} = engine
+  const {maps} = keyspace.types
+  const {long, out} = job
+  let left = wanted === Infinity ? 0 : yield* countLive(job, hash)
+  const chosen = Math.min(wanted, left)
+  let [given, hasLive] = [0, false]
+  yield* walkTable(job, keyspace, maps, table, (field) => {
+    job.spend(costOfPart(field))
+    if (field.at <= now) return
+    hasLive = true
+    if (wanted !== Infinity && engine.chance() * left-- >= chosen - given) return
+    given++
+    write(out, field)
+    long.flush()
+  })
+  if (!hasLive) expireMap(effects, maps, bucket, keyspace.dict.owner(table))
+  return (start) => head(start, given)
+}
 
-  reply(out: ReplyWriter): void {
-    this.#reply.give(out)
-  }
+/** Counts the fields that have not expired. */
+function* countLive(job: JobContext, {engine: {keyspace}, table, now}: LargeHash): Steps<number> {
+  const {maps} = keyspace.types
+  const node = keyspace.dict.owner(table)
+  if (maps.expiring(node) === 0) return maps.count(node)
+  let live = 0
+  yield* walkTable(job, keyspace, maps, table, ({at}) => {
+    job.spend(1)
+    if (at > now) live++
+  })
+  return live
+}
 
-  pieces(): readonly Buffer[] | null {
-    return this.#reply.pieces
+function* pickFields(job: JobContext, picker: FieldPicker, {wanted, write, head}: FieldsOptions): Steps<ReplyHead> {
+  const {long, out} = job
+  let given = 0
+  const give: PartVisitor = (field) => {
+    write(out, field)
+    long.flush()
   }
-
-  readonly #give: PartVisitor = (field) => {
-    this.#given++
-    this.#options.write(this.#reply.out, field)
-  }
+  yield* job.repeat(null, () => {
+    job.spend(PICK_COST)
+    // The reply ends early if the last field has expired.
+    return picker.pick(give) && ++given < wanted
+  })
+  return (start) => head(start, given)
 }

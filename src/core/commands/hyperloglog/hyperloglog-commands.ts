@@ -45,7 +45,7 @@ function pfcount(c: Context): void {
   if (c.argc === 2) return countOne(c)
   const sources = sourcesOf(c)
   if (sources === null) return
-  startSteps(c, {isReadOnly: true}, function* (out) {
+  startSteps(c, {isReadOnly: true}, function* ({out}) {
     const union = yield* unionOf(sources)
     if (union === null) out.error(ERR_CORRUPT)
     else out.bigint(estimate(union.registers))
@@ -76,7 +76,7 @@ function pfmerge(c: Context): void {
   if (sources === null) return
   const {engine, keyspace} = c
   const target = new HeldKey(c, 1)
-  startSteps(c, {isReadOnly: false}, function* (out) {
+  startSteps(c, {isReadOnly: false}, function* ({out}) {
     const union = yield* unionOf(sources)
     if (union === null) return out.error(ERR_CORRUPT)
     const node = target.find()

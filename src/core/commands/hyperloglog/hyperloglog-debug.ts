@@ -46,7 +46,7 @@ export function pfselftest(c: Context): void {
   const sketch = new Sketch().open(null, c.types.strings.sparseBytesMax)
   const plain = Buffer.alloc(REGISTERS)
   const element = Buffer.alloc(4)
-  startSteps(c, {isReadOnly: true}, function* (out) {
+  startSteps(c, {isReadOnly: true}, function* ({out}) {
     for (let count = 1, checkpoint = 1; count <= SELF_TEST_ELEMENTS; count++) {
       element.writeUInt32LE(count)
       const {index, rank} = observe(element, 0, element.length)

@@ -21,7 +21,7 @@ export function keystats(c: Context): void {
   if (buckets === null) return c.fail('ERR buckets are ranges such as 0-99,200')
   const {roles, parking} = c.engine
   const tally = new KeyTally(c.keyspace, query, databasesOf(c))
-  startSteps(c, {isReadOnly: true, pace: parking.pace}, function* (out) {
+  startSteps(c, {isReadOnly: true, pace: parking.pace}, function* ({out}) {
     for (const bucket of buckets) {
       for (const keys of tally.add(bucket)) {
         if (!roles.isServing(bucket)) break

@@ -11,7 +11,7 @@ import {withHandlers} from '../../execution/command/handlers.ts'
 import {openList, openListToRead, push, removeElements, setElement, takeElements} from './list-access.ts'
 import {blmove, blmpop, blpop, brpop, brpoplpush, lmove, lmpop, rpoplpush} from './list-move.ts'
 import {linsert, lpos, lrem} from './list-search.ts'
-import {RangeJob} from './jobs-range.ts'
+import {startRange} from './jobs-range.ts'
 import {LIST_SPECS} from './list-specs.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
@@ -39,7 +39,7 @@ function pop(c: Context, isLeft: boolean): void {
   if (c.node === 0) return c.argc === 3 ? out.nullArray() : out.null()
   const total = c.types.lists.count(c.node)
   const count = Math.min(wanted, total)
-  if (count > DIRECT_MAX) return c.engine.startJob(c, new RangeJob(c, {count, isLeft, position: 0, takes: true}))
+  if (count > DIRECT_MAX) return startRange(c, {count, isLeft, position: 0, takes: true})
   if (c.argc === 3) out.array(count)
   takeElements(c, 1, isLeft, count)
 }
@@ -108,9 +108,7 @@ function lrange(c: Context): void {
   if (c.node === 0) return out.array(0)
   const {lists} = c.types
   const [from, count] = rangeOf(bounds, lists.count(c.node))
-  if (count > DIRECT_MAX) {
-    return c.engine.startJob(c, new RangeJob(c, {count, isLeft: true, position: from, takes: false}))
-  }
+  if (count > DIRECT_MAX) return startRange(c, {count, isLeft: true, position: from, takes: false})
   out.array(count)
   if (count === 0) return
   const {cursor} = lists

@@ -5,7 +5,7 @@ import {TYPE_LIST} from '../../storage/keyspace/node.ts'
 import {isKeyTooLong} from '../../execution/command/access.ts'
 import {waitForKeys, waitUntil} from '../../execution/waiting/wait-for-keys.ts'
 import {notifyPopped, openList, push, removeElements, takeElements} from './list-access.ts'
-import {RangeJob} from './jobs-range.ts'
+import {startRange} from './jobs-range.ts'
 import type {Context} from '../../execution/context.ts'
 
 /** More elements are given by a job. */
@@ -132,9 +132,7 @@ function popSome(c: Context, countAt: number, timeout: number): void {
     return waitForKeys(c, TYPE_LIST, until)
   }
   const count = Math.min(wanted, c.types.lists.count(c.node))
-  if (count > DIRECT_MAX) {
-    return c.engine.startJob(c, new RangeJob(c, {count, isLeft, position: 0, takes: true, key: i}))
-  }
+  if (count > DIRECT_MAX) return startRange(c, {count, isLeft, position: 0, takes: true, key: i})
   replyKey(c, i)
   c.out.array(count)
   takeElements(c, i, isLeft, count)

@@ -2,20 +2,17 @@
 import {Change} from '../../../record/codec.ts'
 import {EVENT_GENERIC, EVENT_SET} from '../../storage/changes/events.ts'
 import {tableOf} from '../../storage/keyspace/node.ts'
-import {LongReply} from '../../execution/waiting/long-reply.ts'
+import {startSteps} from '../../execution/waiting/generator-job.ts'
+import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {takeParts} from '../shared/take-parts.ts'
+import {costOfPart, walkTable} from '../shared/walk-parts.ts'
 import type {Context} from '../../execution/context.ts'
 import type {DataPort} from '../../execution/ports.ts'
-import type {Job} from '../../execution/waiting/parking.ts'
-import type {PartVisitor} from '../../storage/types/type.ts'
-import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {JobContext, Steps} from '../../execution/waiting/generator-job.ts'
 
-/** Looking at an empty slot costs less than a member. */
-const SLOT_COST = 0.25
-/** So many bytes cost as much to copy as a member to find. */
-const BYTES_PER_COST = 1024
 const PICK_COST = 5
 
-export interface MembersOptions {
+interface MembersOptions {
   /** Different members to choose at random, fewer than there are; Infinity for all. */
   readonly wanted: number
   /** The reply is a set, not an array. */
@@ -24,128 +21,67 @@ export interface MembersOptions {
   readonly isTaken: boolean
 }
 
-/** Walks the slots of a large set's table; the key is parked, so they stay as they are. */
-export class MembersJob implements Job {
-  readonly bucket: number
-  readonly isReadOnly: boolean
-  isDone = false
-  readonly #engine: DataPort
-  readonly #table: number
-  readonly #options: MembersOptions
-  readonly #reply: LongReply
-  readonly #member = new Change()
-  readonly #key: Buffer
-  #slot = 0
-  #cost = 0
-  #left: number
-  #wanted: number
-  readonly #given: number
-
-  /** Of the set that is key argument 1. */
-  constructor(c: Context, options: MembersOptions) {
-    this.bucket = c.bucket
-    this.isReadOnly = !options.isTaken
-    this.#engine = c.engine
-    this.#table = tableOf(c.keyspace.memory, c.node)
-    this.#options = options
-    this.#reply = new LongReply(c.session.proto)
-    this.#key = c.copy(1)
-    this.#left = c.types.sets.count(c.node)
-    this.#wanted = this.#given = Math.min(options.wanted, this.#left)
-  }
-
-  step(budget: number): number {
-    const {dict, types} = this.#engine.keyspace
-    const slots = dict.slots(this.#table)
-    const node = dict.owner(this.#table)
-    this.#cost = 0
-    while (this.#slot < slots && this.#cost < budget) {
-      types.sets.eachInSlot(node, this.#slot++, this.#member, this.#visit)
-      this.#cost += SLOT_COST
-    }
-    if (this.#slot === slots) this.#end(node)
-    return budget - this.#cost
-  }
-
-  reply(out: ReplyWriter): void {
-    this.#reply.give(out)
-  }
-
-  pieces(): readonly Buffer[] | null {
-    return this.#reply.pieces
-  }
-
-  #end(node: number): void {
-    const {effects} = this.#engine
-    this.isDone = true
-    this.#reply.begin((out) => (this.#options.isSet ? out.set(this.#given) : out.array(this.#given)))
-    if (!this.#options.isTaken) return
-    effects.delete(this.bucket, node)
-    this.#notify(EVENT_SET, 'spop')
-    this.#notify(EVENT_GENERIC, 'del')
-  }
-
-  #notify(kind: number, event: string): void {
-    const {events} = this.#engine.effects
-    if ((events.mask & kind) !== 0) events.emit(kind, event, this.#key, 0, this.#key.length)
-  }
-
-  readonly #visit: PartVisitor = (member) => {
-    this.#cost += 1 + member.partLen / BYTES_PER_COST
-    if (this.#options.wanted !== Infinity && this.#engine.chance() * this.#left-- >= this.#wanted) return
-    this.#wanted--
-    this.#reply.out.bulk(member.part, member.partOff, member.partLen)
-    this.#reply.flush()
-  }
+/** Of the set that is key argument 1, as are the others. */
+export function startMembers(c: Context, options: MembersOptions): void {
+  const [key, engine] = [new HeldKey(c, 1), c.engine]
+  startSteps(c, {isReadOnly: !options.isTaken}, (job) => giveMembers(job, engine, key, options))
 }
 
 /** Gives random members, which may repeat. */
-export class PickMembersJob implements Job {
-  readonly bucket: number
-  readonly isReadOnly = true
-  isDone = false
-  readonly #engine: DataPort
-  readonly #key: Buffer
-  readonly #reply: LongReply
-  readonly #wanted: number
-  readonly #member = new Change()
-  #left: number
+export function startPicks(c: Context, count: number): void {
+  const [key, engine] = [new HeldKey(c, 1), c.engine]
+  startSteps(c, {isReadOnly: true}, (job) => pickMembers(job, engine, key, count))
+}
 
-  /** Of the set that is key argument 1. */
-  constructor(c: Context, wanted: number) {
-    this.bucket = c.bucket
-    this.#engine = c.engine
-    this.#key = c.copy(1)
-    this.#reply = new LongReply(c.session.proto)
-    this.#wanted = this.#left = wanted
-  }
+/** Gives random members and removes them; fewer than there are. */
+export function startPops(c: Context, count: number): void {
+  const [key, engine] = [new HeldKey(c, 1), c.engine]
+  startSteps(c, {isReadOnly: false}, (job) => popMembers(job, engine, key, count))
+}
 
-  readonly #chance = (): number => this.#engine.chance()
+function* giveMembers(job: JobContext, engine: DataPort, key: HeldKey, options: MembersOptions): Steps {
+  const {keyspace, effects} = engine
+  const {sets} = keyspace.types
+  const {long, out} = job
+  let left = sets.count(key.find())
+  let wanted = Math.min(options.wanted, left)
+  if (options.isSet) out.set(wanted)
+  else out.array(wanted)
+  yield* walkTable(job, keyspace, sets, tableOf(keyspace.memory, key.find()), (member) => {
+    job.spend(costOfPart(member))
+    if (options.wanted !== Infinity && engine.chance() * left-- >= wanted) return
+    wanted--
+    out.bulk(member.part, member.partOff, member.partLen)
+    long.flush()
+  })
+  if (!options.isTaken) return
+  effects.delete(key.change.bucket, key.find())
+  key.notify(EVENT_SET, 'spop')
+  key.notify(EVENT_GENERIC, 'del')
+}
 
-  step(budget: number): number {
-    const {keyspace} = this.#engine
-    const hash = keyspace.hash(this.#key, 0, this.#key.length)
-    const node = keyspace.find(this.bucket, hash, this.#key, 0, this.#key.length)
-    const member = this.#member
-    let left = budget
-    for (; this.#left > 0 && left > 0; left -= PICK_COST) {
-      keyspace.types.sets.readRandom(node, this.#chance, member)
-      this.#reply.out.bulk(member.part, member.partOff, member.partLen)
-      this.#reply.flush()
-      this.#left--
-    }
-    if (this.#left === 0) {
-      this.isDone = true
-      this.#reply.begin((out) => out.array(this.#wanted))
-    }
-    return left
-  }
+function pickMembers(job: JobContext, engine: DataPort, key: HeldKey, count: number): Steps {
+  const {long, out} = job
+  const member = new Change()
+  const chance = (): number => engine.chance()
+  let given = 0
+  out.array(count)
+  return job.repeat(key, (node) => {
+    engine.keyspace.types.sets.readRandom(node, chance, member)
+    out.bulk(member.part, member.partOff, member.partLen)
+    long.flush()
+    job.spend(PICK_COST)
+    return ++given < count
+  })
+}
 
-  reply(out: ReplyWriter): void {
-    this.#reply.give(out)
-  }
-
-  pieces(): readonly Buffer[] | null {
-    return this.#reply.pieces
-  }
+function* popMembers(job: JobContext, engine: DataPort, key: HeldKey, count: number): Steps {
+  const {out} = job
+  const chance = (): number => engine.chance()
+  out.set(count)
+  yield* takeParts(job, key, count, (node, _taken, member) => {
+    engine.keyspace.types.sets.readRandom(node, chance, member)
+    out.bulk(member.part, member.partOff, member.partLen)
+  })
+  key.notify(EVENT_SET, 'spop')
 }

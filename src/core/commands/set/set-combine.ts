@@ -1,14 +1,24 @@
-/** Set commands that return, count or store unions, intersections and differences. Long ones run as jobs (jobs-combine.ts). */
+/** Set commands that return, count or store unions, intersections and differences. All but short ones that return their result run as jobs. */
 import {isKeyTooLong} from '../../execution/command/access.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {CombinedSets, DIFFERENCE, INTERSECTION, UNION} from '../../storage/types/set/combined-sets.ts'
-import {CountJob, GiveJob, StoreJob} from './jobs-combine.ts'
+import {startSteps} from '../../execution/waiting/generator-job.ts'
+import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {EVENT_GENERIC, EVENT_SET} from '../../storage/changes/events.ts'
+import {NO_EXPIRY} from '../../storage/keyspace/node.ts'
+import {storeLarge, storeSmall} from '../shared/long-change.ts'
+import {walkParts} from '../shared/walk-parts.ts'
 import {isSetOrNone} from './set-access.ts'
 import type {Source} from '../../storage/types/set/combined-sets.ts'
 import type {Context} from '../../execution/context.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
+import type {PartVisitor} from '../../storage/types/type.ts'
 
 /** What takes less is done at once. */
 const DIRECT_COST_MAX = 1000
+/** So many members are stored one by one, which packs them. With more, the large set that was built becomes the value. */
+const PACKED_MAX = 512
+const RECORD_COST = 0.5
 const MINUS = 45
 
 export function sunion(c: Context): void {
@@ -50,7 +60,7 @@ function give(c: Context, how: number): void {
   const sources = openSources(c, 1, c.argc - 1)
   if (sources === null) return
   const sets = new CombinedSets(c.keyspace, c.bucket, how, sources, null)
-  if (sets.cost > DIRECT_COST_MAX) return c.engine.startJob(c, new GiveJob(c, sets))
+  if (sets.cost > DIRECT_COST_MAX) return startSteps(c, {isReadOnly: !sets.isKeeping}, (job) => giveMany(job, sets))
   const found: Buffer[] = []
   sets.step(Infinity, ({part, partOff, partLen}) => found.push(part.subarray(partOff, partOff + partLen)))
   // As in Redis, integers alone come in their order.
@@ -58,6 +68,22 @@ function give(c: Context, how: number): void {
   c.out.set(found.length)
   for (const member of found) c.out.bulkBuffer(member)
   sets.drop()
+}
+
+function* giveMany(job: JobContext, sets: CombinedSets): Steps<ReplyHead> {
+  const {long, out} = job
+  let count = 0
+  const give: PartVisitor = ({part, partOff, partLen}) => {
+    count++
+    out.bulk(part, partOff, partLen)
+    long.flush()
+  }
+  try {
+    while (!sets.isDone) yield sets.step(job.left, give)
+  } finally {
+    sets.drop()
+  }
+  return (head) => head.set(count)
 }
 
 function hasIntegers(c: Context, {node}: Source): boolean {
@@ -74,7 +100,35 @@ function byInteger(a: Buffer, b: Buffer): number {
 function store(c: Context, how: number, event: string): void {
   if (isKeyTooLong(c, 1)) return
   const sources = openSources(c, 2, c.argc - 1)
-  if (sources !== null) c.engine.startJob(c, new StoreJob(c, how, sources, event))
+  if (sources === null) return
+  const key = new HeldKey(c, 1)
+  const sets = new CombinedSets(c.keyspace, c.bucket, how, sources, key.change)
+  startSteps(c, {isReadOnly: false}, (job) => storeFound(job, key, sets, event))
+}
+
+function* storeFound(job: JobContext, key: HeldKey, sets: CombinedSets, event: string): Steps<ReplyHead> {
+  const {effects, change} = key
+  const store = effects.keyspace.types.sets
+  let count = 0
+  const countOne = (): void => void count++
+  try {
+    while (!sets.isDone) yield sets.step(job.left, countOne)
+    const wasThere = key.find() !== 0
+    if (count <= PACKED_MAX) storeSmall(key, NO_EXPIRY, (add) => count > 0 && store.each(sets.found, change, add))
+    else {
+      const value = sets.takeFound()
+      const records = walkParts(job, store, {find: () => value}, change, (member) => {
+        job.spend(RECORD_COST)
+        effects.record(member)
+      })
+      yield* storeLarge(key, value, NO_EXPIRY, records)
+    }
+    if (count > 0) key.notify(EVENT_SET, event)
+    else if (wasThere) key.notify(EVENT_GENERIC, 'del')
+  } finally {
+    sets.drop()
+  }
+  return (out) => out.integer(count)
 }
 
 export function sintercard(c: Context): void {
@@ -92,5 +146,15 @@ export function sintercard(c: Context): void {
   const sources = openSources(c, 2, last)
   if (sources === null) return
   const sets = new CombinedSets(c.keyspace, c.bucket, INTERSECTION, sources, null)
-  c.engine.startJob(c, new CountJob(c, sets, limit))
+  startSteps(c, {isReadOnly: true}, (job) => countMembers(job, sets, limit))
+}
+
+/** `limit` 0: none. */
+function* countMembers(job: JobContext, sets: CombinedSets, limit: number): Steps<ReplyHead> {
+  let count = 0
+  const countOne = (): void => {
+    if (++count === limit) sets.stop()
+  }
+  while (!sets.isDone) yield sets.step(job.left, countOne)
+  return (out) => out.integer(count)
 }

@@ -10,8 +10,7 @@ import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
 import {Change} from '../../../record/codec.ts'
 import {EVENT_SET} from '../../storage/changes/events.ts'
 import {isLarge} from '../../storage/keyspace/node.ts'
-import {TakeJob} from '../shared/jobs-take.ts'
-import {MembersJob, PickMembersJob} from './jobs-set.ts'
+import {startMembers, startPicks, startPops} from './jobs-set.ts'
 import {notifyGone, openSet, openSetToRead, removeMember} from './set-access.ts'
 import type {Context} from '../../execution/context.ts'
 
@@ -31,9 +30,7 @@ const TAKEN_MAX = 1000
 export function giveAll(c: Context, isSet: boolean, isTaken: boolean): void {
   const {out, node} = c
   const count = c.types.sets.count(node)
-  if (count > DIRECT_MAX) {
-    return c.engine.startJob(c, new MembersJob(c, {wanted: Infinity, isSet, isTaken}))
-  }
+  if (count > DIRECT_MAX) return startMembers(c, {wanted: Infinity, isSet, isTaken})
   if (isSet) out.set(count)
   else out.array(count)
   c.types.sets.each(node, new Change(), ({part, partOff, partLen}) => out.bulk(part, partOff, partLen))
@@ -72,21 +69,7 @@ function takeRandom(c: Context, member: Change): void {
 
 /** Fewer than there are. */
 function takeSome(c: Context, wanted: number): void {
-  if (wanted > TAKEN_MAX) {
-    const {engine, types} = c
-    const job = new TakeJob(c, {
-      key: 1,
-      count: wanted,
-      eventKind: EVENT_SET,
-      event: 'spop',
-      head: (out) => out.set(wanted),
-      next: (node, _taken, member, out) => {
-        types.sets.readRandom(node, () => engine.chance(), member)
-        out.bulk(member.part, member.partOff, member.partLen)
-      },
-    })
-    return engine.startJob(c, job)
-  }
+  if (wanted > TAKEN_MAX) return startPops(c, wanted)
   c.out.set(wanted)
   const member = new Change()
   c.effects.beginGroup()
@@ -118,7 +101,7 @@ function giveOne(c: Context): void {
 }
 
 function giveRepeated(c: Context, wanted: number): void {
-  if (wanted > DIRECT_MAX) return c.engine.startJob(c, new PickMembersJob(c, wanted))
+  if (wanted > DIRECT_MAX) return startPicks(c, wanted)
   const member = new Change()
   const chance = (): number => c.engine.chance()
   c.out.array(wanted)
@@ -135,7 +118,7 @@ function giveDifferent(c: Context, wanted: number): void {
   const count = sets.count(node)
   if (!isLarge(c.keyspace.memory, node)) return giveOfPacked(c, wanted)
   if (wanted > PICKED_MAX || wanted * WALK_SHARE > count) {
-    return c.engine.startJob(c, new MembersJob(c, {wanted, isSet: false, isTaken: false}))
+    return startMembers(c, {wanted, isSet: false, isTaken: false})
   }
   out.array(wanted)
   const seen = new Set<string>()

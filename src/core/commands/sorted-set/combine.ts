@@ -7,11 +7,11 @@ import {Change} from '../../../record/codec.ts'
 import {TYPE_SORTED_SET, typeOf} from '../../storage/keyspace/node.ts'
 import {isCheaperToExclude} from '../../storage/types/set/combined-sets.ts'
 import {scoreIn} from '../../storage/types/sorted-set/member-record.ts'
-import {KeyOfSet} from './sources.ts'
+import {HeldKey} from '../../execution/waiting/held-key.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Keyspace} from '../../storage/keyspace/keyspace.ts'
 import type {MemberVisitor} from '../../storage/types/sorted-set/member-record.ts'
-import type {Source} from './sources.ts'
+import type {Steps} from '../../execution/waiting/generator-job.ts'
 
 export const UNION = 'union'
 export const INTERSECTION = 'inter'
@@ -41,7 +41,7 @@ export interface Combination {
 }
 
 interface Input {
-  readonly key: KeyOfSet
+  readonly key: HeldKey
   readonly weight: number
   /** Members; 0: there is no such key. */
   readonly count: number
@@ -57,8 +57,8 @@ interface Waiting {
   readonly value: number
 }
 
-export class CombineSource implements Source {
-  isDone = false
+export class CombinedMembers {
+  #isDone = false
   readonly #keyspace: Keyspace
   readonly #combination: Combination
   /** The smallest ones first, but for a difference. */
@@ -83,7 +83,7 @@ export class CombineSource implements Source {
     const {operation, first, count: keys, weights} = combination
     const inputs: Input[] = []
     for (let i = 0; i < keys; i++) {
-      const key = new KeyOfSet(c, first + i)
+      const key = new HeldKey(c, first + i)
       // On a copy a key whose time has come is still there, and hidden.
       const node = c.peek(first + i)
       const count = node === 0 ? 0 : c.types.of(node).parts!.count(node)
@@ -92,13 +92,15 @@ export class CombineSource implements Source {
     if (operation !== DIFFERENCE) inputs.sort((a, b) => a.count - b.count)
     this.#inputs = inputs
     this.#excludes = operation === DIFFERENCE && isCheaperToExclude(inputs)
-    this.isDone = operation !== UNION && inputs[0]!.count === 0
+    this.#isDone = operation !== UNION && inputs[0]!.count === 0
   }
 
-  /** `target` 0: the members of an intersection are only counted. */
-  step(target: number): number {
-    this.#step++
-    return this.#combination.operation === UNION || this.#excludes ? this.#walk(target) : this.#choose(target)
+  /** Adds the members to a large set. `target` 0: the members of an intersection are only counted. */
+  *fill(target: number): Steps {
+    while (!this.#isDone) {
+      this.#step++
+      yield this.#combination.operation === UNION || this.#excludes ? this.#walk(target) : this.#choose(target)
+    }
   }
 
   /** 0: there is no such key. Nodes move between steps, and a step looks up only the keys that it uses: there may be a million. */
@@ -123,7 +125,7 @@ export class CombineSource implements Source {
       sortedSets.large.set(target, bytes, off, len, isThere ? this.#together(sortedSets.score, score) : score)
     })
     if (this.#cursor === 0) this.#at++
-    this.isDone = this.#at === this.#inputs.length
+    this.#isDone = this.#at === this.#inputs.length
     return cost
   }
 
@@ -155,10 +157,10 @@ export class CombineSource implements Source {
       if (Number.isNaN(score)) continue
       if (target !== 0)
         this.#keyspace.types.sortedSets.large.set(target, this.#names, waiting.from, waiting.length, score)
-      if (++this.taken === this.#combination.limit) this.isDone = true
-      if (this.isDone) return cost
+      if (++this.taken === this.#combination.limit) this.#isDone = true
+      if (this.#isDone) return cost
     }
-    this.isDone = this.#isRead && this.#waiting.length === 0
+    this.#isDone = this.#isRead && this.#waiting.length === 0
     return cost
   }
 

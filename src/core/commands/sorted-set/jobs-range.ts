@@ -1,14 +1,15 @@
 /** Returns many members of a large sorted set, in steps. */
-import {LongReply} from '../../execution/waiting/long-reply.ts'
+import {startSteps} from '../../execution/waiting/generator-job.ts'
+import {HeldKey} from '../../execution/waiting/held-key.ts'
 import {beginMembers, replyMember} from './access.ts'
-import {KeyOfSet} from './sources.ts'
 import type {Context} from '../../execution/context.ts'
-import type {Job} from '../../execution/waiting/parking.ts'
+import type {JobContext, Steps} from '../../execution/waiting/generator-job.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {MemberVisitor} from '../../storage/types/sorted-set/member-record.ts'
+import type {SortedSetStore} from '../../storage/types/sorted-set/sorted-set-store.ts'
 import type {Ranks} from './range.ts'
 
-/** Members that are given between two looks at the budget. */
+/** Members that are visited between two looks at the budget. */
 const PORTION = 100
 const BYTES_PER_COST = 1024
 
@@ -26,54 +27,46 @@ export function rangeFormat(hasScores: boolean): RangeFormat {
   }
 }
 
-export class RangeJob implements Job {
-  readonly bucket: number
-  readonly isReadOnly = true
-  isDone = false
-  readonly #set: KeyOfSet
-  readonly #ranks: Ranks
-  readonly #format: RangeFormat
-  readonly #reply: LongReply
-  #given = 0
-  #cost = 0
+/** Of the set that is key argument 1. The key is parked, so its ranks stay as they are. */
+export function startRange(c: Context, ranks: Ranks, format: RangeFormat): void {
+  const key = new HeldKey(c, 1)
+  const {sortedSets} = c.types
+  startSteps(c, {isReadOnly: true}, (job) => giveRanks(job, sortedSets, key, ranks, format))
+}
 
-  /** Of the set that is key argument `i`; the key is parked, so that its ranks stay as they are. */
-  constructor(c: Context, i: number, ranks: Ranks, format: RangeFormat) {
-    this.bucket = c.bucket
-    this.#set = new KeyOfSet(c, i)
-    this.#ranks = ranks
-    this.#format = format
-    this.#reply = new LongReply(c.session.proto)
-  }
+/** Writes the whole reply. */
+export function giveRanks(
+  job: JobContext,
+  store: SortedSetStore,
+  set: {find(): number},
+  ranks: Ranks,
+  format: RangeFormat,
+): Steps {
+  const {long, out} = job
+  format.head(out, ranks.count)
+  return walkRanks(job, store, set, ranks, (bytes, off, len, score) => {
+    format.give(out, bytes, off, len, score)
+    long.flush()
+    job.spend(costOfMember(len))
+  })
+}
 
-  step(budget: number): number {
-    const {rank, count, step} = this.#ranks
-    const {types} = this.#set.keyspace
-    const node = this.#set.find()
-    this.#cost = 0
-    while (this.#given < count && this.#cost < budget) {
-      const portion = Math.min(PORTION, count - this.#given)
-      types.sortedSets.walk(node, rank + this.#given * step, portion, step, this.#give)
-      this.#given += portion
-      this.#reply.flush()
-    }
-    if (this.#given === count) {
-      this.isDone = true
-      this.#reply.begin((out) => this.#format.head(out, count))
-    }
-    return budget - this.#cost
-  }
+export function costOfMember(bytes: number): number {
+  return 1 + bytes / BYTES_PER_COST
+}
 
-  reply(out: ReplyWriter): void {
-    this.#reply.give(out)
-  }
-
-  pieces(): readonly Buffer[] | null {
-    return this.#reply.pieces
-  }
-
-  readonly #give: MemberVisitor = (bytes, off, len, score) => {
-    this.#cost += 1 + len / BYTES_PER_COST
-    this.#format.give(this.#reply.out, bytes, off, len, score)
-  }
+/** The visitor spends the cost of each member. */
+export function walkRanks(
+  job: JobContext,
+  store: SortedSetStore,
+  set: {find(): number},
+  {rank, count, step}: Ranks,
+  visit: MemberVisitor,
+  portion = PORTION,
+): Steps {
+  let done = 0
+  return job.repeat(set, (node) => {
+    store.walk(node, rank + done * step, Math.min(portion, count - done), step, visit)
+    return (done += portion) < count
+  })
 }

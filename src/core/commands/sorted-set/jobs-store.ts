@@ -4,152 +4,96 @@
  */
 import {EVENT_GENERIC, EVENT_SORTED_SET} from '../../storage/changes/events.ts'
 import {NO_EXPIRY} from '../../../record/codec.ts'
-import {OP_DELETE, OP_EXPIRE_AT} from '../../../record/op.ts'
+import {startSteps} from '../../execution/waiting/generator-job.ts'
+import {HeldKey} from '../../execution/waiting/held-key.ts'
 import {PARTS_AT_ONCE_MAX} from '../../storage/types/registry.ts'
 import {SCORE_BYTES, aimAtMember} from '../../storage/types/sorted-set/member-record.ts'
-import {Result} from './result.ts'
+import {storeLarge, storeSmall} from '../shared/long-change.ts'
+import {costOfMember, walkRanks} from './jobs-range.ts'
 import type {Context} from '../../execution/context.ts'
-import type {DataPort} from '../../execution/ports.ts'
-import type {Job} from '../../execution/waiting/parking.ts'
-import type {ReplyWriter} from '../../../resp/reply-writer.ts'
-import type {Source} from './sources.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
+import type {MemberVisitor} from '../../storage/types/sorted-set/member-record.ts'
+import type {Ranks} from './range.ts'
 
-const BYTES_PER_COST = 1024
+const COPY_COST = 2
 /** Members that are recorded between two looks at the budget. */
 const PORTION = 16
 
-export interface StoreOptions {
-  readonly event: string
-  /** Argument with the key; default: the first. */
-  readonly key?: number
-  /** Members of the key are deleted in this way: that is told even if none is left. */
-  readonly isRemoval?: boolean
-  /** When the new value expires; default: never. */
-  readonly until?: number
-  /** The reply, if it is not the number of members stored. */
-  readonly reply?: number
+const scoreBytes = Buffer.alloc(SCORE_BYTES)
+
+/** Adds the members to `set`, a large sorted set that is in no index. */
+export type Fill = (job: JobContext, set: number) => Steps
+
+/** Fills a set with members of another one. */
+export function copyOfRanks(source: HeldKey, ranges: readonly Ranks[]): Fill {
+  return (job, set) => copyRanks(job, source, ranges, set)
 }
 
-export class StoreJob implements Job {
-  readonly bucket: number
-  readonly isReadOnly = false
-  isDone = false
-  readonly #engine: DataPort
-  readonly #result: Result
-  readonly #options: StoreOptions
-  readonly #until: number
-  #stored = 0
-  /** The records are being written. */
-  #isRecording = false
-  #recorded = 0
-  readonly #score = Buffer.allocUnsafe(SCORE_BYTES)
-
-  constructor(c: Context, source: Source, options: StoreOptions) {
-    this.bucket = c.bucket
-    this.#engine = c.engine
-    this.#options = options
-    this.#until = options.until ?? NO_EXPIRY
-    this.#result = new Result(c, options.key ?? 1, source, this.#until)
+function* copyRanks(job: JobContext, source: HeldKey, ranges: readonly Ranks[], set: number): Steps {
+  const {sortedSets} = source.effects.keyspace.types
+  const add: MemberVisitor = (bytes, off, len, score) => {
+    sortedSets.large.set(set, bytes, off, len, score)
+    job.spend(COPY_COST)
   }
+  for (const ranks of ranges) yield* walkRanks(job, sortedSets, source, ranks, add)
+}
 
-  step(budget: number): number {
-    let left = budget
-    if (!this.#isRecording) {
-      left = this.#result.fill(left)
-      if (!this.#result.isFilled) return left
-      this.#stored = this.#result.count
-      if (this.#stored <= PARTS_AT_ONCE_MAX) {
-        this.#putSmall()
-        return left - this.#stored
-      }
-      this.#engine.effects.beginLong(this.bucket)
-      if (this.#target() !== 0) this.#record(OP_DELETE)
-      this.#isRecording = true
+/** Stores the members in key argument `i`, and replies with their number. */
+export function startStore(c: Context, i: number, fill: Fill, event: string): void {
+  const key = new HeldKey(c, i)
+  startSteps(c, {isReadOnly: false}, (job) => storeAndCount(job, key, fill, event))
+}
+
+function* storeAndCount(job: JobContext, key: HeldKey, fill: Fill, event: string): Steps<ReplyHead> {
+  const {count, wasThere} = yield* storeSet(job, key, fill, NO_EXPIRY)
+  if (count > 0) key.notify(EVENT_SORTED_SET, event)
+  else if (wasThere) key.notify(EVENT_GENERIC, 'del')
+  return (out) => out.integer(count)
+}
+
+/** Without members the key is deleted. The job must not yield afterwards. */
+export function* storeSet(
+  job: JobContext,
+  key: HeldKey,
+  fill: Fill,
+  until: number,
+): Steps<{count: number; wasThere: boolean}> {
+  const {keyspace} = key.effects
+  const {sortedSets} = keyspace.types
+  key.change.at = until
+  const set = sortedSets.large.make(key.change)
+  let isLarge = false
+  try {
+    yield* fill(job, set)
+    const count = sortedSets.count(set)
+    const wasThere = key.find() !== 0
+    isLarge = count > PARTS_AT_ONCE_MAX
+    if (isLarge) yield* storeLarge(key, set, until, recordMembers(job, key, set, count))
+    else {
+      storeSmall(key, until, (add) => sortedSets.large.each(set, key.change, add))
+      job.spend(count)
     }
-    left = this.#recordParts(left)
-    this.#engine.effects.stepLong(this.bucket)
-    return left
+    return {count, wasThere}
+  } finally {
+    if (!isLarge) keyspace.dropDetached(set)
   }
+}
 
-  reply(out: ReplyWriter): void {
-    out.integer(this.#options.reply ?? this.#stored)
+/** In the set's order, in which replicas and a restart build it fastest. */
+function recordMembers(job: JobContext, {effects, change}: HeldKey, set: number, count: number): Steps {
+  const record: MemberVisitor = (bytes, off, len, score) => {
+    aimAtMember(change, bytes, off, len)
+    scoreBytes.writeDoubleLE(score)
+    change.setValue(scoreBytes, 0, SCORE_BYTES)
+    effects.record(change)
+    job.spend(costOfMember(len))
   }
-
-  pieces(): readonly Buffer[] {
-    return []
-  }
-
-  cancel(): void {
-    if (this.#isRecording) this.#engine.effects.cancelLong(this.bucket)
-    this.#result.drop()
-  }
-
-  #target(): number {
-    const {hash, key, keyLen} = this.#result.change
-    return this.#engine.keyspace.find(this.bucket, hash, key, 0, keyLen)
-  }
-
-  #record(op: number): void {
-    this.#result.change.op = op
-    this.#engine.effects.record(this.#result.change)
-  }
-
-  /** In the set's order, in which replicas and a restart build it fastest. */
-  #recordParts(budget: number): number {
-    const {effects, keyspace} = this.#engine
-    const {change, node} = this.#result
-    let left = budget
-    do {
-      const portion = Math.min(PORTION, this.#stored - this.#recorded)
-      keyspace.types.sortedSets.large.walk(node, this.#recorded, portion, 1, (bytes, off, len, score) => {
-        aimAtMember(change, bytes, off, len)
-        this.#score.writeDoubleLE(score)
-        change.setValue(this.#score, 0, SCORE_BYTES)
-        effects.record(change)
-        left -= 1 + len / BYTES_PER_COST
-      })
-      this.#recorded += portion
-    } while (this.#recorded < this.#stored && left > 0)
-    if (this.#recorded === this.#stored) this.#put()
-    return left
-  }
-
-  #put(): void {
-    const {effects} = this.#engine
-    const {change, node} = this.#result
-    change.at = this.#until
-    if (this.#until !== NO_EXPIRY) this.#record(OP_EXPIRE_AT)
-    effects.put(this.bucket, this.#target(), node)
-    effects.endLong(this.bucket)
-    this.#result.node = 0
-    this.#notify(EVENT_SORTED_SET, this.#options.event)
-    this.isDone = true
-  }
-
-  /** A small one is made anew, packed; without members the key is deleted. */
-  #putSmall(): void {
-    const {effects, keyspace} = this.#engine
-    const {change, node} = this.#result
-    const target = this.#target()
-    const used = keyspace.usage.afterWrite(target)
-    effects.beginGroup()
-    if (target !== 0) effects.delete(this.bucket, target)
-    change.node = 0
-    keyspace.types.sortedSets.large.each(node, change, () => {
-      change.node = effects.apply(change)
-    })
-    keyspace.usage.resume(change.node, used)
-    if (change.node !== 0 && this.#until !== NO_EXPIRY) effects.setExpiry(this.bucket, change.node, this.#until)
-    effects.endGroup()
-    this.#result.drop()
-    if (this.#stored > 0 || this.#options.isRemoval) this.#notify(EVENT_SORTED_SET, this.#options.event)
-    if (this.#stored === 0 && target !== 0) this.#notify(EVENT_GENERIC, 'del')
-    this.isDone = true
-  }
-
-  #notify(kind: number, event: string): void {
-    const {events} = this.#engine.effects
-    const {key, keyLen} = this.#result.change
-    if ((events.mask & kind) !== 0) events.emit(kind, event, key, 0, keyLen)
-  }
+  return walkRanks(
+    job,
+    effects.keyspace.types.sortedSets,
+    {find: () => set},
+    {rank: 0, count, step: 1},
+    record,
+    PORTION,
+  )
 }

@@ -2,12 +2,14 @@
 import {ERR_NOT_INTEGER, ERR_SYNTAX, ERR_WRONG_TYPE} from '../../execution/context.ts'
 import {isKeyTooLong} from '../../execution/command/access.ts'
 import {TYPE_SET, TYPE_SORTED_SET, typeOf} from '../../storage/keyspace/node.ts'
-import {CombineSource, DIFFERENCE, INTERSECTION, MAX, MIN, SUM, TALLY, UNION} from './combine.ts'
+import {CombinedMembers, DIFFERENCE, INTERSECTION, MAX, MIN, SUM, TALLY, UNION} from './combine.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {GiveJob} from './jobs-give.ts'
-import {StoreJob} from './jobs-store.ts'
+import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {giveRanks, rangeFormat} from './jobs-range.ts'
+import {startStore} from './jobs-store.ts'
 import {scoreArgument} from './score.ts'
 import type {Context} from '../../execution/context.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
 import type {Aggregate, Operation} from './combine.ts'
 
 const AGGREGATES: readonly Aggregate[] = [SUM, MIN, MAX, TALLY]
@@ -48,13 +50,30 @@ function combine(c: Context, operation: Operation, purpose: number): void {
   const options = readOptions(c, first, keys, operation, purpose)
   if (options === null || (purpose === STORE && isKeyTooLong(c, 1))) return
   const {weights, aggregate, hasScores, limit} = options
-  const source = new CombineSource(c, {operation, first, count: keys, weights, aggregate, limit})
-  if (purpose === STORE) return c.engine.startJob(c, new StoreJob(c, source, {event: c.command.spec.name}))
-  if (purpose !== COUNT) return c.engine.startJob(c, new GiveJob(c, source, hasScores))
-  startSteps(c, {isReadOnly: true}, function* (out) {
-    while (!source.isDone) yield source.step(0)
-    out.integer(source.taken)
-  })
+  const members = new CombinedMembers(c, {operation, first, count: keys, weights, aggregate, limit})
+  if (purpose === STORE) return startStore(c, 1, (_job, set) => members.fill(set), c.command.spec.name)
+  if (purpose === COUNT) return startSteps(c, {isReadOnly: true}, () => countMembers(members))
+  const name = new HeldKey(c, 1)
+  startSteps(c, {isReadOnly: true}, (job) => giveMembers(job, name, members, hasScores))
+}
+
+function* countMembers(members: CombinedMembers): Steps<ReplyHead> {
+  yield* members.fill(0)
+  return (out) => out.integer(members.taken)
+}
+
+/** It sorts them in a temporary set, which needs a name but is in no index. */
+function* giveMembers(job: JobContext, name: HeldKey, members: CombinedMembers, hasScores: boolean): Steps {
+  const {keyspace} = name.effects
+  const {sortedSets} = keyspace.types
+  const set = sortedSets.large.make(name.change)
+  try {
+    yield* members.fill(set)
+    const all = {rank: 0, count: sortedSets.count(set), step: 1}
+    yield* giveRanks(job, sortedSets, {find: () => set}, all, rangeFormat(hasScores))
+  } finally {
+    keyspace.dropDetached(set)
+  }
 }
 
 /** False (and the error is written) if a key is neither a sorted set nor a set. Those whose time has come are gone after this. */

@@ -4,7 +4,7 @@ import {ERR_SYNTAX} from '../../execution/context.ts'
 import {waitForKeys, waitUntil} from '../../execution/waiting/wait-for-keys.ts'
 import {TYPE_SORTED_SET, isLarge, keyLength, keyOffset, pageBytes} from '../../storage/keyspace/node.ts'
 import {countOf, deleteMember, notifyDeleted, openSet} from './access.ts'
-import {removeJob} from './jobs-remove.ts'
+import {startRemove} from './jobs-remove.ts'
 import {replyScore} from './score.ts'
 import {DIRECT_MAX, take} from './zremove.ts'
 import type {Context} from '../../execution/context.ts'
@@ -52,7 +52,7 @@ function pop(c: Context, i: number, isMax: boolean, wanted: number, format: Rang
   const all = countOf(c)
   const ranks: Ranks = {rank: isMax ? all - 1 : 0, count: Math.min(wanted, all), step: isMax ? -1 : 1}
   const event = isMax ? 'zpopmax' : 'zpopmin'
-  if (ranks.count > DIRECT_MAX) return c.engine.startJob(c, removeJob(c, i, ranks, event, format))
+  if (ranks.count > DIRECT_MAX) return startRemove(c, i, ranks, event, format)
   format.head(c.out, ranks.count)
   if (ranks.count === 0) return
   if (ranks.count === 1 && isLarge(c.keyspace.memory, c.node)) givePicked(c, i, ranks.rank, format)

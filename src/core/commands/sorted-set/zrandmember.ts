@@ -2,9 +2,13 @@
 import {INT64_MAX} from '../../../base/numbers.ts'
 import {REQUEST_ARGS_MAX} from '../../../constants.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
+import {startSteps} from '../../execution/waiting/generator-job.ts'
+import {HeldKey} from '../../execution/waiting/held-key.ts'
 import {beginMembers, countOf, openSetToRead, replyMember} from './access.ts'
-import {DrawJob, PickJob, SampleJob} from './jobs-random.ts'
 import type {Context} from '../../execution/context.ts'
+import type {DataPort} from '../../execution/ports.ts'
+import type {JobContext, Steps} from '../../execution/waiting/generator-job.ts'
+import type {MemberVisitor} from '../../storage/types/sorted-set/member-record.ts'
 
 const ERR_RANGE = 'ERR value is out of range'
 /** Members that may repeat, in one reply; Redis goes on until memory is gone. */
@@ -12,6 +16,9 @@ const REPEATED_MAX = REQUEST_ARGS_MAX
 /** So many different members are drawn at most, and only if the set has so many times more; else it is walked. */
 const DRAWN_MAX = 1000
 const DRAWN_SHARE = 3
+/** To find a member by its rank, and to pass one over. */
+const PICK_COST = 5
+const PASS_COST = 0.1
 
 export function zrandmember(c: Context): void {
   if (c.argc === 2) return giveOne(c)
@@ -24,10 +31,41 @@ export function zrandmember(c: Context): void {
   if (!openSetToRead(c)) return
   if (c.node === 0 || count === 0n) return beginMembers(c.out, 0, hasScores)
   if (count < -REPEATED_MAX) return c.fail(ERR_RANGE)
-  const wanted = Math.abs(Number(count))
-  const isFew = wanted <= DRAWN_MAX && wanted * DRAWN_SHARE <= countOf(c)
-  const Job = count < 0n ? PickJob : isFew ? DrawJob : SampleJob
-  c.engine.startJob(c, new Job(c, wanted, hasScores))
+  const [key, engine] = [new HeldKey(c, 1), c.engine]
+  startSteps(c, {isReadOnly: true}, (job) => giveMany(job, engine, key, Number(count), hasScores))
+}
+
+function giveMany(job: JobContext, engine: DataPort, key: HeldKey, count: number, hasScores: boolean): Steps {
+  const {long, out} = job
+  const {sortedSets} = engine.keyspace.types
+  const all = sortedSets.count(key.find())
+  let left = count < 0 ? -count : Math.min(count, all)
+  const isSampled = count > DRAWN_MAX || count * DRAWN_SHARE > all
+  const drawn = count < 0 || isSampled ? null : new Set<number>()
+  let passed = 0
+  /** -1: this try gave no member. */
+  const nextRank = (): number => {
+    if (isSampled) {
+      // Each is taken with the chance that leaves exactly enough (Knuth, The Art of Computer Programming 2, algorithm S).
+      job.spend(PASS_COST)
+      const rank = passed++
+      return engine.chance() * (all - rank) < left ? rank : -1
+    }
+    const rank = Math.floor(engine.chance() * all)
+    if (drawn?.has(rank)) return -1
+    drawn?.add(rank)
+    return rank
+  }
+  const give: MemberVisitor = (bytes, off, len, score) => replyMember(out, bytes, off, len, score, hasScores)
+  beginMembers(out, left, hasScores)
+  return job.repeat(key, (node) => {
+    const rank = nextRank()
+    if (rank < 0) return true
+    sortedSets.walk(node, rank, 1, 1, give)
+    long.flush()
+    job.spend(PICK_COST)
+    return --left > 0
+  })
 }
 
 function giveOne(c: Context): void {

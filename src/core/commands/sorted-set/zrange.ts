@@ -1,11 +1,11 @@
 /** Sorted set commands for ranges: ZRANGE with its older forms, and ZRANGESTORE. Long ones run as jobs. */
 import {isKeyTooLong} from '../../execution/command/access.ts'
+import {HeldKey} from '../../execution/waiting/held-key.ts'
 import {isLarge} from '../../storage/keyspace/node.ts'
 import {beginMembers, openSetToRead, replyMember} from './access.ts'
-import {RangeJob, rangeFormat} from './jobs-range.ts'
-import {StoreJob} from './jobs-store.ts'
+import {rangeFormat, startRange} from './jobs-range.ts'
+import {copyOfRanks, startStore} from './jobs-store.ts'
 import {BY_LEX, BY_RANK, BY_SCORE, ranksOf, readRange} from './range.ts'
-import {RanksSource} from './sources.ts'
 import type {Context} from '../../execution/context.ts'
 import type {RangeKind} from './range.ts'
 
@@ -30,7 +30,7 @@ function give(c: Context, kind: RangeKind): void {
   const {out} = c
   const ranks = ranksOf(c, range)
   const {hasScores} = range
-  if (ranks.count > DIRECT_MAX) return c.engine.startJob(c, new RangeJob(c, 1, ranks, rangeFormat(hasScores)))
+  if (ranks.count > DIRECT_MAX) return startRange(c, ranks, rangeFormat(hasScores))
   beginMembers(out, ranks.count, hasScores)
   if (ranks.count === 0) return
   if (!hasScores && isLarge(c.keyspace.memory, c.node)) {
@@ -47,5 +47,5 @@ export function zrangestore(c: Context): void {
   const range = readRange(c, STORED)
   if (range === null || isKeyTooLong(c, 1) || !openSetToRead(c, 2)) return
   const ranks = ranksOf(c, range)
-  c.engine.startJob(c, new StoreJob(c, new RanksSource(c, 2, [ranks]), {event: 'zrangestore'}))
+  startStore(c, 1, copyOfRanks(new HeldKey(c, 2), [ranks]), 'zrangestore')
 }

@@ -1,6 +1,6 @@
 /** Sorted set commands that delete members: ZREM, ZREMRANGEBYRANK and related commands. */
 import {countOf, deleteMember, findMember, notifyDeleted, openSet} from './access.ts'
-import {removeJob} from './jobs-remove.ts'
+import {startRemove} from './jobs-remove.ts'
 import {BY_LEX, BY_RANK, BY_SCORE, ranksOf, readLimits} from './range.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Ranks} from './range.ts'
@@ -45,7 +45,7 @@ function removeRange(c: Context, by: number, event: string): void {
   if (range === null || !openSet(c)) return
   const ranks = ranksOf(c, range)
   const {count} = ranks
-  if (count > DIRECT_MAX) return c.engine.startJob(c, removeJob(c, 1, ranks, event))
+  if (count > DIRECT_MAX) return startRemove(c, 1, ranks, event)
   if (count > 0) {
     take(c, 1, ranks)
     notifyDeleted(c, event)

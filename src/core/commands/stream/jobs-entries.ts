@@ -1,100 +1,62 @@
 /** Returns very many entries: XRANGE XREVRANGE XREAD. The keys are parked meanwhile, so the streams do not change, but their nodes may move. */
+import {startSteps} from '../../execution/waiting/generator-job.ts'
+import {HeldKey} from '../../execution/waiting/held-key.ts'
 import {LongReply} from '../../execution/waiting/long-reply.ts'
 import {EntryWalk} from './entries.ts'
 import type {Context} from '../../execution/context.ts'
-import type {DataPort} from '../../execution/ports.ts'
-import type {Job} from '../../execution/waiting/parking.ts'
-import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
 import type {Range} from './entries.ts'
 
-export interface StreamRange {
-  readonly key: Buffer
+/** A slice is small, so that no piece of the reply becomes large. */
+const SLICE_COST = 100
+
+/** `key`: which argument it is. */
+export interface StreamRange<Key = number> {
+  readonly key: Key
   readonly range: Range
 }
 
-export class EntriesJob implements Job {
-  readonly bucket: number
-  readonly isReadOnly = true
-  isDone = false
-  readonly #engine: DataPort
-  readonly #ranges: readonly StreamRange[]
-  readonly #hasKeys: boolean
-  readonly #tagBytes: number
-  readonly #reply: LongReply
-  /** Of the stream that is being given. */
-  #part: LongReply
-  #walk: EntryWalk
-  #next = 0
-  #isTooLarge = false
+/** Replies with entries of the stream that is key argument 1. */
+export function startEntries(c: Context, range: Range): void {
+  const key = new HeldKey(c, 1)
+  startSteps(c, {isReadOnly: true}, (job) => giveRange(job, key, range))
+}
 
-  /** `hasKeys`: the reply names each stream, as XREAD does; else it is the entries of the only one. */
-  constructor(c: Context, ranges: readonly StreamRange[], hasKeys: boolean) {
-    this.bucket = c.bucket
-    this.#engine = c.engine
-    this.#ranges = ranges
-    this.#hasKeys = hasKeys
-    this.#tagBytes = c.tagBytes
-    this.#reply = new LongReply(c.session.proto)
-    this.#part = new LongReply(c.session.proto)
-    this.#walk = new EntryWalk(c.types.streams, ranges[0]!.range)
+/** Replies with the name and the entries of each stream, as XREAD does. */
+export function startStreams(c: Context, ranges: readonly StreamRange[]): void {
+  const {tagBytes} = c
+  const streams = ranges.map(({key, range}) => ({key: new HeldKey(c, key), range}))
+  startSteps(c, {isReadOnly: true}, (job) => giveStreams(job, streams, tagBytes))
+}
+
+/** Writes the entries to `reply`, and returns their number. */
+export function* writeEntries(job: JobContext, reply: LongReply, key: HeldKey, range: Range): Steps<number> {
+  const walk = new EntryWalk(key.effects.keyspace.types.streams, range)
+  for (let left = 0; left <= 0;) {
+    const budget = Math.min(job.left, SLICE_COST)
+    left = walk.step(key.find(), reply.out, budget)
+    reply.flush()
+    yield budget - left
   }
+  return walk.given
+}
 
-  step(budget: number): number {
-    const {keyspace} = this.#engine
-    const {key} = this.#ranges[this.#next]!
-    const node = keyspace.find(this.bucket, keyspace.hash(key, 0, key.length), key, 0, key.length)
-    // A little at a time, so that no piece becomes large.
-    const some = Math.min(budget, 100)
-    const left = this.#walk.step(node, this.#part.out, some)
-    this.#part.flush()
-    if (left > 0) this.#endPart(key)
-    return budget - (some - left)
-  }
+function* giveRange(job: JobContext, key: HeldKey, range: Range): Steps<ReplyHead> {
+  const count = yield* writeEntries(job, job.long, key, range)
+  return (out) => out.array(count)
+}
 
-  #endPart(key: Buffer): void {
-    const head = (out: ReplyWriter): void => {
-      if (this.#hasKeys && out.proto === 2) out.array(2)
-      if (this.#hasKeys) out.bulkBuffer(key.subarray(this.#tagBytes))
-      out.array(this.#walk.given)
-    }
-    if (this.#part.pieces?.length === 0) this.#copyPart(head)
-    else this.#movePart(head)
-    const next = this.#ranges[++this.#next]
-    if (next && !this.#isTooLarge) {
-      this.#walk = new EntryWalk(this.#engine.keyspace.types.streams, next.range)
-      return
-    }
-    this.#reply.begin((out) => {
-      if (!this.#hasKeys) return
-      if (out.proto === 3) out.map(this.#next)
-      else out.array(this.#next)
-    })
-    this.isDone = true
-  }
-
-  /** A short part is copied: with pieces of its own, each stream of the request would keep two buffers. */
-  #copyPart(head: (out: ReplyWriter) => void): void {
-    const {out} = this.#part
-    head(this.#reply.out)
-    this.#reply.out.raw(out.buf.subarray(0, out.pos))
-    this.#reply.flush()
-    out.clear()
-  }
-
-  #movePart(head: (out: ReplyWriter) => void): void {
-    this.#part.begin(head)
-    const {pieces} = this.#part
-    if (pieces === null) this.#isTooLarge = true
-    else this.#part = new LongReply(this.#reply.out.proto)
-    for (const piece of pieces ?? []) this.#reply.add(piece)
-  }
-
-  reply(out: ReplyWriter): void {
-    if (this.#isTooLarge) this.#part.give(out)
-    this.#reply.give(out)
-  }
-
-  pieces(): readonly Buffer[] | null {
-    return this.#isTooLarge ? null : this.#reply.pieces
+function* giveStreams(job: JobContext, streams: readonly StreamRange<HeldKey>[], tagBytes: number): Steps {
+  const {long, out} = job
+  const entries = new LongReply(out.proto)
+  if (out.proto === 3) out.map(streams.length)
+  else out.array(streams.length)
+  for (const {key, range} of streams) {
+    const count = yield* writeEntries(job, entries, key, range)
+    if (out.proto === 2) out.array(2)
+    out.bulkBuffer(key.change.key.subarray(tagBytes))
+    out.array(count)
+    long.takeFrom(entries)
+    if (long.pieces === null) return
   }
 }

@@ -13,7 +13,9 @@ import {
   setHead,
   wrongSubcommand,
 } from './access.ts'
-import {DeleteConsumerJob} from './jobs-consumer.ts'
+import {startSteps} from '../../execution/waiting/generator-job.ts'
+import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {deleteConsumer} from './jobs-consumer.ts'
 import {NOT_KNOWN} from '../../storage/types/stream/part-value.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Id} from '../../storage/types/stream/id.ts'
@@ -125,5 +127,6 @@ export function delconsumer(c: Context): void {
   if (group === null) return
   const consumer = c.types.streams.groups.consumer(c.node, group.number, c.copy(4))
   if (consumer === null) return c.out.integer(0)
-  c.engine.startJob(c, new DeleteConsumerJob(c, KEY, group.number, consumer))
+  const key = new HeldKey(c, KEY)
+  startSteps(c, {isReadOnly: false}, (job) => deleteConsumer(job, key, group.number, consumer.number))
 }

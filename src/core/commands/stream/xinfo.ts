@@ -6,7 +6,7 @@ import {ITEM_COST, byName} from './by-name.ts'
 import {noGroup, openStreamToRead, wrongSubcommand} from './access.ts'
 import {replyEntryAt} from './entries.ts'
 import {replyId} from '../../storage/types/stream/id.ts'
-import {StreamInfoJob} from './jobs-info.ts'
+import {giveFullInfo} from './jobs-info.ts'
 import {PartName} from '../../storage/types/stream/part-name.ts'
 import {replyCount, replyLag, replyStream} from './stream-facts.ts'
 import type {Context} from '../../execution/context.ts'
@@ -35,7 +35,8 @@ export function stream(c: Context): void {
   const wanted = c.argc === 6 ? c.int64(5) : BigInt(COUNT_DEFAULT)
   if (wanted === null) return c.fail(ERR_NOT_INTEGER)
   const count = wanted < 0n ? COUNT_DEFAULT : wanted === 0n ? Infinity : Number(wanted)
-  c.engine.startJob(c, new StreamInfoJob(c, count))
+  const key = new HeldKey(c, KEY)
+  startSteps(c, {isReadOnly: true}, (job) => giveFullInfo(job, key, count))
 }
 
 function brief(c: Context): void {
@@ -77,7 +78,7 @@ function list<T extends Group | Consumer>(c: Context, listing: Listing<T>): void
     return
   }
   const key = new HeldKey(c, KEY)
-  startSteps(c, {isReadOnly: true}, function* (out) {
+  startSteps(c, {isReadOnly: true}, function* ({out}) {
     const all = yield* byName((number) => listing.from(key.find(), number))
     out.array(all.length)
     for (const item of all) {

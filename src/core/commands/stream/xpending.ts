@@ -16,7 +16,7 @@ import {
 } from './access.ts'
 import {beginScratch, giveScratch, replyEntryAt, scratch} from './entries.ts'
 import {parseId, replyId} from '../../storage/types/stream/id.ts'
-import {PendingJob} from './jobs-pending.ts'
+import {startPending} from './jobs-pending.ts'
 import {PartName} from '../../storage/types/stream/part-name.ts'
 import {pendingAt} from '../../storage/types/stream/part-value.ts'
 import type {Context} from '../../execution/context.ts'
@@ -77,7 +77,7 @@ export function xpending(c: Context): void {
   if (isOfOne && consumer === null) return c.out.array(0)
   const until = idle === 0 ? Infinity : c.now - idle
   const wanted = {group: group.number, consumer, first, last, until, count: Number(count)}
-  c.engine.startJob(c, new PendingJob(c, wanted))
+  startPending(c, wanted)
 }
 
 /** How many are pending, from which to which, and of whom. */

@@ -2,7 +2,7 @@
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
 import {endArgument, openStreamToRead} from './access.ts'
 import {replyRange} from './entries.ts'
-import {EntriesJob} from './jobs-entries.ts'
+import {startEntries} from './jobs-entries.ts'
 import type {Context} from '../../execution/context.ts'
 
 /** What is given at once, in the units of jobs. */
@@ -36,5 +36,5 @@ function giveRange(c: Context, isReverse: boolean): void {
   if (count === 0) return c.out.nullArray()
   const range = {first, last, count, isReverse}
   const isGiven = replyRange(c.out, c.types.streams, c.node, range, DIRECT_BUDGET, (entries) => c.out.array(entries))
-  if (!isGiven) c.engine.startJob(c, new EntriesJob(c, [{key: c.copy(1), range}], false))
+  if (!isGiven) startEntries(c, range)
 }

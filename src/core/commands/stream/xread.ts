@@ -5,7 +5,7 @@ import {asGroup, openStream} from './access.ts'
 import {replyRange} from './entries.ts'
 import {ID_MAX} from '../../storage/types/stream/id.ts'
 import {IdleEntries} from './idle-entries.ts'
-import {EntriesJob} from './jobs-entries.ts'
+import {startStreams} from './jobs-entries.ts'
 import {positionsOf, readOptions, withLastIds} from './read-options.ts'
 import {giveToConsumer} from './group-read.ts'
 import {DIRECT_BUDGET} from './xrange.ts'
@@ -43,7 +43,7 @@ export function xread(c: Context): void {
     openStream(c, key)
     if (c.node === 0 || after === null || c.types.streams.topId(c.node) <= after) continue
     const range: Range = {first: after + 1n, last: ID_MAX, count: options.count, isReverse: false}
-    ranges.push({key: c.copy(key), range})
+    ranges.push({key, range})
     isLong ||= !replyRange(c.out, c.types.streams, c.node, range, DIRECT_BUDGET / positions.length, (entries) => {
       beginStream(c, key, entries)
     })
@@ -51,7 +51,7 @@ export function xread(c: Context): void {
   if (ranges.length === 0) return waitOrNothing(c, options, positions)
   if (!isLong) return beginStreams(c, start, ranges.length)
   c.out.rewind(start)
-  c.engine.startJob(c, new EntriesJob(c, ranges, true))
+  startStreams(c, ranges)
 }
 
 function waitOrNothing(c: Context, options: ReadOptions, positions: readonly StreamPosition[]): void {

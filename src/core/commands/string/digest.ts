@@ -1,11 +1,10 @@
 /** Digests of strings: DIGEST, and the conditions IFDEQ and IFDNE of SET and DELEX. A large string is hashed in steps, while its key is parked. */
-import {OP_SET} from '../../../record/op.ts'
-import {EVENT_GENERIC, EVENT_STRING} from '../../storage/changes/events.ts'
+import {EVENT_GENERIC} from '../../storage/changes/events.ts'
 import {ERR_WRONG_TYPE} from '../../execution/context.ts'
 import {startSteps, type Steps} from '../../execution/waiting/generator-job.ts'
 import {HeldKey} from '../../execution/waiting/held-key.ts'
 import {pageView, valueLength, valueOffset} from '../../storage/keyspace/node.ts'
-import {SetValueJob, takesSteps, type LongSet} from './jobs-value.ts'
+import {keyWithValue, notifySet, setLarge, takesSteps, type LongSet} from './jobs-value.ts'
 import {isString} from './string-access.ts'
 import {Xxh3} from './xxh3.ts'
 import {stringBytes} from '../../storage/types/string/string-store.ts'
@@ -28,7 +27,7 @@ export function digest(c: Context): void {
   if (node === 0) return c.out.null()
   if (!isString(c, node)) return c.fail(ERR_WRONG_TYPE)
   const key = new HeldKey(c, 1)
-  startSteps(c, {isReadOnly: true}, function* (out) {
+  startSteps(c, {isReadOnly: true}, function* ({out}) {
     const found = yield* digestOf(key)
     if (found === null) out.null()
     else out.bulkString(found)
@@ -45,7 +44,7 @@ export function readCondition(c: Context, i: number): DigestCondition | null {
 /** DELEX of a key that is a string. */
 export function deleteIfDigest(c: Context, condition: DigestCondition): void {
   const key = new HeldKey(c, 1)
-  startSteps(c, {isReadOnly: false}, function* (out) {
+  startSteps(c, {isReadOnly: false}, function* ({out}) {
     const isMet = yield* meets(key, condition)
     const node = key.find()
     if (!isMet || node === 0) return out.integer(0)
@@ -57,34 +56,20 @@ export function deleteIfDigest(c: Context, condition: DigestCondition): void {
 
 /** SET of a key that is a string. `isOldWanted`: with GET. */
 export function setIfDigest(c: Context, condition: DigestCondition, how: LongSet, isOldWanted: boolean): void {
-  const key = new HeldKey(c, 1)
-  const value = takesSteps(c, c.request.len[how.valueAt]!) ? new SetValueJob(c, how) : c.copy(how.valueAt)
-  startSteps(c, {isReadOnly: false}, function* (out) {
-    try {
-      const isMet = yield* meets(key, condition)
-      const old = isOldWanted && key.find() !== 0 ? stringBytes(key.effects.keyspace.memory, key.change.node) : null
-      if (old !== null) out.bulk(old, 0, old.length)
-      else if (isOldWanted || !isMet) out.null()
-      else out.ok()
-      if (!isMet) return
-      if (!(value instanceof SetValueJob)) return setNow(key, value, how)
-      // No yield after the last step: a job that has changed its key must not be given up.
-      for (value.step(STEP_COST); !value.isDone; value.step(STEP_COST)) yield STEP_COST
-    } finally {
-      if (value instanceof SetValueJob) value.cancel()
-    }
+  const key = keyWithValue(c, how)
+  const isLarge = takesSteps(c, key.change.valueLen)
+  startSteps(c, {isReadOnly: false}, function* (job) {
+    const {out} = job
+    const isMet = yield* meets(key, condition)
+    const node = key.find()
+    if (isOldWanted && node !== 0) out.bulkBuffer(stringBytes(key.effects.keyspace.memory, node))
+    else if (isOldWanted || !isMet) out.null()
+    else out.ok()
+    if (!isMet) return
+    if (isLarge) return yield* setLarge(job, key, how)
+    key.effects.apply(key.change)
+    notifySet(key, how)
   })
-}
-
-function setNow(key: HeldKey, value: Buffer, {at, isExpirySet}: LongSet): void {
-  const {change} = key
-  key.find()
-  change.op = OP_SET
-  change.at = at
-  change.setValue(value, 0, value.length)
-  key.effects.apply(change)
-  key.notify(EVENT_STRING, 'set')
-  if (isExpirySet) key.notify(EVENT_GENERIC, 'expire')
 }
 
 function* meets(key: HeldKey, condition: DigestCondition): Steps<boolean> {

@@ -1,15 +1,14 @@
 /** SET and GET of a value that is too large to be copied in one turn. Other clients wait only for its key meanwhile. */
 import {SHARED_READ_BYTES} from '../../../constants.ts'
-import {Change, LongFrame} from '../../../record/codec.ts'
+import {LongFrame} from '../../../record/codec.ts'
 import {OP_SET} from '../../../record/op.ts'
 import {EVENT_GENERIC, EVENT_STRING} from '../../storage/changes/events.ts'
 import {BYTES_PER_COST, LongString} from '../../storage/types/string/long-string.ts'
 import {stringBytes} from '../../storage/types/string/string-store.ts'
-import type {ReplyWriter} from '../../../resp/reply-writer.ts'
-import type {Effects} from '../../storage/changes/effects.ts'
+import {startSteps} from '../../execution/waiting/generator-job.ts'
+import {HeldKey} from '../../execution/waiting/held-key.ts'
 import type {Context} from '../../execution/context.ts'
-import type {Keyspace} from '../../storage/keyspace/keyspace.ts'
-import type {Job} from '../../execution/waiting/parking.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
 
 const CRLF = Buffer.from('\r\n')
 
@@ -33,117 +32,74 @@ export interface LongSet {
   readonly repliesOne?: boolean
 }
 
-/** Builds the key's node and its record side by side. Both take effect in the last step. */
-export class SetValueJob implements Job {
-  readonly bucket: number
-  readonly isReadOnly = false
-  isDone = false
-  readonly #effects: Effects
-  readonly #how: LongSet
-  readonly #change = new Change()
-  readonly #value: LongString
-  /** Null: nothing listened to the bucket when the job began. */
-  readonly #frame: LongFrame | null
-
-  constructor(c: Context, how: LongSet) {
-    const {buf, off, len} = c.request
-    const {valueAt} = how
-    const change = this.#change
-    const key = c.copy(1)
-    this.bucket = change.bucket = c.bucket
-    this.#effects = c.effects
-    this.#how = how
-    change.op = OP_SET
-    change.at = how.at
-    change.setKey(key, 0, key.length)
-    // A larger request has a buffer of its own.
-    if (buf.length > SHARED_READ_BYTES) change.setValue(buf, off[valueAt]!, len[valueAt]!)
-    else change.setValue(c.copy(valueAt), 0, len[valueAt]!)
-    this.#value = new LongString(c.keyspace, change)
-    this.#frame = c.effects.listener(c.bucket) === null ? null : LongFrame.of(change)
-  }
-
-  step(budget: number): number {
-    const copies = this.#frame === null ? 1 : 2
-    const bytes = this.#value.copy(budget / copies)
-    this.#frame?.add(bytes)
-    if (this.#value.isComplete) this.#end()
-    return budget - Math.ceil((copies * bytes.length) / BYTES_PER_COST)
-  }
-
-  reply(out: ReplyWriter): void {
-    if (this.#how.repliesOne) out.integer(1)
-    else out.ok()
-  }
-
-  pieces(): readonly Buffer[] {
-    return []
-  }
-
-  cancel(): void {
-    if (!this.isDone) this.#value.drop()
-  }
-
-  #end(): void {
-    this.isDone = true
-    this.#value.aim()
-    this.#effects.applyBuilt(this.#change, this.#value, this.#frame)
-    this.#notify(EVENT_STRING, 'set')
-    if (this.#how.isExpirySet) this.#notify(EVENT_GENERIC, 'expire')
-  }
-
-  #notify(kind: number, event: string): void {
-    const {events} = this.#effects
-    if ((events.mask & kind) !== 0) events.emit(kind, event, this.#change.key, 0, this.#change.keyLen)
-  }
+/** The key must have been looked up, so that it is deleted if it has expired. */
+export function setInSteps(c: Context, how: LongSet): void {
+  const key = keyWithValue(c, how)
+  startSteps(c, {isReadOnly: false}, function* (job) {
+    yield* setLarge(job, key, how)
+    return (out) => (how.repliesOne ? out.integer(1) : out.ok())
+  })
 }
 
-/** Copies the string that is key argument 1 into the pieces of a reply. */
-export class GetValueJob implements Job {
-  readonly bucket: number
-  readonly isReadOnly = true
-  isDone = false
-  readonly #keyspace: Keyspace
-  readonly #key: Buffer
-  readonly #bytes: number
-  #pieces: Buffer[]
-  #copied = 0
+/** The key, whose change is the SET. */
+export function keyWithValue(c: Context, {valueAt, at}: LongSet): HeldKey {
+  const {buf, off, len} = c.request
+  const key = new HeldKey(c, 1)
+  const {change} = key
+  change.op = OP_SET
+  change.at = at
+  // A large request from a socket has a buffer of its own.
+  if (takesSteps(c, len[valueAt]!) && buf.length > SHARED_READ_BYTES) change.setValue(buf, off[valueAt]!, len[valueAt]!)
+  else change.setValue(c.copy(valueAt), 0, len[valueAt]!)
+  return key
+}
 
-  constructor(c: Context, bytes: number) {
-    this.bucket = c.bucket
-    this.#keyspace = c.keyspace
-    this.#key = c.copy(1)
-    this.#bytes = bytes
-    this.#pieces = [Buffer.from(`$${bytes}\r\n`)]
+/** Builds the key's node and its record side by side. Both take effect in the last step. */
+export function* setLarge(job: JobContext, key: HeldKey, how: LongSet): Steps {
+  const {effects, change} = key
+  const frame = effects.listener(change.bucket) === null ? null : LongFrame.of(change)
+  const copies = frame === null ? 1 : 2
+  const value = new LongString(effects.keyspace, change)
+  let isBuilt = false
+  try {
+    yield* job.repeat(null, () => {
+      const bytes = value.copy(job.left / copies)
+      frame?.add(bytes)
+      job.spend(Math.ceil((copies * bytes.length) / BYTES_PER_COST))
+      return !value.isComplete
+    })
+    isBuilt = true
+  } finally {
+    if (!isBuilt) value.drop()
   }
+  value.aim()
+  effects.applyBuilt(change, value, frame)
+  notifySet(key, how)
+}
 
-  step(budget: number): number {
-    const keyspace = this.#keyspace
-    const key = this.#key
-    const node = keyspace.find(this.bucket, keyspace.hash(key, 0, key.length), key, 0, key.length)
-    if (node === 0) return this.#expired(budget)
-    const end = Math.min(this.#bytes, this.#copied + Math.ceil(budget * BYTES_PER_COST))
-    const piece = Buffer.from(stringBytes(keyspace.memory, node).subarray(this.#copied, end))
-    this.#pieces.push(piece)
-    this.#copied = end
-    this.isDone = end === this.#bytes
-    if (this.isDone) this.#pieces.push(CRLF)
-    return budget - Math.ceil(piece.length / BYTES_PER_COST)
-  }
+export function notifySet(key: HeldKey, {isExpirySet}: LongSet): void {
+  key.notify(EVENT_STRING, 'set')
+  if (isExpirySet) key.notify(EVENT_GENERIC, 'expire')
+}
 
-  /** A command without keys, such as SCAN, has met the key after its expiry and deleted it. */
-  #expired(budget: number): number {
-    this.isDone = true
-    this.#pieces = []
-    return budget
-  }
+/** Replies with the string that is key argument 1, which has so many bytes. */
+export function getInSteps(c: Context, bytes: number): void {
+  const key = new HeldKey(c, 1)
+  startSteps(c, {isReadOnly: true}, (job) => getLarge(job, key, bytes))
+}
 
-  reply(out: ReplyWriter): void {
-    if (this.#pieces.length === 0) out.null()
-    for (const piece of this.#pieces) out.raw(piece)
+function* getLarge(job: JobContext, key: HeldKey, bytes: number): Steps<ReplyHead> {
+  const pieces: Buffer[] = []
+  for (let copied = 0; copied < bytes;) {
+    if (job.left <= 0) yield 0
+    const node = key.find()
+    // A command without keys, such as SCAN, has met the key after its expiry and deleted it.
+    if (node === 0) return (out) => out.null()
+    const end = Math.min(bytes, copied + Math.ceil(job.left * BYTES_PER_COST))
+    pieces.push(Buffer.from(stringBytes(key.effects.keyspace.memory, node).subarray(copied, end)))
+    job.spend(Math.ceil((end - copied) / BYTES_PER_COST))
+    copied = end
   }
-
-  pieces(): readonly Buffer[] {
-    return this.#pieces
-  }
+  for (const piece of [...pieces, CRLF]) job.long.add(piece)
+  return (out) => out.raw(Buffer.from(`$${bytes}\r\n`))
 }

@@ -7,7 +7,7 @@ import {isKeyTooLong} from '../../execution/command/access.ts'
 import {isString, replyString, setFromArgs, stringEquals} from './string-access.ts'
 import {delex, delifeq, msetex} from './conditional.ts'
 import {digest, readCondition, setIfDigest} from './digest.ts'
-import {GetValueJob, SetValueJob, takesSteps, type LongSet} from './jobs-value.ts'
+import {getInSteps, setInSteps, takesSteps} from './jobs-value.ts'
 import {increx} from './increx.ts'
 import {withHandlers} from '../../execution/command/handlers.ts'
 import {EVENT_GENERIC, EVENT_STRING} from '../../storage/changes/events.ts'
@@ -34,13 +34,8 @@ function get(c: Context): void {
   if (node === 0) return c.out.null()
   if (!isString(c, node)) return c.fail(ERR_WRONG_TYPE)
   const bytes = valueLength(c.keyspace.memory, node)
-  if (takesSteps(c, bytes)) c.engine.startJob(c, new GetValueJob(c, bytes))
+  if (takesSteps(c, bytes)) getInSteps(c, bytes)
   else replyString(c, node)
-}
-
-/** The key must have been looked up, so that it is deleted if it has expired. */
-function setInSteps(c: Context, how: LongSet): void {
-  c.engine.startJob(c, new SetValueJob(c, how))
 }
 
 function set(c: Context): void {

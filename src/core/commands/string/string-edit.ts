@@ -180,7 +180,7 @@ export function lcs(c: Context): void {
   }
   // Values may move between two steps.
   const [first, second] = [Buffer.from(left), Buffer.from(right)]
-  startSteps(c, {isReadOnly: true}, function* (out) {
+  startSteps(c, {isReadOnly: true}, function* ({out}) {
     const result = yield* longestCommonSubsequence(first, second)
     if (isLength) return out.integer(result.bytes.length)
     if (!isIndex) return out.bulkBuffer(result.bytes)

@@ -63,7 +63,7 @@ export function editString(
   const patches = edit.patches.map(({offset, bytes, from, length}) =>
     patchOf(offset, Buffer.copyBytesFrom(bytes, from, length)),
   )
-  startSteps(c, {isReadOnly: false}, function* (out) {
+  startSteps(c, {isReadOnly: false}, function* ({out}) {
     yield* makeRoom(key, edit.length)
     key.find()
     applyEdit(engine, key.change, {length: edit.length, patches})

@@ -16,7 +16,6 @@ export class LongReply {
   readonly out = new ReplyWriter(FIRST_BYTES)
   #pieces: Buffer[] = []
   #bytes = 0
-  #isTooLarge = false
 
   constructor(proto: 2 | 3) {
     this.out.proto = proto
@@ -31,6 +30,19 @@ export class LongReply {
   add(bytes: Buffer): void {
     this.#cut()
     this.#keep(bytes)
+  }
+
+  /** Adds all of another reply, which has no head, and leaves that one empty. */
+  takeFrom(other: LongReply): void {
+    const {out} = other
+    // A short one is copied: as a piece, it would keep a much larger buffer alive.
+    if (other.#bytes === 0) this.out.rawRange(out.buf, 0, out.pos)
+    else other.#cut()
+    out.clear()
+    for (const piece of other.#pieces.splice(0)) this.add(piece)
+    if (other.#isTooLarge) this.#count(other.#bytes)
+    other.#bytes = 0
+    this.flush()
   }
 
   /** Puts the head in front; nothing may be added after that. */
@@ -51,6 +63,10 @@ export class LongReply {
     for (const piece of this.#pieces) out.raw(piece)
   }
 
+  get #isTooLarge(): boolean {
+    return this.#bytes > REPLY_BYTES_MAX
+  }
+
   #cut(): void {
     if (this.out.pos > 0) this.#keep(this.#take())
   }
@@ -64,9 +80,12 @@ export class LongReply {
   }
 
   #keep(piece: Buffer): void {
-    this.#bytes += piece.length
-    if (this.#bytes > REPLY_BYTES_MAX) this.#isTooLarge = true
+    this.#pieces.push(piece)
+    this.#count(piece.length)
+  }
+
+  #count(bytes: number): void {
+    this.#bytes += bytes
     if (this.#isTooLarge) this.#pieces = []
-    else this.#pieces.push(piece)
   }
 }

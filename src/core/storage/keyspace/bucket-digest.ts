@@ -41,7 +41,7 @@ export class BucketDigest {
     return `${this.#keys}:${(this.#sum >>> 0).toString(16)}`
   }
 
-  /** Reads about `budget` keys or parts, and returns what is left of the budget. */
+  /** Reads about `budget` keys or parts, and returns what that has cost. */
   step(budget: number): number {
     const keyspace = this.#keyspace
     for (this.#cost = 0; this.#cost < budget && !this.isDone; this.#cost += 0.25) {
@@ -52,7 +52,7 @@ export class BucketDigest {
         this.#isLastSlot = this.#cursor === 0
       }
     }
-    return budget - this.#cost
+    return this.#cost
   }
 
   readonly #addKey = (node: number): void => {

@@ -9,7 +9,7 @@ import {startSteps, type Steps} from '../../../execution/waiting/generator-job.t
 import {HeldKey} from '../../../execution/waiting/held-key.ts'
 import {EXPIRE_AT_MAX_MS} from '../expire-time.ts'
 import {bytesIn, dumpRdb} from './rdb-dump.ts'
-import {DumpJob} from './records-dump.ts'
+import {recordsDumpJob} from './records-dump.ts'
 import {startRestore} from './restore-job.ts'
 import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
 import type {Context} from '../../../execution/context.ts'
@@ -19,9 +19,9 @@ const BYTES_PER_COST = 4096
 
 export function dump(c: Context): void {
   if (c.lookupRead(1) === 0) return c.out.null()
-  if (levelRefusal(c.engine, LEVEL_RDB) !== null) return c.engine.startJob(c, new DumpJob(c))
+  if (levelRefusal(c.engine, LEVEL_RDB) !== null) return c.engine.startJob(c, recordsDumpJob(c))
   const dumping = dumpRdb(new HeldKey(c, 1), c.expiredAt)
-  startSteps(c, {isReadOnly: true}, (out) => writePayload(dumping, out))
+  startSteps(c, {isReadOnly: true}, ({out}) => writePayload(dumping, out))
 }
 
 function* writePayload(dumping: Steps<Buffer[] | null>, out: ReplyWriter): Steps {

@@ -8,15 +8,13 @@
 import {EVENT_GENERIC} from '../../../storage/changes/events.ts'
 import {NO_EXPIRY, expireAt} from '../../../storage/keyspace/node.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../../execution/context.ts'
+import {startSteps} from '../../../execution/waiting/generator-job.ts'
 import {HeldKey} from '../../../execution/waiting/held-key.ts'
 import {isReplicated} from './replicated.ts'
 import {bytesIn, dumpRdb} from './rdb-dump.ts'
-import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
 import type {ServerCall, ServerReplies} from '../../../execution/host.ts'
-import type {Session} from '../../../execution/session.ts'
-import type {Job} from '../../../execution/waiting/parking.ts'
 import type {CommandPort, Context} from '../../../execution/context.ts'
-import type {Steps} from '../../../execution/waiting/generator-job.ts'
+import type {JobContext, ReplyHead, Steps} from '../../../execution/waiting/generator-job.ts'
 
 const ERR_KEY_AND_KEYS = 'ERR When using MIGRATE KEYS option, the key argument must be set to the empty string'
 const ERR_LOST_BUCKET =
@@ -55,7 +53,7 @@ export function migrate(c: Context): void {
   if (!(port > 0 && port <= PORT_MAX)) return c.fail('IOERR error or timeout connecting to the client')
   const target = {host: c.text(1), port, timeoutMs: timeout > 0 ? timeout : TIMEOUT_MS_DEFAULT}
   const identity = login.map((word) => word.toString('hex')).join()
-  c.engine.startJob(c, new MigrateJob(c, {...target, identity, db, isCopy, isReplace, login, keys: [...keys.values()]}))
+  startMigration(c, {...target, identity, db, isCopy, isReplace, login, keys: [...keys.values()]})
 }
 
 /** An argument is its pieces. */
@@ -67,104 +65,61 @@ function encode(...args: (string | readonly Buffer[])[]): Buffer[] {
   return [Buffer.from(`*${args.length}\r\n`), ...encoded]
 }
 
-class MigrateJob implements Job {
-  readonly bucket: number
-  readonly isReadOnly = false
-  isDone = false
-  readonly #engine: CommandPort
-  readonly #session: Session
-  readonly #migration: Migration
-  readonly #steps: Steps
-  /** Of the bucket's last change. */
-  readonly #ticket: number
-  #phase: 'dumping' | 'dumped' | 'sent' = 'dumping'
-  #replies: ServerReplies | null = null
-  /** With its sign. */
-  #result = '+OK'
-
-  constructor(c: Context, migration: Migration) {
-    this.bucket = c.bucket
-    this.#engine = c.engine
-    this.#session = c.session
-    this.#migration = migration
-    this.#ticket = c.effects.ticketOf[c.bucket]!
-    this.#steps = this.#run(c.now, c.tagBytes, c.database === null ? 'RESTORE-ASKING' : 'RESTORE')
+function startMigration(c: Context, migration: Migration): void {
+  const {engine, session, bucket, now, tagBytes} = c
+  const restore = c.database === null ? 'RESTORE-ASKING' : 'RESTORE'
+  const ticket = c.effects.ticketOf[bucket]!
+  let isSent = false
+  const answersItself = (isDone: boolean): boolean => {
+    if (isDone || !isSent) return false
+    engine.host.complete(session, (out) => out.error(ERR_LOST_BUCKET))
+    return true
   }
-
-  get isIdle(): boolean {
-    if (this.#phase === 'sent') return this.#replies === null
-    return this.#phase === 'dumped' && !isReplicated(this.#engine, this.bucket, this.#ticket)
-  }
-
-  step(budget: number): number {
-    let left = budget
-    while (left > 0 && !this.isDone) {
-      if (this.isIdle) return 0
-      const step = this.#steps.next()
-      if (step.done === true) this.isDone = true
-      else left -= step.value
-    }
-    return left
-  }
-
-  *#run(now: number, tagBytes: number, restore: string): Steps {
-    const {login, db, keys, isReplace} = this.#migration
-    const first = [
-      ...(login.length > 0 ? [encode('AUTH', ...login.map((word) => [word]))] : []),
-      encode('SELECT', `${db}`),
-    ]
+  startSteps(c, {isReadOnly: false, answersItself}, function* (job) {
+    const {login, db, keys, isReplace} = migration
+    const requests = login.length > 0 ? [encode('AUTH', ...login.map((word) => [word]))] : []
+    requests.push(encode('SELECT', `${db}`))
     const sent: HeldKey[] = []
-    const requests = [...first]
     for (const key of keys) {
       const payload = yield* dumpRdb(key, now)
       if (payload === null) continue
-      const until = expireAt(this.#engine.keyspace.memory, key.find())
-      const ttl = until === NO_EXPIRY ? 0 : Math.max(1, until - this.#engine.now)
+      const until = expireAt(engine.keyspace.memory, key.find())
+      const ttl = until === NO_EXPIRY ? 0 : Math.max(1, until - engine.now)
       const name = [key.change.key.subarray(tagBytes)]
       requests.push(encode(restore, name, `${ttl}`, payload, ...(isReplace ? ['REPLACE'] : [])))
       sent.push(key)
     }
-    if (sent.length === 0) return void (this.#result = '+NOKEY')
-    this.#phase = 'dumped'
-    yield 1
-    this.#phase = 'sent'
-    this.#engine.host.callServer({...this.#migration, bytes: requests.flat(), replies: requests.length}, (replies) => {
-      this.#replies = replies
-      this.#engine.host.requestWork()
-    })
-    yield 1
-    this.#finish(sent, first.length)
-  }
+    if (sent.length === 0) return (out) => out.simple('NOKEY')
+    yield* job.waitWhile(() => !isReplicated(engine, bucket, ticket))
+    isSent = true
+    const replies = yield* callServer(job, engine, {...migration, bytes: requests.flat(), replies: requests.length})
+    return finish(replies, requests.length - sent.length, migration.isCopy ? [] : sent)
+  })
+}
 
-  /** `skipped`: replies before that to the first RESTORE. */
-  #finish(sent: readonly HeldKey[], skipped: number): void {
-    const {effects} = this.#engine
-    const {lines, failure} = this.#replies!
-    const refused = lines.findIndex((line) => !line.startsWith('+'))
-    if (refused >= 0) this.#result = `-ERR Target instance replied with error: ${lines[refused]!.slice(1)}`
-    else if (failure !== null) this.#result = `-IOERR error or timeout ${failure}`
-    if (this.#migration.isCopy || (refused >= 0 && refused < skipped)) return
+function* callServer(job: JobContext, {host}: CommandPort, call: ServerCall): Steps<ServerReplies> {
+  const answers: ServerReplies[] = []
+  host.callServer(call, (replies) => {
+    answers.push(replies)
+    host.requestWork()
+  })
+  yield* job.waitWhile(() => answers.length === 0)
+  return answers[0]!
+}
+
+/** Deletes those of the keys that the target has taken. `skipped`: replies before that to the first RESTORE. */
+function finish({lines, failure}: ServerReplies, skipped: number, moved: readonly HeldKey[]): ReplyHead {
+  const refused = lines.findIndex((line) => !line.startsWith('+'))
+  if (moved.length > 0 && (refused < 0 || refused >= skipped)) {
+    const {effects} = moved[0]!
     effects.beginGroup()
-    for (const [i, key] of sent.entries()) {
+    for (const [i, key] of moved.entries()) {
       if (!lines[skipped + i]?.startsWith('+') || key.find() === 0) continue
-      effects.delete(this.bucket, key.change.node)
+      effects.delete(key.change.bucket, key.change.node)
       key.notify(EVENT_GENERIC, 'del')
     }
     effects.endGroup()
   }
-
-  answersItself(): boolean {
-    if (this.isDone || this.#phase !== 'sent') return false
-    this.#engine.host.complete(this.#session, (out) => out.error(ERR_LOST_BUCKET))
-    return true
-  }
-
-  reply(out: ReplyWriter): void {
-    if (this.#result.startsWith('+')) out.simple(this.#result.slice(1))
-    else out.error(this.#result.slice(1))
-  }
-
-  pieces(): readonly Buffer[] {
-    return []
-  }
+  if (refused >= 0) return (out) => out.error(`ERR Target instance replied with error: ${lines[refused]!.slice(1)}`)
+  return (out) => (failure === null ? out.ok() : out.error(`IOERR error or timeout ${failure}`))
 }

@@ -1,12 +1,12 @@
 /** RESTORE as a job. It checks all of the payload, then builds the value, and only then puts it in place. So it is atomic, however long it takes. */
 import {SHARED_READ_BYTES} from '../../../../constants.ts'
 import {NO_EXPIRY} from '../../../../record/codec.ts'
-import {OP_DELETE, OP_EXPIRE_AT} from '../../../../record/op.ts'
 import {EVENT_GENERIC} from '../../../storage/changes/events.ts'
 import {levelRefusal} from '../../../execution/topology/route.ts'
 import {PARTS_AT_ONCE_MAX} from '../../../storage/types/registry.ts'
 import {startSteps, type Steps} from '../../../execution/waiting/generator-job.ts'
 import {HeldKey} from '../../../execution/waiting/held-key.ts'
+import {storeLarge} from '../../shared/long-change.ts'
 import {payloadOf, type Payload} from './payloads.ts'
 import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
 import type {KeyType} from '../../../storage/types/type.ts'
@@ -33,7 +33,7 @@ export interface RestoreOptions {
 /** Restores the key that is argument 1 from the payload that is argument 3. */
 export function startRestore(c: Context, options: RestoreOptions): void {
   const restoration = new Restoration(c, options)
-  startSteps(c, {isReadOnly: false}, (out) => restoration.run(out))
+  startSteps(c, {isReadOnly: false}, ({out}) => restoration.run(out))
 }
 
 class Restoration {
@@ -95,21 +95,11 @@ class Restoration {
     return name === 'string' || name === 'hash' ? null : levelRefusal(this.#engine, LEVEL_ALL_TYPES)
   }
 
-  #record(op: number): void {
-    const {change} = this.#key
-    change.op = op
-    change.at = this.#options.until
-    this.#engine.effects.record(change)
-  }
-
   *#buildLarge(): Steps {
-    const {effects, keyspace} = this.#engine
-    const {change} = this.#key
-    const {bucket} = change
+    const {effects, change} = this.#key
+    const {until} = this.#options
     const parts = this.#type!.parts!
-    effects.beginLong(bucket)
-    if (this.#key.find() !== 0) this.#record(OP_DELETE)
-    change.at = this.#options.until
+    change.at = until
     const value = parts.make(change)
     const reading = this.#payload.read(change, (part) => {
       this.#bytes += part.partLen + part.valueLen
@@ -117,20 +107,7 @@ class Restoration {
       effects.record(part)
       parts.add(value, part)
     })
-    let isBuilt = false
-    try {
-      for (const cost of this.#charge(reading, BUILD_COST)) {
-        effects.stepLong(bucket)
-        yield cost
-      }
-      isBuilt = true
-    } finally {
-      if (!isBuilt) effects.cancelLong(bucket)
-      if (!isBuilt) keyspace.dropDetached(value)
-    }
-    if (this.#options.until !== NO_EXPIRY) this.#record(OP_EXPIRE_AT)
-    effects.put(bucket, this.#key.find(), value)
-    effects.endLong(bucket)
+    yield* storeLarge(this.#key, value, until, this.#charge(reading, BUILD_COST))
     this.#announce(value)
   }
 

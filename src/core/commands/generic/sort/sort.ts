@@ -14,7 +14,7 @@ import {storeList} from './store-list.ts'
 import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
 import type {CommandSpec} from '../../../execution/command/command.ts'
 import type {Context} from '../../../execution/context.ts'
-import type {Steps} from '../../../execution/waiting/generator-job.ts'
+import type {JobContext, Steps} from '../../../execution/waiting/generator-job.ts'
 import type {Pattern} from './pattern.ts'
 import type {Selection} from './selection.ts'
 
@@ -41,11 +41,12 @@ function sort(c: Context, mayStore: boolean): void {
   const holdsBucket = by !== null || gets.some((pattern) => pattern.readsKeys)
   // The reply may show any key of the bucket, so it waits until the replicas have all of them.
   if (holdsBucket) c.engine.gate?.touch(c.bucket, target !== null)
-  startSteps(c, {isReadOnly: target === null, holdsBucket}, function* (out) {
+  startSteps(c, {isReadOnly: target === null, holdsBucket}, function* (job) {
+    const {out} = job
     const selection = node === 0 ? NO_ELEMENTS : yield* select(source, options)
     if (selection === null) out.error("ERR One or more scores can't be converted into double")
     else if (target === null) yield* give(out, selection, gets)
-    else yield* store(out, selection, gets, target)
+    else yield* store(job, selection, gets, target)
   })
 }
 
@@ -54,7 +55,8 @@ function* give(out: ReplyWriter, selection: Selection, gets: readonly Pattern[])
   yield* eachValue(selection, gets, (value) => (value === null ? out.null() : out.bulkBuffer(value)))
 }
 
-function* store(out: ReplyWriter, selection: Selection, gets: readonly Pattern[], target: HeldKey): Steps {
+function* store(job: JobContext, selection: Selection, gets: readonly Pattern[], target: HeldKey): Steps {
+  const {out} = job
   const count = selection.count * Math.max(gets.length, 1)
   if (count > SORT_STORED_ELEMENTS_MAX) return out.error(ERR_TOO_LARGE)
   const rows = new Rows(count)
@@ -62,7 +64,7 @@ function* store(out: ReplyWriter, selection: Selection, gets: readonly Pattern[]
     if (rows.bytes > SORT_STORED_BYTES_MAX) return out.error(ERR_TOO_LARGE)
     yield cost
   }
-  yield* storeList(target, rows)
+  yield* storeList(job, target, rows)
   out.integer(count)
 }
 

@@ -12,11 +12,11 @@ import {NO_TAG} from '../../../../base/database-tag.ts'
 import {ERR_RESTORE_CHANGED, type Restore} from '../../../../protocol/restore.ts'
 import {requireAllKeys} from '../../../execution/acl/guard.ts'
 import {ERR_OUT_OF_MEMORY, ERR_SYNTAX, type Context} from '../../../execution/context.ts'
+import {startSteps} from '../../../execution/waiting/generator-job.ts'
 import {loadRecords, recordsProblem} from '../../generic/dump/load.ts'
 import {flushDatabases} from '../../database/flush.ts'
 import {BucketDigest} from '../../../storage/keyspace/bucket-digest.ts'
 import type {Catalog} from '../../../cluster/catalog/catalog.ts'
-import type {Job} from '../../../execution/waiting/parking.ts'
 
 const ERR_BEHIND = 'TRYAGAIN This node has not heard of that step of the restore yet'
 const ERR_FREEING = 'TRYAGAIN This node is still freeing memory'
@@ -37,7 +37,7 @@ export function kvfill(c: Context): void {
   const problem = revisionProblem(catalog, c.integer(2))
   if (problem !== null) return c.fail(problem)
   if (restore === null || !engine.roles.isFollowed(bucket)) return c.fail('ERR no restore is writing this bucket')
-  if (c.is(3, 'DIGEST') && c.argc === 4) return engine.startJob(c, digestJob(c, restore))
+  if (c.is(3, 'DIGEST') && c.argc === 4) return giveDigest(c, restore)
   if (!restore.isWriting) return c.fail('ERR the restore has not checked yet that its target is empty')
   if (c.is(3, 'CLEAR') && c.argc === 4) clear(c, restore)
   else if (c.is(3, 'LOAD') && c.argc > 4) load(c)
@@ -45,19 +45,12 @@ export function kvfill(c: Context): void {
   engine.gate?.touch(bucket, true)
 }
 
-function digestJob({keyspace, bucket}: Context, {into}: Restore): Job {
-  const digest = new BucketDigest(keyspace, bucket, into?.tag ?? NO_TAG)
-  return {
-    bucket,
-    isReadOnly: true,
-    holdsBucket: true,
-    get isDone() {
-      return digest.isDone
-    },
-    step: (budget) => digest.step(budget),
-    reply: (out) => out.bulkString(digest.text),
-    pieces: () => [],
-  }
+function giveDigest(c: Context, {into}: Restore): void {
+  const digest = new BucketDigest(c.keyspace, c.bucket, into?.tag ?? NO_TAG)
+  startSteps(c, {isReadOnly: true, holdsBucket: true}, function* (job) {
+    while (!digest.isDone) yield digest.step(job.left)
+    return (out) => out.bulkString(digest.text)
+  })
 }
 
 function clear(c: Context, {into}: Restore): void {

@@ -39,6 +39,8 @@ export class CombinedSets {
   readonly #sources: readonly Source[]
   /** So many of them are walked, from the first one on. */
   readonly #walked: number
+  readonly #excludes: boolean
+  readonly #keep: Change | null
   /** What was found, if it is to be kept; else 0. */
   #found = 0
   /** Of a difference that walks all sets: the excluded members, as a large set in no index; else 0. */
@@ -62,9 +64,8 @@ export class CombinedSets {
     this.#sources = excludes ? [...ordered.slice(1), ordered[0]!] : ordered
     this.#walked = how === UNION || excludes ? ordered.length : Math.min(1, ordered.length)
     this.isDone = this.#walked === 0 || (how !== UNION && ordered[0]!.count === 0)
-    if (excludes) this.#excluded = this.#makeSet(new Change())
-    if (this.isDone || (keep === null && how !== UNION)) return
-    this.#found = this.#makeSet(keep ?? new Change())
+    this.#excludes = excludes
+    this.#keep = this.isDone ? null : (keep ?? (how === UNION ? new Change() : null))
   }
 
   #makeSet(change: Change): number {
@@ -74,18 +75,26 @@ export class CombinedSets {
 
   /** About what it takes to go over all of it. */
   get cost(): number {
-    const others = this.#how === UNION ? 0 : this.#excluded === 0 ? this.#sources.length - 1 : 1
+    const others = this.#how === UNION ? 0 : this.#excludes ? 1 : this.#sources.length - 1
     let members = 0
     for (let i = 0; i < this.#walked; i++) members += this.#sources[i]!.count
     return members * (1 + others)
   }
 
+  /** From its first step until `drop`, it has large sets of its own. */
   get isKeeping(): boolean {
-    return this.#found !== 0 || this.#excluded !== 0
+    return this.#keep !== null || this.#excludes
+  }
+
+  /** The large set of what was found; 0 if there is none. */
+  get found(): number {
+    return this.#found
   }
 
   /** Does about `budget` nodes of work; returns what it took. */
   step(budget: number, visit: PartVisitor): number {
+    if (this.#step === 0 && this.#excludes) this.#excluded = this.#makeSet(new Change())
+    if (this.#step === 0 && this.#keep !== null) this.#found = this.#makeSet(this.#keep)
     this.#visit = visit
     this.#cost = 0
     while (!this.isDone && this.#cost < budget) this.#advance()
