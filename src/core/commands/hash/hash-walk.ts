@@ -1,14 +1,12 @@
 /** Hash commands that return many fields: HGETALL HKEYS HVALS HSCAN. */
 import {openMapToRead} from './hash-access.ts'
-import {isMatch, scanCursor, scanOptions} from '../generic/scan-options.ts'
+import {scanValue} from '../shared/scan-value.ts'
 import {startFields} from './jobs-hash.ts'
 import {Change} from '../../../record/codec.ts'
 import {expireMap} from '../../storage/types/hash/field-expiry.ts'
 import {isLarge} from '../../storage/keyspace/node.ts'
-import {signedCursor} from '../database/cursor.ts'
 import type {FieldWriter} from './jobs-hash.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
-import type {ScanOptions} from '../generic/scan-options.ts'
 import type {Context} from '../../execution/context.ts'
 
 /** Larger maps are given by a job. */
@@ -77,28 +75,5 @@ function eachLive(c: Context, write: FieldWriter): void {
 }
 
 export function hscan(c: Context): void {
-  const cursor = scanCursor(c, 2)
-  if (Number.isNaN(cursor) || !openMapToRead(c)) return
-  const {out} = c
-  if (c.node === 0) {
-    out.array(2)
-    out.bulkString('0')
-    return out.array(0)
-  }
-  const options = scanOptions(c, 3)
-  if (options !== null) scanFields(c, cursor, options)
-}
-
-function scanFields(c: Context, cursor: number, options: ScanOptions): void {
-  const {out, now, types} = c
-  const found: Buffer[] = []
-  const next = types.scan(c.node, cursor, options.count, ({part, partOff, partLen, value, valueOff, valueLen, at}) => {
-    if (at <= now || !isMatch(options.pattern, part, partOff, partLen)) return
-    found.push(part.subarray(partOff, partOff + partLen))
-    if (options.hasValues) found.push(value.subarray(valueOff, valueOff + valueLen))
-  })
-  out.array(2)
-  out.bulkInteger(signedCursor(c, next))
-  out.array(found.length)
-  for (const bytes of found) out.bulkBuffer(bytes)
+  scanValue(c, openMapToRead, ({value, valueOff, valueLen}) => value.subarray(valueOff, valueOff + valueLen))
 }

@@ -4,7 +4,7 @@
  * Hot path: SADD, SREM and SISMEMBER, measured by `npm run bench`.
  */
 import {EVENT_SET} from '../../storage/changes/events.ts'
-import {isMatch, scanCursor, scanOptions} from '../generic/scan-options.ts'
+import {scanValue} from '../shared/scan-value.ts'
 import {withHandlers} from '../../execution/command/handlers.ts'
 import {
   addMember,
@@ -19,7 +19,6 @@ import {
 import {sdiff, sdiffstore, sinter, sintercard, sinterstore, sunion, sunionstore} from './set-combine.ts'
 import {giveAll, spop, srandmember} from './set-random.ts'
 import {SET_SPECS} from './set-specs.ts'
-import {signedCursor} from '../database/cursor.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 
@@ -100,24 +99,7 @@ function smove(c: Context): void {
 }
 
 function sscan(c: Context): void {
-  const cursor = scanCursor(c, 2)
-  if (Number.isNaN(cursor) || !openSetToRead(c)) return
-  const {out} = c
-  if (c.node === 0) {
-    out.array(2)
-    out.bulkString('0')
-    return out.array(0)
-  }
-  const options = scanOptions(c, 3)
-  if (options === null) return
-  const found: Buffer[] = []
-  const next = c.types.scan(c.node, cursor, options.count, ({part, partOff, partLen}) => {
-    if (isMatch(options.pattern, part, partOff, partLen)) found.push(part.subarray(partOff, partOff + partLen))
-  })
-  out.array(2)
-  out.bulkInteger(signedCursor(c, next))
-  out.array(found.length)
-  for (const member of found) out.bulkBuffer(member)
+  scanValue(c, openSetToRead)
 }
 
 export const SET_COMMANDS: readonly CommandSpec[] = withHandlers(SET_SPECS, {

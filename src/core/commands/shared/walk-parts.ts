@@ -34,7 +34,7 @@ interface TableStore {
 }
 
 /** For a hash or set, in the order of its table's slots. That is the order of replies, and the fastest. */
-export function walkTable(
+export function* walkTable(
   job: JobContext,
   {dict}: Keyspace,
   store: TableStore,
@@ -42,14 +42,11 @@ export function walkTable(
   visit: PartVisitor,
 ): Steps {
   const part = new Change()
-  let [slot, slots] = [0, 0]
-  const find = (): number => {
-    slots = dict.slots(table)
-    return dict.owner(table)
+  const walkSlice = (first: number): number => {
+    const [node, slots] = [dict.owner(table), dict.slots(table)]
+    let slot = first
+    for (; slot < slots && job.left > 0; job.spend(SLOT_COST)) store.eachInSlot(node, slot++, part, visit)
+    return slot
   }
-  return job.repeat({find}, (node) => {
-    store.eachInSlot(node, slot++, part, visit)
-    job.spend(SLOT_COST)
-    return slot < slots
-  })
+  for (let slot = walkSlice(0); slot < dict.slots(table); slot = walkSlice(slot)) yield 0
 }

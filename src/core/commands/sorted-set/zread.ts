@@ -1,12 +1,11 @@
 /** Sorted set commands that read scores, ranks and counts: ZSCORE ZMSCORE ZCARD ZCOUNT ZLEXCOUNT ZRANK ZREVRANK ZSCAN. */
 import {ERR_SYNTAX} from '../../execution/context.ts'
-import {isMatch, scanCursor, scanOptions} from '../generic/scan-options.ts'
+import {scanValue} from '../shared/scan-value.ts'
 import {countOf, findMember, openSetToRead} from './access.ts'
 import {Bound} from '../../storage/types/sorted-set/bound.ts'
 import {scoreIn} from '../../storage/types/sorted-set/member-record.ts'
 import {BY_LEX, BY_SCORE, ranksOf, readLimits} from './range.ts'
 import {replyScore} from './score.ts'
-import {signedCursor} from '../database/cursor.ts'
 import {scoreText} from '../../../resp/double-text.ts'
 import type {Context} from '../../execution/context.ts'
 
@@ -66,25 +65,5 @@ function replyRank(c: Context, isReversed: boolean): void {
 }
 
 export function zscan(c: Context): void {
-  const cursor = scanCursor(c, 2)
-  if (Number.isNaN(cursor) || !openSetToRead(c)) return
-  const {out} = c
-  if (c.node === 0) {
-    out.array(2)
-    out.bulkString('0')
-    return out.array(0)
-  }
-  const options = scanOptions(c, 3)
-  if (options === null) return
-  const found: Buffer[] = []
-  const next = c.types.scan(c.node, cursor, options.count, (member) => {
-    const {part, partOff, partLen} = member
-    if (!isMatch(options.pattern, part, partOff, partLen)) return
-    found.push(part.subarray(partOff, partOff + partLen))
-    if (options.hasValues) found.push(Buffer.from(scoreText(scoreIn(member))))
-  })
-  out.array(2)
-  out.bulkInteger(signedCursor(c, next))
-  out.array(found.length)
-  for (const bytes of found) out.bulkBuffer(bytes)
+  scanValue(c, openSetToRead, (member) => Buffer.from(scoreText(scoreIn(member))))
 }

@@ -57,10 +57,10 @@ export class Types {
     this.streams = new StreamStore(keyspace)
     this.#all = [
       this.strings,
-      new MapType(keyspace, this.maps),
+      new MapType(keyspace, this.maps, this.maps),
       new ListType(keyspace, this.lists),
-      new SetType(keyspace, this.sets),
-      new SortedSetType(keyspace, this.sortedSets),
+      new SetType(keyspace, this.sets, this.sets),
+      new SortedSetType(keyspace, this.sortedSets, this.sortedSets.large),
       new StreamType(keyspace, this.streams),
     ]
   }

@@ -68,6 +68,14 @@ export class SetStore {
     return this.#find(node, member, from, length) !== 0
   }
 
+  /** See KeyType. */
+  read(node: number, part: Change): boolean {
+    const {part: member, partOff, partLen} = part
+    if (!this.has(node, member, partOff, partLen)) return false
+    readMember(part, member, partOff, partLen)
+    return true
+  }
+
   /** Does what a record of a set says: see KeyType. */
   apply(change: Change): number {
     const {op, bucket} = change

@@ -27,7 +27,7 @@ import {
   writeHead,
 } from '../../keyspace/node.ts'
 import {Bound} from './bound.ts'
-import {SCORE_BYTES, aimAtMember} from './member-record.ts'
+import {SCORE_BYTES, aimAtMember, scoreIn} from './member-record.ts'
 import {OrderTree} from './order-tree.ts'
 import {entryCount, memberAt, scoreAt} from './tree-block.ts'
 import type {Change} from '../../../../record/codec.ts'
@@ -115,6 +115,10 @@ export class LargeSortedSets {
     this.#picked = memberAt(this.#memory, this.#tree.leaf, i)
     this.#pickedRank = rank
     return this.#picked
+  }
+
+  add(set: number, member: Change): void {
+    this.set(set, member.part, member.partOff, member.partLen, scoreIn(member))
   }
 
   /** The member has this score; the set's node stays where it is. */
