@@ -61,7 +61,7 @@ import {LatencyMonitor} from './execution/stats/latency.ts'
 import {admit, rejectUnknown} from './execution/admission.ts'
 import {Defrag} from './storage/keyspace/defrag.ts'
 import {Scripting} from './execution/script/scripting.ts'
-import {Census} from './execution/database/census.ts'
+import {DatabaseSizes} from './execution/database/database-sizes.ts'
 import {Following} from './execution/following.ts'
 import type {Command} from './execution/command/command.ts'
 import type {Handler} from './execution/command/handlers.ts'
@@ -133,7 +133,7 @@ export class Engine {
   cluster: Cluster | null = null
   readonly databases = new Databases()
   readonly following = new Following()
-  readonly census: Census = new Census(this)
+  readonly databaseSizes: DatabaseSizes = new DatabaseSizes(this)
   readonly sentinel: SentinelWatch
   readonly pause = new Pause()
   readonly pubsub: PubSub

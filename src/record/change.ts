@@ -29,7 +29,7 @@ export class Change {
   key: Buffer = NOTHING
   keyOff = 0
   keyLen = 0
-  /** A map's field; a part of a key of another type. */
+  /** A hash's field; a part of a key of another type. */
   part: Buffer = NOTHING
   partOff = 0
   partLen = 0

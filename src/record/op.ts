@@ -43,8 +43,8 @@ export const OP_PARTS = 14
 
 export const OP_MAX = OP_PARTS
 
-/** The type in a record of PARTS whose pairs are a map's fields. */
-export const PARTS_OF_MAP = 0
+/** The type in a record of PARTS whose pairs are a hash's fields. */
+export const PARTS_OF_HASH = 0
 
 /** The offset of SET_RANGE stands in the place of a field: a u32, little-endian. */
 export const RANGE_OFFSET_BYTES = 4

@@ -3,7 +3,7 @@ import {assert} from '../base/assert.ts'
 import {copyBytes} from '../base/bytes.ts'
 import {Change} from './change.ts'
 import {NO_EXPIRY} from './layout.ts'
-import {OP_EXPIRE_AT, OP_MAP_SET, OP_PARTS, OP_PART_SET, PARTS_OF_MAP} from './op.ts'
+import {OP_EXPIRE_AT, OP_MAP_SET, OP_PARTS, OP_PART_SET, PARTS_OF_HASH} from './op.ts'
 import {MORE, PAIRS_BYTES_MAX, PAIRS_MAX} from './pairs.ts'
 import type {RecordWriter} from './writer.ts'
 
@@ -44,7 +44,7 @@ export class PartsPacker {
   #begin(writer: ChangeWriter, change: Change): void {
     const record = this.#record
     this.#writer = writer
-    record.type = change.op === OP_MAP_SET ? PARTS_OF_MAP : change.type
+    record.type = change.op === OP_MAP_SET ? PARTS_OF_HASH : change.type
     record.bucket = change.bucket
     record.epoch = change.epoch
     record.time = change.time
@@ -108,7 +108,7 @@ export class PartsReader {
     if (partLen >= MORE) partLen += (bytes[at++]! << 7) - MORE
     let valueLen = bytes[at++]!
     if (valueLen >= MORE) valueLen += (bytes[at++]! << 7) - MORE
-    change.op = this.#type === PARTS_OF_MAP ? OP_MAP_SET : OP_PART_SET
+    change.op = this.#type === PARTS_OF_HASH ? OP_MAP_SET : OP_PART_SET
     change.type = this.#type
     change.at = NO_EXPIRY
     change.setPart(bytes, at, partLen)

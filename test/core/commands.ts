@@ -23,7 +23,7 @@ const condition = fc.constantFrom('NX', 'XX', 'GT', 'LT')
 const names = fc.array(field, {minLength: 1, maxLength: 4})
 const pairs = fc.array(fc.tuple(field, value), {minLength: 1, maxLength: 4}).map((list) => list.flat())
 
-/** So many fields that the map becomes large and its table grows; deleting them makes it shrink again. */
+/** So many fields that the hash becomes large and its table grows; deleting them makes it shrink again. */
 const manyPairs = fc
   .tuple(fc.integer({min: 0, max: 300}), fc.integer({min: 1, max: 300}))
   .map(([from, count]) => Array.from({length: count}, (_, i) => [`g${from + i}`, `${i}`]).flat())
@@ -66,7 +66,7 @@ const keyWords = fc.oneof(
   words('keys', fc.constant('*')),
 )
 
-const mapWords = fc.oneof(
+const hashWords = fc.oneof(
   words('hset', anyKey, pairs),
   words('hset', key, manyPairs),
   words('hsetnx', anyKey, field, value),
@@ -134,7 +134,7 @@ const command: fc.Arbitrary<Step> = fc
   .oneof(
     {weight: 5, arbitrary: stringWords},
     {weight: 6, arbitrary: keyWords},
-    {weight: 8, arbitrary: mapWords},
+    {weight: 8, arbitrary: hashWords},
     {weight: 5, arbitrary: fieldExpiryWords},
     {weight: 1, arbitrary: fc.constant(['flushall'])},
   )

@@ -61,7 +61,7 @@ test('records: replayed once or twice they give the same state and the same seqs
   )
 })
 
-/** In most runs even small maps take many steps. */
+/** In most runs even small hashes take many steps. */
 function useSmallSteps(subject: TestEngine, seed: number): void {
   if (seed % 4 === 0) return
   subject.engine.firstStepBudget = Math.abs(seed) % 5

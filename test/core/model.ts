@@ -62,7 +62,7 @@ export class Model {
     return entry
   }
 
-  /** The field, after the key was found to be a map; an expired one goes, and the map with its last field. */
+  /** The field, after the key was found to be a hash; an expired one goes, and the hash with its last field. */
   #field(key: string, name: string): {value: string; at: number} | undefined {
     const fields = this.keys.get(key)?.value as Fields | undefined
     const field = fields?.get(name)

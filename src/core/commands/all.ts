@@ -11,7 +11,7 @@ import {GEO_COMMANDS} from './geo/geo-commands.ts'
 import {HYPERLOGLOG_COMMANDS} from './hyperloglog/hyperloglog-commands.ts'
 import {KEY_COMMANDS} from './generic/key.ts'
 import {LIST_COMMANDS} from './list/list-commands.ts'
-import {MAP_COMMANDS} from './hash/hash-commands.ts'
+import {HASH_COMMANDS} from './hash/hash-commands.ts'
 import {PUBSUB_COMMANDS} from './pubsub/pubsub-commands.ts'
 import {SERVER_COMMANDS} from './server/server.ts'
 import {SORT_COMMANDS} from './generic/sort/sort.ts'
@@ -34,7 +34,7 @@ export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...DATABASE_COMMANDS,
   ...STRING_COMMANDS,
   ...BIT_COMMANDS,
-  ...MAP_COMMANDS,
+  ...HASH_COMMANDS,
   ...LIST_COMMANDS,
   ...SORTED_SET_COMMANDS,
   ...SET_COMMANDS,

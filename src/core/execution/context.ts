@@ -24,7 +24,7 @@ import {NO_DATABASE} from './database/indexes.ts'
 import type {ClusterPort, DataPort, ServerPort} from './ports.ts'
 import type {Scripting} from './script/scripting.ts'
 import type {Restrictions} from './acl/restrictions.ts'
-import type {Census} from './database/census.ts'
+import type {DatabaseSizes} from './database/database-sizes.ts'
 import type {Job} from './waiting/parking.ts'
 
 export const ERR_SYNTAX = 'ERR syntax error'
@@ -54,7 +54,7 @@ export interface CommandPort extends DataPort, ClusterPort, ServerPort {
   readonly firstStepBudget: number
   readonly scripting: Scripting<Context>
   readonly databases: Databases
-  readonly census: Census
+  readonly databaseSizes: DatabaseSizes
   readonly restrictions: Restrictions
   readonly following: Following
   /** The commands of the session's port. */

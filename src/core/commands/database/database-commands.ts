@@ -2,7 +2,7 @@
 import {LEVEL_DATABASES} from '../../execution/database/databases.ts'
 import {swapdb} from './swap.ts'
 import {dbtake, move} from './transfer.ts'
-import {databaseSize} from '../../execution/database/census.ts'
+import {databaseSize} from '../../execution/database/database-sizes.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 

@@ -8,7 +8,7 @@ import {ERR_TOO_LONG} from '../../execution/context.ts'
 import {changeCatalog, newToken} from '../../execution/script/catalog-change.ts'
 import {ERR_NO_SUCH_DATABASE, LEVEL_DATABASES} from '../../execution/database/databases.ts'
 import {STEPS_PER_KEY, flushDatabases} from './flush.ts'
-import {Parcel} from './parcel.ts'
+import {DetachedValue} from './detached-value.ts'
 import {nameOf} from './walks.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Database} from '../../execution/database/databases.ts'
@@ -39,7 +39,7 @@ function swapKeys(c: Context, both: readonly [Database, Database]): void {
     return keyspace.tags.nodes(from.bucket, from.tag).map((node) => ({
       bucket,
       key: Buffer.concat([prefix, nameOf(keyspace, from, node)]),
-      parcel: new Parcel(c, node),
+      value: new DetachedValue(c, node),
     }))
   })
   if (moved.some(({key}) => key.length > KEY_BYTES_MAX)) return c.fail(ERR_TOO_LONG)
@@ -49,7 +49,7 @@ function swapKeys(c: Context, both: readonly [Database, Database]): void {
   const {mask} = events
   events.mask = 0
   try {
-    for (const {bucket, key, parcel} of moved) parcel.put(c, bucket, key)
+    for (const {bucket, key, value} of moved) value.put(c, bucket, key)
   } finally {
     events.mask = mask
   }

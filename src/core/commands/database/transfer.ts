@@ -10,7 +10,7 @@ import {NO_EXPIRY} from '../../storage/keyspace/node.ts'
 import {ERR_NOT_INT32, ERR_NO_SUCH_DATABASE} from '../../execution/database/databases.ts'
 import {ERR_NO_MASTER} from '../../execution/database/forwarding.ts'
 import {TransferJob} from './jobs-transfer.ts'
-import {Parcel} from './parcel.ts'
+import {DetachedValue} from './detached-value.ts'
 import {isOnlyHere} from '../../execution/database/reach.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Destination} from './jobs-transfer.ts'
@@ -60,7 +60,7 @@ function transferHere(c: Context, source: number, {index, name, mode}: Destinati
   effects.beginGroup()
   if (isThere) effects.delete(bucket, target)
   else if (target !== 0) effects.expire(bucket, target)
-  new Parcel(c, source).put(c, bucket, key)
+  new DetachedValue(c, source).put(c, bucket, key)
   if (mode === 'MOVE') {
     effects.delete(c.bucket, source)
     c.notify(EVENT_GENERIC, 'move_from')

@@ -13,16 +13,16 @@ export class FieldPicker {
   readonly #engine: DataPort
   readonly #bucket: number
   readonly #key: Buffer
-  readonly #hash: number
+  readonly #hashCode: number
   readonly #now: number
   readonly #field = new Change()
 
-  /** Of the map that is key argument 1. */
+  /** Of the hash that is key argument 1. */
   constructor(c: Context) {
     this.#engine = c.engine
     this.#bucket = c.bucket
     this.#key = c.copy(1)
-    this.#hash = c.hash
+    this.#hashCode = c.hash
     this.#now = c.expiredAt
   }
 
@@ -31,24 +31,24 @@ export class FieldPicker {
   /** Visits a field; false if there is none, or after so many expired ones. */
   pick(visit: PartVisitor, expiredMax = EXPIRED_MAX): boolean {
     const {keyspace, effects} = this.#engine
-    let map = keyspace.find(this.#bucket, this.#hash, this.#key, 0, this.#key.length)
+    let hash = keyspace.find(this.#bucket, this.#hashCode, this.#key, 0, this.#key.length)
     const field = this.#field
-    for (let expired = 0; map !== 0 && expired < expiredMax; expired++) {
-      this.#read(map)
+    for (let expired = 0; hash !== 0 && expired < expiredMax; expired++) {
+      this.#read(hash)
       if (field.at > this.#now) {
         visit(field)
         return true
       }
       const dead = Buffer.from(field.part.subarray(field.partOff, field.partOff + field.partLen))
-      map = expireField(effects, effects.keyspace.types.maps, this.#bucket, map, dead, 0, dead.length)
+      hash = expireField(effects, effects.keyspace.types.hashes, this.#bucket, hash, dead, 0, dead.length)
     }
     return false
   }
 
-  #read(map: number): void {
+  #read(hash: number): void {
     const {keyspace} = this.#engine
-    const {maps} = keyspace.types
-    if (isLarge(keyspace.memory, map)) maps.readRandom(map, this.#chance, this.#field)
-    else maps.readPacked(map, Math.floor(this.#chance() * maps.count(map)), this.#field)
+    const {hashes} = keyspace.types
+    if (isLarge(keyspace.memory, hash)) hashes.readRandom(hash, this.#chance, this.#field)
+    else hashes.readPacked(hash, Math.floor(this.#chance() * hashes.count(hash)), this.#field)
   }
 }

@@ -4,41 +4,41 @@
  */
 import {copyBytes} from '../../../base/bytes.ts'
 import {KEY_BYTES_MAX} from '../../../constants.ts'
-import {EVENT_GENERIC, EVENT_MAP} from '../../storage/changes/events.ts'
+import {EVENT_GENERIC, EVENT_HASH} from '../../storage/changes/events.ts'
 import {ERR_TOO_LONG, ERR_WRONG_TYPE} from '../../execution/context.ts'
-import {OP_MAP_SET, OP_PARTS, PARTS_OF_MAP} from '../../../record/op.ts'
+import {OP_MAP_SET, OP_PARTS, PARTS_OF_HASH} from '../../../record/op.ts'
 import {MORE, PAIRS_BYTES_MAX} from '../../../record/pairs.ts'
-import {NO_EXPIRY, TYPE_MAP, typeOf} from '../../storage/keyspace/node.ts'
+import {NO_EXPIRY, TYPE_HASH, typeOf} from '../../storage/keyspace/node.ts'
 import {deleteField as removeField, expireField} from '../../storage/types/hash/field-expiry.ts'
 import type {Context} from '../../execution/context.ts'
 
 const pairs = Buffer.alloc(PAIRS_BYTES_MAX)
 const pairsView = new DataView(pairs.buffer)
 
-/** Sets `c.node` to the map that is key argument 1, 0 if there is none. False (and the error is written) for another type. */
-export function openMap(c: Context): boolean {
+/** Sets `c.node` to the hash that is key argument 1, 0 if there is none. False (and the error is written) for another type. */
+export function openHash(c: Context): boolean {
   const node = c.lookup(1)
   c.node = node
-  if (node === 0 || typeOf(c.keyspace.memory, node) === TYPE_MAP) return true
+  if (node === 0 || typeOf(c.keyspace.memory, node) === TYPE_HASH) return true
   c.fail(ERR_WRONG_TYPE)
   return false
 }
 
-/** As `openMap`, counted as a hit or a miss. */
-export function openMapToRead(c: Context): boolean {
+/** As `openHash`, counted as a hit or a miss. */
+export function openHashToRead(c: Context): boolean {
   const node = c.lookupRead(1)
   c.node = node
-  if (node === 0 || typeOf(c.keyspace.memory, node) === TYPE_MAP) return true
+  if (node === 0 || typeOf(c.keyspace.memory, node) === TYPE_HASH) return true
   c.fail(ERR_WRONG_TYPE)
   return false
 }
 
-/** Looks up the field that is argument `i`; true if it is there, and then `c.types.maps` points at its value. */
+/** Looks up the field that is argument `i`; true if it is there, and then `c.types.hashes` points at its value. */
 export function findField(c: Context, i: number): boolean {
   const {buf, off, len} = c.request
-  if (c.node === 0 || !c.types.maps.get(c.node, buf, off[i]!, len[i]!)) return false
-  if (c.types.maps.expireAt > c.expiredAt) return true
-  c.node = expireField(c.effects, c.types.maps, c.bucket, c.node, buf, off[i]!, len[i]!)
+  if (c.node === 0 || !c.types.hashes.get(c.node, buf, off[i]!, len[i]!)) return false
+  if (c.types.hashes.expireAt > c.expiredAt) return true
+  c.node = expireField(c.effects, c.types.hashes, c.bucket, c.node, buf, off[i]!, len[i]!)
   return false
 }
 
@@ -48,8 +48,8 @@ export function replyField(c: Context, i: number): boolean {
     c.out.null()
     return false
   }
-  const maps = c.types.maps
-  c.out.bulk(maps.bytes, maps.offset, maps.length, maps.view)
+  const hashes = c.types.hashes
+  c.out.bulk(hashes.bytes, hashes.offset, hashes.length, hashes.view)
   return true
 }
 
@@ -61,11 +61,11 @@ export function setField(c: Context, i: number, at: number): boolean {
   change.setValue(buf, off[i + 1]!, len[i + 1]!)
   change.at = at
   c.node = c.effects.apply(change)
-  return c.types.maps.replacedUntil <= c.expiredAt
+  return c.types.hashes.replacedUntil <= c.expiredAt
 }
 
-/** Makes the missing map of all pairs from argument 2 on, in one allocation. False: they must be set one by one. */
-export function makeMap(c: Context): boolean {
+/** Makes the missing hash of all pairs from argument 2 on, in one allocation. False: they must be set one by one. */
+export function makeHash(c: Context): boolean {
   const {buf, off, len, argc} = c.request
   let used = 0
   for (let i = 2; i < argc; i += 2) {
@@ -78,10 +78,10 @@ export function makeMap(c: Context): boolean {
     used += fieldLen + valueLen
   }
   const change = c.changeOf(1, 0, OP_PARTS)
-  change.type = PARTS_OF_MAP
+  change.type = PARTS_OF_HASH
   change.at = NO_EXPIRY
   change.setValue(pairs, 0, used)
-  c.node = c.effects.applyNewMap(change)
+  c.node = c.effects.applyNewHash(change)
   change.letGo()
   return c.node !== 0
 }
@@ -89,12 +89,12 @@ export function makeMap(c: Context): boolean {
 /** Deletes the field that is argument `i`, which must be there. */
 export function deleteField(c: Context, i: number): void {
   const {buf, off, len} = c.request
-  c.node = removeField(c.effects, c.types.maps, c.bucket, c.node, buf, off[i]!, len[i]!)
+  c.node = removeField(c.effects, c.types.hashes, c.bucket, c.node, buf, off[i]!, len[i]!)
 }
 
-/** Fields of the map were deleted, and the map if none is left. */
+/** Fields of the hash were deleted, and the hash if none is left. */
 export function notifyDeleted(c: Context): void {
-  c.notify(EVENT_MAP, 'hdel')
+  c.notify(EVENT_HASH, 'hdel')
   if (c.node === 0) c.notify(EVENT_GENERIC, 'del')
 }
 

@@ -4,15 +4,15 @@
  * Hot path: HGET and HSET, measured by `npm run bench`; they allocate nothing.
  */
 import {NO_EXPIRY} from '../../storage/keyspace/node.ts'
-import {EVENT_MAP} from '../../storage/changes/events.ts'
+import {EVENT_HASH} from '../../storage/changes/events.ts'
 import {
   areNamesTooLong,
   deleteField,
   findField,
-  makeMap,
+  makeHash,
   notifyDeleted,
-  openMap,
-  openMapToRead,
+  openHash,
+  openHashToRead,
   replyField,
   setField,
 } from './hash-access.ts'
@@ -37,11 +37,11 @@ import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 
 function hget(c: Context): void {
-  if (openMapToRead(c)) replyField(c, 2)
+  if (openHashToRead(c)) replyField(c, 2)
 }
 
 function hmget(c: Context): void {
-  if (!openMapToRead(c)) return
+  if (!openHashToRead(c)) return
   c.out.array(c.argc - 2)
   for (let i = 2; i < c.argc; i++) replyField(c, i)
 }
@@ -62,29 +62,29 @@ function setPairs(c: Context): number {
     c.wrongArity()
     return -1
   }
-  if (areNamesTooLong(c, 2, 2) || !openMap(c)) return -1
+  if (areNamesTooLong(c, 2, 2) || !openHash(c)) return -1
   let created = 0
   if (argc === 4) created = setField(c, 2, NO_EXPIRY) ? 1 : 0
-  else if (c.node === 0 && makeMap(c)) created = argc / 2 - 1
+  else if (c.node === 0 && makeHash(c)) created = argc / 2 - 1
   else {
     c.effects.beginParts(c.bucket)
     for (let i = 2; i < argc; i += 2) if (setField(c, i, NO_EXPIRY)) created++
     c.effects.endParts()
   }
-  c.notify(EVENT_MAP, 'hset')
+  c.notify(EVENT_HASH, 'hset')
   return created
 }
 
 function hsetnx(c: Context): void {
-  if (areNamesTooLong(c, 2, 2) || !openMap(c)) return
+  if (areNamesTooLong(c, 2, 2) || !openHash(c)) return
   if (findField(c, 2)) return c.out.integer(0)
   setField(c, 2, NO_EXPIRY)
-  c.notify(EVENT_MAP, 'hset')
+  c.notify(EVENT_HASH, 'hset')
   c.out.integer(1)
 }
 
 function hdel(c: Context): void {
-  if (!openMap(c)) return
+  if (!openHash(c)) return
   let deleted = 0
   c.effects.beginGroup()
   for (let i = 2; i < c.argc; i++) {
@@ -99,18 +99,18 @@ function hdel(c: Context): void {
 
 /** Counts fields whose time has come until they are deleted, as Redis does. */
 function hlen(c: Context): void {
-  if (openMapToRead(c)) c.out.integer(c.node === 0 ? 0 : c.types.maps.count(c.node))
+  if (openHashToRead(c)) c.out.integer(c.node === 0 ? 0 : c.types.hashes.count(c.node))
 }
 
 function hstrlen(c: Context): void {
-  if (openMapToRead(c)) c.out.integer(findField(c, 2) ? c.types.maps.length : 0)
+  if (openHashToRead(c)) c.out.integer(findField(c, 2) ? c.types.hashes.length : 0)
 }
 
 function hexists(c: Context): void {
-  if (openMapToRead(c)) c.out.integer(findField(c, 2) ? 1 : 0)
+  if (openHashToRead(c)) c.out.integer(findField(c, 2) ? 1 : 0)
 }
 
-export const MAP_COMMANDS: readonly CommandSpec[] = withHandlers(MAP_SPECS, {
+export const HASH_COMMANDS: readonly CommandSpec[] = withHandlers(MAP_SPECS, {
   hset,
   hmset,
   hsetnx,

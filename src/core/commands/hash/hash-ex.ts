@@ -2,8 +2,8 @@
 import {NO_EXPIRY} from '../../storage/keyspace/node.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {expiryUnit} from '../generic/expire-time.ts'
-import {EVENT_MAP} from '../../storage/changes/events.ts'
-import {areNamesTooLong, deleteField, findField, notifyDeleted, openMap, replyField, setField} from './hash-access.ts'
+import {EVENT_HASH} from '../../storage/changes/events.ts'
+import {areNamesTooLong, deleteField, findField, notifyDeleted, openHash, replyField, setField} from './hash-access.ts'
 import {ERR_FIELD_COUNT, countedFields, fieldExpireTime, notifyExpiry, setFieldExpiry} from './hash-expire.ts'
 import type {Context} from '../../execution/context.ts'
 
@@ -12,7 +12,7 @@ const SET = 1
 const PERSIST = 2
 
 export function hgetex(c: Context): void {
-  if (!openMap(c)) return
+  if (!openHash(c)) return
   const unit = expiryUnit(c, 2)
   let change = KEEP
   let at = NO_EXPIRY
@@ -28,7 +28,7 @@ export function hgetex(c: Context): void {
   let changed = 0
   for (let i = first; i < c.argc; i++) {
     if (!replyField(c, i)) continue
-    if (change === SET || (change === PERSIST && c.types.maps.expireAt !== NO_EXPIRY))
+    if (change === SET || (change === PERSIST && c.types.hashes.expireAt !== NO_EXPIRY))
       changed = setFieldExpiry(c, i, at)
   }
   c.effects.endGroup()
@@ -36,7 +36,7 @@ export function hgetex(c: Context): void {
 }
 
 export function hgetdel(c: Context): void {
-  if (!openMap(c)) return
+  if (!openHash(c)) return
   const first = countedFields(c, 2, ERR_FIELD_COUNT)
   if (first < 0) return
   c.out.array(c.argc - first)
@@ -65,7 +65,7 @@ interface SetOptions {
 
 export function hsetex(c: Context): void {
   const options = setOptions(c)
-  if (options === null || areNamesTooLong(c, options.first, 2) || !openMap(c)) return
+  if (options === null || areNamesTooLong(c, options.first, 2) || !openHash(c)) return
   if (!isAllowed(c, options)) return c.out.integer(0)
   c.effects.beginGroup()
   let changed = false
@@ -82,15 +82,15 @@ function setOne(c: Context, i: number, options: SetOptions): boolean {
     if (isThere) deleteField(c, i)
     return isThere
   }
-  const until = options.keepsTime && findField(c, i) ? c.types.maps.expireAt : options.at
+  const until = options.keepsTime && findField(c, i) ? c.types.hashes.expireAt : options.at
   setField(c, i, until)
   return true
 }
 
 function notifySet(c: Context, {at}: SetOptions): void {
   if (at <= c.expiredAt) return notifyDeleted(c)
-  c.notify(EVENT_MAP, 'hset')
-  if (at !== NO_EXPIRY) c.notify(EVENT_MAP, 'hexpire')
+  c.notify(EVENT_HASH, 'hset')
+  if (at !== NO_EXPIRY) c.notify(EVENT_HASH, 'hexpire')
 }
 
 function isAllowed(c: Context, options: SetOptions): boolean {

@@ -4,8 +4,8 @@
  */
 import {NO_EXPIRY} from '../../storage/keyspace/node.ts'
 import {ERR_NOT_INTEGER} from '../../execution/context.ts'
-import {EVENT_MAP} from '../../storage/changes/events.ts'
-import {deleteField, findField, notifyDeleted, openMap, openMapToRead} from './hash-access.ts'
+import {EVENT_HASH} from '../../storage/changes/events.ts'
+import {deleteField, findField, notifyDeleted, openHash, openHashToRead} from './hash-access.ts'
 import {OP_FIELD_EXPIRE_AT, OP_FIELD_PERSIST} from '../../../record/op.ts'
 import type {Context} from '../../execution/context.ts'
 
@@ -56,7 +56,7 @@ export function countedFields(c: Context, i: number, countError: string): number
 }
 
 function expireFields(c: Context, unitMs: number, isAbsolute: boolean): void {
-  if (!openMap(c)) return
+  if (!openHash(c)) return
   const at = fieldExpireTime(c, 2, unitMs, isAbsolute ? 0 : c.now)
   if (Number.isNaN(at)) return
   const hasCondition = c.is(3, 'NX') || c.is(3, 'XX') || c.is(3, 'GT') || c.is(3, 'LT')
@@ -76,7 +76,7 @@ function expireFields(c: Context, unitMs: number, isAbsolute: boolean): void {
 
 function expireField(c: Context, i: number, at: number, hasCondition: boolean): number {
   if (!findField(c, i)) return NO_FIELD
-  if (hasCondition && !isConditionMet(c, c.types.maps.expireAt, at)) return UNMET
+  if (hasCondition && !isConditionMet(c, c.types.hashes.expireAt, at)) return UNMET
   return setFieldExpiry(c, i, at)
 }
 
@@ -104,23 +104,23 @@ export function setFieldExpiry(c: Context, i: number, at: number): number {
 /** `changed`: what became of the fields, all of them alike; 0: nothing. */
 export function notifyExpiry(c: Context, changed: number, event: 'hexpire' | 'hpersist'): void {
   if (changed === DELETED) notifyDeleted(c)
-  else if (changed === CHANGED) c.notify(EVENT_MAP, event)
+  else if (changed === CHANGED) c.notify(EVENT_HASH, event)
 }
 
 /** Gives for each field what `show` makes of its expiry. */
 function showExpiries(c: Context, show: (at: number) => number): void {
-  if (!openMapToRead(c)) return
+  if (!openHashToRead(c)) return
   const first = countedFields(c, 2, ERR_FIELD_COUNT)
   if (first < 0) return
   c.out.array(c.argc - first)
   for (let i = first; i < c.argc; i++) {
     if (!findField(c, i)) c.out.integer(NO_FIELD)
-    else c.out.integer(c.types.maps.expireAt === NO_EXPIRY ? NO_TIME : show(c.types.maps.expireAt))
+    else c.out.integer(c.types.hashes.expireAt === NO_EXPIRY ? NO_TIME : show(c.types.hashes.expireAt))
   }
 }
 
 export function hpersist(c: Context): void {
-  if (!openMap(c)) return
+  if (!openHash(c)) return
   const first = countedFields(c, 2, ERR_FIELD_COUNT)
   if (first < 0) return
   c.out.array(c.argc - first)
@@ -137,7 +137,7 @@ export function hpersist(c: Context): void {
 
 function persistField(c: Context, i: number): number {
   if (!findField(c, i)) return NO_FIELD
-  return c.types.maps.expireAt === NO_EXPIRY ? NO_TIME : setFieldExpiry(c, i, NO_EXPIRY)
+  return c.types.hashes.expireAt === NO_EXPIRY ? NO_TIME : setFieldExpiry(c, i, NO_EXPIRY)
 }
 
 export function hexpire(c: Context): void {

@@ -1,8 +1,8 @@
 /** Hash fields that are numbers. */
 import {NO_EXPIRY} from '../../storage/keyspace/node.ts'
 import {ERR_NOT_FLOAT, ERR_NOT_INTEGER} from '../../execution/context.ts'
-import {EVENT_MAP} from '../../storage/changes/events.ts'
-import {areNamesTooLong, findField, openMap} from './hash-access.ts'
+import {EVENT_HASH} from '../../storage/changes/events.ts'
+import {areNamesTooLong, findField, openHash} from './hash-access.ts'
 import {addLongDoubles} from '../../../base/long-double.ts'
 import {INT64_MAX, INT64_MIN, parseInt64, parseSafeInteger} from '../../../base/numbers.ts'
 import {OP_MAP_SET} from '../../../record/op.ts'
@@ -11,21 +11,21 @@ import type {Context} from '../../execution/context.ts'
 export function hincrby(c: Context): void {
   const by = c.int64(3)
   if (by === null) return c.fail(ERR_NOT_INTEGER)
-  if (areNamesTooLong(c, 2, 2) || !openMap(c)) return
-  const {maps} = c.types
+  if (areNamesTooLong(c, 2, 2) || !openHash(c)) return
+  const {hashes} = c.types
   let small = 0
   let large: bigint | null = 0n
   let until = NO_EXPIRY
   if (findField(c, 2)) {
-    until = maps.expireAt
-    small = parseSafeInteger(maps.bytes, maps.offset, maps.length)
-    if (Number.isNaN(small)) large = parseInt64(maps.bytes, maps.offset, maps.length)
+    until = hashes.expireAt
+    small = parseSafeInteger(hashes.bytes, hashes.offset, hashes.length)
+    if (Number.isNaN(small)) large = parseInt64(hashes.bytes, hashes.offset, hashes.length)
     if (large === null) return c.fail('ERR hash value is not an integer')
   }
   const total = (Number.isNaN(small) ? large : BigInt(small)) + by
   if (total > INT64_MAX || total < INT64_MIN) return c.fail('ERR increment or decrement would overflow')
   setNumber(c, total.toString(), until)
-  c.notify(EVENT_MAP, 'hincrby')
+  c.notify(EVENT_HASH, 'hincrby')
   c.out.bigint(total)
 }
 
@@ -34,19 +34,19 @@ export function hincrbyfloat(c: Context): void {
   const increment = addLongDoubles('0', by)
   if (increment === 'not-a-float') return c.fail(ERR_NOT_FLOAT)
   if (increment === 'not-finite') return c.fail('ERR value is NaN or Infinity')
-  if (areNamesTooLong(c, 2, 2) || !openMap(c)) return
-  const {maps} = c.types
+  if (areNamesTooLong(c, 2, 2) || !openHash(c)) return
+  const {hashes} = c.types
   let current = '0'
   let until = NO_EXPIRY
   if (findField(c, 2)) {
-    until = maps.expireAt
-    current = maps.bytes.toString('latin1', maps.offset, maps.offset + maps.length)
+    until = hashes.expireAt
+    current = hashes.bytes.toString('latin1', hashes.offset, hashes.offset + hashes.length)
   }
   const sum = addLongDoubles(current, by)
   if (sum === 'not-a-float') return c.fail('ERR hash value is not a float')
   if (sum === 'not-finite') return c.fail('ERR increment would produce NaN or Infinity')
   setNumber(c, sum.text, until)
-  c.notify(EVENT_MAP, 'hincrbyfloat')
+  c.notify(EVENT_HASH, 'hincrbyfloat')
   c.out.bulkString(sum.text)
 }
 

@@ -11,7 +11,7 @@ import {Change} from '../../../record/codec.ts'
 import {isLarge} from '../../storage/keyspace/node.ts'
 import {FieldPicker} from './field-picker.ts'
 import {startFields, startPicks} from './jobs-hash.ts'
-import {openMapToRead} from './hash-access.ts'
+import {openHashToRead} from './hash-access.ts'
 import {INT64_MAX} from '../../../base/numbers.ts'
 import type {FieldsOptions} from './jobs-hash.ts'
 import type {PartVisitor} from '../../storage/types/type.ts'
@@ -20,11 +20,11 @@ import type {Context} from '../../execution/context.ts'
 const ERR_RANGE = 'ERR value is out of range'
 /** Fields that may repeat, in one reply; Redis goes on until memory is gone. */
 const REPEATED_MAX = REQUEST_ARGS_MAX
-/** If more than one field in so many is wanted, the whole map is walked. */
+/** If more than one field in so many is wanted, the whole hash is walked. */
 const WALK_SHARE = 3
-/** So many fields are picked at random at once; for more it is better to walk the map. */
+/** So many fields are picked at random at once; for more it is better to walk the hash. */
 const PICKED_MAX = 500
-/** Picks for each wanted field, where fields may have expired. If they are not enough, the map is walked. */
+/** Picks for each wanted field, where fields may have expired. If they are not enough, the hash is walked. */
 const PICKS_PER_FIELD = 4
 
 export function hrandfield(c: Context): void {
@@ -35,7 +35,7 @@ export function hrandfield(c: Context): void {
   if (c.argc > 4 || (c.argc === 4 && !c.is(3, 'WITHVALUES'))) return c.fail(ERR_SYNTAX)
   const hasValues = c.argc === 4
   if (hasValues && (count > INT64_MAX / 2n || count < -INT64_MAX / 2n)) return c.fail(ERR_RANGE)
-  if (!openMapToRead(c)) return
+  if (!openHashToRead(c)) return
   if (c.node === 0 || count === 0n) return c.out.array(0)
   if (count < -REPEATED_MAX) return c.fail(ERR_RANGE)
   const options = fieldsOptions(Math.abs(Number(count)), hasValues)
@@ -56,7 +56,7 @@ function fieldsOptions(wanted: number, hasValues: boolean): FieldsOptions {
 }
 
 function giveOne(c: Context): void {
-  if (!openMapToRead(c)) return
+  if (!openHashToRead(c)) return
   const isGiven =
     c.node !== 0 && new FieldPicker(c).pick((field) => c.out.bulk(field.part, field.partOff, field.partLen))
   if (!isGiven) c.out.null()
@@ -64,12 +64,12 @@ function giveOne(c: Context): void {
 
 function giveDifferent(c: Context, options: FieldsOptions): void {
   const {out} = c
-  const {maps} = c.types
+  const {hashes} = c.types
   if (!isLarge(c.keyspace.memory, c.node)) return giveOfPacked(c, options)
-  const count = maps.count(c.node)
+  const count = hashes.count(c.node)
   if (options.wanted > PICKED_MAX || options.wanted * WALK_SHARE > count) return startFields(c, options)
   // Only fields without an expiry are certainly there.
-  if (options.wanted * WALK_SHARE > count - maps.expiring(c.node)) return giveOfExpiring(c, options)
+  if (options.wanted * WALK_SHARE > count - hashes.expiring(c.node)) return giveOfExpiring(c, options)
   options.head(out, options.wanted)
   const seen = new Set<string>()
   const picker = new FieldPicker(c)
@@ -105,9 +105,9 @@ function giveOfExpiring(c: Context, options: FieldsOptions): void {
   else startFields(c, options)
 }
 
-/** The fields of a packed map do not expire. */
+/** The fields of a packed hash do not expire. */
 function giveOfPacked(c: Context, options: FieldsOptions): void {
-  let left = c.types.maps.count(c.node)
+  let left = c.types.hashes.count(c.node)
   let wanted = Math.min(options.wanted, left)
   options.head(c.out, wanted)
   const give: PartVisitor = (field) => {
@@ -115,5 +115,5 @@ function giveOfPacked(c: Context, options: FieldsOptions): void {
     wanted--
     options.write(c.out, field)
   }
-  c.types.maps.each(c.node, new Change(), give)
+  c.types.hashes.each(c.node, new Change(), give)
 }

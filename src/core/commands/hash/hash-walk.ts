@@ -1,15 +1,15 @@
 /** Hash commands that return many fields: HGETALL HKEYS HVALS HSCAN. */
-import {openMapToRead} from './hash-access.ts'
+import {openHashToRead} from './hash-access.ts'
 import {scanValue} from '../shared/scan-value.ts'
 import {startFields} from './jobs-hash.ts'
 import {Change} from '../../../record/codec.ts'
-import {expireMap} from '../../storage/types/hash/field-expiry.ts'
+import {expireHash} from '../../storage/types/hash/field-expiry.ts'
 import {isLarge} from '../../storage/keyspace/node.ts'
 import type {FieldWriter} from './jobs-hash.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context} from '../../execution/context.ts'
 
-/** Larger maps are given by a job. */
+/** Larger hashes are given by a job. */
 const DIRECT_MAX = 1000
 const FIELD_NAMES = 1
 const FIELD_VALUES = 2
@@ -28,9 +28,9 @@ export function hvals(c: Context): void {
 }
 
 function giveAll(c: Context, what: number): void {
-  if (!openMapToRead(c)) return
+  if (!openHashToRead(c)) return
   const {out} = c
-  if (c.node !== 0 && isLarge(c.keyspace.memory, c.node) && c.types.maps.count(c.node) > DIRECT_MAX) {
+  if (c.node !== 0 && isLarge(c.keyspace.memory, c.node) && c.types.hashes.count(c.node) > DIRECT_MAX) {
     return startFields(c, {wanted: Infinity, head: headOf(what), write: fieldWriter(what)})
   }
   const count = c.node === 0 ? 0 : liveCount(c)
@@ -50,18 +50,18 @@ function fieldWriter(what: number): FieldWriter {
   }
 }
 
-/** Deletes a map that has only fields whose time has come. */
+/** Deletes a hash that has only fields whose time has come. */
 export function dropExpired(c: Context): void {
-  expireMap(c.effects, c.types.maps, c.bucket, c.node)
+  expireHash(c.effects, c.types.hashes, c.bucket, c.node)
   c.node = 0
 }
 
 /** Fields whose time has not come. */
 function liveCount(c: Context): number {
-  const count = c.types.maps.count(c.node)
-  if (c.types.maps.expiring(c.node) === 0) return count
+  const count = c.types.hashes.count(c.node)
+  if (c.types.hashes.expiring(c.node) === 0) return count
   let live = 0
-  c.types.maps.each(c.node, new Change(), ({at}) => {
+  c.types.hashes.each(c.node, new Change(), ({at}) => {
     if (at > c.expiredAt) live++
   })
   return live
@@ -69,11 +69,11 @@ function liveCount(c: Context): number {
 
 function eachLive(c: Context, write: FieldWriter): void {
   const {out, expiredAt} = c
-  c.types.maps.each(c.node, new Change(), (field) => {
+  c.types.hashes.each(c.node, new Change(), (field) => {
     if (field.at > expiredAt) write(out, field)
   })
 }
 
 export function hscan(c: Context): void {
-  scanValue(c, openMapToRead, ({value, valueOff, valueLen}) => value.subarray(valueOff, valueOff + valueLen))
+  scanValue(c, openHashToRead, ({value, valueOff, valueLen}) => value.subarray(valueOff, valueOff + valueLen))
 }

@@ -1,5 +1,5 @@
 /** Jobs that read a large hash: they return all its fields, some of them, or random ones with repeats. */
-import {expireMap} from '../../storage/types/hash/field-expiry.ts'
+import {expireHash} from '../../storage/types/hash/field-expiry.ts'
 import {tableOf} from '../../storage/keyspace/node.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
 import {costOfPart, walkTable} from '../shared/walk-parts.ts'
@@ -48,12 +48,12 @@ export function startPicks(c: Context, options: FieldsOptions): void {
 function* giveFields(job: JobContext, hash: LargeHash, {wanted, write, head}: FieldsOptions): Steps<ReplyHead> {
   const {engine, bucket, table, now} = hash
   const {keyspace, effects} = engine
-  const {maps} = keyspace.types
+  const {hashes} = keyspace.types
   const {long, out} = job
   let left = wanted === Infinity ? 0 : yield* countLive(job, hash)
   const chosen = Math.min(wanted, left)
   let [given, hasLive] = [0, false]
-  yield* walkTable(job, keyspace, maps, table, (field) => {
+  yield* walkTable(job, keyspace, hashes, table, (field) => {
     job.spend(costOfPart(field))
     if (field.at <= now) return
     hasLive = true
@@ -62,17 +62,17 @@ function* giveFields(job: JobContext, hash: LargeHash, {wanted, write, head}: Fi
     write(out, field)
     long.flush()
   })
-  if (!hasLive) expireMap(effects, maps, bucket, keyspace.dict.owner(table))
+  if (!hasLive) expireHash(effects, hashes, bucket, keyspace.dict.owner(table))
   return (start) => head(start, given)
 }
 
 /** Counts the fields that have not expired. */
 function* countLive(job: JobContext, {engine: {keyspace}, table, now}: LargeHash): Steps<number> {
-  const {maps} = keyspace.types
+  const {hashes} = keyspace.types
   const node = keyspace.dict.owner(table)
-  if (maps.expiring(node) === 0) return maps.count(node)
+  if (hashes.expiring(node) === 0) return hashes.count(node)
   let live = 0
-  yield* walkTable(job, keyspace, maps, table, ({at}) => {
+  yield* walkTable(job, keyspace, hashes, table, ({at}) => {
     job.spend(1)
     if (at > now) live++
   })

@@ -1,7 +1,7 @@
 /** INFO keyspace. The average time to live is an estimate, from a few keys of buckets all over the keyspace. */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {FLAG_EXPIRES, expireAt, nodeFlags} from '../../storage/keyspace/node.ts'
-import {SAMPLED_SLOTS} from '../../execution/database/census.ts'
+import {SAMPLED_SLOTS} from '../../execution/database/database-sizes.ts'
 import {servedExpiringKeys, servedKeys} from '../../execution/stats/served-keys.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Field} from '../../execution/stats/info-field.ts'
@@ -10,7 +10,7 @@ import type {Field} from '../../execution/stats/info-field.ts'
 const SAMPLED_BUCKETS = 32
 
 export function keyspace(c: Context): readonly Field[] {
-  if (c.database !== null) return c.engine.census.fields()
+  if (c.database !== null) return c.engine.databaseSizes.fields()
   const keyCount = servedKeys(c.engine)
   if (keyCount === 0) return []
   const expiring = servedExpiringKeys(c.engine)

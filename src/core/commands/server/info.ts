@@ -190,7 +190,7 @@ function sectionText(title: string, fields: readonly Field[]): string {
 
 /** On the standalone port two sections need other nodes. If true, `done` gets the section's fields later. */
 function asksOtherNodes(c: Context, section: string, done: (fields: readonly Field[]) => void): boolean {
-  const {census} = c.engine
-  if (section === 'keyspace') return census.refresh(() => done(census.fields()))
+  const {databaseSizes} = c.engine
+  if (section === 'keyspace') return databaseSizes.refresh(() => done(databaseSizes.fields()))
   return section === 'commandstats' && clusterCommandstats(c, done)
 }

@@ -70,7 +70,7 @@ function deniedNow(c: Context): string | null {
   return why
 }
 
-/** A watched key whose time has come has changed, even if nobody has come across it since; so has a map, with one of its fields. */
+/** A watched key whose time has come has changed, even if nobody has come across it since; so has a hash, with one of its fields. */
 function expireWatched(c: Context): void {
   const {keyspace, engine} = c
   for (const key of c.session.watched) {

@@ -79,10 +79,10 @@ export class Effects extends RecordFeed {
     return node
   }
 
-  /** As `apply` for each pair of a PARTS change whose key is missing. Returns 0, and has done nothing, unless it can make the map at once. */
-  applyNewMap(change: Change): number {
+  /** As `apply` for each pair of a PARTS change whose key is missing. Returns 0, and has done nothing, unless it can make the hash at once. */
+  applyNewHash(change: Change): number {
     this.willChange(change.bucket)
-    const node = this.#undo === null ? this.#types.maps.build(change) : 0
+    const node = this.#undo === null ? this.#types.hashes.build(change) : 0
     if (node === 0) return 0
     const {bucket, hash} = change
     this.beginParts(bucket)
@@ -203,7 +203,7 @@ export class Effects extends RecordFeed {
     this.keyspace.clearBucket(bucket)
   }
 
-  /** Empties the bucket but for these keys, which its records build anew. The caller tells the watches. */
+  /** Empties the bucket but for these keys, which its records rebuild. The caller tells the watches. */
   clearExcept(bucket: number, kept: readonly number[]): void {
     this.willChange(bucket)
     this.beginGroup()
@@ -330,7 +330,7 @@ export class Effects extends RecordFeed {
     this.noteNew(change)
   }
 
-  /** Advances seq by what it takes to build the key's value anew, and writes those records if someone listens. */
+  /** Advances seq by what it takes to rebuild the key's value, and writes those records if someone listens. */
   #recordWhole(bucket: number, node: number): void {
     const {keyspace, own} = this
     const type = keyspace.types.of(node)

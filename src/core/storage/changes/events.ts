@@ -16,7 +16,7 @@ export const EVENT_GENERIC = 4
 export const EVENT_STRING = 8
 export const EVENT_LIST = 16
 export const EVENT_SET = 32
-export const EVENT_MAP = 64
+export const EVENT_HASH = 64
 export const EVENT_SORTED_SET = 128
 export const EVENT_EXPIRED = 256
 export const EVENT_EVICTED = 512
@@ -32,7 +32,7 @@ const CLASSES: readonly (readonly [letter: string, bit: number])[] = [
   ['$', EVENT_STRING],
   ['l', EVENT_LIST],
   ['s', EVENT_SET],
-  ['h', EVENT_MAP],
+  ['h', EVENT_HASH],
   ['z', EVENT_SORTED_SET],
   ['x', EVENT_EXPIRED],
   ['e', EVENT_EVICTED],

@@ -19,7 +19,7 @@ export class ExpiryWheel {
   readonly #heads = new Int32Array(SLOTS + 1)
   /** Number of the slot that `advance` is at: Unix ms / SLOT_MS. */
   #position: number
-  /** Next node to visit in that slot; 0 = begin at its head. A removal may move it to 0: then the walk begins anew. */
+  /** Next node to visit in that slot; 0 = begin at its head. A removal may move it to 0: then the walk begins again. */
   #cursor = 0
   /** The walk over that slot began when its time was over: after it, the slot is done for this turn. */
   #isLastWalk = true

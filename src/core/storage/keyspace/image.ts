@@ -175,7 +175,7 @@ export class BucketImage {
     return cost
   }
 
-  /** What is there is what was being written. One that can be scanned whatever becomes of it may have been packed or built anew meanwhile. */
+  /** What is there is what was being written. One that can be scanned whatever becomes of it may have been packed or rebuilt meanwhile. */
   #isSame(node: number, {type, table}: OpenValue): boolean {
     const {memory, types} = this.#effects.keyspace
     const found = types.of(node)

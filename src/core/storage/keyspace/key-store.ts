@@ -204,7 +204,7 @@ export abstract class KeyStore {
       // Releasing a key may append its own table; this one is then finished later.
       const before = this.#garbage.length
       const freed = this.#freedNodes
-      // A few at a time: each may be a map of some fields, which count as well.
+      // A few at a time: each may be a hash of some fields, which count as well.
       this.dict.clear(dict, Math.min(left, CLEAR_STEP), this.#releaseVisitor)
       left -= this.#freedNodes - freed + 1
       if (this.#garbage.length !== before || this.dict.slots(dict) > 0) continue

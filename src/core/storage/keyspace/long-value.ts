@@ -13,7 +13,7 @@ const TRIES = 2
 
 export class LongValue {
   readonly #effects: Effects
-  /** What is to be recorded, found anew at each step. */
+  /** What is to be recorded, found again at each step. */
   readonly #change = new Change()
   readonly #type: number
   readonly #watcher: Watcher = {isDirty: true, watched: new Set()}

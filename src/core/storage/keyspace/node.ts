@@ -23,7 +23,7 @@ import type {Memory} from './memory.ts'
 export const FLAG_EXPIRES = 1
 /** The type of a key stands in three bits. */
 export const TYPE_STRING = 0
-export const TYPE_MAP = 1
+export const TYPE_HASH = 1
 export const TYPE_LIST = 2
 export const TYPE_SET = 3
 export const TYPE_SORTED_SET = 4
@@ -39,7 +39,7 @@ export const FLAG_LARGE = 16
 export const FLAG_RAW = 64
 /** Always set in a live node, so that its flags are never 0. */
 export const FLAG_LIVE = 128
-/** What goes along when a node is made anew. The bit that is missing is the expiry wheel's (expiry-wheel.ts), which sets it when it links the node. */
+/** What goes along when a node is rebuilt. The bit that is missing is the expiry wheel's (expiry-wheel.ts), which sets it when it links the node. */
 export const FLAGS_KEPT = FLAG_EXPIRES | FLAGS_OF_TYPE | FLAG_LARGE | FLAG_RAW | FLAG_LIVE
 
 export {NO_EXPIRY}
@@ -61,7 +61,7 @@ const USED_MASK = 0xffffff
 /** A key that was last used in the future, because the clock was set back, counts as used now: 12 days of the 194 are for that. */
 const USED_AHEAD_MAX = 1 << 20
 
-/** The longest idle time that can be told; after it a key counts as used anew. */
+/** The longest idle time that can be told; after it a key counts as used again. */
 export const IDLE_SECONDS_MAX = USED_MASK - USED_AHEAD_MAX
 
 const HEAD_EXPIRES_BYTES = 24

@@ -19,7 +19,7 @@ import type {KeyStore} from '../keyspace/key-store.ts'
 
 /** A block with its node's head fills one of 4 KB. Only one part alone may take more. */
 export const BLOCK_BYTES_MAX = 4072
-/** A node is not made anew to save less. */
+/** A node is not rebuilt to save less. */
 const SAVING_BYTES_MIN = 64
 const ID_BYTES = 6
 /** More blocks are not freed in one go. */

@@ -14,13 +14,13 @@ import {
   OP_PERSIST,
   OP_SET,
   OP_SET_RANGE,
-  PARTS_OF_MAP,
+  PARTS_OF_HASH,
 } from '../../../record/op.ts'
-import {TYPE_LIST, TYPE_MAP, TYPE_STRING, isLarge, typeOf} from '../keyspace/node.ts'
+import {TYPE_LIST, TYPE_HASH, TYPE_STRING, isLarge, typeOf} from '../keyspace/node.ts'
 import {ListStore} from './list/list-store.ts'
 import {ListType} from './list/list-type.ts'
-import {MapStore} from './hash/hash-store.ts'
-import {MapType} from './hash/hash-type.ts'
+import {HashStore} from './hash/hash-store.ts'
+import {HashType} from './hash/hash-type.ts'
 import {SortedSetStore} from './sorted-set/sorted-set-store.ts'
 import {SortedSetType} from './sorted-set/sorted-set-type.ts'
 import {SetStore} from './set/set-store.ts'
@@ -37,7 +37,7 @@ export const PARTS_AT_ONCE_MAX = 128
 
 export class Types {
   readonly strings: StringStore
-  readonly maps: MapStore
+  readonly hashes: HashStore
   readonly lists: ListStore
   readonly sortedSets: SortedSetStore
   readonly sets: SetStore
@@ -50,14 +50,14 @@ export class Types {
   constructor(keyspace: KeyStore) {
     this.#keyspace = keyspace
     this.strings = new StringStore(keyspace)
-    this.maps = new MapStore(keyspace)
+    this.hashes = new HashStore(keyspace)
     this.lists = new ListStore(keyspace)
     this.sortedSets = new SortedSetStore(keyspace)
     this.sets = new SetStore(keyspace)
     this.streams = new StreamStore(keyspace)
     this.#all = [
       this.strings,
-      new MapType(keyspace, this.maps, this.maps),
+      new HashType(keyspace, this.hashes, this.hashes),
       new ListType(keyspace, this.lists),
       new SetType(keyspace, this.sets, this.sets),
       new SortedSetType(keyspace, this.sortedSets, this.sortedSets.large),
@@ -78,7 +78,7 @@ export class Types {
   /** The type that a record makes a value of, or a part of one; null if it does neither. */
   madeBy(op: number, type: number): KeyType | null {
     if (op === OP_PART_SET) return this.#ofPart(type)
-    return op === OP_SET ? this.#all[TYPE_STRING]! : op === OP_MAP_SET ? this.#all[TYPE_MAP]! : null
+    return op === OP_SET ? this.#all[TYPE_STRING]! : op === OP_MAP_SET ? this.#all[TYPE_HASH]! : null
   }
 
   /** `type`: as records number types (PART_TYPES): in the order of their codes, which begin with a list's. */
@@ -95,19 +95,19 @@ export class Types {
   apply(change: Change): number {
     const {op} = change
     if (op === OP_SET) return this.strings.apply(change)
-    if (op === OP_MAP_SET) return this.maps.apply(change)
+    if (op === OP_MAP_SET) return this.hashes.apply(change)
     if (op === OP_SET_RANGE) return this.strings.applyRange(change)
     if (op === OP_PARTS) return this.#applyParts(change)
     if (op >= OP_PART_SET) return this.#ofPart(change.type).apply(change)
     if (op === OP_DELETE || op === OP_EXPIRE_AT || op === OP_PERSIST || op === OP_CLEAR) {
       return this.#keyspace.apply(change)
     }
-    return this.maps.apply(change)
+    return this.hashes.apply(change)
   }
 
   /** It uses `change` for each part in turn. */
   #applyParts(change: Change): number {
-    const built = change.node === 0 && change.type === PARTS_OF_MAP ? this.maps.build(change) : 0
+    const built = change.node === 0 && change.type === PARTS_OF_HASH ? this.hashes.build(change) : 0
     if (built !== 0) return built
     for (const parts = this.#parts.open(change); parts.next(change);) change.node = this.apply(change)
     return change.node

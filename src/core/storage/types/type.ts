@@ -30,7 +30,7 @@ export interface KeyType {
    * changes nothing. Returns the key's node now, 0 = it is gone.
    */
   apply(change: Change): number
-  /** Makes `part` the record of each part in turn, whose key is the caller's, and visits it; all of them make the value anew. `visit` must not change it. */
+  /** Makes `part` the record of each part in turn, whose key is the caller's, and visits it; all of them rebuild the value. `visit` must not change it. */
   each(node: number, part: Change, visit: PartVisitor): void
   /** As one step of `each`, for the part that is named; false if there is none. */
   read(node: number, part: Change): boolean
@@ -43,7 +43,7 @@ export interface KeyType {
 }
 
 export interface PartsOfType {
-  /** The cursor of `scan` names a part: it stays right when the value is packed, or built anew, and works for a packed one. */
+  /** The cursor of `scan` names a part: it stays right when the value is packed, or rebuilt, and works for a packed one. */
   readonly scansByName?: boolean
   /** For the look-ahead: the argument that most commands look up in the value's table; -1 = the last. Absent: parts are not found so. */
   readonly likelyArgument?: 2 | -1

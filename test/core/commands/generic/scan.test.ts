@@ -126,8 +126,8 @@ test('randomkey and hrandfield: every one comes up, none far more often than the
   for (let i = 0; i < 1000; i++) subject.run('hset', '{a}large', `f${i}`, 'v')
   const keys = tally(20_000, () => [subject.run('randomkey') as string])
   expect(keys.size).toBe(202)
-  const one = (map: string) => (): string[] => [subject.run('hrandfield', map) as string]
-  const some = (map: string, count: number) => (): string[] => subject.run('hrandfield', map, count) as string[]
+  const one = (hash: string) => (): string[] => [subject.run('hrandfield', hash) as string]
+  const some = (hash: string, count: number) => (): string[] => subject.run('hrandfield', hash, count) as string[]
   expect(unfairness(tally(10_000, one('{a}packed')), 100)).toBeLessThan(1.5)
   expect(unfairness(tally(1000, some('{a}packed', 10)), 100)).toBeLessThan(1.5)
   expect(unfairness(tally(1000, some('{a}packed', -10)), 100)).toBeLessThan(1.5)

@@ -3,7 +3,7 @@ import {describe, expect, it} from 'vitest'
 import {Stage, type Plain} from '../../server-support.ts'
 
 describe('CONFIG', () => {
-  it('SET says up to where maps are packed', () => {
+  it('SET says up to where hashes are packed', () => {
     const client = new Stage().connect()
     const encoding = (): Plain => {
       client.call('DEL', 'm')

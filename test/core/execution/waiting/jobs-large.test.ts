@@ -1,5 +1,5 @@
 /**
- * The long commands on a map of a million fields: no single call does more than a few thousand things. Work is counted, not timed;
+ * The long commands on a hash of a million fields: no single call does more than a few thousand things. Work is counted, not timed;
  * `node test/core/execution/waiting/stalls.ts` measures.
  *
  * @module-tag release
@@ -16,19 +16,19 @@ import type {Argument, Client, Plain} from '../../support.ts'
 /** Counts what is done in one call: fields visited and records written. */
 function countWork(subject: TestEngine, call: () => void): number {
   const {effects, keyspace} = subject.engine
-  const {maps} = keyspace.types
+  const {hashes} = keyspace.types
   let count = 0
-  const readField = maps.readField.bind(maps)
-  maps.readField = (...args) => {
+  const readField = hashes.readField.bind(hashes)
+  hashes.readField = (...args) => {
     count++
     readField(...args)
   }
   const changes = effects.changes
   const freed = subject.engine.keyspace.memory.usedBytes
   call()
-  delete (maps as Partial<typeof maps>).readField
+  delete (hashes as Partial<typeof hashes>).readField
   const gone = Math.max(0, freed - subject.engine.keyspace.memory.usedBytes)
-  // Nearly all fields of this map take 24 bytes.
+  // Nearly all fields of this hash take 24 bytes.
   return count + (effects.changes - changes) + gone / 24
 }
 
@@ -38,7 +38,7 @@ test('jobs: with a million fields no command and no step of 2,000 does more than
   for (let from = 0; from < fields; from += 5000) {
     const pairs: string[] = []
     for (let i = from; i < from + 5000; i++) pairs.push(`f${i}`, `v${i}`)
-    subject.run('hset', '{t}map', ...pairs)
+    subject.run('hset', '{t}hash', ...pairs)
   }
   const {engine} = subject
   engine.effects.listen(bucketOf(subject, '{t}'), new RecordWriter())
@@ -63,7 +63,7 @@ test('jobs: with a million fields no command and no step of 2,000 does more than
     write(out)
     return out.pos > 1000 ? Buffer.from(out.take()).toString('latin1') : plain(parseReply(out.take()))
   }
-  expect(act('copy', '{t}map', '{t}copy')).toBe(1)
+  expect(act('copy', '{t}hash', '{t}copy')).toBe(1)
   expect(act('rename', '{t}copy', '{t}other')).toBe('OK')
   const dump = act('dump', '{t}other') as string
   expect(act('del', '{t}other')).toBe(1)

@@ -22,10 +22,10 @@ import type {Argument, Client, Plain} from '../../support.ts'
 
 const FIELDS = 3000
 
-/** An engine whose jobs go on in the background after their first step, with a large map `{t}map`; a third of it expires. */
+/** An engine whose jobs go on in the background after their first step, with a large hash `{t}hash`; a third of it expires. */
 function makeEngine(fields = FIELDS): TestEngine {
   const subject = new TestEngine()
-  fill(subject, '{t}map', fields)
+  fill(subject, '{t}hash', fields)
   subject.engine.firstStepBudget = 50
   subject.workBudget = 100
   return subject
@@ -68,19 +68,19 @@ function finish(subject: TestEngine, client: Client): Plain {
 }
 
 const jobs: [string, (payload: string) => Argument[]][] = [
-  ['copy', () => ['copy', '{t}map', '{t}other']],
-  ['copy onto a string', () => ['copy', '{t}map', '{t}string', 'REPLACE']],
-  ['rename', () => ['rename', '{t}map', '{t}other']],
-  ['rename onto a map', () => ['rename', '{t}map', '{t}small']],
-  ['renamenx', () => ['renamenx', '{t}map', '{t}other']],
+  ['copy', () => ['copy', '{t}hash', '{t}other']],
+  ['copy onto a string', () => ['copy', '{t}hash', '{t}string', 'REPLACE']],
+  ['rename', () => ['rename', '{t}hash', '{t}other']],
+  ['rename onto a hash', () => ['rename', '{t}hash', '{t}small']],
+  ['renamenx', () => ['renamenx', '{t}hash', '{t}other']],
   ['restore', (payload) => ['restore', '{t}other', 0, payload]],
-  ['restore over itself', (payload) => ['restore', '{t}map', 5000, payload, 'REPLACE', 'IDLETIME', 100]],
-  ['hgetall', () => ['hgetall', '{t}map']],
-  ['hkeys', () => ['hkeys', '{t}map']],
-  ['hvals', () => ['hvals', '{t}map']],
-  ['dump', () => ['dump', '{t}map']],
-  ['hrandfield of most', () => ['hrandfield', '{t}map', FIELDS - 10, 'WITHVALUES']],
-  ['hrandfield again and again', () => ['hrandfield', '{t}map', -5000]],
+  ['restore over itself', (payload) => ['restore', '{t}hash', 5000, payload, 'REPLACE', 'IDLETIME', 100]],
+  ['hgetall', () => ['hgetall', '{t}hash']],
+  ['hkeys', () => ['hkeys', '{t}hash']],
+  ['hvals', () => ['hvals', '{t}hash']],
+  ['dump', () => ['dump', '{t}hash']],
+  ['hrandfield of most', () => ['hrandfield', '{t}hash', FIELDS - 10, 'WITHVALUES']],
+  ['hrandfield again and again', () => ['hrandfield', '{t}hash', -5000]],
   ['keys', () => ['keys', '*']],
 ]
 
@@ -90,8 +90,8 @@ test.each(everyNth(4, jobs))('%s: in many steps it ends as in one', (_name, word
     subject.run('set', '{t}string', 'v', 'PX', 5000)
     subject.run('hset', '{t}small', 'f', 'v')
     for (let i = 0; i < 2000; i++) subject.run('set', `key${i}`, 'v')
-    subject.run('pexpire', '{t}map', 100_000)
-    const words = wordsOf(subject.run('dump', '{t}map') as string)
+    subject.run('pexpire', '{t}hash', 100_000)
+    const words = wordsOf(subject.run('dump', '{t}hash') as string)
     const writer = new RecordWriter()
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) subject.engine.effects.listen(bucket, writer)
     subject.sleep(1)
@@ -126,8 +126,8 @@ test.each(everyNth(3, ofBucket))(
     const bucket = bucketOf(subject, '{t}')
     subject.run('set', '{t}string', 'v')
     subject.run('hset', '{t}small', 'f', 'v')
-    subject.run('pexpire', '{t}map', 100_000)
-    const words = wordsOf(subject.run('dump', '{t}map') as string)
+    subject.run('pexpire', '{t}hash', 100_000)
+    const words = wordsOf(subject.run('dump', '{t}hash') as string)
     const writer = new RecordWriter()
     engine.effects.listen(bucket, writer)
     const before = engine.effects.seq[bucket]
@@ -157,8 +157,8 @@ test('jobs: who reads a copy (READONLY) is turned away when its master changes i
   const bucket = bucketOf(subject, '{t}')
   const replica = new Replica(engine.effects, {parking: engine.parking, fenced: () => undefined})
   replica.begin(bucket)
-  expect(client.send('hgetall', '{t}map').verdict).toBe(WAITING)
-  const gone = makeRecord({op: OP_DELETE, bucket, seq: engine.effects.seq[bucket]! + 1, key: '{t}map'})
+  expect(client.send('hgetall', '{t}hash').verdict).toBe(WAITING)
+  const gone = makeRecord({op: OP_DELETE, bucket, seq: engine.effects.seq[bucket]! + 1, key: '{t}hash'})
   expect(replica.records(0, makeFrame([gone]))).toEqual([])
   subject.collect()
   expect(finish(subject, client)).toEqual(error('CLUSTERDOWN The cluster is down'))
@@ -173,7 +173,7 @@ test('jobs: the records of one are one group that rebuilds the bucket, between t
   while (image.step(1000) <= 0);
   for (let i = 0; i < BUCKET_COUNT; i++) subject.engine.effects.listen(i, writer)
   const other = subject.connect()
-  subject.client.send('copy', '{t}map', '{t}other')
+  subject.client.send('copy', '{t}hash', '{t}other')
   for (let i = 0; answer(subject, subject.client) === undefined; i++) {
     other.run('set', `k${i}`, 'v')
     subject.engine.work(100)
@@ -195,7 +195,7 @@ test('jobs: frames that are taken over become links of a chain', () => {
   writer.chain(1234)
   subject.engine.effects.listen(bucketOf(subject, '{t}'), writer)
   subject.run('set', '{t}before', 'v')
-  subject.run('copy', '{t}map', '{t}other')
+  subject.run('copy', '{t}hash', '{t}other')
   subject.run('set', '{t}after', 'v')
   expect(groupSizes(Buffer.concat(writer.frames()), 1234)).toEqual([1, FIELDS, 1])
   expect(writer.previous).not.toBe(1234)
@@ -207,17 +207,17 @@ test('jobs: its keys are parked meanwhile, others are served, and nobody sees a 
   const subject = makeEngine()
   const other = subject.connect()
   const third = subject.connect()
-  subject.client.send('rename', '{t}map', '{t}other')
+  subject.client.send('rename', '{t}hash', '{t}other')
   subject.engine.effects.listen(bucketOf(subject, '{t}'), new RecordWriter())
-  expect(other.run('exists', '{t}map')).toBe(0)
-  expect(other.run('rename', '{t}other', '{t}map')).toBe('OK')
-  subject.client.send('copy', '{t}map', '{t}copy')
-  expect(other.send('hget', '{t}map', 'f1').verdict).toBe(PARKED)
+  expect(other.run('exists', '{t}hash')).toBe(0)
+  expect(other.run('rename', '{t}other', '{t}hash')).toBe('OK')
+  subject.client.send('copy', '{t}hash', '{t}copy')
+  expect(other.send('hget', '{t}hash', 'f1').verdict).toBe(PARKED)
   expect(third.send('set', '{t}x', '1').verdict).toBe(PARKED)
   expect(third.send('set', 'elsewhere', '1')).toEqual({verdict: DONE, reply: 'OK'})
   for (let i = 0; i < 5; i++) {
     subject.engine.work(100)
-    expect(third.run('keys', '{t}*')).toEqual(['{t}map'])
+    expect(third.run('keys', '{t}*')).toEqual(['{t}hash'])
     expect(third.run('dbsize')).toBe(2)
   }
   expect(subject.host.woken).toEqual([])
@@ -235,7 +235,7 @@ test('jobs: FLUSHALL and transactions wait for them', () => {
   flusher.run('multi')
   flusher.run('flushall')
   const third = subject.connect()
-  subject.client.send('copy', '{t}map', '{t}copy')
+  subject.client.send('copy', '{t}hash', '{t}copy')
   expect(other.send('exec').verdict).toBe(PARKED)
   expect(flusher.send('exec').verdict).toBe(PARKED)
   expect(third.send('flushall').verdict).toBe(PARKED)
@@ -251,8 +251,8 @@ test('jobs: FLUSHALL and transactions wait for them', () => {
 
 test('jobs: what expires meanwhile stays until the end, then goes', () => {
   const subject = makeEngine()
-  subject.run('pexpire', '{t}map', 1000)
-  subject.client.send('copy', '{t}map', '{t}copy')
+  subject.run('pexpire', '{t}hash', 1000)
+  subject.client.send('copy', '{t}hash', '{t}copy')
   subject.engine.work(100)
   subject.now += 70_000
   for (let i = 0; i < 3; i++) {
@@ -270,10 +270,10 @@ test('jobs: what expires meanwhile stays until the end, then goes', () => {
 
 test('jobs: fields of a copy expire in their time, though they were linked while it was built', () => {
   const subject = makeEngine()
-  subject.run('copy', '{t}map', '{t}copy')
+  subject.run('copy', '{t}hash', '{t}copy')
   subject.advance(61_000)
   expect(subject.run('hlen', '{t}copy')).toBe(FIELDS - FIELDS / 3)
-  expect(subject.run('hlen', '{t}map')).toBe(FIELDS - FIELDS / 3)
+  expect(subject.run('hlen', '{t}hash')).toBe(FIELDS - FIELDS / 3)
   expect(subject.engine.keyspace.wheel.size).toBe(0)
 })
 
@@ -283,15 +283,15 @@ test('jobs: defragmentation in between changes nothing', {tags: ['release']}, ()
   for (let i = 0; i < 200_000; i++) if (i % 7 !== 0) subject.run('del', `k${i}`)
   subject.engine.defrag.plan()
   expect(subject.engine.defrag.isBusy).toBe(true)
-  const before = contents(subject.engine)['{t}map']
-  subject.client.send('copy', '{t}map', '{t}copy')
+  const before = contents(subject.engine)['{t}hash']
+  subject.client.send('copy', '{t}hash', '{t}copy')
   while (answer(subject, subject.client) === undefined) {
     subject.engine.defrag.work(500)
     subject.engine.work(100)
   }
   expect(subject.engine.defrag.movedNodes).toBeGreaterThan(1000)
   expect(contents(subject.engine)['{t}copy']).toEqual(before)
-  expect(contents(subject.engine)['{t}map']).toEqual(before)
+  expect(contents(subject.engine)['{t}hash']).toEqual(before)
   checkKeyspace(subject.engine)
 })
 
@@ -299,13 +299,13 @@ test('jobs: a client that leaves ends what only reads, not what writes', () => {
   const subject = makeEngine()
   const bucket = bucketOf(subject, '{t}')
   const reader = subject.connect()
-  expect(reader.send('hgetall', '{t}map').verdict).toBe(WAITING)
+  expect(reader.send('hgetall', '{t}hash').verdict).toBe(WAITING)
   expect(subject.engine.parking.isFree(bucket)).toBe(false)
   subject.engine.disconnect(reader.session)
   expect(subject.engine.parking.isFree(bucket)).toBe(true)
   expect(subject.engine.parking.hasJobs).toBe(false)
   const writer = subject.connect()
-  writer.send('copy', '{t}map', '{t}copy')
+  writer.send('copy', '{t}hash', '{t}copy')
   subject.engine.disconnect(writer.session)
   subject.settle()
   expect(subject.run('hlen', '{t}copy')).toBe(FIELDS)
@@ -315,11 +315,11 @@ test('jobs: a client that leaves ends what only reads, not what writes', () => {
 test('jobs: several wait for their turn, and expiry goes on beside them', () => {
   const subject = makeEngine()
   for (let i = 0; i < 5; i++) {
-    fill(subject, `map${i}`, 2000)
+    fill(subject, `hash${i}`, 2000)
     subject.run('set', `soon${i}`, 'v', 'PX', 10)
   }
   const clients = Array.from({length: 5}, () => subject.connect(3))
-  clients.forEach((client, i) => expect(client.send('hgetall', `map${i}`).verdict).toBe(WAITING))
+  clients.forEach((client, i) => expect(client.send('hgetall', `hash${i}`).verdict).toBe(WAITING))
   subject.now += 1000
   subject.engine.tick(subject.now)
   subject.engine.work(100)
@@ -332,14 +332,14 @@ test('jobs: no reply is sent to a client that wants none', () => {
   const subject = makeEngine()
   const silent = subject.connect()
   silent.send('client', 'reply', 'off')
-  expect(silent.send('hgetall', '{t}map')).toEqual({verdict: WAITING, reply: undefined})
+  expect(silent.send('hgetall', '{t}hash')).toEqual({verdict: WAITING, reply: undefined})
   // The host asks for this when it is given the answer.
   expect(silent.session.isAnswerMuted).toBe(true)
 })
 
 test('restore: whole or not at all, wherever the payload is damaged', () => {
   const subject = makeEngine(1000)
-  const payload = Buffer.from(subject.run('dump', '{t}map') as string, 'latin1')
+  const payload = Buffer.from(subject.run('dump', '{t}hash') as string, 'latin1')
   const changes = subject.engine.effects.changes
   const bad = error('ERR DUMP payload version or checksum are wrong')
   for (let at = 0; at < payload.length; at += 997) {
@@ -350,18 +350,18 @@ test('restore: whole or not at all, wherever the payload is damaged', () => {
   for (const length of [0, 1, 5, 6, 100, payload.length - 1]) {
     expect(subject.run('restore', '{t}new', 0, payload.subarray(0, length))).toEqual(bad)
   }
-  expect(subject.run('restore', '{t}map', 0, payload)).toEqual(error('BUSYKEY Target key name already exists.'))
+  expect(subject.run('restore', '{t}hash', 0, payload)).toEqual(error('BUSYKEY Target key name already exists.'))
   expect(subject.engine.effects.changes).toBe(changes)
   expect(subject.run('dbsize')).toBe(1)
   expect(subject.run('restore', '{t}new', 0, payload)).toBe('OK')
-  expect(contents(subject.engine)['{t}new']).toEqual(contents(subject.engine)['{t}map'])
+  expect(contents(subject.engine)['{t}new']).toEqual(contents(subject.engine)['{t}hash'])
 })
 
 test('images: one of a bucket in which a job is at work waits for it', () => {
   const subject = makeEngine()
   const bucket = bucketOf(subject, '{t}')
   const writer = new RecordWriter()
-  subject.client.send('copy', '{t}map', '{t}copy')
+  subject.client.send('copy', '{t}hash', '{t}copy')
   const image = new BucketImage(subject.engine.effects, bucket, writer)
   expect(image.step(1000)).toBe(0)
   expect(writer.pendingBytes).toBe(0)

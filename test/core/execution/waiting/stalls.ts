@@ -29,7 +29,7 @@ function act(...words: Argument[]): Buffer {
   let longest = 0
   let total = 0
   let verdict = 0
-  // The map expires, if it was told to.
+  // The hash expires, if it was told to.
   subject.sleep(10)
   const prepared = request(...words)
   subject.out.clear()
@@ -61,23 +61,23 @@ function fill(key: string): void {
   }
 }
 
-fill('{t}map')
+fill('{t}hash')
 for (let i = 0; i < fields; i++) subject.run('set', `{b}${i}`, 'value')
 for (let i = 0; i < fields; i++) subject.run('set', `key:${i}`, 'value')
 console.log(`${fields} fields, a bucket of ${fields} keys, ${fields} keys elsewhere; budget ${budget}`)
 console.log(`${'ms'.padEnd(48)}  execute     work    total    steps`)
-act('hgetall', '{t}map')
-act('hkeys', '{t}map')
-act('hrandfield', '{t}map', fields / 2)
-act('hrandfield', '{t}map', -100_000)
-act('copy', '{t}map', '{t}copy')
+act('hgetall', '{t}hash')
+act('hkeys', '{t}hash')
+act('hrandfield', '{t}hash', fields / 2)
+act('hrandfield', '{t}hash', -100_000)
+act('copy', '{t}hash', '{t}copy')
 act('rename', '{t}copy', '{t}other')
 engine.effects.listen(bucketOf(subject, '{t}'), new RecordWriter())
 console.log('with a listener')
-act('copy', '{t}map', '{t}copy')
+act('copy', '{t}hash', '{t}copy')
 act('rename', '{t}copy', '{t}other2')
 engine.effects.listen(bucketOf(subject, '{t}'), null)
-const dump = act('dump', '{t}map')
+const dump = act('dump', '{t}hash')
 act('restore', '{t}restored', 0, dump.subarray(dump.indexOf('\n') + 1, -2))
 act('del', '{t}restored')
 act('pexpire', '{t}other2', 1)

@@ -62,12 +62,12 @@ test(
   },
 )
 
-/** A world of strings and maps, some with expiry, that changes at random; it knows what must be there. */
+/** A world of strings and hashes, some with expiry, that changes at random; it knows what must be there. */
 class World {
   readonly subject = new TestEngine()
   readonly random: Random
   readonly strings = new Map<string, string>()
-  readonly maps = new Map<string, Map<string, string>>()
+  readonly hashes = new Map<string, Map<string, string>>()
 
   constructor(seed: number) {
     this.random = seededRandom(seed)
@@ -78,10 +78,10 @@ class World {
     const key = `k${random.below(100_000)}`
     if (random.chance(0.1)) {
       const name = `m${random.below(40)}`
-      const map = this.maps.get(name) ?? new Map<string, string>()
+      const hash = this.hashes.get(name) ?? new Map<string, string>()
       const field = `f${random.below(3000)}`
       const value = valueOf(random.below(1000))
-      this.maps.set(name, map.set(field, value))
+      this.hashes.set(name, hash.set(field, value))
       subject.run('hset', name, field, value)
       if (random.chance(0.3)) subject.run('hpexpire', name, 100_000_000, 'FIELDS', 1, field)
       return
@@ -99,7 +99,7 @@ class World {
     subject.run('del', key)
     if (!random.chance(0.05)) return
     const name = `m${random.below(40)}`
-    this.maps.delete(name)
+    this.hashes.delete(name)
     subject.run('del', name)
   }
 
@@ -107,10 +107,10 @@ class World {
     const {subject} = this
     for (const [key, value] of this.strings)
       if (subject.run('get', key) !== value) throw new Error(`${key} has changed`)
-    for (const [name, map] of this.maps) {
-      const [first] = map
+    for (const [name, hash] of this.hashes) {
+      const [first] = hash
       if (first && subject.run('hget', name, first[0]) !== first[1]) throw new Error(`${name} has changed`)
-      expect(subject.run('hlen', name)).toBe(map.size)
+      expect(subject.run('hlen', name)).toBe(hash.size)
     }
     subject.collect()
     checkKeyspace(subject.engine)

@@ -30,16 +30,16 @@ function stateOf(frames: readonly Buffer[], bucket: number): string {
 function change(subject: TestEngine, random: Random): void {
   const key = `{t}${random.below(12)}`
   const long = 'v'.repeat(LONG_BYTES + random.below(1000))
-  const map = `{t}map${random.below(2)}`
+  const hash = `{t}map${random.below(2)}`
   const words = random.pick<readonly (string | number)[]>([
     ['set', key, random.below(1000)],
     ['set', key, 'x'.repeat(300), 'PX', 1_000_000],
     ['del', key],
     ['pexpire', key, 2_000_000],
-    ['hset', map, `f${random.below(300)}`, 'v'.repeat(random.below(100))],
-    ['hdel', map, `f${random.below(300)}`],
+    ['hset', hash, `f${random.below(300)}`, 'v'.repeat(random.below(100))],
+    ['hdel', hash, `f${random.below(300)}`],
     ...(random.chance(0.1) ? [['set', key, long]] : []),
-    ...(random.chance(0.1) ? [['hset', map, 'long', long]] : []),
+    ...(random.chance(0.1) ? [['hset', hash, 'long', long]] : []),
   ])
   subject.run(...words)
 }
@@ -77,7 +77,7 @@ test('image: whatever happens to the bucket meanwhile, it and the records of the
   }
 })
 
-test('image: a large value is written in pieces, and begun anew when it changes', () => {
+test('image: a large value is written in pieces, and begun again when it changes', () => {
   const subject = new TestEngine()
   const bucket = bucketOf(subject, '{t}')
   const bytes = 4_000_000

@@ -79,6 +79,6 @@ function apply(effects: Effects, change: Change): void {
   const needsKey = change.op === op.OP_DELETE || change.op === op.OP_EXPIRE_AT || change.op === op.OP_PERSIST
   if (needsKey && change.node === 0) return
   if (change.op !== op.OP_PARTS) return void (change.node = effects.apply(change))
-  if (change.node === 0 && change.type === op.PARTS_OF_MAP && effects.applyNewMap(change) !== 0) return
+  if (change.node === 0 && change.type === op.PARTS_OF_HASH && effects.applyNewHash(change) !== 0) return
   for (const parts = new PartsReader().open(change); parts.next(change);) apply(effects, change)
 }

@@ -12,7 +12,7 @@ import type {HeldKey} from '../../../execution/waiting/held-key.ts'
 export function* dumpRdb(key: HeldKey, expiredAt: number): Steps<Buffer[] | null> {
   const {effects, change} = key
   const {keyspace} = effects
-  const writer = new ValueWriter(keyspace, () => key.find(), {expiredAt, dialect: keyspace.types.maps.dumpDialect})
+  const writer = new ValueWriter(keyspace, () => key.find(), {expiredAt, dialect: keyspace.types.hashes.dumpDialect})
   yield* writer.survey()
   if (writer.count === 0) {
     keyspace.types.of(key.find()).parts!.expireAll(effects, change.bucket, key.find())

@@ -2,7 +2,7 @@
 import {keyBucket} from '../../../../base/crc16.ts'
 import {KEY_BYTES_MAX} from '../../../../constants.ts'
 import {EVENT_MISS} from '../../../storage/changes/events.ts'
-import {TYPE_MAP, TYPE_STRING, typeOf} from '../../../storage/keyspace/node.ts'
+import {TYPE_HASH, TYPE_STRING, typeOf} from '../../../storage/keyspace/node.ts'
 import {stringBytes} from '../../../storage/types/string/string-store.ts'
 import type {Context, CommandPort} from '../../../execution/context.ts'
 
@@ -63,10 +63,10 @@ export class Pattern {
     )
     if (node === 0) return null
     if (this.#end === text.length) return typeOf(memory, node) === TYPE_STRING ? stringBytes(memory, node) : null
-    const {maps} = types
+    const {hashes} = types
     const field = this.#end + ARROW.length
-    if (typeOf(memory, node) !== TYPE_MAP || !maps.get(node, text, field, text.length - field)) return null
-    return maps.expireAt > this.#now ? maps.bytes.subarray(maps.offset, maps.offset + maps.length) : null
+    if (typeOf(memory, node) !== TYPE_HASH || !hashes.get(node, text, field, text.length - field)) return null
+    return hashes.expireAt > this.#now ? hashes.bytes.subarray(hashes.offset, hashes.offset + hashes.length) : null
   }
 
   /** As `Context.lookupRead`, but a key whose time has come is left to expiry: the job may be in the middle of its own records. */

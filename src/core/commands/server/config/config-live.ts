@@ -8,7 +8,7 @@ import {formatEvents, parseEvents} from '../../../storage/changes/events.ts'
 import {setBytes, setBoolean, setInteger, setPercentiles} from './setting-value.ts'
 import {HYPERLOGLOG_SETTINGS} from '../../hyperloglog/hyperloglog-settings.ts'
 import {LIST_SETTINGS} from '../../list/list-settings.ts'
-import {MAP_SETTINGS} from '../../hash/hash-settings.ts'
+import {HASH_SETTINGS} from '../../hash/hash-settings.ts'
 import {SET_SETTINGS} from '../../set/set-settings.ts'
 import {SORTED_SET_SETTINGS} from '../../sorted-set/sorted-set-settings.ts'
 import {STREAM_SETTINGS} from '../../stream/stream-settings.ts'
@@ -104,7 +104,7 @@ export const LIVE: ReadonlyMap<string, LiveSetting> = new Map<string, LiveSettin
   ['appendonly', APPEND_ONLY],
   ['appendfsync', APPEND_FSYNC],
   ...LFU_SETTINGS,
-  ...MAP_SETTINGS,
+  ...HASH_SETTINGS,
   ...LIST_SETTINGS,
   ...SET_SETTINGS,
   ...SORTED_SET_SETTINGS,

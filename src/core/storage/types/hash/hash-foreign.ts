@@ -22,7 +22,7 @@ interface Field {
   readonly expireAt: number
 }
 
-export class ForeignMap implements ForeignType {
+export class ForeignHash implements ForeignType {
   readonly countedAs = 'maps'
   readonly #memory: Memory
   readonly #type: KeyType

@@ -1,5 +1,5 @@
 /**
- * Stores hashes (`map` in the code): keys whose value is a set of fields.
+ * Stores hashes: keys whose value is a set of fields.
  *
  * A small hash is packed in its key's node (hash-packed.ts). It becomes large when it has more than 128 fields, a field or value longer than 64 bytes, or a
  * field that expires. Then each field is a separate node in a table (dict.ts), and the key's node points at the table's descriptor. A large hash stays large.
@@ -18,7 +18,7 @@ import {
   FLAG_LIVE,
   NO_EXPIRY,
   TABLE_POINTER_BYTES,
-  TYPE_MAP,
+  TYPE_HASH,
   TYPE_PART,
   blockBytes,
   expireAt,
@@ -53,7 +53,7 @@ export const PACKED_BYTES_MAX = 64
 const FIELDS_LIMIT = 512
 const BYTES_LIMIT = 255
 
-export class MapStore {
+export class HashStore {
   dumpDialect: 'redis' | 'valkey' = 'redis'
   readonly #keyspace: KeyStore
   readonly #memory: Memory
@@ -68,7 +68,7 @@ export class MapStore {
   expireAt = NO_EXPIRY
   /** When the value that the last `set` replaced would have expired; 0 if there was none. */
   replacedUntil = 0
-  /** Fields of a map that becomes large, on their way. */
+  /** Fields of a hash that becomes large, on their way. */
   readonly #moved = new Change()
   #packedFieldsMax = PACKED_FIELDS_MAX
   #packedBytesMax = PACKED_BYTES_MAX
@@ -79,7 +79,7 @@ export class MapStore {
     this.#dict = keyspace.dict
   }
 
-  /** A map with more fields becomes large; those that are there stay as they are. */
+  /** A hash with more fields becomes large; those that are there stay as they are. */
   get packedFieldsMax(): number {
     return this.#packedFieldsMax
   }
@@ -128,12 +128,12 @@ export class MapStore {
     return true
   }
 
-  /** Does what a record of a map says: see KeyType. */
+  /** Does what a record of a hash says: see KeyType. */
   apply(change: Change): number {
     const {op} = change
     let {node} = change
-    if (node !== 0 && typeOf(this.#memory, node) !== TYPE_MAP) {
-      // The master wrote a field, so the key is a map there: what is here is left from a lost record.
+    if (node !== 0 && typeOf(this.#memory, node) !== TYPE_HASH) {
+      // The master wrote a field, so the key is a hash there: what is here is left from a lost record.
       if (op !== OP_MAP_SET) return node
       this.#keyspace.remove(change.bucket, node)
       node = 0
@@ -141,9 +141,9 @@ export class MapStore {
     if (op === OP_MAP_SET) return this.#set(change, node)
     if (node === 0) return 0
     if (op !== OP_MAP_DELETE) return this.#setFieldExpiry(change, op === OP_FIELD_PERSIST ? NO_EXPIRY : change.at)
-    const map = this.#delete(change)
-    if (this.count(map) > 0) return map
-    this.#keyspace.remove(change.bucket, map)
+    const hash = this.#delete(change)
+    if (this.count(hash) > 0) return hash
+    this.#keyspace.remove(change.bucket, hash)
     return 0
   }
 
@@ -153,38 +153,38 @@ export class MapStore {
     const count = countPackable(value, valueOff, valueOff + valueLen, this.#packedBytesMax)
     if (count === 0 || count > this.#packedFieldsMax) return 0
     const memory = this.#memory
-    const flags = flagsOfType(TYPE_MAP) | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
-    const map = this.#keyspace.makeNode(change, flags, PACKED_HEADER + valueLen)
-    if (at !== NO_EXPIRY) setExpireAt(memory, map, at)
-    const to = valueOffset(memory, map)
-    pageView(memory, map).setUint16(to, count, true)
-    writeBytes(memory, map, to + PACKED_HEADER, value, valueOff, valueLen)
-    this.#keyspace.enterNode(change.bucket, 0, map, change.hash)
-    return map
+    const flags = flagsOfType(TYPE_HASH) | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
+    const hash = this.#keyspace.makeNode(change, flags, PACKED_HEADER + valueLen)
+    if (at !== NO_EXPIRY) setExpireAt(memory, hash, at)
+    const to = valueOffset(memory, hash)
+    pageView(memory, hash).setUint16(to, count, true)
+    writeBytes(memory, hash, to + PACKED_HEADER, value, valueOff, valueLen)
+    this.#keyspace.enterNode(change.bucket, 0, hash, change.hash)
+    return hash
   }
 
-  /** Field becomes value, with this expiry or none. `node` = 0 makes the map. The value must not be a view of this map. */
+  /** Field becomes value, with this expiry or none. `node` = 0 makes the hash. The value must not be a view of this hash. */
   #set(change: Change, node: number): number {
     this.replacedUntil = 0
-    let map = node === 0 ? this.#make(change) : node
-    if (!isLarge(this.#memory, map)) {
+    let hash = node === 0 ? this.#make(change) : node
+    if (!isLarge(this.#memory, hash)) {
       const {partLen, valueLen, at} = change
       const bytesMax = this.#packedBytesMax
       if (partLen <= bytesMax && valueLen <= bytesMax && at === NO_EXPIRY) {
-        const found = this.#findPacked(map, change.part, change.partOff, partLen)
+        const found = this.#findPacked(hash, change.part, change.partOff, partLen)
         if (found >= 0) {
           this.replacedUntil = NO_EXPIRY
-          return this.#replacePacked(change, map, found)
+          return this.#replacePacked(change, hash, found)
         }
-        if (this.count(map) < this.#packedFieldsMax) return this.#appendPacked(change, map)
+        if (this.count(hash) < this.#packedFieldsMax) return this.#appendPacked(change, hash)
       }
-      map = this.#enlarge(change.bucket, map)
+      hash = this.#enlarge(change.bucket, hash)
     }
-    this.add(map, change)
-    return map
+    this.add(hash, change)
+    return hash
   }
 
-  /** Removes the field, if it is there; the map stays, even without fields. Returns the map's node. */
+  /** Removes the field, if it is there; the hash stays, even without fields. Returns the hash's node. */
   #delete({bucket, node, part, partOff, partLen}: Change): number {
     if (isLarge(this.#memory, node)) {
       const found = this.#findField(node, part, partOff, partLen)
@@ -199,22 +199,22 @@ export class MapStore {
     return this.#splicePacked(bucket, node, at, size, 0, -1)
   }
 
-  /** Gives the field, if it is there, an expiry, or takes it away (NO_EXPIRY); the map becomes large if need be. */
+  /** Gives the field, if it is there, an expiry, or takes it away (NO_EXPIRY); the hash becomes large if need be. */
   #setFieldExpiry({bucket, node, part, partOff, partLen}: Change, at: number): number {
     const memory = this.#memory
-    let map = node
+    let hash = node
     if (!isLarge(memory, node)) {
       if (at === NO_EXPIRY || this.#findPacked(node, part, partOff, partLen) < 0) return node
-      map = this.#enlarge(bucket, node)
+      hash = this.#enlarge(bucket, node)
     }
-    const found = this.#findField(map, part, partOff, partLen)
-    if (found === 0) return map
+    const found = this.#findField(hash, part, partOff, partLen)
+    if (found === 0) return hash
     const moved = this.#moved
     this.readField(found, moved)
     moved.at = at
-    this.#replaceField(map, found, this.#allocField(map, moved))
+    this.#replaceField(hash, found, this.#allocField(hash, moved))
     moved.letGo()
-    return map
+    return hash
   }
 
   /** Every field, in the order of the table. */
@@ -224,7 +224,7 @@ export class MapStore {
     for (let slot = 0; slot < slots; slot++) this.eachInSlot(node, slot, part, visit)
   }
 
-  /** The fields of one slot of a large map's table, for walks in steps while nothing changes. */
+  /** The fields of one slot of a large hash's table, for walks in steps while nothing changes. */
   eachInSlot(node: number, slot: number, part: Change, visit: PartVisitor): void {
     this.#dict.visit(tableOf(this.#memory, node), slot, (field) => {
       this.readField(field, part)
@@ -232,7 +232,7 @@ export class MapStore {
     })
   }
 
-  /** As `each`, of one slot of a large map, which may change between calls; returns the next cursor, 0 = the end. */
+  /** As `each`, of one slot of a large hash, which may change between calls; returns the next cursor, 0 = the end. */
   scan(node: number, cursor: number, part: Change, visit: PartVisitor): number {
     return this.#dict.scan(tableOf(this.#memory, node), cursor, (field) => {
       this.readField(field, part)
@@ -249,12 +249,12 @@ export class MapStore {
     return true
   }
 
-  /** A field of a large map, each with nearly the same chance. `random` gives numbers of 0..1. */
+  /** A field of a large hash, each with nearly the same chance. `random` gives numbers of 0..1. */
   readRandom(node: number, random: () => number, part: Change): void {
     this.readField(this.#keyspace.fairNode(tableOf(this.#memory, node), random), part)
   }
 
-  /** The n-th field (0-based) of a packed map, in the order they came. */
+  /** The n-th field (0-based) of a packed hash, in the order they came. */
   readPacked(node: number, n: number, part: Change): void {
     const memory = this.#memory
     const bytes = pageBytes(memory, node)
@@ -263,9 +263,9 @@ export class MapStore {
     readPackedField(bytes, at, part)
   }
 
-  /** Turns a packed map into a large one; returns its new node. */
+  /** Turns a packed hash into a large one; returns its new node. */
   #enlarge(bucket: number, node: number): number {
-    const fresh = this.#keyspace.remakeNode(node, flagsOfType(TYPE_MAP) | FLAG_LARGE, TABLE_POINTER_BYTES)
+    const fresh = this.#keyspace.remakeNode(node, flagsOfType(TYPE_HASH) | FLAG_LARGE, TABLE_POINTER_BYTES)
     this.#makeTable(fresh)
     this.#eachPacked(node, this.#moved, (field) => this.#insertField(fresh, field))
     this.#keyspace.enterNode(bucket, node, fresh)
@@ -273,26 +273,26 @@ export class MapStore {
     return fresh
   }
 
-  /** A large map without fields for the key that the change names, in no index yet: for jobs that build one. */
+  /** A large hash without fields for the key that the change names, in no index yet: for jobs that build one. */
   make(change: Change): number {
     const {at} = change
-    const flags = flagsOfType(TYPE_MAP) | FLAG_LARGE | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
-    const map = this.#keyspace.makeNode(change, flags, TABLE_POINTER_BYTES)
-    if (at !== NO_EXPIRY) setExpireAt(this.#memory, map, at)
-    this.#makeTable(map)
-    return map
+    const flags = flagsOfType(TYPE_HASH) | FLAG_LARGE | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
+    const hash = this.#keyspace.makeNode(change, flags, TABLE_POINTER_BYTES)
+    if (at !== NO_EXPIRY) setExpireAt(this.#memory, hash, at)
+    this.#makeTable(hash)
+    return hash
   }
 
-  #makeTable(map: number): void {
+  #makeTable(hash: number): void {
     const table = this.#memory.alloc(DESCRIPTOR_BYTES, KIND_FIXED)
     this.#dict.reset(table)
-    setTable(this.#memory, map, table)
-    this.#dict.setOwner(table, map)
+    setTable(this.#memory, hash, table)
+    this.#dict.setOwner(table, hash)
   }
 
-  /** A packed map without fields. */
+  /** A packed hash without fields. */
   #make(change: Change): number {
-    const fresh = this.#keyspace.makeNode(change, flagsOfType(TYPE_MAP), PACKED_HEADER)
+    const fresh = this.#keyspace.makeNode(change, flagsOfType(TYPE_HASH), PACKED_HEADER)
     const at = valueOffset(this.#memory, fresh)
     const bytes = pageBytes(this.#memory, fresh)
     bytes[at] = 0
@@ -352,12 +352,12 @@ export class MapStore {
       return node
     }
     const start = at - valueOffset(this.#memory, node)
-    const map = this.#splicePacked(bucket, node, at + inner, bytes[at + 1]!, valueLen, 0)
-    const target = pageBytes(this.#memory, map)
-    const to = valueOffset(this.#memory, map) + start
+    const hash = this.#splicePacked(bucket, node, at + inner, bytes[at + 1]!, valueLen, 0)
+    const target = pageBytes(this.#memory, hash)
+    const to = valueOffset(this.#memory, hash) + start
     target[to + 1] = valueLen
-    writeBytes(this.#memory, map, to + inner, value, valueOff, valueLen)
-    return map
+    writeBytes(this.#memory, hash, to + inner, value, valueOff, valueLen)
+    return hash
   }
 
   #appendPacked(change: Change, node: number): number {
@@ -365,14 +365,14 @@ export class MapStore {
     const {partLen, valueLen} = change
     const used = valueLength(memory, node)
     const end = valueOffset(memory, node) + used
-    const map = this.#splicePacked(change.bucket, node, end, 0, PACKED_FIELD_HEADER + partLen + valueLen, 1)
-    const bytes = pageBytes(memory, map)
-    const at = valueOffset(memory, map) + used
+    const hash = this.#splicePacked(change.bucket, node, end, 0, PACKED_FIELD_HEADER + partLen + valueLen, 1)
+    const bytes = pageBytes(memory, hash)
+    const at = valueOffset(memory, hash) + used
     bytes[at] = partLen
     bytes[at + 1] = valueLen
-    writeBytes(memory, map, at + PACKED_FIELD_HEADER, change.part, change.partOff, partLen)
-    writeBytes(memory, map, at + PACKED_FIELD_HEADER + partLen, change.value, change.valueOff, valueLen)
-    return map
+    writeBytes(memory, hash, at + PACKED_FIELD_HEADER, change.part, change.partOff, partLen)
+    writeBytes(memory, hash, at + PACKED_FIELD_HEADER + partLen, change.value, change.valueOff, valueLen)
+    return hash
   }
 
   /** Replaces `removed` bytes at page offset `at` by a gap of `added` bytes and changes the count; the node may move. */
@@ -382,33 +382,33 @@ export class MapStore {
     const start = valueOffset(memory, node)
     const used = valueLength(memory, node)
     const size = used - removed + added
-    let map = node
+    let hash = node
     if (fitsValue(memory, node, size)) {
       old.copyWithin(at + added, at + removed, start + used)
       setValueLength(memory, node, size)
     } else {
-      map = this.#keyspace.remakeNode(node, flagsOfType(TYPE_MAP), size)
-      const to = valueOffset(memory, map)
-      writeBytes(memory, map, to, old, start, at - start)
-      writeBytes(memory, map, to + (at - start) + added, old, at + removed, start + used - at - removed)
-      this.#keyspace.enterNode(bucket, node, map)
+      hash = this.#keyspace.remakeNode(node, flagsOfType(TYPE_HASH), size)
+      const to = valueOffset(memory, hash)
+      writeBytes(memory, hash, to, old, start, at - start)
+      writeBytes(memory, hash, to + (at - start) + added, old, at + removed, start + used - at - removed)
+      this.#keyspace.enterNode(bucket, node, hash)
     }
     if (countChange !== 0) {
-      const bytes = pageBytes(memory, map)
-      const to = valueOffset(memory, map)
+      const bytes = pageBytes(memory, hash)
+      const to = valueOffset(memory, hash)
       const count = (bytes[to]! | (bytes[to + 1]! << 8)) + countChange
       bytes[to] = count & 0xff
       bytes[to + 1] = count >>> 8
     }
-    return map
+    return hash
   }
 
-  /** Field of a large map becomes value; the map's node stays where it is. */
-  add(map: number, change: Change): void {
+  /** Field of a large hash becomes value; the hash's node stays where it is. */
+  add(hash: number, change: Change): void {
     const memory = this.#memory
     const {valueLen, at} = change
-    const found = this.#findField(map, change.part, change.partOff, change.partLen)
-    if (found === 0) return this.#insertField(map, change)
+    const found = this.#findField(hash, change.part, change.partOff, change.partLen)
+    if (found === 0) return this.#insertField(hash, change)
     this.replacedUntil = expireAt(memory, found)
     const isSameShape = this.replacedUntil === NO_EXPIRY && at === NO_EXPIRY
     if (isSameShape && fitsValue(memory, found, valueLen)) {
@@ -416,35 +416,35 @@ export class MapStore {
       writeBytes(memory, found, valueOffset(memory, found), change.value, change.valueOff, valueLen)
       return
     }
-    this.#replaceField(map, found, this.#allocField(map, change))
+    this.#replaceField(hash, found, this.#allocField(hash, change))
   }
 
-  #insertField(map: number, field: Change): void {
-    const hash = this.#keyspace.hash(field.part, field.partOff, field.partLen)
-    const fresh = this.#allocField(map, field)
-    this.#dict.insert(tableOf(this.#memory, map), fresh, hash)
+  #insertField(hash: number, field: Change): void {
+    const hashCode = this.#keyspace.hash(field.part, field.partOff, field.partLen)
+    const fresh = this.#allocField(hash, field)
+    this.#dict.insert(tableOf(this.#memory, hash), fresh, hashCode)
     if (field.at !== NO_EXPIRY) this.#keyspace.wheel.link(fresh)
   }
 
-  #replaceField(map: number, old: number, fresh: number): void {
-    this.#dict.replace(tableOf(this.#memory, map), old, fresh)
+  #replaceField(hash: number, old: number, fresh: number): void {
+    this.#dict.replace(tableOf(this.#memory, hash), old, fresh)
     this.#keyspace.release(old)
     if (expireAt(this.#memory, fresh) !== NO_EXPIRY) this.#keyspace.wheel.link(fresh)
   }
 
   /** A node with the field's name, value and expiry, in no table yet. */
-  #allocField(map: number, {part, partOff, partLen, value, valueOff, valueLen, at}: Change): number {
+  #allocField(hash: number, {part, partOff, partLen, value, valueOff, valueLen, at}: Change): number {
     const memory = this.#memory
     const flags = FLAG_LIVE | flagsOfType(TYPE_PART) | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
     const node = memory.alloc(blockBytes(flags, partLen, valueLen), KIND_NODES)
-    writeHead(memory, node, flags, partLen, valueLen, tableOf(memory, map))
+    writeHead(memory, node, flags, partLen, valueLen, tableOf(memory, hash))
     if (at !== NO_EXPIRY) setExpireAt(memory, node, at)
     writeBytes(memory, node, keyOffset(memory, node), part, partOff, partLen)
     writeBytes(memory, node, valueOffset(memory, node), value, valueOff, valueLen)
     return node
   }
 
-  /** Makes `part` the record of a large map's field. */
+  /** Makes `part` the record of a large hash's field. */
   readField(field: number, part: Change): void {
     const memory = this.#memory
     const bytes = pageBytes(memory, field)

@@ -1,19 +1,19 @@
 /** The `KeyType` of hashes. The fields are the parts. The storage is in hash-store.ts. */
 import {hashBytes} from '../../keyspace/hash.ts'
-import {TYPE_MAP, isLarge} from '../../keyspace/node.ts'
+import {TYPE_HASH, isLarge} from '../../keyspace/node.ts'
 import {TableType} from '../table-type.ts'
-import {expireField, expireMap} from './field-expiry.ts'
-import {ForeignMap} from './hash-foreign.ts'
+import {expireField, expireHash} from './field-expiry.ts'
+import {ForeignHash} from './hash-foreign.ts'
 import type {Change} from '../../../../record/codec.ts'
 import type {KeyType} from '../type.ts'
-import type {MapStore} from './hash-store.ts'
+import type {HashStore} from './hash-store.ts'
 import type {ExpiryEffects} from '../expiry-effects.ts'
 
-export class MapType extends TableType<MapStore> implements KeyType {
-  readonly code = TYPE_MAP
+export class HashType extends TableType<HashStore> implements KeyType {
+  readonly code = TYPE_HASH
   readonly name = 'hash'
   readonly likelyArgument = 2
-  readonly foreign: ForeignMap = new ForeignMap(this.keyspace.memory, this)
+  readonly foreign: ForeignHash = new ForeignHash(this.keyspace.memory, this)
   protected readonly digestStart = 5
 
   apply(change: Change): number {
@@ -37,6 +37,6 @@ export class MapType extends TableType<MapStore> implements KeyType {
   }
 
   override expireAll(effects: ExpiryEffects, bucket: number, node: number): void {
-    expireMap(effects, this.store, bucket, node)
+    expireHash(effects, this.store, bucket, node)
   }
 }

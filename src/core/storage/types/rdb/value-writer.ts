@@ -17,7 +17,7 @@ const REDIS_FIELD_EXPIRY_MAX = 2 ** 46 - 1
 
 const RDB_TYPES: Readonly<Record<number, number>> = {
   [node.TYPE_STRING]: rdb.TYPE_STRING,
-  [node.TYPE_MAP]: rdb.TYPE_HASH,
+  [node.TYPE_HASH]: rdb.TYPE_HASH,
   [node.TYPE_LIST]: rdb.TYPE_LIST,
   [node.TYPE_SET]: rdb.TYPE_SET,
   [node.TYPE_SORTED_SET]: rdb.TYPE_ZSET,

@@ -18,7 +18,7 @@ import type {KeyStore} from '../../keyspace/key-store.ts'
 const DIGEST_START = 13
 /** Parts that one step of a scan gives. */
 const SCAN_STEP = 16
-/** Scans that are under way and remembered; the place of one more is forgotten, and it begins anew. */
+/** Scans that are under way and remembered; the place of one more is forgotten, and it begins again. */
 const MARKS_MAX = 64
 const HEAD_NAME = new PartName().head()
 

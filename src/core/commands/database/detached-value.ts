@@ -4,7 +4,7 @@ import {expireAt} from '../../storage/keyspace/node.ts'
 import {STEPS_PER_KEY} from './flush.ts'
 import type {Context} from '../../execution/context.ts'
 
-export class Parcel {
+export class DetachedValue {
   /** The changes that build it. */
   readonly #parts: Change[] = []
   /** The key's expiry, unless its only change has it. */

@@ -8,9 +8,9 @@ import type {Database, Databases} from './databases.ts'
 import type {DataPort, ClusterPort} from '../ports.ts'
 
 /** INFO waits so long for the masters of databases; then it tells what they said last. */
-const CENSUS_PATIENCE_MS = 300
+const PATIENCE_MS = 300
 
-type CensusEngine = DataPort & ClusterPort & {readonly databases: Databases}
+type SizesEngine = DataPort & ClusterPort & {readonly databases: Databases}
 
 export const SAMPLED_SLOTS = 8
 
@@ -29,8 +29,8 @@ export function databaseSize({keyspace: keys, now}: DataPort, {tag, bucket}: Dat
   return `keys=${tags.keys[tag]},expires=${tags.expiring[tag]},avg_ttl=${averageMs}`
 }
 
-export class Census {
-  readonly #engine: CensusEngine
+export class DatabaseSizes {
+  readonly #engine: SizesEngine
   /** By tag, as it was last known. */
   readonly #sizes = new Map<number, string>()
   /** Slots of the masters that owe an answer. */
@@ -39,7 +39,7 @@ export class Census {
   #round: (() => void)[] | null = null
   #next: (() => void)[] = []
 
-  constructor(engine: CensusEngine) {
+  constructor(engine: SizesEngine) {
     this.#engine = engine
   }
 
@@ -80,7 +80,7 @@ export class Census {
     }
     if (owed === 0) return false
     this.#round = round
-    const until = cluster.now + CENSUS_PATIENCE_MS
+    const until = cluster.now + PATIENCE_MS
     waits.add({
       session: null,
       look: () => {
