@@ -42,7 +42,8 @@ export interface BitRange {
 
 /** Where a slice of the range that begins at `from` ends. It spends the cost of that slice. */
 function sliceEnd(job: JobContext, from: number, range: BitRange): number {
-  const end = Math.min(from + Math.ceil(Math.max(job.left, 1) * BYTES_PER_COST), range.to + 1)
+  // The budget may be a fraction. With an int32, V8 also keeps floats out of the loops over the bytes.
+  const end = Math.min(from + Math.max(job.left, 1) * BYTES_PER_COST, range.to + 1) | 0
   job.spend(Math.ceil((end - from) / BYTES_PER_COST))
   return end
 }

@@ -5,28 +5,40 @@ import type {Context} from '../context.ts'
 
 export class HeldKey {
   readonly effects: Effects
-  /** Names the key. */
-  readonly change = new Change()
+  readonly #bucket: number
+  readonly #key: Buffer
+  readonly #hashCode: number
+  #change: Change | null = null
 
   /** Argument `i`. */
   constructor(c: Context, i: number) {
-    const key = c.copy(i)
     this.effects = c.effects
-    this.change.bucket = c.bucket
-    this.change.hash = c.keyspace.hash(key, 0, key.length)
-    this.change.setKey(key, 0, key.length)
+    this.#bucket = c.bucket
+    this.#key = c.copy(i)
+    this.#hashCode = c.keyspace.hash(this.#key, 0, this.#key.length)
+  }
+
+  /** Names the key. It is made at its first use, because a job may have a million keys that it only reads. */
+  get change(): Change {
+    if (this.#change !== null) return this.#change
+    const change = (this.#change = new Change())
+    change.bucket = this.#bucket
+    change.hash = this.#hashCode
+    change.setKey(this.#key, 0, this.#key.length)
+    this.find()
+    return change
   }
 
   /** The key's node, 0 = there is none; `change.node` is set to it. */
   find(): number {
-    const {change} = this
-    change.node = this.effects.keyspace.find(change.bucket, change.hash, change.key, 0, change.keyLen)
-    return change.node
+    const node = this.effects.keyspace.find(this.#bucket, this.#hashCode, this.#key, 0, this.#key.length)
+    if (this.#change !== null) this.#change.node = node
+    return node
   }
 
   /** As `Context.notify`. */
   notify(kind: number, event: string): void {
     const {events} = this.effects
-    if ((events.mask & kind) !== 0) events.emit(kind, event, this.change.key, 0, this.change.keyLen)
+    if ((events.mask & kind) !== 0) events.emit(kind, event, this.#key, 0, this.#key.length)
   }
 }

@@ -27,6 +27,13 @@ function started(): TestEngine {
 }
 
 describe('bits', () => {
+  it('are counted right when another job has left a fraction of the budget', () => {
+    const subject = started()
+    subject.workBudget = 1.2
+    subject.run('SET', KEY, Buffer.alloc(20_000, 0x55))
+    expect(subject.run('BITCOUNT', KEY)).toBe(80_000)
+  })
+
   it('are counted and found in any range', () => {
     const subject = started()
     fc.assert(
