@@ -12,7 +12,7 @@ import type {IncomingMessage, Server, ServerResponse} from 'node:http'
 import type {Socket} from 'node:net'
 import {CERTIFICATE_WANTED, ONLY_TLS} from '../../base/tls-words.ts'
 import {listenOn} from '../listen.ts'
-import {certificateOf, Door, isEncrypted} from '../tls/door.ts'
+import {certificateOf, TlsAcceptor, isEncrypted} from '../tls/tls-acceptor.ts'
 import type {Certificates} from '../tls/certificates.ts'
 
 /** Header of a request to the admin port. */
@@ -41,7 +41,7 @@ const LISTEN = {name: 'admin port', flag: '--admin-port', hostFlag: '--admin-hos
 const PROBES = ['/livez', '/readyz']
 
 export class AdminServer {
-  readonly #door: Door
+  readonly #acceptor: TlsAcceptor
   readonly #wantsCertificate: boolean
   readonly #server: Server
   readonly #routes: Routes
@@ -62,9 +62,9 @@ export class AdminServer {
     this.#server.maxConnections = ADMIN_CONNECTIONS_MAX
     // Nothing moved on the socket for so long, in either direction: also one that reads nothing of its answer.
     this.#server.setTimeout(ADMIN_RESPONSE_TIMEOUT_MS, (socket) => socket.destroy())
-    // The server keeps its limits only if it listens itself; so the door comes between that and what it does with a connection.
+    // The server keeps its limits only if it listens itself; so the acceptor comes between that and what it does with a connection.
     const [speakHttp] = this.#server.listeners('connection') as ((socket: Socket) => void)[]
-    this.#door = new Door(certificates, {
+    this.#acceptor = new TlsAcceptor(certificates, {
       asksForCertificate: this.#wantsCertificate,
       refusal: `HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n${ONLY_TLS}: write https://\n`,
       waitingMax: () => ADMIN_CONNECTIONS_MAX,
@@ -72,7 +72,7 @@ export class AdminServer {
       // Who asks is told, and nothing is lost.
       refused: () => undefined,
     })
-    this.#server.removeAllListeners('connection').on('connection', (socket) => this.#door.take(socket))
+    this.#server.removeAllListeners('connection').on('connection', (socket) => this.#acceptor.take(socket))
   }
 
   /** Resolves with the port. Errors: E_PORT_IN_USE, E_ADDRESS. */
@@ -84,7 +84,7 @@ export class AdminServer {
   stop(): void {
     this.#server.close()
     this.#server.closeAllConnections()
-    this.#door.close()
+    this.#acceptor.close()
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {

@@ -11,7 +11,7 @@ import {
   STANDALONE_TLS_PORT,
   TLS_PORT,
 } from '../listen.ts'
-import {Door} from '../tls/door.ts'
+import {TlsAcceptor} from '../tls/tls-acceptor.ts'
 import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
 import type {ClientTrouble} from './client-trouble.ts'
 import type {Purpose} from '../listen.ts'
@@ -62,7 +62,7 @@ export class ClientPorts {
   readonly #wanted: Wanted
   readonly #reception: Reception
   readonly #trouble: ClientTrouble
-  readonly #doors: Door[] = []
+  readonly #acceptors: TlsAcceptor[] = []
   readonly #cluster: Server
   readonly #tls: Server
   readonly #standalone: Server
@@ -73,7 +73,7 @@ export class ClientPorts {
   /** For each server, those that listen on the other addresses and pass their connections to it. */
   readonly #twins = new Map<Server, Server[]>()
   /** Clients that connected before `open`; null = it is open. */
-  #early: Map<Socket, Door> | null = new Map()
+  #early: Map<Socket, TlsAcceptor> | null = new Map()
 
   constructor(wanted: Wanted, certificates: Certificates | null, reception: Reception, trouble: ClientTrouble) {
     this.#wanted = wanted
@@ -94,7 +94,7 @@ export class ClientPorts {
   }
 
   #makeServer(certificates: Certificates | null, entrance: Entrance): Server {
-    const door = new Door(certificates, {
+    const acceptor = new TlsAcceptor(certificates, {
       ...entrance,
       // Other nodes show theirs.
       asksForCertificate: true,
@@ -104,11 +104,11 @@ export class ClientPorts {
       enter: (socket) => this.#reception.accept(socket, entrance),
       refused: (address, why) => this.#trouble.refused(address, why),
     })
-    this.#doors.push(door)
+    this.#acceptors.push(acceptor)
     const server = createServer(SOCKET_OPTIONS, (socket) => {
-      if (this.#early === null) return door.take(socket)
+      if (this.#early === null) return acceptor.take(socket)
       socket.on('error', () => socket.destroy())
-      this.#early.set(socket, door)
+      this.#early.set(socket, acceptor)
     })
     // A client that gave up before it was accepted, no descriptor left: that one is lost, not the node.
     return server.on('error', (error) => {
@@ -160,7 +160,7 @@ export class ClientPorts {
   open(): void {
     const early = this.#early ?? []
     this.#early = null
-    for (const [socket, door] of early) door.take(socket)
+    for (const [socket, acceptor] of early) acceptor.take(socket)
   }
 
   closeStandalone(): void {
@@ -171,7 +171,7 @@ export class ClientPorts {
   close(): void {
     this.#close(this.#cluster, this.#tls)
     this.closeStandalone()
-    for (const door of this.#doors) door.close()
+    for (const acceptor of this.#acceptors) acceptor.close()
     for (const socket of this.#early?.keys() ?? []) socket.destroy()
   }
 }

@@ -1,31 +1,11 @@
 /** The state that all client connections of a node share. */
 import type {Engine} from '../../core/engine.ts'
 import type {Session} from '../../core/execution/session.ts'
-import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {NodeClock} from '../cluster/node-clock.ts'
 import type {ClientMemory} from './client-memory.ts'
 import type {OutputLimits} from './output-limits.ts'
 import type {Turn} from './turn.ts'
 import type {Request} from '../../resp/request.ts'
-
-/** Stands between a connection and the engine, where its requests may be for another node, or come from one (tunnel/). */
-export interface Router {
-  /** As `Engine.execute`, but never ELSEWHERE. */
-  execute(request: Request, out: ReplyWriter): number
-  /** Another node owes the session replies. */
-  readonly isWaiting: boolean
-  /** ... to a request that may wait for a key. */
-  readonly isBlocked: boolean
-  /** Its next request waits for a change of master, and must not be executed if the client closes the connection. */
-  readonly isHeld?: boolean
-  /** Calls `then` when none is owed any more. A request that waits for a key is called back, and gets none. */
-  drain(then: () => void): void
-  /** The client has closed its side. What a blocking command pops for it from now on is put back. */
-  abandon?(): void
-  /** What is sent for these pieces of a reply that comes later. Absent: they are sent as they are. */
-  frame?(pieces: readonly Buffer[]): readonly Buffer[]
-  close(): void
-}
 
 /** The type of a connection is a parameter, because connection.ts imports this file. */
 export interface Pool<Connection> {
@@ -50,8 +30,8 @@ export interface Pool<Connection> {
   readonly readBuffer: Buffer
   /** This node's own clients, by id. */
   readonly connections: ReadonlyMap<number, Connection>
-  /** Tunnelled sessions, by id: their clients are connected to other nodes. */
-  readonly guests: Map<number, Connection>
+  /** Forwarded sessions, by id: their clients are connected to other nodes. */
+  readonly forwarded: Map<number, Connection>
   newSession(address: string, localAddress: string, database: number): Session
   find(session: Session): Connection | undefined
   closed(connection: Connection): void

@@ -19,11 +19,12 @@ import {LOOK_AHEAD_REQUESTS} from '../../core/execution/look-ahead.ts'
 import {lateRequest, meterChunk, meterLateReply, meterSizes, type LateRequest} from './chunk-meter.ts'
 import {BAD, COMPLETE, NEED_MORE, RequestDecoder} from '../../resp/request-decoder.ts'
 import {ReplyTooLargeError, type ReplyWriter} from '../../resp/reply-writer.ts'
-import {Arrears} from './output-limits.ts'
+import {OutputLimiter} from './output-limits.ts'
 import {Output} from './output.ts'
 import {copyRequest, releaseRequest} from '../../resp/request.ts'
 import type {Barrier} from '../../core/cluster/replication/gate.ts'
-import type {Router, Pool} from './connection-pool.ts'
+import type {ClientConnection, Router} from '../../core/execution/forwarding/host.ts'
+import type {Pool} from './connection-pool.ts'
 import type {Transport} from './transport.ts'
 import type {Recipient} from './turn.ts'
 import type {Session} from '../../core/execution/session.ts'
@@ -41,14 +42,14 @@ const BACKLOG_MAX = 16
 const TURN_MS = 5
 const GOODBYE_PUSH = Buffer.from(`>1\r\n+${GOODBYE}\r\n`)
 
-export class Connection implements Recipient {
+export class Connection implements ClientConnection, Recipient {
   readonly session: Session
   readonly transport: Transport
   /** Null on the cluster port. */
   router: Router | null = null
   readonly #pool: ConnectionPool
   readonly #output: Output
-  readonly #arrears: Arrears
+  readonly #limiter: OutputLimiter
   readonly #decoder = new RequestDecoder()
   /** The session's request waits (parked or being answered later); no other may start, and the client is not idle. */
   isWaiting = false
@@ -81,7 +82,7 @@ export class Connection implements Recipient {
     this.#pool = pool
     this.session = session
     this.transport = transport
-    this.#arrears = new Arrears(pool.outputLimits, session)
+    this.#limiter = new OutputLimiter(pool.outputLimits, session)
     this.#output = new Output(pool.turn, this, transport)
     this.#decoder.isRestricted = !session.isAuthenticated
     if (session.entryNode === '') this.#decoder.limits = pool.engine.restrictions
@@ -126,6 +127,12 @@ export class Connection implements Recipient {
       this.#giveUp(error)
     }
     return !this.isWaiting || this.#looksForEnd
+  }
+
+  /** By way of the buffer that sockets are read into, for which the decoder has a view at hand. */
+  receiveForwarded(bytes: Buffer, from: number, to: number): void {
+    const {readBuffer} = this.#pool
+    this.receive(readBuffer, bytes.copy(readBuffer, 0, from, to))
   }
 
   /** It waits for a key, perhaps for hours: if the client leaves, it must not be given what others could have. The same for a held request. */
@@ -222,13 +229,13 @@ export class Connection implements Recipient {
   /** Before it is sent more: true, and cut off, if it is too far behind with reading. */
   #isTooSlow(bytes: number): boolean {
     this.#pool.clientMemory.note(this)
-    return this.#arrears.areTooMuch(bytes) && this.#cutOff()
+    return this.#limiter.isExceeded(bytes) && this.#cutOff()
   }
 
   /** Called once a second: notes how far behind the client is, and cuts it off if that has been so for too long. */
-  lookAtArrears(): void {
+  checkOutputLimit(): void {
     this.session.owedBytes = this.#output.owedBytes
-    if (this.#arrears.areTooOld(this.session.owedBytes)) this.#cutOff()
+    if (this.#limiter.isSoftExceeded(this.session.owedBytes)) this.#cutOff()
   }
 
   #cutOff(): true {

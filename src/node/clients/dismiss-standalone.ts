@@ -17,7 +17,7 @@ const DISMISS_MS_MAX = 2_000
 
 /** Resolves when all of these connections are ending. Their requests are still served meanwhile. */
 export async function dismissStandalone(server: ClientServer, isForced: () => boolean): Promise<void> {
-  const {engine, ports, connections, tunnels} = server
+  const {engine, ports, connections, forwarding} = server
   const remaining = (): Connection[] => server.dismissible.filter(({router, isEnding}) => router !== null && !isEnding)
   const waitWhile = async (goesOn: () => boolean): Promise<void> => {
     const deadline = performance.now() + DISMISS_MS_MAX
@@ -25,7 +25,7 @@ export async function dismissStandalone(server: ClientServer, isForced: () => bo
   }
   // The sentinels name the new master before a client has a reason to ask them.
   engine.sentinel.tick()
-  await waitWhile(() => tunnels.hold.isOn && server.dismissible.length > 0)
+  await waitWhile(() => forwarding.hold.isOn && server.dismissible.length > 0)
   ports.closeStandalone()
   for (const connection of remaining()) connection.endWithReply()
   await waitWhile(() => {

@@ -66,7 +66,7 @@ function words({hardBytes, softBytes, softMs}: OutputLimit): string {
 }
 
 /** Whether one client is too far behind; remembers since when it is above its soft limit. */
-export class Arrears {
+export class OutputLimiter {
   readonly #limits: OutputLimits
   readonly #session: Session
   #sinceMs = 0
@@ -77,12 +77,12 @@ export class Arrears {
   }
 
   /** To be asked before more is added to the `bytes` that the client has not read yet: so one reply or message may be larger than the limit. */
-  areTooMuch(bytes: number): boolean {
-    return bytes > this.#limits.of(this.#session).hardBytes || this.areTooOld(bytes)
+  isExceeded(bytes: number): boolean {
+    return bytes > this.#limits.of(this.#session).hardBytes || this.isSoftExceeded(bytes)
   }
 
   /** To be asked at any time. */
-  areTooOld(bytes: number): boolean {
+  isSoftExceeded(bytes: number): boolean {
     const {softBytes, softMs} = this.#limits.of(this.#session)
     if (softBytes === 0 || bytes <= softBytes) {
       this.#sinceMs = 0

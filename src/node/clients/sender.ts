@@ -7,12 +7,11 @@
  *
  * Hot path: measured by `npm run bench`.
  */
+import {Outbox} from '../../resp/outbox.ts'
 import type {Socket} from 'node:net'
 
 /** A rest that the socket did not take is copied if it is no larger, so that it does not pin the buffer it lies in. */
 const COPY_BYTES_MAX = 16 * 1024
-const CHUNK_BYTES_MIN = 4 * 1024
-const CHUNK_BYTES_MAX = 256 * 1024
 
 export abstract class Sender {
   readonly #socket: Socket
@@ -101,55 +100,5 @@ export abstract class Sender {
     for (const chunk of chunks) this.#socket.write(chunk)
     this.#socket.write(last, this.#taken)
     this.#socket.uncork()
-  }
-}
-
-/** A queue of bytes, copied together. Its room never exceeds twice what is in it, but for the first chunk. */
-export class Outbox {
-  bytes = 0
-  #full: Buffer[] = []
-  #tail: Buffer | null = null
-  #used = 0
-
-  /** Adds a copy of `bytes`. */
-  add(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length;) {
-      const tail = this.#tail ?? this.#begin(bytes.length - at)
-      const copied = bytes.copy(tail, this.#used, at)
-      this.#used += copied
-      at += copied
-      if (this.#used === tail.length) this.#end()
-    }
-    this.bytes += bytes.length
-  }
-
-  /** Adds bytes as they are. */
-  append(pieces: readonly Buffer[]): void {
-    this.#end()
-    for (const piece of pieces) {
-      this.#full.push(piece)
-      this.bytes += piece.length
-    }
-  }
-
-  /** All that is in it, in order; it is empty then. */
-  take(): Buffer[] {
-    this.#end()
-    const chunks = this.#full
-    this.#full = []
-    this.bytes = 0
-    return chunks
-  }
-
-  #begin(wanted: number): Buffer {
-    const size = Math.max(wanted, Math.min(this.bytes, CHUNK_BYTES_MAX), CHUNK_BYTES_MIN)
-    this.#used = 0
-    return (this.#tail = Buffer.allocUnsafeSlow(size))
-  }
-
-  #end(): void {
-    if (this.#tail !== null && this.#used > 0) this.#full.push(this.#tail.subarray(0, this.#used))
-    this.#tail = null
-    this.#used = 0
   }
 }

@@ -11,17 +11,18 @@ import {Session} from '../../core/execution/session.ts'
 import {IdleTime} from './idle-time.ts'
 import {Rate} from '../runtime/rate.ts'
 import {SocketTransport, transportOf} from './transport.ts'
-import {addressOf, certificateOf, isEncrypted} from '../tls/door.ts'
+import {addressOf, certificateOf, isEncrypted} from '../tls/tls-acceptor.ts'
 import {certificateRefusal, identify} from '../security/client-certificate.ts'
 import {isKeptOut} from '../security/protection.ts'
 import {ClientMemory} from './client-memory.ts'
 import {ClientPorts, type Entrance} from './client-ports.ts'
 import {turnAway} from './linger.ts'
-import {Tunnels} from '../tunnel/tunnels.ts'
+import {Dispatcher} from '../../core/execution/forwarding/dispatcher.ts'
 import {Turn} from './turn.ts'
 import {ClientTrouble} from './client-trouble.ts'
 import {clientsThatFit} from './descriptors.ts'
 import {Connection} from './connection.ts'
+import {forwardingHostOf} from './forwarding-host.ts'
 import {OutputLimits} from './output-limits.ts'
 import {Request} from '../../resp/request.ts'
 import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
@@ -29,6 +30,7 @@ import type {Engine} from '../../core/engine.ts'
 import type {NodeClock} from '../cluster/node-clock.ts'
 import type {NodeLog} from '../log.ts'
 import type {NodeOptions} from '../options.ts'
+import type {PeerNet} from '../peer/peer-net.ts'
 import type {Certificates} from '../tls/certificates.ts'
 import type {ConnectionPool} from './connection.ts'
 
@@ -41,8 +43,8 @@ export class ClientServer implements ConnectionPool {
   readonly requests = Array.from({length: LOOK_AHEAD_REQUESTS}, () => new Request())
   readonly ends = new Array<number>(LOOK_AHEAD_REQUESTS).fill(0)
   readonly connections = new Map<number, Connection>()
-  readonly guests = new Map<number, Connection>()
-  readonly tunnels: Tunnels
+  readonly forwarded = new Map<number, Connection>()
+  readonly forwarding: Dispatcher
   /** Set once there is a cluster. */
   flushSoon: () => void = () => undefined
   bytesIn = 0
@@ -77,6 +79,7 @@ export class ClientServer implements ConnectionPool {
   readonly #trouble: ClientTrouble
   readonly #log: NodeLog
   readonly readBuffer = Buffer.allocUnsafeSlow(SHARED_READ_BYTES)
+  #peers: PeerNet | null = null
   #nextId = 1
   readonly #idOffset = randomInt(2 ** 40)
   #idleTimer: NodeJS.Timeout | null = null
@@ -90,11 +93,20 @@ export class ClientServer implements ConnectionPool {
     this.#keepAliveS = options.tcpKeepAliveS ?? TCP_KEEPALIVE_S
     this.redirectMs = options.redirectMs ?? REDIRECT_MS
     this.#log = log
-    this.tunnels = new Tunnels(this, log)
+    this.forwarding = new Dispatcher(
+      engine,
+      forwardingHostOf(this, () => this.#peers, log),
+    )
     this.#trouble = new ClientTrouble(log)
     this.#isCore = options.core !== undefined
     this.certificates = certificates
     this.ports = new ClientPorts(options, certificates, this, this.#trouble)
+  }
+
+  /** Requests can be forwarded from now on. */
+  attachPeers(peers: PeerNet): void {
+    this.#peers = peers
+    peers.tunnels = this.forwarding.tunnels
   }
 
   /** Takes the ports; clients may connect but are not served before `open`. `isLate`: not yet those of standalone clients. Errors: E_PORT_IN_USE, E_ADDRESS. */
@@ -126,7 +138,7 @@ export class ClientServer implements ConnectionPool {
     if (this.ports.isOpen) return
     this.ports.open()
     this.#idleTimer = setInterval(() => {
-      for (const connection of this.connections.values()) connection.lookAtArrears()
+      for (const connection of this.connections.values()) connection.checkOutputLimit()
       this.clientMemory.enforce()
       this.#closeIdle()
       const now = performance.now()
@@ -143,7 +155,7 @@ export class ClientServer implements ConnectionPool {
   }
 
   get #all(): Connection[] {
-    return [...this.connections.values(), ...this.guests.values()]
+    return [...this.connections.values(), ...this.forwarded.values()]
   }
 
   /** Connections that owe their client a reply. Requests that wait for the end of a pause are not counted: they were not begun. */
@@ -219,12 +231,12 @@ export class ClientServer implements ConnectionPool {
   }
 
   find(session: Session): Connection | undefined {
-    return this.connections.get(session.id) ?? this.guests.get(session.id)
+    return this.connections.get(session.id) ?? this.forwarded.get(session.id)
   }
 
   closed(connection: Connection): void {
     this.connections.delete(connection.session.id)
-    this.guests.delete(connection.session.id)
+    this.forwarded.delete(connection.session.id)
   }
 
   accept(socket: Socket, {database, isOnlyTls = false, role, path}: Entrance): void {
@@ -250,7 +262,7 @@ export class ClientServer implements ConnectionPool {
     if (isEncrypted(socket) && !this.#admitsCertificate(socket, session)) return
     const transport = transportOf(socket, this)
     const connection = new Connection(this, session, transport)
-    if (database !== NO_DATABASE) connection.router = this.tunnels.forwarderOf(connection)
+    if (database !== NO_DATABASE) connection.router = this.forwarding.forwarderOf(connection)
     if (this.#keepAliveS > 0) transport.socket.setKeepAlive(true, this.#keepAliveS * 1000)
     this.connections.set(session.id, connection)
     transport.start(connection)

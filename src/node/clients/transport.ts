@@ -1,5 +1,5 @@
 /**
- * Carries the bytes of one session over TCP, a Unix socket, TLS, or a stream of a tunnel (tunnel/stream.ts). A connection sees only the `Transport` interface.
+ * Carries the bytes of one session over TCP, a Unix socket, TLS, or a stream of a tunnel (forwarding/stream.ts). A connection sees only the `Transport` interface.
  * `transportOf` is the only way to make one from a socket, and it uses the raw descriptor only if the socket is not encrypted.
  *
  * Hot path: measured by `npm run bench` and `npm run bench -- security`.
@@ -8,7 +8,7 @@ import {Socket} from 'node:net'
 import {linger} from './linger.ts'
 import {Sender} from './sender.ts'
 import {handleOf, readInto, writeDirectly} from '../runtime/raw-socket.ts'
-import {isEncrypted} from '../tls/door.ts'
+import {isEncrypted} from '../tls/tls-acceptor.ts'
 
 /** Its way out; sender.ts says what each does. */
 export type Outlet = Pick<Sender, 'unreadBytes' | 'send' | 'give' | 'end' | 'closed'>
@@ -123,7 +123,7 @@ class TlsTransport extends SocketTransport {
  */
 class PlainTransport extends SocketTransport {
   readonly #reader: {receiver: Receiver | null}
-  /** What the door has looked at. */
+  /** What the acceptor has looked at. */
   #first: Buffer | null
   readonly #fd = handleOf(this.socket)?.fd ?? -1
 

@@ -242,7 +242,7 @@ export class ClusterDriver implements ClusterHost {
     const {nodeId: id, isVoterOnly, zone, core, join, dataLog, acceptsLoss} = this.#options
     const {standalonePort, sentinelPort, replicaPort, tlsPort} = server.ports
     this.#turnEnd.attach(server)
-    server.tunnels.attach(this.#net)
+    server.attachPeers(this.#net)
     this.#soughtAt = performance.now()
     const place = {...address, peerHost: address.host, peerPort, ...(dataLog && {log: dataLog.mode})}
     const own = {isVoterOnly, version: KV_VERSION, ...(zone !== undefined && {zone}), ...(core && {core})}
@@ -443,7 +443,7 @@ export class ClusterDriver implements ClusterHost {
     this.#input((cluster, now) => cluster.tick(now))
     this.#watchdog?.tick()
     this.#engine.backups.tick()
-    this.#turnEnd.held.server?.tunnels.tick()
+    this.#turnEnd.held.server?.forwarding.tick()
     // What was to be written down meanwhile is not there.
     if (this.#disk.look(this.#stored.storage.trouble) || this.#savedUsers !== this.#engine.users.stored)
       void this.#saveFacts(false)

@@ -1,15 +1,17 @@
 /**
  * While kv follows a single server, the standalone port passes its commands to that server (protocol/migration.ts).
  *
- * To a courier (tunnel/courier.ts) the old server is one more master, behind a tunnel that ends in this process. So a cutover is a change of master like any
+ * To a batch sender (forwarding/batch-sender.ts) the old server is one more master, behind a tunnel that ends in this process. So a cutover is a change of master like any
  * other: requests are handed back, wait, and go to the database's own master.
  */
 import {formatAddress} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {isActive, isHeld} from '../../protocol/migration.ts'
-import {loopTunnel, type Tunnel} from '../tunnel/tunnel.ts'
-import {CONNECT_MS, Passer, type PassingTarget} from './passer.ts'
+import {loopTunnel, type Tunnel} from '../../core/execution/forwarding/tunnel.ts'
+import {NODE_LOOP} from '../runtime/event-loop.ts'
+import {CONNECT_MS, SourceConnection, type PassingTarget} from './source-connection.ts'
 import type {Engine} from '../../core/engine.ts'
+import type {MigrationSource} from '../../core/execution/forwarding/host.ts'
 import type {FollowState} from '../../protocol/migration.ts'
 import type {NodeLog} from '../log.ts'
 
@@ -18,9 +20,9 @@ const WARN_MS = 10_000
 /** A connection for CLIENT UNBLOCK is used for so long. */
 const CONTROL_MS = 2_000
 
-export class Passing {
+export class Passing implements MigrationSource {
   readonly engine: Engine
-  readonly passers = new Set<Passer>()
+  readonly connections = new Set<SourceConnection>()
   readonly #log: NodeLog
   /** By address. A cutover unblocks all blocked clients at once. */
   readonly #controls = new Map<string, Promise<Connection>>()
@@ -43,18 +45,18 @@ export class Passing {
 
   get tunnel(): Tunnel | null {
     if (this.target === null) return null
-    return (this.#tunnel ??= loopTunnel((stream) => (stream.reader = new Passer(this, stream))))
+    return (this.#tunnel ??= loopTunnel(NODE_LOOP, (stream) => (stream.reader = new SourceConnection(this, stream))))
   }
 
   get counts(): FollowState['passing'] {
-    return {clients: this.passers.size, waiting: [...this.passers].filter(({isWaiting}) => isWaiting).length}
+    return {clients: this.connections.size, waiting: [...this.connections].filter(({isWaiting}) => isWaiting).length}
   }
 
   /** Ends the connections that the migration no longer allows. A lease that has run out only stops new requests. */
   review(): void {
     const {migration} = this.engine.following
     const master = isActive(migration) && !isHeld(migration) ? migration.master : null
-    for (const passer of this.passers) passer.keepOnlyTo(master, !isActive(migration))
+    for (const connection of this.connections) connection.keepOnlyTo(master, !isActive(migration))
   }
 
   /** Errors: those of the connection. */

@@ -7,7 +7,7 @@
  *                 both ways   both ways  id: open or  goodbye   dropped until the
  *                                        duplicate              socket is shut
  *
- * A dialler that sends `tunnel` before its proof wants an additional connection for sessions (node/tunnel/), which the acceptor opens. `watchdog` does the same
+ * A dialler that sends `tunnel` before its proof wants an additional connection for sessions (core/execution/forwarding/), which the acceptor opens. `watchdog` does the same
  * for the notices of a busy node (node/watchdog/).
  *
  * A damaged frame, or one that is invalid in the current state, ends the connection with a refusal that says why. Every state can go to `ending` and to
@@ -15,7 +15,7 @@
  */
 import type {Socket} from 'node:net'
 import {readInto} from '../runtime/raw-socket.ts'
-import {isEncrypted} from '../tls/door.ts'
+import {isEncrypted} from '../tls/tls-acceptor.ts'
 import {encodeFrame, FRAME, FrameReader, type FrameType} from './peer-frame.ts'
 import {decodeHello, encodeHello, judgeHello, judgeProof, makeProof, type Hello, type Role} from './peer-hello.ts'
 import {Outbox} from './peer-outbox.ts'
@@ -129,6 +129,10 @@ export class Link {
     else socket.on(this.isEncrypted ? 'secureConnect' : 'connect', () => this.#greet())
   }
 
+  get isOver(): boolean {
+    return this.state === 'ending' || this.state === 'closed'
+  }
+
   /** Bytes that wait to be sent. */
   get queuedBytes(): number {
     return this.#outbox.bytes
@@ -177,7 +181,7 @@ export class Link {
 
   #receive(bytes: Buffer, length: number): true {
     this.#host.stats.bytesIn += length
-    if (this.state === 'ending' || this.state === 'closed') return true
+    if (this.isOver) return true
     const fault = this.#reader.receive(bytes, length)
     if (fault !== null) this.turnAway(`it sent ${fault}`)
     return true
@@ -190,7 +194,7 @@ export class Link {
       this.#host.packet(this, payload)
     } else if (EXPECTED[this.state].includes(type)) this.#takeControl(type, payload)
     else this.turnAway(`it sent a frame of type ${type} out of turn`)
-    return this.state !== 'ending' && this.state !== 'closed'
+    return !this.isOver
   }
 
   #takeControl(type: FrameType, payload: Buffer): void {

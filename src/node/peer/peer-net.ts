@@ -26,7 +26,7 @@ import {listenOn} from '../listen.ts'
 import type {NodeLog} from '../log.ts'
 import {isOfNode} from '../tls/certificate-checks.ts'
 import type {Certificates} from '../tls/certificates.ts'
-import {certificateOf, Door, isEncrypted} from '../tls/door.ts'
+import {certificateOf, TlsAcceptor, isEncrypted} from '../tls/tls-acceptor.ts'
 import {encodeFrame, FRAME} from './peer-frame.ts'
 import {Dialer, type PeerAddress} from './peer-dialer.ts'
 import {isNodeId, type Hello} from './peer-hello.ts'
@@ -90,7 +90,7 @@ export class PeerNet {
   readonly #options: PeerNetOptions
   readonly #events: PeerNetEvents
   readonly #server: Server
-  readonly #door: Door
+  readonly #acceptor: TlsAcceptor
   readonly #host: LinkHost
   /** Peers that answered a handshake in plain text: the next call is made so. */
   readonly #withoutTls = new Set<string>()
@@ -110,14 +110,14 @@ export class PeerNet {
     this.#options = options
     this.#events = events
     this.#host = this.#makeHost()
-    this.#door = new Door(options.certificates ?? null, {
+    this.#acceptor = new TlsAcceptor(options.certificates ?? null, {
       asksForCertificate: true,
       refusal: encodeFrame(FRAME.refuse, Buffer.from(ONLY_TLS)),
       waitingMax: () => PEER_SOCKETS_MAX,
       enter: (socket) => this.#accept(socket),
       refused: (address, reason) => this.#say(null, address, reason),
     })
-    this.#server = createServer((socket) => this.#door.take(socket))
+    this.#server = createServer((socket) => this.#acceptor.take(socket))
     this.#server.maxConnections = PEER_SOCKETS_MAX
     // A peer that gave up before it was accepted, no descriptor left: it dials again.
     this.#server.on('error', (error) => options.log.debug({error: error.message}, 'a peer was not accepted'))
@@ -205,7 +205,7 @@ export class PeerNet {
     // A caller that is told of a lost connection finds the net closing.
     await Promise.resolve()
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()))
-    this.#door.close()
+    this.#acceptor.close()
     for (const dialer of this.#dialers.values()) dialer.stop()
     this.#dialers.clear()
     for (const link of [...this.#links]) {

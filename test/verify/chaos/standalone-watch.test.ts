@@ -1,5 +1,5 @@
 import {expect, test} from 'vitest'
-import {databaseOf, storedKey, withoutTags} from '../../../src/verify/chaos/clients/databases.ts'
+import {databaseOf, storedKey, withoutTags} from '../../../src/verify/workload/databases.ts'
 import {StandaloneWatch, type Trouble} from '../../../src/verify/chaos/clients/standalone-watch.ts'
 import {transfer} from '../../../src/verify/workload/scripts.ts'
 import type {FaultKind, FaultRecord, Place} from '../../../src/verify/chaos/driver.ts'

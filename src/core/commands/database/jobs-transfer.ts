@@ -14,12 +14,12 @@ import {DumpJob} from '../generic/dump/records-dump.ts'
 import {isReplicated} from '../generic/dump/replicated.ts'
 import {EVENT_GENERIC} from '../../storage/changes/events.ts'
 import {NO_EXPIRY, expireAt} from '../../storage/keyspace/node.ts'
-import {ERR_IN_USE, ERR_OUTCOME_UNKNOWN} from '../../execution/database/forwarding.ts'
+import {ERR_IN_USE, ERR_OUTCOME_UNKNOWN} from '../../execution/forwarding/forwarding.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context, CommandPort} from '../../execution/context.ts'
 import type {Job} from '../../execution/waiting/parking.ts'
 import type {Session} from '../../execution/session.ts'
-import type {Forwarding} from '../../execution/database/forwarding.ts'
+import type {Forwarding} from '../../execution/forwarding/forwarding.ts'
 
 const TAKEN = Buffer.from('+OK\r\n')
 const IN_USE = Buffer.from(`-${ERR_IN_USE}\r\n`)

@@ -2,7 +2,7 @@
 import {tagBucket, tagPrefix} from '../../../base/database-tag.ts'
 import {DATABASES_DEFAULT, DATABASES_MAX} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
-import type {Forwarding} from './forwarding.ts'
+import type {Forwarding} from '../forwarding/forwarding.ts'
 
 /** From this feature level on all nodes take tunnelled sessions. */
 export const LEVEL_DATABASES = 5

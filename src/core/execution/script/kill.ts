@@ -9,7 +9,7 @@ import {WAITING} from '../context.ts'
 import {busyError} from './running-scripts.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context} from '../context.ts'
-import type {Forwarding} from '../database/forwarding.ts'
+import type {Forwarding} from '../forwarding/forwarding.ts'
 import type {RunningScript} from './running-scripts.ts'
 
 const ERR_NOT_BUSY = 'NOTBUSY No scripts in execution right now.'

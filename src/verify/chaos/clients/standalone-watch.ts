@@ -4,7 +4,7 @@
  */
 import {formatAddress, type Address} from '../../../base/address.ts'
 import {counted, formatCount} from '../../../cli/input/units.ts'
-import {databaseOf} from './databases.ts'
+import {databaseOf} from '../../workload/databases.ts'
 import {median} from '../report/figures.ts'
 import {CHAOS_OUTAGE_MS} from '../limits.ts'
 import type {Ended} from '../../workload/sender.ts'

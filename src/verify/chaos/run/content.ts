@@ -2,7 +2,7 @@
 import {ClusterClient} from '../../../client/routing/cluster-client.ts'
 import {isError, isList, replyText, type Reply} from '../../../client/protocol/reply.ts'
 import {pause} from '../deadline.ts'
-import {storedKey} from '../clients/databases.ts'
+import {storedKey} from '../../workload/databases.ts'
 import type {Address} from '../../../base/address.ts'
 import type {WorkKey} from '../../workload/workload.ts'
 import type {Access} from '../../../client/connection/access.ts'

@@ -1,7 +1,7 @@
 /** Collects evidence after a wrong answer, before the processes are stopped: each node's value of the key, and its view of the cluster. */
 import {Connection} from '../../../client/connection/connection.ts'
 import {isError, isList, replyText, type Reply} from '../../../client/protocol/reply.ts'
-import {storedKey} from '../clients/databases.ts'
+import {storedKey} from '../../workload/databases.ts'
 import type {Finding} from '../../checker/history.ts'
 import type {Driver, FaultRecord, Place} from '../driver.ts'
 

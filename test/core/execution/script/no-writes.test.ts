@@ -1,7 +1,7 @@
 /** A script or function with the flag no-writes counts as a read. */
 import {expect, test} from 'vitest'
 import {DONE, PARKED} from '../../../../src/core/execution/context.ts'
-import {Unanswered} from '../../../../src/node/tunnel/unanswered.ts'
+import {Unanswered} from '../../../../src/core/execution/forwarding/unanswered.ts'
 import {TestEngine} from '../../support.ts'
 
 const LIBRARY = `#!lua name=lib

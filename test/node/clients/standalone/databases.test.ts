@@ -5,14 +5,14 @@
  */
 import {join} from 'node:path'
 import {afterAll, beforeAll, beforeEach, describe, expect, test} from 'vitest'
-import {plain, type Plain} from '../../core/server-support.ts'
-import {DatabaseNodes, callOnce} from '../../support/database-nodes.ts'
-import {encodeCommand} from '../../support/raw-connection.ts'
-import {parseReply} from '../../support/resp-split.ts'
-import {tempDir} from '../../support/temp.ts'
-import {waitFor} from '../../support/wait.ts'
-import {connectTo, liveNode} from '../live-node.ts'
-import type {NodeOptions, RunningNode} from '../../../src/node/options.ts'
+import {plain, type Plain} from '../../../core/server-support.ts'
+import {DatabaseNodes, callOnce} from '../../../support/database-nodes.ts'
+import {encodeCommand} from '../../../support/raw-connection.ts'
+import {parseReply} from '../../../support/resp-split.ts'
+import {tempDir} from '../../../support/temp.ts'
+import {waitFor} from '../../../support/wait.ts'
+import {connectTo, liveNode} from '../../live-node.ts'
+import type {NodeOptions, RunningNode} from '../../../../src/node/options.ts'
 
 /** Sends a command, whose words have no blanks, and gives the next reply or message. */
 type Say = (line?: string) => Promise<Plain>

@@ -1,29 +1,29 @@
 /** A session's stream to one master, at the entry node. It stays open while the session lives, since that master may watch and track keys for it. */
 import {CONTROL_STATE, controlRequest, readNote} from './protocol.ts'
 import {ReplySplitter} from './reply-splitter.ts'
-import type {Attempt, Session} from '../../core/execution/session.ts'
+import type {Attempt, Session} from '../session.ts'
 import type {SessionState} from './protocol.ts'
 import type {ReplySink} from './reply-splitter.ts'
 import type {Stream, StreamReader} from './stream.ts'
 
-export interface LegOwner extends Omit<ReplySink, 'note'> {
-  note(leg: Leg, kind: number, body: Buffer): void
-  lost(leg: Leg): void
+export interface MasterStreamOwner extends Omit<ReplySink, 'note'> {
+  note(master: MasterStream, kind: number, body: Buffer): void
+  lost(master: MasterStream): void
   /** The next reply may hold popped elements. */
   readonly awaitsPop: boolean
 }
 
-export class Leg implements StreamReader, ReplySink {
+export class MasterStream implements StreamReader, ReplySink {
   readonly stream: Stream
-  /** Null: it has let go of this leg. */
-  #owner: LegOwner | null
+  /** Null: it has let go of this stream. */
+  #owner: MasterStreamOwner | null
   readonly #splitter = new ReplySplitter(this)
   /** The state that the master has; empty: not known. */
   #told = ''
   /** Bytes that wait until this turn has read all sockets. */
   readonly #deferred: Buffer[] = []
 
-  constructor(stream: Stream, owner: LegOwner) {
+  constructor(stream: Stream, owner: MasterStreamOwner) {
     this.stream = stream
     this.#owner = owner
     stream.reader = this
@@ -48,7 +48,8 @@ export class Leg implements StreamReader, ReplySink {
   /** One turn reads its sockets in any order. If the client's EOF is among them, it must be seen before popped elements are relayed (put-back.ts). */
   data(bytes: Buffer, from: number, to: number): void {
     if (this.#deferred.length === 0 && !this.#owner?.awaitsPop) return this.#splitter.receive(bytes, from, to)
-    if (this.#deferred.push(bytes.subarray(from, to)) === 1) setImmediate(() => this.#readDeferred())
+    if (this.#deferred.push(bytes.subarray(from, to)) === 1)
+      this.stream.tunnel.loop.afterReads(() => this.#readDeferred())
   }
 
   #readDeferred(): void {

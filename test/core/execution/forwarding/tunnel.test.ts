@@ -1,11 +1,12 @@
 /** The parts of a tunnel without sockets; test/e2e/tunnel.test.ts has it between nodes. */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {expect, test} from 'vitest'
-import {BUSY_MS_MAX} from '../../../src/core/cluster/membership/stalls.ts'
-import {ReplySplitter} from '../../../src/node/tunnel/reply-splitter.ts'
-import {Tunnel, TUNNEL_SILENCE_MS, TUNNEL_WINDOW_BYTES} from '../../../src/node/tunnel/tunnel.ts'
-import {runSeed, seededRandom} from '../../support/random.ts'
-import {TUNNEL_HEARTBEAT_MS} from '../../../src/node/tunnel/limits.ts'
+import {BUSY_MS_MAX} from '../../../../src/core/cluster/membership/stalls.ts'
+import {ReplySplitter} from '../../../../src/core/execution/forwarding/reply-splitter.ts'
+import {Tunnel, TUNNEL_SILENCE_MS, TUNNEL_WINDOW_BYTES} from '../../../../src/core/execution/forwarding/tunnel.ts'
+import {NODE_LOOP} from '../../../../src/node/runtime/event-loop.ts'
+import {runSeed, seededRandom} from '../../../support/random.ts'
+import {TUNNEL_HEARTBEAT_MS} from '../../../../src/core/execution/forwarding/limits.ts'
 
 const REPLIES = [
   ...['+OK\r\n', '-ERR *3 -1\r\n', ':-12\r\n', '$-1\r\n', '*-1\r\n', '*0\r\n', '_\r\n', '$0\r\n\r\n', ',1.5\r\n'],
@@ -36,10 +37,14 @@ test('replies are passed on whole and counted, however they are cut', () => {
 test('a large send keeps to the window, and a small one behind it does not wait for its end', async () => {
   const underWay: Buffer[] = []
   const got = new Map<string, number>()
-  const near = new Tunnel({send: (packet) => underWay.push(packet), destroy: () => undefined})
-  const far = new Tunnel({send: (packet) => near.receive(packet), destroy: () => undefined}, (stream, name) => {
-    stream.reader = {data: (_, from, to) => got.set(name, (got.get(name) ?? 0) + to - from), closed: () => undefined}
-  })
+  const near = new Tunnel(NODE_LOOP, {send: (packet) => underWay.push(packet), destroy: () => undefined})
+  const far = new Tunnel(
+    NODE_LOOP,
+    {send: (packet) => near.receive(packet), destroy: () => undefined},
+    (stream, name) => {
+      stream.reader = {data: (_, from, to) => got.set(name, (got.get(name) ?? 0) + to - from), closed: () => undefined}
+    },
+  )
   for (const [name, length] of Object.entries({large: 8 * TUNNEL_WINDOW_BYTES, small: 5})) {
     const stream = near.open(name)
     stream.reader = {data: () => undefined, closed: () => undefined}
@@ -54,7 +59,7 @@ test('a large send keeps to the window, and a small one behind it does not wait 
 })
 
 test('a tunnel waits longer for a busy peer, but not for ever', () => {
-  const tunnel = new Tunnel({send: () => undefined, destroy: () => undefined})
+  const tunnel = new Tunnel(NODE_LOOP, {send: () => undefined, destroy: () => undefined})
   for (let ms = 0; ms < BUSY_MS_MAX + TUNNEL_SILENCE_MS; ms += TUNNEL_HEARTBEAT_MS) tunnel.beat(true)
   expect(tunnel.isOpen).toBe(true)
   tunnel.beat(true)
@@ -67,7 +72,7 @@ test.each<[string, (tunnel: Tunnel) => void]>([
   ['a frame of no type', (tunnel) => tunnel.receive(Buffer.alloc(8))],
 ])('%s ends a tunnel and its streams', (_, harm) => {
   const ended: string[] = []
-  const tunnel = new Tunnel({send: () => undefined, destroy: () => ended.push('line')})
+  const tunnel = new Tunnel(NODE_LOOP, {send: () => undefined, destroy: () => ended.push('line')})
   tunnel.open('').reader = {data: () => undefined, closed: () => ended.push('stream')}
   harm(tunnel)
   expect(ended).toEqual(['line', 'stream'])

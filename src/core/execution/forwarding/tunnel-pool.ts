@@ -3,49 +3,49 @@
  * to the peer port beside the cluster's own, where a large reply would delay leases. Requests that were on their way when this node became their master reach
  * it through a tunnel to itself.
  */
-import {PEER_BACKOFF_MS_MIN} from '../../constants.ts'
+import {PEER_BACKOFF_MS_MIN} from '../../../constants.ts'
 import {Tunnel, loopTunnel} from './tunnel.ts'
 import {TUNNEL_HEARTBEAT_MS} from './limits.ts'
-import type {Cluster} from '../../core/cluster/cluster.ts'
-import type {NodeLog} from '../log.ts'
-import type {Link} from '../peer/peer-link.ts'
-import type {PeerNet, TunnelEvents} from '../peer/peer-net.ts'
+import type {Cluster} from '../../cluster/cluster.ts'
+import type {ForwardingHost, TunnelLink} from './host.ts'
 import type {Carrier, Stream} from './stream.ts'
 import type {Line} from './tunnel.ts'
-import type {Member} from '../../core/cluster/map/member.ts'
+import type {Member} from '../../cluster/map/member.ts'
 
 type Accept = (stream: Stream, entryNode: string, address: string) => void
 
-export class TunnelPool implements TunnelEvents {
-  net: PeerNet | null = null
+export class TunnelPool {
   /** Tunnels that ended because their master was declared down while it was busy. */
   readonly tooBusy = new WeakSet<Carrier>()
   readonly #selfId: string
   readonly #accept: Accept
-  readonly #log: NodeLog
-  readonly #open = new Map<Link, Tunnel>()
+  readonly #host: ForwardingHost
+  readonly #open = new Map<TunnelLink, Tunnel>()
   /** By node id, the last link that was dialled, and when (monotonic ms). */
-  readonly #dialled = new Map<string, {readonly link: Link; readonly at: number}>()
+  readonly #dialled = new Map<string, {readonly link: TunnelLink; readonly at: number}>()
   #toSelf: Tunnel | null = null
   #beatAt = 0
 
-  constructor(selfId: string, accept: Accept, log: NodeLog) {
+  constructor(selfId: string, accept: Accept, host: ForwardingHost) {
     this.#selfId = selfId
     this.#accept = accept
-    this.#log = log
+    this.#host = host
   }
 
   get toSelf(): Tunnel {
-    return (this.#toSelf ??= loopTunnel((stream, address) => this.#accept(stream, this.#selfId, address)))
+    return (this.#toSelf ??= loopTunnel(this.#host.loop, (stream, address) =>
+      this.#accept(stream, this.#selfId, address),
+    ))
   }
 
   /** Null: it is not open yet. */
-  to({id, peerHost, peerPort}: Member): Tunnel | null {
+  to(member: Member): Tunnel | null {
+    const {id} = member
     const last = this.#dialled.get(id)
-    if (last && last.link.state !== 'closed' && last.link.state !== 'ending') return this.#open.get(last.link) ?? null
-    const at = performance.now()
+    if (last && !last.link.isOver) return this.#open.get(last.link) ?? null
+    const at = this.#host.loop.now()
     if (last && at - last.at < PEER_BACKOFF_MS_MIN) return null
-    const link = this.net?.dialTunnel({id, host: peerHost, port: peerPort})
+    const link = this.#host.dial(member)
     if (link) this.#dialled.set(id, {link, at})
     return null
   }
@@ -58,35 +58,39 @@ export class TunnelPool implements TunnelEvents {
         if (tunnel && stalls.isBusy(member.incarnation, now)) this.tooBusy.add(tunnel)
         link.destroy()
       }
-      if (!member && link.state === 'closed') this.#dialled.delete(id)
+      if (!member && link.isOver) this.#dialled.delete(id)
     }
     if (now - this.#beatAt < TUNNEL_HEARTBEAT_MS) return
     this.#beatAt = now
     for (const [link, tunnel] of this.#open) tunnel.beat(stalls.isBusy(link.peer!.incarnation, now))
   }
 
-  opened(link: Link): void {
+  opened(link: TunnelLink): void {
     const {nodeId} = link.peer!
     const isOurs = link.expectedId !== null
     // Its dialler has given the old one up: nothing more of that may be executed.
     if (!isOurs)
       for (const old of this.#open.keys()) if (old.expectedId === null && old.peer!.nodeId === nodeId) old.destroy()
+    const {loop} = this.#host
     const line: Line = {
-      send: (packet) => (link.send(packet) ? link.flush() : process.nextTick(() => link.destroy())),
+      send: (packet) => (link.send(packet) ? link.flush() : loop.afterInput(() => link.destroy())),
       destroy: () => link.destroyUnlessEnding(),
     }
-    this.#open.set(link, new Tunnel(line, isOurs ? null : (stream, address) => this.#accept(stream, nodeId, address)))
-    this.#log.info({peer: nodeId, dialled: isOurs}, 'tunnel opened')
+    this.#open.set(
+      link,
+      new Tunnel(loop, line, isOurs ? null : (stream, address) => this.#accept(stream, nodeId, address)),
+    )
+    this.#host.log.info({peer: nodeId, dialled: isOurs}, 'tunnel opened')
   }
 
-  packet(link: Link, bytes: Buffer): void {
+  packet(link: TunnelLink, bytes: Buffer): void {
     this.#open.get(link)?.receive(bytes)
   }
 
-  left(link: Link): void {
+  left(link: TunnelLink): void {
     const tunnel = this.#open.get(link)
     if (!this.#open.delete(link)) return
-    this.#log.info({peer: link.peer!.nodeId}, 'tunnel closed')
+    this.#host.log.info({peer: link.peer!.nodeId}, 'tunnel closed')
     tunnel!.lineEnded()
   }
 }

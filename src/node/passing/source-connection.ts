@@ -1,8 +1,8 @@
 /**
- * One session's connection to the old server. It takes the place of a guest (tunnel/guest.ts): it reads the requests of a tunnel's stream, and gives the
+ * One session's connection to the old server. It takes the place of a forwarded session (forwarding/forwarded-session.ts): it reads the requests of a tunnel's stream, and gives the
  * replies and notes that a master would give.
  *
- * It never closes its stream, because the courier would then take writes that were never sent for lost. When it ends, it waits for the replies that are due,
+ * It never closes its stream, because the batch sender would then take writes that were never sent for lost. When it ends, it waits for the replies that are due,
  * and hands back whatever comes next.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
@@ -13,16 +13,16 @@ import {loginOf} from '../../client/connection/handshake.ts'
 import {openSocket} from '../../client/connection/socket.ts'
 import {encodeRequest, type Argument} from '../../client/protocol/encoder.ts'
 import {IS_BLOCKING, IS_READ_ONLY, RUNS_SCRIPT} from '../../core/execution/command/command.ts'
-import {ERR_OUTCOME_UNKNOWN} from '../../core/execution/database/forwarding.ts'
+import {ERR_OUTCOME_UNKNOWN} from '../../core/execution/forwarding/forwarding.ts'
 import {Refusal} from '../../core/execution/script/shebang.ts'
 import {COMPLETE, RequestDecoder} from '../../resp/request-decoder.ts'
-import * as talk from '../tunnel/protocol.ts'
-import {ReplySplitter, type ReplySink} from '../tunnel/reply-splitter.ts'
+import * as talk from '../../core/execution/forwarding/protocol.ts'
+import {ReplySplitter, type ReplySink} from '../../core/execution/forwarding/reply-splitter.ts'
 import {OWN_CLIENT_NAME, type SourceLogin} from '../../protocol/migration.ts'
 import type {Socket} from 'node:net'
 import type {Command} from '../../core/execution/command/command.ts'
 import type {Engine} from '../../core/engine.ts'
-import type {Stream, StreamReader} from '../tunnel/stream.ts'
+import type {Stream, StreamReader} from '../../core/execution/forwarding/stream.ts'
 
 export const CONNECT_MS = 1_000
 /** CLIENT UNBLOCK is repeated, since the command may not have begun to wait yet. */
@@ -39,10 +39,10 @@ export interface PassingTarget {
   readonly login: SourceLogin
 }
 
-interface PasserOwner {
+interface Owner {
   readonly engine: Engine
   readonly target: PassingTarget | null
-  readonly passers: Set<Passer>
+  readonly connections: Set<SourceConnection>
   warn(problem: string): void
   /** False: the client was not blocked. */
   unblock(target: PassingTarget, clientId: string): Promise<boolean>
@@ -57,8 +57,8 @@ interface Due {
 const OWN: Due = {kind: 'own'}
 const DUE = {read: {kind: 'read'}, write: {kind: 'write'}, blocking: {kind: 'blocking'}} as const
 
-export class Passer implements StreamReader, ReplySink {
-  readonly #owner: PasserOwner
+export class SourceConnection implements StreamReader, ReplySink {
+  readonly #owner: Owner
   readonly #stream: Stream
   readonly #decoder = new RequestDecoder()
   readonly #splitter = new ReplySplitter(this)
@@ -69,7 +69,7 @@ export class Passer implements StreamReader, ReplySink {
   #socket: Socket | null = null
   /** `asking`: a request of its own must be answered before the queue goes on. */
   #step: 'new' | 'asking' | 'open' | 'ending' | 'ended' = 'new'
-  /** The session as the courier has described it, and as the old server knows it. */
+  /** The session as the batch sender has described it, and as the old server knows it. */
   #wanted: talk.SessionState | null = null
   #told = {database: 0, proto: 2, name: null as string | null}
   /** As whom it is logged in; null: as the follower. */
@@ -80,7 +80,7 @@ export class Passer implements StreamReader, ReplySink {
   /** Scripts that this connection has loaded. */
   readonly #scripts = new Set<string>()
 
-  constructor(owner: PasserOwner, stream: Stream) {
+  constructor(owner: Owner, stream: Stream) {
     this.#owner = owner
     this.#stream = stream
   }
@@ -115,7 +115,7 @@ export class Passer implements StreamReader, ReplySink {
     const target = (this.#target = this.#owner.target)
     this.#step = 'asking'
     if (target === null) return this.#lose()
-    this.#owner.passers.add(this)
+    this.#owner.connections.add(this)
     const socket = await openSocket(target.address, {tls: target.login.tls, connectTimeoutMs: CONNECT_MS}).catch(
       (error: unknown) => this.#lose((error as Error).message),
     )
@@ -361,7 +361,7 @@ export class Passer implements StreamReader, ReplySink {
     this.#due = []
     this.#isUnblocking = false
     this.#socket?.destroy()
-    this.#owner.passers.delete(this)
+    this.#owner.connections.delete(this)
   }
 
   closed(): void {

@@ -5,28 +5,28 @@
  *
  * Sending every PUBLISH to the master would keep the order too, but then it would fail or stall with that master.
  */
-import {NO_NODE} from '../../core/cluster/map/layout.ts'
-import {IS_TRANSACTION_CONTROL, MAY_REPLICATE, RUNS_SCRIPT} from '../../core/execution/command/command.ts'
-import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
-import {transactionDatabase} from '../../core/execution/database/route.ts'
-import {awaitDelivery} from '../../core/execution/pubsub/delivery.ts'
-import type {Command} from '../../core/execution/command/command.ts'
-import type {Engine} from '../../core/engine.ts'
-import type {Session} from '../../core/execution/session.ts'
+import {NO_NODE} from '../../cluster/map/layout.ts'
+import {IS_TRANSACTION_CONTROL, MAY_REPLICATE, RUNS_SCRIPT} from '../command/command.ts'
+import {NO_DATABASE} from '../database/indexes.ts'
+import {transactionDatabase} from '../database/route.ts'
+import {awaitDelivery} from '../pubsub/delivery.ts'
+import type {Command} from '../command/command.ts'
+import type {CommandPort} from '../context.ts'
+import type {Session} from '../session.ts'
 
 const PUBLISHES = MAY_REPLICATE | RUNS_SCRIPT
 /** No command without one of these bits needs `mustWait`. */
 export const MAY_PUBLISH = PUBLISHES | IS_TRANSACTION_CONTROL
 
 export class MessageOrder {
-  readonly #engine: Engine
+  readonly #engine: CommandPort
   readonly #session: Session
   readonly #wake: () => void
   /** The slot of the node whose messages may still be under way. */
   #publisher = NO_NODE
   #isWaiting = false
 
-  constructor(engine: Engine, session: Session, wake: () => void) {
+  constructor(engine: CommandPort, session: Session, wake: () => void) {
     this.#engine = engine
     this.#session = session
     this.#wake = wake

@@ -1,9 +1,9 @@
 /** @module-tag release */
 import {expect, test} from 'vitest'
-import {callOnce} from '../../support/database-nodes.ts'
-import {freePort} from '../../support/ports.ts'
-import {waitFor} from '../../support/wait.ts'
-import {HOST, connectTo, isAtRest, nodeChild, pipeline, type NodeChild} from '../live-node.ts'
+import {callOnce} from '../../../support/database-nodes.ts'
+import {freePort} from '../../../support/ports.ts'
+import {waitFor} from '../../../support/wait.ts'
+import {HOST, connectTo, isAtRest, nodeChild, pipeline, type NodeChild} from '../../live-node.ts'
 
 test('MOVE loses no key when a master is killed, and INFO answers without a majority', async () => {
   const nodes: (NodeChild & {standalonePort: number})[] = []

@@ -5,10 +5,10 @@
  *   to the master   a control request: its name is empty, then a kind and perhaps a text
  *   from it         a note: like a bulk string, but with `&`; its first byte is its kind
  */
-import type {Attempt} from '../../core/execution/session.ts'
-import type {TrackingOptions} from '../../core/execution/tracking/tracking-state.ts'
-import type {ReplyWriter} from '../../resp/reply-writer.ts'
-import type {Request} from '../../resp/request.ts'
+import type {Attempt} from '../session.ts'
+import type {TrackingOptions} from '../tracking/tracking-state.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {Request} from '../../../resp/request.ts'
 
 /** With a SessionState in JSON. No reply. */
 export const CONTROL_STATE = 's'

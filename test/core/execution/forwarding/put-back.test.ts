@@ -1,7 +1,7 @@
 /** The reply to a blocking pop, turned into the request that undoes it. */
 import {expect, test} from 'vitest'
-import {putBackOf, putBackRequest} from '../../../src/node/tunnel/put-back.ts'
-import {TestEngine, request} from '../../core/support.ts'
+import {putBackOf, putBackRequest} from '../../../../src/core/execution/forwarding/put-back.ts'
+import {TestEngine, request} from '../../support.ts'
 
 const LIST = ['RPUSH k a \r\n c', 'LRANGE k 0 -1'] as const
 const SORTED_SET = ['ZADD k -inf a 0.1 \r\n 1e30 c', 'ZRANGE k 0 -1 WITHSCORES'] as const

@@ -4,10 +4,10 @@
  * @module-tag ci
  */
 import {afterAll, beforeAll, expect, test} from 'vitest'
-import {DatabaseNodes, callOnce} from '../../support/database-nodes.ts'
-import {waitFor} from '../../support/wait.ts'
-import {connectTo, pipeline} from '../live-node.ts'
-import type {RunningNode} from '../../../src/node/options.ts'
+import {DatabaseNodes, callOnce} from '../../../support/database-nodes.ts'
+import {waitFor} from '../../../support/wait.ts'
+import {connectTo, pipeline} from '../../live-node.ts'
+import type {RunningNode} from '../../../../src/node/options.ts'
 
 const cluster = new DatabaseNodes()
 let master: RunningNode

@@ -3,8 +3,8 @@
  * then has a reply that it cannot deliver, and turns it into a command that puts the elements back where they were. BLMOVE and XREADGROUP lose nothing, so they
  * need none. Asking the entry node before each pop would cost every job a round trip.
  */
-import type {Command} from '../../core/execution/command/command.ts'
-import type {Request} from '../../resp/request.ts'
+import type {Command} from '../command/command.ts'
+import type {Request} from '../../../resp/request.ts'
 
 export type PutBack = 'LPUSH' | 'RPUSH' | 'ZADD'
 

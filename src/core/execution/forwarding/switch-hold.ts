@@ -5,9 +5,9 @@
  *
  * A held request is not executed if its client closes the connection, so the client may send it to the new master.
  */
-import {REPLY_ON} from '../../core/execution/session.ts'
-import type {Session} from '../../core/execution/session.ts'
-import type {Connection} from '../clients/connection.ts'
+import {REPLY_ON} from '../session.ts'
+import type {Session} from '../session.ts'
+import type {ClientConnection, ForwardingHost} from './host.ts'
 
 const POLL_MS = 5
 /** Time for clients to read their last replies. */
@@ -20,20 +20,20 @@ const SWITCH_MS = 500
 export class SwitchHold {
   /** The only thing that the hot path asks. */
   isOn = false
-  readonly #connections: ReadonlyMap<number, Connection>
+  readonly #host: ForwardingHost
   readonly #sentinels: {readonly since: number; readonly announce: () => void}[] = []
-  readonly #held = new Set<Connection>()
+  readonly #held = new Set<ClientConnection>()
   /** Monotonic ms. */
   #busyAt = 0
   #until = 0
 
-  constructor(connections: ReadonlyMap<number, Connection>) {
-    this.#connections = connections
+  constructor(host: ForwardingHost) {
+    this.#host = host
   }
 
   /** `announce` is called later, when no reply is owed. */
   begin(announce: () => void): void {
-    const now = performance.now()
+    const now = this.#host.loop.now()
     this.#sentinels.push({since: now, announce})
     if (this.isOn) return
     this.isOn = true
@@ -42,23 +42,24 @@ export class SwitchHold {
   }
 
   /** True if the connection's request must wait. The connection is woken when the hold ends. */
-  holds(connection: Connection): boolean {
+  holds(connection: ClientConnection): boolean {
     if (!mayBeSentinelClient(connection.session)) return false
     this.#held.add(connection)
     return true
   }
 
-  has(connection: Connection): boolean {
+  has(connection: ClientConnection): boolean {
     return this.#held.has(connection)
   }
 
   /** After the sockets were read: a client may have closed its connection while this process was stalled. */
   #lookSoon(): void {
-    setTimeout(() => setImmediate(() => this.#look()), POLL_MS)
+    const {loop} = this.#host
+    loop.after(POLL_MS, () => loop.afterReads(() => this.#look()))
   }
 
   #look(): void {
-    const now = performance.now()
+    const now = this.#host.loop.now()
     if (this.#sentinels.length > 0) this.#answerSentinels(now)
     if (this.#sentinels.length > 0 || now < this.#until) return this.#lookSoon()
     this.isOn = false
@@ -68,7 +69,7 @@ export class SwitchHold {
   }
 
   #answerSentinels(now: number): void {
-    for (const {isBusy, router, session} of this.#connections.values())
+    for (const {isBusy, router, session} of this.#host.clients())
       if (isBusy && router !== null && mayBeSentinelClient(session)) this.#busyAt = now
     if (now - this.#busyAt < READ_MS && now - this.#sentinels[0]!.since < DRAIN_MS_MAX) return
     this.#until = now + SWITCH_MS

@@ -1,4 +1,4 @@
-/** The interface through which the engine forwards requests to the masters of databases. node/tunnel/ implements it. */
+/** The interface through which the engine forwards requests to the masters of databases. dispatcher.ts implements it. */
 import type {FollowState} from '../../../protocol/migration.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {BlockedRequest} from '../waiting/blocking.ts'

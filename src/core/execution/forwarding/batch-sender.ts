@@ -2,18 +2,18 @@
  * Forwards a session's requests to the current master of their database, and brings the replies back.
  *
  *   handed back      the master executed nothing further: all unanswered requests go to the next master
- *   the leg is lost  unsent requests and reads go to the next master. Writes in flight get an error, except one that leaves a
- *                    receipt (core/execution/database/receipts.ts): that is sent again, and runs once
- *   a second leg     the request may be what kills its masters, so it does not run again. A read gets an error, too. For a write with a
+ *   the stream is    unsent requests and reads go to the next master. Writes in flight get an error, except one that leaves a
+ *   lost             receipt (core/execution/database/receipts.ts): that is sent again, and runs once
+ *   a second stream  the request may be what kills its masters, so it does not run again. A read gets an error, too. For a write with a
  *   is lost          receipt the next master only looks that up; without one the client gets CLUSTERDOWN. Blocked clients keep waiting.
- *                    The same applies to the first leg if its master was declared down for being busy too long
+ *                    The same applies to the first stream if its master was declared down for being busy too long
  *   no master        after DATABASE_PATIENCE_MS: CLUSTERDOWN
  *
- * When a leg is lost, its watched keys count as changed, and the client's cache of its tracked keys is invalidated.
+ * When a stream is lost, its watched keys count as changed, and the client's cache of its tracked keys is invalidated.
  */
-import {DATABASE_PATIENCE_MS} from '../../constants.ts'
-import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../core/execution/database/forwarding.ts'
-import {Leg, stateOf} from './leg.ts'
+import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
+import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from './forwarding.ts'
+import {MasterStream, stateOf} from './master-stream.ts'
 import {
   CONTROL_UNWATCH,
   NOTE_HANDED_BACK,
@@ -25,15 +25,15 @@ import {
   controlRequest,
 } from './protocol.ts'
 import {UNKNOWN, Unanswered} from './unanswered.ts'
-import type {Engine} from '../../core/engine.ts'
-import type {Database} from '../../core/execution/database/databases.ts'
-import type {Attempt, Session} from '../../core/execution/session.ts'
-import type {Connection} from '../clients/connection.ts'
-import type {LegOwner} from './leg.ts'
+import type {Database} from '../database/databases.ts'
+import type {Attempt, Session} from '../session.ts'
+import type {EventLoop} from './event-loop.ts'
+import type {ClientConnection, ForwardingEngine} from './host.ts'
+import type {MasterStreamOwner} from './master-stream.ts'
 import type {Tunnel} from './tunnel.ts'
 import type {Carrier} from './stream.ts'
 
-/** A master that kept the requests for so long was the right one: patience begins anew. */
+/** A master that kept the requests for so long was the right one: the wait for a master starts again. */
 const SETTLED_MS = 1_000
 /** A node that has handed requests back is not sent them again at once. */
 const RETRY_MS_MIN = 2
@@ -42,14 +42,14 @@ const NOTHING = Buffer.alloc(0)
 const UNWATCH = controlRequest(CONTROL_UNWATCH)
 
 /** A request that nothing follows until it is answered. */
-export interface Solo {
+export interface ExclusiveRequest {
   readonly kind: 'blocking' | 'watch' | 'transaction' | 'watched transaction' | 'other'
   readonly isExcepted: boolean
   /** When the client sent it, monotonic ms. */
   readonly since: number
 }
 
-export interface Addressee extends Pick<Connection, 'session' | 'relay' | 'relayPieces' | 'push'> {
+export interface Addressee extends Pick<ClientConnection, 'session' | 'relay' | 'relayPieces' | 'push'> {
   /** The transaction was executed; its reply follows. */
   executed(): void
   /** Replies were relayed, and are no longer among the unanswered. */
@@ -57,25 +57,26 @@ export interface Addressee extends Pick<Connection, 'session' | 'relay' | 'relay
 }
 
 export interface Dispatch {
-  readonly engine: Engine
+  readonly engine: ForwardingEngine
+  readonly loop: EventLoop
   /** Names this process. */
   readonly name: string
   /** The open tunnel to the master of this database; null: there is none now. */
   tunnelTo(database: number): Tunnel | null
   /** True if the tunnel ended because its master was declared down while it was busy. */
   wasTooBusy(tunnel: Carrier): boolean
-  /** Have `Courier.send` called at the end of the turn, and in a few ms. */
-  soon(courier: Courier): void
-  later(courier: Courier): void
-  /** Have `Courier.confirm` called within about 100 ms. A busy connection overwrites its receipt sooner, at no cost. */
-  confirmSoon(courier: Courier): void
+  /** Have `BatchSender.send` called at the end of the turn, and in a few ms. */
+  soon(sender: BatchSender): void
+  later(sender: BatchSender): void
+  /** Have `BatchSender.confirm` called within about 100 ms. A busy connection overwrites its receipt sooner, at no cost. */
+  confirmSoon(sender: BatchSender): void
 }
 
-export class Courier implements LegOwner {
+export class BatchSender implements MasterStreamOwner {
   readonly unanswered = new Unanswered()
   /** Of the unanswered requests. */
   database = 0
-  solo: Solo | null = null
+  exclusive: ExclusiveRequest | null = null
   /** Where the first of them leaves a receipt; null: it leaves none. */
   receiptIn: Database | null = null
   /** The session as its masters are told it; empty: it may have changed. */
@@ -85,17 +86,17 @@ export class Courier implements LegOwner {
   readonly #dispatch: Dispatch
   readonly #addressee: Addressee
   readonly #session: Session
-  #legs: Leg[] = []
+  #masters: MasterStream[] = []
   /** Those that have the requests under way, and the watches. */
-  #carrying: Leg | null = null
-  #watching: Leg | null = null
+  #carrying: MasterStream | null = null
+  #watching: MasterStream | null = null
   /** Those whose masters may hold a receipt of a reply that is here. */
-  readonly #unconfirmed = new Set<Leg>()
+  readonly #unconfirmed = new Set<MasterStream>()
   #isPlanned = false
   #requestNumber = 0
   /** The request with a receipt may have been executed by a master that was lost. */
   #isInDoubt = false
-  /** So many of the unanswered requests, from the front, were under way when a leg was lost. */
+  /** So many of the unanswered requests, from the front, were under way when a stream was lost. */
   #lostCount = 0
   /** The request with a receipt must not run again. */
   #isSpent = false
@@ -109,7 +110,7 @@ export class Courier implements LegOwner {
   }
 
   get awaitsPop(): boolean {
-    return this.solo?.kind === 'blocking'
+    return this.exclusive?.kind === 'blocking'
   }
 
   /** Requests were added. */
@@ -122,19 +123,19 @@ export class Courier implements LegOwner {
   send(): void {
     this.#isPlanned = false
     if (this.unanswered.count === 0) return
-    const leg = this.#carrying ?? this.#findLeg()
-    if (leg === null) return
-    this.#carrying = leg
-    this.unanswered.sendRest(leg.stream)
+    const master = this.#carrying ?? this.#findMaster()
+    if (master === null) return
+    this.#carrying = master
+    this.unanswered.sendRest(master.stream)
     if (this.recalled === null) return
     // Again and again: it may not have begun to wait yet.
-    leg.stream.tunnel.recall(leg.stream.id)
+    master.stream.tunnel.recall(master.stream.id)
     this.#dispatch.later(this)
   }
 
-  /** The leg that takes the requests, told of the session. Null: they were answered here, or will be tried again. */
-  #findLeg(): Leg | null {
-    const {solo, recalled} = this
+  /** The stream that takes the requests, told of the session. Null: they were answered here, or will be tried again. */
+  #findMaster(): MasterStream | null {
+    const {exclusive, recalled} = this
     if (recalled !== null && !this.#isInDoubt) {
       this.#drop(1)
       recalled()
@@ -149,15 +150,15 @@ export class Courier implements LegOwner {
     }
     const tunnel = this.#dispatch.tunnelTo(this.database)
     if ((tunnel === null || this.#stuck !== null) && !this.#mayTry(tunnel)) return null
-    const leg = this.#legOver(tunnel!)
-    const isWatchLost = solo?.kind === 'watched transaction' && leg !== this.#watching
+    const master = this.#streamOver(tunnel!)
+    const isWatchLost = exclusive?.kind === 'watched transaction' && master !== this.#watching
     if (isWatchLost && !this.#isInDoubt) {
       this.answerHere(this.#session.proto === 3 ? '_\r\n' : '*-1\r\n', 1)
       return null
     }
-    if (solo === null && this.receiptIn === null) leg.tell((this.state ||= stateOf(this.#session)), true)
-    else leg.tell(stateOf(this.#session, solo?.isExcepted, this.#attempt(isWatchLost)), false)
-    return leg
+    if (exclusive === null && this.receiptIn === null) master.tell((this.state ||= stateOf(this.#session)), true)
+    else master.tell(stateOf(this.#session, exclusive?.isExcepted, this.#attempt(isWatchLost)), false)
+    return master
   }
 
   /** The reply to the request with a receipt, if no master can give a better one. */
@@ -169,8 +170,8 @@ export class Courier implements LegOwner {
 
   #attempt(isWatchLost: boolean): Attempt | null {
     if (this.receiptIn === null) return null
-    const {name, engine} = this.#dispatch
-    const waitedMs = this.solo === null ? 0 : Math.floor(performance.now() - this.solo.since)
+    const {name, engine, loop} = this.#dispatch
+    const waitedMs = this.exclusive === null ? 0 : Math.floor(loop.now() - this.exclusive.since)
     this.receiptIn = engine.databases.of(this.database)
     return {
       client: `${name}:${this.#session.id}`,
@@ -182,7 +183,7 @@ export class Courier implements LegOwner {
   }
 
   #mayTry(tunnel: Tunnel | null): boolean {
-    const now = performance.now()
+    const now = this.#dispatch.loop.now()
     const stuck = (this.#stuck ??= {since: now, tunnel: null, at: now})
     const pause = Math.min(RETRY_MS_MAX, RETRY_MS_MIN + (stuck.at - stuck.since) / 2)
     if (this.#hasWaitedTooLong(stuck.since, now)) this.#giveUp()
@@ -215,18 +216,18 @@ export class Courier implements LegOwner {
     this.#answered(count)
   }
 
-  #legOver(tunnel: Tunnel): Leg {
-    for (const leg of this.#legs) if (leg.stream.tunnel === tunnel) return leg
-    const leg = new Leg(tunnel.open(this.#session.address), this)
-    this.#legs.push(leg)
-    return leg
+  #streamOver(tunnel: Tunnel): MasterStream {
+    for (const master of this.#masters) if (master.stream.tunnel === tunnel) return master
+    const master = new MasterStream(tunnel.open(this.#session.address), this)
+    this.#masters.push(master)
+    return master
   }
 
   /** For a session that is told things unasked: the master at this tunnel's end knows it as it is now. */
-  listenOver(tunnel: Tunnel): Leg {
-    const leg = this.#legOver(tunnel)
-    if (leg !== this.#carrying) leg.tell((this.state ||= stateOf(this.#session)), true)
-    return leg
+  listenOver(tunnel: Tunnel): MasterStream {
+    const master = this.#streamOver(tunnel)
+    if (master !== this.#carrying) master.tell((this.state ||= stateOf(this.#session)), true)
+    return master
   }
 
   unwatch(): void {
@@ -245,15 +246,15 @@ export class Courier implements LegOwner {
   }
 
   #answered(count: number): void {
-    const kind = this.solo?.kind
+    const kind = this.exclusive?.kind
     if (kind === 'watched transaction') this.unwatch()
     if (kind === 'watch') {
-      const leg = this.#carrying
-      if (leg === null || (this.#watching !== null && this.#watching !== leg)) {
+      const master = this.#carrying
+      if (master === null || (this.#watching !== null && this.#watching !== master)) {
         this.unwatch()
         this.#session.isDirty = true
       }
-      this.#watching = leg
+      this.#watching = master
       this.#session.watchesElsewhere = true
     }
     this.#drop(count)
@@ -269,30 +270,30 @@ export class Courier implements LegOwner {
       this.#dispatch.confirmSoon(this)
     }
     if (this.unanswered.sentCount === 0) this.#carrying = null
-    if (this.solo === null && this.receiptIn === null) return
-    this.solo = this.recalled = this.receiptIn = null
+    if (this.exclusive === null && this.receiptIn === null) return
+    this.exclusive = this.recalled = this.receiptIn = null
     this.#isInDoubt = this.#isSpent = false
     this.#requestNumber++
   }
 
   confirm(): void {
     // The state that a master has for such a request must stay until it is answered.
-    if (this.solo !== null || this.receiptIn !== null) {
+    if (this.exclusive !== null || this.receiptIn !== null) {
       if (this.receiptIn === null) this.#dispatch.confirmSoon(this)
       return
     }
-    for (const leg of this.#unconfirmed) leg.confirm(this.#session, this.#requestNumber - 1)
+    for (const master of this.#unconfirmed) master.confirm(this.#session, this.#requestNumber - 1)
     this.#unconfirmed.clear()
   }
 
-  note(leg: Leg, kind: number, body: Buffer): void {
+  note(master: MasterStream, kind: number, body: Buffer): void {
     if (kind === NOTE_INVALIDATE) this.#invalidate(body.length === 0 ? null : body)
     else if (kind === NOTE_MESSAGE) {
       if (this.#session.isMonitor) this.#addressee.push((out) => out.raw(body))
-    } else if (leg !== this.#carrying) return
+    } else if (master !== this.#carrying) return
     else if (kind === NOTE_HANDED_BACK || kind === NOTE_UNSERVED) {
       if (kind === NOTE_UNSERVED) this.#isInDoubt = false
-      this.#leave(leg)
+      this.#leave(master)
     } else if (kind === NOTE_REPHRASED) {
       this.unanswered.drop(1)
       this.unanswered.addBytes(body)
@@ -309,43 +310,43 @@ export class Courier implements LegOwner {
     this.#addressee.relay(NOTHING, 0, 0)
   }
 
-  lost(leg: Leg): void {
-    if (leg === this.#carrying) this.#giveUpWrites(leg.stream.tunnel)
-    this.#leave(leg)
+  lost(master: MasterStream): void {
+    if (master === this.#carrying) this.#giveUpWrites(master.stream.tunnel)
+    this.#leave(master)
   }
 
   #giveUpWrites(tunnel: Carrier): void {
     const {unanswered} = this
     const suspects = this.#dispatch.wasTooBusy(tunnel) ? unanswered.sentCount : this.#lostCount
-    const spent = this.solo?.kind === 'blocking' ? 0 : suspects
+    const spent = this.exclusive?.kind === 'blocking' ? 0 : suspects
     this.#lostCount = unanswered.sentCount
     this.#isInDoubt = this.receiptIn !== null
     this.#isSpent = this.#isInDoubt && spent > 0
     const hasGivenUp = unanswered.giveUpWrites(this.#dispatch.engine, Number(this.#isInDoubt), spent)
     // It must not be answered as one whose watched keys have changed.
-    if (hasGivenUp && this.solo !== null) this.solo = {...this.solo, kind: 'other'}
+    if (hasGivenUp && this.exclusive !== null) this.exclusive = {...this.exclusive, kind: 'other'}
   }
 
-  #leave(leg: Leg): void {
-    leg.close()
-    this.#unconfirmed.delete(leg)
-    this.#legs = this.#legs.filter((other) => other !== leg)
+  #leave(master: MasterStream): void {
+    master.close()
+    this.#unconfirmed.delete(master)
+    this.#masters = this.#masters.filter((other) => other !== master)
     this.#dispatch.engine.tracking.pass(this.#session, null)
-    if (leg === this.#watching) {
+    if (master === this.#watching) {
       this.#watching = null
       this.#session.isDirty ||= this.#session.watchesElsewhere
     }
-    if (leg !== this.#carrying) return
-    const now = performance.now()
+    if (master !== this.#carrying) return
+    const now = this.#dispatch.loop.now()
     const since = this.#stuck !== null && now - this.#stuck.at < SETTLED_MS ? this.#stuck.since : now
-    this.#stuck = {since, tunnel: leg.stream.tunnel, at: now}
+    this.#stuck = {since, tunnel: master.stream.tunnel, at: now}
     this.#carrying = null
     this.unanswered.sentCount = 0
     this.plan()
   }
 
   close(): void {
-    for (const leg of this.#legs.splice(0)) leg.close()
+    for (const master of this.#masters.splice(0)) master.close()
     this.#drop(this.unanswered.count)
   }
 }

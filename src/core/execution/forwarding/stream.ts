@@ -1,9 +1,10 @@
-/** One session's bytes in a tunnel, both ways. Either end may close it. */
-import {Outbox} from '../clients/sender.ts'
-import type {Transport} from '../clients/transport.ts'
+/** One session's bytes in a tunnel, both ways. Either end may close it. On the master it takes the place of a client's socket. */
+import {Outbox} from '../../../resp/outbox.ts'
+import type {EventLoop} from './event-loop.ts'
 
 /** What a stream needs from its tunnel. */
 export interface Carrier {
+  readonly loop: EventLoop
   write(id: number, bytes: Buffer, from: number, to: number): boolean
   askForTurn(stream: Stream): void
   recall(id: number): void
@@ -21,7 +22,7 @@ export interface StreamReader {
   closed(isByPeer: boolean): void
 }
 
-export class Stream implements Transport {
+export class Stream {
   readonly tunnel: Carrier
   readonly id: number
   reader!: StreamReader
@@ -79,7 +80,7 @@ export class Stream implements Transport {
   destroy(): void {
     if (this.isDestroyed) return
     this.closed()
-    process.nextTick(() => this.reader.closed(false))
+    this.tunnel.loop.afterInput(() => this.reader.closed(false))
   }
 
   /** The other end has closed it, or the tunnel is gone. */

@@ -6,10 +6,11 @@
  * Only the node that dialled opens streams. At most one window of data is in flight. The rest waits in its stream, and waiting streams take turns, so that a
  * large reply does not delay the others. Hot path: `npm run bench -- standalone`.
  */
-import {SHARED_READ_BYTES} from '../../constants.ts'
-import {BUSY_MS_MAX} from '../../core/cluster/membership/stalls.ts'
+import {SHARED_READ_BYTES} from '../../../constants.ts'
+import {BUSY_MS_MAX} from '../../cluster/membership/stalls.ts'
 import {Stream} from './stream.ts'
 import {TUNNEL_HEARTBEAT_MS} from './limits.ts'
+import type {EventLoop} from './event-loop.ts'
 
 /** What a tunnel may have sent that its other end has not taken. Beyond it sessions take turns. */
 export const TUNNEL_WINDOW_BYTES = 1024 * 1024
@@ -40,6 +41,7 @@ export interface Line {
 }
 
 export class Tunnel {
+  readonly loop: EventLoop
   isOpen = true
   readonly #line: Line
   readonly #accept: ((stream: Stream, address: string) => void) | null
@@ -62,7 +64,8 @@ export class Tunnel {
   #isFlushPlanned = false
 
   /** `accept`: takes the streams that the other end opens. */
-  constructor(line: Line, accept: ((stream: Stream, address: string) => void) | null = null) {
+  constructor(loop: EventLoop, line: Line, accept: ((stream: Stream, address: string) => void) | null = null) {
+    this.loop = loop
     this.#line = line
     this.#accept = accept
   }
@@ -113,7 +116,7 @@ export class Tunnel {
     if (this.#taken >= TUNNEL_WINDOW_BYTES / 4) this.#giveCredit()
     if (this.#received.length === 0 || !this.isOpen) return
     this.#budget = TURN_BYTES
-    setImmediate(() => this.#read())
+    this.loop.afterReads(() => this.#read())
   }
 
   #readFrame(packet: Buffer): void {
@@ -189,7 +192,7 @@ export class Tunnel {
   #planFlush(): void {
     if (this.#isFlushPlanned) return
     this.#isFlushPlanned = true
-    process.nextTick(this.#flush)
+    this.loop.afterInput(this.#flush)
   }
 
   readonly #flush = (): void => {
@@ -209,15 +212,19 @@ export class Tunnel {
 }
 
 /** A tunnel whose other end is in this process, where `accept` gets its streams. */
-export function loopTunnel(accept: (stream: Stream, address: string) => void): Tunnel {
+export function loopTunnel(loop: EventLoop, accept: (stream: Stream, address: string) => void): Tunnel {
   const lineTo = (end: () => Tunnel): Line => ({
-    send: (packet) => void setImmediate(() => end().receive(packet)),
+    send: (packet) => loop.afterReads(() => end().receive(packet)),
     destroy: () => end().destroy(),
   })
   const far: Tunnel = new Tunnel(
+    loop,
     lineTo(() => near),
     accept,
   )
-  const near: Tunnel = new Tunnel(lineTo(() => far))
+  const near: Tunnel = new Tunnel(
+    loop,
+    lineTo(() => far),
+  )
   return near
 }

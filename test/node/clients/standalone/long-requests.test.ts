@@ -4,13 +4,13 @@
  * @module-tag ci
  */
 import {afterAll, beforeAll, expect, test} from 'vitest'
-import {plain, type Plain} from '../../core/server-support.ts'
-import {DatabaseNodes} from '../../support/database-nodes.ts'
-import {encodeCommand, type RawConnection} from '../../support/raw-connection.ts'
-import {parseReply} from '../../support/resp-split.ts'
-import {waitFor} from '../../support/wait.ts'
-import {connectTo} from '../live-node.ts'
-import type {RunningNode} from '../../../src/node/options.ts'
+import {plain, type Plain} from '../../../core/server-support.ts'
+import {DatabaseNodes} from '../../../support/database-nodes.ts'
+import {encodeCommand, type RawConnection} from '../../../support/raw-connection.ts'
+import {parseReply} from '../../../support/resp-split.ts'
+import {waitFor} from '../../../support/wait.ts'
+import {connectTo} from '../../live-node.ts'
+import type {RunningNode} from '../../../../src/node/options.ts'
 
 const cluster = new DatabaseNodes()
 let master: RunningNode

@@ -1,24 +1,26 @@
 /** How often a request is sent again when its masters are lost, one after the other. The masters are scripted. */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {expect, test} from 'vitest'
-import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../src/core/execution/database/forwarding.ts'
-import {Session} from '../../../src/core/execution/session.ts'
-import {Courier, type Solo} from '../../../src/node/tunnel/courier.ts'
-import {NOTE_HANDED_BACK, NOTE_UNSERVED, writeNote} from '../../../src/node/tunnel/protocol.ts'
-import {Tunnel} from '../../../src/node/tunnel/tunnel.ts'
-import {UNKNOWN} from '../../../src/node/tunnel/unanswered.ts'
-import {ReplyWriter} from '../../../src/resp/reply-writer.ts'
-import {TestEngine} from '../../core/support.ts'
-import type {Stream} from '../../../src/node/tunnel/stream.ts'
+import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../../src/core/execution/forwarding/forwarding.ts'
+import {Session} from '../../../../src/core/execution/session.ts'
+import {BatchSender, type ExclusiveRequest} from '../../../../src/core/execution/forwarding/batch-sender.ts'
+import {NOTE_HANDED_BACK, NOTE_UNSERVED, writeNote} from '../../../../src/core/execution/forwarding/protocol.ts'
+import {Tunnel} from '../../../../src/core/execution/forwarding/tunnel.ts'
+import {UNKNOWN} from '../../../../src/core/execution/forwarding/unanswered.ts'
+import {NODE_LOOP} from '../../../../src/node/runtime/event-loop.ts'
+import {ReplyWriter} from '../../../../src/resp/reply-writer.ts'
+import {TestEngine} from '../../support.ts'
+import type {Stream} from '../../../../src/core/execution/forwarding/stream.ts'
 
 const LOOKS_FOR_RECEIPT = '"isRecalled":true'
 
 /** The far end of a tunnel. */
 class Master {
-  readonly tunnel = new Tunnel({send: (packet) => this.#far.receive(packet), destroy: () => undefined})
+  readonly tunnel = new Tunnel(NODE_LOOP, {send: (packet) => this.#far.receive(packet), destroy: () => undefined})
   received = ''
   #stream: Stream | null = null
   readonly #far: Tunnel = new Tunnel(
+    NODE_LOOP,
     {send: (packet) => this.tunnel.receive(packet), destroy: () => undefined},
     (stream) => {
       this.#stream = stream
@@ -42,15 +44,16 @@ class Entry {
   /** Masters are lost because they were declared down while busy. */
   isTooBusy = false
   readonly #engine = new TestEngine().engine
-  readonly #courier: Courier
+  readonly #sender: BatchSender
 
   constructor() {
     const ignore = (): void => undefined
-    const soon = (courier: Courier): void => void setImmediate(() => courier.send())
-    this.#courier = new Courier(
+    const soon = (sender: BatchSender): void => void setImmediate(() => sender.send())
+    this.#sender = new BatchSender(
       {
         engine: this.#engine,
         name: 'entry',
+        loop: NODE_LOOP,
         tunnelTo: () => this.master.tunnel,
         wasTooBusy: () => this.isTooBusy,
         soon,
@@ -66,14 +69,14 @@ class Entry {
   }
 
   async send(...lines: string[]): Promise<void> {
-    for (const line of lines) this.#courier.unanswered.addArguments(line.split(' '))
-    this.#courier.plan()
+    for (const line of lines) this.#sender.unanswered.addArguments(line.split(' '))
+    this.#sender.plan()
     await settle()
   }
 
-  async sendWithReceipt(line: string, kind: Solo['kind'] = 'other'): Promise<void> {
-    this.#courier.receiptIn = this.#engine.databases.of(0)
-    this.#courier.solo = kind === 'other' ? null : {kind, isExcepted: false, since: performance.now()}
+  async sendWithReceipt(line: string, kind: ExclusiveRequest['kind'] = 'other'): Promise<void> {
+    this.#sender.receiptIn = this.#engine.databases.of(0)
+    this.#sender.exclusive = kind === 'other' ? null : {kind, isExcepted: false, since: performance.now()}
     await this.send(line)
   }
 

@@ -1,38 +1,33 @@
 /**
- * The entry node's side of a standalone session. Requests go to the engine. If the engine answers ELSEWHERE, the request goes to the courier, and so do the
- * following ones for the same database. Any other request waits until those are answered, so that replies and effects stay in order. Hot path: `npm run bench
- * -- standalone`.
+ * The entry node's side of a standalone session. Requests go to the engine. If the engine answers ELSEWHERE, the request goes to the batch sender, and so do
+ * the following ones for the same database. Any other request waits until those are answered, so that replies and effects stay in order.
+ *
+ * Hot path: `npm run bench -- standalone`.
  */
-import {lackOf, userOf} from '../../core/execution/acl/guard.ts'
-import {
-  CROSSES_DATABASES,
-  IS_BLOCKING,
-  IS_TRANSACTION_CONTROL,
-  USES_DATABASE,
-} from '../../core/execution/command/command.ts'
-import {DONE, ELSEWHERE, PARKED} from '../../core/execution/context.ts'
-import {isElsewhere, transactionDatabase} from '../../core/execution/database/route.ts'
-import {untagged} from '../../core/execution/database/tagging.ts'
-import {REPLY_OFF, REPLY_ON} from '../../core/execution/session.ts'
-import {endTransaction} from '../../core/execution/transaction/queue.ts'
-import {ReplyWriter} from '../../resp/reply-writer.ts'
-import {Courier} from './courier.ts'
+import {lackOf, userOf} from '../acl/guard.ts'
+import {CROSSES_DATABASES, IS_BLOCKING, IS_TRANSACTION_CONTROL, USES_DATABASE} from '../command/command.ts'
+import {DONE, ELSEWHERE, PARKED} from '../context.ts'
+import {isElsewhere, transactionDatabase} from '../database/route.ts'
+import {untagged} from '../database/tagging.ts'
+import {REPLY_OFF, REPLY_ON} from '../session.ts'
+import {endTransaction} from '../transaction/queue.ts'
+import {ReplyWriter} from '../../../resp/reply-writer.ts'
+import {BatchSender} from './batch-sender.ts'
+import {ERR_NO_MASTER} from './forwarding.ts'
 import {MAY_PUBLISH, MessageOrder} from './message-order.ts'
 import {putBackOf, putBackRequest, type PutBack} from './put-back.ts'
 import {mayWrite} from './unanswered.ts'
-import type {Command} from '../../core/execution/command/command.ts'
-import type {Database} from '../../core/execution/database/databases.ts'
-import type {BlockedRequest} from '../../core/execution/waiting/blocking.ts'
-import type {Engine} from '../../core/engine.ts'
-import type {QueuedCommand, Session} from '../../core/execution/session.ts'
-import type {Router} from '../clients/connection-pool.ts'
-import type {Connection} from '../clients/connection.ts'
-import type {Addressee, Dispatch, Solo} from './courier.ts'
-import type {Leg} from './leg.ts'
+import type {Command} from '../command/command.ts'
+import type {Database} from '../database/databases.ts'
+import type {BlockedRequest} from '../waiting/blocking.ts'
+import type {QueuedCommand, Session} from '../session.ts'
+import type {ClientConnection, ForwardingEngine, Router} from './host.ts'
+import type {Addressee, Dispatch, ExclusiveRequest} from './batch-sender.ts'
+import type {MasterStream} from './master-stream.ts'
 import type {SwitchHold} from './switch-hold.ts'
-import type {Request} from '../../resp/request.ts'
+import type {Request} from '../../../resp/request.ts'
 
-const IS_SOLO = IS_BLOCKING | IS_TRANSACTION_CONTROL
+const IS_EXCLUSIVE = IS_BLOCKING | IS_TRANSACTION_CONTROL
 /** What these do in a transaction on another node is done to the session here, too. */
 const CHANGES_SESSION = /^(select|auth|hello|[ps]?(un)?subscribe|client\|(setname|setinfo|tracking|no-touch|no-evict))$/
 
@@ -44,11 +39,11 @@ export interface ForwarderDispatch extends Dispatch {
 
 export class Forwarder implements Router, Addressee {
   readonly session: Session
-  readonly #connection: Connection
+  readonly #connection: ClientConnection
   readonly #dispatch: ForwarderDispatch
-  readonly #engine: Engine
+  readonly #engine: ForwardingEngine
   readonly #listeners: Set<Forwarder>
-  readonly #courier: Courier
+  readonly #sender: BatchSender
   readonly #order: MessageOrder
   /** Undoes the last request that may block. */
   #putBack: PutBack | null = null
@@ -59,25 +54,25 @@ export class Forwarder implements Router, Addressee {
   #sessionChanges: readonly QueuedCommand[] = []
   #whenDrained: (() => void) | null = null
   /** Over which it hears its master; null: that is this node, or out of reach. */
-  #heard: Leg | null = null
+  #heard: MasterStream | null = null
 
   /** `listeners`: those whose `listen` is called again and again. */
-  constructor(dispatch: ForwarderDispatch, connection: Connection, listeners: Set<Forwarder>) {
+  constructor(dispatch: ForwarderDispatch, connection: ClientConnection, listeners: Set<Forwarder>) {
     this.session = connection.session
     this.#connection = connection
     this.#dispatch = dispatch
     this.#engine = dispatch.engine
     this.#listeners = listeners
-    this.#courier = new Courier(dispatch, this)
+    this.#sender = new BatchSender(dispatch, this)
     this.#order = new MessageOrder(this.#engine, this.session, () => connection.wake())
   }
 
   get isWaiting(): boolean {
-    return this.#courier.unanswered.count > 0
+    return this.#sender.unanswered.count > 0
   }
 
   get isBlocked(): boolean {
-    return this.#courier.solo?.kind === 'blocking'
+    return this.#sender.exclusive?.kind === 'blocking'
   }
 
   get isHeld(): boolean {
@@ -87,8 +82,8 @@ export class Forwarder implements Router, Addressee {
   execute(request: Request, out: ReplyWriter): number {
     const {hold} = this.#dispatch
     if (hold.isOn && hold.holds(this.#connection)) return PARKED
-    const courier = this.#courier
-    if (courier.unanswered.count > 0) return this.#follow(request)
+    const sender = this.#sender
+    if (sender.unanswered.count > 0) return this.#follow(request)
     const command = request.argc === 0 ? null : this.#engine.table.find(request)
     if (command !== null && this.#waitsForMessages(command)) return PARKED
     const {session} = this
@@ -96,14 +91,14 @@ export class Forwarder implements Router, Addressee {
     const isExcepted = session.tracking !== null && session.tracking.isExcepted
     const verdict = this.#engine.execute(session, request, out)
     if (verdict === ELSEWHERE) return this.#begin(request, isExcepted)
-    if (watchesElsewhere && !session.watchesElsewhere) courier.unwatch()
+    if (watchesElsewhere && !session.watchesElsewhere) sender.unwatch()
     this.changed()
     return verdict
   }
 
   /** The session may have changed. */
   changed(): void {
-    this.#courier.state = ''
+    this.#sender.state = ''
     if (this.session.tracking !== null || this.session.isMonitor) this.listen()
   }
 
@@ -113,28 +108,29 @@ export class Forwarder implements Router, Addressee {
 
   #begin(request: Request, isExcepted: boolean): number {
     const {session} = this
-    const courier = this.#courier
+    const sender = this.#sender
     const {lastCommand, databases} = this.#engine
     const {bits, fullName} = lastCommand
     const database = databases.of(session.database)
-    courier.receiptIn = leavesReceipt(session, lastCommand, database) ? database : null
-    let kind: Solo['kind'] = (bits & IS_BLOCKING) !== 0 ? 'blocking' : fullName === 'watch' ? 'watch' : 'other'
+    sender.receiptIn = leavesReceipt(session, lastCommand, database) ? database : null
+    let kind: ExclusiveRequest['kind'] =
+      (bits & IS_BLOCKING) !== 0 ? 'blocking' : fullName === 'watch' ? 'watch' : 'other'
     if (kind === 'blocking') this.#putBack = putBackOf(lastCommand, request)
     session.lastCommand = fullName
-    courier.database = session.database
+    sender.database = session.database
     if (session.inTransaction) kind = this.#takeTransaction()
-    else courier.unanswered.add(request)
-    this.#start(kind !== 'other' || isExcepted ? {kind, isExcepted, since: performance.now()} : null)
+    else sender.unanswered.add(request)
+    this.#start(kind !== 'other' || isExcepted ? {kind, isExcepted, since: this.#dispatch.loop.now()} : null)
     return DONE
   }
 
-  #takeTransaction(): Solo['kind'] {
+  #takeTransaction(): ExclusiveRequest['kind'] {
     const {session} = this
     const {queue, watchesElsewhere, tracking} = session
     const {databases, effects} = this.#engine
     const used = transactionDatabase(session, databases.count)
-    this.#courier.database = used < 0 ? session.database : used
-    this.#courier.unanswered.addTransaction(queue.map(({request}) => request))
+    this.#sender.database = used < 0 ? session.database : used
+    this.#sender.unanswered.addTransaction(queue.map(({request}) => request))
     this.#sessionChanges = queue.filter(({command}) => CHANGES_SESSION.test(command.fullName))
     endTransaction({session, effects})
     this.#engine.uncountLast()
@@ -142,30 +138,30 @@ export class Forwarder implements Router, Addressee {
     return watchesElsewhere ? 'watched transaction' : 'transaction'
   }
 
-  #start(solo: Solo | null): void {
+  #start(exclusive: ExclusiveRequest | null): void {
     this.#isMuted = this.session.isAnswerMuted
     this.session.isAnswerMuted = false
-    this.#courier.solo = solo
-    this.#courier.plan()
+    this.#sender.exclusive = exclusive
+    this.#sender.plan()
   }
 
   #follow(request: Request): number {
     if (request.argc === 0) return DONE
-    const courier = this.#courier
+    const sender = this.#sender
     const {table, roles, databases, now} = this.#engine
     const command = table.find(request)
     this.#isParked =
       command === null ||
-      (command.bits & (USES_DATABASE | IS_SOLO)) !== USES_DATABASE ||
+      (command.bits & (USES_DATABASE | IS_EXCLUSIVE)) !== USES_DATABASE ||
       !this.#isPermitted(command, request) ||
-      courier.solo !== null ||
-      courier.unanswered.isFull ||
+      sender.exclusive !== null ||
+      sender.unanswered.isFull ||
       this.session.replyMode !== (this.#isMuted ? REPLY_OFF : REPLY_ON) ||
-      !isElsewhere(roles, databases.of(courier.database).bucket)
+      !isElsewhere(roles, databases.of(sender.database).bucket)
     if (this.#isParked || this.#waitsForMessages(command!)) return PARKED
     this.session.activeAt = now
-    courier.unanswered.add(request)
-    courier.plan()
+    sender.unanswered.add(request)
+    sender.plan()
     return DONE
   }
 
@@ -178,14 +174,15 @@ export class Forwarder implements Router, Addressee {
     return isWhole && lackOf(user, command, request, session.database, this.#engine.databases.count) === null
   }
 
-  /** The request has waited for a key on this node, and goes on at the next master. */
-  handBack(blocked: BlockedRequest): void {
+  /** A request that has waited for a key on this node goes on at the next master. */
+  handBack(blocked: BlockedRequest | null): void {
+    if (blocked === null) return this.#connection.complete((out) => out.error(ERR_NO_MASTER))
     const waitedMs = Math.max(0, this.#engine.now - this.session.activeAt)
-    this.#courier.database = this.session.database
-    this.#courier.receiptIn = this.#engine.databases.of(this.session.database)
+    this.#sender.database = this.session.database
+    this.#sender.receiptIn = this.#engine.databases.of(this.session.database)
     this.#putBack = putBackOf(blocked.command, blocked.request)
-    this.#courier.unanswered.add(untagged(blocked))
-    this.#start({kind: 'blocking', isExcepted: false, since: performance.now() - waitedMs})
+    this.#sender.unanswered.add(untagged(blocked))
+    this.#start({kind: 'blocking', isExcepted: false, since: this.#dispatch.loop.now() - waitedMs})
     this.#connection.complete(() => undefined)
   }
 
@@ -193,7 +190,7 @@ export class Forwarder implements Router, Addressee {
     const out = new ReplyWriter()
     out.proto = this.session.proto
     write(out)
-    this.#recall(() => this.#courier.answerHere(out.take().toString(), 0))
+    this.#recall(() => this.#sender.answerHere(out.take().toString(), 0))
   }
 
   drain(then: () => void): void {
@@ -202,8 +199,8 @@ export class Forwarder implements Router, Addressee {
   }
 
   #recall(then: () => void): void {
-    this.#courier.recalled = then
-    this.#courier.plan()
+    this.#sender.recalled = then
+    this.#sender.plan()
   }
 
   /** MONITOR and tracking with BCAST hear from the master of the selected database without asking it anything. */
@@ -213,10 +210,10 @@ export class Forwarder implements Router, Addressee {
     if (!session.isMonitor && !session.tracking?.options.isBroadcast) return void this.#listeners.delete(this)
     const isAway = isElsewhere(roles, databases.of(session.database).bucket)
     const tunnel = isAway ? this.#dispatch.tunnelTo(session.database) : null
-    const leg = tunnel && this.#courier.listenOver(tunnel)
+    const master = tunnel && this.#sender.listenOver(tunnel)
     // It may have missed changes.
-    if (leg !== this.#heard && this.#listeners.has(this)) tracking.pass(session, null)
-    this.#heard = leg
+    if (master !== this.#heard && this.#listeners.has(this)) tracking.pass(session, null)
+    this.#heard = master
     this.#listeners.add(this)
   }
 
@@ -260,14 +257,14 @@ export class Forwarder implements Router, Addressee {
       this.#engine.uncountLast()
     }
     this.session.isReplaying = false
-    this.#courier.state = ''
+    this.#sender.state = ''
     this.listen()
   }
 
   answered(): void {
     // What its own write invalidates follows the reply, and must come before the next one.
     if (this.session.tracking === null) this.#goOn()
-    else process.nextTick(() => this.#goOn())
+    else this.#dispatch.loop.afterInput(() => this.#goOn())
   }
 
   #goOn(): void {
@@ -286,8 +283,8 @@ export class Forwarder implements Router, Addressee {
     this.#listeners.delete(this)
     this.abandon()
     // The master may have popped something already: only its answer tells.
-    if (this.isBlocked && this.#putBack !== null) this.drain(() => this.#courier.close())
-    else this.#courier.close()
+    if (this.isBlocked && this.#putBack !== null) this.drain(() => this.#sender.close())
+    else this.#sender.close()
   }
 }
 

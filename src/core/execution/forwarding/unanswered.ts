@@ -4,14 +4,14 @@
  *
  * A large argument is not copied. It stays in the buffer that it was read into, and an empty argument takes its place among the bytes.
  */
-import {IS_READ_ONLY, IS_WRITE, MAY_REPLICATE, RUNS_SCRIPT, type Command} from '../../core/execution/command/command.ts'
-import {ReplyWriter} from '../../resp/reply-writer.ts'
-import {COMPLETE, RequestDecoder} from '../../resp/request-decoder.ts'
-import {OWN_REQUEST_BYTES, type Request} from '../../resp/request.ts'
+import {IS_READ_ONLY, IS_WRITE, MAY_REPLICATE, RUNS_SCRIPT, type Command} from '../command/command.ts'
+import {ReplyWriter} from '../../../resp/reply-writer.ts'
+import {COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
+import {OWN_REQUEST_BYTES, type Request} from '../../../resp/request.ts'
 import {CONTROL_UNKNOWN, controlRequest} from './protocol.ts'
 import {TUNNEL_SESSION_BYTES} from './limits.ts'
-import {declaresNoWrites} from '../../core/execution/script/no-writes.ts'
-import type {Engine} from '../../core/engine.ts'
+import {declaresNoWrites} from '../script/no-writes.ts'
+import type {CommandPort} from '../context.ts'
 import type {Stream} from './stream.ts'
 
 /** Unanswered requests that one tunnelled session may have. */
@@ -25,7 +25,7 @@ export const UNKNOWN = controlRequest(CONTROL_UNKNOWN)
 const EMPTY_ARGUMENT = Buffer.from('$0\r\n\r\n')
 const CRLF = Buffer.from('\r\n')
 
-type Commands = Pick<Engine, 'table' | 'scripting'>
+type Commands = Pick<CommandPort, 'table' | 'scripting'>
 
 interface LargeArgument {
   /** Where its empty stand-in begins. */

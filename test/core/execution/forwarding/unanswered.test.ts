@@ -1,9 +1,9 @@
 /** A large argument is forwarded from where it was read, and can be sent again. */
 import {expect, test} from 'vitest'
-import {UNKNOWN, Unanswered} from '../../../src/node/tunnel/unanswered.ts'
-import {OWN_REQUEST_BYTES} from '../../../src/resp/request.ts'
-import {TestEngine, encode, request} from '../../core/support.ts'
-import type {Stream} from '../../../src/node/tunnel/stream.ts'
+import {UNKNOWN, Unanswered} from '../../../../src/core/execution/forwarding/unanswered.ts'
+import {OWN_REQUEST_BYTES} from '../../../../src/resp/request.ts'
+import {TestEngine, encode, request} from '../../support.ts'
+import type {Stream} from '../../../../src/core/execution/forwarding/stream.ts'
 
 const LARGE = Buffer.alloc(OWN_REQUEST_BYTES + 1, 'large')
 const SET = ['SET', 'a', LARGE, 'EX', 5]

@@ -35,7 +35,7 @@ export interface Port {
   refused(address: string, why: string): void
 }
 
-export class Door {
+export class TlsAcceptor {
   readonly #port: Port
   readonly #isOnly: boolean
   /** It never listens: it is given the sockets. */

@@ -1,15 +1,14 @@
-/** The master's side of a tunnelled session: an ordinary connection over a stream. It hands a request back instead of replying MOVED. */
-import {DEFAULT_USER} from '../../base/user-names.ts'
-import {DATABASES_MAX} from '../../constants.ts'
-import {NO_NODE} from '../../core/cluster/map/layout.ts'
-import {DONE, ELSEWHERE, PARKED, WAITING} from '../../core/execution/context.ts'
-import {ERR_OUTCOME_UNKNOWN} from '../../core/execution/database/forwarding.ts'
-import {dropReceipt} from '../../core/execution/database/receipts.ts'
-import {isElsewhere} from '../../core/execution/database/route.ts'
-import {untagged} from '../../core/execution/database/tagging.ts'
-import {REPLY_ON} from '../../core/execution/session.ts'
-import {endWatches} from '../../core/execution/transaction/queue.ts'
-import {Connection} from '../clients/connection.ts'
+/** The master's side of a forwarded session: an ordinary connection over a stream. It hands a request back instead of replying MOVED. */
+import {DEFAULT_USER} from '../../../base/user-names.ts'
+import {DATABASES_MAX} from '../../../constants.ts'
+import {NO_NODE} from '../../cluster/map/layout.ts'
+import {DONE, ELSEWHERE, PARKED, WAITING} from '../context.ts'
+import {ERR_OUTCOME_UNKNOWN} from './forwarding.ts'
+import {dropReceipt} from '../database/receipts.ts'
+import {isElsewhere} from '../database/route.ts'
+import {untagged} from '../database/tagging.ts'
+import {REPLY_ON} from '../session.ts'
+import {endWatches} from '../transaction/queue.ts'
 import {
   CONTROL_STATE,
   CONTROL_UNKNOWN,
@@ -23,21 +22,18 @@ import {
   writeRequest,
 } from './protocol.ts'
 import {TUNNEL_SESSION_BYTES} from './limits.ts'
-import type {Engine} from '../../core/engine.ts'
-import type {Session} from '../../core/execution/session.ts'
-import type {ReplyWriter} from '../../resp/reply-writer.ts'
-import type {Router} from '../clients/connection-pool.ts'
+import type {Session} from '../session.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {ClientConnection, ForwardingEngine, ForwardingHost, Router} from './host.ts'
 import type {SessionState} from './protocol.ts'
 import type {Stream, StreamReader} from './stream.ts'
-import type {Request} from '../../resp/request.ts'
-import type {ConnectionPool} from '../clients/connection.ts'
+import type {Request} from '../../../resp/request.ts'
 
-export class Guest implements Router, StreamReader {
-  readonly connection: Connection
+export class ForwardedSession implements Router, StreamReader {
   readonly isWaiting = false
   readonly isBlocked = false
-  readonly #pool: ConnectionPool
-  readonly #engine: Engine
+  readonly #connection: ClientConnection
+  readonly #engine: ForwardingEngine
   readonly #session: Session
   readonly #stream: Stream
   /** Its next request waits until the replies so far have left. */
@@ -47,16 +43,15 @@ export class Guest implements Router, StreamReader {
   /** The databases in which it may have left a receipt, and under which name. */
   readonly #receipts = new Map<number, string>()
 
-  constructor(pool: ConnectionPool, stream: Stream, entryNode: string, address: string) {
-    this.#pool = pool
-    this.#engine = pool.engine
+  constructor(engine: ForwardingEngine, host: ForwardingHost, stream: Stream, entryNode: string, address: string) {
+    this.#engine = engine
     this.#stream = stream
-    this.#session = pool.newSession(address, '', 0)
+    this.#session = host.newSession(address, 0)
     this.#session.entryNode = entryNode
-    this.#session.entrySlot = pool.engine.cluster?.map.member(entryNode)?.slot ?? NO_NODE
+    this.#session.entrySlot = engine.cluster?.map.member(entryNode)?.slot ?? NO_NODE
     this.#session.isAuthenticated = true
-    this.connection = new Connection(pool, this.#session, stream)
-    this.connection.router = this
+    this.#connection = host.connect(this.#session, stream)
+    this.#connection.router = this
   }
 
   execute(request: Request, out: ReplyWriter): number {
@@ -117,7 +112,7 @@ export class Guest implements Router, StreamReader {
   handBack(): void {
     // Only a blocking request is sure to have nothing unanswered before it.
     if (this.#session.attempt !== null) this.#dropReceipts()
-    this.connection.complete((out) => this.#writeLast(out, NOTE_UNSERVED))
+    this.#connection.complete((out) => this.#writeLast(out, NOTE_UNSERVED))
   }
 
   #writeLast(out: ReplyWriter, kind: number): void {
@@ -164,10 +159,8 @@ export class Guest implements Router, StreamReader {
     session.tracking!.isExcepted = state.isExcepted
   }
 
-  /** By way of the buffer that sockets are read into, for which the decoder has a view at hand. */
   data(bytes: Buffer, from: number, to: number): void {
-    const {readBuffer} = this.#pool
-    this.connection.receive(readBuffer, bytes.copy(readBuffer, 0, from, to))
+    this.#connection.receiveForwarded(bytes, from, to)
   }
 
   recalled(): void {
@@ -175,12 +168,12 @@ export class Guest implements Router, StreamReader {
   }
 
   drained(): void {
-    if (this.#isThrottled) this.connection.wake()
+    if (this.#isThrottled) this.#connection.wake()
   }
 
   closed(isByPeer: boolean): void {
     if (isByPeer) this.#dropReceipts()
-    this.connection.onClose()
+    this.#connection.onClose()
   }
 
   drain(then: () => void): void {

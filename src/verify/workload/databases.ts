@@ -2,10 +2,10 @@
  * Places the workload's keys in databases, for `--standalone`. The workload gives hash tags to keys that it uses together. Here the tag only chooses the
  * database, and is removed from the name: `{pair:1}a` is sent as `(pair:1)a`, which a cluster port would refuse together with `(pair:1)b`.
  */
-import {tagBucket, tagPrefix} from '../../../base/database-tag.ts'
-import {bucketOf} from '../../../client/routing/key-bucket.ts'
-import {TRANSFER, transferScript} from '../../workload/scripts.ts'
-import type {Request} from '../../workload/types.ts'
+import {tagBucket, tagPrefix} from '../../base/database-tag.ts'
+import {bucketOf} from '../../client/routing/key-bucket.ts'
+import {TRANSFER, transferScript} from './scripts.ts'
+import type {Request} from './types.ts'
 
 /** The default one, and tags of both lengths. */
 const DATABASES = [0, 1, 15]
