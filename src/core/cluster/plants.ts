@@ -82,6 +82,7 @@ export const PLANTS: Readonly<Record<string, string>> = {
   'half-transaction': 'other clients read a bucket while a long transaction or script has it',
   'script-twice': 'the first run of a long script is not undone before it runs again',
   'serve-gone': 'a client that waited for a list, and is gone, is still given an element',
+  'forward-twice': 'a forwarded write is sent twice: again after its stream was lost, as if it were new',
   'entry-unrecorded': 'an entry that is added to a stream does not reach the copies',
   'group-unrecorded': 'copies do not learn how far a consumer group has read',
   'pending-unrecorded': 'copies do not learn that an entry is pending',
@@ -92,7 +93,8 @@ export const PLANTS: Readonly<Record<string, string>> = {
 }
 
 /**
- * Switches the named bugs on. `lease-before-read` and `sleep-unnoticed` are in the driver, `forget-vote` in Raft, `second-cluster` in the bootstrap rule, `failed-sync-counts` and `unfinished-image-counts` in the simulator's disks.
+ * Switches the named bugs on. `lease-before-read` and `sleep-unnoticed` are in the driver, `forget-vote` in Raft, `forward-twice` in the batch sender,
+ * `second-cluster` in the bootstrap rule, `failed-sync-counts` and `unfinished-image-counts` in the simulator's disks.
  */
 export function plantBugs(names: ReadonlySet<string>, cluster: PlantedCluster, engine: ClusterEngine): void {
   plantQueueBugs(names, engine)

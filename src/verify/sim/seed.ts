@@ -30,7 +30,8 @@ function fullnessOf({seed, fsync, isMixed, isLong, buckets}: Omit<SimulationOpti
 
 /**
  * A whole run in which the seed decides what `options` does not: 3 to 7 nodes, one or two replicas of each bucket, a data-log node in every second, disks in every
- * second, and two versions of kv in every fourth. What the code throws meanwhile is a violation like a wrong answer: a real node would have ended with it.
+ * second, two versions of kv in every fourth, and standalone clients in about half of the others.
+ * What the code throws meanwhile is a violation like a wrong answer: a real node would have ended with it.
  */
 export function runSeed(seed: number, options: Partial<SimulationOptions> & {seconds: number}): SimulationResult {
   const log = LOGS[seed % LOGS.length]
@@ -39,7 +40,9 @@ export function runSeed(seed: number, options: Partial<SimulationOptions> & {sec
   const shape = {nodes: 3 + (seed % 5), replicas: seed % 3 === 0 ? 2 : 1, fsync: fsyncOf(seed)}
   const drawn = {seed, ...shape, isMixed, kinds: SEED_KINDS, ...(log && {log})}
   const chosen = {...drawn, ...(options.isLong && LONG), ...options}
-  const simulation = new Simulation({fullness: fullnessOf(chosen), ...chosen})
+  const {isStandalone = !chosen.isMixed && (seed % 11) % 2 === 0} = options
+  const kinds = isStandalone && !options.kinds ? [...chosen.kinds, 'swap' as const] : chosen.kinds
+  const simulation = new Simulation({fullness: fullnessOf(chosen), ...chosen, isStandalone, kinds})
   try {
     return simulation.run()
   } catch (error) {

@@ -7,9 +7,9 @@ import type {Finish, Leave, Reply, WorkClient} from '../workload/types.ts'
 import type {Schedule} from './world/schedule.ts'
 import type {SimNode} from './sim-node.ts'
 
-const TIMEOUT_MS = 3_000
+export const TIMEOUT_MS = 3_000
 const REDIRECTS_MAX = 6
-const NETWORK_MS = 0.2
+export const NETWORK_MS = 0.2
 /** One time in so many. */
 const ASKS_ANYBODY = 10
 
@@ -105,12 +105,12 @@ export class SimClient implements WorkClient {
   }
 }
 
-function encode(args: readonly string[]): Buffer {
+export function encode(args: readonly string[]): Buffer {
   return Buffer.from(`*${args.length}\r\n${args.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('')}`)
 }
 
 /** RESP2 with values that hold no line ends. */
-function parseReplies(text: string): Reply[] {
+export function parseReplies(text: string): Reply[] {
   const lines = text.split('\r\n')
   let at = 0
   const next = (): Reply => {

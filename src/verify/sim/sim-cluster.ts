@@ -27,6 +27,8 @@ export interface SimulationOptions {
   readonly workBudget?: number
   /** Some scripts and transactions are long, and nodes take very little for long. */
   readonly isLong?: boolean
+  /** Clients use databases, through the standalone ports of arbitrary nodes. Not with `isMixed`: the first version has no databases. */
+  readonly isStandalone?: boolean
   /** Kinds of operations, or all. */
   readonly kinds?: readonly Kind[]
   /** Ms between the operations of one client. */

@@ -356,12 +356,14 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
   #planTick(): void {
     this.#o.schedule.after(TICK_MS / this.#o.clock.drift, () => {
       if (this.#isDead) return
-      this.#enter(() => {
-        this.engine.tick(this.#o.wallMs())
-        if (!this.#isDead) this.cluster.tick(this.#clock())
-      })
+      this.#enter(() => this.tick())
       this.#planTick()
     })
+  }
+
+  protected tick(): void {
+    this.engine.tick(this.#o.wallMs())
+    if (!this.#isDead) this.cluster.tick(this.#clock())
   }
 
   /** Runs an input of this process: not if it is dead, later if it is paused. Every input is a turn of its loop. */
@@ -379,6 +381,10 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     this.turns++
     this.engine.setTime(this.#o.wallMs())
     run()
+    this.endTurn()
+  }
+
+  protected endTurn(): void {
     if (!this.#isDead) this.cluster.flush(this.#clock())
   }
 

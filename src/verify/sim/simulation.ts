@@ -22,8 +22,11 @@ import {SimJournal} from './world/sim-journal.ts'
 import {SimLog} from './world/sim-log.ts'
 import {SimNode} from './sim-node.ts'
 import {SimClient} from './sim-client.ts'
+import {StandaloneClient} from './standalone/standalone-client.ts'
+import {StandaloneNode} from './standalone/standalone-node.ts'
 import {Versions} from './faults/versions.ts'
 import {WallClocks} from './world/wall-clocks.ts'
+import {DATABASE_BUCKETS} from '../workload/databases.ts'
 import {KINDS} from '../workload/kinds.ts'
 import {Workload} from '../workload/workload.ts'
 import type {CheckerTotals} from '../checker/history.ts'
@@ -96,6 +99,8 @@ export class Simulation implements SimCluster {
   readonly logs = new Map<string, SimLog>()
   /** What nodes hold, on their disks, by node id. */
   readonly #journals = new Map<string, SimJournal>()
+  /** All clients are this one; null: they use the cluster ports. */
+  readonly #standalone: StandaloneClient | null
   hash = 0
   /** Of each bucket that was served, at the last look at the data logs. */
   #seqs: ReadonlyMap<number, number> = new Map()
@@ -106,7 +111,9 @@ export class Simulation implements SimCluster {
     this.random = new Prng(options.seed)
     this.network = new Network(this.schedule, this.random.fork())
     this.disk = new Disk(this.schedule, this.random.fork())
-    this.workload = this.#makeWorkload(this.random.fork())
+    const random = this.random.fork()
+    this.#standalone = options.isStandalone ? new StandaloneClient(this.schedule, random, () => this.running()) : null
+    this.workload = this.#makeWorkload(random)
     this.invariants = new Invariants(
       this.workload.buckets,
       () => this.running(),
@@ -124,10 +131,11 @@ export class Simulation implements SimCluster {
     const counts = Object.fromEntries(kinds.map((kind) => [kind, kind === 'register' ? keys : KEYS[kind]]))
     const {schedule, wallClocks} = this
     const clock = {now: () => schedule.now, wallMs: () => wallClocks.now(), after: schedule.after.bind(schedule)}
-    const makeClient = (): SimClient => new SimClient(this.schedule, random, () => this.running())
+    const makeClient = () => this.#standalone ?? new SimClient(this.schedule, random, () => this.running())
     const ttlSlackMs = (): number => TTL_SLACK_MS + wallClocks.slackMs
     const long = this.options.isLong ? LONG_WORK : undefined
-    const shape = {keys: counts, pace, ballast, ttlSlackMs, choice: 'even', long} as const
+    const buckets = this.#standalone ? DATABASE_BUCKETS : undefined
+    const shape = {keys: counts, pace, ballast, ttlSlackMs, choice: 'even', long, buckets} as const
     return new Workload(clock, random, makeClient, this.checker, shape)
   }
 
@@ -192,7 +200,7 @@ export class Simulation implements SimCluster {
     const id = (this.ids[i] ??= this.#newId(i))
     if (isFounder) this.disk.set(id, Raft.bootstrap(id))
     const random = this.random.fork()
-    const node = new SimNode({
+    const node = new (this.#standalone ? StandaloneNode : SimNode)({
       id,
       incarnation: this.versions.incarnation(isFounder),
       port: FIRST_PORT + i,
@@ -353,6 +361,8 @@ export class Simulation implements SimCluster {
     this.advance(LAST_READS_MS, () => unread !== null)
     // A value may have expired before its clients were told of it: its end is noted a whole life after that.
     this.advance(this.workload.expiryNotedMs)
+    const waiting = this.#standalone?.waiting
+    if (waiting?.size) this.heal(() => (waiting.size > 0 ? `${waiting.size} standalone clients get no reply` : null))
     const map = this.newestMap()
     const lost = this.workload.buckets.some((bucket) => map?.master[bucket] === NO_NODE)
     if (unread === null) this.violated('the last reads were not answered')

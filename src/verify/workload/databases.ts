@@ -1,5 +1,5 @@
 /**
- * Places the workload's keys in databases, for `--standalone`. The workload gives hash tags to keys that it uses together. Here the tag only chooses the
+ * Places the workload's keys in databases, for clients of the standalone port. The workload gives hash tags to keys that it uses together. Here the tag only chooses the
  * database, and is removed from the name: `{pair:1}a` is sent as `(pair:1)a`, which a cluster port would refuse together with `(pair:1)b`.
  */
 import {tagBucket, tagPrefix} from '../../base/database-tag.ts'

@@ -311,7 +311,8 @@ export class BatchSender implements MasterStreamOwner {
   }
 
   lost(master: MasterStream): void {
-    if (master === this.#carrying) this.#giveUpWrites(master.stream.tunnel)
+    if (this.#dispatch.engine.cluster?.map.plants.has('forward-twice')) this.#requestNumber++
+    else if (master === this.#carrying) this.#giveUpWrites(master.stream.tunnel)
     this.#leave(master)
   }
 

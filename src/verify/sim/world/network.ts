@@ -73,7 +73,7 @@ export class Network {
   cut(a: string, b: string): void {
     this.#cuts.add(`${a}>${b}`)
     this.#schedule.after(BREAK_MS, () => {
-      if (this.#cuts.has(`${a}>${b}`) && this.#cuts.has(`${b}>${a}`)) this.#disconnect(a, b)
+      if (this.isCutFrom(a, b) && this.isCutFrom(b, a)) this.#disconnect(a, b)
     })
   }
 
@@ -89,29 +89,45 @@ export class Network {
     return this.#cuts.size > 0
   }
 
+  isCutFrom(a: string, b: string): boolean {
+    return this.#cuts.has(`${a}>${b}`)
+  }
+
+  find(id: string): Endpoint | undefined {
+    return this.#endpoints.get(id)
+  }
+
+  losesPacket(): boolean {
+    return this.#chance(this.faults.loss)
+  }
+
+  /** When a packet that is sent now arrives. */
+  drawArrival(): number {
+    const {delay, slow, slowDelay} = this.faults
+    const isLate = this.#chance(slow)
+    return this.#schedule.now + delay * (0.5 + this.#unit()) + (isLate ? slowDelay * this.#unit() : 0)
+  }
+
   send(from: Endpoint, to: string, packet: Buffer): boolean {
     if (!this.#connected.has(pair(from.id, to))) return false
     this.packets++
     this.bytes += packet.length
     this.onSend(from.id, to, packet)
-    const {loss, duplicate} = this.faults
-    if (this.#cuts.has(`${from.id}>${to}`)) {
+    if (this.isCutFrom(from.id, to)) {
       if (this.holdsBack && this.#held.length < 1000) this.#held.push({from, to, packet})
       return true
     }
-    if (this.#chance(loss)) return true
+    if (this.losesPacket()) return true
     this.#deliver(from, to, packet)
-    if (this.#chance(duplicate)) this.#deliver(from, to, packet)
+    if (this.#chance(this.faults.duplicate)) this.#deliver(from, to, packet)
     return true
   }
 
   #deliver(from: Endpoint, to: string, packet: Buffer): void {
-    const {delay, slow, slowDelay} = this.faults
-    const isLate = this.#chance(slow)
-    const at = this.#schedule.now + delay * (0.5 + this.#unit()) + (isLate ? slowDelay * this.#unit() : 0)
+    const at = this.drawArrival()
     // In order, as TCP does it, unless this is the time for disorder.
     const key = `${from.id}>${to}`
-    const ordered = slow > 0 ? at : Math.max(at, this.#lastAt.get(key) ?? 0)
+    const ordered = this.faults.slow > 0 ? at : Math.max(at, this.#lastAt.get(key) ?? 0)
     this.#lastAt.set(key, ordered)
     const {incarnation} = from
     this.#schedule.after(ordered - this.#schedule.now, () => {
@@ -126,7 +142,7 @@ export class Network {
     this.#schedule.after(CONNECT_MS * (0.5 + this.#unit()), () => {
       const one = this.#endpoints.get(a)
       const other = this.#endpoints.get(b)
-      const isCut = this.#cuts.has(`${a}>${b}`) || this.#cuts.has(`${b}>${a}`)
+      const isCut = this.isCutFrom(a, b) || this.isCutFrom(b, a)
       if (!one?.isAlive() || !other?.isAlive() || isCut || !this.mayTalk(one, other) || this.#connected.has(pair(a, b)))
         return
       this.#connected.add(pair(a, b))
