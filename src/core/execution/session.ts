@@ -40,7 +40,7 @@ export const REPLY_SKIP = 3
 
 export class Session implements Watcher {
   readonly id: number
-  /** The id that its client knows. Of a tunnelled session: the one that it has on the entry node. */
+  /** The id that its client knows. Of a forwarded session: the one that it has on the entry node. */
   clientId: number
   /** `host:port` of the client, and of our end. */
   readonly address: string
@@ -52,11 +52,11 @@ export class Session implements Watcher {
 
   /** The index that it has selected; NO_DATABASE: it is a client of the cluster port. */
   database = NO_DATABASE
-  /** Of a tunnelled session: the id of the node that its client is connected to. Else empty. */
+  /** Of a forwarded session: the id of the node that its client is connected to. Else empty. */
   entryNode = ''
   /** That node's slot in the map. */
   entrySlot = NO_NODE
-  /** Of a tunnelled session whose next request leaves a receipt; else null. */
+  /** Of a forwarded session whose next request leaves a receipt; else null. */
   attempt: Attempt | null = null
 
   proto: 2 | 3 = 2

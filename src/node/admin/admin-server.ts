@@ -62,7 +62,7 @@ export class AdminServer {
     this.#server.maxConnections = ADMIN_CONNECTIONS_MAX
     // Nothing moved on the socket for so long, in either direction: also one that reads nothing of its answer.
     this.#server.setTimeout(ADMIN_RESPONSE_TIMEOUT_MS, (socket) => socket.destroy())
-    // The server keeps its limits only if it listens itself; so the acceptor comes between that and what it does with a connection.
+    // The server keeps its limits only if it listens itself; so the TLS acceptor comes between that and what it does with a connection.
     const [speakHttp] = this.#server.listeners('connection') as ((socket: Socket) => void)[]
     this.#acceptor = new TlsAcceptor(certificates, {
       asksForCertificate: this.#wantsCertificate,

@@ -57,7 +57,7 @@ export function meterSizes(engine: Engine, session: Session, request: Request, r
 
 function meterRequest(engine: Engine, session: Session, request: Request): void {
   const bytes = requestBytes(request)
-  // The entry node has logged what a tunnelled transaction queues.
+  // The entry node has logged what a forwarded transaction queues.
   if (engine.largeRequests.takes(bytes) && !(session.inTransaction && session.entryNode !== ''))
     engine.largeRequests.add(session, engine.now, bytes, shown(engine, request))
 }

@@ -71,7 +71,7 @@ export class ClientMemory {
 
   /** The client may have grown. On the request path. */
   note(client: MeasuredClient): void {
-    // A tunnelled session counts on the node that its client is connected to.
+    // A forwarded session counts on the node that its client is connected to.
     if (this.#limit === 0 || client.session.entryNode !== '') return
     if (this.#changed.size === 0) setImmediate(this.#measureChanged)
     this.#changed.add(client)

@@ -123,7 +123,7 @@ class TlsTransport extends SocketTransport {
  */
 class PlainTransport extends SocketTransport {
   readonly #reader: {receiver: Receiver | null}
-  /** What the acceptor has looked at. */
+  /** What the TLS acceptor has looked at. */
   #first: Buffer | null
   readonly #fd = handleOf(this.socket)?.fd ?? -1
 

@@ -1,8 +1,8 @@
 /**
  * While kv follows a single server, the standalone port passes its commands to that server (protocol/migration.ts).
  *
- * To a batch sender (forwarding/batch-sender.ts) the old server is one more master, behind a tunnel that ends in this process. So a cutover is a change of master like any
- * other: requests are handed back, wait, and go to the database's own master.
+ * To a batch sender (forwarding/batch-sender.ts) the old server is one more master, behind a tunnel that ends in this process. So a cutover is a
+ * change of master like any other: requests are handed back, wait, and go to the database's own master.
  */
 import {formatAddress} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'

@@ -1,9 +1,9 @@
 /**
- * One session's connection to the old server. It takes the place of a forwarded session (forwarding/forwarded-session.ts): it reads the requests of a tunnel's stream, and gives the
- * replies and notes that a master would give.
+ * One session's connection to the old server. It takes the place of a forwarded session (forwarding/forwarded-session.ts): it reads the requests of a
+ * tunnel's stream, and gives the replies and notes that a master would give.
  *
- * It never closes its stream, because the batch sender would then take writes that were never sent for lost. When it ends, it waits for the replies that are due,
- * and hands back whatever comes next.
+ * It never closes its stream, because the batch sender would then take writes that were never sent for lost. When it ends, it waits for the replies that
+ * are due, and hands back whatever comes next.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'

@@ -34,6 +34,7 @@ const HUNTS: Readonly<Record<string, readonly [faults: string, ...flags: string[
   'give-twice': ['kill', '--work', 'queue', '--seconds', '30'],
   'half-transaction': ['move', '--long', '--work', 'transfer', '--keys', '200', '--seconds', '30'],
   'script-twice': ['move', '--long', '--work', 'counter', '--keys', '200', '--seconds', '30'],
+  'forward-twice': ['kill,pause,one-way', '--standalone', '--work', 'counter', '--keys', '200', '--seconds', '30'],
   'serve-gone': ['kill', '--work', 'queue', '--seconds', '30'],
   'pop-unrecorded': ['kill,move', '--work', 'queue'],
   'entry-unrecorded': ['kill,move', '--work', 'stream'],

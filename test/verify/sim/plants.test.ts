@@ -26,6 +26,9 @@ interface Hunt {
   readonly ballast?: number
   readonly workBudget?: number
   readonly isLong?: boolean
+  /** Cluster clients if not given. */
+  readonly isStandalone?: boolean
+  readonly isMixed?: boolean
   readonly comparesCopies?: boolean
   readonly log?: LogMode
   readonly fullness?: number
@@ -81,6 +84,7 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
   'half-transaction': {isLong: true, kinds: ['transfer'], pace: 5, seconds: 5, faults: []},
   'script-twice': {isLong: true, kinds: ['counter'], seconds: 5, faults: []},
   'serve-gone': {kinds: ['queue'], seconds: 15, finds: /nobody has taken it/},
+  'forward-twice': {isStandalone: true, isMixed: false, kinds: ['counter'], pace: 10, seconds: 15, finds: /counter:/},
   'first-part-only': {kinds: ['queue'], seconds: 5},
   'pop-unrecorded': {kinds: ['queue'], seconds: 15},
   'entry-unrecorded': {...BY_STREAMS, finds: /is lost/},
@@ -108,6 +112,7 @@ function hunt(name: string, {start = 1, seconds = 30, finds = /./, ...options}: 
       seconds,
       fsync: 'no',
       fullness: 0,
+      isStandalone: false,
       kinds: KINDS,
       plants: new Set([name]),
       ...options,

@@ -4,7 +4,7 @@ import {DATABASES_DEFAULT, DATABASES_MAX} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import type {Forwarding} from '../forwarding/forwarding.ts'
 
-/** From this feature level on all nodes take tunnelled sessions. */
+/** From this feature level on all nodes take forwarded sessions. */
 export const LEVEL_DATABASES = 5
 
 export const ERR_NO_CLUSTER = 'ERR This instance has cluster support disabled'

@@ -27,7 +27,7 @@ export interface Forwarding {
   unblock(session: Session, write: (out: ReplyWriter) => void): void
   /** A command that was answered later has changed the session: its masters must be told. */
   changed(session: Session): void
-  /** A tunnelled session's client is to forget these keys; null: all. */
+  /** A forwarded session's client is to forget these keys; null: all. */
   invalidate(session: Session, keys: readonly Buffer[] | null): void
   /**
    * Has the master of the database, this node too, execute a command as for a client that has selected it. `done` gets the reply in RESP2, later and while

@@ -14,7 +14,7 @@ import {declaresNoWrites} from '../script/no-writes.ts'
 import type {CommandPort} from '../context.ts'
 import type {Stream} from './stream.ts'
 
-/** Unanswered requests that one tunnelled session may have. */
+/** Unanswered requests that one forwarded session may have. */
 const TUNNEL_SESSION_REQUESTS = 1024
 /** There may be 10,000 sessions. */
 const INITIAL_BYTES = 256
