@@ -54,7 +54,8 @@ test(
     for (let seed = 1; seed <= PLANNED_SEEDS; seed++) {
       // A cluster of two versions refuses the newer types until its level rises.
       const planned = {seconds: 10, faults: ['move', 'join', 'leave'], pace: 5, clients: 12, isMixed: false}
-      const {violations, operations, faults} = runSeed(seed, planned)
+      // A simulated node that has left ends without sending its standalone clients away. standalone.test.ts has their moves.
+      const {violations, operations, faults} = runSeed(seed, {...planned, isStandalone: false})
       expect(violations, `seed ${seed}`).toEqual([])
       expect(Object.keys(faults).length, `seed ${seed}`).toBeGreaterThan(0)
       expect(operations, `seed ${seed}`).toMatchObject({failed: 0, unknown: 0})
