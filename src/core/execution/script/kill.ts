@@ -8,7 +8,7 @@ import {NO_NODE} from '../../cluster/map/layout.ts'
 import {busyError} from './running-scripts.ts'
 import {OK} from '../waiting/waits.ts'
 import type {Context} from '../context.ts'
-import type {Forwarding} from '../database/forwarding.ts'
+import type {Forwarding} from '../forwarding/forwarding.ts'
 import type {RunningScript} from './running-scripts.ts'
 import type {Answer} from '../waiting/waits.ts'
 

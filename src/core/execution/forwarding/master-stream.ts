@@ -1,0 +1,87 @@
+/** A session's stream to one master, at the entry node. It stays open while the session lives, since that master may watch and track keys for it. */
+import {CONTROL_STATE, controlRequest, readNote} from './protocol.ts'
+import {ReplySplitter} from './reply-splitter.ts'
+import type {Attempt, Session} from '../session.ts'
+import type {SessionState} from './protocol.ts'
+import type {ReplySink} from './reply-splitter.ts'
+import type {Stream, StreamReader} from './stream.ts'
+
+export interface MasterStreamOwner extends Omit<ReplySink, 'note'> {
+  note(master: MasterStream, kind: number, body: Buffer): void
+  lost(master: MasterStream): void
+  /** The next reply may hold popped elements. */
+  readonly awaitsPop: boolean
+}
+
+export class MasterStream implements StreamReader, ReplySink {
+  readonly stream: Stream
+  /** Null: it has let go of this stream. */
+  #owner: MasterStreamOwner | null
+  readonly #splitter = new ReplySplitter(this)
+  /** The state that the master has; empty: not known. */
+  #told = ''
+  /** Bytes that wait until this turn has read all sockets. */
+  readonly #deferred: Buffer[] = []
+
+  constructor(stream: Stream, owner: MasterStreamOwner) {
+    this.stream = stream
+    this.#owner = owner
+    stream.reader = this
+  }
+
+  /** `isLasting` false: the next request may change it there. */
+  tell(state: string, isLasting: boolean): void {
+    if (state !== this.#told) this.stream.send(controlRequest(CONTROL_STATE, state))
+    this.#told = isLasting ? state : ''
+  }
+
+  /** The master may drop the session's receipts up to this request. Masters of 0.6 know no control request for that, so it travels in a state. */
+  confirm(session: Session, received: number): void {
+    if (this.#owner !== null) this.tell(JSON.stringify({...JSON.parse(stateOf(session)), received}), false)
+  }
+
+  close(): void {
+    this.#owner = null
+    this.stream.destroy()
+  }
+
+  /** One turn reads its sockets in any order. If the client's EOF is among them, it must be seen before popped elements are relayed (put-back.ts). */
+  data(bytes: Buffer, from: number, to: number): void {
+    if (this.#deferred.length === 0 && !this.#owner?.awaitsPop) return this.#splitter.receive(bytes, from, to)
+    if (this.#deferred.push(bytes.subarray(from, to)) === 1)
+      this.stream.tunnel.loop.afterReads(() => this.#readDeferred())
+  }
+
+  #readDeferred(): void {
+    for (const bytes of this.#deferred.splice(0)) this.#splitter.receive(bytes, 0, bytes.length)
+  }
+
+  closed(): void {
+    this.#readDeferred()
+    this.#owner?.lost(this)
+  }
+
+  replies(bytes: Buffer, from: number, to: number, count: number): void {
+    this.#owner?.replies(bytes, from, to, count)
+  }
+
+  longReply(pieces: readonly Buffer[]): void {
+    this.#owner?.longReply(pieces)
+  }
+
+  note(note: Buffer): void {
+    const {kind, body} = readNote(note)
+    this.#owner?.note(this, kind, body)
+  }
+}
+
+export function stateOf(session: Session, isExcepted = false, attempt: Attempt | null = null): string {
+  const {id, database, proto, name, isNoTouch, isMonitor} = session
+  const tracking = session.tracking && {
+    ...session.tracking.options,
+    redirect: null,
+    prefixes: session.tracking.prefixes,
+  }
+  const state: SessionState = {id, database, proto, name, isNoTouch, isMonitor, tracking, isExcepted, attempt}
+  return JSON.stringify(session.user === null ? state : {...state, user: session.user.name})
+}

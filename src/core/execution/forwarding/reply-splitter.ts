@@ -1,0 +1,61 @@
+/** Splits the bytes of a stream into whole replies and notes, without decoding them. Hot path: `npm run bench -- standalone`. */
+import {ReplyScanner} from '../../../resp/reply-scanner.ts'
+import {NOTE} from './protocol.ts'
+
+export interface ReplySink {
+  /** So many whole replies, one behind the other. */
+  replies(bytes: Buffer, from: number, to: number, count: number): void
+  /** One that came in pieces. */
+  longReply(pieces: readonly Buffer[]): void
+  note(note: Buffer): void
+}
+
+export class ReplySplitter {
+  readonly #sink: ReplySink
+  /** Of the reply that is not whole yet: a client must never be sent a half. */
+  #pieces: Buffer[] = []
+  readonly #scanner = new ReplyScanner()
+
+  constructor(sink: ReplySink) {
+    this.#sink = sink
+  }
+
+  /** The bytes must not change afterwards. */
+  receive(bytes: Buffer, from: number, to: number): void {
+    let first = from
+    let count = 0
+    let at = from
+    while (at < to) {
+      const end = this.#scanner.endOfReply(bytes, at, to)
+      if (end >= 0 && this.#pieces.length === 0 && bytes[at] !== NOTE) {
+        count++
+        at = end
+        continue
+      }
+      if (count > 0) this.#sink.replies(bytes, first, at, count)
+      this.#pieces.push(bytes.subarray(at, end < 0 ? to : end))
+      if (end < 0) return
+      this.#givePieces()
+      count = 0
+      first = at = end
+    }
+    if (count > 0) this.#sink.replies(bytes, first, at, count)
+  }
+
+  /** Gives the whole replies that `ReplySink.replies` got, one by one. */
+  static eachReply(bytes: Buffer, from: number, to: number, sink: ReplySink): void {
+    const scanner = new ReplyScanner()
+    for (let at = from; at < to;) {
+      const end = scanner.endOfReply(bytes, at, to)
+      sink.longReply([bytes.subarray(at, end)])
+      at = end
+    }
+  }
+
+  #givePieces(): void {
+    const pieces = this.#pieces
+    this.#pieces = []
+    if (pieces[0]![0] === NOTE) this.#sink.note(Buffer.concat(pieces))
+    else this.#sink.longReply(pieces)
+  }
+}
