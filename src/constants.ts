@@ -89,7 +89,7 @@ export const RECEIPT_MS = 24 * 3_600_000
 
 /** With `everysec` a change is on the disk after this at the latest, if the disk keeps up. */
 export const LOG_LAZY_SYNC_MS = 1_000
-/** Unacknowledged bytes that are kept for a peer; beyond that it is taken out of the in-sync sets and begins anew. */
+/** Unacknowledged bytes that are kept for a peer; beyond that it is taken out of the in-sync sets and begins again. */
 export const LINK_BUFFER_BYTES_MAX = 256 * 1024 * 1024
 /** A packet between nodes; larger messages travel in parts. */
 export const LINK_PACKET_BYTES_MAX = 16 * 1024 * 1024

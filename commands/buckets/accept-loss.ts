@@ -9,7 +9,7 @@ import {amountOf} from '../../src/cli/framework/flags.ts'
 import {requireTarget} from '../../src/cli/buckets/move.ts'
 import {findStale} from '../../src/cli/buckets/stale-copies.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
-import {acceptLoss, heirOf, lostAmong} from '../../src/cli/node/remove.ts'
+import {acceptLoss, emptiestMember, lostAmong} from '../../src/cli/node/remove.ts'
 import {formatCount} from '../../src/tools/text/units.ts'
 import {untilInterrupted} from '../../src/tools/cluster/wait.ts'
 
@@ -50,7 +50,7 @@ export default class BucketsAcceptLoss extends BaseCommand {
         this.print('None of them is lost; nothing was done.')
         return {accepted: 0, buckets: '', to: null}
       }
-      const to = flags.to === undefined ? heirOf(state) : requireTarget(state, findMember(state, flags.to).id)
+      const to = flags.to === undefined ? emptiestMember(state) : requireTarget(state, findMember(state, flags.to).id)
       const count = buckets.length === 1 ? '1 bucket' : `${formatCount(buckets.length)} buckets`
       const text = formatBuckets(buckets)
       const hasStale = (await findStale(state, buckets, link.access)).length > 0

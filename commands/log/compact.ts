@@ -1,7 +1,7 @@
 import {Args} from '@oclif/core'
 import {BaseCommand} from '../../src/cli/framework/base-command.ts'
 import {shortRanges} from '../../src/tools/text/ranges.ts'
-import {plantsOf} from '../../src/cli/node/node-flags.ts'
+import {injectedBugsOf} from '../../src/cli/node/node-flags.ts'
 import {Progress} from '../../src/cli/output/progress.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {counted, formatBytes, formatCount} from '../../src/tools/text/units.ts'
@@ -33,7 +33,7 @@ export default class LogCompact extends BaseCommand {
       const report = await untilInterrupted((signal) =>
         compactLog(args.dir, {
           signal,
-          dropsTombstones: plantsOf(process.env).has('compact-drops-tombstone'),
+          dropsTombstones: injectedBugsOf(process.env).has('compact-drops-tombstone'),
           onProgress: (phase, done) => progress.update(() => `${words[phase]}: ${formatCount(done)}`),
         }),
       )

@@ -390,7 +390,7 @@ export class Engine {
 
   #mayExpire(bucket: number): boolean {
     const {roles, effects} = this
-    const isOurs = roles.isServing(bucket) || effects.held !== null
+    const isOurs = roles.isServing(bucket) || effects.uncommitted !== null
     return isOurs && !this.#isStill && !roles.isFollowed(bucket) && effects.takesChanges(bucket)
   }
 
@@ -498,7 +498,7 @@ export class Engine {
     if (context.session.tracking?.remembers && context.bucket >= 0) this.#remember(context, command)
     if (context.session.database === NO_DATABASE) noteWrite(context.session, command, context.bucket)
     // A hold tells the gate when it answers: until then other sessions' replies are sealed.
-    if (this.gate !== null && this.effects.held === null) this.#touch(this.gate, context, command)
+    if (this.gate !== null && this.effects.uncommitted === null) this.#touch(this.gate, context, command)
     if (context.verdict === PARKED) return false
     command.calls++
     countForwarded(command, context.session, 'calls')

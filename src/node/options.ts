@@ -103,7 +103,7 @@ export interface NodeOptions {
   /** It is one of the cores of `kv node start --cores`. */
   readonly core?: CoreOptions
   /** Faults on purpose (KV_PLANT). */
-  readonly plants?: ReadonlySet<string>
+  readonly injectedBugs?: ReadonlySet<string>
   /** Where to dial peers instead of their own address (host:port), so that a tester can stand between (KV_PEER_VIA). */
   readonly peerVia?: ReadonlyMap<string, NodeAddress>
 }
@@ -201,7 +201,7 @@ export interface RunningNode {
   readonly admin?: NodeAddress
   /**
    * Fires the one shutdown event; a second call skips the handover. Resolves when everything has stopped.
-   * In haste the savefile is not written (unless it is nearly done) and clients are cut off; `reason` says what was lost.
+   * In a hurry the savefile is not written (unless it is nearly done) and clients are cut off; `reason` says what was lost.
    */
   stop(cause: string): Promise<NodeExit>
   /** Settles when the node has stopped, whoever asked for it (a signal, SHUTDOWN, stop()). */

@@ -65,7 +65,7 @@ export interface SavefileMeta {
   readonly listsBuckets?: boolean
   /** A snapshot that was written when the node stopped: it changed nothing any more. After SAVE and BGSAVE it may have. */
   readonly isOfStop?: boolean
-  /** That of its cluster: one that begins anew from the file does not rise by itself. Absent: the first. */
+  /** That of its cluster: one that begins again from the file does not rise by itself. Absent: the first. */
   readonly level?: number
   /** The nodes of its cluster were started with a password. kv 0.6 and older neither write nor read this. */
   readonly needsPassword?: boolean

@@ -233,7 +233,7 @@ class Supervisor {
     const {dataDir, maxMemoryBytes} = this.#layout.options
     if (order.kind === 'cluster') return this.#stopWithCluster(cause, order)
     const admitted = order.isNow ? [] : (await this.#statuses()).filter((status) => status?.isAdmitted)
-    const hasReceivers = admitted.some((status) => status!.hasHeirs)
+    const hasReceivers = admitted.some((status) => status!.hasSuccessors)
     const endsCluster = dataDir !== undefined && admitted.length > 0 && !admitted.some((status) => status!.isLogging)
     if (this.#isForced || !(hasReceivers || endsCluster)) return this.#stopInPlace(cause, order)
     // If all other nodes stop too, one core may be left with everything.

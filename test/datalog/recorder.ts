@@ -3,7 +3,7 @@
  * connection is lost, so that an image stays unfinished or a new one must begin. It keeps in mind what the log should give back.
  */
 import fc from 'fast-check'
-import {BucketImage} from '../../src/core/storage/keyspace/image.ts'
+import {BucketSnapshot} from '../../src/core/storage/keyspace/bucket-snapshot.ts'
 import {canonicalImage} from '../../src/core/storage/keyspace/canonical.ts'
 import {Change, RecordWriter} from '../../src/record/codec.ts'
 import {
@@ -24,7 +24,7 @@ interface Followed {
   readonly bucket: number
   readonly writer: RecordWriter
   isFollowed: boolean
-  image: {readonly walk: BucketImage; readonly writer: RecordWriter} | null
+  image: {readonly walk: BucketSnapshot; readonly writer: RecordWriter} | null
   isWhole: boolean
   hasBegun: boolean
   /** Canonical content that the log should give; null: it cannot know. */
@@ -79,7 +79,7 @@ export class Recorder {
     this.log.lines(LOG_IMAGE_BEGIN, [{...this.#position(followed.bucket), code}], this.subject.now)
     followed.hasBegun = followed.isFollowed = true
     followed.isWhole = false
-    followed.image = {walk: new BucketImage(effects, followed.bucket, writer, false), writer}
+    followed.image = {walk: new BucketSnapshot(effects, followed.bucket, writer, false), writer}
   }
 
   /** Some of the image; it may be over then. */

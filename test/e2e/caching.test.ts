@@ -82,7 +82,7 @@ class Hammer {
   async #write(client: Router): Promise<void> {
     while (!this.#isOver) {
       const key = KEYS[Math.floor(Math.random() * KEYS.length)]!
-      // What fails is not known to have happened; the next one goes on. A map that is old is learnt anew.
+      // What fails is not known to have happened; the next one goes on. A map that is old is learnt again.
       await client.send(['INCR', key], key).catch(() => client.refresh().catch(() => undefined))
       this.#written++
       await new Promise((resolve) => setTimeout(resolve, 1))

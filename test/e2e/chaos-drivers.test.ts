@@ -163,8 +163,8 @@ test(
     const isWithout = async (): Promise<boolean> => {
       const said = (await driver.describe()) as {name: string; says: {leader: string | null; self: string} | null}[]
       const former = said.find(({name}) => name === leader)!.says!.self
-      const heirs = said.filter(({name}) => others.some((other) => other.name === name))
-      return heirs.every(({says}) => says && says.leader !== null && says.leader !== former)
+      const successors = said.filter(({name}) => others.some((other) => other.name === name))
+      return successors.every(({says}) => says && says.leader !== null && says.leader !== former)
     }
     await waitFor('the others have another leader', isWithout)
     expect(driver.places.filter(({state}) => state === 'up')).toHaveLength(3)

@@ -62,11 +62,11 @@ test('a sharded channel is followed wherever its bucket goes, and others are hea
     const master = cluster.nodes.find(({port}) => port === target.port)!
     expect(await master.stop()).toBe(0)
     await isHeard(sharded, 'after the stop', true)
-    const heir = (await cluster.linked((link) => link.state())).ranges.find(
+    const successor = (await cluster.linked((link) => link.state())).ranges.find(
       ([first, last]) => first <= BUCKET && BUCKET <= last,
     )!
     const members = (await cluster.linked((link) => link.state())).members
-    await cluster.nodes.find(({port}) => port === members.find(({slot}) => slot === heir[2])!.port)!.kill()
+    await cluster.nodes.find(({port}) => port === members.find(({slot}) => slot === successor[2])!.port)!.kill()
     await isHeard(sharded, 'after the crash', true)
     await isHeard(plain, 'still everywhere', false)
   } finally {

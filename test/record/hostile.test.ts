@@ -79,7 +79,7 @@ test('cursor: hostile bytes are refused or read within their bounds', () => {
       good += exhaust(cursor, off, end)
       if (cursor.fault !== null) faults++
       if (i % 16 !== 0) return
-      // What is taken for a record is one: written anew it gives the same bytes.
+      // What is taken for a record is one: rewritten it gives the same bytes.
       cursor.open(bytes, off, end)
       while (cursor.next()) {
         writeRecord(again, plainRecord(cursor))

@@ -4,7 +4,7 @@ import {keyBucket} from '../../src/base/crc16.ts'
 import {Prng} from '../../src/base/prng.ts'
 import {JsonLines} from '../../src/cli/log/log-lines.ts'
 import {canonicalImage} from '../../src/core/storage/keyspace/canonical.ts'
-import {BucketImage} from '../../src/core/storage/keyspace/image.ts'
+import {BucketSnapshot} from '../../src/core/storage/keyspace/bucket-snapshot.ts'
 import {Backlog} from '../../src/core/cluster/replication/backlog.ts'
 import {Tail} from '../../src/datalog/reader/tail.ts'
 import {RecordCursor, RecordWriter, walkFrames} from '../../src/record/codec.ts'
@@ -33,7 +33,7 @@ class Master extends TestEngine {
 
   snapshot(budget = 50): Buffer {
     const writer = new RecordWriter()
-    const image = new BucketImage(this.engine.effects, BUCKET, writer, false)
+    const image = new BucketSnapshot(this.engine.effects, BUCKET, writer, false)
     while (image.step(budget) <= 0);
     return Buffer.from(writer.frame())
   }

@@ -87,7 +87,7 @@ type NetworkOptions = Pick<
   | 'zone'
   | 'join'
   | 'peerPort'
-  | 'plants'
+  | 'injectedBugs'
   | 'peerVia'
   | 'adminPort'
   | 'adminHost'
@@ -109,13 +109,13 @@ export function networkOptions(flags: NodeFlags): NetworkOptions & SecurityOptio
     ...(flags['admin-port'] !== undefined && {adminPort: flags['admin-port']}),
     ...(flags['admin-host'] !== undefined && {adminHost: requireHost('admin-host', flags['admin-host'])}),
     ...(flags['no-watchdog'] && {hasWatchdog: false}),
-    plants: plantsOf(process.env),
+    injectedBugs: injectedBugsOf(process.env),
     peerVia: peerViaOf(process.env),
   }
 }
 
 /** Deliberate bugs, with which the testers are tested. They need a second variable, so that nobody turns them on by accident. */
-export function plantsOf(env: NodeJS.ProcessEnv): ReadonlySet<string> {
+export function injectedBugsOf(env: NodeJS.ProcessEnv): ReadonlySet<string> {
   const names = (env['KV_PLANT'] ?? '').split(',').filter(Boolean)
   if (names.length === 0) return new Set()
   if (env['KV_ALLOW_PLANTS'] !== '1') {

@@ -3,7 +3,7 @@
  * when this node drops its copy.
  *
  *   line: master = us, recovering -> DOWN: the leader has not chosen the bucket's master yet (returning-members.ts)
- *         master = us -> Master.reignOver        another, alive -> FOREIGN        another that is down, or none -> DOWN
+ *         master = us -> Master.lead        another, alive -> FOREIGN        another that is down, or none -> DOWN
  *         handed over by us -> HANDING until the new master serves
  *         neither in sync nor being synced here -> the copy is dropped, or kept as a stale copy (stale-copies.ts)
  *   a peer knows a newer epoch than our map -> WAITING, until the map names the master of that epoch
@@ -39,7 +39,7 @@ export class BucketRoles {
   readonly stale: StaleCopies
   /** This process has the content of the buckets of the cluster that it founded. */
   isFounder = false
-  /** Planted bug `keep-seat`. */
+  /** Injected bug `keep-seat`. */
   keepsSeat = false
 
   constructor(context: BucketRolesContext) {
@@ -116,7 +116,7 @@ export class BucketRoles {
         replica.begin(bucket)
         replica.noteLoaded(bucket)
       }
-      return master.reignOver(bucket, kind)
+      return master.lead(bucket, kind)
     }
     master.resign(bucket, kind === 'move')
     master.noteMaster(bucket, index)

@@ -69,5 +69,5 @@ export interface ClusterOptions {
   /** This node's own disk, for what it holds; absent: it has none, or keeps a data log. */
   readonly journal?: JournalOptions
   /** What KV_PLANT names: faults on purpose. */
-  readonly plants: ReadonlySet<string>
+  readonly injectedBugs: ReadonlySet<string>
 }

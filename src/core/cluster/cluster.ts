@@ -38,7 +38,7 @@ import {LogDuty} from './log-duty.ts'
 import {Membership} from './membership/membership.ts'
 import {OwnDisk} from './recovery/own-disk.ts'
 import {parseEntry, type MapEntry} from './map/entry.ts'
-import {fillLost, plantBugs, splitTransactions} from './plants.ts'
+import {fillLost, injectBugs, splitTransactions} from './injected-bugs.ts'
 import {Gate} from './replication/gate.ts'
 import type {ClusterHost, ClusterOptions} from './cluster-host.ts'
 import type {RaftEntry, RaftSnapshot} from './consensus/types.ts'
@@ -87,13 +87,13 @@ export class Cluster {
   /** What `found` proposes, until it is proposed. */
   #genesis: MapEntry | null = null
   isGone = false
-  /** Planted bug `log-ack-before-fsync`. */
+  /** Injected bug `log-ack-before-fsync`. */
   logsLate = false
-  /** Planted bug `lost-is-empty`. */
+  /** Injected bug `lost-is-empty`. */
   fillsLost = false
 
   constructor(engine: ClusterEngine, options: ClusterOptions, host: ClusterHost) {
-    const {self, now, plants, log, journal} = options
+    const {self, now, injectedBugs, log, journal} = options
     this.self = self
     this.#engine = engine
     this.#host = host
@@ -150,12 +150,12 @@ export class Cluster {
     this.catalogDuty = new CatalogDuty({...shared, recorder: this.recorder, journal: this.journal})
     // It begins with what is on the disk: the snapshot's map, if there is one, is told of at once.
     this.raft = this.#makeRaft(options)
-    this.#plantBugs(plants)
+    this.#injectBugs(injectedBugs)
   }
 
-  #plantBugs(plants: ReadonlySet<string>): void {
-    plantBugs(plants, this, this.#engine)
-    if (plants.has('split-transaction')) splitTransactions(this.#engine.effects, () => this.flush(this.#now))
+  #injectBugs(injectedBugs: ReadonlySet<string>): void {
+    injectBugs(injectedBugs, this, this.#engine)
+    if (injectedBugs.has('split-transaction')) splitTransactions(this.#engine.effects, () => this.flush(this.#now))
   }
 
   #makeRaft(options: ClusterOptions): Raft {
@@ -218,7 +218,7 @@ export class Cluster {
     this.stop.cancel()
   }
 
-  /** This node has nothing to do with its cluster any more: the host begins anew, or the map says so. */
+  /** This node has nothing to do with its cluster any more: the host begins again, or the map says so. */
   abandon(): void {
     this.isGone = true
     this.gate.leaseUntil = Number.NEGATIVE_INFINITY
@@ -373,9 +373,9 @@ export class Cluster {
 
   #restore(snapshot: RaftSnapshot): void {
     this.#appliedIndex = snapshot.index
-    const {plants} = this.map
+    const {injectedBugs} = this.map
     this.map = snapshot.data === '' ? new ClusterMap() : ClusterMap.fromSnapshot(snapshot.data)
-    this.map.plants = plants
+    this.map.injectedBugs = injectedBugs
     this.#engine.followMap(this.map, this.self)
     this.#changed(null, 'snapshot', true)
     this.membership.applied()

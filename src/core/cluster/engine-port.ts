@@ -41,7 +41,7 @@ export interface ClusterEngine {
   readonly effects: Effects
   readonly eviction: Eviction
   readonly parking: ParkedWork
-  readonly pause: {holdForDisk(isFull: boolean): void}
+  readonly pause: {forDisk(isFull: boolean): void}
   /** The two flags are injected bugs. */
   readonly blocking: {lookAgain(): void; givesTwice: boolean; servesGone: boolean}
   readonly roles: Roles

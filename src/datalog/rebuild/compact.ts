@@ -17,7 +17,7 @@ import {setTimeout as sleep} from 'node:timers/promises'
 import {join} from 'node:path'
 import {assert} from '../../base/assert.ts'
 import {REBUILD_PARTITIONS} from '../../constants.ts'
-import {BucketImage} from '../../core/storage/keyspace/image.ts'
+import {BucketSnapshot} from '../../core/storage/keyspace/bucket-snapshot.ts'
 import {errnoCode, openToRead} from '../../disk/durable-file.ts'
 import {FolderInUse, type FolderLock} from '../../disk/folder-lock.ts'
 import {KvError} from '../../errors.ts'
@@ -57,7 +57,7 @@ export interface CompactOptions {
   /** Of the segments that are written. */
   readonly segmentBytes?: number
   readonly tempFolder?: string
-  /** Planted bug `compact-drops-tombstone`: deleted keys come back. */
+  /** Injected bug `compact-drops-tombstone`: deleted keys come back. */
   readonly dropsTombstones?: boolean
   /** For tests: a disk that fails or ends the process. */
   readonly fs?: LogFileSystem
@@ -258,7 +258,7 @@ class ImageAppender {
     effects.time = this.#outline.lastTime
     effects.packsParts = this.#writer.hasParts
     this.#lines(LOG_IMAGE_BEGIN, [bucket])
-    const image = new BucketImage(effects, bucket, this.#records, false)
+    const image = new BucketSnapshot(effects, bucket, this.#records, false)
     while (image.step(RECORDS_PER_STEP) <= 0) await this.#put(APPEND_BYTES)
     await this.#put(0)
     this.#lines(LOG_IMAGE_END, [bucket])

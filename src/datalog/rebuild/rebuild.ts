@@ -86,7 +86,7 @@ export class Rebuilt {
   readonly origin: Origin
   readonly #files: PartitionFiles
   #store: BucketStore | null = null
-  /** Planted bug `compact-drops-tombstone`: an op that `load` passes over. */
+  /** Injected bug `compact-drops-tombstone`: an op that `load` passes over. */
   ignoredOp = -1
 
   constructor(summary: RebuildSummary, outline: LogOutline | null, files: PartitionFiles, origin: Origin) {

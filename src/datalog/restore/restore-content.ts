@@ -10,7 +10,7 @@ import {prefixLength, tagBucket, tagOf, tagPrefix} from '../../base/database-tag
 import {isReceiptKey} from '../../base/receipt-key.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {BucketDigest, EMPTY_DIGEST} from '../../core/storage/keyspace/bucket-digest.ts'
-import {BucketImage} from '../../core/storage/keyspace/image.ts'
+import {BucketSnapshot} from '../../core/storage/keyspace/bucket-snapshot.ts'
 import {KvError} from '../../errors.ts'
 import {RecordWriter, type RecordCursor} from '../../record/codec.ts'
 import {OP_CLEAR} from '../../record/op.ts'
@@ -91,7 +91,7 @@ export class RestoreContent {
     for (const buckets of Map.groupBy(wanted, partitionOf).values()) {
       await this.#load(buckets)
       for (const bucket of buckets) {
-        const image = new BucketImage(this.#store.effects, bucket, writer, false)
+        const image = new BucketSnapshot(this.#store.effects, bucket, writer, false)
         for (let isDone = false; !isDone;) {
           const keysBefore = image.keys
           isDone = image.step(REQUEST_BUDGET) > 0

@@ -92,7 +92,7 @@ export class Connection implements ClientConnection, Recipient {
   get isBusy(): boolean {
     if (this.awaitsStop || this.#isEnding) return false
     if (this.router?.isWaiting) return !this.router.isBlocked
-    return this.#owesAnswer || this.#output.isHolding || this.#isPassing
+    return this.#owesAnswer || this.#output.isDelaying || this.#isPassing
   }
 
   /** What it keeps of its client's input, and of the output that the client has not read. */
@@ -139,7 +139,7 @@ export class Connection implements ClientConnection, Recipient {
   get #looksForEnd(): boolean {
     const {router, session} = this
     if (this.#backlog.length >= BACKLOG_MAX) return false
-    return router?.isBlocked || router?.isHeld || this.#pool.engine.blocking.has(session)
+    return router?.isBlocked || router?.isPaused || this.#pool.engine.blocking.has(session)
   }
 
   /** A parked request may be tried again. */
@@ -209,13 +209,13 @@ export class Connection implements ClientConnection, Recipient {
     this.#pool.turn.flush()
     const barrier = this.#pool.engine.gate?.seal(this.session, this.#pool.clock.now()) ?? null
     for (const piece of pieces) this.#pool.bytesOut += piece.length
-    if (barrier !== null || this.#output.isHolding) this.#output.holdAll(pieces, barrier)
+    if (barrier !== null || this.#output.isDelaying) this.#output.delayAll(pieces, barrier)
     else this.#output.give(pieces)
     if (barrier !== null) this.#pool.flushSoon()
   }
 
   /** Barriers were opened. Not while another connection writes its replies. */
-  releaseHeld(): void {
+  releaseDelayed(): void {
     if (!this.#isEnding) this.#output.release()
   }
 
@@ -254,7 +254,7 @@ export class Connection implements ClientConnection, Recipient {
     this.router?.abandon?.()
     if (this.router?.isWaiting) return this.router.drain(() => this.endWhenAnswered())
     this.#pool.turn.flush()
-    if (!this.#output.isHolding) return this.end()
+    if (!this.#output.isDelaying) return this.end()
     this.session.closesAfterReply = true
     this.#dropWaiting()
   }
@@ -488,13 +488,13 @@ export class Connection implements ClientConnection, Recipient {
     const start = this.#replyStart
     const isEmpty = turn.writer.pos === start
     // Nothing needs no place behind what waits already.
-    if (isEmpty && this.#output.isHolding) return this.#pool.flushSoon()
-    if (this.#output.isHolding) {
+    if (isEmpty && this.#output.isDelaying) return this.#pool.flushSoon()
+    if (this.#output.isDelaying) {
       this.#isTooSlow(this.#output.owedBytes)
-      this.#output.hold(start, barrier)
+      this.#output.delay(start, barrier)
     } else if (!isEmpty || barrier !== null || this.session.closesAfterReply) {
       if (barrier !== null) {
-        barrier.isHeld = false
+        barrier.isDelayed = false
         this.#isPassing = true
       }
       turn.add(this, start, barrier, mayFlush)
@@ -522,6 +522,6 @@ export class Connection implements ClientConnection, Recipient {
     this.#isPassing = false
     this.#output.endTurn()
     const isLast = this.session.closesAfterReply || (this.#endsWithReply && this.#isBetweenRequests)
-    if (isLast && !this.#output.isHolding) this.end()
+    if (isLast && !this.#output.isDelaying) this.end()
   }
 }

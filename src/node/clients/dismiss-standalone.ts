@@ -25,7 +25,7 @@ export async function dismissStandalone(server: ClientServer, isForced: () => bo
   }
   // The sentinels name the new master before a client has a reason to ask them.
   engine.sentinel.tick()
-  await waitWhile(() => forwarding.hold.isOn && server.dismissible.length > 0)
+  await waitWhile(() => forwarding.switchPause.isOn && server.dismissible.length > 0)
   ports.closeStandalone()
   for (const connection of remaining()) connection.endWithReply()
   await waitWhile(() => {

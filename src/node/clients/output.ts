@@ -16,7 +16,7 @@ import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Outlet} from './transport.ts'
 import type {Recipient, Turn} from './turn.ts'
 
-interface Held {
+interface Delayed {
   /** A list: the pieces of one large reply. */
   readonly bytes: Buffer | readonly Buffer[]
   /** Null: it only waits for those before it. */
@@ -27,8 +27,8 @@ export class Output {
   readonly #turn: Turn
   readonly #recipient: Recipient
   readonly #sender: Outlet
-  #held: Held[] = []
-  #heldBytes = 0
+  #delayed: Delayed[] = []
+  #delayedBytes = 0
   /** A piece of this turn was held: those after it are as well. */
   #isBehind = false
   /** Messages that have not found their place yet. */
@@ -48,11 +48,11 @@ export class Output {
 
   /** What is owed to the client and kept here, bytes. */
   get owedBytes(): number {
-    return this.#heldBytes + this.#messageBytes + this.#sender.unreadBytes
+    return this.#delayedBytes + this.#messageBytes + this.#sender.unreadBytes
   }
 
-  get isHolding(): boolean {
-    return this.#held.length > 0
+  get isDelaying(): boolean {
+    return this.#delayed.length > 0
   }
 
   get hasMessages(): boolean {
@@ -60,7 +60,7 @@ export class Output {
   }
 
   /** Keeps the replies written since `start` until the barrier opens and those before them are sent. */
-  hold(start: number, barrier: Barrier | null): void {
+  delay(start: number, barrier: Barrier | null): void {
     const {writer} = this.#turn
     this.#keep(Buffer.from(writer.buf.subarray(start, writer.pos)), barrier)
     writer.rewind(start)
@@ -73,7 +73,7 @@ export class Output {
 
   /** Keeps a copy of the turn's next piece until it may leave. */
   keep(bytes: Buffer, barrier: Barrier | null): void {
-    if (barrier !== null) barrier.isHeld = true
+    if (barrier !== null) barrier.isDelayed = true
     this.#isBehind = true
     this.#keep(Buffer.from(bytes), barrier)
   }
@@ -84,26 +84,26 @@ export class Output {
   }
 
   /** Bytes of a reply that may not leave yet; they are ours now. */
-  holdAll(pieces: readonly Buffer[], barrier: Barrier | null): void {
-    this.#held.push({bytes: pieces, barrier})
-    for (const {length} of pieces) this.#heldBytes += length
+  delayAll(pieces: readonly Buffer[], barrier: Barrier | null): void {
+    this.#delayed.push({bytes: pieces, barrier})
+    for (const {length} of pieces) this.#delayedBytes += length
   }
 
   #keep(bytes: Buffer, barrier: Barrier | null): void {
-    this.#held.push({bytes, barrier})
-    this.#heldBytes += bytes.length
+    this.#delayed.push({bytes, barrier})
+    this.#delayedBytes += bytes.length
   }
 
   /** Barriers were opened: sends what no longer waits. Not while a piece is being written. */
   release(): void {
-    while (this.#held.length > 0 && this.#held[0]!.barrier?.isOpen !== false) {
-      const {bytes} = this.#held[0]!
+    while (this.#delayed.length > 0 && this.#delayed[0]!.barrier?.isOpen !== false) {
+      const {bytes} = this.#delayed[0]!
       if (!Buffer.isBuffer(bytes)) {
         this.#releaseLarge(bytes)
         continue
       }
-      this.#held.shift()
-      this.#heldBytes -= bytes.length
+      this.#delayed.shift()
+      this.#delayedBytes -= bytes.length
       this.#addPiece(bytes)
     }
   }
@@ -112,9 +112,9 @@ export class Output {
   #releaseLarge(pieces: readonly Buffer[]): void {
     // It stays in the list meanwhile, so that a connection that closes after its replies waits for it.
     this.#turn.flush()
-    if (this.#held[0]?.bytes !== pieces) return
-    this.#held.shift()
-    for (const {length} of pieces) this.#heldBytes -= length
+    if (this.#delayed[0]?.bytes !== pieces) return
+    this.#delayed.shift()
+    for (const {length} of pieces) this.#delayedBytes -= length
     this.#sender.give(pieces)
     this.#recipient.sent()
   }
@@ -122,7 +122,7 @@ export class Output {
   /** Takes a message; `isBehind`: a reply is being written, or still owed, that comes before it. */
   push(proto: 2 | 3, write: (out: ReplyWriter) => void, isBehind: boolean): void {
     const message = this.#encode(proto, write)
-    if (!isBehind && this.isHolding) return this.#keep(message, null)
+    if (!isBehind && this.isDelaying) return this.#keep(message, null)
     if (!isBehind && !this.hasMessages) this.#turn.post(this.#recipient)
     this.#messages.push(message)
     this.#messageBytes += message.length
@@ -154,7 +154,7 @@ export class Output {
   /** All pieces of the turn were sent: the messages follow. */
   sendMessages(): void {
     const messages = this.#takeMessages()
-    if (this.isHolding) for (const message of messages) this.#keep(message, null)
+    if (this.isDelaying) for (const message of messages) this.#keep(message, null)
     else this.#recipient.send(messages.length === 1 ? messages[0]! : Buffer.concat(messages), null)
   }
 
@@ -190,8 +190,8 @@ export class Output {
 
   /** The socket is gone. */
   closed(): void {
-    this.#held = []
-    this.#heldBytes = 0
+    this.#delayed = []
+    this.#delayedBytes = 0
     this.#takeMessages()
     this.#sender.closed()
   }

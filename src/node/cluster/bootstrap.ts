@@ -41,7 +41,7 @@ interface Parts {
 /** Resolves when the driver knows which nodes to join, or that it creates the cluster. Clients get LOADING from now until the node serves. */
 export async function awaitCluster(
   {engine, server, driver, certificates}: Parts,
-  {bootstrapExpect, join = [], isVoterOnly, host, plants}: NodeOptions,
+  {bootstrapExpect, join = [], isVoterOnly, host, injectedBugs}: NodeOptions,
   {state, facts, isBound}: Stored,
   announced: Address,
   log: NodeLog,
@@ -49,7 +49,7 @@ export async function awaitCluster(
   const asker = {id: engine.nodeId, ...announced, listensOn: host, access: {users: engine.users, certificates}}
   const canCreate = state === null && !isVoterOnly
   const rule = new BootstrapRule({process: randomBytes(8).toString('hex'), expects: bootstrapExpect!, canCreate})
-  rule.ignoresMemories = plants?.has('second-cluster') ?? false
+  rule.ignoresMemories = injectedBugs?.has('second-cluster') ?? false
   const waiting = (reason: string): BootstrapWait => (isBound ? {reason} : {waiter: rule.self, reason})
   // The cluster that this node has left may live on nodes that --join does not name.
   const addresses = [...new Map([...join, ...keptAddresses(facts)].map((one) => [formatAddress(one), one])).values()]

@@ -313,8 +313,8 @@ export class ClusterDriver implements ClusterHost {
 
   #makeCluster(state: RaftState | null): Cluster {
     const seed = randomBytes(4).readUInt32LE()
-    const {plants, dataLog, journal} = this.#options
-    const options = {self: this.#self!, seed, now: performance.now(), state, plants}
+    const {injectedBugs, dataLog, journal} = this.#options
+    const options = {self: this.#self!, seed, now: performance.now(), state, injectedBugs}
     const log = dataLog ? {log: {sink: dataLog, positions: dataLog.positions}} : {}
     const disk = journal ? {journal: {sink: journal, whole: journal.whole, lives: journal.lives}} : {}
     const cluster = new Cluster(this.#engine, {...options, ...log, ...disk}, this)
@@ -323,7 +323,7 @@ export class ClusterDriver implements ClusterHost {
     return cluster
   }
 
-  /** Nothing is agreed on here any more, in memory or on disk. Peers are dialled anew: the next cluster core is told only of connections that begin. */
+  /** Nothing is agreed on here any more, in memory or on disk. Peers are dialled again: the next cluster core is told only of connections that begin. */
   async #forgetCluster(): Promise<void> {
     this.#cluster?.abandon()
     this.#cluster = null
@@ -353,7 +353,7 @@ export class ClusterDriver implements ClusterHost {
     await this.#staleLogs?.update(cluster)
     await this.#saveFacts(true)
     // Their last requests need the connections to the other nodes.
-    await dismissStandalone(this.#turnEnd.held.server!, leaving.isForced)
+    await dismissStandalone(this.#turnEnd.delayed.server!, leaving.isForced)
     // The others keep the line until this node knows that it is out.
     this.#net.setPeers([])
     return true
@@ -407,19 +407,19 @@ export class ClusterDriver implements ClusterHost {
   }
 
   release(session: Session): void {
-    this.#turnEnd.held.release(session)
+    this.#turnEnd.delayed.release(session)
     this.#turnEnd.released()
   }
 
   abort(session: Session): void {
-    this.#turnEnd.held.abort(session)
+    this.#turnEnd.delayed.abort(session)
     this.#turnEnd.released()
   }
 
   event(name: ClusterEvent, detail: Readonly<Record<string, unknown>>): void {
     if (name === 'admitted') void this.#options.journal?.admitted(this.#incarnation)
     if (name === 'entry' && (detail['change'] as MapEntry).type === 'accept-loss' && this.#cluster?.isAdmitted)
-      this.#options.saver?.beganAnew()
+      this.#options.saver?.restarted()
     if (name === 'cluster-stop') setImmediate(() => this.#options.stopsWithCluster())
     logEvent(this.#log, name, detail)
     this.#options.guard.heard(name, detail)
@@ -443,7 +443,7 @@ export class ClusterDriver implements ClusterHost {
     this.#input((cluster, now) => cluster.tick(now))
     this.#watchdog?.tick()
     this.#engine.backups.tick()
-    this.#turnEnd.held.server?.forwarding.tick()
+    this.#turnEnd.delayed.server?.forwarding.tick()
     // What was to be written down meanwhile is not there.
     if (this.#disk.look(this.#stored.storage.trouble) || this.#savedUsers !== this.#engine.users.stored)
       void this.#saveFacts(false)
@@ -453,7 +453,7 @@ export class ClusterDriver implements ClusterHost {
   }
 
   /**
-   * Others may have been started anew at another address as well. If the one who leads now is among them, neither knows where the other is; but those that
+   * Others may have been restarted at another address as well. If the one who leads now is among them, neither knows where the other is; but those that
    * stayed where they were know both. If none has stayed, each is asked where it is itself.
    */
   async #seekPeers(now: number): Promise<void> {

@@ -36,7 +36,7 @@ export interface ClusterDriverOptions {
   /** Buckets that are lost because this node's memory went with its last process begin empty. */
   readonly acceptsLoss: boolean
   readonly hasWatchdog: boolean
-  readonly plants: ReadonlySet<string>
+  readonly injectedBugs: ReadonlySet<string>
   readonly clock: NodeClock
   /** Where to dial peers instead of their own address, host:port. */
   readonly peerVia: ReadonlyMap<string, Address>
@@ -108,8 +108,8 @@ export function driverOptionsOf(
     join: options.join ?? [],
     acceptsLoss: options.acceptsLoss ?? false,
     hasWatchdog: options.hasWatchdog ?? true,
-    plants: options.plants ?? new Set(),
-    clock: clockOf(engine, options.plants),
+    injectedBugs: options.injectedBugs ?? new Set(),
+    clock: clockOf(engine, options.injectedBugs),
     peerVia: options.peerVia ?? new Map(),
     openStore: () => openStore(dataDir),
   }

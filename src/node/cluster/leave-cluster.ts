@@ -19,7 +19,7 @@ import {holdsNothing} from '../../core/execution/topology/bucket-health.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 
 const POLL_MS = 10
-/** A node that leaves, holds nothing and has not heard of a leader for so long need not wait to be struck from the map. */
+/** A node that leaves, holds nothing and has not heard of a leader for so long need not wait to be removed from the map. */
 const LEADERLESS_MS = 2_000
 /** How long the last node waits for those who are out and do not know it yet. */
 const LAST_LINGER_MS = 5_000
@@ -73,7 +73,7 @@ async function untilRelieved(cluster: Cluster, leaving: Leaving): Promise<void> 
     const now = performance.now()
     if (cluster.raft.leader !== null) leaderSeenAt = now
     if (now - leaderSeenAt > LEADERLESS_MS) {
-      // Those who would strike it from the map may have left, too.
+      // Those who would remove it from the map may have left, too.
       if (holdsNothing(cluster.map, cluster.selfIndex)) return
       if (!isTold) leaving.stranded()
       isTold = true

@@ -94,7 +94,7 @@ export class NodeClock {
 }
 
 /** The clock of this node, whose cluster core hears of each sleep, unless the bug `sleep-unnoticed` is planted. */
-export function clockOf(engine: Engine, plants: ReadonlySet<string> = new Set()): NodeClock {
-  const isUnnoticed = plants.has('sleep-unnoticed')
+export function clockOf(engine: Engine, injectedBugs: ReadonlySet<string> = new Set()): NodeClock {
+  const isUnnoticed = injectedBugs.has('sleep-unnoticed')
   return new NodeClock((ms) => void (isUnnoticed || engine.cluster?.membership.slept(ms)))
 }

@@ -9,7 +9,7 @@
  * Hot path: measured by `npm run bench`.
  */
 import {SYNC_WINDOW_BYTES} from '../../constants.ts'
-import {HeldSessions} from '../clients/held-sessions.ts'
+import {DelayedSessions} from '../clients/delayed-sessions.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {ClientServer} from '../clients/server.ts'
@@ -34,7 +34,7 @@ export interface TurnEndParts {
 type Arrival = {readonly from: string; readonly incarnation: string; readonly bytes: Buffer} | (() => void)
 
 export class TurnEnd {
-  readonly held = new HeldSessions()
+  readonly delayed = new DelayedSessions()
   readonly #parts: TurnEndParts
   #arrivals: Arrival[] = []
   #waitingBytes = 0
@@ -47,7 +47,7 @@ export class TurnEnd {
 
   /** Before the cluster core begins. */
   attach(server: ClientServer): void {
-    this.held.server = server
+    this.delayed.server = server
     server.flushSoon = () => this.soon()
     server.turn.onEnd = () => this.#end()
     server.turn.beforeSend = () => this.#beforeReplies()
@@ -55,7 +55,7 @@ export class TurnEnd {
 
   /** The turn brought something that peers or clients wait for. */
   soon(): void {
-    this.held.server?.turn.endSoon()
+    this.delayed.server?.turn.endSoon()
   }
 
   /** A session was added to `held`. */
@@ -111,7 +111,7 @@ export class TurnEnd {
     this.#apply(APPLY_STEP_BYTES)
     this.#flush()
     this.#isFlushing = false
-    this.held.flush()
+    this.delayed.flush()
     if (this.#arrivals.length > 0) this.soon()
   }
 

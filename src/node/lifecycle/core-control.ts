@@ -18,7 +18,7 @@ export interface CoreStatus {
   readonly isAdmitted: boolean
   readonly isBalancing: boolean
   /** A node that is none of these cores could take their buckets. */
-  readonly hasHeirs: boolean
+  readonly hasSuccessors: boolean
   /** It writes what it holds to its data dir. */
   readonly isLogging: boolean
 }
@@ -41,9 +41,11 @@ export function controlOf(engine: Engine, shutdown: Shutdown, admin: Admin | nul
 }
 
 function statusOf({cluster}: Engine): CoreStatus {
-  if (!cluster?.isAdmitted) return {isAdmitted: false, isBalancing: true, hasHeirs: false, isLogging: false}
+  if (!cluster?.isAdmitted) return {isAdmitted: false, isBalancing: true, hasSuccessors: false, isLogging: false}
   const {map, self, journal} = cluster
   // One that is leaving counts: it waits for these cores, and would be left without a majority.
-  const hasHeirs = map.members.some((one) => one && !one.isDown && !one.isVoterOnly && one.core?.of !== self.core?.of)
-  return {isAdmitted: true, isBalancing: map.isBalancing, hasHeirs, isLogging: journal?.isOn ?? false}
+  const hasSuccessors = map.members.some(
+    (one) => one && !one.isDown && !one.isVoterOnly && one.core?.of !== self.core?.of,
+  )
+  return {isAdmitted: true, isBalancing: map.isBalancing, hasSuccessors, isLogging: journal?.isOn ?? false}
 }

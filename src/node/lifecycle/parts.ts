@@ -54,7 +54,7 @@ export function makeShutdown(log: NodeLog, parts: Parts, onStop: () => string | 
     isLogBusy: () => engine.cluster?.journal?.isBusy ?? false,
     killScripts: (isOn) => (engine.scripting.runner.running.isStopping = isOn),
     hasHolds: () => engine.parking.bucketOfOtherHold >= 0,
-    hold: () => engine.pause.hold(),
+    pauseWrites: () => engine.pause.forStop(),
     release: (isStopping) => engine.release(isStopping),
     arrivalCount: () => server.received + server.bytesIn,
     busyCount: () => server.busyCount(),

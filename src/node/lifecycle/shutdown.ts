@@ -68,7 +68,7 @@ export interface ShutdownParts extends RedirectParts {
   /** A long script or transaction is under way. */
   hasHolds(): boolean
   /** Writes wait from now on. */
-  hold(): void
+  pauseWrites(): void
   /** Those that wait are executed after all, or, if the node stops, refused. */
   release(isStopping: boolean): void
   /** Grows with each client and each byte that comes. */
@@ -101,7 +101,7 @@ export class Shutdown {
   readonly stopped: Promise<NodeExit>
   #settle!: (exit: NodeExit) => void
   #running: Promise<NodeExit> | null = null
-  #isHasty = false
+  #isUrgent = false
   #isOver = false
   /** Why the node could not go on. */
   #failure: string | null = null
@@ -119,9 +119,9 @@ export class Shutdown {
     return this.#running !== null
   }
 
-  /** Fires the event, or, if it was fired already, asks for haste. Rejects if the save fails and the node goes on. */
+  /** Fires the event, or, if it was fired already, asks it to hurry. Rejects if the save fails and the node goes on. */
   stop(cause: string): Promise<NodeExit> {
-    if (this.#running && !this.#isOver) this.#makeHaste(cause)
+    if (this.#running && !this.#isOver) this.#hurry(cause)
     return this.join(cause, orderOfSignal(this.#parts.onStop?.()))
   }
 
@@ -149,9 +149,9 @@ export class Shutdown {
     if (!this.#running) await this.join(reason, {mode: 'default', isNow: true, isForced: true}).catch(() => undefined)
   }
 
-  #makeHaste(cause: string): void {
-    if (this.#isHasty) return
-    this.#isHasty = true
+  #hurry(cause: string): void {
+    if (this.#isUrgent) return
+    this.#isUrgent = true
     this.#parts.log.warn({cause}, 'asked twice: stopping at once')
     this.#parts.cancelSave()
     this.#parts.closeClients(true)
@@ -159,7 +159,7 @@ export class Shutdown {
 
   async #run(cause: string, options: StopOrder): Promise<NodeExit> {
     const parts = this.#parts
-    const isForced = (): boolean => this.#isHasty
+    const isForced = (): boolean => this.#isUrgent
     if (!options.isNow && !options.isInPlace && parts.depart) this.departure = await parts.depart(options, isForced)
     const {path} = this.departure
     if (path === 'left') return this.#goodbye(cause)
@@ -170,7 +170,7 @@ export class Shutdown {
     if (path === 'away') await this.#redirect()
     else if (!options.isNow) await this.#untilQuiet()
     parts.stopListening()
-    parts.hold()
+    parts.pauseWrites()
     if (path === 'cluster') await this.#drainTogether(withdraw)
     else if (options.isInPlace && !options.isNow) await this.#drainTogether(parts.drained)
     else if (!options.isNow) await this.#until(() => parts.busyCount() === 0, DRAIN_MS)
@@ -181,16 +181,16 @@ export class Shutdown {
     const lack = keys === 0 ? '' : parts.logLack()
     const wantsSave = maySave && parts.save !== null
     const isSaved =
-      wantsSave && (this.#isHasty ? parts.hasSaved() : await this.#save(options.isForced || path === 'cluster'))
+      wantsSave && (this.#isUrgent ? parts.hasSaved() : await this.#save(options.isForced || path === 'cluster'))
     parts.release(true)
     // Those that were refused still need a turn to be told.
     await sleep(POLL_MS)
-    parts.closeClients(this.#isHasty)
+    parts.closeClients(this.#isUrgent)
     await this.#until(() => parts.clientCount() === 0, CLOSE_MS)
     parts.closeClients(true)
     await this.#until(() => parts.clientCount() === 0, CLOSE_MS)
     if (!options.isNow) await withdraw()
-    await parts.finish(!options.isNow && !this.#isHasty)
+    await parts.finish(!options.isNow && !this.#isUrgent)
     const isKept = isSaved || isLogged || keys === 0
     const lost = lack !== '' ? `; ${lack}` : isKept ? '' : `; ${keys} keys were not saved and are gone`
     const hasFailed = this.#failure !== null || lack !== '' || (wantsSave && !isKept)
@@ -235,10 +235,13 @@ export class Shutdown {
   }
 
   #redirect(): Promise<void> {
-    return redirectClients(this.#parts, {isForced: () => this.#isHasty, until: (isDone, ms) => this.#until(isDone, ms)})
+    return redirectClients(this.#parts, {
+      isForced: () => this.#isUrgent,
+      until: (isDone, ms) => this.#until(isDone, ms),
+    })
   }
 
-  /** True if the file was written. A failure calls the stop off, unless it is forced or in haste. */
+  /** True if the file was written. A failure calls the stop off, unless it is forced or in a hurry. */
   async #save(isForced: boolean): Promise<boolean> {
     const parts = this.#parts
     try {
@@ -247,7 +250,7 @@ export class Shutdown {
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error)
       parts.log.error({error: message}, 'the savefile was not written')
-      if (this.#isHasty || isForced) return false
+      if (this.#isUrgent || isForced) return false
       parts.release(false)
       parts.stay?.()
       await parts.listenAgain().catch((again: unknown) => {
@@ -273,8 +276,8 @@ export class Shutdown {
   async #until(isDone: () => boolean, limitMs: number): Promise<void> {
     // By the clock: where the loop is busy each short sleep takes longer than it should.
     const deadline = performance.now() + limitMs
-    while (performance.now() < deadline && !isDone() && !this.#isHasty) await sleep(POLL_MS)
-    // In haste sockets that were cut still need a turn to say so.
-    if (this.#isHasty) await sleep(POLL_MS)
+    while (performance.now() < deadline && !isDone() && !this.#isUrgent) await sleep(POLL_MS)
+    // In a hurry sockets that were cut still need a turn to say so.
+    if (this.#isUrgent) await sleep(POLL_MS)
   }
 }

@@ -16,7 +16,7 @@ const SILENT_MS = 1_000
 const LATE_POLL_MS = 50
 
 export interface Admission {
-  /** None for a moment while it begins anew. */
+  /** None for a moment while it begins again. */
   cluster(): Cluster | null
   isRefused(cluster: Cluster): boolean
   /** What keeps it from agreeing to anything. */

@@ -180,7 +180,7 @@ export interface Replayed {
   readonly image: RaftImage
   /** Number of the last group or snapshot; 0 = nothing was ever written. */
   readonly seq: number
-  /** Death came between the snapshot and the new log: the log must be written anew. */
+  /** Death came between the snapshot and the new log: the log must be rewritten. */
   readonly isBehindSnapshot: boolean
 }
 

@@ -27,7 +27,7 @@ import {encodeFrame, encodeGroup, type RaftImage, type StoredSnapshot} from './f
 import {load, type Loaded} from './load.ts'
 import type {KvError} from '../../errors.ts'
 
-/** Bytes of Raft's log file that no longer count; with more, and more than those that do count, the file is written anew. */
+/** Bytes of Raft's log file that no longer count; with more, and more than those that do count, the file is rewritten. */
 export const RAFT_LOG_SUPERSEDED_BYTES_MAX = 4 * 1024 * 1024
 const FOLDER = 'raft'
 /** The folder of a node that left its cluster, while it is removed. */
@@ -232,7 +232,7 @@ export class RaftStore implements RaftStorage {
     this.#running = null
   }
 
-  /** Does the work; as long as that fails, all that counts is written anew, with `first` if that has a snapshot. Returns why it will never be. */
+  /** Does the work; as long as that fails, all that counts is rewritten, with `first` if that has a snapshot. Returns why it will never be. */
   async #persist(work: () => Promise<void>, first: RaftWrite | null): Promise<KvError | null> {
     for (let attempt = work; ; attempt = () => (first?.snapshot ? this.#commitSnapshot(first) : this.#rewriteLog())) {
       try {
@@ -295,7 +295,7 @@ export class RaftStore implements RaftStorage {
     if (this.#logBytes >= this.#rewriteAt) await this.#rewriteLog(base)
   }
 
-  /** Twice what counts, at least: writing anew then costs no more than the appends before it. */
+  /** Twice what counts, at least: writing again then costs no more than the appends before it. */
   #setRewriteAt(baseBytes: number): void {
     this.#rewriteAt = baseBytes + Math.max(baseBytes, RAFT_LOG_SUPERSEDED_BYTES_MAX)
   }

@@ -11,7 +11,7 @@ const INTERVAL_MS = 2000
 /** Lets buffers go, and counts their bytes. */
 export interface Dropper {
   readonly droppedBytes: number
-  /** The count, which begins anew. */
+  /** The count, which begins again. */
   takeDroppedBytes(): number
 }
 

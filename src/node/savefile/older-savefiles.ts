@@ -58,7 +58,7 @@ export class OlderSavefiles {
   readonly #address: () => string
   /** The files whose content this process has loaded, and written last. */
   readonly #known = new Map<'loaded' | 'written', {readonly crc: number; readonly buckets: SavedBuckets}>()
-  #hasBegunAnew = false
+  #hasRestarted = false
 
   /** `address`: where this node serves clients, for what is to be typed. */
   constructor(log: NodeLog, address: () => string) {
@@ -72,9 +72,9 @@ export class OlderSavefiles {
   }
 
   /** Buckets that were lost begin empty: what was saved before is not the past of what will be. */
-  beganAnew(): void {
+  restarted(): void {
     this.#known.clear()
-    this.#hasBegunAnew = true
+    this.#hasRestarted = true
   }
 
   /**
@@ -101,7 +101,7 @@ export class OlderSavefiles {
     const header = await savefileHeader(file).catch(() => null)
     const known = [...this.#known.values()].find(({crc}) => crc === header?.crc)?.buckets
     const buckets = known ?? (header && (await contentOf(file)))
-    const isFollowed = known !== undefined || !this.#hasBegunAnew
+    const isFollowed = known !== undefined || !this.#hasRestarted
     const missing = buckets?.missingIn(isFollowed ? newer : new SavedBuckets()) ?? null
     if (missing === 0) return header!.crc
     const kept = await keepAs(file, nameOfKept(base, header?.createdUnixMs ?? stat.mtimeMs))

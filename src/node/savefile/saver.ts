@@ -15,7 +15,7 @@ import {LEVEL_FIRST} from '../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {RecordCursor, RecordWriter} from '../../record/codec.ts'
-import {BucketImage} from '../../core/storage/keyspace/image.ts'
+import {BucketSnapshot} from '../../core/storage/keyspace/bucket-snapshot.ts'
 import {Replay} from '../../core/storage/changes/replay.ts'
 import {ROLE_FOREIGN} from '../../core/cluster/replication/roles.ts'
 import {nameOfKept, OlderSavefiles, SavedBuckets} from './older-savefiles.ts'
@@ -72,8 +72,8 @@ export class Saver {
   }
 
   /** Buckets of the cluster were lost, and begin empty. */
-  beganAnew(): void {
-    this.#older.beganAnew()
+  restarted(): void {
+    this.#older.restarted()
   }
 
   /** Another process has this node's place, and its savefile: what this one still has goes beside it. */
@@ -162,11 +162,11 @@ export class Saver {
       if (!this.#isSaved(bucket)) continue
       // Of an empty one, too: who loads the file must be able to tell it from one that is lost.
       writer.clear(bucket, epoch[bucket]!, seq[bucket]!, engine.effects.time)
-      const reign = epoch[bucket]!
+      const masterEpoch = epoch[bucket]!
       // A hold may have emptied it for the moment.
       const hasImage = engine.keyspace.bucketCount(bucket) > 0 || engine.effects.isBusy(bucket)
       if (hasImage) left = await this.#writeImage(file, writer, bucket, left)
-      if ((engine.roles.role[bucket] === ROLE_FOREIGN && !this.#hasCopies) || epoch[bucket] !== reign) {
+      if ((engine.roles.role[bucket] === ROLE_FOREIGN && !this.#hasCopies) || epoch[bucket] !== masterEpoch) {
         // Another node changes it, and of that the image knows nothing: the file does not have this bucket (`LoadResult.epochs`).
         writer.clear(bucket, 0, 0, engine.effects.time)
         continue
@@ -196,7 +196,7 @@ export class Saver {
   /** `budget`: records that may still be written in this turn; returns what is left of it. */
   async #writeImage(file: SavefileWriter, writer: RecordWriter, bucket: number, budget: number): Promise<number> {
     const {effects, parking} = this.#engine
-    const image = new BucketImage(effects, bucket, writer)
+    const image = new BucketSnapshot(effects, bucket, writer)
     let isParked = false
     let left = budget
     try {

@@ -9,7 +9,7 @@ import type {NodeAddress, NodeOptions} from '../options.ts'
 
 /**
  * Whom this node joins. The savefile of a cluster that ended with this node is all that is left of it: started with the same flags as ever, the node does not
- * join nodes that are not there or wait for it, but begins the cluster anew. Errors: E_SAVEFILE if there is a cluster by now, in which the savefile's content
+ * join nodes that are not there or wait for it, but begins the cluster again. Errors: E_SAVEFILE if there is a cluster by now, in which the savefile's content
  * would be missing.
  */
 export async function whomToJoin(

@@ -125,7 +125,7 @@ export interface DriverOptions {
   readonly faults: readonly FaultKind[]
   /** Where data dirs, logs and pid files go. */
   readonly folder: string
-  /** Planted bugs, for the nodes' KV_PLANT. */
+  /** Injected bugs, for the nodes' KV_PLANT. */
   readonly plants: readonly string[]
   /** Monotonic ms since the run began. */
   now(): number

@@ -6,10 +6,10 @@ import {selfCommand} from '../../tools/text/shell-quote.ts'
 import {formatCount} from '../../tools/text/units.ts'
 import {untilInterrupted} from '../../tools/cluster/wait.ts'
 import {EXIT} from '../../errors.ts'
-import {PLANTS} from '../../core/cluster/plants.ts'
+import {INJECTED_BUGS} from '../../core/cluster/injected-bugs.ts'
 import {conclusionLines, leftOutLines} from './report/conclusion.ts'
 import {createDriver} from './drivers/create.ts'
-import {requirePlants, type ChaosPlan} from './plan.ts'
+import {requireInjectedBugs, type ChaosPlan} from './plan.ts'
 import {Screen} from './report/screen.ts'
 import {exitCodeOf, machine, makeFolder, runSession, writeRecord, type SessionOutcome} from './run/session.ts'
 import {runSeeds, type SimTotals} from './simulated/sim-run.ts'
@@ -29,7 +29,7 @@ export interface ChaosOutcome {
 
 /** Errors: those of the plan that can only be seen now (E_USAGE), and of `runSession`. */
 export async function runChaos(plan: ChaosPlan, style: ChalkInstance): Promise<ChaosOutcome> {
-  requirePlants(plan.settings.plants, Object.keys(PLANTS))
+  requireInjectedBugs(plan.settings.plants, Object.keys(INJECTED_BUGS))
   const {record, report, exitCode} = plan.target.kind === 'sim' ? await runSim(plan) : await runProcesses(plan, style)
   return {
     lines: conclusionLines(record, report, style),

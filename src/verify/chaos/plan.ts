@@ -102,7 +102,7 @@ export function planChaos(flags: ChaosFlags, kvVersion: string, random: () => nu
     faults,
     leftOut,
     seed,
-    plants: plantsOf(flags.plants, target),
+    plants: injectedBugsOf(flags.plants, target),
     keepsGoing: flags['keep-going'],
     prefix: target.kind === 'attached' ? `kv-chaos:${seed}:${Date.now()}:` : 'chaos:',
   }
@@ -176,7 +176,7 @@ function faultsOf(flags: ChaosFlags, target: Target): FaultKind[] {
 }
 
 /** Names of planted bugs are the nodes' to know; here it is only seen to it that nobody plants them where it has no effect. */
-function plantsOf(names: readonly string[], target: Target): readonly string[] {
+function injectedBugsOf(names: readonly string[], target: Target): readonly string[] {
   if (names.length === 0 || target.kind === 'kv' || target.kind === 'sim') return names
   throw new KvError('E_USAGE', '--plant is for clusters of kv, real or simulated.')
 }
@@ -255,7 +255,7 @@ function commandOf(flags: ChaosFlags, seed: number): string {
 }
 
 /** For the message about a bug that nobody knows. Errors: E_USAGE. */
-export function requirePlants(names: readonly string[], known: readonly string[]): void {
+export function requireInjectedBugs(names: readonly string[], known: readonly string[]): void {
   for (const name of names) {
     if (known.includes(name)) continue
     const near = nearest(name, known)

@@ -45,7 +45,7 @@ const began = performance.now()
 
 function runOne(seed: number, trace?: (line: string) => void): SimulationResult {
   const nodes = values.nodes === undefined ? {} : {nodes: Number(values.nodes)}
-  const plants = values.plant === undefined ? {} : {plants: new Set([values.plant])}
+  const injectedBugs = values.plant === undefined ? {} : {injectedBugs: new Set([values.plant])}
   const faults = values.faults === undefined ? {} : {faults: values.faults.split(',')}
   const disks = values.fsync === undefined ? {} : {fsync: values.fsync as FsyncMode}
   const tracing = trace ? {trace} : {}
@@ -53,7 +53,7 @@ function runOne(seed: number, trace?: (line: string) => void): SimulationResult 
     seconds: Number(values.seconds),
     isLong: values.long,
     ...nodes,
-    ...plants,
+    ...injectedBugs,
     ...faults,
     ...disks,
     ...tracing,

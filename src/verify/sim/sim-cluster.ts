@@ -41,7 +41,7 @@ export interface SimulationOptions {
   readonly isMixed?: boolean
   /** The share of its memory limit that the fullest node uses when the clients begin; 0 or absent: nodes have no limit. */
   readonly fullness?: number
-  readonly plants?: ReadonlySet<string>
+  readonly injectedBugs?: ReadonlySet<string>
   /** False: copies may differ, so that an injected bug has to show in what clients are told. */
   readonly comparesCopies?: boolean
   /** Kinds of faults, or all. */

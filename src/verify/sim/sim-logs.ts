@@ -21,16 +21,16 @@ interface OpenLogs {
 
 /** Also loads the node's own log into its engine. `clock`: monotonic ms. */
 export function openLogs(node: LoggingNode, options: SimNodeOptions, clock: () => number): OpenLogs {
-  const {log, journal, plants, disk, random} = options
+  const {log, journal, injectedBugs, disk, random} = options
   const delay = (): number => disk.delay * (0.5 + random.next32() / 2 ** 32)
   const durable = (mark: number): void => node.turn(() => node.cluster.logged(mark, clock()))
   const open: OpenLogs = log ? {log: {sink: log.disk.open(delay, durable), positions: log.disk.positions}} : {}
   if (!journal) return open
-  const whole = journal.disk.load(node.engine.effects, plants.has('unfinished-image-counts'))
+  const whole = journal.disk.load(node.engine.effects, injectedBugs.has('unfinished-image-counts'))
   const sink = journal.disk.open({
     life: node.incarnation,
     mode: journal.mode,
-    countsFailed: plants.has('failed-sync-counts'),
+    countsFailed: injectedBugs.has('failed-sync-counts'),
     delay,
     durable,
     failed: () => node.turn(() => node.cluster.disk!.fail('It fails', clock())),

@@ -23,7 +23,7 @@ export interface SimNodeOptions {
   readonly schedule: Schedule
   readonly network: Network
   readonly random: Prng
-  readonly plants: ReadonlySet<string>
+  readonly injectedBugs: ReadonlySet<string>
   readonly workBudget: number
   /** Small scripts and transactions take the way of long ones. */
   readonly isLong: boolean

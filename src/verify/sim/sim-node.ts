@@ -75,7 +75,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     this.#o = options
     this.id = options.id
     this.incarnation = options.incarnation
-    const {id, incarnation, port, log, journal, state, random, plants} = options
+    const {id, incarnation, port, log, journal, state, random, injectedBugs} = options
     this.engine = new Engine({nodeId: id, seed: random.next32(), now: this.#o.wallMs()}, this)
     if (options.isLong) {
       this.engine.firstStepBudget = 4
@@ -92,7 +92,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
       ...(log && {log: log.mode}),
       ...((log ?? journal) && {hasDataDir: true}),
     }
-    const common = {self, seed: random.next32(), now: this.#clock(), state, plants}
+    const common = {self, seed: random.next32(), now: this.#clock(), state, injectedBugs}
     const disks = openLogs(this, options, () => this.#clock())
     this.cluster = new Cluster(this.engine, {...common, ...disks}, this)
     this.engine.cluster = this.cluster
@@ -170,7 +170,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
   resume(): void {
     this.resumedAt = this.#o.schedule.now
     const sleptMs = this.#o.clock.goOn()
-    if (sleptMs > 0 && !this.#o.plants.has('sleep-unnoticed')) this.cluster.membership.slept(sleptMs)
+    if (sleptMs > 0 && !this.#o.injectedBugs.has('sleep-unnoticed')) this.cluster.membership.slept(sleptMs)
     this.#isPaused = false
     this.#stallsNext = false
     this.#isStalled = false
@@ -230,7 +230,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
   #answer(session: Session, {replies, answer}: Pending): void {
     const bytes = Buffer.concat(replies)
     const seal = (): void => {
-      const now = this.#o.plants.has('lease-before-read') ? this.#turnAt : this.#clock()
+      const now = this.#o.injectedBugs.has('lease-before-read') ? this.#turnAt : this.#clock()
       const barrier = this.cluster.gate.seal(session, now)
       if (barrier) this.#held.set(session, {barrier, bytes, answer})
       else answer(bytes)

@@ -211,7 +211,7 @@ export class Simulation implements SimCluster {
       schedule: this.schedule,
       network: this.network,
       random,
-      plants: this.options.plants ?? new Set(),
+      injectedBugs: this.options.injectedBugs ?? new Set(),
       workBudget: this.options.workBudget ?? (this.options.isLong ? LONG_WORK_BUDGET : 2_000),
       isLong: this.options.isLong ?? false,
       trace: (text) => this.trace(text),

@@ -61,7 +61,7 @@ function barrier(): Barrier {
     unproven: [],
     ticket: 0,
     isOpen: false,
-    isHeld: true,
+    isDelayed: true,
   }
 }
 
@@ -70,7 +70,7 @@ function reply({turn, output, recipient}: ReturnType<typeof makeClient>, text: s
   const start = turn.writer.pos
   says(text)(turn.writer)
   if (wait === undefined) turn.add(recipient, start)
-  else output.hold(start, wait)
+  else output.delay(start, wait)
 }
 
 /** A reply is a piece of the turn though its barrier is shut: that may open before the turn ends. */
@@ -87,7 +87,7 @@ test('a barrier that opens before the turn ends holds nothing up', () => {
   client.turn.beforeSend = () => (first.isOpen = true)
   client.turn.flush()
   expect(client.socket.written).toBe('value ')
-  expect(client.output.isHolding).toBe(false)
+  expect(client.output.isDelaying).toBe(false)
 })
 
 test('behind a barrier that is shut when the turn ends wait the rest of the turn, and messages', () => {
@@ -101,7 +101,7 @@ test('behind a barrier that is shut when the turn ends wait the rest of the turn
   second.isOpen = true
   client.turn.flush()
   expect(client.socket.written).toBe('one ')
-  expect(first.isHeld).toBe(true)
+  expect(first.isDelayed).toBe(true)
   reply(client, 'five', null)
   first.isOpen = true
   client.output.release()
@@ -139,7 +139,7 @@ test('a message for a session that is being answered is a part of the same piece
   says('reply')(client.turn.writer)
   client.output.push(2, says('own'), true)
   client.output.writeMessages()
-  client.output.hold(start, wait)
+  client.output.delay(start, wait)
   client.turn.flush()
   expect(client.socket.written).toBe('')
   wait.isOpen = true
@@ -172,7 +172,7 @@ test('a message does not disturb the replies of another session that are being w
 test('pieces of a long reply wait like any other', () => {
   const client = makeClient()
   const wait = barrier()
-  client.output.holdAll([Buffer.from('long '), Buffer.from('reply ')], wait)
+  client.output.delayAll([Buffer.from('long '), Buffer.from('reply ')], wait)
   client.output.push(3, says('invalidate'), false)
   expect(client.output.owedBytes).toBe('long reply invalidate '.length)
   wait.isOpen = true

@@ -1,5 +1,5 @@
 /**
- * A cluster is stopped whole, node by node: the last one has everything in its savefile, and its cluster begins anew from there. The others come back to it,
+ * A cluster is stopped whole, node by node: the last one has everything in its savefile, and its cluster begins again from there. The others come back to it,
  * whoever is started first.
  *
  * @module-tag release

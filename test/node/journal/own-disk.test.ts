@@ -57,7 +57,7 @@ test.each(['always', 'everysec'] as const)(
   },
 )
 
-test('a folder that is removed under a node is written anew', {timeout: 60_000}, async () => {
+test('a folder that is removed under a node is rewritten', {timeout: 60_000}, async () => {
   const dataDir = makeFolder()
   const node = await nodeChild({dataDir})
   const client = await connectTo(node.port)

@@ -51,7 +51,7 @@ function makeStage(hasSavefile = true): Stage {
       if (isOn && state.holds) say('kill scripts')
     },
     hasHolds: () => state.holds ?? false,
-    hold: () => say('hold'),
+    pauseWrites: () => say('hold'),
     release: (isStopping) => say(isStopping ? 'refuse' : 'release'),
     arrivalCount: () => 0,
     busyCount: () => state.busy,
@@ -168,7 +168,7 @@ describe('the shutdown event', () => {
   })
 })
 
-describe('haste', () => {
+describe('hurry', () => {
   it.each(['quiet', 'busy', 'save'])('while it waits for: %s', async (stage) => {
     const {shutdown, log, state} = makeStage()
     if (stage === 'busy') state.busy = 1
@@ -213,7 +213,7 @@ describe('haste', () => {
 })
 
 describe('a save that fails', () => {
-  it('calls the stop off; the next one begins anew', async () => {
+  it('calls the stop off; the next one begins again', async () => {
     const {shutdown, log, endSave} = makeStage()
     const end = shutdown.stop('first')
     const other = shutdown.join('SHUTDOWN')

@@ -209,7 +209,7 @@ describe('two nodes', () => {
 })
 
 describe('a peer', () => {
-  test('that was started anew takes the place of its old connection at once', async () => {
+  test('that was restarted takes the place of its old connection at once', async () => {
     const [a, b] = await startPair()
     // The old process still holds its socket, as after a loss of power.
     const again = await startNode('b', {incarnation: 'b2'})

@@ -245,7 +245,7 @@ describe('one sync', () => {
 })
 
 describe('the log', () => {
-  test('is written anew when most of it counts no more, and not before', async () => {
+  test('is rewritten when most of it counts no more, and not before', async () => {
     const dir = makeFolder()
     const path = join(dir, 'raft/log')
     const {store} = await openAt(dir)
@@ -266,7 +266,7 @@ describe('the log', () => {
     expect(await stateAt(dir)).toMatchObject({term: 25, entries: [{index: 1, term: 25, data}]})
   })
 
-  test('is not written anew as long as it counts', async () => {
+  test('is not rewritten as long as it counts', async () => {
     const dir = makeFolder()
     const {store} = await openAt(dir)
     const inode = statSync(join(dir, 'raft/log')).ino

@@ -92,7 +92,7 @@ describe('after a crash', () => {
     expect(line.message).toContain(`kv log replay ${load} --to ${HOST}:${node.address.port}`)
   })
 
-  test('keys that are written anew do not replace those that were given up', {timeout: 60_000}, async () => {
+  test('keys that are rewritten do not replace those that were given up', {timeout: 60_000}, async () => {
     const place = makePlace()
     await crashed(place, 'stop')
     const node = await nodeChild({...place, acceptsLoss: true})

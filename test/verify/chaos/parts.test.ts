@@ -8,7 +8,7 @@ import {conclusionLines, leftOutLines} from '../../../src/verify/chaos/report/co
 import {differences} from '../../../src/verify/chaos/run/content.ts'
 import {allFaults, FAULTS} from '../../../src/verify/chaos/faults.ts'
 import {Meter} from '../../../src/verify/chaos/clients/meter.ts'
-import {planChaos, requirePlants, type ChaosFlags} from '../../../src/verify/chaos/plan.ts'
+import {planChaos, requireInjectedBugs, type ChaosFlags} from '../../../src/verify/chaos/plan.ts'
 import {plainLine, Screen, screenLines} from '../../../src/verify/chaos/report/screen.ts'
 import {exitCodeOf} from '../../../src/verify/chaos/run/session.ts'
 import {judgeRun, type Evidence} from '../../../src/verify/chaos/run/verdict.ts'
@@ -129,10 +129,10 @@ describe('a plan', () => {
   })
 
   test('knows the names of planted bugs, and guesses', () => {
-    expect(() => requirePlants(['early-joint'], ['early-join'])).toThrow(
+    expect(() => requireInjectedBugs(['early-joint'], ['early-join'])).toThrow(
       expect.objectContaining({hint: 'Did you mean early-join?'}),
     )
-    expect(() => requirePlants(['early-join'], ['early-join'])).not.toThrow()
+    expect(() => requireInjectedBugs(['early-join'], ['early-join'])).not.toThrow()
   })
 })
 

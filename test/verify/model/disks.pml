@@ -84,7 +84,7 @@ byte log = 0, logAt = 1;
 #endif
 
 /* scratch, 0 between steps */
-hidden byte j, others, heir;
+hidden byte j, others, successor;
 
 #define RUNS(i) ((alive & B(i)) != 0)
 #define UP(i) (RUNS(i) && !(down & B(i)))
@@ -141,8 +141,8 @@ inline settle() {
   GOAL
 }
 
-/* As strikeCopy of member-loss.ts. */
-inline strike(i, isGone) {
+/* As removeCopy of member-loss.ts. */
+inline removeCopies(i, isGone) {
   others = inSync & ~B(i);
   if
   :: (inSync & B(i)) && ((others & ~down) || isGone) ->
@@ -164,12 +164,12 @@ inline strike(i, isGone) {
 inline declare() {
   down = down | (ALL & ~alive);
   back = back & alive;
-  heir = 0;
+  successor = 0;
   do
-  :: heir < N -> if :: !RUNS(heir) -> strike(heir, false) :: else fi; heir++
+  :: successor < N -> if :: !RUNS(successor) -> removeCopies(successor, false) :: else fi; successor++
   :: else -> break
   od;
-  heir = 0
+  successor = 0
 }
 
 /* ---- what happens */
@@ -246,7 +246,7 @@ end:
       :: else ->
 #endif
       down = down | B(i);
-      strike(i, !(whole & B(i)));
+      removeCopies(i, !(whole & B(i)));
       if
       :: inSync & B(i) -> back = back | B(i)
       :: else -> down = down & ~B(i); back = back & ~B(i)
@@ -287,12 +287,12 @@ end:
   /* nobody has it in memory: the furthest of those that are back goes on, and the others are out (`recovered`) */
   :: atomic {
       (inSync & back & alive) && (inSync & ~down) == 0 && epoch < MAXE ->
-      heir = FIRST(inSync & back & alive);
-      j = heir + 1;
+      successor = FIRST(inSync & back & alive);
+      j = successor + 1;
       do
       :: j < N ->
         if
-        :: (inSync & back & alive & B(j)) && (at[j] > at[heir] || (at[j] == at[heir] && LEN(mem[j]) > LEN(mem[heir]))) -> heir = j
+        :: (inSync & back & alive & B(j)) && (at[j] > at[successor] || (at[j] == at[successor] && LEN(mem[j]) > LEN(mem[successor]))) -> successor = j
         :: else
         fi;
         j++
@@ -302,8 +302,8 @@ end:
       inSync = inSync & back & alive;
       down = down & ~(back & alive);
       back = 0;
-      master = heir;
-      heir = 0;
+      master = successor;
+      successor = 0;
       serving = 0;
 #ifndef BUG_ONEEPOCH
       epoch++;

@@ -13,7 +13,7 @@
  *             receiver counts, 4 what was sent before it counted was acknowledged too: proposed as in-sync
  *
  * A client's write is one bit, its seq the number of bits. `acked` are the writes that were acknowledged or read by a client: what must
- * never be lost. `fence`, `reign`, `pend` (who has not agreed), `diff` (who differs), `keep` (keepFrom of replica.ts) as in the code.
+ * never be lost. `fence`, `masterEpoch`, `pend` (who has not agreed), `diff` (who differs), `keep` (keepFrom of replica.ts) as in the code.
  *
  * CHANNELS. link[i to j] is the stream of link.ts: in order, without loss, as slow as it likes, empty when a process dies. Answers are not
  * messages: an acknowledgement, agreement or refusal that is on its way is a message that was not executed yet.
@@ -42,7 +42,7 @@
  * model says.
  *   BUG_EARLYCOUNT   proposed at the end of the image: changes acknowledged without it may be on their way
  *   BUG_LATECOUNT    counts only when the map says in-sync      BUG_EARLYSHRINK  does not count before the map says out-of-sync
- *   BUG_KEEPSEAT     a process that starts anew is not struck   BUG_NOAGREE      a new master serves before the others agreed
+ *   BUG_KEEPSEAT     a process that starts again is not struck   BUG_NOAGREE      a new master serves before the others agreed
  *   BUG_NOWAIT       one that was taken out unasked may still hold a lease, and is not waited for
  *   BUG_OLDDROP      an older line of the log throws away a copy that was begun by one who knew more
  *   BUG_LATEADD      a late proposal to add a copy counts for a newer copy that was assigned to the same node
@@ -116,7 +116,7 @@ int log[MAXR + 1];
 #define HANDING 3
 
 byte at[N], copy[N], has[N], pos[N], fence[N], keep[N], floor[N];
-byte reign[N], role[N], pend[N], diff[N], wait[N], waitRev[N], mine[N], to[N], stage[N], before[N];
+byte masterEpoch[N], role[N], pend[N], diff[N], wait[N], waitRev[N], mine[N], to[N], stage[N], before[N];
 byte dead = 0, acked = 0, writes = 0, crashes = 0;
 
 mtype = {BEGIN, END, RECORD, AGREE};
@@ -174,12 +174,12 @@ inline trim() {
 
 inline record(flags) { rev++; log[rev] = LINE | flags; trim() }
 
-inline send(x, y, type, u, v) { if :: REACHES(x, y) -> L(x, y)!type, reign[x], u, v :: else fi }
+inline send(x, y, type, u, v) { if :: REACHES(x, y) -> L(x, y)!type, masterEpoch[x], u, v :: else fi }
 
 inline forget(x) { copy[x] = EMPTY; has[x] = 0; pos[x] = 0; keep[x] = 0 }
 
 inline resign(x) {
-  reign[x] = 0; role[x] = IDLE; pend[x] = 0; diff[x] = 0; wait[x] = 0; waitRev[x] = 0;
+  masterEpoch[x] = 0; role[x] = IDLE; pend[x] = 0; diff[x] = 0; wait[x] = 0; waitRev[x] = 0;
   mine[x] = 0; to[x] = NONE; stage[x] = 0; before[x] = 0;
 #ifdef BUG_EARLYSHRINK
   shrunk[x] = 0
@@ -201,7 +201,7 @@ inline settle(x) {
   :: else
   fi;
   if
-  :: reign[x] && CLEAN(x) ->
+  :: masterEpoch[x] && CLEAN(x) ->
      acked = acked | mine[x]; mine[x] = 0;
      if :: role[x] == SERVING && HAS_LEASE(x) -> acked = acked | has[x] :: else fi
   :: else
@@ -210,7 +210,7 @@ inline settle(x) {
   if
   :: stage[x] == 3 && !before[x] ->
      stage[x] = 4;
-     if :: reign[x] == epoch && IS_SAME_COPY(x) -> addOf = to[x] + 1 :: else fi
+     if :: masterEpoch[x] == epoch && IS_SAME_COPY(x) -> addOf = to[x] + 1 :: else fi
   :: else
   fi
 }
@@ -219,7 +219,7 @@ inline ask(x, y) { if :: (pend[x] & B(y)) -> send(x, y, AGREE, SEQ(has[x]), pos[
 
 inline become(x) {
   resign(x);
-  reign[x] = EPOCH(line); role[x] = WAITING;
+  masterEpoch[x] = EPOCH(line); role[x] = WAITING;
   if
   :: copy[x] < KEPT -> pend[x] = B(x) /* never served as empty */
   :: else ->
@@ -273,8 +273,8 @@ inline apply(x, index, flags) {
   :: else ->
      fence[x] = EPOCH(line);
      if
-     :: MASTER(line) == x && reign[x] != EPOCH(line) -> become(x)
-     :: MASTER(line) == x && reign[x] == EPOCH(line) -> follow(x)
+     :: MASTER(line) == x && masterEpoch[x] != EPOCH(line) -> become(x)
+     :: MASTER(line) == x && masterEpoch[x] == EPOCH(line) -> follow(x)
      :: else ->
         resign(x);
         if :: !(INSYNC(line) & B(x)) && SYNCING(line) != x && IS_MEANT(x) -> forget(x) :: else fi
@@ -300,7 +300,7 @@ inline unassign() {
 #define IS_STRUCK(x, isGone) ((inSync & B(x)) && ((isGone) || (OTHERS(x) & ~down)))
 #define HAS_ROOM(x, isGone) (!(IS_STRUCK(x, isGone) && master == x && epoch == MAXE))
 
-inline strike(x, isGone) {
+inline removeCopies(x, isGone) {
   if :: syncing == x -> unassign() :: else fi;
   if :: target == x -> target = NONE :: else fi;
   if
@@ -355,7 +355,7 @@ proctype Node(byte i) {
   /* down: silent until its lease ran out, dead or not */
   :: atomic { CAN_AGREE && !IS_DOWN(i) && ((inSync & B(i)) || syncing == i) && HAS_ROOM(i, false) ->
        down = down | B(i); floor[i] = (dead & B(i) -> 0 : rev + 1);
-       strike(i, false);
+       removeCopies(i, false);
        d_step { record(FLAG_DOWN) } }
   /* kill -9; one in-sync copy lives */
   :: d_step { crashes < MAXC && UP(i) && !(incs & B(i)) && (inSync & ~dead & ~B(i)) ->
@@ -365,7 +365,7 @@ proctype Node(byte i) {
   /* joined: a new process with the old id */
   :: atomic { CAN_AGREE && (dead & B(i)) && HAS_ROOM(i, true) ->
 #ifndef BUG_KEEPSEAT
-       strike(i, true);
+       removeCopies(i, true);
 #endif
        d_step {
          down = down & ~B(i); dead = dead & ~B(i); incs = incs ^ B(i);
@@ -383,9 +383,9 @@ proctype Node(byte i) {
 /* Master x hears that y did not take a record. */
 inline lostCopy(x, y) {
   if
-  :: reign[x] && (INSYNC(VIEW(x)) & B(y)) ->
+  :: masterEpoch[x] && (INSYNC(VIEW(x)) & B(y)) ->
      role[x] = WAITING; pend[x] = pend[x] | B(y); diff[x] = diff[x] | B(y)
-  :: reign[x] && !(INSYNC(VIEW(x)) & B(y)) && to[x] == y -> stage[x] = 0; before[x] = 0
+  :: masterEpoch[x] && !(INSYNC(VIEW(x)) & B(y)) && to[x] == y -> stage[x] = 0; before[x] = 0
   :: else
   fi
 }
@@ -393,7 +393,7 @@ inline lostCopy(x, y) {
 /* Master x hears from y that there is a newer epoch. */
 inline deposed(x, y) {
   if
-  :: kind != END && reign[x] && fence[y] > reign[x] ->
+  :: kind != END && masterEpoch[x] && fence[y] > masterEpoch[x] ->
      resign(x);
 #ifndef BUG_REFENCE
      fence[x] = fence[y]
@@ -407,7 +407,7 @@ inline agree(x, y) {
   :: AGREES(y) ->
      pos[y] = withEpoch; copy[y] = WHOLE;
      if
-     :: reign[x] == withEpoch && (pend[x] & B(y)) -> assert(has[x] == has[y]); pend[x] = pend[x] & ~B(y)
+     :: masterEpoch[x] == withEpoch && (pend[x] & B(y)) -> assert(has[x] == has[y]); pend[x] = pend[x] & ~B(y)
      :: else
      fi
   :: else ->
@@ -416,7 +416,7 @@ inline agree(x, y) {
 #else
      if :: copy[y] == WHOLE -> copy[y] = KEPT :: copy[y] == PARTIAL -> forget(y) :: else fi;
 #endif
-     if :: reign[x] == withEpoch -> diff[x] = diff[x] | B(y) :: else fi
+     if :: masterEpoch[x] == withEpoch -> diff[x] = diff[x] | B(y) :: else fi
   fi
 }
 
@@ -443,24 +443,24 @@ proctype Link(byte i, j) {
        settle(i) }
   /* out-of-sync: it is late, or differs, or lost its copy */
 #ifdef BUG_EARLYSHRINK
-  :: d_step { reign[i] && (INSYNC(VIEW(i)) & ~shrunk[i] & B(j)) -> shrunk[i] = shrunk[i] | B(j); settle(i) }
+  :: d_step { masterEpoch[i] && (INSYNC(VIEW(i)) & ~shrunk[i] & B(j)) -> shrunk[i] = shrunk[i] | B(j); settle(i) }
 #endif
-  :: d_step { CAN_AGREE && reign[i] == epoch && (INSYNC(VIEW(i)) & inSync & B(j)) ->
+  :: d_step { CAN_AGREE && masterEpoch[i] == epoch && (INSYNC(VIEW(i)) & inSync & B(j)) ->
        inSync = inSync & ~B(j); if :: target == j -> target = NONE :: else fi; record(0) }
   /* a copy; with ONESTEP no record travels between the ends of its image */
 #ifdef ONESTEP
   :: d_step { to[i] == j && stage[i] == 0 && REACHES(i, j) && len(L(i, j)) < QUEUE - 1 ->
-       L(i, j)!BEGIN, reign[i], has[i], pos[i] | (at[i] << 2);
-       L(i, j)!END, reign[i], 0, 0; stage[i] = 2; before[i] = len(L(i, j)) }
+       L(i, j)!BEGIN, masterEpoch[i], has[i], pos[i] | (at[i] << 2);
+       L(i, j)!END, masterEpoch[i], 0, 0; stage[i] = 2; before[i] = len(L(i, j)) }
 #else
   :: d_step { to[i] == j && stage[i] == 0 && REACHES(i, j) && len(L(i, j)) < QUEUE ->
-       L(i, j)!BEGIN, reign[i], has[i], pos[i] | (at[i] << 2); stage[i] = 1 }
+       L(i, j)!BEGIN, masterEpoch[i], has[i], pos[i] | (at[i] << 2); stage[i] = 1 }
   :: d_step { to[i] == j && stage[i] == 1 && REACHES(i, j) && len(L(i, j)) < QUEUE ->
-       L(i, j)!END, reign[i], 0, 0; stage[i] = 2; before[i] = len(L(i, j)) }
+       L(i, j)!END, masterEpoch[i], 0, 0; stage[i] = 2; before[i] = len(L(i, j)) }
 #endif
   /* handoff: parked, drained, proposed */
   :: d_step { role[i] == SERVING && TARGET(VIEW(i)) == j && (INSYNC(VIEW(i)) & B(j)) && stage[i] < 3 && CLEAN(i) ->
-       role[i] = HANDING; if :: reign[i] == epoch -> moveTo = j + 1 :: else fi }
+       role[i] = HANDING; if :: masterEpoch[i] == epoch -> moveTo = j + 1 :: else fi }
   od
 }
 
@@ -506,7 +506,7 @@ init {
       if :: INSYNC0 & B(each) -> copy[each] = WHOLE; pos[each] = 1 :: else fi
     };
     each = 0;
-    reign[0] = 1; role[0] = SERVING; to[0] = SYNCING0
+    masterEpoch[0] = 1; role[0] = SERVING; to[0] = SYNCING0
   }
   atomic {
     run Node(0); run Node(1); run Node(2);

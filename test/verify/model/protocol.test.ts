@@ -28,7 +28,7 @@ describe('protocol.pml', () => {
     ['DIRTYREAD', 'reads see what is not acknowledged', 3],
     ['LOCALREAD', 'reads need no lease', 3],
     ['EARLYJOIN', 'a copy is called in sync before it has everything', 4],
-  ])('the planted bug %s is found: %s', {timeout: TEST_MS}, async (bug, _what, epochs) => {
+  ])('the injected bug %s is found: %s', {timeout: TEST_MS}, async (bug, _what, epochs) => {
     const defines = [...bounds(epochs), `BUG_${bug}`]
     expectError(await explore({model: 'protocol.pml', defines, isLong: false}))
   })
@@ -70,7 +70,7 @@ describe('handoff.pml', () => {
     ['EARLYCOUNT', 'a copy is proposed at the end of its image, before all that was acknowledged without it', copy],
     ['LATECOUNT', 'a copy counts only when the map says that it is in sync', copy],
     ['EARLYSHRINK', 'a copy does not count before the map says that it is out', copy],
-    ['KEEPSEAT', 'a process that starts anew keeps the seat of the old one', copy],
+    ['KEEPSEAT', 'a process that starts again keeps the seat of the old one', copy],
     ['NOAGREE', 'a new master serves before the others agreed', three],
     ['NOWAIT', 'nobody waits for the lease of one that was taken out unasked', two],
     ['OLDDROP', 'an older line of the log throws away a newer copy', copy],
@@ -78,7 +78,7 @@ describe('handoff.pml', () => {
     ['SNAPSHOT', 'a new assignment that came by a snapshot is taken for the old one', copy],
     ['REFENCE', 'a deposed master is made one again by older lines of the log', copy],
     ['FORGET', 'a copy that differs is thrown away while it is in the in-sync set', three],
-  ])('the planted bug %s is found: %s', {timeout: TEST_MS}, async (bug, _what, defines) => {
+  ])('the injected bug %s is found: %s', {timeout: TEST_MS}, async (bug, _what, defines) => {
     const result = await explore({model: 'handoff.pml', defines: [...defines, `BUG_${bug}`], isLong: false})
     expectError(result)
   })
@@ -122,7 +122,7 @@ describe('disks.pml', () => {
     ['TAIL', 'a copy is given records from a position that its master never had', two],
     ['OUTSIDER', 'a copy that was out of the in-sync set goes on', two],
     ['EARLYJOIN', 'a new copy is in sync before its disk has it', two],
-  ])('the planted bug %s is found: %s', {timeout: TEST_MS}, async (bug, _what, defines) => {
+  ])('the injected bug %s is found: %s', {timeout: TEST_MS}, async (bug, _what, defines) => {
     expectError(await explore({model: 'disks.pml', defines: [...defines, `BUG_${bug}`], isLong: false}))
   })
 })

@@ -17,7 +17,7 @@ test.each(large)('$name', (scenario) => {
 })
 
 test('the injected bug promote-half-applied is found', {tags: ['ci']}, () => {
-  const {violations} = runScenario({...promotion, options: {plants: new Set(['promote-half-applied'])}})
+  const {violations} = runScenario({...promotion, options: {injectedBugs: new Set(['promote-half-applied'])}})
   expect(violations.join()).toMatch(/HLEN gave :\d+/)
 })
 

@@ -1,11 +1,11 @@
 /**
- * Every planted bug is found by the simulator: a checker that never fails proves nothing. For each the kinds of faults that bring it out and the first seed that
+ * Every injected bug is found by the simulator: a checker that never fails proves nothing. For each the kinds of faults that bring it out and the first seed that
  * is known to find it; from there on a few more are tried, since any change of the code makes other histories of the seeds.
  *
  * @module-tag release
  */
 import {describe, expect, test} from 'vitest'
-import {PLANTS} from '../../../src/core/cluster/plants.ts'
+import {INJECTED_BUGS} from '../../../src/core/cluster/injected-bugs.ts'
 import {kill} from '../../../src/verify/sim/faults/outages.ts'
 import {isVoid, runSeed} from '../../../src/verify/sim/seed.ts'
 import {Simulation} from '../../../src/verify/sim/simulation.ts'
@@ -114,7 +114,7 @@ function hunt(name: string, {start = 1, seconds = 30, finds = /./, ...options}: 
       fullness: 0,
       isStandalone: false,
       kinds: KINDS,
-      plants: new Set([name]),
+      injectedBugs: new Set([name]),
       ...options,
     })
     const found = violations.find((violation) => finds.test(violation) && !isVoid(violation))
@@ -135,11 +135,11 @@ const WITH_STREAMS: Readonly<Record<string, Hunt>> = {
 }
 
 test('every plant has a hunt', {tags: ['ci']}, () => {
-  expect([...Object.keys(HUNTS), ...Object.keys(NOT_HUNTED)].sort()).toEqual(Object.keys(PLANTS).sort())
+  expect([...Object.keys(HUNTS), ...Object.keys(NOT_HUNTED)].sort()).toEqual(Object.keys(INJECTED_BUGS).sort())
 })
 
 /** Transactions, and one fault: the second packet with their records is lost, and then its sender. */
-function loseSecondPacket(kind: Kind, plants: readonly string[]): readonly string[] {
+function loseSecondPacket(kind: Kind, injectedBugs: readonly string[]): readonly string[] {
   const sim = new Simulation({
     seed: 1,
     nodes: 3,
@@ -147,7 +147,7 @@ function loseSecondPacket(kind: Kind, plants: readonly string[]): readonly strin
     seconds: 8,
     kinds: [kind],
     faults: [],
-    plants: new Set(plants),
+    injectedBugs: new Set(injectedBugs),
   })
   const {network} = sim
   const {faults, onSend} = network
@@ -177,7 +177,7 @@ test.each(['pair', 'transfer'] as const)(
   },
 )
 
-describe('planted bugs are found', () => {
+describe('injected bugs are found', () => {
   for (const [name, options] of Object.entries(HUNTS)) {
     test(name, {timeout: HUNT_MS}, () => {
       expect(hunt(name, options)).toMatch(/^seed \d+: at [\d.]+ ms: /)

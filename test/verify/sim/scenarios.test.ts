@@ -121,9 +121,9 @@ describe('the scenarios themselves', () => {
     ['catch-up-skips', stops],
     ['second-cluster', stops],
     ['handover-evicts', memory.slice(0, 1)],
-  ])('the planted bug %s is found by one of those that should', (plant, scenarios: readonly Scenario[]) => {
+  ])('the injected bug %s is found by one of those that should', (plant, scenarios: readonly Scenario[]) => {
     const finder = scenarios.find((scenario) => {
-      const options = {...scenario.options, plants: new Set([plant])}
+      const options = {...scenario.options, injectedBugs: new Set([plant])}
       return runScenario({...scenario, options}).violations.length > 0
     })
     expect(finder?.name).toBeDefined()

@@ -7,7 +7,7 @@ const STANDALONE = {isStandalone: true, isMixed: false} as const
 const RESETS = {...STANDALONE, seconds: 5, nodes: 3, buckets: 3, kinds: ['counter'], faults: ['loss']} as const
 
 test('the simulator catches a forwarded write that is sent twice, and finds nothing without that bug', () => {
-  const {violations} = runSeed(2, {...RESETS, plants: new Set(['forward-twice'])})
+  const {violations} = runSeed(2, {...RESETS, injectedBugs: new Set(['forward-twice'])})
   expect(violations.join()).toMatch(/no more than \d+ increments can have happened/)
   const sound = runSeed(2, RESETS)
   expect(sound.violations).toEqual([])

@@ -138,10 +138,10 @@ export class Leader {
 
   /** Before a leader that is no longer a voter steps down: the voter with the longest log need not wait for a timeout. */
   bequeath(): void {
-    const heirs = this.#log.config.voters.filter((id) => this.#peers.has(id))
+    const successors = this.#log.config.voters.filter((id) => this.#peers.has(id))
     const matchOf = (id: string): number => this.#peers.get(id)!.match
-    const heir = heirs.sort((a, b) => matchOf(b) - matchOf(a))[0]
-    if (heir !== undefined) this.#send(heir, {type: 'timeoutNow', term: this.#term})
+    const successor = successors.sort((a, b) => matchOf(b) - matchOf(a))[0]
+    if (successor !== undefined) this.#send(successor, {type: 'timeoutNow', term: this.#term})
   }
 
   /** What a majority of voters has reached, `own` being our part of it if we are one. */

@@ -21,7 +21,7 @@ export interface Standing {
 }
 
 export class Output {
-  readonly #options: Pick<RaftOptions, 'id' | 'compactAfterEntries' | 'plants'>
+  readonly #options: Pick<RaftOptions, 'id' | 'compactAfterEntries' | 'injectedBugs'>
   readonly #host: RaftHost
   readonly #log: RaftLog
   readonly #writes: WriteQueue
@@ -80,7 +80,7 @@ export class Output {
     const id = this.#writes.issue(this.#log.lastIndex)
     this.#written = {term, vote}
     if (!isSameTerm) this.#termWriteId = id
-    const isForgetful = this.#options.plants?.has('forget-vote') ?? false
+    const isForgetful = this.#options.injectedBugs?.has('forget-vote') ?? false
     this.#host.persist({id, term, vote: isForgetful ? null : vote, ...unwritten})
   }
 

@@ -77,8 +77,8 @@ export interface RaftOptions {
   readonly heartbeatMs: number
   /** A snapshot is taken when this many entries were applied since the last one. */
   readonly compactAfterEntries: number
-  /** Bugs planted on purpose, for the simulator: `forget-vote`. */
-  readonly plants?: ReadonlySet<string>
+  /** Bugs injected on purpose, for the simulator: `forget-vote`. */
+  readonly injectedBugs?: ReadonlySet<string>
 }
 
 /** Entries that follow (`prevIndex`, `prevTerm`); without entries a heartbeat or news of the commit index. */

@@ -14,7 +14,7 @@ import {readSnapshot, writeSnapshot} from './snapshot.ts'
 import {GIVEN_UP} from './lineage.ts'
 import {giveUp} from './forced-recovery.ts'
 import {recover, takeBack} from './returning-members.ts'
-import {deposer, keepSyncing, strike} from './member-loss.ts'
+import {deposer, keepSyncing, removeCopies} from './member-loss.ts'
 import {applyStop, endWaits, noteDown} from './stops.ts'
 import {withWeights} from './weights.ts'
 import {Catalog, type CatalogEntry} from '../catalog/catalog.ts'
@@ -208,9 +208,9 @@ export class ClusterMap extends MapState {
 
   #joinedAgain(known: Member, member: MemberInfo): void {
     const {index, isDown} = known
-    if (known.incarnation !== member.incarnation && !this.plants.has('keep-seat')) {
+    if (known.incarnation !== member.incarnation && !this.injectedBugs.has('keep-seat')) {
       // A new process: what the old one had in memory is gone.
-      strike(this, index, true)
+      removeCopies(this, index, true)
       this.isBalancing = true
       this.members[index] = newcomer(member, index)
       return
@@ -253,8 +253,8 @@ export class ClusterMap extends MapState {
       member.isDown = false
       this.isBalancing = true
     }
-    // One that is back is the heir of those that are not: before, nobody was there to be it.
-    for (const other of this.members) if (other?.isDown) strike(this, other.index, false)
+    // One that is back is the successor of those that are not: before, nobody was there to be it.
+    for (const other of this.members) if (other?.isDown) removeCopies(this, other.index, false)
     return null
   }
 
@@ -284,7 +284,7 @@ export class ClusterMap extends MapState {
     // It left, was killed before it was out, and has come back as a new process: what was meant for the old one must not hit that.
     if (incarnation !== undefined && (member.incarnation !== incarnation || !member.isLeaving)) return 'it stays'
     if (!member.isDown && this.#holdsCopies(member.index)) return 'it is alive and holds buckets: stop it first'
-    strike(this, member.index, true)
+    removeCopies(this, member.index, true)
     this.members[member.index] = null
     while (this.members.length > 0 && this.members[this.members.length - 1] === null) this.members.pop()
     this.isBalancing = true
@@ -384,7 +384,7 @@ export class ClusterMap extends MapState {
       this.#eachOf([group], from.index, (bucket) => this.#addCopy(bucket, other, group.assignment))
     }
     // A word of one who is down by now: its new copies need not wait for it.
-    if (from.isDown) strike(this, from.index, false)
+    if (from.isDown) removeCopies(this, from.index, false)
     return null
   }
 

@@ -9,7 +9,7 @@
  */
 import {BUCKET_COUNT, EPOCH_MAX} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from './layout.ts'
-import {strike} from './member-loss.ts'
+import {removeCopies} from './member-loss.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import type {MapEntry} from './entry.ts'
 import type {MapState} from './map-state.ts'
@@ -26,7 +26,7 @@ export function giveUp(map: MapState, {nodes, older, mark}: GivenUp): string | n
   if (gone.length === map.members.filter((member) => member !== null).length) return 'no node would be left'
   if (map.epoch.some((epoch) => epoch > EPOCH_MAX - 2 * EPOCH_LEAP)) return 'it was done too often'
   for (const member of gone) {
-    strike(map, member!.index, true)
+    removeCopies(map, member!.index, true)
     map.members[member!.index] = null
   }
   while (map.members.at(-1) === null) map.members.pop()

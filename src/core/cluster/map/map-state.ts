@@ -50,8 +50,8 @@ export class MapState {
   readonly syncing = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
   readonly assignment = new Float64Array(BUCKET_COUNT)
   readonly target = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
-  /** Bugs on purpose (plants.ts). */
-  plants: ReadonlySet<string> = new Set()
+  /** Bugs on purpose (injected-bugs.ts). */
+  injectedBugs: ReadonlySet<string> = new Set()
   /** Buckets whose line the current entry has changed. */
   protected changed: number[] = []
 

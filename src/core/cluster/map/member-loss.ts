@@ -14,7 +14,7 @@ import {COPIES_MAX, NO_NODE} from './layout.ts'
 import type {MapState} from './map-state.ts'
 
 /** `isGone`: what it had is, of all buckets or of some. */
-export function strike(map: MapState, index: number, isGone: boolean | ((bucket: number) => boolean)): void {
+export function removeCopies(map: MapState, index: number, isGone: boolean | ((bucket: number) => boolean)): void {
   if (!isAnywhere(map, index)) return
   const masters = countMasters(map)
   const {isRecovering, stop} = map.members[index]!
@@ -27,7 +27,7 @@ export function strike(map: MapState, index: number, isGone: boolean | ((bucket:
     if (wasSyncing) map.endSyncing(bucket)
     if (wasTarget) map.target[bucket] = NO_NODE
     const isGoneHere = typeof isGone === 'boolean' ? isGone : isGone(bucket)
-    const isCopy = map.isInSync(bucket, index) && strikeCopy(map, bucket, index, isGoneHere, masters)
+    const isCopy = map.isInSync(bucket, index) && removeCopy(map, bucket, index, isGoneHere, masters)
     if (isCopy) map.isRestoring = true
     if (isCopy && mayGoOn && !wasMaster) keepSyncing(map, bucket, index)
     if (isCopy || wasSyncing || wasTarget) map.touch(bucket)
@@ -40,13 +40,13 @@ export function keepSyncing(map: MapState, bucket: number, index: number): void 
   if (isWorthIt && map.syncing[bucket] === NO_NODE) map.beginSyncing(bucket, index)
 }
 
-/** False for most who are struck again because another came back: then nothing need be counted. */
+/** False for most whose copies are removed again because another came back: then nothing need be counted. */
 function isAnywhere({inSync, syncing, target}: MapState, index: number): boolean {
   return inSync.includes(index) || syncing.includes(index) || target.includes(index)
 }
 
 /** True if the bucket's line changed. */
-function strikeCopy(map: MapState, bucket: number, index: number, isGone: boolean, masters: number[]): boolean {
+function removeCopy(map: MapState, bucket: number, index: number, isGone: boolean, masters: number[]): boolean {
   if (!isGone && !hasOtherAlive(map, bucket, index)) return false
   if (map.master[bucket] !== index) {
     map.removeCopy(bucket, index)
@@ -63,9 +63,9 @@ function strikeCopy(map: MapState, bucket: number, index: number, isGone: boolea
   }
   // The stream that could have gone on was the old master's.
   if (map.weights.has(bucket) && !isAlive(map, map.syncing[bucket]!)) map.endSyncing(bucket)
-  const heir = alive.length > 0 ? fewest(alive, masters) : others[0]!
-  masters[heir]!++
-  map.setCopies(bucket, heir, others)
+  const successor = alive.length > 0 ? fewest(alive, masters) : others[0]!
+  masters[successor]!++
+  map.setCopies(bucket, successor, others)
   return true
 }
 
@@ -75,7 +75,7 @@ export function deposer(map: MapState, index: number): (bucket: number) => boole
   return (bucket) => {
     if (!hasOtherAlive(map, bucket, index)) return false
     map.isRestoring = map.isBalancing = true
-    return strikeCopy(map, bucket, index, true, masters)
+    return removeCopy(map, bucket, index, true, masters)
   }
 }
 

@@ -13,7 +13,7 @@
 import {levelOf, tooOld} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from './layout.ts'
-import {strike} from './member-loss.ts'
+import {removeCopies} from './member-loss.ts'
 import {LEVEL_BEHIND} from './entry.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import {newcomer} from './member.ts'
@@ -35,17 +35,17 @@ export function takeBack(map: MapState, entry: Returned): string | null {
     return 'its last incarnation was a different one'
   const {index} = known
   const isWhole = new Set(parseBuckets(whole))
-  if (map.plants.has('outsider-serves')) takeOutsider(map, index, isWhole)
-  // Down, so that it is nobody's heir, nor its own.
+  if (map.injectedBugs.has('outsider-serves')) takeOutsider(map, index, isWhole)
+  // Down, so that it is nobody's successor, nor its own.
   const back = {...newcomer(member, index), ...absenceAfterReturn(known, entry)}
   map.members[index] = {...back, isDown: true, isRecovering: true}
-  strike(map, index, (bucket) => !isWhole.has(bucket))
+  removeCopies(map, index, (bucket) => !isWhole.has(bucket))
   if (!map.inSync.includes(index)) map.members[index] = back
   if (!back.absence) map.isBalancing = true
   return null
 }
 
-/** Planted bug: what it has on its disk counts, in sync or not. */
+/** Injected bug: what it has on its disk counts, in sync or not. */
 function takeOutsider(map: MapState, index: number, buckets: ReadonlySet<number>): void {
   for (const bucket of buckets) {
     const copies = map.copies(bucket)
@@ -59,31 +59,31 @@ export function recover(map: MapState, {revision, nodes, masters, behind = []}: 
   if (revision !== map.revision) return 'the map has changed since'
   const back = nodes.map(({node, incarnation}) => memberIn(map, node, incarnation))
   if (!back.every((member) => member?.isRecovering)) return 'no such process is recovering any more'
-  const heirs = heirsOf(map, masters)
+  const successors = successorsOf(map, masters)
   const isBack = new Set(back.map((member) => member!.index))
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
-    const heir = heirs[bucket]!
+    const successor = successors[bucket]!
     const isTheirs = map.copies(bucket).some((index) => isBack.has(index))
-    const isRight = isTheirs ? isBack.has(heir) && map.isInSync(bucket, heir) : heir === NO_NODE
+    const isRight = isTheirs ? isBack.has(successor) && map.isInSync(bucket, successor) : successor === NO_NODE
     if (!isRight) return `bucket ${bucket} has no copy among them to promote, or needs none`
   }
   for (const member of back) map.members[member!.index] = {...member!, isDown: false, isRecovering: false}
-  heirs.forEach((heir, bucket) => {
-    if (heir === NO_NODE) return
+  successors.forEach((successor, bucket) => {
+    if (successor === NO_NODE) return
     map.epoch[bucket]!++
     map.target[bucket] = NO_NODE
     map.endSyncing(bucket)
-    map.setCopies(bucket, heir, map.copies(bucket))
+    map.setCopies(bucket, successor, map.copies(bucket))
     map.touch(bucket)
   })
   if (map.level >= LEVEL_BEHIND) takeOutBehind(map, behind)
   // Who is not back by now has less, or the same.
-  for (const other of map.members) if (other?.isDown) strike(map, other.index, false)
+  for (const other of map.members) if (other?.isDown) removeCopies(map, other.index, false)
   if (back.some((member) => !member!.absence)) map.isBalancing = true
   return null
 }
 
-/** Else one of them could be the next heir. */
+/** Else one of them could be the next successor. */
 function takeOutBehind(map: MapState, behind: Recovered['masters']): void {
   for (const {node, buckets} of behind) {
     const index = map.member(node)?.index ?? NO_NODE
@@ -101,11 +101,11 @@ function memberIn(map: MapState, id: string, incarnation: string): Member | null
 }
 
 /** By bucket. */
-function heirsOf(map: MapState, masters: Recovered['masters']): Uint8Array {
-  const heirs = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
+function successorsOf(map: MapState, masters: Recovered['masters']): Uint8Array {
+  const successors = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
   for (const {node, buckets} of masters) {
     const index = map.member(node)?.index ?? NO_NODE
-    for (const bucket of parseBuckets(buckets) ?? []) heirs[bucket] = index
+    for (const bucket of parseBuckets(buckets) ?? []) successors[bucket] = index
   }
-  return heirs
+  return successors
 }

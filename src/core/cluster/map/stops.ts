@@ -14,7 +14,7 @@ import {bucketsWhere, formatBuckets, parseBuckets} from '../../../base/bucket-ra
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {stampOf} from '../events/stamp.ts'
 import {NO_NODE} from './layout.ts'
-import {strike} from './member-loss.ts'
+import {removeCopies} from './member-loss.ts'
 import {isAway, isInClusterStop, type Absence, type Member} from './member.ts'
 import type {MapEntry} from './entry.ts'
 import type {MapState} from './map-state.ts'
@@ -76,7 +76,7 @@ function goAway(map: MapState, member: Member, entry: StopEntry): string | null 
   if (member.stop !== 'restart') return 'it does not restart'
   member.isDown = true
   noteDown(map, [member], entry)
-  strike(map, member.index, false)
+  removeCopies(map, member.index, false)
   return null
 }
 

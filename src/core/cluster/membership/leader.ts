@@ -117,7 +117,7 @@ export class Leader {
 
   /**
    * The lease that may be given now, to anybody or to itself. Not to one who is down, or about to be: its buckets go to others without waiting for a
-   * lease of it (the simulator's seed 2504: a master that was cut off came back, and read on while its heir wrote).
+   * lease of it (the simulator's seed 2504: a master that was cut off came back, and read on while its successor wrote).
    */
   grant(id: string, incarnation: string, now: number): Grant {
     const {raft} = this.#c
@@ -165,11 +165,11 @@ export class Leader {
       if (mayServe) return {status: 'wait', reason: 'its old lease runs'}
     }
     const entry = entryOf(this.#c.map(), info, kept)
-    // A dead one that the map takes for alive would be the heir.
+    // A dead one that the map takes for alive would be the successor.
     if (entry.type === 'returned' && this.#isAnyUnclear(info.id, now))
       return {status: 'wait', reason: 'others may be dead'}
     this.#heardAt.set(info.id, now)
-    // What it is heard of from now on may be the new process; and killed once more it knocks anew.
+    // What it is heard of from now on may be the new process; and killed once more it knocks again.
     this.#knockedAt.delete(info.id)
     this.#c.propose(entry)
     this.#formers.note(entry)
@@ -312,7 +312,7 @@ export class Leader {
     const {id: node, incarnation} = first
     this.#c.propose({type: 'down', node, incarnation, ...(also.length > 0 ? {also} : {})})
     for (const {node: id} of [{node}, ...also]) this.#noteEnding(id)
-    // Its masters went to whoever had the copies, and copies are made anew: load is spread without anybody's help. If it comes back, once more.
+    // Its masters went to whoever had the copies, and copies are made again: load is spread without anybody's help. If it comes back, once more.
     if (![first, ...rest].every(({stop, absence}) => stop && absence)) this.#c.propose({type: 'rebalance'})
   }
 
@@ -352,8 +352,8 @@ export class Leader {
   /** This node is not to vote any more: another leads first. */
   #handOn(voters: readonly string[], now: number): void {
     const {raft, selfId} = this.#c
-    const heir = voters.find((id) => id !== selfId && !this.#c.map().member(id)?.isDown)
-    if (heir !== undefined) raft.transfer(heir, now)
+    const successor = voters.find((id) => id !== selfId && !this.#c.map().member(id)?.isDown)
+    if (successor !== undefined) raft.transfer(successor, now)
   }
 
   #plan(now: number): void {

@@ -86,7 +86,7 @@ export class Links {
     for (const link of this.#byId.get(id)?.values() ?? []) link.disconnected()
   }
 
-  /** Members came, went, or were started anew: links of incarnations that are neither in the map nor connected are closed. */
+  /** Members came, went, or were restarted: links of incarnations that are neither in the map nor connected are closed. */
   follow(map: ClusterMap, selfId: string): void {
     this.#byIndex.length = 0
     for (const member of map.members) {

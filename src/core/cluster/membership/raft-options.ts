@@ -6,7 +6,7 @@ import type {ClusterOptions} from '../cluster-host.ts'
 /** Entries of the agreed log that are kept before they are replaced by a snapshot of the map. */
 export const RAFT_COMPACT_ENTRIES = 500
 
-export function raftOptionsOf({self, seed, now, plants}: ClusterOptions): RaftOptions {
+export function raftOptionsOf({self, seed, now, injectedBugs}: ClusterOptions): RaftOptions {
   const timing = {electionTimeoutMs: ELECTION_TIMEOUT_MS, heartbeatMs: HEARTBEAT_MS / 2}
-  return {id: self.id, seed, now, ...timing, compactAfterEntries: RAFT_COMPACT_ENTRIES, plants}
+  return {id: self.id, seed, now, ...timing, compactAfterEntries: RAFT_COMPACT_ENTRIES, injectedBugs}
 }

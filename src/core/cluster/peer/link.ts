@@ -235,7 +235,7 @@ export class Link {
 
   /** After a break: a new session begins; nobody may count on anything sent before. */
   restart(): void {
-    assert(this.isBroken, 'only a broken stream is begun anew')
+    assert(this.isBroken, 'only a broken stream is begun again')
     this.isBroken = false
     this.#session++
     this.#outSeq = 0

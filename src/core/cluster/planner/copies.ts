@@ -8,7 +8,7 @@
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
 import {keepingRoom, returner} from './returning-nodes.ts'
-import {heir} from './masters.ts'
+import {successor} from './masters.ts'
 import {Survey} from './survey.ts'
 import type {Orders} from './orders.ts'
 
@@ -85,7 +85,7 @@ function shedUsable(survey: Survey, orders: Orders, bucket: number, extra: numbe
 function giveAway(survey: Survey, orders: Orders, bucket: number, master: number): void {
   // The same one for a whole run, as far as that goes: masters that alternate bucket by bucket would make CLUSTER SLOTS endless.
   const last = Survey.isSameRun(survey.givenBucket, bucket) ? survey.givenTo : NO_NODE
-  const to = heir(survey, bucket, last)
+  const to = successor(survey, bucket, last)
   if (to === NO_NODE) return
   survey.givenBucket = bucket
   survey.givenTo = to

@@ -18,7 +18,7 @@ const PATHS_MAX = 8
  * Who should be master of a bucket instead of its present master: of the usable in-sync copies the one with the fewest masters; `last`
  * again while it has too few. NO_NODE if nobody can now.
  */
-export function heir(survey: Survey, bucket: number, last: number): number {
+export function successor(survey: Survey, bucket: number, last: number): number {
   const {map, usable, room, masters} = survey
   const start = bucket * COPIES_MAX
   let best = NO_NODE
@@ -42,7 +42,7 @@ export function relieveLeaving(survey: Survey, orders: Orders): void {
     const master = map.master[bucket]!
     if (survey.isServed[bucket] === 0 || survey.usable[master] === 1) continue
     if (map.target[bucket] !== NO_NODE || orders.has(bucket)) continue
-    last = heir(survey, bucket, last)
+    last = successor(survey, bucket, last)
     if (last === NO_NODE) continue
     orders.add('target', last, bucket)
     survey.moveMaster(master, last)
@@ -65,7 +65,7 @@ function giveDirectly(survey: Survey, orders: Orders): void {
     const bucket = Survey.bucketAt(i)
     const from = map.master[bucket]!
     if (orders.has(bucket) || !survey.mayMoveMaster(bucket)) continue
-    const to = heir(survey, bucket, last)
+    const to = successor(survey, bucket, last)
     if (to === NO_NODE || !mayGive(survey, from, to)) continue
     orders.add('target', to, bucket)
     survey.moveMaster(from, to)

@@ -113,7 +113,7 @@ export class Survey {
     return Math.floor(a / RUN_BUCKETS) === Math.floor(b / RUN_BUCKETS)
   }
 
-  /** True for the first bucket of a run: a choice that was kept for the sake of whole ranges is made anew. */
+  /** True for the first bucket of a run: a choice that was kept for the sake of whole ranges is made again. */
   static isRunStart(i: number): boolean {
     return i % RUN_BUCKETS === 0
   }

@@ -32,7 +32,7 @@ export interface WeigherContext {
   readonly effects: Effects
   readonly selfId: string
   /** The epoch in which this node is master of each bucket; 0 = it is not. */
-  readonly reign: Uint32Array
+  readonly masterEpoch: Uint32Array
   map(): ClusterMap
   propose(entry: MapEntry): void
 }
@@ -62,7 +62,7 @@ export class Weigher {
     const until = sizes.looks + WEIGH_KEYS_PER_TICK
     while (this.#next < BUCKET_COUNT) {
       if (sizes.looks >= until) return
-      if (this.#c.reign[this.#next] === 0) this.#next++
+      if (this.#c.masterEpoch[this.#next] === 0) this.#next++
       else if (sizes.step(this.#next)) this.#weighed.push(this.#next++)
     }
     const weights = this.#changes(sizes.bytes, now)
@@ -76,7 +76,7 @@ export class Weigher {
 
   /** The estimated size of a bucket of which this node is master; null if it has not been weighed. */
   bytesOf(bucket: number): number | null {
-    return this.#c.reign[bucket] === 0 ? null : (this.#sizes?.presentBytes(bucket) ?? null)
+    return this.#c.masterEpoch[bucket] === 0 ? null : (this.#sizes?.presentBytes(bucket) ?? null)
   }
 
   #isNeeded(): boolean {

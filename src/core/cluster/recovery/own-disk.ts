@@ -43,7 +43,7 @@ export class OwnDisk {
     sets: ReplicaSets,
   ) {
     const onFull = (isFull: boolean): void => {
-      pause.holdForDisk(isFull)
+      pause.forDisk(isFull)
       if (isFull) return
       parking.wakePaused()
       blocking.lookAgain()

@@ -114,7 +114,7 @@ export class Recovery {
   #furthest(map: ClusterMap, bucket: number, indexes: readonly number[]): number {
     const place = (index: number): Position | undefined => this.#placeOf(map, bucket, index)
     const isBetter = (a: number, b: number): boolean =>
-      map.plants.has('older-copy-serves') ? isFurther(place(b), place(a)) : isFurther(place(a), place(b))
+      map.injectedBugs.has('older-copy-serves') ? isFurther(place(b), place(a)) : isFurther(place(a), place(b))
     return indexes.reduce((best, index) => (isBetter(index, best) ? index : best))
   }
 }

@@ -59,7 +59,7 @@ export class CatchUp {
     this.#history = history
   }
 
-  /** Members came, went, or were started anew. */
+  /** Members came, went, or were restarted. */
   membersChanged({members}: ClusterMap): void {
     const lives = new Map<string, Life>()
     for (const member of members) {

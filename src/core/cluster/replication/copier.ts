@@ -16,7 +16,7 @@
  */
 import {SYNC_WINDOW_BYTES} from '../../../constants.ts'
 import {RecordWriter} from '../../../record/codec.ts'
-import {BucketImage} from '../../storage/keyspace/image.ts'
+import {BucketSnapshot} from '../../storage/keyspace/bucket-snapshot.ts'
 import {CopyPace} from './copy-pace.ts'
 import {hasPlace, type Asked, type CatchUp} from './catch-up.ts'
 import {
@@ -49,7 +49,7 @@ interface Copy extends Asked {
   readonly assignment: number
   /** The peer had the whole bucket, and has been sent every record since. */
   readonly isFollowing: boolean
-  image: BucketImage | null
+  image: BucketSnapshot | null
   /** Of the image, since other buckets had their turn. */
   turnBytes: number
   /** Position of the stream that must be acknowledged; 0 = it has not been sent whole. */
@@ -103,7 +103,7 @@ export class Copier {
   /** By member index. */
   readonly #endings = new Map<number, Ending>()
   readonly pace = new CopyPace()
-  /** Planted bug `early-join`: the end of the image is taken for everything. */
+  /** Injected bug `early-join`: the end of the image is taken for everything. */
   joinsEarly = false
 
   constructor(effects: Effects, sets: ReplicaSets, context: CopierContext) {
@@ -337,7 +337,7 @@ export class Copier {
       link.appendFor(bucket, MESSAGE_SYNC_BEGIN, encodeSyncBegin({bucket, epoch, positionEpoch, seq, index: logIndex}))
       const past = this.#context.pastOf(bucket)
       if (past.length > 0) link.appendFor(bucket, MESSAGE_PAST, encodePositions(past))
-      copy.image = new BucketImage(this.#effects, bucket, this.#writer, false, true)
+      copy.image = new BucketSnapshot(this.#effects, bucket, this.#writer, false, true)
       this.#context.updatePeers(bucket)
     }
     const given = Math.min(budget, STEP_BUDGET)

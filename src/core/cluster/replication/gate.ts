@@ -28,7 +28,7 @@ export interface Barrier {
   readonly ticket: number
   isOpen: boolean
   /** Its replies wait; false while they may still leave with the turn (`GateHost.release` is not called then). */
-  isHeld: boolean
+  isDelayed: boolean
 }
 
 export interface GateHost {
@@ -45,7 +45,7 @@ export class Gate {
   readonly #renewLease: (now: number) => void
   #barriers: Barrier[] = []
   #buckets: number[] = []
-  /** Of these the first `#touchedCount` count: an array that is emptied gives its room away, and each chunk would make it anew. */
+  /** Of these the first `#touchedCount` count: an array that is emptied gives its room away, and each chunk would make it again. */
   readonly #touched: number[] = []
   #touchedCount = 0
   #ticket = 0
@@ -59,7 +59,7 @@ export class Gate {
   sealCount = 0
   /** Monotonic ms until which reads may be answered. */
   leaseUntil = Number.NEGATIVE_INFINITY
-  /** Planted bugs. */
+  /** Injected bugs. */
   isAckEarly = false
   isReadDirty = false
   isLeaseIgnored = false
@@ -134,7 +134,7 @@ export class Gate {
     const hasLease = now < this.leaseUntil || this.isLeaseIgnored
     if (this.#buckets.length === 0 && hasLease) return null
     const unproven = hasLease ? [] : this.#touched.slice(0, count)
-    const barrier = {session, buckets: this.#buckets, unproven, ticket: this.#ticket, isOpen: false, isHeld: true}
+    const barrier = {session, buckets: this.#buckets, unproven, ticket: this.#ticket, isOpen: false, isDelayed: true}
     this.#buckets = []
     this.#ticket = 0
     this.#barriers.push(barrier)
@@ -152,7 +152,7 @@ export class Gate {
     this.#retain((barrier) => {
       if (!this.#isClean(barrier)) return true
       barrier.isOpen = true
-      if (barrier.isHeld) opened.push(barrier.session)
+      if (barrier.isDelayed) opened.push(barrier.session)
       return false
     })
     for (const session of opened) this.#host.release(session)

@@ -19,7 +19,7 @@ export class History {
   readonly #epochs = new Uint32Array(BUCKET_COUNT * ENDS)
   /** Seq of the last change that counts of each. */
   readonly #ends = new Float64Array(BUCKET_COUNT * ENDS)
-  /** Planted bug `any-past`. */
+  /** Injected bug `any-past`. */
   isIgnored = false
 
   constructor(effects: Effects) {

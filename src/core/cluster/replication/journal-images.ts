@@ -1,7 +1,7 @@
 /** The snapshots that a node's own log (journal.ts) still has to write. A bucket that a long change holds is passed over, so that it delays no other. */
 import {RECORD_WRITER_KEEP_BYTES_MAX} from '../../../constants.ts'
 import {RecordWriter} from '../../../record/codec.ts'
-import {BucketImage} from '../../storage/keyspace/image.ts'
+import {BucketSnapshot} from '../../storage/keyspace/bucket-snapshot.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 
 /** Records of a snapshot in one step, about. */
@@ -27,7 +27,7 @@ export class JournalImages {
   readonly stale = new Set<number>()
   readonly #effects: Effects
   readonly #log: ImageLog
-  readonly #images = new Map<number, BucketImage>()
+  readonly #images = new Map<number, BucketSnapshot>()
   readonly #writer = new RecordWriter()
   /** Bytes by which the snapshots lag behind the changes. */
   #owedBytes = 0
@@ -64,7 +64,7 @@ export class JournalImages {
   }
 
   begin(bucket: number): void {
-    this.#images.set(bucket, new BucketImage(this.#effects, bucket, this.#writer, false, true))
+    this.#images.set(bucket, new BucketSnapshot(this.#effects, bucket, this.#writer, false, true))
   }
 
   cancel(bucket: number): void {

@@ -83,7 +83,7 @@ export class Journal {
   readonly kept = new Set<number>()
   /** Buckets that begin empty, and at which seq: they are whole there as soon as their beginning is written, though memory may be further by then. */
   readonly #empty = new Map<number, number>()
-  /** Planted bugs. */
+  /** Injected bugs. */
   acksEarly = false
   renewsLate = false
   readonly #late: Buffer[] = []

@@ -49,7 +49,7 @@ export interface FeedContext {
   readonly effects: Effects
   readonly sets: ReplicaSets
   /** The epoch in which we are master of each bucket; 0 = we are not. */
-  readonly reign: Uint32Array
+  readonly masterEpoch: Uint32Array
   linkOf(index: number): Link | null
   appliedIndex(): number
   now(): number
@@ -72,7 +72,7 @@ export class LogFeed {
   readonly #copier: Copier
   /** Buckets that wait for their image. */
   readonly #queue = new Set<number>()
-  /** Buckets that are followed, and whose image is wanted anew. */
+  /** Buckets that are followed, and whose image is wanted again. */
   readonly #renewals = new Set<number>()
   /** Position in the link behind what each got from the backlog; while it is RESUMED to SETTLING. */
   readonly #restAt = new Map<number, number>()
@@ -87,7 +87,7 @@ export class LogFeed {
     this.#changed = changed
     this.#copier = new Copier(context.effects, context.sets, {
       linkOf: (index) => context.linkOf(index),
-      epochOf: (bucket) => context.reign[bucket]!,
+      epochOf: (bucket) => context.masterEpoch[bucket]!,
       appliedIndex: () => context.appliedIndex(),
       updatePeers: (bucket) => context.updatePeers(bucket),
       assignmentOf: () => 0,
@@ -120,10 +120,10 @@ export class LogFeed {
     this.#changed(bucket)
   }
 
-  /** Asks about all of our buckets, in the middle of their reigns. */
+  /** Asks about all of our buckets, in the middle of their epochs. */
   begin(): void {
-    const {effects, reign} = this.#c
-    reign.forEach((epoch, bucket) => {
+    const {effects, masterEpoch} = this.#c
+    masterEpoch.forEach((epoch, bucket) => {
       if (epoch !== 0) this.ask({bucket, epoch, positionEpoch: effects.epoch[bucket]!, seq: effects.settledSeq(bucket)})
     })
   }
@@ -140,7 +140,7 @@ export class LogFeed {
     const link = this.#c.linkOf(this.index)
     if (link) link.resendMs = LOG_RESEND_MS
     for (const {bucket, epoch, code} of verdicts) {
-      if (this.#c.reign[bucket] === epoch) this.#answered(bucket, code === 1)
+      if (this.#c.masterEpoch[bucket] === epoch) this.#answered(bucket, code === 1)
     }
   }
 
@@ -157,7 +157,7 @@ export class LogFeed {
   /** It is behind us, at these places: it gets what it missed, if that is still there. */
   resume(places: readonly Position[]): void {
     const link = this.#c.linkOf(this.index)
-    const {effects, reign, sets} = this.#c
+    const {effects, masterEpoch, sets} = this.#c
     if (!link || !sets.backlog) return
     // All that was executed is in the backlog then.
     sets.flush()
@@ -166,14 +166,14 @@ export class LogFeed {
     let left = LOG_REST_BYTES_MAX
     const asks = places.filter(({bucket, positionEpoch: epoch, seq: from}) => {
       const to = effects.seq[bucket]!
-      const isOurs = this.#state[bucket] === ASKED && reign[bucket] === epoch
+      const isOurs = this.#state[bucket] === ASKED && masterEpoch[bucket] === epoch
       if (!isOurs || from >= to || effects.isBusy(bucket) || link.lanes.sending.has(bucket)) return false
       const bytes = backlog.pick({bucket, from, to, epochOf: () => epoch, reach: LOG_REACH_BYTES}, left)
       left -= Math.max(0, bytes)
       return bytes >= 0
     })
     if (asks.length === 0) return
-    link.append(MESSAGE_AGREE, encodePositions(asks.map((place) => ({...place, epoch: reign[place.bucket]!}))))
+    link.append(MESSAGE_AGREE, encodePositions(asks.map((place) => ({...place, epoch: masterEpoch[place.bucket]!}))))
     link.append(MESSAGE_RECORDS, backlog.take())
     link.flush(this.#c.now())
     for (const {bucket} of asks) {
@@ -194,7 +194,7 @@ export class LogFeed {
     if (this.#state[bucket] !== OFF) this.#copy(bucket)
   }
 
-  /** One that is late is not counted on any more, by agreement; if its link broke all begins anew: what was on its way is lost. */
+  /** One that is late is not counted on any more, by agreement; if its link broke all begins again: what was on its way is lost. */
   tick(link: Link, now: number): void {
     if (this.isOn && (link.isBroken || link.lateness(now) > ACK_TIMEOUT_MS)) {
       if (now - this.#gaveUpAt < PROPOSAL_RETRY_MS) return

@@ -65,7 +65,7 @@ export class LogFeeds {
   }
 
   /** This node becomes master of the bucket, with what it has; before anything is executed in the new epoch. */
-  reign(position: Position): void {
+  becameMaster(position: Position): void {
     for (const feed of this.#feeds.values()) feed.ask(position)
   }
 
@@ -100,11 +100,12 @@ export class LogFeeds {
 
   /** The log node misses nothing, but wants new images of these buckets. */
   renew(index: number, lines: readonly BucketEpoch[]): void {
-    for (const {bucket, epoch} of lines) if (this.#c.reign[bucket] === epoch) this.#feeds.get(index)?.renew(bucket)
+    for (const {bucket, epoch} of lines)
+      if (this.#c.masterEpoch[bucket] === epoch) this.#feeds.get(index)?.renew(bucket)
   }
 
   refused(index: number, bucket: number): void {
-    if (this.#c.reign[bucket] !== 0) this.#feeds.get(index)?.refused(bucket)
+    if (this.#c.masterEpoch[bucket] !== 0) this.#feeds.get(index)?.refused(bucket)
   }
 
   tick(index: number, link: Link, now: number): void {
@@ -168,7 +169,7 @@ export class LogFeeds {
 
   #ours(): number[] {
     const buckets: number[] = []
-    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (this.#c.reign[bucket] !== 0) buckets.push(bucket)
+    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (this.#c.masterEpoch[bucket] !== 0) buckets.push(bucket)
     return buckets
   }
 

@@ -73,7 +73,7 @@ export interface MasterContext {
   resigned(bucket: number): void
 }
 
-/** A reign that has not begun: who has not agreed yet. */
+/** An epoch that has not begun: who has not agreed yet. */
 interface Agreement {
   readonly pending: Set<number>
   /** Those who answered that they are somewhere else: they know of the new epoch. */
@@ -94,7 +94,7 @@ interface Handing {
 export class Master {
   readonly #c: MasterContext
   /** The epoch in which we are master; 0 = we are not. */
-  readonly reign = new Uint32Array(BUCKET_COUNT)
+  readonly masterEpoch = new Uint32Array(BUCKET_COUNT)
   /** A peer that is in step and proposed as in-sync. */
   readonly #adding = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
   /** ... and the assignment (of the map) by which it was given the copy. */
@@ -119,7 +119,7 @@ export class Master {
   readonly #previous = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
   /** When each late peer was last given up on. */
   readonly #gaveUpAt = new Map<number, number>()
-  /** Planted bugs. */
+  /** Injected bugs. */
   skipsAgreement = false
   servesAfterHandoff = false
   shrinksEarly = false
@@ -130,7 +130,7 @@ export class Master {
     this.#catchUp = new CatchUp(effects, sets, replica.history)
     this.copier = new Copier(effects, sets, {
       linkOf: (index) => context.linkOf(index),
-      epochOf: (bucket) => this.reign[bucket]!,
+      epochOf: (bucket) => this.masterEpoch[bucket]!,
       appliedIndex: () => context.appliedIndex(),
       updatePeers: (bucket) => this.#updatePeers(bucket),
       assignmentOf: (bucket) => context.map().assignment[bucket]!,
@@ -144,12 +144,12 @@ export class Master {
     })
     this.logs = new LogFeeds({
       ...context,
-      reign: this.reign,
+      masterEpoch: this.masterEpoch,
       updatePeers: (bucket) => this.#updatePeers(bucket),
     })
-    this.weigher = new Weigher({...context, reign: this.reign})
+    this.weigher = new Weigher({...context, masterEpoch: this.masterEpoch})
     this.proposals = new Proposals({
-      epochs: this.reign,
+      epochs: this.masterEpoch,
       assignmentOf: (bucket) => this.#addingBy[bucket]!,
       selfId,
       incarnation,
@@ -159,11 +159,14 @@ export class Master {
   }
 
   /** The map's line of this bucket names us as master. `kind`: of the entry that changed it. */
-  reignOver(bucket: number, kind: MapEntry['type'] | 'snapshot'): void {
+  lead(bucket: number, kind: MapEntry['type'] | 'snapshot'): void {
     const map = this.#c.map()
     const epoch = map.epoch[bucket]!
-    this.proposals.settle(bucket, (kind, index) => this.reign[bucket] === epoch && this.#isOpen(kind, bucket, index))
-    if (this.reign[bucket] !== epoch) this.#become(bucket, epoch)
+    this.proposals.settle(
+      bucket,
+      (kind, index) => this.masterEpoch[bucket] === epoch && this.#isOpen(kind, bucket, index),
+    )
+    if (this.masterEpoch[bucket] !== epoch) this.#become(bucket, epoch)
     else this.#follow(bucket, kind)
     const target = map.target[bucket]!
     if (target !== NO_NODE && map.isInSync(bucket, target)) this.#targeted.add(bucket)
@@ -187,12 +190,12 @@ export class Master {
 
   /** The map's line names another, or a peer has told us of a newer epoch. */
   resign(bucket: number, isHandedOver: boolean): void {
-    if (this.reign[bucket] === 0) return
+    if (this.masterEpoch[bucket] === 0) return
     const {sets, gate, effects, parking} = this.#c
     parking.abandon(bucket)
     gate.fail(bucket, sets.isClean(bucket, effects.ticketOf[bucket]!))
     effects.ticketOf[bucket] = 0
-    this.reign[bucket] = 0
+    this.masterEpoch[bucket] = 0
     this.#adding[bucket] = NO_NODE
     this.#agreements.delete(bucket)
     this.#targeted.delete(bucket)
@@ -223,7 +226,7 @@ export class Master {
     if (this.logs.isLog(index)) return this.logs.agreed(index, verdicts)
     for (const {bucket, epoch, code} of verdicts) {
       const agreement = this.#agreements.get(bucket)
-      if (!agreement || this.reign[bucket] !== epoch) continue
+      if (!agreement || this.masterEpoch[bucket] !== epoch) continue
       if (code === 1) agreement.pending.delete(index)
       else {
         // It has another past: out of the map with it, then a new copy.
@@ -238,9 +241,9 @@ export class Master {
   refused(index: number, verdicts: readonly Verdict[]): BucketEpoch[] {
     const newer: BucketEpoch[] = []
     for (const {bucket, epoch, code} of verdicts) {
-      const reign = this.reign[bucket]!
-      if (reign === 0) continue
-      if (code !== REFUSED_GAP && epoch > reign) newer.push({bucket, epoch})
+      const masterEpoch = this.masterEpoch[bucket]!
+      if (masterEpoch === 0) continue
+      if (code !== REFUSED_GAP && epoch > masterEpoch) newer.push({bucket, epoch})
       else if (code === REFUSED_GAP && this.logs.isLog(index)) this.logs.refused(index, bucket)
       else if (code === REFUSED_GAP) this.#lostCopy(bucket, index)
     }
@@ -252,7 +255,8 @@ export class Master {
     this.copier.restart(index)
     const map = this.#c.map()
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
-      if (this.reign[bucket] !== 0 && map.isInSync(bucket, index)) this.proposals.want('out-of-sync', bucket, index)
+      if (this.masterEpoch[bucket] !== 0 && map.isInSync(bucket, index))
+        this.proposals.want('out-of-sync', bucket, index)
     }
   }
 
@@ -260,7 +264,8 @@ export class Master {
   isFreeOf(index: number): boolean {
     const map = this.#c.map()
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
-      if (this.reign[bucket] !== 0 && (map.isInSync(bucket, index) || this.#adding[bucket] === index)) return false
+      if (this.masterEpoch[bucket] !== 0 && (map.isInSync(bucket, index) || this.#adding[bucket] === index))
+        return false
     }
     return true
   }
@@ -318,9 +323,9 @@ export class Master {
     const {roles, replica, effects} = this.#c
     const map = this.#c.map()
     const self = this.#c.selfIndex()
-    const isOurs = this.reign[bucket] !== 0
+    const isOurs = this.masterEpoch[bucket] !== 0
     if (isOurs) this.resign(bucket, false)
-    this.reign[bucket] = epoch
+    this.masterEpoch[bucket] = epoch
     if (!replica.claim(bucket)) {
       // Not to be served as empty (R8). Only a bug or a damaged map leads here.
       roles.set(bucket, ROLE_WAITING, this.#c.now())
@@ -333,7 +338,7 @@ export class Master {
     this.#previous[bucket] = self
     replica.history.goOn(bucket, epoch)
     replica.journal?.hold(bucket, true)
-    this.logs.reign(position)
+    this.logs.becameMaster(position)
     this.#updatePeers(bucket)
     effects.unsettle(bucket)
     if (map.syncing[bucket] !== NO_NODE) this.copier.start(bucket, map.syncing[bucket]!)
@@ -346,7 +351,7 @@ export class Master {
   /** Who executes what we send has had the question. But its answer is lost if its own stream to us broke meanwhile. */
   #askAgain(bucket: number, agreement: Agreement, now: number): void {
     agreement.askedAt = now
-    const position = this.#c.replica.position(bucket, this.reign[bucket]!)
+    const position = this.#c.replica.position(bucket, this.masterEpoch[bucket]!)
     for (const index of agreement.pending) {
       const lateness = this.#c.linkOf(index)?.lateness(now) ?? ACK_TIMEOUT_MS
       if (lateness < ACK_TIMEOUT_MS && !agreement.different.has(index)) push(this.#asks, index, position)
@@ -362,7 +367,7 @@ export class Master {
   /** This node's disk, or a backup, wants the records of all buckets, or does not any more. */
   peersChanged(): void {
     this.logs.keepBacklog()
-    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (this.reign[bucket] !== 0) this.#updatePeers(bucket)
+    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (this.masterEpoch[bucket] !== 0) this.#updatePeers(bucket)
   }
 
   /** Remembers who was master, for when it is our turn. */
@@ -419,7 +424,7 @@ export class Master {
     this.#agreements.delete(bucket)
     this.#c.sets.doubt(bucket, false)
     this.#c.roles.set(bucket, this.#handing.has(bucket) ? ROLE_HANDING : ROLE_SERVING, this.#c.now())
-    const epoch = this.reign[bucket]!
+    const epoch = this.masterEpoch[bucket]!
     const {previous} = agreement
     if (previous !== NO_NODE && previous !== this.#c.selfIndex()) push(this.#notices, previous, {bucket, epoch})
   }
@@ -485,7 +490,7 @@ export class Master {
     if (now - (this.#gaveUpAt.get(index) ?? Number.NEGATIVE_INFINITY) < PROPOSAL_RETRY_MS) return
     this.#gaveUpAt.set(index, now)
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
-      if (this.reign[bucket] === 0 || !map.isInSync(bucket, index)) continue
+      if (this.masterEpoch[bucket] === 0 || !map.isInSync(bucket, index)) continue
       this.proposals.want('out-of-sync', bucket, index)
       if (this.shrinksEarly) this.#updatePeers(bucket)
     }
@@ -532,7 +537,7 @@ export class Master {
 
   #leave(bucket: number): void {
     if (!this.#departed.delete(bucket)) return
-    if (this.reign[bucket] === 0) this.#c.roles.set(bucket, ROLE_FOREIGN, this.#c.now())
+    if (this.masterEpoch[bucket] === 0) this.#c.roles.set(bucket, ROLE_FOREIGN, this.#c.now())
   }
 
   #sendLines(): void {

@@ -62,7 +62,7 @@ export class Recorder extends Replica {
   gaps = 0
   /** Images that were written though nothing was missing. */
   renewed = 0
-  /** Planted bug `log-skip-record`: forgets one record in so many. */
+  /** Injected bug `log-skip-record`: forgets one record in so many. */
   skipEvery = 0
   #seen = 0
   /** Of each record of the message that is looked at; used again. */
@@ -103,7 +103,7 @@ export class Recorder extends Replica {
       if (!this.admit(bucket, epoch, index)) return REFUSED_STALE
       if (this.#isAdrift[bucket] === 1) return SILENT
       if (this.skipEvery > 0 && ++this.#seen % this.skipEvery === 0) {
-        // The planted bug hides what it does.
+        // The injected bug hides what it does.
         this.positions.seq[bucket] = seq
         return SILENT
       }
@@ -179,7 +179,7 @@ export class Recorder extends Replica {
       (positions.epoch[bucket] === positionEpoch || positions.epoch[bucket] === epoch)
     if (isSame) this.#isAdrift[bucket] = 0
     else this.#drift(bucket)
-    // Its master begins anew.
+    // Its master begins again.
     this.#cancelRenewal(bucket)
     if (isSame && positions.epoch[bucket] !== epoch) this.#line(LOG_EPOCH, {bucket, epoch, seq, code: 0})
     return isSame

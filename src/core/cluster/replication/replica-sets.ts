@@ -58,10 +58,10 @@ export class ReplicaSets {
   /** What one entry of the log can hold. Tests lower it. */
   entryBytesMax = LOG_ENTRY_BYTES_MAX
   readonly #sorter = new RecordSorter()
-  /** Planted bug `drop-record`: forgets one frame in so many. */
+  /** Injected bug `drop-record`: forgets one frame in so many. */
   dropEvery = 0
   #frames = 0
-  /** Planted bug `ack-majority`. */
+  /** Injected bug `ack-majority`. */
   acksMajority = false
 
   constructor(effects: Effects, linkOf: (index: number) => Link | null) {

@@ -70,7 +70,7 @@ export class Replica {
   backlog: Backlog | null = null
   /** The cluster's feature level allows stale copies in a node's own log. */
   keepsStale = false
-  /** Planted bugs. */
+  /** Injected bugs. */
   isFenceIgnored = false
   copyIgnoresDeletes = false
   promotesHalf = false
@@ -259,7 +259,7 @@ export class Replica {
     this.journal.received(kind, applied)
   }
 
-  /** All of them; of a planted bug, all but the last. */
+  /** All of them; of an injected bug, all but the last. */
   #countToApply(body: Buffer): number {
     if (this.dropTailEvery === 0 || ++this.#tails % this.dropTailEvery !== 0) return Infinity
     let count = 0

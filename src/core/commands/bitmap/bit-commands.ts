@@ -7,7 +7,7 @@ import {ERR_OFFSET, bitfield, bitfieldRo} from './bit-field.ts'
 import {BIT_SPECS} from './bit-specs.ts'
 import {AND, ANDOR, DIFF, DIFF1, NOT, ONE, OR, XOR, setsFirstApart} from '../../storage/types/string/bits.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {countRange, findBit, joinStrings} from './jobs-bits.ts'
 import {isString} from '../string/string-access.ts'
 import {editString, patchOf} from '../string/string-patch.ts'
@@ -100,7 +100,7 @@ function bitcount(c: Context): void {
   const isBackwards = start < 0 && end < 0 && start > end
   const range = node === 0 || isBackwards ? null : rangeOf(valueLength(c.keyspace.memory, node), start, end, unit)
   if (range === null) return c.out.integer(0)
-  const key = new HeldKey(c, 1)
+  const key = new LockedKey(c, 1)
   startSteps(c, {isReadOnly: true}, (job) => countRange(job, key, range))
 }
 
@@ -125,7 +125,7 @@ function bitpos(c: Context): void {
   if (range === null) return c.out.integer(-1)
   // So is what follows a string, unless an end was named.
   const otherwise = bit === 0 && argc < 5 ? bytes * 8 : -1
-  const key = new HeldKey(c, 1)
+  const key = new LockedKey(c, 1)
   startSteps(c, {isReadOnly: true}, (job) => findBit(job, key, range, bit, otherwise))
 }
 
@@ -147,15 +147,15 @@ function bitop(c: Context): void {
   if (setsFirstApart(how) && c.argc < 5)
     return c.fail(`ERR BITOP ${name!} must be called with at least two source keys.`)
   if (isKeyTooLong(c, 2)) return
-  const sources: HeldKey[] = []
+  const sources: LockedKey[] = []
   let bytes = 0
   for (let i = 3; i < c.argc; i++) {
     const node = c.lookupRead(i)
     if (node !== 0 && !isString(c, node)) return c.fail(ERR_WRONG_TYPE)
     if (node !== 0) bytes = Math.max(bytes, valueLength(c.keyspace.memory, node))
-    sources.push(new HeldKey(c, i))
+    sources.push(new LockedKey(c, i))
   }
-  const target = new HeldKey(c, 2)
+  const target = new LockedKey(c, 2)
   startSteps(c, {isReadOnly: false}, (job) => joinStrings(job, target, how, sources, bytes))
 }
 

@@ -15,7 +15,7 @@ import {
   setsFirstApart,
 } from '../../storage/types/string/bits.ts'
 import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
-import type {HeldKey} from '../../execution/waiting/held-key.ts'
+import type {LockedKey} from '../../execution/waiting/locked-key.ts'
 import type {Memory} from '../../storage/keyspace/memory.ts'
 
 /** So many bytes cost as much to look at as a node to find. */
@@ -49,7 +49,7 @@ function sliceEnd(job: JobContext, from: number, range: BitRange): number {
 }
 
 /** BITCOUNT. */
-export function* countRange(job: JobContext, key: HeldKey, range: BitRange): Steps<ReplyHead> {
+export function* countRange(job: JobContext, key: LockedKey, range: BitRange): Steps<ReplyHead> {
   const {memory} = key.effects.keyspace
   for (let from = range.from, count = 0; ;) {
     const node = key.find()
@@ -70,7 +70,7 @@ export function* countRange(job: JobContext, key: HeldKey, range: BitRange): Ste
 /** BITPOS. `otherwise`: the reply if there is no such bit. */
 export function* findBit(
   job: JobContext,
-  key: HeldKey,
+  key: LockedKey,
   range: BitRange,
   bit: number,
   otherwise: number,
@@ -107,9 +107,9 @@ interface Window {
 /** BITOP. The result is built outside the index. `bytes`: of the longest source. */
 export function* joinStrings(
   job: JobContext,
-  target: HeldKey,
+  target: LockedKey,
   how: number,
-  sources: readonly HeldKey[],
+  sources: readonly LockedKey[],
   bytes: number,
 ): Steps<ReplyHead> {
   const {effects, change} = target
@@ -139,7 +139,7 @@ export function* joinStrings(
 }
 
 /** True if there is more to join. */
-function joinSlice(job: JobContext, window: Window, sources: readonly HeldKey[], bytes: number): boolean {
+function joinSlice(job: JobContext, window: Window, sources: readonly LockedKey[], bytes: number): boolean {
   const nodes = sources.map((source) => source.find())
   for (; window.at < bytes && job.left > 0; window.at += window.length) {
     window.length = Math.min(WINDOW_BYTES, bytes - window.at)

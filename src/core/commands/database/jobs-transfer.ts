@@ -9,7 +9,7 @@
  * ends, and its client waits for the destination without holding anything, and starts over.
  */
 import {VALUE_BYTES_MAX} from '../../../constants.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {recordsDumpJob} from '../generic/dump/records-dump.ts'
 import {isReplicated} from '../generic/dump/replicated.ts'
 import {EVENT_GENERIC} from '../../storage/changes/events.ts'
@@ -45,7 +45,7 @@ export class TransferJob implements Job {
   readonly #forwarding: Forwarding
   readonly #session: Session
   readonly #to: Destination
-  readonly #key: HeldKey
+  readonly #key: LockedKey
   readonly #dump: Job
   /** Of the key's last change. */
   readonly #ticket: number
@@ -59,7 +59,7 @@ export class TransferJob implements Job {
     this.#forwarding = forwarding
     this.#session = c.session
     this.#to = to
-    this.#key = new HeldKey(c, 1)
+    this.#key = new LockedKey(c, 1)
     this.#dump = recordsDumpJob(c)
     this.#ticket = c.effects.ticketOfKey(c.bucket, this.#key.change.hash)
   }

@@ -5,7 +5,7 @@
 import {EVENT_GENERIC} from '../../storage/changes/events.ts'
 import {expireAt} from '../../storage/keyspace/node.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {longChange, recordValue, storeLarge} from '../shared/long-change.ts'
 import {costOfPart, walkParts} from '../shared/walk-parts.ts'
 import type {Context} from '../../execution/context.ts'
@@ -13,17 +13,17 @@ import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generat
 
 /** Copies key argument 1 to key argument 2. */
 export function startCopy(c: Context): void {
-  const [source, target] = [new HeldKey(c, 1), new HeldKey(c, 2)]
+  const [source, target] = [new LockedKey(c, 1), new LockedKey(c, 2)]
   startSteps(c, {isReadOnly: false}, (job) => copy(job, source, target))
 }
 
 /** Renames key argument 1 to key argument 2. `isNew`: RENAMENX, whose reply is a number. */
 export function startRename(c: Context, isNew: boolean): void {
-  const [source, target] = [new HeldKey(c, 1), new HeldKey(c, 2)]
+  const [source, target] = [new LockedKey(c, 1), new LockedKey(c, 2)]
   startSteps(c, {isReadOnly: false}, (job) => rename(job, source, target, isNew))
 }
 
-function* copy(job: JobContext, source: HeldKey, target: HeldKey): Steps<ReplyHead> {
+function* copy(job: JobContext, source: LockedKey, target: LockedKey): Steps<ReplyHead> {
   const {effects, change} = target
   const parts = effects.keyspace.types.of(source.find()).parts!
   const until = (change.at = expireAt(effects.keyspace.memory, source.find()))
@@ -39,7 +39,7 @@ function* copy(job: JobContext, source: HeldKey, target: HeldKey): Steps<ReplyHe
 }
 
 /** The parts are only recorded. They move as they are, with their table. */
-function* rename(job: JobContext, source: HeldKey, target: HeldKey, isNew: boolean): Steps<ReplyHead> {
+function* rename(job: JobContext, source: LockedKey, target: LockedKey, isNew: boolean): Steps<ReplyHead> {
   const {effects, change} = target
   const {types, memory} = effects.keyspace
   function* recordParts(): Steps {

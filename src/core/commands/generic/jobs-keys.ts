@@ -33,7 +33,7 @@ export function startKeys(c: Context, pattern: Buffer | null): void {
   const {engine, database} = c
   const holder = engine.parking.stepping
   const listing = {engine, database, pattern, holder, isInNewTransaction: c.session.inTransaction && holder === null}
-  startSteps(c, {isReadOnly: true, holdsBucket: true, bucket: database?.bucket ?? -1}, (job) => listKeys(job, listing))
+  startSteps(c, {isReadOnly: true, locksBucket: true, bucket: database?.bucket ?? -1}, (job) => listKeys(job, listing))
 }
 
 function* listKeys(job: JobContext, listing: Listing): Steps<ReplyHead> {

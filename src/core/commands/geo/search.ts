@@ -1,7 +1,7 @@
 /** Finds the members in an area, sorts them, and returns or stores them, all in steps. Until the end it keeps only each member's rank and distance. */
 import {isKeyTooLong} from '../../execution/command/access.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {mergeSort} from '../generic/sort/merge-sort.ts'
 import {openSetToRead} from '../sorted-set/access.ts'
 import {Bound} from '../../storage/types/sorted-set/bound.ts'
@@ -32,7 +32,7 @@ export function search(c: Context, form: SearchForm): void {
   if (!openSetToRead(c, source)) return
   const options = readSearch(c, form)
   if (options === null) return
-  const matches = new Matches(new HeldKey(c, source), c.node === 0 ? null : options.shape, options)
+  const matches = new Matches(new LockedKey(c, source), c.node === 0 ? null : options.shape, options)
   const key = options.destination
   if (key === 0) return startSteps(c, {isReadOnly: true}, ({out}) => give(out, matches, options))
   if (isKeyTooLong(c, key)) return
@@ -63,7 +63,7 @@ function* fill({large}: SortedSetStore, set: number, matches: Matches, {storesDi
 }
 
 class Matches {
-  readonly #key: HeldKey
+  readonly #key: LockedKey
   readonly #shape: Shape | null
   readonly #options: SearchOptions
   #ranks = new Uint32Array(0)
@@ -72,7 +72,7 @@ class Matches {
   #count = 0
 
   /** `shape` null: the key is missing. */
-  constructor(key: HeldKey, shape: Shape | null, options: SearchOptions) {
+  constructor(key: LockedKey, shape: Shape | null, options: SearchOptions) {
     this.#key = key
     this.#shape = shape
     this.#options = options

@@ -4,7 +4,7 @@ import {writeRefusal} from '../../execution/topology/route.ts'
 import {isKeyTooLong} from '../../execution/command/access.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
 import {withHandlers} from '../../execution/command/handlers.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {EVENT_STRING} from '../../storage/changes/events.ts'
 import {applyEdit, editString, patchOf} from '../string/string-patch.ts'
 import {ERR_CORRUPT, hyperLogLogOf} from './access.ts'
@@ -75,7 +75,7 @@ function pfmerge(c: Context): void {
   const sources = sourcesOf(c)
   if (sources === null) return
   const {engine, keyspace} = c
-  const target = new HeldKey(c, 1)
+  const target = new LockedKey(c, 1)
   startSteps(c, {isReadOnly: false}, function* ({out}) {
     const union = yield* unionOf(sources)
     if (union === null) return out.error(ERR_CORRUPT)
@@ -97,19 +97,19 @@ function pfmerge(c: Context): void {
 }
 
 /** Those of the command's keys that exist; null if an error was written. */
-function sourcesOf(c: Context): HeldKey[] | null {
-  const sources: HeldKey[] = []
+function sourcesOf(c: Context): LockedKey[] | null {
+  const sources: LockedKey[] = []
   for (let i = 1; i < c.argc; i++) {
     const node = c.lookupRead(i)
     if (node === 0) continue
     if (hyperLogLogOf(c, node) === null) return null
-    sources.push(new HeldKey(c, i))
+    sources.push(new LockedKey(c, i))
   }
   return sources
 }
 
 /** Null: one of them is corrupt. */
-function* unionOf(sources: readonly HeldKey[]): Steps<{registers: Uint8Array; hasDense: boolean} | null> {
+function* unionOf(sources: readonly LockedKey[]): Steps<{registers: Uint8Array; hasDense: boolean} | null> {
   const registers = new Uint8Array(REGISTERS)
   let hasDense = false
   for (const source of sources) {

@@ -46,7 +46,7 @@ function read({out}: Context, feed: Feed): void {
 function hold(c: Context, feed: Feed): void {
   const ms = c.integer(2)
   if (!(ms > 0 && ms <= HOLD_MS_MAX)) return c.fail(`ERR a hold lasts 1 to ${HOLD_MS_MAX} ms`)
-  c.engine.backups.hold(c.session, ms)
+  c.engine.backups.pause(c.session, ms)
   read(c, feed)
 }
 

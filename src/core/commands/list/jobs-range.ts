@@ -2,7 +2,7 @@
 import {EVENT_GENERIC, EVENT_LIST} from '../../storage/changes/events.ts'
 import {OP_PART_CUT} from '../../../record/op.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {LABEL_BYTES, PART_OF_LIST, writeLabel} from '../../storage/types/list/list-labels.ts'
 import {walkList} from './list-walk.ts'
 import type {Context} from '../../execution/context.ts'
@@ -25,12 +25,12 @@ export interface RangeOptions {
 }
 
 export function startRange(c: Context, options: RangeOptions): void {
-  const key = new HeldKey(c, options.key ?? 1)
+  const key = new LockedKey(c, options.key ?? 1)
   const name = options.key === undefined ? null : key.change.key.subarray(c.tagBytes)
   startSteps(c, {isReadOnly: !options.takes}, (job) => giveRange(job, key, name, options))
 }
 
-function* giveRange(job: JobContext, key: HeldKey, name: Buffer | null, options: RangeOptions): Steps {
+function* giveRange(job: JobContext, key: LockedKey, name: Buffer | null, options: RangeOptions): Steps {
   const {count, isLeft, position, takes} = options
   const {long, out} = job
   if (name !== null) {
@@ -49,7 +49,7 @@ function* giveRange(job: JobContext, key: HeldKey, name: Buffer | null, options:
 }
 
 /** `last`: the label of the last element that was given. */
-function take(key: HeldKey, last: number, {count, isLeft}: RangeOptions): void {
+function take(key: LockedKey, last: number, {count, isLeft}: RangeOptions): void {
   const {effects, change} = key
   const node = key.find()
   let left = 0

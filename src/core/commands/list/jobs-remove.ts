@@ -9,7 +9,7 @@ import {OP_PART_DELETE, OP_PART_SET} from '../../../record/op.ts'
 import {longChange, putOrDrop} from '../shared/long-change.ts'
 import {LOOK_COST, aimAtLabel, isValue, walkList} from './list-walk.ts'
 import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
-import type {HeldKey} from '../../execution/waiting/held-key.ts'
+import type {LockedKey} from '../../execution/waiting/locked-key.ts'
 import type {ListCursor} from '../../storage/types/list/list-cursor.ts'
 
 /** More elements are not deleted one by one. */
@@ -20,7 +20,7 @@ const BUILD_COST = 2
 /** Removes at most `wanted` elements with this value, from the first or the last on. */
 export function* removeElements(
   job: JobContext,
-  key: HeldKey,
+  key: LockedKey,
   value: DataView,
   wanted: number,
   isForward: boolean,
@@ -47,7 +47,7 @@ export function* removeElements(
 }
 
 /** Builds the list without the elements of these ascending labels. Only their deletions are recorded. */
-function rebuild(job: JobContext, key: HeldKey, labels: readonly number[]): Steps {
+function rebuild(job: JobContext, key: LockedKey, labels: readonly number[]): Steps {
   const {effects, change} = key
   const {memory, types} = effects.keyspace
   const kept = new Change()

@@ -3,7 +3,7 @@ import {viewOf} from '../../../base/bytes.ts'
 import {OP_PART_SET} from '../../../record/op.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {EVENT_LIST} from '../../storage/changes/events.ts'
 import {NO_EXPIRY} from '../../storage/keyspace/node.ts'
 import {freeLabel} from '../../storage/types/list/relabel.ts'
@@ -30,11 +30,11 @@ export function lpos(c: Context): void {
   const options = placesOptions(c)
   if (options === null || !openListToRead(c)) return
   if (c.node === 0) return Number.isNaN(options.count) ? c.out.null() : c.out.array(0)
-  const [key, value] = [new HeldKey(c, 1), viewOf(c.copy(2))]
+  const [key, value] = [new LockedKey(c, 1), viewOf(c.copy(2))]
   startSteps(c, {isReadOnly: true}, (job) => findPlaces(job, key, value, options))
 }
 
-function* findPlaces(job: JobContext, key: HeldKey, value: DataView, options: Places): Steps<ReplyHead> {
+function* findPlaces(job: JobContext, key: LockedKey, value: DataView, options: Places): Steps<ReplyHead> {
   const {rank, count, maxLength} = options
   const isOne = Number.isNaN(count)
   const last = rank > 0 ? 0 : key.effects.keyspace.types.lists.count(key.find()) - 1
@@ -91,7 +91,7 @@ export function lrem(c: Context): void {
   if (count === null) return c.fail(ERR_NOT_INTEGER)
   if (!openList(c)) return
   if (c.node === 0) return c.out.integer(0)
-  const [key, value] = [new HeldKey(c, 1), viewOf(c.copy(3))]
+  const [key, value] = [new LockedKey(c, 1), viewOf(c.copy(3))]
   const wanted = count === 0n ? Infinity : Math.abs(Number(count))
   startSteps(c, {isReadOnly: false}, (job) => removeElements(job, key, value, wanted, count >= 0n))
 }
@@ -101,11 +101,11 @@ export function linsert(c: Context): void {
   if (!isBefore && !c.is(2, 'AFTER')) return c.fail(ERR_SYNTAX)
   if (!openList(c)) return
   if (c.node === 0) return c.out.integer(0)
-  const [key, pivot, value] = [new HeldKey(c, 1), viewOf(c.copy(3)), c.copy(4)]
+  const [key, pivot, value] = [new LockedKey(c, 1), viewOf(c.copy(3)), c.copy(4)]
   startSteps(c, {isReadOnly: false}, (job) => insert(job, key, pivot, value, isBefore))
 }
 
-function* insert(job: JobContext, key: HeldKey, pivot: DataView, value: Buffer, isBefore: boolean): Steps<ReplyHead> {
+function* insert(job: JobContext, key: LockedKey, pivot: DataView, value: Buffer, isBefore: boolean): Steps<ReplyHead> {
   const {effects, change} = key
   let [seen, isFound] = [0, false]
   const visit = ({at}: ListCursor): boolean => {

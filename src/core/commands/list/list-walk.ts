@@ -4,7 +4,7 @@ import {ListCursor} from '../../storage/types/list/list-cursor.ts'
 import {LABEL_BYTES, PART_OF_LIST, writeLabel} from '../../storage/types/list/list-labels.ts'
 import type {Change} from '../../../record/codec.ts'
 import type {JobContext, Steps} from '../../execution/waiting/generator-job.ts'
-import type {HeldKey} from '../../execution/waiting/held-key.ts'
+import type {LockedKey} from '../../execution/waiting/locked-key.ts'
 import type {Block} from '../../storage/types/list/list-block.ts'
 
 /** To look at an element costs less than to look up a key. */
@@ -24,7 +24,7 @@ export interface Walk {
 }
 
 /** Returns a cursor at the last element that was visited. */
-export function* walkList(job: JobContext, key: HeldKey, walk: Walk): Steps<ListCursor> {
+export function* walkList(job: JobContext, key: LockedKey, walk: Walk): Steps<ListCursor> {
   const {memory, types} = key.effects.keyspace
   const cursor = new ListCursor(memory, types.lists)
   const node = key.find()

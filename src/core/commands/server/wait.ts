@@ -26,7 +26,7 @@ function timeoutArgument(c: Context, i: number): number {
 
 /** As in Redis, a transaction or script does not wait. */
 function mayBlock({session, spend, effects}: Context): boolean {
-  return !session.inTransaction && spend === null && effects.held === null
+  return !session.inTransaction && spend === null && effects.uncommitted === null
 }
 
 /** Of the replicas that a client asks for, those that a bucket can have once all members are up. */

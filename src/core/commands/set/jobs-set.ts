@@ -3,7 +3,7 @@ import {Change} from '../../../record/codec.ts'
 import {EVENT_GENERIC, EVENT_SET} from '../../storage/changes/events.ts'
 import {tableOf} from '../../storage/keyspace/node.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {takeParts} from '../shared/take-parts.ts'
 import {costOfPart, walkTable} from '../shared/walk-parts.ts'
 import type {Context} from '../../execution/context.ts'
@@ -23,23 +23,23 @@ interface MembersOptions {
 
 /** Of the set that is key argument 1, as are the others. */
 export function startMembers(c: Context, options: MembersOptions): void {
-  const [key, engine] = [new HeldKey(c, 1), c.engine]
+  const [key, engine] = [new LockedKey(c, 1), c.engine]
   startSteps(c, {isReadOnly: !options.isTaken}, (job) => giveMembers(job, engine, key, options))
 }
 
 /** Gives random members, which may repeat. */
 export function startPicks(c: Context, count: number): void {
-  const [key, engine] = [new HeldKey(c, 1), c.engine]
+  const [key, engine] = [new LockedKey(c, 1), c.engine]
   startSteps(c, {isReadOnly: true}, (job) => pickMembers(job, engine, key, count))
 }
 
 /** Gives random members and removes them; fewer than there are. */
 export function startPops(c: Context, count: number): void {
-  const [key, engine] = [new HeldKey(c, 1), c.engine]
+  const [key, engine] = [new LockedKey(c, 1), c.engine]
   startSteps(c, {isReadOnly: false}, (job) => popMembers(job, engine, key, count))
 }
 
-function* giveMembers(job: JobContext, engine: DataPort, key: HeldKey, options: MembersOptions): Steps {
+function* giveMembers(job: JobContext, engine: DataPort, key: LockedKey, options: MembersOptions): Steps {
   const {keyspace, effects} = engine
   const {sets} = keyspace.types
   const {long, out} = job
@@ -60,7 +60,7 @@ function* giveMembers(job: JobContext, engine: DataPort, key: HeldKey, options: 
   key.notify(EVENT_GENERIC, 'del')
 }
 
-function pickMembers(job: JobContext, engine: DataPort, key: HeldKey, count: number): Steps {
+function pickMembers(job: JobContext, engine: DataPort, key: LockedKey, count: number): Steps {
   const {long, out} = job
   const member = new Change()
   const chance = (): number => engine.chance()
@@ -75,7 +75,7 @@ function pickMembers(job: JobContext, engine: DataPort, key: HeldKey, count: num
   })
 }
 
-function* popMembers(job: JobContext, engine: DataPort, key: HeldKey, count: number): Steps {
+function* popMembers(job: JobContext, engine: DataPort, key: LockedKey, count: number): Steps {
   const {out} = job
   const chance = (): number => engine.chance()
   out.set(count)

@@ -3,7 +3,7 @@ import {isKeyTooLong} from '../../execution/command/access.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {CombinedSets, DIFFERENCE, INTERSECTION, UNION} from '../../storage/types/set/combined-sets.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {EVENT_GENERIC, EVENT_SET} from '../../storage/changes/events.ts'
 import {NO_EXPIRY} from '../../storage/keyspace/node.ts'
 import {storeLarge, storeSmall} from '../shared/long-change.ts'
@@ -101,12 +101,12 @@ function store(c: Context, how: number, event: string): void {
   if (isKeyTooLong(c, 1)) return
   const sources = openSources(c, 2, c.argc - 1)
   if (sources === null) return
-  const key = new HeldKey(c, 1)
+  const key = new LockedKey(c, 1)
   const sets = new CombinedSets(c.keyspace, c.bucket, how, sources, key.change)
   startSteps(c, {isReadOnly: false}, (job) => storeFound(job, key, sets, event))
 }
 
-function* storeFound(job: JobContext, key: HeldKey, sets: CombinedSets, event: string): Steps<ReplyHead> {
+function* storeFound(job: JobContext, key: LockedKey, sets: CombinedSets, event: string): Steps<ReplyHead> {
   const {effects, change} = key
   const store = effects.keyspace.types.sets
   let count = 0

@@ -5,7 +5,7 @@
 import {NO_EXPIRY} from '../../../record/codec.ts'
 import {OP_DELETE, OP_EXPIRE_AT} from '../../../record/op.ts'
 import type {Steps} from '../../execution/waiting/generator-job.ts'
-import type {HeldKey} from '../../execution/waiting/held-key.ts'
+import type {LockedKey} from '../../execution/waiting/locked-key.ts'
 
 export interface Outcome {
   /** Makes the records come true, unless the steps have done that. */
@@ -16,7 +16,7 @@ export interface Outcome {
 
 /** Runs steps that write records, and commits them. The job must not yield afterwards. */
 export function* longChange(
-  {effects, change: {bucket}}: HeldKey,
+  {effects, change: {bucket}}: LockedKey,
   steps: Steps<unknown>,
   {commit, undo}: Outcome,
 ): Steps {
@@ -39,7 +39,7 @@ export function* longChange(
 }
 
 /** The outcome for a large value that was built outside the index: it replaces the key's value, or it is freed. */
-export function putOrDrop(key: HeldKey, value: number): Outcome {
+export function putOrDrop(key: LockedKey, value: number): Outcome {
   const {effects, change} = key
   return {
     commit: () => effects.put(change.bucket, key.find(), value),
@@ -48,7 +48,7 @@ export function putOrDrop(key: HeldKey, value: number): Outcome {
 }
 
 /** The records that give the key a new value: DELETE of the old one, the records of `parts`, and the expiry. */
-export function* recordValue(key: HeldKey, until: number, parts: Steps<unknown>): Steps {
+export function* recordValue(key: LockedKey, until: number, parts: Steps<unknown>): Steps {
   const {effects, change} = key
   change.op = OP_DELETE
   if (key.find() !== 0) effects.record(change)
@@ -59,12 +59,12 @@ export function* recordValue(key: HeldKey, until: number, parts: Steps<unknown>)
 }
 
 /** Replaces the key's value with a large one that is in no index, and takes over that value. `parts` records its parts, and may add them as it goes. */
-export function storeLarge(key: HeldKey, value: number, until: number, parts: Steps<unknown>): Steps {
+export function storeLarge(key: LockedKey, value: number, until: number, parts: Steps<unknown>): Steps {
   return longChange(key, recordValue(key, until, parts), putOrDrop(key, value))
 }
 
 /** Replaces the key's value at once, so that a small one is packed. `fill` makes `key.change` each part in turn and calls `add`. Without parts the key is deleted. */
-export function storeSmall(key: HeldKey, until: number, fill: (add: () => void) => void): void {
+export function storeSmall(key: LockedKey, until: number, fill: (add: () => void) => void): void {
   const {effects, change} = key
   const {usage} = effects.keyspace
   const used = usage.afterWrite(key.find())

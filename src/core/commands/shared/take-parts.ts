@@ -7,7 +7,7 @@ import {RecordCursor, RecordWriter, walkSealed, type Change} from '../../../reco
 import {OP_PART_DELETE} from '../../../record/op.ts'
 import {longChange} from './long-change.ts'
 import type {JobContext, Steps} from '../../execution/waiting/generator-job.ts'
-import type {HeldKey} from '../../execution/waiting/held-key.ts'
+import type {LockedKey} from '../../execution/waiting/locked-key.ts'
 
 const PART_COST = 3
 const BYTES_PER_COST = 1024
@@ -15,12 +15,12 @@ const BYTES_PER_COST = 1024
 /** Makes `part` the record of the next part to remove, after `taken` others, and adds it to the reply. */
 type NextPart = (node: number, taken: number, part: Change) => void
 
-export function takeParts(job: JobContext, key: HeldKey, count: number, next: NextPart): Steps {
+export function takeParts(job: JobContext, key: LockedKey, count: number, next: NextPart): Steps {
   const undoLog: Buffer[] = []
   return longChange(key, deleteParts(job, key, count, next, undoLog), {undo: () => restoreParts(key, undoLog)})
 }
 
-function* deleteParts(job: JobContext, key: HeldKey, count: number, next: NextPart, undoLog: Buffer[]): Steps {
+function* deleteParts(job: JobContext, key: LockedKey, count: number, next: NextPart, undoLog: Buffer[]): Steps {
   const {effects, change} = key
   const {long} = job
   const writer = new RecordWriter()
@@ -41,7 +41,7 @@ function* deleteParts(job: JobContext, key: HeldKey, count: number, next: NextPa
   }
 }
 
-function restoreParts(key: HeldKey, undoLog: readonly Buffer[]): void {
+function restoreParts(key: LockedKey, undoLog: readonly Buffer[]): void {
   const {effects, change} = key
   key.find()
   for (const frames of undoLog) {

@@ -7,7 +7,7 @@ import {Change} from '../../../record/codec.ts'
 import {TYPE_SORTED_SET, typeOf} from '../../storage/keyspace/node.ts'
 import {isCheaperToExclude} from '../../storage/types/set/combined-sets.ts'
 import {scoreIn} from '../../storage/types/sorted-set/member-record.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Keyspace} from '../../storage/keyspace/keyspace.ts'
 import type {MemberVisitor} from '../../storage/types/sorted-set/member-record.ts'
@@ -41,7 +41,7 @@ export interface Combination {
 }
 
 interface Input {
-  readonly key: HeldKey
+  readonly key: LockedKey
   readonly weight: number
   /** Members; 0: there is no such key. */
   readonly count: number
@@ -83,7 +83,7 @@ export class CombinedMembers {
     const {operation, first, count: keys, weights} = combination
     const inputs: Input[] = []
     for (let i = 0; i < keys; i++) {
-      const key = new HeldKey(c, first + i)
+      const key = new LockedKey(c, first + i)
       // On a copy a key whose time has come is still there, and hidden.
       const node = c.peek(first + i)
       const count = node === 0 ? 0 : c.types.of(node).parts!.count(node)

@@ -1,6 +1,6 @@
 /** Returns many members of a large sorted set, in steps. */
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {beginMembers, replyMember} from './access.ts'
 import type {Context} from '../../execution/context.ts'
 import type {JobContext, Steps} from '../../execution/waiting/generator-job.ts'
@@ -29,7 +29,7 @@ export function rangeFormat(hasScores: boolean): RangeFormat {
 
 /** Of the set that is key argument 1. The key is parked, so its ranks stay as they are. */
 export function startRange(c: Context, ranks: Ranks, format: RangeFormat): void {
-  const key = new HeldKey(c, 1)
+  const key = new LockedKey(c, 1)
   const {sortedSets} = c.types
   startSteps(c, {isReadOnly: true}, (job) => giveRanks(job, sortedSets, key, ranks, format))
 }

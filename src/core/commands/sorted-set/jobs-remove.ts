@@ -1,7 +1,7 @@
 /** Removes many members of a large sorted set, in steps. It deletes them one by one, or builds a new set from the rest if most are removed (jobs-store.ts). */
 import {EVENT_GENERIC, EVENT_SORTED_SET} from '../../storage/changes/events.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {takeParts} from '../shared/take-parts.ts'
 import {expireAt} from '../../storage/keyspace/node.ts'
 import {giveRanks} from './jobs-range.ts'
@@ -13,11 +13,11 @@ import type {Ranks} from './range.ts'
 
 /** Deletes these members of the set that is key argument `i`. The reply has them in this format; without one it is their number. */
 export function startRemove(c: Context, i: number, ranks: Ranks, event: string, format?: RangeFormat): void {
-  const key = new HeldKey(c, i)
+  const key = new LockedKey(c, i)
   startSteps(c, {isReadOnly: false}, (job) => remove(job, key, ranks, event, format))
 }
 
-function* remove(job: JobContext, key: HeldKey, ranks: Ranks, event: string, format?: RangeFormat): Steps {
+function* remove(job: JobContext, key: LockedKey, ranks: Ranks, event: string, format?: RangeFormat): Steps {
   const {rank, count, step} = ranks
   const {memory, types} = key.effects.keyspace
   const {large} = types.sortedSets

@@ -5,7 +5,7 @@
 import {EVENT_GENERIC, EVENT_SORTED_SET} from '../../storage/changes/events.ts'
 import {NO_EXPIRY} from '../../../record/codec.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {PARTS_AT_ONCE_MAX} from '../../storage/types/registry.ts'
 import {SCORE_BYTES, aimAtMember} from '../../storage/types/sorted-set/member-record.ts'
 import {storeLarge, storeSmall} from '../shared/long-change.ts'
@@ -25,11 +25,11 @@ const scoreBytes = Buffer.alloc(SCORE_BYTES)
 export type Fill = (job: JobContext, set: number) => Steps
 
 /** Fills a set with members of another one. */
-export function copyOfRanks(source: HeldKey, ranges: readonly Ranks[]): Fill {
+export function copyOfRanks(source: LockedKey, ranges: readonly Ranks[]): Fill {
   return (job, set) => copyRanks(job, source, ranges, set)
 }
 
-function* copyRanks(job: JobContext, source: HeldKey, ranges: readonly Ranks[], set: number): Steps {
+function* copyRanks(job: JobContext, source: LockedKey, ranges: readonly Ranks[], set: number): Steps {
   const {sortedSets} = source.effects.keyspace.types
   const add: MemberVisitor = (bytes, off, len, score) => {
     sortedSets.large.set(set, bytes, off, len, score)
@@ -40,11 +40,11 @@ function* copyRanks(job: JobContext, source: HeldKey, ranges: readonly Ranks[], 
 
 /** Stores the members in key argument `i`, and replies with their number. */
 export function startStore(c: Context, i: number, fill: Fill, event: string): void {
-  const key = new HeldKey(c, i)
+  const key = new LockedKey(c, i)
   startSteps(c, {isReadOnly: false}, (job) => storeAndCount(job, key, fill, event))
 }
 
-function* storeAndCount(job: JobContext, key: HeldKey, fill: Fill, event: string): Steps<ReplyHead> {
+function* storeAndCount(job: JobContext, key: LockedKey, fill: Fill, event: string): Steps<ReplyHead> {
   const {count, wasThere} = yield* storeSet(job, key, fill, NO_EXPIRY)
   if (count > 0) key.notify(EVENT_SORTED_SET, event)
   else if (wasThere) key.notify(EVENT_GENERIC, 'del')
@@ -54,7 +54,7 @@ function* storeAndCount(job: JobContext, key: HeldKey, fill: Fill, event: string
 /** Without members the key is deleted. The job must not yield afterwards. */
 export function* storeSet(
   job: JobContext,
-  key: HeldKey,
+  key: LockedKey,
   fill: Fill,
   until: number,
 ): Steps<{count: number; wasThere: boolean}> {
@@ -80,7 +80,7 @@ export function* storeSet(
 }
 
 /** In the set's order, in which replicas and a restart build it fastest. */
-function recordMembers(job: JobContext, {effects, change}: HeldKey, set: number, count: number): Steps {
+function recordMembers(job: JobContext, {effects, change}: LockedKey, set: number, count: number): Steps {
   const record: MemberVisitor = (bytes, off, len, score) => {
     aimAtMember(change, bytes, off, len)
     scoreBytes.writeDoubleLE(score)

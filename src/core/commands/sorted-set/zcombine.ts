@@ -4,7 +4,7 @@ import {isKeyTooLong} from '../../execution/command/access.ts'
 import {TYPE_SET, TYPE_SORTED_SET, typeOf} from '../../storage/keyspace/node.ts'
 import {CombinedMembers, DIFFERENCE, INTERSECTION, MAX, MIN, SUM, TALLY, UNION} from './combine.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {giveRanks, rangeFormat} from './jobs-range.ts'
 import {startStore} from './jobs-store.ts'
 import {scoreArgument} from './score.ts'
@@ -53,7 +53,7 @@ function combine(c: Context, operation: Operation, purpose: number): void {
   const members = new CombinedMembers(c, {operation, first, count: keys, weights, aggregate, limit})
   if (purpose === STORE) return startStore(c, 1, (_job, set) => members.fill(set), c.command.spec.name)
   if (purpose === COUNT) return startSteps(c, {isReadOnly: true}, () => countMembers(members))
-  const name = new HeldKey(c, 1)
+  const name = new LockedKey(c, 1)
   startSteps(c, {isReadOnly: true}, (job) => giveMembers(job, name, members, hasScores))
 }
 
@@ -63,7 +63,7 @@ function* countMembers(members: CombinedMembers): Steps<ReplyHead> {
 }
 
 /** It sorts them in a temporary set, which needs a name but is in no index. */
-function* giveMembers(job: JobContext, name: HeldKey, members: CombinedMembers, hasScores: boolean): Steps {
+function* giveMembers(job: JobContext, name: LockedKey, members: CombinedMembers, hasScores: boolean): Steps {
   const {keyspace} = name.effects
   const {sortedSets} = keyspace.types
   const set = sortedSets.large.make(name.change)

@@ -3,7 +3,7 @@ import {INT64_MAX} from '../../../base/numbers.ts'
 import {REQUEST_ARGS_MAX} from '../../../constants.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {beginMembers, countOf, openSetToRead, replyMember} from './access.ts'
 import type {Context} from '../../execution/context.ts'
 import type {DataPort} from '../../execution/ports.ts'
@@ -31,11 +31,11 @@ export function zrandmember(c: Context): void {
   if (!openSetToRead(c)) return
   if (c.node === 0 || count === 0n) return beginMembers(c.out, 0, hasScores)
   if (count < -REPEATED_MAX) return c.fail(ERR_RANGE)
-  const [key, engine] = [new HeldKey(c, 1), c.engine]
+  const [key, engine] = [new LockedKey(c, 1), c.engine]
   startSteps(c, {isReadOnly: true}, (job) => giveMany(job, engine, key, Number(count), hasScores))
 }
 
-function giveMany(job: JobContext, engine: DataPort, key: HeldKey, count: number, hasScores: boolean): Steps {
+function giveMany(job: JobContext, engine: DataPort, key: LockedKey, count: number, hasScores: boolean): Steps {
   const {long, out} = job
   const {sortedSets} = engine.keyspace.types
   const all = sortedSets.count(key.find())

@@ -1,6 +1,6 @@
 /** Sorted set commands for ranges: ZRANGE with its older forms, and ZRANGESTORE. Long ones run as jobs. */
 import {isKeyTooLong} from '../../execution/command/access.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {isLarge} from '../../storage/keyspace/node.ts'
 import {beginMembers, openSetToRead, replyMember} from './access.ts'
 import {rangeFormat, startRange} from './jobs-range.ts'
@@ -47,5 +47,5 @@ export function zrangestore(c: Context): void {
   const range = readRange(c, STORED)
   if (range === null || isKeyTooLong(c, 1) || !openSetToRead(c, 2)) return
   const ranks = ranksOf(c, range)
-  startStore(c, 1, copyOfRanks(new HeldKey(c, 2), [ranks]), 'zrangestore')
+  startStore(c, 1, copyOfRanks(new LockedKey(c, 2), [ranks]), 'zrangestore')
 }

@@ -8,13 +8,13 @@ import {CONSUMER_PENDING_ID_AT, PartName} from '../../storage/types/stream/part-
 import {PART_OF_STREAM} from '../../storage/types/stream/part-value.ts'
 import {readId} from '../../storage/types/stream/id.ts'
 import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
-import type {HeldKey} from '../../execution/waiting/held-key.ts'
+import type {LockedKey} from '../../execution/waiting/locked-key.ts'
 
 const COST = 3
 const AT_ONCE_MAX = 100
 
 /** Replies with the number of pending entries that the consumer had. */
-export function* deleteConsumer(job: JobContext, key: HeldKey, group: number, consumer: number): Steps<ReplyHead> {
+export function* deleteConsumer(job: JobContext, key: LockedKey, group: number, consumer: number): Steps<ReplyHead> {
   const {effects} = key
   const pending = effects.keyspace.types.streams.groups.countPending(key.find(), group, consumer)
   const name = new PartName()
@@ -32,7 +32,7 @@ export function* deleteConsumer(job: JobContext, key: HeldKey, group: number, co
 }
 
 /** False: the consumer has no pending entry. */
-function deleteFirstPending(key: HeldKey, name: PartName, group: number, consumer: number): boolean {
+function deleteFirstPending(key: LockedKey, name: PartName, group: number, consumer: number): boolean {
   const {cursor} = key.effects.keyspace.types.streams
   if (!cursor.seek(key.change.node, name.allOfConsumer(group, consumer))) return false
   const {length} = name
@@ -43,7 +43,7 @@ function deleteFirstPending(key: HeldKey, name: PartName, group: number, consume
   return true
 }
 
-function deletePart({effects, change}: HeldKey, {bytes, length}: PartName): void {
+function deletePart({effects, change}: LockedKey, {bytes, length}: PartName): void {
   change.op = OP_PART_DELETE
   change.type = PART_OF_STREAM
   change.setPart(bytes, 0, length)

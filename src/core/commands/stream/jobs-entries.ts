@@ -1,6 +1,6 @@
 /** Returns very many entries: XRANGE XREVRANGE XREAD. The keys are parked meanwhile, so the streams do not change, but their nodes may move. */
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {LongReply} from '../../execution/waiting/long-reply.ts'
 import {EntryWalk} from './entries.ts'
 import type {Context} from '../../execution/context.ts'
@@ -18,19 +18,19 @@ export interface StreamRange<Key = number> {
 
 /** Replies with entries of the stream that is key argument 1. */
 export function startEntries(c: Context, range: Range): void {
-  const key = new HeldKey(c, 1)
+  const key = new LockedKey(c, 1)
   startSteps(c, {isReadOnly: true}, (job) => giveRange(job, key, range))
 }
 
 /** Replies with the name and the entries of each stream, as XREAD does. */
 export function startStreams(c: Context, ranges: readonly StreamRange[]): void {
   const {tagBytes} = c
-  const streams = ranges.map(({key, range}) => ({key: new HeldKey(c, key), range}))
+  const streams = ranges.map(({key, range}) => ({key: new LockedKey(c, key), range}))
   startSteps(c, {isReadOnly: true}, (job) => giveStreams(job, streams, tagBytes))
 }
 
 /** Writes the entries to `reply`, and returns their number. */
-export function* writeEntries(job: JobContext, reply: LongReply, key: HeldKey, range: Range): Steps<number> {
+export function* writeEntries(job: JobContext, reply: LongReply, key: LockedKey, range: Range): Steps<number> {
   const walk = new EntryWalk(key.effects.keyspace.types.streams, range)
   for (let left = 0; left <= 0;) {
     const budget = Math.min(job.left, SLICE_COST)
@@ -41,12 +41,12 @@ export function* writeEntries(job: JobContext, reply: LongReply, key: HeldKey, r
   return walk.given
 }
 
-function* giveRange(job: JobContext, key: HeldKey, range: Range): Steps<ReplyHead> {
+function* giveRange(job: JobContext, key: LockedKey, range: Range): Steps<ReplyHead> {
   const count = yield* writeEntries(job, job.long, key, range)
   return (out) => out.array(count)
 }
 
-function* giveStreams(job: JobContext, streams: readonly StreamRange<HeldKey>[], tagBytes: number): Steps {
+function* giveStreams(job: JobContext, streams: readonly StreamRange<LockedKey>[], tagBytes: number): Steps {
   const {long, out} = job
   const entries = new LongReply(out.proto)
   if (out.proto === 3) out.map(streams.length)

@@ -5,11 +5,11 @@ import {consumerNames, walkPending} from './jobs-pending.ts'
 import {ID_MAX, replyId} from '../../storage/types/stream/id.ts'
 import {replyCount, replyLag, replyStream} from './stream-facts.ts'
 import type {JobContext, Steps} from '../../execution/waiting/generator-job.ts'
-import type {HeldKey} from '../../execution/waiting/held-key.ts'
+import type {LockedKey} from '../../execution/waiting/locked-key.ts'
 import type {Consumer, Group, Pending} from '../../storage/types/stream/part-value.ts'
 
 /** `count`: so many entries are shown of the stream, and so many pending ones of each group and consumer. */
-export function* giveFullInfo(job: JobContext, key: HeldKey, count: number): Steps {
+export function* giveFullInfo(job: JobContext, key: LockedKey, count: number): Steps {
   const {out} = job
   const store = key.effects.keyspace.types.streams
   out.map(9)
@@ -23,7 +23,7 @@ export function* giveFullInfo(job: JobContext, key: HeldKey, count: number): Ste
   for (const group of groups) yield* giveGroup(job, key, count, group)
 }
 
-function* giveGroup(job: JobContext, key: HeldKey, count: number, group: Group): Steps {
+function* giveGroup(job: JobContext, key: LockedKey, count: number, group: Group): Steps {
   const {out} = job
   const store = key.effects.keyspace.types.streams
   const nameOf = consumerNames(key, group.number)
@@ -65,7 +65,7 @@ function* giveGroup(job: JobContext, key: HeldKey, count: number, group: Group):
 
 function* givePending(
   job: JobContext,
-  key: HeldKey,
+  key: LockedKey,
   {group, consumer, count}: {group: number; consumer: Consumer | null; count: number},
   visit: (pending: Pending) => void,
 ): Steps {

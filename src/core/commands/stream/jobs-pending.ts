@@ -1,6 +1,6 @@
 /** XPENDING with a range: each pending entry with its consumer, how long ago it was delivered, and how often. */
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {PendingWalk} from '../../storage/types/stream/pending-walk.ts'
 import {replyId} from '../../storage/types/stream/id.ts'
 import type {Context} from '../../execution/context.ts'
@@ -12,11 +12,11 @@ const SLICE_COST = 500
 
 /** Of the stream that is argument 1. */
 export function startPending(c: Context, range: PendingRange): void {
-  const [key, now] = [new HeldKey(c, 1), c.now]
+  const [key, now] = [new LockedKey(c, 1), c.now]
   startSteps(c, {isReadOnly: true}, (job) => givePending(job, key, range, now))
 }
 
-function* givePending(job: JobContext, key: HeldKey, range: PendingRange, now: number): Steps<ReplyHead> {
+function* givePending(job: JobContext, key: LockedKey, range: PendingRange, now: number): Steps<ReplyHead> {
   const {out} = job
   const nameOf = consumerNames(key, range.group)
   const count = yield* walkPending(job, key, range, ({id, consumer, time, deliveries}) => {
@@ -32,7 +32,7 @@ function* givePending(job: JobContext, key: HeldKey, range: PendingRange, now: n
 /** Returns how many it has visited. */
 export function* walkPending(
   job: JobContext,
-  key: HeldKey,
+  key: LockedKey,
   range: PendingRange,
   visit: (pending: Pending) => void,
 ): Steps<number> {
@@ -46,7 +46,7 @@ export function* walkPending(
 }
 
 /** Gives the name of a group's consumer by its number, and looks each one up only once. */
-export function consumerNames(key: HeldKey, group: number): (consumer: number) => Buffer {
+export function consumerNames(key: LockedKey, group: number): (consumer: number) => Buffer {
   const {groups} = key.effects.keyspace.types.streams
   const names = new Map<number, Buffer>()
   return (consumer) => {

@@ -14,7 +14,7 @@ import {
   wrongSubcommand,
 } from './access.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {deleteConsumer} from './jobs-consumer.ts'
 import {NOT_KNOWN} from '../../storage/types/stream/part-value.ts'
 import type {Context} from '../../execution/context.ts'
@@ -127,6 +127,6 @@ export function delconsumer(c: Context): void {
   if (group === null) return
   const consumer = c.types.streams.groups.consumer(c.node, group.number, c.copy(4))
   if (consumer === null) return c.out.integer(0)
-  const key = new HeldKey(c, KEY)
+  const key = new LockedKey(c, KEY)
   startSteps(c, {isReadOnly: false}, (job) => deleteConsumer(job, key, group.number, consumer.number))
 }

@@ -1,7 +1,7 @@
 /** XINFO: describes a stream, its groups and their consumers. */
 import {ERR_NOT_INTEGER, ERR_NO_SUCH_KEY} from '../../execution/context.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {ITEM_COST, byName} from './by-name.ts'
 import {noGroup, openStreamToRead, wrongSubcommand} from './access.ts'
 import {replyEntryAt} from './entries.ts'
@@ -35,7 +35,7 @@ export function stream(c: Context): void {
   const wanted = c.argc === 6 ? c.int64(5) : BigInt(COUNT_DEFAULT)
   if (wanted === null) return c.fail(ERR_NOT_INTEGER)
   const count = wanted < 0n ? COUNT_DEFAULT : wanted === 0n ? Infinity : Number(wanted)
-  const key = new HeldKey(c, KEY)
+  const key = new LockedKey(c, KEY)
   startSteps(c, {isReadOnly: true}, (job) => giveFullInfo(job, key, count))
 }
 
@@ -77,7 +77,7 @@ function list<T extends Group | Consumer>(c: Context, listing: Listing<T>): void
     for (const item of all) listing.write(c.out, c.node, item)
     return
   }
-  const key = new HeldKey(c, KEY)
+  const key = new LockedKey(c, KEY)
   startSteps(c, {isReadOnly: true}, function* ({out}) {
     const all = yield* byName((number) => listing.from(key.find(), number))
     out.array(all.length)

@@ -2,7 +2,7 @@
 import {EVENT_GENERIC} from '../../storage/changes/events.ts'
 import {ERR_WRONG_TYPE} from '../../execution/context.ts'
 import {startSteps, type Steps} from '../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {pageView, valueLength, valueOffset} from '../../storage/keyspace/node.ts'
 import {keyWithValue, notifySet, setLarge, takesSteps, type LongSet} from './jobs-value.ts'
 import {isString} from './string-access.ts'
@@ -26,7 +26,7 @@ export function digest(c: Context): void {
   const node = c.lookupRead(1)
   if (node === 0) return c.out.null()
   if (!isString(c, node)) return c.fail(ERR_WRONG_TYPE)
-  const key = new HeldKey(c, 1)
+  const key = new LockedKey(c, 1)
   startSteps(c, {isReadOnly: true}, function* ({out}) {
     const found = yield* digestOf(key)
     if (found === null) out.null()
@@ -43,7 +43,7 @@ export function readCondition(c: Context, i: number): DigestCondition | null {
 
 /** DELEX of a key that is a string. */
 export function deleteIfDigest(c: Context, condition: DigestCondition): void {
-  const key = new HeldKey(c, 1)
+  const key = new LockedKey(c, 1)
   startSteps(c, {isReadOnly: false}, function* ({out}) {
     const isMet = yield* meets(key, condition)
     const node = key.find()
@@ -72,12 +72,12 @@ export function setIfDigest(c: Context, condition: DigestCondition, how: LongSet
   })
 }
 
-function* meets(key: HeldKey, condition: DigestCondition): Steps<boolean> {
+function* meets(key: LockedKey, condition: DigestCondition): Steps<boolean> {
   return ((yield* digestOf(key)) === condition.digest) === condition.isEqual
 }
 
 /** Null if the key is gone: a command without keys, such as SCAN, has met it after its expiry. */
-function* digestOf(key: HeldKey): Steps<string | null> {
+function* digestOf(key: LockedKey): Steps<string | null> {
   const {memory} = key.effects.keyspace
   let hash: Xxh3 | undefined
   for (let node = key.find(); node !== 0; node = key.find()) {

@@ -6,7 +6,7 @@ import {EVENT_GENERIC, EVENT_STRING} from '../../storage/changes/events.ts'
 import {BYTES_PER_COST, LongString} from '../../storage/types/string/long-string.ts'
 import {stringBytes} from '../../storage/types/string/string-store.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import type {Context} from '../../execution/context.ts'
 import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
 
@@ -42,9 +42,9 @@ export function setInSteps(c: Context, how: LongSet): void {
 }
 
 /** The key, whose change is the SET. */
-export function keyWithValue(c: Context, {valueAt, at}: LongSet): HeldKey {
+export function keyWithValue(c: Context, {valueAt, at}: LongSet): LockedKey {
   const {buf, off, len} = c.request
-  const key = new HeldKey(c, 1)
+  const key = new LockedKey(c, 1)
   const {change} = key
   change.op = OP_SET
   change.at = at
@@ -55,7 +55,7 @@ export function keyWithValue(c: Context, {valueAt, at}: LongSet): HeldKey {
 }
 
 /** Builds the key's node and its record side by side. Both take effect in the last step. */
-export function* setLarge(job: JobContext, key: HeldKey, how: LongSet): Steps {
+export function* setLarge(job: JobContext, key: LockedKey, how: LongSet): Steps {
   const {effects, change} = key
   const frame = effects.listener(change.bucket) === null ? null : LongFrame.of(change)
   const copies = frame === null ? 1 : 2
@@ -77,18 +77,18 @@ export function* setLarge(job: JobContext, key: HeldKey, how: LongSet): Steps {
   notifySet(key, how)
 }
 
-export function notifySet(key: HeldKey, {isExpirySet}: LongSet): void {
+export function notifySet(key: LockedKey, {isExpirySet}: LongSet): void {
   key.notify(EVENT_STRING, 'set')
   if (isExpirySet) key.notify(EVENT_GENERIC, 'expire')
 }
 
 /** Replies with the string that is key argument 1, which has so many bytes. */
 export function getInSteps(c: Context, bytes: number): void {
-  const key = new HeldKey(c, 1)
+  const key = new LockedKey(c, 1)
   startSteps(c, {isReadOnly: true}, (job) => getLarge(job, key, bytes))
 }
 
-function* getLarge(job: JobContext, key: HeldKey, bytes: number): Steps<ReplyHead> {
+function* getLarge(job: JobContext, key: LockedKey, bytes: number): Steps<ReplyHead> {
   const pieces: Buffer[] = []
   for (let copied = 0; copied < bytes;) {
     if (job.left <= 0) yield 0

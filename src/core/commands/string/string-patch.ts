@@ -5,7 +5,7 @@
 import {OP_SET_RANGE, RANGE_OFFSET_BYTES} from '../../../record/op.ts'
 import {levelRefusal} from '../../execution/topology/route.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../execution/waiting/locked-key.ts'
 import {EVENT_STRING} from '../../storage/changes/events.ts'
 import {valueLength, valueOffset, valueRoom, writeBytes} from '../../storage/keyspace/node.ts'
 import type {Change} from '../../../record/codec.ts'
@@ -59,7 +59,7 @@ export function editString(
     if (event !== null) c.notify(EVENT_STRING, event)
     return reply(c.out)
   }
-  const key = new HeldKey(c, 1)
+  const key = new LockedKey(c, 1)
   const patches = edit.patches.map(({offset, bytes, from, length}) =>
     patchOf(offset, Buffer.copyBytesFrom(bytes, from, length)),
   )
@@ -103,7 +103,7 @@ function applyAsWhole({effects, keyspace}: CommandPort, change: Change, edit: St
 }
 
 /** Moves the string, as it is, to a block with room for so many bytes. */
-function* makeRoom(key: HeldKey, bytes: number): Steps {
+function* makeRoom(key: LockedKey, bytes: number): Steps {
   const {keyspace} = key.effects
   const {strings} = keyspace.types
   const length = valueLength(keyspace.memory, key.find())

@@ -19,7 +19,7 @@ interface BackupsEngine extends FeedSource {
   readonly parking: Parking
 }
 
-interface Hold {
+interface BackupPause {
   /** Unix ms. */
   readonly since: number
   readonly ms: number
@@ -29,7 +29,7 @@ interface Hold {
 export class Backups {
   readonly #engine: BackupsEngine
   readonly #feeds = new Map<Session, Feed>()
-  readonly #holds = new Map<Session, Hold>()
+  readonly #pauses = new Map<Session, BackupPause>()
 
   constructor(engine: BackupsEngine) {
     this.#engine = engine
@@ -48,27 +48,27 @@ export class Backups {
     return feed
   }
 
-  hold(session: Session, ms: number): void {
-    if (this.#holds.has(session)) return
+  pause(session: Session, ms: number): void {
+    if (this.#pauses.has(session)) return
     const {now, cluster, pause} = this.#engine
-    this.#holds.set(session, {since: now, ms, catalogVersion: cluster!.map.catalog.version})
-    pause.holdForBackup(true)
+    this.#pauses.set(session, {since: now, ms, catalogVersion: cluster!.map.catalog.version})
+    pause.forBackup(true)
   }
 
   /** True if the hold has lasted until now, and the catalog has not changed during it. */
   release(session: Session): boolean {
-    const hold = this.#holds.get(session)
+    const hold = this.#pauses.get(session)
     if (!hold) return false
     const {pause, parking, cluster} = this.#engine
-    this.#holds.delete(session)
-    pause.holdForBackup(this.#holds.size > 0)
+    this.#pauses.delete(session)
+    pause.forBackup(this.#pauses.size > 0)
     parking.wakePaused()
     return hold.catalogVersion === cluster?.map.catalog.version
   }
 
   /** Ends the holds whose time is over, also if the clock was set back. */
   tick(): void {
-    for (const [session, {since, ms}] of this.#holds)
+    for (const [session, {since, ms}] of this.#pauses)
       if (Math.abs(this.#engine.now - since) >= ms) this.release(session)
   }
 

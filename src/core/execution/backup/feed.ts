@@ -10,7 +10,7 @@
 import {isReceiptKey} from '../../../base/receipt-key.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {RecordCursor, RecordWriter, walkSealed} from '../../../record/codec.ts'
-import {BucketImage} from '../../storage/keyspace/image.ts'
+import {BucketSnapshot} from '../../storage/keyspace/bucket-snapshot.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 import type {Roles} from '../../cluster/replication/roles.ts'
 import type {ReplicaSets} from '../../cluster/replication/replica-sets.ts'
@@ -53,7 +53,7 @@ export class Feed {
   readonly #queue = new Set<number>()
   readonly #writer = new RecordWriter()
   readonly #cursor = new RecordCursor()
-  #image: BucketImage | null = null
+  #image: BucketSnapshot | null = null
   readonly #dropped: number[] = []
   #pieces: Buffer[] = []
   #piece = Buffer.alloc(0)
@@ -165,7 +165,7 @@ export class Feed {
   }
 
   /** Null: there is no bucket that can begin now. One in a long change cannot, since that may have no records. */
-  #beginNext(): BucketImage | null {
+  #beginNext(): BucketSnapshot | null {
     const {effects} = this.#data
     for (const bucket of this.#queue) {
       if (effects.isBusy(bucket) || this.#sets.isLate(bucket)) continue
@@ -174,7 +174,7 @@ export class Feed {
       const epoch = (this.#epoch[bucket] = effects.epoch[bucket]!)
       const seq = (this.#seq[bucket] = effects.seq[bucket]!)
       this.#writer.clear(bucket, epoch, seq, effects.time)
-      return new BucketImage(effects, bucket, this.#writer, false)
+      return new BucketSnapshot(effects, bucket, this.#writer, false)
     }
     return null
   }

@@ -80,7 +80,7 @@ export class DamagedBuckets {
   resigned(bucket: number): void {
     if (!this.#buckets.delete(bucket)) return
     const {effects, parking, cluster} = this.#node
-    effects.endHeld(bucket)
+    effects.endUncommitted(bucket)
     cluster!.replica.forget(bucket)
     parking.unpark(bucket)
     if (this.#buckets.size === 0) this.#ticks = 0

@@ -312,7 +312,7 @@ export class BatchSender implements MasterStreamOwner {
 
   lost(master: MasterStream): void {
     // Injected bug: a new number makes the master overlook the receipt, too.
-    if (this.#dispatch.engine.cluster?.map.plants.has('forward-twice')) this.#requestNumber++
+    if (this.#dispatch.engine.cluster?.map.injectedBugs.has('forward-twice')) this.#requestNumber++
     else if (master === this.#carrying) this.#giveUpWrites(master.stream.tunnel)
     this.#leave(master)
   }

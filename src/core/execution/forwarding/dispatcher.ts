@@ -14,7 +14,7 @@ import {BatchSender} from './batch-sender.ts'
 import {Forwarder, type ForwarderDispatch} from './forwarder.ts'
 import {ForwardedSession} from './forwarded-session.ts'
 import {NOTE_INVALIDATE, writeNote} from './protocol.ts'
-import {SwitchHold} from './switch-hold.ts'
+import {SwitchPause} from './switch-pause.ts'
 import {TunnelPool} from './tunnel-pool.ts'
 import type {BlockedRequest} from '../waiting/blocking.ts'
 import type {Forwarding} from './forwarding.ts'
@@ -35,7 +35,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
   readonly engine: ForwardingEngine
   readonly name: string
   readonly loop: EventLoop
-  readonly hold: SwitchHold
+  readonly switchPause: SwitchPause
   readonly tunnels: TunnelPool
   readonly #host: ForwardingHost
   readonly #listeners = new Set<Forwarder>()
@@ -49,7 +49,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     this.name = host.name
     this.loop = host.loop
     this.#host = host
-    this.hold = new SwitchHold(host)
+    this.switchPause = new SwitchPause(host)
     this.tunnels = new TunnelPool(engine.nodeId, this.#accept, host)
     engine.databases.forwarding = this
   }
@@ -62,8 +62,8 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     this.loop.afterReads(() => this.#host.source.review())
   }
 
-  holdClients(announce: () => void): void {
-    this.hold.begin(announce)
+  pauseClients(announce: () => void): void {
+    this.switchPause.begin(announce)
   }
 
   forwarderOf(connection: ClientConnection): Forwarder {

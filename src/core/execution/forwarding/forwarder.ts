@@ -24,7 +24,7 @@ import type {QueuedCommand, Session} from '../session.ts'
 import type {ClientConnection, ForwardingEngine, Router} from './host.ts'
 import type {Addressee, Dispatch, ExclusiveRequest} from './batch-sender.ts'
 import type {MasterStream} from './master-stream.ts'
-import type {SwitchHold} from './switch-hold.ts'
+import type {SwitchPause} from './switch-pause.ts'
 import type {Request} from '../../../resp/request.ts'
 
 const IS_EXCLUSIVE = IS_BLOCKING | IS_TRANSACTION_CONTROL
@@ -32,7 +32,7 @@ const IS_EXCLUSIVE = IS_BLOCKING | IS_TRANSACTION_CONTROL
 const CHANGES_SESSION = /^(select|auth|hello|[ps]?(un)?subscribe|client\|(setname|setinfo|tracking|no-touch|no-evict))$/
 
 export interface ForwarderDispatch extends Dispatch {
-  readonly hold: SwitchHold
+  readonly switchPause: SwitchPause
   /** Has the master of the database execute this write exactly once. */
   putBack(database: number, args: readonly (string | Buffer)[]): void
 }
@@ -75,13 +75,13 @@ export class Forwarder implements Router, Addressee {
     return this.#sender.exclusive?.kind === 'blocking'
   }
 
-  get isHeld(): boolean {
-    return this.#dispatch.hold.has(this.#connection)
+  get isPaused(): boolean {
+    return this.#dispatch.switchPause.has(this.#connection)
   }
 
   execute(request: Request, out: ReplyWriter): number {
-    const {hold} = this.#dispatch
-    if (hold.isOn && hold.holds(this.#connection)) return PARKED
+    const {switchPause} = this.#dispatch
+    if (switchPause.isOn && switchPause.holds(this.#connection)) return PARKED
     const sender = this.#sender
     if (sender.unanswered.count > 0) return this.#follow(request)
     const command = request.argc === 0 ? null : this.#engine.table.find(request)

@@ -18,7 +18,7 @@ export interface Forwarding {
   /** The cluster has agreed on another phase of a migration, or on another old server. */
   migrationChanged(): void
   /** Holds the requests of standalone clients for a change of master. `announce` is called later, when their replies have left. */
-  holdClients(announce: () => void): void
+  pauseClients(announce: () => void): void
   /** The session's request that was WAITING is not done, and its database is not served here any more. `blocked`: it waited for a key. */
   handBack(session: Session, blocked: BlockedRequest | null): void
   /** True if the session waits for a key on another node. */

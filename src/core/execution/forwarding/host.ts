@@ -29,7 +29,7 @@ export interface Router {
   /** ... to a request that may wait for a key. */
   readonly isBlocked: boolean
   /** Its next request waits for a change of master, and must not be executed if the client closes the connection. */
-  readonly isHeld?: boolean
+  readonly isPaused?: boolean
   /** Calls `then` when none is owed any more. A request that waits for a key is called back, and gets none. */
   drain(then: () => void): void
   /** The client has closed its side. What a blocking command pops for it from now on is put back. */

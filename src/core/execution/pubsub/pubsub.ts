@@ -36,7 +36,7 @@ export interface Relay {
 const HELD_BYTES = 200
 
 /** The messages of a script that has not ended. */
-export class HeldMessages {
+export class UncommittedMessages {
   sends: (() => void)[] = []
   bytes = 0
 }
@@ -50,9 +50,9 @@ export class PubSub {
   relay: Relay | null = null
   readonly #host: Pick<Host, 'push'>
   #copied: {readonly of: Buffer; readonly channel: Buffer; readonly message: Buffer} | null = null
-  readonly #ofShortScripts = new HeldMessages()
+  readonly #ofShortScripts = new UncommittedMessages()
   /** Null: messages leave at once. */
-  #held: HeldMessages | null = null
+  #held: UncommittedMessages | null = null
 
   constructor(host: Pick<Host, 'push'>) {
     this.#host = host
@@ -81,7 +81,7 @@ export class PubSub {
     if (names.length === 0) confirm(out, UNSUBSCRIBED[kind], null, subscriptionCount(session, kind))
   }
 
-  /** Ends all subscriptions without a word: the session is gone, or begins anew. */
+  /** Ends all subscriptions without a word: the session is gone, or begins again. */
   forget(session: Session): void {
     if (session.subscriptions === null) return
     for (const [kind, names] of session.subscriptions.names.entries()) {
@@ -90,7 +90,7 @@ export class PubSub {
   }
 
   /** Messages wait in `held` from now until `release`: a script that is killed must not have told anybody of its work. Null: its step is over. */
-  hold(held: HeldMessages | null = this.#ofShortScripts): void {
+  hold(held: UncommittedMessages | null = this.#ofShortScripts): void {
     this.#held = held
   }
 

@@ -8,7 +8,7 @@ import {SCRIPT_CHANGES_BYTES_MAX, SCRIPT_MEMORY_BYTES_MAX} from '../../../consta
 import {ReplyTooLargeError, ReplyWriter} from '../../../resp/reply-writer.ts'
 import {Request} from '../../../resp/request.ts'
 import {clientText} from '../../cluster/events/wording.ts'
-import {HeldMessages} from '../pubsub/pubsub.ts'
+import {UncommittedMessages} from '../pubsub/pubsub.ts'
 import {asSent} from '../stats/monitor.ts'
 import {shownArguments} from '../stats/slowlog.ts'
 import {BucketHeld, Calls, ERR_KEYS_IN_USE} from './calls.ts'
@@ -52,7 +52,7 @@ export class LongScript implements Job, RunningScript {
   readonly #engine: CommandPort
   readonly #command: Command
   readonly #calls: Calls
-  readonly #messages = new HeldMessages()
+  readonly #messages = new UncommittedMessages()
   readonly #request = new Request()
   #start: Buffer | null
   #holder: Holder | null = null
@@ -117,7 +117,7 @@ export class LongScript implements Job, RunningScript {
     const calls = this.#calls
     const {usedBytes} = keyspace.memory
     this.#holder = parking.stepping
-    this.#dropRecords ??= effects.held!.mark()
+    this.#dropRecords ??= effects.uncommitted!.mark()
     calls.resume()
     calls.undo.resume()
     effects.useUndo(calls.undo)
@@ -132,7 +132,7 @@ export class LongScript implements Job, RunningScript {
       calls.suspend()
     }
     this.#grownBytes += keyspace.memory.usedBytes - usedBytes
-    const bytes = Math.max(this.#grownBytes, effects.held!.bytes) + calls.undo.bytes + this.#messages.bytes
+    const bytes = Math.max(this.#grownBytes, effects.uncommitted!.bytes) + calls.undo.bytes + this.#messages.bytes
     if (bytes > SCRIPT_CHANGES_BYTES_MAX) this.kill(TOO_MUCH)
     if (this.isDone) this.#holder!.refuseWith(null)
     return left

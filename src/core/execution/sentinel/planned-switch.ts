@@ -2,7 +2,7 @@
  * A planned change of master, which a sentinel announces only when the old master's clients have no request under way.
  *
  * go-redis closes its connections to the old master as soon as it hears of a new one, and sends their unanswered requests again. So a sentinel first calls the
- * old master, which holds new requests unexecuted and answers when its replies have left (execution/forwarding/switch-hold.ts). Until then the sentinel names the old one.
+ * old master, which holds new requests unexecuted and answers when its replies have left (execution/forwarding/switch-pause.ts). Until then the sentinel names the old one.
  * A call always ends, so a master that dies meanwhile delays the announcement by at most two seconds.
  */
 import {addressOf, instanceOf, isDeparting} from './deployment.ts'
@@ -15,7 +15,7 @@ import type {Instance} from './deployment.ts'
 const LEVEL_HOLD_CLIENTS = 8
 
 interface HoldingNode {
-  readonly databases: {readonly forwarding: Pick<Forwarding, 'holdClients'> | null}
+  readonly databases: {readonly forwarding: Pick<Forwarding, 'pauseClients'> | null}
 }
 
 export interface SwitchingNode extends HoldingNode {
@@ -26,7 +26,7 @@ export interface SwitchingNode extends HoldingNode {
 export const HOLD_CLIENTS: Procedure<{readonly engine: HoldingNode}, null, null> = {
   name: 'hold-clients',
   run: ({engine: {databases}}, _, answer) =>
-    databases.forwarding ? databases.forwarding.holdClients(() => answer(null)) : answer(null),
+    databases.forwarding ? databases.forwarding.pauseClients(() => answer(null)) : answer(null),
 }
 
 /** The processes that serve the old master's address, if this sentinel must wait for them. There are several if they are the cores of a machine. */
@@ -44,7 +44,7 @@ export function holdersOf(cluster: Cluster, master: Instance, hasSubscribers: bo
 }
 
 /** Calls `done` when all of them hold their clients, or have not answered in time. */
-export function holdClients(node: SwitchingNode, holders: readonly Pick<Member, 'id'>[], done: () => void): void {
+export function pauseClients(node: SwitchingNode, holders: readonly Pick<Member, 'id'>[], done: () => void): void {
   const isHolder = ({id}: Pick<Member, 'id'>): boolean => holders.some((holder) => holder.id === id)
   const isHere = isHolder(node.cluster!.self)
   let owed = isHere ? 2 : 1

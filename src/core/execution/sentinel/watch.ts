@@ -9,7 +9,7 @@ import {NO_DATABASE} from '../database/indexes.ts'
 import {PubSub} from '../pubsub/pubsub.ts'
 import {NO_DEPLOYMENT, addressOf, deploymentOf, without} from './deployment.ts'
 import {SWITCH_MASTER, eventsBetween, masterText, switchText} from './events.ts'
-import {holdClients, holdersOf, type SwitchingNode} from './planned-switch.ts'
+import {pauseClients, holdersOf, type SwitchingNode} from './planned-switch.ts'
 import {SENTINEL_DEFAULTS, USUAL_NAME} from './sentinel-settings.ts'
 import type {ClusterMap} from '../../cluster/map/cluster-map.ts'
 import type {Host} from '../host.ts'
@@ -86,7 +86,7 @@ export class SentinelWatch {
     const holders = this.#awaitedHolders
     if (holders.length === 0 || this.#hold?.of === this.#told) return
     const hold = (this.#hold = {of: this.#told, isReady: false as boolean})
-    holdClients(this.#node, holders, () => {
+    pauseClients(this.#node, holders, () => {
       hold.isReady = true
       this.tick()
     })

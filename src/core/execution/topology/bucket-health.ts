@@ -35,7 +35,7 @@ export function isWhole(view: ClusterView): boolean {
   return view.revision > 0 && lost.length + down.length + underReplicated.length === 0
 }
 
-/** The member has given everything away: whether the rest of the cluster strikes it from the map costs nobody anything. */
+/** The member has given everything away: whether the rest of the cluster removes it from the map costs nobody anything. */
 export function holdsNothing({inSync, syncing}: ClusterMap, index: number): boolean {
   return !inSync.includes(index) && !syncing.includes(index)
 }

@@ -130,7 +130,7 @@ export class Blocking {
   #nextUntil = Infinity
   /** A request that has waited is executed again. */
   isRetrying = false
-  /** Planted bugs. */
+  /** Injected bugs. */
   givesTwice = false
   servesGone = false
   #waitsStill = false

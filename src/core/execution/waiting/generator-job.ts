@@ -2,7 +2,7 @@
  * The way to write a long command: a generator that does its work in slices. It yields the cost of each slice, and other requests may run at each yield.
  *
  *   - It must not use the command's `Context`, which those requests reuse. The handler copies what the generator needs.
- *   - Nodes move at each yield, so it finds its keys again (held-key.ts).
+ *   - Nodes move at each yield, so it finds its keys again (locked-key.ts).
  *   - It may be cancelled at any yield. So it changes keys only after the last one, or through commands/shared/long-change.ts.
  *   - It allocates nodes itself and frees them in `finally`. A generator that is cancelled before it begins runs no `finally`.
  *
@@ -26,7 +26,7 @@ export interface JobOptions {
   /** Default: that of the command's keys. */
   readonly bucket?: number
   /** The job reads keys of its bucket that the command does not declare. */
-  readonly holdsBucket?: boolean
+  readonly locksBucket?: boolean
   /** The job rests between its steps. Not for a command that may run in a transaction or script. */
   readonly pace?: JobPace
   /** As `Job.answersItself`. */
@@ -59,7 +59,7 @@ export function startSteps(c: Context, options: JobOptions, body: JobBody): void
 export class GeneratorJob implements Job, JobContext {
   readonly bucket: number
   readonly isReadOnly: boolean
-  readonly holdsBucket: boolean
+  readonly locksBucket: boolean
   isDone = false
   left = 0
   readonly #options: JobOptions
@@ -72,7 +72,7 @@ export class GeneratorJob implements Job, JobContext {
   constructor(c: Context, options: JobOptions, body: JobBody) {
     this.bucket = options.bucket ?? c.bucket
     this.isReadOnly = options.isReadOnly
-    this.holdsBucket = options.holdsBucket ?? false
+    this.locksBucket = options.locksBucket ?? false
     this.#options = options
     this.#proto = c.session.proto
     this.#steps = body(this)

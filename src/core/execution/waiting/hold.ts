@@ -3,7 +3,7 @@
  * for those buckets waits, and the node serves all other buckets.
  *
  * Its commands see a frozen clock and no later SWAPDB, as if they all ran at the moment when it began. Its records are one group, which is sent when it ends
- * (changes/held-records.ts).
+ * (changes/uncommitted-records.ts).
  *
  * If the node loses one of the buckets, the hold ends at once, because a half-applied state must never count as a valid copy:
  *
@@ -12,7 +12,7 @@
  *   any other transaction           runs to its end. Its client is disconnected, because a reply would acknowledge changes that no replica has
  */
 import {ReplyTooLargeError} from '../../../resp/reply-writer.ts'
-import {HeldRecords} from '../../storage/changes/held-records.ts'
+import {UncommittedRecords} from '../../storage/changes/uncommitted-records.ts'
 import {IS_READ_ONLY} from '../command/command.ts'
 import {Context, WAITING} from '../context.ts'
 import {LongReply} from './long-reply.ts'
@@ -56,7 +56,7 @@ class Hold implements Holder {
   refusal: string | null = null
   readonly #c: Context
   readonly #rest: Rest | null
-  readonly #records: HeldRecords
+  readonly #records: UncommittedRecords
   readonly #reply: LongReply
   readonly #attempt: Attempt | null
   readonly #tags: readonly number[]
@@ -72,7 +72,7 @@ class Hold implements Holder {
     this.#reply = new LongReply(out.proto)
     this.#reply.out.rawRange(out.buf, start, out.pos - start)
     this.#c = Object.assign(new Context(engine, engine.effects), {session, now, command, pending, out: this.#reply.out})
-    this.#records = new HeldRecords(engine.effects)
+    this.#records = new UncommittedRecords(engine.effects)
     if (rest !== null) this.#records.takeOpenGroup()
     for (const bucket of this.#records.buckets) this.take(bucket)
   }
@@ -104,7 +104,7 @@ class Hold implements Holder {
     const {tags} = databases
     const {usedBytes} = keyspace.memory
     parking.stepping = this
-    effects.held = this.#records
+    effects.uncommitted = this.#records
     databases.tags = this.#tags
     effects.beginGroup()
     let left: number
@@ -115,7 +115,7 @@ class Hold implements Holder {
       throw error
     } finally {
       databases.tags = tags
-      parking.stepping = effects.held = null
+      parking.stepping = effects.uncommitted = null
     }
     effects.endGroup()
     this.#setGrowth(this.isDone ? 0 : this.#grownBytes + keyspace.memory.usedBytes - usedBytes)

@@ -35,7 +35,7 @@ export interface Job {
   /** It only reads: if the client leaves, nobody needs it. */
   readonly isReadOnly: boolean
   /** It reads keys that its command does not name: all keys of the bucket are parked. */
-  readonly holdsBucket?: boolean
+  readonly locksBucket?: boolean
   readonly isDone: boolean
   /** It waits for other nodes, or rests: it keeps its keys, and is not stepped. */
   readonly isIdle?: boolean
@@ -119,8 +119,8 @@ export class Parking {
   readonly #effects: Effects
   readonly #boundary: Boundary
   /** Reasons to wait in each bucket: those of `#parked`, and jobs. */
-  readonly #holds = new Int32Array(BUCKET_COUNT)
-  #holdCount = 0
+  readonly #locks = new Int32Array(BUCKET_COUNT)
+  #lockCount = 0
   readonly #parked = new Uint8Array(BUCKET_COUNT)
   readonly #waiting = new Map<number, Session[]>()
   readonly #paused: Session[] = []
@@ -129,7 +129,7 @@ export class Parking {
   readonly #holders = new Map<number, Holder>()
   /** The hold that is taking a step. */
   stepping: Holder | null = null
-  /** Planted bug `half-transaction`. */
+  /** Injected bug `half-transaction`. */
   showsHolds = false
 
   constructor(host: Host, effects: Effects, boundary: Boundary, listener: JobListener) {
@@ -146,7 +146,7 @@ export class Parking {
 
   /** Neither the bucket nor any of its keys is parked, or the hold that asks has it. */
   isFree(bucket: number): boolean {
-    return this.#holds[bucket] === 0 || (this.stepping !== null && this.#holders.get(bucket) === this.stepping)
+    return this.#locks[bucket] === 0 || (this.stepping !== null && this.#holders.get(bucket) === this.stepping)
   }
 
   get holders(): ReadonlyMap<number, Holder> {
@@ -166,12 +166,12 @@ export class Parking {
   /** The hold has the bucket until it ends. */
   give(bucket: number, holder: Holder): void {
     this.#holders.set(bucket, holder)
-    this.#hold(bucket)
+    this.#lock(bucket)
   }
 
   /** Some bucket that is not free, or -1. */
   get heldBucket(): number {
-    return this.#holdCount === 0 ? -1 : this.#holds.findIndex((count) => count > 0)
+    return this.#lockCount === 0 ? -1 : this.#locks.findIndex((count) => count > 0)
   }
 
   /** True if the request, whose keys lie in this bucket, cannot be executed now. */
@@ -187,14 +187,14 @@ export class Parking {
 
   /** True if this key of the bucket must stay as it is for now. */
   protects(bucket: number, node: number): boolean {
-    if (this.#holds[bucket] === 0) return false
+    if (this.#locks[bucket] === 0) return false
     if (this.#holders.has(bucket)) return true
     const effects = this.#effects
     return this.isParked(bucket) || effects.isBusy(bucket) || this.#isKeyParked(bucket, effects.keyspace.hashOf(node))
   }
 
   #isKeyParked(bucket: number, hash: number): boolean {
-    return this.#jobs.some(({job, keys}) => job.bucket === bucket && (job.holdsBucket || keys.has(hash)))
+    return this.#jobs.some(({job, keys}) => job.bucket === bucket && (job.locksBucket || keys.has(hash)))
   }
 
   /** Hashes of the request's keys. */
@@ -220,7 +220,7 @@ export class Parking {
 
   /** A job of this bucket is under way. */
   hasJob(bucket: number): boolean {
-    return this.#holds[bucket]! > this.#parked[bucket]!
+    return this.#locks[bucket]! > this.#parked[bucket]!
   }
 
   /** Sessions whose request waits. */
@@ -232,22 +232,22 @@ export class Parking {
 
   park(bucket: number): void {
     this.#parked[bucket]!++
-    this.#hold(bucket)
+    this.#lock(bucket)
   }
 
   unpark(bucket: number): void {
     this.#parked[bucket]!--
-    this.#release(bucket)
+    this.#unlock(bucket)
   }
 
-  #hold(bucket: number): void {
-    this.#holds[bucket]!++
-    this.#holdCount++
+  #lock(bucket: number): void {
+    this.#locks[bucket]!++
+    this.#lockCount++
   }
 
-  #release(bucket: number): void {
-    this.#holds[bucket]!--
-    this.#holdCount--
+  #unlock(bucket: number): void {
+    this.#locks[bucket]!--
+    this.#lockCount--
     if (!this.isParked(bucket)) this.wake(bucket)
   }
 
@@ -275,7 +275,7 @@ export class Parking {
 
   /** The session waits for the job's reply. `keys`: as `keysOf` gives them. */
   start(session: Session, job: Job, keys: readonly number[]): void {
-    if (job.bucket >= 0) this.#hold(job.bucket)
+    if (job.bucket >= 0) this.#lock(job.bucket)
     const isRecording = this.#meetsLongChange(job) && !this.#recorderOf(job.bucket)
     this.#jobs.push({session, job, keys: new Set(keys), isRecording, isVoid: false})
   }
@@ -368,7 +368,7 @@ export class Parking {
     for (const bucket of held) this.#holders.delete(bucket)
     if (job.bucket >= 0) held.push(job.bucket)
     if (held.length > 0) this.listener.released()
-    for (const bucket of held) this.#release(bucket)
+    for (const bucket of held) this.#unlock(bucket)
   }
 
   #answer(session: Session, job: Job): void {

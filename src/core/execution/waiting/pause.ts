@@ -2,7 +2,7 @@
  * Decides which commands are paused. There are four independent reasons:
  *
  *   CLIENT PAUSE    data commands, or only writes and messages, until a time; a second pause can only make it longer and stricter
- *   hold            writes, while a node that stops saves its data; no client can end it
+ *   stop            writes, while a node that stops saves its data; no client can end it
  *   backup          writes, for the few milliseconds of a cut (backup/backups.ts)
  *   disk            writes, while the node's own log is too far ahead of its disk (replication/disk-window.ts)
  *
@@ -25,9 +25,9 @@ export class Pause {
   /** Unix ms until which clients asked for a pause; 0 = they did not. */
   #until = 0
   #isForWritesOnly = false
-  #isHeld = false
-  #isHeldForBackup = false
-  #isHeldForDisk = false
+  #isForStop = false
+  #isForBackup = false
+  #isForDisk = false
   #isRefusing = false
 
   /** CLIENT PAUSE until this time, Unix ms. */
@@ -55,23 +55,23 @@ export class Pause {
     if (this.#until !== 0) this.#until += stepMs
   }
 
-  hold(): void {
-    this.#isHeld = true
+  forStop(): void {
+    this.#isForStop = true
     this.#update()
   }
 
   release(): void {
-    this.#isHeld = false
+    this.#isForStop = false
     this.#update()
   }
 
-  holdForBackup(isHeld: boolean): void {
-    this.#isHeldForBackup = isHeld
+  forBackup(isOn: boolean): void {
+    this.#isForBackup = isOn
     this.#update()
   }
 
-  holdForDisk(isHeld: boolean): void {
-    this.#isHeldForDisk = isHeld
+  forDisk(isOn: boolean): void {
+    this.#isForDisk = isOn
     this.#update()
   }
 
@@ -98,7 +98,7 @@ export class Pause {
   }
 
   #update(): void {
-    this.isOn = this.#until !== 0 || this.#isHeld || this.#isHeldForBackup || this.#isHeldForDisk || this.#isRefusing
+    this.isOn = this.#until !== 0 || this.#isForStop || this.#isForBackup || this.#isForDisk || this.#isRefusing
   }
 }
 

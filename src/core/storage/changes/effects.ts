@@ -24,7 +24,7 @@ import {NotApplied, isOutOfMemory} from './not-applied.ts'
 import {RecordFeed} from './record-feed.ts'
 import {Watches} from './watches.ts'
 import type {Keyspace} from '../keyspace/keyspace.ts'
-import type {HeldRecords} from './held-records.ts'
+import type {UncommittedRecords} from './uncommitted-records.ts'
 import type {UndoLog} from './undo-log.ts'
 import type {Types} from '../types/registry.ts'
 
@@ -54,8 +54,8 @@ export class Effects extends RecordFeed {
   #undo: UndoLog | null = null
   readonly #parts = new PartsReader()
   /** The records of the hold that is taking a step, or null. */
-  held: HeldRecords | null = null
-  /** Planted bug `script-twice`. */
+  uncommitted: UncommittedRecords | null = null
+  /** Injected bug `script-twice`. */
   undoesNothing = false
 
   constructor(keyspace: Keyspace, owner: EffectsOwner) {
@@ -146,7 +146,7 @@ export class Effects extends RecordFeed {
 
   override breakOff(): void {
     assert(this.#tentative < 0, 'a short script has ended its changes')
-    this.#undo = this.held = null
+    this.#undo = this.uncommitted = null
     this.watches.isOfNode = false
     super.breakOff()
   }
@@ -163,7 +163,7 @@ export class Effects extends RecordFeed {
   /** False while a long change of the bucket is under way. A script or a hold that runs now changes only its own buckets. */
   takesChanges(bucket: number): boolean {
     if (this.#tentative >= 0) return this.#tentative === bucket || this.alsoHeld.has(bucket)
-    return this.held === null ? !this.isBusy(bucket) : this.held.has(bucket)
+    return this.uncommitted === null ? !this.isBusy(bucket) : this.uncommitted.has(bucket)
   }
 
   /** The string that the change names is about to be made, or written where it lies; `written` follows. */

@@ -6,7 +6,7 @@
  * over unchanged. Other changes of the bucket wait, so all these records are the job's. A snapshot of the bucket waits too, or it would carry a seq from the
  * middle of the job.
  *
- * A long transaction or script diverts the records of its buckets in the same way (held-records.ts). Jobs inside it are part of its group.
+ * A long transaction or script diverts the records of its buckets in the same way (uncommitted-records.ts). Jobs inside it are part of its group.
  *
  * A savefile needs the same records as the replicas. While it follows a bucket, they also collect in a separate writer, and `passOn` gives them to both. It
  * does so before the listener's frames are taken, and before the savefile gets the next piece of its snapshot.
@@ -35,7 +35,7 @@ interface LongChange {
   readonly frames: Buffer[]
   /** The bucket's, before it. */
   readonly seq: number
-  /** It belongs to a hold, which keeps the writer and the frames (held-records.ts). */
+  /** It belongs to a hold, which keeps the writer and the frames (uncommitted-records.ts). */
   readonly isHeld?: boolean
 }
 
@@ -305,14 +305,14 @@ export class RecordFeed {
     return writer
   }
 
-  /** The bucket's records go to `writer` until `endHeld`. `seq`: the bucket's before the first of them. A second call changes the writer. */
+  /** The bucket's records go to `writer` until `endUncommitted`. `seq`: the bucket's before the first of them. A second call changes the writer. */
   divert(bucket: number, writer: RecordWriter | null, seq: number): void {
     this.#long.set(bucket, {listener: this.listener(bucket), writer: null, frames: [], seq, isHeld: true})
     this.#writers[bucket] = writer
   }
 
   /** Returns the bucket's listener, to which the caller gives the records. */
-  endHeld(bucket: number): RecordWriter | null {
+  endUncommitted(bucket: number): RecordWriter | null {
     const {listener, seq} = this.#long.get(bucket)!
     this.#long.delete(bucket)
     this.#writers[bucket] = listener

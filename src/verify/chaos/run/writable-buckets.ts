@@ -37,7 +37,7 @@ export async function writeAll(
       client ??= await open(driver)
       const refused: string[] = client ? await writeOnce(client, left) : [...left]
       if (refused.length > 0) {
-        // The next round asks anew who serves what, over new connections.
+        // The next round asks again who serves what, over new connections.
         client?.cut()
         client = null
         await pause(PAUSE_MS)

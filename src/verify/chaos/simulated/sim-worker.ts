@@ -38,7 +38,7 @@ port.on('message', (task: SeedTask) => {
   const {violations, checked, faults, events} = runSeed(seed, {
     seconds,
     kinds: work,
-    plants: new Set(plants),
+    injectedBugs: new Set(plants),
     ...(fsync !== undefined && {fsync}),
     ...(nodes !== undefined && {nodes}),
     ...(replicas !== undefined && {replicas}),

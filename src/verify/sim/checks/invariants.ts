@@ -13,7 +13,7 @@ export class Invariants {
   readonly #nodes: () => readonly SimNode[]
   readonly #violated: (text: string) => void
   /** Who served a bucket in an epoch. */
-  readonly #reigns = new Map<string, string>()
+  readonly #servers = new Map<string, string>()
   readonly #leaders = new Map<number, string>()
   /** By process: the term it was last seen in. By node id: the last term that it led in. */
   readonly #terms = new Map<SimNode | string, number>()
@@ -47,7 +47,7 @@ export class Invariants {
       this.#turns.set(node, node.turns)
       this.#checkCluster(node)
       this.#checkRaft(node)
-      this.#checkReigns(node)
+      this.#checkMasterEpochs(node)
       if (this.#logs.size > 0) this.#checkLogs(node)
     }
     if (this.#checks % COMPARE_EVERY !== 0) return
@@ -78,21 +78,21 @@ export class Invariants {
   }
 
   /** At most one node serves a bucket in an epoch, and none below an epoch in which it served. */
-  #checkReigns(node: SimNode): void {
+  #checkMasterEpochs(node: SimNode): void {
     const {id, incarnation, cluster} = node
     let served = this.#served.get(node)
     if (!served) this.#served.set(node, (served = new Uint32Array(this.#buckets.length)))
     for (let i = 0; i < this.#buckets.length; i++) {
       const bucket = this.#buckets[i]!
       if (cluster.roles.role[bucket] !== ROLE_SERVING) continue
-      const epoch = cluster.master.reign[bucket]!
+      const epoch = cluster.master.masterEpoch[bucket]!
       if (epoch === served[i]) continue
       if (epoch < served[i]!) this.#violated(`1: the epoch of bucket ${bucket} fell at ${id.slice(0, 4)}`)
       served[i] = epoch
       const name = `${id} ${incarnation}`
       const key = `${bucket} ${epoch}`
-      const server = this.#reigns.get(key)
-      if (server === undefined) this.#reigns.set(key, name)
+      const server = this.#servers.get(key)
+      if (server === undefined) this.#servers.set(key, name)
       else if (server !== name)
         this.#violated(`1: bucket ${bucket} was served twice in epoch ${epoch}: ${server}, ${name}`)
       this.#checkAgreement(node, bucket, epoch)

@@ -13,7 +13,7 @@ import type {Prng} from '../../../base/prng.ts'
 import type {SimNode} from '../sim-node.ts'
 import type {SimCluster} from '../sim-cluster.ts'
 
-/** For so long after an outage the leader may strike those whom it has not heard of yet. */
+/** For so long after an outage the leader may remove the copies of those whom it has not heard of yet. */
 const CALM_MS = LEASE_MS
 /** A node that has left answers clients with MOVED for up to this. */
 const REVIVE_MS = 500

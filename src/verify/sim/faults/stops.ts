@@ -117,7 +117,7 @@ export function startWithEmptyDisk(sim: SimCluster, i: number): void {
   sim.trace(`fault: the disk of ${sim.ids[i]!.slice(0, 4)} is lost`)
   sim.wipe(i)
   const rule = new BootstrapRule({process: sim.ids[i]!, expects: sim.options.nodes, canCreate: true})
-  rule.ignoresMemories = sim.options.plants?.has('second-cluster') ?? false
+  rule.ignoresMemories = sim.options.injectedBugs?.has('second-cluster') ?? false
   const sight = (node: SimNode): Sighting<SimNode> => {
     if (node.isDead) return {problem: 'it does not answer'}
     return node.cluster.isAdmitted ? {member: node} : {problem: 'its cluster has no majority', remembers: true}

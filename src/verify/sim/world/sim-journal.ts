@@ -27,7 +27,7 @@ const segmentOf = (entry: number): number => 1 + Math.floor(entry / SEGMENT_ENTR
 export interface SimJournalUser {
   readonly life: string
   readonly mode: FsyncMode
-  /** Planted bug. */
+  /** Injected bug. */
   readonly countsFailed: boolean
   /** Of a sync, now, ms. */
   delay(): number
@@ -55,7 +55,7 @@ export class SimJournal {
   #isOpen = false
   /** What each sync takes longer than others do, ms. */
   lateMs = 0
-  /** Planted bug: syncs fail and nobody cares, and where the first entry stands that only the system's memory has. */
+  /** Injected bug: syncs fail and nobody cares, and where the first entry stands that only the system's memory has. */
   #failsUnnoticed = false
   #hole = Infinity
 
@@ -63,7 +63,7 @@ export class SimJournal {
     this.#schedule = schedule
   }
 
-  /** Fills an empty engine with what is there; returns the buckets that are whole. `skipsOldImages`: a planted bug. */
+  /** Fills an empty engine with what is there; returns the buckets that are whole. `skipsOldImages`: an injected bug. */
   load(effects: Effects, skipsOldImages = false): readonly number[] {
     const table = new SegmentTable()
     this.#entries.forEach(({kind, body}, i) => {

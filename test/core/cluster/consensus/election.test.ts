@@ -215,7 +215,7 @@ describe('a vote', () => {
   })
 
   test('with the plant is forgotten by a restart', () => {
-    const node = new TestNode('a', stateWith(ABC, [], 3), {plants: new Set(['forget-vote'])})
+    const node = new TestNode('a', stateWith(ABC, [], 3), {injectedBugs: new Set(['forget-vote'])})
     node.step('b', vote(4, 1, 1, true))
     node.sync()
     node.restart()
@@ -313,7 +313,7 @@ describe('a candidate', () => {
     ])
   })
 
-  test('does not begin anew while its own vote is not durable', () => {
+  test('does not begin again while its own vote is not durable', () => {
     const node = candidate()
     for (let i = 0; i < 50; i++) node.tick(100)
     expect(node.writes).toHaveLength(1)
@@ -357,7 +357,7 @@ describe('a candidate', () => {
     expect(node.raft).toMatchObject({role: 'follower', leader: 'c'})
   })
 
-  test('asks anew after a timeout', () => {
+  test('asks again after a timeout', () => {
     const node = candidate()
     node.sync()
     node.sent = []

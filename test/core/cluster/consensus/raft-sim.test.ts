@@ -33,9 +33,9 @@ describe('a group under random faults', () => {
   })
 
   test(`shows a node that forgets its vote over a restart, within ${SEEDS} runs`, () => {
-    const plants = new Set(['forget-vote'])
+    const injectedBugs = new Set(['forget-vote'])
     const runAll = (): void => {
-      for (let seed = 1; seed <= SEEDS; seed++) new RaftSim(seed, {plants}).run()
+      for (let seed = 1; seed <= SEEDS; seed++) new RaftSim(seed, {injectedBugs}).run()
     }
     expect(runAll).toThrow(/^seed \d+ at \d+ ms: . votes twice in term/)
   })

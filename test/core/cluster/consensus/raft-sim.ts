@@ -52,7 +52,7 @@ export interface SimStats {
 }
 
 export interface SimOptions {
-  readonly plants?: ReadonlySet<string>
+  readonly injectedBugs?: ReadonlySet<string>
 }
 
 export class RaftSim {
@@ -167,7 +167,7 @@ export class RaftSim {
         electionTimeoutMs: ELECTION_TIMEOUT_MS,
         heartbeatMs: HEARTBEAT_MS,
         compactAfterEntries: this.#faults.compactAfter,
-        ...(this.#options.plants && {plants: this.#options.plants}),
+        ...(this.#options.injectedBugs && {injectedBugs: this.#options.injectedBugs}),
       },
       node.durable,
       this.#hostOf(node),

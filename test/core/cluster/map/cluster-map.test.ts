@@ -105,7 +105,7 @@ describe('joined', () => {
 })
 
 describe('down and up', () => {
-  test('the heirs of a master are those with the fewest buckets', () => {
+  test('the successors of a master are those with the fewest buckets', () => {
     const map = makeMap(3)
     addCopies(map, '0-9', 1, 2)
     moveMaster(map, '8-9', 2)
@@ -270,7 +270,7 @@ describe('in-sync', () => {
     expect(line(map, 0)).toBe('1 0,1 - -')
   })
 
-  test('said by a master that is down by now, it makes the new copy its heir', () => {
+  test('said by a master that is down by now, it makes the new copy its successor', () => {
     const map = makeMap(3)
     mustApply(map, assign(1, '0'))
     const late: MapEntry = {type: 'in-sync', add: nodeId(1), ...from(map, 0, '0')}

@@ -103,7 +103,7 @@ test('who is about to be down has none either: the entry is on its way', () => {
   expect(office.lease(1)).toBe(LEASE_MS)
 })
 
-test('the old process of a node that asks to be let in anew has none from then on', () => {
+test('the old process of a node that asks to be let in again has none from then on', () => {
   const office = new Office()
   expect(office.leader.join(makeMember(1, 2), office.now).status).toBe('wait')
   expect(office.lease(1)).toBe(0)
@@ -160,7 +160,7 @@ test('when all stop at once the data log loses its vote first: it is gone withou
   expect(nextVoters(office, 0, 1)).toEqual([nodeId(0)])
 })
 
-test('a leader whose machine slept grants nothing before a majority has answered it anew', () => {
+test('a leader whose machine slept grants nothing before a majority has answered it again', () => {
   const office = new Office()
   expect(office.lease(1)).toBeGreaterThan(0)
   office.leader.slept(office.now)

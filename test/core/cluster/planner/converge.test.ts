@@ -52,8 +52,8 @@ function heal(map: ClusterMap): void {
   const members = map.members.filter((member): member is Member => member !== null)
   for (const {id, incarnation, isDown} of members) if (isDown) mustApply(map, {type: 'up', node: id, incarnation})
   const lost = Array.from({length: BUCKET_COUNT}, (_, i) => i).filter((bucket) => map.master[bucket] === NO_NODE)
-  const heir = members.find(({index: slot}) => map.isUsable(slot))!
-  if (lost.length > 0) mustApply(map, {type: 'accept-loss', node: heir.id, buckets: formatBuckets(lost)})
+  const successor = members.find(({index: slot}) => map.isUsable(slot))!
+  if (lost.length > 0) mustApply(map, {type: 'accept-loss', node: successor.id, buckets: formatBuckets(lost)})
   if (!map.isBalancing) mustApply(map, {type: 'rebalance'})
 }
 

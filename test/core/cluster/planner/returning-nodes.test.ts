@@ -23,7 +23,7 @@ function heldBy(map: ClusterMap, slot: number): number[] {
 
 /** `rounds`: of the planner, while it is away. */
 test.each([
-  ['everything was made anew elsewhere', 3, LONG],
+  ['everything was made again elsewhere', 3, LONG],
   ['copies are being made elsewhere', 3, 5],
   ['nobody has noticed yet', 3, 0],
   ['one of many', 6, LONG],

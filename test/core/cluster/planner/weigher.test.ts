@@ -21,10 +21,16 @@ beforeEach(() => {
   map = makeMap()
   map.level = 5
   now = 0
-  const reign = new Uint32Array(BUCKET_COUNT)
-  for (const tag of TAGS) reign[bucketOf(tag)] = 1
+  const masterEpoch = new Uint32Array(BUCKET_COUNT)
+  for (const tag of TAGS) masterEpoch[bucketOf(tag)] = 1
   const {effects} = subject.engine
-  weigher = new Weigher({effects, reign, selfId: nodeId(0), map: () => map, propose: (entry) => mustApply(map, entry)})
+  weigher = new Weigher({
+    effects,
+    masterEpoch,
+    selfId: nodeId(0),
+    map: () => map,
+    propose: (entry) => mustApply(map, entry),
+  })
   weigher.heavyBytesMin = MB
 })
 

@@ -130,7 +130,7 @@ test('a master that does not answer delays one write by half a second, and is us
   const {engine} = cluster.stage.node(0)
   fillCache(cluster, 900)
   cluster.sim.advance(2000)
-  engine.pause.hold()
+  engine.pause.forStop()
   const began = cluster.stage.now
   cluster.many(1, 1000, (i) => ['SET', `${cluster.small}${i}`, SESSION])
   expect(cluster.stage.now - began).toBeLessThan(700)

@@ -3,7 +3,7 @@ import {expect, test} from 'vitest'
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
 import {canonicalImage} from '../../../../src/core/storage/keyspace/canonical.ts'
-import {BucketImage} from '../../../../src/core/storage/keyspace/image.ts'
+import {BucketSnapshot} from '../../../../src/core/storage/keyspace/bucket-snapshot.ts'
 import {MESSAGE_RECORDS, REFUSED_GAP, REFUSED_STALE} from '../../../../src/core/cluster/peer/message.ts'
 import {Journal} from '../../../../src/core/cluster/replication/journal.ts'
 import {JournalContent} from '../../../../src/core/cluster/replication/journal-content.ts'
@@ -112,7 +112,7 @@ test('a replica that is dropped midway frees what it has built', () => {
 test('a snapshot writes nothing before the group is applied', () => {
   const pair = new Pair()
   const writer = new RecordWriter()
-  const image = new BucketImage(pair.copy.engine.effects, BUCKET, writer)
+  const image = new BucketSnapshot(pair.copy.engine.effects, BUCKET, writer)
   pair.sendParts(pair.recordsOf('HSET', 'a', ...FIELDS))
   while (pair.replica.isApplying(BUCKET)) expect([image.step(10), writer.recordCount]).toEqual([0, 0])
   while (image.step(10) <= 0);

@@ -180,7 +180,7 @@ describe('a new image below level 5, though nothing is missing', () => {
   test.each([
     ['a gap', () => void recorder.records(MASTER, message([[7, 9]]))],
     [
-      'a master that asks anew',
+      'a master that asks again',
       () => void recorder.agree(MASTER, {bucket: 7, epoch: EPOCH, positionEpoch: EPOCH, seq: 2}),
     ],
     ['a newer master', () => void recorder.learn(7, EPOCH + 1, MASTER + 1)],
@@ -236,7 +236,7 @@ describe('a new master asks where the log is', () => {
     expect(ask(EPOCH, 1)).toBe(true)
     recorder.records(MASTER, message([[7, 2, EPOCH + 1]]))
     expect(written()).toEqual(['epoch 7@6.1/0', 'records 7.2|'])
-    // Asked again in the middle of its reign.
+    // Asked again in the middle of its epoch.
     expect(ask(EPOCH + 1, 2)).toBe(true)
     expect(written()).toHaveLength(2)
   })

@@ -44,7 +44,7 @@ export class ClusterStage implements ClusterHost {
     }
     const state = isFounder ? Raft.bootstrap(SELF_ID) : null
     const {engine} = this.stage
-    this.cluster = new Cluster(engine, {self, seed: 3, now: this.now, state, plants: new Set()}, this)
+    this.cluster = new Cluster(engine, {self, seed: 3, now: this.now, state, injectedBugs: new Set()}, this)
     engine.cluster = this.cluster
     if (!isFounder) return
     this.cluster.found('cc'.repeat(20), 1)

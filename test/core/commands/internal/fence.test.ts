@@ -2,7 +2,7 @@
 import {expect, test} from 'vitest'
 import {tagBucket} from '../../../../src/base/database-tag.ts'
 import {BucketDigest} from '../../../../src/core/storage/keyspace/bucket-digest.ts'
-import {BucketImage} from '../../../../src/core/storage/keyspace/image.ts'
+import {BucketSnapshot} from '../../../../src/core/storage/keyspace/bucket-snapshot.ts'
 import {RecordWriter} from '../../../../src/record/codec.ts'
 import {ERR_RESTORE_CHANGED, ERR_RESTORING, type Restore} from '../../../../src/protocol/restore.ts'
 import {START_MS, TestEngine, error, type Argument, type Client, type Plain} from '../../support.ts'
@@ -38,7 +38,7 @@ function engineWith(...lines: string[]): TestEngine {
 
 function recordsOf(...lines: string[]): Buffer {
   const writer = new RecordWriter()
-  new BucketImage(engineWith(...lines).engine.effects, tagBucket(3), writer, false).step(Infinity)
+  new BucketSnapshot(engineWith(...lines).engine.effects, tagBucket(3), writer, false).step(Infinity)
   return writer.frame()
 }
 

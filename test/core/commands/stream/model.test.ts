@@ -5,7 +5,7 @@
  */
 import {expect, test} from 'vitest'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
-import {BucketImage} from '../../../../src/core/storage/keyspace/image.ts'
+import {BucketSnapshot} from '../../../../src/core/storage/keyspace/bucket-snapshot.ts'
 import {canonicalImage} from '../../../../src/core/storage/keyspace/canonical.ts'
 import {RecordWriter} from '../../../../src/record/codec.ts'
 import {seededRandom} from '../../../support/random.ts'
@@ -76,7 +76,7 @@ test('streams: an image that is written while they change gives what they are in
     for (let i = 0; i < STEPS; i++) take(subject, streams, random, `seed ${seed}, step ${i}`)
     const bucket = bucketOf(subject, KEYS[0]!)
     const writer = new RecordWriter()
-    const image = new BucketImage(subject.engine.effects, bucket, writer)
+    const image = new BucketSnapshot(subject.engine.effects, bucket, writer)
     for (let n = 0; image.step(1 + random.below(60)) <= 0; n++) {
       if (n > 200) continue
       for (let i = 0; i < 5; i++) take(subject, streams, random, `seed ${seed}, in the image, step ${n}`)

@@ -125,7 +125,7 @@ test('FLUSHDB waits for a job of its database, and not for one of another', () =
   expect(reader.replies()[0]).toHaveLength(5000)
 })
 
-test("a cursor goes on where it was given, and begins anew in another's table", () => {
+test("a cursor goes on where it was given, and begins again in another's table", () => {
   const stage = new Stage()
   const [first, second] = [select(stage, 0), select(stage, 1)]
   for (const client of [first, second]) fill(client, 500)

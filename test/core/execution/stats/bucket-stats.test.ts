@@ -1,4 +1,4 @@
-/** Figures of buckets: what is counted, when they begin anew, and how CLUSTER SLOT-STATS gives them. */
+/** Figures of buckets: what is counted, when they begin again, and how CLUSTER SLOT-STATS gives them. */
 import {describe, expect, it} from 'vitest'
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {encodeCommand} from '../../../support/raw-connection.ts'
@@ -94,14 +94,14 @@ describe('figures of a bucket', () => {
     expect(bytesIn).toBe(encodeCommand(['SET', 'foo', 'v']).length + encodeCommand(['GET', 'foo']).length)
   })
 
-  it('begin anew with CONFIG RESETSTAT, but keys are what they are', () => {
+  it('begin again with CONFIG RESETSTAT, but keys are what they are', () => {
     const client = new Stage().connect()
     wire(client, ['SET', 'foo', 'v'])
     client.call('CONFIG', 'RESETSTAT')
     expect(figuresOf(client, FOO)).toEqual({keys: 1, bytesIn: 0, bytesOut: 0, operations: 0})
   })
 
-  it('begin anew when the bucket goes to another node', () => {
+  it('begin again when the bucket goes to another node', () => {
     const stage = new ClusterStage()
     stage.join(1)
     stage.apply({type: 'replicas', count: 0})

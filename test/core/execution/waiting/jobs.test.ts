@@ -7,7 +7,7 @@ import {expect, test} from 'vitest'
 import {everyNth} from '../../../support/scale.ts'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
 import {DONE, PARKED, WAITING} from '../../../../src/core/execution/context.ts'
-import {BucketImage} from '../../../../src/core/storage/keyspace/image.ts'
+import {BucketSnapshot} from '../../../../src/core/storage/keyspace/bucket-snapshot.ts'
 import {canonicalImage} from '../../../../src/core/storage/keyspace/canonical.ts'
 import {RecordWriter} from '../../../../src/record/codec.ts'
 import {OP_DELETE} from '../../../../src/record/op.ts'
@@ -169,7 +169,7 @@ test('jobs: the records of one are one group that rebuilds the bucket, between t
   const subject = makeEngine()
   const bucket = bucketOf(subject, '{t}')
   const writer = new RecordWriter()
-  const image = new BucketImage(subject.engine.effects, bucket, writer)
+  const image = new BucketSnapshot(subject.engine.effects, bucket, writer)
   while (image.step(1000) <= 0);
   for (let i = 0; i < BUCKET_COUNT; i++) subject.engine.effects.listen(i, writer)
   const other = subject.connect()
@@ -362,7 +362,7 @@ test('images: one of a bucket in which a job is at work waits for it', () => {
   const bucket = bucketOf(subject, '{t}')
   const writer = new RecordWriter()
   subject.client.send('copy', '{t}hash', '{t}copy')
-  const image = new BucketImage(subject.engine.effects, bucket, writer)
+  const image = new BucketSnapshot(subject.engine.effects, bucket, writer)
   expect(image.step(1000)).toBe(0)
   expect(writer.pendingBytes).toBe(0)
   finish(subject, subject.client)

@@ -78,7 +78,7 @@ describe('CLIENT PAUSE', () => {
     expect(client.replies()).toEqual([])
     stage.pass(500)
     expect(client.replies()).toEqual([null])
-    // Over: the next one begins anew.
+    // Over: the next one begins again.
     admin.call('CLIENT', 'PAUSE', '10', 'WRITE')
     expect(client.call('GET', 'k')).toBe(null)
   })
@@ -149,12 +149,12 @@ describe('the hold of a node that stops', () => {
     const client = stage.connect()
     client.call('SET', 'k', 'v')
     const pause = new Pause()
-    pause.hold()
+    pause.forStop()
     for (const [name, command] of stage.engine.table.byName) {
       const isWrite = command.spec.flags.includes('write') || ['eval', 'evalsha', 'fcall'].includes(name)
       expect(pause.verdict(command, client.session), name).toBe(isWrite ? WAIT : RUN)
     }
-    stage.engine.pause.hold()
+    stage.engine.pause.forStop()
     expect(client.call('GET', 'k')).toBe('v')
     expect(client.send('SET', 'k', 'w')).toBe(PARKED)
   })
@@ -162,7 +162,7 @@ describe('the hold of a node that stops', () => {
   it('is not ended by a client', () => {
     const stage = new Stage()
     const [admin, client] = [stage.connect(), stage.connect()]
-    stage.engine.pause.hold()
+    stage.engine.pause.forStop()
     client.send('SET', 'k', 'v')
     admin.call('CLIENT', 'PAUSE', '1')
     stage.pass(10)
@@ -180,7 +180,7 @@ describe('the hold of a node that stops', () => {
     const [admin, client] = [stage.connect(), stage.connect()]
     admin.call('CLIENT', 'PAUSE', '1000')
     client.send('SET', 'k', 'v')
-    stage.engine.pause.hold()
+    stage.engine.pause.forStop()
     stage.engine.release(false)
     stage.settle()
     expect(client.replies()).toEqual([])
@@ -193,7 +193,7 @@ describe('the hold of a node that stops', () => {
     const [writer, exec, reader, admin] = [stage.connect(), stage.connect(), stage.connect(), stage.connect()]
     admin.call('CLIENT', 'PAUSE', '100000')
     reader.send('GET', 'k')
-    stage.engine.pause.hold()
+    stage.engine.pause.forStop()
     writer.send('SET', 'k', 'v')
     exec.call('MULTI')
     exec.call('SET', 'k', 'x')

@@ -4,7 +4,7 @@
  */
 import {formatBuckets, parseBuckets} from '../../../../src/base/bucket-ranges.ts'
 import {BucketDigest} from '../../../../src/core/storage/keyspace/bucket-digest.ts'
-import {BucketImage} from '../../../../src/core/storage/keyspace/image.ts'
+import {BucketSnapshot} from '../../../../src/core/storage/keyspace/bucket-snapshot.ts'
 import {Session} from '../../../../src/core/execution/session.ts'
 import {BucketStore} from '../../../../src/datalog/rebuild/bucket-store.ts'
 import {RecordCursor, RecordWriter} from '../../../../src/record/codec.ts'
@@ -189,7 +189,7 @@ function* loadAll(stage: Stage, operator: Operator, victim: number, loss: Loss):
   const lose = (): unknown => stage.lose(stage.nodeOf(stage.map.master[victim]!), loss)
   for (const bucket of stage.sim.bucketsInPlay) {
     const writer = new RecordWriter()
-    const image = new BucketImage(operator.store.effects, bucket, writer, false)
+    const image = new BucketSnapshot(operator.store.effects, bucket, writer, false)
     let requests = 0
     for (let isDone = false; !isDone;) {
       isDone = image.step(RECORDS_PER_REQUEST) > 0

@@ -161,7 +161,7 @@ function* getsWhatChanged(stage: Stage): Script {
   const {imageCount, resumeCount} = stage.node(node).cluster.replica
   // A change may have been on its way from it when it died.
   if (imageCount > 2 || resumeCount < 10)
-    stage.sim.violated(`of the copies that it had ${resumeCount} went on from there, and ${imageCount} were made anew`)
+    stage.sim.violated(`of the copies that it had ${resumeCount} went on from there, and ${imageCount} were made again`)
 }
 
 /** A master's disk has changes that nobody acknowledged, and since then others got their numbers. */

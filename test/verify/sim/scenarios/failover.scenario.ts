@@ -13,7 +13,7 @@ const STEPS = {
   'it is declared down': (s: Stage) => s.map.members.some((member) => member?.isDown),
   'the next master waits for agreement': (s: Stage, {bucket}: Cast) => {
     const next = s.nodeOf(s.map.master[bucket]!)
-    return next >= 0 && s.role(next, bucket) === ROLE_WAITING && s.node(next).cluster.master.reign[bucket]! > 1
+    return next >= 0 && s.role(next, bucket) === ROLE_WAITING && s.node(next).cluster.master.masterEpoch[bucket]! > 1
   },
   'the next master serves': (s: Stage, {bucket, source}: Cast) => s.isServedWithout(bucket, [source]),
 } as const
@@ -56,17 +56,23 @@ function* masterComesBack(stage: Stage, name: FailoverStep, loss: Loss): Script 
 /** One of three dies for good, and all of its masters go to one node, which has the copies. After that the two that are left share them evenly. */
 function* deathForGood(stage: Stage, isLeader: boolean): Script {
   const victim = isLeader ? stage.leader : [0, 1, 2].find((i) => i !== stage.leader)!
-  const [heir, other] = [0, 1, 2].filter((i) => i !== victim) as [number, number]
+  const [successor, other] = [0, 1, 2].filter((i) => i !== victim) as [number, number]
   const buckets = stage.sim.bucketsInPlay
   const holds = (i: number, bucket: number): boolean => stage.map.isInSync(bucket, stage.slot(i))
-  // What the victim shares with the heir is the victim's, the rest of the heir's copies are the heir's.
-  const wanted = buckets.map((bucket) => (!holds(heir, bucket) ? other : holds(victim, bucket) ? victim : heir))
+  // What the victim shares with the successor is the victim's, the rest of the successor's copies are the successor's.
+  const wanted = buckets.map((bucket) =>
+    !holds(successor, bucket) ? other : holds(victim, bucket) ? victim : successor,
+  )
   for (const [i, bucket] of buckets.entries()) if (!stage.isMaster(bucket, wanted[i]!)) stage.move(bucket, wanted[i]!)
-  yield stage.until('one is the only heir', () => buckets.every((bucket, i) => stage.isMaster(bucket, wanted[i]!)))
+  yield stage.until('one is the only successor', () => buckets.every((bucket, i) => stage.isMaster(bucket, wanted[i]!)))
   stage.lose(victim, 'kill')
   yield stage.until('it is down', () => stage.member(victim)?.isDown === true)
   const mastersOf = (i: number): number => buckets.filter((bucket) => stage.isMaster(bucket, i)).length
-  yield stage.must('the others share its masters', () => Math.abs(mastersOf(heir) - mastersOf(other)) <= 1, SERVED_MS)
+  yield stage.must(
+    'the others share its masters',
+    () => Math.abs(mastersOf(successor) - mastersOf(other)) <= 1,
+    SERVED_MS,
+  )
 }
 
 export const failover: readonly Scenario[] = [

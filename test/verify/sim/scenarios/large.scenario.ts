@@ -147,7 +147,7 @@ function* masterDiesApplying(stage: Stage): Script {
   const large = new Large(stage)
   const goOn = yield* halfApply(stage, large)
   stage.lose(large.master, 'kill')
-  const isPromoted = (): boolean => stage.node(large.replica).cluster.master.reign[large.bucket] !== 0
+  const isPromoted = (): boolean => stage.node(large.replica).cluster.master.masterEpoch[large.bucket] !== 0
   yield stage.must('the replica is promoted', isPromoted, SERVED_MS)
   large.demand(!large.isApplying() || !stage.isServedBy(large.bucket, large.replica), 'half a group is served')
   goOn()

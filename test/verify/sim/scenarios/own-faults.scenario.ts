@@ -28,7 +28,7 @@ function* assignAnew(stage: Stage, bucket: number, target: number, between: numb
   stage.propose({type: 'assign', ...order})
   stage.propose({type: 'target', ...order})
   const slot = stage.slot(target)
-  yield stage.until('it is assigned anew', () => {
+  yield stage.until('it is assigned again', () => {
     const {map} = stage.node(stage.leader).cluster
     return map.syncing[bucket] === slot && map.target[bucket] === slot
   })
@@ -154,15 +154,15 @@ function* lateNothing(stage: Stage): Script {
 /** The old master's answer to the new one is lost with its stream, which breaks when too much is on its way. */
 function* lostAnswer(stage: Stage): Script {
   const {bucket, copies} = stage.cast()
-  const heir = copies[0]!
-  const {master} = stage.node(heir).cluster
+  const successor = copies[0]!
+  const {master} = stage.node(successor).cluster
   const agreed = master.agreed.bind(master)
   let lost = 0
   master.agreed = () => void lost++
-  stage.move(bucket, heir)
+  stage.move(bucket, successor)
   yield stage.until('an answer is lost', () => lost > 0)
   master.agreed = agreed
-  yield stage.must('the new master serves', () => stage.isServedBy(bucket, heir), SERVED_MS)
+  yield stage.must('the new master serves', () => stage.isServedBy(bucket, successor), SERVED_MS)
 }
 
 /**

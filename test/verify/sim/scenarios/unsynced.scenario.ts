@@ -25,17 +25,17 @@ function ask(stage: Stage, i: number, words: readonly string[]): {reply: string 
 /** The disks of both copies hang in a sync; the master dies, a client reads at the other one, and then all lose their power. */
 function* seenAndGone(stage: Stage): Script {
   const {bucket, source, copies} = stage.cast()
-  const heir = copies[0]!
+  const successor = copies[0]!
   const {key: tag} = stage.sim.workload.keys.find(({key}) => keyBucket(Buffer.from(key), 0, key.length) === bucket)!
   const own = `{${tag}}own`
-  const disks = [source, heir].map((i) => stage.node(i).ownDisk!)
+  const disks = [source, successor].map((i) => stage.node(i).ownDisk!)
   for (const disk of disks) disk.lateMs = STUCK_MS
   yield stage.wait(SEEN_MS)
   ask(stage, source, ['SET', own, 'new'])
   yield stage.wait(SEEN_MS)
   const first = stage.cutPower(source)
-  yield stage.until('its copy serves', () => stage.isServedBy(bucket, heir))
-  const seen = ask(stage, heir, ['GET', own])
+  yield stage.until('its copy serves', () => stage.isServedBy(bucket, successor))
+  const seen = ask(stage, successor, ['GET', own])
   yield stage.wait(SEEN_MS)
   const others = stage.sim.running().map(({id}) => stage.cutPower(stage.sim.ids.indexOf(id)))
   for (const disk of disks) disk.lateMs = 0
@@ -51,7 +51,7 @@ function* seenAndGone(stage: Stage): Script {
 /** A data log that is waited for has heard of a change, and not synced it, when the bucket's master is given up. */
 function* heardNotKept(stage: Stage): Script {
   const {bucket, source, copies} = stage.cast()
-  const heir = copies[0]!
+  const successor = copies[0]!
   const {sim} = stage
   const {key: tag} = sim.workload.keys.find(({key}) => keyBucket(Buffer.from(key), 0, key.length) === bucket)!
   const {id, cluster} = stage.node(sim.options.nodes)
@@ -61,12 +61,12 @@ function* heardNotKept(stage: Stage): Script {
   const seqs = stage.node(source).engine.effects.seq
   const has = (seq: Float64Array): boolean => seq[bucket]! >= seqs[bucket]!
   yield stage.until('log and copy have it', () => {
-    return has(cluster.recorder!.positions.seq) && has(stage.node(heir).engine.effects.seq)
+    return has(cluster.recorder!.positions.seq) && has(stage.node(successor).engine.effects.seq)
   })
   sim.disk.delay = 1
   const {incarnation} = stage.member(source)!
   stage.propose({type: 'down', node: sim.ids[source]!, incarnation})
-  yield stage.until('its copy serves', () => stage.isServedBy(bucket, heir))
+  yield stage.until('its copy serves', () => stage.isServedBy(bucket, successor))
   yield stage.wait(SEEN_MS)
 }
 
@@ -105,7 +105,7 @@ function* lessIsNoHeir(stage: Stage): Script {
 
 export const unsynced: readonly Scenario[] = [
   {
-    name: 'a copy that came back with less is no heir',
+    name: 'a copy that came back with less is no successor',
     options: {fsync: 'everysec', clocks: 'exact', nodes: 5},
     script: lessIsNoHeir,
   },

@@ -40,8 +40,8 @@ export class Applier {
   readonly #effects: Effects
   readonly #replay: Replay
   readonly #queues = new Map<number, Queue>()
-  /** Planted bug `relative-ttl`. */
-  countsTtlAnew = false
+  /** Injected bug `relative-ttl`. */
+  restartsTtl = false
 
   constructor(effects: Effects) {
     this.#effects = effects
@@ -135,7 +135,7 @@ export class Applier {
   }
 
   #apply(record: RecordCursor): void {
-    if (this.countsTtlAnew && record.expireAt !== NO_EXPIRY) record.expireAt += this.#effects.time - record.time
+    if (this.restartsTtl && record.expireAt !== NO_EXPIRY) record.expireAt += this.#effects.time - record.time
     this.#replay.apply(record)
     if (this.#effects.watches.isActive) this.#touch(record)
   }

@@ -6,7 +6,7 @@ import {FREQUENCY_MAX} from '../../../storage/keyspace/usage.ts'
 import {isKeyTooLong} from '../../../execution/command/access.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../../execution/context.ts'
 import {startSteps, type Steps} from '../../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../../execution/waiting/locked-key.ts'
 import {EXPIRE_AT_MAX_MS} from '../expire-time.ts'
 import {bytesIn, dumpRdb} from './rdb-dump.ts'
 import {recordsDumpJob} from './records-dump.ts'
@@ -20,7 +20,7 @@ const BYTES_PER_COST = 4096
 export function dump(c: Context): void {
   if (c.lookupRead(1) === 0) return c.out.null()
   if (levelRefusal(c.engine, LEVEL_RDB) !== null) return c.engine.startJob(c, recordsDumpJob(c))
-  const dumping = dumpRdb(new HeldKey(c, 1), c.expiredAt)
+  const dumping = dumpRdb(new LockedKey(c, 1), c.expiredAt)
   startSteps(c, {isReadOnly: true}, ({out}) => writePayload(dumping, out))
 }
 

@@ -31,7 +31,7 @@ export function kvload(c: Context): void {
   if (continuesKey(records) && c.peek(1) === 0) return c.fail('ERR the key that these records continue is gone')
   c.out.integer(loadRecords(c, records, keeps))
   // The reply waits for the replicas of all keys, not only of the one that the command names.
-  if (c.effects.held === null) c.engine.gate?.touch(c.bucket, true)
+  if (c.effects.uncommitted === null) c.engine.gate?.touch(c.bucket, true)
 }
 
 function continuesKey(records: Buffer): boolean {

@@ -9,7 +9,7 @@ import {EVENT_GENERIC} from '../../../storage/changes/events.ts'
 import {NO_EXPIRY, expireAt} from '../../../storage/keyspace/node.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../../execution/context.ts'
 import {startSteps} from '../../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../../execution/waiting/locked-key.ts'
 import {isReplicated} from './replicated.ts'
 import {bytesIn, dumpRdb} from './rdb-dump.ts'
 import type {ServerCall, ServerReplies} from '../../../execution/host.ts'
@@ -30,7 +30,7 @@ interface Migration extends Omit<ServerCall, 'bytes' | 'replies'> {
   readonly isReplace: boolean
   /** AUTH's arguments, or none. */
   readonly login: readonly Buffer[]
-  readonly keys: readonly HeldKey[]
+  readonly keys: readonly LockedKey[]
 }
 
 export function migrate(c: Context): void {
@@ -46,9 +46,9 @@ export function migrate(c: Context): void {
   }
   const [port, db, timeout] = [c.integer(2), c.index(4), c.index(5)]
   if (Number.isNaN(db + timeout)) return c.fail(ERR_NOT_INTEGER)
-  const keys = new Map<string, HeldKey>()
+  const keys = new Map<string, LockedKey>()
   for (let i = c.command.firstKeyOf(c.request), last = c.command.lastKeyOf(c.request); i <= last; i++)
-    if (c.lookupRead(i) !== 0) keys.set(c.latin1(i), new HeldKey(c, i))
+    if (c.lookupRead(i) !== 0) keys.set(c.latin1(i), new LockedKey(c, i))
   if (keys.size === 0) return c.out.simple('NOKEY')
   if (!(port > 0 && port <= PORT_MAX)) return c.fail('IOERR error or timeout connecting to the client')
   const target = {host: c.text(1), port, timeoutMs: timeout > 0 ? timeout : TIMEOUT_MS_DEFAULT}
@@ -79,7 +79,7 @@ function startMigration(c: Context, migration: Migration): void {
     const {login, db, keys, isReplace} = migration
     const requests = login.length > 0 ? [encode('AUTH', ...login.map((word) => [word]))] : []
     requests.push(encode('SELECT', `${db}`))
-    const sent: HeldKey[] = []
+    const sent: LockedKey[] = []
     for (const key of keys) {
       const payload = yield* dumpRdb(key, now)
       if (payload === null) continue
@@ -108,7 +108,7 @@ function* callServer(job: JobContext, {host}: CommandPort, call: ServerCall): St
 }
 
 /** Deletes those of the keys that the target has taken. `skipped`: replies before that to the first RESTORE. */
-function finish({lines, failure}: ServerReplies, skipped: number, moved: readonly HeldKey[]): ReplyHead {
+function finish({lines, failure}: ServerReplies, skipped: number, moved: readonly LockedKey[]): ReplyHead {
   const refused = lines.findIndex((line) => !line.startsWith('+'))
   if (moved.length > 0 && (refused < 0 || refused >= skipped)) {
     const {effects} = moved[0]!

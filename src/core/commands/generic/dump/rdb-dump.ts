@@ -6,10 +6,10 @@ import {STEP_BYTES} from '../../../../rdb/value-sink.ts'
 import {ValueWriter} from '../../../storage/types/rdb/value-writer.ts'
 import {CRC64_BYTES_PER_COST} from './payloads.ts'
 import type {Steps} from '../../../execution/waiting/generator-job.ts'
-import type {HeldKey} from '../../../execution/waiting/held-key.ts'
+import type {LockedKey} from '../../../execution/waiting/locked-key.ts'
 
 /** Returns the payload of the key, which is there, in pieces of at most 64 KB. Null: all of its fields have expired, and it is deleted. */
-export function* dumpRdb(key: HeldKey, expiredAt: number): Steps<Buffer[] | null> {
+export function* dumpRdb(key: LockedKey, expiredAt: number): Steps<Buffer[] | null> {
   const {effects, change} = key
   const {keyspace} = effects
   const writer = new ValueWriter(keyspace, () => key.find(), {expiredAt, dialect: keyspace.types.hashes.dumpDialect})

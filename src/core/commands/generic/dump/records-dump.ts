@@ -3,7 +3,7 @@ import {Change, NO_EXPIRY, RecordWriter} from '../../../../record/codec.ts'
 import {isLarge} from '../../../storage/keyspace/node.ts'
 import {payloadCrc, payloadFoot} from '../../../../record/payload.ts'
 import {GeneratorJob} from '../../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../../execution/waiting/locked-key.ts'
 import {costOfPart, walkParts} from '../../shared/walk-parts.ts'
 import type {Context} from '../../../execution/context.ts'
 import type {JobContext, ReplyHead, Steps} from '../../../execution/waiting/generator-job.ts'
@@ -16,11 +16,11 @@ const FRAMES_BYTES = 64 * 1024
 
 /** Of the key that is argument 1. */
 export function recordsDumpJob(c: Context): Job {
-  const [key, now] = [new HeldKey(c, 1), c.expiredAt]
+  const [key, now] = [new LockedKey(c, 1), c.expiredAt]
   return new GeneratorJob(c, {isReadOnly: true}, (job) => dumpRecords(job, key, now))
 }
 
-function* dumpRecords(job: JobContext, key: HeldKey, now: number): Steps<ReplyHead> {
+function* dumpRecords(job: JobContext, key: LockedKey, now: number): Steps<ReplyHead> {
   const {effects} = key
   const node = key.find()
   const type = effects.keyspace.types.of(node)

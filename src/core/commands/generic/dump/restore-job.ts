@@ -5,7 +5,7 @@ import {EVENT_GENERIC} from '../../../storage/changes/events.ts'
 import {levelRefusal} from '../../../execution/topology/route.ts'
 import {PARTS_AT_ONCE_MAX} from '../../../storage/types/registry.ts'
 import {startSteps, type Steps} from '../../../execution/waiting/generator-job.ts'
-import {HeldKey} from '../../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../../execution/waiting/locked-key.ts'
 import {storeLarge} from '../../shared/long-change.ts'
 import {payloadOf, type Payload} from './payloads.ts'
 import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
@@ -40,7 +40,7 @@ class Restoration {
   readonly #engine: CommandPort
   readonly #expiredAt: number
   readonly #options: RestoreOptions
-  readonly #key: HeldKey
+  readonly #key: LockedKey
   readonly #payload: Payload
   /** What the check has found: the type that the parts make, their number, and whether one of them has not expired. */
   #type: KeyType | null = null
@@ -52,7 +52,7 @@ class Restoration {
     this.#engine = c.engine
     this.#expiredAt = c.expiredAt
     this.#options = options
-    this.#key = new HeldKey(c, 1)
+    this.#key = new LockedKey(c, 1)
     const {buf, off, len} = c.request
     const bytes = buf.subarray(off[3], off[3]! + len[3]!)
     // A large argument has its buffer for itself, and may be kept.

@@ -4,7 +4,7 @@ import {limitOf} from '../../sorted-set/score.ts'
 import {mergeSort} from './merge-sort.ts'
 import {Rows} from './rows.ts'
 import type {Steps} from '../../../execution/waiting/generator-job.ts'
-import type {HeldKey} from '../../../execution/waiting/held-key.ts'
+import type {LockedKey} from '../../../execution/waiting/locked-key.ts'
 import type {SortOptions} from './sort-options.ts'
 
 /** Elements that are copied between two looks at the budget, unless they have more bytes than this. */
@@ -31,7 +31,7 @@ export function costOf(bytes: number): number {
 }
 
 /** Of a key that exists. Null: a weight is no number. */
-export function* select(key: HeldKey, options: SortOptions): Steps<Selection | null> {
+export function* select(key: LockedKey, options: SortOptions): Steps<Selection | null> {
   const {memory, types} = key.effects.keyspace
   const node = key.find()
   const isSet = typeOf(memory, node) === TYPE_SET
@@ -49,7 +49,7 @@ export function* select(key: HeldKey, options: SortOptions): Steps<Selection | n
   return order && {count, at: (i) => elements.get(order[offset + i]!)}
 }
 
-function* copySet(key: HeldKey, count: number): Steps<Rows> {
+function* copySet(key: LockedKey, count: number): Steps<Rows> {
   const {types} = key.effects.keyspace
   const rows = new Rows(count)
   let cursor = 0
@@ -65,7 +65,7 @@ function* copySet(key: HeldKey, count: number): Steps<Rows> {
 }
 
 /** Of a list or a sorted set. */
-function* copyRange(key: HeldKey, first: number, count: number): Steps<Rows> {
+function* copyRange(key: LockedKey, first: number, count: number): Steps<Rows> {
   const {memory, types} = key.effects.keyspace
   const rows = new Rows(count)
   while (rows.count < count) {

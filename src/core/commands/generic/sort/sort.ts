@@ -5,7 +5,7 @@ import {isKeyTooLong} from '../../../execution/command/access.ts'
 import {ERR_WRONG_TYPE} from '../../../execution/context.ts'
 import {startSteps} from '../../../execution/waiting/generator-job.ts'
 import {withHandlers} from '../../../execution/command/handlers.ts'
-import {HeldKey} from '../../../execution/waiting/held-key.ts'
+import {LockedKey} from '../../../execution/waiting/locked-key.ts'
 import {Rows} from './rows.ts'
 import {NO_ELEMENTS, costOf, select} from './selection.ts'
 import {readSortOptions} from './sort-options.ts'
@@ -36,12 +36,12 @@ function sort(c: Context, mayStore: boolean): void {
   }
   // A set has no order to keep, and what is stored or what a script does must not depend on chance.
   if (type === TYPE_SET && !options.sorts && (destination !== 0 || c.isOfScript)) options.sorts = options.isAlpha = true
-  const source = new HeldKey(c, 1)
-  const target = destination === 0 ? null : new HeldKey(c, destination)
-  const holdsBucket = by !== null || gets.some((pattern) => pattern.readsKeys)
+  const source = new LockedKey(c, 1)
+  const target = destination === 0 ? null : new LockedKey(c, destination)
+  const locksBucket = by !== null || gets.some((pattern) => pattern.readsKeys)
   // The reply may show any key of the bucket, so it waits until the replicas have all of them.
-  if (holdsBucket) c.engine.gate?.touch(c.bucket, target !== null)
-  startSteps(c, {isReadOnly: target === null, holdsBucket}, function* (job) {
+  if (locksBucket) c.engine.gate?.touch(c.bucket, target !== null)
+  startSteps(c, {isReadOnly: target === null, locksBucket}, function* (job) {
     const {out} = job
     const selection = node === 0 ? NO_ELEMENTS : yield* select(source, options)
     if (selection === null) out.error("ERR One or more scores can't be converted into double")
@@ -55,7 +55,7 @@ function* give(out: ReplyWriter, selection: Selection, gets: readonly Pattern[])
   yield* eachValue(selection, gets, (value) => (value === null ? out.null() : out.bulkBuffer(value)))
 }
 
-function* store(job: JobContext, selection: Selection, gets: readonly Pattern[], target: HeldKey): Steps {
+function* store(job: JobContext, selection: Selection, gets: readonly Pattern[], target: LockedKey): Steps {
   const {out} = job
   const count = selection.count * Math.max(gets.length, 1)
   if (count > SORT_STORED_ELEMENTS_MAX) return out.error(ERR_TOO_LARGE)

@@ -10,10 +10,10 @@ import {storeLarge, storeSmall} from '../../shared/long-change.ts'
 import {costOf} from './selection.ts'
 import type {Change} from '../../../../record/codec.ts'
 import type {JobContext, Steps} from '../../../execution/waiting/generator-job.ts'
-import type {HeldKey} from '../../../execution/waiting/held-key.ts'
+import type {LockedKey} from '../../../execution/waiting/locked-key.ts'
 import type {Rows} from './rows.ts'
 
-export function* storeList(job: JobContext, key: HeldKey, rows: Rows): Steps {
+export function* storeList(job: JobContext, key: LockedKey, rows: Rows): Steps {
   const wasThere = key.find() !== 0
   // An element takes at least two bytes more than it has.
   if (rows.bytes + 2 * rows.count <= PACKED_BYTES_MAX) {
@@ -38,7 +38,7 @@ function aim(change: Change, i: number, value: Buffer): void {
   change.setValue(value, 0, value.length)
 }
 
-function addRows(job: JobContext, {effects, change}: HeldKey, list: number, rows: Rows): Steps {
+function addRows(job: JobContext, {effects, change}: LockedKey, list: number, rows: Rows): Steps {
   let i = 0
   return job.repeat(null, () => {
     aim(change, i, rows.get(i))

@@ -47,7 +47,7 @@ export function kvfill(c: Context): void {
 
 function giveDigest(c: Context, {into}: Restore): void {
   const digest = new BucketDigest(c.keyspace, c.bucket, into?.tag ?? NO_TAG)
-  startSteps(c, {isReadOnly: true, holdsBucket: true}, function* (job) {
+  startSteps(c, {isReadOnly: true, locksBucket: true}, function* (job) {
     while (!digest.isDone) yield digest.step(job.left)
     return (out) => out.bulkString(digest.text)
   })

@@ -4,7 +4,7 @@
  * @module-tag scaled
  */
 import {expect, test} from 'vitest'
-import {BucketImage} from '../../../../../src/core/storage/keyspace/image.ts'
+import {BucketSnapshot} from '../../../../../src/core/storage/keyspace/bucket-snapshot.ts'
 import {canonicalImage} from '../../../../../src/core/storage/keyspace/canonical.ts'
 import {RecordWriter} from '../../../../../src/record/codec.ts'
 import {seededRandom} from '../../../../support/random.ts'
@@ -40,7 +40,7 @@ test('lists: an image that is written while they change gives what they are in t
     subject.run('rpush', KEY, ...many(4000, 'a'))
     const bucket = bucketOf(subject, KEY)
     const writer = new RecordWriter()
-    const image = new BucketImage(effects, bucket, writer)
+    const image = new BucketSnapshot(effects, bucket, writer)
     for (let n = 0; image.step(1 + random.below(400)) <= 0; n++) {
       if (n < 60 && random.chance(0.6)) subject.run(...random.pick(CHANGES)(n))
     }

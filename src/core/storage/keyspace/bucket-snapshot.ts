@@ -35,7 +35,7 @@ interface OpenValue {
   isWalked: boolean
 }
 
-export class BucketImage {
+export class BucketSnapshot {
   readonly #effects: Effects
   readonly #writer: RecordWriter
   readonly bucket: number

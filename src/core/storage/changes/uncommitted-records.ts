@@ -12,16 +12,16 @@ interface Gathered {
   bytes: number
 }
 
-interface HeldBucket {
+interface UncommittedBucket {
   /** Before the hold. */
   readonly seq: number
   /** Null: the bucket has no listener. */
   readonly gathered: Gathered | null
 }
 
-export class HeldRecords {
+export class UncommittedRecords {
   readonly #feed: RecordFeed
-  readonly #buckets = new Map<number, HeldBucket>()
+  readonly #buckets = new Map<number, UncommittedBucket>()
   readonly #byListener = new Map<RecordWriter, Gathered>()
 
   constructor(feed: RecordFeed) {
@@ -100,7 +100,7 @@ export class HeldRecords {
     const feed = this.#feed
     for (const [bucket, {seq}] of this.#buckets) {
       if (feed.seq[bucket] !== seq) feed.willChange(bucket)
-      feed.endHeld(bucket)
+      feed.endUncommitted(bucket)
     }
   }
 
@@ -108,7 +108,7 @@ export class HeldRecords {
   end(): void {
     const listeners = new Map<Gathered, RecordWriter>()
     for (const [bucket, {gathered}] of this.#buckets) {
-      const listener = this.#feed.endHeld(bucket)
+      const listener = this.#feed.endUncommitted(bucket)
       if (listener && gathered) listeners.set(gathered, listener)
     }
     for (const [{writer, frames}, listener] of listeners) {

@@ -5,7 +5,7 @@
 import type {Session} from '../../core/execution/session.ts'
 import type {ClientServer} from './server.ts'
 
-export class HeldSessions {
+export class DelayedSessions {
   readonly #toRelease: Session[] = []
   readonly #toAbort: Session[] = []
   server: ClientServer | null = null
@@ -20,6 +20,6 @@ export class HeldSessions {
 
   flush(): void {
     for (const session of this.#toAbort.splice(0)) this.server?.find(session)?.destroy()
-    for (const session of this.#toRelease.splice(0)) this.server?.find(session)?.releaseHeld()
+    for (const session of this.#toRelease.splice(0)) this.server?.find(session)?.releaseDelayed()
   }
 }

@@ -3,7 +3,7 @@ import {Change} from '../../../record/codec.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 import type {Context} from '../context.ts'
 
-export class HeldKey {
+export class LockedKey {
   readonly effects: Effects
   readonly #bucket: number
   readonly #key: Buffer

@@ -17,7 +17,7 @@ const DRAIN_MS_MAX = 1_000
 /** Time for clients to hear the announcement and close their connections. */
 const SWITCH_MS = 500
 
-export class SwitchHold {
+export class SwitchPause {
   /** The only thing that the hot path asks. */
   isOn = false
   readonly #host: ForwardingHost

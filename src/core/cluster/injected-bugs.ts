@@ -25,7 +25,7 @@ import type {BucketRoles} from './bucket-roles.ts'
 import type {ClusterEngine} from './engine-port.ts'
 
 /** The parts of `Cluster` that bugs are injected into. */
-interface PlantedCluster {
+interface BuggyCluster {
   readonly self: MemberInfo
   readonly map: ClusterMap
   readonly gate: Gate
@@ -42,7 +42,7 @@ interface PlantedCluster {
 }
 
 /** Every name, with what it breaks. */
-export const PLANTS: Readonly<Record<string, string>> = {
+export const INJECTED_BUGS: Readonly<Record<string, string>> = {
   'ack-before-replica': 'replies leave before the copies have the change',
   'ack-majority': 'replies leave when a majority of the copies has the change',
   'dirty-read': 'reads are answered with what is not acknowledged yet',
@@ -96,8 +96,8 @@ export const PLANTS: Readonly<Record<string, string>> = {
  * Switches the named bugs on. `lease-before-read` and `sleep-unnoticed` are in the driver, `forget-vote` in Raft, `forward-twice` in the batch sender,
  * `second-cluster` in the bootstrap rule, `failed-sync-counts` and `unfinished-image-counts` in the simulator's disks.
  */
-export function plantBugs(names: ReadonlySet<string>, cluster: PlantedCluster, engine: ClusterEngine): void {
-  plantQueueBugs(names, engine)
+export function injectBugs(names: ReadonlySet<string>, cluster: BuggyCluster, engine: ClusterEngine): void {
+  injectQueueBugs(names, engine)
   if (names.has('first-part-only')) applyFirstPartOnly(engine.effects.keyspace.types)
   engine.parking.showsHolds = names.has('half-transaction')
   engine.effects.undoesNothing = names.has('script-twice')
@@ -110,7 +110,7 @@ export function plantBugs(names: ReadonlySet<string>, cluster: PlantedCluster, e
   replica.promotesHalf = names.has('promote-half-applied')
   replica.skipsInCatchUp = names.has('catch-up-skips')
   replica.history.isIgnored = names.has('any-past')
-  replica.applier.countsTtlAnew = names.has('relative-ttl')
+  replica.applier.restartsTtl = names.has('relative-ttl')
   master.skipsAgreement = names.has('skip-agreement')
   master.servesAfterHandoff = names.has('serve-after-handoff')
   master.shrinksEarly = names.has('early-shrink')
@@ -121,7 +121,7 @@ export function plantBugs(names: ReadonlySet<string>, cluster: PlantedCluster, e
   cluster.logsLate = names.has('log-ack-before-fsync')
   cluster.bucketRoles.keepsSeat = names.has('keep-seat')
   cluster.memory.isIgnored = names.has('handover-evicts')
-  cluster.map.plants = names
+  cluster.map.injectedBugs = names
   if (cluster.journal) {
     cluster.journal.acksEarly = names.has('sync-after-ack')
     cluster.journal.renewsLate = names.has('renewal-drops')
@@ -140,7 +140,7 @@ function applyFirstPartOnly(types: Types): void {
 }
 
 /** `lost-is-empty`: what nobody has begins empty here. */
-export function fillLost(cluster: PlantedCluster): void {
+export function fillLost(cluster: BuggyCluster): void {
   const lost: number[] = []
   const {epoch, master} = cluster.map
   // Those that had a master once: the simulator begins with most buckets lost.
@@ -170,7 +170,7 @@ function hasRead({value, valueOff}: Change): boolean {
 }
 
 /** Bugs of lists and streams, and of clients that wait for them. */
-function plantQueueBugs(names: ReadonlySet<string>, {effects, blocking}: ClusterEngine): void {
+function injectQueueBugs(names: ReadonlySet<string>, {effects, blocking}: ClusterEngine): void {
   blocking.givesTwice = names.has('give-twice')
   blocking.servesGone = names.has('serve-gone')
   const unrecorded = [...names].flatMap((name) => UNRECORDED[name] ?? [])

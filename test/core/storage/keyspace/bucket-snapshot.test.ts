@@ -5,7 +5,7 @@
  */
 import {expect, test} from 'vitest'
 import {RecordWriter} from '../../../../src/record/codec.ts'
-import {BucketImage} from '../../../../src/core/storage/keyspace/image.ts'
+import {BucketSnapshot} from '../../../../src/core/storage/keyspace/bucket-snapshot.ts'
 import {canonicalImage} from '../../../../src/core/storage/keyspace/canonical.ts'
 import {seededRandom} from '../../../support/random.ts'
 import {TestEngine, bucketOf} from '../../support.ts'
@@ -57,7 +57,7 @@ test('image: whatever happens to the bucket meanwhile, it and the records of the
     subject.run('hset', '{t}lone', 'long', 'v'.repeat(LONG_BYTES))
     subject.run('pexpire', '{t}lone', 3_000_000)
     const writer = new RecordWriter()
-    const image = new BucketImage(effects, bucket, writer)
+    const image = new BucketSnapshot(effects, bucket, writer)
     const sent: Buffer[] = []
     const saved: Buffer[] = []
     while (image.step(20) <= 0) {
@@ -84,7 +84,7 @@ test('image: a large value is written in pieces, and begun again when it changes
   subject.run('set', '{t}string', 'a'.repeat(bytes))
   subject.run('hset', '{t}map', 'field', 'b'.repeat(bytes))
   const writer = new RecordWriter()
-  const image = new BucketImage(subject.engine.effects, bucket, writer)
+  const image = new BucketSnapshot(subject.engine.effects, bucket, writer)
   let steps = 0
   while (image.step(500) <= 0) {
     steps++
@@ -100,7 +100,7 @@ test('image: a large value that never rests says so, and ends when it does', () 
   const bucket = bucketOf(subject, '{t}')
   subject.run('set', '{t}string', 'a'.repeat(2_000_000))
   const writer = new RecordWriter()
-  const image = new BucketImage(subject.engine.effects, bucket, writer)
+  const image = new BucketSnapshot(subject.engine.effects, bucket, writer)
   for (let i = 0; !image.needsRest; i++) {
     expect(i).toBeLessThan(20)
     expect(image.step(300)).toBe(0)
