@@ -2,7 +2,7 @@
  * The clients' workload on a simulated or real cluster. Each client has one operation in flight and never repeats one. One generator draws the next client, key
  * and operation, so with virtual time one seed decides everything. The history streams to a sink (checker/history.ts), and none of it is kept here.
  */
-import {keyBucket} from '../../base/crc16.ts'
+import {bucketOf} from './databases.ts'
 import {ALL_KINDS, HANDED_ON, LATER_KINDS} from './kinds.ts'
 import {Operations} from './operations.ts'
 import {Recorder} from './recorder.ts'
@@ -251,10 +251,6 @@ export class Workload {
 
 function hotCount([first]: readonly WorkKey[]): number {
   return first?.kind === 'cell' ? HOT_CELLS : HOT_KEYS
-}
-
-function bucketOf(key: string): number {
-  return keyBucket(Buffer.from(key), 0, Buffer.byteLength(key))
 }
 
 /** Deals the keys out to these clients, one at a time to each. */

@@ -1,7 +1,6 @@
 /** A simulated process with a standalone port. It runs the real forwarding (core/execution/forwarding/), and is its host. */
 import {Dispatcher} from '../../../core/execution/forwarding/dispatcher.ts'
 import {Session} from '../../../core/execution/session.ts'
-import {SILENT_LOG} from '../../../node/log.ts'
 import {SimNode} from '../sim-node.ts'
 import {SimConnection, type ConnectionOwner, type Outlet} from './sim-connection.ts'
 import {SimLink, type LinkOwner} from './sim-link.ts'
@@ -41,7 +40,7 @@ export class StandaloneNode extends SimNode implements ConnectionOwner, LinkOwne
       name: this.incarnation,
       loop: this.#loop,
       source: {tunnel: null, counts: {clients: 0, waiting: 0}, review: () => undefined},
-      log: SILENT_LOG,
+      log: {info: () => undefined, warn: (_, message) => this.#o.trace(`${this.id.slice(0, 4)} ${message}`)},
       clients: () => this.#clients,
       find: (session) => this.#connections.get(session),
       newSession: (address, database) => this.#newSession(address, database),
