@@ -7,7 +7,7 @@ import {keyBucket} from '../../../../src/base/crc16.ts'
 import {Change, RecordWriter} from '../../../../src/record/codec.ts'
 import {OP_CLEAR, OP_MAP_SET, OP_SET} from '../../../../src/record/op.ts'
 import {payloadOf, text} from '../../../rdb/support.ts'
-import {TestEngine, request} from '../../support.ts'
+import {TestEngine, bucketOf, request} from '../../support.ts'
 import type {ServerCall, ServerReplies} from '../../../../src/core/execution/host.ts'
 
 describe('MIGRATE', () => {
@@ -51,6 +51,13 @@ describe('MIGRATE', () => {
 
   test('COPY keeps the keys', () => {
     expect(begin('copy').answer({lines: ['+OK', '+OK', '+OK'], failure: null})).toEqual(['OK', ['1', '2']])
+  })
+
+  test('does not redirect its client if the node loses the bucket after the keys were sent', () => {
+    const {t, answer} = begin()
+    t.engine.parking.abandon(bucketOf(t, '{k}'))
+    const lost = {error: expect.stringMatching(/^IOERR this node lost the bucket/)}
+    expect(answer({lines: ['+OK', '+OK', '+OK'], failure: null})).toEqual([lost, ['1', '2']])
   })
 
   test('logs do not show its password', () => {
