@@ -84,6 +84,9 @@ describe('layers', {tags: ['ci']}, () => {
     ['codecs-and-lua-stand-on-base', {'src/resp/a.ts': "import '../record/b.ts'", 'src/record/b.ts': NOTHING}],
     ['core-is-pure', {'src/core/a.ts': "import '../node/b.ts'", 'src/node/b.ts': NOTHING}],
     ['core-is-pure', {'src/core/a.ts': "import 'node:fs'"}],
+    ['storage-is-the-lowest-layer-of-the-core', upward('storage', 'cluster')],
+    ['cluster-stands-on-storage', upward('cluster', 'execution')],
+    ['execution-knows-no-command', upward('execution', 'commands')],
     ['client-knows-no-server', {'src/client/a.ts': "import '../record/b.ts'", 'src/record/b.ts': NOTHING}],
     ['node-knows-no-command-line', {'src/node/a.ts': "import '../cli/b.ts'", 'src/cli/b.ts': NOTHING}],
     [
@@ -101,11 +104,19 @@ describe('layers', {tags: ['ci']}, () => {
       'src/base/a.ts': NOTHING,
       'src/constants.ts': "import './base/a.ts'",
       'src/record/b.ts': "import {crc32} from 'node:zlib'\nimport '../constants.ts'\nexport const sum = crc32",
-      'src/core/c.ts': "import '../record/b.ts'\nimport '../base/a.ts'",
-      'src/node/d.ts': "import 'node:net'\nimport '../core/c.ts'",
+      'src/core/storage/c.ts': "import '../../record/b.ts'\nimport '../../base/a.ts'",
+      'src/node/d.ts': "import 'node:net'\nimport '../core/storage/c.ts'",
       'src/cli/e.ts': "import '../node/d.ts'",
       'commands/f.ts': "import '../src/cli/e.ts'",
     }
     expect(await brokenRules(files)).toEqual([])
   })
 })
+
+/** A layer of the core imports a type from another. */
+function upward(from: string, to: string): Record<string, string> {
+  return {
+    [`src/core/${from}/a.ts`]: `import type {B} from '../${to}/b.ts'\nexport type A = B`,
+    [`src/core/${to}/b.ts`]: 'export type B = number',
+  }
+}

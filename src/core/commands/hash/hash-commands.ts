@@ -32,7 +32,7 @@ import {
 } from './hash-expire.ts'
 import {hgetdel, hgetex, hsetex} from './hash-ex.ts'
 import {withHandlers} from '../../execution/command/handlers.ts'
-import {MAP_SPECS} from './hash-specs.ts'
+import {HASH_SPECS} from './hash-specs.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 
@@ -110,7 +110,7 @@ function hexists(c: Context): void {
   if (openHashToRead(c)) c.out.integer(findField(c, 2) ? 1 : 0)
 }
 
-export const HASH_COMMANDS: readonly CommandSpec[] = withHandlers(MAP_SPECS, {
+export const HASH_COMMANDS: readonly CommandSpec[] = withHandlers(HASH_SPECS, {
   hset,
   hmset,
   hsetnx,

@@ -161,4 +161,4 @@ const EXPIRY_SPECS: readonly CommandSpec[] = [
   }),
 ]
 
-export const MAP_SPECS: readonly CommandSpec[] = [...BASIC_SPECS, ...WALK_SPECS, ...EXPIRY_SPECS]
+export const HASH_SPECS: readonly CommandSpec[] = [...BASIC_SPECS, ...WALK_SPECS, ...EXPIRY_SPECS]
