@@ -31,7 +31,7 @@ import {declaresNoWrites} from './script/no-writes.ts'
 import {REFUSE, RUN} from './waiting/pause.ts'
 import {ROLE_SERVING} from '../cluster/replication/roles.ts'
 import {MANY_BUCKETS, NO_BUCKET} from './session.ts'
-import {abortTransaction, queueCommand, usesAllBuckets} from './transaction/queue.ts'
+import {abortTransaction, endTransaction, queueCommand, usesAllBuckets} from './transaction/queue.ts'
 import {ERR_IN_USE} from './forwarding/forwarding.ts'
 import {NO_DATABASE} from './database/indexes.ts'
 import {ERR_RECEIPT_KEY, isReceiptKey} from '../../base/receipt-key.ts'
@@ -237,8 +237,11 @@ function isPaused(c: Context): boolean {
     ? pause.verdict(c.command, c.session, (queued) => declaresNoWrites(c.engine, queued ?? c))
     : RUN
   if (verdict === RUN) return false
-  if (verdict === REFUSE) reject(c, 'CLUSTERDOWN The cluster is down')
-  else {
+  if (verdict === REFUSE) {
+    // In a transaction only EXEC is refused. Its client takes the transaction for ended.
+    if (c.session.inTransaction) endTransaction(c)
+    reject(c, 'CLUSTERDOWN The cluster is down')
+  } else {
     parking.waitForUnpause(c.session)
     c.verdict = PARKED
   }

@@ -205,6 +205,20 @@ describe('the hold of a node that stops', () => {
     expect(writer.call('SET', 'k', 'v')).toBe(refused)
     expect(writer.call('GET', 'k')).toBe(null)
   })
+
+  it('ends the transaction of an EXEC that it refuses, so that the next command is not queued', () => {
+    const stage = new Stage()
+    const client = stage.connect()
+    stage.engine.release(true)
+    client.call('MULTI')
+    client.call('SET', 'k', 'v')
+    const refused = '-CLUSTERDOWN The cluster is down'
+    expect([client.call('EXEC'), client.call('SET', 'k', 'v'), client.call('GET', 'k')]).toEqual([
+      refused,
+      refused,
+      null,
+    ])
+  })
 })
 
 describe('parked buckets', () => {
