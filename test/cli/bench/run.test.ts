@@ -143,11 +143,12 @@ describe('buckets that move', () => {
       if (now.first !== mark.first) mark = now
       return now.second >= mark.second + 500
     })
-    const sockets = {first: first.sockets.size, second: second.sockets.size}
+    // The server sees the end of a connection a moment after the lane has left. One stays for the map.
+    await waitFor('the lanes have left the first node', () => first.sockets.size <= 1)
+    const socketCount = second.sockets.size
     stop.abort()
     const {stats, masters} = await running
-    expect(sockets.first).toBeLessThanOrEqual(1)
-    expect(sockets.second).toBeGreaterThan(0)
+    expect(socketCount).toBeGreaterThan(0)
     expect({masters, errors: stats.errorCount, lost: stats.lost}).toEqual({masters: 1, errors: 0, lost: 0})
     expect(stats.followed).toBeGreaterThan(0)
   })
