@@ -131,6 +131,13 @@ test('each kind of event is in the history, the log and the metrics', {timeout: 
   await witness.sees({kind: 'node-returned', node: first.address, cause: 'restarted'})
   await witness.kv('cluster', 'check', '--wait')
 
+  await witness.kv('config', 'set', 'max-away-seconds', '1')
+  await witness.kv('node', 'stop', '--restart', first.address)
+  await witness.sees({kind: 'node-stopped', node: first.address, cause: 'restart'})
+  await witness.sees({kind: 'node-overdue', node: first.address})
+  await start(folder, first.port, ['node', 'start'])
+  await witness.kv('cluster', 'check', '--wait')
+
   await witness.kv('exec', 'CLUSTER', 'CHANGE', JSON.stringify({type: 'replicas', count: 0}))
   await witness.kv('buckets', 'rebalance')
   await witness.untilAtRest()
