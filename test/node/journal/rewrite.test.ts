@@ -3,6 +3,7 @@
  *
  * @module-tag release
  */
+import {randomBytes} from 'node:crypto'
 import {readdirSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, test} from 'vitest'
@@ -33,7 +34,9 @@ test.each(['everysec', 'always'] as const)('%s: old files go, and a crash then l
   const options = {port: await freePort(), dataDir: makeFolder(), fsync}
   const node = await nodeChild(options)
   const [client, writer] = [await connectTo(node.port), await connectTo(node.port)]
-  for (let round = 0; round < 10; round++) await fill(client, KEYS, 'key:', 1_000)
+  // The log compresses its snapshots, and random bytes keep their size.
+  const sets = Array.from({length: KEYS}, (_, i) => ['SET', `key:${i}`, randomBytes(1_000)])
+  for (let round = 0; round < 10; round++) await pipeline(client, sets)
   const old = segmentsOf(options.dataDir)
   expect(await pipeline(client, [['BGREWRITEAOF'], ['BGREWRITEAOF']])).toEqual([
     STARTED,

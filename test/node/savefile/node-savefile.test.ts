@@ -112,7 +112,7 @@ describe('at the start', {tags: ['ci']}, () => {
 describe('a file that is not good', () => {
   const good = smallSavefile()
   const newer = Buffer.from(encodeHeader(meta))
-  newer.writeUInt16LE(5, 6)
+  newer.writeUInt16LE(0xffff, 6)
   newer.writeUInt32LE(crc32(newer.subarray(0, 124)), 124)
   const damaged = Buffer.from(good)
   damaged[good.length - 100]! ^= 1
