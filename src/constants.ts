@@ -101,12 +101,20 @@ export const TRACKED_KEYS_MAX = 1_000_000
 export const RELAY_GATHER_BYTES = 256 * 1024
 /** A peer for which more than this waits is sent no messages: they would hold up the stream of changes, and heartbeats. */
 export const RELAY_QUEUE_BYTES_MAX = 8 * 1024 * 1024
-/** How often a node asks for its lease, and the leader is heard of. */
+/** A node asks the leader for its lease at least this often. */
 export const HEARTBEAT_MS = 100
-/** A lease allows its holder to answer reads; nobody is declared down before its last one has run out. */
-export const LEASE_MS = 800
+/** A node that is silent for so long is declared down. */
+export const FAILURE_TIMEOUT_MS = 800
+/** A lease allows its holder to answer reads; no node is declared down before its last one has run out. The setting `lease-ms` chooses its length. */
+export const LEASE_MS_DEFAULT = 300
+/** A shorter lease would run out between two renewals. */
+export const LEASE_MS_MIN = 200
+/** Also the length of every lease below feature level 8. */
+export const LEASE_MS_MAX = 800
 /** Clocks may run so much faster or slower than each other. */
 export const CLOCK_DRIFT = 0.01
+/** A leader waits so much longer than a lease lasts, whatever its length: for drift, and for a sleep that is too short to be noticed. */
+export const LEASE_MARGIN_MS = LEASE_MS_MAX * CLOCK_DRIFT
 /** A leader that was not heard of for this, or up to twice this, is replaced. */
 export const ELECTION_TIMEOUT_MS = 300
 /** A copy that owes an acknowledgement for longer is taken out of the in-sync sets of its masters. */
@@ -169,7 +177,9 @@ assert(RECORD_BYTES_MAX < 2 ** 32, 'lengths in records and batches are u32')
 assert(RECORD_BATCH_BYTES_MAX < RECORD_BYTES_MAX, 'only a record alone in its batch may exceed the batch limit')
 assert(RECORD_BATCH_BYTES_MAX < RECORD_WRITER_KEEP_BYTES_MAX, 'an ordinary batch must not cost an allocation')
 assert(SEQ_MAX <= Number.MAX_SAFE_INTEGER, 'seqs are exact numbers')
-assert(HEARTBEAT_MS * 4 < LEASE_MS, 'a lease must survive a few lost heartbeats')
+assert(HEARTBEAT_MS * 4 < FAILURE_TIMEOUT_MS, 'a node must survive a few lost heartbeats')
+assert(LEASE_MS_MAX <= FAILURE_TIMEOUT_MS, 'a leader that has waited for the failure timeout has outwaited every lease')
+assert(LEASE_MS_MIN <= LEASE_MS_DEFAULT && LEASE_MS_DEFAULT <= LEASE_MS_MAX, 'the default lease must be allowed')
 assert(ELECTION_TIMEOUT_MS > HEARTBEAT_MS * 2, 'one lost heartbeat must not start an election')
 assert(LINK_PACKET_BYTES_MAX < LINK_BUFFER_BYTES_MAX, 'a packet must fit what is kept for a peer')
 assert(RAFT_APPEND_BYTES_MAX <= RAFT_ENTRY_BYTES_MAX, 'only an entry alone in its message may exceed the limit')

@@ -21,7 +21,8 @@
  *   8  the entries of planned stops (core/cluster/map/stops.ts); a node's own log keeps stale copies;
  *      the call `hold-clients`, with which a sentinel prepares a change of master;
  *      the entry `restoration`, and the commands KVRESTORE and KVFILL; the events `restore`, `flush`, `memory` and `fault`;
- *      the entry `damaged`; errors as results of calls; the calls `script-soon-busy` and `script-busy`
+ *      the entry `damaged`; errors as results of calls; the calls `script-soon-busy` and `script-busy`;
+ *      the entry `lease`, and its terms in snapshots of the map
  *
  * A process announces its highest level in its incarnation, because that is the only field that level 1 nodes pass on unchanged everywhere: hello, join, map
  * and snapshot. Their incarnations have 16 digits. Later ones have four more, which are the level.

@@ -10,7 +10,7 @@
  */
 import {keyBucket} from '../base/crc16.ts'
 import {Prng} from '../base/prng.ts'
-import {AWAY_MS} from '../constants.ts'
+import {AWAY_MS, LEASE_MS_DEFAULT} from '../constants.ts'
 import {Context, DONE, PARKED, WAITING} from './execution/context.ts'
 import {
   IS_ADMIN,
@@ -153,6 +153,8 @@ export class Engine {
   minReplicas = 0
   /** How long the cluster waits for this node when it restarts. */
   maxAwayMs = AWAY_MS
+  /** While this node is the Raft leader, it moves the cluster to leases of this length. */
+  leaseMs = LEASE_MS_DEFAULT
   /** Why this node cannot write what its cluster agrees on, and what to do; '' = it can. It has no vote meanwhile. */
   diskProblem = ''
   /** Nodes of work that a job does before its session must wait for the rest. */

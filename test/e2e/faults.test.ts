@@ -5,7 +5,7 @@
  * @module-tag release
  */
 import {afterEach, expect, it} from 'vitest'
-import {LEASE_MS} from '../../src/constants.ts'
+import {LEASE_MS_MAX} from '../../src/constants.ts'
 import {sleep} from '../support/wait.ts'
 import {Load} from './support/load.ts'
 import {ProcessCluster} from './support/processes.ts'
@@ -66,7 +66,7 @@ it('nodes that hang for three leases answer no stale read', async () => {
   for (const node of nodes.nodes.slice(0, VICTIMS)) {
     await sleep(300)
     node.signal('SIGSTOP')
-    await sleep(LEASE_MS * 3)
+    await sleep(LEASE_MS_MAX * 3)
     node.signal('SIGCONT')
     await nodes.settled(COPIES)
   }

@@ -11,7 +11,7 @@
  * Until the cluster map lists this incarnation of the node, it serves nothing and executes nothing that peers send (rule R1).
  */
 import {levelOf} from '../../base/feature-level.ts'
-import {LEASE_MS} from '../../constants.ts'
+import {FAILURE_TIMEOUT_MS} from '../../constants.ts'
 import {EMPTY_STATE} from './consensus/durable-state.ts'
 import {Raft} from './consensus/raft.ts'
 import {MESSAGE_PROPOSE} from './peer/message.ts'
@@ -26,6 +26,7 @@ import {BucketRoles} from './bucket-roles.ts'
 import {genesisOf, type Founding} from './map/bootstrap.ts'
 import {CatalogDuty} from './catalog/catalog-duty.ts'
 import {ClusterMap, NO_NODE} from './map/cluster-map.ts'
+import {LEVEL_SHORT_LEASE} from './map/lease-terms.ts'
 import {ClusterMemory} from './memory/cluster-memory.ts'
 import {Leader} from './membership/leader.ts'
 import {OlderPeers} from './membership/older-peers.ts'
@@ -194,6 +195,11 @@ export class Cluster {
     return this.#now < this.gate.leaseUntil
   }
 
+  /** The leader has renewed the lease within the failure timeout. For reports only: a short lease runs out during an election, which is no outage. */
+  get isInTouch(): boolean {
+    return this.#now < this.gate.leaseUntil + FAILURE_TIMEOUT_MS - this.map.lease.grantMs
+  }
+
   /** Begins a cluster of one; all buckets (or only `buckets`) are here, as they are. Only with `Raft.bootstrap` as the state. */
   found(clusterId: string, replicas: number, founding: Founding = {}): void {
     this.#genesis = genesisOf(clusterId, replicas, this.self, founding)
@@ -245,7 +251,16 @@ export class Cluster {
   /** A connection with this incarnation of a node is there. */
   connected(id: string, incarnation: string, now: number): void {
     this.#advance(now)
+    this.stalls.connected(incarnation)
     this.links.connected(id, incarnation, this.#now)
+  }
+
+  /** The connection with this incarnation broke without a goodbye, and its port has refused a new one. */
+  refused(id: string, incarnation: string, now: number): void {
+    this.#advance(now)
+    if (this.isGone || this.map.level < LEVEL_SHORT_LEASE || this.links.connectedTo(id) !== null) return
+    this.stalls.refused(incarnation, this.#now)
+    this.raft.suspect(id, this.#now)
   }
 
   disconnected(id: string): void {
@@ -346,11 +361,12 @@ export class Cluster {
       map: () => this.map,
       appliedIndex: () => this.#appliedIndex,
       unixMs: () => this.#engine.effects.time,
+      wantedLeaseMs: () => this.#engine.leaseMs,
       memory: this.memory.reports,
     }
     const context = {raft, stalls, selfId: self.id, incarnation: self.incarnation, ...applied, propose: this.#append}
     // Of a cluster that is being founded nobody ever had a lease.
-    this.leader = new Leader(context, this.#genesis ? this.#now - 2 * LEASE_MS : this.#now)
+    this.leader = new Leader(context, this.#genesis ? this.#now - 2 * FAILURE_TIMEOUT_MS : this.#now)
   }
 
   #apply(entry: RaftEntry): void {

@@ -54,6 +54,7 @@ export interface ClusterEngine {
   readonly faults: {readonly damaged: {resigned(bucket: number): void}}
   readonly diskProblem: string
   readonly maxAwayMs: number
+  readonly leaseMs: number
   /** The cluster sets it. From then on replies wait until the copies have what they speak of. */
   gate: Gate | null
   /** The map has changed: its databases, users and settings take effect. */

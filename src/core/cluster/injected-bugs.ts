@@ -48,6 +48,7 @@ export const INJECTED_BUGS: Readonly<Record<string, string>> = {
   'dirty-read': 'reads are answered with what is not acknowledged yet',
   'read-without-lease': 'reads are answered without a lease',
   'sleep-unnoticed': 'a machine that slept continues with the lease that it had',
+  'promote-on-reset': 'a node whose port refuses is declared down at once, while its lease may still run',
   'lease-before-read': 'the lease is looked at before the value is read, not after',
   'skip-epoch-check': 'records of a deposed master are applied and acknowledged',
   'forget-epoch': 'a node learns epochs from messages alone, not from the cluster map',
@@ -94,7 +95,7 @@ export const INJECTED_BUGS: Readonly<Record<string, string>> = {
 
 /**
  * Switches the named bugs on. `lease-before-read` and `sleep-unnoticed` are in the driver, `forget-vote` in Raft, `forward-twice` in the batch sender,
- * `second-cluster` in the bootstrap rule, `failed-sync-counts` and `unfinished-image-counts` in the simulator's disks.
+ * `second-cluster` in the bootstrap rule, `promote-on-reset` in the leader, `failed-sync-counts` and `unfinished-image-counts` in the simulator's disks.
  */
 export function injectBugs(names: ReadonlySet<string>, cluster: BuggyCluster, engine: ClusterEngine): void {
   injectQueueBugs(names, engine)

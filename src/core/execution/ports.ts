@@ -118,6 +118,7 @@ export interface ServerPort {
   readonly sentinel: SentinelWatch
   minReplicas: number
   maxAwayMs: number
+  leaseMs: number
   unpause(): void
   leave(session: Session): void
 }

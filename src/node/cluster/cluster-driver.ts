@@ -141,6 +141,7 @@ export class ClusterDriver implements ClusterHost {
         packet: (from, incarnation, bytes) => this.#turnEnd.receive(from, incarnation, bytes),
         connected: (id, incarnation) => this.#afterPackets((c, now) => c.connected(id, incarnation, now)),
         disconnected: (id) => this.#afterPackets((c) => c.disconnected(id)),
+        portClosed: (id, incarnation) => this.#afterPackets((c, now) => c.refused(id, incarnation, now)),
         refused: (_, reason, isAboutUs) => {
           if (isAboutUs) this.#refusal = reason
           if (reason === `${TURNED_AWAY}${GIVEN_UP}`) void this.#lookWhetherGivenUp()

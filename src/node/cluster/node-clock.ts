@@ -14,7 +14,7 @@
  */
 import {uptime} from 'node:os'
 import {assert} from '../../base/assert.ts'
-import {CLOCK_DRIFT, LEASE_MS} from '../../constants.ts'
+import {LEASE_MARGIN_MS} from '../../constants.ts'
 import type {Engine} from '../../core/engine.ts'
 
 /** The wall clock counts whole ms. What stays below this is within what leases leave for drift, and is noticed when it adds up. */
@@ -25,7 +25,7 @@ const UPTIME_STEP_MS = 30
 const TOGETHER_MS = 0.5
 const READINGS_MAX = 5
 
-assert(WALL_STEP_MS < LEASE_MS * CLOCK_DRIFT, 'what is not noticed must not outlast a lease')
+assert(WALL_STEP_MS < LEASE_MARGIN_MS, 'what is not noticed must not outlast a lease')
 
 export interface Clocks {
   /** Ms, never back; may stand still while the machine sleeps. */

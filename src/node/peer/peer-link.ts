@@ -89,6 +89,8 @@ export class Link {
   peer: Hello | null = null
   /** We had dialled, and found another node there, or ourselves. */
   isMisled = false
+  /** It was open, and the other side ended it without a goodbye. */
+  wasReset = false
   /** The dialler sets it before the connection comes up. */
   purpose: LinkPurpose = 'cluster'
   /** When it was opened, ms of the monotonic clock. */
@@ -123,7 +125,7 @@ export class Link {
       if (this.state === 'connecting') host.failed(this, error)
       socket.destroy()
     })
-    socket.on('end', () => this.#leave())
+    socket.on('end', () => this.#onEnd())
     socket.on('close', () => this.#onClose())
     if (expectedId === null) this.#greet()
     else socket.on(this.isEncrypted ? 'secureConnect' : 'connect', () => this.#greet())
@@ -298,7 +300,13 @@ export class Link {
     this.#become('ending')
   }
 
+  #onEnd(): void {
+    this.wasReset ||= this.state === 'open'
+    this.#leave()
+  }
+
   #onClose(): void {
+    this.wasReset ||= this.state === 'open'
     this.#become('closed')
     this.#host.gone(this)
   }

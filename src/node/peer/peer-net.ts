@@ -20,6 +20,7 @@ import {assert} from '../../base/assert.ts'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {ONLY_TLS} from '../../base/tls-words.ts'
 import {tlsProblem} from '../../client/connection/tls.ts'
+import {LEVEL_SHORT_LEASE} from '../../core/cluster/map/lease-terms.ts'
 import {NO_PAST, type Past} from '../../core/cluster/map/lineage.ts'
 import {BUSY_NOTICE} from '../../core/cluster/membership/stalls.ts'
 import {listenOn} from '../listen.ts'
@@ -72,6 +73,8 @@ export interface PeerNetEvents {
   connected(id: string, incarnation: string): void
   /** It is gone; packets under way may be lost. Also told during `setPeers` and `close`. */
   disconnected(id: string): void
+  /** The connection with this process was reset, and its port has refused the next one. Told once, after `disconnected`. */
+  portClosed(id: string, incarnation: string): void
   /**
    * One side turned the other away: another cluster, another secret, another version, our own id, another node than expected,
    * damaged frames. `address` is null if it is none of the peers. `isAboutUs`: false
@@ -297,6 +300,10 @@ export class PeerNet {
   }
 
   #failed(link: Link, error: Error): void {
+    if (link.purpose === 'cluster' && (error as NodeJS.ErrnoException).code === 'ECONNREFUSED') {
+      const incarnation = this.#dialers.get(link.expectedId!)?.endProbe()
+      if (incarnation) this.#events.portClosed(link.expectedId!, incarnation)
+    }
     const problem = tlsProblem(error)
     if (problem?.isPlain && !this.#options.certificates!.settings.isOnly) this.#withoutTls.add(link.expectedId!)
     else if (problem) this.#refused(link, problem.why)
@@ -326,11 +333,13 @@ export class PeerNet {
   }
 
   #left(link: Link): void {
-    const {nodeId} = link.peer!
+    const {nodeId, incarnation} = link.peer!
     if (this.#open.get(nodeId) !== link) return
     this.#open.delete(nodeId)
     this.#options.log.info({peer: nodeId}, 'peer disconnected')
-    this.#dialers.get(nodeId)?.retry(performance.now() - link.openedAt)
+    const [dialer, openMs] = [this.#dialers.get(nodeId), performance.now() - link.openedAt]
+    if (link.wasReset && this.#options.level() >= LEVEL_SHORT_LEASE) dialer?.probe(incarnation, openMs)
+    else dialer?.retry(openMs)
     this.#events.disconnected(nodeId)
   }
 

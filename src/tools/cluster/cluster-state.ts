@@ -116,6 +116,7 @@ export interface ClusterState {
   readonly wantedCopies: number
   readonly isBalancing: boolean
   readonly term: number
+  /** The leader has renewed it within the failure timeout. */
   readonly hasLease: boolean
   readonly joinProblem: string
   /** Why the node that was asked cannot write what is agreed on, or ''; absent: its version does not say. */

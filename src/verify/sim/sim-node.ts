@@ -15,33 +15,15 @@ import {lowerThresholds} from './thresholds.ts'
 import type {ClusterEvent, ClusterHost} from '../../core/cluster/cluster-host.ts'
 import type {RaftWrite} from '../../core/cluster/consensus/types.ts'
 import type {Host} from '../../core/execution/host.ts'
-import type {Barrier} from '../../core/cluster/replication/gate.ts'
 import type {Endpoint} from './world/network.ts'
 import type {SimJournal} from './world/sim-journal.ts'
 import type {SimNodeOptions} from './sim-node-options.ts'
-import type {Request} from '../../resp/request.ts'
+import type {Answer, Held, Pending} from './sim-requests.ts'
 import type {MemberInfo} from '../../core/cluster/map/member.ts'
 
 const TICK_MS = 25
 /** How long a node that comes back to a cluster turns clients away until it is let in. */
 const CLOSED_MS = 3_000
-
-/** What a client is told: reply bytes, or null for a connection that was cut. */
-export type Answer = (reply: Buffer | null) => void
-
-/** Requests of one session in one go, and what was answered so far. */
-interface Pending {
-  readonly requests: Request[]
-  readonly replies: Buffer[]
-  readonly answer: Answer
-}
-
-interface Held {
-  /** Null while the process is stopped before it looks at its lease. */
-  readonly barrier: Barrier | null
-  readonly bytes: Buffer
-  readonly answer: Answer
-}
 
 export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
   readonly id: string
@@ -128,6 +110,11 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     return this.#pending.size + this.#held.size > 0
   }
 
+  /** It would send a reply now, if it ran. A machine that sleeps first learns how long that was. */
+  get holdsLease(): boolean {
+    return !this.#o.clock.isStopped && this.#clock() < this.cluster.gate.leaseUntil
+  }
+
   turn(run: () => void): void {
     this.#enter(run)
   }
@@ -142,7 +129,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     if (isPowerCut) this.#o.journal?.disk.cut()
     this.#deferred = []
     this.#restOfTurn = []
-    this.#o.network.remove(this)
+    this.#o.network.remove(this, !isPowerCut && !this.stopping.hasEnded)
     this.scriptThreads.close()
     this.#o.disk.crash(this.id)
     this.#o.log?.disk.crash()
@@ -349,6 +336,10 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
 
   disconnected(id: string): void {
     this.#enter(() => this.cluster.disconnected(id))
+  }
+
+  refused(id: string, incarnation: string): void {
+    this.#enter(() => this.cluster.refused(id, incarnation, this.#clock()))
   }
 
   // ---- time

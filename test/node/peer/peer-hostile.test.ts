@@ -43,6 +43,7 @@ async function startTarget(secret: string | null = SECRET): Promise<Target> {
       packet: (_, __, bytes) => void events.push(bytes.toString()),
       connected: () => void events.push('+'),
       disconnected: () => void events.push('-'),
+      portClosed: () => undefined,
       refused: (_, reason) => void refusals.push(reason),
     },
   )

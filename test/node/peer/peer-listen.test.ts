@@ -16,7 +16,7 @@ function makeNet(port: number, host = '127.0.0.1'): PeerNet {
     secret: null,
   }
   const ignore = (): void => undefined
-  const events = {packet: ignore, connected: ignore, disconnected: ignore, refused: ignore}
+  const events = {packet: ignore, connected: ignore, disconnected: ignore, portClosed: ignore, refused: ignore}
   const net = new PeerNet({...options, log: SILENT_LOG}, events)
   onTestFinished(() => net.close())
   return net
@@ -68,7 +68,7 @@ test('no socket and no timer is left when it is closed', () => {
     let open = 0
     const make = (nodeId) => new PeerNet(
       {nodeId, incarnation: 'i', host: '127.0.0.1', port: 0, clusterId: () => '', level: () => 1, secret: 's', log: SILENT_LOG},
-      {packet: ignore, connected: () => ++open === 2 && close(), disconnected: ignore, refused: ignore},
+      {packet: ignore, connected: () => ++open === 2 && close(), disconnected: ignore, portClosed: ignore, refused: ignore},
     )
     const nets = ids.slice(0, 2).map(make)
     const ports = await Promise.all(nets.map((net) => net.listen()))

@@ -26,7 +26,7 @@ async function startNet(
   const told: Told[] = []
   const ignore = (): void => undefined
   const refused = (_: unknown, reason: string, isAboutUs: boolean): void => void told.push({reason, isAboutUs})
-  const events = {packet: ignore, connected: ignore, disconnected: ignore, refused}
+  const events = {packet: ignore, connected: ignore, disconnected: ignore, portClosed: ignore, refused}
   const net = new PeerNet({...self, secret, log: SILENT_LOG}, events)
   onTestFinished(() => net.close())
   return {net, port: await net.listen(), told}

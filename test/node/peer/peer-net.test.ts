@@ -28,12 +28,8 @@ function idOf(letter: string): string {
 
 async function startNode(letter: string, options: Partial<PeerNetOptions> = {}): Promise<TestNode> {
   const id = idOf(letter)
-  const [events, packets, log, refusals]: [string[], string[], string[], TestNode['refusals'][number][]] = [
-    [],
-    [],
-    [],
-    [],
-  ]
+  const [events, packets, log]: [string[], string[], string[]] = [[], [], []]
+  const refusals: TestNode['refusals'] = []
   const note = (list: string[], text: string): void => {
     list.push(text)
     log.push(text)
@@ -46,6 +42,7 @@ async function startNode(letter: string, options: Partial<PeerNetOptions> = {}):
       packet: (from, _, bytes) => note(packets, `${from[0]}:${bytes.toString('latin1')}`),
       connected: (peer, incarnation) => note(events, `+${peer[0]} ${incarnation}`),
       disconnected: (peer) => note(events, `-${peer[0]}`),
+      portClosed: () => undefined,
       refused: (address, reason) => void refusals.push({id: address?.id[0] ?? null, reason}),
     },
   )

@@ -21,7 +21,7 @@ function makeNet(letter: string, via: ReadonlyMap<string, {host: string; port: n
   const ignore = (): void => undefined
   const net = new PeerNet(
     {...self, secret: null, via, log: SILENT_LOG},
-    {packet: ignore, connected: ignore, disconnected: ignore, refused: ignore},
+    {packet: ignore, connected: ignore, disconnected: ignore, portClosed: ignore, refused: ignore},
   )
   onTestFinished(() => net.close())
   return net

@@ -49,6 +49,7 @@ async function startPair(level: number, security: Pick<NodeOptions, 'secret' | '
         packet: (from, _, bytes) => say(`${bytes.length} bytes from ${from[0]}`),
         connected: () => say('connected'),
         disconnected: () => say('disconnected'),
+        portClosed: () => undefined,
         refused: (_, reason) => say(reason),
       },
     )

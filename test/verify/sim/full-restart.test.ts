@@ -1,6 +1,6 @@
 /** After all nodes were killed, the cluster waits for no lease once all of them are back. It still waits while one is missing. */
 import {describe, expect, test} from 'vitest'
-import {ELECTION_TIMEOUT_MS, LEASE_MS} from '../../../src/constants.ts'
+import {ELECTION_TIMEOUT_MS, LEASE_MS_MAX} from '../../../src/constants.ts'
 import {runScenario} from '../../../src/verify/sim/scenario.ts'
 import type {SimulationOptions} from '../../../src/verify/sim/sim-cluster.ts'
 import type {Script, Stage} from '../../../src/verify/sim/stage.ts'
@@ -43,7 +43,7 @@ describe('a restart of all nodes', () => {
       yield stage.until('the leader has caught up', () => stage.node(stage.leader).cluster.raft.hasCommittedInTerm)
       const {cluster} = stage.node(stage.leader)
       yield stage.until('a node is down', () => cluster.map.members.some((member) => member?.isDown))
-      expect(stage.now - electedAt).toBeGreaterThan(LEASE_MS * 0.99)
+      expect(stage.now - electedAt).toBeGreaterThan(LEASE_MS_MAX * 0.99)
     }),
   )
 })

@@ -51,6 +51,7 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
   'dirty-read': {},
   'read-without-lease': {start: 41},
   'lease-before-read': {faults: ['stall'], start: 44, pace: 20, clients: 30},
+  'promote-on-reset': {faults: ['firewall'], seconds: 10, finds: /R7/},
   'sleep-unnoticed': {faults: ['sleep']},
   'skip-epoch-check': {},
   'forget-epoch': {},

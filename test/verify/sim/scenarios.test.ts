@@ -15,6 +15,7 @@ import {heavy} from './scenarios/heavy.scenario.ts'
 import {history} from './scenarios/history.scenario.ts'
 import {join} from './scenarios/join.scenario.ts'
 import {knownBugs} from './scenarios/known-bugs.scenario.ts'
+import {firewalls, leases} from './scenarios/leases.scenario.ts'
 import {leave} from './scenarios/leave.scenario.ts'
 import {memory} from './scenarios/memory.scenario.ts'
 import {orders} from './scenarios/orders.scenario.ts'
@@ -37,6 +38,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   stalls,
   backup,
   busy,
+  leases,
   'two versions': versions,
   orders,
   disks,
@@ -64,7 +66,7 @@ function chosen(scenarios: readonly Scenario[]): readonly Scenario[] {
 
 for (const [family, scenarios] of Object.entries(FAMILIES)) {
   if (chosen(scenarios).length === 0) continue
-  describe(family, {tags: [knownBugs, stops, memory].includes(scenarios) ? ['ci'] : []}, () => {
+  describe(family, {tags: [knownBugs, stops, memory, leases].includes(scenarios) ? ['ci'] : []}, () => {
     for (const scenario of chosen(scenarios)) {
       const {name, bug} = scenario
       test(bug === undefined ? name : `${name}: ${bug}`, () => run(scenario))
@@ -105,6 +107,15 @@ describe('the scenarios themselves', () => {
     expect(lines[0]).toEqual(lines[1])
     expect(one).toEqual(other)
   })
+
+  test.each(firewalls)(
+    'the invariant alone finds the injected bug promote-on-reset: $name',
+    {tags: ['ci']},
+    (scenario) => {
+      const options = {clients: 1, injectedBugs: new Set(['promote-on-reset'])}
+      expect(runScenario({...scenario, options}).violations[0]).toMatch(/R7: .* under leases/)
+    },
+  )
 
   /** Bugs on purpose that steps bring out at once, where seeds need luck. */
   // Which of them finds it changes with every change of timing; that one does must not.

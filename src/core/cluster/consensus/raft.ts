@@ -12,10 +12,9 @@
  * true after a crash are held until the write is durable.
  */
 import {assert, unreachable} from '../../../base/assert.ts'
-import {crc16} from '../../../base/crc16.ts'
-import {Prng} from '../../../base/prng.ts'
 import {RAFT_ENTRY_BYTES_MAX} from '../../../constants.ts'
 import {bootstrapState} from './durable-state.ts'
+import {ElectionTimer} from './election-timer.ts'
 import {answerAppend, answerSnapshot, answerStale} from './follower.ts'
 import {Leader} from './leader.ts'
 import {RaftLog} from './log.ts'
@@ -42,7 +41,7 @@ export class Raft {
   readonly #options: RaftOptions
   readonly #log: RaftLog
   readonly #output: Output
-  readonly #prng: Prng
+  readonly #timer: ElectionTimer
 
   #now: number
   #term: number
@@ -51,9 +50,6 @@ export class Raft {
   #leader: string | null = null
   #leading: Leader | null = null
   #ballot: (Ballot & {readonly kind: 'preVote' | 'vote'}) | null = null
-  /** When a leader was last heard: within the least timeout from here we are loyal to it. */
-  #heardAt: number
-  #electionAt = 0
   #isBusy = false
 
   /** A cluster of one voter. The host makes this state durable before it starts Raft with it. */
@@ -67,14 +63,10 @@ export class Raft {
     assert(options.compactAfterEntries > 0, 'a snapshot holds at least one entry')
     this.#options = options
     this.#log = new RaftLog(state)
-    const id = Buffer.from(options.id)
-    this.#prng = new Prng(options.seed ^ crc16(id, 0, id.length))
+    this.#timer = new ElectionTimer(options)
     this.#now = options.now
     this.#term = state.term
     this.#vote = state.vote
-    // The life before this one may have answered a leader a moment ago, and what it promised then still binds.
-    this.#heardAt = options.now
-    this.#resetElectionTimer()
     this.#output = new Output(options, host, this.#log, state)
   }
 
@@ -148,6 +140,17 @@ export class Raft {
     this.#run(now, () => this.#onTick())
   }
 
+  /** The process of this peer seems to have ended. If it is the leader, the election begins at once. */
+  suspect(peer: string, now: number): void {
+    if (peer !== this.#leader || this.#leading !== null) return
+    this.#run(now, () => {
+      const others = this.config.voters.filter((id) => id !== peer)
+      this.#timer.forgetLeader()
+      if (this.isVoter) this.#timer.beginTurns(others.indexOf(this.id), others.length, this.#now)
+      this.#onTick()
+    })
+  }
+
   /** All writes up to `id` are durable. */
   persisted(id: number, now: number): void {
     this.#run(now, () => {
@@ -213,7 +216,7 @@ export class Raft {
     const {voters} = this.config
     const isAlone = voters.length === 1 && this.isVoter
     if (isAlone && this.#role === 'follower' && this.#leader === null) return this.#campaign(false)
-    if (this.#now < this.#electionAt) return
+    if (!this.#timer.isDue(this.#now)) return
     // Who was removed campaigns until it knows that this is committed: its log may be the only one with the entry, and then nobody else can be elected (4.2.2).
     if (!this.#log.mayBeVoter(this.id)) return this.#becomeFollower(this.#term, null)
     // Our own vote is not on disk, so nobody was asked yet; asking in yet another term would only queue more writes.
@@ -224,14 +227,14 @@ export class Raft {
   #becomeFollower(term: number, leader: string | null): void {
     assert(term >= this.#term, 'terms never go back')
     // We answered our own rounds too, and are as loyal to our past self as the others are.
-    if (this.#leading !== null) this.#heardAt = Math.max(this.#heardAt, this.#leading.quorumAt)
+    if (this.#leading !== null) this.#timer.heardLeader(this.#leading.quorumAt)
     if (term > this.#term) this.#vote = null
     this.#term = term
     this.#role = 'follower'
     this.#leader = leader
     this.#leading = null
     this.#ballot = null
-    this.#resetElectionTimer()
+    this.#timer.restart(this.#now)
   }
 
   /** Asks whether a campaign would be won before the term is raised: who is cut off disturbs nobody (9.6). */
@@ -247,7 +250,7 @@ export class Raft {
   #campaign(force: boolean): void {
     this.#term++
     this.#vote = this.id
-    this.#heardAt = -Infinity
+    this.#timer.forgetLeader()
     this.#beginBallot('vote')
     const {lastIndex, lastTerm} = this.#log
     // Our own vote comes back to us like any other, once it is durable. Until then nobody is asked either: without our
@@ -260,7 +263,7 @@ export class Raft {
     this.#role = 'candidate'
     this.#leader = null
     this.#ballot = {kind, granted: new Set(), refused: new Set()}
-    this.#resetElectionTimer()
+    this.#timer.restart(this.#now)
   }
 
   #countBallot(): void {
@@ -282,14 +285,8 @@ export class Raft {
     this.#leading.broadcast(this.#now)
   }
 
-  /** Within the least timeout of a leader's word no other is elected (4.2.3), unless that leader wants it. */
   #isLoyal(): boolean {
-    return this.#leading !== null || this.#now - this.#heardAt < this.#options.electionTimeoutMs
-  }
-
-  #resetElectionTimer(): void {
-    const {electionTimeoutMs} = this.#options
-    this.#electionAt = this.#now + electionTimeoutMs + this.#prng.below(Math.ceil(electionTimeoutMs))
+    return this.#leading !== null || this.#timer.isLoyal(this.#now)
   }
 
   // Messages
@@ -338,7 +335,8 @@ export class Raft {
     const granted = isFree && this.#log.isCoveredBy(lastIndex, lastTerm)
     if (granted) {
       this.#vote = from
-      this.#resetElectionTimer()
+      this.#timer.endTurns()
+      this.#timer.restart(this.#now)
     }
     this.#output.send(from, {type: 'voteReply', term: this.#term, granted}, 'step')
   }
@@ -347,6 +345,7 @@ export class Raft {
     // No answer is needed: the leader is well, and the asker will hear from it.
     if (this.#isLoyal()) return
     const granted = term > this.#term && this.#log.isCoveredBy(lastIndex, lastTerm)
+    if (granted) this.#timer.endTurns()
     this.#output.send(from, {type: 'preVoteReply', term: granted ? term : this.#term, granted}, 'nothing')
   }
 
@@ -366,8 +365,8 @@ export class Raft {
   #follow(leader: string): void {
     assert(this.#leader === null || this.#leader === leader, 'a term has one leader')
     if (this.#role !== 'follower' || this.#leader !== leader) this.#becomeFollower(this.#term, leader)
-    this.#heardAt = this.#now
-    this.#resetElectionTimer()
+    this.#timer.heardLeader(this.#now)
+    this.#timer.restart(this.#now)
   }
 
   // Commitment

@@ -11,6 +11,7 @@ import {LEVEL_FIRST, levelOf, tooOld} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT, MEMBERS_MAX} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from './layout.ts'
 import {readSnapshot, writeSnapshot} from './snapshot.ts'
+import {leaseProblem} from './lease-terms.ts'
 import {GIVEN_UP} from './lineage.ts'
 import {giveUp} from './forced-recovery.ts'
 import {recover, takeBack} from './returning-members.ts'
@@ -64,6 +65,7 @@ export class ClusterMap extends MapState {
       else this.history.addReports(entry, (node, incarnation) => this.member(node)?.incarnation === incarnation)
       return {changed: false, error: null, buckets: [], membersChanged: false}
     }
+    if (entry.type === 'lease') return this.#setLease(entry)
     const error = this.#dispatch(entry)
     if (error !== null) return this.#refuse(error)
     const isOfMembers = MEMBER_ENTRIES.has(entry.type)
@@ -78,7 +80,7 @@ export class ClusterMap extends MapState {
     return {changed: false, error, buckets: [], membersChanged: false}
   }
 
-  #dispatch(entry: Exclude<MapEntry, CatalogEntry | Entry<'events'>>): string | null {
+  #dispatch(entry: Exclude<MapEntry, CatalogEntry | Entry<'events' | 'lease'>>): string | null {
     switch (entry.type) {
       case 'genesis':
         return this.#genesis(entry)
@@ -137,6 +139,13 @@ export class ClusterMap extends MapState {
       default:
         return this.#order(entry)
     }
+  }
+
+  /** The revision stays, because neither clients nor the planner need to learn of it. */
+  #setLease({grantMs, waitMs}: Entry<'lease'>): ApplyResult {
+    const error = leaseProblem(this.lease, {grantMs, waitMs})
+    if (error === null) this.lease = {grantMs, waitMs}
+    return {changed: false, error, buckets: [], membersChanged: false}
   }
 
   #setFsync({mode}: Entry<'fsync'>): string | null {

@@ -8,6 +8,7 @@
 import {LEVEL_FIRST, LEVEL_MAX} from '../../../base/feature-level.ts'
 import {FSYNC_MODES, type FsyncMode} from '../../../base/fsync-mode.ts'
 import {MEMBERS_MAX, REPLICAS_MAX, DATABASES_MAX} from '../../../constants.ts'
+import {LEVEL_SHORT_LEASE, isLeaseMs, type LeaseTerms} from './lease-terms.ts'
 import {isWeightList, type Weight} from './weights.ts'
 import {
   isCatalogContent,
@@ -80,6 +81,7 @@ export type MapEntry =
       readonly mark: string
     }
   | {readonly type: 'fsync'; readonly mode: FsyncMode}
+  | ({readonly type: 'lease'} & LeaseTerms)
   /** A process cannot write what it holds to its disk, or can again; see disk-wish.ts. */
   | {readonly type: 'disk'; readonly node: string; readonly incarnation: string; readonly isBad: boolean}
   | {
@@ -234,6 +236,7 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
     mark: isMark,
   },
   fsync: {mode: isFsync},
+  lease: {grantMs: isLeaseMs, waitMs: isLeaseMs},
   disk: {...NODE_INCARNATION, isBad: isBoolean},
   down: {...NODE_INCARNATION, also: (value) => value === undefined || isProcesses(value)},
   up: NODE_INCARNATION,
@@ -324,6 +327,7 @@ const SINCE: Partial<Record<MapEntry['type'], number>> = {
   'cluster-stop': 8,
   drained: 8,
   damaged: 8,
+  lease: LEVEL_SHORT_LEASE,
   restoration: LEVEL_RESTORE,
 }
 

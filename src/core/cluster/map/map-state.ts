@@ -15,6 +15,7 @@ import {Catalog} from '../catalog/catalog.ts'
 import {History} from '../events/history.ts'
 import {levelNeeded} from './entry.ts'
 import {COPIES_MAX, NO_NODE} from './layout.ts'
+import {LONG_LEASE} from './lease-terms.ts'
 import {NO_PAST} from './lineage.ts'
 import {NO_WEIGHTS} from './weights.ts'
 import type {FsyncMode} from '../../../base/fsync-mode.ts'
@@ -30,6 +31,8 @@ export class MapState {
   wantsPassword = false
   /** Asked for; what is done is `syncMode`. */
   fsync: FsyncMode = 'everysec'
+  /** Another object after each change. */
+  lease = LONG_LEASE
   /** One for each time that members were given up for good, and the ids of all of them (lineage.ts). */
   marks: readonly string[] = NO_PAST.marks
   givenUp: readonly string[] = NO_PAST.givenUp

@@ -75,3 +75,7 @@ export function isInClusterStop({stop}: Member): boolean {
 export function newcomer(member: MemberInfo, index: number): Member {
   return {...member, index, isDown: false, isLeaving: false, isLogOn: false}
 }
+
+export function sameAddress(a: MemberInfo, b: MemberInfo): boolean {
+  return a.host === b.host && a.port === b.port && a.peerHost === b.peerHost && a.peerPort === b.peerPort
+}

@@ -4,6 +4,7 @@ import {BUCKET_COUNT, EPOCH_MAX, MEMBERS_MAX} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from './layout.ts'
 import {parseEntry} from './entry.ts'
 import {type FsyncMode} from '../../../base/fsync-mode.ts'
+import {LONG_LEASE, isLeaseTerms, type LeaseTerms} from './lease-terms.ts'
 import {checkMap} from './member-loss.ts'
 import {isWeightList, NO_WEIGHTS, withWeights, type Weight, type Weights} from './weights.ts'
 import {Catalog, isCatalogSnapshot, type CatalogSnapshot} from '../catalog/catalog.ts'
@@ -26,6 +27,8 @@ interface Snapshot {
   readonly wantsPassword?: boolean
   /** Absent: `everysec`. */
   readonly fsync?: FsyncMode
+  /** Absent: LONG_LEASE. */
+  readonly lease?: LeaseTerms
   /** Absent: nobody was given up. */
   readonly marks?: readonly string[]
   readonly givenUp?: readonly string[]
@@ -56,6 +59,7 @@ export function writeSnapshot(map: MapState): string {
     ...(level !== LEVEL_FIRST && {level}),
     ...(map.wantsPassword && {wantsPassword: true}),
     ...(map.fsync !== 'everysec' && {fsync: map.fsync}),
+    ...(map.lease.grantMs !== LONG_LEASE.grantMs && {lease: map.lease}),
     ...(map.marks.length > 0 && {marks: map.marks, givenUp: map.givenUp}),
     ...(map.weights.size > 0 && {weights: [...map.weights.values()]}),
     catalog: map.catalog.toSnapshot(),
@@ -84,11 +88,12 @@ function isSameLine(map: MapState, a: number, b: number): boolean {
 export function readSnapshot(map: MapState, text: string): void {
   const snapshot = JSON.parse(text) as Snapshot
   const {clusterId, replicas, level = LEVEL_FIRST, revision, isBalancing, members, runs} = snapshot
-  const {wantsPassword = false, fsync = 'everysec', marks = [], givenUp = []} = snapshot
+  const {wantsPassword = false, fsync = 'everysec', lease = LONG_LEASE, marks = [], givenUp = []} = snapshot
   must(typeof clusterId === 'string' && Number.isInteger(replicas) && Number.isInteger(revision), 'its head')
   must(isReplicas(replicas) && isLevel(level) && revision >= 0 && typeof isBalancing === 'boolean', 'its settings')
   must(typeof wantsPassword === 'boolean', 'its password')
   must(parseEntry(JSON.stringify({type: 'fsync', mode: fsync})) !== null, 'its fsync')
+  must(isLeaseTerms(lease), 'its lease')
   must(isPast(marks, givenUp), 'its past')
   must(Array.isArray(members) && members.length <= MEMBERS_MAX && Array.isArray(runs), 'its lists')
   map.clusterId = clusterId
@@ -96,6 +101,7 @@ export function readSnapshot(map: MapState, text: string): void {
   map.level = level
   map.wantsPassword = wantsPassword
   map.fsync = fsync
+  map.lease = lease
   map.marks = marks
   map.givenUp = givenUp
   map.revision = revision

@@ -1,52 +1,48 @@
 /**
  * The Raft leader's duties to the cluster. It grants leases, detects nodes that fail or return, admits new ones, chooses voters, and proposes the planner's
  * orders. Any leader can do all this from the cluster map alone. A new leader does not know when nodes were last heard or which leases are running, so it waits
- * one full lease before it takes anything away (rule R7). It need not wait if every member has restarted, because a lease ends with its process (restarts.ts).
+ * at least one lease before it takes anything away (rule R7). It need not wait if every member has restarted, because a lease ends with its process (restarts.ts).
+ *
+ * A silent member is declared down after the failure timeout. A member whose port refuses connections is declared down as soon as its lease has run out.
  *
  * It grants no lease to a member that is down, or that it has proposed as down, because the promoted replicas do not wait for that member's lease.
  *
  * A member whose watchdog reports that it is busy is declared down later (stalls.ts). It gets no lease for that.
  */
 import {levelOf, tooOld} from '../../../base/feature-level.ts'
-import {CLOCK_DRIFT, HEARTBEAT_MS, LEASE_MS, PLAN_BUCKETS_MAX} from '../../../constants.ts'
+import {CLOCK_DRIFT, FAILURE_TIMEOUT_MS, HEARTBEAT_MS, PLAN_BUCKETS_MAX} from '../../../constants.ts'
 import {AbsenceTimer} from '../planner/absences.ts'
 import {AwaitedCopies} from '../planner/awaited-copies.ts'
 import {FormerCopies} from '../planner/former-copies.ts'
 import {FreshMasters, PLAN_DROP_AFTER_MS} from '../planner/fresh-masters.ts'
+import {LEVEL_SHORT_LEASE} from '../map/lease-terms.ts'
 import {GIVEN_UP} from '../map/lineage.ts'
 import {OperatorOrders} from '../planner/operator-orders.ts'
 import {plan} from '../planner/planner.ts'
 import {NEEDS_PASSWORD} from '../map/password.ts'
 import {entryOf, Recovery, type Kept} from '../recovery/recovery.ts'
+import {Leases, type Grant} from './leases.ts'
 import {Restarts} from './restarts.ts'
-import {wantedVoters} from './voters.ts'
+import {nextConfig} from './voters.ts'
 import type {MemoryReports} from '../memory/memory-reports.ts'
 import type {Stalls} from './stalls.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
 import type {Raft} from '../consensus/raft.ts'
 import type {RaftConfig} from '../consensus/types.ts'
-import {isInClusterStop, type Member, type MemberInfo} from '../map/member.ts'
+import {isInClusterStop, sameAddress, type Member, type MemberInfo} from '../map/member.ts'
 
 /** How long the planner's last orders may stay unapplied before they are given again. */
 const PLAN_RETRY_MS = 1_000
 /** A node id that answers under its old incarnation for so long after another asked to be let in is running twice. */
-const TWICE_MS = LEASE_MS * 2
+const TWICE_MS = FAILURE_TIMEOUT_MS * 2
 
 /** Who was not heard of for so long is declared down. */
-const DOWN_MS = LEASE_MS * (1 + CLOCK_DRIFT)
+const DOWN_MS = FAILURE_TIMEOUT_MS * (1 + CLOCK_DRIFT)
 /** Who was heard of within this certainly lived a moment ago. */
 const HEARD_MS = HEARTBEAT_MS * 2
 /** Who was not heard of for so long may be dead, too. */
 const SUSPECT_MS = HEARTBEAT_MS * 3
-
-export interface Grant {
-  /** 0 = none. */
-  readonly durationMs: number
-  /** The holder must have applied the log up to here. */
-  readonly index: number
-  readonly problem: 'none' | 'unknown' | 'removed' | 'down' | 'no-quorum'
-}
 
 export interface JoinVerdict {
   readonly status: 'admitted' | 'wait' | 'refused'
@@ -63,6 +59,8 @@ export interface LeaderContext {
   /** Index of the last entry of the log that the map has. */
   appliedIndex(): number
   unixMs(): number
+  /** The setting `lease-ms`. */
+  wantedLeaseMs(): number
   propose(entry: MapEntry): void
 }
 
@@ -72,8 +70,7 @@ export class Leader {
   /** What a majority answered up to here may be long ago. */
   #sleptAt = Number.NEGATIVE_INFINITY
   readonly #heardAt = new Map<string, number>()
-  /** Until when each node may hold a lease. */
-  readonly #grantedUntil = new Map<string, number>()
+  readonly #leases: Leases
   /** Whom a proposal of ours takes its buckets from, and the index of that: no lease until it is applied or known to be void. */
   readonly #endingAt = new Map<string, number>()
   /** When another incarnation of this id first asked to be let in. */
@@ -98,11 +95,12 @@ export class Leader {
   constructor(context: LeaderContext, now: number) {
     this.#c = context
     this.#since = now
+    this.#leases = new Leases(now)
   }
 
-  /** True when it knows everything that was ever agreed, and old leases have run out. */
+  /** True when it knows everything that was ever agreed, and every live member has had time to answer. Old leases have run out by then. */
   isReady(now: number): boolean {
-    return this.#hasCaughtUp && now - this.#since >= LEASE_MS * (1 + CLOCK_DRIFT)
+    return this.#hasCaughtUp && now - this.#since >= DOWN_MS
   }
 
   /** The machine slept at `now`, for longer than that shows: others may have elected a new leader meanwhile. */
@@ -127,10 +125,11 @@ export class Leader {
     if (member.incarnation !== incarnation) return {durationMs: 0, index, problem: 'unknown'}
     this.#heardAt.set(id, now)
     if (member.isDown || this.#isEnding(id)) return {durationMs: 0, index, problem: 'down'}
-    const durationMs = Math.min(LEASE_MS, raft.quorumAt + LEASE_MS - now)
+    const {grantMs} = this.#c.map().lease
+    const durationMs = Math.min(grantMs, raft.quorumAt + grantMs - now)
     const isProven = raft.quorumAt > this.#sleptAt && durationMs > 0
     if (!this.#hasCaughtUp || !isProven) return {durationMs: 0, index, problem: 'no-quorum'}
-    this.#grantedUntil.set(id, Math.max(this.#grantedUntil.get(id) ?? 0, now + durationMs))
+    this.#leases.noteGrant(id, now + durationMs)
     return {durationMs, index, problem: 'none'}
   }
 
@@ -152,21 +151,21 @@ export class Leader {
     if (wantsPassword && !hasPassword) return {status: 'refused', reason: NEEDS_PASSWORD}
     if (known && info.id !== this.#c.selfId) {
       const heard = now - (this.#heardAt.get(info.id) ?? Number.NEGATIVE_INFINITY)
-      if (heard > LEASE_MS) this.#knockedAt.delete(info.id)
+      if (heard > FAILURE_TIMEOUT_MS) this.#knockedAt.delete(info.id)
       const knocked = this.#knockedAt.get(info.id) ?? now
       this.#knockedAt.set(info.id, knocked)
-      if (now - knocked > TWICE_MS && heard < LEASE_MS) {
+      if (now - knocked > TWICE_MS && heard < FAILURE_TIMEOUT_MS) {
         const where = `${known.host}:${known.port}`
         return {status: 'refused', reason: `node ${info.id} runs already, at ${where}: was its data dir copied?`}
       }
       this.#restarts.note(known, kept)
       // Its old process may still answer reads. One that is down has no lease from any leader.
-      const mayServe = (!known.isDown && !this.isReady(now)) || this.#mayHoldLease(info.id, now)
+      const mayServe = (!known.isDown && !this.isReady(now)) || this.#leases.isRunning(info.id, now)
       if (mayServe) return {status: 'wait', reason: 'its old lease runs'}
     }
     const entry = entryOf(this.#c.map(), info, kept)
     // A dead one that the map takes for alive would be the successor.
-    if (entry.type === 'returned' && this.#isAnyUnclear(info.id, now))
+    if (entry.type === 'returned' && this.#isAnyUnclear(known!, now))
       return {status: 'wait', reason: 'others may be dead'}
     this.#heardAt.set(info.id, now)
     // What it is heard of from now on may be the new process; and killed once more it knocks again.
@@ -178,13 +177,16 @@ export class Leader {
   }
 
   /** Of some member that counts as alive it is not known that it is. This node itself is one of them until its present life is in the map. */
-  #isAnyUnclear(asker: string, now: number): boolean {
+  #isAnyUnclear(asker: Member, now: number): boolean {
     const {selfId, incarnation, stalls} = this.#c
+    // A short lease ends so soon that a member which died with the asker's last process may not be missed yet.
+    const isRecent = !asker.isDown && asker.id !== selfId && this.#c.map().level >= LEVEL_SHORT_LEASE
+    const since = Math.max(now - SUSPECT_MS, isRecent ? this.#endedBy(asker) : Number.NEGATIVE_INFINITY)
     const isClear = ({id, isDown, incarnation: its}: Member): boolean => {
-      if (id === asker || isDown) return true
+      if (id === asker.id || isDown) return true
       if (id === selfId) return its === incarnation
       const heardAt = this.#heardAt.get(id)
-      return heardAt !== undefined && now - stalls.aliveAt(its, heardAt) <= SUSPECT_MS
+      return heardAt !== undefined && stalls.aliveAt(its, heardAt) >= since
     }
     return this.#c.map().members.some((member) => member !== null && !isClear(member))
   }
@@ -194,6 +196,7 @@ export class Leader {
     for (const member of this.#c.map().members) if (member) this.#watch(member, now)
     this.#declareDown(now)
     if (this.#recover(now)) return
+    if (this.#c.raft.lastIndex <= this.#c.appliedIndex()) this.#changeLease(now)
     this.#chooseVoters(now)
     this.#orders.tick(this.#c.map(), now)
     if (this.#awaited.tick(this.#c.map(), now)) this.#settledRevision = this.#earlyRevision = -1
@@ -233,34 +236,9 @@ export class Leader {
 
   /** Voters as they should be: a config that is one step from the present one, or null. */
   nextConfig(now: number): RaftConfig | null {
-    const {voters, learners} = this.#c.raft.config
-    const wanted = wantedVoters(this.#c.map(), voters)
-    const added = wanted.find((id) => !voters.includes(id))
-    const next = added !== undefined ? [...voters, added] : this.#withoutOne(voters, wanted)
-    const members = this.#c.map().members.filter((member) => member !== null)
-    const rest = members.map(({id}) => id).filter((id) => !next.includes(id))
-    if (sameIds(next, voters) && sameIds(rest, learners)) return null
-    return this.#canAgree(next, now) ? {voters: next, learners: rest} : null
-  }
-
-  /**
-   * Those who are down go first: without them the others can agree on the rest. Then data logs, which end without waiting to be relieved of their vote: if all
-   * stop at once, one that was left as one of two voters would take the last node's with it.
-   */
-  #withoutOne(voters: readonly string[], wanted: readonly string[]): string[] {
-    const surplus = voters.filter((id) => !wanted.includes(id))
-    const member = (id: string): Member | null => this.#c.map().member(id)
-    const isUp = (id: string): boolean => member(id)?.isDown === false
-    const removed = surplus.find((id) => !isUp(id)) ?? surplus.find((id) => member(id)?.log) ?? surplus[0]
-    return voters.filter((id) => id !== removed)
-  }
-
-  /** True if a majority of these voters was just heard of. A config counts once it is in the log: one that cannot agree is the end. */
-  #canAgree(voters: readonly string[], now: number): boolean {
-    const {selfId} = this.#c
-    const isHeard = (id: string): boolean => now - (this.#heardAt.get(id) ?? Number.NEGATIVE_INFINITY) <= HEARD_MS
-    const heard = voters.filter((id) => id === selfId || isHeard(id))
-    return heard.length * 2 > voters.length
+    const isHeard = (id: string): boolean =>
+      id === this.#c.selfId || now - (this.#heardAt.get(id) ?? Number.NEGATIVE_INFINITY) <= HEARD_MS
+    return nextConfig(this.#c.map(), this.#c.raft.config, isHeard)
   }
 
   #watch(member: Member, now: number): void {
@@ -273,6 +251,7 @@ export class Leader {
     }
     // A member whose next process is being admitted was heard of, but that was not this process.
     if (member.isRecovering || member.stop === 'restart' || this.#isEnding(id)) return
+    if (this.#c.stalls.refusedAt(incarnation) !== null) return
     if (member.isDown && this.#silence(member, now) <= DOWN_MS && this.#heardAt.has(id))
       this.#c.propose({type: 'up', node: id, incarnation})
   }
@@ -286,14 +265,35 @@ export class Leader {
     const members = this.#c.map().members.filter((member) => member !== null)
     const {selfId, incarnation: ours} = this.#c
     const up = members.filter(({id, isDown, incarnation}) => !isDown && (id !== selfId || incarnation !== ours))
+    if (this.#declareRefusing(up, now)) return
     if (!this.isReady(now)) return this.#declareRestarted(up)
     const silent = up.filter((member) => this.#isSilentFor(member, DOWN_MS, now))
-    const [first, ...rest] = silent.filter(({id}) => !this.#mayHoldLease(id, now))
+    const [first, ...rest] = silent.filter(({id}) => !this.#leases.isRunning(id, now))
     if (!first) return
-    const isOverdue = this.#isSilentFor(first, DOWN_MS + LEASE_MS, now)
+    const isOverdue = this.#isSilentFor(first, DOWN_MS + FAILURE_TIMEOUT_MS, now)
     const isUnclear = up.some((member) => !silent.includes(member) && now - this.#aliveAt(member) > SUSPECT_MS)
     if (isUnclear && !isOverdue) return
     this.#proposeDown(first, rest)
+  }
+
+  /**
+   * Members whose port refuses are down when their leases have run out, for they may be serving behind a firewall. Every other member must have been heard since:
+   * one that died with them must not be promoted. True if that is proposed.
+   */
+  #declareRefusing(up: readonly Member[], now: number): boolean {
+    const map = this.#c.map()
+    const refusing = up.filter(({incarnation}) => this.#c.stalls.refusedAt(incarnation) !== null)
+    if (refusing.length === 0) return false
+    if (refusing.some(({id}) => this.#isEnding(id))) return true
+    const endedBy = Math.max(...refusing.map((member) => this.#endedBy(member)))
+    const isClear = up.every((member) => refusing.includes(member) || this.#aliveAt(member) > endedBy)
+    const mayServe =
+      !this.#leases.hasOutwaitedEarlier(map, now) || refusing.some(({id}) => this.#leases.isRunning(id, now))
+    if ((mayServe || !isClear) && !map.injectedBugs.has('promote-on-reset')) return false
+    // Their last requests are recent, and would bring them up again.
+    for (const {id} of refusing) this.#heardAt.delete(id)
+    this.#proposeDown(refusing[0]!, refusing.slice(1))
+    return true
   }
 
   /** `up`: the processes that the map takes for alive, other than this one. If all of them have ended, no lease is left to wait for. */
@@ -337,8 +337,15 @@ export class Leader {
     return this.#c.stalls.aliveAt(incarnation, this.#heardAt.get(id) ?? this.#since)
   }
 
-  #mayHoldLease(id: string, now: number): boolean {
-    return now < (this.#grantedUntil.get(id) ?? 0) + LEASE_MS * CLOCK_DRIFT
+  /** A process that has ended did so before this moment, or it would have been heard again. */
+  #endedBy({id, incarnation}: Member): number {
+    const missedAt = (this.#heardAt.get(id) ?? this.#since) + HEARD_MS
+    return Math.max(missedAt, this.#c.stalls.refusedAt(incarnation) ?? missedAt)
+  }
+
+  #changeLease(now: number): void {
+    const terms = this.#leases.nextTerms(this.#c.map(), this.#c.wantedLeaseMs(), now)
+    if (terms) this.#c.propose({type: 'lease', ...terms})
   }
 
   #chooseVoters(now: number): void {
@@ -387,12 +394,4 @@ export class Leader {
     this.#plannedAt = now
     this.#plannedIndex = raft.lastIndex
   }
-}
-
-function sameAddress(a: MemberInfo, b: MemberInfo): boolean {
-  return a.host === b.host && a.port === b.port && a.peerHost === b.peerHost && a.peerPort === b.peerPort
-}
-
-function sameIds(a: readonly string[], b: readonly string[]): boolean {
-  return a.length === b.length && a.every((id) => b.includes(id))
 }

@@ -1,5 +1,5 @@
 /**
- * A node's requests to the leader, and the answers: to join, to leave, and for a lease at every heartbeat. They travel as loose messages, which may be lost. So
+ * A node's requests to the leader, and the answers: to join, to leave, and for a lease, several times within its length. They travel as loose messages, which may be lost. So
  * a node repeats each request until the cluster map or a lease shows that it was granted.
  *
  *   JOIN (id, incarnation, addresses, password or none, what is on the disk)   -> JOIN_REPLY, and the entry `joined` or `returned`
@@ -33,6 +33,8 @@ import type {Member, MemberInfo} from '../map/member.ts'
 /** How often a process that came back with its disk says what is on it. */
 const HELD_MS = 500
 const JOIN_MS = 200
+/** A node asks so often within one lease, and at least at every heartbeat. */
+const RENEWALS = 6
 
 export interface MembershipContext {
   readonly self: MemberInfo
@@ -213,7 +215,8 @@ export class Membership {
 
   #askForLease(): void {
     const now = this.#c.now()
-    if (!this.#c.isAdmitted() || now - this.#leaseAskedAt < HEARTBEAT_MS) return
+    const renewMs = Math.min(HEARTBEAT_MS, this.#c.map().lease.grantMs / RENEWALS)
+    if (!this.#c.isAdmitted() || now - this.#leaseAskedAt < renewMs) return
     this.#leaseAskedAt = now
     const {links, self} = this.#c
     const raft = this.#c.raft()

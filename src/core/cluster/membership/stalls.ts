@@ -6,6 +6,9 @@
  *
  * Stalls of peers. A stalled peer's watchdog (node/watchdog/) sends notices. A notice only postpones timeouts, and each timeout limits by how much. It grants
  * no lease and acknowledges nothing. Like a request for a lease, it proves only that the process and its memory still exist.
+ *
+ * Refusals. If a peer's connection breaks and its port then refuses a new one, the peer is not stalled: its process has probably ended. That proves nothing,
+ * because a firewall looks the same. So a refusal only skips the failure timeout, and never the wait for a lease.
  */
 import {DATABASE_PATIENCE_MS, HEARTBEAT_MS} from '../../../constants.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
@@ -16,7 +19,7 @@ export const LEVEL_BUSY = 7
 export const BUSY_NOTICE = Buffer.alloc(0)
 /** Notices postpone the failover of a node by at most this. */
 export const BUSY_MS_MAX = 10_000
-/** A peer counts as busy for so long after a notice. Less than a lease: a peer that is declared down for silence is not busy. */
+/** A peer counts as busy for so long after a notice. Less than the failure timeout: a peer that is declared down for silence is not busy. */
 const NOTICE_MS = 5 * HEARTBEAT_MS
 
 /** The part of a gap between two ticks that exceeds this is a stall. So a node whose every turn is slow still times out. */
@@ -36,6 +39,8 @@ export class Stalls {
   #tickedAt: number
   /** When the last notice of a process came, by its incarnation. */
   readonly #noticeAt = new Map<string, number>()
+  /** When the port of a process refused, by its incarnation, unless the process has given a sign of life since. */
+  readonly #refusedAt = new Map<string, number>()
 
   constructor(now: number) {
     this.#tickedAt = now
@@ -47,7 +52,8 @@ export class Stalls {
     if (ms > 0) own.unshift({endedAt: now, ms})
     while (own.length > 0 && now - own.at(-1)!.endedAt > REMEMBERED_MS) own.pop()
     this.#tickedAt = now
-    for (const [incarnation, at] of this.#noticeAt) if (now - at > REMEMBERED_MS) this.#noticeAt.delete(incarnation)
+    for (const times of [this.#noticeAt, this.#refusedAt])
+      for (const [incarnation, at] of times) if (now - at > REMEMBERED_MS) times.delete(incarnation)
   }
 
   /** The moment since which this node has been running for `ms`. A wait that began before it has timed out. */
@@ -66,12 +72,26 @@ export class Stalls {
     if (member?.incarnation !== incarnation || member.isDown) return false
     const isFirst = !this.isBusy(incarnation, now)
     this.#noticeAt.set(incarnation, now)
+    this.#refusedAt.delete(incarnation)
     return isFirst
+  }
+
+  refused(incarnation: string, now: number): void {
+    this.#refusedAt.set(incarnation, now)
+  }
+
+  connected(incarnation: string): void {
+    this.#refusedAt.delete(incarnation)
+  }
+
+  /** Null: there is no reason to think that the process has ended. */
+  refusedAt(incarnation: string): number | null {
+    return this.#refusedAt.get(incarnation) ?? null
   }
 
   isBusy(incarnation: string, now: number): boolean {
     const at = this.#noticeAt.get(incarnation)
-    return at !== undefined && at >= this.ago(NOTICE_MS, now)
+    return at !== undefined && at >= this.ago(NOTICE_MS, now) && !this.#refusedAt.has(incarnation)
   }
 
   /** When a process that last answered at `heardAt` was last known to be alive. Notices count for `busyMsMax` from then. */

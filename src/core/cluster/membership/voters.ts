@@ -6,6 +6,7 @@ import {zoneOf} from '../../../base/zone.ts'
 import {VOTERS_MAX} from '../../../constants.ts'
 import {hasMajorityWithout, stopTogether} from '../map/stops.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
+import type {RaftConfig} from '../consensus/types.ts'
 import type {Member} from '../map/member.ts'
 
 /** Fewer would survive no crash. */
@@ -26,6 +27,36 @@ export function wantedVoters(map: ClusterMap, voters: readonly string[], restart
   const others = members.filter((member) => !stopTogether(member, first))
   const isCalm = others.length > 0 && others.every(({isDown, stop}) => !isDown && !stop)
   return isCalm && !hasMajorityWithout(map, first, usual) ? chooseVoters(map, others, voters) : usual
+}
+
+/**
+ * The configuration that is one step closer to the wanted voters, or null. A majority of its voters must just have been heard: a configuration counts once it is
+ * in the log, and one that cannot agree is the end.
+ */
+export function nextConfig(map: ClusterMap, config: RaftConfig, isHeard: (id: string) => boolean): RaftConfig | null {
+  const {voters, learners} = config
+  const wanted = wantedVoters(map, voters)
+  const added = wanted.find((id) => !voters.includes(id))
+  const next = added !== undefined ? [...voters, added] : withoutOne(map, voters, wanted)
+  const members = map.members.filter((member) => member !== null)
+  const rest = members.map(({id}) => id).filter((id) => !next.includes(id))
+  if (sameIds(next, voters) && sameIds(rest, learners)) return null
+  return next.filter(isHeard).length * 2 > next.length ? {voters: next, learners: rest} : null
+}
+
+/**
+ * Those who are down go first: without them the others can agree on the rest. Then data logs, which end without waiting to be relieved of their vote: if all
+ * stop at once, one that was left as one of two voters would take the last node's with it.
+ */
+function withoutOne(map: ClusterMap, voters: readonly string[], wanted: readonly string[]): string[] {
+  const surplus = voters.filter((id) => !wanted.includes(id))
+  const isUp = (id: string): boolean => map.member(id)?.isDown === false
+  const removed = surplus.find((id) => !isUp(id)) ?? surplus.find((id) => map.member(id)?.log) ?? surplus[0]
+  return voters.filter((id) => id !== removed)
+}
+
+function sameIds(a: readonly string[], b: readonly string[]): boolean {
+  return a.length === b.length && a.every((id) => b.includes(id))
 }
 
 function chooseVoters(map: ClusterMap, members: readonly Member[], voters: readonly string[]): string[] {

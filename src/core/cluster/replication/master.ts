@@ -16,7 +16,7 @@
  * failover.
  */
 import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
-import {ACK_TIMEOUT_MS, BUCKET_COUNT, CLOCK_DRIFT, LEASE_MS, PROPOSAL_RETRY_MS} from '../../../constants.ts'
+import {ACK_TIMEOUT_MS, BUCKET_COUNT, CLOCK_DRIFT, LEASE_MS_MAX, PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from '../map/cluster-map.ts'
 import {Weigher} from '../planner/weigher.ts'
 import {MESSAGE_SERVING, REFUSED_GAP, encodeEpochs} from '../peer/message.ts'
@@ -408,7 +408,7 @@ export class Master {
       agreement.pending.delete(index)
       // Declared down: the leader has waited for its lease. Away: it has given that up. Else it may still answer reads, if it has not heard of the new epoch.
       if (kind !== 'down' && kind !== 'away' && !agreement.different.has(index)) {
-        agreement.readyAt = this.#c.now() + LEASE_MS * (1 + 2 * CLOCK_DRIFT)
+        agreement.readyAt = this.#c.now() + LEASE_MS_MAX * (1 + 2 * CLOCK_DRIFT)
       }
     }
   }

@@ -104,7 +104,7 @@ export function describeCluster(engine: ClusterPort, asker = {isOfTlsPort: false
     wantsPassword: map.wantsPassword,
     ...(map.catalog.users.length > 0 && {hasUsers: true}),
     term: cluster?.raft.term ?? 0,
-    hasLease: cluster?.hasLease ?? true,
+    hasLease: cluster?.isInTouch ?? true,
     joinProblem: cluster?.joinProblem ?? '',
     diskProblem: engine.diskProblem,
     ownDiskProblem: cluster?.disk?.problem ?? '',

@@ -18,7 +18,7 @@ export function events(c: Context): void {
     clusterId,
     // A node that has no map yet does not know the level.
     isKept: level >= LEVEL_EVENTS || revision === 0,
-    isCurrent: c.engine.cluster?.hasLease ?? true,
+    isCurrent: c.engine.cluster?.isInTouch ?? true,
     events: history.after(after),
   }
   c.out.bulkBuffer(Buffer.from(JSON.stringify(page)))

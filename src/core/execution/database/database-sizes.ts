@@ -64,7 +64,7 @@ export class DatabaseSizes {
   #begin(round: (() => void)[]): boolean {
     const {cluster, databases, roles, waits} = this.#engine
     const {forwarding} = databases
-    if (!cluster?.hasLease || forwarding === null || roles.isPassing) return false
+    if (!cluster?.isInTouch || forwarding === null || roles.isPassing) return false
     let owed = 0
     for (const index of databases.indexes) {
       const {bucket} = databases.of(index)

@@ -46,12 +46,12 @@ export function isWaiting({cluster}: ClusterPort): boolean {
 }
 
 /**
- * Buckets whose master lives, as far as this node can know: without a lease it is cut off, or there is no majority that could agree on anything, and then the map
+ * Buckets whose master lives, as far as this node can know: out of touch with the leader it is cut off, or there is no majority that could agree on anything, and then the map
  * tells of a cluster that was.
  */
 export function servedCount(engine: ClusterPort): number {
   const {cluster} = engine
-  const isInTouch = cluster === null || cluster.isGone || (cluster.isAdmitted && cluster.hasLease)
+  const isInTouch = cluster === null || cluster.isGone || (cluster.isAdmitted && cluster.isInTouch)
   return isInTouch ? viewOf(engine).okCount : 0
 }
 

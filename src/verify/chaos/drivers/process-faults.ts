@@ -1,5 +1,5 @@
 /** The faults of processes: stopped, killed, paused, each at its place, and started there again. The same for every cluster of processes. */
-import {LEASE_MS} from '../../../constants.ts'
+import {LEASE_MS_MAX} from '../../../constants.ts'
 import {whyNotAway, whyNotLose} from '../budget.ts'
 import {pause} from '../deadline.ts'
 import {freeData, type FaultTools, type FaultyCluster, type Planner} from './cluster.ts'
@@ -151,7 +151,7 @@ export async function planPause(tools: FaultTools, place: ProcessPlace | undefin
   const facts = await tools.cluster.facts()
   if (!place || !facts || whyNotAway(facts, [place.name]) !== null) return null
   const leases = LEASES[tools.prng.below(LEASES.length)]!
-  const ms = leases * LEASE_MS
+  const ms = leases * LEASE_MS_MAX
   return claim(place, {
     places: [place.name],
     note: `SIGSTOP for ${seconds(ms)} (${leases} x the lease)`,

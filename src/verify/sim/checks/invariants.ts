@@ -21,6 +21,8 @@ export class Invariants {
   readonly #turns = new WeakMap<SimNode, number>()
   /** The epoch in which each process was last seen serving each bucket of the list; checked already. */
   readonly #served = new WeakMap<SimNode, Uint32Array>()
+  /** What decided which buckets each process served under its lease, when that was checked last. */
+  readonly #leased = new WeakMap<SimNode, {until: number; count: number; index: number}>()
   #clusterId = ''
   #checks = 0
   lostBuckets = 0
@@ -48,6 +50,7 @@ export class Invariants {
       this.#checkCluster(node)
       this.#checkRaft(node)
       this.#checkMasterEpochs(node)
+      this.#checkLeases(node)
       if (this.#logs.size > 0) this.#checkLogs(node)
     }
     if (this.#checks % COMPARE_EVERY !== 0) return
@@ -96,6 +99,21 @@ export class Invariants {
       else if (server !== name)
         this.#violated(`1: bucket ${bucket} was served twice in epoch ${epoch}: ${server}, ${name}`)
       this.#checkAgreement(node, bucket, epoch)
+    }
+  }
+
+  /** R7: no two nodes serve a bucket under leases, whatever their epochs. It holds without any client that reads at the wrong moment. */
+  #checkLeases(node: SimNode): void {
+    const {gate, roles, appliedIndex} = node.cluster
+    const last = this.#leased.get(node)
+    if (last?.until === gate.leaseUntil && last.count === roles.servingCount && last.index === appliedIndex) return
+    this.#leased.set(node, {until: gate.leaseUntil, count: roles.servingCount, index: appliedIndex})
+    if (!node.holdsLease) return
+    for (const other of this.#nodes()) {
+      if (other === node || !other.holdsLease) continue
+      const bucket = this.#buckets.find((one) => roles.isServing(one) && other.cluster.roles.isServing(one))
+      if (bucket === undefined) continue
+      this.#violated(`R7: ${node.id.slice(0, 4)} and ${other.id.slice(0, 4)} both serve bucket ${bucket} under leases`)
     }
   }
 

@@ -6,7 +6,7 @@
  * There is one exception. With `everysec`, copies that die together must be declared down together, because one of them
  * may have lost its last second. The leader needs true signs of life for that, so there a dead process sends none.
  */
-import {HEARTBEAT_MS, LEASE_MS} from '../../../constants.ts'
+import {HEARTBEAT_MS, LEASE_MS_MAX} from '../../../constants.ts'
 import {BUSY_MS_MAX, BUSY_NOTICE, LEVEL_BUSY} from '../../../core/cluster/membership/stalls.ts'
 import {pause, type Restore} from './outages.ts'
 import type {Prng} from '../../../base/prng.ts'
@@ -57,7 +57,7 @@ export function injectFalseNotices(sim: SimCluster, node: SimNode, random: Prng)
 
 /** Mostly a few leases; one time in four up to more than the other nodes wait. */
 function drawBusyMs(random: Prng): number {
-  return LEASE_MS / 2 + random.below(random.below(4) === 0 ? 1.25 * BUSY_MS_MAX : 4 * LEASE_MS)
+  return LEASE_MS_MAX / 2 + random.below(random.below(4) === 0 ? 1.25 * BUSY_MS_MAX : 4 * LEASE_MS_MAX)
 }
 
 function sendNotices(sim: SimCluster, node: SimNode, isOver: () => boolean, send: (peer: SimNode) => void): void {

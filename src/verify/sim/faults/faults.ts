@@ -2,10 +2,11 @@
  * Chooses the faults of a simulation. Each seed draws its own rates, and faults overlap. The budget forbids killing a process with the last live copy of a
  * bucket, because that loss would not be kv's fault.
  */
-import {BUCKET_COUNT, LEASE_MS, MEMORY_COPY_SHARE} from '../../../constants.ts'
+import {BUCKET_COUNT, LEASE_MS_MAX, MEMORY_COPY_SHARE} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from '../../../core/cluster/map/cluster-map.ts'
 import {moveProblem} from '../../../core/cluster/memory/forecasts.ts'
 import {injectBusy, injectFalseNotices} from './busy.ts'
+import {injectFirewall, injectLeaseChange, injectSleep} from './leases.ts'
 import {breakDisk, cutOff, kill, pause, restart, slowDownDisks} from './outages.ts'
 import {Power} from './power.ts'
 import {STOP_FAULTS, Stops} from './stops.ts'
@@ -14,7 +15,7 @@ import type {SimNode} from '../sim-node.ts'
 import type {SimCluster} from '../sim-cluster.ts'
 
 /** For so long after an outage the leader may remove the copies of those whom it has not heard of yet. */
-const CALM_MS = LEASE_MS
+const CALM_MS = LEASE_MS_MAX
 /** A node that has left answers clients with MOVED for up to this. */
 const REVIVE_MS = 500
 
@@ -37,6 +38,8 @@ export const FAULTS = [
   'slow-disk',
   'busy',
   'false-notices',
+  'firewall',
+  'lease-change',
 ] as const
 
 /**
@@ -138,9 +141,9 @@ export class Faults {
       case 'wipe':
         return this.#kill(node, 300 + this.#random.below(2_000), true)
       case 'pause':
-        return this.#pause(node, LEASE_MS * (0.3 + this.#unit()))
+        return this.#pause(node, LEASE_MS_MAX * (0.3 + this.#unit()))
       case 'long-pause':
-        return this.#pause(node, LEASE_MS * 3)
+        return this.#pause(node, LEASE_MS_MAX * 3)
       case 'partition':
         return this.#cut((id) => this.#sim.ids.indexOf(id) % 2 === this.#random.below(1), true)
       case 'one-way':
@@ -168,8 +171,12 @@ export class Faults {
         return injectBusy(sim, node, this.#random)
       case 'false-notices':
         return injectFalseNotices(sim, node, this.#random)
+      case 'firewall':
+        return injectFirewall(sim, node, this.#random)
+      case 'lease-change':
+        return injectLeaseChange(sim, this.#random)
       case 'sleep':
-        return this.#sleep(node)
+        return injectSleep(sim, node, this.#random)
       case 'lose':
         return this.#lose()
       case 'power':
@@ -309,26 +316,7 @@ export class Faults {
     const sim = this.#sim
     sim.trace(`fault: ${node.id.slice(0, 4)} stalls`)
     node.pauseMidTurn()
-    sim.schedule.after(LEASE_MS * (0.5 + 2 * this.#unit()), () => node.resume())
-    return true
-  }
-
-  /**
-   * The machine sleeps, and the monotonic clock of the process with it. Its network does, too: what peers say comes some time after it woke, as TCP tries
-   * again, and clients may be there first.
-   */
-  #sleep(node: SimNode): boolean {
-    const sim = this.#sim
-    if (node.isPaused || sim.network.isCut) return false
-    const ms = LEASE_MS * (0.3 + 4 * this.#unit())
-    sim.trace(`fault: ${node.id.slice(0, 4)} sleeps for ${ms.toFixed(0)} ms`)
-    node.sleep()
-    sim.schedule.after(ms + this.#random.below(LEASE_MS), cutOff(sim, [node.id], true))
-    sim.schedule.after(ms, () => {
-      if (node.isDead || !node.isPaused) return
-      sim.trace(`${node.id.slice(0, 4)} wakes`)
-      node.resume()
-    })
+    sim.schedule.after(LEASE_MS_MAX * (0.5 + 2 * this.#unit()), () => node.resume())
     return true
   }
 

@@ -1,6 +1,7 @@
 /**
  * The simulated network. It delays, drops, duplicates and reorders packets, and cuts directed pairs of processes. As with TCP, a pair counts as connected until
  * a cut has lasted a while. A cut link may also hold packets and deliver them late ("blackhole, then deliver"), which is the harshest case.
+ * The port of a process that has crashed refuses its peers, and so does a firewall that rejects their packets.
  */
 import type {Prng} from '../../../base/prng.ts'
 import type {Schedule} from './schedule.ts'
@@ -17,6 +18,7 @@ export interface Endpoint {
   receive(from: string, incarnation: string, packet: Buffer): void
   connected(id: string, incarnation: string): void
   disconnected(id: string): void
+  refused(id: string, incarnation: string): void
 }
 
 /** Node ids. The packet is not to be changed. */
@@ -64,10 +66,22 @@ export class Network {
     for (const other of this.#endpoints.values()) if (other !== endpoint) this.#connectSoon(endpoint.id, other.id)
   }
 
-  remove(endpoint: Endpoint): void {
+  /** `isCrash`: the process said no goodbye, and its machine still answers. */
+  remove(endpoint: Endpoint, isCrash: boolean): void {
     if (this.#endpoints.get(endpoint.id) !== endpoint) return
     this.#endpoints.delete(endpoint.id)
-    for (const other of this.#endpoints.values()) this.#disconnect(endpoint.id, other.id)
+    for (const other of this.#endpoints.values()) {
+      const isReached = !this.isCutFrom(endpoint.id, other.id) && !this.isCutFrom(other.id, endpoint.id)
+      if (this.#disconnect(endpoint.id, other.id) && isCrash && isReached) this.#refuseSoon(other, endpoint)
+    }
+  }
+
+  /** A firewall between the two resets their connection and refuses new ones, until the network heals. */
+  reject(a: Endpoint, b: Endpoint): void {
+    this.#cuts.add(`${a.id}>${b.id}`).add(`${b.id}>${a.id}`)
+    if (!this.#disconnect(a.id, b.id)) return
+    this.#refuseSoon(a, b)
+    this.#refuseSoon(b, a)
   }
 
   cut(a: string, b: string): void {
@@ -151,10 +165,16 @@ export class Network {
     })
   }
 
-  #disconnect(a: string, b: string): void {
-    if (!this.#connected.delete(pair(a, b))) return
+  #refuseSoon(dialler: Endpoint, {id, incarnation}: Endpoint): void {
+    this.#schedule.after(CONNECT_MS * (0.5 + this.#unit()), () => dialler.refused(id, incarnation))
+  }
+
+  /** False if they were not connected. */
+  #disconnect(a: string, b: string): boolean {
+    if (!this.#connected.delete(pair(a, b))) return false
     this.#endpoints.get(a)?.disconnected(b)
     this.#endpoints.get(b)?.disconnected(a)
+    return true
   }
 
   #chance(probability: number): boolean {

@@ -21,6 +21,10 @@ export class SimClock {
     return this.#offsetMs + (this.#stoppedAt ?? this.#schedule.now) * this.drift - this.#sleptMs
   }
 
+  get isStopped(): boolean {
+    return this.#stoppedAt !== null
+  }
+
   stop(): void {
     this.#stoppedAt ??= this.#schedule.now
   }

@@ -35,6 +35,7 @@ const EXAMPLES: Readonly<Record<MapEntry['type'], object>> = {
   'out-of-sync': {...FROM, remove: NODE},
   move: {...FROM, to: NODE},
   damaged: FROM,
+  lease: {grantMs: 300, waitMs: 800},
   replicas: {count: 4},
   rebalance: {},
   balanced: {revision: 12},

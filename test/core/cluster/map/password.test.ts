@@ -1,6 +1,6 @@
 /** The map remembers that clients need a password, and the leader lets in nobody who has none. */
 import {expect, test} from 'vitest'
-import {LEASE_MS, PROPOSAL_RETRY_MS} from '../../../../src/constants.ts'
+import {LEASE_MS_MAX, PROPOSAL_RETRY_MS} from '../../../../src/constants.ts'
 import {makeIncarnation} from '../../../../src/base/feature-level.ts'
 import {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {Leader} from '../../../../src/core/cluster/membership/leader.ts'
@@ -38,7 +38,7 @@ test('it is remembered from the second level on, in snapshots too, and forgotten
 test('a process without one is refused, member or not; one that is in already stays', () => {
   const map = mapAt(2)
   mustApply(map, {type: 'joined', member: member(1)}, WANTED)
-  const now = 10 * LEASE_MS
+  const now = 10 * LEASE_MS_MAX
   const raft = {role: 'leader', hasCommittedInTerm: true, commitIndex: 0, lastIndex: 0, quorumAt: now}
   const proposed: MapEntry[] = []
   const leader = new Leader(
@@ -51,6 +51,7 @@ test('a process without one is refused, member or not; one that is in already st
         incarnation: '00000001',
         map: () => map,
         unixMs: () => 0,
+        wantedLeaseMs: () => LEASE_MS_MAX,
         appliedIndex: () => 0,
       },
       propose: (entry) => void proposed.push(entry),

@@ -1,6 +1,6 @@
 /** To whom the leader grants leases: not to those whose buckets are being given to others. */
 import {expect, test} from 'vitest'
-import {LEASE_MS} from '../../../../src/constants.ts'
+import {LEASE_MS_MAX} from '../../../../src/constants.ts'
 import {Leader} from '../../../../src/core/cluster/membership/leader.ts'
 import {BUSY_MS_MAX, Stalls} from '../../../../src/core/cluster/membership/stalls.ts'
 import {down, incarnation, leaving, makeMap, makeMember, mustApply, nodeId, up} from '../make.ts'
@@ -17,7 +17,7 @@ class Office {
   readonly log: MapEntry[] = []
   config: RaftConfig = {voters: [0, 1, 2].map(nodeId), learners: []}
   applied = 0
-  now = 10 * LEASE_MS
+  now = 10 * LEASE_MS_MAX
   readonly stalls = new Stalls(this.now)
   readonly leader: Leader
 
@@ -35,6 +35,7 @@ class Office {
       incarnation: incarnation(1),
       map: () => this.map,
       unixMs: () => 0,
+      wantedLeaseMs: () => LEASE_MS_MAX,
       appliedIndex: () => this.applied,
       // The planner's orders are not what this is about.
       propose: (entry: MapEntry) => void (OF_MEMBERS.has(entry.type) && this.log.push(entry)),
@@ -53,9 +54,9 @@ class Office {
 
   /** Node 1 is heard of, node 2 is not, until it is down. */
   silence(): void {
-    const until = this.now + 3 * LEASE_MS
+    const until = this.now + 3 * LEASE_MS_MAX
     while (this.log.length === 0 && this.now < until) {
-      this.now += LEASE_MS / 8
+      this.now += LEASE_MS_MAX / 8
       this.lease(1)
       this.stalls.tick(this.now)
       this.leader.tick(this.now)
@@ -65,7 +66,7 @@ class Office {
 }
 
 test('who is up has a lease', () => {
-  expect(new Office().lease(1)).toBe(LEASE_MS)
+  expect(new Office().lease(1)).toBe(LEASE_MS_MAX)
 })
 
 test('who is down has none before it is agreed that it is up again, though it be heard of', () => {
@@ -77,7 +78,7 @@ test('who is down has none before it is agreed that it is up again, though it be
   expect(office.log.at(-1)).toEqual(up(2))
   expect(office.lease(2)).toBe(0)
   office.applyAll()
-  expect(office.lease(2)).toBe(LEASE_MS)
+  expect(office.lease(2)).toBe(LEASE_MS_MAX)
 })
 
 test('a busy member is declared down 10 s later than a silent one', () => {
@@ -85,22 +86,22 @@ test('a busy member is declared down 10 s later than a silent one', () => {
   office.lease(2)
   const since = office.now
   while (office.log.length === 0 && office.now < since + 2 * BUSY_MS_MAX) {
-    office.now += LEASE_MS / 8
+    office.now += LEASE_MS_MAX / 8
     office.lease(1)
     office.stalls.noticed(office.map, nodeId(2), incarnation(1), office.now)
     office.stalls.tick(office.now)
     office.leader.tick(office.now)
   }
   expect(office.log).toEqual([down(2)])
-  expect(office.now - since).toBe(BUSY_MS_MAX + LEASE_MS + LEASE_MS / 8)
+  expect(office.now - since).toBe(BUSY_MS_MAX + LEASE_MS_MAX + LEASE_MS_MAX / 8)
 })
 
 test('who is about to be down has none either: the entry is on its way', () => {
   const office = new Office()
-  expect(office.lease(2)).toBe(LEASE_MS)
+  expect(office.lease(2)).toBe(LEASE_MS_MAX)
   office.silence()
   expect(office.lease(2)).toBe(0)
-  expect(office.lease(1)).toBe(LEASE_MS)
+  expect(office.lease(1)).toBe(LEASE_MS_MAX)
 })
 
 test('the old process of a node that asks to be let in again has none from then on', () => {
@@ -109,19 +110,19 @@ test('the old process of a node that asks to be let in again has none from then 
   expect(office.lease(1)).toBe(0)
   office.applyAll()
   expect(office.lease(1)).toBe(0)
-  expect(office.lease(1, 2)).toBe(LEASE_MS)
+  expect(office.lease(1, 2)).toBe(LEASE_MS_MAX)
 })
 
 test('a node that is killed and started again and again, each time before it is missed, is let in each time', () => {
   const office = new Office()
   for (let start = 2; start < 6; start++) {
     // Its last process was heard of until a moment ago.
-    const until = office.now + 3 * LEASE_MS
-    for (; office.now < until; office.now += LEASE_MS / 8) office.lease(1, start - 1)
+    const until = office.now + 3 * LEASE_MS_MAX
+    for (; office.now < until; office.now += LEASE_MS_MAX / 8) office.lease(1, start - 1)
     const verdicts: string[] = []
     for (; !office.map.members.some((member) => member?.incarnation === incarnation(start)); office.applyAll()) {
       verdicts.push(office.leader.join(makeMember(1, start), office.now).status)
-      office.now += LEASE_MS / 4
+      office.now += LEASE_MS_MAX / 4
       expect(verdicts.length).toBeLessThan(10)
     }
     expect(new Set(verdicts)).toEqual(new Set(['wait']))
@@ -134,7 +135,7 @@ test('a node id that is heard of all the time, though another process asks to be
   for (let i = 0; i < 30 && status !== 'refused'; i++) {
     office.lease(1)
     status = office.leader.join(makeMember(1, 2), office.now).status
-    office.now += LEASE_MS / 8
+    office.now += LEASE_MS_MAX / 8
   }
   expect(status).toBe('refused')
 })

@@ -2,7 +2,7 @@
  * Redis parameters that cannot be changed in kv. Those with a value describe what kv does, and accept only that value, because test suites, frameworks and
  * scripts set them. Those without a value concern features that kv lacks. Each gives a reason, because a user who sets one expects an effect.
  */
-import {LEASE_MS} from '../../../../constants.ts'
+import {FAILURE_TIMEOUT_MS} from '../../../../constants.ts'
 import {SAMPLES} from '../../../cluster/reclaim/candidates.ts'
 import {parseBytes, type Setting} from './setting-value.ts'
 
@@ -30,7 +30,10 @@ const WITH_VALUES: readonly (readonly [why: string, values: Values])[] = [
     'buckets that have a master are served, whatever became of others',
     {'cluster-require-full-coverage': 'no', 'cluster-allow-reads-when-down': 'no'},
   ],
-  ['a master that is silent for so long is replaced; all nodes must agree on it', {'cluster-node-timeout': LEASE_MS}],
+  [
+    'a master that is silent for so long is replaced; lease-ms decides how soon one whose process has ended is',
+    {'cluster-node-timeout': FAILURE_TIMEOUT_MS},
+  ],
   [
     'the cluster decides where replicas go and which one is promoted',
     {

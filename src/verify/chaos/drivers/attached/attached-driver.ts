@@ -13,7 +13,7 @@ import {clocksApartMs} from '../../../../cli/check/clock-check.ts'
 import {readClock} from '../../../../tools/cluster/witnesses.ts'
 import {Connection} from '../../../../client/connection/connection.ts'
 import {isError, replyText} from '../../../../client/protocol/reply.ts'
-import {BUCKET_COUNT, LEASE_MS} from '../../../../constants.ts'
+import {BUCKET_COUNT, LEASE_MS_MAX} from '../../../../constants.ts'
 import {KvError} from '../../../../errors.ts'
 import {attachedState, type AttachedNode} from './attached-state.ts'
 import {whyNotLose, type BudgetFacts} from '../../budget.ts'
@@ -124,7 +124,7 @@ export class AttachedDriver implements Driver {
     )
     const place = pick(prng, may)
     if (!place) return null
-    const ms = kind === 'pause' ? pick(prng, PAUSE_LEASES)! * LEASE_MS : drawTime(prng, FAULT_MS_MIN, FAULT_MS_MAX)
+    const ms = kind === 'pause' ? pick(prng, PAUSE_LEASES)! * LEASE_MS_MAX : drawTime(prng, FAULT_MS_MIN, FAULT_MS_MAX)
     return {
       places: [place.name],
       note: `${kind} of ${formatAddress(place.address)} for ${(ms / 1000).toFixed(1)} s`,

@@ -8,7 +8,7 @@ import {join} from 'node:path'
 import {formatAddress, type Address} from '../../../../base/address.ts'
 import {removeNode} from '../../../../cli/node/remove.ts'
 import type {ClusterLink} from '../../../../tools/cluster/cluster-link.ts'
-import {LEASE_MS} from '../../../../constants.ts'
+import {LEASE_MS_MAX} from '../../../../constants.ts'
 import {DATABASE_BUCKETS} from '../../../workload/databases.ts'
 import {pause} from '../../deadline.ts'
 import {calmPlaces, type BudgetFacts} from '../../budget.ts'
@@ -41,7 +41,7 @@ const SPARES = 2
 /** Ports for peers lie so far above those for clients. */
 const PEER_OFFSET = 100
 /** How long the cluster may need to be done with a disturbance that is over: late copies are taken out after 1 s. */
-const CALM_MS = 2 * LEASE_MS
+const CALM_MS = 2 * LEASE_MS_MAX
 const REMOVE_TIMEOUT_MS = 60_000
 
 export class KvCluster implements FaultyCluster {
@@ -231,7 +231,7 @@ export class KvCluster implements FaultyCluster {
       } finally {
         link.close()
       }
-      await pause(LEASE_MS / 4)
+      await pause(LEASE_MS_MAX / 4)
     }
   }
 

@@ -1,5 +1,5 @@
 /** Faults of a node's machine that kill no process and break no link: a suspend, a busy thread, a full disk (preload.ts). */
-import {LEASE_MS} from '../../../../constants.ts'
+import {LEASE_MS_MAX} from '../../../../constants.ts'
 import {whyNotAway} from '../../budget.ts'
 import {pause} from '../../deadline.ts'
 import {drawTime, FAULT_MS_MAX, FAULT_MS_MIN, linksBetween, pick} from '../draws.ts'
@@ -11,10 +11,10 @@ import type {KvCluster, KvFaultTools} from './kv-cluster.ts'
 import type {KvPlace} from './kv-place.ts'
 
 /** Long enough for others to take over, and to write what the sleeper does not know. */
-const SLEEP_MS_MIN = 2 * LEASE_MS
-const SLEEP_MS_MAX = 6 * LEASE_MS
+const SLEEP_MS_MIN = 2 * LEASE_MS_MAX
+const SLEEP_MS_MAX = 6 * LEASE_MS_MAX
 /** What peers said meanwhile comes up to so much after waking, as TCP tries again: clients may be there first. */
-const UNHEARD_MS_MAX = LEASE_MS
+const UNHEARD_MS_MAX = LEASE_MS_MAX
 
 const BUSY_MS_MIN = 1_000
 const BUSY_MS_MAX = 5_000

@@ -1,0 +1,75 @@
+/**
+ * Decides when a node campaigns, and for how long it stays loyal to its leader. Usually both follow from the leader's silence, and a random timeout keeps voters
+ * from campaigning together.
+ *
+ * If the leader's process seems to have ended, the voters do not wait for that timeout. They take turns instead, in the order of the configuration. A voter asks
+ * again at each tick of its turn, because the others may learn of the loss a moment later. A wrong guess is harmless: a turn starts only a pre-vote, and voters
+ * that still reach the leader ignore it.
+ */
+import {crc16} from '../../../base/crc16.ts'
+import {Prng} from '../../../base/prng.ts'
+import type {RaftOptions} from './types.ts'
+
+/** Long enough for a pre-vote to reach the next voter. */
+const TURN_MS = 50
+
+interface Turns {
+  readonly since: number
+  readonly place: number
+  readonly count: number
+}
+
+/** All times are monotonic ms. */
+export class ElectionTimer {
+  readonly #timeoutMs: number
+  readonly #prng: Prng
+  #heardAt: number
+  #dueAt = 0
+  #turns: Turns | null = null
+
+  constructor({id, seed, now, electionTimeoutMs}: RaftOptions) {
+    const bytes = Buffer.from(id)
+    this.#prng = new Prng(seed ^ crc16(bytes, 0, bytes.length))
+    this.#timeoutMs = electionTimeoutMs
+    // The process before this one may have answered a leader a moment ago, and what it promised then still binds.
+    this.#heardAt = now
+    this.restart(now)
+  }
+
+  /** Draws the next timeout. */
+  restart(now: number): void {
+    this.#dueAt = now + this.#timeoutMs + this.#prng.below(Math.ceil(this.#timeoutMs))
+  }
+
+  heardLeader(at: number): void {
+    this.#heardAt = Math.max(this.#heardAt, at)
+    this.endTurns()
+  }
+
+  forgetLeader(): void {
+    this.#heardAt = -Infinity
+    this.endTurns()
+  }
+
+  /** Within the least timeout of a leader's word no other is elected (4.2.3). */
+  isLoyal(now: number): boolean {
+    return now - this.#heardAt < this.#timeoutMs
+  }
+
+  /** This node is number `place`, from 0, of `count` voters. The turns last for one timeout. */
+  beginTurns(place: number, count: number, now: number): void {
+    this.#turns = {since: now, place, count}
+  }
+
+  /** An election is under way, and another candidate would split its votes. */
+  endTurns(): void {
+    this.#turns = null
+  }
+
+  isDue(now: number): boolean {
+    if (now >= this.#dueAt) return true
+    if (this.#turns === null) return false
+    const {since, place, count} = this.#turns
+    return now - since < this.#timeoutMs && Math.floor((now - since) / TURN_MS) % count === place
+  }
+}

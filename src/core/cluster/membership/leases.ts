@@ -1,0 +1,55 @@
+/**
+ * What one leader knows of running leases: those that it has granted, and those that earlier leaders may have granted. It also moves the terms in the cluster map
+ * (map/lease-terms.ts) toward the setting `lease-ms`. All times are monotonic ms.
+ *
+ * A lease counts from the start of a round that a majority answered, and no other leader was elected before that moment. So every lease of an earlier leader ends
+ * within `waitMs` of this leader's election.
+ */
+import {LEASE_MARGIN_MS} from '../../../constants.ts'
+import {LEVEL_SHORT_LEASE, type LeaseTerms} from '../map/lease-terms.ts'
+import type {ClusterMap} from '../map/cluster-map.ts'
+
+export interface Grant {
+  /** 0 = none. */
+  readonly durationMs: number
+  /** The holder must have applied the log up to here. */
+  readonly index: number
+  readonly problem: 'none' | 'unknown' | 'removed' | 'down' | 'no-quorum'
+}
+
+export class Leases {
+  readonly #electedAt: number
+  /** By node id. */
+  readonly #grantedUntil = new Map<string, number>()
+  /** The terms in the map, and since when this leader has granted by them. */
+  #seen: {readonly terms: LeaseTerms; readonly at: number} | null = null
+
+  constructor(electedAt: number) {
+    this.#electedAt = electedAt
+  }
+
+  noteGrant(id: string, until: number): void {
+    this.#grantedUntil.set(id, Math.max(this.#grantedUntil.get(id) ?? 0, until))
+  }
+
+  /** True while a lease from this leader may run. */
+  isRunning(id: string, now: number): boolean {
+    return now < (this.#grantedUntil.get(id) ?? 0) + LEASE_MARGIN_MS
+  }
+
+  /** True when no lease from an earlier leader runs. The map must have every committed entry. */
+  hasOutwaitedEarlier({lease}: ClusterMap, now: number): boolean {
+    return now >= this.#electedAt + lease.waitMs + LEASE_MARGIN_MS
+  }
+
+  /** The next step toward leases of `wantedMs`; null: none is due. The map must have every entry of the log, or the step may follow other terms than these. */
+  nextTerms({lease, level}: ClusterMap, wantedMs: number, now: number): LeaseTerms | null {
+    if (level < LEVEL_SHORT_LEASE) return null
+    if (this.#seen?.terms !== lease) this.#seen = {terms: lease, at: now}
+    const {grantMs, waitMs} = lease
+    if (wantedMs > waitMs) return {grantMs, waitMs: wantedMs}
+    if (wantedMs !== grantMs) return {grantMs: wantedMs, waitMs}
+    const haveOldOnesEnded = now >= this.#seen.at + waitMs + LEASE_MARGIN_MS
+    return waitMs > grantMs && haveOldOnesEnded ? {grantMs, waitMs: grantMs} : null
+  }
+}

@@ -1,0 +1,213 @@
+/** A crash is noticed by its refused connections, and costs one lease. A refusal proves nothing, and no change of the lease lets two nodes serve a bucket. */
+import {FEATURE_LEVEL, LEVEL_FIRST, levelOf} from '../../../../src/base/feature-level.ts'
+import {FAILURE_TIMEOUT_MS, LEASE_MS_DEFAULT, LEASE_MS_MAX} from '../../../../src/constants.ts'
+import {makeBusy} from '../../../../src/verify/sim/faults/busy.ts'
+import {rejectPeers} from '../../../../src/verify/sim/faults/leases.ts'
+import {SERVED_MS} from './words.ts'
+import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
+import type {Script, Stage, Step} from '../../../../src/verify/sim/stage.ts'
+
+/** A lease, an election, and the ticks between them. */
+const FAILOVER_MS = LEASE_MS_DEFAULT + 100
+/** No silent node is declared down sooner: its last request may be one heartbeat old. */
+const SILENCE_MS = FAILURE_TIMEOUT_MS - 100
+const ROLES = ['a follower', 'the leader'] as const
+
+/** A node in this role, and a bucket of the workload that it is master of. */
+function masterIn(stage: Stage, role: (typeof ROLES)[number]): {i: number; bucket: number} {
+  const isLeader = role === 'the leader'
+  const masterOf = (bucket: number): number => stage.nodeOf(stage.map.master[bucket]!)
+  const bucket = stage.sim.workload.buckets.find((one) => (masterOf(one) === stage.leader) === isLeader)
+  if (bucket === undefined) throw new Error(`${role} is master of no bucket of the workload`)
+  return {i: masterOf(bucket), bucket}
+}
+
+function terms(stage: Stage, grantMs: number, waitMs = grantMs): Step {
+  const isAgreed = (): boolean => {
+    const lease = stage.leader < 0 ? null : stage.node(stage.leader).cluster.map.lease
+    return lease?.grantMs === grantMs && lease.waitMs === waitMs
+  }
+  return stage.must(`leases last ${grantMs} ms, and a new leader waits ${waitMs} ms`, isAgreed, SERVED_MS)
+}
+
+/** As `kv config set lease-ms` does. */
+function setLease(stage: Stage, ms: number): void {
+  const {version} = stage.node(stage.leader).cluster.map.catalog
+  const token = String(version).padStart(8, '0')
+  const added = [{name: 'lease-ms', value: String(ms), token}]
+  stage.propose({type: 'settings', version, token, removed: ['lease-ms'], added})
+}
+
+function failsOver(stage: Stage, {i, bucket}: {i: number; bucket: number}, withinMs: number): Step {
+  const isServed = (): boolean =>
+    stage.isServedWithout(bucket, [i]) && stage.node(stage.nodeOf(stage.map.master[bucket]!)).holdsLease
+  return stage.must('another node serves its bucket', isServed, withinMs)
+}
+
+/** Waits, and demands that this holds all the time. */
+function* holds(stage: Stage, name: string, isTrue: () => boolean, ms: number): Script {
+  const until = stage.now + ms
+  yield stage.until(`${ms} ms later`, () => stage.now >= until || !isTrue(), 2 * ms)
+  yield stage.must(name, isTrue, 0)
+}
+
+function allStayUp(stage: Stage, ms: number): Script {
+  return holds(stage, 'no node is down', () => !stage.map.members.some((member) => member?.isDown), ms)
+}
+
+/** Kills each older process, and starts one of this version. The feature level stays. */
+function* upgradeProcesses(stage: Stage): Script {
+  for (const [i] of stage.sim.ids.entries()) {
+    if (levelOf(stage.node(i).incarnation) === FEATURE_LEVEL) continue
+    stage.lose(i, 'kill')
+    yield* allStayUp(stage, SILENCE_MS)
+    stage.begin(i)
+    yield stage.must('the cluster is whole again', () => stage.unsettled() === null, 4 * SERVED_MS)
+  }
+}
+
+export const firewalls: readonly Scenario[] = ROLES.map((role) => ({
+  name: `a firewall rejects the peers of ${role}, which serves 40 clients until its lease ends`,
+  options: {clients: 40},
+  *script(stage) {
+    yield terms(stage, LEASE_MS_DEFAULT)
+    const master = masterIn(stage, role)
+    rejectPeers(stage.sim, stage.node(master.i))
+    yield failsOver(stage, master, FAILOVER_MS)
+    yield stage.wait(LEASE_MS_MAX)
+  },
+}))
+
+const crashes: readonly Scenario[] = [3, 5].flatMap((nodes) =>
+  ROLES.map((role) => ({
+    name: `${role} of ${nodes} is killed, and fails over within ${FAILOVER_MS} ms`,
+    options: {nodes},
+    *script(stage: Stage) {
+      yield terms(stage, LEASE_MS_DEFAULT)
+      const master = masterIn(stage, role)
+      stage.lose(master.i, 'kill')
+      yield failsOver(stage, master, FAILOVER_MS)
+      yield* holds(stage, 'it stays down', () => stage.member(master.i)!.isDown, LEASE_MS_MAX)
+    },
+  })),
+)
+
+const changes: readonly Scenario[] = [
+  {
+    name: 'the leader is rejected while the lease gets shorter, and the next one outwaits the long lease',
+    *script(stage) {
+      yield terms(stage, LEASE_MS_DEFAULT)
+      setLease(stage, LEASE_MS_MAX)
+      yield terms(stage, LEASE_MS_MAX)
+      yield stage.wait(LEASE_MS_MAX)
+      setLease(stage, LEASE_MS_DEFAULT)
+      yield terms(stage, LEASE_MS_DEFAULT, LEASE_MS_MAX)
+      yield stage.wait(100)
+      const master = masterIn(stage, 'the leader')
+      rejectPeers(stage.sim, stage.node(master.i))
+      yield failsOver(stage, master, SERVED_MS)
+      yield terms(stage, LEASE_MS_DEFAULT)
+    },
+  },
+  {
+    name: 'the leader is rejected when the lease has just got longer, and the next one outwaits it',
+    *script(stage) {
+      yield terms(stage, LEASE_MS_DEFAULT)
+      setLease(stage, LEASE_MS_MAX)
+      yield terms(stage, LEASE_MS_DEFAULT, LEASE_MS_MAX)
+      const master = masterIn(stage, 'the leader')
+      const {cluster} = stage.node(master.i)
+      yield stage.until('it holds a long lease', () => cluster.gate.leaseUntil - cluster.now > 2 * LEASE_MS_DEFAULT)
+      rejectPeers(stage.sim, stage.node(master.i))
+      yield failsOver(stage, master, SERVED_MS)
+    },
+  },
+  {
+    name: 'below feature level 8 a kill takes the failure timeout, and then the cluster gets the short lease',
+    options: {isMixed: true},
+    *script(stage) {
+      yield* upgradeProcesses(stage)
+      yield stage.must('the level is still the first', () => stage.map.level === LEVEL_FIRST, 0)
+      yield* holds(stage, 'leases are long', () => stage.map.lease.grantMs === LEASE_MS_MAX, 2 * LEASE_MS_MAX)
+      stage.propose({type: 'level', level: FEATURE_LEVEL})
+      yield terms(stage, LEASE_MS_DEFAULT, LEASE_MS_MAX)
+      yield terms(stage, LEASE_MS_DEFAULT)
+      const master = masterIn(stage, 'a follower')
+      stage.lose(master.i, 'kill')
+      yield failsOver(stage, master, FAILOVER_MS)
+    },
+  },
+]
+
+export const leases: readonly Scenario[] = [
+  ...firewalls,
+  ...crashes,
+  ...changes,
+  ...ROLES.map((role) => ({
+    name: `the machine of ${role} dies, and it is declared down only after the failure timeout`,
+    *script(stage: Stage) {
+      yield terms(stage, LEASE_MS_DEFAULT)
+      const master = masterIn(stage, role)
+      stage.cutPower(master.i)
+      yield* allStayUp(stage, SILENCE_MS)
+      yield failsOver(stage, master, SERVED_MS)
+    },
+  })),
+  {
+    name: 'a firewall rejects the peers of a node for a moment, and no node is declared down',
+    *script(stage) {
+      yield terms(stage, LEASE_MS_DEFAULT)
+      const open = rejectPeers(stage.sim, stage.node(stage.cast().source))
+      yield stage.wait(100)
+      open()
+      yield* allStayUp(stage, 2 * FAILURE_TIMEOUT_MS)
+    },
+  },
+  {
+    name: 'a firewall stands between the leader and one voter, and the leader stays',
+    *script(stage) {
+      yield terms(stage, LEASE_MS_DEFAULT)
+      const {leader} = stage
+      const {raft} = stage.node(leader).cluster
+      const voter = stage.sim.running().find(({id}) => id !== raft.id && raft.config.voters.includes(id))!
+      rejectPeers(stage.sim, stage.node(leader), [voter])
+      yield* holds(stage, 'the leader stays', () => stage.leader === leader, 2 * FAILURE_TIMEOUT_MS)
+    },
+  },
+  ...[false, true].map((isRestarted) => ({
+    name: `a master is ${isRestarted ? 'restarted' : 'killed'} as the machine of its replica dies, and the replica is not promoted`,
+    options: {nodes: 5, fsync: 'always'} as const,
+    *script(stage: Stage) {
+      yield terms(stage, LEASE_MS_DEFAULT)
+      const {bucket, source, copies} = stage.cast()
+      const restart = stage.lose(source, 'kill')
+      if (isRestarted) restart()
+      yield stage.wait(60)
+      stage.cutPower(copies[0]!)
+      yield* holds(stage, 'the replica is not promoted', () => !stage.isMaster(bucket, copies[0]!), 2 * LEASE_MS_MAX)
+    },
+  })),
+  {
+    name: 'the leader stalls: the others lose their leases for a moment, report no outage, and none is declared down',
+    *script(stage) {
+      yield terms(stage, LEASE_MS_DEFAULT)
+      const {cluster} = stage.node(stage.cast().source)
+      makeBusy(stage.sim, stage.node(stage.leader))
+      yield stage.until('the lease of a follower runs out', () => !cluster.hasLease)
+      yield stage.must('it has a lease again', () => cluster.hasLease || !cluster.isInTouch, FAILOVER_MS)
+      yield stage.must('it has reported no outage', () => cluster.isInTouch, 0)
+      yield* allStayUp(stage, 2 * FAILURE_TIMEOUT_MS)
+    },
+  },
+  {
+    name: 'the leader stalls, and with the longest lease no other node pauses',
+    *script(stage) {
+      setLease(stage, LEASE_MS_MAX)
+      yield terms(stage, LEASE_MS_MAX)
+      yield stage.wait(LEASE_MS_MAX)
+      const follower = stage.node(stage.cast().source)
+      makeBusy(stage.sim, stage.node(stage.leader))
+      yield* holds(stage, 'a follower keeps its lease', () => follower.holdsLease, 2 * FAILURE_TIMEOUT_MS)
+    },
+  },
+]
