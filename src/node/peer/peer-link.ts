@@ -29,6 +29,8 @@ const PEER_GOODBYE_TIMEOUT_MS = 3_000
 /** A silent connection to a peer is probed after this, so that one whose other end vanished is noticed even if nothing is sent. */
 const PEER_KEEPALIVE_MS = 10_000
 
+const REFUSAL_CODES = ['ECONNREFUSED', 'ECONNRESET', 'EPIPE']
+
 /** All open links read into it. It holds the packets of one slice of a snapshot. */
 const READ_BUFFER = Buffer.allocUnsafeSlow(256 * 1024)
 
@@ -91,6 +93,8 @@ export class Link {
   isMisled = false
   /** It was open, and the other side ended it without a goodbye. */
   wasReset = false
+  /** The call was refused, or reset before a hello came. A proxy answers in the second way for a port that is closed. */
+  wasRefused = false
   /** The dialler sets it before the connection comes up. */
   purpose: LinkPurpose = 'cluster'
   /** When it was opened, ms of the monotonic clock. */
@@ -121,7 +125,8 @@ export class Link {
     socket.setNoDelay(true)
     socket.setKeepAlive(true, PEER_KEEPALIVE_MS)
     socket.on('data', (bytes: Buffer) => this.#receive(bytes, bytes.length))
-    socket.on('error', (error) => {
+    socket.on('error', (error: NodeJS.ErrnoException) => {
+      this.wasRefused ||= this.peer === null && !this.isOver && REFUSAL_CODES.includes(error.code ?? '')
       if (this.state === 'connecting') host.failed(this, error)
       socket.destroy()
     })

@@ -300,10 +300,6 @@ export class PeerNet {
   }
 
   #failed(link: Link, error: Error): void {
-    if (link.purpose === 'cluster' && (error as NodeJS.ErrnoException).code === 'ECONNREFUSED') {
-      const incarnation = this.#dialers.get(link.expectedId!)?.endProbe()
-      if (incarnation) this.#events.portClosed(link.expectedId!, incarnation)
-    }
     const problem = tlsProblem(error)
     if (problem?.isPlain && !this.#options.certificates!.settings.isOnly) this.#withoutTls.add(link.expectedId!)
     else if (problem) this.#refused(link, problem.why)
@@ -364,7 +360,9 @@ export class PeerNet {
     this.#links.delete(link)
     const dialer = link.purpose === 'cluster' ? this.#dialers.get(link.expectedId ?? '') : undefined
     dialer?.finished(link)
+    const ended = link.wasRefused ? dialer?.endProbe() : null
     if (dialer && !this.#open.has(dialer.address.id)) dialer.retry(0)
+    if (ended) this.#events.portClosed(link.expectedId!, ended)
     if (this.#links.size === 0) this.#onEmpty?.()
   }
 }

@@ -3,7 +3,7 @@
  * of the victim has been rewritten, every key tried again as soon as an attempt failed. Ours, Redis with its default node timeout (15 s),
  * and Redis with 1 s, take turns: one after the other is killed, restarted and waited for.
  *
- *   npm run bench -- cluster failover [--rounds 10]
+ *   npm run bench -- cluster failover [--rounds 20]
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {Router} from '../../../src/client/routing/router.ts'
@@ -24,8 +24,8 @@ const CALM_MS = 500
 const RETRY_MS = 5
 const GIVE_UP_MS = 90_000
 /** Of ours: median and worst. */
-const MEDIAN_BAR_MS = 1_000
-const WORST_BAR_MS = 1_500
+const MEDIAN_BAR_MS = 400
+const WORST_BAR_MS = 800
 
 interface Node {
   readonly port: number
@@ -138,7 +138,7 @@ function row({name, times, leaderTimes}: Contender): Cell[] {
 export async function runFailover({isQuick, rounds}: PartOptions): Promise<void> {
   const contenders: Contender[] = []
   try {
-    contenders.push(await startOurs(isQuick ? 2 : (rounds ?? 10)))
+    contenders.push(await startOurs(isQuick ? 2 : (rounds ?? 20)))
     const short = ['--cluster-node-timeout', '1000']
     contenders.push(await startRedis('redis, node timeout 1 s', isQuick ? 1 : 5, short))
     if (!isQuick) contenders.push(await startRedis('redis, defaults (15 s)', 2, []))

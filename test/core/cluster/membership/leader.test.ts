@@ -1,6 +1,8 @@
 /** To whom the leader grants leases: not to those whose buckets are being given to others. */
 import {expect, test} from 'vitest'
-import {LEASE_MS_MAX} from '../../../../src/constants.ts'
+import {makeIncarnation} from '../../../../src/base/feature-level.ts'
+import {FAILURE_TIMEOUT_MS, LEASE_MS_DEFAULT, LEASE_MS_MAX} from '../../../../src/constants.ts'
+import {LEVEL_SHORT_LEASE} from '../../../../src/core/cluster/map/lease-terms.ts'
 import {Leader} from '../../../../src/core/cluster/membership/leader.ts'
 import {BUSY_MS_MAX, Stalls} from '../../../../src/core/cluster/membership/stalls.ts'
 import {down, incarnation, leaving, makeMap, makeMember, mustApply, nodeId, up} from '../make.ts'
@@ -9,13 +11,15 @@ import type {RaftConfig} from '../../../../src/core/cluster/consensus/types.ts'
 import type {Raft} from '../../../../src/core/cluster/consensus/raft.ts'
 import type {MemberInfo} from '../../../../src/core/cluster/map/member.ts'
 
-const OF_MEMBERS: ReadonlySet<MapEntry['type']> = new Set(['down', 'up', 'joined'])
+const OF_MEMBERS: ReadonlySet<MapEntry['type']> = new Set(['down', 'up', 'joined', 'returned'])
 
 /** A leader of three nodes, long enough in office; what it proposes is applied when the test says so. */
 class Office {
   readonly map = makeMap(1)
   readonly log: MapEntry[] = []
   config: RaftConfig = {voters: [0, 1, 2].map(nodeId), learners: []}
+  /** The nodes whose process in the map is not their first. */
+  readonly starts = new Map<number, number>()
   applied = 0
   now = 10 * LEASE_MS_MAX
   readonly stalls = new Stalls(this.now)
@@ -48,8 +52,26 @@ class Office {
     this.applied = this.log.length
   }
 
-  lease(n: number, start = 1): number {
+  lease(n: number, start = this.starts.get(n) ?? 1): number {
     return this.leader.grant(nodeId(n), incarnation(start), this.now).durationMs
+  }
+
+  /** Leases are short, and both followers have just renewed theirs. */
+  shorten(): this {
+    this.map.level = LEVEL_SHORT_LEASE
+    this.map.lease = {grantMs: LEASE_MS_DEFAULT, waitMs: LEASE_MS_DEFAULT}
+    for (const n of [1, 2]) expect(this.lease(n)).toBe(LEASE_MS_DEFAULT)
+    return this
+  }
+
+  /** Time passes, and these nodes renew their leases. */
+  pass(ms: number, ...heard: readonly number[]): void {
+    for (const until = this.now + ms; this.now < until;) {
+      this.now += 10
+      for (const n of heard) this.lease(n)
+      this.stalls.tick(this.now)
+      this.leader.tick(this.now)
+    }
   }
 
   /** Node 1 is heard of, node 2 is not, until it is down. */
@@ -168,4 +190,60 @@ test('a leader whose machine slept grants nothing before a majority has answered
   expect(office.lease(1)).toBe(0)
   office.now += 1
   expect(office.lease(1)).toBeGreaterThan(0)
+})
+
+/** Node 1 is the only member with this incarnation. */
+function shortOffice(): Office {
+  const office = new Office([makeMember(0), makeMember(1, 7), makeMember(2)])
+  office.starts.set(1, 7)
+  return office.shorten()
+}
+
+test('a member whose port refuses is down when its lease has ended, once, and stays down', () => {
+  const office = shortOffice()
+  office.stalls.refused(incarnation(7), office.now)
+  office.pass(LEASE_MS_DEFAULT, 2)
+  expect(office.log).toEqual([])
+  office.pass(50, 2)
+  office.applyAll()
+  office.pass(LEASE_MS_MAX, 2)
+  expect(office.log).toEqual([down(1, 7)])
+})
+
+test('a member with a short lease that is only silent is down after the failure timeout', () => {
+  const office = shortOffice()
+  office.pass(FAILURE_TIMEOUT_MS, 2)
+  expect(office.log).toEqual([])
+  office.pass(10, 2)
+  expect(office.log).toEqual([down(1, 7)])
+})
+
+test('a refusal waits for every other member to be heard', () => {
+  const office = shortOffice()
+  office.stalls.refused(incarnation(7), office.now)
+  office.pass(100, 2)
+  office.pass(LEASE_MS_DEFAULT)
+  expect(office.log).toEqual([])
+  office.pass(10, 2)
+  expect(office.log).toEqual([down(1, 7)])
+})
+
+test.each(['connection', 'notice'])('a %s of the process outweighs a refusal', (sign) => {
+  const office = shortOffice()
+  office.stalls.refused(incarnation(7), office.now)
+  if (sign === 'connection') office.stalls.connected(incarnation(7))
+  else office.stalls.noticed(office.map, nodeId(1), incarnation(7), office.now)
+  office.pass(FAILURE_TIMEOUT_MS, 2)
+  expect(office.log).toEqual([])
+})
+
+test('a node that is back with its disk as its short lease ends waits for every other member to be heard', () => {
+  const office = shortOffice()
+  const next = {...makeMember(1), incarnation: makeIncarnation('2'.repeat(16))}
+  const join = (): string => office.leader.join(next, office.now, false, {lives: [incarnation(7)], whole: ''}).reason
+  office.pass(100, 2)
+  office.pass(LEASE_MS_DEFAULT - 90)
+  expect(join()).toBe('others may be dead')
+  office.pass(10, 2)
+  expect(join()).toBe('being agreed on')
 })

@@ -1,5 +1,6 @@
 /** CONFIG SET of what takes effect at once, and of what has none because kv has nothing that it is about. */
 import {describe, expect, it} from 'vitest'
+import {ClusterStage} from '../cluster/cluster-support.ts'
 import {Stage, type Plain} from '../../server-support.ts'
 
 describe('CONFIG', () => {
@@ -26,6 +27,24 @@ describe('CONFIG', () => {
     expect(client.call('CONFIG', 'GET', 'hash-max-listpack-*')).toEqual([
       ...['hash-max-listpack-entries', '512', 'hash-max-listpack-value', '255'],
     ])
+  })
+
+  it('SET takes a lease within its limits', () => {
+    const client = new Stage().connect()
+    expect(client.call('CONFIG', 'GET', 'lease-ms')).toEqual(['lease-ms', '300'])
+    for (const ms of ['199', '801', '-300'])
+      expect(client.call('CONFIG', 'SET', 'lease-ms', ms)).toMatch(/must be between 200 and 800 inclusive$/)
+    for (const ms of ['', '0.5', '300ms'])
+      expect(client.call('CONFIG', 'SET', 'lease-ms', ms)).toMatch(/couldn't be parsed into an integer$/)
+    expect(client.call('CONFIG', 'SET', 'lease-ms', '800')).toBe('OK')
+    expect(client.call('CONFIG', 'GET', 'lease-ms')).toEqual(['lease-ms', '800'])
+  })
+
+  it('SET refuses another lease below its feature level', () => {
+    const stage = new ClusterStage()
+    expect(stage.call('CONFIG', 'SET', 'lease-ms', '500')).toBe(
+      '-ERR this needs feature level 8, and the cluster is at 1: see kv cluster upgrade',
+    )
   })
 
   it('SET takes any number for the packing of types that kv has not', () => {
