@@ -180,6 +180,13 @@ export class Stage {
     this.node(this.leader).cluster.propose(entry)
   }
 
+  /** Declares a running node down before its lease has ended, which no leader does. Writes must be safe even then, but its lease is no longer checked. */
+  depose(i: number): void {
+    const {id: node, incarnation} = this.member(i)!
+    this.sim.invariants.deposed.add(this.node(i))
+    this.propose({type: 'down', node, incarnation})
+  }
+
   /** Orders a move, as an operator does. */
   move(bucket: number, to: number): void {
     const {entries, error} = planMove(this.map, [bucket], this.sim.ids[to]!)

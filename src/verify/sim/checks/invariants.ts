@@ -27,6 +27,8 @@ export class Invariants {
   #checks = 0
   lostBuckets = 0
   comparesCopies = true
+  /** Processes that a scenario has declared down without waiting for their leases. */
+  readonly deposed = new Set<SimNode>()
 
   readonly #logs: ReadonlyMap<string, SimLog>
 
@@ -108,9 +110,9 @@ export class Invariants {
     const last = this.#leased.get(node)
     if (last?.until === gate.leaseUntil && last.count === roles.servingCount && last.index === appliedIndex) return
     this.#leased.set(node, {until: gate.leaseUntil, count: roles.servingCount, index: appliedIndex})
-    if (!node.holdsLease) return
+    if (!node.holdsLease || this.deposed.has(node)) return
     for (const other of this.#nodes()) {
-      if (other === node || !other.holdsLease) continue
+      if (other === node || !other.holdsLease || this.deposed.has(other)) continue
       const bucket = this.#buckets.find((one) => roles.isServing(one) && other.cluster.roles.isServing(one))
       if (bucket === undefined) continue
       this.#violated(`R7: ${node.id.slice(0, 4)} and ${other.id.slice(0, 4)} both serve bucket ${bucket} under leases`)

@@ -81,7 +81,8 @@ function* order(stage: Stage, name: string, isFetched: boolean): Script {
 export const orders: readonly Scenario[] = [true, false].flatMap((isFetched) =>
   Object.keys(MEANWHILE).map((name) => ({
     name: `buckets are ${isFetched ? 'fetched' : 'sent'}, and ${name}`,
-    options: {buckets: 12, keys: 16},
+    // A key whose life ends while its master is dead lives on if the wall clock is then set back, and the checker cannot know that.
+    options: {buckets: 12, keys: 16, clocks: 'exact'},
     script: (stage: Stage) => order(stage, name, isFetched),
   })),
 )

@@ -120,8 +120,7 @@ function* lateJob(stage: Stage): Script {
   engine.firstStepBudget = 1
   send(source, 'COPY', `${tag}map`, `${tag}copy`)
   yield stage.until('it is being copied', () => engine.parking.hasJob(bucket))
-  const {id: node, incarnation} = stage.member(source)!
-  stage.propose({type: 'down', node, incarnation})
+  stage.depose(source)
   yield stage.until('another is master', () => stage.isServedWithout(bucket, [source]))
   yield stage.until('the old one knows', () => stage.role(source, bucket) === ROLE_FOREIGN)
   engine.parking.work = work

@@ -64,8 +64,7 @@ function* heardNotKept(stage: Stage): Script {
     return has(cluster.recorder!.positions.seq) && has(stage.node(successor).engine.effects.seq)
   })
   sim.disk.delay = 1
-  const {incarnation} = stage.member(source)!
-  stage.propose({type: 'down', node: sim.ids[source]!, incarnation})
+  stage.depose(source)
   yield stage.until('its copy serves', () => stage.isServedBy(bucket, successor))
   yield stage.wait(SEEN_MS)
 }
