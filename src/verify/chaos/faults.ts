@@ -28,7 +28,7 @@ export const FAULTS: Readonly<Record<FaultKind, FaultTraits>> = {
   kill: {...CRASH, does: 'SIGKILL; after a while it is started again'},
   'log-kill': {...LOG, does: 'SIGKILL of the data-log node, or its power goes; after a while it is started again'},
   move: {...PLAIN, does: 'buckets are moved to another node by hand'},
-  pause: {...CUT, does: 'SIGSTOP for 0.5, 1 or 3 times the lease, then SIGCONT'},
+  pause: {...CUT, does: 'SIGSTOP for 0.5, 1 or 3 times the failure timeout, then SIGCONT'},
   'isolate-leader': {...CUT, does: 'the leader is cut off from all others'},
   bounce: {...CRASH, does: 'SIGKILL, and started again at once, within 50 ms'},
   power: {
@@ -62,7 +62,7 @@ export const FAULTS: Readonly<Record<FaultKind, FaultTraits>> = {
   slow: {...PLAIN, does: 'the links of a node are slow, or deliver a few bytes at a time'},
   leave: {...CUT, does: 'a node leaves permanently; later one with an empty data dir joins in its place'},
   'log-cut': {...LOG, does: 'the data-log node is cut off from all others'},
-  'log-pause': {...LOG, does: 'SIGSTOP of the data-log node for 0.5, 1 or 3 times the lease, then SIGCONT'},
+  'log-pause': {...LOG, does: 'SIGSTOP of the data-log node for 0.5, 1 or 3 times the failure timeout, then SIGCONT'},
 }
 
 export const FAULT_KINDS = Object.keys(FAULTS) as readonly FaultKind[]

@@ -154,7 +154,7 @@ export async function planPause(tools: FaultTools, place: ProcessPlace | undefin
   const ms = leases * LEASE_MS_MAX
   return claim(place, {
     places: [place.name],
-    note: `SIGSTOP for ${seconds(ms)} (${leases} x the lease)`,
+    note: `SIGSTOP for ${seconds(ms)} (${leases} x the failure timeout)`,
     begin: () => place.pause(),
     finish: async (wait) => {
       await wait(ms)

@@ -1,6 +1,5 @@
 /** CONFIG SET of what takes effect at once, and of what has none because kv has nothing that it is about. */
 import {describe, expect, it} from 'vitest'
-import {ClusterStage} from '../cluster/cluster-support.ts'
 import {Stage, type Plain} from '../../server-support.ts'
 
 describe('CONFIG', () => {
@@ -38,13 +37,6 @@ describe('CONFIG', () => {
       expect(client.call('CONFIG', 'SET', 'lease-ms', ms)).toMatch(/couldn't be parsed into an integer$/)
     expect(client.call('CONFIG', 'SET', 'lease-ms', '800')).toBe('OK')
     expect(client.call('CONFIG', 'GET', 'lease-ms')).toEqual(['lease-ms', '800'])
-  })
-
-  it('SET refuses another lease below its feature level', () => {
-    const stage = new ClusterStage()
-    expect(stage.call('CONFIG', 'SET', 'lease-ms', '500')).toBe(
-      '-ERR this needs feature level 8, and the cluster is at 1: see kv cluster upgrade',
-    )
   })
 
   it('SET takes any number for the packing of types that kv has not', () => {

@@ -200,6 +200,18 @@ export const leases: readonly Scenario[] = [
     },
   },
   {
+    name: 'each node in turn gets no processor for two leases, and none is declared down',
+    *script(stage) {
+      yield terms(stage, LEASE_MS_DEFAULT)
+      for (const [i] of stage.sim.ids.entries()) {
+        const resume = stage.lose(i, 'pause')
+        yield* allStayUp(stage, 2 * LEASE_MS_DEFAULT)
+        resume()
+        yield* allStayUp(stage, LEASE_MS_DEFAULT)
+      }
+    },
+  },
+  {
     name: 'the leader stalls, and with the longest lease no other node pauses',
     *script(stage) {
       setLease(stage, LEASE_MS_MAX)

@@ -1,7 +1,6 @@
 /** The settings that take effect in the engine at once, one row for each. Those of the process are in node/settings.ts. */
 import {BULK_BYTES_MAX, LEASE_MS_MAX, LEASE_MS_MIN, REQUEST_BYTES_MAX} from '../../../../constants.ts'
 import {mayDisable} from '../../../../protocol/settings.ts'
-import {LEVEL_SHORT_LEASE} from '../../../cluster/map/lease-terms.ts'
 import {MAX_MEMORY_POLICIES} from '../../../cluster/reclaim/policy.ts'
 import {LEVEL_DATABASES} from '../../../execution/database/databases.ts'
 import {levelRefusal} from '../../../execution/topology/route.ts'
@@ -92,16 +91,6 @@ const MAX_AWAY: Setting = {
   set: (value, c) => setInteger(value, (seconds) => (c.engine.maxAwayMs = seconds * 1000), 0, INT32_MAX),
 }
 
-/** A starting node does not know its cluster's feature level yet, and takes the value from its file in any case. */
-const LEASE: Setting = {
-  get: (c) => String(c.engine.leaseMs),
-  set: (value, c) => {
-    const isChange = c.engine.cluster?.isAdmitted && value !== LEASE.get(c)
-    const refusal = isChange ? levelRefusal(c.engine, LEVEL_SHORT_LEASE) : null
-    return refusal ?? setInteger(value, (ms) => (c.engine.leaseMs = ms), LEASE_MS_MIN, LEASE_MS_MAX)
-  },
-}
-
 const PASSWORD: Setting = {
   scope: 'secret',
   get: (c) => c.engine.users.nodePassword,
@@ -158,7 +147,7 @@ const ROWS: Readonly<Record<string, Setting>> = {
   'disabled-commands': DISABLED,
   'enable-debug-command': DEBUG,
   'max-away-seconds': MAX_AWAY,
-  'lease-ms': LEASE,
+  'lease-ms': integer((c) => c.engine, 'leaseMs', LEASE_MS_MIN, LEASE_MS_MAX),
   'min-replicas-to-write min-slaves-to-write': integer((c) => c.engine, 'minReplicas', 0, INT32_MAX),
   requirepass: PASSWORD,
   'acl-pubsub-default': yesOrNo((c) => c.engine.users, 'grantsChannels', ['allchannels', 'resetchannels']),
