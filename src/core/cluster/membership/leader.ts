@@ -84,6 +84,8 @@ export class Leader {
   readonly recovery = new Recovery()
   #plannedAt = Number.NEGATIVE_INFINITY
   #plannedIndex = 0
+  /** After a quick failover the promoted masters serve first: ordering thousands of replicas keeps every node busy. */
+  #plansFrom = Number.NEGATIVE_INFINITY
   /** The planner had nothing to do at this revision of the map. */
   #settledRevision = -1
   /** At this revision it had only drops, which were too early. It looks at every bucket, so it is not asked again with each tick. */
@@ -292,6 +294,7 @@ export class Leader {
     if ((mayServe || !isClear) && !map.injectedBugs.has('promote-on-reset')) return false
     // Their last requests are recent, and would bring them up again.
     for (const {id} of refusing) this.#heardAt.delete(id)
+    this.#plansFrom = now + DOWN_MS - map.lease.grantMs
     this.#proposeDown(refusing[0]!, refusing.slice(1))
     return true
   }
@@ -366,7 +369,7 @@ export class Leader {
   #plan(now: number): void {
     const {raft} = this.#c
     const isOpen = this.#plannedIndex > this.#c.appliedIndex() && now - this.#plannedAt < PLAN_RETRY_MS
-    if (isOpen) return
+    if (isOpen || now < this.#plansFrom) return
     const {revision} = this.#c.map()
     if ((this.#deniedVersion ?? Infinity) < this.#c.memory.version) this.#settledRevision = -1
     if (!this.isReady(now) || revision === this.#settledRevision) return
