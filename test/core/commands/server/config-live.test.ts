@@ -28,6 +28,17 @@ describe('CONFIG', () => {
     ])
   })
 
+  it('SET takes a lease within its limits', () => {
+    const client = new Stage().connect()
+    expect(client.call('CONFIG', 'GET', 'lease-ms')).toEqual(['lease-ms', '300'])
+    for (const ms of ['199', '801', '-300'])
+      expect(client.call('CONFIG', 'SET', 'lease-ms', ms)).toMatch(/must be between 200 and 800 inclusive$/)
+    for (const ms of ['', '0.5', '300ms'])
+      expect(client.call('CONFIG', 'SET', 'lease-ms', ms)).toMatch(/couldn't be parsed into an integer$/)
+    expect(client.call('CONFIG', 'SET', 'lease-ms', '800')).toBe('OK')
+    expect(client.call('CONFIG', 'GET', 'lease-ms')).toEqual(['lease-ms', '800'])
+  })
+
   it('SET takes any number for the packing of types that kv has not', () => {
     const client = new Stage().connect()
     expect(client.call('CONFIG', 'GET', 'list-max-listpack-size')).toEqual(['list-max-listpack-size', '-2'])

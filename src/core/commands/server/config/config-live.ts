@@ -1,5 +1,5 @@
 /** The settings that take effect in the engine at once, one row for each. Those of the process are in node/settings.ts. */
-import {BULK_BYTES_MAX, REQUEST_BYTES_MAX} from '../../../../constants.ts'
+import {BULK_BYTES_MAX, LEASE_MS_MAX, LEASE_MS_MIN, REQUEST_BYTES_MAX} from '../../../../constants.ts'
 import {mayDisable} from '../../../../protocol/settings.ts'
 import {MAX_MEMORY_POLICIES} from '../../../cluster/reclaim/policy.ts'
 import {LEVEL_DATABASES} from '../../../execution/database/databases.ts'
@@ -147,6 +147,7 @@ const ROWS: Readonly<Record<string, Setting>> = {
   'disabled-commands': DISABLED,
   'enable-debug-command': DEBUG,
   'max-away-seconds': MAX_AWAY,
+  'lease-ms': integer((c) => c.engine, 'leaseMs', LEASE_MS_MIN, LEASE_MS_MAX),
   'min-replicas-to-write min-slaves-to-write': integer((c) => c.engine, 'minReplicas', 0, INT32_MAX),
   requirepass: PASSWORD,
   'acl-pubsub-default': yesOrNo((c) => c.engine.users, 'grantsChannels', ['allchannels', 'resetchannels']),
