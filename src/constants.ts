@@ -84,8 +84,15 @@ export const PEER_BACKOFF_MS_MIN = 50
 
 /** So long requests wait for their database to have a master that can be reached; then CLUSTERDOWN. */
 export const DATABASE_PATIENCE_MS = 5_000
-/** Far longer than a request is sent again: wall clocks may be set. */
+/** How long a node knows that a forwarded request has run, and how long it keeps the reply. A running entry node asks for it within seconds. */
 export const RECEIPT_MS = 24 * 3_600_000
+export const RECEIPT_REPLY_MS = 60_000
+/** A longer reply is not kept in a receipt. */
+export const RECEIPT_REPLY_BYTES_MAX = 16 * 1024 * 1024
+/** The long replies in all receipts of a node. Beyond it the oldest are discarded. */
+export const RECEIPT_REPLIES_BYTES_MAX = 128 * 1024 * 1024
+/** Retry sessions of one user that a master knows. An entry node needs one for each connection that has a write in flight. */
+export const RETRY_SESSIONS_MAX = 250_000
 
 /** With `everysec` a change is on the disk after this at the latest, if the disk keeps up. */
 export const LOG_LAZY_SYNC_MS = 1_000

@@ -21,7 +21,8 @@
  *   8  the entries of planned stops (core/cluster/map/stops.ts); a node's own log keeps stale copies;
  *      the call `hold-clients`, with which a sentinel prepares a change of master;
  *      the entry `restoration`, and the commands KVRESTORE and KVFILL; the events `restore`, `flush`, `memory` and `fault`;
- *      the entry `damaged`; errors as results of calls; the calls `script-soon-busy` and `script-busy`
+ *      the entry `damaged`; errors as results of calls; the calls `script-soon-busy` and `script-busy`;
+ *      batches in tunnels, and the record RECEIPT, in savefiles of format 6 and logs of format 4
  *
  * A process announces its highest level in its incarnation, because that is the only field that level 1 nodes pass on unchanged everywhere: hello, join, map
  * and snapshot. Their incarnations have 16 digits. Later ones have four more, which are the level.
@@ -37,6 +38,8 @@ export const FEATURE_LEVEL = 8
 export const LEVEL_PACKED_PARTS = 7
 /** From this level on, every node restores Redis' payloads, and takes what `kv import` sends. */
 export const LEVEL_RDB = 7
+/** From this level on, entry nodes send batches (protocol/batch-header.ts), and masters write RECEIPT records. */
+export const LEVEL_RECEIPTS = 8
 
 const LIFE_DIGITS = 16
 const LEVEL_DIGITS = 4

@@ -25,6 +25,7 @@ import {
   OP_MAX,
   OP_NAMES,
   OP_PARTS,
+  OP_RECEIPT,
   OP_SET_RANGE,
   PART_TYPE_KNOWN,
   PART_TYPES,
@@ -32,6 +33,7 @@ import {
   isPartOp,
 } from './op.ts'
 import {countPairs} from './pairs.ts'
+import {RECEIPT_HEAD_BYTES, SESSION_ID_BYTES} from './receipt.ts'
 
 export type RecordFaultCode = 'cut' | 'op' | 'flags' | 'bucket' | 'length' | 'expiry' | 'count' | 'type'
 
@@ -182,6 +184,8 @@ export class RecordCursor {
     this.valueOff = lengthsEnd + keyLen + fieldLen
     this.valueLen = valueLen
     if (this.op === OP_SET_RANGE && !this.#isRange()) return this.#fail('length', off, 'no string has such a range')
+    if (this.op === OP_RECEIPT && (keyLen < SESSION_ID_BYTES || valueLen < RECEIPT_HEAD_BYTES))
+      return this.#fail('length', off, 'a receipt is too short')
     this.changes = this.op === OP_PARTS ? countPairs(this.buf, this.valueOff, recordEnd) : 1
     if (this.changes === 0) return this.#fail('length', off, 'the parts of a record do not fit their lengths')
     this.recordEnd = recordEnd

@@ -35,6 +35,7 @@ import {
   OP_PART_DELETE,
   OP_PART_SET,
   OP_PERSIST,
+  OP_RECEIPT,
   OP_SET,
   OP_SET_RANGE,
 } from './op.ts'
@@ -81,6 +82,7 @@ shape(OP_PART_DELETE, FLAG_FIELD, FLAGS_OF_TYPE)
 shape(OP_PART_CUT, 0, FLAG_FIELD | FLAG_VALUE | FLAGS_OF_TYPE)
 shape(OP_SET_RANGE, FLAG_FIELD | FLAG_VALUE, 0)
 shape(OP_PARTS, FLAG_VALUE, FLAG_EXPIRE_AT | FLAGS_OF_TYPE)
+shape(OP_RECEIPT, FLAG_VALUE, 0)
 
 /**
  * What is wrong with bytes that came from outside: a value, never thrown. `offset` counts from the start of the buffer that

@@ -18,8 +18,9 @@
  * | PART_CUT    | type, key, [part], [end] | all parts from `part` up to but without `end` are gone; absent: from the first, to the last |
  * | SET_RANGE   | key, offset, value       | writes the bytes at the offset, padding with zeros; replaces a missing or non-string key; the expiry stays |
  * | PARTS       | type, key, pairs, [expireAt] | one MAP_SET (type 0) or PART_SET for each pair, in order; then EXPIRE_AT, if the record has an expiry |
+ * | RECEIPT     | key, value               | no key changes: the bucket keeps the replies of a forwarded batch (receipt.ts) |
  *
- * SET_RANGE exists from feature level 5 on, PARTS from level 7 on. As a change, PARTS takes one seq for each pair and carries the last of them.
+ * SET_RANGE exists from feature level 5 on, PARTS from level 7 on, RECEIPT from level 8 on. As a change, PARTS takes one seq for each pair and carries the last of them.
  *
  * The PART ops are for types whose values consist of parts, ordered by their bytes. A list's parts are order labels, which leave room between two elements. The
  * parts of a set or sorted set are members, and a sorted set's values are scores. A stream's parts are entries by id, and its groups and consumers. Removing
@@ -40,8 +41,9 @@ export const OP_PART_DELETE = 11
 export const OP_PART_CUT = 12
 export const OP_SET_RANGE = 13
 export const OP_PARTS = 14
+export const OP_RECEIPT = 15
 
-export const OP_MAX = OP_PARTS
+export const OP_MAX = OP_RECEIPT
 
 /** The type in a record of PARTS whose pairs are a hash's fields. */
 export const PARTS_OF_HASH = 0
@@ -70,6 +72,7 @@ export const OP_NAMES: readonly string[] = [
   'part-cut',
   'set-range',
   'parts',
+  'receipt',
 ]
 
 /** Types of keys that consist of parts, by their number in a record. */

@@ -4,12 +4,12 @@
  *   header                                      footer
  *   off  size  field                            off  size  field
  *     0    6   'KVSAVE'                           0    3   'KVE'
- *     6    2   format   1 to 5                    3    1   version 1
+ *     6    2   format   1 to 6                    3    1   version 1
  *     8    1   kind     1 final, 2 snapshot       4    4   crc of bytes 8..55
  *     9    1   flags    1 lists its buckets,      8    8   records
  *                       2 of a stop, 4 its cluster
  *                       needed a password,
- *                       8 it has users (format 5)
+ *                       8 it has users (from format 5)
  *    10    2   feature level, 0 = the first      16    8   keys
  *    12    4   zero
  *    16    8   created, unix ms                  24    8   offset of the footer
@@ -33,6 +33,7 @@
  * Format 3 is for files with scripts or functions. Their catalog (record/catalog.ts) is between the header and the first batch.
  * Format 4 adds users to the catalog. An older kv, which would serve the data without them, refuses it.
  * Format 5 is written from feature level 7 on, and may have PARTS records. A catalog of 0 bytes means that there is none.
+ * Format 6 is written from feature level 8 on, and may have RECEIPT records.
  *
  * The header's 128 bytes and their CRC keep their position in all later formats, so that an older kv can reliably report "newer" instead of "damaged".
  */
@@ -40,15 +41,16 @@ import {crc32} from 'node:zlib'
 import {encodeCatalog, type CatalogContent} from '../record/catalog.ts'
 import type {NodeId} from '../base/brand.ts'
 import {assert} from '../base/assert.ts'
-import {LEVEL_PACKED_PARTS} from '../base/feature-level.ts'
+import {LEVEL_PACKED_PARTS, LEVEL_RECEIPTS} from '../base/feature-level.ts'
 import {KV_VERSION, TIME_MS_MAX} from '../constants.ts'
 import type {Fault} from '../record/codec.ts'
 
 export const SAVEFILE_FORMAT = 1
-const SAVEFILE_FORMAT_MAX = 5
+const SAVEFILE_FORMAT_MAX = 6
 const FORMAT_WITH_CATALOG = 3
 const FORMAT_WITH_USERS = 4
 const FORMAT_WITH_PARTS = 5
+const FORMAT_WITH_RECEIPTS = 6
 export const SAVEFILE_HEADER_BYTES = 128
 export const SAVEFILE_FOOTER_BYTES = 56
 
@@ -129,6 +131,7 @@ function writeUInt64(buf: Buffer, n: number, off: number): void {
 
 /** The oldest that can hold the file, so that as many versions as possible read it. */
 function formatOf({level = 0, catalog}: SavefileMeta): number {
+  if (level >= LEVEL_RECEIPTS) return FORMAT_WITH_RECEIPTS
   if (level >= LEVEL_PACKED_PARTS) return FORMAT_WITH_PARTS
   return catalog?.users ? FORMAT_WITH_USERS : catalog ? FORMAT_WITH_CATALOG : SAVEFILE_FORMAT
 }

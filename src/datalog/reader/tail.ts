@@ -16,10 +16,10 @@ import {
   LOG_NOTE,
   LOG_RECORDS,
 } from '../../record/log-entry.ts'
-import {OP_CLEAR, OP_NAMES, OP_PARTS} from '../../record/op.ts'
+import {OP_CLEAR, OP_NAMES, OP_PARTS, OP_RECEIPT} from '../../record/op.ts'
 import {damaged} from '../groups.ts'
 import {NEVER} from '../rebuild/outline.ts'
-import {isReceiptKey} from '../../base/receipt-key.ts'
+import {isReceipt} from '../../record/receipt.ts'
 import {decodeCatalog, isCatalogNote, withoutPasswords} from '../../record/catalog.ts'
 import type {LogLine} from '../../record/log-entry.ts'
 import type {LoggedEntry, LogPlace, ReadOptions} from '../types.ts'
@@ -39,7 +39,7 @@ export const LINE_NAMES: Readonly<Record<number, string>> = {
 
 /** Everything that `ops` of a filter may name. */
 export const TAIL_OPS: readonly string[] = [
-  ...OP_NAMES.filter((_, op) => op > 0 && op !== OP_PARTS),
+  ...OP_NAMES.filter((_, op) => op > 0 && op !== OP_PARTS && op !== OP_RECEIPT),
   ...Object.values(LINE_NAMES),
 ]
 
@@ -128,7 +128,7 @@ export class Tail {
   #isWanted(record: RecordCursor): boolean {
     const {buckets, key, db} = this.#filter
     if (!this.#isOpWanted[record.op] || record.time < this.#since || record.time > this.#until) return false
-    if (buckets?.has(record.bucket) === false || isReceiptKey(record.buf, record.keyOff, record.keyLen)) return false
+    if (buckets?.has(record.bucket) === false || isReceipt(record)) return false
     if (key === undefined && db === undefined) return true
     const {buf, keyOff, keyLen} = record
     const tag = tagOf(buf, keyOff, keyLen)

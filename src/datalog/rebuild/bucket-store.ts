@@ -8,6 +8,7 @@ import {Effects, NO_OWNER} from '../../core/storage/changes/effects.ts'
 import {Keyspace} from '../../core/storage/keyspace/keyspace.ts'
 import {expireAt, keyLength, keyOffset, NO_EXPIRY, pageBytes} from '../../core/storage/keyspace/node.ts'
 import {Replay} from '../../core/storage/changes/replay.ts'
+import {OP_RECEIPT} from '../../record/op.ts'
 import {isReceiptKey} from '../../base/receipt-key.ts'
 import type {KeyType} from '../../core/storage/types/type.ts'
 import {Change, type RecordCursor} from '../../record/codec.ts'
@@ -38,6 +39,7 @@ export class BucketStore {
   }
 
   apply(record: RecordCursor): void {
+    if (record.op === OP_RECEIPT) return
     this.#replay.apply(record)
     this.effects.keyspace.collect(COLLECT_ALL)
   }

@@ -7,7 +7,7 @@
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {bucketsWhere} from '../../base/bucket-ranges.ts'
 import {prefixLength, tagBucket, tagOf, tagPrefix} from '../../base/database-tag.ts'
-import {isReceiptKey} from '../../base/receipt-key.ts'
+import {isReceipt} from '../../record/receipt.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {BucketDigest, EMPTY_DIGEST} from '../../core/storage/keyspace/bucket-digest.ts'
 import {BucketSnapshot} from '../../core/storage/keyspace/bucket-snapshot.ts'
@@ -115,8 +115,8 @@ export class RestoreContent {
     const apply = tags ? renaming(store, tags) : (record: RecordCursor): void => store.apply(record)
     for (const [index, rebuilt] of all.entries()) {
       await rebuilt.each(partitionOf([...sources][0]!), (record) => {
-        const {bucket, buf, keyOff, keyLen} = record
-        if (sourceOf[bucket] === index && sources.has(bucket) && !isReceiptKey(buf, keyOff, keyLen)) apply(record)
+        const {bucket} = record
+        if (sourceOf[bucket] === index && sources.has(bucket) && !isReceipt(record)) apply(record)
       })
     }
     const expired = buckets.reduce((sum, bucket) => sum + store.dropExpired(bucket, this.#selection.expiredAt), 0)

@@ -27,7 +27,7 @@
  * Cutting a tail loses only data that was never acknowledged, or a last group that left no other trace.
  *
  *   HEAD body, and the beginning of a FOOT's       FOOT, continued
- *     0    2   format   1 to 3                       80    6   created    time of HEAD
+ *     0    2   format   1 to 4                       80    6   created    time of HEAD
  *     2    2   zero                                  86    6   from       time of the first entry; of HEAD if there is none
  *     4   20   cluster id                            92    6   to         time of the last one
  *    24   20   node id                               98    2   images     snapshots' share of entry bytes, of 65535; before format 3 zero
@@ -52,6 +52,7 @@
 import {crc32} from 'node:zlib'
 import {assert} from '../../base/assert.ts'
 import {joinCrc32} from '../../base/crc32-join.ts'
+import {LEVEL_PACKED_PARTS, LEVEL_RECEIPTS} from '../../base/feature-level.ts'
 import {KV_VERSION, LOG_ENTRY_BYTES_MAX, TIME_MS_MAX} from '../../constants.ts'
 import {LOG_NOTE, LOG_RECORDS} from '../../record/log-entry.ts'
 import type {LogIdentity} from '../types.ts'
@@ -59,7 +60,9 @@ import type {LogIdentity} from '../types.ts'
 export const SEGMENT_FORMAT = 1
 /** Written from feature level 7 on: it may have records of PARTS (record/op.ts). Format 2 is read as the first; no version writes it. */
 export const SEGMENT_FORMAT_WITH_PARTS = 3
-const SEGMENT_FORMAT_MAX = 3
+/** Written from feature level 8 on: it may have RECEIPT records. */
+const SEGMENT_FORMAT_WITH_RECEIPTS = 4
+const SEGMENT_FORMAT_MAX = 4
 export const BLOCK_HEAD_BYTES = 44
 export const BLOCK_HEAD = 128
 export const BLOCK_MARK = 129
@@ -79,6 +82,12 @@ const HEAD_CRC_OFF = 36
 const SKIPPABLE_MAGIC = 0x184d2a50
 const VERSION_OFF = 44
 const ID_DIGITS = /^[0-9a-f]{40}$/
+
+/** The oldest format that can hold the records of this feature level. */
+export function segmentFormatOf(level: number): number {
+  if (level >= LEVEL_RECEIPTS) return SEGMENT_FORMAT_WITH_RECEIPTS
+  return level >= LEVEL_PACKED_PARTS ? SEGMENT_FORMAT_WITH_PARTS : SEGMENT_FORMAT
+}
 
 /** Where a block stands; what its head says beside its body. */
 export interface BlockPlace {

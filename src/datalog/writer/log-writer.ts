@@ -10,7 +10,7 @@ import {nodeLogFileSystem, type LogFileSystem} from '../log-fs.ts'
 import {recover, type Recovered} from './log-recovery.ts'
 import {bodyOf} from '../segment/large-body.ts'
 import {OpenSegment} from '../segment/open-segment.ts'
-import {BLOCK_HEAD_BYTES, SEGMENT_FORMAT_WITH_PARTS} from '../segment/segment-format.ts'
+import {BLOCK_HEAD_BYTES, SEGMENT_FORMAT_WITH_PARTS, segmentFormatOf} from '../segment/segment-format.ts'
 import {LogUpkeep} from './log-upkeep.ts'
 import {WriteQueue} from './write-queue.ts'
 import {isCatalogNote} from '../../record/catalog.ts'
@@ -125,7 +125,7 @@ export class FolderWriter implements LogWriter {
   }
 
   get #wantedFormat(): number {
-    return this.#options.hasParts?.() ? SEGMENT_FORMAT_WITH_PARTS : this.#table.format
+    return Math.max(this.#table.format, segmentFormatOf(this.#options.level?.() ?? 0))
   }
 
   get positions(): LogPositions {

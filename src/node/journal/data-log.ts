@@ -28,8 +28,8 @@ const POLL_MS = 10
 export interface DataLogHost {
   /** 40 hex digits; empty while it is not known. */
   clusterId(): string
-  /** Records of PARTS may come. */
-  hasParts(): boolean
+  /** The feature level of the records that come. */
+  level(): number
   /** Entries up to this one are on the disk. */
   durable(mark: number): void
   /** New images of these buckets are wanted, so that old segments can go. */
@@ -90,7 +90,7 @@ export class DataLog implements LogSink {
       identity: {clusterId, nodeId: this.#nodeId},
       segmentBytes,
       isDaily,
-      hasParts: () => this.#host?.hasParts() ?? false,
+      level: () => this.#host?.level() ?? 0,
       isCompressing: isCompressed,
       ...(keepBytes !== undefined && {keepBytes}),
       ...(keepDays !== undefined && {keepDays}),

@@ -24,7 +24,7 @@ export async function beginDisks(options: ClusterDriverOptions, owner: DiskOwner
   const {engine, incarnation} = owner
   const common = {
     clusterId: () => owner.cluster()?.map.clusterId ?? '',
-    hasParts: () => engine.effects.packsParts,
+    level: () => owner.cluster()?.map.level ?? 0,
     durable: (mark: number) => owner.input((core, now) => core.logged(mark, now)),
   }
   await dataLog?.begin(owner.clusterId, {

@@ -265,7 +265,7 @@ export class JournalFolder implements JournalSink {
       identity: {clusterId, nodeId: this.#nodeId},
       ...OWN_LOG,
       isUpkeepHeld: this.#host === null,
-      hasParts: () => this.#host?.hasParts() ?? false,
+      level: () => this.#host?.level() ?? 0,
       get keepBytes() {
         return host()?.keepBytes() ?? Infinity
       },

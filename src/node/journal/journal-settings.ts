@@ -17,8 +17,8 @@ export interface JournalHost {
   /** 40 hex digits; empty while it is not known. */
   clusterId(): string
   mode(): FsyncMode
-  /** Records of PARTS may come. */
-  hasParts(): boolean
+  /** The feature level of the records that come. */
+  level(): number
   /** Entries up to this one are on the disk. */
   durable(mark: number): void
   /** Nothing can be written any more; `problem`: the system's words. */

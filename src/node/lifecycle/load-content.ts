@@ -7,7 +7,7 @@
  */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {formatBuckets} from '../../base/bucket-ranges.ts'
-import {isReceiptKey} from '../../base/receipt-key.ts'
+import {isReceipt} from '../../record/receipt.ts'
 import {BUCKET_COUNT, REBUILD_PARTITIONS} from '../../constants.ts'
 import {Replay} from '../../core/storage/changes/replay.ts'
 import {chooseNewest, staleAmong, withSources, type Choice} from '../../datalog/rebuild/sources.ts'
@@ -94,7 +94,7 @@ async function apply(engine: Engine, all: readonly Rebuilt[], {sourceOf}: Choice
   for (const [index, rebuilt] of all.entries()) {
     for (let partition = 0; partition < REBUILD_PARTITIONS; partition++) {
       await rebuilt.each(partition, (record) => {
-        if (sourceOf[record.bucket] !== index || isReceiptKey(record.buf, record.keyOff, record.keyLen)) return
+        if (sourceOf[record.bucket] !== index || isReceipt(record)) return
         replay.apply(record)
         // A log may have many lives of a large key.
         engine.keyspace.collect(Number.MAX_SAFE_INTEGER)

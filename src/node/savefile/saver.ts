@@ -164,7 +164,7 @@ export class Saver {
       writer.clear(bucket, epoch[bucket]!, seq[bucket]!, engine.effects.time)
       const masterEpoch = epoch[bucket]!
       // A hold may have emptied it for the moment.
-      const hasImage = engine.keyspace.bucketCount(bucket) > 0 || engine.effects.isBusy(bucket)
+      const hasImage = !engine.keyspace.isBlank(bucket) || engine.effects.isBusy(bucket)
       if (hasImage) left = await this.#writeImage(file, writer, bucket, left)
       if ((engine.roles.role[bucket] === ROLE_FOREIGN && !this.#hasCopies) || epoch[bucket] !== masterEpoch) {
         // Another node changes it, and of that the image knows nothing: the file does not have this bucket (`LoadResult.epochs`).

@@ -139,18 +139,20 @@ test('the files stay as they are while the node reads them', async () => {
   await writer.close()
 })
 
-test('format 3 begins with a segment of its own, and stays', async () => {
+test('each newer format begins with a segment of its own, and stays', async () => {
   const disk = new MemoryDisk()
-  let hasParts = false
-  const writer = await openWriter(disk.fs, {hasParts: () => hasParts})
+  let level = 6
+  const writer = await openWriter(disk.fs, {level: () => level})
   note(writer, 'before')
-  hasParts = true
+  level = 7
+  note(writer, 'between')
+  level = 8
   note(writer, 'after')
   await writer.close()
   const next = await openWriter(disk.fs, {segmentBytes: 1})
   note(next, 'later')
   await next.close()
-  expect(Object.values(disk.files()).map((bytes) => bytes.readUInt16LE(BLOCK_HEAD_BYTES))).toEqual([1, 3, 3])
+  expect(Object.values(disk.files()).map((bytes) => bytes.readUInt16LE(BLOCK_HEAD_BYTES))).toEqual([1, 3, 4, 4])
 })
 
 test('damage in a compressed segment is named with its file', async () => {

@@ -59,7 +59,7 @@ export class JournalContent {
   /** To be called at the end: the buckets that are whole. The others are empty then. */
   end(): readonly number[] {
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
-      if (this.#state[bucket] === BEGUN) this.#effects.keyspace.clearBucket(bucket)
+      if (this.#state[bucket] === BEGUN) this.#effects.keyspace.dropCopy(bucket)
     }
     return bucketsWhere((bucket) => this.#state[bucket]! >= WHOLE)
   }
@@ -68,10 +68,10 @@ export class JournalContent {
     const state = this.#state[bucket]!
     if (kind === LOG_IMAGE_BEGIN && code === IMAGE_DROPPED) {
       this.#state[bucket] = NONE
-      this.#effects.keyspace.clearBucket(bucket)
+      this.#effects.keyspace.dropCopy(bucket)
     } else if (kind === LOG_IMAGE_BEGIN) {
       this.#state[bucket] = state >= WHOLE && code === IMAGE_RENEWED ? RENEWED : BEGUN
-      if (this.#state[bucket] === BEGUN) this.#effects.keyspace.clearBucket(bucket)
+      if (this.#state[bucket] === BEGUN) this.#effects.keyspace.dropCopy(bucket)
     } else if (kind === LOG_IMAGE_END && state !== NONE) this.#state[bucket] = WHOLE
     this.#effects.epoch[bucket] = epoch
     this.#effects.seq[bucket] = seq

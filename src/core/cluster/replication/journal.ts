@@ -384,7 +384,7 @@ export class Journal {
     this.#empty.delete(bucket)
     const effects = this.#effects
     const isChanging = effects.isBusy(bucket) || effects.keyspace.unfinished.has(bucket)
-    if (effects.keyspace.bucketCount(bucket) === 0 && !isChanging) this.#empty.set(bucket, effects.settledSeq(bucket))
+    if (effects.keyspace.isBlank(bucket) && !isChanging) this.#empty.set(bucket, effects.settledSeq(bucket))
     else this.#images.begin(bucket)
   }
 

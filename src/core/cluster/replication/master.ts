@@ -95,6 +95,8 @@ export class Master {
   readonly #c: MasterContext
   /** The epoch in which we are master; 0 = we are not. */
   readonly masterEpoch = new Uint32Array(BUCKET_COUNT)
+  /** The Raft index that was applied when that epoch began here. */
+  readonly promotedAt = new Float64Array(BUCKET_COUNT)
   /** A peer that is in step and proposed as in-sync. */
   readonly #adding = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
   /** ... and the assignment (of the map) by which it was given the copy. */
@@ -326,6 +328,7 @@ export class Master {
     const isOurs = this.masterEpoch[bucket] !== 0
     if (isOurs) this.resign(bucket, false)
     this.masterEpoch[bucket] = epoch
+    this.promotedAt[bucket] = this.#c.appliedIndex()
     if (!replica.claim(bucket)) {
       // Not to be served as empty (R8). Only a bug or a damaged map leads here.
       roles.set(bucket, ROLE_WAITING, this.#c.now())

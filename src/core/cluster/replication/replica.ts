@@ -415,6 +415,6 @@ export class Replica {
     this.#loaded.delete(bucket)
     this.journal?.forget(bucket, true)
     this.#effects.watches.bucketLeft(bucket)
-    this.#effects.keyspace.clearBucket(bucket)
+    this.#effects.keyspace.dropCopy(bucket)
   }
 }

@@ -7,7 +7,7 @@
  * A bucket is *dropped*, back to NONE, when this node stops serving it, when its epoch changes or when a change of it was missed. The backup then asks the
  * bucket's master for it again.
  */
-import {isReceiptKey} from '../../../base/receipt-key.ts'
+import {isReceipt} from '../../../record/receipt.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {RecordCursor, RecordWriter, walkSealed} from '../../../record/codec.ts'
 import {BucketSnapshot} from '../../storage/keyspace/bucket-snapshot.ts'
@@ -91,8 +91,9 @@ export class Feed {
     this.#take(record)
   }
 
-  readonly #take = ({buf, keyOff, keyLen, recordOff, recordEnd}: RecordCursor): void => {
-    if (isReceiptKey(buf, keyOff, keyLen)) return
+  readonly #take = (record: RecordCursor): void => {
+    if (isReceipt(record)) return
+    const {buf, recordOff, recordEnd} = record
     const bytes = recordEnd - recordOff
     if (this.#used + bytes > this.#piece.length) {
       this.#endPiece()

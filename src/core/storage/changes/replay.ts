@@ -4,6 +4,7 @@
  */
 import {SHARED_READ_BYTES} from '../../../constants.ts'
 import {Change, RecordCursor} from '../../../record/codec.ts'
+import {OP_RECEIPT} from '../../../record/op.ts'
 import {PREFETCH_MAX, Prefetch} from '../keyspace/prefetch.ts'
 import type {Effects} from './effects.ts'
 
@@ -33,9 +34,12 @@ export class Replay {
     epoch[bucket] = record.epoch
     seq[bucket] = record.seq
     change.read(record)
-    change.hash = keyspace.hash(buf, keyOff, keyLen)
-    change.node = keyspace.find(bucket, change.hash, buf, keyOff, keyLen)
-    keyspace.types.apply(change)
+    if (record.op === OP_RECEIPT) keyspace.receipts.apply(change)
+    else {
+      change.hash = keyspace.hash(buf, keyOff, keyLen)
+      change.node = keyspace.find(bucket, change.hash, buf, keyOff, keyLen)
+      keyspace.types.apply(change)
+    }
     if (buf.length > SHARED_READ_BYTES) change.letGo()
   }
 

@@ -6,7 +6,7 @@
  * deleted before it is visited is not written. When `step` reports the end, the output gives exactly the state at that moment. The snapshot waits while a job
  * holds the bucket (record-feed.ts).
  *
- * Large values are copied over several steps (long-value.ts), so that no step is long.
+ * Large values are copied over several steps (long-value.ts), so that no step is long. The bucket's receipts follow its keys.
  */
 import {isReceiptKey} from '../../../base/receipt-key.ts'
 import {Change, NO_EXPIRY} from '../../../record/codec.ts'
@@ -14,6 +14,7 @@ import {OP_EXPIRE_AT} from '../../../record/op.ts'
 import {expireAt, isLarge, tableOf} from './node.ts'
 import {LongValue} from './long-value.ts'
 import type {Effects} from '../changes/effects.ts'
+import type {Receipt} from './receipt-table.ts'
 import type {PartsPacker, RecordWriter} from '../../../record/codec.ts'
 
 /** A record counts as one, and once more for each so many bytes of its value: copying those takes as long. */
@@ -50,6 +51,8 @@ export class BucketSnapshot {
   readonly #longBytes: number
   /** Values that are too large for one step. */
   readonly #values: LongValue[] = []
+  /** Those that are not written yet; null until all keys are. */
+  #receipts: Receipt[] | null = null
   /** What is being written. */
   readonly #change = new Change()
   /** Keys written so far. */
@@ -94,8 +97,13 @@ export class BucketSnapshot {
         continue
       }
       if (this.#isLastSlot) {
-        this.end()
-        return left
+        const receipt = (this.#receipts ??= this.#effects.keyspace.receipts.of(this.bucket)).pop()
+        if (receipt === undefined) {
+          this.end()
+          return left
+        }
+        left -= this.#effects.keyspace.receipts.describe(receipt, this.#change) ? this.#writeNow() : 0.25
+        continue
       }
       this.#cursor = dict.scan(table, this.#cursor, (node) => {
         left -= this.#visit(node)
@@ -186,7 +194,7 @@ export class BucketSnapshot {
   /** Writes what the type has put into the change, or sets it aside if it is long; returns what that costs. */
   #writePart(type: number): number {
     const change = this.#change
-    // Receipts cannot be watched.
+    // Receipt keys cannot be watched.
     if (change.valueLen > this.#longBytes && !isReceiptKey(change.key, change.keyOff, change.keyLen)) {
       this.#values.push(new LongValue(this.#effects, change, type))
       return 1

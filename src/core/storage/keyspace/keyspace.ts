@@ -2,6 +2,7 @@
 import {Types} from '../types/registry.ts'
 import {KeyStore} from './key-store.ts'
 import {Prefetch} from './prefetch.ts'
+import {ReceiptTable} from './receipt-table.ts'
 import type {PartsOfType} from '../types/type.ts'
 
 /** Copying a smaller value in one go takes a few ms at most. */
@@ -9,6 +10,7 @@ const LONG_VALUE_BYTES = 4 * 1024 * 1024
 
 export class Keyspace extends KeyStore {
   readonly types: Types = new Types(this)
+  readonly receipts = new ReceiptTable()
   /** For commands with many keys. */
   readonly prefetch: Prefetch = new Prefetch(this)
   /** A larger value is copied in steps. Tests lower it. */
@@ -19,7 +21,18 @@ export class Keyspace extends KeyStore {
    */
   readonly unfinished = new Map<number, (budget: number) => void>()
 
-  /** The keys of the bucket that clients see: all but receipts. */
+  /** True if a snapshot of the bucket would have no record. */
+  isBlank(bucket: number): boolean {
+    return this.bucketCount(bucket) === 0 && !this.receipts.has(bucket)
+  }
+
+  /** Discards this node's copy of the bucket. Unlike CLEAR, which clients cause, it takes the receipts too. */
+  dropCopy(bucket: number): void {
+    this.clearBucket(bucket)
+    this.receipts.drop(bucket)
+  }
+
+  /** The keys of the bucket that clients see: all but receipt keys. */
   visibleCount(bucket: number): number {
     return this.bucketCount(bucket) - this.tags.receiptCount(bucket)
   }

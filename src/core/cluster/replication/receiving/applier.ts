@@ -10,7 +10,7 @@ import {assert} from '../../../../base/assert.ts'
 import {LINK_BUFFER_BYTES_MAX, LOG_ENTRY_BYTES_MAX} from '../../../../constants.ts'
 import {frameEnd} from '../../../../record/batch.ts'
 import {Change, FRAME_HEAD_BYTES, NO_EXPIRY, RecordCursor, RecordWriter} from '../../../../record/codec.ts'
-import {OP_CLEAR, OP_SET} from '../../../../record/op.ts'
+import {OP_CLEAR, OP_RECEIPT, OP_SET} from '../../../../record/op.ts'
 import {Replay} from '../../../storage/changes/replay.ts'
 import {BYTES_PER_COST, LongString} from '../../../storage/types/string/long-string.ts'
 import type {Effects} from '../../../storage/changes/effects.ts'
@@ -144,7 +144,7 @@ export class Applier {
   #touch({bucket, op, buf, keyOff, keyLen}: RecordCursor): void {
     const {watches} = this.#effects
     if (op === OP_CLEAR) watches.bucketLeft(bucket)
-    else watches.touch(buf, keyOff, keyLen)
+    else if (op !== OP_RECEIPT) watches.touch(buf, keyOff, keyLen)
   }
 }
 

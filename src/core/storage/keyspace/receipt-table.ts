@@ -1,0 +1,221 @@
+/**
+ * The receipts of a node (record/receipt.ts), by retry session. They are no keys, so clients cannot see, flush or evict them. They are part of a bucket's
+ * copy all the same: they are in its snapshots, and they go when the copy goes. Otherwise a deposed master would confirm a write that no replica got.
+ *
+ * A session keeps the receipts of its newest batch only, one for each bucket. No record deletes a receipt: each node lets its own age. Replies go after a
+ * minute, and the session after a day. Age is counted in ticks, so that a step of the wall clock discards nothing early.
+ */
+import {latin1} from '../../../base/latin1.ts'
+import {RECEIPT_MS, RECEIPT_REPLIES_BYTES_MAX, RECEIPT_REPLY_MS, RETRY_SESSIONS_MAX} from '../../../constants.ts'
+import {OP_RECEIPT} from '../../../record/op.ts'
+import {
+  RECEIPT_HEAD_BYTES,
+  REPLY_LENGTH_BYTES,
+  SESSION_ID_BYTES,
+  readReceiptHead,
+  splitReplies,
+  writeReceiptHead,
+  type ReceiptHead,
+} from '../../../record/receipt.ts'
+import type {Change} from '../../../record/codec.ts'
+
+/** The engine ticks no faster than this. */
+const TICK_MS = 100
+/** Sessions whose age one tick looks at. */
+const TICK_SESSIONS = 1_000
+/** Shorter replies are bounded by the number of sessions, and longer ones by RECEIPT_REPLIES_BYTES_MAX. */
+const SHORT_BYTES_MAX = 256
+
+export class Receipt {
+  readonly session: RetrySession
+  readonly bucket: number
+  /** The positions that have run: from `from` up to but without `end`. `end` 0: none. */
+  from = 0
+  end = 0
+  /** As a record has them, in Latin-1. Empty: they were discarded. */
+  replies = ''
+
+  constructor(session: RetrySession, bucket: number) {
+    this.session = session
+    this.bucket = bucket
+  }
+}
+
+export class RetrySession {
+  /** The session's id and its user's name, in Latin-1. */
+  readonly key: string
+  /** The newest batch that this node has seen, and as its master the newest attempt. Older ones are refused. */
+  batch = 0
+  attempt = 0
+  /** On the table's clock. */
+  usedAtMs = 0
+  receipts: Receipt[] = []
+
+  constructor(key: string) {
+    this.key = key
+  }
+
+  receiptIn(bucket: number): Receipt | null {
+    for (const receipt of this.receipts) if (receipt.bucket === bucket) return receipt
+    return null
+  }
+}
+
+export class ReceiptTable {
+  /** Tests lower them. */
+  sessionsMax = RETRY_SESSIONS_MAX
+  longBytesMax = RECEIPT_REPLIES_BYTES_MAX
+  /** Injected bug `receipt-outlives-copy`. */
+  dropsNothing = false
+  readonly #sessions = new Map<string, RetrySession>()
+  readonly #countByUser = new Map<string, number>()
+  readonly #byBucket = new Map<number, Set<Receipt>>()
+  /** Those with long replies, the oldest first. */
+  readonly #long = new Set<Receipt>()
+  #longBytes = 0
+  #clockMs = 0
+  #sweep: Iterator<RetrySession, undefined> | null = null
+
+  /** For a master that is sent an attempt. Null: the session is new, and its user has too many. */
+  open(key: string, batch: number, attempt: number): RetrySession | null {
+    const known = this.#sessions.get(key)
+    if (!known && (this.#countByUser.get(userOf(key)) ?? 0) >= this.sessionsMax) return null
+    const session = known ?? this.#create(key)
+    if (batch > session.batch) this.#advance(session, batch)
+    if (batch === session.batch && attempt > session.attempt) session.attempt = attempt
+    return session
+  }
+
+  /** Applies a RECEIPT record. */
+  apply({bucket, key, keyOff, keyLen, value, valueOff, valueLen}: Change): void {
+    const replies = latin1(value, valueOff + RECEIPT_HEAD_BYTES, valueLen - RECEIPT_HEAD_BYTES)
+    this.add(latin1(key, keyOff, keyLen), bucket, readReceiptHead(value, valueOff), replies)
+  }
+
+  /** Idempotent, like every record. It continues the batch's receipt, or replaces its last replies. */
+  add(key: string, bucket: number, {batch, from, end, ageSeconds}: ReceiptHead, replies: string): void {
+    const session = this.#sessions.get(key) ?? this.#create(key)
+    if (batch < session.batch) return
+    if (batch > session.batch) this.#advance(session, batch)
+    session.usedAtMs = this.#clockMs - ageSeconds * 1000
+    const receipt = session.receiptIn(bucket) ?? this.#enter(session, bucket)
+    if (end < receipt.end) return
+    const continues = from > receipt.from && from <= receipt.end && receipt.replies !== '' && replies !== ''
+    this.#setReplies(receipt, continues ? repliesBefore(receipt, from) + replies : replies)
+    if (!continues) receipt.from = from
+    receipt.end = end
+    for (const oldest of this.#longBytes > this.longBytesMax ? this.#long : [])
+      if (this.#longBytes > this.longBytesMax) this.#setReplies(oldest, '')
+  }
+
+  has(bucket: number): boolean {
+    return this.#byBucket.has(bucket)
+  }
+
+  of(bucket: number): Receipt[] {
+    return [...(this.#byBucket.get(bucket) ?? [])]
+  }
+
+  /** Makes `change` the record of the receipt as it is now, for a snapshot. False: it has nothing any more. */
+  describe({session, from, end, replies}: Receipt, change: Change): boolean {
+    if (end === 0) return false
+    const {key, batch, usedAtMs} = session
+    const bytes = Buffer.from(key + '\0'.repeat(RECEIPT_HEAD_BYTES) + replies, 'latin1')
+    writeReceiptHead(bytes, key.length, {batch, from, end, ageSeconds: Math.floor((this.#clockMs - usedAtMs) / 1000)})
+    change.op = OP_RECEIPT
+    change.setKey(bytes, 0, key.length)
+    change.setValue(bytes, key.length, bytes.length - key.length)
+    return true
+  }
+
+  /** The bucket's copy is discarded. The sessions keep their batch numbers, which are true in any history. */
+  drop(bucket: number): void {
+    if (!this.has(bucket) || this.dropsNothing) return
+    for (const receipt of this.of(bucket)) this.#remove(receipt)
+  }
+
+  tick(): void {
+    this.#clockMs += TICK_MS
+    const sweep = (this.#sweep ??= this.#sessions.values())
+    for (let i = 0; i < TICK_SESSIONS; i++) {
+      const session = sweep.next().value
+      if (session === undefined) return void (this.#sweep = null)
+      const ageMs = this.#clockMs - session.usedAtMs
+      if (ageMs > RECEIPT_MS) this.#forget(session)
+      else if (ageMs > RECEIPT_REPLY_MS) for (const receipt of session.receipts) this.#setReplies(receipt, '')
+    }
+  }
+
+  #create(key: string): RetrySession {
+    const session = new RetrySession(key)
+    this.#sessions.set(key, session)
+    this.#count(key, 1)
+    return session
+  }
+
+  #forget(session: RetrySession): void {
+    for (const receipt of session.receipts) this.#remove(receipt)
+    this.#sessions.delete(session.key)
+    this.#count(session.key, -1)
+  }
+
+  #count(key: string, change: number): void {
+    const user = userOf(key)
+    const count = (this.#countByUser.get(user) ?? 0) + change
+    if (count === 0) this.#countByUser.delete(user)
+    else this.#countByUser.set(user, count)
+  }
+
+  /** The next batch is likely to use the same buckets, so the receipts of the last one are only emptied. They are removed if they stay empty. */
+  #advance(session: RetrySession, batch: number): void {
+    session.batch = batch
+    session.attempt = 0
+    session.usedAtMs = this.#clockMs
+    for (const receipt of session.receipts) {
+      if (receipt.end === 0) this.#remove(receipt)
+      else this.#empty(receipt)
+    }
+  }
+
+  #enter(session: RetrySession, bucket: number): Receipt {
+    const receipt = new Receipt(session, bucket)
+    session.receipts = [...session.receipts, receipt]
+    this.#byBucket.set(bucket, (this.#byBucket.get(bucket) ?? new Set<Receipt>()).add(receipt))
+    return receipt
+  }
+
+  #remove(receipt: Receipt): void {
+    const {session, bucket} = receipt
+    this.#empty(receipt)
+    session.receipts = session.receipts.filter((other) => other !== receipt)
+    const others = this.#byBucket.get(bucket)!
+    if (others.delete(receipt) && others.size === 0) this.#byBucket.delete(bucket)
+  }
+
+  #empty(receipt: Receipt): void {
+    receipt.from = receipt.end = 0
+    this.#setReplies(receipt, '')
+  }
+
+  #setReplies(receipt: Receipt, replies: string): void {
+    if (receipt.replies.length > SHORT_BYTES_MAX && this.#long.delete(receipt))
+      this.#longBytes -= receipt.replies.length
+    receipt.replies = replies
+    if (replies.length <= SHORT_BYTES_MAX) return
+    this.#long.add(receipt)
+    this.#longBytes += replies.length
+  }
+}
+
+function userOf(key: string): string {
+  return key.slice(SESSION_ID_BYTES)
+}
+
+function repliesBefore({from, end, replies}: Receipt, position: number): string {
+  if (position === end) return replies
+  const kept = splitReplies(replies).slice(0, position - from)
+  return replies.slice(
+    0,
+    kept.reduce((sum, {length}) => sum + REPLY_LENGTH_BYTES + length, 0),
+  )
+}

@@ -1,0 +1,57 @@
+/**
+ * The record RECEIPT: the replies that a batch of forwarded requests has had in one bucket. It is the last record of the group that has the batch's changes.
+ * Its key is the id of the retry session, followed by the name of the user (nothing for `default`). Its value, little-endian:
+ *
+ *   off  size  field
+ *     0    4   batch     the batch's number in its session
+ *     4    2   from      position of the first reply
+ *     6    2   end       the position behind the last
+ *     8    4   age       seconds since the batch ran; zero except in snapshots
+ *    12        replies   each a u32 length and so many bytes of RESP. Length zero: the reply was too large to keep. No replies at all: they were discarded
+ */
+import {isReceiptKey} from '../base/receipt-key.ts'
+import {OP_RECEIPT} from './op.ts'
+
+export const SESSION_ID_BYTES = 12
+export const RECEIPT_HEAD_BYTES = 12
+export const REPLY_LENGTH_BYTES = 4
+
+export interface ReceiptHead {
+  readonly batch: number
+  readonly from: number
+  readonly end: number
+  readonly ageSeconds: number
+}
+
+export function writeReceiptHead(bytes: Buffer, at: number, {batch, from, end, ageSeconds}: ReceiptHead): void {
+  bytes.writeUInt32LE(batch, at)
+  bytes.writeUInt16LE(from, at + 4)
+  bytes.writeUInt16LE(end, at + 6)
+  bytes.writeUInt32LE(ageSeconds, at + 8)
+}
+
+export function readReceiptHead(bytes: Buffer, at: number): ReceiptHead {
+  return {
+    batch: bytes.readUInt32LE(at),
+    from: bytes.readUInt16LE(at + 4),
+    end: bytes.readUInt16LE(at + 6),
+    ageSeconds: bytes.readUInt32LE(at + 8),
+  }
+}
+
+/** `replies`: as a record has them, in Latin-1. An empty string stands for a reply that was not kept. */
+export function splitReplies(replies: string): string[] {
+  const bytes = Buffer.from(replies, 'latin1')
+  const all: string[] = []
+  for (let at = 0; at + REPLY_LENGTH_BYTES <= bytes.length;) {
+    const from = at + REPLY_LENGTH_BYTES
+    at = from + bytes.readUInt32LE(at)
+    all.push(replies.slice(from, at))
+  }
+  return all
+}
+
+/** True if the record is no user data: a RECEIPT, or a change of a receipt key (base/receipt-key.ts). Backups and tools skip it. */
+export function isReceipt(record: {op: number; buf: Buffer; keyOff: number; keyLen: number}): boolean {
+  return record.op === OP_RECEIPT || isReceiptKey(record.buf, record.keyOff, record.keyLen)
+}
