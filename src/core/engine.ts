@@ -25,11 +25,12 @@ import {ALL_COMMANDS} from './commands/all.ts'
 import {Restrictions} from './execution/acl/restrictions.ts'
 import {revoke} from './execution/acl/revoke.ts'
 import {Users} from './execution/acl/users.ts'
+import {jobOfBatch} from './execution/batches/recorded-job.ts'
 import {BlockedRequests} from './execution/waiting/blocked-requests.ts'
 import {Blocking} from './execution/waiting/blocking.ts'
 import {Databases} from './execution/database/databases.ts'
 import {Locality} from './execution/database/locality.ts'
-import {runWithReceipt, trimReceipts} from './execution/database/receipts.ts'
+import {runWithReceipt, trimReceipts} from './execution/forwarding/older/receipt-keys.ts'
 import {leaveDatabase} from './execution/database/route.ts'
 import {Effects} from './storage/changes/effects.ts'
 import {isOutOfMemory} from './storage/changes/not-applied.ts'
@@ -85,7 +86,7 @@ import type {ClusterMap} from './cluster/map/cluster-map.ts'
 import type {MemberInfo} from './cluster/map/member.ts'
 
 const FIRST_STEP_BUDGET = 1000
-/** Old receipts are looked for about every five seconds. */
+/** Old receipt keys are looked for about every five seconds. */
 const TRIM_TICKS = 50
 /** Errors begin with it. */
 const MINUS = 45
@@ -274,8 +275,14 @@ export class Engine {
     }
     session.activeAt = context.now
     if (session.replyMode !== REPLY_ON) this.#muteReply(context, start)
-    if (this.blocking.isReady) this.blocking.serve()
+    if (this.blocking.isReady) this.#serveBlocked(session)
     return context.verdict
+  }
+
+  /** What blocked clients change must not join the group of the session's batch. */
+  #serveBlocked({batch}: Session): void {
+    batch?.close()
+    this.blocking.serve()
   }
 
   #dispatch(context: Context, session: Session, request: Request, out: ReplyWriter): void {
@@ -292,7 +299,8 @@ export class Engine {
     const command = this.table.find(request) ?? findSentinel(context)
     if (command === null) rejectUnknown(context)
     else if (admit(context, command)) {
-      if (session.attempt === null) this.#run(context, context.command)
+      if (session.batch !== null) session.batch.run(context, this.#runAdmitted)
+      else if (session.attempt === null) this.#run(context, context.command)
       else runWithReceipt(context, session.attempt, this.#runAdmitted)
     }
     if (session.tracking !== null) this.#endTracked(context, command)
@@ -364,6 +372,7 @@ export class Engine {
     if (this.pause.tick(unixMs)) this.parking.wakePaused()
     if (this.tracking.owesKeys) this.tracking.tellOwed()
     if (++this.#ticks % TRIM_TICKS === 0) trimReceipts(this)
+    this.keyspace.receipts.tick()
     this.faults.damaged.tick()
     this.defrag.tick()
     this.waits.look('tick')
@@ -441,8 +450,9 @@ export class Engine {
    * Runs a job: its first step at once, which for most is the only one, the others in the background while the session
    * waits for its reply. A transaction or a long script steps it by itself, and a short script runs it to its end.
    */
-  startJob(context: Context, job: Job): void {
+  startJob(context: Context, plainJob: Job): void {
     const {session} = context
+    const job = session.batch === null ? plainJob : jobOfBatch(context, session.batch, plainJob)
     if (context.spend !== null) finishJob(job, context.spend)
     stepFirst(job, this.firstStepBudget, this.effects.footprint)
     if (job.isDone) return this.#replyOf(job, context)

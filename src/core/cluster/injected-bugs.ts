@@ -83,6 +83,8 @@ export const INJECTED_BUGS: Readonly<Record<string, string>> = {
   'script-twice': 'the first run of a long script is not undone before it runs again',
   'serve-gone': 'a client that waited for a list, and is gone, is still given an element',
   'forward-twice': 'a forwarded write is sent twice: again after its stream was lost, as if it were new',
+  'forward-rereads': 'a forwarded read runs again although a write behind it has run, and sees that write',
+  'receipt-outlives-copy': 'a deposed master keeps its receipts, and confirms a write that no replica got',
   'entry-unrecorded': 'an entry that is added to a stream does not reach the copies',
   'group-unrecorded': 'copies do not learn how far a consumer group has read',
   'pending-unrecorded': 'copies do not learn that an entry is pending',
@@ -94,13 +96,14 @@ export const INJECTED_BUGS: Readonly<Record<string, string>> = {
 
 /**
  * Switches the named bugs on. `lease-before-read` and `sleep-unnoticed` are in the driver, `forget-vote` in Raft, `forward-twice` in the batch sender,
- * `second-cluster` in the bootstrap rule, `failed-sync-counts` and `unfinished-image-counts` in the simulator's disks.
+ * `forward-rereads` in the batch runner, `second-cluster` in the bootstrap rule, `failed-sync-counts` and `unfinished-image-counts` in the simulator's disks.
  */
 export function injectBugs(names: ReadonlySet<string>, cluster: BuggyCluster, engine: ClusterEngine): void {
   injectQueueBugs(names, engine)
   if (names.has('first-part-only')) applyFirstPartOnly(engine.effects.keyspace.types)
   engine.parking.showsHolds = names.has('half-transaction')
   engine.effects.undoesNothing = names.has('script-twice')
+  engine.effects.keyspace.receipts.dropsNothing = names.has('receipt-outlives-copy')
   const {gate, replica, master, sets} = cluster
   gate.isAckEarly = names.has('ack-before-replica')
   gate.isReadDirty = names.has('dirty-read')

@@ -2,6 +2,7 @@
 import {NO_NODE} from '../cluster/map/layout.ts'
 import {NO_DATABASE} from './database/indexes.ts'
 import type {User} from './acl/user.ts'
+import type {RunningBatch} from './batches/running-batch.ts'
 import type {Command} from './command/command.ts'
 import type {Subscriptions} from './pubsub/subscriptions.ts'
 import type {TrackingState} from './tracking/tracking-state.ts'
@@ -15,7 +16,7 @@ export interface QueuedCommand {
   readonly request: Request
 }
 
-/** A request that may be sent to one master after the other (database/receipts.ts). */
+/** A request that may be sent to one master after the other (older/receipt-keys.ts). */
 export interface Attempt {
   /** Names the client's connection in the whole cluster. */
   readonly client: string
@@ -56,7 +57,9 @@ export class Session implements Watcher {
   entryNode = ''
   /** That node's index in the map. */
   entryIndex = NO_NODE
-  /** Of a forwarded session whose next request leaves a receipt; else null. */
+  /** Of a forwarded session whose current request is part of a batch; else null. */
+  batch: RunningBatch | null = null
+  /** Of a forwarded session whose next request leaves a receipt key; else null. */
   attempt: Attempt | null = null
 
   proto: 2 | 3 = 2

@@ -359,6 +359,7 @@ export class Connection implements ClientConnection, Recipient {
   /** A reply that is larger than any may be costs the client its connection; other errors are our bugs. */
   #giveUp(error: unknown): void {
     if (!(error instanceof ReplyTooLargeError)) throw error
+    this.router?.beforeSeal?.()
     this.#pool.turn.writer.rewind(this.#replyStart)
     this.destroy()
   }
@@ -480,6 +481,7 @@ export class Connection implements ClientConnection, Recipient {
   /** Hands over the replies written since the last time. `now`: monotonic ms, read after their commands were executed. */
   #handOver(now: number): void {
     const {gate} = this.#pool.engine
+    this.router?.beforeSeal?.()
     this.#queue(gate === null ? null : gate.seal(this.session, now))
   }
 

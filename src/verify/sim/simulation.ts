@@ -112,7 +112,8 @@ export class Simulation implements SimCluster {
     this.network = new Network(this.schedule, this.random.fork())
     this.disk = new Disk(this.schedule, this.random.fork())
     const random = this.random.fork()
-    this.#standalone = options.isStandalone ? new StandaloneClient(this.schedule, random, () => this.running()) : null
+    const [running, violated] = [this.running.bind(this), this.violated.bind(this)]
+    this.#standalone = options.isStandalone ? new StandaloneClient(this.schedule, random, running, violated) : null
     this.workload = this.#makeWorkload(random)
     this.invariants = new Invariants(
       this.workload.buckets,

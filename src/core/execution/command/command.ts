@@ -284,6 +284,10 @@ function destinationOf({argc, buf, off, len}: Request, {from, words, operands}: 
   return found
 }
 
+export function mayWrite({bits}: Command): boolean {
+  return (bits & (IS_WRITE | RUNS_SCRIPT)) !== 0 && (bits & IS_READ_ONLY) === 0
+}
+
 /** Of its cluster a node knows nothing before its data is read: it must not call itself one of its own to whoever asks. */
 export function answersWhileLoading({spec, fullName}: Command): boolean {
   return spec.flags.includes('loading') && !fullName.startsWith('cluster')

@@ -49,7 +49,10 @@ export class Databases {
 
   /** The one that `SELECT index` selects now. */
   of(index: number): Database {
-    const tag = index < this.tags.length ? this.tags[index]! : index
+    return this.withTag(index < this.tags.length ? this.tags[index]! : index)
+  }
+
+  withTag(tag: number): Database {
     return (this.#byTag[tag] ??= new Database(tag))
   }
 }

@@ -51,14 +51,15 @@ export class DamagedBuckets {
     )
   }
 
-  /** `seqs`: by bucket, its seq before the change. */
-  add(seqs: ReadonlyMap<number, number>): void {
+  /** `seqs`: by bucket, its seq before the change. `finishEarlier` may write the records that the complete changes before it still owe. */
+  add(seqs: ReadonlyMap<number, number>, finishEarlier?: () => void): void {
     const {effects, parking} = this.#node
     for (const writer of new Set(Array.from(seqs.keys(), (bucket) => effects.listener(bucket))))
       if (writer !== null) dropRecords(writer, seqs)
-    for (const [bucket, seq] of seqs) {
-      effects.divert(bucket, null, seq)
-      effects.seq[bucket] = seq
+    for (const [bucket, seq] of seqs) effects.seq[bucket] = seq
+    finishEarlier?.()
+    for (const bucket of seqs.keys()) {
+      effects.divert(bucket, null, effects.seq[bucket]!)
       this.#buckets.add(bucket)
       parking.park(bucket)
       parking.abandon(bucket)

@@ -6,7 +6,7 @@ import {endTransaction} from '../transaction/queue.ts'
 export function failRequest(c: Context, error: unknown, start: number, mark: number): void {
   const {session, engine, out, request} = c
   const name = engine.tableOf(session).resolve(request)?.fullName ?? 'a request'
-  const {cause, reply} = engine.faults.contain(error, name, mark)
+  const {cause, reply} = engine.faults.contain(error, name, mark, () => session.batch?.close())
   // Something may still answer it, and the client would take that for the reply to its next request.
   const isTaken = c.verdict === WAITING
   session.closesAfterReply ||= isTaken

@@ -55,8 +55,8 @@ export class Faults implements Boundary {
     }
   }
 
-  /** Deals with an exception of the work that began at this mark of the footprint. */
-  contain(error: unknown, place: string, mark: number): Fault {
+  /** Deals with an exception of the work that began at this mark of the footprint. `finishEarlier`: see `DamagedBuckets.add`. */
+  contain(error: unknown, place: string, mark: number, finishEarlier?: () => void): Fault {
     if (error instanceof RepairError) throw error
     const {effects, pubsub, tracking} = this.#node
     const seqs = effects.footprint.since(mark)
@@ -65,7 +65,7 @@ export class Faults implements Boundary {
       pubsub.hold(null)
       tracking.current = null
       if (error instanceof NotApplied && this.damaged.takeBackOnlyRecord(seqs)) seqs.clear()
-      this.damaged.add(seqs)
+      this.damaged.add(seqs, finishEarlier)
     } catch (second) {
       throw new RepairError(`after a fault in ${place}: ${String(second)}`, {cause: error})
     }

@@ -7,6 +7,7 @@
  *
  * This file connects these parts, and is their interface to the engine. The connections are the host's (host.ts).
  */
+import {LEVEL_RECEIPTS} from '../../../base/feature-level.ts'
 import {lookAtLease} from '../database/cut-off.ts'
 import {isElsewhere} from '../database/route.ts'
 import {writeKeys} from '../tracking/tracking.ts'
@@ -14,8 +15,11 @@ import {BatchSender} from './batch-sender.ts'
 import {Forwarder, type ForwarderDispatch} from './forwarder.ts'
 import {ForwardedSession} from './forwarded-session.ts'
 import {NOTE_INVALIDATE, writeNote} from './protocol.ts'
+import {RetrySessions} from './retry-sessions.ts'
 import {SwitchPause} from './switch-pause.ts'
 import {TunnelPool} from './tunnel-pool.ts'
+import type {BatchRunner} from '../batches/batch-runner.ts'
+import type {Sender} from './dispatch.ts'
 import type {BlockedRequest} from '../waiting/blocking.ts'
 import type {Forwarding} from './forwarding.ts'
 import type {Session} from '../session.ts'
@@ -30,18 +34,22 @@ const RETRIES_PER_MS = 200
 const CONFIRM_MS = 100
 /** Senders that send in one turn: after a failover all want to, and heartbeats must get through. */
 const TURN_SENDERS = 500
+/** Of the commands that nodes ask each other, these leave no receipt. */
+const ASKS_NO_WRITE = new Set<unknown>(['DBSIZES', 'SCRIPT', 'FUNCTION'])
 
 export class Dispatcher implements Forwarding, ForwarderDispatch {
   readonly engine: ForwardingEngine
   readonly name: string
   readonly loop: EventLoop
+  readonly retrySessions: RetrySessions
   readonly switchPause: SwitchPause
   readonly tunnels: TunnelPool
   readonly #host: ForwardingHost
   readonly #listeners = new Set<Forwarder>()
-  readonly #soon: BatchSender[] = []
-  readonly #later = new Set<BatchSender>()
-  #unconfirmed = new Set<BatchSender>()
+  readonly #soon: Sender[] = []
+  readonly #later = new Set<Sender>()
+  readonly #unfinished = new Map<string, BatchRunner>()
+  #unconfirmed = new Set<{confirm(): void}>()
   #retryMs = RETRY_MS
 
   constructor(engine: ForwardingEngine, host: ForwardingHost) {
@@ -49,6 +57,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     this.name = host.name
     this.loop = host.loop
     this.#host = host
+    this.retrySessions = new RetrySessions(host.name)
     this.switchPause = new SwitchPause(host)
     this.tunnels = new TunnelPool(engine.nodeId, this.#accept, host)
     engine.databases.forwarding = this
@@ -71,7 +80,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
   }
 
   readonly #accept = (stream: Stream, entryNode: string, address: string): void => {
-    stream.reader = new ForwardedSession(this.engine, this.#host, stream, entryNode, address)
+    stream.reader = new ForwardedSession(this.engine, this.#host, this.#unfinished, stream, {entryNode, address})
   }
 
   /** The host calls it after each tick of the cluster. */
@@ -81,6 +90,11 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     lookAtLease(cluster)
     this.tunnels.tick(cluster)
     for (const listener of this.#listeners) listener.listen()
+  }
+
+  get sendsBatches(): boolean {
+    const {cluster, roles} = this.engine
+    return !roles.isPassing && (cluster === null || cluster.map.level >= LEVEL_RECEIPTS)
   }
 
   tunnelTo(database: number): Tunnel | null {
@@ -96,7 +110,11 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     return this.tunnels.tooBusy.has(tunnel)
   }
 
-  soon(sender: BatchSender): void {
+  isReconnection(lost: Carrier, next: Carrier): boolean {
+    return this.tunnels.isReconnection(lost, next)
+  }
+
+  soon(sender: Sender): void {
     if (this.#soon.push(sender) === 1) this.loop.afterReads(this.#send)
   }
 
@@ -106,7 +124,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     for (const sender of senders) sender.send()
   }
 
-  later(sender: BatchSender): void {
+  later(sender: Sender): void {
     if (this.#later.size === 0) this.loop.after(this.#retryMs, this.#retry)
     this.#later.add(sender)
   }
@@ -117,7 +135,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     this.#later.clear()
   }
 
-  confirmSoon(sender: BatchSender): void {
+  confirmSoon(sender: {confirm(): void}): void {
     if (this.#unconfirmed.size === 0) this.loop.after(CONFIRM_MS, this.#confirm)
     this.#unconfirmed.add(sender)
   }
@@ -154,7 +172,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
       if (!text.startsWith('-')) return
       this.#host.log.warn({database, error: text.slice(1)}, 'cannot put back what was popped for a disconnected client')
     })
-    sender.receiptIn = this.engine.databases.of(database)
+    sender.older.receiptIn = this.engine.databases.of(database)
   }
 
   ask(database: number, args: readonly (string | Buffer)[], done: (reply: Buffer) => void): BatchSender {
@@ -174,6 +192,8 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     })
     sender.database = database
     sender.unanswered.addArguments(args)
+    if (args[0] === 'MOVE') sender.exclusive = {kind: 'unrepeatable', isExcepted: false, since: this.loop.now()}
+    else if (!ASKS_NO_WRITE.has(args[0])) sender.unanswered.markWrite()
     sender.plan()
     return sender
   }

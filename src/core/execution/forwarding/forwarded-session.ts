@@ -2,19 +2,22 @@
 import {DEFAULT_USER} from '../../../base/user-names.ts'
 import {DATABASES_MAX} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
+import {BatchRunner, type BatchSource} from '../batches/batch-runner.ts'
 import {DONE, ELSEWHERE, PARKED, WAITING} from '../context.ts'
 import {ERR_OUTCOME_UNKNOWN} from './forwarding.ts'
-import {dropReceipt} from '../database/receipts.ts'
+import {dropReceipt} from './older/receipt-keys.ts'
 import {isElsewhere} from '../database/route.ts'
 import {untagged} from '../database/tagging.ts'
 import {REPLY_ON} from '../session.ts'
 import {endWatches} from '../transaction/queue.ts'
 import {
+  CONTROL_BATCH,
   CONTROL_STATE,
   CONTROL_UNKNOWN,
   CONTROL_UNWATCH,
   NOTE_HANDED_BACK,
   NOTE_REPHRASED,
+  NOTE_SPLIT,
   NOTE_TRANSACTION,
   NOTE_UNSERVED,
   noteOf,
@@ -25,31 +28,47 @@ import {TUNNEL_SESSION_BYTES} from './limits.ts'
 import type {Session} from '../session.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {ClientConnection, ForwardingEngine, ForwardingHost, Router} from './host.ts'
+import type {EventLoop} from './event-loop.ts'
 import type {SessionState} from './protocol.ts'
 import type {Stream, StreamReader} from './stream.ts'
 import type {Request} from '../../../resp/request.ts'
 
-export class ForwardedSession implements Router, StreamReader {
+/** How often a batch looks whether this node has reached its stamp, or an earlier attempt has ended. */
+const POLL_MS = 3
+
+export class ForwardedSession implements Router, StreamReader, BatchSource {
   readonly isWaiting = false
   readonly isBlocked = false
   readonly #connection: ClientConnection
   readonly #engine: ForwardingEngine
   readonly #session: Session
   readonly #stream: Stream
+  readonly #loop: EventLoop
+  readonly #batches: BatchRunner
+  /** As `BatchRunner.begin` wants it. A user that is deleted keeps its receipts. */
+  #user = ''
   /** Its next request waits until the replies so far have left. */
   #isThrottled = false
   /** Its transaction has become a hold, and is answered later. */
   #owesTransaction = false
-  /** The databases in which it may have left a receipt, and under which name. */
+  /** The databases in which it may have left a receipt key (older/), and under which name. */
   readonly #receipts = new Map<number, string>()
 
-  constructor(engine: ForwardingEngine, host: ForwardingHost, stream: Stream, entryNode: string, address: string) {
+  constructor(
+    engine: ForwardingEngine,
+    host: ForwardingHost,
+    unfinished: Map<string, BatchRunner>,
+    stream: Stream,
+    {entryNode, address}: {entryNode: string; address: string},
+  ) {
     this.#engine = engine
     this.#stream = stream
     this.#session = host.newSession(address, 0)
     this.#session.entryNode = entryNode
     this.#session.entryIndex = engine.cluster?.map.member(entryNode)?.index ?? NO_NODE
     this.#session.isAuthenticated = true
+    this.#loop = host.loop
+    this.#batches = new BatchRunner(engine, this.#session, this, unfinished)
     this.#connection = host.connect(this.#session, stream)
     this.#connection.router = this
   }
@@ -62,9 +81,7 @@ export class ForwardedSession implements Router, StreamReader {
     if (this.#isThrottled) return PARKED
     const start = out.pos
     const {attempt, inTransaction} = session
-    const verdict = session.inTransaction
-      ? this.#inTransaction(request, out)
-      : this.#engine.execute(session, request, out)
+    const verdict = session.inTransaction ? this.#inTransaction(request, out) : this.#batches.execute(request, out)
     // The entry node has answered and counted MULTI, and has answered what was queued.
     if (session.inTransaction && !inTransaction) this.#engine.uncountLast()
     if (session.inTransaction) out.rewind(start)
@@ -75,15 +92,26 @@ export class ForwardedSession implements Router, StreamReader {
     if (verdict !== ELSEWHERE) return verdict
     this.#receipts.clear()
     const {roles, databases} = this.#engine
-    const isUnserved = attempt?.isRecalled && !isElsewhere(roles, databases.of(session.database).bucket)
-    this.#writeLast(out, isUnserved ? NOTE_UNSERVED : NOTE_HANDED_BACK)
+    const isRecalled = attempt?.isRecalled && !isElsewhere(roles, databases.of(session.database).bucket)
+    this.#writeLast(out, isRecalled || this.#batches.isUnserved ? NOTE_UNSERVED : NOTE_HANDED_BACK)
     return DONE
   }
 
+  beforeSeal(): void {
+    this.#batches.close()
+  }
+
+  wakeSoon(): void {
+    this.#loop.after(POLL_MS, () => this.#connection.wake())
+  }
+
+  split(out: ReplyWriter): void {
+    writeNote(out, NOTE_SPLIT)
+  }
+
   #inTransaction(request: Request, out: ReplyWriter): number {
-    const session = this.#session
     let verdict = DONE
-    writeNote(out, NOTE_TRANSACTION, () => (verdict = this.#engine.execute(session, request, out)))
+    writeNote(out, NOTE_TRANSACTION, () => (verdict = this.#batches.execute(request, out)))
     this.#owesTransaction = verdict === WAITING
     this.#leaveToEntryNode()
     return verdict
@@ -116,7 +144,9 @@ export class ForwardedSession implements Router, StreamReader {
   }
 
   #writeLast(out: ReplyWriter, kind: number): void {
-    writeNote(out, kind)
+    const {batch} = this.#session
+    const promotedAt = batch && this.#engine.cluster?.master.promotedAt[batch.bucket]
+    writeNote(out, kind, () => promotedAt && out.raw(Buffer.from(String(promotedAt))))
     this.#session.closesAfterReply = true
   }
 
@@ -127,7 +157,9 @@ export class ForwardedSession implements Router, StreamReader {
 
   #control({buf, off, len}: Request, out: ReplyWriter): number {
     const kind = String.fromCharCode(buf[off[1]!]!)
-    if (kind === CONTROL_UNKNOWN) out.error(ERR_OUTCOME_UNKNOWN)
+    if (kind === CONTROL_BATCH) {
+      if (!this.#batches.begin(buf, off[2]!, len[2]!, this.#user)) this.#stream.destroy()
+    } else if (kind === CONTROL_UNKNOWN) out.error(ERR_OUTCOME_UNKNOWN)
     else if (kind === CONTROL_UNWATCH) endWatches({session: this.#session, effects: this.#engine.effects})
     else {
       const state = kind === CONTROL_STATE ? parseState(buf.toString('utf8', off[2], off[2]! + len[2]!)) : null
@@ -142,6 +174,7 @@ export class ForwardedSession implements Router, StreamReader {
     const {tracking, monitors, users} = this.#engine
     const {user = DEFAULT_USER} = state
     session.user = user === users.root.name ? users.root : (users.named(user) ?? users.nobody)
+    this.#user = user === DEFAULT_USER ? '' : Buffer.from(user).toString('latin1')
     session.database = state.database
     session.proto = state.proto
     session.name = state.name
@@ -173,6 +206,7 @@ export class ForwardedSession implements Router, StreamReader {
 
   closed(isByPeer: boolean): void {
     if (isByPeer) this.#dropReceipts()
+    this.#batches.disconnect()
     this.#connection.onClose()
   }
 

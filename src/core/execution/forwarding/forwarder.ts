@@ -5,7 +5,7 @@
  * Hot path: `npm run bench -- standalone`.
  */
 import {lackOf, userOf} from '../acl/guard.ts'
-import {CROSSES_DATABASES, IS_BLOCKING, IS_TRANSACTION_CONTROL, USES_DATABASE} from '../command/command.ts'
+import {IS_BLOCKING, IS_TRANSACTION_CONTROL, MAY_REPLICATE, USES_DATABASE, mayWrite} from '../command/command.ts'
 import {DONE, ELSEWHERE, PARKED} from '../context.ts'
 import {isElsewhere, transactionDatabase} from '../database/route.ts'
 import {untagged} from '../database/tagging.ts'
@@ -15,14 +15,16 @@ import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {BatchSender} from './batch-sender.ts'
 import {ERR_NO_MASTER} from './forwarding.ts'
 import {MAY_PUBLISH, MessageOrder} from './message-order.ts'
+import {leavesReceiptKey} from './older/older-attempts.ts'
 import {putBackOf, putBackRequest, type PutBack} from './put-back.ts'
-import {mayWrite} from './unanswered.ts'
+import {isUnrepeatable} from './unanswered.ts'
 import type {Command} from '../command/command.ts'
-import type {Database} from '../database/databases.ts'
 import type {BlockedRequest} from '../waiting/blocking.ts'
 import type {QueuedCommand, Session} from '../session.ts'
 import type {ClientConnection, ForwardingEngine, Router} from './host.ts'
-import type {Addressee, Dispatch, ExclusiveRequest} from './batch-sender.ts'
+import type {ExclusiveRequest} from './attempts.ts'
+import type {Addressee} from './batch-sender.ts'
+import type {Dispatch} from './dispatch.ts'
 import type {MasterStream} from './master-stream.ts'
 import type {SwitchPause} from './switch-pause.ts'
 import type {Request} from '../../../resp/request.ts'
@@ -112,16 +114,25 @@ export class Forwarder implements Router, Addressee {
     const {lastCommand, databases} = this.#engine
     const {bits, fullName} = lastCommand
     const database = databases.of(session.database)
-    sender.receiptIn = leavesReceipt(session, lastCommand, database) ? database : null
+    sender.older.receiptIn = leavesReceiptKey(session, lastCommand, database) ? database : null
     let kind: ExclusiveRequest['kind'] =
       (bits & IS_BLOCKING) !== 0 ? 'blocking' : fullName === 'watch' ? 'watch' : 'other'
     if (kind === 'blocking') this.#putBack = putBackOf(lastCommand, request)
     session.lastCommand = fullName
     sender.database = session.database
     if (session.inTransaction) kind = this.#takeTransaction()
-    else sender.unanswered.add(request)
+    else if (isUnrepeatable(lastCommand, request)) {
+      kind = 'unrepeatable'
+      sender.unanswered.add(request)
+    } else this.#add(lastCommand, request)
     this.#start(kind !== 'other' || isExcepted ? {kind, isExcepted, since: this.#dispatch.loop.now()} : null)
     return DONE
+  }
+
+  #add(command: Command, request: Request): void {
+    const {unanswered} = this.#sender
+    unanswered.add(request)
+    if (mayWrite(command)) unanswered.markWrite()
   }
 
   #takeTransaction(): ExclusiveRequest['kind'] {
@@ -131,6 +142,8 @@ export class Forwarder implements Router, Addressee {
     const used = transactionDatabase(session, databases.count)
     this.#sender.database = used < 0 ? session.database : used
     this.#sender.unanswered.addTransaction(queue.map(({request}) => request))
+    if (queue.some(({command}) => mayWrite(command) || (command.bits & MAY_REPLICATE) !== 0))
+      this.#sender.unanswered.markWrite()
     this.#sessionChanges = queue.filter(({command}) => CHANGES_SESSION.test(command.fullName))
     endTransaction({session, effects})
     this.#engine.uncountLast()
@@ -154,13 +167,14 @@ export class Forwarder implements Router, Addressee {
       command === null ||
       (command.bits & (USES_DATABASE | IS_EXCLUSIVE)) !== USES_DATABASE ||
       !this.#isPermitted(command, request) ||
+      isUnrepeatable(command, request) ||
       sender.exclusive !== null ||
       sender.unanswered.isFull ||
       this.session.replyMode !== (this.#isMuted ? REPLY_OFF : REPLY_ON) ||
       !isElsewhere(roles, databases.of(sender.database).bucket)
     if (this.#isParked || this.#waitsForMessages(command!)) return PARKED
     this.session.activeAt = now
-    sender.unanswered.add(request)
+    this.#add(command!, request)
     sender.plan()
     return DONE
   }
@@ -179,9 +193,9 @@ export class Forwarder implements Router, Addressee {
     if (blocked === null) return this.#connection.complete((out) => out.error(ERR_NO_MASTER))
     const waitedMs = Math.max(0, this.#engine.now - this.session.activeAt)
     this.#sender.database = this.session.database
-    this.#sender.receiptIn = this.#engine.databases.of(this.session.database)
+    this.#sender.older.receiptIn = this.#engine.databases.of(this.session.database)
     this.#putBack = putBackOf(blocked.command, blocked.request)
-    this.#sender.unanswered.add(untagged(blocked))
+    this.#add(blocked.command, untagged(blocked))
     this.#start({kind: 'blocking', isExcepted: false, since: this.#dispatch.loop.now() - waitedMs})
     this.#connection.complete(() => undefined)
   }
@@ -286,18 +300,4 @@ export class Forwarder implements Router, Addressee {
     if (this.isBlocked && this.#putBack !== null) this.drain(() => this.#sender.close())
     else this.#sender.close()
   }
-}
-
-/**
- * A receipt costs records, so not every write has one. Where jobs are taken, those do that are not pipelined behind others: a worker that gets an error
- * between its pop and its work ends, and the job with it.
- */
-function leavesReceipt({inTransaction, queue}: Session, command: Command, {hasQueue}: Database): boolean {
-  if (!inTransaction)
-    return (command.bits & IS_BLOCKING) !== 0 || (hasQueue && mayWrite(command) && staysInDatabase(command))
-  return queue.some((queued) => mayWrite(queued.command)) && queue.every((queued) => staysInDatabase(queued.command))
-}
-
-function staysInDatabase({bits, fullName}: Command): boolean {
-  return (bits & CROSSES_DATABASES) === 0 && fullName !== 'select'
 }

@@ -36,6 +36,8 @@ export interface Router {
   abandon?(): void
   /** What is sent for these pieces of a reply that comes later. Absent: they are sent as they are. */
   frame?(pieces: readonly Buffer[]): readonly Buffer[]
+  /** The replies so far are about to be sealed and sent. */
+  beforeSeal?(): void
   /** These three are described in `Forwarding`. */
   handBack(blocked: BlockedRequest | null): void
   unblock?(write: (out: ReplyWriter) => void): void

@@ -35,11 +35,6 @@ export class MasterStream implements StreamReader, ReplySink {
     this.#told = isLasting ? state : ''
   }
 
-  /** The master may drop the session's receipts up to this request. Masters of 0.6 know no control request for that, so it travels in a state. */
-  confirm(session: Session, received: number): void {
-    if (this.#owner !== null) this.tell(JSON.stringify({...JSON.parse(stateOf(session)), received}), false)
-  }
-
   close(): void {
     this.#owner = null
     this.stream.destroy()

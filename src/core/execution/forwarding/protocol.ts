@@ -14,13 +14,15 @@ import type {Request} from '../../../resp/request.ts'
 export const CONTROL_STATE = 's'
 /** No reply. */
 export const CONTROL_UNWATCH = 'u'
-/** Stands for a write that must not be repeated, so that its error comes in its place among the replies. */
+/** With a batch header (protocol/batch-header.ts), from feature level 8 on. No reply. */
+export const CONTROL_BATCH = 'b'
+/** Only without batches: stands for a write that must not be repeated, so that its error comes in its place among the replies. */
 export const CONTROL_UNKNOWN = '?'
 
 export const NOTE = 38
-/** The next request was not executed, and no other will be in this stream. */
+/** The next request was not executed, and no other will be in this stream. Of a batch: with the master's promotion index in decimal. */
 export const NOTE_HANDED_BACK = 1
-/** The same of one that has waited for a key: so no master before this one has served it either. */
+/** The same, and no master before this one has executed it either. */
 export const NOTE_UNSERVED = 2
 /** The whole reply to a transaction. */
 export const NOTE_TRANSACTION = 3
@@ -30,6 +32,8 @@ export const NOTE_MESSAGE = 4
 export const NOTE_INVALIDATE = 5
 /** The request waits, and is to be repeated in this form: XREAD with ids in place of `$`. */
 export const NOTE_REPHRASED = 6
+/** No attempt has executed the rest of the batch, and this one will not. It is to be sent as a new batch, and the stream stays open. */
+export const NOTE_SPLIT = 7
 
 /** What the master must know of a session. */
 export interface SessionState {

@@ -17,6 +17,9 @@ type Accept = (stream: Stream, entryNode: string, address: string) => void
 export class TunnelPool {
   /** Tunnels that ended because their master was declared down while it was busy. */
   readonly tooBusy = new WeakSet<Carrier>()
+  tooBusyCount = 0
+  /** The incarnation at the far end of each tunnel, unless that was declared down. */
+  readonly #peers = new WeakMap<Carrier, string>()
   readonly #selfId: string
   readonly #accept: Accept
   readonly #host: ForwardingHost
@@ -50,12 +53,21 @@ export class TunnelPool {
     return null
   }
 
+  /** True if the next tunnel has replaced the lost one, and the process at their end has lived on. */
+  isReconnection(lost: Carrier, next: Carrier): boolean {
+    return lost !== next && this.#peers.has(lost) && this.#peers.get(lost) === this.#peers.get(next)
+  }
+
   tick({map, stalls, now}: Pick<Cluster, 'map' | 'stalls' | 'now'>): void {
     for (const [id, {link}] of this.#dialled) {
       const member = map.member(id)
       if (member?.isDown) {
         const tunnel = this.#open.get(link)
-        if (tunnel && stalls.isBusy(member.incarnation, now)) this.tooBusy.add(tunnel)
+        if (tunnel && stalls.isBusy(member.incarnation, now)) {
+          this.tooBusy.add(tunnel)
+          this.tooBusyCount++
+        }
+        if (tunnel) this.#peers.delete(tunnel)
         link.destroy()
       }
       if (!member && link.isOver) this.#dialled.delete(id)
@@ -66,7 +78,7 @@ export class TunnelPool {
   }
 
   opened(link: TunnelLink): void {
-    const {nodeId} = link.peer!
+    const {nodeId, incarnation} = link.peer!
     const isOurs = link.expectedId !== null
     // Its dialler has given the old one up: nothing more of that may be executed.
     if (!isOurs)
@@ -76,10 +88,9 @@ export class TunnelPool {
       send: (packet) => (link.send(packet) ? link.flush() : loop.afterInput(() => link.destroy())),
       destroy: () => link.destroyUnlessEnding(),
     }
-    this.#open.set(
-      link,
-      new Tunnel(loop, line, isOurs ? null : (stream, address) => this.#accept(stream, nodeId, address)),
-    )
+    const tunnel = new Tunnel(loop, line, isOurs ? null : (stream, address) => this.#accept(stream, nodeId, address))
+    this.#open.set(link, tunnel)
+    this.#peers.set(tunnel, incarnation)
     this.#host.log.info({peer: nodeId, dialled: isOurs}, 'tunnel opened')
   }
 

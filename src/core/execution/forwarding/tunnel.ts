@@ -61,6 +61,8 @@ export class Tunnel {
   #block = NOTHING
   #start = 0
   #end = 0
+  /** Where its last frame begins, if that is DATA; else -1. */
+  #lastData = -1
   #isFlushPlanned = false
 
   /** `accept`: takes the streams that the other end opens. */
@@ -181,11 +183,24 @@ export class Tunnel {
       this.#start = this.#end = 0
     }
     const block = this.#block
-    const at = block.writeInt32LE(type | (length << 8), block.writeInt32LE(id, this.#end))
+    const at = this.#head(id, type, length)
     if (length > LOOP_MAX) bytes.copy(block, at, from, to)
     else for (let i = 0; i < length; i++) block[at + i] = bytes[from + i]!
     this.#end = at + length
     this.#planFlush()
+  }
+
+  /** Returns where the payload belongs. Data joins the stream's previous frame if it can, because the other end pays for each frame. */
+  #head(id: number, type: number, length: number): number {
+    const block = this.#block
+    const last = this.#lastData
+    const joined = this.#end - last - HEAD_BYTES + length
+    if (type === DATA && last >= 0 && joined <= SLICE_BYTES && block.readInt32LE(last) === id) {
+      block.writeInt32LE(DATA | (joined << 8), last + 4)
+      return this.#end
+    }
+    this.#lastData = type === DATA ? this.#end : -1
+    return block.writeInt32LE(type | (length << 8), block.writeInt32LE(id, this.#end))
   }
 
   /** Both ends write all that a turn has for the tunnel in one go, so there is nothing to wait for. */
@@ -206,6 +221,7 @@ export class Tunnel {
   }
 
   #sendPacket(): void {
+    this.#lastData = -1
     if (this.#end > this.#start && this.isOpen) this.#line.send(this.#block.subarray(this.#start, this.#end))
     this.#start = this.#end
   }

@@ -4,14 +4,12 @@
  *
  * A large argument is not copied. It stays in the buffer that it was read into, and an empty argument takes its place among the bytes.
  */
-import {IS_READ_ONLY, IS_WRITE, MAY_REPLICATE, RUNS_SCRIPT, type Command} from '../command/command.ts'
+import {DATABASES_MAX} from '../../../constants.ts'
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
-import {COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
 import {OWN_REQUEST_BYTES, type Request} from '../../../resp/request.ts'
-import {CONTROL_UNKNOWN, controlRequest} from './protocol.ts'
+import {reachOf} from '../database/indexes.ts'
 import {TUNNEL_SESSION_BYTES} from './limits.ts'
-import {declaresNoWrites} from '../script/no-writes.ts'
-import type {CommandPort} from '../context.ts'
+import type {Command} from '../command/command.ts'
 import type {Stream} from './stream.ts'
 
 /** Unanswered requests that one forwarded session may have. */
@@ -21,11 +19,8 @@ const INITIAL_BYTES = 256
 const KEEP_BYTES_MAX = 16 * 1024
 const MULTI = Buffer.from('*1\r\n$5\r\nMULTI\r\n')
 const EXEC = Buffer.from('*1\r\n$4\r\nEXEC\r\n')
-export const UNKNOWN = controlRequest(CONTROL_UNKNOWN)
 const EMPTY_ARGUMENT = Buffer.from('$0\r\n\r\n')
 const CRLF = Buffer.from('\r\n')
-
-type Commands = Pick<CommandPort, 'table' | 'scripting'>
 
 interface LargeArgument {
   /** Where its empty stand-in begins. */
@@ -37,6 +32,8 @@ export class Unanswered {
   count = 0
   /** The first so many are under way. */
   sentCount = 0
+  /** The first so many end with the last one that may write. */
+  writeCount = 0
   #out = new ReplyWriter(INITIAL_BYTES)
   /** Request i lies between `#bounds[#first + i]` and the next. */
   readonly #bounds = [0]
@@ -82,21 +79,28 @@ export class Unanswered {
     this.#close()
   }
 
+  /** The request that was added last may write. */
+  markWrite(): void {
+    this.writeCount = this.count
+  }
+
   #close(): void {
     this.#bounds[this.#first + ++this.count] = this.#out.pos
   }
 
-  sendRest(stream: Stream): void {
-    const {buf, pos} = this.#out
+  /** Sends those of the first `count` that are not under way. */
+  sendRest(stream: Stream, count = this.count): void {
+    const {buf} = this.#out
+    const end = this.#bounds[this.#first + count]!
     let from = this.#bounds[this.#first + this.sentCount]!
     for (const {at, bytes} of this.#large) {
-      if (at < from) continue
+      if (at < from || at >= end) continue
       stream.send(buf, from, at)
       stream.give([Buffer.from(`$${bytes.length}\r\n`), bytes, CRLF])
       from = at + EMPTY_ARGUMENT.length
     }
-    stream.send(buf, from, pos)
-    this.sentCount = this.count
+    stream.send(buf, from, end)
+    this.sentCount = count
   }
 
   /** The first so many have their replies. */
@@ -106,6 +110,7 @@ export class Unanswered {
     this.#first += count
     this.count -= count
     this.sentCount = Math.max(0, this.sentCount - count)
+    this.writeCount = Math.max(0, this.writeCount - count)
     const start = bounds[this.#first]!
     if (this.#large.length > 0) this.#large = this.#large.filter(({at}) => at >= start)
     if (start < out.pos - start) return
@@ -117,35 +122,23 @@ export class Unanswered {
     this.#first = 0
   }
 
-  /** Copies of all, with their large arguments empty; none is left. */
-  take(): Buffer[] {
+  /** Copies of all, with their large arguments empty. */
+  all(): Buffer[] {
     const bounds = this.#bounds.slice(this.#first, this.#first + this.count + 1)
-    const all = bounds.slice(1).map((end, i) => Buffer.from(this.#out.buf.subarray(bounds[i], end)))
-    this.drop(this.count)
-    return all
+    return bounds.slice(1).map((end, i) => Buffer.from(this.#out.buf.subarray(bounds[i], end)))
   }
 
-  /**
-   * Nobody knows what became of those under way. Writes among them are replaced by UNKNOWN, and so is a read that would now see what a write behind it
-   * has done. True if any was replaced. `kept`: so many at the front stay as they are. `spent`: so many at the front must not run
-   * again, and are replaced whatever they do.
-   */
-  giveUpWrites(engine: Commands, kept: number, spent = 0): boolean {
-    const {sentCount} = this
+  /** Puts these bytes in the place of the requests with these indexes. None is under way afterwards. */
+  replace(indexes: ReadonlySet<number>, replacement: Buffer): void {
+    const {writeCount} = this
     const large = this.#largeByRequest()
-    const all = this.take()
-    const written = new Set<string | null>()
-    for (let i = sentCount - 1; i >= kept; i--) {
-      const {isWrite, keys} = accessOf(all[i]!, engine)
-      const isOvertaken = written.size > 0 && keys.some((key) => key === null || written.has(key) || written.has(null))
-      if (isWrite) for (const key of keys) written.add(key)
-      if (isWrite || isOvertaken || i < spent) all[i] = UNKNOWN
-    }
+    const all = this.all()
+    this.drop(this.count)
     for (const [i, bytes] of all.entries()) {
-      if (bytes !== UNKNOWN) for (const one of large[i]!) this.#large.push({...one, at: this.#out.pos + one.at})
-      this.addBytes(bytes)
+      if (!indexes.has(i)) for (const one of large[i]!) this.#large.push({...one, at: this.#out.pos + one.at})
+      this.addBytes(indexes.has(i) ? replacement : bytes)
     }
-    return written.size > 0 || spent > kept
+    this.writeCount = writeCount
   }
 
   /** The large arguments of each request, with `at` counted from its beginning. */
@@ -157,27 +150,7 @@ export class Unanswered {
   }
 }
 
-export function mayWrite({bits}: Command): boolean {
-  return (bits & (IS_WRITE | RUNS_SCRIPT)) !== 0 && (bits & IS_READ_ONLY) === 0
-}
-
-/** Of the requests in these bytes. A key that is null stands for any. */
-function accessOf(bytes: Buffer, engine: Commands): {isWrite: boolean; keys: (string | null)[]} {
-  const decoder = new RequestDecoder()
-  const keys: (string | null)[] = []
-  let isWrite = false
-  while (decoder.used < bytes.length && decoder.next(bytes, decoder.used, bytes.length) === COMPLETE) {
-    const {request} = decoder
-    const text = (i: number): string => bytes.toString('latin1', request.off[i], request.off[i]! + request.len[i]!)
-    const found = engine.table.find(request)
-    const command = (request.argc > 1 && found?.subcommands?.get(text(1).toLowerCase())) || found
-    if (!command) continue
-    const {bits, spec} = command
-    isWrite ||= (mayWrite(command) && !declaresNoWrites(engine, {command, request})) || (bits & MAY_REPLICATE) !== 0
-    const first = command.firstKeyOf(request)
-    const last = Math.min(command.lastKeyOf(request), request.argc - 1)
-    if (first === 0 || spec.formsKeys) keys.push(null)
-    else for (let i = first; i <= last; i = command.nextKey(i, last)) keys.push(text(i))
-  }
-  return {isWrite, keys}
+/** MOVE, COPY with DB and MIGRATE change something outside their bucket before that has a record of it. No receipt can say that they have not run. */
+export function isUnrepeatable(command: Command, request: Request): boolean {
+  return command.fullName === 'migrate' || reachOf(command, request, DATABASES_MAX).length > 0
 }

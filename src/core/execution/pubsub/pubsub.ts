@@ -46,6 +46,8 @@ export class PubSub {
   readonly patterns = new Registry(PATTERN)
   readonly shardChannels = new ShardRegistry()
   readonly standaloneShards = new Registry(SHARD)
+  /** Messages that were published on this node. */
+  publishedCount = 0
   /** Null: there are no other nodes. */
   relay: Relay | null = null
   readonly #host: Pick<Host, 'push'>
@@ -106,6 +108,7 @@ export class PubSub {
 
   /** Returns how many subscribers of this node received it. */
   publish(channel: Buffer, message: Buffer, audience = TO_ALL): number {
+    this.publishedCount++
     const relay = audience === TO_CLUSTER_PORT ? null : this.relay
     if (this.#held === null) relay?.publish(channel, message, audience)
     else if (relay) this.#later(channel, message, (...copies) => relay.publish(...copies, audience))

@@ -6,7 +6,7 @@ import {ReplyTooLargeError, ReplyWriter} from '../../../resp/reply-writer.ts'
 import {denial, userOf} from '../acl/guard.ts'
 import {untagged} from '../database/tagging.ts'
 import {movedError} from '../topology/route.ts'
-import {runWithReceipt} from '../database/receipts.ts'
+import {runWithReceipt} from '../forwarding/older/receipt-keys.ts'
 import {NO_DATABASE} from '../database/indexes.ts'
 import type {Handler} from '../command/handlers.ts'
 import type {BlockedRequest, BlockingPort} from './blocking.ts'
@@ -79,6 +79,7 @@ export class BlockedRequests implements BlockingPort {
       const run = command.run as Handler
       const denied = userOf(this.#engine, session).mayDoAll ? null : deniedNow(context)
       if (denied !== null) context.fail(`NOPERM ${denied}`)
+      else if (session.batch !== null) session.batch.run(context, () => run(context))
       else if (session.attempt === null) run(context)
       else runWithReceipt(context, session.attempt, () => run(context))
       if (context.hasFailed) command.failedCalls++

@@ -16,7 +16,8 @@ import {UncommittedRecords} from '../../storage/changes/uncommitted-records.ts'
 import {IS_READ_ONLY} from '../command/command.ts'
 import {Context, WAITING} from '../context.ts'
 import {LongReply} from './long-reply.ts'
-import {writeReceipt} from '../database/receipts.ts'
+import {writeReceipt} from '../forwarding/older/receipt-keys.ts'
+import type {RunningBatch} from '../batches/running-batch.ts'
 import type {Attempt} from '../session.ts'
 import type {Holder, Job} from './parking.ts'
 
@@ -58,6 +59,8 @@ class Hold implements Holder {
   readonly #rest: Rest | null
   readonly #records: UncommittedRecords
   readonly #reply: LongReply
+  /** Null unless the request leaves a receipt. */
+  readonly #batch: RunningBatch | null
   readonly #attempt: Attempt | null
   readonly #tags: readonly number[]
   /** By how much it has made the keyspace grow. */
@@ -68,6 +71,8 @@ class Hold implements Holder {
   constructor({engine, session, out, now, command, pending}: Context, start: number, rest: Rest | null) {
     this.#rest = rest
     this.#attempt = (command.bits & IS_READ_ONLY) === 0 ? session.attempt : null
+    this.#batch = session.batch?.isWrite ? session.batch : null
+    this.#batch?.hold()
     this.#tags = engine.databases.tags
     this.#reply = new LongReply(out.proto)
     this.#reply.out.rawRange(out.buf, start, out.pos - start)
@@ -132,6 +137,7 @@ class Hold implements Holder {
     this.#setGrowth(0)
     c.pending?.breakOff?.()
     this.#rest?.end(c)
+    this.#batch?.release()
     c.session.attempt = null
   }
 
@@ -194,6 +200,9 @@ class Hold implements Holder {
     this.#reply.begin(() => undefined)
     if (this.#attempt !== null && !this.#isSentOn && this.#records.has(c.database!.bucket))
       writeReceipt(c, this.#attempt, this.pieces())
+    if (this.#batch !== null && !this.#isSentOn && this.#records.has(this.#batch.bucket))
+      this.#batch.record(this.pieces())
+    this.#batch?.release()
     this.#rest?.end(c)
     session.attempt = null
     // The transaction may have subscribed after its client had left.

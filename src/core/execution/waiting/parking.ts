@@ -58,7 +58,7 @@ export interface Job {
 /** What a hold is to those who wait for it, and to the commands that run in it. */
 export interface Holder extends Job {
   readonly buckets: ReadonlySet<number>
-  /** Names the client if its request leaves a receipt, else ''. */
+  /** Names the client if its request leaves a receipt key, else ''. */
   readonly client: string
   /** What requests for its buckets get in place of waiting; null: they wait. */
   readonly refusal: string | null

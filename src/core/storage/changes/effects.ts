@@ -21,7 +21,7 @@ import {OP_DELETE, OP_EXPIRE_AT, OP_PERSIST, OP_SET, OP_SET_RANGE} from '../../.
 import {expireAt, keyLength, keyOffset, pageBytes} from '../keyspace/node.ts'
 import {EVENT_EVICTED, EVENT_EXPIRED, EVENT_NEW, KeyEvents, type KeyEventListener} from './events.ts'
 import {NotApplied, isOutOfMemory} from './not-applied.ts'
-import {RecordFeed} from './record-feed.ts'
+import {BatchFeed} from './batch-feed.ts'
 import {Watches} from './watches.ts'
 import type {Keyspace} from '../keyspace/keyspace.ts'
 import type {UncommittedRecords} from './uncommitted-records.ts'
@@ -36,7 +36,7 @@ export interface EffectsOwner extends KeyEventListener {
 /** For a keyspace that serves no client. */
 export const NO_OWNER: EffectsOwner = {mayExpire: () => true, publish: () => undefined, indexOf: (tag) => tag}
 
-export class Effects extends RecordFeed {
+export class Effects extends BatchFeed {
   readonly keyspace: Keyspace
   readonly #types: Types
   readonly watches = new Watches()

@@ -95,6 +95,10 @@ export class RecordFeed {
     else this.#writers[bucket] = writer
   }
 
+  protected writerOf(bucket: number): RecordWriter | null {
+    return this.#writers[bucket]!
+  }
+
   /** Who gets the bucket's records; while it is followed, some writer of our own. */
   listener(bucket: number): RecordWriter | null {
     const long = this.#long.get(bucket)

@@ -64,6 +64,7 @@ export class SimConnection implements ClientConnection {
       this.#verdict = this.router!.execute(this.#requests[0]!, out)
       if (this.#verdict !== PARKED) this.#requests.shift()
     }
+    this.router!.beforeSeal?.()
     this.#reply(out.take(), this.#owner.seal(session))
   }
 

@@ -1,6 +1,7 @@
 /** A large argument is forwarded from where it was read, and can be sent again. */
 import {expect, test} from 'vitest'
-import {UNKNOWN, Unanswered} from '../../../../src/core/execution/forwarding/unanswered.ts'
+import {UNKNOWN, giveUpWrites} from '../../../../src/core/execution/forwarding/older/lost-writes.ts'
+import {Unanswered} from '../../../../src/core/execution/forwarding/unanswered.ts'
 import {OWN_REQUEST_BYTES} from '../../../../src/resp/request.ts'
 import {TestEngine, encode, request} from '../../support.ts'
 import type {Stream} from '../../../../src/core/execution/forwarding/stream.ts'
@@ -39,6 +40,6 @@ test('when the master is lost, it stays with the requests that are sent again', 
   for (let i = 0; i < 2; i++) unanswered.add(request(...SET))
   sent(unanswered)
   unanswered.add(request(...SET))
-  expect(unanswered.giveUpWrites(new TestEngine().engine, 1)).toBe(true)
+  expect(giveUpWrites(unanswered, new TestEngine().engine, 1)).toBe(true)
   expect(isSame(sent(unanswered), [encode(SET), UNKNOWN, encode(SET)])).toBe(true)
 })

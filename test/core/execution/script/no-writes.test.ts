@@ -1,6 +1,7 @@
 /** A script or function with the flag no-writes counts as a read. */
 import {expect, test} from 'vitest'
 import {DONE, PARKED} from '../../../../src/core/execution/context.ts'
+import {giveUpWrites} from '../../../../src/core/execution/forwarding/older/lost-writes.ts'
 import {Unanswered} from '../../../../src/core/execution/forwarding/unanswered.ts'
 import {TestEngine} from '../../support.ts'
 
@@ -38,6 +39,6 @@ test.each([true, false])('it is sent again when its master is lost: %s', (isRead
     const unanswered = new Unanswered()
     unanswered.addArguments(call)
     unanswered.sentCount = 1
-    expect(unanswered.giveUpWrites(node.engine, 0)).toBe(!isRead)
+    expect(giveUpWrites(unanswered, node.engine, 0)).toBe(!isRead)
   }
 })

@@ -1,8 +1,8 @@
 /** A request that is sent twice under one number happens once. */
 import {expect, test, describe} from 'vitest'
-import {Stage} from '../../server-support.ts'
-import {dropReceipt} from '../../../../src/core/execution/database/receipts.ts'
-import {tagBucket} from '../../../../src/base/database-tag.ts'
+import {Stage} from '../../../server-support.ts'
+import {dropReceipt} from '../../../../../src/core/execution/forwarding/older/receipt-keys.ts'
+import {tagBucket} from '../../../../../src/base/database-tag.ts'
 
 const CLIENT = '0123456789abcdef:7'
 const NAME = `kv:receipt:{0}${CLIENT}`

@@ -6,22 +6,22 @@
  * A connection has at most one receipt in a database, which is deleted when the entry node has the reply. If that node never confirms, the reply is deleted
  * after a minute. The request's number stays for a day, so that a node that was frozen cannot run the write twice.
  */
-import {RECEIPT_MS, VALUE_BYTES_MAX} from '../../../constants.ts'
-import {OP_SET} from '../../../record/op.ts'
-import {IS_BLOCKING, IS_READ_ONLY, RUNS_SCRIPT} from '../command/command.ts'
-import {DONE, ELSEWHERE, PARKED} from '../context.ts'
-import {endTransaction} from '../transaction/queue.ts'
-import {ERR_OUTCOME_UNKNOWN} from '../forwarding/forwarding.ts'
-import {isElsewhere} from './route.ts'
-import {receiptKey} from '../../../base/receipt-key.ts'
-import {isFresh} from '../../cluster/reclaim/receipt-age.ts'
-import {expireAt, TYPE_STRING, typeOf} from '../../storage/keyspace/node.ts'
-import {stringBytes} from '../../storage/types/string/string-store.ts'
-import type {Context, CommandPort} from '../context.ts'
-import type {Keyspace} from '../../storage/keyspace/keyspace.ts'
-import type {Attempt} from '../session.ts'
-import type {DataPort} from '../ports.ts'
-import type {Effects} from '../../storage/changes/effects.ts'
+import {RECEIPT_MS, VALUE_BYTES_MAX} from '../../../../constants.ts'
+import {OP_SET} from '../../../../record/op.ts'
+import {IS_BLOCKING, IS_READ_ONLY, RUNS_SCRIPT} from '../../command/command.ts'
+import {DONE, ELSEWHERE, PARKED} from '../../context.ts'
+import {endTransaction} from '../../transaction/queue.ts'
+import {ERR_OUTCOME_UNKNOWN} from '../forwarding.ts'
+import {isElsewhere} from '../../database/route.ts'
+import {receiptKey} from '../../../../base/receipt-key.ts'
+import {isFresh} from '../../../cluster/reclaim/receipt-age.ts'
+import {expireAt, TYPE_STRING, typeOf} from '../../../storage/keyspace/node.ts'
+import {stringBytes} from '../../../storage/types/string/string-store.ts'
+import type {Context, CommandPort} from '../../context.ts'
+import type {Keyspace} from '../../../storage/keyspace/keyspace.ts'
+import type {Attempt} from '../../session.ts'
+import type {DataPort} from '../../ports.ts'
+import type {Effects} from '../../../storage/changes/effects.ts'
 
 const UNKNOWN = Buffer.from(`-${ERR_OUTCOME_UNKNOWN}\r\n`)
 

@@ -1,16 +1,19 @@
-/** How often a request is sent again when its masters are lost, one after the other. The masters are scripted. */
+/** Without batches: how often a request is sent again when its masters are lost, one after the other. The masters are scripted. */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {expect, test} from 'vitest'
-import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../../src/core/execution/forwarding/forwarding.ts'
-import {Session} from '../../../../src/core/execution/session.ts'
-import {BatchSender, type ExclusiveRequest} from '../../../../src/core/execution/forwarding/batch-sender.ts'
-import {NOTE_HANDED_BACK, NOTE_UNSERVED, writeNote} from '../../../../src/core/execution/forwarding/protocol.ts'
-import {Tunnel} from '../../../../src/core/execution/forwarding/tunnel.ts'
-import {UNKNOWN} from '../../../../src/core/execution/forwarding/unanswered.ts'
-import {NODE_LOOP} from '../../../../src/node/runtime/event-loop.ts'
-import {ReplyWriter} from '../../../../src/resp/reply-writer.ts'
-import {TestEngine} from '../../support.ts'
-import type {Stream} from '../../../../src/core/execution/forwarding/stream.ts'
+import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../../../src/core/execution/forwarding/forwarding.ts'
+import {Session} from '../../../../../src/core/execution/session.ts'
+import {BatchSender} from '../../../../../src/core/execution/forwarding/batch-sender.ts'
+import {NOTE_HANDED_BACK, NOTE_UNSERVED, writeNote} from '../../../../../src/core/execution/forwarding/protocol.ts'
+import {Tunnel} from '../../../../../src/core/execution/forwarding/tunnel.ts'
+import {UNKNOWN} from '../../../../../src/core/execution/forwarding/older/lost-writes.ts'
+import {RetrySessions} from '../../../../../src/core/execution/forwarding/retry-sessions.ts'
+import {NODE_LOOP} from '../../../../../src/node/runtime/event-loop.ts'
+import {ReplyWriter} from '../../../../../src/resp/reply-writer.ts'
+import {TestEngine} from '../../../support.ts'
+import type {ExclusiveRequest} from '../../../../../src/core/execution/forwarding/attempts.ts'
+import type {Sender} from '../../../../../src/core/execution/forwarding/dispatch.ts'
+import type {Stream} from '../../../../../src/core/execution/forwarding/stream.ts'
 
 const LOOKS_FOR_RECEIPT = '"isRecalled":true'
 
@@ -48,12 +51,15 @@ class Entry {
 
   constructor() {
     const ignore = (): void => undefined
-    const soon = (sender: BatchSender): void => void setImmediate(() => sender.send())
+    const soon = (sender: Sender): void => void setImmediate(() => sender.send())
     this.#sender = new BatchSender(
       {
         engine: this.#engine,
         name: 'entry',
         loop: NODE_LOOP,
+        retrySessions: new RetrySessions('0123456789abcdef'),
+        sendsBatches: false,
+        isReconnection: () => false,
         tunnelTo: () => this.master.tunnel,
         wasTooBusy: () => this.isTooBusy,
         soon,
@@ -75,7 +81,7 @@ class Entry {
   }
 
   async sendWithReceipt(line: string, kind: ExclusiveRequest['kind'] = 'other'): Promise<void> {
-    this.#sender.receiptIn = this.#engine.databases.of(0)
+    this.#sender.older.receiptIn = this.#engine.databases.of(0)
     this.#sender.exclusive = kind === 'other' ? null : {kind, isExcepted: false, since: performance.now()}
     await this.send(line)
   }

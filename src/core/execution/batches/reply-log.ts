@@ -1,0 +1,87 @@
+/**
+ * The replies of a running batch that no receipt has yet. They are kept as the key and value of the next RECEIPT record (record/receipt.ts), so that writing
+ * it copies them once. Hot path: `npm run bench -- standalone`.
+ */
+import {latin1, writeLatin1} from '../../../base/latin1.ts'
+import {RECEIPT_REPLY_BYTES_MAX} from '../../../constants.ts'
+import {RECEIPT_HEAD_BYTES, REPLY_LENGTH_BYTES, writeReceiptHead} from '../../../record/receipt.ts'
+import {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {Effects} from '../../storage/changes/effects.ts'
+
+/** There may be 10,000 sessions. */
+const INITIAL_BYTES = 128
+const KEEP_BYTES_MAX = 16 * 1024
+
+export class ReplyLog {
+  #out = new ReplyWriter(INITIAL_BYTES)
+  #key = ''
+  /** The head of the next record. It has the replies up to the last change, and those end at `#changedAt` in the buffer. */
+  readonly #head = {batch: 0, from: 0, end: 0, ageSeconds: 0}
+  #changedAt = 0
+
+  /** `key`: of the retry session. */
+  begin(key: string, batch: number): void {
+    this.#key = key
+    this.#head.batch = batch
+    this.#clear()
+  }
+
+  #clear(): void {
+    if (this.#out.buf.length > KEEP_BYTES_MAX) this.#out = new ReplyWriter(INITIAL_BYTES)
+    this.#out.pos = 0
+    this.#out.reserve(this.#repliesAt)
+    this.#out.pos = this.#repliesAt
+    this.#changedAt = 0
+  }
+
+  get #repliesAt(): number {
+    return this.#key.length + RECEIPT_HEAD_BYTES
+  }
+
+  /** The positions of the replies must have no gaps. */
+  add(position: number, bytes: Buffer, from: number, to: number): void {
+    if (this.#open(position, to - from)) this.#out.rawRange(bytes, from, to - from)
+  }
+
+  /** Null: the reply is not known. */
+  addPieces(position: number, pieces: readonly Buffer[] | null): void {
+    const bytes = pieces?.reduce((sum, {length}) => sum + length, 0) ?? Infinity
+    if (this.#open(position, bytes)) for (const piece of pieces!) this.#out.raw(piece)
+  }
+
+  /** False: the reply is too long to keep. */
+  #open(position: number, bytes: number): boolean {
+    const out = this.#out
+    const isKept = bytes <= RECEIPT_REPLY_BYTES_MAX
+    if (out.pos === this.#repliesAt) this.#head.from = position
+    out.reserve(REPLY_LENGTH_BYTES + (isKept ? bytes : 0))
+    out.pos = out.buf.writeUInt32LE(isKept ? bytes : 0, out.pos)
+    return isKept
+  }
+
+  /** The request whose reply was added last has changed something. */
+  changed(position: number): void {
+    this.#head.end = position + 1
+    this.#changedAt = this.#out.pos
+  }
+
+  /** Writes the receipt, if a request has changed something. The replies behind the last change stay for the next one. */
+  flush(effects: Effects, bucket: number): void {
+    const end = this.#changedAt
+    if (end === 0) return
+    const out = this.#out
+    const {buf} = out
+    const key = this.#key
+    const head = this.#head
+    const repliesAt = this.#repliesAt
+    writeLatin1(buf, 0, key)
+    writeReceiptHead(buf, key.length, head)
+    effects.recordReceipt(bucket, buf, key.length, end)
+    effects.keyspace.receipts.add(key, bucket, head, latin1(buf, repliesAt, end - repliesAt))
+    if (end === out.pos) return this.#clear()
+    buf.copyWithin(repliesAt, end, out.pos)
+    out.pos -= end - repliesAt
+    head.from = head.end
+    this.#changedAt = 0
+  }
+}

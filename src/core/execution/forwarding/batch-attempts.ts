@@ -1,0 +1,172 @@
+/**
+ * Sends a session's requests in batches that run once (batches/batch-runner.ts is the master's side).
+ *
+ * A batch is all requests that wait when it begins, and the next one begins when it is answered. With two in flight, a write of the second could overtake a
+ * repeated read of the first. Reads that no write follows need neither a header nor a turn.
+ *
+ * When a stream is lost, the batch is *in doubt* and is sent again under its number. It keeps its tag too, so that SWAPDB cannot lead it away from its
+ * receipt. Requests that are known not to have run begin a new batch.
+ *
+ * A request may be what kills its masters. So one that has outlived two, or one that was declared down for being busy, is *spent*: the next master only looks
+ * for its receipt. A connection that is reset while its master lives does not count, and blocked clients keep waiting.
+ */
+import {RECEIPT_MS} from '../../../constants.ts'
+import {BATCH_HEADER_BYTES, BatchHeader} from '../../../protocol/batch-header.ts'
+import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from './forwarding.ts'
+import {CONTROL_BATCH, controlRequest} from './protocol.ts'
+import type {Database} from '../database/databases.ts'
+import type {Attempts, Outgoing} from './attempts.ts'
+import type {Dispatch} from './dispatch.ts'
+import type {MasterStream} from './master-stream.ts'
+import type {BorrowedSession} from './retry-sessions.ts'
+import type {Carrier} from './stream.ts'
+
+/** A process that was frozen for longer cannot count on the receipt any more. */
+const DOUBT_MS_MAX = RECEIPT_MS / 2
+/** All senders fill these in turn. */
+const HEADER = new BatchHeader()
+const HEADER_REQUEST = controlRequest(CONTROL_BATCH, '0'.repeat(BATCH_HEADER_BYTES))
+const HEADER_AT = HEADER_REQUEST.length - BATCH_HEADER_BYTES - '\r\n'.length
+
+export class BatchAttempts implements Attempts {
+  readonly #dispatch: Dispatch
+  readonly #outgoing: Outgoing
+  /** Null: there is no batch, and the fields below it mean nothing. */
+  #session: BorrowedSession | null = null
+  #target: Database | null = null
+  #attempt = 0
+  /** Positions: of the first unanswered request, behind the last, and behind the last write. */
+  #first = 0
+  #end = 0
+  #writeEnd = 0
+  /** Monotonic ms. */
+  #beganAt = 0
+  /** These count unanswered requests from the front: those that may have run, have outlived a master, and must not run again. */
+  #doubtCount = 0
+  #lostCount = 0
+  #spentCount = 0
+  /** The last loss, until the next attempt shows whether its master lives. */
+  #loss: {readonly tunnel: Carrier; count: number} | null = null
+
+  constructor(dispatch: Dispatch, outgoing: Outgoing) {
+    this.#dispatch = dispatch
+    this.#outgoing = outgoing
+  }
+
+  get isInDoubt(): boolean {
+    return this.#doubtCount > 0
+  }
+
+  get isRetrying(): boolean {
+    return this.isInDoubt
+  }
+
+  get database(): number {
+    const isBound = this.isInDoubt && this.#session !== null
+    return isBound ? this.#dispatch.engine.databases.indexOf(this.#target!.tag) : this.#outgoing.database
+  }
+
+  get sendable(): number {
+    const {count, sentCount, writeCount} = this.#outgoing.unanswered
+    if (this.#session !== null) return this.#end - this.#first
+    return writeCount === 0 ? count : sentCount
+  }
+
+  finalError(): string | null {
+    if (!this.isInDoubt) return null
+    const {sendsBatches, loop} = this.#dispatch
+    const isTooOld = this.#outgoing.exclusive?.kind !== 'blocking' && loop.now() - this.#beganAt > DOUBT_MS_MAX
+    return this.#session === null || !sendsBatches || isTooOld ? ERR_OUTCOME_UNKNOWN : null
+  }
+
+  begin(master: MasterStream, isWatchLost: boolean): void {
+    const {exclusive, unanswered} = this.#outgoing
+    if (this.#loss !== null) this.#countLoss(master.stream.tunnel)
+    this.#outgoing.tellState(master)
+    if (!this.isInDoubt) {
+      this.#endBatch()
+      if (unanswered.writeCount === 0 && this.#spentCount === 0 && exclusive?.kind !== 'blocking') return
+      this.#beginBatch()
+    }
+    this.#fillHeader(isWatchLost).write(HEADER_REQUEST, HEADER_AT)
+    master.stream.send(HEADER_REQUEST)
+  }
+
+  #countLoss(next: Carrier): void {
+    const {tunnel, count} = this.#loss!
+    const isTooBusy = this.#dispatch.wasTooBusy(tunnel)
+    this.#loss = null
+    if (this.#outgoing.exclusive?.kind === 'blocking' || this.#dispatch.isReconnection(tunnel, next)) return
+    this.#spentCount = Math.max(this.#spentCount, isTooBusy ? count : Math.min(count, this.#lostCount))
+    this.#lostCount = Math.max(this.#lostCount, count)
+  }
+
+  #beginBatch(): void {
+    const {retrySessions, engine, loop} = this.#dispatch
+    const {unanswered, database} = this.#outgoing
+    this.#session = retrySessions.borrow()
+    this.#target = engine.databases.of(database)
+    this.#attempt = this.#first = 0
+    this.#end = unanswered.count
+    this.#writeEnd = unanswered.writeCount
+    this.#beganAt = loop.now()
+  }
+
+  #fillHeader(isWatchLost: boolean): BatchHeader {
+    const {retrySessions, engine, loop} = this.#dispatch
+    const {database, exclusive, recalled} = this.#outgoing
+    const {tag, bucket} = this.#target!
+    HEADER.session = this.#session!.id
+    HEADER.batch = this.#session!.batch
+    HEADER.attempt = ++this.#attempt
+    HEADER.stamp = engine.cluster === null ? 0 : retrySessions.stampOf(bucket, engine.cluster)
+    HEADER.tag = tag
+    HEADER.database = database
+    HEADER.first = this.#first
+    HEADER.end = this.#end
+    HEADER.writeEnd = this.#writeEnd
+    HEADER.spentEnd = this.#first + this.#spentCount
+    HEADER.waitedMs = exclusive?.kind === 'blocking' ? Math.floor(loop.now() - exclusive.since) : 0
+    HEADER.isWatchLost = isWatchLost
+    HEADER.isRecalled = recalled !== null
+    return HEADER
+  }
+
+  /** No master runs the batch any further. */
+  #endBatch(): void {
+    if (this.#session !== null) this.#dispatch.retrySessions.giveBack(this.#session)
+    this.#session = null
+  }
+
+  /** A master has handed the batch back, and has told the Raft index at which it became master. */
+  handedBack(promotedAt: number): void {
+    if (this.#session !== null) this.#dispatch.retrySessions.raiseStamp(this.#target!.bucket, promotedAt)
+  }
+
+  answered(count: number): void {
+    this.#first += count
+    if (this.#first >= this.#end) this.#endBatch()
+    this.#doubtCount = Math.max(0, this.#doubtCount - count)
+    this.#lostCount = Math.max(0, this.#lostCount - count)
+    this.#spentCount = Math.max(0, this.#spentCount - count)
+    if (this.#loss !== null && (this.#loss.count -= count) <= 0) this.#loss = null
+  }
+
+  lost(tunnel: Carrier): void {
+    const {unanswered, exclusive} = this.#outgoing
+    // Injected bug: as a new batch the requests find no receipt.
+    if (this.#dispatch.engine.cluster?.map.injectedBugs.has('forward-twice')) return
+    this.#loss = {tunnel, count: unanswered.sentCount}
+    if (this.#session !== null) this.#doubtCount = Math.max(0, this.#writeEnd - this.#first)
+    else if (exclusive?.kind === 'unrepeatable') this.#doubtCount = 1
+  }
+
+  unserved(): void {
+    this.#doubtCount = 0
+  }
+
+  errors(): string[] {
+    const {count} = this.#outgoing.unanswered
+    return Array.from({length: count}, (_, i) => (i < this.#doubtCount ? ERR_OUTCOME_UNKNOWN : ERR_NO_MASTER))
+  }
+}

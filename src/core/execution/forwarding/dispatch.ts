@@ -1,0 +1,32 @@
+/** What a batch sender needs from the dispatcher (dispatcher.ts). */
+import type {EventLoop} from './event-loop.ts'
+import type {ForwardingEngine} from './host.ts'
+import type {RetrySessions} from './retry-sessions.ts'
+import type {Carrier} from './stream.ts'
+import type {Tunnel} from './tunnel.ts'
+
+export interface Sender {
+  plan(): void
+  send(): void
+}
+
+export interface Dispatch {
+  readonly engine: ForwardingEngine
+  readonly loop: EventLoop
+  /** Names this process. */
+  readonly name: string
+  readonly retrySessions: RetrySessions
+  /** False below feature level 8, and while requests go to the old server of a migration: older/ has that protocol. */
+  readonly sendsBatches: boolean
+  /** The open tunnel to the master of this database; null: there is none now. */
+  tunnelTo(database: number): Tunnel | null
+  /** True if the tunnel ended because its master was declared down while it was busy. */
+  wasTooBusy(tunnel: Carrier): boolean
+  /** True if the next tunnel has replaced the lost one, and the process at their end has lived on. */
+  isReconnection(lost: Carrier, next: Carrier): boolean
+  /** Have `send` called at the end of the turn, and in a few ms. */
+  soon(sender: Sender): void
+  later(sender: Sender): void
+  /** Have `confirm` called within about 100 ms. A busy connection overwrites its receipt key sooner, at no cost. */
+  confirmSoon(attempts: {confirm(): void}): void
+}

@@ -1,0 +1,134 @@
+/**
+ * A client's connection to the standalone port of a simulated node. The client calls `ask` and `retire`, and the node the methods of `Outlet`.
+ *
+ * It also checks that `outcome unknown` has one of the reasons that the manual lists (docs/standalone.md).
+ */
+import {LEVEL_RECEIPTS} from '../../../base/feature-level.ts'
+import {CLOCK_DRIFT, DATABASE_PATIENCE_MS} from '../../../constants.ts'
+import {ERR_OUTCOME_UNKNOWN} from '../../../core/execution/forwarding/forwarding.ts'
+import {withoutTags} from '../../workload/databases.ts'
+import {NETWORK_MS, TIMEOUT_MS, encode, parseReplies} from '../sim-client.ts'
+import type {Finish, Reply, Request} from '../../workload/types.ts'
+import type {Schedule} from '../world/schedule.ts'
+import type {Outlet, SimConnection} from './sim-connection.ts'
+import type {StandaloneNode} from './standalone-node.ts'
+
+export interface SocketOwner {
+  readonly schedule: Schedule
+  /** Those that wait for replies, also after their operations have timed out. */
+  readonly waiting: Set<SimSocket>
+  violated(text: string): void
+}
+
+interface Asked {
+  readonly requests: readonly Request[]
+  readonly finish: Finish
+  /** True if the requests may get `outcome unknown` now. */
+  readonly isExcused: () => boolean
+}
+
+export class SimSocket implements Outlet {
+  readonly node: StandaloneNode
+  isDestroyed = false
+  readonly #schedule: Schedule
+  readonly #owner: SocketOwner
+  readonly #connection: SimConnection
+  readonly #asked: Asked[] = []
+  /** All replies so far, and how many of them have finished an operation. */
+  readonly replies: Reply[] = []
+  #usedCount = 0
+  /** Requests that leave together. */
+  readonly #unsent: Buffer[] = []
+  #isRetired = false
+
+  constructor(owner: SocketOwner, node: StandaloneNode, database: number) {
+    this.node = node
+    this.#schedule = owner.schedule
+    this.#owner = owner
+    this.#connection = node.accept(database, this)
+  }
+
+  get id(): number {
+    return this.#connection.session.id
+  }
+
+  ask(requests: readonly Request[], then: Finish): void {
+    if (this.isDestroyed) return then('failed', [])
+    let isOver = false
+    const finish: Finish = (outcome, replies) => {
+      if (isOver) return
+      isOver = true
+      then(outcome, replies, this.node.id.slice(0, 4))
+    }
+    this.#schedule.after(TIMEOUT_MS, () => finish('unknown', []))
+    this.#asked.push({requests, finish, isExcused: this.#excuse()})
+    this.#owner.waiting.add(this)
+    if (this.#unsent.push(Buffer.concat(requests.map(withoutTags).map(encode))) > 1) return
+    this.#schedule.after(NETWORK_MS, () => {
+      const bytes = Buffer.concat(this.#unsent.splice(0))
+      this.node.turn(() => this.#connection.receiveForwarded(bytes, 0, bytes.length))
+    })
+  }
+
+  /** The exceptions: the cluster has no batches, no master was found in time, or the requests have outlived two masters or a busy one. */
+  #excuse(): () => boolean {
+    const {cluster, engine, tunnels} = this.node
+    const {bucket} = engine.databases.of(this.#connection.session.database)
+    const {level, epoch} = cluster.map
+    const [since, firstEpoch, {tooBusyCount}] = [this.#schedule.now, epoch[bucket]!, tunnels]
+    return () =>
+      level < LEVEL_RECEIPTS ||
+      cluster.isGone ||
+      this.#schedule.now - since >= DATABASE_PATIENCE_MS * (1 - CLOCK_DRIFT) ||
+      cluster.map.epoch[bucket]! >= firstEpoch + 2 ||
+      tunnels.tooBusyCount > tooBusyCount
+  }
+
+  /** Closes it once all requests are answered. */
+  retire(): void {
+    this.#isRetired = true
+    if (this.#asked.length === 0) this.destroy()
+  }
+
+  send(bytes: Buffer): void {
+    if (this.isDestroyed || bytes.length === 0) return
+    const replies = parseReplies(bytes.toString('latin1'))
+    this.#schedule.after(NETWORK_MS, () => this.#receive(replies))
+  }
+
+  #receive(received: readonly Reply[]): void {
+    this.replies.push(...received)
+    while (this.replies.length > this.#usedCount) {
+      if (this.#asked.length === 0) throw new Error('a standalone client got a reply to no request')
+      const end = this.#usedCount + this.#asked[0]!.requests.length
+      if (this.replies.length < end) return
+      const replies = this.replies.slice(this.#usedCount, end)
+      this.#usedCount = end
+      this.#finish(this.#asked.shift()!, replies)
+    }
+    if (this.#asked.length === 0) this.#owner.waiting.delete(this)
+    if (this.#isRetired) this.retire()
+  }
+
+  #finish({requests, finish, isExcused}: Asked, replies: Reply[]): void {
+    const errors = replies.filter((reply) => reply instanceof Error)
+    const isUnknown = errors.some(({message}) => message === ERR_OUTCOME_UNKNOWN)
+    if (isUnknown && !isExcused()) this.#owner.violated(`outcome unknown without a reason: ${requests[0]![0]}`)
+    if (errors.length === 0) finish('ok', replies)
+    else finish(isUnknown ? 'unknown' : 'failed', [])
+  }
+
+  end(): void {
+    this.destroy()
+  }
+
+  destroy(): void {
+    if (this.isDestroyed) return
+    this.isDestroyed = true
+    this.#schedule.after(NETWORK_MS, () => {
+      this.#owner.waiting.delete(this)
+      for (const {finish} of this.#asked.splice(0)) finish('unknown', [])
+      this.node.turn(() => this.#connection.onClose())
+    })
+  }
+}
