@@ -85,6 +85,7 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
   'script-twice': {isLong: true, kinds: ['counter'], seconds: 5, faults: []},
   'serve-gone': {kinds: ['queue'], seconds: 15, finds: /nobody has taken it/},
   'forward-twice': {isStandalone: true, isMixed: false, kinds: ['counter'], pace: 10, seconds: 15, finds: /counter:/},
+  'forward-rereads': {isStandalone: true, isMixed: false, faults: ['loss'], pace: 10, seconds: 15, finds: /behind it/},
   'first-part-only': {kinds: ['queue'], seconds: 5},
   'pop-unrecorded': {kinds: ['queue'], seconds: 15},
   'entry-unrecorded': {...BY_STREAMS, finds: /is lost/},
@@ -101,6 +102,7 @@ const NOT_HUNTED: Readonly<Record<string, string>> = {
   'promote-half-applied': 'needs a failover while a large group is applied: found by large-groups.test.ts',
   'outsider-serves': 'needs the others to be late: found by a scenario (disks.scenario.ts)',
   'any-past': 'needs a master that comes back with what nobody acknowledged: found by a scenario (disks.scenario.ts)',
+  'receipt-outlives-copy': 'needs a deposed master that is promoted again: found by a scenario (batches.scenario.ts)',
   'unfinished-image-counts': 'needs a death during a renewal: found by a scenario (disks.scenario.ts)',
   'renewal-drops': 'the next write makes it good, and so does the next image: found by a scenario (disks.scenario.ts)',
 }

@@ -7,6 +7,7 @@
 import {describe, expect, test} from 'vitest'
 import {runScenario} from '../../../src/verify/sim/scenario.ts'
 import {backup} from './scenarios/backup.scenario.ts'
+import {batches} from './scenarios/batches.scenario.ts'
 import {busy} from './scenarios/busy.scenario.ts'
 import {disks} from './scenarios/disks.scenario.ts'
 import {failover} from './scenarios/failover.scenario.ts'
@@ -42,6 +43,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   disks,
   unsynced,
   'planned stops': stops,
+  'forwarded batches': batches,
   'heavy buckets': heavy,
   'full memory': memory,
   'most disks are gone': recover,
@@ -64,7 +66,7 @@ function chosen(scenarios: readonly Scenario[]): readonly Scenario[] {
 
 for (const [family, scenarios] of Object.entries(FAMILIES)) {
   if (chosen(scenarios).length === 0) continue
-  describe(family, {tags: [knownBugs, stops, memory].includes(scenarios) ? ['ci'] : []}, () => {
+  describe(family, {tags: [knownBugs, stops, memory, batches].includes(scenarios) ? ['ci'] : []}, () => {
     for (const scenario of chosen(scenarios)) {
       const {name, bug} = scenario
       test(bug === undefined ? name : `${name}: ${bug}`, () => run(scenario))
@@ -120,6 +122,9 @@ describe('the scenarios themselves', () => {
     ['any-past', disks],
     ['catch-up-skips', stops],
     ['second-cluster', stops],
+    ['forward-twice', batches.slice(0, 1)],
+    ['forward-rereads', batches.slice(0, 1)],
+    ['receipt-outlives-copy', batches.slice(2, 3)],
     ['handover-evicts', memory.slice(0, 1)],
   ])('the injected bug %s is found by one of those that should', (plant, scenarios: readonly Scenario[]) => {
     const finder = scenarios.find((scenario) => {

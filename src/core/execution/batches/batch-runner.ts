@@ -114,7 +114,7 @@ export class BatchRunner implements RunningBatch {
     this.isUnserved = this.isWrite = false
     if (this.#next === this.#header.end) session.batch = null
     if (session.batch === null) return this.#engine.execute(session, request, out)
-    const command = this.#engine.table.find(request)
+    const command = this.#engine.table.resolve(request)
     const isQueued = session.inTransaction ? command?.fullName !== 'exec' : command?.fullName === 'multi'
     if (isQueued) return this.#engine.execute(session, request, out)
     const start = out.pos

@@ -26,10 +26,13 @@ interface World {
 export class SimLink implements TunnelLink {
   readonly peer: {readonly nodeId: string; readonly incarnation: string}
   readonly expectedId: string | null
+  readonly far: SimLink
   isOver = false
+  /** For scenarios: the packets that this end sends are dropped, or wait. A link that has dropped one must not carry any more. */
+  isMute = false
+  isStalled = false
   readonly #world: World
   readonly #owner: LinkOwner
-  readonly #far: SimLink
   /** What the far end will do with each packet that is under way. */
   readonly #underWay: (() => void)[] = []
   #lastArrival = 0
@@ -41,20 +44,21 @@ export class SimLink implements TunnelLink {
     this.expectedId = dialler ? null : peer.id
     this.#world = world
     this.#owner = owner
-    this.#far = dialler ?? new SimLink(world, peer, owner, this)
+    this.far = dialler ?? new SimLink(world, peer, owner, this)
     owner.links.add(this)
-    if (!dialler) this.#transmit(() => this.#far.#open())
+    if (!dialler) this.#transmit(() => this.far.#open())
   }
 
   #open(): void {
-    if (this.expectedId === null) this.#transmit(() => this.#far.#open())
+    if (this.expectedId === null) this.#transmit(() => this.far.#open())
     this.#owner.tunnels.opened(this)
   }
 
   send(packet: Buffer): boolean {
     this.#isReset ||= this.#world.network.losesPacket()
     if (this.isOver || this.#isReset) return false
-    const far = this.#far
+    if (this.isMute) return true
+    const {far} = this
     this.#transmit(() => far.#owner.tunnels.packet(far, Buffer.from(packet)))
     return true
   }
@@ -75,7 +79,7 @@ export class SimLink implements TunnelLink {
   close(): void {
     this.isOver = true
     this.#owner.links.delete(this)
-    this.#transmit(() => this.#far.destroy())
+    this.#transmit(() => this.far.destroy())
   }
 
   #transmit(arrive: () => void): void {
@@ -87,8 +91,8 @@ export class SimLink implements TunnelLink {
 
   #deliverOldest(): void {
     const {network, schedule} = this.#world
-    const far = this.#far
-    if (network.isCutFrom(this.#owner.id, this.peer.nodeId))
+    const {far} = this
+    if (this.isStalled || network.isCutFrom(this.#owner.id, this.peer.nodeId))
       return schedule.after(RETRANSMIT_MS, () => this.#deliverOldest())
     const arrive = this.#underWay.shift()!
     far.#owner.turn(() => void (far.isOver || arrive()))
