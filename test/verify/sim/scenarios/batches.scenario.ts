@@ -90,15 +90,34 @@ function* loseAfter(stage: Stage, one: Case, loss: Loss): Script {
   yield* finish(route, one)
 }
 
+/** The master's jobs take no step until the returned function is called. */
+function stall(route: Route): () => void {
+  const node = route.node(route.master)
+  const {parking, host} = node.engine
+  const work = parking.work.bind(parking)
+  parking.work = (budget) => budget
+  return () => {
+    parking.work = work
+    node.turn(() => host.requestWork())
+  }
+}
+
 /** The replies before the long request may have left, but none without its change. */
 function* loseDuring(stage: Stage, one: Case, lost: 'master' | 'tunnel'): Script {
   const route = yield* Route.open(stage, one.setup)
   const {parking} = route.node(route.master).engine
   const {requests} = route
+  yield stage.wait(SETTLE_MS)
   route.client.send(...one.lines)
   yield stage.until('it runs in steps', () => parking.hasJobs)
   if (lost === 'master') yield* route.failOver()
-  else route.node(route.entry).turn(() => requests.destroy())
+  else {
+    const goOn = stall(route)
+    route.node(route.entry).turn(() => requests.destroy())
+    yield stage.wait(SETTLE_MS)
+    yield stage.until('the first attempt still runs', () => parking.hasJobs, 0)
+    goOn()
+  }
   yield* finish(route, one)
 }
 
