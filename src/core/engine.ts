@@ -372,7 +372,7 @@ export class Engine {
     if (this.pause.tick(unixMs)) this.parking.wakePaused()
     if (this.tracking.owesKeys) this.tracking.tellOwed()
     if (++this.#ticks % TRIM_TICKS === 0) trimReceipts(this)
-    this.keyspace.receipts.tick()
+    this.keyspace.receipts.tick(unixMs)
     this.faults.damaged.tick()
     this.defrag.tick()
     this.waits.look('tick')

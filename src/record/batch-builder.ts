@@ -39,6 +39,8 @@ export class BatchBuilder {
   /** `recordCount` when the group began, and the group's first frame if it has several, else -1. */
   #countBeforeGroup = 0
   #groupFrame = -1
+  /** The open group began with a long frame. */
+  #followsLong = false
   /** The crc that the next frame names as the one before it, and what it was at the last `take()`. */
   #previous: number | null = null
   #previousTaken: number | null = null
@@ -65,6 +67,11 @@ export class BatchBuilder {
 
   get isInGroup(): boolean {
     return this.#depth > 0
+  }
+
+  /** A group is open and has no record yet. */
+  get isAtGroupStart(): boolean {
+    return this.#depth > 0 && this.recordCount === this.#countBeforeGroup && this.#heldCount < 0
   }
 
   get previous(): number | null {
@@ -122,7 +129,10 @@ export class BatchBuilder {
 
   endGroup(): void {
     assert(this.#depth > 0, 'a group ends that was not begun')
-    this.#depth--
+    if (--this.#depth > 0 || !this.#followsLong) return
+    // With other records in its last frame, the group would be copied to be sent (record-sorter.ts).
+    this.#followsLong = false
+    this.#setAside()
   }
 
   /** In a group: the records from now until `release` can be taken back. No frame is cut meanwhile. */
@@ -216,6 +226,7 @@ export class BatchBuilder {
 
   /** Takes over frames that another builder sealed, behind what was put in so far. */
   adopt(rows: readonly Buffer[]): void {
+    assert(this.#depth === 0, 'frames stand outside of groups')
     this.#setAside()
     for (const row of rows) {
       if (this.#previous !== null) this.#previous = chainFrames(row, this.#previous)
@@ -224,10 +235,11 @@ export class BatchBuilder {
     }
   }
 
-  /** Takes over a frame that was put together in steps. */
+  /** Takes over a frame that was put together in steps. In a group it is the first, and is continued. */
   adoptLong(long: LongFrame): void {
     this.#setAside()
-    const {frame, crc} = long.seal(this.#previous)
+    const {frame, crc} = long.seal(this.#previous, this.#depth > 0 ? FRAME_CONTINUED : 0)
+    this.#followsLong = this.#depth > 0
     if (this.#previous !== null) this.#previous = crc
     this.recordCount++
     this.#keep(frame)
@@ -235,7 +247,6 @@ export class BatchBuilder {
 
   /** Seals the open frame, so that others can follow the row. */
   #setAside(): void {
-    assert(this.#depth === 0, 'frames stand outside of groups')
     if (this.#end === 0) return
     this.#seal(this.#end, this.#count, 0)
     this.#keep(this.#release(this.buf.subarray(0, this.#end)))
@@ -258,6 +269,7 @@ export class BatchBuilder {
   reset(): void {
     this.#previous = this.#previousTaken
     this.#depth = 0
+    this.#followsLong = false
     this.#adopted = []
     this.#adoptedBytes = 0
     this.#clear()
@@ -272,7 +284,7 @@ export class BatchBuilder {
   #begin(size: number): void {
     if (this.buf.length > RECORD_WRITER_KEEP_BYTES_MAX) this.#replace(INITIAL_BYTES)
     if (FRAME_HEAD_BYTES + size > this.buf.length) this.#grow(FRAME_HEAD_BYTES + size)
-    this.#openFrame(0, 0)
+    this.#openFrame(0, this.#followsLong ? FRAME_CONTINUATION : 0)
   }
 
   /** Room for the head is made with that for the first record. */

@@ -52,8 +52,8 @@ export class LongFrame {
     this.#crc = joinCrc32(crc32(this.#buf.subarray(FRAME_HEAD_BYTES, this.#valueOff)), this.#crc, valueBytes)
   }
 
-  /** The frame, when it is finished, behind the one with the crc `previous`, or in no chain (null); and its own crc. */
-  seal(previous: number | null): {readonly frame: Buffer; readonly crc: number} {
-    return {frame: this.#buf, crc: sealFrame(this.#buf, 0, this.#end, 1, 0, previous, this.#crc)}
+  /** The frame, when it is finished, behind the one with the crc `previous`, or in no chain (null); and its own crc. `flags`: FRAME_* of batch.ts. */
+  seal(previous: number | null, flags = 0): {readonly frame: Buffer; readonly crc: number} {
+    return {frame: this.#buf, crc: sealFrame(this.#buf, 0, this.#end, 1, flags, previous, this.#crc)}
   }
 }

@@ -15,6 +15,7 @@ import {
 } from '../constants.ts'
 import {assert} from '../base/assert.ts'
 import {copyBytes} from '../base/bytes.ts'
+import {FRAME_HEAD_BYTES} from './batch.ts'
 import {BatchBuilder} from './batch-builder.ts'
 import {Change} from './change.ts'
 import type {RecordCursor} from './cursor.ts'
@@ -140,15 +141,18 @@ export class RecordWriter {
     this.#batch.adoptLong(frame)
   }
 
-  /** As `write`, of a change whose value is already in `frame`. Within a group the frame is of no use, and the value is copied again. */
+  /** As `write`, of a change whose value is already in `frame`. It may begin a group, and then another record must follow in that. Later in a group the frame is of no use, and the value is copied again. */
   writeLong(change: Change, frame: LongFrame): void {
-    if (this.#batch.isInGroup) return this.write(change)
+    const {isInGroup, isAtGroupStart} = this.#batch
+    if (isInGroup && !isAtGroupStart) return this.write(change)
     const {valueLen} = change
     const empty = new RecordWriter()
     change.valueLen = 0
     empty.write(change)
     change.valueLen = valueLen
-    frame.finish(empty.frame())
+    const head = empty.frame()
+    if (isInGroup) head[FRAME_HEAD_BYTES + 1]! |= FLAG_MORE_IN_GROUP
+    frame.finish(head)
     this.adoptLong(frame)
   }
 

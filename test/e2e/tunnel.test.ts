@@ -11,7 +11,6 @@ import {ProcessCluster, type NodeProcess} from './support/processes.ts'
 
 const PATIENCE_MS = 30_000
 const OK = '+OK\r\n'
-const UNKNOWN = expect.stringMatching(/^-ERR outcome unknown/) as string
 
 let nodes: ProcessCluster
 let entry: NodeProcess
@@ -120,21 +119,6 @@ describe('through another node', () => {
     expect(await pipeline(other, 'RPUSH q y', 'LLEN q')).toEqual([':1\r\n', ':1\r\n'])
   })
 
-  test.each([[[]], [['BLPOP never 0']]])(
-    'the memory of a receipt is freed once the reply has arrived, with %j next',
-    {tags: ['ci']},
-    async (next) => {
-      const usedBytes = async (): Promise<number> =>
-        Number(/used_memory:(\d+)/.exec(await ask(master, 'INFO', 'memory'))![1])
-      const client = await connect()
-      const before = await usedBytes()
-      await client.call('SET', 'large', 'v'.repeat(4_000_000))
-      send(client, 'MULTI', 'GETDEL large', 'EXEC', ...next)
-      expect((await read(client, 3))[2]!.length).toBeGreaterThan(4_000_000)
-      await waitFor('the receipt is gone', async () => (await usedBytes()) < before + 2_000_000)
-    },
-  )
-
   test('tracking and MONITOR hear of changes', async () => {
     const [reader, broadcast, monitor, writer] = [
       await connect(),
@@ -192,7 +176,7 @@ describe('a move', () => {
 })
 
 describe('when the master dies', () => {
-  test('reads are repeated, writes under way are not, and those who wait go on waiting', {tags: ['ci']}, async () => {
+  test('requests under way run once, and blocked clients go on waiting', {tags: ['ci']}, async () => {
     const [client, popper, reader, cache] = [await connect(), await connect(), await connect(), await connect()]
     await pipeline(cache, 'HELLO 3', 'CLIENT TRACKING ON', 'SET a 1', 'GET a')
     send(popper, 'BLMOVE q done LEFT LEFT 0')
@@ -211,7 +195,7 @@ describe('when the master dies', () => {
       'XADD s 1-1 f v',
     )
     await master.kill()
-    expect(replies).toEqual([bulk(1), UNKNOWN, UNKNOWN, '$-1\r\n', '+PONG\r\n', ':1\r\n', ':1\r\n', bulk('1-1')])
+    expect(replies).toEqual([bulk(1), '$-1\r\n', ':1\r\n', bulk(1), '+PONG\r\n', ':2\r\n', ':1\r\n', bulk('1-1')])
     expect(await read(popper, 1)).toEqual([bulk('x')])
     expect((await read(reader, 1))[0]).toContain('1-1')
     expect(await read(cache, 1)).toEqual([`>2\r\n${bulk('invalidate')}_\r\n`])

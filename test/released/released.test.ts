@@ -7,6 +7,12 @@ import {readContexts} from '../../src/cli/connection/contexts.ts'
 import {ClusterMap} from '../../src/core/cluster/map/cluster-map.ts'
 import {Events} from '../../src/core/cluster/events/events.ts'
 import {RaftStore} from '../../src/node/raft-store/raft-store.ts'
+import {tagBucket} from '../../src/base/database-tag.ts'
+import {Replay} from '../../src/core/storage/changes/replay.ts'
+import {RecordCursor} from '../../src/record/codec.ts'
+import {splitReplies} from '../../src/record/receipt.ts'
+import {loadSavefile} from '../../src/savefile/savefile.ts'
+import {TestEngine} from '../core/support.ts'
 import {startKv} from '../support/kv.ts'
 import {encodeCommand} from '../support/raw-connection.ts'
 import {tempDir} from '../support/temp.ts'
@@ -16,6 +22,7 @@ import {TYPE_READS, TYPES_FIXTURE} from './types.ts'
 import {USER_LINES, USERS_FIXTURE} from './users.ts'
 import {LATEST, RELEASES} from './releases.ts'
 import {PARTS_FIXTURE, PARTS_READS} from './parts.ts'
+import {RECEIPTS_FIXTURE, RECEIPTS_READS} from './receipts.ts'
 import {BACKUP_FIXTURE} from './backup.ts'
 import type {MapEntry} from '../../src/core/cluster/map/entry.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
@@ -51,6 +58,26 @@ test.each(['log', 'kv.save'])('records of many parts are opened whole: %s', asyn
   unpack(PARTS_FIXTURE, path)
   node = await startKv({load: [join(path, name)]})
   expect(await send(node.port, PARTS_READS)).toEqual(JSON.parse(readFileSync(join(path, 'content.json'), 'utf8')))
+})
+
+test.each(['log', 'kv.save'])('the keys of a file with receipts are loaded: %s', async (name) => {
+  const {path} = tempDir('released')
+  unpack(RECEIPTS_FIXTURE, path)
+  node = await startKv({load: [join(path, name)]})
+  expect(await send(node.port, RECEIPTS_READS)).toEqual(JSON.parse(readFileSync(join(path, 'content.json'), 'utf8')))
+})
+
+test('a savefile of format 6 has the receipts of its node', async () => {
+  const {path} = tempDir('released')
+  unpack(RECEIPTS_FIXTURE, path)
+  const {engine} = new TestEngine()
+  const replay = new Replay(engine.effects)
+  const cursor = new RecordCursor()
+  await loadSavefile(join(path, 'kv.save'), (buf, frame) => {
+    for (cursor.openFrame(buf, frame); cursor.next();) replay.apply(cursor)
+  })
+  const receipts = engine.keyspace.receipts.of(tagBucket(0))
+  expect(receipts.map(({replies}) => splitReplies(replies))).toEqual([['*1\r\n:4\r\n']])
 })
 
 test('a backup of format 1 is opened whole', async () => {

@@ -5,7 +5,15 @@
  */
 import {NO_TAG, prefixLength, tagBucket, tagOf} from '../../base/database-tag.ts'
 import {matchesGlobAt} from '../../base/glob.ts'
-import {Change, PartsReader, RecordCursor, RecordWriter, walkFrames, walkSealed} from '../../record/codec.ts'
+import {
+  Change,
+  FRAME_HEAD_BYTES,
+  PartsReader,
+  RecordCursor,
+  RecordWriter,
+  walkFrames,
+  walkSealed,
+} from '../../record/codec.ts'
 import {
   decodeLogLines,
   IMAGE_GAP,
@@ -16,7 +24,7 @@ import {
   LOG_NOTE,
   LOG_RECORDS,
 } from '../../record/log-entry.ts'
-import {OP_CLEAR, OP_NAMES, OP_PARTS, OP_RECEIPT} from '../../record/op.ts'
+import {OP_CLEAR, OP_MAX, OP_NAMES, OP_PARTS, OP_RECEIPT} from '../../record/op.ts'
 import {damaged} from '../groups.ts'
 import {NEVER} from '../rebuild/outline.ts'
 import {isReceipt} from '../../record/receipt.ts'
@@ -35,6 +43,11 @@ export const LINE_NAMES: Readonly<Record<number, string>> = {
   [LOG_IMAGE_END]: 'image-end',
   [LOG_EPOCH]: 'epoch',
   [LOG_NOTE]: 'note',
+}
+
+/** The op of the next record of the group, which may be in the next frame. The first byte of a frame is no op. */
+function nextOp({buf, recordEnd}: RecordCursor): number | undefined {
+  return buf[buf[recordEnd]! > OP_MAX ? recordEnd + FRAME_HEAD_BYTES : recordEnd]
 }
 
 /** Everything that `ops` of a filter may name. */
@@ -103,9 +116,12 @@ export class Tail {
     const show = (record: RecordCursor): void => {
       if (this.#isWanted(record)) this.#sink.record(record, isImage, entry)
     }
-    const fault = walkFrames(body, this.#cursor, (record) =>
-      record.op === OP_PARTS ? this.#expand(record, isImage, show) : show(record),
-    )
+    const fault = walkFrames(body, this.#cursor, (record) => {
+      // A receipt ends its group and is not shown, so the record before it counts as the last.
+      record.isGroupEnd ||= nextOp(record) === OP_RECEIPT
+      if (record.op === OP_PARTS) this.#expand(record, isImage, show)
+      else show(record)
+    })
     if (fault !== null) throw damaged(segment, offset, fault)
   }
 

@@ -39,6 +39,8 @@ export interface SimulationOptions {
   readonly fsync?: FsyncMode
   /** Processes of two versions, and a feature level that rises when all can. */
   readonly isMixed?: boolean
+  /** The feature level at which the cluster is created, if it is not the newest. */
+  readonly level?: number
   /** The share of its memory limit that the fullest node uses when the clients begin; 0 or absent: nodes have no limit. */
   readonly fullness?: number
   readonly injectedBugs?: ReadonlySet<string>

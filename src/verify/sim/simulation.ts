@@ -223,8 +223,8 @@ export class Simulation implements SimCluster {
     this.memory.configure(node)
     load?.(node.engine)
     this.trace(`${id.slice(0, 4)} starts as ${node.incarnation}`)
-    const {replicas, fsync} = this.options
-    const founding = {buckets: this.bucketsInPlay, ...(this.hasDisks && {fsync})}
+    const {replicas, fsync, level} = this.options
+    const founding = {buckets: this.bucketsInPlay, level, ...(this.hasDisks && {fsync})}
     if (isFounder) node.cluster.found(id, replicas, founding)
     else node.cluster.join()
   }

@@ -227,11 +227,11 @@ test('a format of a later kv is said to be one', async () => {
   await writeLog(ours.fs, [])
   const bytes = Buffer.from(ours.files()[path]!)
   const body = bytes.subarray(BLOCK_HEAD_BYTES)
-  body.writeUInt16LE(4, 0)
+  body.writeUInt16LE(5, 0)
   body.fill(0, 44, 76).write('9.9.9', 44)
   const {head} = encodeBlockHead({kind: BLOCK_HEAD, time: T0, segment: 1, offset: 0, previous: 0, synced: 0}, body)
   const later = MemoryDisk.of({[path]: Buffer.concat([head, body])})
-  const error = {code: 'E_LOG_FORMAT', message: expect.stringContaining('newer kv (9.9.9) in format 4') as string}
+  const error = {code: 'E_LOG_FORMAT', message: expect.stringContaining('newer kv (9.9.9) in format 5') as string}
   await expect(readAll(later.fs)).rejects.toMatchObject(error)
   await expect(openWriter(later.fs)).rejects.toMatchObject(error)
   await expect(verifyLog(DIR, {fs: later.fs})).rejects.toMatchObject(error)

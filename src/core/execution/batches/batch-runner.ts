@@ -183,7 +183,7 @@ export class BatchRunner implements RunningBatch {
     if (known === null) return this.#refuse(out, attempt === 1 ? ERR_TOO_MANY_SESSIONS : ERR_OUTCOME_UNKNOWN)
     if (known.batch !== batch || known.attempt !== attempt) return ELSEWHERE
     const earlier = attempt === 1 ? undefined : this.#unfinished.get(this.#name)
-    if (earlier !== undefined && !earlier.#cancel()) return this.#retrySoon()
+    if (earlier !== undefined && earlier.#header.batch === batch && !earlier.#cancel()) return this.#retrySoon()
     const receipt = known.receiptIn(this.bucket)
     this.#retrySession = known
     this.#recordedFrom = receipt?.from ?? 0

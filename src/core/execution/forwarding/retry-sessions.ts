@@ -4,6 +4,7 @@
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {SESSION_ID_BYTES} from '../../../record/receipt.ts'
+import {EPOCH_LEAP} from '../../cluster/map/forced-recovery.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
 
 const NUMBER_BYTES = 4
@@ -47,8 +48,11 @@ export class RetrySessions {
 
   /** It rises only with the bucket's epoch. With the newest index, each Raft entry would make writes wait until their master has applied it. */
   stampOf(bucket: number, {map, appliedIndex}: Pick<Cluster, 'map' | 'appliedIndex'>): number {
-    if (this.#epochs[bucket] !== map.epoch[bucket]) {
-      this.#epochs[bucket] = map.epoch[bucket]!
+    const epoch = map.epoch[bucket]!
+    if (this.#epochs[bucket] !== epoch) {
+      // After a forced recovery, an index that a lost master has told may never be reached.
+      if (epoch - this.#epochs[bucket]! >= EPOCH_LEAP) this.#stamps[bucket] = 0
+      this.#epochs[bucket] = epoch
       this.raiseStamp(bucket, appliedIndex)
     }
     return this.#stamps[bucket]!

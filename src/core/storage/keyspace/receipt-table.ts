@@ -3,7 +3,7 @@
  * copy all the same: they are in its snapshots, and they go when the copy goes. Otherwise a deposed master would confirm a write that no replica got.
  *
  * A session keeps the receipts of its newest batch only, one for each bucket. No record deletes a receipt: each node lets its own age. Replies go after a
- * minute, and the session after a day. Age is counted in ticks, so that a step of the wall clock discards nothing early.
+ * minute, and the session after a day. No tick adds more than TICK_MS to an age, so a step of the wall clock discards nothing early.
  */
 import {latin1} from '../../../base/latin1.ts'
 import {RECEIPT_MS, RECEIPT_REPLIES_BYTES_MAX, RECEIPT_REPLY_MS, RETRY_SESSIONS_MAX} from '../../../constants.ts'
@@ -19,7 +19,6 @@ import {
 } from '../../../record/receipt.ts'
 import type {Change} from '../../../record/codec.ts'
 
-/** The engine ticks no faster than this. */
 const TICK_MS = 100
 /** Sessions whose age one tick looks at. */
 const TICK_SESSIONS = 1_000
@@ -74,6 +73,8 @@ export class ReceiptTable {
   readonly #long = new Set<Receipt>()
   #longBytes = 0
   #clockMs = 0
+  /** Unix ms. */
+  #tickedAt = 0
   #sweep: Iterator<RetrySession, undefined> | null = null
 
   /** For a master that is sent an attempt. Null: the session is new, and its user has too many. */
@@ -104,8 +105,7 @@ export class ReceiptTable {
     this.#setReplies(receipt, continues ? repliesBefore(receipt, from) + replies : replies)
     if (!continues) receipt.from = from
     receipt.end = end
-    for (const oldest of this.#longBytes > this.longBytesMax ? this.#long : [])
-      if (this.#longBytes > this.longBytesMax) this.#setReplies(oldest, '')
+    while (this.#longBytes > this.longBytesMax) this.#setReplies(this.#long.values().next().value!, '')
   }
 
   has(bucket: number): boolean {
@@ -134,8 +134,9 @@ export class ReceiptTable {
     for (const receipt of this.of(bucket)) this.#remove(receipt)
   }
 
-  tick(): void {
-    this.#clockMs += TICK_MS
+  tick(unixMs: number): void {
+    this.#clockMs += Math.min(Math.max(0, unixMs - this.#tickedAt), TICK_MS)
+    this.#tickedAt = unixMs
     const sweep = (this.#sweep ??= this.#sessions.values())
     for (let i = 0; i < TICK_SESSIONS; i++) {
       const session = sweep.next().value

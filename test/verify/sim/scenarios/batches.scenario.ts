@@ -1,4 +1,5 @@
 /** A forwarded request runs once and gets its true reply, whenever its master or its tunnel is lost. */
+import {LEVEL_RECEIPTS} from '../../../../src/base/feature-level.ts'
 import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../../src/core/execution/forwarding/forwarding.ts'
 import {Route, SETTLE_MS, type Lines} from './route.ts'
 import {AWAY_MS, SERVED_MS, VERBS} from './words.ts'
@@ -245,6 +246,25 @@ function* twoMastersDie(stage: Stage): Script {
   yield* route.client.call('GET n', '1')
 }
 
+/** The requests begin without batches. */
+function* upgradeMeanwhile(stage: Stage): Script {
+  const route = yield* Route.open(stage)
+  const other = route.connect(route.entry)
+  yield* route.sendAndLoseReplies('MULTI', 'INCR n', 'EXEC')
+  other.send('INCR m')
+  yield stage.wait(SETTLE_MS)
+  stage.propose({type: 'level', level: LEVEL_RECEIPTS})
+  yield stage.until('the level has risen', () => route.node(route.entry).cluster.map.level === LEVEL_RECEIPTS)
+  other.send('INCR m')
+  yield stage.wait(SETTLE_MS)
+  yield* route.failOver()
+  yield* route.client.expect([1])
+  yield* other.expect(ERR_OUTCOME_UNKNOWN, 2)
+  const {receipts} = route.node(route.replica).engine.keyspace
+  yield stage.must('the later write has left a receipt', () => receipts.has(route.bucket), 0)
+  yield* route.client.call('MGET n m', ['1', '2'])
+}
+
 const LOSSES = ['kill', 'pause', 'cut'] as const
 
 export const batches: readonly Scenario[] = [
@@ -255,6 +275,11 @@ export const batches: readonly Scenario[] = [
   {name: 'a blocked client gets one element after its tunnel was reset', options: OPTIONS, script: resetWhileBlocked},
   {name: 'resets of a tunnel do not count as lost masters', options: OPTIONS, script: resetAgainAndAgain},
   {name: 'a third master answers from the receipt, and runs nothing', options: OPTIONS, script: twoMastersDie},
+  {
+    name: 'a request finishes in the protocol in which it began',
+    options: {...OPTIONS, level: LEVEL_RECEIPTS - 1},
+    script: upgradeMeanwhile,
+  },
   ...[true, false].map((hasRun) => ({
     name: `SWAPDB comes between two attempts, and the first has ${hasRun ? 'run' : 'not run'}`,
     options: OPTIONS,

@@ -1,5 +1,7 @@
 /**
- * Makes a request run only once, although it may be sent to several masters in turn (`Session.attempt`). A master may pop a job and die before it replies. An
+ * The master's side without batches.
+ *
+ * It makes a request run only once, although it may be sent to several masters in turn (`Session.attempt`). A master may pop a job and die before it replies. An
  * error would lose that job, and so would a second pop. So the reply is replicated with the change, and a master that finds this *receipt* answers from it. A
  * receipt is a string, `<request> <reply>`, under a name that no client can use (base/receipt-key.ts).
  *
