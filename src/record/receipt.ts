@@ -15,6 +15,17 @@ import {OP_RECEIPT} from './op.ts'
 export const SESSION_ID_BYTES = 12
 export const RECEIPT_HEAD_BYTES = 12
 export const REPLY_LENGTH_BYTES = 4
+/** In the last byte of a session's id: its sender is no node. Such senders cannot name the sessions of nodes, nor use up their share of the table. */
+const OUTSIDE = 0x80
+
+export function markOutside(id: Buffer): void {
+  id[SESSION_ID_BYTES - 1]! |= OUTSIDE
+}
+
+/** `id`: in Latin-1. It may go on with the user's name. */
+export function isOutside(id: string): boolean {
+  return (id.charCodeAt(SESSION_ID_BYTES - 1) & OUTSIDE) !== 0
+}
 
 export interface ReceiptHead {
   readonly batch: number

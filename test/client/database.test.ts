@@ -1,7 +1,7 @@
 /** The client library on one database: of a real node, and of scripted standalone ports that fail. */
 import {afterEach, expect, test} from 'vitest'
 import {connect} from '../../src/client/index.ts'
-import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../src/core/execution/forwarding/forwarding.ts'
+import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../src/protocol/kvbatch.ts'
 import {startKv} from '../support/kv.ts'
 import {client, closeAll, closeLater, dataOf, failure} from './library.ts'
 import {startScriptedServer, type ScriptedServer} from './scripted-server.ts'

@@ -5,7 +5,7 @@
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {expect, test} from 'vitest'
-import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../src/core/execution/forwarding/forwarding.ts'
+import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../src/protocol/kvbatch.ts'
 import {PreloadControl} from '../../src/verify/chaos/drivers/kv/preload-control.ts'
 import {HOST, connectTo, isAtRest, nodeChild, pipeline, type NodeChild} from '../node/live-node.ts'
 import {callOnce} from '../support/database-nodes.ts'

@@ -1,6 +1,6 @@
 /** What clients see of a move and of a kill: a few on a large database, and 10,000 through one node. */
 import {formatBytes} from '../../../src/tools/text/units.ts'
-import {ERR_OUTCOME_UNKNOWN} from '../../../src/core/execution/forwarding/forwarding.ts'
+import {ERR_OUTCOME_UNKNOWN} from '../../../src/protocol/kvbatch.ts'
 import {moveDatabase} from '../../e2e/support/moves.ts'
 import {encodeCommand, rawConnection, withConnection, type RawConnection} from '../../support/raw-connection.ts'
 import {sleep} from '../../support/wait.ts'

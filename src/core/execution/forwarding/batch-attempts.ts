@@ -12,13 +12,13 @@
  */
 import {RECEIPT_MS} from '../../../constants.ts'
 import {BATCH_HEADER_BYTES, BatchHeader} from '../../../protocol/batch-header.ts'
-import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from './forwarding.ts'
+import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
 import {CONTROL_BATCH, controlRequest} from './protocol.ts'
 import type {Database} from '../database/databases.ts'
 import type {Attempts, Outgoing} from './attempts.ts'
 import type {Dispatch} from './dispatch.ts'
 import type {MasterStream} from './master-stream.ts'
-import type {BorrowedSession} from './retry-sessions.ts'
+import type {BorrowedSession} from '../../../protocol/retry-sessions.ts'
 import type {Carrier} from './stream.ts'
 
 /** A process that was frozen for longer cannot count on the receipt any more. */
@@ -113,13 +113,13 @@ export class BatchAttempts implements Attempts {
   }
 
   #fillHeader(isWatchLost: boolean): BatchHeader {
-    const {retrySessions, engine, loop} = this.#dispatch
+    const {stamps, engine, loop} = this.#dispatch
     const {database, exclusive, recalled} = this.#outgoing
     const {tag, bucket} = this.#target!
     HEADER.session = this.#session!.id
     HEADER.batch = this.#session!.batch
     HEADER.attempt = ++this.#attempt
-    HEADER.stamp = engine.cluster === null ? 0 : retrySessions.stampOf(bucket, engine.cluster)
+    HEADER.stamp = engine.cluster === null ? 0 : stamps.of(bucket, engine.cluster)
     HEADER.tag = tag
     HEADER.database = database
     HEADER.first = this.#first
@@ -140,7 +140,7 @@ export class BatchAttempts implements Attempts {
 
   /** A master has handed the batch back, and has told the Raft index at which it became master. */
   handedBack(promotedAt: number): void {
-    if (this.#session !== null) this.#dispatch.retrySessions.raiseStamp(this.#target!.bucket, promotedAt)
+    if (this.#session !== null) this.#dispatch.stamps.raise(this.#target!.bucket, promotedAt)
   }
 
   answered(count: number): void {

@@ -1,7 +1,8 @@
 /** What a batch sender needs from the dispatcher (dispatcher.ts). */
 import type {EventLoop} from './event-loop.ts'
 import type {ForwardingEngine} from './host.ts'
-import type {RetrySessions} from './retry-sessions.ts'
+import type {RetrySessions} from '../../../protocol/retry-sessions.ts'
+import type {Stamps} from './stamps.ts'
 import type {Carrier} from './stream.ts'
 import type {Tunnel} from './tunnel.ts'
 
@@ -16,6 +17,7 @@ export interface Dispatch {
   /** Names this process. */
   readonly name: string
   readonly retrySessions: RetrySessions
+  readonly stamps: Stamps
   /** False below feature level 8, and while requests go to the old server of a migration: older/ has that protocol. */
   readonly sendsBatches: boolean
   /** The open tunnel to the master of this database; null: there is none now. */

@@ -8,6 +8,7 @@
  * This file connects these parts, and is their interface to the engine. The connections are the host's (host.ts).
  */
 import {LEVEL_RECEIPTS} from '../../../base/feature-level.ts'
+import {RetrySessions} from '../../../protocol/retry-sessions.ts'
 import {lookAtLease} from '../database/cut-off.ts'
 import {isElsewhere} from '../database/route.ts'
 import {writeKeys} from '../tracking/tracking.ts'
@@ -15,7 +16,7 @@ import {BatchSender} from './batch-sender.ts'
 import {Forwarder, type ForwarderDispatch} from './forwarder.ts'
 import {ForwardedSession} from './forwarded-session.ts'
 import {NOTE_INVALIDATE, writeNote} from './protocol.ts'
-import {RetrySessions} from './retry-sessions.ts'
+import {Stamps} from './stamps.ts'
 import {SwitchPause} from './switch-pause.ts'
 import {TunnelPool} from './tunnel-pool.ts'
 import type {BatchRunner} from '../batches/batch-runner.ts'
@@ -42,6 +43,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
   readonly name: string
   readonly loop: EventLoop
   readonly retrySessions: RetrySessions
+  readonly stamps = new Stamps()
   readonly switchPause: SwitchPause
   readonly tunnels: TunnelPool
   readonly #host: ForwardingHost
@@ -57,7 +59,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     this.name = host.name
     this.loop = host.loop
     this.#host = host
-    this.retrySessions = new RetrySessions(host.name)
+    this.retrySessions = new RetrySessions(host.name, 'node')
     this.switchPause = new SwitchPause(host)
     this.tunnels = new TunnelPool(engine.nodeId, this.#accept, host)
     engine.databases.forwarding = this

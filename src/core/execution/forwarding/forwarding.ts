@@ -4,11 +4,6 @@ import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {BlockedRequest} from '../waiting/blocking.ts'
 import type {Session} from '../session.ts'
 
-/** The reply to a write that was under way to a master when that was lost. */
-export const ERR_OUTCOME_UNKNOWN =
-  'ERR outcome unknown: the master of the database was lost, and the command may or may not have been executed'
-/** Nothing was executed. */
-export const ERR_NO_MASTER = 'CLUSTERDOWN The cluster is down'
 /** Between nodes only: see jobs-transfer.ts. */
 export const ERR_IN_USE = 'TRYAGAIN The key is in use'
 
@@ -31,7 +26,7 @@ export interface Forwarding {
   invalidate(session: Session, keys: readonly Buffer[] | null): void
   /**
    * Has the master of the database, this node too, execute a command as for a client that has selected it. `done` gets the reply in RESP2, later and while
-   * no client is served; it may be one of the errors above.
+   * no client is served; it may be `outcome unknown` or CLUSTERDOWN.
    */
   ask(database: number, args: readonly (string | Buffer)[], done: (reply: Buffer) => void): void
 }

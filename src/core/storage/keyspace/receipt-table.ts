@@ -12,6 +12,7 @@ import {
   RECEIPT_HEAD_BYTES,
   REPLY_LENGTH_BYTES,
   SESSION_ID_BYTES,
+  isOutside,
   readReceiptHead,
   splitReplies,
   writeReceiptHead,
@@ -208,8 +209,9 @@ export class ReceiptTable {
   }
 }
 
+/** A user has two shares of the table: one for the sessions of nodes, and one for those of other senders. */
 function userOf(key: string): string {
-  return key.slice(SESSION_ID_BYTES)
+  return (isOutside(key) ? 'o' : 'n') + key.slice(SESSION_ID_BYTES)
 }
 
 function repliesBefore({from, end, replies}: Receipt, position: number): string {

@@ -5,7 +5,7 @@
  */
 import {LEVEL_RECEIPTS} from '../../../base/feature-level.ts'
 import {CLOCK_DRIFT, DATABASE_PATIENCE_MS} from '../../../constants.ts'
-import {ERR_OUTCOME_UNKNOWN} from '../../../core/execution/forwarding/forwarding.ts'
+import {ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
 import {withoutTags} from '../../workload/databases.ts'
 import {NETWORK_MS, TIMEOUT_MS, encode, parseReplies} from '../sim-client.ts'
 import type {Finish, Reply, Request} from '../../workload/types.ts'

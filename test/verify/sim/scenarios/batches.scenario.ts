@@ -1,6 +1,6 @@
 /** A forwarded request runs once and gets its true reply, whenever its master or its tunnel is lost. */
 import {LEVEL_RECEIPTS} from '../../../../src/base/feature-level.ts'
-import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../../src/core/execution/forwarding/forwarding.ts'
+import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../../src/protocol/kvbatch.ts'
 import {Route, SETTLE_MS, type Lines} from './route.ts'
 import {AWAY_MS, SERVED_MS, VERBS} from './words.ts'
 import type {Loss} from '../../../../src/verify/sim/faults/outages.ts'

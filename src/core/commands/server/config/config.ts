@@ -2,7 +2,7 @@
 import {formatAddress} from '../../../../base/address.ts'
 import {matchesGlob} from '../../../../base/glob.ts'
 import {mainName} from '../../../../protocol/settings.ts'
-import {ERR_NO_MASTER} from '../../../execution/forwarding/forwarding.ts'
+import {ERR_NO_MASTER} from '../../../../protocol/kvbatch.ts'
 import {assignmentText} from '../../../cluster/events/entry-events.ts'
 import {clientText} from '../../../cluster/events/wording.ts'
 import {changeCatalog, newToken} from '../../../execution/script/catalog-change.ts'

@@ -8,7 +8,7 @@
  *                    The same applies to the first stream if its master was declared down for being busy too long
  */
 import {CROSSES_DATABASES, IS_BLOCKING, mayWrite, type Command} from '../../command/command.ts'
-import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../forwarding.ts'
+import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../../protocol/kvbatch.ts'
 import {stateOf, type MasterStream} from '../master-stream.ts'
 import {UNKNOWN, giveUpWrites} from './lost-writes.ts'
 import type {Database} from '../../database/databases.ts'

@@ -1,13 +1,14 @@
 /** Without batches: how often a request is sent again when its masters are lost, one after the other. The masters are scripted. */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {expect, test} from 'vitest'
-import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../../../src/core/execution/forwarding/forwarding.ts'
+import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../../../src/protocol/kvbatch.ts'
 import {Session} from '../../../../../src/core/execution/session.ts'
 import {BatchSender} from '../../../../../src/core/execution/forwarding/batch-sender.ts'
 import {NOTE_HANDED_BACK, NOTE_UNSERVED, writeNote} from '../../../../../src/core/execution/forwarding/protocol.ts'
 import {Tunnel} from '../../../../../src/core/execution/forwarding/tunnel.ts'
 import {UNKNOWN} from '../../../../../src/core/execution/forwarding/older/lost-writes.ts'
-import {RetrySessions} from '../../../../../src/core/execution/forwarding/retry-sessions.ts'
+import {Stamps} from '../../../../../src/core/execution/forwarding/stamps.ts'
+import {RetrySessions} from '../../../../../src/protocol/retry-sessions.ts'
 import {NODE_LOOP} from '../../../../../src/node/runtime/event-loop.ts'
 import {ReplyWriter} from '../../../../../src/resp/reply-writer.ts'
 import {TestEngine} from '../../../support.ts'
@@ -57,7 +58,8 @@ class Entry {
         engine: this.#engine,
         name: 'entry',
         loop: NODE_LOOP,
-        retrySessions: new RetrySessions('0123456789abcdef'),
+        retrySessions: new RetrySessions('0123456789abcdef', 'node'),
+        stamps: new Stamps(),
         sendsBatches: false,
         isReconnection: () => false,
         tunnelTo: () => this.master.tunnel,

@@ -1,0 +1,158 @@
+/**
+ * What a sender outside the cluster knows of its batch in flight (protocol/kvbatch.ts). The client library and `kv proxy` share it. It does no I/O: its owner
+ * keeps the requests, sends them behind `header`, and reports what came of them.
+ *
+ * The owner must keep one rule: until the batch is answered, it sends no later request for that database or bucket. Nor does it begin a batch while reads
+ * without a header are unanswered. Otherwise a read that is sent again could see a later write.
+ *
+ * A batch that may have run is *in doubt*. It is sent again under its number, with its tag and its stamp. Requests that are known not to have run begin a
+ * new batch. A request may be what kills its masters, so one that has outlived two is *spent*: the next master only looks for its receipt.
+ */
+import {RECEIPT_MS} from '../../constants.ts'
+import {BatchHeader} from '../../protocol/batch-header.ts'
+import {parseHandBack, runRequest, type HandBack} from '../../protocol/kvbatch.ts'
+import type {BorrowedSession, RetrySessions} from '../../protocol/retry-sessions.ts'
+
+/** The positions of a batch are 16 bits, and a node keeps no more than this in flight. */
+export const BATCH_REQUESTS_MAX = 1024
+/** A process that was frozen for longer cannot count on the receipt any more. */
+const DOUBT_MS_MAX = RECEIPT_MS / 2
+/** All senders fill it in turn. */
+const HEADER = new BatchHeader()
+
+/** The requests of a new batch. */
+export interface BatchContent {
+  readonly count: number
+  /** The first so many end with the last one that may write. */
+  readonly writeCount: number
+  /** The last that this connection was told. */
+  readonly stamp: number
+  /** The last that was told for their database. Until then: its index. */
+  readonly tag: number
+  /** It is one command that may wait for a key. That outlives any number of masters, and is never too old. */
+  readonly isBlocking?: boolean
+}
+
+/** What only an attempt of a blocking command or a transaction says. */
+export interface AttemptFlags {
+  readonly waitedMs?: number
+  /** It watched keys, and this attempt is not the one on whose connection it did. */
+  readonly isWatchLost?: boolean
+  /** Its client waits no longer. The node answers from the receipt, or with `unserved`. */
+  readonly isRecalled?: boolean
+}
+
+export class SentBatch {
+  readonly #sessions: RetrySessions
+  #session: BorrowedSession | null = null
+  /** Of the last batch, whose hand-backs may still come. */
+  #id = ''
+  #attempt = 0
+  #stamp = 0
+  #tag = 0
+  /** Positions: of the first unanswered request, behind the last, and behind the last write. */
+  #first = 0
+  #end = 0
+  #writeEnd = 0
+  #beganAt = 0
+  #isBlocking = false
+  #isInDoubt = false
+  /** These count unanswered requests from the front: those of the last loss, those that have outlived a master, and those that must not run again. */
+  #lossCount = 0
+  #outlivedCount = 0
+  #spentCount = 0
+
+  constructor(sessions: RetrySessions) {
+    this.#sessions = sessions
+  }
+
+  /** Its unanswered requests; 0: there is no batch. */
+  get count(): number {
+    return this.#session === null ? 0 : this.#end - this.#first
+  }
+
+  /** The first so many unanswered requests may have run. If there are any, the batch can only be sent again as it is, or be given up. */
+  get doubtCount(): number {
+    return this.#isInDoubt ? Math.max(0, this.#writeEnd - this.#first) : 0
+  }
+
+  /** True if its receipt may be gone, so that it must be given up. */
+  isTooOld(nowMs: number): boolean {
+    return this.doubtCount > 0 && !this.#isBlocking && nowMs - this.#beganAt > DOUBT_MS_MAX
+  }
+
+  /**
+   * Begins a new batch with the unanswered requests and those behind them. `doubtCount` must be 0. `beside`: a batch for another bucket that was begun in this
+   * turn and is not sent yet; the two share a session.
+   */
+  begin({count, writeCount, stamp, tag, isBlocking = false}: BatchContent, nowMs: number, beside?: SentBatch): void {
+    this.#release()
+    const shared = beside === undefined ? null : beside.#session
+    if (shared !== null) shared.parts++
+    this.#session = shared ?? this.#sessions.borrow()
+    this.#id = this.#session.id
+    this.#attempt = this.#first = 0
+    this.#end = count
+    this.#writeEnd = writeCount
+    this.#stamp = stamp
+    this.#tag = tag
+    this.#beganAt = nowMs
+    this.#isBlocking = isBlocking
+  }
+
+  /** `KVBATCH RUN` for the next attempt, which has `count` requests. The result is overwritten by the next call. */
+  header(flags?: AttemptFlags): Buffer {
+    const session = this.#session!
+    HEADER.session = session.id
+    HEADER.batch = session.batch
+    HEADER.attempt = this.#attempt = this.#attempt === 0 ? 1 : ++session.attempt
+    HEADER.stamp = this.#stamp
+    HEADER.tag = this.#tag
+    HEADER.first = this.#first
+    HEADER.end = this.#end
+    HEADER.writeEnd = this.#writeEnd
+    HEADER.spentEnd = this.#first + this.#spentCount
+    HEADER.waitedMs = Math.floor(flags?.waitedMs ?? 0)
+    HEADER.isWatchLost = flags?.isWatchLost ?? false
+    HEADER.isRecalled = flags?.isRecalled ?? false
+    return runRequest(HEADER)
+  }
+
+  /** Null: this error is the request's own reply. */
+  handBackIn(errorText: string): HandBack | null {
+    return parseHandBack(this.#id, errorText)
+  }
+
+  /** The first so many requests have their replies, or were given up. */
+  answered(count: number): void {
+    this.#first += count
+    this.#lossCount = Math.max(0, this.#lossCount - count)
+    this.#outlivedCount = Math.max(0, this.#outlivedCount - count)
+    this.#spentCount = Math.max(0, this.#spentCount - count)
+    if (this.#first >= this.#end) this.#release()
+  }
+
+  /** The connection was lost with an attempt under way. */
+  lost(): void {
+    this.#isInDoubt = this.#session !== null
+    this.#lossCount = this.#isBlocking ? 0 : this.count
+  }
+
+  /** For the first request of an attempt that was handed back. Each new master finds the stamp stale once, which tells a lost master from a lost connection. */
+  handedBack({reason, stamp}: HandBack): void {
+    if (reason === 'lost') this.lost()
+    else if (reason === 'unserved') this.#isInDoubt = false
+    else if (reason === 'stale') {
+      this.#stamp = stamp
+      this.#spentCount = Math.max(this.#spentCount, Math.min(this.#lossCount, this.#outlivedCount))
+      this.#outlivedCount = Math.max(this.#outlivedCount, this.#lossCount)
+      this.#lossCount = 0
+    }
+  }
+
+  #release(): void {
+    if (this.#session !== null) this.#sessions.giveBack(this.#session)
+    this.#session = null
+    this.#isInDoubt = false
+  }
+}

@@ -1,0 +1,51 @@
+/**
+ * The retry sessions of one sender (batch-header.ts). A connection borrows a session for one batch, so the masters know only as many sessions as there were
+ * batches in flight at once, however many connections come and go.
+ */
+import {SESSION_ID_BYTES, markOutside} from '../record/receipt.ts'
+
+const NUMBER_BYTES = 4
+const BATCH_MAX = 2 ** 30
+
+export interface BorrowedSession {
+  readonly id: string
+  batch: number
+  /** The highest attempt of the batch so far. */
+  attempt: number
+  /** The parts of the batch that still need the session. Each has a bucket of its own. */
+  parts: number
+}
+
+export class RetrySessions {
+  readonly #name: string
+  readonly #isOutside: boolean
+  readonly #free: BorrowedSession[] = []
+  #count = 0
+
+  /** `name`: at least 16 hex digits that no other sender has. Only a node is not `outside`. */
+  constructor(name: string, place: 'node' | 'outside') {
+    this.#name = name
+    this.#isOutside = place === 'outside'
+  }
+
+  /** The session has a new batch number, and one part. */
+  borrow(): BorrowedSession {
+    const session = this.#free.pop() ?? this.#create()
+    session.batch++
+    session.attempt = session.parts = 1
+    return session
+  }
+
+  /** Once for each part. */
+  giveBack(session: BorrowedSession): void {
+    if (--session.parts === 0 && session.batch < BATCH_MAX) this.#free.push(session)
+  }
+
+  #create(): BorrowedSession {
+    const id = Buffer.alloc(SESSION_ID_BYTES)
+    id.write(this.#name, 'hex')
+    id.writeUInt32LE(this.#count++, SESSION_ID_BYTES - NUMBER_BYTES)
+    if (this.#isOutside) markOutside(id)
+    return {id: id.toString('latin1'), batch: 0, attempt: 0, parts: 0}
+  }
+}
