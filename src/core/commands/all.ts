@@ -24,6 +24,7 @@ import {FUNCTION_COMMANDS} from './scripting/function-commands.ts'
 import {SCRIPT_COMMANDS} from './scripting/script-commands.ts'
 import {DATABASE_COMMANDS} from './database/database-commands.ts'
 import {BACKUP_COMMANDS} from './internal/backup-command.ts'
+import {BATCH_COMMAND} from './internal/batch-command.ts'
 import {RESTORE_COMMANDS} from './internal/restore/restore-commands.ts'
 import {FOLLOW_COMMANDS} from './internal/follow/follow-commands.ts'
 import type {CommandSpec} from '../execution/command/command.ts'
@@ -56,4 +57,5 @@ export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...BACKUP_COMMANDS,
   ...FOLLOW_COMMANDS,
   ...RESTORE_COMMANDS,
+  BATCH_COMMAND,
 ]

@@ -15,6 +15,7 @@
 import {GOODBYE} from '../../resp/goodbye.ts'
 import {NO_TLS} from '../../base/tls-words.ts'
 import {DONE, PARKED, WAITING} from '../../core/execution/context.ts'
+import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
 import {LOOK_AHEAD_REQUESTS} from '../../core/execution/look-ahead.ts'
 import {lateRequest, meterChunk, meterLateReply, meterSizes, type LateRequest} from './chunk-meter.ts'
 import {BAD, COMPLETE, NEED_MORE, RequestDecoder} from '../../resp/request-decoder.ts'
@@ -45,7 +46,7 @@ const GOODBYE_PUSH = Buffer.from(`>1\r\n+${GOODBYE}\r\n`)
 export class Connection implements ClientConnection, Recipient {
   readonly session: Session
   readonly transport: Transport
-  /** Null on the cluster port. */
+  /** Null on the cluster port, until its client asks for batches. */
   router: Router | null = null
   readonly #pool: ConnectionPool
   readonly #output: Output
@@ -420,7 +421,7 @@ export class Connection implements ClientConnection, Recipient {
 
   #warm(count: number): void {
     const {engine, requests} = this.#pool
-    if (this.router === null) return engine.lookAhead.warm(requests, count)
+    if (this.session.database === NO_DATABASE) return engine.lookAhead.warm(requests, count)
     const database = engine.databases.of(this.session.database)
     if (engine.roles.isServing(database.bucket)) engine.lookAhead.warm(requests, count, database)
   }

@@ -6,6 +6,7 @@
  * together with a reply (`Connection.endWithReply`), and an idle one after it has been silent for a while.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
+import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
 import type {Connection} from './connection.ts'
 import type {ClientServer} from './server.ts'
 
@@ -18,7 +19,8 @@ const DISMISS_MS_MAX = 2_000
 /** Resolves when all of these connections are ending. Their requests are still served meanwhile. */
 export async function dismissStandalone(server: ClientServer, isForced: () => boolean): Promise<void> {
   const {engine, ports, connections, forwarding} = server
-  const remaining = (): Connection[] => server.dismissible.filter(({router, isEnding}) => router !== null && !isEnding)
+  const remaining = (): Connection[] =>
+    server.dismissible.filter(({session, isEnding}) => session.database !== NO_DATABASE && !isEnding)
   const waitWhile = async (goesOn: () => boolean): Promise<void> => {
     const deadline = performance.now() + DISMISS_MS_MAX
     while (!isForced() && goesOn() && performance.now() < deadline) await sleep(POLL_MS)

@@ -13,7 +13,7 @@ import {loginOf} from '../../client/connection/handshake.ts'
 import {openSocket} from '../../client/connection/socket.ts'
 import {encodeRequest, type Argument} from '../../client/protocol/encoder.ts'
 import {IS_BLOCKING, IS_READ_ONLY, RUNS_SCRIPT} from '../../core/execution/command/command.ts'
-import {ERR_OUTCOME_UNKNOWN} from '../../protocol/kvbatch.ts'
+import {UNKNOWN_REPLY} from '../../core/execution/forwarding/unknown-outcome.ts'
 import {Refusal} from '../../core/execution/script/shebang.ts'
 import {COMPLETE, RequestDecoder} from '../../resp/request-decoder.ts'
 import * as talk from '../../core/execution/forwarding/protocol.ts'
@@ -29,7 +29,6 @@ export const CONNECT_MS = 1_000
 const UNBLOCK_MS = 10
 /** A server that is no longer the master is given so long for the replies that it owes. */
 const FORMER_MASTER_MS = 1_000
-const UNKNOWN = Buffer.from(`-${ERR_OUTCOME_UNKNOWN}\r\n`)
 /** No script has this SHA-1. */
 const NO_SCRIPT = Buffer.from('0'.repeat(40))
 const UNBLOCKED = Buffer.from('-UNBLOCKED')
@@ -180,7 +179,7 @@ export class SourceConnection implements StreamReader, ReplySink {
     if (kind === talk.CONTROL_STATE) this.#wanted = JSON.parse(text.toString()) as talk.SessionState
     else if (kind === talk.CONTROL_UNWATCH) this.#ask(['UNWATCH'])
     else if (this.isWaiting) return false
-    else this.#stream.send(UNKNOWN)
+    else this.#stream.send(UNKNOWN_REPLY)
     return true
   }
 
@@ -345,7 +344,7 @@ export class SourceConnection implements StreamReader, ReplySink {
     const owed = this.#due.filter(({kind}) => kind !== 'own')
     this.#end()
     if (owed.some(({kind}) => kind === 'write' || kind === 'transaction'))
-      this.#stream.send(Buffer.concat(owed.map(() => UNKNOWN)))
+      this.#stream.send(Buffer.concat(owed.map(() => UNKNOWN_REPLY)))
     else if (owed.length > 0) return this.#handBack(talk.NOTE_UNSERVED)
     this.#goOn()
   }

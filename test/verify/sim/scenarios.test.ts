@@ -20,6 +20,7 @@ import {firewalls, leases} from './scenarios/leases.scenario.ts'
 import {leave} from './scenarios/leave.scenario.ts'
 import {memory} from './scenarios/memory.scenario.ts'
 import {orders} from './scenarios/orders.scenario.ts'
+import {outside} from './scenarios/outside.scenario.ts'
 import {ownFaults} from './scenarios/own-faults.scenario.ts'
 import {recover} from './scenarios/recover.scenario.ts'
 import {restart} from './scenarios/restart.scenario.ts'
@@ -46,6 +47,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   unsynced,
   'planned stops': stops,
   'forwarded batches': batches,
+  'batches of outside senders': outside,
   'heavy buckets': heavy,
   'full memory': memory,
   'most disks are gone': recover,
@@ -68,12 +70,16 @@ function chosen(scenarios: readonly Scenario[]): readonly Scenario[] {
 
 for (const [family, scenarios] of Object.entries(FAMILIES)) {
   if (chosen(scenarios).length === 0) continue
-  describe(family, {tags: [knownBugs, stops, memory, leases, batches].includes(scenarios) ? ['ci'] : []}, () => {
-    for (const scenario of chosen(scenarios)) {
-      const {name, bug} = scenario
-      test(bug === undefined ? name : `${name}: ${bug}`, () => run(scenario))
-    }
-  })
+  describe(
+    family,
+    {tags: [knownBugs, stops, memory, leases, batches, outside].includes(scenarios) ? ['ci'] : []},
+    () => {
+      for (const scenario of chosen(scenarios)) {
+        const {name, bug} = scenario
+        test(bug === undefined ? name : `${name}: ${bug}`, () => run(scenario))
+      }
+    },
+  )
 }
 
 describe('the scenarios themselves', () => {

@@ -14,7 +14,7 @@ import {recordsDumpJob} from '../generic/dump/records-dump.ts'
 import {isReplicated} from '../generic/dump/replicated.ts'
 import {EVENT_GENERIC} from '../../storage/changes/events.ts'
 import {NO_EXPIRY, expireAt} from '../../storage/keyspace/node.ts'
-import {ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
+import {UNKNOWN_REPLY} from '../../execution/forwarding/unknown-outcome.ts'
 import {ERR_IN_USE} from '../../execution/forwarding/forwarding.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context, CommandPort} from '../../execution/context.ts'
@@ -24,7 +24,6 @@ import type {Forwarding} from '../../execution/forwarding/forwarding.ts'
 
 const TAKEN = Buffer.from('+OK\r\n')
 const IN_USE = Buffer.from(`-${ERR_IN_USE}\r\n`)
-const UNKNOWN = Buffer.from(`-${ERR_OUTCOME_UNKNOWN}\r\n`)
 const NO_KEY = Buffer.from(':0\r\n')
 const TOO_LARGE = Buffer.from(
   `-ERR a value may have ${VALUE_BYTES_MAX} bytes to go to another database: copy it in parts\r\n`,
@@ -108,7 +107,7 @@ export class TransferJob implements Job {
 
   answersItself(): boolean {
     if (!this.#isSent) return false
-    if (!this.isDone) this.#answer(UNKNOWN)
+    if (!this.isDone) this.#answer(UNKNOWN_REPLY)
     else if (this.#result?.equals(IN_USE)) this.#tryAgain()
     else return this.#result === null
     return true
@@ -128,7 +127,10 @@ export class TransferJob implements Job {
   }
 
   reply(out: ReplyWriter): void {
+    // The entry node of a forwarded session does the same.
+    const closes = this.#engine.databases.onUnknownOutcome === 'close' && this.#session.entryNode === ''
     if (this.#result!.equals(TAKEN)) out.integer(1)
+    else if (closes && this.#result!.equals(UNKNOWN_REPLY)) this.#session.closesAfterReply = true
     else out.raw(this.#result!)
   }
 

@@ -15,13 +15,14 @@
  *
  * Hot path: `npm run bench -- standalone`.
  */
+import {DEFAULT_USER} from '../../../base/user-names.ts'
 import {BatchHeader} from '../../../protocol/batch-header.ts'
 import {ReplyTooLargeError, type ReplyWriter} from '../../../resp/reply-writer.ts'
-import {splitReplies} from '../../../record/receipt.ts'
+import {isOutside, splitReplies} from '../../../record/receipt.ts'
 import {IS_BLOCKING, IS_TRANSACTION_CONTROL, RUNS_SCRIPT, mayWrite, type Command} from '../command/command.ts'
 import {DONE, ELSEWHERE, PARKED, WAITING, type CommandPort} from '../context.ts'
 import {isElsewhere} from '../database/route.ts'
-import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
+import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN, handBackText} from '../../../protocol/kvbatch.ts'
 import {endTransaction} from '../transaction/queue.ts'
 import {ReplyLog} from './reply-log.ts'
 import type {Request} from '../../../resp/request.ts'
@@ -37,18 +38,18 @@ const RUNS = -1
 const NO_REPLIES: readonly string[] = []
 const ERR_TOO_MANY_SESSIONS = 'ERR max number of retry sessions reached'
 
-interface BatchEngine extends CommandPort {
-  execute(session: Session, request: Request, out: ReplyWriter): number
-}
-
 /** The connection that the batches come through. */
 export interface BatchSource {
+  /** As `Engine.execute`. */
+  run(request: Request, out: ReplyWriter): number
   /** The request that was PARKED is to be tried again in a few ms. */
   wakeSoon(): void
   /** Tells the sender that the requests from the current one on do not run in this batch. */
   split(out: ReplyWriter): void
-  /** A later attempt has taken over. */
-  close(): void
+  /** A later attempt has taken over, and the request waits no longer. */
+  superseded(): void
+  /** The client must forget the keys that it has cached. */
+  invalidate(): void
 }
 
 export class BatchRunner implements RunningBatch {
@@ -56,12 +57,12 @@ export class BatchRunner implements RunningBatch {
   isWrite = false
   /** With the verdict ELSEWHERE: no attempt has run the request. */
   isUnserved = false
-  readonly #engine: BatchEngine
+  readonly #engine: CommandPort
   readonly #session: Session
   readonly #source: BatchSource
   /** Shared by all runners of the node: those whose request is blocked, or in a job or hold. */
   readonly #unfinished: Map<string, BatchRunner>
-  readonly #header = new BatchHeader()
+  #header = new BatchHeader()
   readonly #log = new ReplyLog()
   /** Of the retry session. */
   #key = ''
@@ -78,10 +79,12 @@ export class BatchRunner implements RunningBatch {
   /** Infinity: a reply was not kept. */
   #keptBytes = 0
   #isSplit = false
+  /** The error for all of its requests: there is no room for its session. */
+  #refusal: string | null = null
   #isGroupOpen = false
   #state: 'idle' | 'blocked' | 'running' = 'idle'
 
-  constructor(engine: BatchEngine, session: Session, source: BatchSource, unfinished: Map<string, BatchRunner>) {
+  constructor(engine: CommandPort, session: Session, source: BatchSource, unfinished: Map<string, BatchRunner>) {
     this.#engine = engine
     this.#session = session
     this.#source = source
@@ -92,19 +95,24 @@ export class BatchRunner implements RunningBatch {
     return this.#header.waitedMs
   }
 
-  /** A header has come. `user`: the name of the session's user in Latin-1, empty for `default`. False: it is malformed. */
-  begin(bytes: Buffer, at: number, length: number, user: string): boolean {
-    const header = this.#header
-    this.release()
-    if (!header.read(bytes, at, length)) return false
-    this.bucket = this.#engine.databases.withTag(header.tag).bucket
-    this.#key = header.session + user
+  /** The header must not change until the next `begin` or `end`. `user`: the name of the session's user. */
+  begin(header: BatchHeader, bucket: number, user: string): void {
+    this.#header = header
+    this.bucket = bucket
+    this.#key = user === DEFAULT_USER ? header.session : header.session + Buffer.from(user).toString('latin1')
+    this.#refusal = null
     this.#retrySession = null
     this.#next = header.first
     this.#keptBytes = 0
     this.#isSplit = false
     this.#session.batch = this
-    return true
+  }
+
+  /** The next requests belong to no batch. */
+  end(): void {
+    this.close()
+    this.release()
+    this.#session.batch = null
   }
 
   /** As `Engine.execute`. It also takes the requests that come between batches, which leave no receipt. */
@@ -113,15 +121,15 @@ export class BatchRunner implements RunningBatch {
     this.release()
     this.isUnserved = this.isWrite = false
     if (this.#next === this.#header.end) session.batch = null
-    if (session.batch === null) return this.#engine.execute(session, request, out)
+    if (session.batch === null) return this.#source.run(request, out)
     const command = this.#engine.table.resolve(request)
     const isQueued = session.inTransaction ? command?.fullName !== 'exec' : command?.fullName === 'multi'
-    if (isQueued) return this.#engine.execute(session, request, out)
+    if (isQueued) return this.#source.run(request, out)
     const start = out.pos
     this.#position = this.#next
     this.#isLogged = false
     let verdict = this.#isSplit ? DONE : this.#admit(command, out)
-    if (verdict === RUNS) verdict = this.#engine.execute(session, request, out)
+    if (verdict === RUNS) verdict = this.#source.run(request, out)
     if (verdict === DONE) this.#logReply(out, start, false)
     if (verdict === DONE || verdict === WAITING) this.#next++
     if (verdict === WAITING) this.#waits()
@@ -179,8 +187,8 @@ export class BatchRunner implements RunningBatch {
   /** Before the attempt's first request: ends the earlier attempts, and finds what they have done. */
   #lookUp(out: ReplyWriter): number {
     const {batch, attempt} = this.#header
-    const known = this.#engine.keyspace.receipts.open(this.#key, batch, attempt)
-    if (known === null) return this.#refuse(out, attempt === 1 ? ERR_TOO_MANY_SESSIONS : ERR_OUTCOME_UNKNOWN)
+    const known = this.#refusal === null ? this.#engine.keyspace.receipts.open(this.#key, batch, attempt) : null
+    if (known === null) return this.#refuse(out, (this.#refusal ??= noRoomFor(this.#header)))
     if (known.batch !== batch || known.attempt !== attempt) return ELSEWHERE
     const earlier = attempt === 1 ? undefined : this.#unfinished.get(this.#name)
     if (earlier !== undefined && earlier.#header.batch === batch && !earlier.#cancel()) return this.#retrySoon()
@@ -198,18 +206,18 @@ export class BatchRunner implements RunningBatch {
     if (this.#state === 'running') return false
     this.#engine.blocking.forget(this.#session)
     this.release()
-    this.#source.close()
+    this.#source.superseded()
     return true
   }
 
   #repeatReply(out: ReplyWriter): number {
-    const {gate, databases} = this.#engine
+    const {gate} = this.#engine
     const session = this.#session
     const reply = this.#recorded[this.#position - this.#recordedFrom]
     this.#isLogged = true
     gate?.touch(this.bucket, true)
     // This node does not track the keys that the reply came from.
-    if (session.tracking !== null) databases.forwarding?.invalidate(session, null)
+    if (session.tracking !== null) this.#source.invalidate()
     if (!reply) return this.#refuse(out, ERR_OUTCOME_UNKNOWN)
     this.#endTransaction()
     out.raw(Buffer.from(reply, 'latin1'))
@@ -329,4 +337,10 @@ export class BatchRunner implements RunningBatch {
   get #name(): string {
     return `${this.bucket} ${this.#key}`
   }
+}
+
+/** A sender outside the cluster can do without batches. */
+function noRoomFor({session, attempt, stamp, tag}: BatchHeader): string {
+  if (attempt > 1) return ERR_OUTCOME_UNKNOWN
+  return isOutside(session) ? handBackText(session, {reason: 'off', stamp, tag}) : ERR_TOO_MANY_SESSIONS
 }

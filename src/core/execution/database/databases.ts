@@ -2,6 +2,7 @@
 import {tagBucket, tagPrefix} from '../../../base/database-tag.ts'
 import {DATABASES_DEFAULT, DATABASES_MAX} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
+import type {OnUnknownOutcome} from '../../../protocol/kvbatch.ts'
 import type {Forwarding} from '../forwarding/forwarding.ts'
 
 /** From this feature level on all nodes take forwarded sessions. */
@@ -32,6 +33,8 @@ export class Databases {
   busyWarnedAt = 0
   /** How many this node's clients may select. */
   count = DATABASES_DEFAULT
+  /** What a client gets when nobody can tell whether its write has run. */
+  onUnknownOutcome: OnUnknownOutcome = 'error'
   /** Null: there are no other nodes to reach. */
   forwarding: Forwarding | null = null
   /** As the catalog has them. */

@@ -11,9 +11,8 @@
  * for its receipt. A connection that is reset while its master lives does not count, and blocked clients keep waiting.
  */
 import {RECEIPT_MS} from '../../../constants.ts'
-import {BATCH_HEADER_BYTES, BatchHeader} from '../../../protocol/batch-header.ts'
+import {BatchHeader} from '../../../protocol/batch-header.ts'
 import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
-import {CONTROL_BATCH, controlRequest} from './protocol.ts'
 import type {Database} from '../database/databases.ts'
 import type {Attempts, Outgoing} from './attempts.ts'
 import type {Dispatch} from './dispatch.ts'
@@ -23,10 +22,8 @@ import type {Carrier} from './stream.ts'
 
 /** A process that was frozen for longer cannot count on the receipt any more. */
 const DOUBT_MS_MAX = RECEIPT_MS / 2
-/** All senders fill these in turn. */
+/** All senders fill it in turn. */
 const HEADER = new BatchHeader()
-const HEADER_REQUEST = controlRequest(CONTROL_BATCH, '0'.repeat(BATCH_HEADER_BYTES))
-const HEADER_AT = HEADER_REQUEST.length - BATCH_HEADER_BYTES - '\r\n'.length
 
 export class BatchAttempts implements Attempts {
   readonly #dispatch: Dispatch
@@ -88,8 +85,7 @@ export class BatchAttempts implements Attempts {
       if (unanswered.writeCount === 0 && this.#spentCount === 0 && exclusive?.kind !== 'blocking') return
       this.#beginBatch()
     }
-    this.#fillHeader(isWatchLost).write(HEADER_REQUEST, HEADER_AT)
-    master.stream.send(HEADER_REQUEST)
+    master.beginBatch(this.#fillHeader(isWatchLost))
   }
 
   #countLoss(next: Carrier): void {

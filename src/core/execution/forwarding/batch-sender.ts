@@ -5,6 +5,8 @@
  *   the stream is lost   they go there too, and each runs once (batch-attempts.ts). older/ has the protocol for masters that know no batches
  *   no master            after DATABASE_PATIENCE_MS: CLUSTERDOWN, or `outcome unknown` for a request that may have run
  *
+ * The batch of a sender outside the cluster is handed back to that sender in all three cases (outside/passed-attempts.ts).
+ *
  * When a stream is lost, its watched keys count as changed, and the client's cache of its tracked keys is invalidated.
  */
 import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
@@ -27,6 +29,7 @@ import {Unanswered} from './unanswered.ts'
 import type {Dispatch, Sender} from './dispatch.ts'
 import type {ClientConnection} from './host.ts'
 import type {MasterStreamOwner} from './master-stream.ts'
+import type {PassedAttempts} from './outside/passed-attempts.ts'
 import type {Tunnel} from './tunnel.ts'
 import type {Carrier} from './stream.ts'
 
@@ -35,6 +38,8 @@ const SETTLED_MS = 1_000
 /** A node that has handed requests back is not sent them again at once. */
 const RETRY_MS_MIN = 2
 const RETRY_MS_MAX = 100
+/** Another sender's batch waits only so long for a master: that sender may reach one through another node. */
+const PASSED_PATIENCE_MS = 500
 const NOTHING = Buffer.alloc(0)
 const UNWATCH = controlRequest(CONTROL_UNWATCH)
 
@@ -48,7 +53,9 @@ export interface Addressee extends Pick<ClientConnection, 'session' | 'relay' | 
 export class BatchSender extends Outgoing implements MasterStreamOwner, Sender {
   readonly older: OlderAttempts
   readonly #batches: BatchAttempts
-  /** One of these two. */
+  /** Null: the requests are not those of another sender's batch. It changes only while none is unanswered. */
+  passed: PassedAttempts | null = null
+  /** One of these three. */
   #attempts: Attempts
   readonly #dispatch: Dispatch
   readonly #addressee: Addressee
@@ -102,6 +109,10 @@ export class BatchSender extends Outgoing implements MasterStreamOwner, Sender {
       return null
     }
     const error = attempts.finalError()
+    if (error !== null && attempts === this.passed) {
+      this.#giveUp()
+      return null
+    }
     if (error !== null) {
       this.#dispatch.engine.stats.countError(error)
       this.answerHere(`-${error}\r\n`, 1)
@@ -116,13 +127,15 @@ export class BatchSender extends Outgoing implements MasterStreamOwner, Sender {
       this.answerHere(this.session.proto === 3 ? '_\r\n' : '*-1\r\n', 1)
       return null
     }
+    if (attempts !== this.passed) master.endBatch()
     attempts.begin(master, isWatchLost)
     return master
   }
 
   /** A request finishes in the protocol in which it was lost: the other one would not find its receipt. */
   #chooseProtocol(): Attempts {
-    if (!this.#attempts.isRetrying) this.#attempts = this.#dispatch.sendsBatches ? this.#batches : this.older
+    if (!this.#attempts.isRetrying)
+      this.#attempts = this.passed ?? (this.#dispatch.sendsBatches ? this.#batches : this.older)
     return this.#attempts
   }
 
@@ -141,6 +154,7 @@ export class BatchSender extends Outgoing implements MasterStreamOwner, Sender {
 
   #hasWaitedTooLong(since: number, now: number): boolean {
     const {cluster} = this.#dispatch.engine
+    if (this.passed !== null) return now - since > PASSED_PATIENCE_MS
     if (cluster === null) return now - since > DATABASE_PATIENCE_MS
     // A node that has left hears of no new master.
     return cluster.isGone ? now - since > RETRY_MS_MAX : cluster.stalls.hasWaitedTooLong(since, now)
@@ -148,7 +162,7 @@ export class BatchSender extends Outgoing implements MasterStreamOwner, Sender {
 
   #giveUp(): void {
     const errors = this.#attempts.errors()
-    for (const error of errors) this.#dispatch.engine.stats.countError(error)
+    if (this.passed === null) for (const error of errors) this.#dispatch.engine.stats.countError(error)
     this.answerHere(errors.map((error) => `-${error}\r\n`).join(''), errors.length)
   }
 
@@ -206,6 +220,7 @@ export class BatchSender extends Outgoing implements MasterStreamOwner, Sender {
   #drop(count: number): void {
     this.unanswered.drop(count)
     this.#stuck = null
+    this.passed?.answered(count)
     this.#batches.answered(count)
     this.older.answered(count, this.#attempts === this.older ? this.#carrying : null)
     this.exclusive = this.recalled = null
@@ -221,11 +236,14 @@ export class BatchSender extends Outgoing implements MasterStreamOwner, Sender {
     } else if (master !== this.#carrying) return
     else if (kind === NOTE_HANDED_BACK || kind === NOTE_UNSERVED) {
       if (kind === NOTE_UNSERVED) this.#attempts.unserved()
-      else this.#batches.handedBack(Number(body.toString()))
+      else (this.passed ?? this.#batches).handedBack(Number(body.toString()))
       this.#leave(master)
     } else if (kind === NOTE_SPLIT) {
       this.#attempts.unserved()
       this.#sendAgain()
+    } else if (kind === NOTE_REPHRASED && this.passed?.mayBeRephrased) {
+      this.passed.end('unserved', 0, body)
+      this.#leave(master)
     } else if (kind === NOTE_REPHRASED) {
       this.unanswered.drop(1)
       this.unanswered.addBytes(body)

@@ -29,6 +29,8 @@ export interface Dispatch {
   /** Have `send` called at the end of the turn, and in a few ms. */
   soon(sender: Sender): void
   later(sender: Sender): void
+  /** Have the connection's parked request tried again in a few ms. */
+  wakeSoon(connection: {wake(): void}): void
   /** Have `confirm` called within about 100 ms. A busy connection overwrites its receipt key sooner, at no cost. */
   confirmSoon(attempts: {confirm(): void}): void
 }

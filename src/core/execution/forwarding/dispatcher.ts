@@ -12,6 +12,7 @@ import {RetrySessions} from '../../../protocol/retry-sessions.ts'
 import {lookAtLease} from '../database/cut-off.ts'
 import {isElsewhere} from '../database/route.ts'
 import {writeKeys} from '../tracking/tracking.ts'
+import {BatchReceiver} from './outside/batch-receiver.ts'
 import {BatchSender} from './batch-sender.ts'
 import {Forwarder, type ForwarderDispatch} from './forwarder.ts'
 import {ForwardedSession} from './forwarded-session.ts'
@@ -81,8 +82,14 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     return new Forwarder(this, connection, this.#listeners)
   }
 
+  takeBatches(session: Session): void {
+    const connection = this.#host.find(session)
+    if (connection && !(connection.router instanceof BatchReceiver))
+      connection.router = new BatchReceiver(this, connection, this.#unfinished)
+  }
+
   readonly #accept = (stream: Stream, entryNode: string, address: string): void => {
-    stream.reader = new ForwardedSession(this.engine, this.#host, this.#unfinished, stream, {entryNode, address})
+    stream.reader = new ForwardedSession(this, this.#host, this.#unfinished, stream, {entryNode, address})
   }
 
   /** The host calls it after each tick of the cluster. */
@@ -135,6 +142,10 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     for (const sender of this.#later) sender.plan()
     this.#retryMs = RETRY_MS + Math.floor(this.#later.size / RETRIES_PER_MS)
     this.#later.clear()
+  }
+
+  wakeSoon(connection: {wake(): void}): void {
+    this.loop.after(RETRY_MS, () => connection.wake())
   }
 
   confirmSoon(sender: {confirm(): void}): void {

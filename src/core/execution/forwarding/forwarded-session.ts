@@ -1,4 +1,5 @@
 /** The master's side of a forwarded session: an ordinary connection over a stream. It hands a request back instead of replying MOVED. */
+import {BatchHeader} from '../../../protocol/batch-header.ts'
 import {DEFAULT_USER} from '../../../base/user-names.ts'
 import {DATABASES_MAX} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
@@ -28,13 +29,10 @@ import {TUNNEL_SESSION_BYTES} from './limits.ts'
 import type {Session} from '../session.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {ClientConnection, ForwardingEngine, ForwardingHost, Router} from './host.ts'
-import type {EventLoop} from './event-loop.ts'
+import type {Dispatch} from './dispatch.ts'
 import type {SessionState} from './protocol.ts'
 import type {Stream, StreamReader} from './stream.ts'
 import type {Request} from '../../../resp/request.ts'
-
-/** How often a batch looks whether this node has reached its stamp, or an earlier attempt has ended. */
-const POLL_MS = 3
 
 export class ForwardedSession implements Router, StreamReader, BatchSource {
   readonly isWaiting = false
@@ -43,10 +41,11 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
   readonly #engine: ForwardingEngine
   readonly #session: Session
   readonly #stream: Stream
-  readonly #loop: EventLoop
+  readonly #dispatch: Dispatch
+  readonly #header = new BatchHeader()
   readonly #batches: BatchRunner
-  /** As `BatchRunner.begin` wants it. A user that is deleted keeps its receipts. */
-  #user = ''
+  /** A user that is deleted keeps its receipts. */
+  #user = DEFAULT_USER
   /** Its next request waits until the replies so far have left. */
   #isThrottled = false
   /** Its transaction has become a hold, and is answered later. */
@@ -55,19 +54,20 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
   readonly #receipts = new Map<number, string>()
 
   constructor(
-    engine: ForwardingEngine,
+    dispatch: Dispatch,
     host: ForwardingHost,
     unfinished: Map<string, BatchRunner>,
     stream: Stream,
     {entryNode, address}: {entryNode: string; address: string},
   ) {
+    const {engine} = dispatch
     this.#engine = engine
     this.#stream = stream
     this.#session = host.newSession(address, 0)
     this.#session.entryNode = entryNode
     this.#session.entryIndex = engine.cluster?.map.member(entryNode)?.index ?? NO_NODE
     this.#session.isAuthenticated = true
-    this.#loop = host.loop
+    this.#dispatch = dispatch
     this.#batches = new BatchRunner(engine, this.#session, this, unfinished)
     this.#connection = host.connect(this.#session, stream)
     this.#connection.router = this
@@ -102,7 +102,19 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
   }
 
   wakeSoon(): void {
-    this.#loop.after(POLL_MS, () => this.#connection.wake())
+    this.#dispatch.wakeSoon(this.#connection)
+  }
+
+  run(request: Request, out: ReplyWriter): number {
+    return this.#engine.execute(this.#session, request, out)
+  }
+
+  superseded(): void {
+    this.close()
+  }
+
+  invalidate(): void {
+    this.#engine.databases.forwarding?.invalidate(this.#session, null)
   }
 
   split(out: ReplyWriter): void {
@@ -158,7 +170,11 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
   #control({buf, off, len}: Request, out: ReplyWriter): number {
     const kind = String.fromCharCode(buf[off[1]!]!)
     if (kind === CONTROL_BATCH) {
-      if (!this.#batches.begin(buf, off[2]!, len[2]!, this.#user)) this.#stream.destroy()
+      const header = this.#header
+      this.#batches.end()
+      if (header.read(buf, off[2]!, len[2]!))
+        this.#batches.begin(header, this.#engine.databases.withTag(header.tag).bucket, this.#user)
+      else if (len[2] !== 0) this.#stream.destroy()
     } else if (kind === CONTROL_UNKNOWN) out.error(ERR_OUTCOME_UNKNOWN)
     else if (kind === CONTROL_UNWATCH) endWatches({session: this.#session, effects: this.#engine.effects})
     else {
@@ -174,7 +190,7 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     const {tracking, monitors, users} = this.#engine
     const {user = DEFAULT_USER} = state
     session.user = user === users.root.name ? users.root : (users.named(user) ?? users.nobody)
-    this.#user = user === DEFAULT_USER ? '' : Buffer.from(user).toString('latin1')
+    this.#user = user
     session.database = state.database
     session.proto = state.proto
     session.name = state.name

@@ -18,14 +18,16 @@ import {MAY_PUBLISH, MessageOrder} from './message-order.ts'
 import {leavesReceiptKey} from './older/older-attempts.ts'
 import {putBackOf, putBackRequest, type PutBack} from './put-back.ts'
 import {isUnrepeatable} from './unanswered.ts'
+import {UNKNOWN_REPLY, findUnknownOutcome} from './unknown-outcome.ts'
 import type {Command} from '../command/command.ts'
 import type {BlockedRequest} from '../waiting/blocking.ts'
 import type {QueuedCommand, Session} from '../session.ts'
 import type {ClientConnection, ForwardingEngine, Router} from './host.ts'
-import type {ExclusiveRequest} from './attempts.ts'
+import type {ExclusiveRequest, Outgoing} from './attempts.ts'
 import type {Addressee} from './batch-sender.ts'
 import type {Dispatch} from './dispatch.ts'
 import type {MasterStream} from './master-stream.ts'
+import type {PassedAttempts} from './outside/passed-attempts.ts'
 import type {SwitchPause} from './switch-pause.ts'
 import type {Request} from '../../../resp/request.ts'
 
@@ -52,6 +54,10 @@ export class Forwarder implements Router, Addressee {
   #isAbandoned = false
   /** The unanswered requests fell under CLIENT REPLY OFF or SKIP. */
   #isMuted = false
+  /** The first of them went to the old server of a migration. */
+  #wasPassing = false
+  /** An unknown outcome has ended the connection. */
+  #isClosing = false
   #isParked = false
   #sessionChanges: readonly QueuedCommand[] = []
   #whenDrained: (() => void) | null = null
@@ -81,9 +87,28 @@ export class Forwarder implements Router, Addressee {
     return this.#dispatch.switchPause.has(this.#connection)
   }
 
+  get outgoing(): Outgoing {
+    return this.#sender
+  }
+
+  /** The next requests are of this batch of another sender (outside/batch-receiver.ts); null: of none. No request may be unanswered. */
+  pass(attempts: PassedAttempts | null): void {
+    this.#sender.passed = attempts
+  }
+
+  /** The connection is woken when a reply has come. */
+  park(): number {
+    this.#isParked = true
+    return PARKED
+  }
+
+  unwatch(): void {
+    this.#sender.unwatch()
+  }
+
   execute(request: Request, out: ReplyWriter): number {
     const {switchPause} = this.#dispatch
-    if (switchPause.isOn && switchPause.holds(this.#connection)) return PARKED
+    if (this.#isClosing || (switchPause.isOn && switchPause.holds(this.#connection))) return PARKED
     const sender = this.#sender
     if (sender.unanswered.count > 0) return this.#follow(request)
     const command = request.argc === 0 ? null : this.#engine.table.find(request)
@@ -117,7 +142,7 @@ export class Forwarder implements Router, Addressee {
     sender.older.receiptIn = leavesReceiptKey(session, lastCommand, database) ? database : null
     let kind: ExclusiveRequest['kind'] =
       (bits & IS_BLOCKING) !== 0 ? 'blocking' : fullName === 'watch' ? 'watch' : 'other'
-    if (kind === 'blocking') this.#putBack = putBackOf(lastCommand, request)
+    if (kind === 'blocking') this.#putBack = sender.passed === null ? putBackOf(lastCommand, request) : null
     session.lastCommand = fullName
     sender.database = session.database
     if (session.inTransaction) kind = this.#takeTransaction()
@@ -152,6 +177,7 @@ export class Forwarder implements Router, Addressee {
   }
 
   #start(exclusive: ExclusiveRequest | null): void {
+    this.#wasPassing = this.#engine.roles.isPassing
     this.#isMuted = this.session.isAnswerMuted
     this.session.isAnswerMuted = false
     this.#sender.exclusive = exclusive
@@ -233,16 +259,28 @@ export class Forwarder implements Router, Addressee {
 
   relay(bytes: Buffer, from: number, to: number): void {
     if (this.#isAbandoned && this.isBlocked && this.#putsBack(this.#putBack, [bytes.subarray(from, to)])) return
-    if (!this.#isMuted) this.#connection.relay(bytes, from, to)
+    if (this.#isMuted) return
+    const end = this.#closesWhenUnknown ? findUnknownOutcome(bytes, from, to) : -1
+    if (end >= 0) this.session.closesAfterReply = this.#isClosing = this.#isMuted = true
+    this.#connection.relay(bytes, from, end < 0 ? to : end)
+  }
+
+  /** During a migration it is the old server that fails, and the application knows that as a closed connection. */
+  get #closesWhenUnknown(): boolean {
+    const {roles, databases} = this.#engine
+    return (this.#wasPassing || roles.isPassing || databases.onUnknownOutcome === 'close') && !this.#sender.passed
   }
 
   relayPieces(pieces: readonly Buffer[]): void {
     if (this.#isAbandoned && this.isBlocked && this.#putsBack(this.#putBack, pieces)) return
-    if (!this.#isMuted) this.#connection.relayPieces(pieces)
+    const bytes = pieces.reduce((sum, {length}) => sum + length, 0)
+    if (bytes === UNKNOWN_REPLY.length) this.relay(Buffer.concat(pieces), 0, bytes)
+    else if (!this.#isMuted) this.#connection.relayPieces(pieces)
   }
 
   abandon(): void {
     this.#isAbandoned = true
+    if (this.#sender.passed !== null) return
     // This node may be the master, and may have read the push just before the EOF.
     const served = this.#engine.blocking.takeReply(this.session)
     if (served === null) return

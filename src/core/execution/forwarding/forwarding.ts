@@ -8,6 +8,10 @@ import type {Session} from '../session.ts'
 export const ERR_IN_USE = 'TRYAGAIN The key is in use'
 
 export interface Forwarding {
+  /** False below feature level 8, and while requests go to the old server of a migration. */
+  readonly sendsBatches: boolean
+  /** The session's client is a sender of its own, and may send batches from now on. */
+  takeBatches(session: Session): void
   /** Of the clients whose commands go to the old server of a migration. */
   readonly passing: FollowState['passing']
   /** The cluster has agreed on another phase of a migration, or on another old server. */

@@ -48,7 +48,7 @@ export interface Router {
 /** Gives a session's requests to its router one by one, and sends the replies in order once the gate lets them go. */
 export interface ClientConnection {
   readonly session: Session
-  /** Null on the cluster port. */
+  /** Null on the cluster port, until its client asks for batches. */
   router: Router | null
   /** It owes a reply to a request that does not wait for a key. */
   readonly isBusy: boolean

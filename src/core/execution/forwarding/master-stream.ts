@@ -1,10 +1,16 @@
 /** A session's stream to one master, at the entry node. It stays open while the session lives, since that master may watch and track keys for it. */
-import {CONTROL_STATE, controlRequest, readNote} from './protocol.ts'
+import {BATCH_HEADER_BYTES, type BatchHeader} from '../../../protocol/batch-header.ts'
+import {CONTROL_BATCH, CONTROL_STATE, controlRequest, readNote} from './protocol.ts'
 import {ReplySplitter} from './reply-splitter.ts'
 import type {Attempt, Session} from '../session.ts'
 import type {SessionState} from './protocol.ts'
 import type {ReplySink} from './reply-splitter.ts'
 import type {Stream, StreamReader} from './stream.ts'
+
+/** All streams fill it in turn. */
+const HEADER_REQUEST = controlRequest(CONTROL_BATCH, '0'.repeat(BATCH_HEADER_BYTES))
+const HEADER_AT = HEADER_REQUEST.length - BATCH_HEADER_BYTES - '\r\n'.length
+const END_OF_BATCH = controlRequest(CONTROL_BATCH)
 
 export interface MasterStreamOwner extends Omit<ReplySink, 'note'> {
   note(master: MasterStream, kind: number, body: Buffer): void
@@ -15,6 +21,8 @@ export interface MasterStreamOwner extends Omit<ReplySink, 'note'> {
 
 export class MasterStream implements StreamReader, ReplySink {
   readonly stream: Stream
+  /** The master may wait for more requests of another sender's batch. */
+  isBatchOpen = false
   /** Null: it has let go of this stream. */
   #owner: MasterStreamOwner | null
   readonly #splitter = new ReplySplitter(this)
@@ -33,6 +41,18 @@ export class MasterStream implements StreamReader, ReplySink {
   tell(state: string, isLasting: boolean): void {
     if (state !== this.#told) this.stream.send(controlRequest(CONTROL_STATE, state))
     this.#told = isLasting ? state : ''
+  }
+
+  beginBatch(header: BatchHeader): void {
+    header.write(HEADER_REQUEST, HEADER_AT)
+    this.stream.send(HEADER_REQUEST)
+    this.isBatchOpen = false
+  }
+
+  /** The next requests belong to no batch. */
+  endBatch(): void {
+    if (this.isBatchOpen) this.stream.send(END_OF_BATCH)
+    this.isBatchOpen = false
   }
 
   close(): void {

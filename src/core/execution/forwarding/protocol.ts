@@ -14,7 +14,7 @@ import type {Request} from '../../../resp/request.ts'
 export const CONTROL_STATE = 's'
 /** No reply. */
 export const CONTROL_UNWATCH = 'u'
-/** With a batch header (protocol/batch-header.ts), from feature level 8 on. No reply. */
+/** With a batch header (protocol/batch-header.ts), from feature level 8 on. Without one it ends a batch early. No reply. */
 export const CONTROL_BATCH = 'b'
 /** Only without batches: stands for a write that must not be repeated, so that its error comes in its place among the replies. */
 export const CONTROL_UNKNOWN = '?'

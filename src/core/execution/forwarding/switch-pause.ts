@@ -5,6 +5,7 @@
  *
  * A held request is not executed if its client closes the connection, so the client may send it to the new master.
  */
+import {NO_DATABASE} from '../database/indexes.ts'
 import {REPLY_ON} from '../session.ts'
 import type {Session} from '../session.ts'
 import type {ClientConnection, ForwardingHost} from './host.ts'
@@ -69,8 +70,8 @@ export class SwitchPause {
   }
 
   #answerSentinels(now: number): void {
-    for (const {isBusy, router, session} of this.#host.clients())
-      if (isBusy && router !== null && mayBeSentinelClient(session)) this.#busyAt = now
+    for (const {isBusy, session} of this.#host.clients())
+      if (isBusy && session.database !== NO_DATABASE && mayBeSentinelClient(session)) this.#busyAt = now
     if (now - this.#busyAt < READ_MS && now - this.#sentinels[0]!.since < DRAIN_MS_MAX) return
     this.#until = now + SWITCH_MS
     for (const {announce} of this.#sentinels.splice(0)) announce()

@@ -7,12 +7,13 @@ import {DONE, ELSEWHERE} from '../../../../src/core/execution/context.ts'
 import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../../src/protocol/kvbatch.ts'
 import {Replay} from '../../../../src/core/storage/changes/replay.ts'
 import {BucketSnapshot} from '../../../../src/core/storage/keyspace/bucket-snapshot.ts'
-import {BATCH_HEADER_BYTES, BatchHeader} from '../../../../src/protocol/batch-header.ts'
+import {BatchHeader} from '../../../../src/protocol/batch-header.ts'
 import {RecordCursor, RecordWriter, walkSealed} from '../../../../src/record/codec.ts'
 import {runsOf} from '../../../../src/record/frame-rows.ts'
 import {OP_NAMES} from '../../../../src/record/op.ts'
 import {Stage, type Client, type Plain} from '../../server-support.ts'
 import {request} from '../../support.ts'
+import type {Request} from '../../../../src/resp/request.ts'
 
 const BUCKET = tagBucket(0)
 const UNKNOWN = `-${ERR_OUTCOME_UNKNOWN}`
@@ -38,19 +39,19 @@ class Master extends Stage {
   }
 
   /** Over a new connection. Unless the options say otherwise, it is the first attempt of the first batch, and all requests may write. */
-  send(lines: readonly string[], {user = '', ...fields}: Options = {}): Client {
+  send(lines: readonly string[], {user = 'default', ...fields}: Options = {}): Client {
     const client = this.connect()
     const source = {
       wakeSoon: () => undefined,
       split: () => this.out.simple(SPLIT),
-      close: () => void (client.isClosed = true),
+      run: (next: Request) => this.engine.execute(client.session, next, this.out),
+      superseded: () => void (client.isClosed = true),
+      invalidate: () => undefined,
     }
     const runner = new BatchRunner(this.engine, client.session, source, this.#unfinished)
     const end = (fields.first ?? 0) + lines.length
     const header = {session: 'session-1234', batch: 1, attempt: 1, end, writeEnd: end, ...fields}
-    const bytes = Buffer.alloc(BATCH_HEADER_BYTES)
-    Object.assign(new BatchHeader(), header).write(bytes, 0)
-    expect(runner.begin(bytes, 0, bytes.length, user)).toBe(true)
+    runner.begin(Object.assign(new BatchHeader(), header), BUCKET, user)
     for (const line of lines) {
       const verdict = runner.execute(request(...line.split(' ')), this.out)
       if (verdict === ELSEWHERE) this.out.simple(HANDED_BACK)

@@ -9,12 +9,12 @@ import type {Script, Stage} from '../../../../src/verify/sim/stage.ts'
 import type {Reply} from '../../../../src/verify/workload/types.ts'
 
 /** The script's requests are the only ones, so that no other client opens a tunnel. */
-const OPTIONS = {isStandalone: true, nodes: 5, clients: 0, buckets: 0, ballast: 0, seconds: 0}
+export const OPTIONS = {isStandalone: true, nodes: 5, clients: 0, buckets: 0, ballast: 0, seconds: 0}
 /** Small values take the way of large ones. */
-const LONG = {...OPTIONS, isLong: true}
+export const LONG = {...OPTIONS, isLong: true}
 
 const NUMBERS = Array.from({length: 2_000}, (_, i) => `m${i}`)
-const LARGE = 'v'.repeat(100_000)
+export const LARGE = 'v'.repeat(100_000)
 const SLOW_SCRIPT = [
   'EVAL',
   "for i = 1, 300 do redis.call('incr', KEYS[1]) end for i = 1, 3e6 do end return 7",
@@ -24,7 +24,7 @@ const SLOW_SCRIPT = [
 const LONG_TRANSACTION = ['MULTI', ...Array<string>(300).fill('INCR n'), 'EXEC']
 const COUNTS = Array.from({length: 300}, (_, i) => i + 1)
 
-interface Case {
+export interface Case {
   readonly setup?: Lines
   readonly lines: Lines
   /** The last ones. */
@@ -33,7 +33,7 @@ interface Case {
   readonly check: readonly [string, Reply]
 }
 
-const SHORT: Readonly<Record<string, Case>> = {
+export const SHORT: Readonly<Record<string, Case>> = {
   'a pipeline': {lines: ['INCR n', 'GET n', 'INCR n', 'GET n'], replies: [1, '1', 2, '2'], check: ['GET n', '2']},
   'a transaction': {lines: ['MULTI', 'INCR n', 'EXEC'], replies: [[1]], check: ['GET n', '1']},
   'a watched transaction': {
@@ -54,7 +54,7 @@ const PENDING = [
 ]
 
 /** Each gives another reply if it runs twice. */
-const JOBS: Readonly<Record<string, Case>> = {
+export const JOBS: Readonly<Record<string, Case>> = {
   SDIFFSTORE: {
     setup: [
       ['SADD', 'a', ...NUMBERS],

@@ -147,6 +147,7 @@ const ROWS: Readonly<Record<string, Setting>> = {
   'disabled-commands': DISABLED,
   'enable-debug-command': DEBUG,
   'max-away-seconds': MAX_AWAY,
+  'on-unknown-outcome': oneOf((c) => c.engine.databases, 'onUnknownOutcome', ['error', 'close']),
   'lease-ms': integer((c) => c.engine, 'leaseMs', LEASE_MS_MIN, LEASE_MS_MAX),
   'min-replicas-to-write min-slaves-to-write': integer((c) => c.engine, 'minReplicas', 0, INT32_MAX),
   requirepass: PASSWORD,

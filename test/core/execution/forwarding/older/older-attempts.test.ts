@@ -59,6 +59,7 @@ class Entry {
         name: 'entry',
         loop: NODE_LOOP,
         retrySessions: new RetrySessions('0123456789abcdef', 'node'),
+        wakeSoon: () => undefined,
         stamps: new Stamps(),
         sendsBatches: false,
         isReconnection: () => false,

@@ -1,0 +1,86 @@
+/** KVBATCH, which `kv proxy` and the client library call (protocol/kvbatch.ts). The batches themselves never reach a handler: see forwarding/outside/batch-receiver.ts. */
+import {ERR_NO_MASTER, helloText, type NodeState} from '../../../protocol/kvbatch.ts'
+import {selfOf} from '../../execution/topology/view.ts'
+import {newcomer, type Member} from '../../cluster/map/member.ts'
+import type {CommandSpec} from '../../execution/command/command.ts'
+import type {Context} from '../../execution/context.ts'
+
+function hello({engine, session, out}: Context): void {
+  const {databases, roles, cluster} = engine
+  const {forwarding, onUnknownOutcome} = databases
+  const state = forwarding?.sendsBatches ? 'on' : roles.isPassing ? 'passing' : 'older'
+  forwarding?.takeBatches(session)
+  out.simple(helloText({state, stamp: cluster?.appliedIndex ?? 0, onUnknownOutcome}))
+}
+
+function nodes(c: Context): void {
+  const {engine, out} = c
+  const {cluster, databases, roles} = engine
+  // What it knows may be out of date.
+  if (roles.isCutOff) return c.fail(ERR_NO_MASTER)
+  const members = cluster?.map.members ?? [newcomer(selfOf(engine), 0)]
+  const listed = members.filter((member): member is Member => Boolean(member?.standalonePort))
+  const masterOf = (index: number): number => cluster?.map.master[databases.of(index).bucket] ?? 0
+  const served = Map.groupBy(databases.indexes, masterOf)
+  out.array(listed.length)
+  for (const member of listed) {
+    const indexes = served.get(member.index) ?? []
+    out.array(5)
+    out.bulkString(member.id)
+    out.bulkString(member.host)
+    out.integer(member.standalonePort!)
+    out.bulkString(stateOf(member))
+    out.array(indexes.length)
+    for (const index of indexes) out.integer(index)
+  }
+}
+
+function stateOf({isDown, isLeaving, stop}: Member): NodeState {
+  return isDown ? 'down' : isLeaving || stop !== undefined ? 'stopping' : 'up'
+}
+
+/** The requests behind a header that was not taken must not run: their sender would send them again. */
+function run(c: Context): void {
+  c.fail(
+    'ERR KVBATCH RUN takes the header of a batch, after KVBATCH HELLO. Only kv proxy and the client library send it',
+  )
+  c.session.closesAfterReply = true
+}
+
+const SHARED = {group: 'connection', since: '7.2.4', complexity: 'O(1)'} as const
+
+export const BATCH_COMMAND: CommandSpec = {
+  ...SHARED,
+  name: 'kvbatch',
+  arity: -2,
+  flags: [],
+  summary: 'Lets kv proxy and the client library send requests that run once.',
+  subcommands: [
+    {
+      ...SHARED,
+      name: 'hello',
+      arity: 2,
+      flags: ['noscript', 'stale', 'fast', 'no_auth', 'no_multi', 'skip_monitor', 'allow_busy'],
+      summary: 'Says whether the node takes batches.',
+      run: hello,
+    },
+    {
+      ...SHARED,
+      name: 'nodes',
+      arity: 2,
+      flags: ['noscript', 'stale', 'no_multi', 'skip_monitor', 'allow_busy'],
+      complexity: 'O(N) where N is the number of nodes and databases',
+      summary: 'Lists the standalone ports, and the databases that each node is master of.',
+      run: nodes,
+    },
+    {
+      ...SHARED,
+      name: 'run',
+      arity: 3,
+      flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'no_multi', 'skip_monitor', 'allow_busy'],
+      summary: 'Begins a batch.',
+      args: [{name: 'header', type: 'string'}],
+      run,
+    },
+  ],
+}

@@ -1,0 +1,327 @@
+/**
+ * Takes the batches of a sender outside the cluster (protocol/kvbatch.ts). It stands before a connection's usual router from KVBATCH HELLO on, so other
+ * clients pay nothing for it.
+ *
+ *   this node is the master    the requests run here, as those from a tunnel do (batches/batch-runner.ts)
+ *   another node is            the standalone port passes them on under the sender's header (passed-attempts.ts); the cluster port answers MOVED
+ *
+ * An attempt takes one of these ways. When anything else happens, the rest of it is handed back, and the sender decides. This node neither repeats a request
+ * nor puts back what it has popped: the sender may get the same element from the receipt.
+ *
+ * Hot path: `npm run bench -- proxy`.
+ */
+import {BATCH_HEADER_BYTES, BatchHeader} from '../../../../protocol/batch-header.ts'
+import {ERR_OUTCOME_UNKNOWN, handBackText, type HandBackReason} from '../../../../protocol/kvbatch.ts'
+import {isOutside} from '../../../../record/receipt.ts'
+import {ReplyWriter} from '../../../../resp/reply-writer.ts'
+import {ROLE_DOWN, ROLE_FOREIGN} from '../../../cluster/replication/roles.ts'
+import {userOf} from '../../acl/guard.ts'
+import {bucketOfKeys} from '../../admission.ts'
+import {BatchRunner, type BatchSource} from '../../batches/batch-runner.ts'
+import {IS_ADMIN, MAY_REPLICATE, USES_DATABASE, mayWrite, type Command} from '../../command/command.ts'
+import {DONE, ELSEWHERE, PARKED, WAITING} from '../../context.ts'
+import {NO_DATABASE} from '../../database/indexes.ts'
+import {isElsewhere, transactionDatabase} from '../../database/route.ts'
+import {untagged} from '../../database/tagging.ts'
+import {movedError} from '../../topology/route.ts'
+import {endTransaction} from '../../transaction/queue.ts'
+import {Forwarder} from '../forwarder.ts'
+import {PassedAttempts} from './passed-attempts.ts'
+import {writeRequest} from '../protocol.ts'
+import {isUnrepeatable} from '../unanswered.ts'
+import type {Request} from '../../../../resp/request.ts'
+import type {Session} from '../../session.ts'
+import type {BlockedRequest} from '../../waiting/blocking.ts'
+import type {Dispatch} from '../dispatch.ts'
+import type {ClientConnection, ForwardingEngine, Router} from '../host.ts'
+
+const ERR_HEADER = 'ERR Protocol error: invalid header of KVBATCH RUN'
+/** In place of a database or bucket: the request cannot be part of a batch. */
+const NONE = -1
+const DOLLAR = 36
+
+export class BatchReceiver implements Router, BatchSource {
+  readonly #connection: ClientConnection
+  readonly #session: Session
+  readonly #dispatch: Dispatch
+  readonly #engine: ForwardingEngine
+  /** Null on the cluster port. */
+  readonly #forwarder: Forwarder | null
+  readonly #header = new BatchHeader()
+  readonly #attempt: PassedAttempts
+  readonly #runner: BatchRunner
+  /** Requests of the attempt that have not come yet. */
+  #left = 0
+  /** Null: its first request has not come. */
+  #way: 'here' | 'passed' | null = null
+  /** Its database, or on the cluster port its bucket. */
+  #target = NONE
+  /** The last request was one of a batch. */
+  #isInBatch = false
+
+  constructor(dispatch: Dispatch, connection: ClientConnection, unfinished: Map<string, BatchRunner>) {
+    this.#connection = connection
+    this.#session = connection.session
+    this.#dispatch = dispatch
+    this.#engine = dispatch.engine
+    this.#forwarder = connection.router instanceof Forwarder ? connection.router : null
+    this.#attempt = new PassedAttempts(dispatch, this.#header, () => this.#forwarder!.outgoing)
+    this.#runner = new BatchRunner(dispatch.engine, connection.session, this, unfinished)
+  }
+
+  get isWaiting(): boolean {
+    return this.#forwarder?.isWaiting ?? false
+  }
+
+  get isBlocked(): boolean {
+    return this.#forwarder?.isBlocked ?? false
+  }
+
+  get isPaused(): boolean {
+    return this.#forwarder?.isPaused ?? false
+  }
+
+  execute(request: Request, out: ReplyWriter): number {
+    if (request.argc === 0) return DONE
+    if (this.#left > 0) {
+      const verdict = this.#inBatch(request, out)
+      if (verdict !== PARKED) this.#left--
+      return verdict
+    }
+    const isHeader = this.#isHeader(request)
+    if ((isHeader || this.#isInBatch) && this.isWaiting) return this.#forwarder!.park()
+    if (this.#isInBatch) this.#leaveBatch()
+    return isHeader ? this.#begin(request, out) : this.run(request, out)
+  }
+
+  run(request: Request, out: ReplyWriter): number {
+    const forwarder = this.#forwarder
+    return forwarder === null ? this.#engine.execute(this.#session, request, out) : forwarder.execute(request, out)
+  }
+
+  #isHeader(request: Request): boolean {
+    const {argc, len} = request
+    return argc === 3 && len[2] === BATCH_HEADER_BYTES && this.#engine.table.find(request)?.fullName === 'kvbatch'
+  }
+
+  #leaveBatch(): void {
+    this.#isInBatch = false
+    this.#runner.end()
+    this.#forwarder?.pass(null)
+  }
+
+  #begin({buf, off, len}: Request, out: ReplyWriter): number {
+    const header = this.#header
+    if (!header.read(buf, off[2]!, len[2]!) || !isOutside(header.session)) {
+      out.error(ERR_HEADER)
+      this.#session.closesAfterReply = true
+      return DONE
+    }
+    header.database = Math.max(0, this.#session.database)
+    this.#left = header.end - header.first
+    this.#way = null
+    this.#attempt.reset()
+    return DONE
+  }
+
+  #inBatch(request: Request, out: ReplyWriter): number {
+    const attempt = this.#attempt
+    const command = this.#engine.table.resolve(request)
+    const target = this.#targetOf(command, request)
+    if (this.#way === null && attempt.handBack === null) {
+      if (target === NONE) return this.#runAlone(command, request, out)
+      this.#chooseWay(target)
+    }
+    if (attempt.handBack === null && target === this.#target) {
+      if (this.#way === 'here') return this.#runHere(request, out)
+      if (this.isWaiting || isElsewhere(this.#engine.roles, this.#bucket)) return this.#passOn(command!, request, out)
+    }
+    // The replies that are due come first.
+    return this.isWaiting ? this.#forwarder!.park() : this.#handBack('back', out)
+  }
+
+  #targetOf(command: Command | null, request: Request): number {
+    const session = this.#session
+    const isExec = command?.fullName === 'exec'
+    if (command === null || !session.isAuthenticated || session.inTransaction !== isExec) return NONE
+    if (isExec) {
+      if (session.database === NO_DATABASE) return Math.max(NONE, session.transactionBucket)
+      const isVoid = session.isTransactionBad || session.isDirty
+      return isVoid ? NONE : Math.max(NONE, transactionDatabase(session, this.#engine.databases.count))
+    }
+    if ((command.bits & USES_DATABASE) === 0 || !command.acceptsArity(request.argc)) return NONE
+    if (isUnrepeatable(command, request)) return NONE
+    return session.database === NO_DATABASE ? Math.max(NONE, bucketOfKeys(command, request)) : session.database
+  }
+
+  get #bucket(): number {
+    return this.#forwarder === null ? this.#target : this.#engine.databases.withTag(this.#header.tag).bucket
+  }
+
+  #chooseWay(target: number): void {
+    const header = this.#header
+    const attempt = this.#attempt
+    const {cluster, roles, databases, isLoading} = this.#engine
+    const forwarder = this.#forwarder
+    this.#target = target
+    if (forwarder === null) header.tag = databases.of(header.database).tag
+    else header.database = target
+    if (!this.#dispatch.sendsBatches) return attempt.end('off')
+    // The stamp may be of another cluster, or of a history that a forced recovery has ended.
+    if (isLoading || (cluster !== null && cluster.appliedIndex < header.stamp)) return attempt.end('back')
+    if (header.attempt === 1 && header.tag !== databases.of(header.database).tag) return attempt.end('unserved')
+    this.#isInBatch = true
+    this.#way = forwarder !== null && isElsewhere(roles, this.#bucket) ? 'passed' : 'here'
+    forwarder?.pass(attempt)
+    if (this.#way === 'here') this.#runner.begin(header, this.#bucket, userOf(this.#engine, this.#session).name)
+  }
+
+  #runHere(request: Request, out: ReplyWriter): number {
+    const verdict = this.#runner.execute(request, out)
+    if (verdict === WAITING) return this.#rephrases(request) ? this.#handBack('unserved', out) : WAITING
+    if (verdict !== ELSEWHERE) return verdict
+    if (this.#runner.isUnserved) return this.#handBack('unserved', out)
+    const {roles, cluster} = this.#engine
+    const bucket = this.#bucket
+    const isForeign = roles.role[bucket] === ROLE_FOREIGN || roles.role[bucket] === ROLE_DOWN
+    if (isForeign && this.#forwarder === null) return this.#refuse(movedError(this.#engine, bucket, this.#session), out)
+    this.#attempt.handedBack(isForeign ? 0 : (cluster?.master.promotedAt[bucket] ?? 0))
+    return this.#handBack('back', out)
+  }
+
+  /** True if the request was XREAD with `$`, and waits no longer. */
+  #rephrases(request: Request): boolean {
+    const {blocking} = this.#engine
+    const blocked = blocking.of(this.#session)
+    if (!blocked || !readsFromNow(blocked.command, request)) return false
+    const out = new ReplyWriter()
+    writeRequest(out, untagged(blocked))
+    blocking.forget(this.#session)
+    this.#attempt.end('unserved', 0, out.take())
+    return true
+  }
+
+  /** After SWAPDB, the tag of a batch in doubt belongs to another index. The batch goes to that one's master, which only looks for its receipt. */
+  #passOn(command: Command, request: Request, out: ReplyWriter): number {
+    const session = this.#session
+    const {database} = session
+    const attempt = this.#attempt
+    const start = out.pos
+    if (attempt.database !== this.#target && database !== this.#target) return this.#refuse(ERR_OUTCOME_UNKNOWN, out)
+    if (attempt.database !== this.#target) session.database = attempt.database
+    attempt.mayBeRephrased = readsFromNow(command, request)
+    const verdict = this.#forwarder!.execute(request, out)
+    session.database = database
+    if (verdict !== DONE || this.isWaiting) return verdict
+    // This node has refused it. An earlier attempt may not have been refused.
+    attempt.end('back')
+    if (this.#header.attempt === 1 || this.#header.first >= this.#header.writeEnd) return DONE
+    out.rewind(start)
+    return this.#refuse(ERR_OUTCOME_UNKNOWN, out)
+  }
+
+  /** For the first request, if it can leave no receipt. */
+  #runAlone(command: Command | null, request: Request, out: ReplyWriter): number {
+    const session = this.#session
+    const {attempt, isWatchLost} = this.#header
+    const {inTransaction, isTransactionBad, queue} = session
+    // Its commands were redirected while they were queued.
+    if (attempt > 1 && isTransactionBad && this.#forwarder === null) return this.#handBack('back', out)
+    const mayHaveRun = inTransaction
+      ? isTransactionBad || queue.some((queued) => hasEffect(queued.command))
+      : command !== null && hasEffect(command) && command.acceptsArity(request.argc)
+    if (attempt > 1 && mayHaveRun) return this.#refuse(ERR_OUTCOME_UNKNOWN, out)
+    session.isDirty ||= isWatchLost && inTransaction
+    const verdict = this.run(request, out)
+    if (verdict !== PARKED) this.#attempt.end('back')
+    return verdict
+  }
+
+  #handBack(reason: HandBackReason, out: ReplyWriter): number {
+    this.#attempt.end(reason)
+    this.#endTransaction()
+    out.error(handBackText(this.#header.session, this.#attempt.handBack!))
+    return DONE
+  }
+
+  #refuse(error: string, out: ReplyWriter): number {
+    this.#attempt.end('back')
+    this.#endTransaction()
+    this.#engine.stats.countError(error)
+    out.error(error)
+    return DONE
+  }
+
+  #endTransaction(): void {
+    if (!this.#session.inTransaction) return
+    endTransaction({session: this.#session, effects: this.#engine.effects})
+    this.#forwarder?.unwatch()
+  }
+
+  // ---- for the runner
+
+  wakeSoon(): void {
+    this.#dispatch.wakeSoon(this.#connection)
+  }
+
+  split(out: ReplyWriter): void {
+    this.#handBack('unserved', out)
+  }
+
+  superseded(): void {
+    this.#engine.host.close(this.#session)
+  }
+
+  invalidate(): void {
+    this.#engine.tracking.pass(this.#session, null)
+  }
+
+  // ---- for the connection
+
+  beforeSeal(): void {
+    this.#runner.close()
+  }
+
+  handBack(blocked: BlockedRequest | null): void {
+    if (!this.#isInBatch) return this.#forwarder!.handBack(blocked)
+    this.#connection.complete((out) => void this.#handBack('unserved', out))
+  }
+
+  /** What was popped for a sender that has closed its side is still sent to it. */
+  abandon(): void {
+    const served = this.#isInBatch ? this.#engine.blocking.takeReply(this.#session) : null
+    this.#forwarder?.abandon()
+    if (served === null) return
+    this.#engine.gate?.touch(served.blocked.bucket, true)
+    this.#connection.complete(served.write)
+  }
+
+  drain(then: () => void): void {
+    this.#forwarder!.drain(then)
+  }
+
+  unblock(write: (out: ReplyWriter) => void): void {
+    this.#forwarder?.unblock(write)
+  }
+
+  changed(): void {
+    this.#forwarder?.changed()
+  }
+
+  close(): void {
+    this.#runner.disconnect()
+    this.#forwarder?.close()
+  }
+}
+
+function hasEffect(command: Command): boolean {
+  return mayWrite(command) || (command.bits & (MAY_REPLICATE | IS_ADMIN)) !== 0
+}
+
+function readsFromNow(command: Command, request: Request): boolean {
+  if (command.fullName !== 'xread') return false
+  const {argc, buf, off, len} = request
+  for (let i = Math.max(1, command.lastKeyOf(request) + 1); i < argc; i++)
+    if (len[i] === 1 && buf[off[i]!] === DOLLAR) return true
+  return false
+}
