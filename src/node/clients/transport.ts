@@ -5,9 +5,9 @@
  * Hot path: measured by `npm run bench` and `npm run bench -- security`.
  */
 import {Socket} from 'node:net'
-import {linger} from './linger.ts'
+import {linger} from '../../sockets/linger.ts'
 import {Sender} from './sender.ts'
-import {handleOf, readInto, writeDirectly} from '../runtime/raw-socket.ts'
+import {handleOf, readInto, writeDirectly} from '../../sockets/raw-socket.ts'
 import {isEncrypted} from '../tls/tls-acceptor.ts'
 
 /** Its way out; sender.ts says what each does. */

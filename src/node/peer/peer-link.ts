@@ -14,7 +14,7 @@
  * `closed`.
  */
 import type {Socket} from 'node:net'
-import {readInto} from '../runtime/raw-socket.ts'
+import {readInto} from '../../sockets/raw-socket.ts'
 import {isEncrypted} from '../tls/tls-acceptor.ts'
 import {encodeFrame, FRAME, FrameReader, type FrameType} from './peer-frame.ts'
 import {decodeHello, encodeHello, judgeHello, judgeProof, makeProof, type Hello, type Role} from './peer-hello.ts'

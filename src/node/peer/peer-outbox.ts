@@ -4,7 +4,7 @@
  */
 import type {Socket} from 'node:net'
 import {assert} from '../../base/assert.ts'
-import {handleOf, writeDirectly} from '../runtime/raw-socket.ts'
+import {handleOf, writeDirectly} from '../../sockets/raw-socket.ts'
 import {isEncrypted} from '../tls/tls-acceptor.ts'
 import {PEER_FRAME_HEAD_BYTES, writeFrameHead, type FrameType} from './peer-frame.ts'
 import {PEER_BLOCK_BYTES, PEER_COPY_BYTES_MAX} from './limits.ts'

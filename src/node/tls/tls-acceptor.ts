@@ -6,7 +6,7 @@
 import {createServer, type Server, type TLSSocket} from 'node:tls'
 import {TLS_HANDSHAKE_BYTE} from '../../base/tls-words.ts'
 import {untrustedBecause} from '../../client/connection/tls.ts'
-import {turnAway} from '../clients/linger.ts'
+import {turnAway} from '../../sockets/linger.ts'
 import type {X509Certificate} from 'node:crypto'
 import type {Socket} from 'node:net'
 import type {Certificates} from './certificates.ts'

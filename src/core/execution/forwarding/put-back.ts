@@ -1,54 +1,16 @@
-/**
- * Undoes a blocking pop whose client has disconnected. The master learns of the disconnect one hop late and may pop for that client meanwhile. The entry node
- * then has a reply that it cannot deliver, and turns it into a command that puts the elements back where they were. BLMOVE and XREADGROUP lose nothing, so they
- * need none. Asking the entry node before each pop would cost every job a round trip.
- */
+/** Finds the command with which an entry node undoes a blocking pop (protocol/put-back.ts). */
+import {putBackFor, type PutBack} from '../../../protocol/put-back.ts'
 import type {Command} from '../command/command.ts'
 import type {Request} from '../../../resp/request.ts'
 
-export type PutBack = 'LPUSH' | 'RPUSH' | 'ZADD'
-
-const BY_COMMAND: Readonly<Record<string, PutBack>> = {
-  blpop: 'LPUSH',
-  brpop: 'RPUSH',
-  bzpopmin: 'ZADD',
-  bzpopmax: 'ZADD',
-  bzmpop: 'ZADD',
-}
+export {putBackRequest, type PutBack} from '../../../protocol/put-back.ts'
 
 /** The command that undoes this request; null: it needs none. */
 export function putBackOf(command: Command, request: Request): PutBack | null {
-  if (command.fullName !== 'blmpop') return BY_COMMAND[command.fullName] ?? null
+  const {fullName} = command
+  if (fullName !== 'blmpop') return putBackFor(fullName, '')
   const {argc, buf, off, len} = request
   const side = command.lastKeyOf(request) + 1
   if (side >= argc) return null
-  return len[side] === 'LEFT'.length && /^l/i.test(buf.toString('latin1', off[side], off[side]! + 1))
-    ? 'LPUSH'
-    : 'RPUSH'
-}
-
-/** The request that puts back what this reply holds, in RESP2 or RESP3; null: nothing was popped. */
-export function putBackRequest(name: PutBack, reply: Buffer): (string | Buffer)[] | null {
-  const [key, ...popped] = valuesOf(reply)
-  if (key === undefined || popped.length === 0) return null
-  // Reversed, the first element is at the end of the list again, and each score comes before its member.
-  popped.reverse()
-  return name === 'ZADD' ? [name, key, 'NX', ...popped] : [name, key, ...popped]
-}
-
-/** The strings and doubles of a reply, however they are nested. */
-function valuesOf(reply: Buffer): Buffer[] {
-  const values: Buffer[] = []
-  for (let at = 0; at < reply.length;) {
-    const end = reply.indexOf('\r\n', at)
-    const type = String.fromCharCode(reply[at]!)
-    const line = reply.subarray(at + 1, end)
-    const length = type === '$' ? Number(line.toString()) : -1
-    at = end + 2
-    if (type === ',') values.push(line)
-    if (length < 0) continue
-    values.push(reply.subarray(at, at + length))
-    at += length + 2
-  }
-  return values
+  return putBackFor(fullName, buf.toString('latin1', off[side], off[side]! + Math.min(len[side]!, 'RIGHT'.length)))
 }

@@ -1,4 +1,4 @@
-/** Keeps a connection open briefly after the node has closed its side. */
+/** Keeps a connection open briefly after this process has closed its side. */
 import type {Socket} from 'node:net'
 
 /** How long it may go on without progress, ms. */
