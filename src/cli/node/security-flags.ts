@@ -82,7 +82,8 @@ export function securityOptions(flags: SecurityFlags): SecurityOptions {
   }
 }
 
-function tlsSettings(flags: SecurityFlags): TlsSettings | null {
+/** Errors: E_USAGE. */
+export function tlsSettings(flags: Partial<SecurityFlags>): TlsSettings | null {
   const {'tls-cert': cert, 'tls-key': key, 'tls-ca': ca, 'tls-auth-clients': authClients = 'no'} = flags
   if (cert !== undefined && key !== undefined && ca !== undefined) {
     const [isOnly, isNameUser] = [flags['tls-only'] === true, flags['tls-cert-user'] === true]

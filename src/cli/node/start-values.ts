@@ -19,9 +19,9 @@ export function memoryLimit(text: string, usableBytes = usableMemory()): number 
 }
 
 /** Errors: E_USAGE. */
-export function socketMode(text: string): number {
+export function socketMode(text: string, flag = 'unix-socket-mode'): number {
   if (/^0?[0-7]{3}$/.test(text)) return Number.parseInt(text, 8)
-  throw new KvError('E_USAGE', '--unix-socket-mode must be three octal digits, such as 660.')
+  throw new KvError('E_USAGE', `--${flag} must be three octal digits, such as 660.`)
 }
 
 /** Returns the options if they fit together. Errors: E_USAGE. */

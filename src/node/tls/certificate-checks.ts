@@ -29,8 +29,8 @@ function isFor({keyUsage}: X509Certificate, purpose: string): boolean {
   return (keyUsage as string[] | undefined)?.includes(purpose) ?? true
 }
 
-/** Returns when the first certificate of its chain ends, unix ms. Errors: E_TLS. */
-export function requireUsable(pems: Pems, files: TlsSettings, {host, hasSecret}: Bearer, now: number): number {
+/** Returns when the first certificate of its chain ends, unix ms. `bearer` is null for a proxy, which does not know its name. Errors: E_TLS. */
+export function requireUsable(pems: Pems, files: TlsSettings, bearer: Bearer | null, now: number): number {
   const refuse = (why: string, hint: string): KvError => new KvError('E_TLS', `--tls-cert ${files.cert} ${why}.`, hint)
   const [own, ...between] = pems.cert.map((pem) => new X509Certificate(pem)) as [X509Certificate, ...X509Certificate[]]
   if (!fits(own, pems.key))
@@ -51,6 +51,9 @@ export function requireUsable(pems: Pems, files: TlsSettings, {host, hasSecret}:
     if (now > +to) throw refuse(`${whose}expired on ${to.toISOString()}`, 'Get a new one. Is the clock here right?')
     if (now < +from) throw refuse(`${whose}is valid only from ${from.toISOString()}`, 'Is the clock here right?')
   }
+  const expiresAt = Math.min(...chain.map(({validToDate}) => +validToDate))
+  if (bearer === null) return expiresAt
+  const {host, hasSecret} = bearer
   if (!isOfNode(own) || !(isIP(host) ? own.checkIP(host) : own.checkHost(host, {subject: 'never'}))) {
     const wanted = `subjectAltName=${isIP(host) ? 'IP' : 'DNS'}:${host}`
     if (!isFor(own, SERVER_AUTH))
@@ -62,7 +65,7 @@ export function requireUsable(pems: Pems, files: TlsSettings, {host, hasSecret}:
     const other = files.authClients === 'no' ? ', or give all nodes a --secret-file' : ''
     throw refuse('cannot be shown to other nodes', `Get one with extendedKeyUsage=serverAuth,clientAuth${other}.`)
   }
-  return Math.min(...chain.map(({validToDate}) => +validToDate))
+  return expiresAt
 }
 
 function fits(certificate: X509Certificate, key: string): boolean {

@@ -34,7 +34,7 @@ export class Certificates {
   current!: Credentials
   /** Unix ms. */
   expiresAt = 0
-  readonly #bearer: Bearer
+  readonly #bearer: Bearer | null
   readonly #log: NodeLog
   readonly #listeners: (() => void)[] = []
   #timer: NodeJS.Timeout | null = null
@@ -49,7 +49,12 @@ export class Certificates {
     return tls ? new Certificates(tls, bearer, log) : null
   }
 
-  private constructor(settings: TlsSettings, bearer: Bearer, log: NodeLog) {
+  /** Errors: E_TLS. */
+  static ofProxy(settings: TlsSettings, log: NodeLog): Certificates {
+    return new Certificates(settings, null, log)
+  }
+
+  private constructor(settings: TlsSettings, bearer: Bearer | null, log: NodeLog) {
     this.settings = settings
     this.#bearer = bearer
     this.#log = log

@@ -1,0 +1,108 @@
+/**
+ * Tells what the proxy may do with a request, by its command.
+ *
+ * Hot path: `npm run bench -- proxy`. A name is found by its bytes, and only a subcommand becomes a string.
+ */
+import {KIND_TABLE} from './kind-table.ts'
+import type {Request} from '../../resp/request.ts'
+
+/**
+ *   read, write                    of the selected database. Writes travel in batches, with the reads between them
+ *   blockingRead, blockingWrite    the same, and alone
+ *   harmless                       changes nothing, and is sent again after a loss
+ *   setting                        changes only the connection, and is repeated on the next one
+ *   unrepeatable                   has an effect and leaves no receipt. So has every command that the table lacks
+ *   refused                        the proxy does not relay it
+ */
+export type Kind =
+  | 'read'
+  | 'write'
+  | 'blockingRead'
+  | 'blockingWrite'
+  | 'harmless'
+  | 'setting'
+  | 'unrepeatable'
+  | 'refused'
+  | 'subscribe'
+  | 'monitor'
+  | 'multi'
+  | 'exec'
+  | 'discard'
+  | 'watch'
+  | 'unwatch'
+  | 'reset'
+  | 'quit'
+
+export interface KnownCommand {
+  /** Lower case; `client|id` for a subcommand. */
+  readonly name: string
+  readonly kind: Kind
+  /** It can return any error, so its errors say nothing about the node. */
+  readonly isScript: boolean
+  /** Null: it has none. */
+  subcommands: Map<string, KnownCommand> | null
+}
+
+export const UNKNOWN_COMMAND: KnownCommand = {name: '', kind: 'unrepeatable', isScript: false, subcommands: null}
+
+const NAME_BYTES_MAX = 32
+/** A power of two, several times the number of commands. */
+const PLACES = 2048
+const BY_HASH = new Array<KnownCommand | null>(PLACES).fill(null)
+const LOWER = Uint8Array.from({length: 256}, (_, byte) => (byte >= 65 && byte <= 90 ? byte + 32 : byte))
+
+fillTable()
+
+export function commandOf({argc, buf, off, len}: Request): KnownCommand {
+  const command = find(buf, off[0]!, len[0]!)
+  if (command.subcommands === null || argc < 2 || len[1]! > NAME_BYTES_MAX) return command
+  return command.subcommands.get(buf.toString('latin1', off[1], off[1]! + len[1]!).toLowerCase()) ?? command
+}
+
+export function isBlocking(kind: Kind): boolean {
+  return kind === 'blockingWrite' || kind === 'blockingRead'
+}
+
+export function usesDatabase(kind: Kind): boolean {
+  return kind === 'read' || kind === 'write' || kind === 'watch' || isBlocking(kind)
+}
+
+/** True if running it twice differs from running it once. */
+export function hasEffect(kind: Kind): boolean {
+  return kind === 'write' || kind === 'unrepeatable' || kind === 'blockingWrite'
+}
+
+function find(bytes: Buffer, from: number, length: number): KnownCommand {
+  if (length > NAME_BYTES_MAX) return UNKNOWN_COMMAND
+  for (let place = hashOf(bytes, from, length); ; place = (place + 1) % PLACES) {
+    const command = BY_HASH[place] ?? null
+    if (command === null) return UNKNOWN_COMMAND
+    const {name} = command
+    if (name.length !== length) continue
+    let i = 0
+    while (i < length && name.charCodeAt(i) === LOWER[bytes[from + i]!]) i++
+    if (i === length) return command
+  }
+}
+
+function hashOf(bytes: Buffer, from: number, length: number): number {
+  let hash = 0
+  for (let i = 0; i < length; i++) hash = (hash * 31 + LOWER[bytes[from + i]!]!) & (PLACES - 1)
+  return hash
+}
+
+function fillTable(): void {
+  const commands = KIND_TABLE.flatMap((row) =>
+    row.names
+      .split(' ')
+      .map((name): KnownCommand => ({name, kind: row.kind, isScript: 'isScript' in row, subcommands: null})),
+  )
+  for (const command of commands.filter(({name}) => !name.includes('|'))) {
+    const prefix = `${command.name}|`
+    const family = commands.filter(({name}) => name.startsWith(prefix))
+    if (family.length > 0) command.subcommands = new Map(family.map((one) => [one.name.slice(prefix.length), one]))
+    let place = hashOf(Buffer.from(command.name), 0, command.name.length)
+    while (BY_HASH[place] !== null) place = (place + 1) % PLACES
+    BY_HASH[place] = command
+  }
+}

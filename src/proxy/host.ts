@@ -1,0 +1,110 @@
+/** What a session and the watch over the nodes need from outside. proxy.ts gives them sockets and time; tests give them neither. */
+import type {OnUnknownOutcome} from '../protocol/kvbatch.ts'
+import type {RetrySessions} from '../protocol/retry-sessions.ts'
+import type {Clock} from './clock.ts'
+import type {Endpoint, NodeList} from './nodes/node-list.ts'
+
+/** pino implements it. Keys, values and secrets are never logged. */
+export interface ProxyLog {
+  debug(fields: object, message: string): void
+  info(fields: object, message: string): void
+  warn(fields: object, message: string): void
+  error(fields: object, message: string): void
+}
+
+/** A connection to a client or a node. No method calls the listener before it returns, except `backlogChanged`. */
+export interface Channel {
+  /** The other end is on this machine. Of a node it is known once that has answered. */
+  readonly isLocal: boolean
+  /** Bytes that the other end has not taken. */
+  readonly backlogBytes: number
+  /** The bytes are copied. They leave at the end of the turn. */
+  write(bytes: Buffer, from: number, to: number): void
+  /** As `write`, for bytes that never change: they are not copied. */
+  give(bytes: Buffer): void
+  /** Sends what was written now. */
+  flush(): void
+  setPaused(isPaused: boolean): void
+  /** Closes this side behind what was written, and reads on. */
+  halfClose(): void
+  /** Closes behind what was written. The listener hears nothing more. */
+  close(): void
+  /** Closes at once. The listener hears nothing more. */
+  destroy(): void
+}
+
+export interface ChannelListener {
+  /** The next call overwrites `bytes`. */
+  receive(bytes: Buffer, length: number, channel: Channel): void
+  /** The other end has closed its side, and may still read. */
+  ended(channel: Channel): void
+  closed(channel: Channel, error: Error | null): void
+  backlogChanged?(): void
+}
+
+export interface Counts {
+  connections: number
+  requests: number
+  /** Connections to nodes that were lost or given up, and that moved to a better node. */
+  losses: number
+  moves: number
+  /** Times that a session's requests had to be sent again. */
+  retries: number
+  unknownOutcomes: number
+  noMasterErrors: number
+  putBacks: number
+  /** Clients that the proxy has disconnected, by reason. */
+  readonly disconnects: Record<DisconnectReason, number>
+}
+
+export type DisconnectReason = 'unknown_outcome' | 'gap' | 'login' | 'cut_reply' | 'no_node' | 'stalled' | 'refused'
+
+export function newCounts(): Counts {
+  return {
+    ...{
+      connections: 0,
+      requests: 0,
+      losses: 0,
+      moves: 0,
+      retries: 0,
+      unknownOutcomes: 0,
+      noMasterErrors: 0,
+      putBacks: 0,
+    },
+    disconnects: {unknown_outcome: 0, gap: 0, login: 0, cut_reply: 0, no_node: 0, stalled: 0, refused: 0},
+  }
+}
+
+export interface Policy {
+  /** Null: as the cluster's setting says. */
+  readonly onUnknownOutcome: OnUnknownOutcome | null
+  /** Clients of other machines may use a node on this one that needs no password. */
+  readonly allowsOpen: boolean
+  /** The proxy shows the nodes a certificate, which may log it in as a user. */
+  readonly hasCertificate: boolean
+}
+
+export interface Task {
+  advance(): void
+}
+
+export interface NodeHost {
+  readonly clock: Clock
+  readonly nodes: NodeList
+  readonly log: ProxyLog
+  /** The channel takes writes at once. */
+  connect(endpoint: Endpoint, listener: ChannelListener): Channel
+}
+
+export interface SessionHost extends NodeHost {
+  readonly policy: Policy
+  readonly retrySessions: RetrySessions
+  readonly counts: Counts
+  /** Replies that all clients together have not read. */
+  readonly unreadBytes: number
+  /** Have `advance` called when all sockets of this turn are read, or in a few ms. */
+  soon(task: Task): void
+  later(task: Task): void
+  /** The session has ended. */
+  forget(task: Task): void
+}

@@ -1,0 +1,109 @@
+/**
+ * The standalone ports that the proxy knows, and which of them a session should use. Two sources must agree that a port is good: the cluster says that its node
+ * is up, and the proxy's own probe gets answers from it (node-watch.ts).
+ */
+import {formatAddress, type Address} from '../../base/address.ts'
+import type {Hello, NodeState} from '../../protocol/kvbatch.ts'
+
+/** A row of KVBATCH NODES. */
+export interface ListedNode {
+  readonly address: Address
+  readonly state: NodeState
+  readonly databases: readonly number[]
+}
+
+export class Endpoint {
+  readonly address: Address
+  readonly name: string
+  /** The user has named it. It may be a service name in front of several nodes. */
+  isGiven = false
+  /** Nodes that the cluster lists under this address. The cores of a machine share one. */
+  nodeCount = 0
+  state: NodeState = 'up'
+  /** What its probe has found. `silent`: it hangs, or the network is cut. */
+  health: 'unknown' | 'answers' | 'refuses' | 'silent' | 'clusterPort' = 'unknown'
+  /** Why it does not answer. */
+  problem = ''
+  sessionCount = 0
+
+  constructor(address: Address) {
+    this.address = address
+    this.name = formatAddress(address)
+  }
+
+  get isGood(): boolean {
+    return this.health === 'answers' && this.state === 'up'
+  }
+
+  /** No reply will come from it soon. */
+  get isDead(): boolean {
+    return this.health === 'silent' || this.state === 'down'
+  }
+}
+
+export class NodeList {
+  readonly endpoints = new Map<string, Endpoint>()
+  /** The last that any node has said; null: none has, as before 0.8. */
+  hello: Hello | null = null
+  /** By database: the last tag that a node has told. */
+  readonly tags = new Map<number, number>()
+  #masters = new Map<number, Endpoint>()
+  #turn = 0
+
+  constructor(given: readonly Address[]) {
+    for (const address of given) this.#endpointAt(address).isGiven = true
+  }
+
+  get hasGood(): boolean {
+    return [...this.endpoints.values()].some(({isGood}) => isGood)
+  }
+
+  get canServe(): boolean {
+    return [...this.endpoints.values()].some(({health, state}) => health === 'answers' && state !== 'down')
+  }
+
+  /** Null: it is not known, or not good. */
+  masterOf(database: number): Endpoint | null {
+    const master = this.#masters.get(database)
+    return master?.isGood ? master : null
+  }
+
+  /** `avoided`: it is chosen only if nothing else is as good. Null: no port answers. */
+  choose(database: number, avoided: Endpoint | null): Endpoint | null {
+    const master = this.masterOf(database)
+    if (master !== null && master !== avoided) return master
+    const answering = [...this.endpoints.values()].filter(({health}) => health === 'answers')
+    const rankOf = (one: Endpoint): number =>
+      (one.state === 'down' ? 8 : 0) + (one === avoided ? 4 : 0) + (one.isGood ? 0 : 2) + (one.nodeCount > 0 ? 0 : 1)
+    const best = Math.min(...answering.map(rankOf))
+    const equals = answering.filter((one) => rankOf(one) === best)
+    return equals[this.#turn++ % equals.length] ?? null
+  }
+
+  /** Takes a reply to KVBATCH NODES. */
+  update(listed: readonly ListedNode[]): void {
+    const byEndpoint = Map.groupBy(listed, ({address}) => this.#endpointAt(address))
+    this.#masters = new Map()
+    for (const endpoint of this.endpoints.values()) {
+      const nodes = byEndpoint.get(endpoint) ?? []
+      const has = (wanted: NodeState): boolean => nodes.some(({state}) => state === wanted)
+      if (nodes.length > 0) endpoint.state = has('up') ? 'up' : has('stopping') ? 'stopping' : 'down'
+      // Its node has left the cluster. Another cluster may come to use the address.
+      else if (!endpoint.isGiven) this.#remove(endpoint)
+      else if (endpoint.health !== 'answers' || endpoint.state === 'down') endpoint.state = 'up'
+      endpoint.nodeCount = nodes.length
+      for (const {databases} of nodes) for (const database of databases) this.#masters.set(database, endpoint)
+    }
+  }
+
+  #remove(endpoint: Endpoint): void {
+    if (endpoint.state === 'up') endpoint.state = 'stopping'
+    if (endpoint.sessionCount === 0) this.endpoints.delete(endpoint.name)
+  }
+
+  #endpointAt(address: Address): Endpoint {
+    const made = new Endpoint(address)
+    if (!this.endpoints.has(made.name)) this.endpoints.set(made.name, made)
+    return this.endpoints.get(made.name)!
+  }
+}

@@ -1,0 +1,124 @@
+/**
+ * Keeps the list of nodes current. Each port has a probe, whose HELLO tells the newest Raft index that its node has applied. The node with the highest is asked
+ * for the topology, so a node that lags or is cut off cannot bring back an old one.
+ */
+import {DEFAULT_USER} from '../../base/user-names.ts'
+import {isError, isList, replyText, type Reply} from '../../client/protocol/reply.ts'
+import {Probe, type ProbeOwner} from './probe.ts'
+import type {Access} from '../../client/connection/access.ts'
+import type {Hello} from '../../protocol/kvbatch.ts'
+import type {NodeHost} from '../host.ts'
+import type {Endpoint, ListedNode} from './node-list.ts'
+
+/** How often a port is asked: one that has sessions or is among the first few, and any other. */
+const OFTEN_MS = 100
+const SELDOM_MS = 1_000
+const OFTEN_ASKED_MIN = 3
+/** If no node has confirmed the topology's index for so long, a lower one counts. The cluster may have been created again. */
+const TOPOLOGY_MS = 2_000
+
+export class NodeWatch implements ProbeOwner {
+  readonly login: readonly string[] | null
+  /** Why the proxy has no topology; null: it has one, or no node was asked yet. */
+  blindBecause: string | null = null
+  readonly #host: NodeHost
+  readonly #probes = new Map<Endpoint, Probe>()
+  readonly #warned = new Set<string>()
+  #stamp = -1
+  #confirmedAtMs = 0
+
+  constructor(host: NodeHost, {user, password}: Access) {
+    this.#host = host
+    const hasLogin = password !== undefined || (user ?? DEFAULT_USER) !== DEFAULT_USER
+    this.login = hasLogin ? [user ?? DEFAULT_USER, password ?? ''] : null
+  }
+
+  /** True once every port has answered or failed. */
+  get hasSurveyed(): boolean {
+    return [...this.#host.nodes.endpoints.values()].every((endpoint) => {
+      const {health} = endpoint
+      return health === 'clusterPort' ? !this.#probes.get(endpoint)?.isWaiting : health !== 'unknown'
+    })
+  }
+
+  get hasTopology(): boolean {
+    return this.#stamp >= 0
+  }
+
+  tick(): void {
+    const {endpoints} = this.#host.nodes
+    for (const [endpoint, probe] of this.#probes) {
+      if (endpoints.get(endpoint.name) === endpoint) continue
+      probe.close()
+      this.#probes.delete(endpoint)
+    }
+    let answering = 0
+    for (const endpoint of endpoints.values()) {
+      if (!this.#probes.has(endpoint)) this.#probes.set(endpoint, new Probe(this.#host, this, endpoint))
+      const isOften = endpoint.sessionCount > 0 || answering < OFTEN_ASKED_MIN
+      if (endpoint.health === 'answers') answering++
+      this.#probes.get(endpoint)!.tick(isOften ? OFTEN_MS : SELDOM_MS)
+    }
+  }
+
+  close(): void {
+    for (const probe of this.#probes.values()) probe.close()
+  }
+
+  loginFailed(error: string): void {
+    this.#warnOnce({error}, "a node has refused the proxy's own login: check --user and --password-file")
+  }
+
+  heard(probe: Probe, hello: Hello | null): void {
+    const {nodes, clock} = this.#host
+    if (hello === null) {
+      if (!this.hasTopology) this.blindBecause = 'the node is older than 0.8, or the proxy has no login'
+      return this.#warnOnce({}, 'a node is older than 0.8: a write in flight when it fails gets `outcome unknown`')
+    }
+    if (hello.stamp < this.#stamp && clock.nowMs - this.#confirmedAtMs < TOPOLOGY_MS) return
+    nodes.hello = hello
+    if (hello.stamp === this.#stamp) this.#confirmedAtMs = clock.nowMs
+    else if (probe.mayList) probe.ask(['KVBATCH', 'NODES'], (reply) => this.#listed(probe, hello.stamp, reply))
+  }
+
+  #listed(probe: Probe, stamp: number, reply: Reply): void {
+    const {nodes, clock} = this.#host
+    if (isError(reply)) return this.#notListed(probe, reply.text)
+    if (!isList(reply) || (stamp < this.#stamp && clock.nowMs - this.#confirmedAtMs < TOPOLOGY_MS)) return
+    this.#stamp = stamp
+    this.#confirmedAtMs = clock.nowMs
+    this.blindBecause = null
+    nodes.update(reply.filter(isList).map(listedNode))
+    this.tick()
+  }
+
+  #notListed(probe: Probe, error: string): void {
+    if (!/^(NOAUTH|NOPERM)/.test(error)) return
+    probe.mayList = false
+    this.blindBecause = error
+    this.#warnOnce(
+      {error},
+      'the proxy may not list the nodes, so it uses only the given addresses and leaves a hung node later. Start it with --user and --password-file of a user with +kvbatch|nodes',
+    )
+  }
+
+  healthChanged({name, health, problem}: Endpoint, before: Endpoint['health']): void {
+    const {log} = this.#host
+    if (health === 'refuses' || health === 'silent') log.warn({node: name, problem}, 'cannot use a node')
+    else if (before !== 'unknown') log.info({node: name}, 'a node answers again')
+  }
+
+  #warnOnce(fields: object, message: string): void {
+    if (!this.#warned.has(message)) this.#host.log.warn(fields, message)
+    this.#warned.add(message)
+  }
+}
+
+function listedNode([, host, port, state, databases = []]: readonly Reply[]): ListedNode {
+  const word = replyText(state)
+  return {
+    address: {host: replyText(host) ?? '', port: Number(port)},
+    state: word === 'up' || word === 'down' ? word : 'stopping',
+    databases: isList(databases) ? databases.map(Number) : [],
+  }
+}

@@ -1,0 +1,150 @@
+/**
+ * The proxy's own connection to one port. It finds out what kind of port that is, and then keeps asking KVBATCH HELLO, which needs no login. So a node that
+ * hangs is noticed without a timeout on clients' requests, which may rightly take long.
+ */
+import {ReplyDecoder} from '../../client/protocol/decoder.ts'
+import {encodeRequest} from '../../client/protocol/encoder.ts'
+import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
+import {parseHello, type Hello} from '../../protocol/kvbatch.ts'
+import type {Channel, ChannelListener, NodeHost} from '../host.ts'
+import type {Endpoint} from './node-list.ts'
+
+/** Longer than the cluster takes to declare a silent node down, because the cluster can tell a busy node from a hung one. */
+const SILENT_MS = 1_500
+/** A silent connection is replaced after this: its packets may be lost for good, or a service name may lead to another node. */
+const REPLACE_MS = 3_000
+const REDIAL_MS = 200
+/** A node before 0.8 counts each HELLO as an error, so in between it gets PING. */
+const OLDER_HELLO_MS = 10_000
+
+export interface ProbeOwner {
+  /** The arguments of AUTH; null: the proxy has no login. */
+  readonly login: readonly string[] | null
+  loginFailed(error: string): void
+  heard(probe: Probe, hello: Hello | null): void
+  healthChanged(endpoint: Endpoint, before: Endpoint['health']): void
+}
+
+export class Probe implements ChannelListener {
+  readonly endpoint: Endpoint
+  /** Whether this connection may ask KVBATCH NODES. */
+  mayList = true
+  readonly #host: NodeHost
+  readonly #owner: ProbeOwner
+  #channel: Channel | null = null
+  #decoder: ReplyDecoder | null = null
+  #awaited: ((reply: Reply) => void)[] = []
+  /** When it last dialled, asked or heard something. */
+  #activeAtMs = -Infinity
+  #helloAtMs = 0
+  #isClusterPort = false
+
+  constructor(host: NodeHost, owner: ProbeOwner, endpoint: Endpoint) {
+    this.#host = host
+    this.#owner = owner
+    this.endpoint = endpoint
+  }
+
+  get isWaiting(): boolean {
+    return this.#awaited.length > 0
+  }
+
+  tick(intervalMs: number): void {
+    const quietMs = this.#host.clock.nowMs - this.#activeAtMs
+    if (this.#channel === null) {
+      if (quietMs >= Math.max(REDIAL_MS, intervalMs)) this.#dial()
+    } else if (!this.isWaiting) {
+      if (quietMs >= intervalMs) this.#greet()
+    } else if (quietMs >= REPLACE_MS) this.#dial()
+    else if (quietMs >= SILENT_MS) this.#become('silent', 'it does not answer')
+  }
+
+  ask(args: readonly string[], then: (reply: Reply) => void): void {
+    if (!this.isWaiting) this.#activeAtMs = this.#host.clock.nowMs
+    this.#awaited.push(then)
+    const request = encodeRequest(args)
+    this.#channel!.write(request, 0, request.length)
+  }
+
+  close(): void {
+    this.#channel?.destroy()
+    this.#channel = null
+    this.#awaited = []
+  }
+
+  receive(bytes: Buffer, length: number): void {
+    this.#activeAtMs = this.#host.clock.nowMs
+    try {
+      this.#decoder!.write(bytes.subarray(0, length))
+    } catch {
+      this.#fail('it does not speak the Redis protocol')
+    }
+  }
+
+  ended(): void {
+    this.#lost('it closed the connection')
+  }
+
+  closed(_channel: Channel, error: Error | null): void {
+    this.#lost(error?.message ?? 'it closed the connection')
+  }
+
+  /** A node that was answering gets a second chance at once: it may only have closed an idle connection. */
+  #lost(why: string): void {
+    const {health, problem} = this.endpoint
+    // An error that came just before the close tells more.
+    this.#fail(health === 'refuses' && !this.isWaiting ? problem : why)
+    if (health === 'answers') this.#dial()
+  }
+
+  #fail(why: string): void {
+    this.close()
+    this.#become('refuses', why)
+  }
+
+  #dial(): void {
+    this.close()
+    this.#channel = this.#host.connect(this.endpoint, this)
+    this.#decoder = new ReplyDecoder({onReply: (reply) => this.#take(reply), onPush: () => undefined})
+    this.mayList = true
+    this.#isClusterPort = false
+    this.#helloAtMs = 0
+    const {login} = this.#owner
+    if (login !== null) this.ask(['AUTH', ...login], (reply) => isError(reply) && this.#owner.loginFailed(reply.text))
+    // Every user may ask this on a standalone port, which says that it has no cluster support.
+    if (this.endpoint.nodeCount === 0)
+      this.ask(['CLUSTER', 'MYID'], (reply) => (this.#isClusterPort = !isError(reply) || /^NOPERM/.test(reply.text)))
+    this.#greet()
+  }
+
+  #take(reply: Reply): void {
+    if (isError(reply) && turnsAway(reply.text)) return this.#fail(reply.text)
+    this.#awaited.shift()?.(reply)
+  }
+
+  #greet(): void {
+    const {nowMs} = this.#host.clock
+    if (nowMs < this.#helloAtMs) return this.ask(['PING'], (reply) => this.#greeted(reply, false))
+    this.ask(['KVBATCH', 'HELLO'], (reply) => this.#greeted(reply, true))
+  }
+
+  #greeted(reply: Reply, isHello: boolean): void {
+    if (isError(reply) && reply.text.startsWith('LOADING')) return this.#become('refuses', reply.text)
+    if (isHello && isError(reply)) this.#helloAtMs = this.#host.clock.nowMs + OLDER_HELLO_MS
+    this.#become(this.#isClusterPort ? 'clusterPort' : 'answers', '')
+    if (isHello) this.#owner.heard(this, isError(reply) ? null : parseHello(replyText(reply) ?? ''))
+  }
+
+  #become(health: Endpoint['health'], problem: string): void {
+    const {endpoint} = this
+    const before = endpoint.health
+    endpoint.health = health
+    endpoint.problem = problem
+    if (health !== before) this.#owner.healthChanged(endpoint, before)
+  }
+}
+
+/** True for an error with which a node refuses a whole connection. */
+export function turnsAway(error: string): boolean {
+  return /^(DENIED|ERR max number of clients|ERR this port)/.test(error)
+}

@@ -1,0 +1,186 @@
+/**
+ * `kv proxy` without its listeners: it takes connected clients, gives their sessions sockets and time, and drains them at the end. cli/proxy/ adds the ports,
+ * TLS toward the clients, and the admin port.
+ *
+ * The proxy is a client of the cluster and not a member. It holds no data and no cluster secret, routes no keys, and opens one connection for each client, under
+ * that client's own login.
+ */
+import {randomBytes} from 'node:crypto'
+import {connect, type Socket} from 'node:net'
+import {connectSecurely} from '../client/connection/tls.ts'
+import {TCP_KEEPALIVE_S} from '../constants.ts'
+import {RetrySessions} from '../protocol/retry-sessions.ts'
+import {turnAway} from '../sockets/linger.ts'
+import {Clock} from './clock.ts'
+import {
+  newCounts,
+  type Channel,
+  type ChannelListener,
+  type Policy,
+  type ProxyLog,
+  type SessionHost,
+  type Task,
+} from './host.ts'
+import {NodeList, type Endpoint} from './nodes/node-list.ts'
+import {NodeWatch} from './nodes/node-watch.ts'
+import {Session} from './session/session.ts'
+import {Wire, WirePool} from './wire.ts'
+import type {Address} from '../base/address.ts'
+import type {Access} from '../client/connection/access.ts'
+
+const TICK_MS = 25
+/** How often all sessions are looked at, unless a node has died. */
+const SWEEP_MS = 250
+const RETRY_MS = 2
+/** With many sessions, the pause between retries grows by 1 ms for so many. */
+const SESSIONS_PER_MS = 500
+const TOO_MANY = '-ERR max number of clients reached\r\n'
+
+export interface ProxyOptions extends Omit<Policy, 'hasCertificate'> {
+  readonly nodes: readonly Address[]
+  /** The proxy's own login, and TLS toward the nodes. */
+  readonly access: Access
+  readonly maxClients: number
+}
+
+export class Proxy implements SessionHost {
+  readonly clock = new Clock(performance.now())
+  readonly counts = newCounts()
+  readonly retrySessions = new RetrySessions(randomBytes(8).toString('hex'), 'outside')
+  readonly nodes: NodeList
+  readonly watch: NodeWatch
+  readonly policy: Policy
+  readonly log: ProxyLog
+  isDraining = false
+  readonly #options: ProxyOptions
+  readonly #sessions = new Set<Session>()
+  readonly #pool = new WirePool(() => this.#planTurnEnd())
+  readonly #timer: NodeJS.Timeout
+  #soon: Task[] = []
+  #later = new Set<Task>()
+  #isTurnEndPlanned = false
+  #sweptAtMs = 0
+  /** Each is called at every tick, until it returns true. */
+  #waiting: (() => boolean)[] = []
+
+  constructor(options: ProxyOptions, log: ProxyLog) {
+    const {onUnknownOutcome, allowsOpen, access} = options
+    this.#options = options
+    this.log = log
+    this.policy = {onUnknownOutcome, allowsOpen, hasCertificate: access.tls?.cert !== undefined}
+    this.nodes = new NodeList(options.nodes)
+    this.watch = new NodeWatch(this, access)
+    this.watch.tick()
+    this.#timer = setInterval(() => this.#tick(), TICK_MS)
+  }
+
+  get clientCount(): number {
+    return this.#sessions.size
+  }
+
+  get unreadBytes(): number {
+    return this.#pool.clientBacklogBytes
+  }
+
+  /** Resolves when every known port has answered or failed. */
+  surveyed(): Promise<void> {
+    return this.#until(() => this.watch.hasSurveyed)
+  }
+
+  accept(socket: Socket): void {
+    if (socket.destroyed) return
+    if (this.isDraining) return void socket.destroy()
+    if (this.#sessions.size >= this.#options.maxClients) {
+      this.counts.disconnects.refused++
+      return turnAway(socket, TOO_MANY)
+    }
+    const wire = new Wire(this.#pool, socket.setNoDelay(true).setKeepAlive(true, TCP_KEEPALIVE_S * 1000), 'client')
+    const session = new Session(this, wire)
+    this.counts.connections++
+    this.#sessions.add(session)
+    wire.start(session)
+  }
+
+  /** Lets the sessions finish, for at most so long. In the second half they get no new requests. */
+  async drain(timeMs: number): Promise<void> {
+    const startMs = this.clock.nowMs
+    this.isDraining = true
+    for (const share of [0.5, 1]) {
+      for (const session of this.#sessions) session.drain(share === 1)
+      await this.#until(() => this.#sessions.size === 0 || this.clock.nowMs - startMs >= share * timeMs)
+    }
+    if (this.#sessions.size > 0) this.log.warn({clients: this.#sessions.size}, 'the time to drain is over')
+    this.close()
+  }
+
+  /** Cuts all connections. */
+  close(): void {
+    for (const session of this.#sessions) session.destroy()
+    this.watch.close()
+    clearInterval(this.#timer)
+    for (const isDone of this.#waiting.splice(0)) isDone()
+  }
+
+  connect({address: {host, port}}: Endpoint, listener: ChannelListener): Channel {
+    const {tls} = this.#options.access
+    const socket = tls ? connectSecurely({host, port}, host, tls) : connect({host, port})
+    const wire = new Wire(this.#pool, socket.setNoDelay(true).setKeepAlive(true, TCP_KEEPALIVE_S * 1000), 'node')
+    wire.start(listener)
+    return wire
+  }
+
+  soon(task: Task): void {
+    this.#soon.push(task)
+    this.#planTurnEnd()
+  }
+
+  later(task: Task): void {
+    if (this.#later.size === 0) setTimeout(this.#retry, RETRY_MS + this.#sessions.size / SESSIONS_PER_MS).unref()
+    this.#later.add(task)
+  }
+
+  forget(task: Task): void {
+    this.#sessions.delete(task as Session)
+  }
+
+  #planTurnEnd(): void {
+    if (this.#isTurnEndPlanned) return
+    this.#isTurnEndPlanned = true
+    setImmediate(this.#endTurn)
+  }
+
+  readonly #endTurn = (): void => {
+    const tasks = this.#soon
+    this.#soon = []
+    for (const task of tasks) task.advance()
+    this.#pool.flush()
+    this.#isTurnEndPlanned = false
+    if (this.#soon.length > 0) this.#planTurnEnd()
+  }
+
+  readonly #retry = (): void => {
+    const tasks = this.#later
+    this.#later = new Set()
+    this.clock.set(performance.now())
+    for (const task of tasks) this.soon(task)
+  }
+
+  #tick(): void {
+    const {clock, nodes} = this
+    clock.set(performance.now())
+    this.watch.tick()
+    const hasStranded = [...nodes.endpoints.values()].some((one) => one.isDead && one.sessionCount > 0) && nodes.hasGood
+    if (hasStranded || clock.nowMs - this.#sweptAtMs >= SWEEP_MS) {
+      this.#sweptAtMs = clock.nowMs
+      for (const session of this.#sessions) session.tick()
+    }
+    if (this.#waiting.length > 0) this.#waiting = this.#waiting.filter((isDone) => !isDone())
+  }
+
+  #until(condition: () => boolean): Promise<void> {
+    return new Promise((resolve) => {
+      const isDone = (): boolean => condition() && (resolve(), true)
+      if (!isDone()) this.#waiting.push(isDone)
+    })
+  }
+}

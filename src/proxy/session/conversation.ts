@@ -1,0 +1,137 @@
+/**
+ * What the client has been told, and what follows from that for its next connection: settings, transaction and subscriptions. Every reply passes through
+ * `answer`, whether a node or the proxy has made it, so the state is always the one that the client believes in.
+ *
+ * Hot path: `npm run bench -- proxy`.
+ */
+import {Flight} from './flight.ts'
+import {MINUS, NO_MASTER, OK, OUTCOME_UNKNOWN, QUEUED, startsWith} from './replies.ts'
+import {RequestQueue, type QueuedRequest} from './request-queue.ts'
+import {Settings} from './settings.ts'
+import {Subscriptions} from './subscriptions.ts'
+import {Transaction} from './transaction.ts'
+import type {DisconnectReason, SessionHost, Task} from '../host.ts'
+import type {ClientEnd} from './client-end.ts'
+
+/** The session, as its parts see it. */
+export interface Owner extends Task {
+  readonly isOver: boolean
+  /** Something has happened: the session looks at it at the end of the turn. */
+  wake(): void
+  /** `words`: the last that the client gets. */
+  disconnect(reason: DisconnectReason, why: string, words?: Buffer): void
+}
+
+export class Conversation {
+  readonly queue = new RequestQueue()
+  readonly settings = new Settings()
+  readonly transaction = new Transaction()
+  readonly subscriptions = new Subscriptions()
+  readonly flight: Flight
+  readonly client: ClientEnd
+  readonly owner: Owner
+  /** The client knows the id of its connection, and may name it to CLIENT UNBLOCK or REDIRECT. */
+  knowsId = false
+  /** When it last selected a database or published, by the clock's `nowMs`. Messages through two nodes could overtake each other. */
+  unsettledAtMs = 0
+  readonly #host: SessionHost
+
+  constructor(host: SessionHost, client: ClientEnd, owner: Owner) {
+    this.#host = host
+    this.client = client
+    this.owner = owner
+    this.flight = new Flight(host, this.queue, this.transaction, this.settings)
+  }
+
+  /** Gives the oldest request this complete reply. */
+  answer(bytes: Buffer, from = 0, to = bytes.length): void {
+    const request = this.queue.head!
+    const {ownReply} = request
+    if (ownReply !== null && ownReply !== bytes) return this.answer(ownReply)
+    const isError = bytes[from] === MINUS
+    if (isError && startsWith(bytes, from, to, '-ERR outcome unknown') && this.#closesInstead()) return
+    if (isError && request.kind === 'multi' && this.flight.isMultiRepeated)
+      return this.owner.disconnect('unknown_outcome', 'a node refuses a MULTI that was sent again')
+    if (request.kind === 'exec') this.transaction.applySettings(this.settings, bytes, from, to)
+    if (!request.isMuted) this.client.write(bytes, from, to)
+    this.finish(isError)
+  }
+
+  /** The client has the whole reply to the oldest request. */
+  finish(isError: boolean): void {
+    const {queue, transaction} = this
+    const request = queue.shift()
+    const {kind} = request
+    this.flight.answered(request)
+    if (transaction.isOpen) this.#noteInTransaction(request, isError)
+    else if (kind === 'read' || kind === 'write') this.settings.caching = null
+    else this.#note(request, isError)
+    if (queue.head === null && !transaction.isOpen) queue.recycle()
+  }
+
+  /** Answers every waiting request without a node. Nothing may be in flight. */
+  giveUp(): void {
+    const {queue, transaction, flight} = this
+    while (queue.head !== null && queue.head.kind !== 'quit' && !this.owner.isOver) {
+      const {kind} = queue.head
+      const {isOpen} = transaction
+      // A transaction fails at its EXEC. If MULTI failed, the commands behind it would run one by one.
+      if (isOpen ? kind === 'discard' : kind === 'multi' || kind === 'unwatch') this.answer(OK)
+      else if (isOpen && kind !== 'exec' && kind !== 'reset') this.answer(QUEUED)
+      else if (flight.isInDoubt) this.answer(OUTCOME_UNKNOWN)
+      else {
+        this.#host.counts.noMasterErrors++
+        this.answer(NO_MASTER)
+        if (kind === 'watch') transaction.watch = 'lost'
+        // The requests behind it would run under another login, or in another database.
+        if (kind === 'setting' || kind === 'reset') this.owner.disconnect('no_node', 'no node has taken its settings')
+      }
+    }
+    flight.release()
+    transaction.lose()
+  }
+
+  #closesInstead(): boolean {
+    const {policy, nodes, counts} = this.#host
+    counts.unknownOutcomes++
+    const wanted = policy.onUnknownOutcome ?? nodes.hello?.onUnknownOutcome
+    if (wanted !== 'close' && nodes.hello?.state !== 'passing') return false
+    this.owner.disconnect('unknown_outcome', 'the outcome of its request is unknown')
+    return true
+  }
+
+  #note({kind, command: {name}, words}: QueuedRequest, isError: boolean): void {
+    const {settings, transaction} = this
+    const {database} = settings
+    if (kind === 'multi' && isError) return this.flight.multiFailed()
+    if (kind !== 'multi' && kind !== 'setting') settings.caching = null
+    if (isError) return
+    if (kind === 'setting') settings.apply(name, words!)
+    else if (kind === 'multi') transaction.isOpen = true
+    else if (kind === 'watch' && transaction.watch === 'none') transaction.watch = 'held'
+    else if (kind === 'unwatch') transaction.watch = 'none'
+    else if (kind === 'monitor') this.subscriptions.isMonitor = true
+    else if (kind === 'reset') this.#reset()
+    this.knowsId ||= name === 'client|id' || name === 'client|info'
+    if (kind === 'unrepeatable' || database !== settings.database) this.unsettledAtMs = this.#host.clock.nowMs
+  }
+
+  #noteInTransaction(request: QueuedRequest, isError: boolean): void {
+    const {transaction} = this
+    const {kind} = request
+    if (kind === 'exec' || (kind === 'discard' && !isError)) {
+      transaction.end()
+      this.settings.caching = null
+    } else if (kind === 'reset' && !isError) this.#reset()
+    // A node refuses these two without harm to the transaction.
+    else if (kind === 'multi' || kind === 'watch') return
+    else if (isError) transaction.spoil()
+    else transaction.keep(request)
+  }
+
+  #reset(): void {
+    this.settings.clear()
+    this.transaction.end()
+    this.subscriptions.clear()
+  }
+}

@@ -1,0 +1,262 @@
+/**
+ * Decides which of a client's requests are in flight together, and under which header (protocol/kvbatch.ts). A flight is one of these:
+ *
+ *   batch         writes and the reads between them, or one blocking command, or WATCH. It is sent again as it is
+ *   plain         no header: first any requests with an effect, then any without. After a loss the first get `outcome unknown`, and the others are sent again
+ *   transaction   MULTI and the commands behind it, up to EXEC, which has the header
+ *
+ * A flight begins only when the last one is answered, so a read that is sent again cannot see a later write. The last two kinds grow while they are under way.
+ *
+ * Hot path: `npm run bench -- proxy`.
+ */
+import {BATCH_REQUESTS_MAX, SentBatch, type AttemptFlags} from '../../client/routing/sent-batch.ts'
+import {hasEffect, isBlocking, type Kind} from '../commands/kinds.ts'
+import {FLIGHT_BYTES_MAX} from '../limits.ts'
+import {ABORT, ABORTED, OUTCOME_UNKNOWN, WATCH_FAILED} from './replies.ts'
+import type {HandBack} from '../../protocol/kvbatch.ts'
+import type {Channel, SessionHost} from '../host.ts'
+import type {QueuedRequest, RequestQueue} from './request-queue.ts'
+import type {Settings} from './settings.ts'
+import type {Transaction} from './transaction.ts'
+
+/** The connection that a flight takes. */
+export interface Route {
+  readonly channel: Channel
+  readonly stamp: number
+}
+
+export class Flight {
+  mode: 'batch' | 'plain' | 'transaction' = 'plain'
+  /** When it began, by the clock's `nowMs`. */
+  beganAtMs = 0
+  /** The blocking request at the head waits no longer. */
+  isRecalled = false
+  /** MULTI was lost with commands behind it. If it fails now, it may have failed then, and they have run. */
+  isMultiRepeated = false
+  readonly #host: SessionHost
+  readonly #queue: RequestQueue
+  readonly #transaction: Transaction
+  readonly #settings: Settings
+  readonly #batch: SentBatch
+  /** Of a flight without a header: the requests at the head that must not be sent again. */
+  #riskyCount = 0
+  /** Nothing more joins it. */
+  #isClosed = false
+  /** The tag of the last hand-back. A transaction may use another database than the selected one. */
+  #toldTag = -1
+  /** When the blocking request at the head was first sent, by the clock's `realMs`; -1: there is none. */
+  #waitsSinceMs = -1
+
+  constructor(host: SessionHost, queue: RequestQueue, transaction: Transaction, settings: Settings) {
+    this.#host = host
+    this.#queue = queue
+    this.#transaction = transaction
+    this.#settings = settings
+    this.#batch = new SentBatch(host.retrySessions)
+  }
+
+  /** An earlier attempt may have run the request at the head, or the transaction that it belongs to. */
+  get isInDoubt(): boolean {
+    return this.#batch.doubtCount > 0 || (this.#riskyCount > 0 && this.#queue.sentCount === 0)
+  }
+
+  /** A loss now would leave an outcome unknown. */
+  get isRisky(): boolean {
+    return (
+      this.#riskyCount > 0 || (this.mode === 'transaction' && this.#transaction.hasEffect && this.#batch.count === 0)
+    )
+  }
+
+  /** True if the request at the head may have run, and cannot be asked for again. Nothing may be in flight. */
+  isLostForGood(takesBatches: boolean): boolean {
+    if (this.#riskyCount > 0) return true
+    return this.mode === 'batch' && this.#batch.doubtCount > 0 && !this.#canRepeat(takesBatches)
+  }
+
+  /** Null: the error at the head of the flight is its request's own reply. */
+  handBackIn(error: string): HandBack | null {
+    return this.#batch.count > 0 ? this.#batch.handBackIn(error) : null
+  }
+
+  send(route: Route, takesBatches: boolean): void {
+    if (this.#queue.sentCount === 0) this.#begin(route, takesBatches)
+    if (this.#isClosed) return
+    if (this.mode === 'plain') this.#growPlain(route.channel, takesBatches)
+    else this.#growTransaction(route, takesBatches)
+  }
+
+  /** The request has left the queue, with a reply from the node or the proxy. */
+  answered({kind}: QueuedRequest): void {
+    const isOfBatch = this.mode === 'batch' || (this.mode === 'transaction' && kind === 'exec')
+    if (isOfBatch && this.#batch.count > 0) this.#batch.answered(1)
+    if (isOfBatch) this.#toldTag = -1
+    if (this.#riskyCount > 0) this.#riskyCount--
+    this.#waitsSinceMs = -1
+    this.isRecalled = this.isMultiRepeated = false
+  }
+
+  /** The commands that were sent behind MULTI run one by one, and leave no receipt. */
+  multiFailed(): void {
+    this.release()
+    this.mode = 'plain'
+    this.#riskyCount = this.#queue.sentCount
+    this.#isClosed = true
+  }
+
+  /** The connection is gone. */
+  lost(): void {
+    const queue = this.#queue
+    if (queue.sentCount === 0) return
+    if (this.mode === 'batch') this.#batch.lost()
+    else if (this.mode === 'transaction') this.#transactionLost()
+    queue.rewind()
+  }
+
+  /** No request in flight has run in this attempt. */
+  notRun(): void {
+    this.#riskyCount = 0
+    this.#queue.rewind()
+  }
+
+  handedBack(handBack: HandBack): void {
+    const queue = this.#queue
+    this.#batch.handedBack(handBack)
+    this.#toldTag = handBack.tag
+    if (!this.#transaction.hasSettings) this.#host.nodes.tags.set(this.#settings.database, handBack.tag)
+    queue.rewind()
+    if (handBack.rephrased !== undefined) queue.rewrite(queue.head!, handBack.rephrased)
+  }
+
+  /** Gives the retry session back. */
+  release(): void {
+    if (this.#batch.count > 0) this.#batch.answered(this.#batch.count)
+  }
+
+  #canRepeat(takesBatches: boolean): boolean {
+    return takesBatches && !this.#batch.isTooOld(this.#host.clock.realMs)
+  }
+
+  #begin(route: Route, takesBatches: boolean): void {
+    const {kind} = this.#queue.head!
+    this.beganAtMs = this.#host.clock.nowMs
+    this.#isClosed = false
+    if (this.#transaction.isOpen || kind === 'multi') this.mode = 'transaction'
+    else if (this.#batch.doubtCount > 0 || (takesBatches && this.#beginBatch(route, kind))) this.#sendBatch(route)
+    else {
+      this.release()
+      this.mode = 'plain'
+    }
+  }
+
+  /** False: the requests at the head need none. */
+  #beginBatch(route: Route, kind: Kind): boolean {
+    if (kind === 'watch' || isBlocking(kind)) {
+      this.#number(route, 1, kind === 'blockingWrite' ? 1 : 0, kind !== 'watch')
+      return true
+    }
+    let count = 0
+    let writeCount = 0
+    let bytes = 0
+    for (
+      let one = this.#queue.head;
+      one !== null && count < BATCH_REQUESTS_MAX && bytes < FLIGHT_BYTES_MAX;
+      one = one.next
+    ) {
+      if (one.kind === 'write') writeCount = count + 1
+      else if (one.kind !== 'read') break
+      count++
+      bytes += one.length
+    }
+    // CLIENT CACHING applies to the very next request.
+    if (writeCount === 0 || (kind === 'read' && this.#settings.caching !== null)) return false
+    this.#number(route, count, writeCount, false)
+    return true
+  }
+
+  #number({stamp}: Route, count: number, writeCount: number, isBlocking: boolean): void {
+    const {nodes, clock} = this.#host
+    const {database} = this.#settings
+    const tag = this.#toldTag >= 0 ? this.#toldTag : (nodes.tags.get(database) ?? database)
+    this.#batch.begin({count, writeCount, stamp, tag, isBlocking}, clock.realMs)
+  }
+
+  #sendBatch({channel}: Route): void {
+    const queue = this.#queue
+    this.mode = 'batch'
+    this.#isClosed = true
+    this.#writeHeader(channel, isBlocking(queue.head!.kind) ? this.#blockingFlags() : undefined)
+    for (let left = this.#batch.count; left > 0; left--) queue.sendNext(channel)
+  }
+
+  #blockingFlags(): AttemptFlags {
+    const {realMs} = this.#host.clock
+    if (this.#waitsSinceMs < 0) this.#waitsSinceMs = realMs
+    return {waitedMs: realMs - this.#waitsSinceMs, isRecalled: this.isRecalled}
+  }
+
+  #writeHeader(channel: Channel, flags: AttemptFlags | undefined): void {
+    const header = this.#batch.header(flags)
+    channel.write(header, 0, header.length)
+  }
+
+  #growPlain(channel: Channel, takesBatches: boolean): void {
+    const queue = this.#queue
+    while (queue.unsent !== null && queue.maySendMore && !this.#isClosed) {
+      const {kind} = queue.unsent
+      if (kind !== 'read') {
+        const isAlone = kind === 'watch' || isBlocking(kind)
+        if (kind === 'multi' || kind === 'quit' || (kind === 'write' && takesBatches)) return
+        if (isAlone && queue.sentCount > 0) return
+        if (hasEffect(kind) && this.#riskyCount < queue.sentCount) return
+        if (hasEffect(kind)) this.#riskyCount++
+        this.#isClosed = isAlone
+      }
+      queue.sendNext(channel)
+    }
+  }
+
+  #growTransaction(route: Route, takesBatches: boolean): void {
+    const queue = this.#queue
+    while (queue.unsent !== null && queue.maySendMore && !this.#isClosed) {
+      const request = queue.unsent
+      const {kind} = request
+      if (kind === 'quit') return
+      if (kind === 'exec') this.#prepareExec(request, route, takesBatches)
+      this.#transaction.note(kind)
+      this.#isClosed = kind === 'exec' || kind === 'discard' || kind === 'reset' || this.isMultiRepeated
+      queue.sendNext(route.channel)
+    }
+  }
+
+  #prepareExec(exec: QueuedRequest, route: Route, takesBatches: boolean): void {
+    const {watch, isSpoiled} = this.#transaction
+    if (this.#batch.doubtCount > 0) {
+      if (this.#canRepeat(takesBatches)) return this.#writeHeader(route.channel, {isWatchLost: watch !== 'none'})
+      return this.#abort(exec, OUTCOME_UNKNOWN)
+    }
+    this.release()
+    if (exec.ownReply !== null) return
+    if (isSpoiled) return this.#abort(exec, ABORTED)
+    if (watch === 'lost') return this.#abort(exec, WATCH_FAILED[this.#settings.protocol])
+    if (!takesBatches || !this.#transaction.usesDatabase || !this.#transaction.hasEffect) return
+    this.#number(route, 1, 1, false)
+    this.#writeHeader(route.channel, undefined)
+  }
+
+  #abort(exec: QueuedRequest, reply: Buffer): void {
+    this.release()
+    this.#queue.rewrite(exec, ABORT)
+    exec.ownReply = reply
+  }
+
+  #transactionLost(): void {
+    const queue = this.#queue
+    let last = queue.head!
+    for (let i = 1; i < queue.sentCount; i++) last = last.next!
+    this.isMultiRepeated ||= !this.#transaction.isOpen && queue.sentCount > 1
+    queue.rewind()
+    if (last.kind !== 'exec' || last.ownReply !== null) return
+    if (this.#batch.count > 0) this.#batch.lost()
+    else if (this.#transaction.hasEffect) this.#abort(last, OUTCOME_UNKNOWN)
+  }
+}

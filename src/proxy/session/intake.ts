@@ -1,0 +1,162 @@
+/**
+ * Turns a client's bytes into queued requests. What needs no node is decided here: CLIENT REPLY, QUIT, protocol errors, and the commands that the proxy refuses.
+ * A node always replies, because the proxy must know what has run.
+ *
+ * Hot path: `npm run bench -- proxy`.
+ */
+import {encodeRequest} from '../../client/protocol/encoder.ts'
+import {SHARED_READ_BYTES} from '../../constants.ts'
+import {putBackFor} from '../../protocol/put-back.ts'
+import {releaseRequest, type Request} from '../../resp/request.ts'
+import {BAD, COMPLETE, RequestDecoder} from '../../resp/request-decoder.ts'
+import {UNKNOWN_COMMAND, commandOf, isBlocking, type KnownCommand} from '../commands/kinds.ts'
+import {OK, PING, SPOILER, errorReply} from './replies.ts'
+import {QueuedRequest, type RequestQueue} from './request-queue.ts'
+import type {Counts} from '../host.ts'
+
+const STAR = 42
+/** Of an argument that is compared with a word or quoted in an error. */
+const WORD_BYTES_MAX = 128
+const NOTHING = Buffer.alloc(0)
+
+export class Intake {
+  isStopped = false
+  readonly #counts: Counts
+  readonly #queue: RequestQueue
+  readonly #decoder = new RequestDecoder()
+  #replyMode: 'on' | 'off' | 'skip' = 'on'
+  /** The last MULTI that was taken has no EXEC yet. */
+  #isInMulti = false
+  #isInline = false
+
+  constructor(queue: RequestQueue, counts: Counts) {
+    this.#counts = counts
+    this.#queue = queue
+  }
+
+  /** Bytes of an incomplete request. */
+  get heldBytes(): number {
+    return this.#decoder.heldBytes
+  }
+
+  read(bytes: Buffer, length: number): void {
+    const decoder = this.#decoder
+    for (let at = 0; at < length && !this.isStopped; at = decoder.used) {
+      if (decoder.heldBytes === 0) this.#isInline = bytes[at] !== STAR
+      const result = decoder.next(bytes, at, length)
+      if (result === BAD) this.end(errorReply(`ERR ${decoder.error}`))
+      else if (result === COMPLETE && decoder.request.argc > 0) this.#take(decoder.request, bytes, at)
+    }
+    // An incomplete request still needs the places of its arguments.
+    if (decoder.heldBytes === 0) releaseRequest(decoder.request)
+  }
+
+  /** Takes nothing more. */
+  stop(): void {
+    this.isStopped = true
+    this.#decoder.dropHeld()
+  }
+
+  /** Takes nothing more. The connection ends with these words when the earlier requests are answered. */
+  end(words: Buffer): void {
+    if (this.isStopped) return
+    this.stop()
+    const last = this.#addOwn(NOTHING, words)
+    last.kind = 'quit'
+  }
+
+  #take(request: Request, bytes: Buffer, at: number): void {
+    const command = commandOf(request)
+    const isMuted = this.#replyMode !== 'on'
+    if (this.#replyMode === 'skip') this.#replyMode = 'on'
+    this.#counts.requests++
+    if (command.kind === 'quit') return this.end(isMuted ? NOTHING : OK)
+    // A browser can be made to send an HTTP request here, with commands in its body.
+    if (command === UNKNOWN_COMMAND && /^(POST|HOST:)$/i.test(wordAt(request, 0))) return this.end(NOTHING)
+    if (command.name === 'client|reply' && request.argc === 3) return this.#setReplyMode(request, isMuted)
+    const isRefused =
+      command.kind === 'refused' || (this.#isInMulti && (command.kind === 'subscribe' || command.kind === 'monitor'))
+    const queued = isRefused
+      ? this.#addOwn(SPOILER, refusalOf(command, request))
+      : this.#add(command, request, bytes, at)
+    queued.isMuted = isMuted
+    if (!isRefused && command.kind !== 'read') this.#refine(queued, request)
+  }
+
+  #add(command: KnownCommand, request: Request, bytes: Buffer, at: number): QueuedRequest {
+    const {buf, argc, off, len} = request
+    if (this.#isInline) {
+      const args = off.slice(0, argc).map((from, i) => buf.subarray(from, from + len[i]!))
+      return this.#queue.add(new QueuedRequest(command, encodeRequest(args)))
+    }
+    if (buf === bytes) return this.#queue.addCopy(command, bytes, at, this.#decoder.used)
+    // It came in several reads, and the decoder has left its buffer to it.
+    const end = off[argc - 1]! + len[argc - 1]! + 2
+    if (end < SHARED_READ_BYTES) return this.#queue.addCopy(command, buf, 0, end)
+    return this.#queue.add(new QueuedRequest(command, buf, 0, end))
+  }
+
+  /** The node gets a stand-in, so that the reply keeps its place. */
+  #addOwn(standIn: Buffer, reply: Buffer): QueuedRequest {
+    const queued = new QueuedRequest(UNKNOWN_COMMAND, standIn)
+    queued.kind = 'harmless'
+    queued.ownReply = reply
+    return this.#queue.add(queued)
+  }
+
+  /** Notes what depends on the arguments. */
+  #refine(queued: QueuedRequest, request: Request): void {
+    const {kind, name} = queued.command
+    if (kind === 'write') {
+      if (name === 'copy' && hasWord(request, 3, 'DB')) queued.kind = 'unrepeatable'
+    } else if (kind === 'setting' || kind === 'subscribe') queued.words = wordsOf(request)
+    else if (isBlocking(kind)) {
+      queued.mayWait = !name.startsWith('xread') || hasWord(request, 1, 'BLOCK')
+      queued.putBack = putBackFor(name, name === 'blmpop' ? wordAt(request, 3 + Number(wordAt(request, 2))) : '')
+    } else if (kind === 'exec') this.#isInMulti = false
+    else if (kind === 'multi' || kind === 'discard' || kind === 'reset') {
+      if (request.argc > 1) queued.kind = 'harmless'
+      else this.#isInMulti = kind === 'multi'
+      if (queued.kind !== 'reset') return
+      this.#replyMode = 'on'
+      queued.isMuted = false
+    }
+  }
+
+  #setReplyMode(request: Request, isMuted: boolean): void {
+    const mode = wordAt(request, 2).toLowerCase()
+    if (this.#isInMulti)
+      this.#addOwn(SPOILER, errorReply('ERR Command not allowed inside a transaction')).isMuted = isMuted
+    else if (mode === 'on') {
+      this.#replyMode = mode
+      this.#addOwn(PING, OK)
+    } else if (mode !== 'off' && mode !== 'skip') this.#addOwn(PING, errorReply('ERR syntax error')).isMuted = isMuted
+    else if (this.#replyMode !== 'off') this.#replyMode = mode
+  }
+}
+
+/** Empty if there is no such argument. */
+function wordAt({argc, buf, off, len}: Request, i: number): string {
+  if (!Number.isInteger(i) || i < 0 || i >= argc) return ''
+  return buf.toString('latin1', off[i], off[i]! + Math.min(len[i]!, WORD_BYTES_MAX))
+}
+
+function wordsOf({argc, buf, off, len}: Request): string[] {
+  return off.slice(0, argc).map((from, i) => buf.toString('latin1', from, from + Math.min(len[i]!, SHARED_READ_BYTES)))
+}
+
+function hasWord(request: Request, first: number, word: string): boolean {
+  for (let i = first; i < request.argc; i++) if (wordAt(request, i).toUpperCase() === word) return true
+  return false
+}
+
+/** Clients that probe for a command expect Redis' words for an unknown one. */
+function refusalOf({name, kind}: KnownCommand, request: Request): Buffer {
+  const typed = wordAt(request, 0)
+  if (kind !== 'refused') return errorReply(`ERR kv proxy does not allow ${name.toUpperCase()} inside a transaction`)
+  if (name.startsWith('client|')) return errorReply(`ERR unknown subcommand '${wordAt(request, 1)}'. Try CLIENT HELP.`)
+  if (!name.startsWith('kvbatch'))
+    return errorReply(`ERR kv proxy does not relay ${name.toUpperCase()}: connect to a node instead`)
+  const args = request.argc > 1 ? `'${wordAt(request, 1)}' ` : ''
+  return errorReply(`ERR unknown command '${typed}', with args beginning with: ${args}`)
+}

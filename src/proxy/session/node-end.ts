@@ -1,0 +1,258 @@
+/**
+ * A session's side toward the cluster. It finds a node for the waiting requests, pairs the node's replies with them, and decides what follows when a request is
+ * handed back or refused, or the connection is lost.
+ *
+ * Hot path: `npm run bench -- proxy`.
+ */
+import {DATABASE_PATIENCE_MS} from '../../constants.ts'
+import {Patience} from './patience.ts'
+import {betterNode} from './placement.ts'
+import {INVALIDATE_ALL, MINUS, OUTCOME_UNKNOWN, errorReply, lineText} from './replies.ts'
+import {Uplink, type UplinkOwner} from './uplink.ts'
+import type {HandBack} from '../../protocol/kvbatch.ts'
+import type {SessionHost} from '../host.ts'
+import type {Endpoint} from '../nodes/node-list.ts'
+import type {BlockedPop} from './blocked-pop.ts'
+import type {Conversation} from './conversation.ts'
+import type {QueuedRequest, RequestQueue} from './request-queue.ts'
+
+/** A node that has kept a blocking request for so long had a master. One that hands requests back for so long may be cut off. */
+const SETTLED_MS = 1_000
+
+export class NodeEnd implements UplinkOwner {
+  readonly uplink: Uplink
+  /** The client's cache must be told when tracking works again, whether or not the client sends anything. */
+  owesInvalidation = false
+  readonly #host: SessionHost
+  readonly #talk: Conversation
+  readonly #queue: RequestQueue
+  readonly #pop: BlockedPop
+  readonly #patience = new Patience()
+  /** The node that has failed last, and when the session last chose one. */
+  #avoided: Endpoint | null = null
+  #placedAtMs = 0
+  /** The node that was lost while it had the read at the head. That read may be what kills nodes, so it is not sent to a third. */
+  #readLostAt: Endpoint | null = null
+  /** The request that the long frame under way answers; null: that is a message. */
+  #streamed: QueuedRequest | null = null
+
+  constructor(host: SessionHost, talk: Conversation, pop: BlockedPop) {
+    this.#host = host
+    this.#talk = talk
+    this.#queue = talk.queue
+    this.#pop = pop
+    this.uplink = new Uplink(host, talk, this)
+  }
+
+  /** Sends what may be sent now. The queue must not be empty. True: it has answered requests instead. */
+  send(): boolean {
+    const {head, sentCount, unsent} = this.#queue
+    const {flight} = this.#talk
+    if (sentCount > 0) {
+      if (unsent !== null && !this.uplink.link!.isSpent) flight.send(this.uplink.link!, this.#takesBatches)
+      return false
+    }
+    const isReady = !flight.isLostForGood(true) && this.connect()
+    if (this.#queue.head !== head) return true
+    if (flight.isLostForGood(!isReady || this.#takesBatches)) {
+      this.#talk.answer(OUTCOME_UNKNOWN)
+      return true
+    }
+    if (isReady) flight.send(this.uplink.link!, this.#takesBatches)
+    return false
+  }
+
+  /** A subscriber is disconnected after a loss, so it needs no receipts. */
+  get #takesBatches(): boolean {
+    return this.uplink.link!.takesBatches && !this.#talk.subscriptions.isActive
+  }
+
+  /** True if the connection is ready for a new flight. Nothing may be in flight. */
+  connect(): boolean {
+    const {uplink} = this
+    const {transaction, subscriptions, settings, owner} = this.#talk
+    const {nowMs} = this.#host.clock
+    if (uplink.link?.isSpent) uplink.leave()
+    if (owner.isOver) return false
+    if (this.#patience.isOver(nowMs)) return this.#giveUp()
+    if (!this.#patience.mayTry(nowMs)) return this.#tryLater()
+    if (uplink.isBusy) return false
+    const next = this.#nextNode()
+    if (next !== null) {
+      this.#placedAtMs = nowMs
+      uplink.open(next)
+    } else if (uplink.link === null) {
+      this.#patience.fail(nowMs)
+      return this.#tryLater()
+    }
+    const mayAskHello = !transaction.isOpen && !subscriptions.isActive && settings.caching === null
+    return uplink.prepare() && (!mayAskHello || uplink.isHelloCurrent())
+  }
+
+  /** Nothing waits for a node. */
+  rest(): void {
+    this.#patience.reset()
+  }
+
+  tick(): void {
+    this.uplink.tick()
+    if (this.#isUnheard()) this.uplink.leave()
+    if (this.#patience.failures > 0) this.#talk.owner.wake()
+  }
+
+  #nextNode(): Endpoint | null {
+    const {link, isPinned} = this.uplink
+    if (link === null) return this.#host.nodes.choose(this.#talk.settings.database, this.#avoided)
+    return isPinned || this.#patience.failures > 0
+      ? null
+      : betterNode(this.#host, this.#talk, link.endpoint, this.#placedAtMs)
+  }
+
+  #tryLater(): false {
+    this.#host.later(this.#talk.owner)
+    return false
+  }
+
+  #giveUp(): false {
+    this.uplink.leave()
+    if (this.#queue.head === null) this.#talk.owner.disconnect('no_node', 'no node answers')
+    else this.#talk.giveUp()
+    this.#patience.reset()
+    this.#readLostAt = null
+    return false
+  }
+
+  /** Behind a shared address the probe may reach another node than this session. So one long silence counts as a loss, where that does no harm. */
+  #isUnheard(): boolean {
+    const {head, sentCount} = this.#queue
+    const {link, heardAtMs} = this.uplink
+    const {flight, subscriptions, client} = this.#talk
+    if (sentCount === 0 || link!.endpoint.nodeCount === 1 || this.#patience.failures > 0) return false
+    if (head!.mayWait || flight.isRisky || subscriptions.isActive || client.isBehind) return false
+    if (head!.command.name.startsWith('wait')) return false
+    return this.#host.clock.nowMs - Math.max(heardAtMs, flight.beganAtMs) > DATABASE_PATIENCE_MS + SETTLED_MS
+  }
+
+  /** The request that the next reply is for; null: none of the client's. */
+  get #awaited(): QueuedRequest | null {
+    return this.#queue.sentCount > 0 ? this.#queue.head : null
+  }
+
+  frame(bytes: Buffer, from: number, to: number): void {
+    const talk = this.#talk
+    const request = this.#awaited
+    const role = talk.subscriptions.roleOf(bytes, from, to, request, talk.settings.protocol)
+    if (role === 'reply') {
+      // A reply that nobody has asked for says why the node is about to close.
+      if (request === null) return this.uplink.isBusy ? this.uplink.take(bytes, from, to) : this.uplink.leave()
+      if (bytes[from] === MINUS && this.#isRetried(request, lineText(bytes, from, to))) return
+      this.#progress()
+      if (!this.#pop.takes(request, bytes, from, to)) talk.answer(bytes, from, to)
+      return
+    }
+    if (role !== 'goodbye') talk.client.write(bytes, from, to)
+    if (role !== 'confirmation') return
+    this.#progress()
+    if (talk.subscriptions.confirm(bytes, to, request!)) talk.finish(false)
+  }
+
+  beginStream(start: Buffer): boolean {
+    const {subscriptions, settings, transaction} = this.#talk
+    const request = this.#awaited
+    const role = subscriptions.roleOf(start, 0, start.length, request, settings.protocol)
+    const isNeededWhole = request === null || request.putBack !== null || start[0] === MINUS || transaction.hasSettings
+    if (role !== 'message' && (role !== 'reply' || isNeededWhole)) return false
+    this.#streamed = role === 'reply' ? request : null
+    this.stream(start, 0, start.length, false)
+    return true
+  }
+
+  stream(bytes: Buffer, from: number, to: number, isLast: boolean): void {
+    if (!this.#streamed?.isMuted) this.#talk.client.write(bytes, from, to)
+    if (!isLast || this.#streamed === null) return
+    this.#streamed = null
+    this.#progress()
+    this.#talk.finish(false)
+  }
+
+  #progress(): void {
+    this.#patience.reset()
+    this.#avoided = this.#readLostAt = null
+  }
+
+  /** True if the error is not the request's reply. */
+  #isRetried(request: QueuedRequest, error: string): boolean {
+    const {flight, subscriptions, owner} = this.#talk
+    const handBack = flight.handBackIn(error)
+    if (handBack !== null) this.#handedBack(handBack)
+    else if (request.command.isScript || subscriptions.isActive) return false
+    else if (error.startsWith('ERR Protocol error')) owner.disconnect('refused', error, errorReply(error))
+    else if (error.startsWith('LOADING')) return this.#triesElsewhere(request)
+    // For a batch in doubt it is final: a master has looked for the receipt.
+    else return error.startsWith('CLUSTERDOWN') && !flight.isInDoubt && this.#triesElsewhere(request)
+    return true
+  }
+
+  /** The node has not run this request. It may have run those behind it. */
+  #triesElsewhere(request: QueuedRequest): boolean {
+    const {flight} = this.#talk
+    const {nowMs} = this.#host.clock
+    const isAlone = this.#queue.sentCount === 1
+    if ((flight.mode === 'transaction' && request.kind !== 'exec') || (!isAlone && flight.isRisky)) return false
+    this.#fail(request.mayWait ? nowMs : flight.beganAtMs)
+    this.uplink.link!.isSpent = true
+    if (this.#patience.isOver(nowMs) && !flight.isInDoubt) return false
+    if (isAlone || flight.mode === 'plain') flight.notRun()
+    this.uplink.leave()
+    return true
+  }
+
+  #handedBack(handBack: HandBack): void {
+    const {uplink} = this
+    const {transaction, flight} = this.#talk
+    const link = uplink.link!
+    const {nowMs} = this.#host.clock
+    this.#fail(nowMs)
+    uplink.skip(this.#queue.sentCount - 1)
+    link.stamp = handBack.stamp
+    if (handBack.reason === 'off') uplink.stopBatches()
+    if (transaction.isOpen) transaction.lose()
+    flight.handedBack(handBack)
+    if (Math.min(this.#patience.waitedMs(nowMs), nowMs - link.openedAtMs) > SETTLED_MS) uplink.leave()
+  }
+
+  /** The requests in flight must be sent again. */
+  #fail(sinceMs: number): void {
+    const {nowMs} = this.#host.clock
+    if (this.#queue.head!.mayWait && nowMs - this.#talk.flight.beganAtMs > SETTLED_MS) this.#patience.reset()
+    this.#patience.fail(nowMs, sinceMs)
+    this.#host.counts.retries++
+  }
+
+  lost(endpoint: Endpoint, wasReady: boolean, isCut: boolean): void {
+    const {flight, subscriptions, transaction, settings, client, owner} = this.#talk
+    const {nowMs} = this.#host.clock
+    const request = this.#awaited
+    this.#avoided = endpoint
+    if (request !== null) this.#fail(nowMs)
+    else if (!wasReady) this.#patience.fail(nowMs)
+    flight.lost()
+    transaction.lose()
+    if (!wasReady) return
+    this.#host.counts.losses++
+    if (isCut) return owner.disconnect('cut_reply', 'its node was lost in the middle of a long reply')
+    if (subscriptions.isActive || settings.tracking === 'redirected')
+      return owner.disconnect('gap', 'it may have missed messages')
+    if (settings.isIncomplete) return owner.disconnect('login', 'it has too many settings to repeat')
+    this.owesInvalidation = settings.tracking === 'on' && settings.protocol === 3
+    if (this.owesInvalidation) client.write(INVALIDATE_ALL)
+    if (request?.kind !== 'read' || flight.mode !== 'plain' || (this.#readLostAt ??= endpoint) === endpoint) return
+    this.#readLostAt = null
+    this.#talk.answer(OUTCOME_UNKNOWN)
+  }
+
+  connected(): void {
+    if (this.owesInvalidation) this.#talk.client.write(INVALIDATE_ALL)
+    this.owesInvalidation = false
+  }
+}

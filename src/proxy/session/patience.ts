@@ -1,0 +1,39 @@
+/** How long a session's requests have got nowhere, and when they may be tried again. All times are the clock's `nowMs`. */
+import {DATABASE_PATIENCE_MS} from '../../constants.ts'
+
+/** A reset connection, a stale stamp and a wrong tag are each fixed by the next attempt. */
+const TRIES_AT_ONCE = 3
+/** The pause is this share of the time waited so far, so it adds little to a failover. */
+const PAUSE_SHARE = 1 / 25
+const PAUSE_MS_MIN = 2
+const PAUSE_MS_MAX = 100
+
+export class Patience {
+  /** Since the last progress. */
+  failures = 0
+  #sinceMs = 0
+  #nextTryMs = 0
+
+  /** `sinceMs`: when the wait began, if this is its first failure. */
+  fail(nowMs: number, sinceMs = nowMs): void {
+    if (this.failures++ === 0) this.#sinceMs = sinceMs
+    const pauseMs = Math.min(PAUSE_MS_MIN + this.waitedMs(nowMs) * PAUSE_SHARE, PAUSE_MS_MAX)
+    this.#nextTryMs = this.failures <= TRIES_AT_ONCE ? nowMs : nowMs + pauseMs
+  }
+
+  reset(): void {
+    this.failures = 0
+  }
+
+  waitedMs(nowMs: number): number {
+    return this.failures === 0 ? 0 : nowMs - this.#sinceMs
+  }
+
+  isOver(nowMs: number): boolean {
+    return this.waitedMs(nowMs) >= DATABASE_PATIENCE_MS
+  }
+
+  mayTry(nowMs: number): boolean {
+    return this.failures === 0 || nowMs >= this.#nextTryMs
+  }
+}

@@ -1,0 +1,186 @@
+/**
+ * One client of the proxy. It does no I/O and reads no clock: host.ts is all that it needs.
+ *
+ *   client -> Intake -> RequestQueue -> Flight -> Uplink -> node
+ *   client <- ClientEnd <- Conversation <- NodeEnd <- ReplyReader <- node
+ *
+ * This file joins the parts, and ends the session when the client leaves or the proxy stops. Events only note what has happened. `advance` acts on that when
+ * all sockets of the turn are read, so the requests of one turn travel together.
+ *
+ * Hot path: `npm run bench -- proxy`.
+ */
+import {BlockedPop} from './blocked-pop.ts'
+import {ClientEnd} from './client-end.ts'
+import {Conversation, type Owner} from './conversation.ts'
+import {Intake} from './intake.ts'
+import {NodeEnd} from './node-end.ts'
+import {errorReply} from './replies.ts'
+import type {Channel, ChannelListener, DisconnectReason, SessionHost} from '../host.ts'
+import type {QueuedRequest, RequestQueue} from './request-queue.ts'
+
+/** Of an incomplete request before the login: ten arguments of 16 KB, as in Redis. */
+const UNAUTHENTICATED_BYTES_MAX = 160 * 1024
+const UNAUTHENTICATED = errorReply('ERR Protocol error: unauthenticated bulk length')
+const IDLE_MS = 2_000
+
+export class Session implements ChannelListener, Owner {
+  /** It needs no node any more. The client may still have replies to read. */
+  isOver = false
+  readonly #host: SessionHost
+  readonly #client: ClientEnd
+  readonly #talk: Conversation
+  readonly #queue: RequestQueue
+  readonly #intake: Intake
+  readonly #pop: BlockedPop
+  readonly #node: NodeEnd
+  #isPlanned = false
+  #isDraining = false
+
+  constructor(host: SessionHost, channel: Channel) {
+    this.#host = host
+    this.#client = new ClientEnd(host, channel)
+    this.#talk = new Conversation(host, this.#client, this)
+    this.#queue = this.#talk.queue
+    this.#intake = new Intake(this.#queue, host.counts)
+    this.#pop = new BlockedPop(host, this.#talk)
+    this.#node = new NodeEnd(host, this.#talk, this.#pop)
+  }
+
+  receive(bytes: Buffer, length: number): void {
+    this.#intake.read(bytes, length)
+    this.#client.regulate(this.#queue.isFull || this.#awaitsLogin)
+    this.wake()
+  }
+
+  /** The requests that have come still run. */
+  ended(): void {
+    this.#client.hasEnded = true
+    this.#intake.stop()
+    this.wake()
+  }
+
+  closed(): void {
+    this.#client.isGone = true
+    this.ended()
+  }
+
+  backlogChanged(): void {
+    this.wake()
+  }
+
+  wake(): void {
+    if (this.#isPlanned) return
+    this.#isPlanned = true
+    this.#host.soon(this)
+  }
+
+  advance(): void {
+    const {uplink} = this.#node
+    this.#isPlanned = false
+    this.#pop.deliver()
+    while (!this.isOver && this.#step());
+    if (this.isOver) return this.#closeWhenRead()
+    this.#client.regulate(this.#queue.isFull || this.#awaitsLogin)
+    uplink.link?.channel.setPaused(this.#client.isBehind && !uplink.isBusy)
+  }
+
+  tick(): void {
+    if (this.#client.isStalled(this.isOver)) {
+      this.#client.destroy()
+      this.disconnect('stalled', 'it does not read its replies')
+    }
+    this.#node.tick()
+    if (this.#host.clock.nowMs - this.#node.uplink.heardAtMs > IDLE_MS) this.#queue.shrink()
+    // Other clients may have made room.
+    if (this.#client.isBehind) this.wake()
+  }
+
+  /** The session ends as soon as its client is in the middle of nothing. `isUrgent`: it takes no further request. */
+  drain(isUrgent: boolean): void {
+    this.#isDraining = true
+    if (isUrgent) this.#intake.stop()
+    this.wake()
+  }
+
+  destroy(): void {
+    this.#client.destroy()
+    this.#end()
+    this.#closeWhenRead()
+  }
+
+  disconnect(reason: DisconnectReason, why: string, words?: Buffer): void {
+    if (this.isOver) return this.wake()
+    this.#host.counts.disconnects[reason]++
+    this.#host.log[reason === 'gap' ? 'debug' : 'warn']({reason}, `a client is disconnected: ${why}`)
+    this.#end()
+    if (words !== undefined) this.#client.write(words)
+  }
+
+  /** A remote client can make the proxy hold a large request only when a node has let it in. */
+  get #awaitsLogin(): boolean {
+    if (!this.#client.isRemote || this.#intake.heldBytes <= UNAUTHENTICATED_BYTES_MAX) return false
+    return !this.#talk.settings.hasLogin && this.#node.uplink.needsLogin !== false
+  }
+
+  /** True if there may be more to do at once. */
+  #step(): boolean {
+    const {head, sentCount} = this.#queue
+    if (head === null) return this.#whenIdle()
+    const mustNotWait = head.mayWait && (this.#client.hasEnded || this.#isDraining) && !this.#talk.transaction.isOpen
+    if (mustNotWait && !this.#recall(head)) return this.#end()
+    if (head.kind !== 'quit' || sentCount > 0) return this.#node.send()
+    this.#client.write(head.ownReply!)
+    return this.#end()
+  }
+
+  #whenIdle(): boolean {
+    const {uplink} = this.#node
+    const isBetweenRequests = !this.#talk.transaction.isUnderWay && this.#intake.heldBytes === 0
+    const isDone = this.#intake.isStopped || (this.#isDraining && isBetweenRequests)
+    if (isDone && (this.#client.hasEnded || !uplink.link?.reader.isStreaming)) return this.#end()
+    if (this.#awaitsLogin && uplink.needsLogin) {
+      this.#intake.end(UNAUTHENTICATED)
+      return true
+    }
+    if (this.#node.owesInvalidation || this.#awaitsLogin) this.#node.connect()
+    else this.#node.rest()
+    return false
+  }
+
+  /** Ends the wait of the blocking request at the head. False: it has popped nothing that could be lost, so the session can end. */
+  #recall(head: QueuedRequest): boolean {
+    const {flight} = this.#talk
+    const {link} = this.#node.uplink
+    const isInFlight = this.#queue.sentCount > 0
+    if (head.kind === 'blockingRead' || (this.#client.isGone && head.putBack === null)) return false
+    if (!isInFlight && (!flight.isInDoubt || flight.isLostForGood(true))) return false
+    if (flight.isRecalled) return true
+    flight.isRecalled = true
+    this.#pop.beLast()
+    this.#intake.stop()
+    this.#queue.keepOnlyHead()
+    if (!isInFlight) return true
+    // The node drops the wait, sends what it has popped, and closes. If nothing comes, the next attempt asks for the receipt.
+    link!.isSpent = true
+    link!.channel.halfClose()
+    return true
+  }
+
+  #end(): false {
+    this.isOver = true
+    this.#pop.close()
+    this.#intake.stop()
+    this.#node.uplink.close()
+    this.#queue.clear()
+    this.#talk.flight.release()
+    this.wake()
+    return false
+  }
+
+  #closeWhenRead(): void {
+    this.#client.regulate(false)
+    if (!this.#client.flush()) return
+    this.#client.close()
+    this.#host.forget(this)
+  }
+}

@@ -1,0 +1,97 @@
+/** What a client has set on its connection: login, protocol, database and the like. Only what has succeeded is kept, and the next connection is told the same. */
+import {DEFAULT_USER} from '../../base/user-names.ts'
+import {encodeRequest} from '../../client/protocol/encoder.ts'
+
+/** Each PREFIX of tracking and each capability may add one. */
+const KEPT_MAX = 256
+const TRACKING = 'tracking '
+
+type Words = readonly string[]
+
+export class Settings {
+  database = 0
+  protocol: 2 | 3 = 2
+  /** `redirected`: the invalidations go to another connection, which the proxy cannot write to. */
+  tracking: 'off' | 'on' | 'redirected' = 'off'
+  /** CLIENT CACHING, until the command that it applies to is answered. */
+  caching: Words | null = null
+  /** There were too many to keep. */
+  isIncomplete = false
+  #login: Words | null = null
+  /** A name that HELLO has given is repeated by HELLO, which needs no permission. */
+  #helloName: string | null = null
+  #others: Map<string, Words> | null = null
+
+  get hasLogin(): boolean {
+    return this.#login !== null
+  }
+
+  /** The login comes first. */
+  requests(): Buffer[] {
+    const name = this.#helloName === null ? [] : ['SETNAME', this.#helloName]
+    const all = [
+      this.#login,
+      this.protocol === 3 || name.length > 0 ? ['HELLO', String(this.protocol), ...name] : null,
+      this.database === 0 ? null : ['SELECT', String(this.database)],
+      ...(this.#others?.values() ?? []),
+      this.caching,
+    ]
+    return all.flatMap((words) => (words ? encodeRequest(words.map((word) => Buffer.from(word, 'latin1'))) : []))
+  }
+
+  /** A node has accepted this request. `name`: of its command. */
+  apply(name: string, words: Words): void {
+    if (name === 'auth') this.#login = words.length === 2 ? ['AUTH', DEFAULT_USER, words[1]!] : words
+    else if (name === 'hello') this.#hello(words)
+    else if (name === 'select') this.database = Number(words[1])
+    else if (name === 'client|caching') this.caching = words
+    else if (name === 'client|tracking') this.#track(words)
+    else if (name === 'client|setinfo' || name === 'client|capa')
+      this.#keep(`${name} ${words[2]!.toLowerCase()}`, words)
+    else this.#keep(name === 'readwrite' ? 'readonly' : name, words)
+  }
+
+  /** RESET. */
+  clear(): void {
+    this.database = 0
+    this.protocol = 2
+    this.tracking = 'off'
+    this.isIncomplete = false
+    this.caching = this.#login = this.#helloName = this.#others = null
+  }
+
+  stopTracking(): void {
+    for (const key of this.#others?.keys() ?? []) if (key.startsWith(TRACKING)) this.#others!.delete(key)
+    this.tracking = 'off'
+    this.caching = null
+  }
+
+  #hello(words: Words): void {
+    if (words.length > 1) this.protocol = words[1] === '3' ? 3 : 2
+    for (let i = 2; i < words.length; i++) {
+      if (words[i]!.toUpperCase() === 'AUTH') this.#login = ['AUTH', words[++i]!, words[++i]!]
+      else {
+        this.#helloName = words[++i]!
+        this.#others?.delete('client|setname')
+      }
+    }
+  }
+
+  #track(words: Words): void {
+    if (words[2]!.toUpperCase() === 'OFF') return this.stopTracking()
+    this.tracking = 'on'
+    for (let i = 3; i < words.length; i++) {
+      const word = words[i]!.toUpperCase()
+      if (word === 'REDIRECT') this.tracking = 'redirected'
+      else if (word === 'PREFIX') i++
+    }
+    this.#keep(TRACKING + words.join(' '), words)
+  }
+
+  #keep(key: string, words: Words): void {
+    const others = (this.#others ??= new Map())
+    others.delete(key)
+    if (others.size < KEPT_MAX) others.set(key, words)
+    else this.isIncomplete = true
+  }
+}

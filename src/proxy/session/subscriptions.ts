@@ -1,0 +1,65 @@
+/**
+ * Tells a node's messages from its replies, so that requests and replies stay paired on a connection that subscribes, monitors or tracks. SUBSCRIBE has one
+ * confirmation for each channel. UNSUBSCRIBE without a channel has as many as there were, which the counts in the confirmations tell.
+ */
+import {GOODBYE} from '../../resp/goodbye.ts'
+import type {QueuedRequest} from './request-queue.ts'
+
+const STAR = 42
+const PLUS = 43
+const COLON = 58
+const PUSH = 62
+const ZERO = 48
+/** The first word of a push is within so many bytes. */
+const HEAD_BYTES = 32
+const FIRST_WORD = /^[*>]\d+\r\n(?:\$\d+\r\n|\+)([a-z-]+)\r\n/
+
+/** `goodbye`: the node is about to close. It is no news for the client, whose connection stays. */
+export type FrameRole = 'reply' | 'message' | 'confirmation' | 'goodbye'
+
+export class Subscriptions {
+  isMonitor = false
+  /** The client is leaving, and will miss nothing. */
+  isForgotten = false
+  #channels = 0
+  #patterns = 0
+  #shards = 0
+  /** Of the request that is being answered. */
+  #confirmed = 0
+
+  /** The client would miss messages if the connection were replaced. */
+  get isActive(): boolean {
+    return !this.isForgotten && (this.isMonitor || this.#channels + this.#patterns + this.#shards + this.#confirmed > 0)
+  }
+
+  /** `awaited`: the oldest request in flight. The frame may be incomplete. */
+  roleOf(bytes: Buffer, from: number, to: number, awaited: QueuedRequest | null, protocol: 2 | 3): FrameRole {
+    const type = bytes[from]
+    if (type === PLUS) return this.isMonitor && (bytes[from + 1]! - ZERO) >>> 0 <= 9 ? 'message' : 'reply'
+    const isSubscribing = awaited !== null && awaited.kind === 'subscribe'
+    const isSubscribed = this.#channels + this.#patterns + this.#shards > 0
+    if (type !== PUSH && (type !== STAR || protocol === 3 || !(isSubscribing || isSubscribed))) return 'reply'
+    const word = FIRST_WORD.exec(bytes.toString('latin1', from, Math.min(to, from + HEAD_BYTES)))?.[1]
+    if (isSubscribing && word === awaited.command.name) return 'confirmation'
+    if (type === PUSH) return word === GOODBYE ? 'goodbye' : 'message'
+    return word === 'pong' ? 'reply' : 'message'
+  }
+
+  /** Takes a complete confirmation. True if it is the last one of its request. */
+  confirm(bytes: Buffer, to: number, {command: {name}, words}: QueuedRequest): boolean {
+    const count = Number(bytes.toString('latin1', bytes.lastIndexOf(COLON, to - 1) + 1, to - 2))
+    let left: number
+    if (name === 'ssubscribe' || name === 'sunsubscribe') left = this.#shards = count
+    else if (name.startsWith('p')) left = this.#patterns = count - this.#channels
+    else left = this.#channels = count - this.#patterns
+    const isLast = words!.length === 1 ? left <= 0 : ++this.#confirmed === words!.length - 1
+    if (isLast) this.#confirmed = 0
+    return isLast
+  }
+
+  /** RESET. */
+  clear(): void {
+    this.isMonitor = false
+    this.#channels = this.#patterns = this.#shards = 0
+  }
+}

@@ -1,0 +1,90 @@
+/**
+ * A client's WATCH and open MULTI. The queued commands are kept until EXEC, because a new connection must be told them again. A watch cannot be repeated: the
+ * keys may have changed in between.
+ */
+import {TRANSACTION_BYTES_MAX} from '../../constants.ts'
+import {ReplyScanner} from '../../resp/reply-scanner.ts'
+import {hasEffect, usesDatabase, type Kind} from '../commands/kinds.ts'
+import {MINUS, SPOILER} from './replies.ts'
+import type {Channel} from '../host.ts'
+import type {QueuedRequest} from './request-queue.ts'
+import type {Settings} from './settings.ts'
+
+const STAR = 42
+const LF = 10
+/** What a kept request takes beside its bytes, about. */
+const REQUEST_BYTES = 128
+
+export class Transaction {
+  /** The client was told that MULTI has succeeded. */
+  isOpen = false
+  /** A command was refused, so EXEC must fail. */
+  isSpoiled = false
+  watch: 'none' | 'held' | 'lost' = 'none'
+  /** What the current connection has of the open transaction. */
+  atNode: 'nothing' | 'multi' | 'all' = 'all'
+  /** A queued command is a setting, so the reply to EXEC must be looked at. */
+  hasSettings = false
+  /** Of the commands that were queued or sent since MULTI. */
+  usesDatabase = false
+  hasEffect = false
+  #queued: QueuedRequest[] = []
+  #bytes = 0
+
+  /** The connection has state that a new one would lack. */
+  get isUnderWay(): boolean {
+    return this.isOpen || this.watch !== 'none'
+  }
+
+  note(kind: Kind): void {
+    this.usesDatabase ||= kind !== 'watch' && usesDatabase(kind)
+    this.hasEffect ||= hasEffect(kind)
+  }
+
+  keep(request: QueuedRequest): void {
+    this.note(request.kind)
+    this.#bytes += request.length + REQUEST_BYTES
+    if (this.isSpoiled || this.#bytes > TRANSACTION_BYTES_MAX) return this.spoil()
+    this.#queued.push(request)
+    this.hasSettings ||= request.kind === 'setting'
+  }
+
+  spoil(): void {
+    this.isSpoiled = true
+    this.#queued = []
+  }
+
+  /** The node has forgotten the watches and the queue. */
+  lose(): void {
+    if (this.watch === 'held') this.watch = 'lost'
+    if (this.isOpen) this.atNode = 'nothing'
+  }
+
+  /** Sends the queued commands again, and returns their number. */
+  repeat(channel: Channel): number {
+    this.atNode = 'all'
+    if (this.isSpoiled) channel.write(SPOILER, 0, SPOILER.length)
+    for (const request of this.#queued) request.writeTo(channel)
+    return this.isSpoiled ? 1 : this.#queued.length
+  }
+
+  /** Applies the settings among the queued commands that have succeeded, by the complete reply to EXEC. */
+  applySettings(settings: Settings, bytes: Buffer, from: number, to: number): void {
+    if (!this.hasSettings || bytes[from] !== STAR || bytes[from + 1] === MINUS) return
+    const scanner = new ReplyScanner()
+    let at = bytes.indexOf(LF, from) + 1
+    for (const {kind, command, words} of this.#queued) {
+      if (at < 0 || at >= to) return
+      if (kind === 'setting' && bytes[at] !== MINUS) settings.apply(command.name, words!)
+      at = scanner.endOfReply(bytes, at, to)
+    }
+  }
+
+  end(): void {
+    this.isOpen = this.isSpoiled = this.hasSettings = this.usesDatabase = this.hasEffect = false
+    this.watch = 'none'
+    this.atNode = 'all'
+    this.#queued = []
+    this.#bytes = 0
+  }
+}

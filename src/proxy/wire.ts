@@ -1,0 +1,206 @@
+/**
+ * A `Channel` over a socket, to a client or to a node. All sockets read into one buffer. What is written in a turn of the loop collects in another, and each
+ * socket gets one write when the turn ends. Only what the kernel does not take then is copied and kept.
+ *
+ * Hot path: `npm run bench -- proxy`.
+ */
+import {copyBytes} from '../base/bytes.ts'
+import {SHARED_READ_BYTES} from '../constants.ts'
+import {Outbox} from '../resp/outbox.ts'
+import {linger} from '../sockets/linger.ts'
+import {handleOf, readInto, writeDirectly} from '../sockets/raw-socket.ts'
+import type {Socket} from 'node:net'
+import type {Channel, ChannelListener} from './host.ts'
+
+const TURN_BYTES = 256 * 1024
+/** A longer piece is not worth the copy: it is written at once. */
+const COPY_BYTES_MAX = 16 * 1024
+
+/** What all wires of a proxy share. */
+export class WirePool {
+  readonly readBuffer = Buffer.allocUnsafeSlow(SHARED_READ_BYTES)
+  /** Of all wires to clients. */
+  clientBacklogBytes = 0
+  readonly #buffer = Buffer.allocUnsafeSlow(TURN_BYTES)
+  readonly #view = new DataView(this.#buffer.buffer, 0, TURN_BYTES)
+  /** The pieces of the buffer: whose each is, and where it begins. */
+  readonly #wires: (Wire | null)[] = []
+  readonly #starts: number[] = []
+  #count = 0
+  #used = 0
+  readonly #planFlush: () => void
+
+  /** `planFlush`: has `flush` called at the end of the turn. */
+  constructor(planFlush: () => void) {
+    this.#planFlush = planFlush
+  }
+
+  add(wire: Wire, bytes: Buffer, from: number, to: number): void {
+    const length = to - from
+    if (length > COPY_BYTES_MAX || this.#used + length > TURN_BYTES) this.flush()
+    if (length > COPY_BYTES_MAX) return wire.send(bytes, from, to)
+    if (this.#count === 0) this.#planFlush()
+    if (this.#count === 0 || this.#wires[this.#count - 1] !== wire) {
+      this.#wires[this.#count] = wire
+      this.#starts[this.#count++] = this.#used
+    }
+    copyBytes(this.#buffer, this.#view, this.#used, bytes, from, length)
+    this.#used += length
+  }
+
+  flush(): void {
+    const count = this.#count
+    for (let i = 0; i < count; i++) {
+      this.#wires[i]!.send(this.#buffer, this.#starts[i]!, i + 1 < count ? this.#starts[i + 1]! : this.#used)
+      this.#wires[i] = null
+    }
+    this.#count = this.#used = 0
+  }
+}
+
+export class Wire implements Channel {
+  backlogBytes = 0
+  readonly #pool: WirePool
+  readonly #socket: Socket
+  readonly #isClient: boolean
+  #listener: ChannelListener | null = null
+  /** -1: writes must go through the stream, because the socket is encrypted or not connected yet. */
+  #fd = -1
+  /** The backlog: first what the stream has, then these chunks, then the outbox. The stream gets one chunk at a time, so that progress shows. */
+  #chunks: Buffer[] = []
+  #outbox: Outbox | null = null
+  #isPaused = false
+  /** TLS reports the end while reading is paused, when earlier bytes still wait. */
+  #holdsEnd = false
+  #isEnding = false
+
+  constructor(pool: WirePool, socket: Socket, side: 'client' | 'node') {
+    this.#pool = pool
+    this.#socket = socket
+    this.#isClient = side === 'client'
+    socket.allowHalfOpen = true
+  }
+
+  get isLocal(): boolean {
+    const {remoteAddress, destroyed} = this.#socket
+    // A Unix socket has no address, and neither has a closed one.
+    return remoteAddress === undefined ? !destroyed && this.#socket.localPort === undefined : isLoopback(remoteAddress)
+  }
+
+  start(listener: ChannelListener): void {
+    const socket = this.#socket
+    const first = socket.readableLength > 0 ? (socket.read() as Buffer) : null
+    this.#listener = listener
+    socket.on('error', (error) => this.#closed(error)).on('close', () => this.#closed(null))
+    socket.on('end', this.#ended)
+    socket.on('data', (bytes: Buffer) => this.#listener?.receive(bytes, bytes.length, this))
+    if (socket.connecting) socket.once('connect', () => this.#useHandle())
+    else this.#useHandle()
+    socket.resume()
+    if (first !== null) listener.receive(first, first.length, this)
+  }
+
+  write(bytes: Buffer, from: number, to: number): void {
+    this.#pool.add(this, bytes, from, to)
+  }
+
+  give(bytes: Buffer): void {
+    this.#pool.flush()
+    ;(this.#outbox ??= new Outbox()).append([bytes])
+    this.#queued(bytes.length)
+  }
+
+  flush(): void {
+    this.#pool.flush()
+  }
+
+  /** For the pool. */
+  send(bytes: Buffer, from: number, to: number): void {
+    if (this.#isEnding) return
+    const at = from + (this.backlogBytes > 0 ? 0 : writeDirectly(this.#socket, this.#fd, bytes, from, to - from))
+    if (at === to) return
+    const rest = bytes.subarray(at, to)
+    if (this.backlogBytes === 0) this.#chunks.push(Buffer.from(rest))
+    else (this.#outbox ??= new Outbox()).add(rest)
+    this.#queued(rest.length)
+  }
+
+  setPaused(isPaused: boolean): void {
+    if (isPaused === this.#isPaused) return
+    this.#isPaused = isPaused
+    if (isPaused) return void this.#socket.pause()
+    this.#socket.resume()
+    if (this.#holdsEnd) setImmediate(this.#ended)
+  }
+
+  halfClose(): void {
+    this.#pool.flush()
+    if (this.#isEnding) return
+    this.#isEnding = true
+    if (this.backlogBytes === 0) this.#socket.end()
+  }
+
+  close(): void {
+    this.#listener = null
+    this.halfClose()
+    // Unread bytes would make the kernel drop our last words.
+    this.setPaused(false)
+    if (!this.#socket.destroyed) linger(this.#socket)
+  }
+
+  destroy(): void {
+    this.#listener = null
+    this.#closed(null)
+  }
+
+  #useHandle(): void {
+    const socket = this.#socket
+    if (!('encrypted' in socket)) this.#fd = handleOf(socket)?.fd ?? -1
+    readInto(socket, this.#pool.readBuffer, (length, bytes) => {
+      this.#listener?.receive(bytes, length, this)
+      return !this.#isPaused
+    })
+  }
+
+  readonly #ended = (): void => {
+    this.#holdsEnd = this.#isPaused
+    if (!this.#holdsEnd) this.#listener?.ended(this)
+  }
+
+  #closed(error: Error | null): void {
+    const listener = this.#listener
+    this.#listener = this.#outbox = null
+    this.#isEnding = true
+    this.#chunks = []
+    this.#count(-this.backlogBytes)
+    this.#socket.destroy()
+    listener?.closed(this, error)
+  }
+
+  #queued(bytes: number): void {
+    const wasIdle = this.backlogBytes === 0
+    this.#count(bytes)
+    if (wasIdle) this.#writeChunk()
+  }
+
+  #writeChunk(): void {
+    if (this.#chunks.length === 0) this.#chunks = this.#outbox!.take()
+    const chunk = this.#chunks.shift()!
+    this.#socket.write(chunk, (error) => {
+      if (error || this.#socket.destroyed) return
+      this.#count(-chunk.length)
+      if (this.backlogBytes > 0) this.#writeChunk()
+      else if (this.#isEnding) this.#socket.end()
+    })
+  }
+
+  #count(bytes: number): void {
+    this.backlogBytes += bytes
+    if (this.#isClient) this.#pool.clientBacklogBytes += bytes
+    this.#listener?.backlogChanged?.()
+  }
+}
+
+function isLoopback(address: string): boolean {
+  return address === '::1' || /^(::ffff:)?127\./.test(address)
+}
