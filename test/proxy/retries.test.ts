@@ -1,0 +1,374 @@
+/** What a session sends again after a loss or a hand-back, under which header, and when it gives up. */
+import {describe, expect, test} from 'vitest'
+import {DATABASE_PATIENCE_MS, RECEIPT_MS} from '../../src/constants.ts'
+import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../src/protocol/kvbatch.ts'
+import {Rig} from './rig.ts'
+
+const UNKNOWN = `-${ERR_OUTCOME_UNKNOWN}`
+const NO_MASTER = `-${ERR_NO_MASTER}`
+const OLDER = "-ERR unknown command 'KVBATCH'"
+
+describe('batches', () => {
+  test('the unanswered rest goes to another node under the same number, and later requests wait', () => {
+    const rig = Rig.connected()
+    const first = rig.node
+    rig.send('INCR a', 'GET b', 'INCR c', 'GET d')
+    expect(first.got()).toEqual(['RUN', 'INCR a', 'GET b', 'INCR c', 'GET d'])
+    first.say(':1')
+    rig.send('INCR e')
+    expect(first.got()).toEqual([])
+    first.sayBytes(Buffer.from('$5\r\nha'))
+    first.die()
+    expect(rig.node.endpoint).not.toBe(first.endpoint)
+    rig.node.greet('+on 9 error')
+    expect(rig.node.got()).toEqual(['RUN', 'GET b', 'INCR c', 'GET d'])
+    const {session, batch} = first.header
+    expect(rig.node.header).toMatchObject({session, batch, attempt: 2, first: 1, end: 4, writeEnd: 3, stamp: 7})
+    rig.node.say('$5|hallo', ':2', '$-1')
+    expect(rig.read()).toBe(':1|$5|hallo|:2|$-1')
+    expect(rig.node.got()).toEqual(['RUN', 'INCR e'])
+    expect(rig.node.header).toMatchObject({batch: batch + 1, attempt: 1, stamp: 9})
+  })
+
+  test('reads need no header, and a write waits for them', () => {
+    const rig = Rig.connected()
+    rig.send('GET a', 'INFO')
+    rig.send('GET b')
+    rig.send('SET a 1')
+    expect(rig.node.got()).toEqual(['GET a', 'INFO', 'GET b'])
+    rig.node.die()
+    rig.node.greet()
+    expect(rig.node.got()).toEqual(['GET a', 'INFO', 'GET b'])
+    rig.node.say('$-1', '+info', '$-1')
+    expect(rig.node.got()).toEqual(['RUN', 'SET a 1'])
+  })
+
+  test('a hand-back brings the stamp and the tag of the next batch', () => {
+    const rig = Rig.connected()
+    rig.send('INCR a', 'INCR b')
+    rig.node.got()
+    rig.node.handBack(2, {reason: 'unserved', stamp: 12, tag: 5})
+    expect(rig.node.got()).toEqual(['RUN', 'INCR a', 'INCR b'])
+    expect(rig.node.header).toMatchObject({attempt: 1, stamp: 12, tag: 5})
+    expect(rig.read()).toBe('')
+  })
+
+  test("a script's error is its reply, whatever it says", () => {
+    const rig = Rig.connected()
+    for (const error of ['-KVAGAIN 00 back 1 0', '-LOADING no', NO_MASTER, '-ERR Protocol error']) {
+      rig.send('EVAL x 0')
+      rig.node.say(error)
+      expect(rig.read()).toBe(error)
+    }
+    expect(rig.links).toHaveLength(1)
+  })
+
+  test('a node that keeps handing back is left', () => {
+    const rig = Rig.connected()
+    const first = rig.node
+    rig.send('INCR a')
+    for (let i = 0; i < 4; i++) {
+      expect(first.got()).toEqual(['RUN', 'INCR a'])
+      rig.pass(500)
+      first.handBack(1, {reason: 'back'})
+    }
+    rig.pass(100)
+    expect(first.state).toBe('closed')
+    expect(rig.node.endpoint).not.toBe(first.endpoint)
+  })
+
+  test.each(['-LOADING wait', NO_MASTER])('after %s another node is tried', (error) => {
+    for (const request of ['GET a', 'INCR a', 'MOVE a 1']) {
+      const rig = Rig.connected()
+      rig.send(request)
+      rig.node.say(error)
+      rig.node.greet()
+      expect(rig.node.got().at(-1)).toBe(request)
+      rig.node.say(':1')
+      expect([rig.read(), rig.links.length]).toEqual([':1', 2])
+    }
+  })
+
+  test('a node that the cluster calls down, or that hangs, is left', () => {
+    for (const change of [{state: 'down'}, {health: 'silent'}]) {
+      const rig = Rig.connected()
+      const first = rig.node
+      rig.send('INCR a')
+      Object.assign(first.endpoint, change)
+      rig.pass(10)
+      rig.node.greet()
+      expect([first.state, rig.node.got(), rig.node.header.attempt]).toEqual(['closed', ['RUN', 'INCR a'], 2])
+    }
+  })
+})
+
+describe('an unknown outcome', () => {
+  test.each(['PUBLISH c m', 'MOVE a 1', 'COPY a b DB 1', 'MIGRATE h 1 k 0 1', 'CONFIG SET a b', 'NOVEL'])(
+    '%s is not sent again, and the read behind it is',
+    (request) => {
+      const rig = Rig.connected()
+      rig.send(request, 'GET a', request)
+      expect(rig.node.got()).toEqual([request, 'GET a'])
+      rig.node.die()
+      expect(rig.read()).toBe(UNKNOWN)
+      rig.node.greet()
+      expect(rig.node.got()).toEqual(['GET a'])
+    },
+  )
+
+  test.each([
+    ['the flag', {onUnknownOutcome: 'close'}, {state: 'on', onUnknownOutcome: 'error'}],
+    ['the setting', {}, {state: 'on', onUnknownOutcome: 'close'}],
+    ['a migration', {onUnknownOutcome: 'error'}, {state: 'passing', onUnknownOutcome: 'error'}],
+  ] as const)('closes the client for %s, also when the node reports it', (_, policy, hello) => {
+    for (const isLost of [true, false]) {
+      const rig = Rig.connected(policy)
+      rig.nodes.hello = {...hello, stamp: 1}
+      rig.send('PUBLISH c m')
+      if (isLost) rig.node.die()
+      else rig.node.say(UNKNOWN)
+      expect([rig.read(), rig.isClosed]).toEqual(['', true])
+    }
+  })
+
+  test('without a node, only what may have run is unknown', () => {
+    const rig = Rig.connected()
+    rig.send('GET a', 'INCR b', 'GET c')
+    rig.send('INCR d')
+    rig.setHealth('refuses')
+    rig.node.die()
+    rig.pass(DATABASE_PATIENCE_MS - 100)
+    expect(rig.read()).toBe('')
+    rig.pass(200)
+    expect(rig.read()).toBe([UNKNOWN, UNKNOWN, NO_MASTER, NO_MASTER].join('|'))
+    rig.setHealth('answers')
+    rig.send('INCR e')
+    rig.node.greet()
+    expect([rig.node.got(), rig.node.header.attempt]).toEqual([['RUN', 'INCR e'], 1])
+  })
+
+  test('time in which the proxy is frozen does not count, until the receipt may be gone', () => {
+    for (const frozenMs of [600_000, RECEIPT_MS]) {
+      const rig = Rig.connected()
+      rig.send('INCR a')
+      rig.node.die()
+      rig.jump(frozenMs)
+      rig.node.greet()
+      expect([rig.node.got(), rig.read()]).toEqual(frozenMs < RECEIPT_MS ? [['RUN', 'INCR a'], ''] : [[], UNKNOWN])
+    }
+  })
+
+  test('a read that has outlived two nodes is not sent to a third', () => {
+    const rig = Rig.connected()
+    rig.send('KEYS *')
+    rig.node.die()
+    rig.node.greet()
+    rig.node.die()
+    expect(rig.read()).toBe(UNKNOWN)
+  })
+})
+
+describe('a cluster that takes no batches', () => {
+  test.each([OLDER, '-NOAUTH Authentication required.', '+older 3 error'])(
+    'after %s no write is sent twice',
+    (hello) => {
+      const rig = Rig.connected({}, hello)
+      rig.send('INCR a', 'INCR b', 'GET c')
+      expect(rig.node.got()).toEqual(['INCR a', 'INCR b', 'GET c'])
+      rig.node.die()
+      rig.node.greet()
+      expect([rig.read(), rig.node.got()]).toEqual([`${UNKNOWN}|${UNKNOWN}`, ['GET c']])
+    },
+  )
+
+  test('a batch in doubt is not sent without its header', () => {
+    const rig = Rig.connected()
+    rig.send('INCR a')
+    rig.node.die()
+    rig.node.greet(OLDER)
+    expect([rig.read(), rig.node.got()]).toEqual([UNKNOWN, []])
+  })
+
+  test('batches end with `off`, and begin again when HELLO says so', () => {
+    const rig = Rig.connected()
+    rig.send('INCR a')
+    rig.node.got()
+    rig.node.handBack(1, {reason: 'off'})
+    expect(rig.node.got()).toEqual(['INCR a'])
+    rig.node.say(':1')
+    rig.pass(5_000)
+    rig.send('INCR a')
+    expect(rig.node.greet()).toEqual([])
+    expect(rig.node.got()).toEqual(['RUN', 'INCR a'])
+  })
+})
+
+describe('transactions', () => {
+  test('an open one is queued again, behind a MULTI that has succeeded', () => {
+    const rig = Rig.connected()
+    rig.exchange('MULTI')
+    rig.exchange('INCR a', '+QUEUED')
+    rig.node.die()
+    rig.send('INCR b', 'EXEC')
+    rig.node.greet()
+    expect(rig.node.got()).toEqual(['MULTI'])
+    rig.node.say('+OK')
+    expect(rig.node.got()).toEqual(['INCR a'])
+    rig.node.say('+QUEUED')
+    expect(rig.node.got()).toEqual(['INCR b', 'RUN', 'EXEC'])
+    rig.node.say('+QUEUED', '*2|:1|:1')
+    expect(rig.read()).toBe('+QUEUED|*2|:1|:1')
+  })
+
+  test('a watched one in doubt asks for its receipt', () => {
+    const rig = Rig.connected()
+    rig.send('WATCH a', 'MULTI', 'INCR a', 'EXEC')
+    expect(rig.node.got()).toEqual(['RUN', 'WATCH a'])
+    rig.node.say('+OK')
+    expect(rig.node.got()).toEqual(['MULTI', 'INCR a', 'RUN', 'EXEC'])
+    const {batch, isWatchLost} = rig.node.header
+    expect(isWatchLost).toBe(false)
+    rig.node.die()
+    rig.node.greet()
+    expect(rig.node.got()).toEqual(['MULTI'])
+    rig.node.say('+OK')
+    expect(rig.node.got()).toEqual(['INCR a', 'RUN', 'EXEC'])
+    expect(rig.node.header).toMatchObject({batch, attempt: 2, isWatchLost: true})
+  })
+
+  test.each(['a loss', 'a hand-back'])('after %s, a watched one that has not run fails', (event) => {
+    const rig = Rig.connected()
+    rig.exchange('WATCH a')
+    rig.exchange('MULTI')
+    rig.exchange('INCR a', '+QUEUED')
+    if (event === 'a loss') rig.node.die()
+    rig.send('EXEC')
+    if (event === 'a loss') rig.node.greet()
+    else if (rig.node.got().length > 0) rig.node.handBack(1, {reason: 'stale', stamp: 9})
+    rig.node.say('+OK')
+    rig.node.say('+QUEUED')
+    expect(rig.node.got()).toEqual(['MULTI', 'INCR a', 'EXEC ABORT'])
+    rig.node.say('-EXECABORT wrong number of arguments')
+    expect(rig.read()).toBe('*-1')
+  })
+
+  test('one with a refused command stays spoiled on the next node', () => {
+    const rig = Rig.connected()
+    rig.send('MULTI', 'INCR a', 'INCR', 'EXEC')
+    rig.node.say('+OK', '+QUEUED', '-ERR wrong number of arguments')
+    rig.node.die()
+    rig.node.greet()
+    rig.node.say('+OK')
+    expect(rig.node.got()).toEqual(['MULTI', 'KVPROXY-REFUSED'])
+  })
+
+  test('commands behind a refused MULTI are never sent twice', () => {
+    const seen = Rig.connected()
+    seen.send('MULTI', 'INCR a')
+    seen.node.say('-NOPERM no')
+    seen.node.die()
+    expect(seen.read()).toBe(`-NOPERM no|${UNKNOWN}`)
+
+    const unseen = Rig.connected()
+    unseen.send('MULTI', 'INCR a')
+    unseen.node.die()
+    unseen.node.greet()
+    unseen.node.say('-NOPERM no')
+    expect([unseen.node.got(), unseen.isClosed]).toEqual([['MULTI'], true])
+  })
+
+  test('one that only publishes has no receipt, and is not run again', () => {
+    const rig = Rig.connected()
+    rig.send('MULTI', 'PUBLISH c m', 'EXEC')
+    expect(rig.node.got()).toEqual(['MULTI', 'PUBLISH c m', 'EXEC'])
+    rig.node.die()
+    rig.node.greet()
+    rig.node.say('+OK')
+    rig.node.say('+QUEUED', '-EXECABORT')
+    expect([rig.node.got().at(-1), rig.read()]).toEqual(['EXEC ABORT', `+OK|+QUEUED|${UNKNOWN}`])
+  })
+
+  test('without a node it fails at EXEC, and what was queued meanwhile travels in a batch', () => {
+    const rig = Rig.connected()
+    rig.setHealth('refuses')
+    rig.node.die()
+    rig.send('MULTI', 'INCR a', 'EXEC', 'MULTI', 'INCR b')
+    rig.pass(DATABASE_PATIENCE_MS + 100)
+    expect(rig.read()).toBe(`+OK|+QUEUED|${NO_MASTER}|+OK|+QUEUED`)
+    rig.setHealth('answers')
+    rig.send('EXEC')
+    rig.node.greet()
+    rig.node.say('+OK')
+    rig.node.say('+QUEUED')
+    expect(rig.node.got()).toEqual(['MULTI', 'INCR b', 'RUN', 'EXEC'])
+  })
+})
+
+describe('blocking commands', () => {
+  const POPPED = '*2|$1|q|$3|job'
+
+  test('one travels alone, and tells the next master how long it has waited', () => {
+    const rig = Rig.connected()
+    rig.send('BLPOP q 60', 'GET a')
+    for (const waitedMs of [0, 10_000, 20_000]) {
+      expect(rig.node.got()).toEqual(['RUN', 'BLPOP q 60'])
+      expect(rig.node.header).toMatchObject({waitedMs, spentEnd: 0})
+      rig.pass(10_000)
+      rig.node.die()
+      rig.node.greet()
+    }
+  })
+
+  test('XREAD is sent on as the node has rephrased it', () => {
+    const rig = Rig.connected()
+    rig.send('XREAD BLOCK 0 STREAMS s $')
+    rig.node.got()
+    rig.node.handBack(1, {reason: 'unserved', rephrased: Buffer.from('*2\r\n$5\r\nXREAD\r\n$3\r\n5-1\r\n')})
+    expect(rig.node.got()).toEqual(['RUN', 'XREAD 5-1'])
+  })
+
+  test('an element that comes in the same turn as the EOF goes back', () => {
+    const rig = Rig.connected()
+    rig.send('BLMPOP 0 1 q LEFT', 'INCR never')
+    rig.node.got()
+    rig.node.sayBytes(Buffer.from('*2\r\n$1\r\nq\r\n*1\r\n$3\r\njob\r\n'))
+    rig.session.ended()
+    rig.turn()
+    expect(rig.node.got()).toEqual(['RUN', 'LPUSH q job'])
+    rig.node.say(':1')
+    expect([rig.read(), rig.isClosed, rig.warnings]).toEqual(['', true, []])
+  })
+
+  test("an element that only the receipt has goes back under the client's login", () => {
+    const rig = Rig.connected()
+    rig.exchange('AUTH worker secret')
+    rig.send('BRPOP q 0')
+    rig.session.closed()
+    rig.turn()
+    expect(rig.node.state).toBe('half-closed')
+    rig.node.die()
+    expect(rig.node.greet()).toEqual(['AUTH worker secret'])
+    expect([rig.node.got(), rig.node.header.isRecalled]).toEqual([['RUN', 'BRPOP q 0'], true])
+    rig.node.say(POPPED)
+    expect([rig.node.got(), rig.node.header.isRecalled]).toEqual([['RUN', 'RPUSH q job'], false])
+    rig.node.say('-NOPERM no')
+    expect([rig.node.state, rig.warnings]).toEqual(['closed', [expect.stringContaining('cannot put back')]])
+  })
+
+  test('at a stop the client gets what was popped, or else a close', () => {
+    for (const isPopped of [true, false]) {
+      const rig = Rig.connected()
+      rig.send('BLPOP q 0')
+      rig.session.drain(false)
+      rig.turn()
+      if (isPopped) rig.node.say(POPPED)
+      else {
+        rig.node.die()
+        rig.node.greet()
+        rig.node.got()
+        rig.node.handBack(1, {reason: 'unserved'})
+      }
+      expect([rig.read(), rig.isClosed]).toEqual([isPopped ? POPPED : '', true])
+    }
+  })
+})
