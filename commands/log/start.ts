@@ -6,6 +6,7 @@ import {networkOptions, nodeFlags, type NodeFlags} from '../../src/cli/node/node
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {LOG_SEGMENT_BYTES_MAX, LOG_SEGMENT_BYTES_MIN} from '../../src/constants.ts'
 import {KvError} from '../../src/errors.ts'
+import {DEFAULTS} from '../../src/settings/table.ts'
 import type {DataLogOptions, NodeOptions} from '../../src/node/options.ts'
 
 export default class LogStart extends NodeCommand {
@@ -75,13 +76,10 @@ interface LogFlags extends NodeFlags {
 
 function nodeOptions(flags: LogFlags): NodeOptions {
   return {
+    ...DEFAULTS,
     ...networkOptions(flags),
     isVoterOnly: true,
     dataLog: dataLogOptions(flags),
-    maxMemoryBytes: 0,
-    maxMemoryPolicy: 'noeviction',
-    maxClients: 10_000,
-    clientIdleTimeoutS: 0,
   }
 }
 

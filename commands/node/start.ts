@@ -7,7 +7,8 @@ import {amountOf, wholeNumber} from '../../src/cli/framework/flags.ts'
 import {nodeBanner} from '../../src/cli/node/banner.ts'
 import {NodeCommand} from '../../src/cli/node/node-command.ts'
 import {networkOptions, nodeFlags} from '../../src/cli/node/node-flags.ts'
-import {memoryLimit, requireConsistent, socketMode} from '../../src/cli/node/start-values.ts'
+import {settingFlags, settingOptions} from '../../src/cli/node/setting-flags.ts'
+import {requireConsistent, socketMode} from '../../src/cli/node/start-values.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {RDB_PROGRAM} from '../../src/tools/transfer/rdb-program.ts'
 import {redisFileFlags, refuseRedisSaveFile} from '../../src/cli/transfer/redis-flags.ts'
@@ -16,20 +17,10 @@ import {readPasswordLine} from '../../src/tools/text/secret-file.ts'
 import {CORES_MAX, DATABASES_MAX, REDIRECT_MS, REPLICAS_MAX} from '../../src/constants.ts'
 import {KvError} from '../../src/errors.ts'
 import {FSYNC_MODES} from '../../src/base/fsync-mode.ts'
+import {AVAILABILITY, LIMITS} from '../../src/settings/table.ts'
 import {makeFolder} from '../../src/disk/durable-file.ts'
 import type {NodeLog} from '../../src/node/log.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
-
-const POLICIES = [
-  'noeviction',
-  'allkeys-lru',
-  'allkeys-lfu',
-  'allkeys-random',
-  'volatile-lru',
-  'volatile-lfu',
-  'volatile-random',
-  'volatile-ttl',
-] as const
 
 export default class NodeStart extends NodeCommand {
   static override summary = 'Start a node and keep it in the foreground.'
@@ -156,24 +147,7 @@ export default class NodeStart extends NodeCommand {
       description:
         'When a write reaches the disks, if this node creates the cluster: before its reply, within a second (the default), or never.',
     })(),
-    'min-replicas': wholeNumber({
-      default: 0,
-      min: 0,
-      max: REPLICAS_MAX,
-      description: 'Refuse writes (NOREPLICAS) to buckets that have fewer in-sync replicas than this.',
-    }),
-    'on-stop': Flags.option({
-      options: ['leave', 'restart'] as const,
-      default: 'leave' as const,
-      description:
-        'What SIGTERM and Ctrl-C mean. leave: hand all buckets to other nodes and leave the cluster. restart: stay a member and move no data.',
-    })(),
-    'max-away': Flags.string({
-      default: '5m',
-      helpValue: 'time',
-      description:
-        'How long the cluster waits for this node when it restarts, before it rebuilds its copies elsewhere.',
-    }),
+    ...settingFlags(AVAILABILITY),
     'voter-only': Flags.boolean({description: 'Vote in the cluster, but hold no data.'}),
     'accept-loss': Flags.boolean({
       description: 'If this node had the only copy of some buckets and lost it, continue with those buckets empty.',
@@ -194,30 +168,7 @@ export default class NodeStart extends NodeCommand {
       description:
         'Serve the loaded data without a password, although it had one, or an older log does not say and other machines reach the node.',
     }),
-    'max-memory': Flags.string({
-      aliases: ['maxmemory'],
-      default: '0',
-      helpValue: 'size',
-      description:
-        'The limit for keys and values: a size such as 2gb, or a share such as 60% of the memory of the container or machine. 0 means no limit.',
-    }),
-    'max-memory-policy': Flags.option({
-      options: POLICIES,
-      default: 'noeviction' as const,
-      aliases: ['maxmemory-policy'],
-      description: 'Which keys are evicted at the limit.',
-    })(),
-    'max-clients': wholeNumber({default: 10_000, min: 1, description: 'The most client connections at a time.'}),
-    'idle-timeout': Flags.string({
-      default: '0',
-      helpValue: 'time',
-      description: 'Close a connection that was idle for this long. 0 means never.',
-    }),
-    'tcp-keepalive': Flags.string({
-      default: '5m',
-      helpValue: 'time',
-      description: 'Send TCP keepalive probes on a connection that was silent for this long. 0 means never.',
-    }),
+    ...settingFlags(LIMITS),
     'redirect-time': Flags.string({
       default: `${REDIRECT_MS / 1000}s`,
       helpValue: 'time',
@@ -299,16 +250,9 @@ function nodeOptions(flags: StartFlags): NodeOptions {
     ...(flags.replicas !== undefined && {replicas: flags.replicas}),
     ...(flags.fsync !== undefined && {fsync: flags.fsync}),
     ...sentinelOptions(flags),
-    minReplicas: flags['min-replicas'],
-    onStop: flags['on-stop'],
-    maxAwayMs: Math.ceil(amountOf('milliseconds', 'max-away', flags['max-away'])),
+    ...settingOptions(flags),
     isVoterOnly: flags['voter-only'],
     acceptsLoss: flags['accept-loss'],
-    maxMemoryBytes: memoryLimit(flags['max-memory']),
-    maxMemoryPolicy: flags['max-memory-policy'],
-    maxClients: flags['max-clients'],
-    clientIdleTimeoutS: Math.ceil(amountOf('milliseconds', 'idle-timeout', flags['idle-timeout']) / 1000),
-    tcpKeepAliveS: Math.ceil(amountOf('milliseconds', 'tcp-keepalive', flags['tcp-keepalive']) / 1000),
     redirectMs: amountOf('milliseconds', 'redirect-time', flags['redirect-time']),
   })
 }

@@ -12,6 +12,7 @@ import {randomBytes} from 'node:crypto'
 import {join} from 'node:path'
 import {formatAddress} from '../base/address.ts'
 import {passwordHash} from '../base/password-hash.ts'
+import {beginSettings} from '../core/commands/server/config/config-live.ts'
 import {Engine} from '../core/engine.ts'
 import {Admin} from './admin/admin.ts'
 import {broughtBy} from './lifecycle/loaded-data.ts'
@@ -28,7 +29,7 @@ import {listenForPeers} from './cluster/peer-port.ts'
 import {announced, tryPort} from './listen.ts'
 import {loadContent, requireNoLoad} from './lifecycle/load-content.ts'
 import {announceStop} from './cluster/planned-stop.ts'
-import {AWAY_MS, DATABASES_DEFAULT} from '../constants.ts'
+import {DATABASES_DEFAULT} from '../constants.ts'
 import {SILENT_LOG} from './log.ts'
 import {driverOptionsOf, openStore} from './cluster/driver-options.ts'
 import {tuneRuntime} from './runtime/v8-flags.ts'
@@ -254,10 +255,7 @@ async function shutDownFor(
 
 function makeEngine(options: NodeOptions, nodeId: string, host: EngineHost): Engine {
   const engine = new Engine({nodeId, seed: randomBytes(4).readUInt32LE(), now: Date.now()}, host)
-  engine.eviction.maxBytes = options.maxMemoryBytes
-  engine.eviction.policy = options.maxMemoryPolicy
-  engine.minReplicas = options.minReplicas ?? 0
-  engine.maxAwayMs = options.maxAwayMs ?? AWAY_MS
+  beginSettings(engine, options)
   engine.databases.count = options.databases ?? DATABASES_DEFAULT
   engine.sentinel.settings = {
     names: options.sentinelNames ?? [],

@@ -2,9 +2,13 @@
 
 import type {CorePlace} from '../base/core-place.ts'
 import type {FsyncMode} from '../base/fsync-mode.ts'
-import type {MaxMemoryPolicy} from '../core/cluster/reclaim/policy.ts'
+import type {SettingValues} from '../settings/table.ts'
 
-export interface NodeOptions {
+type RequiredSetting = 'maxMemoryBytes' | 'maxMemoryPolicy' | 'maxClients' | 'clientIdleTimeoutS'
+/** One field for each row of settings/table.ts. An absent one has the row's default. */
+type SettingOptions = Partial<SettingValues> & Pick<SettingValues, RequiredSetting>
+
+export interface NodeOptions extends SettingOptions {
   /** Address to listen on for clients; also what clients are told, unless `announce` is given. */
   readonly host: string
   /** More addresses on which the ports for clients listen. */
@@ -54,16 +58,8 @@ export interface NodeOptions {
   readonly skipsUnsupported?: boolean
   /** That content may be served without a password, although it had one or does not say. */
   readonly allowsOpen?: boolean
-  /** Limit for keys and values, bytes; 0 = none. */
-  readonly maxMemoryBytes: number
-  readonly maxMemoryPolicy: MaxMemoryPolicy
   /** Password that clients must send with AUTH, if set. */
   readonly password?: string
-  readonly maxClients: number
-  /** Close a client after it was idle for this long, seconds; 0 = never. */
-  readonly clientIdleTimeoutS: number
-  /** Ask a client that was silent for this long whether it is still there, seconds; 0 = never, default 300. */
-  readonly tcpKeepAliveS?: number
   /** How long it answers MOVED after the handover of a stop, ms; default REDIRECT_MS. */
   readonly redirectMs?: number
   /** Port for other nodes; default the client port + 10,000, or any free one if that is taken or there is none. */
@@ -76,12 +72,6 @@ export interface NodeOptions {
   readonly replicas?: number
   /** When changes are safe on disks, in a cluster that is founded; default `everysec`. */
   readonly fsync?: FsyncMode
-  /** Writes to a bucket with fewer replicas in sync are refused. */
-  readonly minReplicas?: number
-  /** What a signal does. Default: `leave`, a plain stop. */
-  readonly onStop?: 'leave' | 'restart'
-  /** How long the cluster waits for this node when it restarts. Default: AWAY_MS. */
-  readonly maxAwayMs?: number
   /** Votes, but holds no buckets. */
   readonly isVoterOnly?: boolean
   /** Name of what fails together with it: copies lie in different zones. Default: its host. */

@@ -2,7 +2,9 @@
  * The settings of the running process, under their Redis names, for CONFIG GET and SET. The engine's settings are in src/core/commands/server/config/config-live.ts.
  */
 import {basename} from 'node:path'
-import {notOneOf, setInteger} from '../core/commands/server/config/setting-value.ts'
+import {fieldOf, named, notOneOf} from '../core/commands/server/config/setting-value.ts'
+import {FLAG_OF} from '../settings/names.ts'
+import {DEFAULTS} from '../settings/table.ts'
 import {BACKLOG} from './clients/client-ports.ts'
 import type {ProcessSetting as Setting} from '../core/execution/host.ts'
 import type {ClientServer} from './clients/server.ts'
@@ -39,14 +41,8 @@ function logLevel(log: NodeLog): Setting {
 }
 
 /** What a signal means. The supervisor of several cores receives their signals, and has only its flag. */
-function onStop({onStop: first = 'leave', core}: NodeOptions): Setting {
-  let word: string = first
-  const set = (value: string): string | null => {
-    if (!/^(leave|restart)$/i.test(value)) return notOneOf(['leave', 'restart'])
-    word = value.toLowerCase()
-    return null
-  }
-  return core ? atStart('--on-stop', () => word) : {get: () => word, set}
+function onStop({onStop = DEFAULTS.onStop, core}: NodeOptions): Record<string, Setting> {
+  return core ? atStart('on-stop', () => onStop) : named('onStop', fieldOf('onStop', {onStop}, 'onStop'))
 }
 
 function fixed(why: string, read: () => string | number): Setting {
@@ -54,8 +50,8 @@ function fixed(why: string, read: () => string | number): Setting {
   return {scope: 'fixed', get, set: (value) => (value === get() ? null : `can't set immutable config: ${why}`)}
 }
 
-function atStart(flag: string, read: () => string | number): Setting {
-  return fixed(`it is given when the node starts: kv node start ${flag}`, read)
+function atStart(name: string, read: () => string | number, flag = FLAG_OF.get(name) ?? name): Record<string, Setting> {
+  return {[name]: fixed(`it is given when the node starts: kv node start --${flag}`, read)}
 }
 
 interface SettingsParts {
@@ -70,37 +66,33 @@ interface SettingsParts {
 export const PROCESS_SETTINGS = ['client-output-buffer-limit', 'maxmemory-clients'] as const
 
 export function processSettings({options, log, server, saveFile, address}: SettingsParts): Map<string, Setting> {
-  const integer = (field: 'maxClients' | 'idleTimeoutS' | 'keepAliveS', min: number, max: number): Setting => ({
-    get: () => String(server[field]),
-    set: (value) => setInteger(value, (number) => (server[field] = number), min, max),
-  })
-  const clients = integer('maxClients', 1, 4_294_967_295)
+  const clients = fieldOf('maxClients', server, 'maxClients')
   const setClients = (value: string): string | null =>
     Number(value) > server.clientsThatFit
       ? `The operating system is not able to handle the specified number of clients, try with ${server.clientsThatFit}`
       : clients.set(value)
   const rows: Record<string, Setting> = {
-    maxclients: {...clients, set: setClients},
-    timeout: integer('idleTimeoutS', 0, 2_147_483_647),
-    'tcp-keepalive': integer('keepAliveS', 0, 2_147_483_647),
+    ...named('maxClients', {...clients, set: setClients}),
+    ...named('clientIdleTimeoutS', fieldOf('clientIdleTimeoutS', server, 'idleTimeoutS')),
+    ...named('tcpKeepAliveS', fieldOf('tcpKeepAliveS', server, 'keepAliveS')),
     'client-output-buffer-limit': {get: () => server.outputLimits.text, set: (value) => server.outputLimits.set(value)},
     'maxmemory-clients': {get: () => server.clientMemory.text, set: (value) => server.clientMemory.set(value)},
     loglevel: logLevel(log),
-    'on-stop': onStop(options),
-    port: atStart('--port', () => address().port),
-    'tls-port': atStart('--tls-port', () => server.ports.tlsPort ?? 0),
-    'tls-cert-file': atStart('--tls-cert', () => options.tls?.cert ?? ''),
-    'tls-key-file': atStart('--tls-key', () => options.tls?.key ?? ''),
-    'tls-ca-cert-file': atStart('--tls-ca', () => options.tls?.ca ?? ''),
-    'tls-auth-clients': atStart('--tls-auth-clients', () => options.tls?.authClients ?? 'no'),
-    unixsocket: atStart('--unix-socket', () => options.unixSocket ?? ''),
-    aclfile: atStart('--acl-file', () => options.aclFile ?? ''),
-    bind: atStart('--host', () => [options.host, ...(options.moreHosts ?? [])].join(' ')),
+    ...onStop(options),
+    ...atStart('port', () => address().port),
+    ...atStart('tls-port', () => server.ports.tlsPort ?? 0),
+    ...atStart('tls-cert-file', () => options.tls?.cert ?? ''),
+    ...atStart('tls-key-file', () => options.tls?.key ?? ''),
+    ...atStart('tls-ca-cert-file', () => options.tls?.ca ?? ''),
+    ...atStart('tls-auth-clients', () => options.tls?.authClients ?? 'no'),
+    ...atStart('unixsocket', () => options.unixSocket ?? ''),
+    ...atStart('aclfile', () => options.aclFile ?? ''),
+    ...atStart('bind', () => [options.host, ...(options.moreHosts ?? [])].join(' ')),
     'tcp-backlog': fixed('the limit of the system counts: net.core.somaxconn', () => BACKLOG),
-    'cluster-announce-ip': atStart('--announce', () => options.announce ?? ''),
-    dir: atStart('--data-dir', () => options.dataDir ?? process.cwd()),
-    'save-file': atStart('--save-file', () => saveFile),
-    dbfilename: atStart('--save-file', () => basename(saveFile)),
+    ...atStart('cluster-announce-ip', () => options.announce ?? ''),
+    ...atStart('dir', () => options.dataDir ?? process.cwd()),
+    ...atStart('save-file', () => saveFile),
+    ...atStart('dbfilename', () => basename(saveFile), 'save-file'),
   }
   return new Map(Object.entries(rows))
 }

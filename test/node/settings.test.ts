@@ -1,7 +1,9 @@
 /** Settings of the process that CONFIG GET and SET know, on a node that runs. */
 import {expect, test} from 'vitest'
+import {LIVE} from '../../src/core/commands/server/config/config-live.ts'
 import {SILENT_LOG} from '../../src/node/log.ts'
 import {processSettings} from '../../src/node/settings.ts'
+import {SETTINGS} from '../../src/settings/table.ts'
 import type {ClientServer} from '../../src/node/clients/server.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
 
@@ -12,6 +14,12 @@ function make(level?: string): {settings: ReturnType<typeof processSettings>; lo
   const server = {maxClients: 10, idleTimeoutS: 0, ports: {}} as ClientServer
   return {settings: processSettings({options, log, server, saveFile: '/data/kv/all.save', address}), log}
 }
+
+test('each setting with a flag is bound to a field, in the engine or in the process', () => {
+  const {settings} = make()
+  const names = Object.values(SETTINGS).flatMap((row) => row.names)
+  expect(names.filter((name) => LIVE.has(name) === settings.has(name))).toEqual([])
+})
 
 test('loglevel takes effect at once, in the words of Redis', () => {
   const {settings, log} = make('info')

@@ -8,7 +8,8 @@ import {KvError} from '../../errors.ts'
 import {memberName, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import {formatAddress} from '../../base/address.ts'
 import {mainName, type SettingReport} from '../../protocol/settings.ts'
-import {FLAG_OF} from './redis-names.ts'
+import {nameOfFlag} from '../../settings/names.ts'
+import {DIRECTIVE_FLAGS} from './redis-names.ts'
 import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 
 const ASK_TIMEOUT_MS = 2_000
@@ -72,7 +73,7 @@ export function rowsOf(nodes: readonly NodeSettings[], isWanted: (setting: Setti
 export function settingName(typed: string): string {
   const name = typed.toLowerCase()
   if (name === 'fsync') return 'appendfsync'
-  return mainName([...FLAG_OF].find(([, flag]) => flag === name)?.[0] ?? name)
+  return mainName(nameOfFlag(name, DIRECTIVE_FLAGS))
 }
 
 export function matches(pattern: string, name: string): boolean {

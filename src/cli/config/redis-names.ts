@@ -1,28 +1,12 @@
 /** Directives of Redis and Valkey, beyond the settings that CONFIG SET knows (core/commands/server/config/). */
+import {FLAG_OF} from '../../settings/names.ts'
 
-/** Directives that are a flag under another name. The first name for a flag is the one that CONFIG GET uses. */
-export const FLAG_OF: ReadonlyMap<string, string> = new Map(
-  Object.entries({
-    maxmemory: 'max-memory',
-    'maxmemory-policy': 'max-memory-policy',
-    maxclients: 'max-clients',
-    timeout: 'idle-timeout',
-    loglevel: 'log-level',
-    'min-replicas-to-write': 'min-replicas',
-    'min-slaves-to-write': 'min-replicas',
-    unixsocket: 'unix-socket',
-    unixsocketperm: 'unix-socket-mode',
-    aclfile: 'acl-file',
-    'tls-cert-file': 'tls-cert',
-    'tls-key-file': 'tls-key',
-    'tls-ca-cert-file': 'tls-ca',
-    'cluster-announce-ip': 'announce',
-    'cluster-announce-hostname': 'announce',
-    'replica-announce-ip': 'announce',
-    'slave-announce-ip': 'announce',
-    'cluster-port': 'peer-port',
-    'availability-zone': 'zone',
-  }),
+/** These directives do not simply become their flags: the first three are in COMBINED, and the last is applied as CONFIG SET would. */
+const NOT_FLAGS = ['bind', 'dir', 'appendfsync', 'max-away-seconds']
+
+/** Directives that are a flag, and that flag. */
+export const DIRECTIVE_FLAGS: ReadonlyMap<string, string> = new Map(
+  [...FLAG_OF].filter(([name]) => !NOT_FLAGS.includes(name)),
 )
 
 /** The values of those directives that kv spells differently. An empty text leaves the flag out. */

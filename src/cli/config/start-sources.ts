@@ -4,24 +4,16 @@
  * Variables and directives become command-line arguments, so one parser checks every value. An error about a flag then says where that flag's value came from.
  */
 import {KvError} from '../../errors.ts'
+import {nameOfFlag} from '../../settings/names.ts'
 import {toFailure} from '../framework/error-report.ts'
 import {readConfigFile} from './config-file.ts'
 import {valuesOf} from './directives.ts'
 import {guardPeerPort, noteDifferences, protectionOf, refuseWeaker} from './protection.ts'
-import {FLAG_OF} from './redis-names.ts'
 import {inspectFolder, withUsualFolder} from './redis-storage.ts'
 import {misspelledVariables, readVariables} from './variables.ts'
 import type {NodeLog} from '../../node/log.ts'
 import type {NodeOptions} from '../../node/options.ts'
 import type {FileValues, FlagShapes, Given} from './file-values.ts'
-
-/** For the origins in `kv config get`: CONFIG GET's names for flags, beyond those of FLAG_OF. */
-const SETTING_OF: Readonly<Record<string, string>> = {
-  host: 'bind',
-  'data-dir': 'dir',
-  fsync: 'appendfsync',
-  'max-away': 'max-away-seconds',
-}
 
 /** The flags without their rules about each other. The command line alone need not meet those. */
 export function unrelated<Flags extends object>(flags: Flags): Flags {
@@ -136,10 +128,7 @@ export class StartSources {
   }
 
   #settingOrigins(): Record<string, string> {
-    const origins = Object.keys(this.#shapes).map((flag) => {
-      const name = SETTING_OF[flag] ?? [...FLAG_OF].find(([, its]) => its === flag)?.[0] ?? flag
-      return [name, this.originOf(flag)]
-    })
+    const origins = Object.keys(this.#shapes).map((flag) => [nameOfFlag(flag), this.originOf(flag)])
     const all = [...origins, ['requirepass', this.passwordOrigin]]
     return Object.fromEntries(all.filter(([, origin]) => origin !== undefined)) as Record<string, string>
   }

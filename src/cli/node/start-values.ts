@@ -10,11 +10,11 @@ function usableMemory(): number {
   return Math.min(process.constrainedMemory() || Infinity, totalmem())
 }
 
-/** `--max-memory` in bytes. Errors: E_USAGE. */
-export function memoryLimit(text: string, usableBytes = usableMemory()): number {
+/** A size, or a share of the memory, in bytes. Errors: E_USAGE. */
+export function memoryLimit(flag: string, text: string, usableBytes = usableMemory()): number {
   const percent = /^\s*(\d+(?:\.\d+)?)\s*%\s*$/.exec(text)?.[1]
-  if (percent === undefined) return amountOf('bytes', 'max-memory', text)
-  if (Number(percent) > 100) throw new KvError('E_USAGE', `--max-memory ${text} is more than all memory.`)
+  if (percent === undefined) return amountOf('bytes', flag, text)
+  if (Number(percent) > 100) throw new KvError('E_USAGE', `--${flag} ${text} is more than all memory.`)
   return Math.floor((usableBytes * Number(percent)) / 100)
 }
 

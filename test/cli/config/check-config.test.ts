@@ -276,6 +276,11 @@ describe('variables', () => {
 })
 
 test("sizes are Redis' or Kubernetes', or a share of the container's memory", () => {
-  expect(['1g', '1gb', '1Gi', '60%'].map((text) => memoryLimit(text, 1000))).toEqual([1e9, 2 ** 30, 2 ** 30, 600])
-  expect(() => memoryLimit('101%')).toThrow('more than all memory')
+  expect(['1g', '1gb', '1Gi', '60%'].map((text) => memoryLimit('max-memory', text, 1000))).toEqual([
+    1e9,
+    2 ** 30,
+    2 ** 30,
+    600,
+  ])
+  expect(() => memoryLimit('max-memory', '101%')).toThrow('more than all memory')
 })

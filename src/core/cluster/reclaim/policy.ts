@@ -1,5 +1,6 @@
 /** The eviction policies of Redis: which keys may be evicted, and which of them go first. */
 import {expireAt} from '../../storage/keyspace/node.ts'
+import type {SettingValues} from '../../../settings/table.ts'
 import type {Keyspace} from '../../storage/keyspace/keyspace.ts'
 
 /** What makes a key cold. Nodes send these numbers to each other. */
@@ -15,8 +16,9 @@ export interface Policy {
   readonly order: number
 }
 
-/** In the order in which Redis lists them. */
-export const POLICIES = {
+export type MaxMemoryPolicy = SettingValues['maxMemoryPolicy']
+
+export const POLICIES: Readonly<Record<MaxMemoryPolicy, Policy | null>> = {
   'volatile-lru': {isVolatile: true, order: BY_IDLE_TIME},
   'volatile-lfu': {isVolatile: true, order: BY_FREQUENCY},
   'volatile-random': {isVolatile: true, order: BY_CHANCE},
@@ -25,11 +27,7 @@ export const POLICIES = {
   'allkeys-lfu': {isVolatile: false, order: BY_FREQUENCY},
   'allkeys-random': {isVolatile: false, order: BY_CHANCE},
   noeviction: null,
-} as const satisfies Record<string, Policy | null>
-
-export type MaxMemoryPolicy = keyof typeof POLICIES
-
-export const MAX_MEMORY_POLICIES = Object.keys(POLICIES) as readonly MaxMemoryPolicy[]
+}
 
 /** The key with the highest rank is evicted first. Ranks of different nodes can be compared if their order is the same. */
 export function rankOf({usage, memory}: Keyspace, order: number, node: number): number {

@@ -1,16 +1,15 @@
 /** The settings that take effect in the engine at once, one row for each. Those of the process are in node/settings.ts. */
 import {BULK_BYTES_MAX, REQUEST_BYTES_MAX} from '../../../../constants.ts'
 import {mayDisable} from '../../../../protocol/settings.ts'
-import {MAX_MEMORY_POLICIES} from '../../../cluster/reclaim/policy.ts'
+import {INT32_MAX, type SettingValues} from '../../../../settings/table.ts'
 import {LEVEL_DATABASES} from '../../../execution/database/databases.ts'
 import {levelRefusal} from '../../../execution/topology/route.ts'
 import {ownZone} from '../../../execution/topology/view.ts'
 import {formatEvents, parseEvents} from '../../../storage/changes/events.ts'
 import {APPEND_FSYNC, APPEND_ONLY} from './config-durability.ts'
-import {bytes, integer, oneOf, parseBytes, setBytes, setInteger, yesOrNo, type Setting} from './setting-value.ts'
-import type {Context} from '../../../execution/context.ts'
+import {bytes, flagged, integer, oneOf, parseBytes, setBytes, yesOrNo, type Setting} from './setting-value.ts'
+import type {CommandPort, Context} from '../../../execution/context.ts'
 
-const INT32_MAX = 2_147_483_647
 const LIMIT_BYTES_MIN = 1024 * 1024
 
 const EVENTS: Setting = {
@@ -86,11 +85,6 @@ const DEBUG: Setting = {
   set: (value, c) => (value.toLowerCase() === DEBUG.get(c) ? null : "can't set immutable config"),
 }
 
-const MAX_AWAY: Setting = {
-  get: (c) => String(Math.ceil(c.engine.maxAwayMs / 1000)),
-  set: (value, c) => setInteger(value, (seconds) => (c.engine.maxAwayMs = seconds * 1000), 0, INT32_MAX),
-}
-
 const PASSWORD: Setting = {
   scope: 'secret',
   get: (c) => c.engine.users.nodePassword,
@@ -119,8 +113,8 @@ const ROWS: Readonly<Record<string, Setting>> = {
   'latency-tracking': yesOrNo((c) => c.engine.stats.latency, 'isTracking'),
   'latency-tracking-info-percentiles': PERCENTILES,
   'tracking-table-max-keys': integer((c) => c.engine.tracking, 'keysMax'),
-  maxmemory: bytes((c) => c.engine.eviction, 'maxBytes'),
-  'maxmemory-policy': oneOf((c) => c.engine.eviction, 'policy', MAX_MEMORY_POLICIES),
+  ...flagged('maxMemoryBytes', (engine) => engine.eviction, 'maxBytes'),
+  ...flagged('maxMemoryPolicy', (engine) => engine.eviction, 'policy'),
   'availability-zone': ZONE,
   appendonly: APPEND_ONLY,
   appendfsync: APPEND_FSYNC,
@@ -146,8 +140,8 @@ const ROWS: Readonly<Record<string, Setting>> = {
   'client-query-buffer-limit': sizeLimit('requestBytesMax', REQUEST_BYTES_MAX),
   'disabled-commands': DISABLED,
   'enable-debug-command': DEBUG,
-  'max-away-seconds': MAX_AWAY,
-  'min-replicas-to-write min-slaves-to-write': integer((c) => c.engine, 'minReplicas', 0, INT32_MAX),
+  ...flagged('maxAwayMs', (engine) => engine, 'maxAwayMs'),
+  ...flagged('minReplicas', (engine) => engine, 'minReplicas'),
   requirepass: PASSWORD,
   'acl-pubsub-default': yesOrNo((c) => c.engine.users, 'grantsChannels', ['allchannels', 'resetchannels']),
   'acllog-max-len': integer((c) => c.engine.users.denials, 'lengthMax'),
@@ -156,3 +150,8 @@ const ROWS: Readonly<Record<string, Setting>> = {
 export const LIVE: ReadonlyMap<string, Setting> = new Map(
   Object.entries(ROWS).flatMap(([names, setting]) => names.split(' ').map((name) => [name, setting] as const)),
 )
+
+/** Gives a new engine the values of its node's flags. */
+export function beginSettings(engine: CommandPort, options: Partial<SettingValues>): void {
+  for (const setting of LIVE.values()) setting.begin?.(engine, options)
+}

@@ -4,6 +4,7 @@
  *   config-live.ts         takes effect in the engine
  *   node/settings.ts       takes effect in the process, or is given when it starts
  *   config-fixed.ts        cannot be changed here, and why
+ *   settings/table.ts      the names and values of those that also have a flag; the first two files bind them to fields
  */
 import {FIXED, FIXED_SHOWN} from './config-fixed.ts'
 import {LIVE} from './config-live.ts'

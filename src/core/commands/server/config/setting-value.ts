@@ -1,5 +1,7 @@
 /** The kinds of setting. They parse the values of CONFIG SET as Redis does, with Redis' error texts. */
-import type {Context} from '../../../execution/context.ts'
+import {DEFAULTS, INT32_MAX, SETTINGS, type SettingKey, type SettingValues} from '../../../../settings/table.ts'
+import type {CommandPort, Context} from '../../../execution/context.ts'
+import type {ProcessSetting} from '../../../execution/host.ts'
 
 /**
  * What CONFIG SET on the standalone port does with a setting (config-cluster.ts):
@@ -18,6 +20,8 @@ export interface Setting {
   readonly set: (value: string, c: Context) => string | null
   /** Default: `stored`. */
   readonly scope?: Scope
+  /** For a setting with a flag: takes its value from the node's options. */
+  readonly begin?: (engine: CommandPort, options: Partial<SettingValues>) => void
 }
 
 /** Finds the object whose field holds a setting's value. */
@@ -52,6 +56,13 @@ export function setBytes(value: string, set: (bytes: number) => void): string | 
   const bytes = parseBytes(value)
   if (!Number.isSafeInteger(bytes)) return 'argument must be a memory value'
   set(bytes)
+  return null
+}
+
+function setWord<Word extends string>(value: string, set: (word: Word) => void, words: readonly Word[]): string | null {
+  const word = words.find((one) => one === value.toLowerCase())
+  if (word === undefined) return notOneOf(words)
+  set(word)
   return null
 }
 
@@ -100,11 +111,44 @@ export function oneOf<Field extends string, Word extends string>(
 ): Setting {
   return {
     get: (c) => owner(c)[field],
-    set: (value, c) => {
-      const word = words.find((one) => one === value.toLowerCase())
-      if (word === undefined) return notOneOf(words)
-      owner(c)[field] = word
-      return null
+    set: (value, c) => setWord(value, (word) => (owner(c)[field] = word), words),
+  }
+}
+
+/** CONFIG's view of the field that holds a setting of settings/table.ts. */
+export function fieldOf<Key extends SettingKey, Field extends string>(
+  key: Key,
+  owner: Record<NoInfer<Field>, SettingValues[NoInfer<Key>]>,
+  field: Field,
+): ProcessSetting {
+  const {value} = SETTINGS[key]
+  const scale = value.kind === 'milliseconds' ? 1000 : 1
+  const put = (parsed: number | string): void => void (owner[field] = parsed as SettingValues[Key])
+  return {
+    get: () => String(value.kind === 'word' ? owner[field] : Math.ceil(Number(owner[field]) / scale)),
+    set: (text) => {
+      if (value.kind === 'word') return setWord(text, put, value.words)
+      if (value.kind === 'memory') return setBytes(text, put)
+      if (value.kind === 'count') return setInteger(text, put, value.min, value.max)
+      return setInteger(text, (seconds) => put(seconds * scale), 0, INT32_MAX)
     },
   }
+}
+
+/** Binds a row of settings/table.ts to a field in the engine. Returns the setting under its names. */
+export function flagged<Key extends SettingKey, Field extends string>(
+  key: Key,
+  owner: (engine: CommandPort) => Record<NoInfer<Field>, SettingValues[NoInfer<Key>]>,
+  field: Field,
+): Record<string, Setting> {
+  return named<Setting>(key, {
+    get: (c) => fieldOf(key, owner(c.engine), field).get(),
+    set: (value, c) => fieldOf(key, owner(c.engine), field).set(value),
+    begin: (engine, options) => void (owner(engine)[field] = options[key] ?? DEFAULTS[key]),
+  })
+}
+
+/** The setting under each of its row's names. */
+export function named<Bound>(key: SettingKey, setting: Bound): Record<string, Bound> {
+  return Object.fromEntries(SETTINGS[key].names.map((name) => [name, setting]))
 }
