@@ -191,7 +191,7 @@ export interface RunningNode {
   readonly admin?: NodeAddress
   /**
    * Fires the one shutdown event; a second call skips the handover. Resolves when everything has stopped.
-   * In a hurry the savefile is not written (unless it is nearly done) and clients are cut off; `reason` says what was lost.
+   * In such a forced stop the savefile is not written (unless it is nearly done) and clients are cut off; `reason` says what was lost.
    */
   stop(cause: string): Promise<NodeExit>
   /** Settles when the node has stopped, whoever asked for it (a signal, SHUTDOWN, stop()). */

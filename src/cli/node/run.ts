@@ -109,7 +109,7 @@ function exitWhileStarting({source, isBoundToParent}: RunOptions): () => void {
 /** Returns a function that removes the listeners. */
 function listenForStop(node: RunningNode, {ui, source, isBoundToParent}: RunOptions): () => void {
   let last: {readonly cause: string; readonly atMs: number} | undefined
-  const stop = (cause: string, isUrgent = false): void => {
+  const stop = (cause: string, isForced = false): void => {
     const atMs = performance.now()
     if (last?.cause === cause && atMs - last.atMs < ECHO_MS) return
     last = {cause, atMs}
@@ -120,14 +120,14 @@ function listenForStop(node: RunningNode, {ui, source, isBoundToParent}: RunOpti
       ui.event({event: 'notStopped', message: error.message})
       ui.log.error({cause}, error.message)
     })
-    if (isUrgent) node.stop(cause).catch(() => undefined)
+    if (isForced) node.stop(cause).catch(() => undefined)
   }
   const listeners = [
     ['SIGINT', () => stop('SIGINT')],
     ['SIGTERM', () => stop('SIGTERM')],
     // A terminal that is closed is no reason to lose what the savefile would keep.
     ['SIGHUP', () => stop('SIGHUP')],
-    // Nobody is left to wait for a handover: the second call asks it to hurry.
+    // Nobody is left to wait for a handover: the second call forces the stop.
     ...(isBoundToParent ? [['disconnect', () => stop('the parent process ended', true)] as const] : []),
   ] as const
   for (const [event, listener] of listeners) source.on(event, listener)

@@ -165,8 +165,8 @@ export class DataLog implements LogSink {
  * A data-log node that stops stays a member, and down: its masters keep for it what they can, and it comes back to what it has. But first nobody waits for it any
  * more; if that is not agreed in time its silence says so.
  */
-export async function endDuty(duty: LogDuty, isUrgent: () => boolean): Promise<true> {
+export async function endDuty(duty: LogDuty, isForced: () => boolean): Promise<true> {
   const until = performance.now() + END_MS
-  while (!duty.end() && !isUrgent() && performance.now() < until) await sleep(POLL_MS)
+  while (!duty.end() && !isForced() && performance.now() < until) await sleep(POLL_MS)
   return true
 }

@@ -101,7 +101,8 @@ export class Shutdown {
   readonly stopped: Promise<NodeExit>
   #settle!: (exit: NodeExit) => void
   #running: Promise<NodeExit> | null = null
-  #isUrgent = false
+  /** A second request has come. `StopOrder.isForced` is another matter: the FORCE of SHUTDOWN. */
+  #isForced = false
   #isOver = false
   /** Why the node could not go on. */
   #failure: string | null = null
@@ -119,9 +120,9 @@ export class Shutdown {
     return this.#running !== null
   }
 
-  /** Fires the event, or, if it was fired already, asks it to hurry. Rejects if the save fails and the node goes on. */
+  /** Fires the event, or, if it was fired already, forces the stop. Rejects if the save fails and the node goes on. */
   stop(cause: string): Promise<NodeExit> {
-    if (this.#running && !this.#isOver) this.#hurry(cause)
+    if (this.#running && !this.#isOver) this.#forceStop(cause)
     return this.join(cause, orderOfSignal(this.#parts.onStop?.()))
   }
 
@@ -149,9 +150,9 @@ export class Shutdown {
     if (!this.#running) await this.join(reason, {mode: 'default', isNow: true, isForced: true}).catch(() => undefined)
   }
 
-  #hurry(cause: string): void {
-    if (this.#isUrgent) return
-    this.#isUrgent = true
+  #forceStop(cause: string): void {
+    if (this.#isForced) return
+    this.#isForced = true
     this.#parts.log.warn({cause}, 'asked twice: stopping at once')
     this.#parts.cancelSave()
     this.#parts.closeClients(true)
@@ -159,7 +160,7 @@ export class Shutdown {
 
   async #run(cause: string, options: StopOrder): Promise<NodeExit> {
     const parts = this.#parts
-    const isForced = (): boolean => this.#isUrgent
+    const isForced = (): boolean => this.#isForced
     if (!options.isNow && !options.isInPlace && parts.depart) this.departure = await parts.depart(options, isForced)
     const {path} = this.departure
     if (path === 'left') return this.#goodbye(cause)
@@ -181,16 +182,16 @@ export class Shutdown {
     const lack = keys === 0 ? '' : parts.logLack()
     const wantsSave = maySave && parts.save !== null
     const isSaved =
-      wantsSave && (this.#isUrgent ? parts.hasSaved() : await this.#save(options.isForced || path === 'cluster'))
+      wantsSave && (this.#isForced ? parts.hasSaved() : await this.#save(options.isForced || path === 'cluster'))
     parts.release(true)
     // Those that were refused still need a turn to be told.
     await sleep(POLL_MS)
-    parts.closeClients(this.#isUrgent)
+    parts.closeClients(this.#isForced)
     await this.#until(() => parts.clientCount() === 0, CLOSE_MS)
     parts.closeClients(true)
     await this.#until(() => parts.clientCount() === 0, CLOSE_MS)
     if (!options.isNow) await withdraw()
-    await parts.finish(!options.isNow && !this.#isUrgent)
+    await parts.finish(!options.isNow && !this.#isForced)
     const isKept = isSaved || isLogged || keys === 0
     const lost = lack !== '' ? `; ${lack}` : isKept ? '' : `; ${keys} keys were not saved and are gone`
     const hasFailed = this.#failure !== null || lack !== '' || (wantsSave && !isKept)
@@ -236,13 +237,13 @@ export class Shutdown {
 
   #redirect(): Promise<void> {
     return redirectClients(this.#parts, {
-      isForced: () => this.#isUrgent,
+      isForced: () => this.#isForced,
       until: (isDone, ms) => this.#until(isDone, ms),
     })
   }
 
-  /** True if the file was written. A failure calls the stop off, unless it is forced or in a hurry. */
-  async #save(isForced: boolean): Promise<boolean> {
+  /** True if the file was written. A failure calls the stop off, unless `mayFail` is set or a second request has forced the stop. */
+  async #save(mayFail: boolean): Promise<boolean> {
     const parts = this.#parts
     try {
       await parts.save!()
@@ -250,7 +251,7 @@ export class Shutdown {
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error)
       parts.log.error({error: message}, 'the savefile was not written')
-      if (this.#isUrgent || isForced) return false
+      if (this.#isForced || mayFail) return false
       parts.release(false)
       parts.stay?.()
       await parts.listenAgain().catch((again: unknown) => {
@@ -276,8 +277,8 @@ export class Shutdown {
   async #until(isDone: () => boolean, limitMs: number): Promise<void> {
     // By the clock: where the loop is busy each short sleep takes longer than it should.
     const deadline = performance.now() + limitMs
-    while (performance.now() < deadline && !isDone() && !this.#isUrgent) await sleep(POLL_MS)
-    // In a hurry sockets that were cut still need a turn to say so.
-    if (this.#isUrgent) await sleep(POLL_MS)
+    while (performance.now() < deadline && !isDone() && !this.#isForced) await sleep(POLL_MS)
+    // After a forced stop, sockets that were cut still need a turn to say so.
+    if (this.#isForced) await sleep(POLL_MS)
   }
 }

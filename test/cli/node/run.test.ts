@@ -66,13 +66,13 @@ describe('a node in the foreground', () => {
     source.emit('SIGTERM')
     source.emit('SIGINT')
     expect(stops).toEqual(['SIGTERM', 'SIGINT'])
-    end({exitCode: 1, reason: 'hurry'})
-    expect(await exit).toEqual({exitCode: 1, reason: 'hurry'})
-    expect(events.at(-1)).toEqual({event: 'stopped', exitCode: 1, reason: 'hurry'})
+    end({exitCode: 1, reason: 'forced'})
+    expect(await exit).toEqual({exitCode: 1, reason: 'forced'})
+    expect(events.at(-1)).toEqual({event: 'stopped', exitCode: 1, reason: 'forced'})
     expect(source.eventNames()).toEqual([])
   })
 
-  test('a signal that comes twice at once is one, a second one later asks it to hurry', async () => {
+  test('a signal that comes twice at once is one, a second one later forces the stop', async () => {
     const {source, stops} = await play(false)
     source.emit('SIGTERM')
     source.emit('SIGTERM')

@@ -168,7 +168,7 @@ describe('the shutdown event', () => {
   })
 })
 
-describe('hurry', () => {
+describe('a second request to stop', () => {
   it.each(['quiet', 'busy', 'save'])('while it waits for: %s', async (stage) => {
     const {shutdown, log, state} = makeStage()
     if (stage === 'busy') state.busy = 1

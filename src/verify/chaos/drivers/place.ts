@@ -138,7 +138,7 @@ export abstract class ProcessPlace implements Place {
     throw new KvError('E_INTERNAL', `${this.name}: ${this.#late('had not stopped').message}`)
   }
 
-  /** SIGTERM, once: a second one would ask it to hurry, and lose what the node has. */
+  /** SIGTERM, once: a second one would force the stop, and lose what the node has. */
   beginStop(): void {
     if (this.state === 'stopping') return
     this.expectEnd(true)
