@@ -1,6 +1,6 @@
 /** Makes the client library's table of key positions from the server's specs. `npm run docs` writes it, and a test compares. */
 import {ALL_COMMANDS} from '../../src/core/commands/all.ts'
-import type {KeyPlaces} from '../../src/client/commands/key-positions.ts'
+import {keyPlaces, type KeyPlaces} from '../../src/client/commands/key-positions.ts'
 import type {CommandSpec, KeySpec} from '../../src/core/execution/command/command.ts'
 
 export const KEY_TABLE_FILE = 'src/client/commands/key-table.ts'
@@ -36,7 +36,8 @@ function fieldsOf(command: CommandSpec): string {
     throw new Error(`The subcommands of ${command.name} have their keys in different places.`)
   const isRead = keyed.every(({flags}) => flags.includes('readonly'))
   const places = {...where, isRead, secondsAt: secondsAt(command)}
-  const usual: Readonly<Record<string, unknown>> = {first: 1, last: 1, step: 1, countAt: 0, isRead: false, secondsAt: 0}
+  // A name without a row has the library's defaults.
+  const usual: Readonly<Record<string, unknown>> = {...keyPlaces('')}
   return Object.entries(places)
     .flatMap(([name, value]) => (value === usual[name] ? [] : `${name}: ${value}`))
     .join(', ')
