@@ -39,7 +39,6 @@ import {savefileExists} from '../savefile/savefile.ts'
 import {Saver} from './savefile/saver.ts'
 import type {LoadResult} from './savefile/saver.ts'
 import type {ContentLoaded} from './lifecycle/load-content.ts'
-import {ClientServer} from './clients/server.ts'
 import {beginUsers, bringsUsers, warnOfUsersFile} from './security/startup-access.ts'
 import {requireProtected} from './security/protection.ts'
 import type {UsersFileEdits} from './security/users-file-edits.ts'
@@ -118,8 +117,8 @@ async function startWith(
       void started.promise.then(() => shutDownFor(parts, shutdown, CLUSTER_STOP, 'the cluster stops')),
     certificates,
   }
-  const driver = new ClusterDriver(engine, driverOptions, stored, log)
-  const server = new ClientServer(engine, driverOptions.clock, options, certificates, log)
+  const driver = new ClusterDriver(engine, driverOptions, stored, options, log)
+  const {server} = driver
   const ticker = new Ticker(engine, new Collector([engine.keyspace.memory, server]), driverOptions.clock, host.clockSet)
   const phase = {isServing: false}
   const watched = {engine, phase: () => ({...phase, isStopping: shutdown.isStopping}), clients: server.connections}
@@ -169,7 +168,7 @@ async function loadAndJoin(parts: Parts, {stored, options, isShut, host, disks, 
   ticker.start()
   const brought = broughtBy(loaded, content, driver.rejoin, () => endLoad(loaded, parts, log))
   if (brought && dataDir && driver.isFounder) await noteLoadBegins(dataDir, options, stored.facts)
-  await openWhenLate(server, engine, driver.begin(server, host.address, peerPort, brought), isShut)
+  await openWhenLate(server, engine, driver.begin(host.address, peerPort, brought), isShut)
   if (options.core?.isLate) await server.listenStandalone()
   return keysLoaded
 }

@@ -15,8 +15,6 @@ export interface Pool<Connection> {
   /** Room for the requests that are read ahead, and where each ends in the chunk. */
   readonly requests: Request[]
   readonly ends: number[]
-  /** Something was executed that peers wait for: to be sent at the end of the turn. */
-  flushSoon(): void
   bytesIn: number
   bytesOut: number
   /** How far behind a client may be with reading. */

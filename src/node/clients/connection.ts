@@ -211,7 +211,7 @@ export class Connection implements ClientConnection, Recipient {
     for (const piece of pieces) this.#pool.bytesOut += piece.length
     if (barrier !== null || this.#output.isDelaying) this.#output.delayAll(pieces, barrier)
     else this.#output.give(pieces)
-    if (barrier !== null) this.#pool.flushSoon()
+    if (barrier !== null) this.#pool.turn.endSoon()
   }
 
   /** Barriers were opened. Not while another connection writes its replies. */
@@ -488,7 +488,7 @@ export class Connection implements ClientConnection, Recipient {
     const start = this.#replyStart
     const isEmpty = turn.writer.pos === start
     // Nothing needs no place behind what waits already.
-    if (isEmpty && this.#output.isDelaying) return this.#pool.flushSoon()
+    if (isEmpty && this.#output.isDelaying) return this.#pool.turn.endSoon()
     if (this.#output.isDelaying) {
       this.#isTooSlow(this.#output.owedBytes)
       this.#output.delay(start, barrier)
@@ -500,7 +500,7 @@ export class Connection implements ClientConnection, Recipient {
       turn.add(this, start, barrier, mayFlush)
     }
     // Behind the turn's replies: most of them need not be held then.
-    if (barrier !== null) this.#pool.flushSoon()
+    if (barrier !== null) this.#pool.turn.endSoon()
     this.#replyStart = turn.writer.pos
   }
 

@@ -3,12 +3,18 @@
  * connection's replies.
  */
 import type {Session} from '../../core/execution/session.ts'
-import type {ClientServer} from './server.ts'
+import type {Connection} from './connection.ts'
+
+export type FindConnection = (session: Session) => Connection | undefined
 
 export class DelayedSessions {
   readonly #toRelease: Session[] = []
   readonly #toAbort: Session[] = []
-  server: ClientServer | null = null
+  readonly #find: FindConnection
+
+  constructor(find: FindConnection) {
+    this.#find = find
+  }
 
   release(session: Session): void {
     this.#toRelease.push(session)
@@ -19,7 +25,7 @@ export class DelayedSessions {
   }
 
   flush(): void {
-    for (const session of this.#toAbort.splice(0)) this.server?.find(session)?.destroy()
-    for (const session of this.#toRelease.splice(0)) this.server?.find(session)?.releaseDelayed()
+    for (const session of this.#toAbort.splice(0)) this.#find(session)?.destroy()
+    for (const session of this.#toRelease.splice(0)) this.#find(session)?.releaseDelayed()
   }
 }

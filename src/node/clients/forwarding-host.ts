@@ -7,8 +7,9 @@ import type {ForwardingHost} from '../../core/execution/forwarding/host.ts'
 import type {NodeLog} from '../log.ts'
 import type {PeerNet} from '../peer/peer-net.ts'
 
-/** `peers` returns null until the node is in a cluster. */
-export function forwardingHostOf(pool: ConnectionPool, peers: () => PeerNet | null, log: NodeLog): ForwardingHost {
+export type TunnelDialer = Pick<PeerNet, 'dialTunnel'>
+
+export function forwardingHostOf(pool: ConnectionPool, peers: TunnelDialer, log: NodeLog): ForwardingHost {
   return {
     name: randomBytes(8).toString('hex'),
     loop: NODE_LOOP,
@@ -22,6 +23,6 @@ export function forwardingHostOf(pool: ConnectionPool, peers: () => PeerNet | nu
       pool.forwarded.set(session.id, connection)
       return connection
     },
-    dial: ({id, peerHost, peerPort}) => peers()?.dialTunnel({id, host: peerHost, port: peerPort}) ?? null,
+    dial: ({id, peerHost, peerPort}) => peers.dialTunnel({id, host: peerHost, port: peerPort}),
   }
 }

@@ -18,11 +18,10 @@ import {ClientMemory} from './client-memory.ts'
 import {ClientPorts, type Entrance} from './client-ports.ts'
 import {turnAway} from './linger.ts'
 import {Dispatcher} from '../../core/execution/forwarding/dispatcher.ts'
-import {Turn} from './turn.ts'
 import {ClientTrouble} from './client-trouble.ts'
 import {clientsThatFit} from './descriptors.ts'
 import {Connection} from './connection.ts'
-import {forwardingHostOf} from './forwarding-host.ts'
+import {forwardingHostOf, type TunnelDialer} from './forwarding-host.ts'
 import {OutputLimits} from './output-limits.ts'
 import {Request} from '../../resp/request.ts'
 import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
@@ -30,23 +29,29 @@ import type {Engine} from '../../core/engine.ts'
 import type {NodeClock} from '../cluster/node-clock.ts'
 import type {NodeLog} from '../log.ts'
 import type {NodeOptions} from '../options.ts'
-import type {PeerNet} from '../peer/peer-net.ts'
 import type {Certificates} from '../tls/certificates.ts'
 import type {ConnectionPool} from './connection.ts'
+import type {Turn} from './turn.ts'
 
 const IDLE_CHECK_MS = 1000
+
+export interface ServerParts {
+  readonly engine: Engine
+  readonly clock: NodeClock
+  readonly turn: Turn
+  readonly peers: TunnelDialer
+  readonly certificates: Certificates | null
+}
 
 export class ClientServer implements ConnectionPool {
   readonly engine: Engine
   readonly clock: NodeClock
-  readonly turn = new Turn()
+  readonly turn: Turn
   readonly requests = Array.from({length: LOOK_AHEAD_REQUESTS}, () => new Request())
   readonly ends = new Array<number>(LOOK_AHEAD_REQUESTS).fill(0)
   readonly connections = new Map<number, Connection>()
   readonly forwarded = new Map<number, Connection>()
   readonly forwarding: Dispatcher
-  /** Set once there is a cluster. */
-  flushSoon: () => void = () => undefined
   bytesIn = 0
   bytesOut = 0
   droppedBytes = 0
@@ -79,34 +84,25 @@ export class ClientServer implements ConnectionPool {
   readonly #trouble: ClientTrouble
   readonly #log: NodeLog
   readonly readBuffer = Buffer.allocUnsafeSlow(SHARED_READ_BYTES)
-  #peers: PeerNet | null = null
   #nextId = 1
   readonly #idOffset = randomInt(2 ** 40)
   #idleTimer: NodeJS.Timeout | null = null
   readonly #idleTime = new IdleTime(IDLE_CHECK_MS)
 
-  constructor(engine: Engine, clock: NodeClock, options: NodeOptions, certificates: Certificates | null, log: NodeLog) {
+  constructor({engine, clock, turn, peers, certificates}: ServerParts, options: NodeOptions, log: NodeLog) {
     this.engine = engine
     this.clock = clock
+    this.turn = turn
     this.maxClients = options.maxClients
     this.idleTimeoutS = options.clientIdleTimeoutS
     this.#keepAliveS = options.tcpKeepAliveS ?? TCP_KEEPALIVE_S
     this.redirectMs = options.redirectMs ?? REDIRECT_MS
     this.#log = log
-    this.forwarding = new Dispatcher(
-      engine,
-      forwardingHostOf(this, () => this.#peers, log),
-    )
+    this.forwarding = new Dispatcher(engine, forwardingHostOf(this, peers, log))
     this.#trouble = new ClientTrouble(log)
     this.#isCore = options.core !== undefined
     this.certificates = certificates
     this.ports = new ClientPorts(options, certificates, this, this.#trouble)
-  }
-
-  /** Requests can be forwarded from now on. */
-  attachPeers(peers: PeerNet): void {
-    this.#peers = peers
-    peers.tunnels = this.forwarding.tunnels
   }
 
   /** Takes the ports; clients may connect but are not served before `open`. `isLate`: not yet those of standalone clients. Errors: E_PORT_IN_USE, E_ADDRESS. */

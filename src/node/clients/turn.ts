@@ -21,8 +21,16 @@ export interface Recipient {
   sendPosted(): void
 }
 
+export interface TurnListener {
+  /** Called at the end of a turn in which `endSoon` was. Replies that it adds leave with that turn. */
+  onEnd(): void
+  /** Called before replies leave: barriers may open then. */
+  beforeSend(): void
+}
+
 export class Turn {
   readonly writer = new ReplyWriter()
+  readonly #listener: TurnListener
   readonly #recipients: Recipient[] = []
   readonly #starts: number[] = []
   readonly #barriers: (Barrier | null)[] = []
@@ -34,10 +42,10 @@ export class Turn {
   #count = 0
   #isScheduled = false
   #isEndWanted = false
-  /** Called at the end of a turn in which `endSoon` was. Replies that it adds leave with that turn. */
-  onEnd: () => void = () => undefined
-  /** Called before replies leave: barriers may open then. */
-  beforeSend: () => void = () => undefined
+
+  constructor(listener: TurnListener) {
+    this.#listener = listener
+  }
 
   /**
    * What was written from `start` on belongs to the recipient, and waits for the barrier. Pieces are given in the order they were written. Adjacent pieces of
@@ -86,7 +94,7 @@ export class Turn {
 
   #end(): void {
     this.#isEndWanted = false
-    this.onEnd()
+    this.#listener.onEnd()
   }
 
   /** Sends all pieces now. Not while a piece is being written. */
@@ -94,7 +102,7 @@ export class Turn {
     const {writer} = this
     const count = this.#count
     this.#count = this.inputBytes = 0
-    if (count > 0) this.beforeSend()
+    if (count > 0) this.#listener.beforeSend()
     const {buf, pos} = writer
     let isPinned = false
     for (let i = 0; i < count; i++) {

@@ -60,6 +60,7 @@ import {leaveCluster, outlives, type Leaving} from './leave-cluster.ts'
 import {depart, type Departure} from './planned-stop.ts'
 import {StaleLogs} from '../journal/stale-logs.ts'
 import {refillLost} from './refill-lost.ts'
+import {ClientServer} from '../clients/server.ts'
 import {TurnEnd} from './turn-end.ts'
 import {isAlone, unlessAdmitted, untilAdmitted, untilServing} from '../lifecycle/until-serving.ts'
 import {HOLD_TICK_MS} from '../../protocol/backup.ts'
@@ -73,7 +74,7 @@ import type {StoredUser} from '../../record/catalog.ts'
 import type {NodeAccess} from './ask-node.ts'
 import type {JournalPast} from '../journal/journal-folder.ts'
 import type {NodeLog} from '../log.ts'
-import type {ClientServer} from '../clients/server.ts'
+import type {NodeOptions} from '../options.ts'
 import type {MemberInfo} from '../../core/cluster/map/member.ts'
 
 const TICK_MS = HOLD_TICK_MS
@@ -86,6 +87,8 @@ const SEEK_MS = 1_000
 const INCARNATION_BYTES = 8
 
 export class ClusterDriver implements ClusterHost {
+  /** The driver builds it, because the two share each turn of the loop and the connections between nodes. */
+  readonly server: ClientServer
   readonly #engine: Engine
   #options: ClusterDriverOptions
   readonly #log: NodeLog
@@ -113,7 +116,7 @@ export class ClusterDriver implements ClusterHost {
   /** Where others of its cluster are or were, as far as it knows; none: it is alone. */
   rejoin: readonly Address[]
 
-  constructor(engine: Engine, options: ClusterDriverOptions, stored: Stored, log: NodeLog) {
+  constructor(engine: Engine, options: ClusterDriverOptions, stored: Stored, nodeOptions: NodeOptions, log: NodeLog) {
     this.#engine = engine
     this.#options = options
     this.#stored = stored
@@ -147,8 +150,11 @@ export class ClusterDriver implements ClusterHost {
         },
       },
     )
-    const {clock, journal} = options
-    this.#turnEnd = new TurnEnd({engine, clock, journal, net: this.#net, cluster: () => this.#cluster})
+    const {clock, journal, certificates = null} = options
+    const find = (session: Session) => this.server.find(session)
+    this.#turnEnd = new TurnEnd({engine, clock, journal, net: this.#net, find, cluster: () => this.#cluster})
+    const {turn} = this.#turnEnd
+    this.server = new ClientServer({engine, clock, turn, peers: this.#net, certificates}, nodeOptions, log)
     this.#watchdog = options.hasWatchdog ? new Watchdog(() => this.#net.briefing(), log) : null
   }
 
@@ -238,11 +244,10 @@ export class ClusterDriver implements ClusterHost {
   }
 
   /** Resolves when the node serves, or is at least a part of its cluster. `address`, `peerPort`: where it is found. Errors: E_JOIN, those of `brought`. */
-  async begin(server: ClientServer, address: Address, peerPort: number, brought: Brought | null): Promise<void> {
+  async begin(address: Address, peerPort: number, brought: Brought | null): Promise<void> {
     const {nodeId: id, isVoterOnly, zone, core, join, dataLog, acceptsLoss} = this.#options
-    const {standalonePort, sentinelPort, replicaPort, tlsPort} = server.ports
-    this.#turnEnd.attach(server)
-    server.attachPeers(this.#net)
+    const {standalonePort, sentinelPort, replicaPort, tlsPort} = this.server.ports
+    this.#net.tunnels = this.server.forwarding.tunnels
     this.#soughtAt = performance.now()
     const place = {...address, peerHost: address.host, peerPort, ...(dataLog && {log: dataLog.mode})}
     const own = {isVoterOnly, version: KV_VERSION, ...(zone !== undefined && {zone}), ...(core && {core})}
@@ -353,7 +358,7 @@ export class ClusterDriver implements ClusterHost {
     await this.#staleLogs?.update(cluster)
     await this.#saveFacts(true)
     // Their last requests need the connections to the other nodes.
-    await dismissStandalone(this.#turnEnd.delayed.server!, leaving.isForced)
+    await dismissStandalone(this.server, leaving.isForced)
     // The others keep the line until this node knows that it is out.
     this.#net.setPeers([])
     return true
@@ -443,7 +448,7 @@ export class ClusterDriver implements ClusterHost {
     this.#input((cluster, now) => cluster.tick(now))
     this.#watchdog?.tick()
     this.#engine.backups.tick()
-    this.#turnEnd.delayed.server?.forwarding.tick()
+    this.server.forwarding.tick()
     // What was to be written down meanwhile is not there.
     if (this.#disk.look(this.#stored.storage.trouble) || this.#savedUsers !== this.#engine.users.stored)
       void this.#saveFacts(false)

@@ -9,10 +9,10 @@
  * Hot path: measured by `npm run bench`.
  */
 import {SYNC_WINDOW_BYTES} from '../../constants.ts'
-import {DelayedSessions} from '../clients/delayed-sessions.ts'
+import {DelayedSessions, type FindConnection} from '../clients/delayed-sessions.ts'
+import {Turn, type TurnListener} from '../clients/turn.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 import type {Engine} from '../../core/engine.ts'
-import type {ClientServer} from '../clients/server.ts'
 import type {JournalFolder} from '../journal/journal-folder.ts'
 import type {PeerNet} from '../peer/peer-net.ts'
 import type {NodeClock} from './node-clock.ts'
@@ -27,14 +27,16 @@ export interface TurnEndParts {
   readonly clock: Pick<NodeClock, 'now'>
   readonly net: Pick<PeerNet, 'cork' | 'uncork'>
   readonly journal: Pick<JournalFolder, 'writeNow'> | null
+  readonly find: FindConnection
   cluster(): Pick<Cluster, 'journal' | 'receive' | 'flush' | 'record'> | null
 }
 
 /** A packet, or the news that a connection has begun or ended. */
 type Arrival = {readonly from: string; readonly incarnation: string; readonly bytes: Buffer} | (() => void)
 
-export class TurnEnd {
-  readonly delayed = new DelayedSessions()
+export class TurnEnd implements TurnListener {
+  readonly turn = new Turn(this)
+  readonly delayed: DelayedSessions
   readonly #parts: TurnEndParts
   #arrivals: Arrival[] = []
   #waitingBytes = 0
@@ -43,19 +45,12 @@ export class TurnEnd {
 
   constructor(parts: TurnEndParts) {
     this.#parts = parts
-  }
-
-  /** Before the cluster core begins. */
-  attach(server: ClientServer): void {
-    this.delayed.server = server
-    server.flushSoon = () => this.soon()
-    server.turn.onEnd = () => this.#end()
-    server.turn.beforeSend = () => this.#beforeReplies()
+    this.delayed = new DelayedSessions(parts.find)
   }
 
   /** The turn brought something that peers or clients wait for. */
   soon(): void {
-    this.delayed.server?.turn.endSoon()
+    this.turn.endSoon()
   }
 
   /** A session was added to `held`. */
@@ -105,7 +100,7 @@ export class TurnEnd {
     }
   }
 
-  #end(): void {
+  onEnd(): void {
     this.#isFlushing = true
     this.#parts.net.cork()
     this.#apply(APPLY_STEP_BYTES)
@@ -129,7 +124,7 @@ export class TurnEnd {
   }
 
   /** Before replies leave: what they say is on its way to the disk, so that the death of this process does not lose it. */
-  #beforeReplies(): void {
+  beforeSend(): void {
     const cluster = this.#parts.cluster()
     if (!cluster?.journal?.isOn) return
     if (cluster.journal.mode === 'always') return this.#flush()

@@ -9,7 +9,7 @@ import {reportSettings} from '../../core/commands/server/config/config-operator.
 import {applySettings, clusterPortContext} from '../../core/commands/server/config/config-table.ts'
 import {Engine} from '../../core/engine.ts'
 import {KvError} from '../../errors.ts'
-import {ClientServer} from '../clients/server.ts'
+import {ClientServer, type ServerParts} from '../clients/server.ts'
 import {clockOf} from '../cluster/node-clock.ts'
 import {EngineHost, type HostParts} from '../engine-host.ts'
 import {SILENT_LOG, type NodeLog} from '../log.ts'
@@ -45,8 +45,9 @@ export function checkOptions(options: NodeOptions): void {
   const certificates = Certificates.of(options, SILENT_LOG)
   const host = new EngineHost(options, SILENT_LOG)
   const engine = new Engine({nodeId: newNodeId(), seed: 0, now: Date.now()}, host)
-  const server = new ClientServer(engine, clockOf(engine, new Set()), options, certificates, SILENT_LOG)
   // Settings use no other part of a node.
+  const parts = {engine, clock: clockOf(engine, new Set()), certificates} as ServerParts
+  const server = new ClientServer(parts, options, SILENT_LOG)
   host.connect({server, saver: null} as HostParts)
   beginUsers(engine, options, {facts: null, state: null}, SILENT_LOG)
   applyConfiguration(engine, options)

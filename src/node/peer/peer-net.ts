@@ -84,7 +84,7 @@ export interface PeerNetEvents {
 export type TunnelEvents = Pick<LinkHost, 'opened' | 'packet' | 'left'>
 
 export class PeerNet {
-  /** Null: none is taken. */
+  /** Null until the cluster core begins: none is taken before. */
   tunnels: TunnelEvents | null = null
   readonly stats: PeerStats = {bytesIn: 0, bytesOut: 0, packetsIn: 0, packetsOut: 0, connects: 0}
   readonly #options: PeerNetOptions

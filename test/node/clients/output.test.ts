@@ -22,8 +22,12 @@ class StreamSender extends Sender {
   }
 }
 
+function makeTurn(beforeSend = (): void => undefined): Turn {
+  return new Turn({onEnd: () => undefined, beforeSend})
+}
+
 /** One client whose socket takes everything at once. */
-function makeClient(turn = new Turn()): {turn: Turn; output: Output; recipient: Recipient; socket: FakeSocket} {
+function makeClient(turn = makeTurn()): {turn: Turn; output: Output; recipient: Recipient; socket: FakeSocket} {
   const socket: FakeSocket = {
     written: '',
     writableLength: 0,
@@ -81,10 +85,9 @@ function pass({turn, recipient}: ReturnType<typeof makeClient>, text: string, wa
 }
 
 test('a barrier that opens before the turn ends holds nothing up', () => {
-  const client = makeClient()
   const first = barrier()
+  const client = makeClient(makeTurn(() => void (first.isOpen = true)))
   pass(client, 'value', first)
-  client.turn.beforeSend = () => (first.isOpen = true)
   client.turn.flush()
   expect(client.socket.written).toBe('value ')
   expect(client.output.isDelaying).toBe(false)
@@ -158,7 +161,7 @@ test('a message that was posted comes before what its session is answered later 
 })
 
 test('a message does not disturb the replies of another session that are being written', () => {
-  const turn = new Turn()
+  const turn = makeTurn()
   const [one, other] = [makeClient(turn), makeClient(turn)]
   const start = turn.writer.pos
   says('half')(turn.writer)

@@ -1,11 +1,10 @@
 /** The order of the work at the end of a turn, on which both speed and durability depend. */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {expect, test} from 'vitest'
-import {Turn} from '../../../src/node/clients/turn.ts'
 import {APPLY_STEP_BYTES, APPLY_WAITING_BYTES_MAX, TurnEnd} from '../../../src/node/cluster/turn-end.ts'
 import type {FsyncMode} from '../../../src/base/fsync-mode.ts'
 import type {Journal} from '../../../src/core/cluster/replication/journal.ts'
-import type {ClientServer} from '../../../src/node/clients/server.ts'
+import type {Turn} from '../../../src/node/clients/turn.ts'
 
 function make(mode: FsyncMode = 'everysec'): {end: TurnEnd; turn: Turn; steps: string[]} {
   const steps: string[] = []
@@ -17,11 +16,10 @@ function make(mode: FsyncMode = 'everysec'): {end: TurnEnd; turn: Turn; steps: s
     clock: {now: () => 0},
     net: {cork: () => undefined, uncork: note('send')},
     journal: {writeNow: () => steps.push('log') < 0},
+    find: () => undefined,
     cluster: () => cluster,
   })
-  const turn = new Turn()
-  end.attach({turn} as ClientServer)
-  return {end, turn, steps}
+  return {end, turn: end.turn, steps}
 }
 
 const applied = (steps: readonly string[]): number => steps.filter((step) => step === 'apply').length
