@@ -25,6 +25,6 @@ export const FLAG_OF: ReadonlyMap<string, string> = new Map([
 ])
 
 /** CONFIG GET's name for a flag. Any other word stays as it is. */
-export function nameOfFlag(flag: string, flags = FLAG_OF): string {
-  return [...flags].find(([, its]) => its === flag)?.[0] ?? flag
+export function nameOfFlag(flag: string): string {
+  return [...FLAG_OF].find(([, its]) => its === flag)?.[0] ?? flag
 }

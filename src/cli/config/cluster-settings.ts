@@ -9,7 +9,6 @@ import {memberName, type ClusterState, type MemberState} from '../../tools/clust
 import {formatAddress} from '../../base/address.ts'
 import {mainName, type SettingReport} from '../../protocol/settings.ts'
 import {nameOfFlag} from '../../settings/names.ts'
-import {DIRECTIVE_FLAGS} from './redis-names.ts'
 import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 
 const ASK_TIMEOUT_MS = 2_000
@@ -72,8 +71,7 @@ export function rowsOf(nodes: readonly NodeSettings[], isWanted: (setting: Setti
 /** CONFIG GET's name for what was typed, which may also be the name of a flag. */
 export function settingName(typed: string): string {
   const name = typed.toLowerCase()
-  if (name === 'fsync') return 'appendfsync'
-  return mainName(nameOfFlag(name, DIRECTIVE_FLAGS))
+  return mainName(nameOfFlag(name))
 }
 
 export function matches(pattern: string, name: string): boolean {

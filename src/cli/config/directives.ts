@@ -11,10 +11,11 @@
 import {resolve} from 'node:path'
 import {nearest} from '../../base/suggest.ts'
 import {FENCE_REPLICAS} from '../../protocol/migration.ts'
+import {FLAG_OF} from '../../settings/names.ts'
 import {configError, isYes, onlyArgument, type ConfigFile, type Directive} from './config-file.ts'
 import {FileValues, type FlagShapes} from './file-values.ts'
 import {readAccess} from './redis-access.ts'
-import {COMBINED, DIRECTIVE_FLAGS, OF_MODULE, OF_OTHER_VERSIONS, VALUE_OF} from './redis-names.ts'
+import {COMBINED, OF_MODULE, OF_OTHER_VERSIONS, VALUE_OF} from './redis-names.ts'
 import {readNetwork} from './redis-network.ts'
 import {readStorage} from './redis-storage.ts'
 import type {KvError} from '../../errors.ts'
@@ -32,20 +33,14 @@ export function valuesOf(file: ConfigFile, allFlags: FlagShapes, known: KnownSet
   for (const directive of file.directives) {
     const {name, args, origin} = directive
     if (COMBINED.includes(name)) continue
-    const flag = DIRECTIVE_FLAGS.get(name) ?? name
+    const flag = FLAG_OF.get(name) ?? name
     if (Object.hasOwn(shapes, flag)) readFlag(values, flag, shapes, directive)
     else if (known.changeable.includes(name)) {
       if (args.length === 0) throw configError(directive, `${name} needs a value`)
       values.settings.push({name, value: args.join(' '), origin})
     } else if (unused.has(name) || OF_MODULE.test(name)) values.unused.add(name)
     else
-      throw unknown(directive, [
-        ...Object.keys(shapes),
-        ...DIRECTIVE_FLAGS.keys(),
-        ...COMBINED,
-        ...known.changeable,
-        ...unused,
-      ])
+      throw unknown(directive, [...Object.keys(shapes), ...FLAG_OF.keys(), ...COMBINED, ...known.changeable, ...unused])
   }
   dropFence(values)
   readNetwork(values)

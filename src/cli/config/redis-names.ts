@@ -1,13 +1,4 @@
 /** Directives of Redis and Valkey, beyond the settings that CONFIG SET knows (core/commands/server/config/). */
-import {FLAG_OF} from '../../settings/names.ts'
-
-/** These directives do not simply become their flags: the first three are in COMBINED, and the last is applied as CONFIG SET would. */
-const NOT_FLAGS = ['bind', 'dir', 'appendfsync', 'max-away-seconds']
-
-/** Directives that are a flag, and that flag. */
-export const DIRECTIVE_FLAGS: ReadonlyMap<string, string> = new Map(
-  [...FLAG_OF].filter(([name]) => !NOT_FLAGS.includes(name)),
-)
 
 /** The values of those directives that kv spells differently. An empty text leaves the flag out. */
 export const VALUE_OF: Readonly<Record<string, ReadonlyMap<string, string>>> = {

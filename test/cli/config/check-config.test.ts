@@ -250,6 +250,12 @@ describe('variables', () => {
     expect(origins).toMatchObject({zone: '--zone', 'max-memory': 'KV_MAXMEMORY', requirepass: 'KV_PASSWORD'})
   })
 
+  test('--max-away wins over max-away-seconds in the file', async () => {
+    expect((await check('max-away-seconds 7')).given).toMatchObject({'max-away': '7'})
+    const {given} = await check('max-away-seconds 7', {flags: ['--max-away', '9s']})
+    expect(given).toEqual({...USUAL, 'max-away': '9s'})
+  })
+
   test('the variables that Kubernetes sets for services are ignored, and a misspelled one is pointed out', async () => {
     const link = 'tcp://10.0.0.1:7379'
     const env = {KV_PORT: link, KV_SENTINEL_PORT: link, KV_SERVICE_PORT: '1', KV_CERT: 'c', KV_DATADIR: 'd'}
