@@ -96,17 +96,17 @@ test('a subscriber on kv hears that a key has expired, though the old server sen
   expect(String(await listener.replies(3))).toMatch(/:del\r.*deleted.*:expire\r.*:expired\r.*session/s)
 })
 
-test('a write whose connection to the old server breaks is not sent again', async () => {
+test('a write whose connection to the old server breaks is not sent again, and its own connection closes', async () => {
   const {old, kv} = await following()
   const client = await connectTo(kv.plain)
   await client.call('BLPOP', 'none', 0.01)
   await callOnce(old, 'CLIENT', 'PAUSE', 60_000, 'WRITE')
-  const reply = client.call('INCR', 'n')
+  client.write(encodeCommand(['INCR', 'n']))
   await waitFor('it waits', async () => (await callOnce(old, 'INFO', 'clients')).includes('blocked_clients:1'))
   await callOnce(old, 'CLIENT', 'KILL', 'TYPE', 'normal')
-  expect(await reply).toMatch(/^-ERR outcome unknown/)
+  expect([await client.tryReply(), client.closed]).toEqual([undefined, true])
   await callOnce(old, 'CLIENT', 'UNPAUSE')
-  expect(await client.call('INCR', 'n')).toBe(':1\r\n')
+  expect(await callOnce(kv.plain, 'INCR', 'n')).toBe(':1\r\n')
 })
 
 test('after a cutover has died, status and cluster check say so, and another one finishes it', async () => {

@@ -45,6 +45,8 @@ export function stats(c: Context): readonly Field[] {
     ['tracking_total_prefixes', tracking.prefixCount],
     ['total_error_replies', counters.errorReplies],
     ['kv_slowlog_entries', c.engine.stats.slowlog.entries.length],
+    ['kv_retry_sessions', c.keyspace.receipts.sessionCount],
+    ['kv_receipt_reply_bytes', c.keyspace.receipts.replyBytes],
     ['eventloop_cycles', counters.since(facts, 'loopCycles')],
     ['eventloop_duration_sum', counters.since(facts, 'loopBusyUs')],
     ['eventloop_duration_cmd_sum', Math.round(c.engine.table.all.reduce((sum, {usec}) => sum + usec, 0))],

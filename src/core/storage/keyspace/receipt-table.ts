@@ -67,6 +67,8 @@ export class ReceiptTable {
   longBytesMax = RECEIPT_REPLIES_BYTES_MAX
   /** Injected bug `receipt-outlives-copy`. */
   dropsNothing = false
+  /** Of all replies that it keeps. */
+  replyBytes = 0
   readonly #sessions = new Map<string, RetrySession>()
   readonly #countByUser = new Map<string, number>()
   readonly #byBucket = new Map<number, Set<Receipt>>()
@@ -77,6 +79,10 @@ export class ReceiptTable {
   /** Unix ms. */
   #tickedAt = 0
   #sweep: Iterator<RetrySession, undefined> | null = null
+
+  get sessionCount(): number {
+    return this.#sessions.size
+  }
 
   /** For a master that is sent an attempt. Null: the session is new, and its user has too many. */
   open(key: string, batch: number, attempt: number): RetrySession | null {
@@ -202,6 +208,7 @@ export class ReceiptTable {
   #setReplies(receipt: Receipt, replies: string): void {
     if (receipt.replies.length > SHORT_BYTES_MAX && this.#long.delete(receipt))
       this.#longBytes -= receipt.replies.length
+    this.replyBytes += replies.length - receipt.replies.length
     receipt.replies = replies
     if (replies.length <= SHORT_BYTES_MAX) return
     this.#long.add(receipt)
