@@ -19,6 +19,7 @@ const {values} = parseArgs({
     plant: {type: 'string'},
     faults: {type: 'string'},
     nodes: {type: 'string'},
+    clients: {type: 'string'},
     fsync: {type: 'string'},
     workers: {type: 'string', default: '1'},
     // Long scripts, long transactions and large values are part of the work.
@@ -45,6 +46,7 @@ const began = performance.now()
 
 function runOne(seed: number, trace?: (line: string) => void): SimulationResult {
   const nodes = values.nodes === undefined ? {} : {nodes: Number(values.nodes)}
+  const clients = values.clients === undefined ? {} : {clients: Number(values.clients)}
   const injectedBugs = values.plant === undefined ? {} : {injectedBugs: new Set([values.plant])}
   const faults = values.faults === undefined ? {} : {faults: values.faults.split(',')}
   const disks = values.fsync === undefined ? {} : {fsync: values.fsync as FsyncMode}
@@ -53,6 +55,7 @@ function runOne(seed: number, trace?: (line: string) => void): SimulationResult 
     seconds: Number(values.seconds),
     isLong: values.long,
     ...nodes,
+    ...clients,
     ...injectedBugs,
     ...faults,
     ...disks,
@@ -69,9 +72,11 @@ function add(result: SimulationResult): void {
   if (result.violations.length === 0) return
   totals.found++
   console.log(`seed ${result.seed}: ${result.violations.join('\n  ')}`)
-  const plant = values.plant === undefined ? '' : ` --plant ${values.plant}`
+  const same = (['seconds', 'plant', 'faults', 'nodes', 'clients', 'fsync'] as const).flatMap((name) =>
+    values[name] === undefined ? [] : [`--${name} ${values[name]}`],
+  )
   console.log(
-    `  again: npm run sim -- --seeds 1 --start ${result.seed} --seconds ${values.seconds}${plant}${values.long ? ' --long' : ''} --trace`,
+    `  again: npm run sim -- --seeds 1 --start ${result.seed} ${same.join(' ')}${values.long ? ' --long' : ''} --trace`,
   )
 }
 
