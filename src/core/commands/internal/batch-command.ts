@@ -2,6 +2,7 @@
 import {ERR_NO_MASTER, helloText, type NodeState} from '../../../protocol/kvbatch.ts'
 import {selfOf} from '../../execution/topology/view.ts'
 import {newcomer, type Member} from '../../cluster/map/member.ts'
+import {helpReply} from '../shared/help.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 
@@ -81,6 +82,14 @@ export const BATCH_COMMAND: CommandSpec = {
       summary: 'Begins a batch.',
       args: [{name: 'header', type: 'string'}],
       run,
+    },
+    {
+      ...SHARED,
+      name: 'help',
+      arity: 2,
+      flags: ['loading', 'stale'],
+      summary: 'Returns helpful text about the different subcommands.',
+      run: (c: Context) => helpReply(c, BATCH_COMMAND),
     },
   ],
 }
