@@ -8,7 +8,7 @@
  * receipt. Requests that are known not to have run begin a new batch.
  *
  * A request may be what kills its masters. So one that has outlived two, or one that was declared down for being busy, is *spent*: the next master only looks
- * for its receipt. A connection that is reset while its master lives does not count, and blocked clients keep waiting.
+ * for its receipt. All connections that are lost in one epoch of the bucket count as one master, and blocked clients keep waiting.
  */
 import {RECEIPT_MS} from '../../../constants.ts'
 import {BatchHeader} from '../../../protocol/batch-header.ts'
@@ -24,6 +24,12 @@ import type {Carrier} from './stream.ts'
 const DOUBT_MS_MAX = RECEIPT_MS / 2
 /** All senders fill it in turn. */
 const HEADER = new BatchHeader()
+
+interface Loss {
+  /** So many unanswered requests, from the front, were under way. */
+  count: number
+  readonly isTooBusy: boolean
+}
 
 export class BatchAttempts implements Attempts {
   readonly #dispatch: Dispatch
@@ -42,8 +48,10 @@ export class BatchAttempts implements Attempts {
   #doubtCount = 0
   #lostCount = 0
   #spentCount = 0
-  /** The last loss, until the next attempt shows whether its master lives. */
-  #loss: {readonly tunnel: Carrier; count: number} | null = null
+  /** The bucket's epoch when the last attempt was sent. */
+  #epoch = 0
+  /** Of the attempts in that epoch. It counts once the bucket has another. */
+  #loss: Loss | null = null
 
   constructor(dispatch: Dispatch, outgoing: Outgoing) {
     this.#dispatch = dispatch
@@ -78,7 +86,10 @@ export class BatchAttempts implements Attempts {
 
   begin(master: MasterStream, isWatchLost: boolean): void {
     const {exclusive, unanswered} = this.#outgoing
-    if (this.#loss !== null) this.#countLoss(master.stream.tunnel)
+    const {cluster, databases} = this.#dispatch.engine
+    const epoch = cluster?.map.epoch[databases.of(this.database).bucket] ?? 0
+    if (this.#loss !== null && epoch !== this.#epoch) this.#countLoss(this.#loss)
+    this.#epoch = epoch
     this.#outgoing.tellState(master)
     if (!this.isInDoubt) {
       this.#endBatch()
@@ -88,11 +99,8 @@ export class BatchAttempts implements Attempts {
     master.beginBatch(this.#fillHeader(isWatchLost))
   }
 
-  #countLoss(next: Carrier): void {
-    const {tunnel, count} = this.#loss!
-    const isTooBusy = this.#dispatch.wasTooBusy(tunnel)
+  #countLoss({count, isTooBusy}: Loss): void {
     this.#loss = null
-    if (this.#outgoing.exclusive?.kind === 'blocking' || this.#dispatch.isReconnection(tunnel, next)) return
     this.#spentCount = Math.max(this.#spentCount, isTooBusy ? count : Math.min(count, this.#lostCount))
     this.#lostCount = Math.max(this.#lostCount, count)
   }
@@ -152,7 +160,9 @@ export class BatchAttempts implements Attempts {
     const {unanswered, exclusive} = this.#outgoing
     // Injected bug: as a new batch the requests find no receipt.
     if (this.#dispatch.engine.cluster?.map.injectedBugs.has('forward-twice')) return
-    this.#loss = {tunnel, count: unanswered.sentCount}
+    const count = Math.max(unanswered.sentCount, this.#loss?.count ?? 0)
+    const isTooBusy = this.#loss?.isTooBusy || this.#dispatch.wasTooBusy(tunnel)
+    if (exclusive?.kind !== 'blocking') this.#loss = {count, isTooBusy}
     if (this.#session !== null) this.#doubtCount = Math.max(0, this.#writeEnd - this.#first)
     else if (exclusive?.kind === 'unrepeatable') this.#doubtCount = 1
   }

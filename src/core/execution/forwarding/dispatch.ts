@@ -24,8 +24,6 @@ export interface Dispatch {
   tunnelTo(database: number): Tunnel | null
   /** True if the tunnel ended because its master was declared down while it was busy. */
   wasTooBusy(tunnel: Carrier): boolean
-  /** True if the next tunnel has replaced the lost one, and the process at their end has lived on. */
-  isReconnection(lost: Carrier, next: Carrier): boolean
   /** Have `send` called at the end of the turn, and in a few ms. */
   soon(sender: Sender): void
   later(sender: Sender): void

@@ -119,10 +119,6 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     return this.tunnels.tooBusy.has(tunnel)
   }
 
-  isReconnection(lost: Carrier, next: Carrier): boolean {
-    return this.tunnels.isReconnection(lost, next)
-  }
-
   soon(sender: Sender): void {
     if (this.#soon.push(sender) === 1) this.loop.afterReads(this.#send)
   }

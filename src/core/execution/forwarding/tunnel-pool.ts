@@ -18,8 +18,6 @@ export class TunnelPool {
   /** Tunnels that ended because their master was declared down while it was busy. */
   readonly tooBusy = new WeakSet<Carrier>()
   tooBusyCount = 0
-  /** The incarnation at the far end of each tunnel, unless that was declared down. */
-  readonly #peers = new WeakMap<Carrier, string>()
   readonly #selfId: string
   readonly #accept: Accept
   readonly #host: ForwardingHost
@@ -53,11 +51,6 @@ export class TunnelPool {
     return null
   }
 
-  /** True if the next tunnel has replaced the lost one, and the process at their end has lived on. */
-  isReconnection(lost: Carrier, next: Carrier): boolean {
-    return lost !== next && this.#peers.has(lost) && this.#peers.get(lost) === this.#peers.get(next)
-  }
-
   tick({map, stalls, now}: Pick<Cluster, 'map' | 'stalls' | 'now'>): void {
     for (const [id, {link}] of this.#dialled) {
       const member = map.member(id)
@@ -67,7 +60,6 @@ export class TunnelPool {
           this.tooBusy.add(tunnel)
           this.tooBusyCount++
         }
-        if (tunnel) this.#peers.delete(tunnel)
         link.destroy()
       }
       if (!member && link.isOver) this.#dialled.delete(id)
@@ -78,7 +70,7 @@ export class TunnelPool {
   }
 
   opened(link: TunnelLink): void {
-    const {nodeId, incarnation} = link.peer!
+    const {nodeId} = link.peer!
     const isOurs = link.expectedId !== null
     // Its dialler has given the old one up: nothing more of that may be executed.
     if (!isOurs)
@@ -90,7 +82,6 @@ export class TunnelPool {
     }
     const tunnel = new Tunnel(loop, line, isOurs ? null : (stream, address) => this.#accept(stream, nodeId, address))
     this.#open.set(link, tunnel)
-    this.#peers.set(tunnel, incarnation)
     this.#host.log.info({peer: nodeId, dialled: isOurs}, 'tunnel opened')
   }
 

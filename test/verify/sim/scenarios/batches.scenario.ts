@@ -246,6 +246,23 @@ function* twoMastersDie(stage: Stage): Script {
   yield* route.client.call('GET n', '1')
 }
 
+/** The new process gets the second attempt before the old one is declared down, and never answers it. */
+function* restartAtOnce(stage: Stage): Script {
+  const route = yield* Route.open(stage)
+  const {links} = route.node(route.entry)
+  const {requests} = route
+  requests.isMute = true
+  route.client.send('GET open', 'INCR n')
+  yield stage.wait(SETTLE_MS)
+  stage.lose(route.master, 'kill')()
+  yield stage.until(
+    'the new process has a tunnel',
+    () => !links.has(requests) && route.node(route.master).links.size > 0,
+  )
+  route.requests.isMute = true
+  yield* route.client.expect('1', 1)
+}
+
 /** The requests begin without batches. */
 function* upgradeMeanwhile(stage: Stage): Script {
   const route = yield* Route.open(stage)
@@ -274,6 +291,7 @@ export const batches: readonly Scenario[] = [
   {name: 'a late original does not run at a master that has returned', options: OPTIONS, script: lateOriginal},
   {name: 'a blocked client gets one element after its tunnel was reset', options: OPTIONS, script: resetWhileBlocked},
   {name: 'resets of a tunnel do not count as lost masters', options: OPTIONS, script: resetAgainAndAgain},
+  {name: 'a master that restarts at once counts as one lost master', options: OPTIONS, script: restartAtOnce},
   {name: 'a third master answers from the receipt, and runs nothing', options: OPTIONS, script: twoMastersDie},
   {
     name: 'a request finishes in the protocol in which it began',

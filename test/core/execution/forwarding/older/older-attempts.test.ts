@@ -62,7 +62,6 @@ class Entry {
         wakeSoon: () => undefined,
         stamps: new Stamps(),
         sendsBatches: false,
-        isReconnection: () => false,
         tunnelTo: () => this.master.tunnel,
         wasTooBusy: () => this.isTooBusy,
         soon,
