@@ -5,7 +5,8 @@
 #   docker compose up --detach --wait
 #   docker compose exec kv1 kv cluster check
 #
-# Applications in this project connect to kv:6379. Those on the machine connect to 127.0.0.1:6379, 6380 or 6381.
+# Applications in this project connect to proxy:6379, which hides the failure of any node, or to kv:6379.
+# Those on the machine connect to the proxy at 127.0.0.1:6382, or to a node at 6379, 6380 or 6381.
 name: kv
 
 x-node: &node
@@ -19,7 +20,7 @@ x-node: &node
   secrets: [secret]
   networks:
     default: {aliases: [kv]}
-  healthcheck:
+  healthcheck: &ready
     test: [CMD, node, -e, "fetch('http://127.0.0.1:9121/readyz').then((answer) => process.exit(answer.ok ? 0 : 1))"]
     interval: 5s
     start_period: 1h
@@ -52,6 +53,18 @@ services:
     environment: {<<: *environment, KV_ANNOUNCE: kv3}
     volumes: ['kv3:/data']
     ports: ['127.0.0.1:6381:6379']
+  proxy:
+    image: kv:0.8.0
+    pull_policy: never
+    command: [proxy, --host, 0.0.0.0, --admin-port, '9121']
+    restart: unless-stopped
+    stop_grace_period: 20s
+    environment:
+      KV_NODE: kv1:6379,kv2:6379,kv3:6379
+      # With its own login it only lists the nodes. It gets no cluster secret.
+      KV_PASSWORD: ${KV_PASSWORD:?write it to .env}
+    healthcheck: *ready
+    ports: ['127.0.0.1:6382:6379']
 
 volumes:
   kv1:

@@ -122,3 +122,51 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 8Gi}
+---
+# Proxies as a service: its clients notice the failure of no node, but they do notice that of their proxy. proxy-sidecar.yaml avoids that too.
+apiVersion: v1
+kind: Service
+metadata:
+  name: kv-proxy
+  labels: {app: kv-proxy}
+spec:
+  selector: {app: kv-proxy}
+  ports:
+    - {name: proxy, port: 6379}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: kv-proxy
+spec:
+  replicas: 2
+  selector:
+    matchLabels: {app: kv-proxy}
+  template:
+    metadata:
+      labels: {app: kv-proxy}
+      annotations:
+        prometheus.io/scrape: 'true'
+        prometheus.io/port: '9121'
+    spec:
+      securityContext: {runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000}
+      containers:
+        - name: proxy
+          image: kv:0.8.0
+          args: [proxy, --node, 'kv-standalone:6379', --host, 0.0.0.0, --admin-host, 0.0.0.0, --admin-port, '9121']
+          env:
+            - name: KV_PASSWORD
+              valueFrom: {secretKeyRef: {name: kv, key: password}}
+          ports:
+            - {name: proxy, containerPort: 6379}
+            - {name: admin, containerPort: 9121}
+          readinessProbe:
+            httpGet: {path: /readyz, port: admin}
+            periodSeconds: 2
+          livenessProbe:
+            httpGet: {path: /livez, port: admin}
+          # The service must stop sending clients before the proxy stops accepting them.
+          lifecycle:
+            preStop: {exec: {command: [sleep, '5']}}
+          resources:
+            requests: {cpu: 250m, memory: 128Mi}

@@ -6,6 +6,7 @@ import {connectTo} from '../node/live-node.ts'
 import {run} from '../support/child.ts'
 import {nodeBinary, REPO_ROOT} from '../support/paths.ts'
 import {folderWith} from '../cli/config/support.ts'
+import {freePort} from '../support/ports.ts'
 import {waitFor} from '../support/wait.ts'
 import {DEPLOY, deployed, Machines, type Started} from './start-lines.ts'
 
@@ -19,7 +20,7 @@ interface Service {
 }
 
 /** The nodes are one cluster that needs the password, and a key is the same through all of them. */
-async function expectOneCluster(nodes: readonly Started[]): Promise<void> {
+async function expectOneCluster(nodes: readonly Pick<Started, 'standalonePort'>[]): Promise<void> {
   for (const [i, {standalonePort}] of nodes.entries()) {
     const connection = await connectTo(standalonePort)
     expect(await connection.call('INCR', 'n')).toMatch(/^-NOAUTH/)
@@ -29,7 +30,7 @@ async function expectOneCluster(nodes: readonly Started[]): Promise<void> {
 }
 
 test('the files name this version', () => {
-  for (const name of ['compose.yaml', 'kubernetes.yaml', 'Dockerfile'])
+  for (const name of ['compose.yaml', 'kubernetes.yaml', 'proxy-sidecar.yaml', 'Dockerfile'])
     expect(new Set(deployed(name).match(/kv:\d+\.\d+\.\d+/g))).toEqual(new Set([`kv:${KV_VERSION}`]))
   expect(deployed('helm/Chart.yaml')).toContain(`\nappVersion: ${KV_VERSION}\n`)
 })
@@ -54,7 +55,7 @@ test("Compose's services form a cluster", {tags: ['ci']}, async () => {
   const config = ['--file', `${DEPLOY}/compose.yaml`, 'config', '--format', 'json']
   const {stdout, stderr} = await run('docker-compose', config, {env: {KV_PASSWORD: 'the password', KV_SECRET: 's'}})
   expect(stderr).toBe('')
-  const {services} = JSON.parse(stdout) as {services: Record<string, Service>}
+  const {proxy, ...services} = (JSON.parse(stdout) as {services: Record<string, Service>}).services
   const machines = await Machines.named(Object.keys(services))
   const nodes = await machines.start(
     Object.entries(services).map(([name, {command, environment, secrets, volumes, ports}]) => {
@@ -67,7 +68,11 @@ test("Compose's services form a cluster", {tags: ['ci']}, async () => {
       return {args: command, env: environment, files: {[secrets[0]!.target]: 's'}}
     }),
   )
-  await expectOneCluster(nodes)
+  const env = {...proxy!.environment, KV_NODE: nodes.map(({standalonePort}) => `127.0.0.1:${standalonePort}`).join()}
+  await expectOneCluster([
+    ...nodes,
+    {standalonePort: await machines.startProxy({args: proxy!.command, env, files: {}})},
+  ])
   const [{adminPort, values}] = nodes as [Started]
   const check = services['kv1']!.healthcheck.test.slice(2).map((word) =>
     word.replace(`:${values['admin-port']}/`, `:${adminPort}/`),
@@ -90,6 +95,21 @@ test('systemd accepts the unit, and three machines with it form a cluster', {tag
   const files = {'/etc/kv/main.conf': deployed('kv.conf'), ...Object.fromEntries(credentials)}
   const hosts = ['10.0.0.1', '10.0.0.2', '10.0.0.3']
   await expectOneCluster(await (await Machines.named(hosts)).start(hosts.map(() => ({args, env: {}, files}))))
+})
+
+test("systemd accepts the proxy's unit, and its line starts before any node does", {tags: ['ci']}, async () => {
+  const unit = deployed('kv-proxy.service')
+  const path = `${folderWith({})}/kv-proxy.service`
+  writeFileSync(path, unit.replace('/usr/bin/kv', `${REPO_ROOT}bin/kv`))
+  const {exit, stdout, stderr} = await run('systemd-analyze', ['verify', '--man=no', '--generators=no', path])
+  expect([exit, `${stdout}${stderr}`.match(/^.*kv-proxy.*$/gm)]).toEqual([0, null])
+  const args = /^ExecStart=\S+ (.*)$/m
+    .exec(unit)![1]!
+    .replace('${CREDENTIALS_DIRECTORY}', '/run/credentials')
+    .split(' ')
+  const files = {'/run/credentials/password': 'the password', '/run/kv-proxy/': ''}
+  const env = {KV_NODE: `127.0.0.1:${await freePort()}`}
+  expect(await (await Machines.named([])).startProxy({args, env, files})).toBeGreaterThan(0)
 })
 
 test("the image's default command starts a node", {tags: ['release']}, async () => {

@@ -19,6 +19,7 @@ const ZONE_LABEL = 'topology.kubernetes.io/zone'
 const EVERYTHING = [
   ...['tls.secretName=tls', 'users.secretName=users', 'sentinel.enabled=true', 'sentinel.masterName=shop'],
   ...['backup.enabled=true', 'backup.keep=2', 'config=slowlog-max-len 7', 'storage.className=fast'],
+  ...['proxy.enabled=true', 'proxy.tlsSecretName=proxy-tls', 'proxy.onUnknownOutcome=close'],
 ].join()
 const AUTH = {'secret/kv': {password: 'the password', secret: 'the secret'}}
 const PODS = ['kv-0', 'kv-1', 'kv-2']
@@ -44,7 +45,9 @@ test('an API server accepts all objects, and a pod reads its zone from it', {tag
     startApiServer(certificate),
     render(everything),
     render(),
+    render('proxy.enabled=true'),
     parseYaml(deployed('kubernetes.yaml')),
+    parseYaml(deployed('proxy-sidecar.yaml')),
   ])
   await helm('lint', '--strict', CHART, '--set', everything)
   const create = async (resource: object, query?: string): Promise<void> => {
@@ -56,7 +59,7 @@ test('an API server accepts all objects, and a pod reads its zone from it', {tag
   for (const resource of [zoned, ...others].flat()) await create(resource, 'dryRun=All')
   // A StatefulSet's pods are checked only when they are created.
   const [nodes, backups] = [ofKind(zoned, 'StatefulSet').spec, ofKind(zoned, 'CronJob').spec.jobTemplate.spec]
-  for (const {metadata, spec} of [nodes.template, backups.template]) {
+  for (const {metadata, spec} of [nodes.template, backups.template, ofKind(zoned, 'Deployment').spec.template]) {
     const volumes = [...spec.volumes, {name: 'data', emptyDir: {}}]
     await create(
       {apiVersion: 'v1', kind: 'Pod', metadata: {...metadata, name: 'p'}, spec: {...spec, volumes}},

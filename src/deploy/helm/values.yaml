@@ -47,6 +47,20 @@ sentinel:
   # The key in the auth Secret that has the password of the sentinel port. With '' the port needs none.
   passwordKey: password
 
+# `kv proxy` as a service, whose clients notice the failure of no node. For a proxy in the application's own pod, see src/deploy/proxy-sidecar.yaml.
+proxy:
+  enabled: false
+  replicas: 2
+  # The proxy's own user, who needs only +kvbatch|nodes, and the key in the auth Secret that has its password.
+  user: default
+  passwordKey: password
+  # With tls.secretName: a Secret of the same kind and CA, with a certificate for the proxies' service. A node's key would let a proxy pass for a node.
+  tlsSecretName: ''
+  # error or close. With '' the cluster's setting counts.
+  onUnknownOutcome: ''
+  resources:
+    requests: {cpu: 250m, memory: 128Mi}
+
 zones:
   # A label of the Kubernetes nodes, such as topology.kubernetes.io/zone. Pods and the copies of each bucket are spread over its values.
   # Reading it takes a ClusterRole. With '' each machine is a zone.

@@ -32,6 +32,11 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 app.kubernetes.io/component: node
 {{- end }}
 
+{{- define "kv.proxyLabels" -}}
+{{ include "kv.labels" . }}
+app.kubernetes.io/component: proxy
+{{- end }}
+
 {{- define "kv.podSettings" -}}
 # Otherwise Kubernetes sets KV_* variables for each service whose name starts with kv.
 enableServiceLinks: false
