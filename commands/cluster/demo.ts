@@ -7,6 +7,7 @@ import {formatAddress} from '../../src/base/address.ts'
 import {BaseCommand} from '../../src/cli/framework/base-command.ts'
 import {startDashboard} from '../../src/cli/dashboard/dashboard.ts'
 import {demoLines, demoUrl, logLine, startDemo, type Demo} from '../../src/cli/demo/demo.ts'
+import {proxyLine, startDemoProxy} from '../../src/cli/demo/demo-proxy.ts'
 import {isPortFree} from '../../src/cli/demo/free-port.ts'
 import {hasPerson} from '../../src/cli/input/prompts.ts'
 import {outliveReader} from '../../src/cli/output/closed-pipe.ts'
@@ -31,9 +32,10 @@ export default class ClusterDemo extends BaseCommand {
     until Ctrl-C.
 
     You can stop or kill a node, and the others keep serving its data. If you kill all nodes at once, as in a power
-    cut, the demo restarts them from their data dirs. These folders are deleted when the demo ends.
+    cut, the demo restarts them from their data dirs. These folders are deleted when the demo ends. The demo also runs a
+    proxy (kv proxy), whose clients notice the death of no node.
 
-    With --detach the command returns at once and the nodes keep running, in memory only. Stop each with kv node stop.
+    With --detach the command returns at once and the nodes keep running, in memory only and without the proxy. Stop each with kv node stop.
   `
   static override examples = [
     '<%= config.bin %> cluster demo',
@@ -112,7 +114,8 @@ export default class ClusterDemo extends BaseCommand {
     const lines = [...demoLines(demo.nodes[0]!.address, self)]
     if (logDir !== undefined) lines.push(logLine(demo.nodes.at(-1)!.address, self))
     if (isDetached) {
-      this.#show(demo, lines, replicas, `${self} dashboard --node ${shellAddress(demo.nodes[0]!.address)}`, true)
+      const dashboard = `${self} dashboard --node ${shellAddress(demo.nodes[0]!.address)}`
+      this.#show(demo, lines, replicas, {dashboard, proxy: proxyLine(demo.nodes, self)}, true)
       const stops = demo.nodes.map(({address}) => `${self} node stop ${shellAddress(address)} --yes`)
       this.print(
         `It keeps running without this terminal; its log is ${demo.logFile}. To end it:\n\n${indent(stops.join('\n'))}\n`,
@@ -125,8 +128,11 @@ export default class ClusterDemo extends BaseCommand {
     const over = this.#stay(demo, isTalking).finally(() => closing.abort())
     const node = demo.nodes.map(({address}) => formatAddress(address)).join()
     const {url} = await startDashboard({flags: {node}, port: undefined, isLazy: true, signal: closing.signal})
-    if (this.jsonEnabled()) this.logJson({...demoJson(demo, lines, logDir), dashboard: url})
-    this.#show(demo, lines, replicas, url)
+    // The port behind those of the nodes, if they have the usual ones.
+    const proxyPort = demo.nodes[0]!.standalonePort === REDIS_PORT ? REDIS_PORT + demo.nodes.length : 0
+    const proxy = await startDemoProxy(demo.nodes, proxyPort, closing.signal)
+    if (this.jsonEnabled()) this.logJson({...demoJson(demo, lines, logDir), dashboard: url, proxyUrl: proxy})
+    this.#show(demo, lines, replicas, {dashboard: url, proxy})
     this.print(
       isTalking
         ? 'Or type here, for example `help`. Ctrl-D ends it all and leaves nothing behind.\n'
@@ -152,7 +158,13 @@ export default class ClusterDemo extends BaseCommand {
     }
   }
 
-  #show(demo: Demo, lines: readonly string[], replicas: number, dashboard: string, isDetached = false): void {
+  #show(
+    demo: Demo,
+    lines: readonly string[],
+    replicas: number,
+    {dashboard, proxy}: {readonly dashboard: string; readonly proxy: string},
+    isDetached = false,
+  ): void {
     const count = demo.nodes.length === 1 ? 'One node' : `${demo.nodes.length} nodes`
     const time = (demo.readyMs / 1000).toFixed(1)
     this.print(`\n${this.style.bold(`${count}, all yours`)}, and ready after ${time} s.\n`)
@@ -172,6 +184,9 @@ export default class ClusterDemo extends BaseCommand {
     this.print(`${indent(lines.join('\n'))}\n`)
     this.print(
       `To a client that knows no cluster, all of it is one Redis:\n\n  ${this.style.green(demoUrl(demo.nodes[0]!))}\n`,
+    )
+    this.print(
+      `Through ${isDetached ? 'a' : 'its'} proxy, that client notices the death of no node:\n\n  ${this.style.green(proxy)}\n`,
     )
     this.print(`Watch it in a browser:\n\n  ${this.style.green(dashboard)}\n`)
     const victim = demo.nodes[2]

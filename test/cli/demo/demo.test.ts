@@ -37,6 +37,7 @@ interface DemoJson {
     readonly bucketCount: number
   }[]
   readonly url: string
+  readonly proxyUrl: string
   readonly try: readonly string[]
   readonly logFile?: string
   readonly logDir?: string
@@ -90,6 +91,7 @@ describe('kv cluster demo', () => {
     expect(demo.nodes).toMatchObject([{name: 'n1', address: `127.0.0.1:${port}`}, {name: 'n2'}, {name: 'n3'}])
     expect(demo.nodes.map(({bucketCount}) => bucketCount).sort()).toEqual([5461, 5461, 5462])
     expect((await kv(['exec', '-n', `:${port}`, 'SET', 'a', '1'])).stdout).toBe('OK\n')
+    expect(await callOnce(Number(new URL(demo.proxyUrl).port), 'INCR', 'n')).toBe(':1\r\n')
     child.process.kill('SIGINT')
     expect(await child.exited).toBe(0)
     for (const {pid} of demo.nodes) expect(isAlive(pid)).toBe(false)
