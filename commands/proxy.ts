@@ -10,6 +10,7 @@ import {tlsSettings} from '../src/cli/node/security-flags.ts'
 import {socketMode} from '../src/cli/node/start-values.ts'
 import {outliveReader} from '../src/cli/output/closed-pipe.ts'
 import {makeLogger} from '../src/node/logger.ts'
+import {tuneRuntime} from '../src/node/runtime/v8-flags.ts'
 import {nodeAddresses, requireHost} from '../src/tools/text/addresses.ts'
 import type {ProxyEvent} from '../src/cli/proxy/run-proxy.ts'
 import type {ProxyStart} from '../src/cli/proxy/start-proxy.ts'
@@ -111,6 +112,8 @@ export default class ProxyCommand extends BaseCommand {
   }
 
   async run(): Promise<undefined> {
+    // Before more is loaded, which would let the young generation grow for good.
+    tuneRuntime()
     const {flags} = await this.parse(ProxyCommand)
     const options = proxyOptions(flags)
     outliveReader()

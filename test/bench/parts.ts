@@ -153,6 +153,11 @@ export const PARTS: Readonly<Record<string, Part>> = {
     flags: [],
     load: async () => (await import('./standalone/faults.ts')).runCrowd,
   },
+  proxy: {
+    about: 'CPU and memory of `kv proxy`, beside twemproxy',
+    flags: ['quick', 'rounds', 'only', 'before'],
+    load: async () => (await import('./standalone/proxy.ts')).runProxy,
+  },
   'security users': {
     about: 'CPU of a user with key patterns',
     flags: ['rounds'],

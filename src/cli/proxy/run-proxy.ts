@@ -2,6 +2,7 @@
  * Runs `kv proxy` in the foreground. A signal makes it drain, and a second one cuts the connections. With `--json` it prints the same events as a node, which is
  * how a parent process learns the port.
  */
+import {collectGarbage} from '../../threads/collect.ts'
 import {startProxy, type ProxyStart, type RunningProxy} from './start-proxy.ts'
 import type {ProxyLog} from '../../proxy/host.ts'
 
@@ -41,6 +42,8 @@ export async function runProxy(
   if (isBoundToParent) process.once('disconnect', () => stop('the parent process ended'))
   try {
     proxy = await startProxy(options, log)
+    // The command line has left some MB of garbage, and the proxy makes too little to cause a full collection.
+    collectGarbage()
     const where = {host: options.hosts[0]!, port: proxy.port, socket: options.socket?.path ?? null}
     log.info(where, 'serving')
     tell({event: 'started', ...where, adminPort: proxy.adminPort, pid: process.pid})

@@ -5,7 +5,6 @@ import {TCP_KEEPALIVE_S} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {AdminServer} from '../../node/admin/admin-server.ts'
 import {CLIENT_PORT, listenOn, listenOnPath} from '../../node/listen.ts'
-import {tuneRuntime} from '../../node/runtime/v8-flags.ts'
 import {certificateRefusal} from '../../node/security/client-certificate.ts'
 import {Certificates} from '../../node/tls/certificates.ts'
 import {TlsAcceptor, certificateOf, isEncrypted} from '../../node/tls/tls-acceptor.ts'
@@ -39,7 +38,6 @@ export interface RunningProxy {
 
 /** A proxy may start before its cluster, so nodes that do not answer are no error. Errors: E_USAGE, E_TLS, E_PORT_IN_USE, E_ADDRESS. */
 export async function startProxy(options: ProxyStart, log: ProxyLog): Promise<RunningProxy> {
-  tuneRuntime()
   const certificates = options.tls && Certificates.ofProxy(options.tls, log)
   const proxy = new Proxy(options, log)
   const acceptor = acceptorFor(proxy, certificates, options)

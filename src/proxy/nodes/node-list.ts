@@ -88,17 +88,18 @@ export class NodeList {
       const nodes = byEndpoint.get(endpoint) ?? []
       const has = (wanted: NodeState): boolean => nodes.some(({state}) => state === wanted)
       if (nodes.length > 0) endpoint.state = has('up') ? 'up' : has('stopping') ? 'stopping' : 'down'
-      // Its node has left the cluster. Another cluster may come to use the address.
-      else if (!endpoint.isGiven) this.#remove(endpoint)
-      else if (endpoint.health !== 'answers' || endpoint.state === 'down') endpoint.state = 'up'
+      // Its node has left the cluster. A given address may come to lead to another node.
+      else if (!endpoint.isGiven && endpoint.state === 'up') endpoint.state = 'stopping'
+      else if (endpoint.isGiven && endpoint.state === 'down') endpoint.state = 'up'
       endpoint.nodeCount = nodes.length
       for (const {databases} of nodes) for (const database of databases) this.#masters.set(database, endpoint)
     }
   }
 
-  #remove(endpoint: Endpoint): void {
-    if (endpoint.state === 'up') endpoint.state = 'stopping'
-    if (endpoint.sessionCount === 0) this.endpoints.delete(endpoint.name)
+  /** Forgets the ports of nodes that have left the cluster, once no session uses them. */
+  prune(): void {
+    for (const {isGiven, nodeCount, sessionCount, name} of this.endpoints.values())
+      if (!isGiven && nodeCount === 0 && sessionCount === 0) this.endpoints.delete(name)
   }
 
   #endpointAt(address: Address): Endpoint {

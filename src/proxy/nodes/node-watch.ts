@@ -47,6 +47,7 @@ export class NodeWatch implements ProbeOwner {
 
   tick(): void {
     const {endpoints} = this.#host.nodes
+    this.#host.nodes.prune()
     for (const [endpoint, probe] of this.#probes) {
       if (endpoints.get(endpoint.name) === endpoint) continue
       probe.close()

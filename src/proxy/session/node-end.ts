@@ -162,6 +162,8 @@ export class NodeEnd implements UplinkOwner {
     const role = subscriptions.roleOf(start, 0, start.length, request, settings.protocol)
     const isNeededWhole = request === null || request.putBack !== null || start[0] === MINUS || transaction.hasSettings
     if (role !== 'message' && (role !== 'reply' || isNeededWhole)) return false
+    // Nothing may be written between its pieces.
+    this.#pop.deliver()
     this.#streamed = role === 'reply' ? request : null
     this.stream(start, 0, start.length, false)
     return true

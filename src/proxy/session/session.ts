@@ -129,6 +129,7 @@ export class Session implements ChannelListener, Owner {
     const mustNotWait = head.mayWait && (this.#client.hasEnded || this.#isDraining) && !this.#talk.transaction.isOpen
     if (mustNotWait && !this.#recall(head)) return this.#end()
     if (head.kind !== 'quit' || sentCount > 0) return this.#node.send()
+    if (this.#node.uplink.link?.reader.isStreaming) return false
     this.#client.write(head.ownReply!)
     return this.#end()
   }

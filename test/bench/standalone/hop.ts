@@ -1,12 +1,4 @@
 /** What the standalone port costs, on the database's master and one hop away. All servers share one core, the load has the other. */
-import {spawnSync} from 'node:child_process'
-import {writeFileSync} from 'node:fs'
-import {join} from 'node:path'
-import {startChild} from '../../support/child.ts'
-import {freePort} from '../../support/ports.ts'
-import {withConnection} from '../../support/raw-connection.ts'
-import {tempDir} from '../../support/temp.ts'
-import {waitFor} from '../../support/wait.ts'
 import {printTable, type Cell} from '../report.ts'
 import type {PartOptions} from '../options.ts'
 import {kvBench} from '../kv-bench.ts'
@@ -15,20 +7,7 @@ import {requirePeer} from '../programs.ts'
 import {Server} from '../server.ts'
 import {compare, cpuRows, KEYS, type Way} from '../ways.ts'
 import {withNodes} from './nodes.ts'
-
-/** Null: twemproxy is not installed. */
-async function startProxy(redis: Server): Promise<Pick<Server, 'name' | 'port' | 'pid' | 'stop'> | null> {
-  if (spawnSync('nutcracker', ['-V']).error) return null
-  const folder = tempDir('proxy')
-  const [port, file] = [await freePort(), join(folder.path, 'proxy.yml')]
-  writeFileSync(
-    file,
-    `pool:\n  listen: 127.0.0.1:${port}\n  redis: true\n  servers:\n    - 127.0.0.1:${redis.port}:1\n`,
-  )
-  const child = startChild('nutcracker', ['-c', file, '-v', '0', '-a', '127.0.0.1', '-s', `${await freePort()}`])
-  await waitFor('the proxy', () => withConnection(port, (client) => client.call('PING')).catch(() => false))
-  return {name: 'twemproxy', port, pid: child.pid, stop: () => child.stop().then(() => folder.remove())}
-}
+import {startTwemproxy} from './twemproxy.ts'
 
 /** At half of what the slowest way takes. Tails vary more than CPU does, so there are more rounds. */
 function latencyRow(ways: readonly Way[], rounds: number): Cell[] {
@@ -52,7 +31,7 @@ function latencyRow(ways: readonly Way[], rounds: number): Cell[] {
 
 export async function runHop({rounds = 5}: PartOptions): Promise<void> {
   const redis = await Server.start(requirePeer('Redis'))
-  const proxy = await startProxy(redis)
+  const proxy = await startTwemproxy(redis.port)
   await withNodes(2, 0, async ({nodes: [master, entry]}) => {
     const [near, far] = [master!.child!.pid, entry!.child!.pid]
     const ways: Way[] = [
