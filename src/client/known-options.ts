@@ -8,7 +8,7 @@ import {nearest} from '../base/suggest.ts'
 const CALL = 'signal timeoutMs idempotent'
 const SET = `ex px keepTtl nx xx get ${CALL}`
 const KNOWN = {
-  connect: namesOf('connectTimeoutMs replyTimeoutMs timeoutMs user password tls db backoff signal'),
+  connect: namesOf('connectTimeoutMs replyTimeoutMs timeoutMs user password tls db exactlyOnce backoff signal'),
   tls: namesOf('ca cert key servername'),
   set: namesOf(SET),
   // Each method is handed the options of its call as a whole.

@@ -102,8 +102,8 @@ function databaseSeeds(named: readonly Address[], db: number, settings: Settings
  * A client of a cluster. One connection a node carries all calls; those of one turn of the event loop leave together, so many calls without `await` between
  * them are a pipeline. Make one client and share it.
  *
- * Every method may fail with a `ClientError`; its `outcome` says whether the operation took place. Operations that surely did not happen are
- * repeated within `timeoutMs`, reads always, and others never, unless the call says `idempotent: true`.
+ * Every method may fail with a `ClientError`; its `outcome` says whether the operation took place. When a node fails, operations are
+ * sent again within `timeoutMs`, and the cluster runs each write only once.
  */
 export class KvClient implements AsyncDisposable {
   readonly #router: Router
@@ -247,8 +247,7 @@ export class KvClient implements AsyncDisposable {
    *     })
    *
    * All keys are in one bucket (give them a common hash tag), or the client uses a database. Errors beside the usual: E_USAGE (CROSSSLOT) before anything is sent, E_CONFLICT after too many tries, and
-   * whatever the body throws, in which case nothing is written. A lost answer to the end of it is E_CLOSED_MAYBE or E_TIMEOUT with outcome maybe;
-   * it is never repeated.
+   * whatever the body throws, in which case nothing is written. If a node fails, the writes are still applied only once.
    */
   transaction<T>(
     keys: Key | readonly Key[],

@@ -45,6 +45,10 @@ export interface ConnectOptions {
   readonly tls?: boolean | TlsOptions | undefined
   /** A database of the standalone ports, which are found by any address of the cluster. Any of its keys can be used together. */
   readonly db?: number | undefined
+  /**
+   * A write whose reply is lost is sent again, and the cluster runs it only once. Default true. False saves CPU, and such a write fails with the outcome `maybe`.
+   */
+  readonly exactlyOnce?: boolean
   readonly backoff?: BackoffOptions
   /** Closes the client at once; what is under way fails with E_INTERRUPTED. */
   readonly signal?: AbortSignal | undefined
@@ -67,7 +71,7 @@ export interface CallOptions {
 export interface WaitOptions extends CallOptions {
   /**
    * If there is nothing, waits so many milliseconds for something to come; 0 = for ever. Without it the call does not wait. `timeoutMs` counts beside it, only while no node can be
-   * asked. If the node dies meanwhile, something may have been taken and lost on the way: E_CLOSED_MAYBE, unless the call is `idempotent`; then it waits on.
+   * asked. If the node dies meanwhile, the call gets what was taken for it, or waits on.
    */
   readonly waitMs?: number | undefined
 }
@@ -80,6 +84,7 @@ export interface Settings {
   readonly timeoutMs: number
   readonly access: Access
   readonly db: number | undefined
+  readonly exactlyOnce: boolean
   readonly backoff: Required<BackoffOptions>
   readonly signal: AbortSignal | undefined
   /** For kv's own tools: errors keep the hints that name flags, and connections ask for no pushes and stay open. */
@@ -89,7 +94,8 @@ export interface Settings {
 /** Errors: E_USAGE, with the name of the option. */
 export function readOptions(options: ConnectOptions): Settings {
   warnOfNearMisses('connect', options)
-  const {connectTimeoutMs, replyTimeoutMs, timeoutMs, db, backoff = {}, signal} = options
+  const {connectTimeoutMs, replyTimeoutMs, timeoutMs, db, exactlyOnce = true, backoff = {}, signal} = options
+  if (typeof exactlyOnce !== 'boolean') throw wrongOption('exactlyOnce', exactlyOnce, 'true or false')
   if (db !== undefined && !(Number.isSafeInteger(db) && db >= 0))
     throw wrongOption('db', db, 'a whole number, 0 or more')
   const baseMs = milliseconds('backoff.baseMs', backoff.baseMs, CLIENT_BACKOFF_BASE_MS, 1)
@@ -102,6 +108,7 @@ export function readOptions(options: ConnectOptions): Settings {
     timeoutMs: limitMs(milliseconds('timeoutMs', timeoutMs, CLIENT_OPERATION_TIMEOUT_MS, 0)),
     access: readAccess(options),
     db,
+    exactlyOnce,
     backoff: {baseMs, maxMs, jitter},
     signal,
   }

@@ -145,7 +145,7 @@ export class ClusterSession {
    */
   async wait(command: Command<unknown>, signal: AbortSignal): Promise<RoutedReply> {
     const {user, password, tls, db} = this.#options
-    const router = new Router(this.#candidates, readOptions({user, password, tls, db}))
+    const router = new Router(this.#candidates, readOptions({user, password, tls, db, exactlyOnce: false}))
     try {
       await router.ready()
       const convert = (reply: Reply, {address}: Connection): RoutedReply | null =>

@@ -32,8 +32,8 @@ export type PipelineResult<T = unknown> =
   {readonly value: T; readonly error?: undefined} | {readonly value?: undefined; readonly error: ClientError}
 
 /**
- * Commands are added one by one and sent by `run`; the results are in the order of the commands. Commands of one bucket are carried out in their order; if the bucket moves or
- * its node fails in the middle, those that must be repeated come later than others that need not.
+ * Commands are added one by one and sent by `run`; the results are in the order of the commands. Commands of one bucket are carried out in their order,
+ * also if the bucket moves or its node fails in the middle. Without `exactlyOnce`, those that must be repeated come later than others.
  */
 export class Pipeline {
   readonly #router: Router

@@ -5,22 +5,27 @@
  *     ^                                                                               |-> null: a watched key changed
  *     |                                                                               |-> MOVED, CLUSTERDOWN ...: nothing was applied
  *     |                                                                               |-> another error: fail (none)
- *     |                                                                               '-> no answer: fail (maybe), never again
+ *     |                                                                               '-> no answer: in doubt
  *     '---- pause, and the body once more <--- connection lost before EXEC: nothing was applied
+ *
+ * EXEC is a batch of its own (routing/attempts.ts). While it is in doubt, each try sends the same writes again from MULTI on, without WATCH or the body. The
+ * master answers from the receipt, or with null because the watch is lost. On a node without batches a lost EXEC fails with `maybe`.
  *
  * A connection that answered goes back to its pool. If EXEC did not end the watch, UNWATCH precedes its next request.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {KvError} from '../../errors.ts'
 import {commonBucket, crossSlot, MANY_BUCKETS, usage, type Command} from '../commands/command.ts'
+import {Attempts} from '../routing/attempts.ts'
 import {Deadline} from '../routing/deadline.ts'
-import {ClientError, ReplyError} from '../errors.ts'
+import {ClientError, isOutcomeUnknown, ReplyError} from '../errors.ts'
 import {callLimitMs, type CallOptions} from '../options.ts'
 import {plainReply, toList, type KvReply} from '../protocol/plain-reply.ts'
 import {isError, type Reply} from '../protocol/reply.ts'
+import {checkArguments} from '../protocol/request-writer.ts'
 import {Transaction} from './transaction.ts'
 import {CLIENT_REDIRECTS_MAX} from '../limits.ts'
-import {backoffMs, classify, isHopeless, noNodeServes} from '../routing/retry.ts'
+import {backoffMs, classify, isHopeless, noNodeServes, withDoubt} from '../routing/retry.ts'
 import type {Connection} from '../connection/connection.ts'
 import type {Key} from '../routing/key-bucket.ts'
 import type {Router} from '../routing/router.ts'
@@ -28,6 +33,7 @@ import type {ServerLink} from '../connection/server-link.ts'
 
 /** A transaction that meets other writers of its keys is tried so often before it is given up. */
 const CLIENT_TRANSACTION_TRIES_MAX = 32
+const EXEC = {args: ['EXEC'], isText: true}
 
 export interface TransactionOptions extends Omit<CallOptions, 'idempotent'> {
   /** How often the body may run. Default 32. */
@@ -41,13 +47,24 @@ export interface TransactionResult<T> {
   readonly replies: readonly KvReply[]
 }
 
-/** A try that applied nothing, so that there may be another one. */
+/** A try that applied nothing or is in doubt, so that there may be another one. */
 class Void extends Error {
   readonly reason: KvError | 'conflict'
-  constructor(reason: KvError | 'conflict') {
+  /** The next try needs no pause. */
+  readonly isResolved: boolean
+  constructor(reason: KvError | 'conflict', isResolved = reason !== 'conflict' && classify(reason) === 'redirected') {
     super('try again')
     this.reason = reason
+    this.isResolved = isResolved
   }
+}
+
+/** What lasts from try to try. */
+interface Commit<T> {
+  /** Undefined if the client sends no batches. */
+  readonly attempts: Attempts | undefined
+  /** What the body made when it ran last. */
+  made?: {readonly value: T; readonly queue: readonly Command<unknown>[]}
 }
 
 export async function runTransaction<T>(
@@ -63,6 +80,7 @@ export async function runTransaction<T>(
   const bucket = isStandalone ? MANY_BUCKETS : common
   const deadline = new Deadline('The transaction', callLimitMs(options, router.settings), options.signal)
   const pauses = new Pauses(router, deadline, options.tries ?? CLIENT_TRANSACTION_TRIES_MAX)
+  const commit: Commit<T> = {attempts: router.sender && new Attempts(router.sender)}
   let run: Run | undefined
   // When the client is closed, what was sent is still answered.
   const part = {close: (): void => void (run?.isExecuting || deadline.end(router.closed!))}
@@ -71,13 +89,16 @@ export async function runTransaction<T>(
     for (;;) {
       run = new Run(router, keys, bucket, deadline)
       try {
-        return await run.once(body)
+        return await run.once(body, commit)
       } catch (error) {
         if (!(error instanceof Void)) throw error
-        await pauses.after(error.reason)
+        await pauses.after(error)
       }
     }
+  } catch (error) {
+    throw error instanceof KvError && commit.attempts?.isInDoubt ? withDoubt(error, true) : error
   } finally {
+    commit.attempts?.end()
     router.detach(part)
     deadline.release()
   }
@@ -98,14 +119,14 @@ class Pauses {
   }
 
   /** Errors: E_CONFLICT after too many tries; what ends the transaction early. */
-  async after(reason: KvError | 'conflict'): Promise<void> {
+  async after({reason, isResolved}: Void): Promise<void> {
     if (this.#router.closed) throw this.#router.closed
     const isConflict = reason === 'conflict'
     const count = isConflict ? ++this.#conflicts : ++this.#failures
     const error = isConflict ? conflict(count) : reason
     if (isConflict && count >= this.#tries) throw error
     this.#deadline.lastError = error
-    if (classify(error) === 'redirected' && count <= CLIENT_REDIRECTS_MAX) return
+    if (isResolved && count <= CLIENT_REDIRECTS_MAX) return
     if (!isConflict) this.#router.refreshSoon()
     const delayMs = backoffMs(this.#router.settings.backoff, count)
     const {signal} = this.#deadline
@@ -132,12 +153,12 @@ class Run {
     this.#deadline = deadline
   }
 
-  /** EXEC is on its way with writes: from now on a loss is one of which nobody knows. */
+  /** EXEC is on its way with writes: it may be applied, whatever happens to the call. */
   get isExecuting(): boolean {
     return this.#isExecuting
   }
 
-  async once<T>(body: (tx: Transaction) => Promise<T> | T): Promise<TransactionResult<T>> {
+  async once<T>(body: (tx: Transaction) => Promise<T> | T, commit: Commit<T>): Promise<TransactionResult<T>> {
     const {signal} = this.#deadline
     signal.throwIfAborted()
     const link = this.#router.linkFor(this.#bucket)
@@ -149,11 +170,16 @@ class Run {
     signal.addEventListener('abort', cut, {once: true})
     try {
       signal.throwIfAborted()
-      await this.#ask({args: ['WATCH', ...this.#keys], isText: true})
-      this.#isWatching = true
-      const value = await this.#runBody(body, tx)
-      const replies = await this.#execute(tx.finish())
-      return {value, replies}
+      const {attempts} = commit
+      const way = attempts?.wayOn(connection, performance.now())
+      if (way instanceof ClientError) throw new Void(way)
+      if (!attempts?.isInDoubt) {
+        await this.#ask({args: ['WATCH', ...this.#keys], isText: true})
+        this.#isWatching = true
+        commit.made = {value: await this.#runBody(body, tx), queue: tx.finish()}
+      }
+      const {value, queue} = commit.made!
+      return {value, replies: await this.#execute(queue, way === 'batch' && queue.length > 0 ? attempts : undefined)}
     } catch (error) {
       throw signal.aborted ? this.#ended(signal.reason as ClientError) : error
     } finally {
@@ -199,26 +225,50 @@ class Run {
   }
 
   /** Answers of the queued commands. */
-  async #execute(queue: readonly Command<unknown>[]): Promise<readonly KvReply[]> {
-    const requests = [['MULTI'], ...queue.map(({args}) => args), ['EXEC']]
-    this.#isExecuting = queue.length > 0
-    let replies: Reply[]
-    try {
-      replies = await Promise.all(requests.map((args) => this.#request({args, isText: true})))
-    } catch (error) {
-      // Nothing of it had left, or there was nothing to apply; else nobody knows.
-      const isSure = error instanceof ClientError && (error.outcome === 'none' || queue.length === 0)
-      throw isSure ? new Void(error) : error
-    }
+  async #execute(queue: readonly Command<unknown>[], batch?: Attempts): Promise<readonly KvReply[]> {
+    const isWatchLost = batch?.isInDoubt === true
+    const replies = await this.#sendQueue(queue, batch, isWatchLost)
     this.#isWatching = false
     const last = replies.at(-1)!
-    if (isError(last)) throw this.#refused(replies.find(isError)!.text)
-    if (last === null) throw new Void('conflict')
+    if (batch) this.#settle(batch, replies)
+    if (isError(last))
+      throw this.#refused(batch && isOutcomeUnknown(last.text) ? last.text : replies.find(isError)!.text)
+    if (last === null) throw isWatchLost ? new Void(watchLost(), true) : new Void('conflict')
     const answers = toList(last).map(plainReply)
     const failed = answers.find((answer) => answer instanceof ReplyError)
     if (failed === undefined) return answers
     const text = `The transaction was applied, but one command of it failed: ${failed.message}`
     throw new ClientError('E_PARTIAL', 'done', text, 'There is no rollback: read the current values.')
+  }
+
+  async #sendQueue(
+    queue: readonly Command<unknown>[],
+    batch: Attempts | undefined,
+    isWatchLost: boolean,
+  ): Promise<Reply[]> {
+    // EXEC must not apply a part of them.
+    for (const {args} of queue) checkArguments(args)
+    this.#isExecuting = queue.length > 0
+    const replies = [['MULTI'], ...queue.map(({args}) => args)].map((args) => this.#request({args, isText: true}))
+    batch?.sendLoneHeader(this.#connection!, false, {isWatchLost})
+    try {
+      return await Promise.all([...replies, this.#request(EXEC)])
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error
+      batch?.lost(error, this.#connection!)
+      throw batch || error.outcome === 'none' || queue.length === 0 ? new Void(error) : error
+    }
+  }
+
+  /** Ends the batch if EXEC has its own reply. A refusal of a queued command makes that EXECABORT, which says nothing of earlier attempts. */
+  #settle(batch: Attempts, replies: readonly Reply[]): void {
+    const last = replies.at(-1)!
+    const errors = !isError(last) ? [] : last.text.startsWith('EXECABORT') ? replies.filter(isError) : [last]
+    for (const {text} of errors) {
+      const setback = batch.setbackIn(text, EXEC, this.#connection!)
+      if (setback) throw new Void(setback.error, setback.isResolved)
+    }
+    batch.end()
   }
 
   /** A request that changes nothing that is stored. */
@@ -247,6 +297,10 @@ class Run {
     const failure = this.#router.topology.learnFrom(error, this.#connection!)
     return failure === 'final' || (failure === 'unknown' && this.#isExecuting) ? error : new Void(error)
   }
+}
+
+function watchLost(): ClientError {
+  return new ClientError('E_CONNECT', 'none', 'The node that watched the keys was lost before it applied anything.')
 }
 
 function conflict(tries: number): ClientError {

@@ -74,7 +74,7 @@ export function typedCommand(args: readonly Argument[], isText: boolean): Comman
   const places = keyPlaces(name)
   const keys = keysAt(places, args.length, (place) => textOf(args[place]!)).map((place) => keyOf(args[place]!))
   const bucket = commonBucket(keys)
-  const command: Command<KvReply> = {args, bucket, isRead: places.isRead, isText, convert: plainReply}
+  const command: Command<KvReply> = {args: [...args], bucket, isRead: places.isRead, isText, convert: plainReply}
   const wait = places.hasStreams
     ? streamWait(args, places.isRead)
     : places.secondsAt === 0
@@ -88,8 +88,13 @@ const BEFORE_SCRIPT =
   /^(MOVED|ASK|CLUSTERDOWN|TRYAGAIN|LOADING|NOAUTH|NOREPLICAS|MISCONF|OOM|NOSCRIPT|BUSY Redis|ERR (Error compiling|Function not|Script killed))(?!.*, on @)/
 
 /** A script keeps what it wrote before its error. */
-export function mayHaveWritten({args}: Command<unknown>, error: string): boolean {
-  return /^(eval|evalsha|fcall)$/i.test(textOf(args[0]!)) && !BEFORE_SCRIPT.test(error)
+export function mayHaveWritten(command: Pick<Command<unknown>, 'args'>, error: string): boolean {
+  return isScript(command) && !BEFORE_SCRIPT.test(error)
+}
+
+/** True for a script that may write. */
+export function isScript(command: Pick<Command<unknown>, 'args'>): boolean {
+  return /^(eval|evalsha|fcall)$/i.test(nameOf(command))
 }
 
 /** A command as typed that may wait for a key to have something; undefined for any other. Errors: as `typedCommand`. */

@@ -2,16 +2,27 @@
  * Tracks every connection of one client, so that closing the client leaves none open. That includes shared connections, those of transactions and
  * subscriptions, abandoned ones that await a last reply, and those that are still opening.
  */
+import {formatAddress, type Address} from '../../base/address.ts'
 import {Connection, type ConnectionOptions} from './connection.ts'
-import type {Address} from '../../base/address.ts'
 import type {Settings} from '../options.ts'
 
 export type ConnectionEvents = Pick<ConnectionOptions, 'onPush' | 'onClose'>
 
+/** A connection from its dial to its end. */
+export interface Dialed {
+  readonly address: Address
+  /** Monotonic ms. */
+  readonly dialedMs: number
+  /** Undefined until the handshake is over. */
+  connection: Connection | undefined
+}
+
 export class ConnectionSet {
+  /** Some node has said that it takes batches. */
+  hasSeenBatches = false
   readonly #settings: Settings
-  readonly #open = new Set<Connection>()
-  readonly #cutter = new AbortController()
+  readonly #all = new Map<Dialed, AbortController>()
+  #isCut = false
 
   constructor(settings: Settings) {
     this.#settings = settings
@@ -19,33 +30,58 @@ export class ConnectionSet {
 
   /** Errors: as `Connection.connect`. */
   async dial(address: Address, events: ConnectionEvents): Promise<Connection> {
-    const {connectTimeoutMs, replyTimeoutMs, access, db} = this.#settings
-    const own: {connection?: Connection} = {}
-    const connection = await Connection.connect(address, {
-      ...events,
-      connectTimeoutMs,
-      replyTimeoutMs,
-      ...access,
-      db,
-      signal: this.#cutter.signal,
-      onClose: (error) => {
-        if (own.connection) this.#open.delete(own.connection)
-        events.onClose?.(error)
-      },
-    })
-    own.connection = connection
-    if (connection.isOpen) this.#open.add(connection)
-    return connection
+    const {connectTimeoutMs, replyTimeoutMs, access, db, exactlyOnce} = this.#settings
+    const dialed: Dialed = {address, dialedMs: performance.now(), connection: undefined}
+    const cutter = new AbortController()
+    if (this.#isCut) cutter.abort()
+    this.#all.set(dialed, cutter)
+    try {
+      dialed.connection = await Connection.connect(address, {
+        ...events,
+        connectTimeoutMs,
+        replyTimeoutMs,
+        ...access,
+        db,
+        asksForBatches: exactlyOnce,
+        signal: cutter.signal,
+        onClose: (error) => {
+          this.#all.delete(dialed)
+          events.onClose?.(error)
+        },
+      })
+    } catch (error) {
+      this.#all.delete(dialed)
+      throw error
+    }
+    this.hasSeenBatches ||= dialed.connection.batches.state === 'on'
+    return dialed.connection
+  }
+
+  /** Those whose node has owed a handshake or a reply for so long without sending a byte. */
+  silentFor(ms: number): Dialed[] {
+    const nowMs = performance.now()
+    return [...this.#all.keys()].filter(
+      ({connection, dialedMs}) => (connection?.silentMs(nowMs) ?? nowMs - dialedMs) >= ms,
+    )
+  }
+
+  /** Ends all connections to a node that hangs. Their requests fail with E_TIMEOUT. */
+  leave(node: Address): void {
+    const name = formatAddress(node)
+    for (const [{address}, cutter] of [...this.#all]) {
+      if (formatAddress(address) === name) cutter.abort(new DOMException('The node is down.', 'TimeoutError'))
+    }
   }
 
   /** Says goodbye on each, once what is in flight is answered, and cuts what is left. Never throws, and takes a bounded time. */
   async close(): Promise<void> {
-    await Promise.all([...this.#open].map((connection) => connection.goodbye()))
+    await Promise.all([...this.#all.keys()].map(async ({connection}) => connection?.goodbye()))
     this.cut()
   }
 
   /** Ends all of them at once. */
   cut(): void {
-    this.#cutter.abort()
+    this.#isCut = true
+    for (const cutter of [...this.#all.values()]) cutter.abort()
   }
 }

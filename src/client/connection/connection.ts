@@ -20,7 +20,9 @@ import {CLIENT_REPLY_TIMEOUT_MS} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {ReplyDecoder} from '../protocol/decoder.ts'
 import type {Argument} from '../protocol/encoder.ts'
-import {ClientError, ReplyError, type Outcome} from '../errors.ts'
+import {ClientError, ReplyError} from '../errors.ts'
+import {BatchSupport} from './batch-support.ts'
+import {closedText, lossError, sentence} from './loss.ts'
 import {handshakeError, shakeHands, type HandshakeOptions} from './handshake.ts'
 import {isError, replyText, type Push, type Reply} from '../protocol/reply.ts'
 import {RequestWriter} from '../protocol/request-writer.ts'
@@ -34,6 +36,8 @@ export interface ConnectionOptions extends HandshakeOptions {
   readonly replyTimeoutMs?: number
   /** Ends everything that is under way on this connection, and the connection. */
   readonly signal?: AbortSignal | undefined
+  /** The handshake also asks whether the node takes batches. */
+  readonly asksForBatches?: boolean
   readonly onPush?: (push: Push) => void
   /** Called once, when the connection is over for whatever reason; undefined if we closed it. */
   readonly onClose?: (error: KvError | undefined) => void
@@ -73,6 +77,7 @@ const CONFIRMATIONS: ReadonlySet<string> = new Set(
 
 export class Connection {
   readonly address: Address
+  readonly batches = new BatchSupport((args) => this.send(args))
   readonly #socket: Socket
   readonly #options: ConnectionOptions
   readonly #replyTimeoutMs: number
@@ -107,7 +112,8 @@ export class Connection {
     const connection = new Connection(address, socket, options)
     take = (length) => connection.#takeBytes(READ_BUFFER.subarray(0, length))
     try {
-      connection.#resp = await shakeHands((args) => connection.send(args), options)
+      const resp = shakeHands((args) => connection.send(args), options)
+      connection.#resp = (await Promise.all([resp, options.asksForBatches && connection.batches.ask()]))[0]
       return connection
     } catch (error) {
       connection.close()
@@ -163,7 +169,7 @@ export class Connection {
    */
   request(args: readonly Argument[], sink: ReplySink, isText = false, pushes = 0): Pending | undefined {
     if (this.#end) {
-      sink.onLoss(this.#lossError(false), this)
+      sink.onLoss(lossError(this.address, this.#end.error, false), this)
       return undefined
     }
     if (this.#writer.isEmpty) process.nextTick(() => this.#flush())
@@ -177,6 +183,12 @@ export class Connection {
     this.#tail = pending
     this.#firstUnsent ??= pending
     return pending
+  }
+
+  /** Sends an encoded request that gets no reply: the header of a batch. */
+  announce(request: Buffer): void {
+    if (this.#writer.isEmpty) process.nextTick(() => this.#flush())
+    this.#writer.writeEncoded(request)
   }
 
   /** Sends SUBSCRIBE or one of its kin; resolves when the node has confirmed every channel. Errors: as `call`. RESP3 only. */
@@ -370,25 +382,7 @@ export class Connection {
     this.#head = this.#tail = this.#firstUnsent = undefined
     this.#options.onClose?.(error)
     for (let entry = first; entry; entry = entry.next) {
-      if (!entry.isAbandoned) entry.sink.onLoss(this.#lossError(entry.sentMs > 0), this)
+      if (!entry.isAbandoned) entry.sink.onLoss(lossError(this.address, error, entry.sentMs > 0), this)
     }
   }
-
-  #lossError(isSent: boolean): ClientError {
-    const outcome: Outcome = isSent ? 'maybe' : 'none'
-    const error = this.#end?.error
-    const closedCode = isSent ? 'E_CLOSED_MAYBE' : 'E_CLOSED_UNSENT'
-    const code = error && error.code !== 'E_CLOSED_MAYBE' ? error.code : closedCode
-    const cause = error?.message ?? `The connection to ${formatAddress(this.address)} is closed.`
-    return new ClientError(code, outcome, cause, error?.hint)
-  }
-}
-
-function closedText(address: Address, isIdle: boolean): string {
-  return `${formatAddress(address)} closed the connection${isIdle ? '' : ' in the middle of a reply'}`
-}
-
-function sentence(clause: string): string {
-  const text = clause.charAt(0).toUpperCase() + clause.slice(1)
-  return text.endsWith('.') ? text : `${text}.`
 }

@@ -45,6 +45,12 @@ export class RequestWriter {
     }
   }
 
+  writeEncoded(request: Buffer): void {
+    this.#reserve(request.length)
+    this.#slab.set(request, this.#at)
+    this.#at += request.length
+  }
+
   /** Everything since the last call, in order. */
   take(): readonly Buffer[] {
     const parts = this.#full
@@ -122,6 +128,17 @@ export class RequestWriter {
 /** Throws E_USAGE for an argument of a type that cannot be sent. Of requests that belong together all are checked before the first one is written. */
 export function checkArguments(args: readonly Argument[]): void {
   for (const arg of args) if (typeof arg !== 'string' && !isSendable(arg)) throw wrongArgument(args, arg)
+}
+
+/** For a request that is sent later or again: its caller may reuse its buffers at once. Errors: as `checkArguments`. */
+export function keptArguments(args: readonly Argument[]): readonly Argument[] {
+  let hasBytes = false
+  for (const arg of args) {
+    if (typeof arg === 'string') continue
+    if (!isSendable(arg)) throw wrongArgument(args, arg)
+    hasBytes ||= typeof arg === 'object'
+  }
+  return hasBytes ? args.map((arg) => (typeof arg === 'object' ? Buffer.from(arg) : arg)) : args
 }
 
 function isSendable(arg: unknown): boolean {

@@ -1,23 +1,31 @@
 /**
  * A call that blocks at a node until a key has data for it: BLPOP, XREAD and related commands.
  *
- *   try without blocking, on the shared connection -> data: succeed
+ *   try without blocking, as an ordinary operation -> data: succeed
  *     '-> nothing: BLPOP with the remaining time, on a dedicated connection
  *     ^     |-> something, or nothing and the time is over ---------------------> succeed
- *     |     |-> MOVED, CLUSTERDOWN, unblocked by another client: nothing was taken, so retry at the key's current node
+ *     |     |-> MOVED, CLUSTERDOWN, unblocked by another client: retry at the key's current node
  *     |     |-> another error --------------------------------------------------> fail (none)
- *     |     '-> lost: something may have been taken on the way; again only if it reads or is idempotent, else -> fail (maybe)
+ *     |     '-> lost: again if it is a batch, reads or is idempotent, else -----> fail (maybe)
  *     '-- pause, or a change of the map <-'
  *
- * `timeoutMs` does not limit the wait, only the time in which no node can be reached. To cancel, the client sends CLIENT UNBLOCK and reads the result on the
- * blocked connection. If data was taken at the same moment, the call succeeds with it, so nothing is lost.
+ * A call that takes something is a batch of its own (attempts.ts), so a value that was popped just before a crash comes from the receipt. Each attempt has
+ * the remaining time in its arguments, and so needs no `waitedMs`.
+ *
+ * `timeoutMs` does not limit the wait, only the time in which no node can be reached. To cancel a batch, the client closes its connection and recalls it
+ * (recall.ts). Without a batch it sends CLIENT UNBLOCK and reads the result on the blocked connection. If data was taken at the same moment, the call succeeds
+ * with it, so nothing is lost.
  */
-import {setTimeout as sleep} from 'node:timers/promises'
 import {nameOf, pinnedArgs, type Command, type Wait} from '../commands/command.ts'
+import {Attempts} from './attempts.ts'
 import {givenUp} from './deadline.ts'
+import {Operation} from './operation.ts'
+import {recall} from './recall.ts'
+import {idOf, unblock} from './unblock.ts'
 import {ClientError, ReplyError} from '../errors.ts'
 import {callLimitMs, type CallOptions} from '../options.ts'
 import {isError, type Reply} from '../protocol/reply.ts'
+import {checkArguments} from '../protocol/request-writer.ts'
 import {CLIENT_REDIRECTS_MAX, CLIENT_RETRY_MAX_MS, CLIENT_GOODBYE_TIMEOUT_MS} from '../limits.ts'
 import {backoffMs, classify, isHopeless, noNodeServes, withDoubt} from './retry.ts'
 import type {Connection} from '../connection/connection.ts'
@@ -28,21 +36,20 @@ import type {Routes} from './routes.ts'
 
 /** Longer than this is for ever: timers do not count further. */
 const FOR_EVER_MS = 2 ** 30
-const UNBLOCK_PAUSE_MS = 10
 const LOST_HINT = 'Something may have been taken for it on the way. With `idempotent: true` the call keeps waiting.'
 const nothing = (): void => undefined
 
 /** Nothing was taken, or it does no harm: there may be another try. */
 class Again extends Error {
   readonly reason: KvError
-  constructor(reason: KvError) {
+  /** The next try needs no pause. */
+  readonly isResolved: boolean
+  constructor(reason: KvError, isResolved = classify(reason) === 'redirected') {
     super('try again')
+    this.isResolved = isResolved
     this.reason = reason
   }
 }
-
-/** What a connection is called by its node, for CLIENT UNBLOCK. */
-const ids = new WeakMap<Connection, Promise<Reply>>()
 
 export class WaitingCall<T> {
   readonly #router: Routes
@@ -51,10 +58,12 @@ export class WaitingCall<T> {
   readonly #options: CallOptions
   readonly #limitMs: number
   readonly #untilMs: number
+  /** Undefined if it takes nothing, or the client sends no batches. */
+  readonly #attempts: Attempts | undefined
   /** Since when no node could be asked; Infinity: one can. */
   #troubleMs = Infinity
   #failures = 0
-  /** Something may have been taken by an earlier try. */
+  /** Something may have been taken by an earlier try, and no receipt tells. */
   #isDoubtful = false
   /** Why it is given up. */
   #end: ClientError | undefined
@@ -71,6 +80,7 @@ export class WaitingCall<T> {
     this.#options = options
     this.#limitMs = callLimitMs(options, router.settings)
     this.#untilMs = performance.now() + wait.ms
+    this.#attempts = router.sender && !command.isRead ? new Attempts(router.sender) : undefined
   }
 
   async run(): Promise<T> {
@@ -80,10 +90,12 @@ export class WaitingCall<T> {
     signal?.addEventListener('abort', this.#abort, {once: true})
     if (signal?.aborted) this.#abort()
     try {
-      return await this.#run()
+      return await this.#run().catch((error: unknown) => this.#recall(error))
     } catch (error) {
-      throw error instanceof ClientError ? withDoubt(error, this.#isDoubtful) : error
+      const isDoubtful = this.#isDoubtful || this.#attempts?.isInDoubt === true
+      throw error instanceof ClientError ? withDoubt(error, isDoubtful) : error
     } finally {
+      this.#attempts?.end()
       signal?.removeEventListener('abort', this.#abort)
       this.#router.stopWaiting(this)
       this.#router.detach(this)
@@ -126,9 +138,7 @@ export class WaitingCall<T> {
     for (;;) {
       try {
         if (this.#end) throw this.#end
-        const link = this.#router.linkFor(this.#command.bucket)
-        if (!link) throw new Again(noNodeServes(this.#command.bucket))
-        const value = first ? await this.#askNow(link, first) : await this.#askWaiting(link, args)
+        const value = first ? await this.#askNow(first) : await this.#askWaiting(args)
         const isOver = !first && performance.now() >= this.#untilMs
         if (value !== null || isOver) return value
         first = undefined
@@ -136,42 +146,62 @@ export class WaitingCall<T> {
         this.#troubleMs = Infinity
       } catch (error) {
         if (!(error instanceof Again)) throw error
-        await this.#pause(error.reason)
+        await this.#pause(error)
       }
     }
   }
 
-  /** On the connection that all share. */
-  async #askNow(link: ServerLink, command: Command<T>): Promise<T> {
-    const connection = await this.#race(link.connect())
-    const reply = await this.#request(connection, command.args, () => undefined)
-    return command.convert(this.#judge(reply, connection), connection)
+  /** What a batch in doubt has taken, if the call was given up. Errors: `error` if that is nothing, or no node tells. */
+  async #recall(error: unknown): Promise<T> {
+    const attempts = this.#attempts
+    if (!this.#end || !attempts?.isInDoubt) throw error
+    const command = this.#command
+    const answer = await recall(this.#router.topology, attempts, command)
+    if (answer === undefined) throw error
+    const reply = this.#judgeOwn(answer.reply)
+    const value = command.convert(reply, answer.connection)
+    if (value === null) throw error
+    return value
+  }
+
+  /** If the call is given up while the operation may be taking something, that has a moment to end. */
+  #askNow(command: Command<T>): Promise<T> {
+    const {promise, resolve, reject} = Promise.withResolvers<T>()
+    const operation = new Operation(this.#router, command, {...this.#options, signal: undefined}, resolve, reject)
+    let timer: NodeJS.Timeout | undefined
+    this.#onEnd = () => {
+      if (operation.doubt === 'none') operation.giveUp(this.#end!)
+      else timer = setTimeout(() => operation.giveUp(this.#end!), CLIENT_GOODBYE_TIMEOUT_MS)
+    }
+    operation.start()
+    return promise.finally(() => {
+      clearTimeout(timer)
+      this.#onEnd = nothing
+      this.#isDoubtful ||= operation.isDoubtful
+    })
   }
 
   /** On a connection of its own: whoever comes behind a request that waits would wait, too. */
-  async #askWaiting(link: ServerLink, pinned: readonly Argument[]): Promise<T> {
+  async #askWaiting(pinned: readonly Argument[]): Promise<T> {
+    const link = this.#router.linkFor(this.#command.bucket)
+    if (!link) throw new Again(noNodeServes(this.#command.bucket))
     const connection = await this.#lease(link)
     let isAnswered = false
-    const end = (): void =>
-      void (async () => {
-        while (!isAnswered && connection.isOpen) {
-          const shared = await link.connect()
-          // It finds nobody as long as the request is on its way there.
-          await shared.send(['CLIENT', 'UNBLOCK', await idOf(connection)])
-          await sleep(UNBLOCK_PAUSE_MS)
-        }
-      })().catch(() => undefined)
     try {
-      await this.#race(idOf(connection))
+      const way = this.#attempts?.wayOn(connection, performance.now()) ?? 'plain'
+      if (way instanceof ClientError) throw new Again(way)
+      const batch = way === 'batch' ? this.#attempts : undefined
+      if (!batch) await this.#race(idOf(connection))
       const args = pinned.with(this.#wait.timeAt, this.#timeLeft())
       const stopWatching = this.#watch(link, connection)
       const sentMs = performance.now()
-      const reply = await this.#request(connection, args, end, true).finally(() => {
+      const end = (): void => (batch ? connection.close() : unblock(link, connection, () => isAnswered))
+      const reply = await this.#request(connection, args, end, batch).finally(() => {
         stopWatching()
         this.#waitedSince(sentMs)
       })
       isAnswered = true
-      return this.#command.convert(this.#judge(reply, connection), connection)
+      return this.#command.convert(this.#judge(reply, connection, batch), connection)
     } finally {
       if (isAnswered) link.giveBack(connection)
       else link.discard(connection)
@@ -219,7 +249,7 @@ export class WaitingCall<T> {
   }
 
   /** One request to its end. If the call is given up meanwhile, `end` may make the node answer, which has a moment for it. */
-  #request(connection: Connection, args: readonly Argument[], end: () => void, isWaiting = false): Promise<Reply> {
+  #request(connection: Connection, args: readonly Argument[], end: () => void, batch?: Attempts): Promise<Reply> {
     return new Promise((resolve, reject) => {
       if (this.#end) return reject(this.#end)
       let timer: NodeJS.Timeout | undefined
@@ -229,11 +259,14 @@ export class WaitingCall<T> {
         then()
       }
       const sink = {
-        isWaiting,
-        patienceMs: () => this.#patienceMs(isWaiting),
+        isWaiting: true,
+        patienceMs: () => this.#patienceMs(),
         onReply: (reply: Reply) => settle(() => resolve(reply)),
-        onLoss: (error: ClientError) => settle(() => reject(this.#lost(error))),
+        onLoss: (error: ClientError) =>
+          settle(() => reject(batch ? new Again(batch.lost(error, connection).error) : this.#lost(error))),
       }
+      checkArguments(args)
+      batch?.sendLoneHeader(connection, true)
       const pending = connection.request(args, sink, this.#command.isText)
       if (!pending) return
       this.#onEnd = () => {
@@ -248,9 +281,8 @@ export class WaitingCall<T> {
   }
 
   /** Of a request that waits the node has the usual time to say that its time is over. */
-  #patienceMs(isWaiting: boolean): number {
+  #patienceMs(): number {
     const {replyTimeoutMs} = this.#router.settings
-    if (!isWaiting) return this.#limitMs
     const ms = Math.max(0, this.#untilMs - performance.now()) + (replyTimeoutMs || Infinity)
     return ms > FOR_EVER_MS ? Infinity : ms
   }
@@ -281,21 +313,34 @@ export class WaitingCall<T> {
   }
 
   /** The reply, if it is none that says that nothing was taken. */
-  #judge(reply: Reply, connection: Connection): Reply {
+  #judge(reply: Reply, connection: Connection, batch: Attempts | undefined): Reply {
+    if (batch) {
+      const setback = isError(reply) && batch.setbackIn(reply.text, this.#command, connection)
+      if (setback) throw new Again(setback.error, setback.isResolved)
+    } else if (isError(reply)) {
+      const error = new ReplyError(reply.text)
+      const failure = this.#router.topology.learnFrom(error, connection)
+      if (failure === 'redirected' || failure === 'not-executed') throw new Again(error)
+    }
+    return this.#judgeOwn(reply)
+  }
+
+  /** Of a reply that ends the batch, if there is one. */
+  #judgeOwn(reply: Reply): Reply {
+    this.#attempts?.end()
     if (!isError(reply)) return reply
     const error = new ReplyError(reply.text)
     if (error.word === 'UNBLOCKED') return null
-    const failure = this.#router.topology.learnFrom(error, connection)
-    if (failure === 'unknown') throw this.#lost(error)
-    throw failure === 'final' ? error : new Again(error)
+    throw error.outcome === 'maybe' ? this.#lost(error) : error
   }
 
-  async #pause(reason: KvError): Promise<void> {
+  async #pause({reason, isResolved}: Again): Promise<void> {
+    if (this.#end) throw this.#end
     const nowMs = performance.now()
     this.#troubleMs = Math.min(this.#troubleMs, nowMs)
     if (nowMs - this.#troubleMs >= this.#limitMs) throw this.#timedOut(reason)
     const failures = ++this.#failures
-    if (classify(reason) === 'redirected' && failures <= CLIENT_REDIRECTS_MAX) return
+    if (isResolved && failures <= CLIENT_REDIRECTS_MAX) return
     this.#router.refreshSoon()
     const pause = Promise.withResolvers<void>()
     this.#onChange = pause.resolve
@@ -310,12 +355,4 @@ export class WaitingCall<T> {
     const text = `${nameOf(this.#command)} found no node to ask for ${Math.round(this.#limitMs)} ms. The last try: ${message}`
     return new ClientError('E_TIMEOUT', 'none', text, hint)
   }
-}
-
-/** Of a server that does not say it, the wait cannot be ended without a doubt. */
-async function idOf(connection: Connection): Promise<Argument> {
-  const known = ids.get(connection) ?? connection.send(['CLIENT', 'ID'])
-  ids.set(connection, known)
-  const id = await known
-  return typeof id === 'number' ? id : 0
 }

@@ -1,6 +1,8 @@
 /**
  * Routes, retries and times one operation. Hot path; `npm run bench -- client` measures it.
  *
+ * A write, and a read near one, travels in a batch: its lane (lane.ts) sends it and hands it the reply. Any other operation goes *alone*:
+ *
  *   start -> sent to the master as known -> reply --------------------------------------------------> succeed
  *     ^                                       |-> MOVED: at once, there
  *     |                                       |-> CLUSTERDOWN, LOADING ...: nothing was done, so later
@@ -17,19 +19,22 @@
 import {givenUp} from './deadline.ts'
 import {ClientError, ReplyError} from '../errors.ts'
 import {isError, type Reply} from '../protocol/reply.ts'
-import {checkArguments} from '../protocol/request-writer.ts'
+import {checkArguments, keptArguments} from '../protocol/request-writer.ts'
 import {callLimitMs, type CallOptions} from '../options.ts'
 import {mayHaveWritten, nameOf, type Command} from '../commands/command.ts'
 import {CLIENT_REDIRECTS_MAX} from '../limits.ts'
 import {backoffMs, classify, isHopeless, noNodeServes, withDoubt} from './retry.ts'
-import type {Connection, Pending, ReplySink} from '../connection/connection.ts'
+import type {Connection, Pending} from '../connection/connection.ts'
+import type {ServerLink} from '../connection/server-link.ts'
 import type {Argument} from '../protocol/encoder.ts'
 import type {KvError} from '../../errors.ts'
-import type {Routes} from './routes.ts'
+import type {Call, Routes} from './routes.ts'
 
-export class Operation<T> implements ReplySink {
+export class Operation<T> implements Call {
+  readonly command: Command<T>
+  args: readonly Argument[]
+  mayHaveRun = false
   readonly #router: Routes
-  readonly #command: Command<T>
   readonly #options: CallOptions | undefined
   readonly #resolve: (value: T) => void
   readonly #reject: (error: KvError) => void
@@ -47,6 +52,7 @@ export class Operation<T> implements ReplySink {
   #connection: Connection | undefined
   #pending: Pending | undefined
   #timer: NodeJS.Timeout | undefined
+  #isAlone = false
   #isOver = false
 
   /** One of `resolve` and `reject` is called, once. Errors: E_USAGE for a wrong option. */
@@ -58,11 +64,27 @@ export class Operation<T> implements ReplySink {
     reject: (error: KvError) => void,
   ) {
     this.#router = router
-    this.#command = command
+    this.command = command
+    this.args = command.args
     this.#options = options
     this.#resolve = resolve
     this.#reject = reject
     this.#limitMs = options === undefined ? router.settings.timeoutMs : callLimitMs(options, router.settings)
+  }
+
+  get isOver(): boolean {
+    return this.#isOver
+  }
+
+  /** A try without a receipt may have been carried out. */
+  get isDoubtful(): boolean {
+    return this.#isDoubtful
+  }
+
+  /** What is known of the outcome now. */
+  get doubt(): 'none' | 'maybe' {
+    const isUnderWay = (this.#pending !== undefined || this.mayHaveRun) && !this.command.isRead
+    return this.#isDoubtful || isUnderWay ? 'maybe' : 'none'
   }
 
   /** Throws nothing: whatever goes wrong is told to `reject`. */
@@ -72,7 +94,24 @@ export class Operation<T> implements ReplySink {
       if (signal.aborted) return this.#abort()
       signal.addEventListener('abort', this.#abort, {once: true})
     }
-    this.#try()
+    const {lanes} = this.#router
+    if (!lanes) return this.#try()
+    try {
+      this.args = keptArguments(this.args)
+    } catch (error) {
+      return this.#fail(error as KvError)
+    }
+    lanes.add(this)
+  }
+
+  goAlone(link: ServerLink | undefined): void {
+    this.#becomeAlone()
+    this.#try(link)
+  }
+
+  #becomeAlone(): void {
+    if (!this.#isAlone) this.#router.lanes?.wentAlone(this)
+    this.#isAlone = true
   }
 
   onReply(reply: Reply, connection: Connection): void {
@@ -80,7 +119,7 @@ export class Operation<T> implements ReplySink {
     if (isError(reply)) return this.#judge(this.#aheadError ?? reply.text, connection)
     let value: T
     try {
-      value = this.#command.convert(reply, connection)
+      value = this.command.convert(reply, connection)
     } catch (error) {
       return this.#fail(error as KvError)
     }
@@ -92,9 +131,9 @@ export class Operation<T> implements ReplySink {
     this.#pending = undefined
     if (error.code === 'E_TIMEOUT') this.#router.suspect(connection)
     if (error.outcome === 'maybe') {
-      if (!this.#command.isRead && this.#options?.idempotent !== true) return this.#fail(error)
+      if (!this.command.isRead && this.#options?.idempotent !== true) return this.#fail(error)
       // A read leaves nothing behind about which one could be in doubt.
-      this.#isDoubtful ||= !this.#command.isRead
+      this.#isDoubtful ||= !this.command.isRead
     }
     this.#again(error)
   }
@@ -110,17 +149,23 @@ export class Operation<T> implements ReplySink {
     this.#try()
   }
 
-  /** The client closes. */
-  giveUp(error: ClientError): void {
-    this.#fail(new ClientError(error.code, this.#doubt(), error.message, error.hint))
+  /** The client closes, or no try can succeed any more. */
+  giveUp({code, message, hint}: ClientError): void {
+    const isLost = code === 'E_CLOSED_UNSENT' && this.mayHaveRun && !this.command.isRead
+    this.#fail(new ClientError(isLost ? 'E_CLOSED_MAYBE' : code, this.doubt, message, hint))
   }
 
-  #try(): void {
-    const link = this.#router.linkFor(this.#command.bucket)
+  timeOut(lastError: KvError | undefined): void {
+    const cause = lastError ? ` The last try: ${lastError.message}` : ''
+    const text = `${nameOf(this.command)} was not done within ${Math.round(this.#limitMs)} ms.${cause}`
+    this.#fail(new ClientError('E_TIMEOUT', this.doubt, text, lastError?.hint))
+  }
+
+  #try(link = this.#router.linkFor(this.command.bucket)): void {
     if (link?.connection) return this.#sendOn(link.connection)
     // Only now a clock is needed.
     this.patienceMs(performance.now())
-    if (!link) return this.#again(noNodeServes(this.#command.bucket))
+    if (!link) return this.#again(noNodeServes(this.command.bucket))
     this.#wait(Infinity)
     const step = this.#step
     const settle = (then: () => void): void => {
@@ -138,8 +183,8 @@ export class Operation<T> implements ReplySink {
     this.#step++
     this.#connection = connection
     try {
-      if (this.#command.ahead) this.#sendAhead(connection, this.#command.ahead)
-      this.#pending = connection.request(this.#command.args, this, this.#command.isText)
+      if (this.command.ahead) this.#sendAhead(connection, this.command.ahead)
+      this.#pending = connection.request(this.args, this, this.command.isText)
     } catch (error) {
       this.#fail(error as KvError)
     }
@@ -147,7 +192,7 @@ export class Operation<T> implements ReplySink {
 
   #sendAhead(connection: Connection, requests: readonly (readonly Argument[])[]): void {
     // Half of a group would leave a MULTI open on the connection that all calls share.
-    for (const args of [...requests, this.#command.args]) checkArguments(args)
+    for (const args of [...requests, this.command.args]) checkArguments(args)
     this.#aheadError = undefined
     const onReply = (reply: Reply): void => void (isError(reply) && (this.#aheadError ??= reply.text))
     for (const args of requests) connection.request(args, {onReply, onLoss: () => undefined})
@@ -157,7 +202,7 @@ export class Operation<T> implements ReplySink {
     const error = new ReplyError(text)
     if (classify(error) === 'unknown') return this.onLoss(error, connection)
     // A script's own error may begin with any word.
-    if (mayHaveWritten(this.#command, text)) return this.#fail(new ReplyError(text, undefined, 'maybe'))
+    if (mayHaveWritten(this.command, text)) return this.#fail(new ReplyError(text, undefined, 'maybe'))
     const failure = this.#router.topology.learnFrom(error, connection)
     if (failure === 'redirected' && ++this.#redirects % (CLIENT_REDIRECTS_MAX + 1) !== 0) return this.#try()
     if (failure === 'final') this.#fail(error)
@@ -172,10 +217,11 @@ export class Operation<T> implements ReplySink {
   /** Nothing was done, or doing it twice does no harm: later again, if there is time. */
   #again(error: KvError): void {
     if (this.#isOver) return
+    this.#becomeAlone()
     this.#lastError = error
     const nowMs = performance.now()
     const leftMs = this.patienceMs(nowMs)
-    if (leftMs === 0) return this.#timedOut()
+    if (leftMs === 0) return this.timeOut(this.#lastError)
     this.#router.refreshSoon()
     this.#wait(backoffMs(this.#router.settings.backoff, this.#delays++))
   }
@@ -188,7 +234,7 @@ export class Operation<T> implements ReplySink {
     const waitMs = Math.min(leftMs, delayMs)
     if (waitMs === Infinity) return
     // Of several things that are due, because this process was held up, the end comes last.
-    const giveUp = (): void => void (!this.#isOver && step === this.#step && this.#timedOut())
+    const giveUp = (): void => void (!this.#isOver && step === this.#step && this.timeOut(this.#lastError))
     const next = leftMs <= delayMs ? (): void => void setImmediate(giveUp) : (): void => this.wake()
     this.#timer = setTimeout(next, Math.max(1, Math.ceil(waitMs)))
   }
@@ -200,20 +246,8 @@ export class Operation<T> implements ReplySink {
     this.#router.stopWaiting(this)
   }
 
-  #timedOut(): void {
-    const cause = this.#lastError ? ` The last try: ${this.#lastError.message}` : ''
-    const text = `${nameOf(this.#command)} was not done within ${Math.round(this.#limitMs)} ms.${cause}`
-    this.#fail(new ClientError('E_TIMEOUT', this.#doubt(), text, this.#lastError?.hint))
-  }
-
   readonly #abort = (): void => {
-    this.#fail(givenUp(nameOf(this.#command), this.#options?.signal, this.#doubt()))
-  }
-
-  /** What is known of the outcome now. */
-  #doubt(): 'none' | 'maybe' {
-    const isUnderWay = this.#pending !== undefined && !this.#command.isRead
-    return this.#isDoubtful || isUnderWay ? 'maybe' : 'none'
+    this.#fail(givenUp(nameOf(this.command), this.#options?.signal, this.doubt))
   }
 
   #fail(error: KvError): void {
@@ -234,6 +268,7 @@ export class Operation<T> implements ReplySink {
     this.#isOver = true
     this.#pending = undefined
     if (isWaiting) this.#stopWaiting()
+    if (this.#isAlone) this.#router.lanes?.endedAlone(this)
     this.#options?.signal?.removeEventListener('abort', this.#abort)
   }
 }

@@ -6,6 +6,9 @@
  */
 import {crossSlot, MANY_BUCKETS, nameOf, type Command} from '../commands/command.ts'
 import {ClientError} from '../errors.ts'
+import {Sender} from './attempts.ts'
+import {HungNodes} from './hung-nodes.ts'
+import {Lanes} from './lanes.ts'
 import {Operation} from './operation.ts'
 import {Topology} from './topology.ts'
 import {WaitingCall} from './blocking-call.ts'
@@ -33,6 +36,8 @@ export interface RoutedReply {
 export class Router implements Routes {
   readonly settings: Settings
   readonly topology: Topology
+  readonly lanes: Lanes | undefined
+  readonly sender: Sender | undefined
   readonly #waiting = new Set<Waiter>()
   /** What ends with the client: subscriptions, calls that wait for a key, and the wait for its beginning. */
   readonly #attached = new Set<Part>()
@@ -48,7 +53,7 @@ export class Router implements Routes {
       ...access
     } = options
     const limits = {connectTimeoutMs, replyTimeoutMs, timeoutMs: Infinity, backoff: {baseMs: 0, maxMs: 0, jitter: 0}}
-    return new Router(seeds, {...limits, access, db, signal: undefined, isTool: true})
+    return new Router(seeds, {...limits, access, db, exactlyOnce: false, signal: undefined, isTool: true})
   }
 
   /** As `forTool`, and loads the map. Errors: those of `ready`. */
@@ -65,6 +70,11 @@ export class Router implements Routes {
     this.settings = settings
     this.topology = new Topology(seeds, settings)
     this.topology.onChange = () => this.#wakeAll()
+    if (!settings.exactlyOnce) return
+    this.sender = new Sender(this.topology, settings.db)
+    this.lanes = new Lanes(this, this.sender)
+    this.attach(this.lanes)
+    this.attach(new HungNodes(this.topology))
   }
 
   /** What everybody is told once the client is closed. */
@@ -112,8 +122,7 @@ export class Router implements Routes {
 
   /** Where a command for this bucket (-1: any node will do) goes now; nowhere, if the client is closed. */
   linkFor(bucket: number): ServerLink | undefined {
-    if (this.#closed) return undefined
-    return bucket < 0 ? this.topology.anyone() : this.topology.ownerOf(bucket)
+    return this.#closed ? undefined : this.topology.linkFor(bucket)
   }
 
   /** Sends a request to the master of `key`. Errors: those of `Connection.connect` and `send`; an error reply is a value. */
@@ -198,6 +207,7 @@ export class Router implements Routes {
   /** Those whose end is to be waited for. */
   #close(error: ClientError): Promise<void>[] {
     if (this.#closed) return []
+    this.lanes?.flush()
     this.#closed = error
     for (const waiter of [...this.#waiting]) waiter.giveUp(error)
     return [...this.#attached].map((part) => part.close()).filter((end) => end !== undefined)

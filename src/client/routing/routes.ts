@@ -1,9 +1,11 @@
 /** What an operation needs from its client. `Router` implements it. */
 import type {ClientError} from '../errors.ts'
 import type {Command} from '../commands/command.ts'
-import type {Connection} from '../connection/connection.ts'
+import type {Connection, ReplySink} from '../connection/connection.ts'
 import type {ServerLink} from '../connection/server-link.ts'
 import type {CallOptions, Settings} from '../options.ts'
+import type {Argument} from '../protocol/encoder.ts'
+import type {Sender} from './attempts.ts'
 import type {Topology} from './topology.ts'
 
 /** What ends with the client; one that needs its connections for that says when it has ended. */
@@ -17,7 +19,33 @@ export interface Waiter {
   giveUp(error: ClientError): void
 }
 
+/** An operation, as its lane sees it. */
+export interface Call extends ReplySink {
+  readonly command: Command<unknown>
+  /** The command's, as they were when the call was made. */
+  readonly args: readonly Argument[]
+  /** Its caller has the result or an error. */
+  readonly isOver: boolean
+  /** Its batch is in flight or in doubt. */
+  mayHaveRun: boolean
+  /** From now on it is sent without a header, first to this link, and retries by itself. */
+  goAlone(link: ServerLink | undefined): void
+  patienceMs(nowMs: number): number
+  timeOut(lastError: ClientError | undefined): void
+  giveUp(error: ClientError): void
+}
+
+/** Keeps the calls for a bucket in order, and puts writes into batches. `Lanes` implements it. */
+export interface CallOrder {
+  add(call: Call): void
+  wentAlone(call: Call): void
+  endedAlone(call: Call): void
+}
+
 export interface Routes {
+  /** Both are undefined if the client sends no batches. */
+  readonly lanes: CallOrder | undefined
+  readonly sender: Sender | undefined
   readonly settings: Settings
   readonly topology: Topology
   /** The error that every call gets once the client is closed. */

@@ -27,9 +27,9 @@ const CLIENT_REFRESH_HEDGE_MS = 250
 export class Topology {
   /** Called after every change of the map. */
   onChange: () => void = () => undefined
+  readonly seeds: readonly ServerLink[]
+  readonly connections: ConnectionSet
   readonly #settings: Settings
-  readonly #seeds: readonly ServerLink[]
-  readonly #connections: ConnectionSet
   readonly #links = new Map<string, ServerLink>()
   #map: SlotMap = emptyMap()
   /** The links of the map's masters, by their index there. */
@@ -46,8 +46,8 @@ export class Topology {
 
   constructor(seeds: readonly Address[], settings: Settings) {
     this.#settings = settings
-    this.#connections = new ConnectionSet(settings)
-    this.#seeds = seeds.map((seed) => this.linkTo(seed))
+    this.connections = new ConnectionSet(settings)
+    this.seeds = seeds.map((seed) => this.linkTo(seed))
   }
 
   get map(): SlotMap {
@@ -62,6 +62,20 @@ export class Topology {
     return this.#map.isStandalone
   }
 
+  /** The masters that have a bucket. */
+  get serving(): ReadonlySet<ServerLink> {
+    return (this.#serving ??= new Set([...this.#map.servingIndexes()].map((index) => this.#masters[index]!)))
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
+  /** Where a command for this bucket goes now. Negative: any node will do. */
+  linkFor(bucket: number): ServerLink | undefined {
+    return bucket < 0 ? this.anyone() : this.ownerOf(bucket)
+  }
+
   /** The link to the master of the bucket; undefined if nobody is known to serve it. */
   ownerOf(bucket: number): ServerLink | undefined {
     return this.#masters[this.#map.ownerIndexOf(bucket)]
@@ -72,8 +86,7 @@ export class Topology {
     if (this.isStandalone) return this.#masters[0]!
     const links = this.#known()
     const open = links.filter(({connection}) => connection)
-    this.#serving ??= new Set([...this.#map.servingIndexes()].map((index) => this.#masters[index]!))
-    const serving = open.filter((link) => this.#serving!.has(link))
+    const serving = open.filter((link) => this.serving.has(link))
     const healthy = links.filter(({isFailed}) => !isFailed)
     const candidates = [serving, open, healthy, links].find(({length}) => length > 0)!
     return candidates[this.#turn++ % candidates.length]!
@@ -83,7 +96,7 @@ export class Topology {
     const name = formatAddress(address)
     const known = this.#links.get(name)
     if (known) return known
-    const link = new ServerLink(address, this.#settings, this.#connections, {
+    const link = new ServerLink(address, this.#settings, this.connections, {
       onPush: (push) => this.#takePush(push),
       onLost: () => this.refreshSoon(),
     })
@@ -99,16 +112,16 @@ export class Topology {
   /** Classifies an error reply, and learns from it where the next try should go. */
   learnFrom(error: ReplyError, connection: Connection): Failure {
     const failure = classify(error)
-    if (failure === 'not-executed') this.#shun(connection)
+    if (failure === 'not-executed') this.shun(connection)
     if (failure !== 'redirected') return failure
     return this.follow(error.message, connection.address) ? failure : 'final'
   }
 
   /** The server of this connection cannot serve now; a standalone port may be cut off from its cluster, so the next refresh prefers another one. */
-  #shun({address}: Connection): void {
+  shun({address}: Connection): void {
     if (!this.isStandalone) return
     const link = this.linkTo(address)
-    if (this.#seeds.every((seed) => seed === link || seed.isFailed || this.#shunned.has(seed))) this.#shunned.clear()
+    if (this.seeds.every((seed) => seed === link || seed.isFailed || this.#shunned.has(seed))) this.#shunned.clear()
     this.#shunned.add(link)
   }
 
@@ -146,13 +159,13 @@ export class Topology {
   /** Ends every connection, each when it has answered what was sent on it. Never throws, and takes a bounded time. */
   async close(): Promise<void> {
     this.#stop()
-    await this.#connections.close()
+    await this.connections.close()
   }
 
   /** Ends every connection at once. */
   cut(): void {
     this.#stop()
-    this.#connections.cut()
+    this.connections.cut()
   }
 
   #stop(): void {
@@ -233,7 +246,7 @@ export class Topology {
   /** Lets go of those that have no bucket any more; of some only the next time. */
   #prune(): void {
     for (const [name, link] of this.#links) {
-      if (this.#masters.includes(link) || this.#seeds.includes(link) || link.isUnsettled) continue
+      if (this.#masters.includes(link) || this.seeds.includes(link) || link.isUnsettled) continue
       this.#links.delete(name)
       link.retire()
     }

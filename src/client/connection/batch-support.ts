@@ -1,0 +1,51 @@
+/**
+ * What one connection knows of its node's KVBATCH (protocol/kvbatch.ts).
+ *
+ *   never     the server does not know the command, or was not asked. An upgrade ends the connection, so it is not asked again
+ *   unknown   it could not tell yet, because it is loading. Writes wait, or they would lose their guarantee after each restart
+ *   off       it takes no batches now, and is asked again now and then
+ *   on        it takes batches
+ */
+import {parseHello} from '../../protocol/kvbatch.ts'
+import {isError, type Reply} from '../protocol/reply.ts'
+import type {Argument} from '../protocol/encoder.ts'
+
+const ASK_INTERVAL_MS = 1_000
+
+export class BatchSupport {
+  state: 'never' | 'unknown' | 'off' | 'on' = 'never'
+  /** For the batches that begin on this connection. */
+  stamp = 0
+  readonly #send: (args: readonly Argument[]) => Promise<Reply>
+  /** Monotonic ms; Infinity while a question is under way. */
+  #askedMs = 0
+
+  constructor(send: (args: readonly Argument[]) => Promise<Reply>) {
+    this.#send = send
+  }
+
+  /** Never throws: if the connection is lost, its other requests tell. */
+  async ask(): Promise<void> {
+    this.#askedMs = Infinity
+    const reply = await this.#send(['KVBATCH', 'HELLO']).catch(() => undefined)
+    this.#askedMs = performance.now()
+    if (reply === undefined) return
+    if (typeof reply === 'string') {
+      const {state, stamp} = parseHello(reply)
+      this.state = state === 'on' ? 'on' : 'off'
+      this.stamp = Math.max(this.stamp, stamp)
+    } else if (this.state === 'never' && isError(reply) && /^(LOADING|BUSY) /.test(reply.text)) this.state = 'unknown'
+  }
+
+  /** Asks in the background, unless it has done so a moment ago. */
+  askAgain(): void {
+    const pauseMs = this.state === 'unknown' ? 0 : ASK_INTERVAL_MS
+    if (this.state !== 'never' && performance.now() - this.#askedMs >= pauseMs) void this.ask()
+  }
+
+  /** The node has refused a batch as such. */
+  turnOff(): void {
+    this.state = 'off'
+    if (this.#askedMs !== Infinity) this.#askedMs = performance.now()
+  }
+}

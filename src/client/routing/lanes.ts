@@ -1,0 +1,154 @@
+/**
+ * Decides at the end of each turn how its calls leave. Hot path; `npm run bench -- client` measures it.
+ *
+ * A bucket has a lane (lane.ts) from the turn in which a call writes to it until all its calls are answered. Every call for that bucket goes through the lane,
+ * also the reads before the write. Other calls go alone, and are only counted, because a batch must not begin before they are over. On a standalone port the
+ * whole database is one bucket.
+ */
+import {BUCKET_COUNT} from '../../constants.ts'
+import {lacksBatches, type Sender} from './attempts.ts'
+import {Lane, isBatchMaterial, type LaneOwner} from './lane.ts'
+import type {Call, CallOrder, Part, Routes} from './routes.ts'
+
+/** For the commands without a key on the cluster port. It never has a lane. */
+const NO_BUCKET = BUCKET_COUNT
+/** Each look for calls whose time is over goes through all that are in lanes. */
+const EXPIRY_PAUSE_MS = 5
+
+export class Lanes implements CallOrder, LaneOwner, Part {
+  readonly routes: Routes
+  readonly sender: Sender
+  readonly #lanes = new Map<number, Lane>()
+  readonly #loneCounts = new Uint32Array(BUCKET_COUNT + 1)
+  #turn: Call[] = []
+  #hasWrites = false
+  #due: Lane[] = []
+  #isScheduled = false
+  #timer: NodeJS.Timeout | undefined
+  /** When the timer is due, monotonic ms. */
+  #expiryMs = Infinity
+  #onEmpty: (() => void) | undefined
+
+  constructor(routes: Routes, sender: Sender) {
+    this.routes = routes
+    this.sender = sender
+  }
+
+  add(call: Call): void {
+    if (this.#bucketOf(call) === NO_BUCKET) {
+      // DBSIZE or FLUSHALL comes behind the calls that were made before it, as far as those can leave now.
+      this.flush()
+      return call.goAlone(this.routes.topology.anyone())
+    }
+    this.#turn.push(call)
+    this.#hasWrites ||= !call.command.isRead
+    if (this.#isScheduled) return
+    this.#isScheduled = true
+    process.nextTick(this.#endTurn)
+  }
+
+  wentAlone(call: Call): void {
+    this.#loneCounts[this.#bucketOf(call)]!++
+  }
+
+  endedAlone(call: Call): void {
+    const bucket = this.#bucketOf(call)
+    if (--this.#loneCounts[bucket]! > 0 || this.#lanes.size === 0) return
+    const lane = this.#lanes.get(bucket)
+    if (lane) this.advanceSoon(lane)
+  }
+
+  hasLoneCalls(bucket: number): boolean {
+    return this.#loneCounts[bucket]! > 0
+  }
+
+  advanceSoon(lane: Lane): void {
+    this.#markDue(lane)
+    if (this.#isScheduled) return
+    this.#isScheduled = true
+    // A tick that a microtask asks for comes after all microtasks.
+    queueMicrotask(() => process.nextTick(this.#endTurn))
+  }
+
+  remove(lane: Lane): void {
+    if (this.#lanes.get(lane.bucket) === lane) this.#lanes.delete(lane.bucket)
+    if (this.#lanes.size === 0) this.#onEmpty?.()
+  }
+
+  /** The client closes. Resolves when the calls that waited for their turn have been sent too. */
+  close(): Promise<void> | undefined {
+    clearTimeout(this.#timer)
+    return this.#lanes.size === 0 ? undefined : new Promise((resolve) => (this.#onEmpty = resolve))
+  }
+
+  readonly #endTurn = (): void => {
+    this.#isScheduled = false
+    this.flush()
+  }
+
+  /** Sends the calls of this turn so far. */
+  flush(): void {
+    const {topology} = this.routes
+    const turn = this.#turn
+    this.#turn = []
+    if (this.#hasWrites) for (const call of turn) this.#openLaneFor(call)
+    this.#hasWrites = false
+    const hasLanes = this.#lanes.size > 0
+    const nowMs = hasLanes ? performance.now() : 0
+    for (const call of turn) {
+      const lane = hasLanes ? this.#lanes.get(this.#bucketOf(call)) : undefined
+      if (lane) this.#enter(lane, call, nowMs)
+      else if (!call.isOver) call.goAlone(topology.linkFor(call.command.bucket))
+    }
+    if (this.#due.length > 0) this.sender.together(() => this.#advanceDue(nowMs))
+  }
+
+  #openLaneFor(call: Call): void {
+    const bucket = this.#bucketOf(call)
+    if (call.command.isRead || this.#lanes.has(bucket) || !isBatchMaterial(call.command)) return
+    const connection = this.routes.topology.linkFor(bucket)?.connection
+    if (!connection || !lacksBatches(connection)) this.#lanes.set(bucket, new Lane(this, bucket))
+  }
+
+  #enter(lane: Lane, call: Call, nowMs: number): void {
+    lane.add(call)
+    this.#markDue(lane)
+    this.#expireAt(nowMs + call.patienceMs(nowMs))
+  }
+
+  #markDue(lane: Lane): void {
+    if (!lane.isDue) this.#due.push(lane)
+    lane.isDue = true
+  }
+
+  #advanceDue(nowMs: number): void {
+    const due = this.#due
+    this.#due = []
+    for (const lane of due) {
+      lane.isDue = false
+      lane.advance(nowMs)
+    }
+  }
+
+  #expireAt(atMs: number): void {
+    if (atMs >= this.#expiryMs) return
+    clearTimeout(this.#timer)
+    this.#expiryMs = atMs
+    const waitMs = Math.max(EXPIRY_PAUSE_MS, Math.ceil(atMs - performance.now()))
+    // If this process was held up, the replies may be there already: the sockets come first.
+    this.#timer = setTimeout(() => setImmediate(() => this.#expire()), waitMs).unref()
+  }
+
+  #expire(): void {
+    const nowMs = performance.now()
+    let nextMs = Infinity
+    for (const lane of this.#lanes.values()) nextMs = Math.min(nextMs, lane.expire(nowMs))
+    this.#expiryMs = Infinity
+    this.#expireAt(nowMs + nextMs)
+  }
+
+  #bucketOf({command: {bucket}}: Call): number {
+    if (this.routes.topology.isStandalone) return 0
+    return bucket < 0 ? NO_BUCKET : bucket
+  }
+}

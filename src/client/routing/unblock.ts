@@ -1,0 +1,32 @@
+/** Ends the wait of a blocking request that is no batch, with CLIENT UNBLOCK on the node's shared connection. */
+import {setTimeout as sleep} from 'node:timers/promises'
+import type {Connection} from '../connection/connection.ts'
+import type {ServerLink} from '../connection/server-link.ts'
+import type {Argument} from '../protocol/encoder.ts'
+import type {Reply} from '../protocol/reply.ts'
+
+const UNBLOCK_PAUSE_MS = 10
+
+/** What a connection is called by its node. */
+const ids = new WeakMap<Connection, Promise<Reply>>()
+
+/** Must be asked before the connection blocks. Of a server that does not say it, the wait cannot be ended without a doubt. */
+export async function idOf(connection: Connection): Promise<Argument> {
+  const known = ids.get(connection) ?? connection.send(['CLIENT', 'ID'])
+  ids.set(connection, known)
+  const id = await known
+  return typeof id === 'number' ? id : 0
+}
+
+/** Works in the background, until the request is answered or its connection ends. */
+export function unblock(link: ServerLink, connection: Connection, isAnswered: () => boolean): void {
+  const repeat = async (): Promise<void> => {
+    while (!isAnswered() && connection.isOpen) {
+      const shared = await link.connect()
+      // It finds nobody as long as the request is on its way there.
+      await shared.send(['CLIENT', 'UNBLOCK', await idOf(connection)])
+      await sleep(UNBLOCK_PAUSE_MS)
+    }
+  }
+  repeat().catch(() => undefined)
+}
