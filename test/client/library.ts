@@ -21,6 +21,9 @@ export async function client(addresses: Address | readonly Address[], options: C
   return closeLater(await connect(addresses, {timeoutMs: 20_000, ...options}))
 }
 
+/** What a node before 0.8 says to KVBATCH. */
+export const NO_BATCHES = "-ERR unknown command 'KVBATCH'\r\n"
+
 /** Keys whose buckets are 12182 and 5061. */
 export const FOO = 'foo'
 export const BAR = 'bar'
@@ -50,7 +53,7 @@ export interface Pair {
   told: number
 }
 
-/** Two nodes that tell the map, answer OK to the rest, and otherwise what their script says. */
+/** Two nodes without batches that tell the map, answer OK to the rest, and otherwise what their script says. */
 export async function pair(): Promise<Pair> {
   const ok: Script = () => '+OK\r\n'
   const script = {a: ok, b: ok}
@@ -58,6 +61,7 @@ export async function pair(): Promise<Pair> {
     (name: 'a' | 'b'): Script =>
     (request, socket) => {
       if (request[0] === 'HELLO') return undefined
+      if (request[0] === 'KVBATCH') return NO_BATCHES
       if (request[0] === 'CLUSTER') return slots()
       if (request[0] === 'CLIENT') return '+OK\r\n'
       // After whatever a script still has to say.
@@ -81,7 +85,9 @@ export async function pair(): Promise<Pair> {
 
 /** Requests about keys, without the client's own. */
 export function dataOf(server: ScriptedServer): Request[] {
-  return server.requests.filter(([name]) => !['HELLO', 'CLUSTER', 'CLIENT', 'GOODBYE', 'QUIT'].includes(name!))
+  return server.requests.filter(
+    ([name]) => !['HELLO', 'KVBATCH', 'CLUSTER', 'CLIENT', 'GOODBYE', 'QUIT'].includes(name!),
+  )
 }
 
 /** The error of a promise that must fail. */

@@ -22,7 +22,9 @@ export interface ScriptedServer {
 /** Answers HELLO as a RESP3 server does, unless the script does so itself. */
 export const HELLO_OK = '%1\r\n$5\r\nproto\r\n:3\r\n'
 
-export async function startScriptedServer(script: Script): Promise<ScriptedServer> {
+export async function startScriptedServer(
+  script: (request: Request, socket: Socket, bytes: readonly Buffer[]) => string | undefined,
+): Promise<ScriptedServer> {
   const requests: Request[] = []
   const sockets = new Set<Socket>()
   // As real servers do: otherwise the second of two replies waits 40 ms for a delayed ACK.
@@ -33,7 +35,7 @@ export async function startScriptedServer(script: Script): Promise<ScriptedServe
       onReply: (reply) => {
         const request = (reply as readonly Reply[]).map(String)
         requests.push(request)
-        const answer = script(request, socket) ?? (request[0] === 'HELLO' ? HELLO_OK : undefined)
+        const answer = script(request, socket, reply as Buffer[]) ?? (request[0] === 'HELLO' ? HELLO_OK : undefined)
         if (answer !== undefined && socket.writable) socket.write(answer, 'latin1')
       },
       onPush: () => {},

@@ -16,6 +16,8 @@ export interface Command<T> {
   readonly bucket: number
   /** It changes nothing, so it may be sent again. */
   readonly isRead: boolean
+  /** It has an effect outside its bucket, so a batch cannot make it run once. */
+  readonly leavesNoReceipt?: boolean
   /** Bulk strings of the reply are text, else buffers. */
   readonly isText: boolean
   /** What the caller gets. Errors: ClientError with outcome done, if the reply is not what the command promises. */
@@ -52,7 +54,7 @@ const REFUSED: Readonly<Record<string, string>> = {
   ...Object.fromEntries(['quit', 'goodbye'].map((name) => [name, 'client.close()'])),
   ...Object.fromEntries(['auth', 'hello'].map((name) => [name, 'the options of connect()'])),
   ...Object.fromEntries(
-    ['asking', 'monitor', 'readonly', 'readwrite', 'reset'].map((name) => [name, 'a connection of its own']),
+    ['asking', 'kvbatch', 'monitor', 'readonly', 'readwrite', 'reset'].map((name) => [name, 'a connection of its own']),
   ),
   select: 'the option db of connect()',
 }
@@ -75,12 +77,18 @@ export function typedCommand(args: readonly Argument[], isText: boolean): Comman
   const keys = keysAt(places, args.length, (place) => textOf(args[place]!)).map((place) => keyOf(args[place]!))
   const bucket = commonBucket(keys)
   const command: Command<KvReply> = {args: [...args], bucket, isRead: places.isRead, isText, convert: plainReply}
+  if (leavesNoReceipt(name, args)) return {...command, leavesNoReceipt: true}
   const wait = places.hasStreams
     ? streamWait(args, places.isRead)
     : places.secondsAt === 0
       ? undefined
       : typedWait(args, places.secondsAt)
   return wait ? {...command, wait} : command
+}
+
+function leavesNoReceipt(name: string, args: readonly Argument[]): boolean {
+  if (name === 'copy') return args.slice(3).some((arg) => textOf(arg).toLowerCase() === 'db')
+  return name === 'spublish' || name === 'move' || name === 'migrate' || name === 'swapdb'
 }
 
 /** Errors of a script that has not begun, or was taken back. Those that a script raises end with its line. */

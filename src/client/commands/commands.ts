@@ -122,7 +122,7 @@ export function increment(key: Key, by: number | bigint): Command<number> {
 }
 
 export function publish(channel: Key, message: Value, isSharded: boolean): Command<number> {
-  if (isSharded) return write(['SPUBLISH', channel, message], toInteger)
+  if (isSharded) return {...write(['SPUBLISH', channel, message], toInteger), leavesNoReceipt: true}
   return {args: ['PUBLISH', channel, message], bucket: -1, isRead: false, isText: true, convert: toInteger}
 }
 

@@ -33,7 +33,7 @@ export class BatchSupport {
     if (typeof reply === 'string') {
       const {state, stamp} = parseHello(reply)
       this.state = state === 'on' ? 'on' : 'off'
-      this.stamp = Math.max(this.stamp, stamp)
+      this.stamp = stamp
     } else if (this.state === 'never' && isError(reply) && /^(LOADING|BUSY) /.test(reply.text)) this.state = 'unknown'
   }
 

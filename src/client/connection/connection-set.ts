@@ -18,14 +18,18 @@ export interface Dialed {
 }
 
 export class ConnectionSet {
-  /** Some node has said that it takes batches. */
-  hasSeenBatches = false
   readonly #settings: Settings
   readonly #all = new Map<Dialed, AbortController>()
+  #hasSeenBatches = false
   #isCut = false
 
   constructor(settings: Settings) {
     this.#settings = settings
+  }
+
+  /** True from the first time that it is asked while some node takes batches. */
+  get hasSeenBatches(): boolean {
+    return (this.#hasSeenBatches ||= [...this.#all.keys()].some(({connection}) => connection?.batches.state === 'on'))
   }
 
   /** Errors: as `Connection.connect`. */
@@ -53,7 +57,6 @@ export class ConnectionSet {
       this.#all.delete(dialed)
       throw error
     }
-    this.hasSeenBatches ||= dialed.connection.batches.state === 'on'
     return dialed.connection
   }
 

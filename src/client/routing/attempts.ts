@@ -16,7 +16,6 @@ import type {Topology} from './topology.ts'
 
 /** A node searches the receipts of a session one by one. */
 const SESSION_BUCKETS_MAX = 64
-const TOO_MANY_SESSIONS = 'ERR max number of retry sessions reached'
 
 /** Why an attempt has brought no reply. There will be another one. */
 export interface Setback {
@@ -70,6 +69,7 @@ export class Attempts {
   readonly #batch: SentBatch
   /** A request of the current attempt has had a setback. */
   #isSetBack = false
+  #hasProgressed = false
 
   constructor(sender: Sender) {
     this.#sender = sender
@@ -79,6 +79,11 @@ export class Attempts {
   /** An earlier attempt may have run, so the next one must have the same requests. */
   get isInDoubt(): boolean {
     return this.#batch.doubtCount > 0
+  }
+
+  /** The last attempt has brought a reply. */
+  get hasProgressed(): boolean {
+    return this.#hasProgressed
   }
 
   /** How the next attempt goes on this connection; an error if it cannot go there now. Errors: E_TIMEOUT if its receipt may be gone. */
@@ -105,7 +110,7 @@ export class Attempts {
 
   #sendHeader(connection: Connection, content: BatchContent, nowMs: number, flags?: AttemptFlags): void {
     if (!this.isInDoubt) this.#sender.begin(this.#batch, content, nowMs)
-    this.#isSetBack = false
+    this.#isSetBack = this.#hasProgressed = false
     connection.announce(this.#batch.header(flags))
   }
 
@@ -119,11 +124,8 @@ export class Attempts {
   #read(text: string, command: Pick<Command<unknown>, 'args'>, connection: Connection): Setback | undefined {
     const handBack = this.#batch.handBackIn(text)
     if (handBack !== null) return this.#handedBack(handBack, connection)
-    // Without the guarantee a write is still better than none.
-    if (text === TOO_MANY_SESSIONS) connection.batches.turnOff()
-    else if (mayHaveWritten(command, text)) return undefined
+    if (mayHaveWritten(command, text)) return undefined
     const error = new ReplyError(text)
-    if (text === TOO_MANY_SESSIONS) return {error, isResolved: true}
     const failure = this.#sender.topology.learnFrom(error, connection)
     if (failure === 'final' || failure === 'unknown') return undefined
     return {error, isResolved: failure === 'redirected'}
@@ -133,7 +135,9 @@ export class Attempts {
     const {reason, stamp, tag} = handBack
     const {batches, address} = connection
     if (!this.#isSetBack || reason === 'lost') this.#batch.handedBack(handBack)
-    batches.stamp = Math.max(batches.stamp, stamp)
+    // The node may be cut off from its cluster.
+    if (reason === 'back' && !this.#hasProgressed && !this.#isSetBack) this.#sender.topology.shun(connection)
+    batches.stamp = stamp
     if (reason === 'off') batches.turnOff()
     else if (this.#sender.topology.isStandalone) this.#sender.tag = tag
     const why = reason === 'lost' ? 'has lost the master' : 'has handed the request back'
@@ -143,6 +147,7 @@ export class Attempts {
 
   /** The first so many requests have their replies. */
   answered(count: number): void {
+    this.#hasProgressed = true
     this.#batch.answered(count)
   }
 

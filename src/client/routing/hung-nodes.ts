@@ -51,7 +51,8 @@ export class HungNodes implements Part {
   #examine(master: ServerLink, dialed: Dialed): void {
     const shared = master.connection
     if (shared && dialed.connection && shared.silentMs(performance.now()) < SILENT_MS) return shared.batches.askAgain()
-    if (!shared) master.connect().catch(() => undefined)
+    if (shared) master.suspect(shared)
+    else master.connect().catch(() => undefined)
     if (this.#topology.isStandalone) this.#askOtherPorts(dialed)
     else this.#topology.refreshSoon()
   }

@@ -36,7 +36,7 @@ export interface LaneOwner {
 
 /** A group with `ahead` only reads, and a command without keys is about a node. A script of a database needs no keys. */
 export function isBatchMaterial(command: Command<unknown>): boolean {
-  return command.ahead === undefined && (command.bucket !== ANY_BUCKET || isScript(command))
+  return !command.ahead && !command.leavesNoReceipt && (command.bucket !== ANY_BUCKET || isScript(command))
 }
 
 export class Lane implements ReplySink, Waiter {
@@ -55,7 +55,7 @@ export class Lane implements ReplySink, Waiter {
   #heldCount = 0
   /** The first of the last attempt. */
   #setback: Setback | undefined
-  /** Setbacks since the last reply; -1: the attempt in flight has had a reply. */
+  /** Setbacks since the last reply. */
   #failures = 0
   /** It waits for a connection or for the end of a pause. A new object for each wait. */
   #wait: {timer?: NodeJS.Timeout} | undefined
@@ -144,7 +144,7 @@ export class Lane implements ReplySink, Waiter {
     if (this.#heldCount > 0) this.#passOverHeld(connection)
     this.#front.shift()
     this.#attempts.answered(1)
-    this.#failures = -1
+    this.#failures = 0
     call.mayHaveRun = false
     if (!call.isOver) call.onReply(reply, connection)
     if (--this.#owedCount === 0) this.#attemptEnded()
@@ -174,8 +174,7 @@ export class Lane implements ReplySink, Waiter {
 
   #attemptEnded(): void {
     const setback = this.#setback
-    const hasProgressed = this.#failures < 0
-    if (hasProgressed) this.#failures = 0
+    const {hasProgressed} = this.#attempts
     if (setback === undefined) {
       return this.#queueAt === this.#queue.length ? this.#owner.remove(this) : this.#owner.advanceSoon(this)
     }

@@ -151,8 +151,7 @@ export class Operation<T> implements Call {
 
   /** The client closes, or no try can succeed any more. */
   giveUp({code, message, hint}: ClientError): void {
-    const isLost = code === 'E_CLOSED_UNSENT' && this.mayHaveRun && !this.command.isRead
-    this.#fail(new ClientError(isLost ? 'E_CLOSED_MAYBE' : code, this.doubt, message, hint))
+    this.#fail(withDoubt(new ClientError(code, 'none', message, hint), this.doubt === 'maybe'))
   }
 
   timeOut(lastError: KvError | undefined): void {

@@ -46,7 +46,8 @@ export function isTemporary(error: unknown, words: readonly string[]): error is 
 /** The error that ends a call. `isDoubtful`: an earlier try may have run, whatever the last one says. */
 export function withDoubt(error: KvError, isDoubtful: boolean): ClientError {
   if (error instanceof ClientError && !(isDoubtful && error.outcome === 'none')) return error
-  return new ClientError(error.code, isDoubtful ? 'maybe' : 'none', error.message, error.hint)
+  const code = isDoubtful && error.code === 'E_CLOSED_UNSENT' ? 'E_CLOSED_MAYBE' : error.code
+  return new ClientError(code, isDoubtful ? 'maybe' : 'none', error.message, error.hint)
 }
 
 /** The pause before the next try. It doubles with each of the `doublings`, up to `maxMs`. */
