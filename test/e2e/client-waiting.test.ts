@@ -40,7 +40,7 @@ async function ownerOf(key: string): Promise<NodeProcess> {
 
 test.each([
   ['stops as planned', {}, (node: NodeProcess) => node.stop()],
-  ['dies', {idempotent: true}, (node: NodeProcess) => node.kill()],
+  ['dies', {}, (node: NodeProcess) => node.kill()],
   ['hangs', {idempotent: true}, async (node: NodeProcess) => node.signal('SIGSTOP')],
 ])('the node %s: calls wait on where the list is now', async (what, options, end) => {
   // What still waits of a run that failed would take what is meant for the next.

@@ -46,10 +46,10 @@ async function keyAt(node: NodeProcess, prefix: string): Promise<string> {
   }
 }
 
-test('a node that hangs costs the reply timeout, a slow one does not; afterwards all is well', async () => {
+test('without exactlyOnce a node that hangs costs the reply timeout, and a slow one does not', async () => {
   const node = cluster.nodes[1]!
   const key = await keyAt(node, 'hang')
-  const own = await connect(addresses(), {replyTimeoutMs: 1_000, timeoutMs: 30_000})
+  const own = await connect(addresses(), {replyTimeoutMs: 1_000, timeoutMs: 30_000, exactlyOnce: false})
   try {
     await own.set(key, 0)
     node.signal('SIGSTOP')
@@ -70,19 +70,17 @@ test('a node that hangs costs the reply timeout, a slow one does not; afterwards
   }
 })
 
-test('increments under kill -9: every one that was told done counts, none twice', {tags: ['ci']}, async () => {
+test('increments under kill -9: none fails, and each counts once', {tags: ['ci']}, async () => {
   const keys = Array.from({length: 64}, (_, i) => `count:${i}`)
   await kv.delete(keys)
   const done = new Array<number>(keys.length).fill(0)
-  const maybe = new Array<number>(keys.length).fill(0)
+  const errors: string[] = []
   let isOver = false
   const work = async (lane: number): Promise<void> => {
     for (let i = lane; !isOver; i = (i + 7) % keys.length) {
       await kv.increment(keys[i]!).then(
         () => done[i]!++,
-        ({outcome}: ClientError) => {
-          if (outcome !== 'none') maybe[i]!++
-        },
+        ({message}: ClientError) => errors.push(message),
       )
     }
   }
@@ -96,10 +94,7 @@ test('increments under kill -9: every one that was told done counts, none twice'
   isOver = true
   await Promise.all(workers)
   const values = (await kv.getMany(keys)).map(Number)
-  values.forEach((value, i) => {
-    expect(value, 'a violation').toBeGreaterThanOrEqual(done[i]!)
-    expect(value, 'a violation').toBeLessThanOrEqual(done[i]! + maybe[i]!)
-  })
+  expect({values, errors}).toEqual({values: done, errors: []})
 })
 
 test('a planned stop and a new start cost no error at all', async () => {
@@ -125,7 +120,7 @@ test('a planned stop and a new start cost no error at all', async () => {
 test('transactions of many clients lose no update, whatever dies', async () => {
   const clients = await Promise.all([0, 1, 2].map(() => connect(addresses(), {timeoutMs: 30_000})))
   let done = 0
-  let maybe = 0
+  const errors: string[] = []
   await kv.set('{tx}a', 0)
   await kv.set('{tx}b', 0)
   const work = async (client: KvClient): Promise<void> => {
@@ -145,7 +140,7 @@ test('transactions of many clients lose no update, whatever dies', async () => {
           () => done++,
           (error: ClientError) => {
             if (error.outcome === undefined) throw error
-            if (error.outcome !== 'none') maybe++
+            errors.push(error.message)
           },
         )
     }
@@ -156,9 +151,7 @@ test('transactions of many clients lose no update, whatever dies', async () => {
   await owner.kill()
   await within(work3, 120_000, 'all transactions end')
   const value = Number(await kv.get('{tx}a'))
-  expect(value).toBeGreaterThanOrEqual(done)
-  expect(value).toBeLessThanOrEqual(done + maybe)
-  expect(done).toBeGreaterThan(300)
+  expect({value, done, errors}).toEqual({value: 360, done: 360, errors: []})
   for (const client of clients) await client.close()
 })
 

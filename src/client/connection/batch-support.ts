@@ -24,23 +24,23 @@ export class BatchSupport {
     this.#send = send
   }
 
-  /** Never throws: if the connection is lost, its other requests tell. */
+  /** Errors: those of `Connection.send`. */
   async ask(): Promise<void> {
     this.#askedMs = Infinity
-    const reply = await this.#send(['KVBATCH', 'HELLO']).catch(() => undefined)
-    this.#askedMs = performance.now()
-    if (reply === undefined) return
+    const reply = await this.#send(['KVBATCH', 'HELLO']).finally(() => (this.#askedMs = performance.now()))
     if (typeof reply === 'string') {
       const {state, stamp} = parseHello(reply)
       this.state = state === 'on' ? 'on' : 'off'
       this.stamp = stamp
-    } else if (this.state === 'never' && isError(reply) && /^(LOADING|BUSY) /.test(reply.text)) this.state = 'unknown'
+    } else if (this.state === 'never' || this.state === 'unknown') {
+      this.state = isError(reply) && reply.text.startsWith('LOADING') ? 'unknown' : 'never'
+    }
   }
 
   /** Asks in the background, unless it has done so a moment ago. */
   askAgain(): void {
     const pauseMs = this.state === 'unknown' ? 0 : ASK_INTERVAL_MS
-    if (this.state !== 'never' && performance.now() - this.#askedMs >= pauseMs) void this.ask()
+    if (this.state !== 'never' && performance.now() - this.#askedMs >= pauseMs) this.ask().catch(() => undefined)
   }
 
   /** The node has refused a batch as such. */

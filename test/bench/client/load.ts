@@ -1,11 +1,12 @@
 /**
- * One measurement in a process of its own: `node load.ts LIBRARY PORT COMMAND CALLERS PIPELINE MILLISECONDS`. Warms up for a third of the time, then
- * measures. Prints `{"operations", "ms", "cpuUs"}`.
+ * One measurement in a process of its own: `node load.ts LIBRARY PORT COMMAND CALLERS PIPELINE MILLISECONDS NODE_PID`. Warms up for a third of the time, then
+ * measures. Prints `{"operations", "ms", "cpuUs", "nodeCpuUs"}`.
  */
 import {Redis} from 'ioredis'
 import {connect} from '../../../src/client/index.ts'
+import {cpuUs} from '../processes.ts'
 
-const [library, port, command, callers, pipeline, ms] = process.argv.slice(2)
+const [library, port, command, callers, pipeline, ms, nodePid] = process.argv.slice(2)
 const KEYS = 10_000
 const VALUE = 'x'.repeat(64)
 const names = Array.from({length: KEYS}, (_, i) => `key:${i}`)
@@ -16,7 +17,7 @@ const nextKey = (): string => names[(turn = (turn + 7919) % KEYS)]!
 type Round = () => Promise<unknown>
 
 async function kvRound(): Promise<Round> {
-  const kv = await connect(`127.0.0.1:${port}`)
+  const kv = await connect(`127.0.0.1:${port}`, {exactlyOnce: library === 'kv'})
   if (Number(pipeline) === 1) return command === 'get' ? () => kv.get(nextKey()) : () => kv.set(nextKey(), VALUE)
   return () => {
     const batch = kv.pipeline()
@@ -42,7 +43,9 @@ async function ioredisRound(): Promise<Round> {
   }
 }
 
-const round = await (library === 'kv' ? kvRound() : ioredisRound())
+const nodeCpuUs = (): number => cpuUs(Number(nodePid))
+
+const round = await (library!.startsWith('kv') ? kvRound() : ioredisRound())
 let isOver = false
 let rounds = 0
 const caller = async (): Promise<void> => {
@@ -53,11 +56,18 @@ const caller = async (): Promise<void> => {
 }
 const all = Promise.all(Array.from({length: Number(callers)}, caller))
 await new Promise((resolve) => setTimeout(resolve, Number(ms) / 3))
-const before = {rounds, cpu: process.cpuUsage(), at: performance.now()}
+const before = {rounds, cpu: process.cpuUsage(), nodeCpuUs: nodeCpuUs(), at: performance.now()}
 await new Promise((resolve) => setTimeout(resolve, Number(ms)))
 const {user, system} = process.cpuUsage(before.cpu)
 const operations = (rounds - before.rounds) * Number(pipeline)
-console.log(JSON.stringify({operations, ms: performance.now() - before.at, cpuUs: user + system}))
+console.log(
+  JSON.stringify({
+    operations,
+    ms: performance.now() - before.at,
+    cpuUs: user + system,
+    nodeCpuUs: nodeCpuUs() - before.nodeCpuUs,
+  }),
+)
 isOver = true
 await all
 process.exit(0)

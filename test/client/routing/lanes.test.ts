@@ -236,15 +236,18 @@ describe('a node without batches', () => {
     await waitFor('a batch', async () => (await kv.increment('a')) === 1 && nodes.attempts.at(-1)!.header)
   })
 
-  test('a write waits for a node that is loading to say whether it takes batches', async () => {
+  test.each([
+    ['+on 5 error', true],
+    [NO_BATCHES.trim(), false],
+  ])('a write waits until a loading node says %s', async (hello, isBatch) => {
     const nodes = await batchNodes()
     nodes.hello.a = '-LOADING it'
     nodes.onAttempt = answerAll
     const call = (await client(nodes.a.address)).increment('a')
     await waitFor('it asks again', () => nodes.a.requests.filter(([name]) => name === 'KVBATCH').length > 2)
-    nodes.hello.a = '+on 5 error'
+    nodes.hello.a = hello
     expect(await call).toBe(1)
-    expect(nodes.attempts[0]!.header).toBeDefined()
+    expect(nodes.attempts[0]!.header !== undefined).toBe(isBatch)
   })
 
   test('with exactlyOnce off no node is asked, and a lost write is maybe', async () => {
