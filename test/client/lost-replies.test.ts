@@ -53,7 +53,7 @@ async function start(): Promise<{kv: KvClient; other: KvClient; losses: Loss[]}>
 
 function untilBlocked(other: KvClient, count: number): Promise<boolean> {
   const isSo = async (): Promise<boolean> =>
-    String(await other.send(['INFO', 'clients'])).includes(`blocked_clients:${count}\r`)
+    ((await other.send(['INFO', 'clients'])) as string).includes(`blocked_clients:${count}\r`)
   return waitFor(`${count} clients are blocked`, isSo, {intervalMs: 2})
 }
 
