@@ -52,6 +52,7 @@ export class Operation<T> implements Call {
   #connection: Connection | undefined
   #pending: Pending | undefined
   #timer: NodeJS.Timeout | undefined
+  #isWaiting = false
   #isAlone = false
   #isOver = false
 
@@ -228,6 +229,7 @@ export class Operation<T> implements Call {
   /** Looks again after the delay (Infinity: when woken), or gives up when the time of the operation is over. */
   #wait(delayMs: number): void {
     const step = ++this.#step
+    this.#isWaiting = true
     this.#router.wait(this)
     const leftMs = this.patienceMs(performance.now())
     const waitMs = Math.min(leftMs, delayMs)
@@ -242,6 +244,7 @@ export class Operation<T> implements Call {
     this.#step++
     clearTimeout(this.#timer)
     this.#timer = undefined
+    this.#isWaiting = false
     this.#router.stopWaiting(this)
   }
 
@@ -263,10 +266,9 @@ export class Operation<T> implements Call {
   }
 
   #end(): void {
-    const isWaiting = this.#pending === undefined && this.#beginMs > 0
     this.#isOver = true
     this.#pending = undefined
-    if (isWaiting) this.#stopWaiting()
+    if (this.#isWaiting) this.#stopWaiting()
     if (this.#isAlone) this.#router.lanes?.endedAlone(this)
     this.#options?.signal?.removeEventListener('abort', this.#abort)
   }
