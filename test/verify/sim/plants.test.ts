@@ -50,12 +50,12 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
   'ack-majority': {replicas: 2},
   'dirty-read': {},
   'read-without-lease': {start: 41},
-  'lease-before-read': {faults: ['stall'], start: 44, pace: 20, clients: 30},
+  'lease-before-read': {faults: ['stall'], start: 72, pace: 20, clients: 30},
   'promote-on-reset': {faults: ['firewall'], seconds: 10, finds: /R7/},
   'sleep-unnoticed': {faults: ['sleep']},
   'skip-epoch-check': {},
   'forget-epoch': {},
-  'keep-seat': {start: 25},
+  'keep-seat': {start: 33},
   'drop-tail': {start: 2},
   'early-shrink': {start: 2},
   'early-join': {start: 6},
@@ -129,11 +129,11 @@ function hunt(name: string, {start = 1, seconds = 30, finds = /./, ...options}: 
 }
 
 /** Of those that are about every kind of key: queues alone must show them, too, from these seeds on. */
-const WITH_QUEUES = {'ack-before-replica': 1, 'dirty-read': 16, 'drop-tail': 1}
+const WITH_QUEUES = {'ack-before-replica': 1, 'dirty-read': 31, 'drop-tail': 1}
 /** The same for streams alone. */
 const WITH_STREAMS: Readonly<Record<string, Hunt>> = {
   'ack-before-replica': {},
-  'dirty-read': {faults: ['one-way', 'partition', 'kill'], pace: 10},
+  'dirty-read': {faults: ['one-way', 'partition', 'kill'], pace: 10, start: 10},
   'give-twice': {start: 8},
 }
 
