@@ -12,7 +12,7 @@ import {build} from 'rolldown'
 const SHARED = /[/\\]src[/\\](errors|disk[/\\]quick-sync|threads[/\\]threads|node[/\\]watchdog[/\\]watchdog)\.js$/
 
 await bundle('../node/node.js', 'startNode, checkOptions, knownSettings')
-await bundle('../proxy/proxy.js', 'Proxy')
+await bundle('../cli/proxy/start-proxy.js', 'startProxy')
 
 /** Replaces the file with one that exports these names from the bundle. */
 async function bundle(path: string, names: string): Promise<void> {

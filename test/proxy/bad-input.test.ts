@@ -65,8 +65,13 @@ test('10,000 connections outlive their node', LONG, async () => {
   const cluster = kept(await startNodes(3, {maxClients: 20_000}))
   const proxy = await proxyBefore(cluster)
   const clients: RawConnection[] = []
-  while (clients.length < 10_000)
-    clients.push(...(await Promise.all(Array.from({length: 250}, () => proxy.client('PING')))))
+  // Fewer where a process may open no more than 20,000 files.
+  const count = Number(/"maxClients":(\d+)/.exec(proxy.child.stderr())?.[1] ?? 10_000)
+  expect(count).toBeGreaterThan(9_900)
+  while (clients.length < count)
+    clients.push(
+      ...(await Promise.all(Array.from({length: Math.min(250, count - clients.length)}, () => proxy.client('PING')))),
+    )
   expect(await withConnection(proxy.port, (connection) => connection.call('PING'))).toMatch(/^-ERR max number/)
   const master = await masterOf(cluster, 0)
   const replies = Promise.all(clients.map((client) => pipeline(client, 'INCR n')))

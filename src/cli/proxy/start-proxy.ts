@@ -4,6 +4,7 @@ import {ONLY_TLS} from '../../base/tls-words.ts'
 import {TCP_KEEPALIVE_S} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {AdminServer} from '../../node/admin/admin-server.ts'
+import {clientsThatFit} from '../../node/clients/descriptors.ts'
 import {CLIENT_PORT, listenOn, listenOnPath} from '../../node/listen.ts'
 import {certificateRefusal} from '../../node/security/client-certificate.ts'
 import {Certificates} from '../../node/tls/certificates.ts'
@@ -39,7 +40,7 @@ export interface RunningProxy {
 /** A proxy may start before its cluster, so nodes that do not answer are no error. Errors: E_USAGE, E_TLS, E_PORT_IN_USE, E_ADDRESS. */
 export async function startProxy(options: ProxyStart, log: ProxyLog): Promise<RunningProxy> {
   const certificates = options.tls && Certificates.ofProxy(options.tls, log)
-  const proxy = new Proxy(options, log)
+  const proxy = new Proxy({...options, maxClients: clientsAllowed(options, log)}, log)
   const acceptor = acceptorFor(proxy, certificates, options)
   const admin = options.admin && new AdminServer(proxyRoutes(proxy), certificates)
   const servers: Server[] = []
@@ -89,6 +90,17 @@ export async function startProxy(options: ProxyStart, log: ProxyLog): Promise<Ru
     close()
     throw error
   }
+}
+
+/** Each client takes two file descriptors. Beyond the limit clients would be disconnected without a message. */
+function clientsAllowed({maxClients}: ProxyStart, log: ProxyLog): number {
+  const fitting = Math.ceil(clientsThatFit() / 2)
+  if (fitting < maxClients)
+    log.warn(
+      {maxClients: fitting},
+      'the limit on open files allows fewer clients than --max-clients: raise it with ulimit -n',
+    )
+  return Math.min(fitting, maxClients)
 }
 
 function acceptorFor(proxy: Proxy, certificates: Certificates | null, {tls, maxClients}: ProxyStart): TlsAcceptor {
