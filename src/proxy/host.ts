@@ -18,7 +18,7 @@ export interface Channel {
   readonly isLocal: boolean
   /** Bytes that the other end has not taken. */
   readonly backlogBytes: number
-  /** The bytes are copied. They leave at the end of the turn. */
+  /** The bytes are copied. They leave together when the current event is dealt with. */
   write(bytes: Buffer, from: number, to: number): void
   /** As `write`, for bytes that never change: they are not copied. */
   give(bytes: Buffer): void
@@ -102,8 +102,9 @@ export interface SessionHost extends NodeHost {
   readonly counts: Counts
   /** Replies that all clients together have not read. */
   readonly unreadBytes: number
-  /** Have `advance` called when all sockets of this turn are read, or in a few ms. */
+  /** Have `advance` called when the current event is dealt with, when all sockets of this turn are read, or in a few ms. */
   soon(task: Task): void
+  afterReads(task: Task): void
   later(task: Task): void
   /** The session has ended. */
   forget(task: Task): void

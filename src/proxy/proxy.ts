@@ -54,11 +54,11 @@ export class Proxy implements SessionHost {
   isDraining = false
   readonly #options: ProxyOptions
   readonly #sessions = new Set<Session>()
-  readonly #pool = new WirePool(() => this.#planTurnEnd())
+  readonly #pool = new WirePool(() => this.#advanceAll())
   readonly #timer: NodeJS.Timeout
-  #soon: Task[] = []
+  readonly #soon: Task[] = []
+  #afterReads: Task[] = []
   #later = new Set<Task>()
-  #isTurnEndPlanned = false
   #sweptAtMs = 0
   /** Each is called at every tick, until it returns true. */
   #waiting: (() => boolean)[] = []
@@ -131,7 +131,11 @@ export class Proxy implements SessionHost {
 
   soon(task: Task): void {
     this.#soon.push(task)
-    this.#planTurnEnd()
+    this.#pool.planFlush()
+  }
+
+  afterReads(task: Task): void {
+    if (this.#afterReads.push(task) === 1) setImmediate(this.#endTurn)
   }
 
   later(task: Task): void {
@@ -143,19 +147,14 @@ export class Proxy implements SessionHost {
     this.#sessions.delete(task as Session)
   }
 
-  #planTurnEnd(): void {
-    if (this.#isTurnEndPlanned) return
-    this.#isTurnEndPlanned = true
-    setImmediate(this.#endTurn)
+  #advanceAll(): void {
+    for (let task = this.#soon.pop(); task !== undefined; task = this.#soon.pop()) task.advance()
   }
 
   readonly #endTurn = (): void => {
-    const tasks = this.#soon
-    this.#soon = []
+    const tasks = this.#afterReads
+    this.#afterReads = []
     for (const task of tasks) task.advance()
-    this.#pool.flush()
-    this.#isTurnEndPlanned = false
-    if (this.#soon.length > 0) this.#planTurnEnd()
   }
 
   readonly #retry = (): void => {

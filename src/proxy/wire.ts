@@ -1,6 +1,7 @@
 /**
- * A `Channel` over a socket, to a client or to a node. All sockets read into one buffer. What is written in a turn of the loop collects in another, and each
- * socket gets one write when the turn ends. Only what the kernel does not take then is copied and kept.
+ * A `Channel` over a socket, to a client or to a node. All sockets read into one buffer. What one read causes collects in another, and each socket then gets one
+ * write. Only what the kernel does not take is copied and kept. A node waits for the end of the turn before it writes; here that costs more than it saves,
+ * because one read concerns only one session.
  *
  * Hot path: `npm run bench -- proxy`.
  */
@@ -12,7 +13,7 @@ import {handleOf, readInto, writeDirectly} from '../sockets/raw-socket.ts'
 import type {Socket} from 'node:net'
 import type {Channel, ChannelListener} from './host.ts'
 
-const TURN_BYTES = 256 * 1024
+const WRITE_BYTES = 256 * 1024
 /** A longer piece is not worth the copy: it is written at once. */
 const COPY_BYTES_MAX = 16 * 1024
 
@@ -21,25 +22,52 @@ export class WirePool {
   readonly readBuffer = Buffer.allocUnsafeSlow(SHARED_READ_BYTES)
   /** Of all wires to clients. */
   clientBacklogBytes = 0
-  readonly #buffer = Buffer.allocUnsafeSlow(TURN_BYTES)
-  readonly #view = new DataView(this.#buffer.buffer, 0, TURN_BYTES)
+  readonly #buffer = Buffer.allocUnsafeSlow(WRITE_BYTES)
+  readonly #view = new DataView(this.#buffer.buffer, 0, WRITE_BYTES)
   /** The pieces of the buffer: whose each is, and where it begins. */
   readonly #wires: (Wire | null)[] = []
   readonly #starts: number[] = []
   #count = 0
   #used = 0
-  readonly #planFlush: () => void
+  readonly #beforeFlush: () => void
+  /** `#endEvent` is about to be called. */
+  #isEndNear = false
+  #isEndPlanned = false
 
-  /** `planFlush`: has `flush` called at the end of the turn. */
-  constructor(planFlush: () => void) {
-    this.#planFlush = planFlush
+  /** `beforeFlush`: is called when an event is dealt with, and may write more. */
+  constructor(beforeFlush: () => void) {
+    this.#beforeFlush = beforeFlush
+  }
+
+  deliver(listener: ChannelListener, wire: Wire, bytes: Buffer, length: number): void {
+    this.#isEndNear = true
+    listener.receive(bytes, length, wire)
+    this.#endEvent()
+  }
+
+  /** Makes sure that `beforeFlush` and `flush` are called soon. */
+  planFlush(): void {
+    if (this.#isEndNear || this.#isEndPlanned) return
+    this.#isEndPlanned = true
+    setImmediate(() => {
+      this.#isEndPlanned = false
+      this.#isEndNear = true
+      this.#endEvent()
+    })
+  }
+
+  #endEvent(): void {
+    this.#beforeFlush()
+    // A write that the kernel does not take is an event of its own.
+    this.#isEndNear = false
+    this.flush()
   }
 
   add(wire: Wire, bytes: Buffer, from: number, to: number): void {
     const length = to - from
-    if (length > COPY_BYTES_MAX || this.#used + length > TURN_BYTES) this.flush()
+    if (length > COPY_BYTES_MAX || this.#used + length > WRITE_BYTES) this.flush()
     if (length > COPY_BYTES_MAX) return wire.send(bytes, from, to)
-    if (this.#count === 0) this.#planFlush()
+    if (this.#count === 0) this.planFlush()
     if (this.#count === 0 || this.#wires[this.#count - 1] !== wire) {
       this.#wires[this.#count] = wire
       this.#starts[this.#count++] = this.#used
@@ -157,7 +185,7 @@ export class Wire implements Channel {
     const socket = this.#socket
     if (!('encrypted' in socket)) this.#fd = handleOf(socket)?.fd ?? -1
     readInto(socket, this.#pool.readBuffer, (length, bytes) => {
-      this.#listener?.receive(bytes, length, this)
+      if (this.#listener !== null) this.#pool.deliver(this.#listener, this, bytes, length)
       return !this.#isPaused
     })
   }

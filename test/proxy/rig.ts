@@ -224,6 +224,10 @@ export class Rig implements SessionHost {
     this.#soon.push(task)
   }
 
+  afterReads(task: Task): void {
+    this.#soon.push(task)
+  }
+
   later(task: Task): void {
     this.#later.add(task)
   }

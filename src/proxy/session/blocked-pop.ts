@@ -7,10 +7,10 @@ import {putBackRequest, type PutBack} from '../../protocol/put-back.ts'
 import {UNKNOWN_COMMAND} from '../commands/kinds.ts'
 import {MINUS, lineText} from './replies.ts'
 import {QueuedRequest} from './request-queue.ts'
-import type {SessionHost} from '../host.ts'
+import type {SessionHost, Task} from '../host.ts'
 import type {Conversation} from './conversation.ts'
 
-export class BlockedPop {
+export class BlockedPop implements Task {
   readonly #host: SessionHost
   readonly #talk: Conversation
   /** It waits for the end of the turn, in which the client's EOF may come too. */
@@ -33,10 +33,21 @@ export class BlockedPop {
     if (putBack === null || isMuted || bytes[from] === MINUS || this.#talk.transaction.isOpen) return false
     this.#popped = {putBack, reply: Buffer.from(bytes.subarray(from, to))}
     this.#talk.finish(false)
+    this.#host.afterReads(this)
     return true
   }
 
-  /** At the end of a turn. */
+  /** Nothing else may happen to the session meanwhile. */
+  get isHolding(): boolean {
+    return this.#popped !== null
+  }
+
+  /** At the end of the turn. */
+  advance(): void {
+    this.deliver()
+    this.#talk.owner.wake()
+  }
+
   deliver(): void {
     if (this.#popped === null) return
     const {client, queue} = this.#talk

@@ -16,7 +16,7 @@ import type {ClientEnd} from './client-end.ts'
 /** The session, as its parts see it. */
 export interface Owner extends Task {
   readonly isOver: boolean
-  /** Something has happened: the session looks at it at the end of the turn. */
+  /** Something has happened: the session looks at it when the event is over. */
   wake(): void
   /** `words`: the last that the client gets. */
   disconnect(reason: DisconnectReason, why: string, words?: Buffer): void

@@ -4,8 +4,8 @@
  *   client -> Intake -> RequestQueue -> Flight -> Uplink -> node
  *   client <- ClientEnd <- Conversation <- NodeEnd <- ReplyReader <- node
  *
- * This file joins the parts, and ends the session when the client leaves or the proxy stops. Events only note what has happened. `advance` acts on that when
- * all sockets of the turn are read, so the requests of one turn travel together.
+ * This file joins the parts, and ends the session when the client leaves or the proxy stops. Events only note what has happened. `advance` acts on that
+ * afterwards, so the requests of one read travel together.
  *
  * Hot path: `npm run bench -- proxy`.
  */
@@ -77,7 +77,7 @@ export class Session implements ChannelListener, Owner {
   advance(): void {
     const {uplink} = this.#node
     this.#isPlanned = false
-    this.#pop.deliver()
+    if (this.#pop.isHolding) return
     while (!this.isOver && this.#step());
     if (this.isOver) return this.#closeWhenRead()
     this.#client.regulate(this.#queue.isFull || this.#awaitsLogin)
