@@ -20,6 +20,8 @@ export const ERR_OUTCOME_UNKNOWN =
   'ERR outcome unknown: the master of the database was lost, and the command may or may not have been executed'
 /** Nothing was executed. */
 export const ERR_NO_MASTER = 'CLUSTERDOWN The cluster is down'
+/** No attempt has executed the write, and none may: it may be what killed its masters. */
+export const ERR_SPENT = 'CLUSTERDOWN The request may be what took its masters down, so it is not run again'
 
 /** What a client gets when nobody can tell whether its write has run. */
 export type OnUnknownOutcome = 'error' | 'close'

@@ -5,7 +5,7 @@
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {expect, test} from 'vitest'
-import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../src/protocol/kvbatch.ts'
+import {ERR_SPENT, ERR_OUTCOME_UNKNOWN} from '../../src/protocol/kvbatch.ts'
 import {PreloadControl} from '../../src/verify/chaos/drivers/kv/preload-control.ts'
 import {HOST, connectTo, isAtRest, nodeChild, pipeline, type NodeChild} from '../node/live-node.ts'
 import {callOnce} from '../support/database-nodes.ts'
@@ -96,7 +96,7 @@ test('a master that stays busy is replaced after 10 s, and its requests do not r
   await occupy(master)
   const replies = Promise.all([pipeline(writer, TRANSACTION), pipeline(reader, [['GET', 'n']])])
   expect(await failoverMs(entry)).toBeGreaterThan(9_000)
-  expect((await replies).map((list) => list.at(-1))).toEqual([`-${ERR_NO_MASTER}\r\n`, `-${ERR_OUTCOME_UNKNOWN}\r\n`])
+  expect((await replies).map((list) => list.at(-1))).toEqual([`-${ERR_SPENT}\r\n`, `-${ERR_OUTCOME_UNKNOWN}\r\n`])
   expect(await reader.call('GET', 'n')).toBe('$1\r\n0\r\n')
 })
 

@@ -9,6 +9,7 @@
  * Doubt lasts across tries. If a write was lost and the next try gets CLUSTERDOWN, the outcome of the call is still unknown.
  */
 import {KvError, type ErrorCode} from '../../errors.ts'
+import {ERR_SPENT} from '../../protocol/kvbatch.ts'
 import {ClientError, ReplyError} from '../errors.ts'
 import {CLIENT_RETRY_MAX_MS} from '../limits.ts'
 import type {BackoffOptions} from '../options.ts'
@@ -24,7 +25,7 @@ export function classify(error: KvError): Failure {
   if (error instanceof ClientError && error.outcome === 'maybe') return 'unknown'
   if (!(error instanceof ReplyError)) return isUnreachable(error) ? 'not-executed' : 'final'
   if (error.word === 'MOVED') return 'redirected'
-  return NOT_NOW.has(error.word) ? 'not-executed' : 'final'
+  return NOT_NOW.has(error.word) && error.message !== ERR_SPENT ? 'not-executed' : 'final'
 }
 
 /** A node is gone or hangs, as during a failover. */

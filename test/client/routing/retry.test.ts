@@ -2,10 +2,12 @@ import {expect, test} from 'vitest'
 import {ClientError, ReplyError} from '../../../src/client/errors.ts'
 import {backoffMs, classify, isTemporary, withDoubt} from '../../../src/client/routing/retry.ts'
 import {KvError} from '../../../src/errors.ts'
+import {ERR_SPENT} from '../../../src/protocol/kvbatch.ts'
 
 test.each([
   [new ReplyError('MOVED 1 h:1'), 'redirected', true],
   [new ReplyError('CLUSTERDOWN no'), 'not-executed', true],
+  [new ReplyError(ERR_SPENT), 'final', false],
   [new KvError('E_CONNECT', 'refused'), 'not-executed', true],
   [new ClientError('E_CLOSED_UNSENT', 'none', 'unsent'), 'not-executed', true],
   [new ClientError('E_CLOSED_MAYBE', 'maybe', 'lost'), 'unknown', true],

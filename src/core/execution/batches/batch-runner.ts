@@ -22,7 +22,7 @@ import {isOutside, splitReplies} from '../../../record/receipt.ts'
 import {IS_BLOCKING, IS_TRANSACTION_CONTROL, RUNS_SCRIPT, mayWrite, type Command} from '../command/command.ts'
 import {DONE, ELSEWHERE, PARKED, WAITING, type CommandPort} from '../context.ts'
 import {isElsewhere} from '../database/route.ts'
-import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN, handBackText} from '../../../protocol/kvbatch.ts'
+import {ERR_SPENT, ERR_OUTCOME_UNKNOWN, handBackText} from '../../../protocol/kvbatch.ts'
 import {endTransaction} from '../transaction/queue.ts'
 import {ReplyLog} from './reply-log.ts'
 import type {Request} from '../../../resp/request.ts'
@@ -161,7 +161,7 @@ export class BatchRunner implements RunningBatch {
       return this.#repeatReply(out)
     this.isUnserved = header.isRecalled || databases.of(header.database).tag !== header.tag
     if (this.isUnserved) return ELSEWHERE
-    if (position < header.spentEnd) return this.#refuse(out, isWrite ? ERR_NO_MASTER : ERR_OUTCOME_UNKNOWN)
+    if (position < header.spentEnd) return this.#refuse(out, isWrite ? ERR_SPENT : ERR_OUTCOME_UNKNOWN)
     if (isWrite && this.#keptBytes > KEPT_BYTES_MAX) return this.#split(out)
     this.isWrite = isWrite
     this.#session.isDirty ||= header.isWatchLost

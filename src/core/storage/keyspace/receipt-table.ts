@@ -6,7 +6,13 @@
  * minute, and the session after a day. No tick adds more than TICK_MS to an age, so a step of the wall clock discards nothing early.
  */
 import {latin1} from '../../../base/latin1.ts'
-import {RECEIPT_MS, RECEIPT_REPLIES_BYTES_MAX, RECEIPT_REPLY_MS, RETRY_SESSIONS_MAX} from '../../../constants.ts'
+import {
+  BUCKET_COUNT,
+  RECEIPT_MS,
+  RECEIPT_REPLIES_BYTES_MAX,
+  RECEIPT_REPLY_MS,
+  RETRY_SESSIONS_MAX,
+} from '../../../constants.ts'
 import {OP_RECEIPT} from '../../../record/op.ts'
 import {
   RECEIPT_HEAD_BYTES,
@@ -34,6 +40,9 @@ export class Receipt {
   end = 0
   /** As a record has them, in Latin-1. Empty: they were discarded. */
   replies = ''
+  /** Its neighbours among the receipts of its bucket. */
+  previous: Receipt | null = null
+  next: Receipt | null = null
 
   constructor(session: RetrySession, bucket: number) {
     this.session = session
@@ -49,7 +58,7 @@ export class RetrySession {
   attempt = 0
   /** On the table's clock. */
   usedAtMs = 0
-  receipts: Receipt[] = []
+  readonly receipts: Receipt[] = []
 
   constructor(key: string) {
     this.key = key
@@ -71,7 +80,8 @@ export class ReceiptTable {
   replyBytes = 0
   readonly #sessions = new Map<string, RetrySession>()
   readonly #countByUser = new Map<string, number>()
-  readonly #byBucket = new Map<number, Set<Receipt>>()
+  /** By bucket: the first of its receipts. Empty until there is one. */
+  #first: (Receipt | null)[] = []
   /** Those with long replies, the oldest first. */
   readonly #long = new Set<Receipt>()
   #longBytes = 0
@@ -116,11 +126,13 @@ export class ReceiptTable {
   }
 
   has(bucket: number): boolean {
-    return this.#byBucket.has(bucket)
+    return Boolean(this.#first[bucket])
   }
 
   of(bucket: number): Receipt[] {
-    return [...(this.#byBucket.get(bucket) ?? [])]
+    const all: Receipt[] = []
+    for (let receipt = this.#first[bucket]; receipt; receipt = receipt.next) all.push(receipt)
+    return all
   }
 
   /** Makes `change` the record of the receipt as it is now, for a snapshot. False: it has nothing any more. */
@@ -138,7 +150,11 @@ export class ReceiptTable {
   /** The bucket's copy is discarded. The sessions keep their batch numbers, which are true in any history. */
   drop(bucket: number): void {
     if (!this.has(bucket) || this.dropsNothing) return
-    for (const receipt of this.of(bucket)) this.#remove(receipt)
+    for (const receipt of this.of(bucket)) {
+      const {receipts} = receipt.session
+      receipts.splice(receipts.indexOf(receipt), 1)
+      this.#unlink(receipt)
+    }
   }
 
   tick(unixMs: number): void {
@@ -162,7 +178,7 @@ export class ReceiptTable {
   }
 
   #forget(session: RetrySession): void {
-    for (const receipt of session.receipts) this.#remove(receipt)
+    for (const receipt of session.receipts) this.#unlink(receipt)
     this.#sessions.delete(session.key)
     this.#count(session.key, -1)
   }
@@ -174,30 +190,34 @@ export class ReceiptTable {
     else this.#countByUser.set(user, count)
   }
 
-  /** The next batch is likely to use the same buckets, so the receipts of the last one are only emptied. They are removed if they stay empty. */
+  /** A session of one bucket is likely to use that again, so its receipt is only emptied. */
   #advance(session: RetrySession, batch: number): void {
+    const {receipts} = session
     session.batch = batch
     session.attempt = 0
     session.usedAtMs = this.#clockMs
-    for (const receipt of session.receipts) {
-      if (receipt.end === 0) this.#remove(receipt)
-      else this.#empty(receipt)
-    }
+    if (receipts.length === 1 && receipts[0]!.end !== 0) return this.#empty(receipts[0]!)
+    while (receipts.length > 0) this.#unlink(receipts.pop()!)
   }
 
   #enter(session: RetrySession, bucket: number): Receipt {
     const receipt = new Receipt(session, bucket)
-    session.receipts = [...session.receipts, receipt]
-    this.#byBucket.set(bucket, (this.#byBucket.get(bucket) ?? new Set<Receipt>()).add(receipt))
+    if (this.#first.length === 0) this.#first = new Array<Receipt | null>(BUCKET_COUNT).fill(null)
+    const next = (receipt.next = this.#first[bucket]!)
+    if (next !== null) next.previous = receipt
+    this.#first[bucket] = receipt
+    session.receipts.push(receipt)
     return receipt
   }
 
-  #remove(receipt: Receipt): void {
-    const {session, bucket} = receipt
+  /** Takes it from its bucket. The caller takes it from its session. */
+  #unlink(receipt: Receipt): void {
+    const {bucket, previous, next} = receipt
     this.#empty(receipt)
-    session.receipts = session.receipts.filter((other) => other !== receipt)
-    const others = this.#byBucket.get(bucket)!
-    if (others.delete(receipt) && others.size === 0) this.#byBucket.delete(bucket)
+    if (previous === null) this.#first[bucket] = next
+    else previous.next = next
+    if (next !== null) next.previous = previous
+    receipt.previous = receipt.next = null
   }
 
   #empty(receipt: Receipt): void {

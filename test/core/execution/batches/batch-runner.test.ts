@@ -4,7 +4,7 @@ import {tagBucket} from '../../../../src/base/database-tag.ts'
 import {RECEIPT_MS, RECEIPT_REPLY_BYTES_MAX, RECEIPT_REPLY_MS} from '../../../../src/constants.ts'
 import {BatchRunner} from '../../../../src/core/execution/batches/batch-runner.ts'
 import {DONE, ELSEWHERE} from '../../../../src/core/execution/context.ts'
-import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../../src/protocol/kvbatch.ts'
+import {ERR_SPENT, ERR_OUTCOME_UNKNOWN} from '../../../../src/protocol/kvbatch.ts'
 import {Replay} from '../../../../src/core/storage/changes/replay.ts'
 import {BucketSnapshot} from '../../../../src/core/storage/keyspace/bucket-snapshot.ts'
 import {BatchHeader} from '../../../../src/protocol/batch-header.ts'
@@ -140,7 +140,7 @@ test('a spent request is answered from the receipt or refused', () => {
   const master = new Master()
   master.run(['INCR n'], {end: 4, writeEnd: 4})
   const replies = master.run(['INCR n', 'GET n', 'INCR n', 'INCR n'], {attempt: 2, spentEnd: 3})
-  expect(replies).toEqual([1, UNKNOWN, `-${ERR_NO_MASTER}`, 2])
+  expect(replies).toEqual([1, UNKNOWN, `-${ERR_SPENT}`, 2])
 })
 
 test('an older batch or attempt does not run', () => {

@@ -1,6 +1,6 @@
 /** A forwarded request runs once and gets its true reply, whenever its master or its tunnel is lost. */
 import {LEVEL_RECEIPTS} from '../../../../src/base/feature-level.ts'
-import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../../src/protocol/kvbatch.ts'
+import {ERR_SPENT, ERR_OUTCOME_UNKNOWN} from '../../../../src/protocol/kvbatch.ts'
 import {Route, SETTLE_MS, type Lines} from './route.ts'
 import {AWAY_MS, SERVED_MS, VERBS} from './words.ts'
 import type {Loss} from '../../../../src/verify/sim/faults/outages.ts'
@@ -242,7 +242,7 @@ function* twoMastersDie(stage: Stage): Script {
   toReplica()!.isMute = true
   yield stage.until('there is a new replica', () => stage.map.copyCount(bucket) === 2)
   stage.lose(replica, 'kill')
-  yield* route.client.expect(1, ERR_OUTCOME_UNKNOWN, ERR_NO_MASTER)
+  yield* route.client.expect(1, ERR_OUTCOME_UNKNOWN, ERR_SPENT)
   yield* route.client.call('GET n', '1')
 }
 

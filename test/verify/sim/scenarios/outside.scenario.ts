@@ -1,6 +1,6 @@
 /** The batch of a sender outside the cluster runs once, whether the sender loses its own node or the master behind it. */
 import {LEVEL_RECEIPTS} from '../../../../src/base/feature-level.ts'
-import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../../src/protocol/kvbatch.ts'
+import {ERR_SPENT, ERR_OUTCOME_UNKNOWN} from '../../../../src/protocol/kvbatch.ts'
 import {encode} from '../../../../src/verify/sim/sim-client.ts'
 import {JOBS, LARGE, LONG, OPTIONS, SHORT, type Case} from './batches.scenario.ts'
 import {Route, SETTLE_MS, type Lines} from './route.ts'
@@ -181,7 +181,7 @@ function* twoMastersDie(stage: Stage): Script {
     sender.send()
     if (deaths === 0) yield* sender.readAttempt()
   }
-  yield* sender.expect(ERR_NO_MASTER)
+  yield* sender.expect(ERR_SPENT)
   yield* route.client.call('GET n', null)
 }
 
