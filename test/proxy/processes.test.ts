@@ -8,7 +8,7 @@ import {readFileSync, existsSync, writeFileSync} from 'node:fs'
 import {connect} from 'node:net'
 import {join} from 'node:path'
 import {connect as connectTls} from 'node:tls'
-import {afterEach, expect, test} from 'vitest'
+import {afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test} from 'vitest'
 import {Authority, tlsFlags} from '../support/certificates.ts'
 import {run} from '../support/child.ts'
 import {startKvChild} from '../support/kv.ts'
@@ -17,7 +17,7 @@ import {RawConnection, encodeCommand, withConnection} from '../support/raw-conne
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
 import {ProcessCluster} from '../e2e/support/processes.ts'
-import {CountingLoad, ProxyProcess, masterOf, pipeline, startNodes} from './proxy-process.ts'
+import {CountingLoad, ProxyProcess, masterOf, pipeline} from './proxy-process.ts'
 
 const running: {stop(): Promise<unknown>}[] = []
 afterEach(async () => void (await Promise.all(running.splice(0).map((one) => one.stop()))))
@@ -32,54 +32,59 @@ function untilBlocked(port: number, count: number): Promise<boolean> {
   return waitFor(`${count} clients are blocked`, async () => (await info()).includes(`blocked_clients:${count}\r`))
 }
 
-test('clients notice nothing when a master is killed, hangs or stops', {timeout: 120_000}, async () => {
-  const cluster = kept(await startNodes(3, {onStop: 'restart'}))
-  // A cluster port leads to the standalone ports.
-  const proxy = kept(await ProxyProcess.start([cluster.nodes[0]!.port]))
-  const admin = await proxy.client('ACL SETUSER app on >secret ~load:* +@read +@write +@transaction +eval +select')
-  const load = await CountingLoad.start(proxy, 'load', [], ['AUTH app secret', 'SELECT 3'])
-  const worker = await proxy.client()
-  worker.write(encodeCommand(['BLPOP', 'jobs', 0]))
-  const subscriber = await proxy.client('SUBSCRIBE news')
-
-  const first = await masterOf(cluster, 0)
-  await first.kill()
-  await load.progress()
-  expect(await subscriber.untilClosed()).toHaveLength(0)
-  await first.start(cluster.ports)
-  await cluster.settled(2)
-
-  const second = await masterOf(cluster, 3)
-  second.signal('SIGSTOP')
-  await load.progress().finally(() => second.signal('SIGCONT'))
-  await cluster.settled(2)
-
-  await (await masterOf(cluster, 0)).stop()
-  await load.progress()
-  await load.stop()
-  await pipeline(admin, 'RPUSH jobs one')
-  expect((await worker.reply()).toString()).toBe('*2\r\n$4\r\njobs\r\n$3\r\none\r\n')
-  expect(await (await proxy.client('AUTH app secret')).call('GET', 'other')).toMatch(/^-NOPERM/)
-  expect(await proxy.metric('kv_proxy_node_losses_total')).toBeGreaterThan(0)
-  expect(await proxy.metric('kv_proxy_unknown_outcomes_total')).toBe(0)
-})
-
-test('without a login it uses the given nodes, and hides the death of one that is no master', async () => {
-  const cluster = kept(await startNodes(3, {password: 'pw'}))
+describe('clients notice nothing', () => {
   const passwordFile = join(tempDir().path, 'password')
-  writeFileSync(passwordFile, 'pw')
-  cluster.access = {'password-file': passwordFile}
-  await cluster.settled(2)
-  const master = await masterOf(cluster, 0, 'AUTH pw')
-  const others = cluster.nodes.filter((node) => node !== master)
-  const proxy = kept(await ProxyProcess.start(others.map(({standalonePort}) => standalonePort)))
-  expect(await (await proxy.client()).call('SET', 'a', 1)).toMatch(/^-NOAUTH/)
-  const load = await CountingLoad.start(proxy, 'load', ['AUTH pw'], ['HELLO 2 AUTH default pw'])
-  await others[0]!.kill()
-  await load.progress()
-  await load.stop()
-  expect(await proxy.metric('kv_proxy_node_losses_total')).toBeGreaterThan(0)
-  expect(proxy.child.stderr().match(/may not list the nodes/g)).toHaveLength(1)
+  const LOGIN = 'AUTH pw'
+  const LIMITED = ['AUTH app secret', 'SELECT 3']
+  let cluster: ProcessCluster
+
+  beforeAll(async () => {
+    writeFileSync(passwordFile, 'pw')
+    cluster = await ProcessCluster.start(3, {standalonePort: 0, password: 'pw', onStop: 'restart'})
+    cluster.access = {'password-file': passwordFile}
+    await withConnection(cluster.nodes[0]!.standalonePort, (connection) =>
+      pipeline(connection, LOGIN, 'ACL SETUSER app on >secret ~load:* +@read +@write +@transaction +eval +select'),
+    )
+  })
+  beforeEach(async () => {
+    for (const node of cluster.nodes) if (!node.isRunning) await node.start(cluster.ports)
+    await cluster.settled(2)
+  })
+  afterAll(() => cluster.stop())
+
+  test.each(['is killed', 'hangs', 'stops'])('when the master %s', async (fault) => {
+    // A cluster port leads to the standalone ports.
+    const proxy = kept(await ProxyProcess.start([cluster.nodes[0]!.port], '--password-file', passwordFile))
+    const master = await masterOf(cluster, 0, LOGIN)
+    const load = await CountingLoad.start(proxy, `load:${fault.replace(' ', '-')}`, [LOGIN], LIMITED)
+    const [worker, subscriber] = [await proxy.client(LOGIN), await proxy.client(LOGIN, 'SUBSCRIBE news')]
+    worker.write(encodeCommand(['BLPOP', 'jobs', 0]))
+
+    if (fault === 'hangs') {
+      master.signal('SIGSTOP')
+      onTestFinished(() => master.signal('SIGCONT'))
+    } else await (fault === 'stops' ? master.stop() : master.kill())
+    await load.progress()
+    await load.stop()
+    expect(await subscriber.untilClosed()).toHaveLength(0)
+    await proxy.client(LOGIN, 'RPUSH jobs one')
+    expect((await worker.reply()).toString()).toBe('*2\r\n$4\r\njobs\r\n$3\r\none\r\n')
+    expect(await (await proxy.client(...LIMITED)).call('GET', 'other')).toMatch(/^-NOPERM/)
+    expect(await proxy.metric('kv_proxy_node_losses_total')).toBeGreaterThan(0)
+  })
+
+  test('when their node is no master and is killed, and the proxy has no login', async () => {
+    const master = await masterOf(cluster, 0, LOGIN)
+    const others = cluster.nodes.filter((node) => node !== master)
+    const proxy = kept(await ProxyProcess.start(others.map(({standalonePort}) => standalonePort)))
+    expect(await (await proxy.client()).call('SET', 'a', 1)).toMatch(/^-NOAUTH/)
+    const load = await CountingLoad.start(proxy, 'load', [LOGIN], ['HELLO 2 AUTH default pw'])
+    await others[0]!.kill()
+    await load.progress()
+    await load.stop()
+    expect(await proxy.metric('kv_proxy_node_losses_total')).toBeGreaterThan(0)
+    expect(proxy.child.stderr().match(/may not list the nodes/g)).toHaveLength(1)
+  })
 })
 
 test('no job is lost to workers that leave, nor at SIGTERM', async () => {

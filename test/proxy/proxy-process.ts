@@ -84,7 +84,7 @@ export async function startNodes(
   options: Parameters<typeof ProcessCluster.start>[1] = {},
 ): Promise<ProcessCluster> {
   const cluster = await ProcessCluster.start(count, {standalonePort: 0, ...options})
-  if (options.password === undefined) await cluster.settled((options.replicas ?? 1) + 1)
+  await cluster.settled((options.replicas ?? 1) + 1)
   return cluster
 }
 

@@ -23,7 +23,7 @@ class FakeChannel implements Channel {
   backlogBytes = 0
   isPaused = false
   state: 'open' | 'half-closed' | 'closed' = 'open'
-  #written: Buffer[] = []
+  readonly #written: Buffer[] = []
 
   write(bytes: Buffer, from: number, to: number): void {
     if (this.state !== 'open') throw new Error(`a write to a channel that is ${this.state}`)

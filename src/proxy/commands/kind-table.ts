@@ -29,7 +29,7 @@ export const KIND_TABLE = [
   {names: 'zcount zdiff zinter zintercard zlexcount zmscore zrandmember zrange zrangebylex', kind: 'read'},
   {names: 'zrangebyscore zrank zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion', kind: 'read'},
   {names: 'eval_ro evalsha_ro fcall_ro', kind: 'read', isScript: true},
-  {names: 'client|maint_notifications datalog dumpbucket kvbackup kvbatch kvbatch|hello', kind: 'refused'},
+  {names: 'client|maint_notifications datalog dumpbucket kvbackup kvbatch kvbatch|hello kvbatch|help', kind: 'refused'},
   {names: 'kvbatch|nodes kvbatch|run kvfollow psync replconf sync', kind: 'refused'},
   {names: 'reset', kind: 'reset'},
   {names: 'auth client|caching client|capa client|no-evict client|no-touch client|setinfo', kind: 'setting'},
