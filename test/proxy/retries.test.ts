@@ -89,6 +89,22 @@ describe('batches', () => {
     }
   })
 
+  test('the wait for its turn to dial does not use up the patience', () => {
+    const rig = Rig.connected()
+    const {handshakes} = rig.nodes
+    const other = {wake: () => undefined}
+    while (handshakes.mayBegin(other)) handshakes.begin()
+    handshakes.forget(other)
+    rig.send('INCR a')
+    rig.node.die()
+    rig.pass(2 * DATABASE_PATIENCE_MS)
+    expect([rig.links.length, rig.read()]).toEqual([1, ''])
+    handshakes.end()
+    rig.turn()
+    rig.node.greet()
+    expect(rig.node.got()).toEqual(['RUN', 'INCR a'])
+  })
+
   test('a node that the cluster calls down, or that hangs, is left', () => {
     for (const change of [{state: 'down'}, {health: 'silent'}]) {
       const rig = Rig.connected()
@@ -260,6 +276,20 @@ describe('transactions', () => {
     rig.node.greet()
     rig.node.say('+OK')
     expect(rig.node.got()).toEqual(['MULTI', 'KVPROXY-REFUSED'])
+    rig.node.say('-ERR unknown command')
+    rig.read()
+    rig.node.say(UNKNOWN)
+    expect(rig.read()).toMatch(/^-EXECABORT/)
+  })
+
+  test('the settings in one that is answered from its receipt reach the node', () => {
+    const rig = Rig.connected()
+    rig.send('MULTI', 'SELECT 2', 'INCR a', 'EXEC', 'GET a')
+    rig.node.die()
+    rig.node.greet()
+    rig.node.say('+OK')
+    rig.node.say('+QUEUED', '+QUEUED', '*2|+OK|:1')
+    expect([rig.node.greet(), rig.node.got()]).toEqual([['SELECT 2'], ['GET a']])
   })
 
   test('commands behind a refused MULTI are never sent twice', () => {

@@ -3,6 +3,7 @@
  * is up, and the proxy's own probe gets answers from it (node-watch.ts).
  */
 import {formatAddress, type Address} from '../../base/address.ts'
+import {Handshakes} from './handshakes.ts'
 import type {Hello, NodeState} from '../../protocol/kvbatch.ts'
 
 /** A row of KVBATCH NODES. */
@@ -47,6 +48,7 @@ export class NodeList {
   hello: Hello | null = null
   /** By database: the last tag that a node has told. */
   readonly tags = new Map<number, number>()
+  readonly handshakes = new Handshakes()
   #masters = new Map<number, Endpoint>()
   #turn = 0
 

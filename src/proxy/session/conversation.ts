@@ -5,13 +5,16 @@
  * Hot path: `npm run bench -- proxy`.
  */
 import {Flight} from './flight.ts'
-import {MINUS, NO_MASTER, OK, OUTCOME_UNKNOWN, QUEUED, startsWith} from './replies.ts'
+import {ABORTED, lineText, MINUS, NO_MASTER, OK, OUTCOME_UNKNOWN, QUEUED, startsWith} from './replies.ts'
 import {RequestQueue, type QueuedRequest} from './request-queue.ts'
 import {Settings} from './settings.ts'
 import {Subscriptions} from './subscriptions.ts'
 import {Transaction} from './transaction.ts'
 import type {DisconnectReason, SessionHost, Task} from '../host.ts'
 import type {ClientEnd} from './client-end.ts'
+
+/** Every node refuses such a request. */
+const MALFORMED = /^ERR (wrong number of arguments|unknown (sub)?command)/
 
 /** The session, as its parts see it. */
 export interface Owner extends Task {
@@ -49,7 +52,13 @@ export class Conversation {
     const {ownReply} = request
     if (ownReply !== null && ownReply !== bytes) return this.answer(ownReply)
     const isError = bytes[from] === MINUS
-    if (isError && startsWith(bytes, from, to, '-ERR outcome unknown') && this.#closesInstead()) return
+    if (isError && startsWith(bytes, from, to, '-ERR outcome unknown')) {
+      if (request.kind === 'exec' && ownReply === null && this.transaction.isAlwaysSpoiled) return this.answer(ABORTED)
+      if (this.#closesInstead()) return
+    }
+    if (isError && this.transaction.isOpen && request.kind !== 'multi' && request.kind !== 'watch')
+      this.transaction.isAlwaysSpoiled ||=
+        !this.flight.isInDoubt || ownReply !== null || MALFORMED.test(lineText(bytes, from, to))
     if (isError && request.kind === 'multi' && this.flight.isMultiRepeated)
       return this.owner.disconnect('unknown_outcome', 'a node refuses a MULTI that was sent again')
     if (request.kind === 'exec') this.transaction.applySettings(this.settings, bytes, from, to)

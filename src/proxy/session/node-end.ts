@@ -31,6 +31,8 @@ export class NodeEnd implements UplinkOwner {
   /** The node that has failed last, and when the session last chose one. */
   #avoided: Endpoint | null = null
   #placedAtMs = 0
+  /** Since when it waits for its turn to dial; null: it does not. */
+  #queuedAtMs: number | null = null
   /** The node that was lost while it had the read at the head. That read may be what kills nodes, so it is not sent to a third. */
   #readLostAt: Endpoint | null = null
   /** The request that the long frame under way answers; null: that is a message. */
@@ -74,13 +76,18 @@ export class NodeEnd implements UplinkOwner {
     const {nowMs} = this.#host.clock
     if (uplink.link?.isSpent) uplink.leave()
     if (owner.isOver) return false
+    if (this.#queuedAtMs !== null) this.#patience.excuse(nowMs - this.#queuedAtMs)
+    this.#queuedAtMs = null
     if (this.#patience.isOver(nowMs)) return this.#giveUp()
     if (!this.#patience.mayTry(nowMs)) return this.#tryLater()
     if (uplink.isBusy) return false
     const next = this.#nextNode()
-    if (next !== null) {
+    if (next !== null && this.#host.nodes.handshakes.mayBegin(owner)) {
       this.#placedAtMs = nowMs
       uplink.open(next)
+    } else if (uplink.link === null && next !== null) {
+      this.#queuedAtMs = nowMs
+      return false
     } else if (uplink.link === null) {
       this.#patience.fail(nowMs)
       return this.#tryLater()
@@ -97,7 +104,7 @@ export class NodeEnd implements UplinkOwner {
   tick(): void {
     this.uplink.tick()
     if (this.#isUnheard()) this.uplink.leave()
-    if (this.#patience.failures > 0) this.#talk.owner.wake()
+    if (this.#patience.failures > 0 || this.#queuedAtMs !== null) this.#talk.owner.wake()
   }
 
   #nextNode(): Endpoint | null {
@@ -147,6 +154,7 @@ export class NodeEnd implements UplinkOwner {
       if (request === null) return this.uplink.isBusy ? this.uplink.take(bytes, from, to) : this.uplink.leave()
       if (bytes[from] === MINUS && this.#isRetried(request, lineText(bytes, from, to))) return
       this.#progress()
+      this.#checkSettings(request)
       if (!this.#pop.takes(request, bytes, from, to)) talk.answer(bytes, from, to)
       return
     }
@@ -154,6 +162,12 @@ export class NodeEnd implements UplinkOwner {
     if (role !== 'confirmation') return
     this.#progress()
     if (talk.subscriptions.confirm(bytes, to, request!)) talk.finish(false)
+  }
+
+  /** A reply to EXEC from a receipt means that the transaction's settings were made on another connection. The next one is told them. */
+  #checkSettings({kind}: QueuedRequest): void {
+    const {transaction, flight} = this.#talk
+    if (kind === 'exec' && transaction.hasSettings && flight.isInDoubt) this.uplink.link!.isSpent = true
   }
 
   beginStream(start: Buffer): boolean {

@@ -21,6 +21,11 @@ export class Patience {
     this.#nextTryMs = this.failures <= TRIES_AT_ONCE ? nowMs : nowMs + pauseMs
   }
 
+  /** So much of the wait was the proxy's own doing. */
+  excuse(ms: number): void {
+    this.#sinceMs += ms
+  }
+
   reset(): void {
     this.failures = 0
   }

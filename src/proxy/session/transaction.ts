@@ -20,6 +20,8 @@ export class Transaction {
   isOpen = false
   /** A command was refused, so EXEC must fail. */
   isSpoiled = false
+  /** Every attempt has failed so, also one whose replies were lost. */
+  isAlwaysSpoiled = false
   watch: 'none' | 'held' | 'lost' = 'none'
   /** What the current connection has of the open transaction. */
   atNode: 'nothing' | 'multi' | 'all' = 'all'
@@ -81,7 +83,7 @@ export class Transaction {
   }
 
   end(): void {
-    this.isOpen = this.isSpoiled = this.hasSettings = this.usesDatabase = this.hasEffect = false
+    this.isOpen = this.isSpoiled = this.isAlwaysSpoiled = this.hasSettings = this.usesDatabase = this.hasEffect = false
     this.watch = 'none'
     this.atNode = 'all'
     this.#queued = []

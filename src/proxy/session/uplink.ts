@@ -91,6 +91,7 @@ export class Uplink implements ChannelListener {
     this.#previous = this.link
     const channel = this.#host.connect(endpoint, this)
     this.link = new Link(endpoint, channel, new ReplyReader(this.#owner), clock.nowMs)
+    this.#host.nodes.handshakes.begin()
     if (policy.hasCertificate) this.#ask(RESET, (text, isError) => isError && this.#fail(text))
     if (client.isRemote) this.#ask(PING, (text) => this.#checkProtection(text))
     this.#askHello()
@@ -134,6 +135,7 @@ export class Uplink implements ChannelListener {
     this.#awaited.shift()!(lineText(bytes, from, to), bytes[from] === MINUS)
     if (link !== this.link || this.isBusy || !link.isShakingHands) return
     link.isShakingHands = false
+    this.#host.nodes.handshakes.end()
     if (this.#previous !== null) this.#host.counts.moves++
     this.#previous?.close()
     this.#previous = null
@@ -158,6 +160,7 @@ export class Uplink implements ChannelListener {
   }
 
   close(): void {
+    this.#host.nodes.handshakes.forget(this.#talk.owner)
     while (this.link !== null) this.#drop()
   }
 
@@ -179,6 +182,7 @@ export class Uplink implements ChannelListener {
   }
 
   #drop(): void {
+    if (this.link!.isShakingHands) this.#host.nodes.handshakes.end()
     this.link!.close()
     this.link = this.#previous
     this.#previous = null
