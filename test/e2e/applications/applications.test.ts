@@ -84,9 +84,9 @@ afterAll(async () => {
   await cluster?.stop()
 })
 
-test.each(RECIPES)('$name loses nothing that was acknowledged', async ({name, needs}) => {
+test.each(RECIPES)('$name sees no error, and loses nothing that was acknowledged', async ({name, needs}) => {
   needsPrograms(...needs)
   const application = applications.find((one) => one.name === name)!
   await application.finish()
-  expect(application.lines('errors').filter((text) => !text.includes('outcome unknown'))).toEqual([])
+  expect(application.lines('errors')).toEqual([])
 })

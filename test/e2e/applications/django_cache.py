@@ -14,9 +14,7 @@ def step(number):
     cache.set_many(entries(number))
     assert cache.get_many(entries(number)) == entries(number), 'get_many'
     with cache.lock(f'lock:{number}', timeout=3600):
-        # cache.incr hides an error such as "outcome unknown" and adds once more, so the client under it is used.
-        views = cache.make_key(f'views:{number}')
-        assert cache.client.get_client().incr(str(views)) == number + 1, 'incr'
+        assert cache.incr(f'views:{number}') == number + 1, 'incr'
 
 
 produce(step)
