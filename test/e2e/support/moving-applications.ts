@@ -153,20 +153,16 @@ export function jobs(runs: string[]): Application {
   })
 }
 
-/** All jobs that the fenced source has are completed, and each acknowledged one has run once. The worker must still run. */
+/** All jobs that the fenced source has are completed, none has failed, and each acknowledged one has run once. The worker must still run. */
 export async function expectJobs(kv: Client, old: Client, runs: string[], ids: readonly number[]): Promise<void> {
   const kept = (await old.keys(`bull:${QUEUE}:job-*`)).map((key) => key.split(':')[2]!)
   const added = ids.map((id) => `job-${id}`)
   expect(kept.length).toBeGreaterThan(0)
-  // A worker marks a job as failed if its completion gets an error, as it may while the source fails over.
-  const failed = await old.zrange(`bull:${QUEUE}:failed`, '0', '-1')
-  for (const id of failed) {
-    const reason = await kv.hget(`bull:${QUEUE}:${id}`, 'failedReason')
-    console.log(`${id} failed on the source: ${reason}`)
-    expect(reason).toMatch(/outcome unknown|CLUSTERDOWN/)
-  }
+  const failed = await kv.zrange(`bull:${QUEUE}:failed`, '0', '-1')
+  const reasons = await Promise.all(failed.map((id) => kv.hget(`bull:${QUEUE}:${id}`, 'failedReason')))
+  expect(reasons, 'why jobs have failed').toEqual([])
   const unfinished = async (): Promise<string[]> => {
-    const completed = new Set([...failed, ...(await kv.zrange(`bull:${QUEUE}:completed`, '0', '-1'))])
+    const completed = new Set(await kv.zrange(`bull:${QUEUE}:completed`, '0', '-1'))
     return [...kept, ...added].filter((id) => !completed.has(id))
   }
   await expect.poll(unfinished, {timeout: 60_000}).toEqual([])
